@@ -10,6 +10,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -120,22 +121,29 @@ func watchRefusal(ctx context.Context, conn *grpc.ClientConn) error {
 	return err
 }
 
-// TestRevokedWatch: a watch gets no more events once its user may not read the keys.
-func TestRevokedWatch(t *testing.T) {
+// withReader starts a cluster whose user joe may read all keys that begin with k, until revoke is called.
+func withReader(t *testing.T) (admin pb.KVClient, joe *grpc.ClientConn, revoke func()) {
 	c := start(t, etcdapi.ProfileEtcd)
-	admin := c.dial(t, "admin")
-	makeRoot(t, admin)
-	a, kv := pb.NewAuthClient(admin), pb.NewKVClient(admin)
+	conn := c.dial(t, "admin")
+	makeRoot(t, conn)
+	a := pb.NewAuthClient(conn)
 	_, err := a.UserAdd(t.Context(), &pb.AuthUserAddRequest{Name: "joe", Options: &authpb.UserAddOptions{NoPassword: true}})
 	must(t, err)
 	_, err = a.UserGrantRole(t.Context(), &pb.AuthUserGrantRoleRequest{User: "joe", Role: "role"})
 	must(t, err)
-	_, err = a.RoleGrantPermission(t.Context(), &pb.AuthRoleGrantPermissionRequest{Name: "role", Perm: &authpb.Permission{Key: []byte("k")}})
+	_, err = a.RoleGrantPermission(t.Context(), &pb.AuthRoleGrantPermissionRequest{Name: "role", Perm: &authpb.Permission{Key: []byte("k"), RangeEnd: []byte("l")}})
 	must(t, err)
 	_, err = a.AuthEnable(t.Context(), &pb.AuthEnableRequest{})
 	must(t, err)
+	return pb.NewKVClient(conn), dial(t, c.clientAddr(), c.asUser(t, "joe")), func() {
+		_, err := a.RoleRevokePermission(t.Context(), &pb.AuthRoleRevokePermissionRequest{Role: "role", Key: []byte("k"), RangeEnd: []byte("l")})
+		must(t, err)
+	}
+}
 
-	joe := dial(t, c.clientAddr(), c.asUser(t, "joe"))
+// TestRevokedWatch: a watch gets no more events once its user may not read the keys.
+func TestRevokedWatch(t *testing.T) {
+	kv, joe, revoke := withReader(t)
 	stream, err := pb.NewWatchClient(joe).Watch(t.Context())
 	must(t, err)
 	must(t, stream.Send(request("Watch.Watch").(*pb.WatchRequest)))
@@ -150,12 +158,32 @@ func TestRevokedWatch(t *testing.T) {
 	if r, err := next(); err != nil || len(r.Events) != 1 {
 		t.Fatal(r, err)
 	}
-	_, err = a.RoleRevokePermission(t.Context(), &pb.AuthRoleRevokePermissionRequest{Role: "role", Key: []byte("k")})
-	must(t, err)
+	revoke()
 	if r, err := next(); status.Code(err) != codes.Unavailable {
 		t.Errorf("after the permission is gone: %v, %v", r, err)
 	}
 	if err := watchRefusal(t.Context(), joe); status.Code(err) != codes.PermissionDenied {
 		t.Errorf("a new watch: %v", err)
+	}
+}
+
+// TestRevokedObserver: the same holds for a user who observes an election.
+func TestRevokedObserver(t *testing.T) {
+	kv, joe, revoke := withReader(t)
+	stream, err := v3electionpb.NewElectionClient(joe).Observe(t.Context(), &v3electionpb.LeaderRequest{Name: []byte("k")})
+	must(t, err)
+	proclaim := func(value string) (*v3electionpb.LeaderResponse, error) {
+		_, err := kv.Put(t.Context(), &pb.PutRequest{Key: []byte("k/1"), Value: []byte(value)})
+		must(t, err)
+		return stream.Recv()
+	}
+	for _, value := range []string{"read", "watched"} {
+		if r, err := proclaim(value); err != nil || string(r.Kv.Value) != value {
+			t.Fatal(r, err)
+		}
+	}
+	revoke()
+	if r, err := proclaim("secret"); status.Code(err) != codes.PermissionDenied {
+		t.Errorf("after the permission is gone: %v, %v", r, err)
 	}
 }

@@ -126,7 +126,7 @@ func (s *Server) awaitOlder(ctx context.Context, name []byte, rev int64) error {
 // follow calls f with each event of a watch until f returns false, and also returns when the watch is at an end
 // because its revision is compacted: callers read again then.
 func (s *Server) follow(ctx context.Context, req *pb.WatchCreateRequest, f func(*pb.ResponseHeader, *mvccpb.Event) (more bool, err error)) error {
-	stream := s.o.Backend.Hub().NewStream()
+	stream, watched := s.o.Backend.Hub().NewStream(), s.watch.watchedBy(ctx)
 	defer stream.Close()
 	if err := stream.Create(ctx, req); err != nil {
 		return s.watch.toStatus(ctx, err)
@@ -135,6 +135,9 @@ func (s *Server) follow(ctx context.Context, req *pb.WatchCreateRequest, f func(
 		r, err := stream.Recv(ctx)
 		if err != nil {
 			return s.watch.toStatus(ctx, err)
+		}
+		if err := watched.mayRead(ctx, r.Events); err != nil {
+			return err
 		}
 		for _, e := range r.Events {
 			if more, err := f(s.header(record.Revision(r.Header.Revision)), e); err != nil || !more {

@@ -129,8 +129,8 @@ func send(ctx context.Context, g pb.Watch_WatchServer, stream *watch.Stream, wat
 		if err != nil {
 			return err
 		}
-		if err := watched.still(ctx); err != nil {
-			return err
+		if watched.mayRead(ctx, r.Events) != nil {
+			return errJudgeAgain
 		}
 		if err := g.Send(r); err != nil {
 			return err
@@ -160,7 +160,7 @@ func handle(ctx context.Context, stream *watch.Stream, req *pb.WatchRequest, wat
 	switch r := req.RequestUnion.(type) {
 	case *pb.WatchRequest_CreateRequest:
 		if r.CreateRequest != nil {
-			if err := watched.add(ctx, r.CreateRequest); err != nil {
+			if err := watched.mayCreate(ctx, r.CreateRequest); err != nil {
 				return stream.Refuse(ctx, err.Error()) // with its code, by which clients know it
 			}
 			return stream.Create(ctx, r.CreateRequest)

@@ -2,26 +2,26 @@ package etcdapi
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/auth"
 )
 
-// watched is what the client of a stream watches, if that has to be judged; else it is nil. etcd judges a watch when it is made. Here it
-// ends, too, when its user may not read the keys any more.
+// watched checks a watch stream against its user's permissions; it is nil for a caller who may read everything.
+// etcd checks a watch only when it is made. Here each event is checked, too.
 type watched struct {
 	users  func(ctx context.Context, current bool) *auth.State
 	caller *auth.Caller
-	opened time.Time // a token that was good then is good as long as its user is the same
+	opened time.Time // the token must have been valid then: a stream has no way to bring a newer one
 
-	mu     sync.Mutex
+	// Of the one goroutine that calls mayRead.
 	judged *auth.State
-	ranges map[[2]string]struct{}
+	access auth.Access // by judged
 }
 
 func (s *WatchServer) watchedBy(ctx context.Context) *watched {
@@ -29,11 +29,11 @@ func (s *WatchServer) watchedBy(ctx context.Context) *watched {
 	if caller == nil || s.o.Users == nil {
 		return nil
 	}
-	return &watched{users: s.o.Users, caller: caller, opened: time.Now(), ranges: map[[2]string]struct{}{}}
+	return &watched{users: s.o.Users, caller: caller, opened: time.Now()}
 }
 
-// add returns nil if a watch may be made.
-func (w *watched) add(ctx context.Context, r *pb.WatchCreateRequest) error {
+// mayCreate returns nil if a watch may be made.
+func (w *watched) mayCreate(ctx context.Context, r *pb.WatchCreateRequest) error {
 	if w == nil {
 		return nil
 	}
@@ -41,41 +41,27 @@ func (w *watched) add(ctx context.Context, r *pb.WatchCreateRequest) error {
 	if len(key) == 0 {
 		key = []byte{0} // all keys begin there
 	}
-	for _, current := range []bool{false, true} { // nobody is refused by a state that is out of date
-		err := w.users(ctx, current).Access(w.caller, time.Now()).Read(key, r.RangeEnd)
-		if err == nil {
-			break
-		} else if current {
+	if w.users(ctx, false).Access(w.caller, w.opened).Read(key, r.RangeEnd) == nil {
+		return nil
+	}
+	return w.users(ctx, true).Access(w.caller, w.opened).Read(key, r.RangeEnd) // nobody is refused by a state that is out of date
+}
+
+// mayRead returns nil if the user may still read the keys of all events.
+func (w *watched) mayRead(ctx context.Context, events []*mvccpb.Event) error {
+	if w == nil {
+		return nil
+	}
+	if users := w.users(ctx, false); users != w.judged {
+		w.judged, w.access = users, users.Access(w.caller, w.opened)
+	}
+	for _, e := range events {
+		if err := w.access.Read(e.Kv.Key, nil); err != nil {
 			return err
 		}
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.ranges[[2]string{string(key), string(r.RangeEnd)}] = struct{}{}
-	w.judged = nil // the users may have changed since
 	return nil
 }
 
 // errJudgeAgain has clients open the stream again, and each of its watches where it was: then each is judged by itself.
 var errJudgeAgain = status.Error(codes.Unavailable, "netsy: the user's permissions have changed")
-
-// still returns nil if all may be watched that is.
-func (w *watched) still(ctx context.Context) error {
-	if w == nil {
-		return nil
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	users := w.users(ctx, false)
-	if users == w.judged {
-		return nil
-	}
-	access := users.Access(w.caller, w.opened)
-	for r := range w.ranges {
-		if access.Read([]byte(r[0]), []byte(r[1])) != nil {
-			return errJudgeAgain
-		}
-	}
-	w.judged = users
-	return nil
-}
