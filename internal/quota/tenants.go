@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sort"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,8 +18,10 @@ import (
 // Tenants are the roles with a quota: how much their keys take, and how fast their users write. One goroutine tells of
 // changes, the one that evaluates writes; any may ask.
 type Tenants struct {
-	now     atomic.Pointer[tenants]
-	waiting atomic.Int64
+	now atomic.Pointer[tenants]
+
+	mu      sync.Mutex
+	waiting int // writes of all tenants
 }
 
 // tenants never changes, but for the numbers in it.
@@ -38,6 +41,7 @@ type meter struct {
 	bytes   atomic.Int64 // a part of them until counted
 	counted atomic.Bool
 	writes  *rate.Limiter
+	waiting int // guarded by Tenants.mu
 }
 
 // span is keys that a tenant may write.
@@ -158,7 +162,7 @@ func (t *Tenants) Wait(ctx context.Context, a auth.Access, over <-chan struct{})
 		if turn.Delay() == 0 {
 			continue
 		}
-		if turn.Delay() > maxWait || !t.wait(ctx, turn.Delay(), over) {
+		if turn.Delay() > maxWait || !t.wait(ctx, x.meter, turn.Delay(), over) {
 			turn.Cancel()
 			return false
 		}
@@ -166,11 +170,11 @@ func (t *Tenants) Wait(ctx context.Context, a auth.Access, over <-chan struct{})
 	return true
 }
 
-func (t *Tenants) wait(ctx context.Context, d time.Duration, over <-chan struct{}) bool {
-	defer t.waiting.Add(-1)
-	if t.waiting.Add(1) > maxWaiting {
+func (t *Tenants) wait(ctx context.Context, m *meter, d time.Duration, over <-chan struct{}) bool {
+	if !t.enter(m) {
 		return false
 	}
+	defer t.leave(m)
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -179,6 +183,25 @@ func (t *Tenants) wait(ctx context.Context, d time.Duration, over <-chan struct{
 	case <-over:
 	}
 	return true
+}
+
+// enter takes a place to wait in. A tenant gets no more places than it leaves free, so that it can't shut others out.
+func (t *Tenants) enter(m *meter) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if m.waiting >= maxWaiting-t.waiting {
+		return false
+	}
+	m.waiting++
+	t.waiting++
+	return true
+}
+
+func (t *Tenants) leave(m *meter) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	m.waiting--
+	t.waiting--
 }
 
 // TenantUse is what a role takes of its quota.

@@ -202,7 +202,7 @@ func TestTenantsRefuse(t *testing.T) {
 		if got := write("slow", 100); got != "51, 49 refused, after 5s" {
 			t.Error(got)
 		}
-		if got := write("fast", 1000+maxWaiting+7); got != fmt.Sprintf("%d, 7 refused, after 204.8ms", 1000+maxWaiting) {
+		if got := write("fast", 1000+maxWaiting/2+7); got != fmt.Sprintf("%d, 7 refused, after 102.4ms", 1000+maxWaiting/2) {
 			t.Error(got)
 		}
 		// A wait ends with its request, and with the reign.
@@ -218,6 +218,35 @@ func TestTenantsRefuse(t *testing.T) {
 				t.Errorf("it waited %s", time.Since(start))
 			}
 			ctx = t.Context()
+		}
+	})
+}
+
+// TestTenantsShareTheWait: tenants with any number of clients leave room for another's to wait.
+func TestTenantsShareTheWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "noisy", "loud", "quiet")
+		w.quota(t, "noisy", auth.Quota{Writes: 1000})
+		w.quota(t, "loud", auth.Quota{Writes: 1000})
+		w.quota(t, "quiet", auth.Quota{Writes: 100})
+		w.all.Update(w.users, w.size, func(f func()) { f() })
+		var clients sync.WaitGroup
+		for range 2 * maxWaiting {
+			clients.Go(func() { w.all.Wait(t.Context(), w.access("noisy"), nil) })
+			clients.Go(func() { w.all.Wait(t.Context(), w.access("loud"), nil) })
+		}
+		synctest.Wait()
+		var refused atomic.Int64
+		for range 200 {
+			clients.Go(func() {
+				if !w.all.Wait(t.Context(), w.access("quiet"), nil) {
+					refused.Add(1)
+				}
+			})
+		}
+		clients.Wait()
+		if n := refused.Load(); n > 0 {
+			t.Errorf("%d of the quiet tenant's writes were refused", n)
 		}
 	})
 }
