@@ -151,9 +151,7 @@ func TestRequests(t *testing.T) {
 	a := with([]*authpb.Permission{
 		{PermType: authpb.READ, Key: []byte("r")}, {PermType: authpb.WRITE, Key: []byte("w")}, {PermType: authpb.READWRITE, Key: []byte("rw")},
 	})
-	held := func(lease int64) iter.Seq[string] {
-		return slices.Values(map[int64][]string{1: {"rw"}, 2: {"rw", "x"}, 3: {"w"}}[lease])
-	}
+	held := &leases{keys: map[int64][]string{1: {"rw"}, 2: {"rw", "x"}, 3: {"w"}}}
 	get := func(key string) *pb.RequestOp {
 		return &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: []byte(key)}}}
 	}
@@ -201,6 +199,47 @@ func TestRequests(t *testing.T) {
 	} {
 		if !errors.Is(err, rpctypes.ErrGRPCUserEmpty) {
 			t.Errorf("%s by nobody: %v", what, err)
+		}
+	}
+}
+
+// leases have their keys in order, and count how often somebody goes through them.
+type leases struct {
+	keys  map[int64][]string
+	walks int
+}
+
+func (l *leases) Held(id int64) iter.Seq[string] {
+	l.walks++
+	return slices.Values(l.keys[id])
+}
+
+func (l *leases) Bounds(id int64) (first, last string) {
+	if keys := l.keys[id]; len(keys) > 0 {
+		return keys[0], keys[len(keys)-1]
+	}
+	return "", ""
+}
+
+// TestLeaseWithinAPrefix: a lease's keys are checked one by one only if they reach beyond one permitted range.
+func TestLeaseWithinAPrefix(t *testing.T) {
+	a := with([]*authpb.Permission{
+		{PermType: authpb.WRITE, Key: []byte("a"), RangeEnd: []byte("b")}, {PermType: authpb.WRITE, Key: []byte("c"), RangeEnd: []byte("d")},
+	})
+	for _, c := range []struct {
+		keys  []string
+		ok    bool
+		walks int
+	}{
+		{[]string{"a", "a1", "az"}, true, 0},
+		{[]string{"a", "c"}, true, 1},
+		{[]string{"a", "b"}, false, 1},
+		{[]string{"a", "b", "c"}, false, 1},
+		{[]string{"b", "c"}, false, 1},
+	} {
+		l := &leases{keys: map[int64][]string{1: c.keys}}
+		if err := a.Lease(1, l); (err == nil) != c.ok || l.walks != c.walks {
+			t.Errorf("%q: %v after %d walks", c.keys, err, l.walks)
 		}
 	}
 }

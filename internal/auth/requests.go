@@ -6,18 +6,22 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// Held returns the keys of a lease.
-type Held func(lease int64) iter.Seq[string]
+// Leases knows the keys of each lease.
+type Leases interface {
+	Held(id int64) iter.Seq[string]
+	// Bounds returns two keys; no key of the lease is before the first or after the last.
+	Bounds(id int64) (first, last string)
+}
 
 // Put returns nil if the caller may do what r says. A lease may only be given to a key by who may write all its keys, since they end together.
-func (a Access) Put(r *pb.PutRequest, held Held) error {
+func (a Access) Put(r *pb.PutRequest, leases Leases) error {
 	if a.All() {
 		return nil
 	}
 	if err := a.Write(r.Key, nil); err != nil {
 		return err
 	}
-	if err := a.Lease(r.Lease, held); err != nil {
+	if err := a.Lease(r.Lease, leases); err != nil {
 		return err
 	}
 	if r.PrevKv {
@@ -35,7 +39,7 @@ func (a Access) Delete(r *pb.DeleteRangeRequest) error {
 }
 
 // Txn is Put for a transaction, with all that may come of it: who may not do something learns nothing of the compares.
-func (a Access) Txn(r *pb.TxnRequest, held Held) error {
+func (a Access) Txn(r *pb.TxnRequest, leases Leases) error {
 	if a.All() {
 		return nil
 	}
@@ -46,7 +50,7 @@ func (a Access) Txn(r *pb.TxnRequest, held Held) error {
 	}
 	for _, branch := range [][]*pb.RequestOp{r.Success, r.Failure} {
 		for _, op := range branch {
-			if err := a.operation(op, held); err != nil {
+			if err := a.operation(op, leases); err != nil {
 				return err
 			}
 		}
@@ -54,31 +58,35 @@ func (a Access) Txn(r *pb.TxnRequest, held Held) error {
 	return a.err
 }
 
-func (a Access) operation(op *pb.RequestOp, held Held) error {
+func (a Access) operation(op *pb.RequestOp, leases Leases) error {
 	switch o := op.Request.(type) {
 	case *pb.RequestOp_RequestRange:
 		return a.Read(o.RequestRange.Key, o.RequestRange.RangeEnd)
 	case *pb.RequestOp_RequestPut:
-		return a.Put(o.RequestPut, held)
+		return a.Put(o.RequestPut, leases)
 	case *pb.RequestOp_RequestDeleteRange:
 		return a.Delete(o.RequestDeleteRange)
 	case *pb.RequestOp_RequestTxn:
-		return a.Txn(o.RequestTxn, held)
+		return a.Txn(o.RequestTxn, leases)
 	}
 	return a.Root() // a later etcd's
 }
 
 // Lease returns nil if the caller may end or keep a lease: write all its keys.
-func (a Access) Lease(id int64, held Held) error { return a.each(id, held, a.Write) }
+func (a Access) Lease(id int64, leases Leases) error { return a.each(id, leases, a.Write) }
 
 // LeaseKeys returns nil if the caller may know all keys of a lease.
-func (a Access) LeaseKeys(id int64, held Held) error { return a.each(id, held, a.Read) }
+func (a Access) LeaseKeys(id int64, leases Leases) error { return a.each(id, leases, a.Read) }
 
-func (a Access) each(id int64, held Held, may func(key, end []byte) error) error {
+func (a Access) each(id int64, leases Leases, may func(key, end []byte) error) error {
 	if a.err != nil || a.All() || id == 0 {
 		return a.err
 	}
-	for key := range held(id) {
+	// All writes wait for this check, and a lease may have a million keys. A tenant's are usually within one prefix.
+	if first, last := leases.Bounds(id); may([]byte(first), []byte(last+"\x00")) == nil {
+		return nil
+	}
+	for key := range leases.Held(id) {
 		if err := may([]byte(key), nil); err != nil {
 			return err
 		}

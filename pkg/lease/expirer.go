@@ -189,6 +189,16 @@ func (e *Expirer) Held(id int64) iter.Seq[string] {
 	}
 }
 
+// Bounds returns two keys; no key of the lease is before the first or after the last.
+func (e *Expirer) Bounds(id int64) (first, last string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if l := e.table.leases[id]; l != nil {
+		return l.first, l.last
+	}
+	return "", ""
+}
+
 // Terms is what a lease is at a moment.
 type Terms struct {
 	TTL, Remaining time.Duration

@@ -469,3 +469,17 @@ func TestConcerns(t *testing.T) {
 		}
 	}
 }
+
+func TestBounds(t *testing.T) {
+	e := NewExpirer(time.Now(), nil)
+	id, _, err := e.Grant(60)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ key, first, last string }{{"m", "m", "m"}, {"x", "m", "x"}, {"b", "b", "x"}, {"n", "b", "x"}} {
+		e.Attach([]byte(c.key), id)
+		if first, last := e.Bounds(id); first != c.first || last != c.last {
+			t.Errorf("with %s: from %s to %s, want from %s to %s", c.key, first, last, c.first, c.last)
+		}
+	}
+}

@@ -27,6 +27,8 @@ type entry struct {
 	due  time.Duration       // when to look at it: at its end, later if deleting its keys takes long
 	keys map[string]struct{} // nil if there are none
 	pos  int                 // in the schedule
+
+	first, last string // of all keys that it has held since it last had none
 }
 
 func newTable() *table {
@@ -60,9 +62,10 @@ func (t *table) attach(key string, id int64, now time.Duration) {
 		e = t.add(id, ID(id).TTL(), 0, false, 0)
 	}
 	if e.keys == nil {
-		e.keys = map[string]struct{}{}
+		e.keys, e.first, e.last = map[string]struct{}{}, key, key
 		t.idle--
 	}
+	e.first, e.last = min(e.first, key), max(e.last, key)
 	e.keys[key] = struct{}{}
 	t.keys[key] = e
 }

@@ -83,7 +83,7 @@ func (r *Reign) expire(ctx context.Context, id int64) error {
 // endLease deletes the keys of a lease together with it, in one write unless there are very many.
 func (r *Reign) endLease(ctx context.Context, id int64, expired bool) (header *pb.ResponseHeader, keys int, err error) {
 	for last := false; !last; {
-		_, err := r.propose(ctx, nil, written(nil), judge(ctx, func(a auth.Access) error { return a.Lease(id, r.leases.Held) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+		_, err := r.propose(ctx, nil, written(nil), judge(ctx, func(a auth.Access) error { return a.Lease(id, r.leases) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 			end, err := r.leases.Ending(id, expired)
 			if err != nil {
 				return nil, nil, err
@@ -111,7 +111,7 @@ func (r *Reign) KeepLease(ctx context.Context, req *pb.LeaseKeepAliveRequest) (*
 	if err := r.recordLeases(ctx); err != nil {
 		return nil, err
 	}
-	if err := r.access(ctx).Lease(req.ID, r.leases.Held); err != nil {
+	if err := r.access(ctx).Lease(req.ID, r.leases); err != nil {
 		return nil, err
 	}
 	ttl, at, err := r.leases.Renew(req.ID)
@@ -137,7 +137,7 @@ func (r *Reign) LeaseTerms(ctx context.Context, req *pb.LeaseTimeToLiveRequest) 
 		if !req.Keys {
 			return a.Some()
 		}
-		return a.LeaseKeys(req.ID, r.leases.Held)
+		return a.LeaseKeys(req.ID, r.leases)
 	}, func(w *mvcc.Working, _ mvcc.Stamp) (any, *mvcc.Change, error) {
 		t, err := r.leases.Terms(req.ID, req.Keys)
 		if err != nil {
@@ -168,7 +168,7 @@ func (r *Reign) mayList(a auth.Access) error {
 		return nil
 	}
 	for _, id := range r.leases.All() {
-		if err := a.LeaseKeys(id, r.leases.Held); err != nil {
+		if err := a.LeaseKeys(id, r.leases); err != nil {
 			return err
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 // Txn evaluates and commits one transaction. The request must have been validated.
 func (r *Reign) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
-	return evaluated[pb.TxnResponse](r.propose(ctx, valuesOf(req), written(req.Success), judge(ctx, func(a auth.Access) error { return a.Txn(req, r.leases.Held) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+	return evaluated[pb.TxnResponse](r.propose(ctx, valuesOf(req), written(req.Success), judge(ctx, func(a auth.Access) error { return a.Txn(req, r.leases) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		resp, change, err := w.Txn(req, s)
 		return resp, change, err
 	})))
@@ -53,7 +53,7 @@ func written(ops []*pb.RequestOp) iter.Seq[[]byte] {
 
 // Put evaluates and commits one put.
 func (r *Reign) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse, error) {
-	return evaluated[pb.PutResponse](r.propose(ctx, req, slices.Values([][]byte{req.Key}), judge(ctx, func(a auth.Access) error { return a.Put(req, r.leases.Held) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+	return evaluated[pb.PutResponse](r.propose(ctx, req, slices.Values([][]byte{req.Key}), judge(ctx, func(a auth.Access) error { return a.Put(req, r.leases) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		resp, change, err := w.Put(req, s)
 		return resp, change, err
 	})))
