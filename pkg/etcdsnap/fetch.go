@@ -159,8 +159,8 @@ func (f *fetch) leases(ctx context.Context) (map[int64]int64, error) {
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("etcdsnap: reading lease %x: %w", id, err)
-		case resp.TTL > 0:
-			left[id] = resp.TTL
+		case resp.TTL > 0 || resp.GrantedTTL > 0: // the TTL is 0 in a lease's last second, and negative until it is revoked
+			left[id] = max(resp.TTL, 1)
 		default:
 			ended, err := f.ended(ctx, key)
 			if err != nil {

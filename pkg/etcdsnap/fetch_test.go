@@ -2,7 +2,6 @@ package etcdsnap
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,7 +58,10 @@ func (s *live) Range(_ context.Context, r *pb.RangeRequest) (*pb.RangeResponse, 
 }
 
 func (s *live) LeaseTimeToLive(_ context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
-	return &pb.LeaseTimeToLiveResponse{ID: r.ID, TTL: cmp.Or(s.ttl[r.ID], -1)}, nil
+	if ttl, ok := s.ttl[r.ID]; ok {
+		return &pb.LeaseTimeToLiveResponse{ID: r.ID, TTL: ttl, GrantedTTL: 3600}, nil
+	}
+	return &pb.LeaseTimeToLiveResponse{ID: r.ID, TTL: -1}, nil
 }
 
 func (s *live) serve(t *testing.T) *grpc.ClientConn {
@@ -176,6 +178,8 @@ func TestFetchOfLeases(t *testing.T) {
 	s := put(newLive(4))
 	s.ttl = map[int64]int64{7: 100}
 	s.written = func(s *live) { s.kvs = slices.Delete(s.kvs, 1, 2) } // with its lease
+	ending := put(newLive(4))
+	ending.ttl = map[int64]int64{7: 0, 8: -1, 9: -3} // in their last second, or run out and not revoked yet
 	k := &live{revision: 5}
 	for _, kv := range put(newLive(4)).kvs[1:3] {
 		kv.Key, kv.Version = append([]byte("/"), kv.Key...), 0
@@ -186,8 +190,9 @@ func TestFetchOfLeases(t *testing.T) {
 		want   []time.Duration
 		lost   int64
 	}{
-		"etcd": {s, []time.Duration{0, 0, 2 * time.Second, 100 * time.Second}, 1},
-		"kine": {k, []time.Duration{9 * time.Second, 8 * time.Second}, 0},
+		"etcd":   {s, []time.Duration{0, 0, 2 * time.Second, 100 * time.Second}, 1},
+		"ending": {ending, []time.Duration{0, 2 * time.Second, 2 * time.Second, 2 * time.Second}, 0},
+		"kine":   {k, []time.Duration{9 * time.Second, 8 * time.Second}, 0},
 	} {
 		recs, sum, err := fetched(t, c.server.serve(t), FetchOptions{Revision: 5})
 		if err != nil {
