@@ -60,6 +60,7 @@ type options struct {
 	kubernetesNodes int           // of the kubernetes shape; it has thirty pods on each
 	kubernetesFor   time.Duration
 	dir             string
+	wearDir         string
 	json            string
 	profiles        string
 	beside          string    // directory of another source of Netsy; empty: none
@@ -93,16 +94,17 @@ func parse(args []string) (o options, err error) {
 	}
 	list("targets", "servers, separated by commas (default all: "+strings.Join(kindNames(kinds), ",")+")", &o.targets)
 	f.StringVar(&o.beside, "beside", "", "directory of another checkout of Netsy, to measure that too, as beside and beside-3")
-	list("shapes", "kinds of load (default all but large and kubernetes: "+strings.Join(shapeNames(), ",")+")", &o.shapes)
+	list("shapes", "kinds of load (default all but wear, large and kubernetes: "+strings.Join(shapeNames(), ",")+")", &o.shapes)
 	numbers("clients", "concurrent clients, or watchers (default: what each shape has)", &o.clients)
 	numbers("value", "bytes of each value (default 1024)", &o.sizes)
 	f.DurationVar(&o.duration, "duration", 0, "length of a measurement (default 2s; 400ms with -quick)")
 	f.IntVar(&o.rounds, "rounds", 0, "measurements of each server, interleaved; the table has their medians (default 5; 3 with -quick)")
 	f.BoolVar(&o.quick, "quick", false, "fewer clients, shorter: minutes")
 	f.StringVar(&o.dir, "dir", "", "where the servers keep their data (default: a temporary directory); its disk counts")
+	f.StringVar(&o.wearDir, "wear-dir", "", "where they keep it for the wear shape: on a disk that nothing else uses")
 	f.StringVar(&o.json, "json", "", "file for all samples")
 	f.IntVar(&o.keys, "keys", 0, "keys of the memory shape, which has them once and twice (default 100000; 10000 with -quick)")
-	f.DurationVar(&o.requestsFor, "requests-for", 0, "how long the requests shape counts, idle and at work (default 60s; 6s with -quick)")
+	f.DurationVar(&o.requestsFor, "requests-for", 0, "how long the requests and wear shapes count (default 60s; 6s with -quick)")
 	f.IntVar(&o.largeKeys, "large-keys", 0, "keys of the large shape, which begins with a hundredth of them (default 10000000; 10000 with -quick)")
 	f.IntVar(&o.kubernetesNodes, "kubernetes-nodes", 0, "nodes of the kubernetes shape, with thirty pods on each (default 5000; 50 with -quick)")
 	f.DurationVar(&o.kubernetesFor, "kubernetes-for", 0, "how long the kubernetes shape lasts (default 30m; 10s with -quick)")

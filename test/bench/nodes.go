@@ -23,6 +23,7 @@ type storage struct {
 	env     []string
 	server  int    // the S3 server's process; 0: there is none
 	bucket  string // its directory for the bucket
+	window  string // durability.window; empty: none
 }
 
 // inDirectory keeps the objects in the target's directory.
@@ -44,7 +45,7 @@ func onS3(ctx context.Context, b *builds, dir string) (storage, error) {
 func (g *gateway) storage(name, url string) (storage, error) {
 	dir, err := g.bucket(name)
 	section := map[string]any{"provider": "s3", "bucket_name": name, "endpoint": url, "path_style": true}
-	return storage{section, g.env(), g.proc.cmd.Process.Pid, dir}, err
+	return storage{section: section, env: g.env(), server: g.proc.cmd.Process.Pid, bucket: dir}, err
 }
 
 const benchCluster = "bench"
@@ -65,7 +66,11 @@ func netsyNodes(n int, in func(ctx context.Context, b *builds, dir string) (stor
 		if err != nil {
 			return nil, err
 		}
-		config, err := json.Marshal(map[string]any{"cluster_id": benchCluster, "storage": s.section, "etcd_api": "etcd"})
+		settings := map[string]any{"cluster_id": benchCluster, "storage": s.section, "etcd_api": "etcd"}
+		if s.window != "" {
+			settings["durability"] = map[string]any{"window": s.window}
+		}
+		config, err := json.Marshal(settings)
 		if err != nil {
 			return nil, err
 		}

@@ -7,14 +7,14 @@ import "context"
 type study struct {
 	name  string
 	run   func(ctx context.Context, b *builds, o options, r *results) error
-	named bool // it runs only if it is asked for by name: it takes long
+	named bool // it runs only if it is asked for by name: it takes long, or a disk of its own
 }
 
 var studies = []study{
 	{"put", measurePuts, false},
 	{"memory", measureMemory, false},
 	{"requests", measureRequests, false},
-	{"wear", measureWear, false},
+	{"wear", measureWear, true},
 	{"large", measureLarge, true},
 	{"kubernetes", measureKubernetes, true},
 }

@@ -65,9 +65,13 @@ func kindNames(ks []kind) (names []string) {
 
 // fresh starts a target with nothing in it; end ends it and removes what it kept.
 func (b *builds) fresh(ctx context.Context, k kind) (*target, error) {
+	return b.freshIn(ctx, k, b.dir)
+}
+
+func (b *builds) freshIn(ctx context.Context, k kind, parent string) (*target, error) {
 	say("starting %s: %s", k.name, k.what)
 	b.started++
-	dir := filepath.Join(b.dir, fmt.Sprintf("%s-%d", k.name, b.started))
+	dir := filepath.Join(parent, fmt.Sprintf("%s-%d", k.name, b.started))
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}

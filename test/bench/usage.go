@@ -38,17 +38,14 @@ func ticks(fields [][]byte) (d time.Duration, err error) {
 }
 
 // kilobytes is a field of a page of /proc, in bytes; 0 if there is none.
-func kilobytes(page []byte, field string) int64 { return numberIn(page, field) << 10 }
-
-// numberIn is a field of a page of /proc; 0 if there is none.
-func numberIn(page []byte, field string) int64 {
+func kilobytes(page []byte, field string) int64 {
 	_, rest, _ := bytes.Cut(page, []byte(field))
 	f := bytes.Fields(rest)
 	if len(f) == 0 {
 		return 0
 	}
 	n, _ := strconv.ParseInt(string(f[0]), 10, 64)
-	return n
+	return n << 10
 }
 
 // residence is what memory a process has, in bytes.

@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // wearResult is what a server writes to its disk, which flash memory bears only so often.
@@ -13,7 +16,7 @@ type wearResult struct {
 	Target  string  `json:"target"`
 	Seconds float64 `json:"seconds"`
 	Writes  int     `json:"writes"`
-	User    int64   `json:"user_bytes"` // keys and values
+	User    int64   `json:"user_bytes"` // of values
 	Disk    int64   `json:"disk_bytes"` // by all members
 	Members int     `json:"members"`
 	Err     string  `json:"error,omitempty"`
@@ -24,13 +27,25 @@ func (r *wearResult) perByte() float64 {
 	return float64(r.Disk) / float64(max(1, r.User)) / float64(max(1, r.Members))
 }
 
+// windowed is measured for wear alone: it promises less than the others, so its speed would compare with nothing.
+var windowed = kind{"netsy-window", "etcd", "Netsy, one node on an S3 server with a loss window of 5 s", netsyNodes(1, withWindow), here}
+
+func withWindow(ctx context.Context, b *builds, dir string) (storage, error) {
+	s, err := onS3(ctx, b, dir)
+	s.window = "5s"
+	return s, err
+}
+
 // measureWear lets each server have a steady small load, as on a machine at the edge.
 func measureWear(ctx context.Context, b *builds, o options, r *results) error {
-	for _, k := range o.kinds() {
+	if o.wearDir == "" {
+		return errors.New("wear counts all that a disk writes: -wear-dir must name a directory on a disk that nothing else uses")
+	}
+	for _, k := range append(o.kinds(), windowed) {
 		if k.name == noopName {
 			continue
 		}
-		t, err := b.fresh(ctx, k)
+		t, err := b.freshIn(ctx, k, o.wearDir)
 		if err != nil {
 			return err
 		}
@@ -52,7 +67,7 @@ func measureWear(ctx context.Context, b *builds, o options, r *results) error {
 func (r *wearResult) measure(ctx context.Context, t *target, d time.Duration) error {
 	ctx, lost := t.whileRunning(ctx)
 	defer lost(nil)
-	before, err := t.written()
+	before, err := written(t.dir)
 	if err != nil {
 		return err
 	}
@@ -61,25 +76,30 @@ func (r *wearResult) measure(ctx context.Context, t *target, d time.Duration) er
 		return err
 	}
 	r.Seconds = time.Since(begun).Seconds()
-	after, err := t.written()
+	after, err := written(t.dir)
 	r.Disk, r.User = after-before, int64(r.Writes)*steadySize
 	return err
 }
 
-// written is how many bytes all members have had written to disks so far: proc_pid_io(5).
-func (t *target) written() (n int64, err error) {
-	for _, pid := range t.pids() {
-		page, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
-		if err != nil {
-			return 0, err
-		}
-		n += numberIn(page, "write_bytes:")
+// written returns how many bytes the disk of dir has written, the file system's journal included. What Linux counts for
+// a process won't do: it adds a whole folio, up to 2 MiB, when one block of it changes.
+func written(dir string) (int64, error) {
+	var st unix.Stat_t
+	if err := unix.Stat(dir, &st); err != nil {
+		return 0, fmt.Errorf("%s: %w", dir, err)
 	}
-	return n, nil
+	unix.Sync()
+	page, err := os.ReadFile(fmt.Sprintf("/sys/dev/block/%d:%d/stat", unix.Major(uint64(st.Dev)), unix.Minor(uint64(st.Dev))))
+	if err != nil {
+		return 0, fmt.Errorf("%s is on no block device: %w", dir, err)
+	}
+	var skip, sectors int64 // https://docs.kernel.org/block/stat.html
+	_, err = fmt.Sscan(string(page), &skip, &skip, &skip, &skip, &skip, &skip, &sectors)
+	return sectors * 512, err
 }
 
 func printWear(out io.Writer, rs []*wearResult) {
-	fmt.Fprintf(out, "\nbytes written to a member's disk for each byte of keys and values, %d writes of %d bytes a second\n", writesPerSecond, steadySize)
+	fmt.Fprintf(out, "\nbytes written to a member's disk for each byte of values, %d writes of %d bytes a second\n", writesPerSecond, steadySize)
 	w := newTable(out)
 	fmt.Fprintln(w, "server\twrites\tbytes\t")
 	for _, r := range rs {
