@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/internal/effort"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/file"
 	"github.com/netsy-io/netsy/pkg/registry"
@@ -36,11 +37,7 @@ func TestKilled(t *testing.T) {
 	rng := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 0))
 	wg.Go(func() {
 		defer close(killed)
-		rounds := 25
-		if testing.Short() {
-			rounds = 5
-		}
-		for range rounds {
+		for range effort.Of(25) {
 			killOne(t, dir, 1+rng.IntN(60))
 			if err := s.Delete(w.ctx(), LockKey, objectstore.Always()); err != nil { // its holder is dead: nobody need wait
 				t.Error(err)

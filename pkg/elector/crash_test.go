@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/effort"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/pkg/registry"
@@ -224,11 +225,7 @@ func TestPausedElectorWakes(t *testing.T) {
 // every way; three electors compete. The bed checks the rules; when the storm is over a Primary
 // is found.
 func TestStorm(t *testing.T) {
-	seeds := 40
-	if testing.Short() {
-		seeds = 8
-	}
-	for seed := range seeds {
+	for seed := range effort.Of(40) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b *bed) { storm(t, b, uint64(seed)) })
 		})

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/effort"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/registry"
@@ -237,7 +238,7 @@ func TestWhoIsNeverDeregistered(t *testing.T) {
 		for _, n := range []*modelNode{n1, n2, n3} {
 			n.stop()
 		}
-		time.Sleep(time.Hour)
+		time.Sleep(effort.Of(time.Hour))
 		for _, n := range []*modelNode{n1, n2, n3} {
 			if !b.registered(n.id) {
 				t.Errorf("%s is deregistered, without a Primary (it was %s)", n.id, p.id)

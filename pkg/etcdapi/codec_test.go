@@ -12,6 +12,8 @@ import (
 	"google.golang.org/grpc/encoding/proto"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/mem"
+
+	"github.com/netsy-io/netsy/internal/effort"
 )
 
 // sample makes messages of all shapes, sizes around every threshold among them.
@@ -143,7 +145,7 @@ func sameEncoding(t testing.TB, got mem.BufferSlice, err error, want []byte) {
 func TestCodecEncodesAsGRPC(t *testing.T) {
 	r := sample{rand.New(rand.NewPCG(1, 2))}
 	c, large := newCodec(), 0
-	for range 2000 {
+	for range effort.Of(2000) {
 		m := r.message()
 		want := encoded(t, m)
 		got, err := c.Marshal(m)
@@ -180,7 +182,7 @@ func inAnyPieces(t testing.TB, m message) {
 
 func TestPiecesEncodeAsGRPC(t *testing.T) {
 	r := sample{rand.New(rand.NewPCG(3, 4))}
-	for range 1000 {
+	for range effort.Of(1000) {
 		inAnyPieces(t, r.rangeResponse())
 		inAnyPieces(t, r.watchResponse())
 		inAnyPieces(t, r.part())
@@ -189,7 +191,7 @@ func TestPiecesEncodeAsGRPC(t *testing.T) {
 
 func TestCodecDecodesAsGRPC(t *testing.T) {
 	r := sample{rand.New(rand.NewPCG(5, 6))}
-	for range 1000 {
+	for range effort.Of(1000) {
 		m := r.message()
 		decodesAlike(t, m, encoded(t, m))
 	}
