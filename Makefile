@@ -6,6 +6,10 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 LDFLAGS := -X github.com/netsy-io/netsy/pkg/version.version=$(VERSION)
 # Leaves out what Google's client has for gRPC to its storage, which Netsy reaches by HTTP: a quarter of each binary.
 TAGS := disable_grpc_modules
+# Tests and the programs that they build have the same tags, and so share compiled packages. Vetting is left to make lint.
+export GOFLAGS := $(shell go env GOFLAGS) -tags=$(TAGS) -vet=off
+# Packages tested at once: more than a small machine has cores, since most tests of clusters wait.
+PACKAGES_AT_ONCE := -p $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
 BINARIES := netsy-node netsy-elector netsy-compactor netsyctl
 NODES ?= 1
 DIR ?= dev-data
@@ -19,7 +23,7 @@ help: ## List the targets.
 
 .PHONY: build
 build: ## Build the binaries into bin/.
-	go build -tags '$(TAGS)' -ldflags '$(LDFLAGS)' -o bin/ $(addprefix ./cmd/,$(BINARIES))
+	go build -ldflags '$(LDFLAGS)' -o bin/ $(addprefix ./cmd/,$(BINARIES))
 
 .PHONY: dev
 dev: build ## Run a local cluster until Ctrl-C (DIR=dev-data).
@@ -27,7 +31,7 @@ dev: build ## Run a local cluster until Ctrl-C (DIR=dev-data).
 
 .PHONY: test
 test: ## Run the quick tests: units, a whole cluster of processes, etcd beside Netsy. The other targets have the long ones.
-	go test -short $(RACE) $(TESTFLAGS) ./...
+	go test -short $(PACKAGES_AT_ONCE) $(RACE) $(TESTFLAGS) ./...
 	cd test/etcddiff && go test -short $(RACE) $(TESTFLAGS) ./...
 
 .PHONY: test-unit
@@ -36,7 +40,7 @@ test-unit: ## Run all tests of the main module, also the long ones (RACE=-race f
 
 .PHONY: test-long
 test-long: ## Run the longest of the tests that -short leaves out: simulated clusters, elections among kills, processes.
-	go test $(RACE) $(TESTFLAGS) ./test/simulation ./test/process ./pkg/compactor ./pkg/datafile ./pkg/elector ./pkg/mvcc
+	go test $(RACE) $(TESTFLAGS) ./test/process ./test/simulation ./pkg/compactor ./pkg/datafile ./pkg/elector ./pkg/etcdapi ./pkg/leaderlock ./pkg/mvcc
 
 .PHONY: test-objectstore
 test-objectstore: ## Run the object-store suite against real S3 and GCS servers.

@@ -142,7 +142,7 @@ func startNetsy(ctx context.Context, binary, dir string, flags ...string) (*serv
 
 // buildNetsy compiles the development server to the file out.
 func buildNetsy(out string) error {
-	cmd := exec.Command("go", "build", "-o", out, "./test/devserver")
+	cmd := exec.Command("go", "build", "-ldflags=-s -w", "-o", out, "./test/devserver")
 	cmd.Dir = "../.."
 	cmd.Stderr = os.Stderr
 	if err := cmd.Run(); err != nil {

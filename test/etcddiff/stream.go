@@ -41,7 +41,7 @@ func (s *server) rangeStream(ctx context.Context, req *pb.RangeRequest) (*pb.Ran
 
 // buildEtcd37 compiles an etcd that has RangeStream to the file out.
 func buildEtcd37(out string) error {
-	cmd := exec.Command("go", "build", "-o", out, "go.etcd.io/etcd/server/v3")
+	cmd := exec.Command("go", "build", "-ldflags=-s -w", "-o", out, "go.etcd.io/etcd/server/v3")
 	cmd.Dir = "etcd37"
 	if log, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("build etcd 3.7: %w\n%s", err, log)
