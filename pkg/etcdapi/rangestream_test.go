@@ -18,7 +18,6 @@ import (
 	"google.golang.org/grpc/reflection/grpc_reflection_v1"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/effort"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
@@ -87,7 +86,7 @@ func TestRangeStreamIsRange(t *testing.T) {
 		last = putSized(t, kv, fmt.Sprint(r.IntN(20)), []int{0, 1000, 600_000}[r.IntN(3)])
 	}
 	several := 0
-	for range effort.Of(200) {
+	for range 200 {
 		req := &pb.RangeRequest{
 			Key: fmt.Append(nil, r.IntN(20)), RangeEnd: [][]byte{nil, {0}, []byte("2"), []byte("5")}[r.IntN(4)],
 			Limit: r.Int64N(20) - 1, Revision: max(0, r.Int64N(2*last)-last), SortOrder: pb.RangeRequest_SortOrder(r.IntN(2)),
