@@ -212,13 +212,16 @@ func (l *leases) notBefore(rev int64) time.Duration { return max(l.after[rev], l
 
 // early: a lease lasts for as long as o was told, from when o was asked: the client's own clock says so.
 func (l *leases) early(o LeaseOp, all []LeaseOp) {
-	due := o.Call + o.TTL
+	known, due := o.Call, o.Call+o.TTL
+	if o.Kind == Grant && bare(o.ID) {
+		known = o.Return // only then can its client give it a key
+	}
 	for _, rev := range l.ends[o.ID] {
 		at, exact := l.wrote[rev]
 		if at += resolution; !exact {
 			at = l.before[rev]
 		}
-		if at < o.Call { // of another lease: without records, ids may be given twice
+		if at < known { // of another lease: without records, ids may be given twice
 			continue
 		}
 		if at < due && !revoked(o.ID, rev, l.before[rev], all) {

@@ -130,6 +130,15 @@ func TestTogether(t *testing.T) {
 	}
 }
 
+// TestIDGivenTwice: a lease without a record ends while a grant waits for the next Primary, which gives out the same id.
+func TestIDGivenTwice(t *testing.T) {
+	g := soundTogether(t)
+	g.Leases = append(g.Leases, LeaseOp{Kind: Grant, ID: g.bare, TTL: 5 * time.Second, Outcome: Done, Rev: 11, Call: 12 * time.Second, Return: 15 * time.Second})
+	if faults := g.Faults(); len(faults) > 0 {
+		t.Fatalf("a sound history: %q", faults)
+	}
+}
+
 // TestTogetherFaults: each fault that is put into a sound history is found.
 func TestTogetherFaults(t *testing.T) {
 	for name, c := range map[string]struct {
