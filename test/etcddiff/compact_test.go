@@ -9,6 +9,7 @@ import (
 // TestSameAroundCompaction compacts at every revision of a history with each kind of
 // change, tombstones too, and reads and watches from every one.
 func TestSameAroundCompaction(t *testing.T) {
+	t.Parallel()
 	history := []request{
 		&pb.PutRequest{Key: []byte("a"), Value: []byte("1")},
 		&pb.PutRequest{Key: []byte("a"), Value: []byte("2")},

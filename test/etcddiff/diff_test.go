@@ -137,6 +137,7 @@ func (p *pairs) run(ctx context.Context, steps []request) error {
 
 // TestSame is the comparison. When it fails, it prints the shortest case it found, and the seed.
 func TestSame(t *testing.T) {
+	t.Parallel()
 	p := &pairs{t: t}
 	defer p.discard()
 	rapid.Check(t, func(rt *rapid.T) {

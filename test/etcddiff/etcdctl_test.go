@@ -17,6 +17,7 @@ import (
 
 // TestEtcdctl uses the server as people do first.
 func TestEtcdctl(t *testing.T) {
+	t.Parallel()
 	ctl := etcdctl(t, subjectFor(t).access)
 	watch := ctl(t.Context(), "watch", "--prefix", "greeting")
 	events, err := watch.StdoutPipe()
@@ -59,6 +60,7 @@ func TestEtcdctl(t *testing.T) {
 
 // TestEtcdctlMaintenance uses the server as an operator does.
 func TestEtcdctlMaintenance(t *testing.T) {
+	t.Parallel()
 	ctl := etcdctl(t, subjectFor(t).access)
 	expect(t, ctl(t.Context(), "put", "greeting", "hello"), "OK")
 	file := filepath.Join(t.TempDir(), "snapshot.db")
@@ -78,6 +80,7 @@ func TestEtcdctlMaintenance(t *testing.T) {
 
 // TestEtcdctlLocks: etcdctl writes its keys for locks and elections by itself, and shares them with the Lock and Election services.
 func TestEtcdctlLocks(t *testing.T) {
+	t.Parallel()
 	s := subjectFor(t)
 	ctl := etcdctl(t, s.access)
 	// hold runs a command that says what it holds, and ends it by the function it returns.

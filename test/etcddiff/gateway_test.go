@@ -73,13 +73,19 @@ func TestSameGateway(t *testing.T) {
 		{"lease/revoke", `{"ID":"7"}`},
 	} {
 		want, got := post(t, etcd, step.path, step.body), post(t, subject, step.path, step.body)
+		if step.path == "lease/timetolive" {
+			want, got = secondsLeft.ReplaceAllString(want, "TTL"), secondsLeft.ReplaceAllString(got, "TTL")
+		}
 		if want != got {
 			t.Errorf("%s %s\n  etcd:    %s\n  subject: %s", step.path, step.body, want, got)
 		}
 	}
 }
 
-var differing = regexp.MustCompile(`"(cluster_id|member_id|raft_term|revision|rev|[a-z]+_revision)":"\d+",?`)
+var (
+	differing   = regexp.MustCompile(`"(cluster_id|member_id|raft_term|revision|rev|[a-z]+_revision)":"\d+",?`)
+	secondsLeft = regexp.MustCompile(`"TTL":"5\d"`)
+)
 
 // post returns the answer's status and its JSON, with fields in order.
 func post(t *testing.T, s *server, path, body string) string {

@@ -45,6 +45,7 @@ var (
 
 // TestSameLeases compares leases with their ids, and the keys that go with them. Revisions are left out: a lease has one of its own.
 func TestSameLeases(t *testing.T) {
+	t.Parallel()
 	p := &pairs{t: t}
 	defer p.discard()
 	rapid.Check(t, func(rt *rapid.T) {

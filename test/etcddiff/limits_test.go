@@ -9,6 +9,7 @@ import (
 
 // TestSameLimits has what is too large for random cases.
 func TestSameLimits(t *testing.T) {
+	t.Parallel()
 	s := newPair(t)
 	large := bytes.Repeat([]byte("x"), 1_500_000)
 	var compares []*pb.Compare

@@ -1,7 +1,9 @@
 package etcddiff
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -33,6 +35,7 @@ func (p place) normalize(resp any) {
 		p.header(r.Header)
 	case *pb.LeaseTimeToLiveResponse:
 		p.header(r.Header)
+		slices.SortFunc(r.Keys, bytes.Compare) // etcd lists them in the order of a map
 	case *pb.LeaseLeasesResponse:
 		p.header(r.Header)
 	}

@@ -102,6 +102,7 @@ var (
 // TestSameUsers compares what users may do, and what is said to who may not. Each case begins with the users root, who has that role,
 // joe, who has r, and eve, and with Auth on.
 func TestSameUsers(t *testing.T) {
+	t.Parallel()
 	p := &pairs{t: t, flags: []string{"-like-etcd"}}
 	defer p.discard()
 	rapid.Check(t, func(rt *rapid.T) {
