@@ -62,10 +62,11 @@ type ChunkBuffer struct {
 	ThresholdAgeMinutes int
 }
 
-// Durability says what a node that is alone may lose.
+// Durability says how often writes are committed, and what a node that is alone may lose.
 type Durability struct {
 	Window          time.Duration // 0: nothing
 	AcceptLossAfter time.Duration // 0: an operator accepts the loss
+	CommitInterval  time.Duration // 0: as soon as they come
 }
 
 // Snapshot says when the compactor writes one, and what it keeps. A threshold of 0 is off.

@@ -52,6 +52,8 @@ var fields = []field{
 		"How much a node that is alone may lose with its disk: it acknowledges writes at once and uploads them within this time, which saves most requests. \"0\": nothing, each write is in object storage first."),
 	optional("durability.accept_loss_after", func(c *Cluster) *time.Duration { return &c.Durability.AcceptLossAfter }, 0, duration(10*time.Second, 30*24*time.Hour, true),
 		"How long a node with a durability.window must be gone until others go on without its disk, giving up what only that has. \"0\": until an operator runs netsyctl cluster recover."),
+	optional("durability.commit_interval", func(c *Cluster) *time.Duration { return &c.Durability.CommitInterval }, 0, duration(time.Millisecond, 250*time.Millisecond, true),
+		"The least time between two commits. Writes wait up to this long for their answer and share one sync, which spares flash memory. \"0\": they are committed at once."),
 
 	optional("snapshot.threshold_records", func(c *Cluster) *int { return &c.Snapshot.ThresholdRecords }, 10000, integer(0, 1<<30),
 		"Records beyond the newest snapshot at which another is written, if they are a quarter of its size. 0: off."),

@@ -145,6 +145,7 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 		Quorum:           d.Cluster.Replication.Quorum, QuorumTimeout: d.Cluster.Replication.QuorumTimeout,
 		FlushBytes:         d.Cluster.Replication.ChunkBuffer.ThresholdSizeMB << 20,
 		Window:             primary.Window{Loss: d.Cluster.Durability.Window, AcceptLossAfter: d.Cluster.Durability.AcceptLossAfter},
+		CommitInterval:     d.Cluster.Durability.CommitInterval,
 		Quota:              int64(d.Cluster.QuotaMB) << 20,
 		FlushAge:           time.Duration(d.Cluster.Replication.ChunkBuffer.ThresholdAgeMinutes) * time.Minute,
 		CompactionInterval: interval, CompactionWindow: retention, ProgressInterval: progressInterval,

@@ -121,7 +121,7 @@ func (n *Node) startReign(ctx context.Context, epoch record.Epoch) (*primary.Rei
 	cfg := primary.Config{
 		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Hub: n.hub, Office: office{n, epoch},
 		Epoch: epoch, Self: n.ref(), Loaded: n.ahead,
-		Quorum: n.o.Quorum, QuorumTimeout: n.o.QuorumTimeout, FlushBytes: n.o.FlushBytes, FlushAge: n.o.FlushAge, Quota: n.o.Quota, Window: n.o.Window,
+		Quorum: n.o.Quorum, QuorumTimeout: n.o.QuorumTimeout, FlushBytes: n.o.FlushBytes, FlushAge: n.o.FlushAge, Quota: n.o.Quota, Window: n.o.Window, CommitInterval: n.o.CommitInterval,
 		Alone:             n.alone,
 		HeartbeatInterval: n.o.HeartbeatInterval, DegradationCount: n.o.DegradationCount,
 		CompactionInterval: n.o.CompactionInterval, CompactionWindow: n.o.CompactionWindow,

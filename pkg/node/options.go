@@ -63,6 +63,7 @@ type Options struct {
 	FlushBytes         int
 	FlushAge           time.Duration
 	Window             primary.Window
+	CommitInterval     time.Duration
 	Quota              int64         // bytes that the Primary's data may take; 0: any number
 	CompactionInterval time.Duration // 0: never by itself
 	CompactionWindow   time.Duration

@@ -72,6 +72,8 @@ type Config struct {
 	// majority of the voters; 0: none ever, all commits go through object storage.
 	Quorum        int
 	QuorumTimeout time.Duration // how long a batch waits for receipts before it goes to the object log
+	// CommitInterval is the least time between two batches with records, unless the second is full.
+	CommitInterval time.Duration
 
 	// Committed records go to the object log once they have FlushBytes, or are
 	// FlushAge old. Once MaxUnlogged bytes wait for it, puts are refused.

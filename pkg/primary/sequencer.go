@@ -71,22 +71,29 @@ func (r *Reign) sequence(ctx context.Context, w *mvcc.Working) {
 			}
 		}
 	}()
+	var pause <-chan time.Time // until the commit interval has passed; nil after that
 	for {
 		r.drain(b, w)
 		in, ready := r.queue, r.ready
 		if b.full() {
 			in = nil
 		}
-		if b.empty() || !b.full() && !worthHandingOver(len(b.proposals), int(r.underWay.Load())) {
+		early := pause != nil && len(b.records) > 0
+		if b.empty() || !b.full() && (early || !worthHandingOver(len(b.proposals), int(r.underWay.Load()))) {
 			ready = nil
 		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-r.eased:
+		case <-pause:
+			pause = nil
 		case p := <-in:
 			r.evaluate(b, p, w)
 		case <-ready:
+			if r.cfg.CommitInterval > 0 && len(b.records) > 0 {
+				pause = time.After(r.cfg.CommitInterval)
+			}
 			b.snapshot = w.Snapshot()
 			r.underWay.Add(int64(len(b.proposals)))
 			r.batches <- b

@@ -2,7 +2,11 @@ package primary
 
 import (
 	"math/bits"
+	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 // TestFewBatchesUnderWay: of n writers that come one by one, while nothing is released, the
@@ -20,4 +24,41 @@ func TestFewBatchesUnderWay(t *testing.T) {
 			t.Fatalf("%d writers: %d batches of %d under way, %d wait", n, batches, underWay, gathered)
 		}
 	}
+}
+
+func TestCommitInterval(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const ms = time.Millisecond
+		m := newWorld(t).machine("p")
+		m.tune = func(c *Config) { c.CommitInterval = 100 * ms }
+		m.mustStart()
+		time.Sleep(time.Second)
+		chunks, begun := m.chunks(), time.Now()
+		var clients sync.WaitGroup
+		for _, c := range []struct {
+			what           string
+			key            string
+			size           int
+			sent, answered time.Duration
+		}{
+			{"the first", "a", 1, 0, 0},
+			{"one that changes nothing", "a", 1, 10 * ms, 10 * ms},
+			{"the next", "b", 1, 20 * ms, 100 * ms},
+			{"another in the interval", "c", 1, 90 * ms, 100 * ms},
+			{"one that fills a batch", "d", maxBatchBytes, 110 * ms, 110 * ms},
+			{"one after a quiet time", "e", 1, 250 * ms, 250 * ms},
+		} {
+			clients.Go(func() {
+				time.Sleep(c.sent)
+				_, err := m.reign.Txn(t.Context(), createTxn(c.key, strings.Repeat("v", c.size)))
+				if at := time.Since(begun); err != nil || at != c.answered {
+					t.Errorf("%s: answered at %v, want %v; error %v", c.what, at, c.answered, err)
+				}
+			})
+		}
+		clients.Wait()
+		if n := chunks(); n != 4 {
+			t.Errorf("%d commits, want 4", n)
+		}
+	})
 }

@@ -23,7 +23,8 @@ type storage struct {
 	env     []string
 	server  int    // the S3 server's process; 0: there is none
 	bucket  string // its directory for the bucket
-	window  string // durability.window; empty: none
+
+	durability map[string]any // that section of the cluster file; nil: none
 }
 
 // inDirectory keeps the objects in the target's directory.
@@ -67,8 +68,8 @@ func netsyNodes(n int, in func(ctx context.Context, b *builds, dir string) (stor
 			return nil, err
 		}
 		settings := map[string]any{"cluster_id": benchCluster, "storage": s.section, "etcd_api": "etcd"}
-		if s.window != "" {
-			settings["durability"] = map[string]any{"window": s.window}
+		if s.durability != nil {
+			settings["durability"] = s.durability
 		}
 		config, err := json.Marshal(settings)
 		if err != nil {

@@ -27,13 +27,18 @@ func (r *wearResult) perByte() float64 {
 	return float64(r.Disk) / float64(max(1, r.User)) / float64(max(1, r.Members))
 }
 
-// windowed is measured for wear alone: it promises less than the others, so its speed would compare with nothing.
-var windowed = kind{"netsy-window", "etcd", "Netsy, one node on an S3 server with a loss window of 5 s", netsyNodes(1, withWindow), here}
+// windowed are measured for wear alone: they promise less than the others, so their speed would compare with nothing.
+var windowed = []kind{
+	{"netsy-window", "etcd", "Netsy, one node on an S3 server with a loss window of 5 s", netsyNodes(1, withWindow("0")), here},
+	{"netsy-flash", "etcd", "the same with a commit interval of 100 ms", netsyNodes(1, withWindow("100ms")), here},
+}
 
-func withWindow(ctx context.Context, b *builds, dir string) (storage, error) {
-	s, err := onS3(ctx, b, dir)
-	s.window = "5s"
-	return s, err
+func withWindow(commitInterval string) func(context.Context, *builds, string) (storage, error) {
+	return func(ctx context.Context, b *builds, dir string) (storage, error) {
+		s, err := onS3(ctx, b, dir)
+		s.durability = map[string]any{"window": "5s", "commit_interval": commitInterval}
+		return s, err
+	}
 }
 
 // measureWear lets each server have a steady small load, as on a machine at the edge.
@@ -41,7 +46,7 @@ func measureWear(ctx context.Context, b *builds, o options, r *results) error {
 	if o.wearDir == "" {
 		return errors.New("wear counts all that a disk writes: -wear-dir must name a directory on a disk that nothing else uses")
 	}
-	for _, k := range append(o.kinds(), windowed) {
+	for _, k := range append(o.kinds(), windowed...) {
 		if k.name == noopName {
 			continue
 		}

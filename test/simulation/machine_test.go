@@ -159,7 +159,7 @@ func (m *machine) runNode(ctx context.Context, p *party) error {
 	n, err := node.New(ctx, node.Options{
 		ClusterID: clusterID, NodeID: m.name, Version: "simulation", DataDir: m.dir, ValueCache: m.w.swarm.ValueCache, Store: m.w.bucket.of(p), Profile: s.API,
 		AdvertiseClient: []string{"https://" + m.name + ":2378"}, AdvertisePeer: []string{"https://" + m.name + peerPort},
-		Peers: dialer{p}, Quorum: s.Quorum, QuorumTimeout: s.QuorumTimeout, FlushAge: s.FlushAge, FlushBytes: s.FlushBytes, Window: primary.Window{Loss: s.Window},
+		Peers: dialer{p}, Quorum: s.Quorum, QuorumTimeout: s.QuorumTimeout, FlushAge: s.FlushAge, FlushBytes: s.FlushBytes, Window: primary.Window{Loss: s.Window}, CommitInterval: s.CommitInterval,
 		HeartbeatInterval: s.Heartbeat, CompactionInterval: s.Compaction, CompactionWindow: s.Compaction, ProgressInterval: s.Progress,
 		Logger: m.w.log.Named(m.name),
 	})

@@ -35,6 +35,7 @@ type swarm struct {
 
 	Heartbeat, QuorumTimeout, FlushAge, PriorTimeout, Lease, Deregistration, Compaction, Progress time.Duration
 	FlushBytes                                                                                    int
+	CommitInterval                                                                                time.Duration
 	Window                                                                                        time.Duration // that a lone node may lose with its disk, which no fault takes from it then
 	ValueCache                                                                                    int64         // room for all values, for a few, for none
 }
@@ -58,6 +59,7 @@ func newSwarm(seed uint64, duration time.Duration) swarm {
 	}
 	s.OneWriteASecond = newRand(seed, "throttled").IntN(4) == 0
 	s.Window = []time.Duration{0, 0, time.Second, 5 * time.Second}[newRand(seed, "window").IntN(4)]
+	s.CommitInterval = []time.Duration{0, 0, 0, 0, 20 * time.Millisecond, 250 * time.Millisecond}[newRand(seed, "commit interval").IntN(6)]
 	s.API = []etcdapi.Profile{etcdapi.ProfileKubernetes, etcdapi.ProfileEtcd}[newRand(seed, "api").IntN(2)]
 	s.ValueCache = []int64{0, 1 << 10, 1}[newRand(seed, "values").IntN(3)]
 	if rng.IntN(2) == 0 {
@@ -92,6 +94,6 @@ func (s swarm) String() string {
 	for _, k := range s.Kinds {
 		kinds = append(kinds, string(k))
 	}
-	return fmt.Sprintf("%d nodes (%d more may join), %d electors, quorum %d, %d clients of API %s, read lease %v, flush %v, loss window %v, value cache %d, network %v, store %v (one write a second: %v) rates %+v, snapshots %+v, faults: %s",
-		s.Nodes, s.Spare, s.Electors, s.Quorum, s.Clients, s.API, s.Lease, s.FlushAge, s.Window, s.ValueCache, s.Network, s.Store, s.OneWriteASecond, s.Rates, s.Snapshots, strings.Join(kinds, ", "))
+	return fmt.Sprintf("%d nodes (%d more may join), %d electors, quorum %d, %d clients of API %s, read lease %v, flush %v, loss window %v, commit interval %v, value cache %d, network %v, store %v (one write a second: %v) rates %+v, snapshots %+v, faults: %s",
+		s.Nodes, s.Spare, s.Electors, s.Quorum, s.Clients, s.API, s.Lease, s.FlushAge, s.Window, s.CommitInterval, s.ValueCache, s.Network, s.Store, s.OneWriteASecond, s.Rates, s.Snapshots, strings.Join(kinds, ", "))
 }
