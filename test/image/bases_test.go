@@ -49,7 +49,7 @@ func bases(t *testing.T, s *store) []string {
 
 	goroot := strings.TrimSpace(run(t, "go", "env", "GOROOT"))
 	s.commit(t, "golang", []copied{{root, "/"}, {goroot, "/usr/local/go"}},
-		"--env", "PATH=/usr/local/go/bin:/usr/sbin:/usr/bin:/sbin:/bin", "--env", "GOTOOLCHAIN=local",
+		"--env", "PATH=/usr/local/go/bin:/usr/sbin:/usr/bin:/sbin:/bin", "--env", "GOTOOLCHAIN=local", "--env", "GOCACHE="+compiled,
 		// Modules that this machine has needn't be fetched; go.sum says whether they are the right ones.
 		"--env", "GOPROXY=file://"+modules+","+strings.TrimSpace(run(t, "go", "env", "GOPROXY")), "--env", "GONOSUMDB=*")
 

@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	version = "v9.8.7"
-	modules = "/modules" // where the build sees this machine's module cache
+	version  = "v9.8.7"
+	modules  = "/modules"  // where the build sees this machine's module cache
+	compiled = "/compiled" // and its build cache, which has what the packages were built from
 )
 
 var programs = []string{"netsy-node", "netsy-elector", "netsy-compactor", "netsyctl"}
@@ -37,7 +38,8 @@ func TestImage(t *testing.T) {
 func (s *store) build(t *testing.T, name string, buildArgs []string, flags ...string) {
 	t.Helper()
 	cache := filepath.Join(strings.TrimSpace(run(t, "go", "env", "GOMODCACHE")), "cache/download")
-	args := []string{"build", "--isolation=chroot", "--layers", "--pull-never", "--volume", cache + ":" + modules + ":ro", "--file", "../../deploy/container/Containerfile",
+	args := []string{"build", "--isolation=chroot", "--layers", "--pull-never", "--volume", cache + ":" + modules + ":ro",
+		"--volume", strings.TrimSpace(run(t, "go", "env", "GOCACHE")) + ":" + compiled, "--file", "../../deploy/container/Containerfile",
 		"--ignorefile", "../../deploy/container/Containerfile.dockerignore", "--build-arg", "VERSION=" + version, "--tag", "localhost/" + name}
 	for _, a := range buildArgs {
 		args = append(args, "--build-arg", a)
