@@ -53,6 +53,9 @@ func TestScenariosNameTests(t *testing.T) {
 	have := map[string]bool{} // dir/TestName
 	decl := regexp.MustCompile(`(?m)^func (Test\w+)\(`)
 	err := filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
+		if path == filepath.Join("..", "bin") { // other targets may be installing into it
+			return fs.SkipDir
+		}
 		if err != nil || !strings.HasSuffix(path, "_test.go") {
 			return err
 		}

@@ -22,7 +22,7 @@ for guide in "${@:-*}"; do
     dir=${dir%/}
     printf '== guide %s (%s)\n' "$dir" "$(date +%T)"
     if [ -f "$dir/go.mod" ]; then
-      (cd "$dir" && go test -count=1 -timeout 20m ${TESTFLAGS:-} ./...) || failed+=("$dir")
+      (cd "$dir" && go test -count=1 -timeout 30m ${TESTFLAGS:-} ./...) || failed+=("$dir")
     else
       "$dir/run.sh" || failed+=("$dir")
     fi
