@@ -33,7 +33,7 @@ dev: build ## Run a local cluster until Ctrl-C (DIR=dev-data).
 
 .PHONY: test
 test: ## Run the quick tests: units, a whole cluster of processes, etcd beside Netsy. The other targets have the long ones.
-	go test -short $(PACKAGES_AT_ONCE) $(RACE) $(TESTFLAGS) ./...
+	go test -short $(PACKAGES_AT_ONCE) $(RACE) $(TESTFLAGS) ./test/process ./pkg/... ./internal/... ./docs
 	cd test/etcddiff && go test -short $(RACE) $(TESTFLAGS) ./...
 
 .PHONY: test-unit
@@ -42,7 +42,7 @@ test-unit: ## Run all tests of the main module, also the long ones (RACE=-race f
 
 .PHONY: test-long
 test-long: ## Run the longest of the tests that -short leaves out: simulated clusters, elections among kills, processes.
-	go test $(RACE) $(TESTFLAGS) ./test/process ./test/simulation ./pkg/compactor ./pkg/datafile ./pkg/elector ./pkg/etcdapi ./pkg/leaderlock ./pkg/mvcc
+	go test $(RACE) $(TESTFLAGS) ./test/process ./test/released ./test/simulation ./pkg/compactor ./pkg/datafile ./pkg/elector ./pkg/etcdapi ./pkg/leaderlock ./pkg/mvcc
 
 .PHONY: test-objectstore
 test-objectstore: ## Run the object-store suite against real S3 and GCS servers.

@@ -102,6 +102,9 @@ var (
 // TestSameUsers compares what users may do, and what is said to who may not. Each case begins with the users root, who has that role,
 // joe, who has r, and eve, and with Auth on.
 func TestSameUsers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("each case hashes passwords")
+	}
 	t.Parallel()
 	p := &pairs{t: t, flags: []string{"-like-etcd"}}
 	defer p.discard()
