@@ -11,8 +11,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/verify"
 )
 
-// patience bounds reading a test's bucket; it takes milliseconds.
-const patience = time.Minute
+// patience bounds reading a test's bucket. Most take milliseconds, that of an hour's storm takes minutes.
+const patience = 15 * time.Minute
 
 // Faults returns what is wrong with the bucket: errors and warnings, or why it couldn't be
 // read. Nothing should be writing to it any more.
