@@ -25,6 +25,9 @@ var unseen = map[string]bool{
 	"netsy_identity_refusals_total": true, // nobody is refused
 	"netsy_objectlog_retries_total": true, // a directory never fails
 	"netsy_compactor_freed_total":   true, // what is superseded is kept for a while
+
+	"netsy_primary_tenant_in_use_bytes": true, // no role has a quota
+	"netsy_primary_tenant_quota_bytes":  true,
 }
 
 // mayBeEmpty are queries that have no answer while all is well, by what they ask for.
