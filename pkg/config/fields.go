@@ -53,7 +53,7 @@ var fields = []field{
 	optional("durability.accept_loss_after", func(c *Cluster) *time.Duration { return &c.Durability.AcceptLossAfter }, 0, duration(10*time.Second, 30*24*time.Hour, true),
 		"How long a node with a durability.window must be gone until others go on without its disk, giving up what only that has. \"0\": until an operator runs netsyctl cluster recover."),
 	optional("durability.commit_interval", func(c *Cluster) *time.Duration { return &c.Durability.CommitInterval }, 0, duration(time.Millisecond, 250*time.Millisecond, true),
-		"The least time between two commits. Writes wait up to this long for their answer and share one sync, which spares flash memory. \"0\": they are committed at once."),
+		"Writes wait up to this long to share one commit and one sync, which spares flash memory. \"0\": they are committed at once."),
 
 	optional("snapshot.threshold_records", func(c *Cluster) *int { return &c.Snapshot.ThresholdRecords }, 10000, integer(0, 1<<30),
 		"Records beyond the newest snapshot at which another is written, if they are a quarter of its size. 0: off."),
@@ -82,6 +82,6 @@ var sections = map[string]string{
 	"elector":                  "How the Primary is chosen.",
 	"replication":              "How writes become durable.",
 	"replication.chunk_buffer": "When writes that voters acknowledged go to object storage.",
-	"durability":               "What a node that is alone may lose.",
+	"durability":               "How often writes are committed, and what a node that is alone may lose.",
 	"snapshot":                 "When the compactor merges the log into a snapshot, and what it keeps.",
 }
