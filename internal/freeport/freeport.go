@@ -13,32 +13,36 @@ import (
 // connections, so that nobody takes a node's port while it is down.
 const lowestPort, highestPort = 12000, 32000
 
-var ports = struct {
-	mu   sync.Mutex
-	used map[int]bool
-}{used: map[int]bool{}}
+// A process claims an even port by listening on the next one until it exits. That keeps the tests of
+// other packages away from it, which run at the same time in other processes.
+var claims struct {
+	sync.Mutex
+	held []net.Listener // the garbage collector would close them
+}
 
 // Addr returns a loopback address that is the caller's for the whole run.
 func Addr(t testing.TB) string {
 	t.Helper()
-	ports.mu.Lock()
-	defer ports.mu.Unlock()
 	for range 1000 {
-		port := lowestPort + rand.IntN(highestPort-lowestPort)
-		if ports.used[port] {
-			continue
+		if port := lowestPort + 2*rand.IntN((highestPort-lowestPort)/2); claim(port) {
+			return loopback(port)
 		}
-		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-		l, err := net.Listen("tcp", addr)
-		if err != nil {
-			continue
-		}
-		if err := l.Close(); err != nil {
-			t.Fatal(err)
-		}
-		ports.used[port] = true
-		return addr
 	}
 	t.Fatal("no free port")
 	return ""
 }
+
+// claim reports whether the port was neither claimed nor in use.
+func claim(port int) bool {
+	next, err := net.Listen("tcp", loopback(port+1))
+	if err != nil {
+		return false
+	}
+	claims.Lock()
+	claims.held = append(claims.held, next)
+	claims.Unlock()
+	l, err := net.Listen("tcp", loopback(port))
+	return err == nil && l.Close() == nil
+}
+
+func loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/freeport"
 	"github.com/netsy-io/netsy/pkg/clusterview"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -112,10 +113,7 @@ func (l *lab) path(name string) string { return filepath.Join(l.dir, name) }
 func (l *lab) register(id string) *labNode {
 	l.t.Helper()
 	mustRun(l.t, "cert", "node", "--dir", l.dir, "--ip", "127.0.0.1", id)
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	l.must(err)
-	n := &labNode{ref: registry.NodeRef{NodeID: id, Incarnation: "i-" + id}, addr: ln.Addr().String()}
-	l.must(ln.Close())
+	n := &labNode{ref: registry.NodeRef{NodeID: id, Incarnation: "i-" + id}, addr: freeport.Addr(l.t)}
 	l.nodes[id] = n
 	for starts := range int64(2) {
 		l.must(l.reg.RegisterNode(l.t.Context(), registry.Node{NodeID: id, Incarnation: n.ref.Incarnation, StartCount: starts + 1, Version: "v1",

@@ -9,29 +9,30 @@ import (
 	"sync"
 )
 
-// Ports are taken from below the range that the kernel gives to outgoing connections, so that
-// nobody takes a process's port while it is down.
+// Ports are taken and claimed as by internal/freeport, whose module this one doesn't require.
 const lowestPort, highestPort = 12000, 32000
 
-var ports = struct {
-	mu   sync.Mutex
-	used map[int]bool
-}{used: map[int]bool{}}
+var claims struct {
+	sync.Mutex
+	held []net.Listener
+}
 
 // freePorts returns loopback addresses that are the caller's for the whole run. Processes keep
 // theirs when they start again.
 func freePorts(n int) ([]string, error) {
-	ports.mu.Lock()
-	defer ports.mu.Unlock()
+	claims.Lock()
+	defer claims.Unlock()
 	var addresses []string
 	for range 100 * n {
 		if len(addresses) == n {
 			return addresses, nil
 		}
-		port := lowestPort + rand.IntN(highestPort-lowestPort)
-		if ports.used[port] {
+		port := lowestPort + 2*rand.IntN((highestPort-lowestPort)/2)
+		next, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port+1)))
+		if err != nil {
 			continue
 		}
+		claims.held = append(claims.held, next)
 		address := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
 		l, err := net.Listen("tcp", address)
 		if err != nil {
@@ -40,7 +41,6 @@ func freePorts(n int) ([]string, error) {
 		if err := l.Close(); err != nil {
 			return nil, fmt.Errorf("try a port: %w", err)
 		}
-		ports.used[port] = true
 		addresses = append(addresses, address)
 	}
 	return nil, errors.New("no free ports")
