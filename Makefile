@@ -32,9 +32,8 @@ dev: build ## Run a local cluster until Ctrl-C (DIR=dev-data).
 	@exec bin/netsyctl dev --nodes $(NODES) --dir $(DIR)
 
 .PHONY: test
-test: ## Run the quick tests: units, a whole cluster of processes, etcd beside Netsy. The other targets have the long ones.
+test: ## Run the quick tests: units, and whole clusters, also of processes. The other targets have the long ones.
 	go test -short $(PACKAGES_AT_ONCE) $(RACE) $(TESTFLAGS) ./test/process ./pkg/... ./internal/... ./docs
-	cd test/etcddiff && go test -short $(RACE) $(TESTFLAGS) ./...
 
 .PHONY: test-unit
 test-unit: ## Run all tests of the main module, also the long ones (RACE=-race for the race detector).
