@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -27,8 +28,8 @@ var ErrWentOn = errors.New("etcdsnap: the server went on")
 
 // Fetch reads all keys of a running server that speaks etcd's API, as they are at one revision, into a File like that of
 // an etcd that has just been compacted. Any such server will do: of the API it needs Range, and LeaseTimeToLive where
-// leases have ids of their own. Unless the revision was asked for, the error is ErrWentOn if the server has a later one
-// at the end.
+// leases have ids of their own. Unless the revision was asked for, the error is ErrWentOn if anything but the expiry of
+// leases has changed the server's keys by the end.
 func Fetch(ctx context.Context, conn *grpc.ClientConn, o FetchOptions) (_ *File, err error) {
 	tmp, err := os.CreateTemp(o.Dir, "netsy-import-")
 	if err != nil {
@@ -42,7 +43,7 @@ func Fetch(ctx context.Context, conn *grpc.ClientConn, o FetchOptions) (_ *File,
 	if err != nil {
 		return nil, err
 	}
-	f := &fetch{kv: pb.NewKVClient(conn), lease: pb.NewLeaseClient(conn), db: db, o: o, revision: o.Revision, held: map[int64][]byte{}}
+	f := &fetch{kv: pb.NewKVClient(conn), lease: pb.NewLeaseClient(conn), watch: pb.NewWatchClient(conn), db: db, o: o, revision: o.Revision, held: map[int64][]byte{}}
 	if err := errors.Join(f.all(ctx), db.close()); err != nil {
 		return nil, err
 	}
@@ -58,6 +59,7 @@ func Fetch(ctx context.Context, conn *grpc.ClientConn, o FetchOptions) (_ *File,
 type fetch struct {
 	kv       pb.KVClient
 	lease    pb.LeaseClient
+	watch    pb.WatchClient
 	db       *newDB
 	o        FetchOptions
 	revision record.Revision
@@ -85,7 +87,7 @@ func (f *fetch) all(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("etcdsnap: reading the server's revision: %w", err)
 		}
-		if now := record.Revision(resp.Header.Revision); now != f.revision {
+		if now := record.Revision(resp.Header.Revision); now < f.revision || now > f.revision && !f.onlyExpired(ctx, now, leases) {
 			return fmt.Errorf("%w, from revision %d to %d, while it was read", ErrWentOn, f.revision, now)
 		}
 	}
@@ -182,4 +184,46 @@ func (f *fetch) ended(ctx context.Context, key []byte) (bool, error) {
 		return false, fmt.Errorf("etcdsnap: reading key %q: %w", key, err)
 	}
 	return len(resp.Kvs) == 0 || record.Revision(resp.Kvs[0].ModRevision) > f.revision, nil
+}
+
+// eventsTimeout bounds the wait for a revision's events: some servers have revisions without any.
+const eventsTimeout = 10 * time.Second
+
+// onlyExpired reports whether all revisions up to now are known to come from leases that ended, and leaves those a last
+// second in left. A Kubernetes that has been stopped has such revisions for another hour, as its events expire.
+func (f *fetch) onlyExpired(ctx context.Context, now record.Revision, left map[int64]int64) bool {
+	ctx, cancel := context.WithTimeout(ctx, eventsTimeout)
+	defer cancel()
+	all := &pb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: int64(f.revision) + 1, PrevKv: true}
+	if f.kine {
+		all.Key, all.RangeEnd = []byte("/"), []byte("0")
+	}
+	stream, err := f.watch.Watch(ctx)
+	if err != nil || stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: all}}) != nil {
+		return false
+	}
+	leases := map[int64]bool{}
+	for seen := f.revision; seen < now; {
+		resp, err := stream.Recv()
+		if err != nil || resp.Canceled {
+			return false
+		}
+		for _, ev := range resp.Events {
+			if ev.Type != mvccpb.DELETE || ev.PrevKv == nil || ev.PrevKv.Lease == 0 {
+				return false
+			}
+			leases[ev.PrevKv.Lease], seen = true, record.Revision(ev.Kv.ModRevision)
+		}
+	}
+	if f.kine { // its keys expire one by one, and it can't be asked: they expire again after the import
+		return true
+	}
+	for id := range leases {
+		resp, err := f.lease.LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{ID: id})
+		if err != nil || resp.TTL > 0 { // a client deleted the key
+			return false
+		}
+		left[id] = 1
+	}
+	return true
 }
