@@ -192,9 +192,9 @@ const eventsTimeout = 10 * time.Second
 // onlyExpired reports whether all revisions up to now are known to come from leases that ended, and leaves those a last
 // second in left. A Kubernetes that has been stopped has such revisions for another hour, as its events expire.
 func (f *fetch) onlyExpired(ctx context.Context, now record.Revision, left map[int64]int64) bool {
-	ctx, cancel := context.WithTimeout(ctx, eventsTimeout)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	all := &pb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: int64(f.revision) + 1, PrevKv: true}
+	all := &pb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: int64(f.revision) + 1}
 	if f.kine {
 		all.Key, all.RangeEnd = []byte("/"), []byte("0")
 	}
@@ -204,15 +204,19 @@ func (f *fetch) onlyExpired(ctx context.Context, now record.Revision, left map[i
 	}
 	leases := map[int64]bool{}
 	for seen := f.revision; seen < now; {
+		late := time.AfterFunc(eventsTimeout, cancel)
 		resp, err := stream.Recv()
+		late.Stop()
 		if err != nil || resp.Canceled {
 			return false
 		}
 		for _, ev := range resp.Events {
-			if ev.Type != mvccpb.DELETE || ev.PrevKv == nil || ev.PrevKv.Lease == 0 {
+			// Not from the event's previous value: kine's has no lease.
+			was, err := f.kv.Range(ctx, &pb.RangeRequest{Key: ev.Kv.Key, Revision: int64(f.revision)})
+			if err != nil || ev.Type != mvccpb.DELETE || len(was.Kvs) == 0 || was.Kvs[0].Lease == 0 {
 				return false
 			}
-			leases[ev.PrevKv.Lease], seen = true, record.Revision(ev.Kv.ModRevision)
+			leases[was.Kvs[0].Lease], seen = true, record.Revision(ev.Kv.ModRevision)
 		}
 	}
 	if f.kine { // its keys expire one by one, and it can't be asked: they expire again after the import
