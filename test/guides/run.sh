@@ -6,7 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 missing=()
-for need in ip:iproute2 curl:curl openssl:openssl; do
+for need in ip:iproute2 curl:curl openssl:openssl pgrep:procps; do
   command -v "${need%:*}" > /dev/null || missing+=("${need#*:}")
 done
 if [ ${#missing[@]} -gt 0 ]; then

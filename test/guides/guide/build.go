@@ -41,10 +41,10 @@ func Tools(t *testing.T, packages ...string) string {
 	return bin
 }
 
-// Tool builds one command under a name of its own into the directory bin.
-func Tool(t *testing.T, bin, name, pkg string) {
+// Tool builds a command that the module in a directory requires, under a name of its own, into the directory bin.
+func Tool(t *testing.T, bin, name, module, pkg string) {
 	t.Helper()
-	build(t, ".", "-o", filepath.Join(bin, name), pkg)
+	build(t, module, "-ldflags=-s -w", "-o", filepath.Join(bin, name), pkg)
 }
 
 func build(t *testing.T, dir string, args ...string) {

@@ -31,6 +31,16 @@ type Options struct {
 	Timeout time.Duration
 }
 
+// Script returns a file's text, for Before or After.
+func Script(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
 // Host is a machine of a page. All of them are this one.
 type Host struct{ Name, IP string }
 

@@ -1,11 +1,10 @@
 //go:build linux
 
-// Package k3s runs docs/guides/k3s.md as it is written. k3s itself isn't run: in its place are
+// Package k3s runs docs/guides/k3s.md and move-k3s.md as they are written. k3s itself isn't run: in its place are
 // the library that it uses for its datastore (kine), and kube-apiserver, both unmodified.
 package k3s
 
 import (
-	"os"
 	"testing"
 	"time"
 
@@ -16,16 +15,29 @@ import (
 const root = "../../.."
 
 func TestK3s(t *testing.T) {
-	after, err := os.ReadFile("after.sh")
-	if err != nil {
-		t.Fatal(err)
-	}
+	guide.Run(t, guide.Options{
+		Page: root + "/docs/guides/k3s.md", Path: programs(t), Hosts: hosts,
+		Before: guide.ThreeNodes + guide.Script(t, "apiserver.sh"), After: guide.Script(t, "after.sh"), Timeout: 10 * time.Minute,
+	})
+}
+
+func TestMove(t *testing.T) {
+	kine := t.TempDir()
+	guide.Tool(t, kine, "kine", root+"/test/bench/kine", "github.com/k3s-io/kine")
+	guide.Run(t, guide.Options{
+		Page: root + "/docs/guides/move-k3s.md", Path: append(programs(t), kine), Hosts: hosts, Own: []string{"/var", "/run"},
+		Before: guide.ThreeStoppedNodes + guide.Script(t, "apiserver.sh") + guide.Script(t, "move-before.sh"),
+		After:  "kubectl get secret moved -o yaml | cmp - moved.yaml\nkubectl delete secret moved", Timeout: 10 * time.Minute,
+	})
+}
+
+var hosts = guide.NetsyHosts("server-1.example.com=10.0.0.21")
+
+func programs(t *testing.T) []string {
+	t.Helper()
 	kubernetes, err := upstream.Kubernetes(t.Context(), root+"/test/kubernetes", upstream.DefaultKubernetes, "kubectl", "kube-apiserver")
 	if err != nil {
 		t.Fatal(err)
 	}
-	guide.Run(t, guide.Options{
-		Page: root + "/docs/guides/k3s.md", Path: []string{guide.Netsy(t, root), guide.Tools(t, "./datastore"), kubernetes},
-		Hosts: guide.NetsyHosts("server-1.example.com=10.0.0.21"), Before: guide.ThreeNodes, After: string(after), Timeout: 10 * time.Minute,
-	})
+	return []string{guide.Netsy(t, root), guide.Tools(t, "./datastore"), kubernetes}
 }

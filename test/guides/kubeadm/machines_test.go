@@ -39,6 +39,6 @@ func TestMachines(t *testing.T) {
 		Page: root + "/docs/guides/kubeadm.md", Path: []string{guide.Netsy(t, root), tools}, Own: []string{"/var"},
 		Env:    []string{"MACHINES=" + machines, "CGROUP=" + group},
 		Hosts:  guide.NetsyHosts("k8s.example.com=10.0.0.20", "cp-1=10.0.0.21"),
-		Before: guide.ThreeNodes + read(t, "machines/before.sh"), After: read(t, "machines/after.sh"), Timeout: 15 * time.Minute,
+		Before: guide.ThreeNodes + guide.Script(t, "machines/before.sh"), After: guide.Script(t, "machines/after.sh"), Timeout: 15 * time.Minute,
 	})
 }
