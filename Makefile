@@ -83,10 +83,11 @@ test-diff: ## Compare Netsy with a real etcd, request by request.
 	cd test/etcddiff && go test $(RACE) $(TESTFLAGS) ./...
 
 .PHONY: test-migration
-test-migration: ## Import from real etcds and from kine on three databases, and export to an etcd.
+test-migration: ## Import from real etcds and from kine on three databases, go on with kube-apiserver, and export to an etcd.
 	@{ command -v mariadbd && ls /usr/lib/postgresql/*/bin/postgres; } >/dev/null 2>&1 || ! command -v apt-get >/dev/null || \
 	  { apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -qqy --no-install-recommends postgresql mariadb-server-core mariadb-client-core >/dev/null; }
 	cd test/migration && go test $(RACE) $(TESTFLAGS) ./...
+	cd test/kubernetes && go test -count=1 -timeout 30m -run TestMigrationFromOthers $(TESTFLAGS) .
 
 .PHONY: test-conformance
 test-conformance: ## Run kube-apiserver's own storage suites against Netsy (TARGET=netsy-replica: through a replica).
@@ -99,7 +100,7 @@ test-etcd: ## Run etcd's own tests against Netsy (ETCDFLAGS="-suites common -run
 
 .PHONY: test-kubernetes
 test-kubernetes: ## Run a real kube-apiserver on Netsy, of one node and of three (KUBERNETES=1.34 for the older release).
-	cd test/kubernetes && NETSY_TEST_KUBERNETES=$(KUBERNETES) go test -count=1 -timeout 20m $(TESTFLAGS) ./...
+	cd test/kubernetes && NETSY_TEST_KUBERNETES=$(KUBERNETES) go test -count=1 -timeout 20m -skip TestMigrationFromOthers $(TESTFLAGS) ./...
 
 .PHONY: test-deploy
 test-deploy: ## Check the Helm chart (also by a real kube-apiserver), the container and the compose file.

@@ -1,7 +1,9 @@
 package kubernetes_test
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -94,14 +96,23 @@ func TestMigration(t *testing.T) {
 }
 
 // TestMigrationFromKine moves a Kubernetes whose data is in SQLite, as k3s keeps it. Netsy reads it from the running kine.
-func TestMigrationFromKine(t *testing.T) {
+func TestMigrationFromKine(t *testing.T) { testLiveMigration(t, harness.TargetKine) }
+
+// TestMigrationFromOthers is part of make test-migration, which installs the database servers.
+func TestMigrationFromOthers(t *testing.T) {
+	for _, from := range []string{harness.TargetEtcd35, harness.TargetEtcd36, harness.TargetKinePostgreSQL, harness.TargetKineMariaDB} {
+		t.Run(from, func(t *testing.T) { testLiveMigration(t, from) })
+	}
+}
+
+func testLiveMigration(t *testing.T, from string) {
 	if target != harness.TargetNetsy {
 		t.Skip("it moves to Netsy")
 	}
-	both, err := harness.Build(harness.TargetKine, release)
+	both, err := harness.Build(from, release)
 	check(t, err)
 	both.Node, both.Elector, both.Ctl = binaries.Node, binaries.Elector, binaries.Ctl
-	old := startOn(t, both, harness.TargetKine)
+	old := startOn(t, both, from)
 	ns := old.namespace(t, "moved")
 	maps := old.client.CoreV1().ConfigMaps(ns)
 	for i := range 30 {
@@ -118,11 +129,25 @@ func TestMigrationFromKine(t *testing.T) {
 	last, err := maps.List(t.Context(), metav1.ListOptions{})
 	check(t, err)
 	check(t, old.api.Stop())
+	putLeased(t, old.store, "/registry/lasting", 3600)
+	keys, revision := everyKey(t, old.store)
 
 	moved := prepareOn(t, both, harness.TargetNetsy)
 	importEtcd(t, both, moved.dir, "--from", old.store.Endpoints[0])
 	check(t, old.store.Stop())
 	check(t, moved.store.Start())
+	check(t, moved.store.Nodes[0].Ready(t.Context()))
+	got, next := everyKey(t, moved.store)
+	if next <= revision || len(got) > len(keys) || !got["/registry/lasting"].leased {
+		t.Errorf("%d keys at revision %d became %d keys at %d, the one with a long lease %+v", len(keys), revision, len(got), next, got["/registry/lasting"])
+	}
+	for key, want := range keys {
+		is, there := got[key]
+		want.version = cmp.Or(want.version, is.version) // kine counts none
+		if expired := want.leased && !there; is != want && !expired {
+			t.Errorf("%s is %+v, and was %+v", key, is, want)
+		}
+	}
 	moved.startAPI(t)
 	now, err := moved.client.CoreV1().ConfigMaps(ns).List(t.Context(), metav1.ListOptions{})
 	check(t, err)
@@ -142,6 +167,9 @@ func prepareOn(t *testing.T, b harness.Binaries, target string) *onStore {
 	c := &onStore{dir: t.TempDir()}
 	shape := harness.Shape{Nodes: 1, Electors: 1}
 	store, err := harness.NewStore(t.Context(), b, target, c.dir, "etcd", shape)
+	if errors.Is(err, exec.ErrNotFound) && os.Getenv("CI") == "" {
+		t.Skipf("%v: make test-migration installs it on Debian", err)
+	}
 	check(t, err)
 	api, err := harness.NewAPIServer(b, c.dir, store, harness.Options{EventTTL: eventTTL, CompactionInterval: 0})
 	check(t, err)
@@ -207,6 +235,16 @@ func everyKey(t *testing.T, s *harness.Store) (map[string]stored, int64) {
 		keys[string(kv.Key)] = stored{string(kv.Value), kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease != 0}
 	}
 	return keys, resp.Header.Revision
+}
+
+// putLeased creates a key as kube-apiserver does an event, the only way that kine knows.
+func putLeased(t *testing.T, s *harness.Store, key string, seconds int64) {
+	t.Helper()
+	c := storeClient(t, s)
+	lease, err := c.Grant(t.Context(), seconds)
+	check(t, err)
+	_, err = c.Txn(t.Context()).If(clientv3.Compare(clientv3.ModRevision(key), "=", 0)).Then(clientv3.OpPut(key, "1", clientv3.WithLease(lease.ID))).Commit()
+	check(t, err)
 }
 
 // save does what `etcdctl snapshot save` does; the server sends the hash.

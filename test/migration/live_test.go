@@ -1,13 +1,20 @@
 package migration
 
 import (
+	"context"
+	"errors"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+
+	"github.com/netsy-io/netsy/internal/freeport"
+	"github.com/netsy-io/netsy/pkg/etcdsnap"
+	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
 // TestLive takes over what a running etcd has now, as its user root.
@@ -25,13 +32,19 @@ func startEtcd35(t *testing.T) *clientv3.Client {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building etcd 3.5: %v\n%s", err, out)
 	}
-	client, peer := "http://127.0.0.1:"+freePort(t), "http://127.0.0.1:"+freePort(t)
-	serve(t, nil, filepath.Join(dir, "etcd"), "--data-dir", filepath.Join(dir, "data"), "--unsafe-no-fsync", "--listen-client-urls", client, "--advertise-client-urls", client,
+	client, peer := "http://"+freeport.Addr(t), "http://"+freeport.Addr(t)
+	return serve(t, client, filepath.Join(dir, "etcd"), "--data-dir", filepath.Join(dir, "data"), "--unsafe-no-fsync", "--listen-client-urls", client, "--advertise-client-urls", client,
 		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer)
-	c, err := clientv3.New(clientv3.Config{Endpoints: []string{client}, DialTimeout: patience, Logger: zap.NewNop()})
+}
+
+// serve runs a server until the test ends, and returns a client once it answers.
+func serve(t *testing.T, endpoint, path string, args ...string) *clientv3.Client {
+	t.Helper()
+	proc.Start(t, proc.Config{Name: filepath.Base(path), Binary: path, Args: args, LogFile: filepath.Join(t.TempDir(), "log")})
+	c, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, DialTimeout: patience, Logger: zap.NewNop()})
 	check(t, err)
 	t.Cleanup(func() { c.Close() })
-	awaitPort(t, strings.TrimPrefix(client, "http://127.0.0.1:"))
+	revision(t, c)
 	return c
 }
 
@@ -68,5 +81,52 @@ func live(t *testing.T, version string, e *clientv3.Client) {
 	check(t, err)
 	if got := <-watch; len(got.Events) != 1 || got.Events[0].Kv.ModRevision != put.Header.Revision {
 		t.Errorf("a watch from the import on: %+v", got)
+	}
+}
+
+// TestLiveChanges: a stopped Kubernetes' events go on expiring, which must not fail an import as a client's write does.
+func TestLiveChanges(t *testing.T) {
+	for name, c := range map[string]*clientv3.Client{"etcd": startEtcd(t, t.TempDir()).Client, "kine": startKine(t)} {
+		t.Run(name, func(t *testing.T) {
+			// write returns the revision. kine knows only transactions of this form.
+			write := func(op clientv3.Op, modified int64) int64 {
+				key := string(op.KeyBytes())
+				resp, err := c.Txn(within(t)).If(clientv3.Compare(clientv3.ModRevision(key), "=", modified)).Then(op).Else(clientv3.OpGet(key)).Commit()
+				check(t, err)
+				return resp.Header.Revision
+			}
+			leased := func(key string, seconds int64) int64 {
+				lease, err := c.Grant(within(t), seconds)
+				check(t, err)
+				return write(clientv3.OpPut(key, "1", clientv3.WithLease(lease.ID)), 0)
+			}
+			fetch := func(what string, want error, meanwhile func()) {
+				once := sync.OnceFunc(meanwhile)
+				f, err := etcdsnap.Fetch(within(t), c.ActiveConnection(), etcdsnap.FetchOptions{Dir: t.TempDir(), Progress: func(_, _ int64) { once() }})
+				if err == nil {
+					err = f.Close()
+				}
+				if !errors.Is(err, want) {
+					t.Errorf("%s: %v, want %v", what, err, want)
+				}
+			}
+
+			var created int64
+			fetch("a put", etcdsnap.ErrWentOn, func() { created = write(clientv3.OpPut("/registry/pod", "1"), 0) })
+			fetch("a delete", etcdsnap.ErrWentOn, func() { write(clientv3.OpDelete("/registry/pod"), created) })
+			if name == "etcd" {
+				created = leased("/registry/lock", 3600)
+				fetch("a delete while the lease lasts", etcdsnap.ErrWentOn, func() { write(clientv3.OpDelete("/registry/lock"), created) })
+			}
+			created = leased("/registry/event", 3)
+			fetch("an expiry", nil, func() {
+				proc.Until(t, t.Context(), "the event expires", func(context.Context) error {
+					if revision(t, c) == created {
+						return errors.New("it is still there")
+					}
+					return nil
+				})
+			})
+		})
 	}
 }

@@ -22,7 +22,7 @@ func Build(target, release string) (Binaries, error) {
 	if err != nil {
 		return Binaries{}, err
 	}
-	dir := filepath.Join(cache, "netsy-kubernetes")
+	dir := filepath.Join(cache, "netsy-kubernetes", target)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return Binaries{}, err
 	}
@@ -36,7 +36,11 @@ func Build(target, release string) (Binaries, error) {
 	switch target {
 	case TargetEtcd:
 		builds = []command{{&b.Etcd, ".", "go.etcd.io/etcd/server/v3"}}
-	case TargetKine:
+	case TargetEtcd35:
+		builds = []command{{&b.Etcd, "../migration/testdata/etcd-3.5", "go.etcd.io/etcd/server/v3"}}
+	case TargetEtcd36:
+		builds = []command{{&b.Etcd, "../migration", "go.etcd.io/etcd/server/v3"}}
+	case TargetKine, TargetKinePostgreSQL, TargetKineMariaDB:
 		builds = []command{{&b.Kine, "../bench/kine", "github.com/k3s-io/kine"}}
 	}
 	for _, c := range builds {

@@ -18,6 +18,8 @@ const stopTimeout = 90 * time.Second
 type Process struct {
 	Name, Path, LogPath string
 	Args, Env           []string
+	Dir                 string              // "": the test's
+	User                *syscall.Credential // nil: the test's
 	// DiesOfSignal is for a process that ends a graceful stop by the signal itself, as etcd does.
 	DiesOfSignal bool
 
@@ -32,15 +34,22 @@ func (p *Process) Start() error {
 		return err
 	}
 	defer log.Close()
-	p.cmd = exec.Command(p.Path, p.Args...)
-	p.cmd.Env = append(os.Environ(), p.Env...)
+	p.cmd = p.command()
 	p.cmd.Stdout, p.cmd.Stderr = log, log
 	if err := p.cmd.Start(); err != nil {
+		p.cmd = nil
 		return fmt.Errorf("start %s: %w", p.Name, err)
 	}
 	p.ended = make(chan error, 1)
 	go func(cmd *exec.Cmd, ended chan<- error) { ended <- cmd.Wait() }(p.cmd, p.ended)
 	return nil
+}
+
+func (p *Process) command() *exec.Cmd {
+	cmd := exec.Command(p.Path, p.Args...)
+	cmd.Dir, cmd.Env = p.Dir, append(os.Environ(), p.Env...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: p.User}
+	return cmd
 }
 
 // Running tells whether the process is there.

@@ -14,7 +14,15 @@ import (
 const (
 	TargetNetsy = "netsy"
 	TargetEtcd  = "etcd"
-	TargetKine  = "kine" // of TestMigrationFromKine alone
+)
+
+// Targets that are only moved away from.
+const (
+	TargetEtcd35         = "etcd-3.5"
+	TargetEtcd36         = "etcd-3.6"
+	TargetKine           = "kine-sqlite"
+	TargetKinePostgreSQL = "kine-postgresql"
+	TargetKineMariaDB    = "kine-mariadb"
 )
 
 // Shape is how many processes a store has. etcd has no electors.
@@ -26,16 +34,17 @@ type Store struct {
 	CA, Cert, Key   string   // files; CA is empty for plain text
 	Nodes, Electors []*Member
 
-	lock string // of the directory that stands for object storage; "" if there is none
+	lock     string    // of the directory that stands for object storage; "" if there is none
+	database *database // under a kine; nil if there is none
 }
 
 // NewStore returns a store in dir. etcdAPI is Netsy's setting of that name.
 func NewStore(ctx context.Context, b Binaries, target, dir, etcdAPI string, shape Shape) (*Store, error) {
 	switch target {
-	case TargetEtcd:
-		return newEtcd(b, dir, shape.Nodes)
-	case TargetKine:
-		return newKine(b, dir), nil
+	case TargetEtcd, TargetEtcd35, TargetEtcd36:
+		return newEtcd(b, target, dir, shape.Nodes)
+	case TargetKine, TargetKinePostgreSQL, TargetKineMariaDB:
+		return newKine(ctx, b, target, dir)
 	}
 	return newNetsy(ctx, b, dir, etcdAPI, shape)
 }
@@ -61,6 +70,9 @@ func (s *Store) Stop() error {
 	members := s.Members()
 	for i := len(members) - 1; i >= 0; i-- {
 		errs = append(errs, members[i].Stop())
+	}
+	if s.database != nil {
+		errs = append(errs, s.database.remove())
 	}
 	return errors.Join(errs...)
 }
