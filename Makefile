@@ -31,17 +31,21 @@ build: ## Build the binaries into bin/.
 dev: build ## Run a local cluster until Ctrl-C (DIR=dev-data).
 	@exec bin/netsyctl dev --nodes $(NODES) --dir $(DIR)
 
+# What make test leaves to make test-long. Not by -short, with which the race detector runs them.
+LONG_TESTS := ^(TestStorm|TestManyConnections|TestRangeStreamIsRange|TestFollowRule|TestSorter|FuzzDamagedFile)$$
+
 .PHONY: test
-test: ## Run the quick tests: units, and whole clusters, also of processes. The other targets have the long ones.
-	go test -short $(PACKAGES_AT_ONCE) $(RACE) $(TESTFLAGS) ./test/process ./pkg/... ./internal/... ./docs
+test: ## Run the quick tests of the packages, some with whole clusters. The other targets have the long ones.
+	go test -short -skip '$(LONG_TESTS)' $(PACKAGES_AT_ONCE) $(RACE) $(TESTFLAGS) $$(go list ./pkg/... ./internal/... ./docs | grep -v /devcluster)
 
 .PHONY: test-unit
 test-unit: ## Run all tests of the main module, also the long ones (RACE=-race for the race detector).
 	go test $(RACE) $(TESTFLAGS) ./...
 
 .PHONY: test-long
-test-long: ## Run the longest of the tests that -short leaves out: simulated clusters, elections among kills, processes.
+test-long: ## Run the longest of the tests that make test leaves out: simulated clusters, elections among kills, processes.
 	go test $(RACE) $(TESTFLAGS) ./test/process ./test/released ./test/simulation ./pkg/compactor ./pkg/datafile ./pkg/elector ./pkg/etcdapi ./pkg/leaderlock ./pkg/mvcc
+	go test -short $(RACE) $(TESTFLAGS) ./pkg/devcluster
 
 .PHONY: test-objectstore
 test-objectstore: ## Run the object-store suite against real S3 and GCS servers.
