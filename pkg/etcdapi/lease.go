@@ -62,11 +62,17 @@ func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 	if hub == nil {
 		return errStarting
 	}
+	lost, err := s.watch.leader(stream.Context())
+	if err != nil {
+		return err
+	}
 	ended := make(chan error, 1)
 	go func() { ended <- s.keepAlive(stream) }() // ends with the stream
 	select {
 	case err := <-ended:
 		return err
+	case <-lost:
+		return rpctypes.ErrGRPCNoLeader
 	case <-hub.Done(): // the node stops: the client goes on with another
 		return rpctypes.ErrGRPCStopped
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"sync"
@@ -34,6 +35,7 @@ type watchRig struct {
 	hub     *watch.Hub
 	server  *WatchServer
 	client  pb.WatchClient
+	leases  pb.LeaseClient
 	leader  fakeLeader
 }
 
@@ -42,6 +44,15 @@ type fakeLeader struct{ lost chan struct{} }
 func (l *fakeLeader) Lost() <-chan struct{} { return l.lost }
 
 func (l *fakeLeader) lose() { close(l.lost) }
+
+// rigBackend has what a stream needs until its first request.
+type rigBackend struct {
+	Backend
+	rig *watchRig
+}
+
+func (b rigBackend) Hub() *watch.Hub    { return b.rig.hub }
+func (b rigBackend) Leader() LeaderView { return &b.rig.leader }
 
 func newWatchRig(t *testing.T, o watch.Options) *watchRig {
 	t.Cleanup(func() { goleak.VerifyNone(t) })
@@ -71,12 +82,13 @@ func (r *watchRig) serve() {
 	l := bufconn.Listen(1 << 20)
 	g := grpc.NewServer(GRPCOptions()...)
 	pb.RegisterWatchServer(g, r.server)
+	pb.RegisterLeaseServer(g, New(Options{Backend: rigBackend{rig: r}, Profile: ProfileEtcd}).Lease())
 	served := make(chan error, 1)
 	go func() { served <- g.Serve(l) }()
 	conn, err := grpc.NewClient("passthrough:///netsy", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.DialContext(ctx) }))
 	must(r.t, err)
-	r.client = pb.NewWatchClient(conn)
+	r.client, r.leases = pb.NewWatchClient(conn), pb.NewLeaseClient(conn)
 	r.t.Cleanup(func() {
 		must(r.t, conn.Close())
 		r.hub.Close(nil)
@@ -190,6 +202,25 @@ func TestWatchNeedsALeaderOnlyIfAsked(t *testing.T) {
 	}
 	r.put("a", "1")
 	lax.expect("0@2 created=false canceled=false compact=0 a=1()")
+}
+
+// The holder of a lock learns by this that its node can't renew the lease, and etcd's client goes on with another node.
+func TestKeepAliveNeedsALeaderOnlyIfAsked(t *testing.T) {
+	r := newWatchRig(t, watch.Options{})
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	strict, err := r.leases.LeaseKeepAlive(metadata.AppendToOutgoingContext(ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader))
+	must(t, err)
+	lax, err := r.leases.LeaseKeepAlive(ctx)
+	must(t, err)
+	r.leader.lose()
+	if _, err := strict.Recv(); !errors.Is(err, rpctypes.ErrGRPCNoLeader) {
+		t.Errorf("a stream that asked for one: %v", err)
+	}
+	must(t, lax.CloseSend())
+	if _, err := lax.Recv(); !errors.Is(err, io.EOF) {
+		t.Errorf("a stream that didn't: %v", err)
+	}
 }
 
 func TestWatchEndsUnavailable(t *testing.T) {
