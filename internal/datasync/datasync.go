@@ -9,15 +9,8 @@
 package datasync
 
 /*
-#include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
-int fsync(int fd) {
-	struct stat st;
-	if (fstat(fd, &st) == 0 && S_ISREG(st.st_mode))
-		return fdatasync(fd);
-	return syscall(SYS_fsync, fd); // of a directory, names are what has to be written
-}
+int fsync(int fd) { return fdatasync(fd); }
 */
 import "C"

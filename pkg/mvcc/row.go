@@ -172,7 +172,7 @@ type insertion struct {
 
 var (
 	// rowsPerInsert: with more the cost of a statement's call is lost in that of its rows.
-	rowsPerInsert = []int{32, 8, 1}
+	rowsPerInsert = []int{32, 16, 8, 4, 2, 1}
 	// deletesPerInsert is that for one deletion of many keys.
 	deletesPerInsert = 64
 )
@@ -188,7 +188,8 @@ func newInserter(c *sqlite3.SQLiteConn, table string) (*inserter, error) {
 	in := &inserter{args: make([]driver.NamedValue, 0, rowsPerInsert[0]*strings.Count(insertRow, "?"))}
 	prepare := func(rows []string, i insertion) (err error) {
 		i.rows = len(rows)
-		if i.stmt, err = c.Prepare("INSERT INTO " + table + " (" + recordColumns + ") VALUES " + strings.Join(rows, ",")); err != nil {
+		// After an error the whole transaction is rolled back. OR FAIL spares SQLite the copies by which it could undo one statement.
+		if i.stmt, err = c.Prepare("INSERT OR FAIL INTO " + table + " (" + recordColumns + ") VALUES " + strings.Join(rows, ",")); err != nil {
 			return errors.Join(sqlError("prepare", err), in.close())
 		}
 		in.statements = append(in.statements, i)

@@ -38,12 +38,13 @@ type loggedPos struct {
 // interrupted by a caller's context: an interrupted commit would be one more way
 // not to know. Its statements are the driver's own, used with mu held only.
 type writer struct {
-	mu      sync.Mutex // one transaction at a time
-	conn    *sql.Conn
-	records *inserter
-	meta    driver.Stmt // selectDurable
-	update  driver.Stmt // updateDurable
-	size    driver.Stmt // selectSize
+	mu            sync.Mutex // one transaction at a time
+	conn          *sql.Conn
+	records       *inserter
+	begin, commit driver.Stmt
+	meta          driver.Stmt // selectDurable
+	update        driver.Stmt // updateDurable
+	size          driver.Stmt // selectSize
 
 	deletions atomic.Bool // the file may have rows of large deletions, and so their schema
 }
@@ -61,14 +62,14 @@ func (s *Store) write(op string, fn func(w *writer, next *durable) error) error 
 	if err := s.writable(); err != nil {
 		return err
 	}
-	if err := w.exec("BEGIN IMMEDIATE"); err != nil {
+	if err := execute(w.begin); err != nil {
 		return sqlError(op+": begin", err)
 	}
 	next, err := s.transact(w, op, fn)
 	if err != nil {
 		return s.rollback(op, err)
 	}
-	if err := w.exec("COMMIT"); err != nil {
+	if err := execute(w.commit); err != nil {
 		s.measured = time.Time{} // the size that was noted isn't the file's
 		return s.commitFailed(op, err)
 	}
@@ -209,7 +210,9 @@ func (w *writer) prepare() error {
 		if w.records, err = newInserter(conn, "records"); err != nil {
 			return err
 		}
-		for query, to := range map[string]*driver.Stmt{selectDurable: &w.meta, updateDurable: &w.update, selectSize: &w.size} {
+		for query, to := range map[string]*driver.Stmt{
+			"BEGIN IMMEDIATE": &w.begin, "COMMIT": &w.commit, selectDurable: &w.meta, updateDurable: &w.update, selectSize: &w.size,
+		} {
 			if *to, err = conn.Prepare(query); err != nil {
 				return sqlError("prepare", err)
 			}
@@ -227,7 +230,7 @@ func (w *writer) close() error {
 	if w.records != nil {
 		errs = append(errs, w.records.close())
 	}
-	for _, stmt := range []driver.Stmt{w.meta, w.update, w.size} {
+	for _, stmt := range []driver.Stmt{w.begin, w.commit, w.meta, w.update, w.size} {
 		if stmt != nil {
 			errs = append(errs, stmt.Close())
 		}
@@ -246,6 +249,11 @@ func (w *writer) stored() (d durable, err error) {
 
 func (w *writer) exec(query string) error {
 	_, err := w.conn.ExecContext(context.Background(), query)
+	return err
+}
+
+func execute(stmt driver.Stmt) error {
+	_, err := stmt.(driver.StmtExecContext).ExecContext(context.Background(), nil)
 	return err
 }
 
