@@ -318,7 +318,11 @@ func recordsOf(bs []*batch) []record.Record {
 	if len(bs) == 1 {
 		return bs[0].records
 	}
-	var recs []record.Record
+	n := 0
+	for _, b := range bs {
+		n += len(b.records)
+	}
+	recs := make([]record.Record, 0, n)
 	for _, b := range bs {
 		recs = append(recs, b.records...)
 	}

@@ -1,6 +1,10 @@
 package replication
 
-import "github.com/netsy-io/netsy/pkg/record"
+import (
+	"slices"
+
+	"github.com/netsy-io/netsy/pkg/record"
+)
 
 // pending is a contiguous run of records that are stored and not published yet, in
 // memory up to a limit.
@@ -20,6 +24,10 @@ func (p *pending) add(recs []record.Record) {
 	}
 	if p.bytes > p.limit {
 		p.forget() // they are in the store
+		return
+	}
+	if len(p.recs) == 0 {
+		p.recs = slices.Clip(recs)
 		return
 	}
 	p.recs = append(p.recs, recs...)

@@ -163,7 +163,7 @@ func byRevision(prev, rev record.Revision, evs []*mvccpb.Event) []revision {
 	if rev < prev {
 		panic(fmt.Sprintf("watch: published revision %d after %d", rev, prev))
 	}
-	var revs []revision
+	revs := make([]revision, 0, min(len(evs), int(rev-prev)))
 	last := prev
 	for i, ev := range evs {
 		r := record.Revision(ev.Kv.ModRevision)
