@@ -2,6 +2,7 @@ package load
 
 import (
 	"context"
+	"math"
 	"testing"
 	"time"
 
@@ -24,7 +25,7 @@ type Client struct {
 func Dial(t testing.TB, node, addr string, creds credentials.TransportCredentials) *Client {
 	t.Helper()
 	conn, err := grpc.NewClient("passthrough:///"+addr,
-		grpc.WithDefaultCallOptions(grpc.WaitForReady(true)),
+		grpc.WithDefaultCallOptions(grpc.WaitForReady(true), grpc.MaxCallRecvMsgSize(math.MaxInt32)), // as etcd's client
 		grpc.WithTransportCredentials(creds),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.5, MaxDelay: 200 * time.Millisecond},

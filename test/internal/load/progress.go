@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"testing"
@@ -68,14 +69,16 @@ func ReadAll(t testing.TB, ctx context.Context, h *check.History, c *Client) []c
 	ctx, cancel := context.WithTimeout(ctx, eventTimeout)
 	defer cancel()
 	r := Recorded{Client: c, H: h, Name: "reader of all"}
+	var first error // the last one is the deadline's, as a rule
 	for {
 		o := r.Read(ctx, check.Op{Key: "\x00", End: "\x00"})
 		if o.Outcome == check.Done {
 			return o.Saw
 		}
+		first = cmp.Or(first, o.Err)
 		select {
 		case <-ctx.Done():
-			t.Fatalf("everything can't be read through %s: %v", c.Node, o.Err)
+			t.Fatalf("everything can't be read through %s: at first %v, in the end %v", c.Node, first, o.Err)
 		case <-time.After(pace):
 		}
 	}
