@@ -29,7 +29,7 @@ var ErrWentOn = errors.New("etcdsnap: the server went on")
 // Fetch reads all keys of a running server that speaks etcd's API, as they are at one revision, into a File like that of
 // an etcd that has just been compacted. Any such server will do: of the API it needs Range, and LeaseTimeToLive where
 // leases have ids of their own. Unless the revision was asked for, the error is ErrWentOn if anything but the expiry of
-// leases has changed the server's keys by the end.
+// leases has changed the server's keys by the end, or if the server has no Watch to tell.
 func Fetch(ctx context.Context, conn *grpc.ClientConn, o FetchOptions) (_ *File, err error) {
 	tmp, err := os.CreateTemp(o.Dir, "netsy-import-")
 	if err != nil {

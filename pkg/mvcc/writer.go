@@ -252,6 +252,8 @@ func (w *writer) exec(query string) error {
 	return err
 }
 
+// execute is for BEGIN and COMMIT, whose outcome must be the step's own: run never reads a row, and takes
+// the error from the statement's reset.
 func execute(stmt driver.Stmt) error {
 	_, err := stmt.(driver.StmtExecContext).ExecContext(context.Background(), nil)
 	return err
