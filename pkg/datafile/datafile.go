@@ -10,10 +10,10 @@ package datafile
 import (
 	"encoding/hex"
 	"fmt"
-	"hash/crc64"
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/netsypb/datafilepb"
+	"github.com/netsy-io/netsy/internal/crc"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -136,6 +136,4 @@ type Footer struct {
 	First, Last record.Revision
 }
 
-var crcTable = crc64.MakeTable(crc64.ECMA)
-
-func checksum(b []byte) uint64 { return crc64.Checksum(b, crcTable) }
+func checksum(b []byte) uint64 { return crc.Update(0, b) }
