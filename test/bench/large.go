@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -41,7 +43,7 @@ type largeStep struct {
 // largeAction is something done to the whole data while writes go on.
 type largeAction struct {
 	What  string        `json:"what"`
-	Took  time.Duration `json:"took_ns"`
+	Took  time.Duration `json:"took_ns"` // 0: there was nothing to do
 	Pause time.Duration `json:"longest_write_ns"`
 }
 
@@ -93,10 +95,14 @@ func measureLarge(ctx context.Context, b *builds, o options, r *results) error {
 	return nil
 }
 
-// room refuses what the disk can't hold: each node's copy, and in the bucket the log and two snapshots of it.
+// room refuses what the disk can't hold. Little of it is the bucket's: each client repeats its value, which compresses well.
 func (l *largeResult) room(free int64, keys, nodes int) error {
-	const perKey = 200 // key, index and what belongs to a record
-	if need := int64(keys) * int64((l.Size+perKey)*nodes+l.Size*3); need > free {
+	const page, besideValue, inBucket = 4096, 90, 200
+	row := l.Size + besideValue
+	if row < page {
+		row = page / (page / row) // SQLite doesn't split a row that fits into a page
+	}
+	if need := int64(keys) * int64(row*nodes+inBucket); need > free {
 		return fmt.Errorf("about %d GB are needed, and %d are free: choose -large-keys, -value or -dir", need>>30, free>>30)
 	}
 	return nil
@@ -128,7 +134,9 @@ func (l *largeResult) grow(ctx context.Context, compactor string, t *target, key
 	for _, a := range actions {
 		say("%s with %d keys: %s", t.name, keys, a.what)
 		took, pause, err := t.beside(ctx, leader, a.do)
-		if err != nil {
+		if errors.Is(err, errSkipped) {
+			took, pause = 0, 0
+		} else if err != nil {
 			return fmt.Errorf("%s: %w", a.what, err)
 		}
 		s.Done = append(s.Done, largeAction{a.what, took, pause})
@@ -232,7 +240,7 @@ func (t *target) beside(ctx context.Context, member int, do func(context.Context
 	took = time.Since(begun)
 	stop()
 	wg.Wait()
-	return took, pause, errors.Join(err, failed)
+	return took, pause, cmp.Or(failed, err)
 }
 
 // listLarge reads all keys in pages, as kube-apiserver does when it starts.
@@ -275,12 +283,21 @@ func compactNow(ctx context.Context, t *target, member int) error {
 	return err
 }
 
-// snapshot lets the compactor make one pass.
+// snapshot lets the compactor make one.
 func (t *target) snapshot(ctx context.Context, compactor string) error {
-	cmd := exec.CommandContext(ctx, compactor, "--once", "--dir", t.dir)
+	cmd := exec.CommandContext(ctx, compactor, "--once", "--dir", t.dir, "-o", "json")
 	cmd.Dir, cmd.Env = t.dir, append(os.Environ(), "NETSY_CONFIG=cluster.json", "NETSY_LOG_LEVEL=warn")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%w\n%s", err, out)
+	cmd.Stderr = progress
+	out, err := cmd.Output()
+	if err != nil {
+		return err
+	}
+	var pass struct{ Written int64 }
+	if err := json.Unmarshal(out, &pass); err != nil {
+		return err
+	}
+	if pass.Written == 0 {
+		return errSkipped // too little is in the object log
 	}
 	return nil
 }
@@ -340,6 +357,10 @@ func printLarge(out io.Writer, ls []*largeResult) {
 			}
 			fmt.Fprintf(w, "%d\t%.0f\t%s\t%s\t%.1f\t%.1f\t", s.Keys, s.Rate, mib(s.largest()), more, float64(s.Disk)/1e9, float64(s.Bucket)/1e9)
 			for _, a := range s.Done {
+				if a.Took == 0 {
+					fmt.Fprint(w, "-\t")
+					continue
+				}
 				fmt.Fprintf(w, "%v (%v)\t", a.Took.Round(100*time.Millisecond), a.Pause.Round(time.Millisecond))
 			}
 			fmt.Fprintln(w)

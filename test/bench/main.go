@@ -93,7 +93,7 @@ func parse(args []string) (o options, err error) {
 		})
 	}
 	list("targets", "servers, separated by commas (default all: "+strings.Join(kindNames(kinds), ",")+")", &o.targets)
-	f.StringVar(&o.beside, "beside", "", "directory of another checkout of Netsy, to measure that too, as beside and beside-3")
+	f.StringVar(&o.beside, "beside", "", "directory of another checkout of Netsy, to measure that too, as beside, beside-s3 and beside-3")
 	list("shapes", "kinds of load (default all but wear, large and kubernetes: "+strings.Join(shapeNames(), ",")+")", &o.shapes)
 	numbers("clients", "concurrent clients, or watchers (default: what each shape has)", &o.clients)
 	numbers("value", "bytes of each value (default 1024)", &o.sizes)

@@ -68,6 +68,7 @@ func netsyNodes(n int, in func(ctx context.Context, b *builds, dir string) (stor
 			return nil, err
 		}
 		settings := map[string]any{"cluster_id": benchCluster, "storage": s.section, "etcd_api": "etcd"}
+		settings["snapshot"] = map[string]any{"threshold_records": 1} // a compactor runs only to make one
 		if s.durability != nil {
 			settings["durability"] = s.durability
 		}

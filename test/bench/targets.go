@@ -35,6 +35,7 @@ var kinds = []kind{
 func kindsBeside(source string) []kind {
 	return []kind{
 		{"beside", "etcd", "the other Netsy, one node on a directory", netsyNodes(1, inDirectory), source},
+		{"beside-s3", "etcd", "the other Netsy, one node on an S3 server", netsyNodes(1, onS3), source},
 		{"beside-3", "etcd-3", "the other Netsy, three nodes on a directory", netsyNodes(3, inDirectory), source},
 	}
 }
