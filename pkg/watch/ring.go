@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"slices"
 	"sort"
 
 	"github.com/netsy-io/netsy/pkg/record"
@@ -54,8 +55,7 @@ func (r *ring) add(e revision) {
 	}
 	// Moving the live part when it is at most half of the slice keeps adding O(1).
 	if r.head > 64 && 2*r.head >= len(r.revs) {
-		r.revs = append(make([]revision, 0, 2*(len(r.revs)-r.head)), r.revs[r.head:]...)
-		r.head = 0
+		r.revs, r.head = slices.Delete(r.revs, 0, r.head), 0
 	}
 }
 
