@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -43,7 +42,7 @@ type largeStep struct {
 // largeAction is something done to the whole data while writes go on.
 type largeAction struct {
 	What  string        `json:"what"`
-	Took  time.Duration `json:"took_ns"` // 0: there was nothing to do
+	Took  time.Duration `json:"took_ns"`
 	Pause time.Duration `json:"longest_write_ns"`
 }
 
@@ -134,9 +133,7 @@ func (l *largeResult) grow(ctx context.Context, compactor string, t *target, key
 	for _, a := range actions {
 		say("%s with %d keys: %s", t.name, keys, a.what)
 		took, pause, err := t.beside(ctx, leader, a.do)
-		if errors.Is(err, errSkipped) {
-			took, pause = 0, 0
-		} else if err != nil {
+		if err != nil {
 			return fmt.Errorf("%s: %w", a.what, err)
 		}
 		s.Done = append(s.Done, largeAction{a.what, took, pause})
@@ -240,7 +237,7 @@ func (t *target) beside(ctx context.Context, member int, do func(context.Context
 	took = time.Since(begun)
 	stop()
 	wg.Wait()
-	return took, pause, cmp.Or(failed, err)
+	return took, pause, errors.Join(err, failed)
 }
 
 // listLarge reads all keys in pages, as kube-apiserver does when it starts.
@@ -297,7 +294,7 @@ func (t *target) snapshot(ctx context.Context, compactor string) error {
 		return err
 	}
 	if pass.Written == 0 {
-		return errSkipped // too little is in the object log
+		return fmt.Errorf("the compactor made none: %s", out)
 	}
 	return nil
 }
@@ -357,10 +354,6 @@ func printLarge(out io.Writer, ls []*largeResult) {
 			}
 			fmt.Fprintf(w, "%d\t%.0f\t%s\t%s\t%.1f\t%.1f\t", s.Keys, s.Rate, mib(s.largest()), more, float64(s.Disk)/1e9, float64(s.Bucket)/1e9)
 			for _, a := range s.Done {
-				if a.Took == 0 {
-					fmt.Fprint(w, "-\t")
-					continue
-				}
 				fmt.Fprintf(w, "%v (%v)\t", a.Took.Round(100*time.Millisecond), a.Pause.Round(time.Millisecond))
 			}
 			fmt.Fprintln(w)
