@@ -1,0 +1,4 @@
+//go:build !linux || !cgo
+
+// Package sysmon does nothing here.
+package sysmon
