@@ -18,9 +18,10 @@ package sysmon
 /*
 #cgo LDFLAGS: -Wl,--wrap=pthread_create
 
+#define _GNU_SOURCE
 #include <pthread.h>
+#include <sched.h>
 #include <sys/prctl.h>
-#include <sys/sysinfo.h>
 
 enum { monitor_slack = 2000000 }; // nanoseconds
 
@@ -33,8 +34,9 @@ int __wrap_pthread_create(pthread_t *thread, const pthread_attr_t *attr, void *(
 		return __real_pthread_create(thread, attr, start, arg);
 	}
 	if (!usual) {
+		cpu_set_t cpus;
 		usual = own;
-		inherited = get_nprocs() > 1 ? monitor_slack : own;
+		inherited = sched_getaffinity(0, sizeof cpus, &cpus) == 0 && CPU_COUNT(&cpus) == 1 ? own : monitor_slack;
 	}
 	prctl(PR_SET_TIMERSLACK, inherited); // also for the threads that the monitor starts
 	int err = __real_pthread_create(thread, attr, start, arg);

@@ -40,10 +40,8 @@ func TestOtherThreadsKeepTheirSlack(t *testing.T) {
 	ended.Wait()
 }
 
+// No thread has it on a machine with one processor.
 func TestOneThreadHasTheSlack(t *testing.T) {
-	if runtime.NumCPU() == 1 {
-		t.Skip("it takes two processors")
-	}
 	threads, err := os.ReadDir("/proc/self/task")
 	if err != nil {
 		t.Fatal(err)
@@ -61,7 +59,7 @@ func TestOneThreadHasTheSlack(t *testing.T) {
 			n++
 		}
 	}
-	if n != 1 {
-		t.Errorf("%d of %d threads have the monitor's slack", n, len(threads))
+	if want := min(runtime.NumCPU()-1, 1); n != want {
+		t.Errorf("%d of %d threads have the monitor's slack, want %d", n, len(threads), want)
 	}
 }
