@@ -1,6 +1,7 @@
 package primary
 
 import (
+	"bytes"
 	"context"
 	"iter"
 	"slices"
@@ -13,7 +14,7 @@ import (
 
 // Txn evaluates and commits one transaction. The request must have been validated.
 func (r *Reign) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
-	return evaluated[pb.TxnResponse](r.propose(ctx, valuesOf(req), written(req.Success), judge(ctx, func(a auth.Access) error { return a.Txn(req, r.leases) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+	return evaluated[pb.TxnResponse](r.propose(ctx, valuesOf(req), replaced(req), judge(ctx, func(a auth.Access) error { return a.Txn(req, r.leases) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		resp, change, err := w.Txn(req, s)
 		return resp, change, err
 	})))
@@ -34,6 +35,21 @@ func puts(req *pb.TxnRequest) bool {
 		return op.GetRequestPut() != nil || txn != nil && puts(txn)
 	}
 	return slices.ContainsFunc(req.Success, put) || slices.ContainsFunc(req.Failure, put)
+}
+
+// replaced are the keys whose previous values a transaction is likely to need. One that creates a key needs none.
+func replaced(req *pb.TxnRequest) iter.Seq[[]byte] {
+	if len(req.Compare) == 1 && len(req.Success) == 1 && expectsAbsent(req.Compare[0], req.Success[0].GetRequestPut().GetKey()) {
+		return written(nil)
+	}
+	return written(req.Success)
+}
+
+// expectsAbsent reports whether c is one of the usual ways to ask that key doesn't exist.
+func expectsAbsent(c *pb.Compare, key []byte) bool {
+	numbered := c.Target == pb.Compare_MOD || c.Target == pb.Compare_CREATE || c.Target == pb.Compare_VERSION
+	zero := c.GetModRevision() == 0 && c.GetCreateRevision() == 0 && c.GetVersion() == 0
+	return numbered && zero && c.Result == pb.Compare_EQUAL && bytes.Equal(c.Key, key)
 }
 
 // written are the keys that operations write, but for ranges and nested transactions.
