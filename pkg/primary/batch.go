@@ -49,6 +49,15 @@ type batch struct {
 	taken     time.Time       // by the committer
 }
 
+// next makes the batch that follows b, with room for as many proposals: under load they are alike.
+func (b *batch) next() *batch {
+	n := len(b.proposals)
+	return &batch{
+		records: make([]record.Record, 0, n), events: make([]*mvccpb.Event, 0, n),
+		proposals: make([]*proposal, 0, n), outcomes: make([]outcome, 0, n),
+	}
+}
+
 func (b *batch) empty() bool { return len(b.proposals) == 0 }
 
 func (b *batch) full() bool {
@@ -65,7 +74,7 @@ func (b *batch) add(p *proposal, o outcome, c *mvcc.Change) {
 	if b.large = c.Large; b.large {
 		c.Events = nil
 	}
-	if len(b.records) == 0 {
+	if len(b.records) == 0 && len(c.Records) > cap(b.records) {
 		b.records, b.events = c.Records, c.Events
 	} else {
 		b.records, b.events = append(b.records, c.Records...), append(b.events, c.Events...)

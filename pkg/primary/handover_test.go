@@ -217,8 +217,8 @@ func TestReceiptsGoOnAfterHandOver(t *testing.T) {
 		}
 		a.mute(true)
 		b.mute(true)
-		done := make(chan error, 4)
-		for i, sent := range []record.Revision{1, 2, 2, 4} { // a batch is as large as all before it under way
+		done := make(chan error, 6)
+		for i, sent := range []record.Revision{1, 2, 2, 2, 2, 6} { // see worthHandingOver
 			go func() { _, err := create(t.Context(), m.reign, fmt.Sprint("k", i), "v"); done <- err }()
 			synctest.Wait()
 			if a.got != rev+sent {
@@ -227,7 +227,7 @@ func TestReceiptsGoOnAfterHandOver(t *testing.T) {
 		}
 		a.mute(false)
 		b.mute(false)
-		for range 4 {
+		for range cap(done) {
 			if err := <-done; err != nil {
 				t.Error(err)
 			}

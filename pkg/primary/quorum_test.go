@@ -568,7 +568,7 @@ func TestEndWhileManyWaitForProof(t *testing.T) {
 			write("exists", 1)
 		}
 		write("new", 1)
-		for n := 1; n <= 16; n *= 2 { // as many as are under way make a batch
+		for _, n := range []int{1, 4, 32, 38, 76} { // the least that is worthHandingOver
 			write("exists", n)
 		}
 		time.Sleep(2 * defaultQuorumTimeout) // "new" goes to the object log instead

@@ -10,8 +10,8 @@ import (
 )
 
 // TestFewBatchesUnderWay: of n writers that come one by one, while nothing is released, the
-// first is begun at once, and there are never more batches under way than log n + 1; none
-// waits once as many as before it have come.
+// first two are begun at once, and there are never more batches under way than log n + 1; none
+// waits once as many as before it have come, and enough to share a batch's cost.
 func TestFewBatchesUnderWay(t *testing.T) {
 	for n := 1; n <= 5000; n++ {
 		batches, gathered, underWay := 0, 0, 0
@@ -20,8 +20,16 @@ func TestFewBatchesUnderWay(t *testing.T) {
 				batches, gathered, underWay = batches+1, 0, underWay+gathered
 			}
 		}
-		if underWay == 0 || gathered > underWay || batches > bits.Len(uint(n)) {
+		if underWay < min(n, 2) || gathered >= max(underWay, amortized) || batches > bits.Len(uint(n)) {
 			t.Fatalf("%d writers: %d batches of %d under way, %d wait", n, batches, underWay, gathered)
+		}
+	}
+}
+
+func TestSmallBatchesWait(t *testing.T) {
+	for underWay, least := range map[int]int{0: 1, 1: 1, 2: 4, 5: 25, 6: amortized, amortized: amortized, 100: 100} {
+		if !worthHandingOver(least, underWay) || least > 1 && worthHandingOver(least-1, underWay) {
+			t.Errorf("with %d proposals under way, the least batch isn't one of %d", underWay, least)
 		}
 	}
 }
