@@ -503,7 +503,7 @@ func TestHistorySize(t *testing.T) {
 	if err := l.Abort(); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.await(t.Context(), func() bool { return s.HistorySize() > 0 }); err != nil {
+	if err := s.await(t.Context(), nil, func() bool { return s.HistorySize() > 0 }); err != nil {
 		t.Fatal(err)
 	}
 }

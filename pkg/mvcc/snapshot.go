@@ -88,26 +88,26 @@ func (s *Store) announceLocked() {
 	}
 }
 
-// AwaitPublished returns once the published revision is rev or later, or ctx ends.
-func (s *Store) AwaitPublished(ctx context.Context, rev record.Revision) error {
-	return s.await(ctx, func() bool { return s.Snapshot().rev >= rev })
+// AwaitPublished returns once the published revision is rev or later, ctx ends, or cancel is closed. cancel may be nil.
+func (s *Store) AwaitPublished(ctx context.Context, rev record.Revision, cancel <-chan struct{}) error {
+	return s.await(ctx, cancel, func() bool { return s.Snapshot().rev >= rev })
 }
 
-// AwaitCompacted returns once the compaction revision is rev or later, or ctx ends.
-func (s *Store) AwaitCompacted(ctx context.Context, rev record.Revision) error {
-	return s.await(ctx, func() bool { return s.CompactRevision() >= rev })
+// AwaitCompacted is AwaitPublished for the compaction revision.
+func (s *Store) AwaitCompacted(ctx context.Context, rev record.Revision, cancel <-chan struct{}) error {
+	return s.await(ctx, cancel, func() bool { return s.CompactRevision() >= rev })
 }
 
 // AwaitPurged returns once what compaction has made superfluous by now is gone from the file, or ctx ends.
 func (s *Store) AwaitPurged(ctx context.Context) error {
-	return s.await(ctx, func() bool {
+	return s.await(ctx, nil, func() bool {
 		st, target := s.purgeTarget()
 		return st.purged >= target
 	})
 }
 
-// await returns once something announced made reached true, or ctx ends.
-func (s *Store) await(ctx context.Context, reached func() bool) error {
+// await returns once something announced made reached true, ctx ends, or cancel is closed.
+func (s *Store) await(ctx context.Context, cancel <-chan struct{}, reached func() bool) error {
 	for !reached() {
 		s.publishMu.Lock()
 		if reached() {
@@ -123,6 +123,8 @@ func (s *Store) await(ctx context.Context, reached func() bool) error {
 		case <-next:
 		case <-ctx.Done():
 			return ctx.Err()
+		case <-cancel:
+			return context.Canceled
 		}
 	}
 	return nil
@@ -174,11 +176,11 @@ func rank(t *tree, key []byte) int {
 // item is a live key, as the tree holds it. All of it is immutable but whether its value is
 // in memory: trees of many revisions share it.
 type item struct {
-	key            []byte
 	pos            rowPos // where its record is stored
 	origin         origin
 	version, lease int64
 	value          atomic.Pointer[cached] // nil: in SQLite only
+	key            []byte                 // last, next to its bytes: see itemOf
 }
 
 // origin is the revision in which a key was created, and how large its value is: an item has no room for a number more.

@@ -38,13 +38,13 @@ func TestPublishRefusesWhatIsNotStoredOrOlder(t *testing.T) {
 func TestAwaitPublished(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := copyOf(t, reign(1, 1, 9))
-		if err := s.AwaitPublished(t.Context(), 0); err != nil {
+		if err := s.AwaitPublished(t.Context(), 0, nil); err != nil {
 			t.Fatal(err)
 		}
 		woken := make([]chan error, 10)
 		for rev := range woken {
 			woken[rev] = make(chan error, 1)
-			go func() { woken[rev] <- s.AwaitPublished(t.Context(), record.Revision(rev)) }()
+			go func() { woken[rev] <- s.AwaitPublished(t.Context(), record.Revision(rev), nil) }()
 		}
 		for _, published := range []record.Revision{3, 4, 9} {
 			publishAt(t, s, published)
@@ -62,7 +62,10 @@ func TestAwaitPublished(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := s.AwaitPublished(ctx, 10); !errors.Is(err, context.DeadlineExceeded) {
+		if err := s.AwaitPublished(ctx, 10, nil); !errors.Is(err, context.DeadlineExceeded) {
+			t.Error(err)
+		}
+		if err := s.AwaitPublished(t.Context(), 10, ctx.Done()); !errors.Is(err, context.Canceled) {
 			t.Error(err)
 		}
 		if err := s.Close(); err != nil {
@@ -78,7 +81,7 @@ func TestAwaitCompacted(t *testing.T) {
 		woken := make([]chan error, 8)
 		for rev := range woken {
 			woken[rev] = make(chan error, 1)
-			go func() { woken[rev] <- s.AwaitCompacted(t.Context(), record.Revision(rev)) }()
+			go func() { woken[rev] <- s.AwaitCompacted(t.Context(), record.Revision(rev), nil) }()
 		}
 		for _, compacted := range []record.Revision{3, 4, 7} {
 			if err := s.Compact(t.Context(), compacted); err != nil {
@@ -98,7 +101,7 @@ func TestAwaitCompacted(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := s.AwaitCompacted(ctx, 8); !errors.Is(err, context.DeadlineExceeded) {
+		if err := s.AwaitCompacted(ctx, 8, nil); !errors.Is(err, context.DeadlineExceeded) {
 			t.Error(err)
 		}
 		if err := s.Close(); err != nil {

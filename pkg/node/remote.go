@@ -44,19 +44,12 @@ func (r *remote) Snapshot(ctx context.Context) (*mvcc.Snapshot, error) {
 // await returns once rev can be read here. primary.ErrNotPrimary: not by following
 // this Primary.
 func (r *remote) await(ctx context.Context, rev record.Revision) error {
-	if r.store.Snapshot().Revision() >= rev {
-		return nil
-	}
-	return r.while(ctx, func(ctx context.Context) error { return r.store.AwaitPublished(ctx, rev) })
+	return waited(ctx, r.store.AwaitPublished(ctx, rev, r.following.Done()))
 }
 
-// while runs a wait that ends early, with primary.ErrNotPrimary, when this node doesn't
-// follow this Primary any more.
-func (r *remote) while(ctx context.Context, f func(context.Context) error) error {
-	wait, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(r.following, cancel)()
-	err := f(wait)
+// waited turns the error of a wait that ctx didn't end into primary.ErrNotPrimary: this node
+// doesn't follow this Primary any more.
+func waited(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() == nil {
 		return primary.ErrNotPrimary
 	}
@@ -131,8 +124,5 @@ func (r *remote) Compact(ctx context.Context, rev record.Revision) error {
 
 // compacted returns once reads below rev are refused here, as await does.
 func (r *remote) compacted(ctx context.Context, rev record.Revision) error {
-	if r.store.CompactRevision() >= rev {
-		return nil
-	}
-	return r.while(ctx, func(ctx context.Context) error { return r.store.AwaitCompacted(ctx, rev) })
+	return waited(ctx, r.store.AwaitCompacted(ctx, rev, r.following.Done()))
 }

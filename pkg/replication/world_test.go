@@ -233,7 +233,7 @@ func (n *node) awaitPublished(rev record.Revision) {
 	n.t.Helper()
 	ctx, cancel := context.WithTimeout(n.t.Context(), time.Minute)
 	defer cancel()
-	if err := n.st.AwaitPublished(ctx, rev); err != nil {
+	if err := n.st.AwaitPublished(ctx, rev, nil); err != nil {
 		n.t.Fatalf("%s publishes no revision %d: %v", n.id, rev, err)
 	}
 }
