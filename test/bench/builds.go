@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -35,6 +36,9 @@ func newBuilds(o options) (*builds, error) {
 // here is where Netsy's source is.
 const here = "../.."
 
+// releaseProfile guides the compiler. Older sources have none.
+const releaseProfile = "cmd/release.pgo"
+
 // netsy builds a program of Netsy's source, if what there is isn't up to date, and returns its path.
 func (b *builds) netsy(ctx context.Context, source, program string) (string, error) {
 	i := slices.Index(b.sources, source)
@@ -46,7 +50,10 @@ func (b *builds) netsy(ctx context.Context, source, program string) (string, err
 		return path, nil
 	}
 	say("building %s in %s", program, source)
-	args := []string{"build", "-tags", "disable_grpc_modules", "-o", path} // as released
+	args := []string{"build", "-trimpath", "-tags", "disable_grpc_modules", "-o", path} // as released
+	if _, err := os.Stat(filepath.Join(source, releaseProfile)); err == nil {
+		args = append(args, "-pgo", releaseProfile)
+	}
 	if b.profiled {
 		overlay, err := b.withProfiles(source)
 		if err != nil {
@@ -139,15 +146,21 @@ func (g *gateway) stop() {
 	<-g.proc.ended
 }
 
+// Ports come from below the range that the kernel gives to outgoing connections, which could take
+// one before its server listens. Each is given once.
+const lowestPort, highestPort = 12000, 32000
+
+var nextPort = lowestPort + rand.IntN((highestPort-lowestPort)/2)
+
 // freeAddrs finds free ports on loopback, for servers that must be told theirs.
 func freeAddrs(n int) (addrs []string, err error) {
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
+	for ; len(addrs) < n; nextPort++ {
+		if nextPort > highestPort {
+			return nil, fmt.Errorf("no port up to %d is free", highestPort)
 		}
-		defer l.Close() // once all are found, so that they differ
-		addrs = append(addrs, l.Addr().String())
+		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", nextPort)); err == nil && l.Close() == nil {
+			addrs = append(addrs, l.Addr().String())
+		}
 	}
 	return addrs, nil
 }
