@@ -80,6 +80,7 @@ type Store struct {
 	dir     string
 
 	lock    *os.File
+	file    *os.File // SQLite's, for prefetch. Closing it would drop SQLite's own lock (fcntl(2)), so it stays open
 	writeDB *sql.DB
 	writer  *writer
 	readDB  *sql.DB
@@ -163,7 +164,16 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 		return sqlError("open", err)
 	}
 	s.writer = &writer{conn: conn}
+	if s.file, err = os.Open(path); err != nil {
+		return fmt.Errorf("mvcc: %w", err)
+	}
+	info, err := s.file.Stat()
+	if err != nil {
+		return fmt.Errorf("mvcc: %w", err)
+	}
+	stop := prefetch(s.file, info.Size())
 	version, err := migrate(ctx, conn, path)
+	stop()
 	if err != nil {
 		return err
 	}
@@ -356,8 +366,10 @@ func (s *Store) release() error {
 	if s.writeDB != nil {
 		errs = append(errs, s.writeDB.Close())
 	}
-	if s.lock != nil {
-		errs = append(errs, s.lock.Close())
+	for _, f := range []*os.File{s.file, s.lock} {
+		if f != nil {
+			errs = append(errs, f.Close())
+		}
 	}
 	return errors.Join(errs...)
 }
