@@ -163,7 +163,7 @@ bench-quick: ## The same with fewer clients and sizes, in under 5 minutes.
 	cd test/bench && go run . -quick $(BENCHFLAGS)
 
 .PHONY: bench-large
-bench-large: ## Fill three nodes with ten million keys, and let a Kubernetes of 5,000 nodes work on them, about an hour (BENCHFLAGS="-value 256").
+bench-large: ## Fill three nodes with ten million keys, and let a Kubernetes of 5,000 nodes work on them, one to two hours (BENCHFLAGS="-value 256").
 	cd test/bench && go run . -shapes large,kubernetes $(BENCHFLAGS)
 
 .PHONY: pgo
