@@ -12,8 +12,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/netsypb/datafilepb"
 	"github.com/netsy-io/netsy/internal/crc"
+	"github.com/netsy-io/netsy/pkg/netsypb/datafilepb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
