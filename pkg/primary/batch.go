@@ -52,8 +52,9 @@ type batch struct {
 // next makes the batch that follows b, with room for as many proposals: under load they are alike.
 func (b *batch) next() *batch {
 	n := len(b.proposals)
+	writes := min(n, len(b.records)) // room for records is held until they are in the object log
 	return &batch{
-		records: make([]record.Record, 0, n), events: make([]*mvccpb.Event, 0, n),
+		records: make([]record.Record, 0, writes), events: make([]*mvccpb.Event, 0, writes),
 		proposals: make([]*proposal, 0, n), outcomes: make([]outcome, 0, n),
 	}
 }

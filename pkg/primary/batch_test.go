@@ -37,3 +37,15 @@ func TestBatchIsFull(t *testing.T) {
 		}
 	}
 }
+
+// Proposals that write nothing leave no room for records in the next batch.
+func TestNextBatchHasRoomForAsManyWrites(t *testing.T) {
+	b := &batch{}
+	b.add(&proposal{}, outcome{}, &mvcc.Change{Records: make([]record.Record, 1)})
+	for range 99 {
+		b.add(&proposal{}, outcome{}, nil)
+	}
+	if next := b.next(); !next.empty() || cap(next.proposals) != 100 || cap(next.records) != 1 {
+		t.Errorf("room for %d proposals and %d records", cap(next.proposals), cap(next.records))
+	}
+}
