@@ -117,8 +117,9 @@ func (r *kubernetesResult) run(ctx context.Context, t *target, d time.Duration) 
 	}
 	tasks, begun := k.tasks(), time.Now()
 	killed := time.Duration(0)
+	var work sync.WaitGroup // the kill, too: in a short run the last request may come before it
 	if len(t.procs) > 1 && t.again != nil {
-		background.Go(func() {
+		work.Go(func() {
 			select {
 			case <-ctx.Done():
 				return
@@ -135,7 +136,6 @@ func (r *kubernetesResult) run(ctx context.Context, t *target, d time.Duration) 
 			}
 		})
 	}
-	var work sync.WaitGroup
 	for _, task := range tasks {
 		for i := range taskWorkers {
 			work.Go(func() {
