@@ -471,8 +471,8 @@ func BenchmarkMicroTree(b *testing.B) {
 func (f *forest) benchGet(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
-		if kv := f.kvs[f.pick()]; find(f.tree, kv.key) != kv {
-			b.Fatalf("%q was not found", kv.key)
+		if kv := f.kvs[f.pick()]; find(f.tree, kv.key()) != kv {
+			b.Fatalf("%q was not found", kv.key())
 		}
 	}
 }
@@ -485,12 +485,12 @@ func (f *forest) benchInsert(b *testing.B) {
 	prepare := func() {
 		for _, kv := range added {
 			if _, ok := f.tree.Delete(kv); !ok {
-				b.Fatalf("%q was not inserted", kv.key)
+				b.Fatalf("%q was not inserted", kv.key())
 			}
 		}
 		added = added[:0]
 		for i := range fresh {
-			fresh[i] = benchItem(fmt.Appendf(nil, "%s-%d", f.kvs[f.pick()].key, i))
+			fresh[i] = benchItem(fmt.Appendf(nil, "%s-%d", f.kvs[f.pick()].key(), i))
 		}
 	}
 	prepare()
@@ -503,7 +503,7 @@ func (f *forest) benchInsert(b *testing.B) {
 		}
 		kv := fresh[len(added)]
 		if _, replaced := f.tree.Set(kv); replaced {
-			b.Fatalf("%q was there", kv.key)
+			b.Fatalf("%q was there", kv.key())
 		}
 		added = append(added, kv)
 	}
@@ -524,9 +524,9 @@ func (f *forest) benchScan(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		from := f.pick() % (len(f.kvs) - page)
-		kvs := collect(f.tree, keyRange{key: f.kvs[from].key, open: true}, page, false).kvs
+		kvs := collect(f.tree, keyRange{key: f.kvs[from].key(), open: true}, page, false).kvs
 		if len(kvs) != page || kvs[page-1] != f.kvs[from+page-1].inMemory() {
-			b.Fatalf("a page from %q on has %d keys", f.kvs[from].key, len(kvs))
+			b.Fatalf("a page from %q on has %d keys", f.kvs[from].key(), len(kvs))
 		}
 	}
 }
@@ -543,8 +543,8 @@ func (f *forest) benchPublish(b *testing.B) {
 		if err := s.Publish(w.Snapshot()); err != nil {
 			b.Fatal(err)
 		}
-		if find(s.Snapshot().tree, kv.key) != kv {
-			b.Fatalf("%q was not published", kv.key)
+		if find(s.Snapshot().tree, kv.key()) != kv {
+			b.Fatalf("%q was not published", kv.key())
 		}
 	}
 	if s.Snapshot().Len() != len(f.kvs) {

@@ -198,7 +198,7 @@ func TestApplyAllIsApply(t *testing.T) {
 		var items []*item
 		from, to, sparse := random.IntN(before.Len()), random.IntN(before.Len()), round%3 == 0
 		before.tree.Scan(func(it *item) bool {
-			if i := len(items); i >= 0 && string(it.key) >= fmt.Sprintf("k%06d", min(from, to)) && string(it.key) <= fmt.Sprintf("k%06d", max(from, to)) &&
+			if i := len(items); i >= 0 && it.name >= fmt.Sprintf("k%06d", min(from, to)) && it.name <= fmt.Sprintf("k%06d", max(from, to)) &&
 				(!sparse || random.IntN(2) == 0) {
 				items = append(items, it)
 			}
@@ -231,7 +231,7 @@ func TestApplyAllIsApply(t *testing.T) {
 }
 
 func keysIn(t *tree) (keys []string) {
-	t.Scan(func(it *item) bool { keys = append(keys, string(it.key)); return true })
+	t.Scan(func(it *item) bool { keys = append(keys, it.name); return true })
 	return keys
 }
 

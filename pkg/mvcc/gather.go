@@ -1,8 +1,6 @@
 package mvcc
 
 import (
-	"bytes"
-
 	"github.com/netsy-io/netsy/internal/auth"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -40,7 +38,7 @@ func (g *gathering) add(recs []record.Record) error {
 		}
 		it, _ := newItem(pos, kv)
 		g.keys.add(it)
-		if !record.IsReserved(it.key) {
+		if !record.IsReserved(it.key()) {
 			g.values.add(turn{new: it})
 		}
 	}
@@ -52,12 +50,12 @@ func (g *gathering) finish(purged record.Revision) (*tree, error) {
 	defer g.values.flush()
 	t, items := newTree(), g.keys.sorted()
 	for i, it := range items {
-		if i+1 < len(items) && bytes.Equal(it.key, items[i+1].key) { // the next one took its place
+		if i+1 < len(items) && it.name == items[i+1].name { // the next one took its place
 			if next := items[i+1].pos.revision(); next <= purged {
 				return nil, notAState(next)
 			}
 			g.values.add(turn{old: it})
-		} else if !record.IsReserved(it.key) {
+		} else if !record.IsReserved(it.key()) {
 			t.Load(it)
 		}
 	}
@@ -65,7 +63,7 @@ func (g *gathering) finish(purged record.Revision) (*tree, error) {
 		if rev := tombstone.pos.revision(); rev <= purged {
 			return nil, notAState(rev)
 		}
-		if it := find(t, tombstone.key); it != nil && it.pos < tombstone.pos {
+		if it := find(t, tombstone.key()); it != nil && it.pos < tombstone.pos {
 			t.Delete(it)
 			g.values.add(turn{old: it})
 		}

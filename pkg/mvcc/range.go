@@ -369,12 +369,12 @@ func (o *oldState) collect(ctx context.Context, keys keyRange, changed *changes,
 			before = before[1:]
 		}
 	}
-	o.base.tree.Ascend(&item{key: keys.key}, func(it *item) bool {
-		if keys.past(it.key) {
+	o.base.tree.Ascend(pivot(keys.key), func(it *item) bool {
+		if keys.past(it.key()) {
 			return false
 		}
-		until(func(key string) bool { return key <= string(it.key) })
-		if _, was := changed.first[string(it.key)]; !was && err == nil && !full() {
+		until(func(key string) bool { return key <= it.name })
+		if _, was := changed.first[it.name]; !was && err == nil && !full() {
 			f.add(it)
 		}
 		return err == nil && !full()

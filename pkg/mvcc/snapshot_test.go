@@ -1,10 +1,8 @@
 package mvcc
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -110,37 +108,6 @@ func TestAwaitCompacted(t *testing.T) {
 	})
 }
 
-// TestItemOf: an item has a key of its own, of any length, one object with it if it isn't long;
-// whoever has the key alone has it whole.
-func TestItemOf(t *testing.T) {
-	const longest = 200
-	var keys [longest + 1][]byte
-	for n := range keys {
-		given := bytes.Repeat([]byte{byte(n)}, n)
-		it := itemOf(given)
-		keys[n] = it.key
-		if cap(it.key) != n {
-			t.Errorf("%d bytes: room for %d that are another's", n, cap(it.key))
-		}
-		for i := range given {
-			given[i] = 'x'
-		}
-		want := 1.0
-		if n > 112 {
-			want = 2
-		}
-		if got := testing.AllocsPerRun(10, func() { kept = itemOf(given) }); got != want {
-			t.Errorf("%d bytes: %v allocations", n, got)
-		}
-	}
-	runtime.GC()
-	for n, key := range keys {
-		if !bytes.Equal(key, bytes.Repeat([]byte{byte(n)}, n)) {
-			t.Errorf("%d bytes: %v", n, key)
-		}
-	}
-}
-
 // TestOrigin: any revision and size fit, but for sizes that no request can have.
 func TestOrigin(t *testing.T) {
 	for _, rev := range []int64{1, 77, int64(maxRevision)} {
@@ -166,5 +133,3 @@ func TestSizeOfARange(t *testing.T) {
 		}
 	}
 }
-
-var kept *item

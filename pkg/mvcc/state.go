@@ -1,7 +1,6 @@
 package mvcc
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"database/sql"
@@ -10,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/mattn/go-sqlite3"
@@ -74,8 +74,8 @@ func (w *Working) rebuild(ctx context.Context, conn *sql.Conn, purged record.Rev
 	}
 	t := newTree()
 	for i, it := range items {
-		if i > 0 && bytes.Equal(it.key, items[i-1].key) {
-			return fmt.Errorf("%w: two records of key %q, purged up to %d", ErrCorrupt, it.key, purged)
+		if i > 0 && it.name == items[i-1].name {
+			return fmt.Errorf("%w: two records of key %q, purged up to %d", ErrCorrupt, it.name, purged)
 		}
 		t.Load(it)
 	}
@@ -98,7 +98,7 @@ func (w *Working) replay(ctx context.Context, conn *sql.Conn, to record.Revision
 		}
 		var t turn
 		if r.deleted {
-			t.old, _ = w.tree.Delete(&item{key: r.key})
+			t.old, _ = w.tree.Delete(pivot(r.key))
 		} else {
 			t.new = r.item()
 			t.old, _ = w.tree.Set(t.new)
@@ -268,7 +268,7 @@ type sorter struct {
 
 // byKey orders items by key, and records of the same key by their place in the history.
 func byKey(a, b *item) int {
-	if c := bytes.Compare(a.key, b.key); c != 0 {
+	if c := strings.Compare(a.name, b.name); c != 0 {
 		return c
 	}
 	return cmp.Compare(a.pos, b.pos)

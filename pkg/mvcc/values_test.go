@@ -438,7 +438,7 @@ func (v *valueCache) check(t *testing.T, want *sieve, live []*item) {
 	}
 	for _, it := range live {
 		if it != nil && (it.value.Load() != nil) != slices.Contains(want.queue, it) {
-			t.Errorf("key %s in memory: %v", it.key, it.value.Load() != nil)
+			t.Errorf("key %s in memory: %v", it.name, it.value.Load() != nil)
 		}
 	}
 }

@@ -213,7 +213,7 @@ func (w *Working) deleteRange(req *etcdserverpb.DeleteRangeRequest, stamp Stamp,
 // deleteItems deletes keys as a part of ch, and returns what was before; without all, perhaps not of each.
 func (w *Working) deleteItems(gone []*item, all bool, stamp Stamp, ch *Change) ([]*mvccpb.KeyValue, error) {
 	for _, it := range gone {
-		ch.size += len(it.key) + recordOverhead
+		ch.size += len(it.name) + recordOverhead
 	}
 	if ch.size > maxRevisionBytes {
 		return nil, fmt.Errorf("%w: %d keys", ErrTooManyKeys, len(gone))
@@ -252,9 +252,9 @@ func (w *Working) deleteMany(gone []*item, stamp Stamp, ch *Change) {
 	ch.Large = true
 	p := deletion.NewPacker(&first, len(gone))
 	for _, it := range gone {
-		p.Add(it.key, record.Revision(it.origin.revision()), it.pos.revision())
+		p.Add(it.key(), record.Revision(it.origin.revision()), it.pos.revision())
 		if it.lease != 0 {
-			ch.Events = append(ch.Events, w.deleted(&record.Record{Revision: first.Revision, Sub: 1, Key: it.key}, nil))
+			ch.Events = append(ch.Events, w.deleted(&record.Record{Revision: first.Revision, Sub: 1, Key: it.key()}, nil))
 		}
 	}
 	ch.Records = append(ch.Records, p.Record())
@@ -267,7 +267,7 @@ func (w *Working) remove(rev record.Revision, gone []*item) {
 	if len(gone) == 0 {
 		return
 	}
-	if first, last := gone[0], gone[len(gone)-1]; slices.IsSortedFunc(gone, byKey) && rank(w.tree, last.key)-rank(w.tree, first.key) == len(gone)-1 {
+	if first, last := gone[0], gone[len(gone)-1]; slices.IsSortedFunc(gone, byKey) && rank(w.tree, last.key())-rank(w.tree, first.key()) == len(gone)-1 {
 		w.tree.DeleteRange(first, last, &btree.DeleteRangeOptions{NoReturn: true, MaxInclusive: true})
 	} else {
 		for _, it := range gone {
@@ -308,7 +308,7 @@ func (w *Working) itemsOf(d *deletion.Deletion) ([]*item, error) {
 	}
 	items, next := make([]*item, 0, d.Len), 0
 	err := d.Each(func(key []byte, _, _ record.Revision) {
-		if next < len(between) && bytes.Equal(between[next].key, key) {
+		if next < len(between) && bytes.Equal(between[next].key(), key) {
 			items = append(items, between[next])
 			next++
 		} else if it := w.find(key); it != nil {
@@ -329,7 +329,7 @@ func (w *Working) items(key, end []byte) []*item {
 	r := newKeyRange(key, end)
 	items := make([]*item, 0, count(w.tree, r))
 	w.tree.Ascend(w.at(r.key), func(it *item) bool {
-		if r.past(it.key) {
+		if r.past(it.key()) {
 			return false
 		}
 		items = append(items, it)
@@ -371,7 +371,7 @@ func putRecord(key, value []byte, lease int64, prev *item) record.Record {
 
 func tombstone(prev *item) record.Record {
 	return record.Record{
-		Key: prev.key, Deleted: true,
+		Key: prev.key(), Deleted: true,
 		CreateRevision: record.Revision(prev.origin.revision()), PrevRevision: prev.pos.revision(),
 	}
 }
@@ -418,7 +418,7 @@ func (w *Working) write(r *record.Record, pos rowPos, prev *item, was *mvccpb.Ke
 		ev = &mvccpb.Event{Type: mvccpb.PUT, PrevKv: was}
 		t.new, ev.Kv = newItem(pos, keyValue(r)) // the event shares what the tree has
 		w.tree.SetHint(t.new, &w.hint)
-		key = t.new.key
+		key = t.new.key()
 	}
 	w.undo.add(r.Revision, key, prev)
 	w.written.add(t)
@@ -463,12 +463,12 @@ func (w *Working) Grown(fn func(key []byte, bytes int64)) {
 	for _, t := range w.written.at(w.rev) {
 		switch {
 		case t.new != nil:
-			fn(t.new.key, t.new.size()-t.old.size())
+			fn(t.new.key(), t.new.size()-t.old.size())
 		case t.old != nil:
-			fn(t.old.key, -t.old.size())
+			fn(t.old.key(), -t.old.size())
 		}
 		for _, it := range t.gone {
-			fn(it.key, -it.size())
+			fn(it.key(), -it.size())
 		}
 	}
 }
@@ -492,7 +492,7 @@ func (w *Working) find(key []byte) *item {
 }
 
 func (w *Working) at(key []byte) *item {
-	w.pivot.key = key
+	w.pivot.name = asString(key)
 	return &w.pivot
 }
 
@@ -540,7 +540,7 @@ func (e undoEntry) undo(t *tree) {
 	if e.prev != nil {
 		t.Set(e.prev)
 	} else {
-		t.Delete(&item{key: e.key})
+		t.Delete(pivot(e.key))
 	}
 }
 
