@@ -17,6 +17,7 @@ import (
 
 	"github.com/mattn/go-sqlite3"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"golang.org/x/sync/errgroup"
 )
 
 // found are the keys that an answer is made of. absent are those whose value is in SQLite
@@ -124,10 +125,26 @@ func (s *Store) Warm(ctx context.Context, keys iter.Seq[[]byte]) {
 	_ = s.fill(ctx, f, f.kvs)
 }
 
-// readValues reads the values of different records, some at a time, so that nobody waits long for a reader,
-// in the order of the table.
+// worthAReader is how many values a further reader must have to read: more than kube-apiserver's usual page.
+const worthAReader = 1024
+
+// readValues reads the values of different records in the order of the table. Very many are shared among all
+// readers but one, which is left to others: a disk answers several reads in the time of one.
 func (s *Store) readValues(ctx context.Context, from *valueReaders, values []*cached) error {
 	slices.SortFunc(values, func(a, b *cached) int { return cmp.Compare(a.item.pos, b.item.pos) })
+	n := min(len(values)/worthAReader, cap(from.free)-1)
+	if n < 2 {
+		return s.readInTurn(ctx, from, values)
+	}
+	var g errgroup.Group
+	for share := range slices.Chunk(values, (len(values)+n-1)/n) {
+		g.Go(func() error { return s.readInTurn(ctx, from, share) })
+	}
+	return g.Wait()
+}
+
+// readInTurn reads some values at a time, so that nobody waits long for a reader.
+func (s *Store) readInTurn(ctx context.Context, from *valueReaders, values []*cached) error {
 	for some := range slices.Chunk(values, valuesAtOnce) {
 		if err := s.readSome(ctx, from, some); err != nil {
 			return err

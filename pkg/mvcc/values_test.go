@@ -194,6 +194,35 @@ func TestOnlyWhatIsAnsweredIsRead(t *testing.T) {
 	}
 }
 
+// TestLongListsShareReaders: each value comes once and to its key, however many readers a list has.
+func TestLongListsShareReaders(t *testing.T) {
+	const keys = 5*worthAReader + 1
+	b := beginBounded(t, noValues)
+	var recs []record.Record
+	for i := range keys {
+		key := fmt.Sprintf("%05d", i*7%keys) // not in the order of the table
+		ch, err := putChange(b, key, "of "+key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		recs = append(recs, ch.Records...)
+	}
+	b.commit(t, recs...)
+
+	for _, limit := range []int64{2*worthAReader - 1, 2 * worthAReader, 3*worthAReader + 1, keys} {
+		before := b.reads(t)
+		resp := b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Limit: limit})
+		if read := b.reads(t) - before; read != float64(limit) || len(resp.Kvs) != int(limit) {
+			t.Errorf("a page of %d: %d keys, %v values read", limit, len(resp.Kvs), read)
+		}
+		for _, kv := range resp.Kvs {
+			if string(kv.Value) != "of "+string(kv.Key) {
+				t.Fatalf("a page of %d: %s has the value %q", limit, kv.Key, kv.Value)
+			}
+		}
+	}
+}
+
 // TestValueReaders: so many at a time; one that failed is made anew; none after the end.
 func TestValueReaders(t *testing.T) {
 	b := begin(t)
