@@ -13,6 +13,10 @@ const (
 	NodeAsleep = "node_asleep"
 	// NodeKeptAwake: Nobody was connected for NETSY_SLEEP_AFTER, but the node is needed; reason says for what.
 	NodeKeptAwake = "node_kept_awake"
+	// DataChecking: A starting node checks its local copy, and has been at it for some seconds.
+	DataChecking = "data_checking"
+	// KeysReading: A node reads the keys of its local copy into memory, and has been at it for some seconds.
+	KeysReading = "keys_reading"
 	// DataSetAside: The local copy can't be trusted, and was moved away.
 	DataSetAside = "data_set_aside"
 	// NewIncarnation: The data directory may be an older copy: the node joins as a new voter.

@@ -2,6 +2,7 @@ package mvcc
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,11 +31,15 @@ func TestPrefetch(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := &slowFile{}
-			stop := prefetch(f, tc.size)
+			var counted atomic.Int64
+			stop := prefetch(f, tc.size, &counted)
 			time.Sleep(tc.check)
 			stop()
 			if !slices.Equal(f.read, tc.want) {
 				t.Errorf("%s: read %v, want %v", name, f.read, tc.want)
+			}
+			if n := len(tc.want); n > 0 && counted.Load() != tc.size-tc.want[n-1][0] {
+				t.Errorf("%s: %d bytes counted", name, counted.Load())
 			}
 		})
 	}

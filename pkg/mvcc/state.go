@@ -11,11 +11,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/mattn/go-sqlite3"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/netsy-io/netsy/internal/deletion"
+	"github.com/netsy-io/netsy/pkg/logevent"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -55,7 +57,7 @@ func (w *Working) rebuild(ctx context.Context, conn *sql.Conn, purged record.Rev
 		keys   sorter
 		stored = entering{cache: w.store.cache}
 	)
-	err := scanState(ctx, conn, 0, purged, func(r *stateRow) error {
+	err := w.store.scanState(ctx, conn, 0, purged, func(r *stateRow) error {
 		if r.deleted {
 			return fmt.Errorf("%w: a tombstone of revision %d, purged up to %d", ErrCorrupt, r.pos.revision(), purged)
 		}
@@ -87,7 +89,7 @@ func (w *Working) rebuild(ctx context.Context, conn *sql.Conn, purged record.Rev
 func (w *Working) replay(ctx context.Context, conn *sql.Conn, to record.Revision) error {
 	stored := entering{cache: w.store.cache}
 	defer stored.flush()
-	err := scanState(ctx, conn, w.rev+1, to, func(r *stateRow) error {
+	err := w.store.scanState(ctx, conn, w.rev+1, to, func(r *stateRow) error {
 		rev := r.pos.revision()
 		if rev > w.rev+1 {
 			return fmt.Errorf("%w: revision %d follows %d", ErrCorrupt, rev, w.rev)
@@ -169,7 +171,11 @@ func (r *stateRow) record() *record.Record {
 // scanState calls fn for each record of from..to in order, and looks at ctx from time
 // to time. It goes by database/sql, which would copy each value once more and cost
 // as much as all the rest.
-func scanState(ctx context.Context, conn *sql.Conn, from, to record.Revision, fn func(*stateRow) error) error {
+func (s *Store) scanState(ctx context.Context, conn *sql.Conn, from, to record.Revision, fn func(*stateRow) error) error {
+	var at atomic.Int64
+	defer reporting(func() {
+		s.log.Info("reading the keys of the local copy", "event", logevent.KeysReading, "revision", at.Load(), "up_to", to)
+	})()
 	return conn.Raw(func(c any) (err error) {
 		stmt, err := c.(*sqlite3.SQLiteConn).Prepare(selectState)
 		if err != nil {
@@ -181,7 +187,10 @@ func scanState(ctx context.Context, conn *sql.Conn, from, to record.Revision, fn
 			return sqlError("read state", err)
 		}
 		defer rows.Close()
-		return eachState(ctx, rows, fn)
+		return eachState(ctx, rows, func(r *stateRow) error {
+			at.Store(int64(r.pos.revision()))
+			return fn(r)
+		})
 	})
 }
 

@@ -22,6 +22,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	_ "github.com/netsy-io/netsy/internal/datasync" // how SQLite syncs
+	"github.com/netsy-io/netsy/pkg/logevent"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -167,13 +168,7 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	if s.file, err = os.Open(path); err != nil {
 		return fmt.Errorf("mvcc: %w", err)
 	}
-	info, err := s.file.Stat()
-	if err != nil {
-		return fmt.Errorf("mvcc: %w", err)
-	}
-	stop := prefetch(s.file, info.Size())
-	version, err := migrate(ctx, conn, path)
-	stop()
+	version, err := s.check(ctx, conn, path)
 	if err != nil {
 		return err
 	}
@@ -220,6 +215,20 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	return nil
+}
+
+// check is migrate, which reads the whole file: that takes minutes if it is large.
+func (s *Store) check(ctx context.Context, conn *sql.Conn, path string) (version int, err error) {
+	info, err := s.file.Stat()
+	if err != nil {
+		return 0, fmt.Errorf("mvcc: %w", err)
+	}
+	var read atomic.Int64
+	defer prefetch(s.file, info.Size(), &read)()
+	defer reporting(func() {
+		s.log.Info("checking the local copy", "event", logevent.DataChecking, "read_mb", read.Load()>>20, "of", info.Size()>>20)
+	})()
+	return migrate(ctx, conn, path)
 }
 
 // dropStale removes what a file that is gone left beside it: it must not be

@@ -42,8 +42,8 @@ podSecurityContext:
 
 # How patient Kubernetes is with nodes and electors: the fields of a probe but for what it asks.
 probes:
-  # Until a node's registration is written, which waits for object storage, nothing answers.
-  startup: {periodSeconds: 5, timeoutSeconds: 3, failureThreshold: 60}
+  # Nothing answers until a node has checked its data, at the speed of its disk, and has registered in the bucket.
+  startup: {periodSeconds: 5, timeoutSeconds: 3, failureThreshold: 360}
   liveness: {periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
   readiness: {periodSeconds: 5, timeoutSeconds: 3, failureThreshold: 2}
 

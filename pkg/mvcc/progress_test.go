@@ -1,0 +1,40 @@
+package mvcc
+
+import (
+	"bytes"
+	"database/sql"
+	"regexp"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+)
+
+// A start that takes long says how far it is; a quick one, and one that is over, nothing.
+func TestProgressOfReadingKeys(t *testing.T) {
+	for perRecord, want := range map[time.Duration][]string{
+		time.Second:     nil,
+		4 * time.Second: {"keys_reading revision=2 up_to=4", "keys_reading revision=3 up_to=4", "keys_reading revision=4 up_to=4"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := begin(t)
+			for _, key := range []string{"a", "b", "c"} {
+				b.put(t, key, "v")
+			}
+			var log bytes.Buffer
+			b.log = hclog.New(&hclog.LoggerOptions{Output: &log})
+			err := b.readConn(t.Context(), "test", func(conn *sql.Conn) error {
+				return b.scanState(t.Context(), conn, 0, 4, func(*stateRow) error {
+					time.Sleep(perRecord)
+					return nil
+				})
+			})
+			time.Sleep(time.Minute)
+			if got := regexp.MustCompile("keys_reading.*").FindAllString(log.String(), -1); err != nil || !slices.Equal(got, want) {
+				t.Errorf("%v a record: said %q, want %q: %v", perRecord, got, want, err)
+			}
+		})
+	}
+}
