@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // builds is the programs that the targets are, and what they share.
@@ -29,8 +31,25 @@ type builds struct {
 }
 
 func newBuilds(o options) (*builds, error) {
-	self, err := os.Executable()
-	return &builds{dir: o.dir, self: self, profiled: o.profiles != "", tools: map[string]string{}}, err
+	b := &builds{dir: o.dir, self: filepath.Join(o.dir, "bench"), profiled: o.profiles != "", tools: map[string]string{}}
+	program, err := os.ReadFile("/proc/self/exe") // a copy, as the pages of one that runs stay in the cache
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(os.MkdirAll(o.dir, 0o755), os.WriteFile(b.self, program, 0o755)); err != nil {
+		return nil, err
+	}
+	return b, uncache(b.self)
+}
+
+// uncache drops a program from the page cache, as it is after a boot. What a linker has just written may lie there
+// in pieces of megabytes, which are mapped whole: all of the program would count as resident, used or not.
+func uncache(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED), f.Close())
 }
 
 // here is where Netsy's source is.
@@ -67,7 +86,7 @@ func (b *builds) netsy(ctx context.Context, source, program string) (string, err
 		return "", fmt.Errorf("building %s: %w", program, err)
 	}
 	b.tools[path] = path
-	return path, nil
+	return path, uncache(path)
 }
 
 // tool has a pinned tool of a module built, once, into go's own cache, and returns its path.
@@ -84,7 +103,7 @@ func (b *builds) tool(ctx context.Context, module, name string) (string, error) 
 		return "", fmt.Errorf("go tool %s in %s: %w\n%s", name, module, err, stderr.Bytes())
 	}
 	b.tools[name] = strings.TrimSpace(string(out))
-	return b.tools[name], nil
+	return b.tools[name], uncache(b.tools[name])
 }
 
 func (b *builds) close() {
