@@ -262,16 +262,24 @@ func makeWALRoom(path string) (err error) {
 	return nil
 }
 
+// zerosAtOnce: Linux may cache a file in pieces as large as the writes that made it (large folios), and ext4
+// goes through all blocks of a piece for each write into it. After one write of 5 MB a commit took a third more processor time.
+const zerosAtOnce = 32 << 10
+
 // lengthen appends zeros to a file of from bytes until it has to; all of them or, if the disk is full, none.
 func lengthen(f lengthened, from, to int64) error {
-	if from >= to {
-		return nil
+	zeros := make([]byte, zerosAtOnce)
+	for at := from; at < to; {
+		n, err := f.WriteAt(zeros[:min(zerosAtOnce-at%zerosAtOnce, to-at)], at)
+		if isFull(err) {
+			return f.Truncate(from)
+		}
+		if err != nil {
+			return err
+		}
+		at += int64(n)
 	}
-	_, err := f.WriteAt(make([]byte, to-from), from)
-	if isFull(err) {
-		return f.Truncate(from)
-	}
-	return err
+	return nil
 }
 
 func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
