@@ -16,9 +16,10 @@ import (
 )
 
 const (
-	// loadBatch and loadBatchBytes bound the records that are handed on at a time.
-	loadBatch      = 4096
-	loadBatchBytes = 4 << 20
+	// loadBatch and loadBatchBytes bound the records that are handed on at a time. An empty store
+	// commits each batch, and its disk waits meanwhile.
+	loadBatch      = 16384
+	loadBatchBytes = 14 << 20
 	// progressEvery is how often a long load says how far it is.
 	progressEvery = 5 * time.Second
 )
@@ -64,7 +65,7 @@ func (l *loader) copySnapshot(ctx context.Context, rev record.Revision) (n int64
 
 // stage copies all records. Nothing of them shows until they are committed.
 func (l *loader) stage(ctx context.Context, r *snapshot.Reader, into *mvcc.Load) (last record.Pos, n int64, err error) {
-	batch, size := make([]record.Record, 0, loadBatch), 0
+	batch, size := make([]record.Record, 0, min(loadBatch, r.Header().RecordsCount)), 0
 	flush := func() error {
 		err := into.Add(ctx, batch)
 		l.Metrics.records.Add(float64(len(batch)))

@@ -340,30 +340,36 @@ func TestKilledWhileLoading(t *testing.T) {
 	for _, at := range []string{"begun", "staged", "committing", "committed"} {
 		for range each {
 			round++
-			k := killLoad(t, dir, at, 2+round%3)
-			s := openDir(t, dir)
-			generation := checkGeneration(t, s)
-			if generation < k.committed || generation > k.begun {
-				t.Fatalf("generation %d is there, %d was committed and %d begun", generation, k.committed, k.begun)
-			}
-			if got := s.ElectionState().Promised; got < k.promised {
-				t.Fatalf("epoch %d is promised, %d was", got, k.promised)
-			}
-			for more := true; more; {
-				var err error
-				if more, err = s.discardStep(t.Context()); err != nil {
-					t.Fatal(err)
-				}
-			}
-			var tables string
-			if err := s.readDB.QueryRow("SELECT group_concat(name, ' ') FROM (SELECT name FROM sqlite_schema WHERE type = 'table' ORDER BY name)").
-				Scan(&tables); err != nil || tables != "meta records" {
-				t.Fatalf("tables %s, %v", tables, err)
-			}
-			if err := s.Close(); err != nil {
-				t.Fatal(err)
-			}
+			killLoad(t, dir, at, 2+round%3).check(t, dir)
+			empty := t.TempDir() // its first load has no WAL
+			killLoad(t, empty, at, 1).check(t, empty)
 		}
+	}
+}
+
+func (k killed) check(t *testing.T, dir string) {
+	t.Helper()
+	s := openDir(t, dir)
+	generation := checkGeneration(t, s)
+	if generation < k.committed || generation > k.begun {
+		t.Fatalf("generation %d is there, %d was committed and %d begun", generation, k.committed, k.begun)
+	}
+	if got := s.ElectionState().Promised; got < k.promised {
+		t.Fatalf("epoch %d is promised, %d was", got, k.promised)
+	}
+	for more := true; more; {
+		var err error
+		if more, err = s.discardStep(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var tables string
+	if err := s.readDB.QueryRow("SELECT group_concat(name, ' ') FROM (SELECT name FROM sqlite_schema WHERE type = 'table' ORDER BY name)").
+		Scan(&tables); err != nil || tables != "meta records" {
+		t.Fatalf("tables %s, %v", tables, err)
+	}
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
 	}
 }
 

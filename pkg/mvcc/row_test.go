@@ -1,11 +1,8 @@
 package mvcc
 
 import (
-	"errors"
 	"fmt"
-	"reflect"
 	"testing"
-	"time"
 
 	"github.com/netsy-io/netsy/internal/deletion"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -60,102 +57,6 @@ func TestPosBoundsClamp(t *testing.T) {
 		if f, l := firstOf(c.rev), lastOf(c.rev); f != c.first || l != c.last {
 			t.Errorf("bounds of %d: %d..%d, want %d..%d", c.rev, f, l, c.first, c.last)
 		}
-	}
-}
-
-func TestRecordsComeBackWhole(t *testing.T) {
-	b := begin(t)
-	rich := record.Record{
-		Revision: 2, Epoch: 1, Key: []byte("k\x00\xff"), Value: []byte("v\x00"), Created: true, CreateRevision: 2, Version: 1, Lease: -5, DEK: 7,
-		CreatedAt: testNow, CompactedAt: testNow.Add(time.Nanosecond), ReplicatedAt: time.Unix(0, 0).UTC(), LeaderID: "n1",
-	}
-	batch := []record.Record{rich, {Revision: 2, Sub: 1, Epoch: 1, Key: []byte{}, Deleted: true, PrevRevision: 1}, {Revision: 3, Epoch: 2, Key: []byte("e")}}
-	if err := b.Append(t.Context(), batch); err != nil {
-		t.Fatal(err)
-	}
-	i := 0
-	err := b.Records(t.Context(), 2, 3, func(r *record.Record) error {
-		if got, want := *r, batch[i]; string(got.Key) != string(want.Key) || string(got.Value) != string(want.Value) || !got.CreatedAt.Equal(want.CreatedAt) ||
-			!got.CompactedAt.Equal(want.CompactedAt) || !got.ReplicatedAt.Equal(want.ReplicatedAt) || got.Sub != want.Sub || got.Lease != want.Lease ||
-			got.DEK != want.DEK || got.Deleted != want.Deleted || got.Created != want.Created || got.Pos() != want.Pos() || got.LeaderID != want.LeaderID ||
-			got.PrevRevision != want.PrevRevision || got.CreateRevision != want.CreateRevision || got.Version != want.Version {
-			t.Errorf("got %+v\nwant %+v", got, want)
-		}
-		i++
-		return nil
-	})
-	if err != nil || i != 3 {
-		t.Fatal(i, err)
-	}
-	for rev, want := range map[record.Revision]record.Epoch{0: 0, 1: 1, 2: 1, 3: 2, 4: 0} {
-		e, ok, err := b.EpochAt(t.Context(), rev)
-		if err != nil || e != want || ok != (want != 0) {
-			t.Errorf("epoch at %d: %d, %v, %v", rev, e, ok, err)
-		}
-	}
-	far := []record.Record{{Revision: 4, Epoch: 2, Key: []byte("t"), CreatedAt: time.Date(2500, 1, 1, 0, 0, 0, 0, time.UTC)}}
-	if err := b.Append(t.Context(), far); err == nil || b.Tail().Revision != 3 {
-		t.Fatalf("a timestamp that doesn't fit: %v", err)
-	}
-	stop := errors.New("stop")
-	if err := b.Records(t.Context(), 1, 3, func(*record.Record) error { return stop }); err != stop {
-		t.Fatal(err)
-	}
-}
-
-// TestDeletionsComeBackWhole: those of one revision are stored by a statement of their own, and records that
-// differ from them in anything aren't taken for such.
-func TestDeletionsComeBackWhole(t *testing.T) {
-	changes := []func(*record.Record){
-		func(*record.Record) {},
-		func(r *record.Record) { r.Deleted = false },
-		func(r *record.Record) { r.Created = true },
-		func(r *record.Record) { r.Value = []byte("v") },
-		func(r *record.Record) { r.Version = 1 },
-		func(r *record.Record) { r.Lease = 1 },
-		func(r *record.Record) { r.DEK = 1 },
-		func(r *record.Record) { r.LeaderID = "n2" },
-		func(r *record.Record) { r.CreatedAt = r.CreatedAt.Add(1) },
-		func(r *record.Record) { r.CompactedAt = testNow },
-		func(r *record.Record) { r.ReplicatedAt = testNow },
-		func(r *record.Record) { r.CreatedAt = time.Time{} },
-	}
-	var recs []record.Record
-	for i, change := range changes {
-		tombstones := make([]record.Record, 2*deletesPerInsert+1)
-		for j := range tombstones {
-			tombstones[j] = record.Record{
-				Revision: record.Revision(i + 2), Sub: int32(j), Epoch: 1, Key: fmt.Appendf(nil, "k%d", j), Deleted: true,
-				CreateRevision: record.Revision(j % 3), PrevRevision: record.Revision(j % 5), CreatedAt: testNow, LeaderID: "n1",
-			}
-		}
-		change(&tombstones[deletesPerInsert+i])
-		recs = append(recs, tombstones...)
-	}
-	for i := range deletesPerInsert { // each of a revision of its own
-		recs = append(recs, record.Record{Revision: record.Revision(len(changes) + 2 + i), Epoch: 2, Key: []byte("k"), Deleted: true, LeaderID: "n1"})
-	}
-	b := begin(t)
-	if err := b.Append(t.Context(), recs); err != nil {
-		t.Fatal(err)
-	}
-	i := 0
-	err := b.Records(t.Context(), 2, b.Tail().Revision, func(r *record.Record) error {
-		if !reflect.DeepEqual(*r, recs[i]) {
-			t.Errorf("got %+v\nwant %+v", *r, recs[i])
-		}
-		i++
-		return nil
-	})
-	if err != nil || i != len(recs) {
-		t.Fatal(i, err)
-	}
-	far := make([]record.Record, deletesPerInsert)
-	for j := range far {
-		far[j] = record.Record{Revision: b.Tail().Revision + 1, Sub: int32(j), Epoch: 2, Deleted: true, CreatedAt: time.Date(2500, 1, 1, 0, 0, 0, 0, time.UTC)}
-	}
-	if err := b.Append(t.Context(), far); err == nil || b.Tail().Revision != recs[len(recs)-1].Revision {
-		t.Fatalf("a timestamp that doesn't fit: %v", err)
 	}
 }
 

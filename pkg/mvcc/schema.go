@@ -3,14 +3,10 @@ package mvcc
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
-	"io"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
-	"syscall"
 )
 
 const (
@@ -93,17 +89,22 @@ const busyMillis = "5000"
 // locks and the index of the log in memory. BenchmarkAppend/11x1KiB takes 9 % less processor time than with a -shm file.
 const vfs = "unix-excl"
 
-// dsn opens path with the settings that durability rests on: a commit returns after
-// the WAL is synced. busyMillis covers a reader that recovers the WAL; writers of
-// this process never meet (one connection), other processes are locked out.
+// dsn opens path with the settings that durability rests on: a commit returns after it is synced. EXTRA is
+// FULL but for the time without a WAL (leaveWAL), when the journal's removal must be synced too.
 func dsn(path string, writer bool) string {
-	q := url.Values{
-		"vfs": {vfs}, "_busy_timeout": {busyMillis}, "_synchronous": {"FULL"}, "_journal_mode": {"WAL"}, "_txlock": {"immediate"},
-		"_auto_vacuum": {"incremental"},
+	if writer {
+		return dsnWith(path, url.Values{"_synchronous": {"EXTRA"}, "_txlock": {"immediate"}, "_auto_vacuum": {"incremental"}})
 	}
-	if !writer {
-		q = url.Values{"vfs": {vfs}, "_busy_timeout": {busyMillis}, "_txlock": {"deferred"}, "_query_only": {"true"}}
-	}
+	return dsnWith(path, url.Values{"_txlock": {"deferred"}, "_query_only": {"true"}})
+}
+
+// dsnWith adds to q what all connections have. busyMillis covers a reader that recovers the WAL; writers of this
+// process never meet, other processes are locked out. No connection is used by two goroutines at once, so SQLite
+// needn't lock it for each value that is bound or read.
+func dsnWith(path string, q url.Values) string {
+	q.Set("vfs", vfs)
+	q.Set("_busy_timeout", busyMillis)
+	q.Set("_mutex", "no")
 	return (&url.URL{Scheme: "file", OmitHost: true, Path: path, RawQuery: q.Encode()}).String()
 }
 
@@ -211,16 +212,6 @@ func selectKeyAt(key, first string) string {
 		(SELECT max(pos) FROM records NOT INDEXED WHERE deleted = 0 AND ` + at + firstsText + `), 0)`
 }
 
-// stagingPragmas: checkpoints come where the load wants them; what is staged is sorted by key, to
-// check it, in this much memory (KiB) before it goes to a file.
-const stagingPragmas = "PRAGMA wal_autocheckpoint = 0; PRAGMA cache_size = -65536"
-
-// stagingDSN opens path for a load. See staging.
-func stagingDSN(path string) string {
-	q := url.Values{"vfs": {vfs}, "_busy_timeout": {busyMillis}, "_synchronous": {"NORMAL"}, "_txlock": {"immediate"}}
-	return (&url.URL{Scheme: "file", OmitHost: true, Path: path, RawQuery: q.Encode()}).String()
-}
-
 // copySchema makes table to with the columns of from, whatever migrations made them.
 func copySchema(c execer, from, to string) error {
 	var made string
@@ -230,63 +221,6 @@ func copySchema(c execer, from, to string) error {
 	}
 	_, err = c.ExecContext(context.Background(), "CREATE TABLE "+to+" "+made[strings.IndexByte(made, '('):])
 	return err
-}
-
-// walRoom is how long SQLite's log is made in advance: 1,000 pages, after which it is moved
-// into the file and used again from its beginning, and a large batch beyond them.
-const walRoom = 32 + 1280*(24+4096)
-
-// makeWALRoom lengthens the log at path with zeros. SQLite never shortens it, so from then on commits
-// overwrite. The sync of a file that grows must write its new size and where its blocks are
-// too: it takes up to twice as long. Zeros are the end of the log, or an empty one
-// (https://www.sqlite.org/fileformat2.html#walformat): their salts don't match.
-//
-// Nobody may write to the log meanwhile. A disk without so much room is left as it was.
-func makeWALRoom(path string) (err error) {
-	f, err := os.OpenFile(path, os.O_WRONLY, 0)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	if err == nil {
-		var st os.FileInfo
-		if st, err = f.Stat(); err == nil {
-			err = lengthen(f, st.Size(), walRoom)
-		}
-		if closeErr := f.Close(); !isFull(closeErr) { // some file systems say it only now
-			err = errors.Join(err, closeErr)
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("%w: make room in SQLite's log: %w", ErrDisk, err)
-	}
-	return nil
-}
-
-// zerosAtOnce: Linux may cache a file in pieces as large as the writes that made it (large folios), and ext4
-// goes through all blocks of a piece for each write into it. After one write of 5 MB a commit took a third more processor time.
-const zerosAtOnce = 32 << 10
-
-// lengthen appends zeros to a file of from bytes until it has to; all of them or, if the disk is full, none.
-func lengthen(f lengthened, from, to int64) error {
-	zeros := make([]byte, zerosAtOnce)
-	for at := from; at < to; {
-		n, err := f.WriteAt(zeros[:min(zerosAtOnce-at%zerosAtOnce, to-at)], at)
-		if isFull(err) {
-			return f.Truncate(from)
-		}
-		if err != nil {
-			return err
-		}
-		at += int64(n)
-	}
-	return nil
-}
-
-func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
-
-type lengthened interface {
-	io.WriterAt
-	Truncate(size int64) error
 }
 
 // execer is a connection, in whatever transaction it is.

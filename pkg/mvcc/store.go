@@ -81,7 +81,7 @@ type Store struct {
 	dir     string
 
 	lock    *os.File
-	file    *os.File // SQLite's, for prefetch. Closing it would drop SQLite's own lock (fcntl(2)), so it stays open
+	file    *os.File // SQLite's, to read ahead and sync ahead. Closing it would drop SQLite's own lock (fcntl(2)), so it stays open
 	writeDB *sql.DB
 	writer  *writer
 	readDB  *sql.DB
@@ -108,11 +108,12 @@ type Store struct {
 
 	publication chan struct{} // closed at the next publication; nil while nobody waits. Guarded by publishMu.
 
-	load     atomic.Pointer[Load] // under way
-	poisoned atomic.Pointer[error]
-	closed   atomic.Bool
-	size     atomic.Pointer[fileSize]
-	measured time.Time // size was; the writer's
+	load       atomic.Pointer[Load] // under way
+	withoutWAL atomic.Bool          // see leaveWAL; changed under the writer's mutex
+	poisoned   atomic.Pointer[error]
+	closed     atomic.Bool
+	size       atomic.Pointer[fileSize]
+	measured   time.Time // size was; the writer's
 
 	ctx     context.Context // ends with Close; for work that no caller's context bounds
 	cancel  context.CancelFunc
@@ -165,6 +166,9 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 		return sqlError("open", err)
 	}
 	s.writer = &writer{conn: conn}
+	if err := setJournal(conn, "wal"); err != nil {
+		return err
+	}
 	if s.file, err = os.Open(path); err != nil {
 		return fmt.Errorf("mvcc: %w", err)
 	}

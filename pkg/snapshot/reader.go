@@ -17,7 +17,7 @@ import (
 const (
 	batchRecords = 1024
 	batchBytes   = 1 << 20
-	batchesAhead = 4
+	batchesAhead = 16
 )
 
 // Reader is the records of one snapshot, as a stream: downloaded in parallel ranges,

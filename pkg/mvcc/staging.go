@@ -1,0 +1,246 @@
+package mvcc
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"iter"
+	"net/url"
+
+	"github.com/mattn/go-sqlite3"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+const (
+	// stagingTable holds the records of the load under way.
+	stagingTable = "records_loading"
+
+	// stageBytes bounds a transaction of staging: a promise waits for at most one, some milliseconds.
+	stageBytes = 1 << 20
+
+	// stageCheckpoint is how much is staged between checkpoints. It bounds the WAL, and
+	// what a promise made meanwhile has to sync.
+	stageCheckpoint = 16 << 20
+
+	// directBytes is stageBytes without a WAL, where a commit takes five syncs.
+	directBytes = stageCheckpoint
+)
+
+// staging writes the staged records, under the writer's mutex. It has a connection of its own, so that the
+// writer's settings, on which promises rest, are never touched.
+type staging struct {
+	s       *Store
+	db      *sql.DB
+	conn    *sql.Conn
+	since   int // bytes staged since the last checkpoint
+	records *inserter
+}
+
+// throughWAL are the settings for staging through the WAL. DESIGN.md says why it may be synced less. Checkpoints come
+// where the load wants them. What is staged is sorted by key, to check it, in this much memory (KiB) before it goes to a file.
+const throughWAL = "PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0; PRAGMA cache_size = -65536"
+
+// directly are those without a WAL: pages go to the file while the processor still has them in its cache.
+const directly = "PRAGMA synchronous = EXTRA; PRAGMA cache_size = -256"
+
+func (s *Store) beginStaging(ctx context.Context) (_ *staging, err error) {
+	st := &staging{s: s}
+	if st.db, err = sql.Open("sqlite3", dsnWith(s.file.Name(), url.Values{})); err != nil {
+		return nil, sqlError("open for loading", err)
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, st.close())
+		}
+	}()
+	err = s.write("begin load", func(w *writer, _ *durable) error {
+		if err := discard(w.conn, stagingTable); err != nil {
+			return err
+		}
+		if err := copySchema(w.conn, "records", stagingTable); err != nil {
+			return err
+		}
+		return addIndexes(context.Background(), w.conn, stagingTable)
+	})
+	if err != nil {
+		return nil, err
+	}
+	defer s.purger.wake()           // for what was discarded
+	if s.Tail() == (record.Pos{}) { // nothing to read, so nobody to hold up
+		if err := s.leaveWAL(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return st, st.connect(ctx)
+}
+
+func (st *staging) connect(ctx context.Context) (err error) {
+	if st.conn, err = st.db.Conn(ctx); err != nil {
+		return sqlError("open for loading", err)
+	}
+	settings := throughWAL
+	if st.s.withoutWAL.Load() {
+		settings = directly
+	}
+	if err := st.exec(settings); err != nil {
+		return sqlError("open for loading", err)
+	}
+	return st.raw(func(c *sqlite3.SQLiteConn) (err error) {
+		st.records, err = newInserter(c, stagingTable)
+		return err
+	})
+}
+
+// add stages recs, in as many transactions as it takes.
+func (st *staging) add(ctx context.Context, recs []record.Record) error {
+	stage, limit := st.addThroughWAL, stageBytes
+	if st.s.withoutWAL.Load() {
+		stage, limit = st.addDirectly, directBytes
+	}
+	for part := range parts(recs, limit) {
+		if err := stage(ctx, part); err != nil {
+			return err
+		}
+		st.s.metrics.loadedRecords.Add(float64(len(part)))
+	}
+	return nil
+}
+
+func (st *staging) addThroughWAL(ctx context.Context, recs []record.Record) error {
+	if err := st.write(func() error { return st.insert(recs) }); err != nil {
+		return err
+	}
+	for i := range recs {
+		st.since += rowSize(&recs[i])
+	}
+	if st.since < stageCheckpoint {
+		return nil
+	}
+	st.since = 0
+	return st.s.checkpoint(ctx)
+}
+
+// addDirectly writes into the file itself. SQLite does so whenever its cache is full, and
+// the disk is set to work on that meanwhile: else it would be idle until the commit, and then the processor.
+func (st *staging) addDirectly(ctx context.Context, recs []record.Record) error {
+	held, err := st.s.holdReaders(ctx)
+	if err != nil {
+		return err
+	}
+	defer held.release()
+	return st.write(func() error {
+		var syncing errgroup.Group
+		syncing.SetLimit(1)
+		for part := range parts(recs, stageBytes) {
+			syncing.TryGo(st.s.file.Sync)
+			if err = st.insert(part); err != nil {
+				break
+			}
+		}
+		if syncErr := syncing.Wait(); syncErr != nil { // some systems tell only the first who asks, so SQLite may not hear of it
+			return fmt.Errorf("%w: stage records: %w", ErrDisk, syncErr)
+		}
+		return err
+	})
+}
+
+func (st *staging) insert(recs []record.Record) error {
+	return st.raw(func(*sqlite3.SQLiteConn) error { return st.records.insert(recs) })
+}
+
+// parts cuts recs into parts whose rows take at most limit bytes, or that are one record.
+func parts(recs []record.Record, limit int) iter.Seq[[]record.Record] {
+	return func(yield func([]record.Record) bool) {
+		for rest := recs; len(rest) > 0; {
+			n, size := 1, rowSize(&rest[0])
+			for ; n < len(rest); n++ {
+				if size += rowSize(&rest[n]); size > limit {
+					break
+				}
+			}
+			if !yield(rest[:n]) {
+				return
+			}
+			rest = rest[n:]
+		}
+	}
+}
+
+// rowSize is what r takes in the file, about.
+func rowSize(r *record.Record) int { return r.Size() + 100 }
+
+// checkState: of each key there is one record at or below purged, no tombstone. It takes a second
+// or two for a million records, and keeps nobody from writing.
+func (st *staging) checkState(ctx context.Context, purged record.Revision) error {
+	var pos int64
+	err := st.conn.QueryRowContext(ctx, `SELECT max(pos) FROM `+stagingTable+
+		` WHERE pos <= ? GROUP BY key HAVING count(*) > 1 OR max(deleted) > 0 LIMIT 1`, int64(lastOf(purged))).Scan(&pos)
+	switch {
+	case errors.Is(err, sql.ErrNoRows):
+		return nil
+	case st.s.ctx.Err() != nil:
+		return ErrClosed
+	case err != nil:
+		return sqlError("check loaded records", err)
+	}
+	return notAState(rowPos(pos).revision())
+}
+
+// takePlace makes the staging table the records table, in a transaction of the writer's.
+func (st *staging) takePlace(c execer) error {
+	if err := discard(c, "records"); err != nil {
+		return err
+	}
+	_, err := c.ExecContext(context.Background(), "ALTER TABLE "+stagingTable+" RENAME TO records")
+	return err
+}
+
+// write runs fn in one transaction of the staging connection.
+func (st *staging) write(fn func() error) error {
+	const op = "stage records"
+	st.s.writer.mu.Lock()
+	defer st.s.writer.mu.Unlock()
+	if err := st.s.writable(); err != nil {
+		return err
+	}
+	if err := st.exec("BEGIN IMMEDIATE"); err != nil {
+		return sqlError(op+": begin", err)
+	}
+	err := fn()
+	if err == nil {
+		if err = st.exec("COMMIT"); err != nil && !commitRefused(err) {
+			return st.s.poison(sqlError(op+": commit", err))
+		}
+	}
+	if err != nil {
+		st.exec("ROLLBACK") // SQLite may have done so itself; the table is thrown away in any case
+		if isSQL(err) {
+			return sqlError(op, err)
+		}
+	}
+	return err
+}
+
+func (st *staging) exec(query string) error {
+	_, err := st.conn.ExecContext(context.Background(), query)
+	return err
+}
+
+// raw runs fn on the driver's connection: database/sql would cost as much as SQLite.
+func (st *staging) raw(fn func(*sqlite3.SQLiteConn) error) error {
+	return st.conn.Raw(func(c any) error { return fn(c.(*sqlite3.SQLiteConn)) })
+}
+
+func (st *staging) close() error {
+	var errs []error
+	if st.records != nil {
+		errs = append(errs, st.records.close())
+	}
+	if st.conn != nil {
+		errs = append(errs, st.conn.Close())
+	}
+	return errors.Join(append(errs, st.db.Close(), st.s.resumeWAL())...)
+}
