@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -11,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -43,7 +41,8 @@ type largeStep struct {
 type largeAction struct {
 	What  string        `json:"what"`
 	Took  time.Duration `json:"took_ns"`
-	Pause time.Duration `json:"longest_write_ns"`
+	Write time.Duration `json:"longest_write_ns"` // of one client, who queues behind the others
+	Pause time.Duration `json:"longest_pause_ns"` // in which no client's write was answered
 }
 
 const (
@@ -119,11 +118,12 @@ func (l *largeResult) grow(ctx context.Context, compactor string, t *target, key
 		return err
 	}
 	other := (leader + 1) % len(t.procs) // the node that is killed: a replica, if there is one
+	var answers gaps
 	actions := []struct {
 		what string
 		do   func(context.Context) error
 	}{
-		{"fill", func(ctx context.Context) error { return l.fill(ctx, t, had, keys) }},
+		{"fill", func(ctx context.Context) error { return l.fill(ctx, t, had, keys, &answers) }},
 		{"list", func(ctx context.Context) error { return listLarge(ctx, t, leader, keys) }},
 		{"compact", func(ctx context.Context) error { return compactNow(ctx, t, leader) }},
 		{"snapshot", func(ctx context.Context) error { return t.snapshot(ctx, compactor) }},
@@ -132,11 +132,11 @@ func (l *largeResult) grow(ctx context.Context, compactor string, t *target, key
 	}
 	for _, a := range actions {
 		say("%s with %d keys: %s", t.name, keys, a.what)
-		took, pause, err := t.beside(ctx, leader, a.do)
+		took, write, err := t.beside(ctx, leader, &answers, a.do)
 		if err != nil {
 			return fmt.Errorf("%s: %w", a.what, err)
 		}
-		s.Done = append(s.Done, largeAction{a.what, took, pause})
+		s.Done = append(s.Done, largeAction{a.what, took, write, answers.longest})
 		if a.what != "fill" {
 			continue
 		}
@@ -151,7 +151,7 @@ func (l *largeResult) grow(ctx context.Context, compactor string, t *target, key
 }
 
 // fill writes the keys from..to-1, in random-looking order, as keys come.
-func (l *largeResult) fill(ctx context.Context, t *target, from, to int) error {
+func (l *largeResult) fill(ctx context.Context, t *target, from, to int, answers *gaps) error {
 	conns, err := t.dial(max(2, len(t.procs)))
 	defer closeAll(conns)
 	if err != nil {
@@ -178,6 +178,7 @@ func (l *largeResult) fill(ctx context.Context, t *target, from, to int) error {
 			if err := patiently(ctx, func() error { _, err := w.kv.Txn(ctx, txn); return err }); err != nil {
 				return err
 			}
+			answers.note()
 		}
 	})
 }
@@ -203,41 +204,6 @@ func patiently(ctx context.Context, do func() error) error {
 			return context.Cause(ctx)
 		}
 	}
-}
-
-// beside does something while one client writes a key again and again, and returns how long
-// the longest of these writes took, those included that had to be tried again.
-func (t *target) beside(ctx context.Context, member int, do func(context.Context) error) (took, pause time.Duration, err error) {
-	c, err := t.connect(member)
-	if err != nil {
-		return 0, 0, err
-	}
-	defer c.Close()
-	writing, stop := context.WithCancel(ctx)
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	defer stop()
-	var failed error
-	wg.Go(func() {
-		kv := pb.NewKVClient(c)
-		put := &pb.PutRequest{Key: []byte("/registry/beside"), Value: []byte("v")}
-		for writing.Err() == nil {
-			begun := time.Now()
-			err := patiently(writing, func() error { _, err := kv.Put(writing, put); return err })
-			pause = max(pause, time.Since(begun))
-			if err != nil && writing.Err() == nil {
-				failed = err
-				return
-			}
-			time.Sleep(5 * time.Millisecond) // it measures, and is no load
-		}
-	})
-	begun := time.Now()
-	err = do(ctx)
-	took = time.Since(begun)
-	stop()
-	wg.Wait()
-	return took, pause, errors.Join(err, failed)
 }
 
 // listLarge reads all keys in pages, as kube-apiserver does when it starts.
@@ -338,7 +304,7 @@ func sizeOf(dir string) (n int64) {
 
 func printLarge(out io.Writer, ls []*largeResult) {
 	for _, l := range ls {
-		fmt.Fprintf(out, "\n%s as it grows, values of %d bytes; in brackets the longest write meanwhile\n", l.Target, l.Size)
+		fmt.Fprintf(out, "\n%s as it grows, values of %d bytes; in brackets the longest pause of all writes meanwhile, and the longest write\n", l.Target, l.Size)
 		w := newTable(out)
 		fmt.Fprint(w, "keys\tfilled/s\tlargest node MiB\tmore/key\tits disk GB\tbucket GB\t")
 		if len(l.Steps) > 0 {
@@ -354,7 +320,7 @@ func printLarge(out io.Writer, ls []*largeResult) {
 			}
 			fmt.Fprintf(w, "%d\t%.0f\t%s\t%s\t%.1f\t%.1f\t", s.Keys, s.Rate, mib(s.largest()), more, float64(s.Disk)/1e9, float64(s.Bucket)/1e9)
 			for _, a := range s.Done {
-				fmt.Fprintf(w, "%v (%v)\t", a.Took.Round(100*time.Millisecond), a.Pause.Round(time.Millisecond))
+				fmt.Fprintf(w, "%v (%v, %v)\t", a.Took.Round(100*time.Millisecond), a.Pause.Round(time.Millisecond), a.Write.Round(time.Millisecond))
 			}
 			fmt.Fprintln(w)
 		}
