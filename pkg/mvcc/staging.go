@@ -70,14 +70,19 @@ func (s *Store) beginStaging(ctx context.Context) (_ *staging, err error) {
 	}
 	defer s.purger.wake()           // for what was discarded
 	if s.Tail() == (record.Pos{}) { // nothing to read, so nobody to hold up
-		if err := s.leaveWAL(ctx); err != nil {
+		if err := s.leaveWAL(); err != nil {
 			return nil, err
 		}
 	}
 	return st, st.connect(ctx)
 }
 
+// connect reads the schema, which without a WAL can't be done beside a write.
 func (st *staging) connect(ctx context.Context) (err error) {
+	if err := st.s.lockWriter(); err != nil {
+		return err
+	}
+	defer st.s.unlockWriter()
 	if st.conn, err = st.db.Conn(ctx); err != nil {
 		return sqlError("open for loading", err)
 	}
@@ -126,12 +131,10 @@ func (st *staging) addThroughWAL(ctx context.Context, recs []record.Record) erro
 // addDirectly writes into the file itself. SQLite does so whenever its cache is full, and
 // the disk is set to work on that meanwhile: else it would be idle until the commit, and then the processor.
 func (st *staging) addDirectly(ctx context.Context, recs []record.Record) error {
-	held, err := st.s.holdReaders(ctx)
-	if err != nil {
+	if err := ctx.Err(); err != nil {
 		return err
 	}
-	defer held.release()
-	return st.write(func() error {
+	return st.write(func() (err error) {
 		var syncing errgroup.Group
 		syncing.SetLimit(1)
 		for part := range parts(recs, stageBytes) {
@@ -201,11 +204,10 @@ func (st *staging) takePlace(c execer) error {
 // write runs fn in one transaction of the staging connection.
 func (st *staging) write(fn func() error) error {
 	const op = "stage records"
-	st.s.writer.mu.Lock()
-	defer st.s.writer.mu.Unlock()
-	if err := st.s.writable(); err != nil {
+	if err := st.s.lockWriter(); err != nil {
 		return err
 	}
+	defer st.s.unlockWriter()
 	if err := st.exec("BEGIN IMMEDIATE"); err != nil {
 		return sqlError(op+": begin", err)
 	}

@@ -28,18 +28,17 @@ func setJournal(c *sql.Conn, mode string) error {
 // leaveWAL gives the file a rollback journal until resumeWAL. New pages are then written once, not twice, but readers
 // and writers exclude each other. SQLite refuses while another connection has the file open, as the purger's may: then
 // the WAL stays.
-func (s *Store) leaveWAL(ctx context.Context) error {
-	held, err := s.holdReaders(ctx)
+func (s *Store) leaveWAL() error {
+	if err := s.lockWriter(); err != nil {
+		return err
+	}
+	defer s.unlockWriter()
+	held, err := s.holdReaders()
 	if err != nil {
 		return err
 	}
 	defer held.discard()
 	if err := held.disconnect(); err != nil {
-		return err
-	}
-	s.writer.mu.Lock()
-	defer s.writer.mu.Unlock()
-	if err := s.writable(); err != nil {
 		return err
 	}
 	switch err := setJournal(s.writer.conn, "delete"); {
@@ -54,11 +53,13 @@ func (s *Store) leaveWAL(ctx context.Context) error {
 
 // resumeWAL undoes leaveWAL. If it can't, the store is poisoned: Open will try again.
 func (s *Store) resumeWAL() error {
-	s.writer.mu.Lock()
-	defer s.writer.mu.Unlock()
 	if !s.withoutWAL.Load() || s.writable() != nil {
 		return nil
 	}
+	if err := s.lockWriter(); err != nil {
+		return s.poison(err)
+	}
+	defer s.unlockWriter()
 	if err := setJournal(s.writer.conn, "wal"); err != nil {
 		return s.poison(err)
 	}
@@ -73,9 +74,9 @@ func (s *Store) resumeWAL() error {
 // released. SQLite's own waiting is by trying again, which a writer that hardly pauses would defeat.
 type heldReaders []*sql.Conn
 
-func (s *Store) holdReaders(ctx context.Context) (held heldReaders, err error) {
+func (s *Store) holdReaders() (held heldReaders, err error) {
 	for range readers {
-		c, err := s.readDB.Conn(ctx)
+		c, err := s.readDB.Conn(context.Background())
 		if err != nil {
 			held.release()
 			return nil, sqlError("wait for readers", err)

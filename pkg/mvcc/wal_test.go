@@ -2,15 +2,19 @@ package mvcc
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"runtime"
+	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/netsy-io/netsy/internal/effort"
 )
 
 // hasWAL asks the file's header, whose version for writing is 2 with a WAL (https://www.sqlite.org/fileformat2.html).
@@ -103,17 +107,15 @@ func TestLoadWithoutWALTakesTurnsWithReaders(t *testing.T) {
 		t.Fatal(err)
 	}
 	waits := s.readDB.Stats().WaitCount
-	ctx, cancel := context.WithCancel(t.Context())
 	added := make(chan error, 1)
-	go func() { added <- l.Add(ctx, aSnapshot()) }()
+	go func() { added <- l.Add(t.Context(), aSnapshot()) }()
 	for s.readDB.Stats().WaitCount == waits && len(added) == 0 {
 		runtime.Gosched()
 	}
-	cancel()
-	if err := <-added; !errors.Is(err, context.Canceled) {
-		t.Errorf("records were staged beside a reader: %v", err)
+	if len(added) > 0 {
+		t.Error("records were staged beside a reader")
 	}
-	if err := errors.Join(reader.Close(), l.Abort()); err != nil {
+	if err := errors.Join(reader.Close(), <-added, l.Abort()); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -134,6 +136,25 @@ func TestDiskFullInALoadWithoutWAL(t *testing.T) {
 	last := recs[len(recs)-1].Pos()
 	if err := loadAll(t, s, recs, last, last.Revision-5); err != nil || checkGeneration(t, s) != 1 {
 		t.Fatal(err)
+	}
+}
+
+func TestWALThatDoesNotComeBackPoisons(t *testing.T) {
+	dir := t.TempDir()
+	s := openDir(t, dir)
+	l := beginLoad(t, s)
+	inTheWay := filepath.Join(dir, dbName+"-journal")
+	if err := errors.Join(l.Add(t.Context(), aSnapshot()), os.Mkdir(inTheWay, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	if err := l.Commit(t.Context(), aSnapshotEnd, 9); !errors.Is(err, ErrPoisoned) || !errors.Is(err, ErrDisk) {
+		t.Errorf("the commit: %v", err)
+	}
+	if err := os.Remove(inTheWay); err != nil {
+		t.Fatal(err)
+	}
+	if s = reopen(t, s, dir); !hasWAL(t, s) || s.Tail().Revision != 0 {
+		t.Errorf("the tail is %v; with a WAL: %v", s.Tail(), hasWAL(t, s))
 	}
 }
 
@@ -280,6 +301,36 @@ func TestLengthen(t *testing.T) {
 		}
 		if f.largest > zerosAtOnce {
 			t.Errorf("%s: a write of %d bytes", c.name, f.largest)
+		}
+	}
+}
+
+// TestStoreIsUsedDuringLoads: while the journal changes back and forth, and the purger empties what was aborted.
+func TestStoreIsUsedDuringLoads(t *testing.T) {
+	for range effort.Of(4) {
+		s := openDir(t, t.TempDir())
+		var (
+			others errgroup.Group
+			done   atomic.Bool
+		)
+		for _, use := range []func() error{
+			func() error { _, _, err := s.EpochAt(t.Context(), 1); return err },
+			func() error { _, err := s.Promise(t.Context(), s.ElectionState().Promised+1); return err },
+		} {
+			others.Go(func() (err error) {
+				for err == nil && !done.Load() {
+					err = use()
+				}
+				return err
+			})
+		}
+		recs := crashLoad(1)
+		last := recs[len(recs)-1].Pos()
+		l := beginLoad(t, s)
+		err := errors.Join(l.Add(t.Context(), recs), l.Abort(), loadAll(t, s, recs, last, last.Revision-5))
+		done.Store(true)
+		if err := errors.Join(err, others.Wait()); err != nil || checkGeneration(t, s) != 1 || !hasWAL(t, s) {
+			t.Fatal(err)
 		}
 	}
 }

@@ -38,7 +38,8 @@ type loggedPos struct {
 // interrupted by a caller's context: an interrupted commit would be one more way
 // not to know. Its statements are the driver's own, used with mu held only.
 type writer struct {
-	mu            sync.Mutex // one transaction at a time
+	mu            sync.Mutex  // one transaction at a time
+	held          heldReaders // see lockWriter
 	conn          *sql.Conn
 	records       *inserter
 	begin, commit driver.Stmt
@@ -56,12 +57,11 @@ const opAppend = "append"
 // left in next. fn must not touch the store otherwise. When it fails, nothing
 // was stored and the state in memory is as it was, or the store is poisoned.
 func (s *Store) write(op string, fn func(w *writer, next *durable) error) error {
-	w := s.writer
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if err := s.writable(); err != nil {
+	if err := s.lockWriter(); err != nil {
 		return err
 	}
+	defer s.unlockWriter()
+	w := s.writer
 	if err := execute(w.begin); err != nil {
 		return sqlError(op+": begin", err)
 	}
@@ -75,6 +75,27 @@ func (s *Store) write(op string, fn func(w *writer, next *durable) error) error 
 	}
 	s.install(next)
 	return nil
+}
+
+// lockWriter waits for the turn to write, if the store takes writes. Without a WAL it waits for readers, too.
+func (s *Store) lockWriter() error {
+	w := s.writer
+	w.mu.Lock()
+	err := s.writable()
+	if err == nil && s.withoutWAL.Load() {
+		w.held, err = s.holdReaders()
+	}
+	if err != nil {
+		w.mu.Unlock()
+	}
+	return err
+}
+
+func (s *Store) unlockWriter() {
+	w := s.writer
+	w.held.release()
+	w.held = nil
+	w.mu.Unlock()
 }
 
 // transact is the inside of a transaction. The stored state is read again in it: if
