@@ -12,8 +12,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// What is decoded ahead of the consumer: enough that neither side waits for each record,
-// little against what is downloaded ahead. A batch ends with whichever comes first.
+// What is decoded ahead of the consumer: as much as a load stores at a time, so that neither side waits,
+// and little against what is downloaded ahead. A batch ends with whichever comes first.
 const (
 	batchRecords = 1024
 	batchBytes   = 1 << 20
