@@ -119,13 +119,9 @@ func appendUsual(args []driver.NamedValue, recs []record.Record) ([]driver.Named
 	args = appendValues(args, int64(recs[0].Epoch), recs[0].LeaderID)
 	for i := range recs {
 		r := &recs[i]
-		pos, err := packPos(r.Revision, r.Sub)
+		pos, at, err := posAndCreation(r)
 		if err != nil {
 			return nil, err
-		}
-		at, err := nanoseconds(r.CreatedAt)
-		if err != nil {
-			return nil, fmt.Errorf("mvcc: revision %d: %w", r.Revision, err)
 		}
 		args = appendValues(args, int64(pos), blob(r.Key), r.Created, r.Deleted, int64(r.CreateRevision), int64(r.PrevRevision),
 			r.Version, r.Lease, at, blob(r.Value))
@@ -153,13 +149,9 @@ func appendDeletion(args []driver.NamedValue, recs []record.Record) ([]driver.Na
 	if _, err := packPos(last.Revision, last.Sub); err != nil {
 		return nil, err
 	}
-	pos, err := packPos(first.Revision, first.Sub)
+	pos, at, err := posAndCreation(first)
 	if err != nil {
 		return nil, err
-	}
-	at, err := nanoseconds(first.CreatedAt)
-	if err != nil {
-		return nil, fmt.Errorf("mvcc: revision %d: %w", first.Revision, err)
 	}
 	args = appendValues(args, int64(pos), int64(first.Epoch), at, first.LeaderID)
 	for i := range recs {
@@ -199,6 +191,17 @@ func appendValues(args []driver.NamedValue, values ...any) []driver.NamedValue {
 		args = append(args, driver.NamedValue{Ordinal: len(args) + 1, Value: v})
 	}
 	return args
+}
+
+// posAndCreation are r's columns pos and created_at, which not every record fits.
+func posAndCreation(r *record.Record) (pos rowPos, at any, err error) {
+	if pos, err = packPos(r.Revision, r.Sub); err != nil {
+		return 0, nil, err
+	}
+	if at, err = nanoseconds(r.CreatedAt); err != nil {
+		return 0, nil, fmt.Errorf("mvcc: revision %d: %w", r.Revision, err)
+	}
+	return pos, at, nil
 }
 
 // nanoseconds is t as a column has it: NULL if it is unset.
