@@ -136,7 +136,9 @@ func (l *largeResult) grow(ctx context.Context, compactor string, t *target, key
 		if err != nil {
 			return fmt.Errorf("%s: %w", a.what, err)
 		}
-		s.Done = append(s.Done, largeAction{a.what, took, write, answers.longest})
+		done := largeAction{a.what, took, write, answers.longest}
+		say("%s took %v; longest pause %v, longest write %v", a.what, took.Round(100*time.Millisecond), done.Pause.Round(time.Millisecond), write.Round(time.Millisecond))
+		s.Done = append(s.Done, done)
 		if a.what != "fill" {
 			continue
 		}
