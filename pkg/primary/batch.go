@@ -18,6 +18,13 @@ const (
 	maxBatchProposals = 4096 // and records, but for those of the last revision
 )
 
+// A batch of this size has spread its fixed costs, and goes to a committer that is ready whatever else waits. If it took
+// all that waits, large writes would move as one: the disks idle while all are evaluated, and nobody is answered until all are stored.
+const (
+	ampleBytes   = 512 << 10
+	ampleRecords = 256
+)
+
 // proposal is one client's wish, evaluated by the sequencer in its turn.
 type proposal struct {
 	ctx  context.Context
@@ -60,6 +67,10 @@ func (b *batch) next() *batch {
 }
 
 func (b *batch) empty() bool { return len(b.proposals) == 0 }
+
+func (b *batch) ample() bool {
+	return b.full() || b.bytes >= ampleBytes || len(b.records) >= ampleRecords
+}
 
 func (b *batch) full() bool {
 	return b.large || b.bytes+b.prevBytes >= maxBatchBytes || max(len(b.proposals), len(b.records)) >= maxBatchProposals

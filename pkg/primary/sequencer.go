@@ -86,7 +86,8 @@ func (r *Reign) sequence(ctx context.Context, w *mvcc.Working) {
 			in = nil
 		}
 		early := pause != nil && len(b.records) > 0
-		if b.empty() || !b.full() && (early || !worthHandingOver(len(b.proposals), int(r.underWay.Load()))) {
+		worth := b.ample() || worthHandingOver(len(b.proposals), int(r.underWay.Load()))
+		if b.empty() || !b.full() && (early || !worth) {
 			ready = nil
 		}
 		select {
@@ -110,9 +111,9 @@ func (r *Reign) sequence(ctx context.Context, w *mvcc.Working) {
 	}
 }
 
-// drain takes what already waits, so that a ready committer gets all of it.
+// drain takes what already waits, so that a ready committer gets all of it, or an ample batch.
 func (r *Reign) drain(b *batch, w *mvcc.Working) {
-	for !b.full() {
+	for !b.ample() {
 		select {
 		case p := <-r.queue:
 			r.evaluate(b, p, w)

@@ -1,12 +1,18 @@
 package primary
 
 import (
+	"fmt"
 	"math/bits"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/netsy-io/netsy/pkg/mvcc"
 )
 
 // TestFewBatchesUnderWay: of n writers that come one by one, while nothing is released, the
@@ -31,6 +37,49 @@ func TestSmallBatchesWait(t *testing.T) {
 		if !worthHandingOver(least, underWay) || least > 1 && worthHandingOver(least-1, underWay) {
 			t.Errorf("with %d proposals under way, the least batch isn't one of %d", underWay, least)
 		}
+	}
+}
+
+// TestLargeWritesDoNotMoveAsOne: of many that wait, the first are answered while the others are being evaluated,
+// although all would fit into one batch.
+func TestLargeWritesDoNotMoveAsOne(t *testing.T) {
+	const writers = 64
+	for name, tc := range map[string]struct{ puts, size int }{
+		"many records": {maxBatchProposals / writers / 2, 1},
+		"large values": {1, maxBatchBytes / writers / 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := newWorld(t).machine("p")
+				m.mustStart()
+				var (
+					clients   sync.WaitGroup
+					evaluated atomic.Int64
+					seen      = make(chan int64, writers) // how many were evaluated when one was answered
+				)
+				for i := range writers {
+					req := &pb.TxnRequest{}
+					for j := range tc.puts {
+						req.Success = append(req.Success, createTxn(fmt.Sprint(i, "/", j), strings.Repeat("v", tc.size)).Success...)
+					}
+					clients.Go(func() {
+						_, err := m.reign.propose(t.Context(), req, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+							time.Sleep(time.Millisecond) // in which all else that can be done is
+							evaluated.Add(1)
+							return w.Txn(req, s)
+						})
+						if err != nil {
+							t.Error(err)
+						}
+						seen <- evaluated.Load()
+					})
+				}
+				clients.Wait()
+				if n := <-seen; n == writers {
+					t.Errorf("nobody was answered until all %d writes were evaluated", n)
+				}
+			})
+		})
 	}
 }
 
