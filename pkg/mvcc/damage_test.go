@@ -230,9 +230,7 @@ func TestMissingValueIsCorruption(t *testing.T) {
 	var told error
 	b.readFailed = func(err error) { told = err }
 	b.put(t, "a", "1")
-	if err := b.writer.exec("DELETE FROM records WHERE key = CAST('a' AS BLOB)"); err != nil {
-		t.Fatal(err)
-	}
+	b.tamper(t, "DELETE FROM records WHERE key = CAST('a' AS BLOB)")
 	for _, rev := range []int64{0, 2} {
 		req := everyKey
 		req.Revision = rev

@@ -2,6 +2,7 @@ package mvcc
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"io"
@@ -159,13 +160,11 @@ func TestDamagedDeletion(t *testing.T) {
 	b.SetLogged(1, b.Tail())
 	damage := func() { // or mend
 		var value []byte
-		if err := b.writer.conn.QueryRowContext(ctx, "SELECT value FROM records WHERE "+isDeletion).Scan(&value); err != nil {
-			t.Fatal(err)
-		}
+		b.onWriter(t, func(c *sql.Conn) error {
+			return c.QueryRowContext(ctx, "SELECT value FROM records WHERE "+isDeletion).Scan(&value)
+		})
 		value[100] ^= 1
-		if _, err := b.writer.conn.ExecContext(ctx, "UPDATE records SET value = ? WHERE "+isDeletion, value); err != nil {
-			t.Fatal(err)
-		}
+		b.tamper(t, "UPDATE records SET value = ? WHERE "+isDeletion, value)
 	}
 	damage()
 	defer damage()

@@ -1,6 +1,7 @@
 package mvcc
 
 import (
+	"database/sql"
 	"errors"
 	"fmt"
 	"strings"
@@ -262,4 +263,23 @@ func judged[E error](err error, ok bool) bool {
 		return err == nil
 	}
 	return errors.As(err, &want)
+}
+
+// onWriter lends a test the writer's connection, which the purger may use at any moment.
+func (s *Store) onWriter(t testing.TB, use func(*sql.Conn) error) {
+	t.Helper()
+	s.writer.mu.Lock()
+	defer s.writer.mu.Unlock()
+	if err := use(s.writer.conn); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// tamper runs a statement that the store knows nothing of.
+func (s *Store) tamper(t testing.TB, query string, args ...any) {
+	t.Helper()
+	s.onWriter(t, func(c *sql.Conn) error {
+		_, err := c.ExecContext(t.Context(), query, args...)
+		return err
+	})
 }

@@ -1,6 +1,7 @@
 package mvcc
 
 import (
+	"database/sql"
 	"fmt"
 	"reflect"
 	"slices"
@@ -129,14 +130,10 @@ func TestPurgeFollowsTheLog(t *testing.T) {
 func TestPurgeTriesAgain(t *testing.T) {
 	b := begin(t)
 	b.put(t, "k", "1")
-	if err := b.writer.exec("CREATE TABLE " + discardPrefix + "1 (other)"); err != nil { // one that can't be emptied
-		t.Fatal(err)
-	}
+	b.tamper(t, "CREATE TABLE "+discardPrefix+"1 (other)") // one that can't be emptied
 	b.purger.wake()
 	awaitPurger(t, b.purger.failed.Load)
-	if err := b.writer.exec("DROP TABLE " + discardPrefix + "1; CREATE TABLE " + discardPrefix + "1 (pos)"); err != nil {
-		t.Fatal(err)
-	}
+	b.tamper(t, "DROP TABLE "+discardPrefix+"1; CREATE TABLE "+discardPrefix+"1 (pos)")
 	b.SetLogged(1, b.Tail())
 	awaitPurger(t, func() bool {
 		var n int
@@ -270,9 +267,7 @@ func TestDiscardedRecordsGo(t *testing.T) {
 	if got := revisions(t, b.Store); len(got) != 6 {
 		t.Fatal(got)
 	}
-	if err := quickCheck(t.Context(), b.writer.conn); err != nil {
-		t.Fatal(err)
-	}
+	b.onWriter(t, func(c *sql.Conn) error { return quickCheck(t.Context(), c) })
 }
 
 func TestWorthVacuum(t *testing.T) {
@@ -328,9 +323,7 @@ func TestPurgeGivesSpaceBack(t *testing.T) {
 	if total > inUse || total > 1<<20 {
 		t.Fatalf("%d bytes after all was to go, %d in use", total, inUse)
 	}
-	if err := quickCheck(t.Context(), b.writer.conn); err != nil {
-		t.Fatal(err)
-	}
+	b.onWriter(t, func(c *sql.Conn) error { return quickCheck(t.Context(), c) })
 	b.put(t, "k", "small")
 }
 

@@ -99,12 +99,11 @@ func dsn(path string, writer bool) string {
 }
 
 // dsnWith adds to q what all connections have. busyMillis covers a reader that recovers the WAL; writers of this
-// process never meet, other processes are locked out. No connection is used by two goroutines at once, so SQLite
-// needn't lock it for each value that is bound or read.
+// process never meet, other processes are locked out. SQLite keeps its lock on each connection: the driver's
+// finalizers run on a goroutine of their own, and without it a second user corrupts memory unseen by the race detector.
 func dsnWith(path string, q url.Values) string {
 	q.Set("vfs", vfs)
 	q.Set("_busy_timeout", busyMillis)
-	q.Set("_mutex", "no")
 	return (&url.URL{Scheme: "file", OmitHost: true, Path: path, RawQuery: q.Encode()}).String()
 }
 

@@ -12,18 +12,14 @@ import (
 func TestForeignAndNewerFilesAreRefused(t *testing.T) {
 	dir := t.TempDir()
 	s := openDir(t, dir)
-	if err := s.writer.exec("PRAGMA user_version = 99"); err != nil {
-		t.Fatal(err)
-	}
+	s.tamper(t, "PRAGMA user_version = 99")
 	s.Close()
 	if _, err := Open(t.Context(), options(dir)); !errors.Is(err, ErrNewerSchema) {
 		t.Fatal(err)
 	}
 	dir = t.TempDir()
 	s = openDir(t, dir)
-	if err := s.writer.exec("PRAGMA application_id = 1"); err != nil {
-		t.Fatal(err)
-	}
+	s.tamper(t, "PRAGMA application_id = 1")
 	s.Close()
 	if _, err := Open(t.Context(), options(dir)); !errors.Is(err, ErrCorrupt) {
 		t.Fatal(err)
@@ -39,9 +35,7 @@ func TestIndexOfFormerVersions(t *testing.T) {
 	}
 	for _, q := range []string{"DROP INDEX epoch_starts_1", "DROP INDEX later_keys_2", "DROP INDEX leases_3", "DROP INDEX deletions_4", "CREATE INDEX records_by_key ON records (key, pos, deleted)",
 		"CREATE INDEX later_keys_2 ON records (key) WHERE pos & 1048575 > 0"} {
-		if err := s.writer.exec(q); err != nil {
-			t.Fatal(err)
-		}
+		s.tamper(t, q)
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)

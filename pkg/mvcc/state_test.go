@@ -14,9 +14,7 @@ func TestHistoryWithAHoleIsNotLoaded(t *testing.T) {
 	b.put(t, "a", "1")
 	b.put(t, "a", "2")
 	b.put(t, "a", "3")
-	if err := b.writer.exec("DELETE FROM records WHERE pos = 3<<20"); err != nil {
-		t.Fatal(err)
-	}
+	b.tamper(t, "DELETE FROM records WHERE pos = 3<<20")
 	b.published.Store(&Snapshot{tree: newTree()})
 	if _, err := b.NewWorking(t.Context()); !errors.Is(err, ErrCorrupt) {
 		t.Fatal(err)

@@ -1,6 +1,7 @@
 package mvcc
 
 import (
+	"database/sql"
 	"errors"
 	"fmt"
 	"testing"
@@ -14,9 +15,7 @@ func TestDiskFull(t *testing.T) {
 	if _, err := s.Serve(t.Context(), 1); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.writer.exec("PRAGMA max_page_count = 40"); err != nil {
-		t.Fatal(err)
-	}
+	s.tamper(t, "PRAGMA max_page_count = 40")
 	var err error
 	before := *s.state.Load()
 	for range 100 {
@@ -33,9 +32,7 @@ func TestDiskFull(t *testing.T) {
 		t.Fatalf("the cause is lost: %v", err)
 	}
 	unchanged(t, s, before)
-	if err := s.writer.exec("PRAGMA max_page_count = 100000"); err != nil {
-		t.Fatal(err)
-	}
+	s.tamper(t, "PRAGMA max_page_count = 100000")
 	if err := s.CheckDisk(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -50,9 +47,7 @@ func TestDiskReadOnly(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := *s.state.Load()
-	if err := s.writer.exec("PRAGMA query_only = ON"); err != nil {
-		t.Fatal(err)
-	}
+	s.tamper(t, "PRAGMA query_only = ON")
 	for name, op := range map[string]func() error{
 		"append":  func() error { return s.Append(t.Context(), next(s, 1)) },
 		"promise": func() error { _, err := s.Promise(t.Context(), 9); return err },
@@ -64,9 +59,7 @@ func TestDiskReadOnly(t *testing.T) {
 		}
 		unchanged(t, s, before)
 	}
-	if err := s.writer.exec("PRAGMA query_only = OFF"); err != nil {
-		t.Fatal(err)
-	}
+	s.tamper(t, "PRAGMA query_only = OFF")
 	if err := s.Append(t.Context(), next(s, 1)); err != nil {
 		t.Fatal(err)
 	}
@@ -80,13 +73,12 @@ func TestRefusedCommitChangesNothing(t *testing.T) {
 	}
 	before := *s.state.Load()
 	refuse := 1
-	err := s.writer.conn.Raw(func(c any) error {
-		c.(*sqlite3.SQLiteConn).RegisterCommitHook(func() int { return refuse })
-		return nil
+	s.onWriter(t, func(c *sql.Conn) error {
+		return c.Raw(func(c any) error {
+			c.(*sqlite3.SQLiteConn).RegisterCommitHook(func() int { return refuse })
+			return nil
+		})
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	if err := s.Append(t.Context(), next(s, 1)); err == nil || errors.Is(err, ErrPoisoned) {
 		t.Fatalf("append: %v", err)
 	}
@@ -147,9 +139,7 @@ func TestUnknownCommitPoisons(t *testing.T) {
 // TestAnotherWriterPoisons: memory and file must not drift apart unnoticed.
 func TestAnotherWriterPoisons(t *testing.T) {
 	s := openDir(t, t.TempDir())
-	if err := s.writer.exec("UPDATE meta SET promised = 7"); err != nil {
-		t.Fatal(err)
-	}
+	s.tamper(t, "UPDATE meta SET promised = 7")
 	if _, err := s.Promise(t.Context(), 3); !errors.Is(err, ErrPoisoned) {
 		t.Fatal(err)
 	}
