@@ -26,6 +26,9 @@ func (c *cluster) freeze(t testing.TB, ctx context.Context, p *proc.Proc) {
 	t.Helper()
 	for range 100 {
 		p.Signal(syscall.SIGSTOP)
+		if _, err := syscall.Wait4(p.Pid(), nil, syscall.WUNTRACED, nil); err != nil { // until all its threads have stopped, one can take the lock
+			t.Fatal(err)
+		}
 		wait, cancel := context.WithTimeout(ctx, freeWithin)
 		err := proc.Poll(wait, func(context.Context) error { return c.storeIsFree() })
 		cancel()

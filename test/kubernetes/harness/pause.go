@@ -20,6 +20,9 @@ func (s *Store) Pause(ctx context.Context, m *Member) error {
 		if err := m.Signal(syscall.SIGSTOP); err != nil || s.lock == "" {
 			return err
 		}
+		if _, err := syscall.Wait4(m.cmd.Process.Pid, nil, syscall.WUNTRACED, nil); err != nil { // until all its threads have stopped, one can take the lock
+			return err
+		}
 		err := s.awaitFree(ctx)
 		if err == nil || !errors.Is(err, syscall.EWOULDBLOCK) {
 			return err
