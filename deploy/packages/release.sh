@@ -8,6 +8,8 @@ out=${1:-dist}
 export ARCH=${ARCH:-$(go env GOARCH)}
 export VERSION=${VERSION:-$(git describe --tags --always --dirty 2>/dev/null || echo dev)}
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
+# Go's defaults, in place of whatever the builder has set. None is empty, or what "go env -w" stored would apply.
+export GOFLAGS=-buildvcs=false GOAMD64=v1 GOARM64=v8.0 CGO_CFLAGS='-O2 -g' CGO_CPPFLAGS=' ' CGO_LDFLAGS='-O2 -g'
 mkdir -p "$out"
 out=$(cd "$out" && pwd)
 rm -f "$out"/netsy[-_]* "$out"/SHA256SUMS # what an earlier build left would be among the checksums

@@ -176,8 +176,10 @@ func TestBillOfMaterials(t *testing.T) {
 // a machine of another name (as root).
 func TestReleaseIsReproducible(t *testing.T) {
 	src, out := filepath.Join(t.TempDir(), "elsewhere"), filepath.Join(t.TempDir(), "out")
+	habits := "TZ=Asia/Tokyo LC_ALL=C HOSTNAME=other GOFLAGS='-buildvcs=auto -gcflags=-N' GOAMD64=v2 GOARM64=v8.1 " +
+		"CGO_CFLAGS=-O1 CGO_CPPFLAGS=-DSQLITE_ENABLE_STAT4 CGO_LDFLAGS=-Wl,--gc-sections"
 	script := "umask 077; mkdir " + src + "; cd ../..; cp -r go.mod go.sum cmd internal pkg deploy systemd docs LICENSE *.md " + src + "; " +
-		"cd " + src + "; TZ=Asia/Tokyo LC_ALL=C HOSTNAME=other GOFLAGS=-buildvcs=auto deploy/packages/release.sh " + out
+		"cd " + src + "; " + habits + " deploy/packages/release.sh " + out
 	cmd := exec.Command("sh", "-euc", script)
 	if os.Getuid() == 0 {
 		cmd = exec.Command("unshare", "--uts", "sh", "-euc", "hostname another-machine; "+script)
