@@ -77,7 +77,7 @@ func (c *checks) bucket(ctx context.Context) objectstore.Store {
 	ctx, cancel := context.WithTimeout(ctx, bucketPatience)
 	defer cancel()
 	storage := c.Cluster.Storage
-	if missingBucket(storage) {
+	if storage.Open().MissingDir() {
 		c.note("bucket "+storage.BucketName+", which doesn't exist yet: a new cluster will begin there", nil)
 		return nil
 	}

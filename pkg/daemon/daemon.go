@@ -70,7 +70,7 @@ func newStoreProcess(ctx context.Context, p *config.Process, log hclog.Logger) (
 	promauto.With(d.metrics).NewGauge(prometheus.GaugeOpts{
 		Name: "netsy_build_info", Help: "Always 1; its labels say which build this is.", ConstLabels: prometheus.Labels{"version": version.String(), "goversion": runtime.Version()},
 	}).Set(1)
-	missing := missingBucket(p.Cluster.Storage)
+	missing := p.Cluster.Storage.Open().MissingDir()
 	st, err := open.Open(ctx, p.Cluster.Storage.Open())
 	if err != nil {
 		return nil, err

@@ -11,8 +11,6 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/netsy-io/netsy/pkg/config"
 )
 
 // What a process needs of its machine: ports and directories.
@@ -83,13 +81,6 @@ func checkDataDir(dir string, access func(path string, mode uint32) error) error
 		}
 	}
 	return err
-}
-
-// missingBucket reports whether the bucket is a directory that isn't there. Opening it makes it,
-// so with a typo in its name it would look as if a cluster had lost everything.
-func missingBucket(s config.Storage) bool {
-	_, err := os.Stat(s.BucketName)
-	return s.Provider == config.ProviderFile && errors.Is(err, fs.ErrNotExist)
 }
 
 func userName() string {

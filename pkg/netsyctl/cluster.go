@@ -61,11 +61,7 @@ func openBucket(c *cli.Context) (*bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	st, id, err := openFile(c.Context, path)
-	if err != nil {
-		return nil, err
-	}
-	return &bucket{clusterID: id, store: st, reg: registry.New(st, id)}, nil
+	return openFile(c, path, openExisting)
 }
 
 // asker makes the questions to nodes, with the certificate that the flags name.

@@ -50,7 +50,11 @@ docs/migration.md has all steps, and what is kept.
 			if err != nil {
 				return err
 			}
-			b, err := openBucket(c)
+			path, err := clusterFile(c)
+			if err != nil {
+				return err
+			}
+			b, err := openFile(c, path, openTarget)
 			if err != nil {
 				return err
 			}

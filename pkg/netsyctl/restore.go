@@ -142,20 +142,17 @@ func restoreInto(c *cli.Context) (p place, err error) {
 			return p, err
 		}
 	case c.String("into-dir") != "":
-		if _, err := os.Lstat(c.String("into-dir")); c.Bool("dry-run") && errors.Is(err, fs.ErrNotExist) {
-			return p, nil // opening it would make it
-		}
-		st, err := open.Open(c.Context, open.Config{Provider: open.ProviderFile, Bucket: c.String("into-dir")})
+		st, err := openTarget(c, open.Config{Provider: open.ProviderFile, Bucket: c.String("into-dir")})
 		if err != nil {
 			return p, err
 		}
 		p.bucket = &bucket{store: st}
 	case c.String("into-config") != "":
-		st, id, err := openFile(c.Context, c.String("into-config"))
+		b, err := openFile(c, c.String("into-config"), openTarget)
 		if err != nil {
 			return p, err
 		}
-		p.bucket = &bucket{clusterID: id, store: st}
+		p.bucket = b
 	}
 	if c.Bool("dry-run") { // the place is looked at, and that is all
 		return place{}, p.empty(c.Context)

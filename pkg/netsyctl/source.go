@@ -6,11 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
 	"github.com/netsy-io/netsy/pkg/registry"
 )
@@ -40,7 +43,11 @@ func openSource(c *cli.Context) (st objectstore.Store, clusterID string, err err
 	if x.Config == "" {
 		return nil, "", wrongUse("which bucket? --config names its cluster file, --context one of contexts.json, --dir a directory (see %s --help)", c.Command.HelpName)
 	}
-	return openFile(c.Context, x.Config)
+	b, err := openFile(c, x.Config, openExisting)
+	if err != nil {
+		return nil, "", err
+	}
+	return b.store, b.clusterID, nil
 }
 
 // sourceCluster reads a source's cluster.json, which says itself whose it is if clusterID is empty.
@@ -78,17 +85,45 @@ func onNodesOnly(c registry.Cluster, again string) (warnings []string) {
 		"and is left out; if nodes are running, stop them all and " + again + " again"}
 }
 
-func openFile(ctx context.Context, path string) (objectstore.Store, string, error) {
+// openFile opens the bucket of a cluster file, by openExisting or by openTarget.
+func openFile(c *cli.Context, path string, by func(*cli.Context, open.Config) (objectstore.Store, error)) (*bucket, error) {
 	file, err := config.Load(path)
 	if err != nil {
-		return nil, "", fmt.Errorf("%s: %w (see netsyctl config validate)", path, err)
+		return nil, fmt.Errorf("%s: %w (see netsyctl config validate)", path, err)
 	}
-	st, err := open.Open(ctx, file.Storage.Open())
+	st, err := by(c, file.Storage.Open())
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
-	return st, file.ClusterID, nil
+	return &bucket{clusterID: file.ClusterID, store: st, reg: registry.New(st, file.ClusterID)}, nil
 }
+
+var errNoDirectory = errors.New("the bucket's directory doesn't exist")
+
+// openExisting opens a bucket to look at. If it made a directory, a node would begin a new cluster there without its warning.
+func openExisting(c *cli.Context, cfg open.Config) (objectstore.Store, error) {
+	if cfg.MissingDir() {
+		return nil, fmt.Errorf("%s: %w: check storage.bucket_name in the cluster file, mount its disk, or start the cluster", cfg.Bucket, errNoDirectory)
+	}
+	return open.Open(c.Context, cfg)
+}
+
+// openTarget opens a bucket to fill. A missing directory is made, except in a dry run.
+func openTarget(c *cli.Context, cfg open.Config) (objectstore.Store, error) {
+	if c.Bool("dry-run") && cfg.MissingDir() {
+		dir, err := filepath.Abs(filepath.Join(cfg.Bucket, cfg.Prefix))
+		return unmade{memstore.New(time.Now), dir}, err
+	}
+	return open.Open(c.Context, cfg)
+}
+
+// unmade is an empty store with the name of a directory that isn't there.
+type unmade struct {
+	objectstore.Store
+	dir string
+}
+
+func (u unmade) String() string { return "file://" + u.dir }
 
 // openDir opens a directory that must be there: a store would make what is missing.
 func openDir(ctx context.Context, dir string) (objectstore.Store, error) {

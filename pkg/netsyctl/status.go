@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -45,15 +46,34 @@ func runStatus(c *cli.Context) error {
 	if d := c.Duration("interval"); d < least {
 		return wrongUse("--interval must be at least %s (got %s)", least, d)
 	}
-	b, err := openBucket(c)
+	look, err := openStatus(c)
+	if c.Bool("watch") && (err == nil || errors.Is(err, errNoDirectory)) {
+		return watchStatus(c, func(ctx context.Context) (err error) {
+			if look == nil { // the first node may have made the directory by now
+				if look, err = openStatus(c); err != nil {
+					return err
+				}
+			}
+			return look(ctx)
+		})
+	}
 	if err != nil {
 		return err
+	}
+	return look(c.Context)
+}
+
+// openStatus returns a function that shows the status once.
+func openStatus(c *cli.Context) (look func(context.Context) error, err error) {
+	b, err := openBucket(c)
+	if err != nil {
+		return nil, err
 	}
 	ask, err := mayAsk(c, b.clusterID)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	look := func(ctx context.Context) error {
+	return func(ctx context.Context) error {
 		v, err := b.view(ctx, ask)
 		if err != nil {
 			return err
@@ -63,11 +83,7 @@ func runStatus(c *cli.Context) error {
 			return err
 		}
 		return cmp.Or(damagedDocuments(v), s.trouble())
-	}
-	if !c.Bool("watch") {
-		return look(c.Context)
-	}
-	return watchStatus(c, look)
+	}, nil
 }
 
 // shownStatus is what is shown.

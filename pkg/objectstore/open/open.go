@@ -4,7 +4,10 @@ package open
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -40,6 +43,16 @@ type Config struct {
 	Endpoint  string        // URL of a compatible server or an emulator; azure: of the storage account
 	PathStyle bool          // s3: the bucket in the path instead of the host name
 	Timeout   time.Duration // of each request up to its answer; 0 for the default
+}
+
+// MissingDir reports whether the bucket is a directory that isn't there. Open makes it,
+// so with a typo in its name it would look as if a cluster had lost everything.
+func (cfg Config) MissingDir() bool {
+	if cfg.Provider != ProviderFile {
+		return false
+	}
+	_, err := os.Stat(cfg.Bucket)
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 // Open makes the store that cfg describes. It doesn't prove that the store can be
