@@ -59,9 +59,8 @@ const askAgain = 20 * time.Millisecond
 // onPrimary does f on the Primary, waiting for one if there is none, and again on
 // the next one when f was certainly not done. An error of any other kind stands.
 func onPrimary[T any](ctx context.Context, s *Server, f func(context.Context, Primary) (T, error)) (T, error) {
-	patient := withPatience(ctx, s.o.RequestTimeout)
-	defer patient.end()
-	ctx = patient
+	ctx, cancel := context.WithTimeout(ctx, s.o.RequestTimeout)
+	defer cancel()
 	var last Primary
 	for {
 		p, err := s.o.Backend.Primary(ctx)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -21,6 +22,11 @@ var (
 func answer(ctx context.Context, req *pb.ForwardRequest, primaryOf PrimaryFunc) *pb.ForwardResponse {
 	if req.TimeoutNanos < 0 {
 		return refusal(req, fmt.Errorf("%w: %w", primary.ErrNotPrimary, errTooLate))
+	}
+	if req.TimeoutNanos > 0 { // after that time nobody waits for the answer
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Duration(req.TimeoutNanos))
+		defer cancel()
 	}
 	p, err := primaryOf(ctx)
 	if err != nil {

@@ -51,7 +51,7 @@ func Serve(stream pb.Peer_ForwardServer, primaryOf PrimaryFunc) error {
 	several := len(asker.Get(severalKey)) > 0
 	go func() { sent <- sendAnswers(stream, answers, several) }() // ends when answers is closed
 	var requests sync.WaitGroup
-	err := serveRequests(ctx, stream, &requests, func(ctx context.Context, req *pb.ForwardRequest) {
+	err := serveRequests(ctx, stream, &requests, func(req *pb.ForwardRequest) {
 		answers <- answer(ctx, req, primaryOf)
 	})
 	if err != nil {
@@ -65,17 +65,10 @@ func Serve(stream pb.Peer_ForwardServer, primaryOf PrimaryFunc) error {
 // idleServers is how many goroutines that have served a request wait for the next: their stacks have grown already.
 const idleServers = 64
 
-// served is a request with its context.
-type served struct {
-	ctx context.Context
-	req *pb.ForwardRequest
-}
-
 // serveRequests runs serve for each request, all at the same time. It returns nil once the
 // client will send no more.
-func serveRequests(ctx context.Context, stream pb.Peer_ForwardServer, requests *sync.WaitGroup, serve func(context.Context, *pb.ForwardRequest)) error {
-	limits := newTimeouts(ctx)
-	free, idle, next := make(chan struct{}, maxServed), make(chan struct{}, idleServers), make(chan served)
+func serveRequests(ctx context.Context, stream pb.Peer_ForwardServer, requests *sync.WaitGroup, serve func(*pb.ForwardRequest)) error {
+	free, idle, next := make(chan struct{}, maxServed), make(chan struct{}, idleServers), make(chan *pb.ForwardRequest)
 	defer close(next)
 	begin := func(req *pb.ForwardRequest) error {
 		select {
@@ -83,20 +76,19 @@ func serveRequests(ctx context.Context, stream pb.Peer_ForwardServer, requests *
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		r := served{limits.of(req), req}
 		select {
-		case next <- r:
+		case next <- req:
 			return nil
 		default:
 		}
 		requests.Go(func() {
 			for ok := true; ok; {
-				serve(r.ctx, r.req)
-				r = served{} // it may be large
+				serve(req)
+				req = nil // it may be large
 				<-free
 				select {
 				case idle <- struct{}{}:
-					r, ok = <-next
+					req, ok = <-next
 					<-idle
 				default:
 					return

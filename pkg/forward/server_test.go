@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"net"
 	"sync"
 	"testing"
@@ -337,54 +336,28 @@ func TestRefusedStream(t *testing.T) {
 	}
 }
 
-// The Primary works hardly longer on a request than its asker waits, and never less long.
+// The Primary works on a request exactly as long as the replica waits for the answer.
 func TestTimeoutEndsTheWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &fakePrimary{txn: func(ctx context.Context, _ *etcdpb.TxnRequest) (*etcdpb.TxnResponse, error) {
 			<-ctx.Done()
 			return nil, ctx.Err()
 		}}
-		limits := newTimeouts(t.Context())
 		var g sync.WaitGroup
-		for _, limit := range []time.Duration{1, time.Millisecond, timeoutStep, time.Second, time.Second + 1, 10 * time.Second, 1} {
+		for _, limit := range []time.Duration{1, time.Millisecond, time.Second, time.Second + 1, 10 * time.Second, 1} {
 			req := &pb.ForwardRequest{TimeoutNanos: int64(limit), Request: &pb.ForwardRequest_Txn{}}
-			ctx, begun := limits.of(req), time.Now()
+			begun := time.Now()
 			g.Go(func() {
-				if a := answer(ctx, req, reigning(p)); a.GetError().GetKind() != pb.ForwardError_KIND_UNKNOWN_OUTCOME {
+				if a := answer(t.Context(), req, reigning(p)); a.GetError().GetKind() != pb.ForwardError_KIND_UNKNOWN_OUTCOME {
 					t.Error(a)
 				}
-				if took := time.Since(begun); took < limit || took > limit+timeoutStep {
+				if took := time.Since(begun); took != limit {
 					t.Errorf("%v of work for %v", took, limit)
 				}
 			})
 			time.Sleep(30 * time.Millisecond)
 		}
 		g.Wait()
-	})
-}
-
-func TestTimeoutsAreShared(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		limits := newTimeouts(t.Context())
-		of := func(limit time.Duration) context.Context {
-			return limits.of(&pb.ForwardRequest{TimeoutNanos: int64(limit)})
-		}
-		if of(time.Second) != of(time.Second+1) {
-			t.Error("two contexts for the same end")
-		}
-		if of(0) != t.Context() {
-			t.Error("a context of its own for a request without a limit")
-		}
-		if err := of(math.MaxInt64).Err(); err != nil {
-			t.Error(err)
-		}
-		for range 1000 {
-			time.Sleep(timeoutStep)
-			of(time.Second)
-		}
-		if n := len(limits.shared); n > 15 {
-			t.Errorf("%d contexts are kept", n)
-		}
 	})
 }
 
