@@ -10,9 +10,9 @@ package datafile
 import (
 	"encoding/hex"
 	"fmt"
+	"hash/crc64"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/crc"
 	"github.com/netsy-io/netsy/pkg/netsypb/datafilepb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -136,4 +136,7 @@ type Footer struct {
 	First, Last record.Revision
 }
 
-func checksum(b []byte) uint64 { return crc.Update(0, b) }
+// crcTable selects CRC-64/XZ, the checksum of data files.
+var crcTable = crc64.MakeTable(crc64.ECMA)
+
+func checksum(b []byte) uint64 { return crc64.Checksum(b, crcTable) }

@@ -4,13 +4,13 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"hash/crc64"
 	"io"
 	"math"
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/netsy-io/netsy/internal/crc"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -128,7 +128,7 @@ func (r *Reader) decodeRecord() (record.Record, error) {
 	if err != nil {
 		return record.Record{}, err
 	}
-	r.crc = crc.Update(r.crc, body)
+	r.crc = crc64.Update(r.crc, crcTable, body)
 	return rec, nil
 }
 

@@ -3,11 +3,11 @@ package datafile
 import (
 	"errors"
 	"fmt"
+	"hash/crc64"
 	"io"
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/netsy-io/netsy/internal/crc"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -100,7 +100,7 @@ func (w *Writer) encode(body, frame []byte, r *record.Record) (bodyOut, frameOut
 		return body, frame, refuse(place(w.count+1, w.header.RecordsCount), err)
 	}
 	w.count++
-	w.crc = crc.Update(w.crc, body)
+	w.crc = crc64.Update(w.crc, crcTable, body)
 	return body, appendChecked(frame, checksum(body), body), nil
 }
 
