@@ -8,6 +8,8 @@ LDFLAGS := -X github.com/netsy-io/netsy/pkg/version.version=$(VERSION)
 TAGS := disable_grpc_modules
 # Tests and the programs that they build have the same tags, and so share compiled packages. Vetting is left to make lint.
 export GOFLAGS := $(shell go env GOFLAGS) -tags=$(TAGS) -vet=off
+# SQLite then commits with fdatasync. fsync also waits until the file's times are written: 625 µs a commit instead of 421.
+export CGO_CFLAGS := $(filter-out -DHAVE_FDATASYNC,$(shell go env CGO_CFLAGS)) -DHAVE_FDATASYNC
 # Property tests try the same cases in each run. RAPID_SEED=0 lets them choose new ones.
 export RAPID_SEED ?= 1
 # Packages tested at once: more than a small machine has cores, since most tests of clusters wait.

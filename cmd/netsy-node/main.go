@@ -7,7 +7,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	_ "github.com/netsy-io/netsy/internal/sysmon" // spares processor time
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/daemon"
 )

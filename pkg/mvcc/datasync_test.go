@@ -4,12 +4,17 @@ package mvcc
 
 import (
 	"debug/elf"
+	"os"
 	"slices"
+	"strings"
 	"testing"
 )
 
-// SQLite is linked with internal/datasync's fsync, not with libc's.
+// SQLite understands the flag with which the Makefile, the packages and the image make it use fdatasync.
 func TestSyncsDataOnly(t *testing.T) {
+	if !strings.Contains(os.Getenv("CGO_CFLAGS"), "FDATASYNC") {
+		t.Skip("built without the Makefile's CGO_CFLAGS")
+	}
 	exe, err := elf.Open("/proc/self/exe")
 	if err != nil {
 		t.Fatal(err)

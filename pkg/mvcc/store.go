@@ -21,7 +21,6 @@ import (
 	_ "github.com/mattn/go-sqlite3" // the "sqlite3" driver
 	"golang.org/x/sys/unix"
 
-	_ "github.com/netsy-io/netsy/internal/datasync" // how SQLite syncs
 	"github.com/netsy-io/netsy/pkg/logevent"
 	"github.com/netsy-io/netsy/pkg/record"
 )

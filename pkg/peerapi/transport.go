@@ -7,9 +7,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
-	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
-	"google.golang.org/grpc/mem"
 
 	"github.com/netsy-io/netsy/pkg/forward"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -32,16 +30,6 @@ const (
 	streamWindow     = 4 << 20
 	connectionWindow = 4 * streamWindow
 )
-
-// gRPC clears a whole buffer for each message, sent or received, and has none between 32 KiB and 1 MiB. A batch
-// of 40 writes of 1 KiB fits into 64 KiB: it is encoded in 5 µs instead of 45 (BenchmarkMicroBuffer).
-func init() {
-	var sizes []int
-	for size := 256; size <= 4<<20; size *= 2 {
-		sizes = append(sizes, size)
-	}
-	experimental.SetDefaultBufferPool(mem.NewTieredBufferPool(sizes...))
-}
 
 // Dialer connects to nodes' peer ports. The far side must prove to be the node
 // that is meant: its certificate must carry its id.

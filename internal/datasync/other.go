@@ -1,4 +1,0 @@
-//go:build !linux || !cgo
-
-// Package datasync does nothing here.
-package datasync

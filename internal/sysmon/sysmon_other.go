@@ -1,4 +1,0 @@
-//go:build !linux || !cgo
-
-// Package sysmon does nothing here.
-package sysmon
