@@ -168,12 +168,6 @@ bench-quick: ## The same with fewer clients and sizes, in under 5 minutes.
 bench-large: ## Fill three nodes with ten million keys, and let a Kubernetes of 5,000 nodes work on them, one to two hours (BENCHFLAGS="-value 256").
 	cd test/bench && go run . -shapes large,kubernetes $(BENCHFLAGS)
 
-.PHONY: pgo
-pgo: ## Profile three nodes under load into cmd/release.pgo, by which the compiler optimizes releases.
-	rm -rf bin/profiles
-	cd test/bench && go run . -targets netsy-3 -shapes create,update,get,list-500,mixed,watch -clients 64 -rounds 1 -duration 15s -profiles $(CURDIR)/bin/profiles
-	go tool pprof -proto -output cmd/release.pgo bin/profiles/*.cpu.pprof
-
 .PHONY: microbench
 microbench: ## Run the micro-benchmarks of pkg/ into bin/microbench/, minutes (BENCH=Tree, COUNT=6, BENCHTIME=200ms).
 	test/microbench/run.sh

@@ -55,7 +55,7 @@ func uncache(path string) error {
 // here is where Netsy's source is.
 const here = "../.."
 
-// releaseProfile guides the compiler. Older sources have none.
+// releaseProfile guided the compiler for some older commits, which -beside can name. They are built as they were released.
 const releaseProfile = "cmd/release.pgo"
 
 // netsy builds a program of Netsy's source, if what there is isn't up to date, and returns its path.
