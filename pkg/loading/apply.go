@@ -9,7 +9,7 @@ import (
 )
 
 // apply lays a chunk over the local copy. The chunk is the log's for certain (see
-// objectlog.Log.Read): what contradicts it was never committed.
+// objectlog.Log.Read): what contradicts it was never committed, or its loss was accepted.
 func (l *loader) apply(ctx context.Context, c objectlog.Chunk) error {
 	if c.Header.Epoch > l.Limit {
 		return &HigherEpochError{Limit: l.Limit, Seen: c.Header.Epoch, Key: c.Info.Key}

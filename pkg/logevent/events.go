@@ -19,6 +19,8 @@ const (
 	KeysReading = "keys_reading"
 	// DataSetAside: The local copy can't be trusted, and was moved away.
 	DataSetAside = "data_set_aside"
+	// RecordsSetAside: Records that the cluster's history may lack were copied to a file before their removal.
+	RecordsSetAside = "records_set_aside"
 	// NewIncarnation: The data directory may be an older copy: the node joins as a new voter.
 	NewIncarnation = "new_incarnation"
 	// NodeDisplaced: Another process has this node's id; one of the two ends.
@@ -109,7 +111,7 @@ const (
 	FollowerJoined = "follower_joined"
 	// FollowerLeft: A replica's stream to this Primary ended.
 	FollowerLeft = "follower_left"
-	// Truncated: Uncommitted records were removed here.
+	// Truncated: Records that the Primary doesn't have were removed here.
 	Truncated = "truncated"
 	// CopiesConflict: This copy contradicts the Primary's. Nothing was changed: keep the disk, and report it.
 	CopiesConflict = "copies_conflict"

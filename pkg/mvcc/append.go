@@ -104,7 +104,7 @@ func follows(prev record.Pos, sub int32, first bool, r *record.Record) string {
 
 // Follow begins to follow the reign of epoch e from agreed on, the newest position
 // that this copy and the Primary's have in common (zero: none): in one transaction
-// it raises the promise to e and removes every record beyond agreed.
+// it raises the promise to e and removes every record beyond agreed, after setting it aside.
 //
 // Errors, after which nothing has changed: *PromisedError (a later epoch is
 // promised), *DivergedError (agreed is not in this copy), *TruncateError (what would
@@ -150,7 +150,7 @@ func (w *writer) posAt(rev record.Revision) (record.Pos, error) {
 	return record.Pos{Epoch: e, Revision: rev}, nil
 }
 
-// TruncateAfter removes the records beyond rev, which were never committed. It
+// TruncateAfter removes the records beyond rev, after setting them aside. It
 // refuses (*TruncateError) to go below the published or the compaction revision.
 // A Working made before is of no use afterwards.
 func (s *Store) TruncateAfter(ctx context.Context, rev record.Revision) error {
@@ -167,9 +167,12 @@ func (s *Store) TruncateAfter(ctx context.Context, rev record.Revision) error {
 	})
 }
 
-// truncate removes what is beyond rev, within a transaction and with publishMu held.
+// truncate sets aside and removes the records beyond rev, within a transaction and with publishMu held.
 func (s *Store) truncate(w *writer, next *durable, rev record.Revision) error {
 	if err := mayTruncate(next, s.Snapshot().Revision(), rev); err != nil {
+		return err
+	}
+	if err := s.setAside(context.Background(), w.conn, rev); err != nil {
 		return err
 	}
 	if _, err := w.conn.ExecContext(context.Background(), "DELETE FROM records WHERE pos > ?", int64(lastOf(rev))); err != nil {

@@ -25,8 +25,12 @@ const (
 // order of revision and sub, published or not. What compaction has removed is
 // missing. fn's error ends it and is returned as it is.
 func (s *Store) Records(ctx context.Context, from, to record.Revision, fn func(*record.Record) error) error {
+	return eachRecord(ctx, s.readDB, from, to, fn)
+}
+
+func eachRecord(ctx context.Context, q querier, from, to record.Revision, fn func(*record.Record) error) error {
 	for from <= to {
-		p, err := readPiece(ctx, s.readDB, from, to, everything)
+		p, err := readPiece(ctx, q, from, to, everything)
 		if err != nil {
 			return err
 		}

@@ -21,7 +21,8 @@ type Load struct {
 	s     *Store
 	start time.Time
 	order loadOrder
-	tail  record.Pos // when the load began: what was decided then is about this history
+	ends  []record.Pos // the last staged position of each epoch
+	tail  record.Pos   // when the load began: what was decided then is about this history
 
 	mu    sync.Mutex // Store.Close ends it, too
 	stage *staging   // nil once it has ended
@@ -69,6 +70,7 @@ func (l *Load) Add(ctx context.Context, recs []record.Record) error {
 		if err := l.order.add(&recs[i]); err != nil {
 			return err
 		}
+		l.ends = withEpochEnd(l.ends, recs[i].Pos())
 	}
 	var gathered errgroup.Group
 	if l.state != nil {
@@ -77,12 +79,20 @@ func (l *Load) Add(ctx context.Context, recs []record.Record) error {
 	return errors.Join(l.stage.add(ctx, recs), gathered.Wait())
 }
 
+// withEpochEnd returns ends, the last position of each epoch, after a record at pos has been added.
+func withEpochEnd(ends []record.Pos, pos record.Pos) []record.Pos {
+	if n := len(ends); n > 0 && ends[n-1].Epoch == pos.Epoch {
+		ends = ends[:n-1]
+	}
+	return append(ends, pos)
+}
+
 // Commit makes the staged records the stored history, in one transaction: the tail is
 // last, which must be the last one added; of what is at or below purged, they are the
 // state there and nothing else; from there on they are complete. Nothing below purged+1
 // can be read any more, and all of it is known to be in the object log. Promises are
 // as they are. The published snapshot stays readable; a Working made before is of no use
-// afterwards. The caller knows that nothing stored beyond last was committed.
+// afterwards. Stored records that the staged history may lack are set aside first.
 //
 // Errors, after which the history is the old one: ErrStaleLoad, *TruncateError if last is below the
 // published or compaction revision, *OrderError, *LoadError (the records are not what
@@ -98,6 +108,9 @@ func (l *Load) Commit(ctx context.Context, last record.Pos, purged record.Revisi
 	}
 	state, err := l.finish(ctx, purged)
 	if err != nil {
+		return err
+	}
+	if err := l.s.setAsideUnshared(ctx, l.ends); err != nil {
 		return err
 	}
 	if err := l.replace(last, purged); err != nil {

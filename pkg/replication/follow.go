@@ -174,7 +174,7 @@ func (r *replica) begin(ctx context.Context, agreed record.Pos) error {
 		return err
 	}
 	if agreed != tail {
-		r.cfg.Logger.Warn("removed records that were never committed", "event", logevent.Truncated, "epoch", r.cfg.Epoch, "after", agreed.Revision, "agreed", agreed, "tail", tail)
+		r.cfg.Logger.Warn("removed records that the Primary doesn't have", "event", logevent.Truncated, "epoch", r.cfg.Epoch, "after", agreed.Revision, "agreed", agreed, "tail", tail)
 	}
 	r.cfg.Applier.Agreed(agreed.Revision)
 	r.stored = agreed.Revision
