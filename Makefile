@@ -216,3 +216,7 @@ test-image: ## Build the container image with buildah, and run it with podman (r
 test-iam: ## Run a cluster under the IAM policies of deploy/iam: each permission is needed, and none is missing (needs envsubst and jq).
 	@{ command -v envsubst && command -v jq; } >/dev/null || { apt-get update -qq && apt-get install -qqy gettext-base jq; }
 	cd test/iam && go test $(RACE) -count=1 -timeout 15m $(TESTFLAGS) ./...
+
+.PHONY: test-api
+test-api: ## Check that Go programs written against a released commit still compile and run.
+	test/released/api.sh
