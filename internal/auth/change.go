@@ -122,6 +122,9 @@ func (c *change) addUser(r *pb.AuthUserAddRequest) error {
 	case c.users[r.Name] != nil:
 		return rpctypes.ErrGRPCUserAlreadyExist
 	}
+	if err := checkName(r.Name); err != nil {
+		return err
+	}
 	u := &authpb.User{Name: []byte(r.Name), Options: &authpb.UserAddOptions{NoPassword: NoPassword(r.Options)}}
 	if !u.Options.NoPassword {
 		var err error
@@ -207,6 +210,9 @@ func (c *change) addRole(name string) error {
 		return rpctypes.ErrGRPCRoleEmpty
 	case c.roles[name] != nil:
 		return rpctypes.ErrGRPCRoleAlreadyExist
+	}
+	if err := checkName(name); err != nil {
+		return err
 	}
 	return c.putRole(&authpb.Role{Name: []byte(name)})
 }

@@ -21,6 +21,9 @@ func (s *Server) admit(ctx context.Context, who rule) (context.Context, error) {
 	if c == nil {
 		return ctx, nil
 	}
+	if err := c.Check(); err != nil {
+		return nil, err
+	}
 	if err := s.allowed(ctx, c, who); err != nil {
 		return nil, err
 	}

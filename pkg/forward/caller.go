@@ -3,17 +3,28 @@ package forward
 import (
 	"context"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/protobuf/proto"
+
 	"github.com/netsy-io/netsy/internal/auth"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
 // ofCaller adds whose request it is, if that matters: the Primary judges by the state at the request's turn.
-func ofCaller(ctx context.Context, req *pb.ForwardRequest) *pb.ForwardRequest {
+//
+// gRPC ends a stream on which a message can't be encoded or is too large, and all clients share this stream. The caller is
+// the only part of a request that has strings, or a size that encode hasn't checked, so it is encoded once beforehand.
+func ofCaller(ctx context.Context, req *pb.ForwardRequest) (*pb.ForwardRequest, error) {
 	c := auth.CallerOf(ctx)
 	if c == nil {
-		return req
+		return req, nil
 	}
-	return &pb.ForwardRequest{Request: &pb.ForwardRequest_OfCaller{OfCaller: &pb.CallerRequest{Token: c.Token, Name: c.Name, Right: int32(c.Right), Request: req}}}
+	of := &pb.CallerRequest{Token: c.Token, Name: c.Name, Right: int32(c.Right)}
+	if b, err := proto.Marshal(of); err != nil || len(b) > MaxRequestBytes {
+		return nil, rpctypes.ErrGRPCInvalidAuthToken
+	}
+	of.Request = req
+	return &pb.ForwardRequest{Request: &pb.ForwardRequest_OfCaller{OfCaller: of}}, nil
 }
 
 // callerOf undoes ofCaller.

@@ -2,6 +2,7 @@ package forward
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -54,5 +55,31 @@ func TestCallersAreNotLost(t *testing.T) {
 		if err := decodeError(a.GetError()); status.Code(err) != codes.Unimplemented {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// TestBadCallerLeavesTheStreamAlone: a caller that can't be sent is refused, and a write that is under way gets its answer.
+func TestBadCallerLeavesTheStreamAlone(t *testing.T) {
+	begun, finish := make(chan struct{}, 4), make(chan struct{})
+	p := &fakePrimary{txn: func(context.Context, *etcdpb.TxnRequest) (*etcdpb.TxnResponse, error) {
+		begun <- struct{}{}
+		<-finish
+		return &etcdpb.TxnResponse{}, nil
+	}}
+	c := dialOpen(t, serveAt(t, "127.0.0.1:0", reigning(p)).addr)
+	neighbour := make(chan error)
+	go func() {
+		_, err := c.Txn(t.Context(), numbered(1))
+		neighbour <- err
+	}()
+	<-begun
+	for i, bad := range []*auth.Caller{{Token: "caf\xe9"}, {Name: "caf\xe9"}, {Token: strings.Repeat("t", MaxRequestBytes)}} {
+		if _, err := c.Put(auth.WithCaller(t.Context(), bad), &etcdpb.PutRequest{}); status.Code(err) != codes.Unauthenticated {
+			t.Errorf("caller %d: %v", i, err)
+		}
+	}
+	close(finish)
+	if err := <-neighbour; err != nil {
+		t.Errorf("another client's write: %v", err)
 	}
 }

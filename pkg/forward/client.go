@@ -109,7 +109,11 @@ func (c *Client) refuse(cause error) {
 // ask has a request answered: by a result, never by an error.
 func (c *Client) ask(ctx context.Context, write bool, req *pb.ForwardRequest) (*pb.ForwardResponse, error) {
 	begun := time.Now()
-	resp, err := c.do(ctx, write, ofCaller(ctx, req))
+	msg, err := ofCaller(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := c.do(ctx, write, msg)
 	if a, refused := resp.GetAnswer().(*pb.ForwardResponse_Error); err == nil && refused {
 		resp, err = nil, decodeError(a.Error)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/forward"
@@ -73,17 +74,24 @@ func (n *Node) nodeState(es mvcc.ElectionState) *pb.NodeState {
 	}
 	return &pb.NodeState{
 		NodeId: n.o.NodeID, Incarnation: n.mvcc.Incarnation(),
-		Health: health, HealthReason: reason, PrimaryState: role,
+		Health: health, HealthReason: validText(reason), PrimaryState: role,
 		StartTimeUnixNano: n.started.UnixNano(),
 		Tail:              &pb.Pos{Epoch: int64(es.Tail.Epoch), Revision: int64(es.Tail.Revision)},
 		CommittedRevision: int64(n.mvcc.Snapshot().Revision()),
 		PromisedEpoch:     int64(es.Promised), ServedEpoch: int64(es.Served), Leaving: n.state.isStopping(),
 		Unflushed: n.unflushed(), Resigned: n.state.resignation(),
-		Readiness: &pb.Readiness{Code: string(ready.Code), Reason: ready.Reason, Warning: ready.Warning.Reason, WarningCode: string(ready.Warning.Code)},
-		Quota:     n.quotaOfReign(),
-		Users:     users,
+		Readiness: &pb.Readiness{
+			Code: string(ready.Code), Reason: validText(ready.Reason),
+			Warning: validText(ready.Warning.Reason), WarningCode: string(ready.Warning.Code),
+		},
+		Quota: n.quotaOfReign(),
+		Users: users,
 	}
 }
+
+// validText makes text fit for a string field of a message. Reasons quote errors, which may hold any bytes, and gRPC ends
+// the stream on which a string isn't UTF-8.
+func validText(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
 
 // Follow serves a replica while this node is the active Primary.
 func (p peerNode) Follow(peer string, stream pb.Peer_FollowServer) error {

@@ -230,7 +230,7 @@ func (n *Node) watchStorage(ctx context.Context) error {
 		full = n.logQuota(full)
 		why := n.writesWait()
 		if r != nil {
-			r.Feed().WritesWait(why)
+			r.Feed().WritesWait(validText(why))
 		}
 		switch {
 		case !waited && why != "":

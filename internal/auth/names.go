@@ -1,0 +1,36 @@
+package auth
+
+import (
+	"unicode/utf8"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+const (
+	// maxNameBytes bounds the names of users and roles. They are keys in etcd's snapshot files, which can't be longer.
+	maxNameBytes = 32 << 10
+	// maxTokenBytes leaves room for the longest name in base64.
+	maxTokenBytes = 2 * maxNameBytes
+)
+
+// checkName refuses a name that no user or role can have. Names travel in protobuf's strings, which must be UTF-8.
+func checkName(name string) error {
+	switch {
+	case len(name) > maxNameBytes:
+		return status.Errorf(codes.InvalidArgument, "netsy: the name has %d bytes, at most %d are allowed", len(name), maxNameBytes)
+	case !utf8.ValidString(name):
+		return status.Errorf(codes.InvalidArgument, "netsy: the name %.100q isn't UTF-8", name)
+	}
+	return nil
+}
+
+// Check refuses a caller whose token or name can't be anybody's, whether or not users are in force. A caller that passes
+// can be sent to another node.
+func (c *Caller) Check() error {
+	if len(c.Token) > maxTokenBytes || !utf8.ValidString(c.Token) {
+		return rpctypes.ErrGRPCInvalidAuthToken
+	}
+	return checkName(c.Name)
+}
