@@ -22,7 +22,7 @@ func TestResponses(t *testing.T) {
 	t.Run("status", func(t *testing.T) { checkStatus(t, st) })
 	t.Run("headers", func(t *testing.T) {
 		for name, h := range headers(t, kv, leases) {
-			if h == nil || h.ClusterId != st.Header.ClusterId || h.MemberId != self || h.RaftTerm != 0 || h.Revision < 1 {
+			if h == nil || h.ClusterId != st.Header.ClusterId || h.MemberId != self || h.RaftTerm != st.RaftTerm || h.Revision < 1 {
 				t.Errorf("%s: %v", name, h)
 			}
 		}

@@ -12,9 +12,11 @@ type clusterServer struct {
 }
 
 // MemberList answers with the elector's view of the members, or the last one that
-// the elector pushed.
+// the elector pushed. The list is never empty: clients replace their endpoints with it.
 func (s *clusterServer) MemberList(ctx context.Context, _ *pb.MemberListRequest) (*pb.MemberListResponse, error) {
-	members, err := s.o.Backend.Members(ctx)
+	limited, cancel := context.WithTimeout(ctx, s.o.RequestTimeout)
+	defer cancel()
+	members, err := s.o.Backend.Members(limited)
 	if err != nil {
 		return nil, toStatus(ctx, err)
 	}

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -76,11 +77,21 @@ func (g *gateway) add(m protoreflect.MethodDescriptor) {
 func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	rt, ok := g.routes[r.URL.Path]
+	rt, ok := g.routes[strings.Replace(r.URL.Path, "/v3beta/", "/v3/", 1)] // the default of older clients
 	a := &jsonAnswer{w: w, route: rt, header: http.Header{}, cancel: cancel}
 	if !ok {
 		a.fail(status.New(codes.NotFound, "Not Found"))
 		return
+	}
+	timeout, err := parseTimeout(r.Header.Get("Grpc-Timeout"))
+	if err != nil {
+		a.fail(status.Convert(err))
+		return
+	}
+	if timeout > 0 {
+		var stop context.CancelFunc
+		ctx, stop = context.WithTimeout(ctx, timeout)
+		defer stop()
 	}
 	control := http.NewResponseController(w)
 	_ = control.EnableFullDuplex() // HTTP/2 always is
@@ -92,25 +103,24 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.CopyN(io.Discard, r.Body, maxJSONBytes) // only at its end does net/http notice a client that goes away
 		decoded <- err
 	}()
-	header := http.Header{"Content-Type": {"application/grpc"}}
-	if token := r.Header.Values("Authorization"); len(token) > 0 {
-		header["Authorization"] = token
-	}
 	g.calls.ServeHTTP(a, (&http.Request{
-		Method: http.MethodPost, URL: &url.URL{Path: rt.method}, ProtoMajor: 2, Header: header,
+		Method: http.MethodPost, URL: &url.URL{Path: rt.method}, ProtoMajor: 2, Header: grpcHeader(r.Header),
 		Body: frames, Host: r.Host, RemoteAddr: r.RemoteAddr, TLS: r.TLS,
 	}).WithContext(ctx))
-	var err error
+	timedOut := errors.Is(ctx.Err(), context.DeadlineExceeded)
 	select {
 	case err = <-decoded:
 	case <-time.After(time.Second): // the client could go on for ever
 		_ = control.SetReadDeadline(time.Now())
 		err = <-decoded
 	}
-	if s, ok := status.FromError(err); ok && err != nil {
+	switch s, ok := status.FromError(err); {
+	case timedOut && a.status().Code() != codes.OK:
+		a.fail(status.FromContextError(context.DeadlineExceeded))
+	case ok && err != nil:
 		a.fail(s)
-	} else {
-		a.end()
+	case a.status().Code() != codes.OK:
+		a.fail(a.status())
 	}
 }
 
@@ -160,6 +170,7 @@ type jsonAnswer struct {
 	header http.Header // gRPC's, with the status in the end
 	frames []byte      // not written yet
 	began  bool
+	err    error // why a message wasn't written
 	cancel context.CancelFunc
 }
 
@@ -173,7 +184,8 @@ func (a *jsonAnswer) Write(b []byte) (int, error) {
 
 // Flush is called after each message.
 func (a *jsonAnswer) Flush() {
-	if len(a.frames) == 0 {
+	if len(a.frames) == 0 || a.err != nil {
+		a.frames = nil
 		return
 	}
 	m := a.route.response.New().Interface()
@@ -183,6 +195,7 @@ func (a *jsonAnswer) Flush() {
 		err = a.write(http.StatusOK, "result", m)
 	}
 	if err != nil {
+		a.err = err
 		a.cancel()
 	}
 }
@@ -207,24 +220,28 @@ func (a *jsonAnswer) write(code int, field string, m proto.Message) error {
 	return http.NewResponseController(a.w).Flush()
 }
 
-// end says how the call ended, unless it ended well.
-func (a *jsonAnswer) end() {
+// status returns how the call ended.
+func (a *jsonAnswer) status() *status.Status {
+	if a.err != nil {
+		return status.Newf(codes.Internal, "netsy: the answer can't be sent as JSON: %v", a.err)
+	}
 	code, err := strconv.ParseUint(a.header.Get("Grpc-Status"), 10, 32)
 	if err != nil { // the server stops
-		a.fail(status.Convert(rpctypes.ErrGRPCStopped))
-		return
-	}
-	if code == uint64(codes.OK) {
-		return
+		return status.Convert(rpctypes.ErrGRPCStopped)
 	}
 	text, err := url.PathUnescape(a.header.Get("Grpc-Message"))
 	if err != nil {
 		text = a.header.Get("Grpc-Message")
 	}
-	a.fail(status.New(codes.Code(code), text))
+	return status.New(codes.Code(code), text)
 }
 
+// fail sends an error, unless the call's only answer has been sent.
 func (a *jsonAnswer) fail(s *status.Status) {
+	if a.began && !a.route.serverStreams {
+		return
+	}
+	s = status.New(s.Code(), strings.ToValidUTF8(s.Message(), "\uFFFD")) // it may quote the request
 	code, ok := httpCodes[s.Code()]
 	if !ok {
 		code = http.StatusInternalServerError

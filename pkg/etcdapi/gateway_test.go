@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
@@ -185,4 +187,38 @@ func TestGatewayManyWatches(t *testing.T) {
 		var created object
 		must(t, json.NewDecoder(watch.Body).Decode(&created)) // and it stays open
 	}
+}
+
+// TestGatewayHeaders: what a client says beside its JSON counts as it does in etcd.
+func TestGatewayHeaders(t *testing.T) {
+	cl := start(t, etcdapi.ProfileEtcd)
+	admin := cl.dial(t, "admin")
+	makeRoot(t, admin)
+	client := cl.httpClient(t, "client")
+	const read, watch, lock = `{"key":"aw=="}`, `{"create_request":{"key":"aw=="}}`, `{"name":"bA=="}`
+	want := func(path, body, header, value string, code int, says string) {
+		t.Helper()
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "https://"+cl.clientAddr()+path, strings.NewReader(body))
+		must(t, err)
+		req.Header.Set(header, value)
+		resp, err := client.Do(req)
+		must(t, err)
+		defer resp.Body.Close()
+		if got, err := io.ReadAll(resp.Body); err != nil || resp.StatusCode != code || !strings.Contains(string(got), says) {
+			t.Errorf("%s with %s: %q: %s, %s, %v; want %d and %s", path, header, value, resp.Status, got, err, code, says)
+		}
+	}
+	want("/v3beta/kv/range", read, "Accept", "*/*", 200, "revision")
+	want("/v3/kv/range", read, "Authorization", "caf\xe9", 401, "invalid auth token")
+	want("/v3/kv/range", read, "Grpc-Metadata-Grpc-Encoding", "none", 200, "revision")
+	want("/v3/kv/range", read, "Grpc-Metadata-Content-Type", "text/plain", 200, "revision")
+	want("/v3/kv/range", read, "Grpc-Metadata-Trace-Bin", "?", 200, "revision")
+	want("/v3/kv/range", read, "Grpc-Timeout", "1H", 200, "revision")
+	want("/v3/kv/range", read, "Grpc-Timeout", "caf\xe9", 400, "invalid grpc-timeout")
+	want("/v3/lock/lock", lock, "Grpc-Timeout", "0S", 200, "key")
+	want("/v3/lock/lock", lock, "Grpc-Timeout", "50m", 504, "context deadline exceeded")
+	want("/v3/watch", watch, "Grpc-Timeout", "1n", 504, "context deadline exceeded")
+	_, err := pb.NewAuthClient(admin).AuthEnable(t.Context(), &pb.AuthEnableRequest{})
+	must(t, err)
+	want("/v3/kv/range", read, "Grpc-Metadata-Token", "forged", 401, "invalid auth token")
 }

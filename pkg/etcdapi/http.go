@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 // HTTP answers what tools ask etcd's client port by plain HTTP: /version, by which
@@ -18,20 +20,26 @@ import (
 func (s *Server) HTTP(calls http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	if s.o.Profile == ProfileEtcd {
-		mux.Handle("POST /v3/", newGateway(calls))
+		gateway := newGateway(calls)
+		mux.Handle("POST /v3/", gateway)
+		mux.Handle("POST /v3beta/", gateway)
 	}
-	mux.HandleFunc("GET /version", s.forUsers(func(w http.ResponseWriter, _ *http.Request) {
+	mux.HandleFunc("GET /version", s.beforeLogin(func(w http.ResponseWriter, _ *http.Request) {
 		answer(w, http.StatusOK, versions{Server: reportedVersion, Cluster: reportedCluster, Storage: reportedCluster})
 	}))
-	mux.HandleFunc("GET /health", s.forUsers(s.health))
+	mux.HandleFunc("GET /health", s.beforeLogin(s.health))
 	return mux
 }
 
-// forUsers refuses who is nobody.
-func (s *Server) forUsers(next http.HandlerFunc) http.HandlerFunc {
+// beforeLogin admits everybody who may try to log in: clients ask for the version first, and probes have no token.
+func (s *Server) beforeLogin(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if _, err := s.admit(r.Context(), user); err != nil {
-			http.Error(w, fmt.Sprintf("netsy: %s: %v", r.URL.Path, err), http.StatusForbidden)
+		if _, err := s.admit(r.Context(), anyone); err != nil {
+			code := http.StatusForbidden
+			if status.Code(err) == codes.Unavailable { // the node can't find out whether there are users
+				code = http.StatusServiceUnavailable
+			}
+			http.Error(w, fmt.Sprintf("netsy: %s: %v", r.URL.Path, err), code)
 			return
 		}
 		next(w, r)

@@ -183,3 +183,29 @@ func TestHTTPConnectionsAreFew(t *testing.T) {
 	}
 	t.Error("no room is found again")
 }
+
+// TestHTTPBeforeLogin: with Auth on, a certificate that names no user is enough for /version and /health, and for no more.
+func TestHTTPBeforeLogin(t *testing.T) {
+	c := start(t, etcdapi.ProfileEtcd)
+	cfg := c.asUser(t, "some-host")
+	cfg.NextProtos = nil
+	host := httpClient(t, cfg)
+	want := func(want int) {
+		t.Helper()
+		for _, path := range []string{"/version", "/health"} {
+			if code, _ := c.ask(t, host, http.MethodGet, path); code != want {
+				t.Errorf("%s: %d, want %d", path, code, want)
+			}
+		}
+	}
+	want(http.StatusForbidden) // nobody can log in yet
+	admin := c.dial(t, "admin")
+	makeRoot(t, admin)
+	_, err := pb.NewAuthClient(admin).AuthEnable(t.Context(), &pb.AuthEnableRequest{})
+	must(t, err)
+	want(http.StatusOK)
+	gateway := gatewayClient{t, host, "https://" + c.clientAddr()}
+	if code, got := gateway.do("/v3/kv/range", object{"key": b64("health")}); code != http.StatusForbidden {
+		t.Errorf("a read: %d, %v", code, got)
+	}
+}

@@ -2,24 +2,18 @@ package etcdapi
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
 	"io"
-	"os"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"golang.org/x/sys/unix"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/auth"
-	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
-	"github.com/netsy-io/netsy/pkg/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -178,116 +172,6 @@ func (s *maintenanceServer) hash(ctx context.Context, rev record.Revision) (*pb.
 		Hash:   h.Sum32(), CompactRevision: int64(c.Compacted), HashRevision: int64(c.Revision),
 	}, nil
 }
-
-// Snapshot sends the node's committed state as a file that etcd can restore, and its SHA-256.
-func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
-	if err := s.only(ProfileEtcd, "Snapshot"); err != nil {
-		return err
-	}
-	ctx := stream.Context()
-	return toStatus(ctx, s.whileServing(ctx, func(ctx context.Context) error {
-		if err := s.sending.wait(ctx, s.o.RequestTimeout); err != nil {
-			return err
-		}
-		defer s.sending.done()
-		return s.sendSnapshot(ctx, stream)
-	}))
-}
-
-func (s *maintenanceServer) sendSnapshot(ctx context.Context, stream pb.Maintenance_SnapshotServer) error {
-	store := s.o.Backend.Store()
-	if err := roomFor(store); err != nil {
-		return err
-	}
-	c, err := store.Copy(ctx, 0)
-	if err != nil {
-		return err
-	}
-	f, sum, err := etcdsnap.Spool(ctx, store.Dir(), source{ctx, c}, etcdsnap.ExportOptions{})
-	c.Close()
-	if err != nil {
-		return err
-	}
-	defer f.Close() // it is gone then
-	return sendFile(ctx, stream, f, sum.Size, s.header(c.Revision))
-}
-
-func roomFor(store *mvcc.Store) error {
-	var fs unix.Statfs_t
-	if err := unix.Statfs(store.Dir(), &fs); err != nil {
-		return err
-	}
-	_, used := store.Size()
-	return enoughRoom(int64(fs.Bavail)*int64(fs.Bsize), used)
-}
-
-// enoughRoom makes sure that a snapshot, which is about as large as what the store uses, doesn't take the store's own room.
-func enoughRoom(free, used int64) error {
-	if free/2 < used {
-		return status.Errorf(codes.ResourceExhausted, "netsy: a snapshot takes about %d MB on the node's disk for a while, and only %d MB are free: "+
-			"ask another node, or use netsyctl export etcd", used>>20, free>>20)
-	}
-	return nil
-}
-
-// snapshotPiece is what a message of a snapshot holds.
-const snapshotPiece = 256 << 10
-
-func sendFile(ctx context.Context, stream pb.Maintenance_SnapshotServer, f *os.File, size int64, header *pb.ResponseHeader) error {
-	send := func(b []byte, left int64) error {
-		return stream.Send(&pb.SnapshotResponse{Header: header, RemainingBytes: uint64(left), Blob: b, Version: etcdsnap.StorageVersion})
-	}
-	h := sha256.New()
-	b := make([]byte, snapshotPiece)
-	for left := size; left > 0; {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		b = b[:min(left, snapshotPiece)]
-		if _, err := io.ReadFull(f, b); err != nil {
-			return err
-		}
-		h.Write(b)
-		left -= int64(len(b))
-		if err := send(b, left); err != nil { // the codec has copied b
-			return err
-		}
-	}
-	return send(h.Sum(nil), 0)
-}
-
-// source gives a copy of the store to etcdsnap.
-type source struct {
-	ctx context.Context
-	c   *mvcc.Copy
-}
-
-func (s source) Header() datafile.Header { return datafile.Header{Purged: s.c.Base()} }
-
-func (s source) Next() (record.Record, error) {
-	r, err := s.c.Next(s.ctx)
-	if err != nil {
-		return record.Record{}, err
-	}
-	return *r, nil
-}
-
-// turn lets one at a time do something.
-type turn chan struct{}
-
-// wait returns once it is the caller's turn, until done. It gives up after a while: the one before may be waiting for its client.
-func (t turn) wait(ctx context.Context, patience time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	select {
-	case t <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return rpctypes.ErrGRPCRequestTooManyRequests
-	}
-}
-
-func (t turn) done() { <-t }
 
 // whileServing does something long once there is a committed state. The context that f gets ends with the client's, and
 // when the node stops.

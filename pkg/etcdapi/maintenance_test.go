@@ -13,6 +13,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
@@ -143,5 +145,32 @@ func TestHashKV(t *testing.T) {
 	for rev, want := range map[int64]error{rev - 1: rpctypes.ErrGRPCCompacted, rev + 1: rpctypes.ErrGRPCFutureRev} {
 		_, err := m.HashKV(t.Context(), &pb.HashKVRequest{Revision: rev})
 		wantErr(t, err, want)
+	}
+}
+
+// TestSnapshotBesideAStalledOne: a client that stops reading keeps nobody else from taking a snapshot.
+func TestSnapshotBesideAStalledOne(t *testing.T) {
+	c := start(t, etcdapi.ProfileEtcd)
+	conn := c.dial(t, "admin")
+	for key := range 2 {
+		putSized(t, pb.NewKVClient(conn), fmt.Sprint(key), 1_000_000)
+	}
+	narrow, err := grpc.NewClient("passthrough:///"+c.clientAddr(),
+		grpc.WithTransportCredentials(credentials.NewTLS(c.tls(t, "admin"))), grpc.WithStaticStreamWindowSize(64<<10))
+	must(t, err)
+	defer narrow.Close()
+	stalled, err := pb.NewMaintenanceClient(narrow).Snapshot(t.Context(), &pb.SnapshotRequest{})
+	must(t, err)
+	_, err = stalled.Recv()
+	must(t, err)
+	second, err := pb.NewMaintenanceClient(conn).Snapshot(t.Context(), &pb.SnapshotRequest{})
+	must(t, err)
+	for _, stream := range []pb.Maintenance_SnapshotClient{second, stalled} {
+		for err = nil; err == nil; {
+			_, err = stream.Recv()
+		}
+		if !errors.Is(err, io.EOF) {
+			t.Fatal(err)
+		}
 	}
 }

@@ -54,6 +54,7 @@ type Backend interface {
 	// MemberID is in every response's header: it must be cheap.
 	MemberID() uint64
 	Status() Status
+	// Members waits until the node knows of some member, or ctx ends.
 	Members(ctx context.Context) ([]*pb.Member, error)
 	// MoveLeader returns once the member is Primary in the place of this node. Errors are etcd's.
 	MoveLeader(ctx context.Context, member uint64) error
@@ -105,9 +106,9 @@ type Options struct {
 
 // Server implements etcd's services.
 type Server struct {
-	o       Options
-	watch   *WatchServer
-	sending turn // a snapshot
+	o        Options
+	watch    *WatchServer
+	spooling chan struct{} // of capacity 1: full while a snapshot is being written
 }
 
 // New makes a Server.
@@ -121,7 +122,7 @@ func New(o Options) *Server {
 	if o.Profile == "" {
 		o.Profile = ProfileKubernetes
 	}
-	s := &Server{o: o, sending: make(turn, 1)}
+	s := &Server{o: o, spooling: make(chan struct{}, 1)}
 	s.watch = NewWatchServer(WatchOptions{Hub: o.Backend.Hub, Leader: o.Backend.Leader(), Users: s.users, Logger: o.Logger})
 	return s
 }
@@ -170,10 +171,15 @@ func GRPCOptions() []grpc.ServerOption {
 }
 
 func (s *Server) header(rev record.Revision) *pb.ResponseHeader {
-	return &pb.ResponseHeader{ClusterId: s.o.ClusterID, MemberId: s.o.Backend.MemberID(), Revision: int64(rev)}
+	h := &pb.ResponseHeader{Revision: int64(rev)}
+	s.fill(h)
+	return h
 }
 
 // fill completes the header that the store made with the revision.
+//
+// The term is the epoch of the node's data, not the latest epoch that the node has heard of: clients such as Patroni
+// recognize a node with stale data by its lower term.
 func (s *Server) fill(h *pb.ResponseHeader) {
-	h.ClusterId, h.MemberId = s.o.ClusterID, s.o.Backend.MemberID()
+	h.ClusterId, h.MemberId, h.RaftTerm = s.o.ClusterID, s.o.Backend.MemberID(), uint64(s.o.Backend.Store().Tail().Epoch)
 }

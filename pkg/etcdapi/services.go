@@ -119,6 +119,9 @@ func unary[Req, Resp any](name string, who rule, call func(context.Context, *Req
 	return func(s *Server, to *grpc.ServiceDesc) {
 		method := "/" + to.ServiceName + "/" + name
 		handle := func(ctx context.Context, req any) (any, error) {
+			if err := s.checkLeader(ctx); err != nil {
+				return nil, err
+			}
 			ctx, err := s.admit(ctx, who)
 			if err != nil {
 				return nil, err
@@ -140,22 +143,24 @@ func unary[Req, Resp any](name string, who rule, call func(context.Context, *Req
 
 // serverStream is for an RPC whose generated code wants a stream of type Stream, an interface.
 func serverStream[Req, Resp, Stream any](name string, who rule, call func(*Req, Stream) error) rpc {
-	return stream(name, who, false, func(g grpc.ServerStream) error {
+	return stream(name, who, false, func(s *Server, g grpc.ServerStream) error {
 		req := new(Req)
 		if err := g.RecvMsg(req); err != nil {
 			return err
 		}
-		return call(req, any(&grpc.GenericServerStream[Req, Resp]{ServerStream: g}).(Stream))
+		return s.whileLeader(g.Context(), func(ctx context.Context) error {
+			return call(req, any(&grpc.GenericServerStream[Req, Resp]{ServerStream: &admittedStream{g, ctx}}).(Stream))
+		})
 	})
 }
 
 func bothStream[Req, Resp, Stream any](name string, who rule, call func(Stream) error) rpc {
-	return stream(name, who, true, func(g grpc.ServerStream) error {
+	return stream(name, who, true, func(_ *Server, g grpc.ServerStream) error {
 		return call(any(&grpc.GenericServerStream[Req, Resp]{ServerStream: g}).(Stream))
 	})
 }
 
-func stream(name string, who rule, client bool, serve func(grpc.ServerStream) error) rpc {
+func stream(name string, who rule, client bool, serve func(*Server, grpc.ServerStream) error) rpc {
 	return func(s *Server, to *grpc.ServiceDesc) {
 		to.Streams = append(to.Streams, grpc.StreamDesc{StreamName: name, ServerStreams: true, ClientStreams: client, Handler: func(_ any, g grpc.ServerStream) error {
 			ctx, err := s.admit(g.Context(), who)
@@ -165,7 +170,7 @@ func stream(name string, who rule, client bool, serve func(grpc.ServerStream) er
 			if ctx != g.Context() {
 				g = &admittedStream{g, ctx}
 			}
-			return serve(g)
+			return serve(s, g)
 		}})
 	}
 }

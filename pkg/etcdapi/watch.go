@@ -11,7 +11,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/auth"
@@ -108,8 +107,7 @@ const refusalPause = 500 * time.Millisecond
 // are served, the channel is closed when it is lost. It is nil, which never
 // happens, for clients that don't require one.
 func (s *WatchServer) leader(ctx context.Context) (<-chan struct{}, error) {
-	md, _ := metadata.FromIncomingContext(ctx)
-	if v := md.Get(rpctypes.MetadataRequireLeaderKey); len(v) == 0 || v[0] != rpctypes.MetadataHasLeader {
+	if !requiresLeader(ctx) {
 		return nil, nil
 	}
 	lost := s.o.Leader.Lost()

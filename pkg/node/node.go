@@ -161,7 +161,10 @@ func (n *Node) watchOptions() watch.Options {
 	return watch.Options{
 		ProgressInterval: n.o.ProgressInterval, Metrics: n.meters.watch,
 		Header: func(rev record.Revision) *etcdpb.ResponseHeader {
-			return &etcdpb.ResponseHeader{ClusterId: numericClusterID(n.o.ClusterID), MemberId: backend{n}.MemberID(), Revision: int64(rev)}
+			return &etcdpb.ResponseHeader{
+				ClusterId: numericClusterID(n.o.ClusterID), MemberId: backend{n}.MemberID(),
+				Revision: int64(rev), RaftTerm: uint64(n.mvcc.Tail().Epoch),
+			}
 		},
 	}
 }
@@ -303,7 +306,7 @@ func (b backend) Status() etcdapi.Status {
 	st.DBSize, st.DBSizeInUse = b.n.mvcc.Size()
 	for _, why := range []string{ready.Reason, ready.Warning.Reason} {
 		if why != "" {
-			st.Errors = append(st.Errors, why)
+			st.Errors = append(st.Errors, validText(why))
 		}
 	}
 	if st.LeaderID == 0 || !b.n.state.HasLeader() {
@@ -329,20 +332,32 @@ type MembersFunc func(context.Context) ([]*pb.Member, error)
 const membersTimeout = time.Second
 
 func (b backend) Members(ctx context.Context) ([]*etcdpb.Member, error) {
-	_, _, _, cs := b.n.state.view()
-	members := cs.Members
-	if b.n.o.Members != nil {
-		ctx, cancel := context.WithTimeout(ctx, membersTimeout)
-		defer cancel()
-		if ms, err := b.n.o.Members(ctx); err == nil {
-			members = ms
-		} else {
-			b.n.log.Debug("the elector did not answer; using the last pushed members", "error", err)
+	members := b.n.askForMembers(ctx)
+	if len(members) == 0 {
+		cs, err := awaitState(ctx, b.n, b.n.state.withMembers)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", primary.ErrNotPrimary, err)
 		}
+		members = cs.Members
 	}
 	out := make([]*etcdpb.Member, 0, len(members))
 	for _, m := range members {
 		out = append(out, &etcdpb.Member{ID: m.MemberId, Name: m.NodeId, ClientURLs: m.ClientUrls, PeerURLs: m.PeerUrls})
 	}
 	return out, nil
+}
+
+// askForMembers returns the elector's list of members, or nil if the elector doesn't answer.
+func (n *Node) askForMembers(ctx context.Context) []*pb.Member {
+	if n.o.Members == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, membersTimeout)
+	defer cancel()
+	members, err := n.o.Members(ctx)
+	if err != nil {
+		n.log.Debug("the elector did not answer; using the last pushed members", "error", err)
+		return nil
+	}
+	return members
 }

@@ -246,6 +246,16 @@ func (s *state) leader() (etcdapi.Primary, <-chan struct{}) {
 	return nil, s.changed
 }
 
+// withMembers returns the cluster's state if it lists any member, or nil and a channel that is closed at the next change.
+func (s *state) withMembers() (*pb.ClusterState, <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.cluster.Members) > 0 {
+		return s.cluster, nil
+	}
+	return nil, s.changed
+}
+
 // view returns a copy of the plain values.
 func (s *state) view() (health pb.Health, reason string, role pb.PrimaryState, cluster *pb.ClusterState) {
 	s.mu.Lock()

@@ -3,7 +3,7 @@
 //
 // Netsy's first revision is an internal record, and an empty etcd is at revision 1 too, so
 // revisions are compared as they are. These differ on purpose: the ids of the cluster, of members and of leases, and
-// raft_term, which is always 0 (normalize.go); a response that ends a watch has the current revision in its header, where
+// the number in raft_term (normalize.go); a response that ends a watch has the current revision in its header, where
 // etcd has 0 (watch.go); a lease, and a change of users, has a revision of its own. A transaction that would write a key twice is refused, as
 // etcd says it does; but etcd overlooks a delete without an upper bound, and one in a later nested transaction. generate.go
 // makes neither.

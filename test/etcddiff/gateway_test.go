@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"regexp"
@@ -72,12 +73,24 @@ func TestSameGateway(t *testing.T) {
 		{"lease/revoke", `{"ID":"7"}`},
 		{"lease/revoke", `{"ID":"7"}`},
 	} {
-		want, got := post(t, etcd, step.path, step.body), post(t, subject, step.path, step.body)
+		want, got := post(t, etcd, "/v3/"+step.path, step.body, nil), post(t, subject, "/v3/"+step.path, step.body, nil)
 		if step.path == "lease/timetolive" {
 			want, got = secondsLeft.ReplaceAllString(want, "TTL"), secondsLeft.ReplaceAllString(got, "TTL")
 		}
 		if want != got {
 			t.Errorf("%s %s\n  etcd:    %s\n  subject: %s", step.path, step.body, want, got)
+		}
+	}
+	for _, step := range []struct{ path, body, header, value string }{
+		{"/v3beta/kv/range", `{"key":"Zm9v"}`, "Accept", "*/*"},
+		{"/v3/kv/range", `{"key":"Zm9v"}`, "Grpc-Metadata-Hasleader", "true"},
+		{"/v3/kv/range", `{"key":"Zm9v"}`, "Grpc-Timeout", "1M"},
+		{"/v3/kv/range", `{"key":"Zm9v"}`, "Grpc-Timeout", "0S"},
+		{"/v3/kv/range", `{"key":"Zm9v"}`, "Grpc-Timeout", "soon"},
+	} {
+		header := http.Header{step.header: {step.value}}
+		if want, got := post(t, etcd, step.path, step.body, header), post(t, subject, step.path, step.body, header); want != got {
+			t.Errorf("%s with %v\n  etcd:    %s\n  subject: %s", step.path, header, want, got)
 		}
 	}
 }
@@ -88,7 +101,7 @@ var (
 )
 
 // post returns the answer's status and its JSON, with fields in order.
-func post(t *testing.T, s *server, path, body string) string {
+func post(t *testing.T, s *server, path, body string, header http.Header) string {
 	t.Helper()
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	if s.CA != "" {
@@ -98,7 +111,12 @@ func post(t *testing.T, s *server, path, body string) string {
 		}
 		client.Transport = &http.Transport{DisableKeepAlives: true, TLSClientConfig: cfg}
 	}
-	resp, err := client.Post(s.Endpoints[0]+"/v3/"+path, "application/json", strings.NewReader(body))
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.Endpoints[0]+path, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	maps.Copy(req.Header, header)
+	resp, err := client.Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -59,7 +59,7 @@ func (p place) txnResponse(r *pb.TxnResponse) {
 
 func (place) header(h *pb.ResponseHeader) {
 	if h != nil {
-		h.ClusterId, h.MemberId, h.RaftTerm = 0, 0, 0
+		h.ClusterId, h.MemberId, h.RaftTerm = 0, 0, min(h.RaftTerm, 1) // terms differ, but not where there is one
 	}
 }
 

@@ -1,0 +1,132 @@
+package etcdapi
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"io"
+	"os"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"golang.org/x/sys/unix"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/etcdsnap"
+	"github.com/netsy-io/netsy/pkg/mvcc"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Snapshot sends the node's committed state as a file that etcd can restore, and its SHA-256.
+func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
+	if err := s.only(ProfileEtcd, "Snapshot"); err != nil {
+		return err
+	}
+	ctx := stream.Context()
+	return toStatus(ctx, s.whileServing(ctx, func(ctx context.Context) error {
+		f, size, header, err := s.spool(ctx)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		return sendFile(ctx, stream, f, size, header)
+	}))
+}
+
+// spool writes a snapshot to a file that disappears when it is closed. Snapshots are written one at a time, so that each
+// sees how much room the others have left. They are sent independently, so that no client waits for a slower one.
+func (s *maintenanceServer) spool(ctx context.Context) (_ *os.File, size int64, _ *pb.ResponseHeader, _ error) {
+	select {
+	case s.spooling <- struct{}{}:
+		defer func() { <-s.spooling }()
+	case <-ctx.Done():
+		return nil, 0, nil, ctx.Err()
+	}
+	store := s.o.Backend.Store()
+	if err := roomFor(store); err != nil {
+		return nil, 0, nil, err
+	}
+	c, err := store.Copy(ctx, 0)
+	if err != nil {
+		return nil, 0, nil, err
+	}
+	defer c.Close()
+	f, sum, err := etcdsnap.Spool(ctx, store.Dir(), source{ctx, c}, etcdsnap.ExportOptions{})
+	return f, sum.Size, s.header(c.Revision), err
+}
+
+func roomFor(store *mvcc.Store) error {
+	var fs unix.Statfs_t
+	if err := unix.Statfs(store.Dir(), &fs); err != nil {
+		return err
+	}
+	_, used := store.Size()
+	return enoughRoom(int64(fs.Bavail)*int64(fs.Bsize), used)
+}
+
+// enoughRoom makes sure that a snapshot, which is about as large as what the store uses, doesn't take the store's own room.
+func enoughRoom(free, used int64) error {
+	if free/2 < used {
+		return status.Errorf(codes.ResourceExhausted, "netsy: a snapshot takes about %d MB on the node's disk for a while, and only %d MB are free: "+
+			"ask another node, or use netsyctl export etcd", used>>20, free>>20)
+	}
+	return nil
+}
+
+const (
+	// snapshotPiece is what a message of a snapshot holds.
+	snapshotPiece = 256 << 10
+	// snapshotStallTimeout is how long a client may read nothing before its snapshot is given up, to free the disk.
+	snapshotStallTimeout = 5 * time.Minute
+)
+
+var errSnapshotStalled = status.Errorf(codes.Aborted,
+	"netsy: the snapshot was given up, because its client read nothing for %v: take another", snapshotStallTimeout)
+
+// sendFile sends the size bytes of f, and their hash. It closes f if the client stalls: nothing interrupts a Send, but
+// without the file a stalled stream costs next to nothing.
+func sendFile(ctx context.Context, stream pb.Maintenance_SnapshotServer, f *os.File, size int64, header *pb.ResponseHeader) error {
+	stalled := time.AfterFunc(snapshotStallTimeout, func() { f.Close() })
+	defer stalled.Stop()
+	send := func(b []byte, left int64) error {
+		stalled.Reset(snapshotStallTimeout)
+		return stream.Send(&pb.SnapshotResponse{Header: header, RemainingBytes: uint64(left), Blob: b, Version: etcdsnap.StorageVersion})
+	}
+	h := sha256.New()
+	b := make([]byte, snapshotPiece)
+	for left := size; left > 0; {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		b = b[:min(left, snapshotPiece)]
+		if _, err := io.ReadFull(f, b); errors.Is(err, os.ErrClosed) {
+			return errSnapshotStalled
+		} else if err != nil {
+			return err
+		}
+		h.Write(b)
+		left -= int64(len(b))
+		if err := send(b, left); err != nil { // the codec has copied b
+			return err
+		}
+	}
+	return send(h.Sum(nil), 0)
+}
+
+// source gives a copy of the store to etcdsnap.
+type source struct {
+	ctx context.Context
+	c   *mvcc.Copy
+}
+
+func (s source) Header() datafile.Header { return datafile.Header{Purged: s.c.Base()} }
+
+func (s source) Next() (record.Record, error) {
+	r, err := s.c.Next(s.ctx)
+	if err != nil {
+		return record.Record{}, err
+	}
+	return *r, nil
+}

@@ -1,0 +1,39 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/primary"
+)
+
+// TestMembersAreNeverEmpty: a node that knows of no member waits for the elector's word, and fails without it.
+func TestMembersAreNeverEmpty(t *testing.T) {
+	for name, elector := range map[string]MembersFunc{
+		"no elector":               nil,
+		"an elector that is gone":  func(context.Context) ([]*pb.Member, error) { return nil, errors.New("gone") },
+		"an elector without nodes": func(context.Context) ([]*pb.Member, error) { return nil, nil },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := &Node{o: Options{Members: elector}, log: hclog.NewNullLogger(), state: newState()}
+			defer n.state.close()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			if got, err := (backend{n}).Members(ctx); !errors.Is(err, primary.ErrNotPrimary) {
+				t.Errorf("%s: %v, %v", name, got, err)
+			}
+			time.AfterFunc(time.Second, func() {
+				n.state.update(func(s *state) { s.cluster = &pb.ClusterState{Members: []*pb.Member{{NodeId: "n1"}}} })
+			})
+			if got, err := (backend{n}).Members(t.Context()); err != nil || len(got) != 1 {
+				t.Errorf("%s, once the members are pushed: %v, %v", name, got, err)
+			}
+		})
+	}
+}
