@@ -43,6 +43,11 @@ func (a Access) Txn(r *pb.TxnRequest, leases Leases) error {
 	if a.All() {
 		return nil
 	}
+	return a.txn(r, leases, map[int64]bool{})
+}
+
+// txn checks each lease once, and notes it in allowed: that check may go through all keys of the lease.
+func (a Access) txn(r *pb.TxnRequest, leases Leases, allowed map[int64]bool) error {
 	for _, c := range r.Compare {
 		if err := a.Read(c.Key, c.RangeEnd); err != nil {
 			return err
@@ -50,7 +55,7 @@ func (a Access) Txn(r *pb.TxnRequest, leases Leases) error {
 	}
 	for _, branch := range [][]*pb.RequestOp{r.Success, r.Failure} {
 		for _, op := range branch {
-			if err := a.operation(op, leases); err != nil {
+			if err := a.operation(op, leases, allowed); err != nil {
 				return err
 			}
 		}
@@ -58,16 +63,21 @@ func (a Access) Txn(r *pb.TxnRequest, leases Leases) error {
 	return a.err
 }
 
-func (a Access) operation(op *pb.RequestOp, leases Leases) error {
+func (a Access) operation(op *pb.RequestOp, leases Leases, allowed map[int64]bool) error {
 	switch o := op.Request.(type) {
 	case *pb.RequestOp_RequestRange:
 		return a.Read(o.RequestRange.Key, o.RequestRange.RangeEnd)
 	case *pb.RequestOp_RequestPut:
-		return a.Put(o.RequestPut, leases)
+		put := *o.RequestPut
+		if allowed[put.Lease] {
+			put.Lease = 0
+		}
+		allowed[put.Lease] = true // or else the transaction is refused right now
+		return a.Put(&put, leases)
 	case *pb.RequestOp_RequestDeleteRange:
 		return a.Delete(o.RequestDeleteRange)
 	case *pb.RequestOp_RequestTxn:
-		return a.Txn(o.RequestTxn, leases)
+		return a.txn(o.RequestTxn, leases, allowed)
 	}
 	return a.Root() // a later etcd's
 }

@@ -245,6 +245,9 @@ func Open(b []byte) (Deletion, error) {
 	return out, nil
 }
 
+// KeyBytes returns the size of all keys together.
+func (d *Deletion) KeyBytes() int { return d.keys }
+
 // Record returns the packed record.
 func (d *Deletion) Record() record.Record { return packed(&d.First, d.Len, d.encoding) }
 

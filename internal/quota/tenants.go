@@ -132,11 +132,12 @@ func (t *Tenants) Grown(key []byte, bytes int64) {
 	}
 }
 
-// Room reports whether the caller's quotas have room for size bytes more.
+// Room reports whether the caller's quotas have room for size bytes more. While the keys of a role are still being
+// counted, it goes by what has been counted and written so far.
 func (t *Tenants) Room(a auth.Access, size int64) bool {
 	now := t.now.Load()
 	for _, role := range a.Bounded() {
-		if x := now.role(role); x != nil && x.use().InUse+size > x.quota.Bytes && x.quota.Bytes > 0 {
+		if x := now.role(role); x != nil && x.bytes.Load()+size > x.quota.Bytes && x.quota.Bytes > 0 {
 			return false
 		}
 	}

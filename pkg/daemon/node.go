@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"os"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -40,6 +41,9 @@ const progressInterval = 5 * time.Second
 // process, until ctx ends or it can't go on.
 func RunNode(ctx context.Context, p *config.Process, withElector bool, log hclog.Logger) (err error) {
 	if err := checkDataDir(p.DataDir, unix.Access); err != nil {
+		return err
+	}
+	if err := keepTemporaryFilesIn(p.DataDir); err != nil {
 		return err
 	}
 	ctx, stop := context.WithCancelCause(ctx)
@@ -101,6 +105,16 @@ func RunNode(ctx context.Context, p *config.Process, withElector bool, log hclog
 		d.tellStatus(errAsleep.Error())
 	}
 	return err
+}
+
+// keepTemporaryFilesIn has SQLite sort large results in dir, unless the operator has named another place. In a container
+// the data directory may be the only writable one. SQLite reads the variable once, when it opens its first file.
+func keepTemporaryFilesIn(dir string) error {
+	const variable = "SQLITE_TMPDIR"
+	if os.Getenv(variable) != "" {
+		return nil
+	}
+	return os.Setenv(variable, dir)
 }
 
 // openPorts opens those of a node that the service manager hasn't opened.

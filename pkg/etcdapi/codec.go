@@ -78,5 +78,8 @@ func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 	b := data.MaterializeToBuffer(mem.DefaultBufferPool())
 	defer b.Free()
 	m.Reset()
+	if txn, ok := v.(*pb.TxnRequest); ok {
+		return unmarshalTxn(b.ReadOnlyData(), txn)
+	}
 	return m.Unmarshal(b.ReadOnlyData())
 }

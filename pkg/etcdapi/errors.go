@@ -35,7 +35,6 @@ var errorTable = []struct {
 	{is: mvcc.ErrCompacted, grpc: rpctypes.ErrGRPCCompacted},
 	{is: mvcc.ErrFutureRev, grpc: rpctypes.ErrGRPCFutureRev},
 	{is: mvcc.ErrKeyNotFound, grpc: rpctypes.ErrGRPCKeyNotFound},
-	{is: mvcc.ErrTooManyKeys, grpc: rpctypes.ErrGRPCRequestTooLarge},
 	{is: lease.ErrLeaseNotFound, grpc: rpctypes.ErrGRPCLeaseNotFound},
 	{is: lease.ErrLeaseExists, grpc: rpctypes.ErrGRPCLeaseExist},
 	{is: lease.ErrLeaseTTLTooLarge, grpc: rpctypes.ErrGRPCLeaseTTLTooLarge},

@@ -22,6 +22,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"github.com/netsy-io/netsy/internal/limit"
 )
 
 // gateway is etcd's JSON gateway: POST /v3/kv/range for KV.Range, and so on, as the annotations in etcd's protocol
@@ -145,8 +147,11 @@ func (rt *route) decode(from io.Reader, to io.Writer) error {
 		case err != nil:
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
+		if tooManyObjects(text) {
+			return rpctypes.ErrGRPCTooManyOps
+		}
 		m := rt.request.New().Interface()
-		if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(text, m); err != nil {
+		if err := (protojson.UnmarshalOptions{DiscardUnknown: true, RecursionLimit: maxJSONDepth}).Unmarshal(text, m); err != nil {
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
 		frame, err := proto.MarshalOptions{}.MarshalAppend(make([]byte, frameHeader), m)
@@ -172,13 +177,30 @@ type jsonAnswer struct {
 	began  bool
 	err    error // why a message wasn't written
 	cancel context.CancelFunc
+
+	tooLarge bool // a message was beyond maxGatewayAnswer, which ends the call
 }
 
 func (a *jsonAnswer) Header() http.Header { return a.header }
 func (a *jsonAnswer) WriteHeader(int)     {}
 
+// maxGatewayAnswer bounds a message that the gateway translates, which takes several times its size in memory. The
+// answer to any write is smaller.
+const maxGatewayAnswer = 64 << 20
+
+var errGatewayAnswer = &limit.Error{
+	Cause:  fmt.Sprintf("its answer has more than the %d MiB that the JSON gateway sends", maxGatewayAnswer>>20),
+	Advice: "read the keys in pages, with a limit, or use gRPC",
+}
+
 func (a *jsonAnswer) Write(b []byte) (int, error) {
-	a.frames = append(a.frames, b...)
+	if !a.tooLarge {
+		a.frames = append(a.frames, b...)
+	}
+	if len(a.frames) >= frameHeader && binary.BigEndian.Uint32(a.frames[1:]) > maxGatewayAnswer {
+		a.tooLarge, a.frames = true, nil
+		a.cancel()
+	}
 	return len(b), nil
 }
 
@@ -222,6 +244,9 @@ func (a *jsonAnswer) write(code int, field string, m proto.Message) error {
 
 // status returns how the call ended.
 func (a *jsonAnswer) status() *status.Status {
+	if a.tooLarge {
+		return errGatewayAnswer.GRPCStatus()
+	}
 	if a.err != nil {
 		return status.Newf(codes.Internal, "netsy: the answer can't be sent as JSON: %v", a.err)
 	}

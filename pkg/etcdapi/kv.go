@@ -1,6 +1,7 @@
 package etcdapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/auth"
 	"github.com/netsy-io/netsy/internal/sleep"
 	"github.com/netsy-io/netsy/pkg/mvcc"
 	"github.com/netsy-io/netsy/pkg/primary"
@@ -94,9 +96,37 @@ func (s *kvServer) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse
 	if err := checkTxn(req, s.o.Profile); err != nil {
 		return nil, err
 	}
+	if mvcc.ReadOnly(req) {
+		return s.readOnlyTxn(ctx, req)
+	}
 	resp, err := onPrimary(ctx, s.Server, func(ctx context.Context, p Primary) (*pb.TxnResponse, error) { return p.Txn(ctx, req) })
 	if err != nil {
 		return nil, toStatus(ctx, err)
+	}
+	s.fill(resp.Header)
+	return resp, nil
+}
+
+// readOnlyTxn answers a transaction on this node, like a linearizable range, so that no write waits for it.
+func (s *kvServer) readOnlyTxn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
+	sn, err := s.snapshot(ctx, false)
+	if err != nil {
+		return nil, toStatus(ctx, err)
+	}
+	store, caller := s.o.Backend.Store(), auth.CallerOf(ctx)
+	if err := accessTo(sn, caller).Txn(req, nil); err != nil { // only puts need to know the leases
+		return nil, err
+	}
+	bounded, cancel := context.WithTimeout(ctx, s.o.RequestTimeout)
+	defer cancel()
+	resp, err := store.Txn(bounded, sn, req)
+	if err != nil {
+		return nil, toStatus(ctx, cmp.Or(bounded.Err(), err))
+	}
+	if resp.Header.Revision != int64(sn.Revision()) { // it was read from a later state
+		if err := accessTo(store.Snapshot(), caller).Txn(req, nil); err != nil {
+			return nil, err
+		}
 	}
 	s.fill(resp.Header)
 	return resp, nil

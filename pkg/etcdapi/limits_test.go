@@ -265,3 +265,46 @@ func TestSmallTransactions(t *testing.T) {
 		}
 	}
 }
+
+// TestSmallRequestsForMuch: requests of a few hundred bytes ask for a large revision or a large answer. They are refused
+// with a way out, and the node goes on.
+func TestSmallRequestsForMuch(t *testing.T) {
+	c := start(t, etcdapi.ProfileEtcd)
+	kv := pb.NewKVClient(c.dial(t, "client"))
+	var keep []*pb.RequestOp
+	for i := range 14 {
+		key := fmt.Appendf(nil, "big/%d", i)
+		_, err := kv.Put(t.Context(), &pb.PutRequest{Key: key, Value: make([]byte, 1_500_000)})
+		must(t, err)
+		keep = append(keep, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: key, IgnoreValue: true}}})
+	}
+	for want, ops := range map[string][]*pb.RequestOp{
+		"20 MiB of keys and values; split it": keep,
+		"more than 60 MiB; read":              append(repeat(get(everything), 3), put("refused", nil)),
+		"more than 256 MiB; read":             repeat(get(everything), 13),
+	} {
+		_, err := kv.Txn(t.Context(), &pb.TxnRequest{Success: ops})
+		if wantCode(t, err, codes.InvalidArgument); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%v, want %q", err, want)
+		}
+	}
+
+	web := gatewayClient{t, c.httpClient(t, "client"), "https://" + c.clientAddr()}
+	deep := object{}
+	for range 1000 {
+		deep = object{"success": []object{{"request_txn": deep}}}
+	}
+	for want, txn := range map[string]object{
+		"JSON gateway":        {"success": repeat(object{"request_range": object{"key": b64("big/"), "range_end": b64("big0")}}, 4)},
+		"recursion depth":     deep,
+		"too many operations": {"success": repeat(object{}, 100_000)},
+	} {
+		if code, answer := web.do("/v3/kv/txn", txn); code != 400 || !strings.Contains(fmt.Sprint(answer["message"]), want) {
+			t.Errorf("%d %.200v, want %q", code, fmt.Sprint(answer), want)
+		}
+	}
+	resp, err := kv.Put(t.Context(), &pb.PutRequest{Key: []byte("after")})
+	if err != nil || resp.Header.Revision != 1+14+1 {
+		t.Errorf("%v, %v", resp, err)
+	}
+}

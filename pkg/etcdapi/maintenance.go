@@ -91,12 +91,22 @@ func (s *Status) alarms() []pb.AlarmType {
 	return out
 }
 
-// Defragment has the store give back, in the background, what it would keep for later writes. The rest it gives back by itself.
-func (s *maintenanceServer) Defragment(context.Context, *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
+// Defragment returns all free SQLite pages to the file system, and answers when that is done. Normally the store keeps
+// some for later writes.
+func (s *maintenanceServer) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
 	if err := s.only(ProfileEtcd, "Defragment"); err != nil {
 		return nil, err
 	}
-	s.o.Backend.Store().Shrink()
+	store := s.o.Backend.Store()
+	store.Shrink()
+	err := store.AwaitShrunk(ctx)
+	if short, _ := store.ShortOfRoom(0); short && ctx.Err() == nil {
+		return nil, status.Error(codes.ResourceExhausted, "netsy: the disk is still nearly full, as defragmenting frees only "+
+			"what has been compacted: delete what isn't needed and compact at the present revision, or enlarge the disk")
+	}
+	if err != nil {
+		return nil, toStatus(ctx, err)
+	}
 	return &pb.DefragmentResponse{Header: s.header(s.o.Backend.Store().Snapshot().Revision())}, nil
 }
 

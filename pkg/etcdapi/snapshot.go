@@ -53,7 +53,7 @@ func (s *maintenanceServer) spool(ctx context.Context) (_ *os.File, size int64, 
 		return nil, 0, nil, err
 	}
 	defer c.Close()
-	f, sum, err := etcdsnap.Spool(ctx, store.Dir(), source{ctx, c}, etcdsnap.ExportOptions{})
+	f, sum, err := etcdsnap.Spool(ctx, store.Dir(), source{ctx, c}, etcdsnap.ExportOptions{Trimmed: c.Trimmed})
 	return f, sum.Size, s.header(c.Revision), err
 }
 

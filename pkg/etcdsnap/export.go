@@ -39,6 +39,9 @@ type ExportSummary struct {
 // ExportOptions of Export. The zero value works.
 type ExportOptions struct {
 	Progress func(records, of int64) // nil is nobody
+
+	// Trimmed says that the source's oldest state is incomplete: etcd is told that the next revision is the oldest.
+	Trimmed bool
 }
 
 // Export writes the records of src as an etcd snapshot to a new file at path, which
@@ -103,6 +106,9 @@ func Spool(ctx context.Context, dir string, src Source, o ExportOptions) (_ *os.
 // write writes the records of src to db, and closes it.
 func write(ctx context.Context, db *newDB, src Source, o ExportOptions) (ExportSummary, error) {
 	e := &export{db: db, purged: src.Header().Purged, held: map[string]int64{}, recorded: map[int64]int64{}, users: auth.New()}
+	if e.summary.Compacted = e.purged; o.Trimmed {
+		e.summary.Compacted++
+	}
 	err := errors.Join(e.all(ctx, src, o.Progress), db.close())
 	return e.summary, err
 }
@@ -235,11 +241,11 @@ func (e *export) end() error {
 	for _, id := range e.held {
 		leases[id], _ = e.ttl(id)
 	}
-	e.summary.Leases, e.summary.Compacted = int64(len(leases)), e.purged
+	e.summary.Leases = int64(len(leases))
 	if err := e.writeUsers(); err != nil {
 		return err
 	}
-	return e.db.end(e.purged, leases)
+	return e.db.end(e.summary.Compacted, leases)
 }
 
 // StorageVersion is the schema that is written, which etcd 3.5 doesn't look at.

@@ -49,7 +49,6 @@ var alike = []struct {
 	{objectstore.ErrUnavailable, rpctypes.ErrGRPCTimeout},
 	{registry.ErrBusy, rpctypes.ErrGRPCTimeout},
 	{lease.ErrLeaseExists, rpctypes.ErrGRPCLeaseExist},
-	{mvcc.ErrTooManyKeys, rpctypes.ErrGRPCRequestTooLarge},
 	{mvcc.ErrDisk, rpctypes.ErrGRPCUnhealthy}, // nothing was done
 	{mvcc.ErrCorrupt, rpctypes.ErrGRPCUnhealthy},
 	{mvcc.ErrClosed, rpctypes.ErrGRPCUnhealthy},

@@ -42,19 +42,19 @@ func (w *Working) learn(r *record.Record) error {
 	return nil
 }
 
-// ChangeAuth writes records of users and roles at one revision. After an error (ErrTooManyKeys) nothing has changed.
+// ChangeAuth writes records of users and roles at one revision. After an error (*limit.Error) nothing has changed.
 func (w *Working) ChangeAuth(recs []record.Record, stamp Stamp) (*Change, error) {
 	if len(recs) == 0 {
 		return nil, nil
 	}
-	size := 0
+	var size revisionSize
 	for i := range recs {
-		size += recs[i].Size() + recordOverhead
+		size.own(&recs[i])
 	}
-	if size > maxRevisionBytes {
-		return nil, fmt.Errorf("%w: %d users and roles", ErrTooManyKeys, len(recs))
+	ch, err := w.begin(size, stamp)
+	if err != nil {
+		return nil, err
 	}
-	ch := newChange()
 	for i, r := range recs {
 		w.own(ch, r, stamp)
 		if err := w.learn(&ch.Records[i]); err != nil {

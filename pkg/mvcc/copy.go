@@ -16,6 +16,8 @@ import (
 type Copy struct {
 	Revision  record.Revision // the last one
 	Compacted record.Revision // the oldest one that can be read; 0: all of the history is there
+	// Trimmed: the state at Base lacks the keys that Compacted overwrote or deleted, so it must not be read. See trim.go.
+	Trimmed bool
 
 	s      *Store
 	purged record.Revision // when the copy began
@@ -38,10 +40,14 @@ func (s *Store) Copy(ctx context.Context, rev record.Revision) (*Copy, error) {
 	err := ErrCompacted
 	if rev >= c.Compacted {
 		err = s.read(ctx, "begin a copy", func(tx *sql.Tx) (err error) {
-			if c.purged, err = purgedAt(ctx, tx); err != nil || c.purged >= c.Base() {
+			if c.purged, err = purgedAt(ctx, tx); err != nil || c.Base() == 0 {
 				return err
 			}
-			c.gone, err = supersededAt(ctx, tx, c.purged, c.Base())
+			if c.gone, c.Trimmed, err = trimmable(ctx, tx, c.Compacted); err != nil || c.purged >= c.Base() {
+				return err
+			}
+			superseded, err := supersededAt(ctx, tx, c.purged, c.Base())
+			c.gone = append(c.gone, superseded...)
 			return err
 		})
 	}

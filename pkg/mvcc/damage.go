@@ -218,7 +218,8 @@ func checkFree(dir string) error {
 		return fmt.Errorf("%w: looking at the free space of %s: %w", ErrDisk, dir, err)
 	}
 	if free := st.Bavail * uint64(st.Bsize); free < minFree {
-		return fmt.Errorf("%w: %s has %d bytes free, at least %d are needed; make room", ErrDisk, dir, free, minFree)
+		return fmt.Errorf("%w: %s has %d bytes free, at least %d are needed; make room, enlarge the disk, "+
+			"or move the data directory to a larger one", ErrDisk, dir, free, minFree)
 	}
 	return nil
 }

@@ -22,8 +22,6 @@ var (
 	ErrOvertaken = errors.New("mvcc: the present state is being replaced by a later one")
 	// ErrKeyNotFound: ignore_value or ignore_lease on a key that does not exist.
 	ErrKeyNotFound = errors.New("mvcc: key not found")
-	// ErrTooManyKeys: one request would delete more keys than a revision can hold.
-	ErrTooManyKeys = errors.New("mvcc: too many keys to delete at once")
 	// ErrUnsupported: a request that validation above should have refused: reserved keys,
 	// a key that is written twice, unknown operations. Nothing was changed.
 	ErrUnsupported = errors.New("mvcc: request not supported")

@@ -52,12 +52,24 @@ func eachRecord(ctx context.Context, q querier, from, to record.Revision, fn fun
 func (s *Store) Events(ctx context.Context, from, to record.Revision, key, end []byte,
 	fn func(rev record.Revision, evs []*mvccpb.Event) error,
 ) error {
+	return s.events(ctx, from, to, newKeyRange(key, end), true, fn)
+}
+
+// BareEvents is Events without PrevKv. The values that a revision deleted can be far larger than the revision.
+func (s *Store) BareEvents(ctx context.Context, from, to record.Revision, key, end []byte,
+	fn func(rev record.Revision, evs []*mvccpb.Event) error,
+) error {
+	return s.events(ctx, from, to, newKeyRange(key, end), false, fn)
+}
+
+func (s *Store) events(ctx context.Context, from, to record.Revision, keys keyRange, previous bool,
+	fn func(rev record.Revision, evs []*mvccpb.Event) error,
+) error {
 	if to > s.Snapshot().Revision() {
 		return ErrFutureRev
 	}
-	keys := newKeyRange(key, end)
 	for from <= to {
-		evs, next, err := s.readEvents(ctx, from, to, keys)
+		evs, next, err := s.readEvents(ctx, from, to, keys, previous)
 		if err != nil {
 			return err
 		}
@@ -78,7 +90,7 @@ type revisionEvents struct {
 
 // readEvents reads one piece and the states before it, in one transaction that also
 // sees whether the piece is still whole.
-func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys keyRange) (out []revisionEvents, next record.Revision, err error) {
+func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys keyRange, previous bool) (out []revisionEvents, next record.Revision, err error) {
 	err = s.read(ctx, "read events", func(tx *sql.Tx) error {
 		if err := s.checkCompacted(ctx, tx, from); err != nil {
 			return err
@@ -88,9 +100,11 @@ func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys k
 			return err
 		}
 		next = p.next
-		before, err := recordsBefore(ctx, tx, p.records)
-		if err != nil {
-			return sqlError("read events", err)
+		var before map[*record.Record]*record.Record
+		if previous {
+			if before, err = recordsBefore(ctx, tx, p.records); err != nil {
+				return sqlError("read events", err)
+			}
 		}
 		for _, r := range p.records {
 			if r.Internal() {

@@ -5,6 +5,8 @@ import (
 	"unsafe"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/netsy-io/netsy/pkg/datafile"
 )
 
 // item is a live key, as the tree holds it. All of it is immutable but whether its value is
@@ -48,6 +50,17 @@ func (it *item) size() int64 {
 		return 0
 	}
 	return int64(len(it.name)) + it.origin.size()
+}
+
+// valueSize returns an upper bound of the size of the value, which is exact below 4 MiB. it may be nil.
+func (it *item) valueSize() int64 {
+	switch {
+	case it == nil:
+		return 0
+	case it.origin.size() == maxSize:
+		return datafile.MaxRecordSize
+	}
+	return it.origin.size()
 }
 
 // cached is a key with its value in memory. kv is what answers and events share; it never

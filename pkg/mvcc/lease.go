@@ -64,22 +64,32 @@ func (w *Working) GrantLease(id, ttl int64, stamp Stamp) *Change {
 }
 
 // EndLease deletes those of keys that hold the lease, and its record, which has revision at, if that isn't 0. All
-// of it has one revision. The change is nil if there was nothing. After an error (ErrDisk) nothing has changed.
+// of it has one revision. The change is nil if there was nothing. After an error (ErrDisk; *limit.Error for more keys than
+// DeletableAtOnce) nothing has changed.
 func (w *Working) EndLease(id int64, keys []string, at record.Revision, stamp Stamp) (*Change, error) {
 	gone := make([]*item, 0, len(keys))
-	var sought []byte
+	var (
+		sought []byte
+		size   revisionSize
+	)
 	for _, key := range keys {
 		sought = append(sought[:0], key...)
 		if it := w.find(sought); it != nil && it.lease == id {
 			gone = append(gone, it)
+			size.delete(it)
 		}
 	}
-	ch := newChange()
+	end := record.Record{Key: record.LeaseKey(id), Deleted: true, CreateRevision: at, PrevRevision: at}
+	size.own(&end)
+	ch, err := w.begin(size, stamp)
+	if err != nil {
+		return nil, err
+	}
 	if _, err := w.deleteItems(gone, false, stamp, ch); err != nil {
 		return nil, err
 	}
 	if at != 0 {
-		w.own(ch, record.Record{Key: record.LeaseKey(id), Deleted: true, CreateRevision: at, PrevRevision: at}, stamp)
+		w.own(ch, end, stamp)
 	}
 	return ch.orNil(), nil
 }

@@ -164,6 +164,9 @@ func (p *purger) run(ctx context.Context) {
 		case <-p.woken:
 		}
 		err := p.work(ctx)
+		if err != nil && p.s.shrink.Load() {
+			p.s.shrinkErr.Store(&err)
+		}
 		p.s.publishMu.Lock()
 		p.s.announceLocked() // to AwaitPurged
 		p.s.publishMu.Unlock()
@@ -196,12 +199,15 @@ func (p *purger) work(ctx context.Context) error {
 	return nil
 }
 
-// step drops what was discarded, purges, and when that is done gives space back.
+// step drops what was discarded, purges, trims, and when that is done gives space back.
 func (p *purger) step(ctx context.Context) (more bool, err error) {
 	if more, err = p.s.discardStep(ctx); more || err != nil {
 		return more, err
 	}
 	if more, err = p.s.purgeStep(ctx); more || err != nil {
+		return more, err
+	}
+	if more, err = p.s.trimStep(ctx); more || err != nil {
 		return more, err
 	}
 	return p.s.vacuumStep()
@@ -309,12 +315,24 @@ var (
 // supersededAt lists what the state at to doesn't need, if all that the one at purged
 // doesn't need is gone.
 func supersededAt(ctx context.Context, tx *sql.Tx, purged, to record.Revision) (gone []rowPos, err error) {
-	rows, err := tx.QueryContext(ctx, selectSpan, int64(lastOf(purged)), int64(lastOf(to)))
+	p, err := readSpan(ctx, tx, purged, to)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.findBefore(ctx, tx); err != nil {
+		return nil, sqlError("plan purge", err)
+	}
+	return superseded(p.span), nil
+}
+
+// readSpan reads the records after a revision, up to another.
+func readSpan(ctx context.Context, tx *sql.Tx, after, to record.Revision) (*plan, error) {
+	rows, err := tx.QueryContext(ctx, selectSpan, int64(lastOf(after)), int64(lastOf(to)))
 	if err != nil {
 		return nil, sqlError("plan purge", err)
 	}
 	defer rows.Close()
-	p := plan{unknown: map[rowPos]int{}}
+	p := &plan{unknown: map[rowPos]int{}}
 	for rows.Next() {
 		var (
 			r       succession
@@ -335,10 +353,7 @@ func supersededAt(ctx context.Context, tx *sql.Tx, purged, to record.Revision) (
 	if err := errors.Join(rows.Err(), rows.Close()); err != nil {
 		return nil, sqlError("plan purge", err)
 	}
-	if err := p.findBefore(ctx, tx); err != nil {
-		return nil, sqlError("plan purge", err)
-	}
-	return superseded(p.span), nil
+	return p, nil
 }
 
 // plan is a span of the history whose superseded records are looked for.
@@ -548,8 +563,22 @@ func worthVacuum(s fileSize) bool {
 
 // Shrink has the purger give back all free pages, once.
 func (s *Store) Shrink() {
+	s.shrinkErr.Store(nil)
 	s.shrink.Store(true)
 	s.purger.wake()
+}
+
+// AwaitShrunk returns once what Shrink asked for is done, or has failed, or ctx ends.
+func (s *Store) AwaitShrunk(ctx context.Context) error {
+	var failed *error
+	err := s.await(ctx, s.ctx.Done(), func() bool {
+		failed = s.shrinkErr.Load()
+		return failed != nil || !s.shrink.Load()
+	})
+	if failed != nil {
+		return *failed
+	}
+	return err
 }
 
 // vacuumStep gives back some free pages, if there are many or Shrink asks for it; more says that there

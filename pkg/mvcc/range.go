@@ -23,13 +23,13 @@ import (
 // way, from SQLite at other old ones; values that memory doesn't hold come from there, too. The header's
 // revision is sn's, or that of a later published state if sn has been compacted meanwhile; count is
 // exact, whatever the limit. Errors: ErrCompacted, ErrFutureRev, ErrUnsupported (unknown sort), ErrDisk,
-// ErrOvertaken. What the answer points to is shared and must not be changed.
+// ErrOvertaken, *limit.Error. What the answer points to is shared and must not be changed.
 func (s *Store) Range(ctx context.Context, sn *Snapshot, req *etcdserverpb.RangeRequest) (*etcdserverpb.RangeResponse, error) {
 	if err := checkSort(req); err != nil {
 		return nil, err
 	}
 	for {
-		resp, err := s.rangeOn(ctx, sn, req)
+		resp, err := s.rangeOn(ctx, sn, req, &budget{most: s.limits.ranges})
 		at, present := record.Revision(req.Revision), req.Revision <= 0
 		if present {
 			at = sn.rev
@@ -53,13 +53,13 @@ func (s *Store) after(rev record.Revision) (*Snapshot, error) {
 	return nil, ErrOvertaken
 }
 
-func (s *Store) rangeOn(ctx context.Context, sn *Snapshot, req *etcdserverpb.RangeRequest) (*etcdserverpb.RangeResponse, error) {
+func (s *Store) rangeOn(ctx context.Context, sn *Snapshot, req *etcdserverpb.RangeRequest, b *budget) (*etcdserverpb.RangeResponse, error) {
 	at := record.Revision(req.Revision)
 	switch {
 	case at > sn.rev:
 		return nil, ErrFutureRev
 	case at <= 0 || at == sn.rev: // etcd takes negative ones for "now", too
-		resp, err := rangeTree(ctx, s, sn.tree, req, sn.rev)
+		resp, err := rangeTree(ctx, s, sn.tree, req, sn.rev, b)
 		if err == nil && resp.More {
 			s.pin(sn)
 		}
@@ -68,9 +68,9 @@ func (s *Store) rangeOn(ctx context.Context, sn *Snapshot, req *etcdserverpb.Ran
 		return nil, ErrCompacted
 	}
 	if pinned := s.pins.at(at); pinned != nil {
-		return rangeTree(ctx, s, pinned.tree, req, sn.rev)
+		return rangeTree(ctx, s, pinned.tree, req, sn.rev, b)
 	}
-	return s.rangeOld(ctx, s, sn, req, sn.rev)
+	return s.rangeOld(ctx, s, sn, req, sn.rev, b)
 }
 
 // pin keeps sn for the later pages of a list.
@@ -90,17 +90,17 @@ func checkSort(req *etcdserverpb.RangeRequest) error {
 }
 
 // rangeTree answers req, its revision aside, from a tree.
-func rangeTree(ctx context.Context, from filler, t *tree, req *etcdserverpb.RangeRequest, header record.Revision) (*etcdserverpb.RangeResponse, error) {
+func rangeTree(ctx context.Context, from filler, t *tree, req *etcdserverpb.RangeRequest, header record.Revision, b *budget) (*etcdserverpb.RangeResponse, error) {
 	if single(req.RangeEnd) {
 		f := found{bare: needsNoValues(req), keep: true}
 		if it := find(t, req.Key); it != nil {
 			f.add(it)
 		}
-		return answer(ctx, from, req, f, int64(len(f.kvs)), header)
+		return answer(ctx, from, req, f, int64(len(f.kvs)), header, b)
 	}
 	keys := newKeyRange(req.Key, req.RangeEnd)
 	if req.CountOnly {
-		return answer(ctx, from, req, found{}, count(t, keys), header)
+		return answer(ctx, from, req, found{}, count(t, keys), header, b)
 	}
 	limit := fetchLimit(req)
 	f := collect(t, keys, limit, needsNoValues(req))
@@ -108,20 +108,26 @@ func rangeTree(ctx context.Context, from filler, t *tree, req *etcdserverpb.Rang
 	if limit != 0 && len(f.kvs) == limit {
 		total = count(t, keys)
 	}
-	return answer(ctx, from, req, f, total, header)
+	return answer(ctx, from, req, f, total, header, b)
 }
 
-func answer(ctx context.Context, from filler, req *etcdserverpb.RangeRequest, f found, total int64, header record.Revision) (*etcdserverpb.RangeResponse, error) {
+func answer(ctx context.Context, from filler, req *etcdserverpb.RangeRequest, f found, total int64, header record.Revision, b *budget) (*etcdserverpb.RangeResponse, error) {
 	if req.CountOnly {
 		f = found{}
 	}
 	if req.SortTarget == etcdserverpb.RangeRequest_VALUE {
+		if err := b.readValues(f.size(f.kvs)); err != nil {
+			return nil, err
+		}
 		if err := from.fill(ctx, f, f.kvs); err != nil {
 			return nil, err
 		}
 		f.absent = nil
 	}
 	resp := shape(req, f.kvs, total, header)
+	if err := b.answer(f.size(resp.Kvs)); err != nil {
+		return nil, err
+	}
 	return resp, from.fill(ctx, f, resp.Kvs)
 }
 
@@ -235,20 +241,21 @@ func (s kvSorter) Less(i, j int) bool { return s.compare(s.kvs[i], s.kvs[j]) < 0
 
 // rangeOld answers req at req.Revision from base, a later state all of which is stored, with
 // what has changed since taken back.
-func (s *Store) rangeOld(ctx context.Context, from filler, base *Snapshot, req *etcdserverpb.RangeRequest, header record.Revision) (*etcdserverpb.RangeResponse, error) {
+func (s *Store) rangeOld(ctx context.Context, from filler, base *Snapshot, req *etcdserverpb.RangeRequest, header record.Revision, b *budget) (*etcdserverpb.RangeResponse, error) {
 	start := time.Now()
 	var (
 		f     found
 		total int64
 	)
 	err := s.readOld(ctx, base, record.Revision(req.Revision), func(o *oldState) (err error) {
+		o.budget = b
 		f, total, err = o.answer(ctx, req)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	resp, err := answer(ctx, from, req, f, total, header)
+	resp, err := answer(ctx, from, req, f, total, header, b)
 	if err != nil {
 		return nil, err
 	}
@@ -278,6 +285,7 @@ type oldState struct {
 	at      record.Revision
 	tx      *sql.Tx
 	records *sql.Stmt // selectRecordAt
+	budget  *budget   // nil for a stream, which holds few values at a time
 }
 
 func (o *oldState) answer(ctx context.Context, req *etcdserverpb.RangeRequest) (found, int64, error) {
@@ -340,10 +348,17 @@ func (o *oldState) get(ctx context.Context, key []byte, f *found) error {
 // value gives f the key as its record at rev left it.
 func (o *oldState) value(ctx context.Context, key []byte, rev record.Revision, f *found) error {
 	r, err := o.record(ctx, key, rev)
-	if err == nil {
-		f.kvs = append(f.kvs, keyValue(r))
+	if err != nil {
+		return err
 	}
-	return err
+	if f.bare {
+		r.Value = nil
+	}
+	f.kvs = append(f.kvs, keyValue(r))
+	if o.budget == nil {
+		return nil
+	}
+	return o.budget.readValues(int64(r.Size()))
 }
 
 // record reads the key's record at rev, which another one, or the state, says there is.

@@ -98,7 +98,7 @@ func (s *Store) AwaitCompacted(ctx context.Context, rev record.Revision, cancel 
 func (s *Store) AwaitPurged(ctx context.Context) error {
 	return s.await(ctx, nil, func() bool {
 		st, target := s.purgeTarget()
-		return st.purged >= target
+		return st.purged >= target && !s.trimDue(st)
 	})
 }
 

@@ -78,6 +78,7 @@ type Store struct {
 	log     hclog.Logger
 	metrics *Metrics
 	dir     string
+	limits  limits
 
 	lock    *os.File
 	file    *os.File // SQLite's, to read ahead and sync ahead. Closing it would drop SQLite's own lock (fcntl(2)), so it stays open
@@ -119,6 +120,10 @@ type Store struct {
 	purger  *purger
 	purging atomic.Pointer[purge] // a step that isn't done yet
 	shrink  atomic.Bool           // see Shrink
+
+	shrinkErr atomic.Pointer[error] // why the purger failed since Shrink was called
+	trimming  atomic.Pointer[purge] // what is left of a trim
+	trimmed   atomic.Int64          // the compaction revision that has been trimmed
 }
 
 // Open locks the data directory, opens or makes the SQLite file, checks that it is
@@ -129,6 +134,7 @@ func Open(ctx context.Context, o Options) (_ *Store, err error) {
 		return nil, err
 	}
 	s := &Store{log: o.Logger, metrics: o.Metrics, dir: o.Dir, cache: &valueCache{bound: o.ValueCache, metrics: o.Metrics}, readFailed: o.ReadFailed}
+	s.limits = defaultLimits()
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	defer func() {
 		if err != nil {
@@ -418,6 +424,7 @@ func (s *Store) Logged() (first record.Revision, pos record.Pos, ok bool) {
 type fileSize struct {
 	total, inUse int64
 	loading      bool // some of it is being loaded, or is what a load has replaced
+	disk         disk
 }
 
 const selectSize = `SELECT page_size * page_count, page_size * (page_count - freelist_count),
@@ -451,6 +458,7 @@ func (s *Store) grow(recs []record.Record) {
 	for i := range recs {
 		size.inUse += int64(recs[i].Size())
 	}
+	size.disk.free -= max(0, size.inUse-size.total)
 	size.total = max(size.total, size.inUse)
 	s.size.Store(&size)
 }
@@ -461,7 +469,7 @@ func (s *Store) measure(w *writer) error {
 	if err := queryInts(w.size, row[:]); err != nil {
 		return err
 	}
-	s.size.Store(&fileSize{total: row[0], inUse: row[1], loading: row[2] != 0})
+	s.size.Store(&fileSize{total: row[0], inUse: row[1], loading: row[2] != 0, disk: diskOf(s.dir)})
 	s.measured = time.Now()
 	return nil
 }

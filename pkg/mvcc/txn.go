@@ -4,41 +4,75 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/internal/limit"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // Txn evaluates a transaction: all compares against the present state, then the
 // operations of the branches they choose, in order, each seeing those before it. All that it writes
 // has one revision. The change is nil if nothing was written. Errors, after which nothing has changed:
-// ErrKeyNotFound, ErrCompacted, ErrFutureRev, ErrUnsupported, ErrTooManyKeys, ErrDisk (a range at an
-// old revision and values that memory has no room for are read from the disk), that of the
-// stamp's LeaseValid.
+// ErrKeyNotFound, ErrCompacted, ErrFutureRev, ErrUnsupported, *limit.Error, ErrDisk (a range at an
+// old revision and values that memory has no room for are read from the disk), those of the
+// stamp's LeaseValid and Admit.
 func (w *Working) Txn(req *etcdserverpb.TxnRequest, stamp Stamp) (*etcdserverpb.TxnResponse, *Change, error) {
 	if err := checkTxn(req); err != nil {
 		return nil, nil, err
 	}
-	b, err := w.choose(req)
+	e := evaluation{ctx: w.store.ctx, state: w, tree: w.tree, budget: budget{most: w.store.limits.writes}, w: w, stamp: stamp}
+	b, err := e.choose(req)
 	if err != nil {
 		return nil, nil, err
 	}
-	e := evaluation{Working: w, stamp: stamp}
 	if err := e.prepare(&b); err != nil {
 		return nil, nil, err
 	}
-	e.change = newChange()
-	resp, err := e.carryOut(&b)
+	if err := w.prepareDeletes(e.deletes, &e.size, &e.budget); err != nil {
+		return nil, nil, err
+	}
+	if e.change, err = w.begin(e.size, stamp); err != nil {
+		return nil, nil, err
+	}
+	resp, err := e.answer(&b)
 	if err != nil {
 		w.takeBack(e.change)
 		return nil, nil, err
 	}
-	resp.Header = w.header()
 	return resp, e.change.orNil(), nil
+}
+
+// txnState is what a transaction reads: the tentative state, or a snapshot.
+type txnState interface {
+	filler
+	Revision() record.Revision
+	find(key []byte) *item
+	// rangeAt answers a range at the revision that it names, up to the present one.
+	rangeAt(context.Context, *etcdserverpb.RangeRequest, *budget) (*etcdserverpb.RangeResponse, error)
+}
+
+// evaluation is a transaction under way.
+type evaluation struct {
+	ctx    context.Context
+	state  txnState
+	tree   *tree // of state
+	budget budget
+	old    map[*etcdserverpb.RangeRequest]*etcdserverpb.RangeResponse // answers at old revisions
+
+	// A read-only transaction on a snapshot has none of these.
+	w        *Working
+	stamp    Stamp
+	size     revisionSize
+	puts     int64 // that have been prepared
+	deletes  []*etcdserverpb.DeleteRangeRequest
+	deadline time.Time // for the ranges at old revisions; set by the first one
+	change   *Change
 }
 
 // branch is what the compares of a transaction chose of it.
@@ -48,8 +82,8 @@ type branch struct {
 	inner     []branch // of the transactions among ops, in order
 }
 
-func (w *Working) choose(req *etcdserverpb.TxnRequest) (b branch, err error) {
-	if b.succeeded, err = w.compareAll(req.Compare); err != nil {
+func (e *evaluation) choose(req *etcdserverpb.TxnRequest) (b branch, err error) {
+	if b.succeeded, err = e.compareAll(req.Compare); err != nil {
 		return b, err
 	}
 	b.ops = req.Failure
@@ -58,7 +92,7 @@ func (w *Working) choose(req *etcdserverpb.TxnRequest) (b branch, err error) {
 	}
 	for _, op := range b.ops {
 		if txn := op.GetRequestTxn(); txn != nil {
-			inner, err := w.choose(txn)
+			inner, err := e.choose(txn)
 			if err != nil {
 				return b, err
 			}
@@ -68,9 +102,9 @@ func (w *Working) choose(req *etcdserverpb.TxnRequest) (b branch, err error) {
 	return b, nil
 }
 
-func (w *Working) compareAll(compares []*etcdserverpb.Compare) (bool, error) {
+func (e *evaluation) compareAll(compares []*etcdserverpb.Compare) (bool, error) {
 	for _, c := range compares {
-		kvs, err := w.covered(c)
+		kvs, err := e.covered(c)
 		if err != nil || !compareRange(c, kvs) {
 			return false, err
 		}
@@ -79,34 +113,39 @@ func (w *Working) compareAll(compares []*etcdserverpb.Compare) (bool, error) {
 }
 
 // covered returns the keys that c compares; without values that memory lacks, unless it compares values.
-func (w *Working) covered(c *etcdserverpb.Compare) ([]*mvccpb.KeyValue, error) {
+func (e *evaluation) covered(c *etcdserverpb.Compare) ([]*mvccpb.KeyValue, error) {
 	f := found{bare: c.Target != etcdserverpb.Compare_VALUE, keep: true}
 	if !single(c.RangeEnd) {
-		f = collect(w.tree, newKeyRange(c.Key, c.RangeEnd), 0, f.bare)
-	} else if it := w.find(c.Key); it != nil {
+		keys := newKeyRange(c.Key, c.RangeEnd)
+		if err := cmp.Or(e.ctx.Err(), e.budget.visit(count(e.tree, keys))); err != nil {
+			return nil, err
+		}
+		f = collect(e.tree, keys, 0, f.bare)
+	} else if it := e.state.find(c.Key); it != nil {
 		f.add(it)
 	}
-	return f.kvs, w.fill(w.store.ctx, f, f.kvs)
-}
-
-// evaluation is a transaction under way.
-type evaluation struct {
-	*Working
-	stamp  Stamp
-	old    map[*etcdserverpb.RangeRequest]*etcdserverpb.RangeResponse // answers at old revisions
-	change *Change
+	if f.bare {
+		return f.kvs, nil
+	}
+	if err := e.budget.readValues(f.size(f.kvs)); err != nil {
+		return nil, err
+	}
+	return f.kvs, e.state.fill(e.ctx, f, f.kvs)
 }
 
 // prepare finds out what can be refused before anything is changed: it checks puts
-// against the state before the transaction, as etcd does, and reads the ranges at old
-// revisions, which the transaction's own writes don't touch.
+// against the state before the transaction, as etcd does, counts the work and the size of the revision, and reads the
+// ranges at old revisions, which the transaction's own writes don't touch.
 func (e *evaluation) prepare(b *branch) error {
 	inner := b.inner
 	for _, op := range b.ops {
 		var err error
 		switch r := op.Request.(type) {
 		case *etcdserverpb.RequestOp_RequestPut:
-			err = e.preparePut(r.RequestPut, e.stamp)
+			e.puts++
+			err = e.w.preparePut(r.RequestPut, e.stamp, &e.size, &e.budget)
+		case *etcdserverpb.RequestOp_RequestDeleteRange:
+			e.deletes = append(e.deletes, r.RequestDeleteRange)
 		case *etcdserverpb.RequestOp_RequestRange:
 			err = e.prepareRange(r.RequestRange)
 		case *etcdserverpb.RequestOp_RequestTxn:
@@ -121,8 +160,8 @@ func (e *evaluation) prepare(b *branch) error {
 }
 
 func (e *evaluation) prepareRange(req *etcdserverpb.RangeRequest) error {
-	if req.Revision == 0 {
-		return nil
+	if err := e.budget.visit(e.visited(req)); err != nil || req.Revision == 0 {
+		return err
 	}
 	resp, err := e.rangeAt(req)
 	if err != nil {
@@ -135,63 +174,92 @@ func (e *evaluation) prepareRange(req *etcdserverpb.RangeRequest) error {
 	return nil
 }
 
-// preparePut refuses what put can't do. The order is etcd's: it decides which of two errors a client gets.
-func (w *Working) preparePut(p *etcdserverpb.PutRequest, stamp Stamp) error {
-	if err := stamp.checkLease(p.Lease); err != nil {
-		return err
+// visited returns how many keys a range goes through at most. Each put before it may have added one.
+func (e *evaluation) visited(req *etcdserverpb.RangeRequest) int64 {
+	if single(req.RangeEnd) || req.CountOnly {
+		return 1
 	}
-	if (p.IgnoreValue || p.IgnoreLease) && w.find(p.Key) == nil {
-		return ErrKeyNotFound
+	n := count(e.tree, newKeyRange(req.Key, req.RangeEnd)) + e.puts
+	if most := fetchLimit(req); most > 0 {
+		return min(n, int64(most))
 	}
-	return nil
+	return n
 }
 
-// rangeAt answers a range at a given revision, up to the present one.
-func (w *Working) rangeAt(req *etcdserverpb.RangeRequest) (*etcdserverpb.RangeResponse, error) {
-	resp, err := w.rangeAtRevision(w.store.ctx, record.Revision(req.Revision), req)
-	return resp, w.store.explain(w.store.ctx, record.Revision(req.Revision), err)
+// rangeAt answers a range at an old revision. On the tentative state all such ranges together have a time limit.
+func (e *evaluation) rangeAt(req *etcdserverpb.RangeRequest) (*etcdserverpb.RangeResponse, error) {
+	if err := e.ctx.Err(); err != nil {
+		return nil, err
+	}
+	if e.w == nil {
+		return e.state.rangeAt(e.ctx, req, &e.budget)
+	}
+	most := e.w.store.limits.history
+	if e.deadline.IsZero() {
+		e.deadline = time.Now().Add(most)
+	}
+	ctx, cancel := context.WithDeadline(e.ctx, e.deadline)
+	defer cancel()
+	resp, err := e.state.rangeAt(ctx, req, &e.budget)
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return nil, &limit.Error{
+			Cause:  fmt.Sprintf("a transaction that writes may read past revisions for %v", most),
+			Advice: "read them outside the transaction",
+		}
+	}
+	return resp, err
 }
 
-func (w *Working) rangeAtRevision(ctx context.Context, at record.Revision, req *etcdserverpb.RangeRequest) (*etcdserverpb.RangeResponse, error) {
+func (w *Working) rangeAt(ctx context.Context, req *etcdserverpb.RangeRequest, b *budget) (*etcdserverpb.RangeResponse, error) {
+	resp, err := w.rangeAtRevision(ctx, record.Revision(req.Revision), req, b)
+	return resp, w.store.explain(ctx, record.Revision(req.Revision), err)
+}
+
+func (w *Working) rangeAtRevision(ctx context.Context, at record.Revision, req *etcdserverpb.RangeRequest, b *budget) (*etcdserverpb.RangeResponse, error) {
 	switch {
 	case at > w.rev:
 		return nil, ErrFutureRev
 	case at < w.store.CompactRevision():
 		return nil, ErrCompacted
 	case at < 0 || at == w.rev:
-		return rangeTree(ctx, past{w}, w.tree, req, w.rev)
+		return rangeTree(ctx, past{w}, w.tree, req, w.rev, b)
 	case at >= w.undo.floor:
-		return rangeTree(ctx, past{w}, w.undo.at(w.tree.Copy(), at), req, w.rev)
+		return rangeTree(ctx, past{w}, w.undo.at(w.tree.Copy(), at), req, w.rev, b)
 	}
 	stored := &Snapshot{tree: w.undo.at(w.tree.Copy(), w.undo.floor), rev: w.undo.floor}
-	return w.store.rangeOld(ctx, past{w}, stored, req, w.rev)
+	return w.store.rangeOld(ctx, past{w}, stored, req, w.rev, b)
+}
+
+// answer carries out the whole transaction.
+func (e *evaluation) answer(b *branch) (*etcdserverpb.TxnResponse, error) {
+	resp, err := e.carryOut(b)
+	if err != nil {
+		return nil, err
+	}
+	resp.Header = &etcdserverpb.ResponseHeader{Revision: int64(e.state.Revision())}
+	return resp, nil
 }
 
 // carryOut does what was chosen, up to the first error.
 func (e *evaluation) carryOut(b *branch) (*etcdserverpb.TxnResponse, error) {
 	resp, inner := &etcdserverpb.TxnResponse{Succeeded: b.succeeded}, b.inner
-	for i, op := range b.ops {
+	for _, op := range b.ops {
 		var (
 			out etcdserverpb.ResponseOp
 			err error
 		)
 		switch r := op.Request.(type) {
 		case *etcdserverpb.RequestOp_RequestRange:
-			answer := e.old[r.RequestRange]
-			if answer == nil {
-				answer, err = rangeTree(e.store.ctx, e, e.tree, r.RequestRange, e.rev)
-			}
-			if err == nil {
-				answer.Header.Revision = int64(e.rev) // as of now, whenever it was read
-			}
+			var answer *etcdserverpb.RangeResponse
+			answer, err = e.read(r.RequestRange)
 			out.Response = &etcdserverpb.ResponseOp_ResponseRange{ResponseRange: answer}
 		case *etcdserverpb.RequestOp_RequestPut:
 			var answer *etcdserverpb.PutResponse
-			answer, err = e.put(r.RequestPut, e.stamp, e.change)
+			answer, err = e.w.put(r.RequestPut, e.stamp, e.change)
 			out.Response = &etcdserverpb.ResponseOp_ResponsePut{ResponsePut: answer}
 		case *etcdserverpb.RequestOp_RequestDeleteRange:
 			var answer *etcdserverpb.DeleteRangeResponse
-			answer, err = e.deleteRange(r.RequestDeleteRange, e.stamp, e.change)
+			answer, err = e.w.deleteRange(r.RequestDeleteRange, e.stamp, e.change)
 			out.Response = &etcdserverpb.ResponseOp_ResponseDeleteRange{ResponseDeleteRange: answer}
 		case *etcdserverpb.RequestOp_RequestTxn:
 			var answer *etcdserverpb.TxnResponse
@@ -202,11 +270,23 @@ func (e *evaluation) carryOut(b *branch) (*etcdserverpb.TxnResponse, error) {
 			out.Response = &etcdserverpb.ResponseOp_ResponseTxn{ResponseTxn: answer}
 		}
 		if err != nil {
-			return nil, fmt.Errorf("mvcc: operation %d: %w", i, err)
+			return nil, err
 		}
 		resp.Responses = append(resp.Responses, &out)
 	}
 	return resp, nil
+}
+
+// read answers a range in its turn.
+func (e *evaluation) read(req *etcdserverpb.RangeRequest) (*etcdserverpb.RangeResponse, error) {
+	if resp := e.old[req]; resp != nil {
+		resp.Header.Revision = int64(e.state.Revision()) // as of now, whenever it was read
+		return resp, nil
+	}
+	if err := e.ctx.Err(); err != nil {
+		return nil, err
+	}
+	return rangeTree(e.ctx, e.state, e.tree, req, e.state.Revision(), &e.budget)
 }
 
 // compareRange judges one compare against the keys it covers, as etcd does: every

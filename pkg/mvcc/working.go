@@ -3,6 +3,7 @@ package mvcc
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/auth"
 	"github.com/netsy-io/netsy/internal/deletion"
+	"github.com/netsy-io/netsy/internal/limit"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -26,6 +28,10 @@ type Stamp struct {
 	// LeaseValid says whether a key may be given a lease, by returning nil. If it is
 	// nil itself, any lease is good.
 	LeaseValid func(id int64) error
+
+	// Admit is asked whether there is room for a revision that stores values, with the size of its records, before
+	// anything has changed. nil admits all.
+	Admit func(bytes int64) error
 }
 
 func (s Stamp) checkLease(id int64) error {
@@ -44,8 +50,8 @@ type Change struct {
 	// Large: many keys were deleted, and Events lacks those of them that had no lease. Watches read them from the history.
 	Large bool
 
-	size int // of the records, as maxRevisionBytes counts it
-	one  struct {
+	previous int64 // bytes of the values that deletes have read for their events
+	one      struct {
 		record [1]record.Record
 		event  [1]*mvccpb.Event
 	} // most writes are one record: they take one allocation
@@ -65,17 +71,13 @@ func (ch *Change) orNil() *Change {
 	return ch
 }
 
+// The deletes of one revision read previous values from the disk for so many events, and so many bytes, at most.
 const (
-	// recordOverhead is more than what a record takes beside key and value, in files and in messages.
-	recordOverhead = 128
-	// maxRevisionBytes bounds the records of one revision. It is never split, so it must fit
-	// into one message to a replica.
-	maxRevisionBytes = 20 << 20
-	// maxPrevious is for how many deletes of a revision values are read from the disk.
-	maxPrevious = 1000
+	maxPrevious      = 1000
+	maxPreviousBytes = 16 << 20
 )
 
-// NeedsPrevious reports whether the event of r has the previous value in any case. Of the many
+// NeedsPrevious reports whether the previous value is read from the disk for the event of r. Of the many
 // that one request deletes, the later ones have it only if it is in memory: a watch that wants
 // it reads it from the history.
 func NeedsPrevious(r *record.Record) bool { return !r.Deleted || r.Sub < maxPrevious }
@@ -95,6 +97,8 @@ type Working struct {
 	hint  btree.PathHint // where the last key was: a write looks for its key several times
 	pivot item           // what is looked for
 	room  []deleteEvent  // for the events of the next deletes
+
+	applied int64 // bytes of the previous values of the revision that Apply is replaying
 }
 
 // NewWorking makes the state at the end of the stored history: the published
@@ -150,17 +154,41 @@ func (w *Working) Snapshot() *Snapshot {
 }
 
 // Put writes a key. Errors, after which nothing has changed: ErrKeyNotFound,
-// ErrUnsupported, that of the stamp's LeaseValid.
+// ErrUnsupported, *limit.Error, those of the stamp's LeaseValid and Admit.
 func (w *Working) Put(req *etcdserverpb.PutRequest, stamp Stamp) (*etcdserverpb.PutResponse, *Change, error) {
 	if err := checkPut(req); err != nil {
 		return nil, nil, err
 	}
-	if err := w.preparePut(req, stamp); err != nil {
+	var size revisionSize
+	if err := w.preparePut(req, stamp, &size, &budget{most: w.store.limits.writes}); err != nil {
 		return nil, nil, err
 	}
-	ch := newChange()
+	ch, err := w.begin(size, stamp)
+	if err != nil {
+		return nil, nil, err
+	}
 	resp, err := w.put(req, stamp, ch)
 	return resp, ch.orNil(), err
+}
+
+// preparePut refuses what put can't do, and counts what it will write and read. The order is etcd's: it decides which
+// of two errors a client gets.
+func (w *Working) preparePut(p *etcdserverpb.PutRequest, stamp Stamp, size *revisionSize, b *budget) error {
+	if err := stamp.checkLease(p.Lease); err != nil {
+		return err
+	}
+	prev, value := w.find(p.Key), int64(len(p.Value))
+	if (p.IgnoreValue || p.IgnoreLease) && prev == nil {
+		return ErrKeyNotFound
+	}
+	if p.IgnoreValue {
+		value = prev.valueSize()
+	}
+	size.put(p.Key, value, prev)
+	if err := b.readValues(prev.valueSize()); err != nil || !p.PrevKv {
+		return err
+	}
+	return b.answerItem(prev)
 }
 
 // put is Put of a request that was checked and prepared, as a part of ch. After an error it has changed nothing.
@@ -186,14 +214,44 @@ func (w *Working) put(req *etcdserverpb.PutRequest, stamp Stamp, ch *Change) (*e
 }
 
 // DeleteRange deletes a key or a range of keys. The change is nil when there was none. Errors, after which
-// nothing has changed: ErrUnsupported, ErrTooManyKeys, ErrDisk.
+// nothing has changed: ErrUnsupported, *limit.Error, ErrDisk.
 func (w *Working) DeleteRange(req *etcdserverpb.DeleteRangeRequest, stamp Stamp) (*etcdserverpb.DeleteRangeResponse, *Change, error) {
 	if err := checkDelete(req); err != nil {
 		return nil, nil, err
 	}
-	ch := newChange()
+	var size revisionSize
+	if err := w.prepareDeletes([]*etcdserverpb.DeleteRangeRequest{req}, &size, &budget{most: w.store.limits.writes}); err != nil {
+		return nil, nil, err
+	}
+	ch, err := w.begin(size, stamp)
+	if err != nil {
+		var tooLarge *limit.Error
+		if errors.As(err, &tooLarge) {
+			tooLarge.Parts = w.parts(newKeyRange(req.Key, req.RangeEnd))
+		}
+		return nil, nil, err
+	}
 	resp, err := w.deleteRange(req, stamp, ch)
 	return resp, ch.orNil(), err
+}
+
+// prepareDeletes counts what the deletes of one request will write and answer. They may overlap.
+func (w *Working) prepareDeletes(reqs []*etcdserverpb.DeleteRangeRequest, size *revisionSize, b *budget) (err error) {
+	var all, answered []keyRange
+	for _, req := range reqs {
+		keys := newKeyRange(req.Key, req.RangeEnd)
+		if all = append(all, keys); req.PrevKv {
+			answered = append(answered, keys)
+		}
+	}
+	w.eachDeleted(answered, func(it *item) bool {
+		err = b.answerItem(it)
+		return err == nil
+	})
+	if err == nil {
+		w.sizeDeletes(size, all)
+	}
+	return err
 }
 
 // deleteRange is DeleteRange of a request that was checked, as a part of ch.
@@ -212,19 +270,13 @@ func (w *Working) deleteRange(req *etcdserverpb.DeleteRangeRequest, stamp Stamp,
 
 // deleteItems deletes keys as a part of ch, and returns what was before; without all, perhaps not of each.
 func (w *Working) deleteItems(gone []*item, all bool, stamp Stamp, ch *Change) ([]*mvccpb.KeyValue, error) {
-	for _, it := range gone {
-		ch.size += len(it.name) + recordOverhead
-	}
-	if ch.size > maxRevisionBytes {
-		return nil, fmt.Errorf("%w: %d keys", ErrTooManyKeys, len(gone))
-	}
 	if !all && len(gone) >= deletion.Large {
 		w.deleteMany(gone, stamp, ch)
 		return nil, nil
 	}
 	previous, f := gone, found{}
 	if !all {
-		previous = gone[:min(len(gone), max(0, maxPrevious-len(ch.Records)))]
+		previous = ch.withPrevious(gone)
 	}
 	for _, it := range previous {
 		f.add(it)
@@ -243,6 +295,16 @@ func (w *Working) deleteItems(gone []*item, all bool, stamp Stamp, ch *Change) (
 		w.change(ch, tombstone(it), stamp, it, was)
 	}
 	return f.kvs, nil
+}
+
+// withPrevious returns the first of the keys that are deleted next: those whose values are read for their events.
+func (ch *Change) withPrevious(gone []*item) []*item {
+	n := 0
+	for n < len(gone) && len(ch.Records)+n < maxPrevious && ch.previous < maxPreviousBytes {
+		ch.previous += gone[n].valueSize()
+		n++
+	}
+	return gone[:n]
 }
 
 // deleteMany is deleteItems for a large deletion, without the values before.
@@ -379,7 +441,16 @@ func tombstone(prev *item) record.Record {
 // Apply replays a record that follows the present state, of which nothing is kept: it may be a part of
 // a larger message. Netsy's own records have no event. On an
 // error (ErrDisk: the previous value could not be read) nothing has changed. See NeedsPrevious.
-func (w *Working) Apply(r *record.Record) (*mvccpb.Event, error) { return w.apply(r, NeedsPrevious(r)) }
+func (w *Working) Apply(r *record.Record) (*mvccpb.Event, error) {
+	if r.Sub == 0 {
+		w.applied = 0
+	}
+	ev, err := w.apply(r, NeedsPrevious(r) && (!r.Deleted || w.applied < maxPreviousBytes))
+	if r.Deleted && ev != nil && ev.PrevKv != nil {
+		w.applied += int64(len(ev.PrevKv.Value))
+	}
+	return ev, err
+}
 
 func (w *Working) apply(r *record.Record, needsPrevious bool) (*mvccpb.Event, error) {
 	pos, err := packPos(r.Revision, r.Sub)

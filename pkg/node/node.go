@@ -298,7 +298,7 @@ func (b backend) Status() etcdapi.Status {
 	ready, use := b.n.Readiness(), b.n.quotaUse()
 	st := etcdapi.Status{
 		MemberID: memberID(cs, b.n.o.NodeID), Epoch: record.Epoch(cs.Epoch), Corrupt: !b.n.state.serves(),
-		NoSpace: ready.Code == CodeStorage || use.Reached(), DBSizeQuota: use.Limit,
+		NoSpace: ready.Code == CodeStorage || ready.Warning.Code == CodeDisk || use.Reached(), DBSizeQuota: use.Limit,
 	}
 	if cs.Primary != nil {
 		st.LeaderID = memberID(cs, cs.Primary.NodeId)

@@ -56,7 +56,10 @@ func (p peerNode) SetQuota(ctx context.Context, role string, q auth.Quota) error
 	return nil
 }
 
-// logQuota logs, on the Primary, that the quota is reached, or that there is room again. was: what it returned last.
+const diskFullAdvice = "puts are refused: the Primary's disk is nearly full; " +
+	"delete what isn't needed and compact at the present revision, or enlarge the disk"
+
+// logQuota logs, on the Primary, that the quota is reached or the disk nearly full, or that there is room again. was: what it returned last.
 // The metrics of tenants' quotas are brought up to date.
 func (n *Node) logQuota(was bool) (reached bool) {
 	r, _ := n.state.current()
@@ -65,11 +68,14 @@ func (n *Node) logQuota(was bool) (reached bool) {
 	}
 	r.TenantUse()
 	use := r.QuotaUse()
-	switch reached = use.Reached(); {
+	diskFull := r.DiskFull()
+	switch reached = use.Reached() || diskFull; {
+	case diskFull && !was:
+		n.log.Error(diskFullAdvice, "event", logevent.QuotaReached, "in_use", use.InUse, "quota", use.Limit)
 	case reached && !was:
 		n.log.Error("puts are refused: the data has reached the quota", "event", logevent.QuotaReached, "in_use", use.InUse, "quota", use.Limit)
 	case was && !reached:
-		n.log.Info("puts are taken again: there is room in the quota", "event", logevent.QuotaRoom, "in_use", use.InUse, "quota", use.Limit)
+		n.log.Info("puts are taken again: there is room", "event", logevent.QuotaRoom, "in_use", use.InUse, "quota", use.Limit)
 	}
 	return reached
 }

@@ -23,7 +23,7 @@ const (
 	CodeFailed     Code = "failed"       // the process can't go on and is about to end
 	CodeStopping   Code = "stopping"     // it was told to end, and hands over
 	CodeStarting   Code = "starting"     // its ports aren't served yet
-	CodeDisk       Code = "disk"         // the local disk can't be written, or read
+	CodeDisk       Code = "disk"         // the local disk can't be written, or read; as a warning: it is nearly full
 	CodeTakingOver Code = "taking_over"  // it was elected and takes the object log over
 	CodeLoading    Code = "loading"      // the local copy catches up
 	CodeFollowing  Code = "connecting"   // there is a Primary, which it doesn't follow yet
@@ -109,6 +109,7 @@ type situation struct {
 	away      string // what fails of object storage, by this node's own requests; empty: nothing
 	told      string // why writes wait on the Primary that it follows; empty: they don't
 	quota     quota.Use
+	diskFull  bool // as Primary it refuses puts, to keep room for deletes and compaction
 	loading   bool
 	primary   string        // node id in cluster.json as last heard; empty: none
 	unheard   time.Duration // since an elector last heard this node
@@ -142,6 +143,8 @@ func judge(s situation) Readiness {
 		return not(CodeStorage, "writes wait%s", because(s.away))
 	case s.hasLeader && s.told != "":
 		return not(CodeStorage, "on the Primary, %s, %s", s.primary, s.told)
+	case s.hasLeader && s.diskFull:
+		return but(CodeDisk, "%s", diskFullAdvice)
 	case s.hasLeader && s.quota.Reached():
 		return but(CodeQuota, "puts are refused: %s; deletes, reads and compaction go on", s.quota)
 	case s.hasLeader && s.commits == byVoters && s.away != "":
@@ -223,7 +226,7 @@ func (n *Node) situation() situation {
 		s.away = away.Describe()
 	}
 	if r, _ := n.state.current(); r != nil {
-		s.commits = commitsOf(r)
+		s.commits, s.diskFull = commitsOf(r), r.DiskFull()
 	} else {
 		s.told = n.state.writesWait()
 	}

@@ -5,8 +5,10 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/limit"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/logevent"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -175,12 +177,14 @@ const ChunkThreshold = 4 << 20
 const ChunkRecords = 1 << 16
 
 // Cutter gathers records, as they come, into runs of about a threshold of bytes of keys
-// and values, never splitting a revision: a run is longer only by its last revision.
+// and values, never splitting a revision: a run is longer only by its last revision. A revision that would
+// take the run beyond limit.Chunk begins a new one.
 type Cutter struct {
 	threshold int
 	emit      func([]record.Record) error
 	recs      []record.Record
 	size      int
+	encoded   int64 // upper bound of what recs take in a chunk
 }
 
 // NewCutter makes a Cutter that hands its runs to emit, which may keep them. After an
@@ -196,14 +200,30 @@ func (c *Cutter) Add(r record.Record) error {
 			return err
 		}
 	}
-	c.recs, c.size = append(c.recs, r), c.size+r.Size()
+	c.push(r)
+	if c.encoded <= limit.Chunk || c.recs[0].Revision == r.Revision {
+		return nil
+	}
+	first := slices.IndexFunc(c.recs, func(other record.Record) bool { return other.Revision == r.Revision })
+	last := c.recs[first:]
+	c.recs = c.recs[:first:first]
+	if err := c.Close(); err != nil {
+		return err
+	}
+	for _, r := range last {
+		c.push(r)
+	}
 	return nil
+}
+
+func (c *Cutter) push(r record.Record) {
+	c.recs, c.size, c.encoded = append(c.recs, r), c.size+r.Size(), c.encoded+limit.RecordSize(&r)
 }
 
 // Close hands over what is left.
 func (c *Cutter) Close() error {
 	recs := c.recs
-	c.recs, c.size = nil, 0
+	c.recs, c.size, c.encoded = nil, 0, 0
 	if len(recs) == 0 {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/internal/limit"
 	"github.com/netsy-io/netsy/pkg/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -27,9 +28,10 @@ const (
 
 // proposal is one client's wish, evaluated by the sequencer in its turn.
 type proposal struct {
-	ctx  context.Context
-	eval evaluator
-	done chan outcome // of capacity 1; written exactly once
+	ctx    context.Context
+	eval   evaluator
+	values storing      // nil: it stores none
+	done   chan outcome // of capacity 1; written exactly once
 }
 
 // evaluator does what a proposal asks for, in its turn.
@@ -44,9 +46,10 @@ type outcome struct {
 type batch struct {
 	records   []record.Record
 	events    []*mvccpb.Event
-	bytes     int // of records
-	count     int // of records, those of a large deletion, too
-	prevBytes int // of the values that they replace, which the events hold
+	bytes     int   // of records
+	count     int   // of records, those of a large deletion, too
+	encoded   int64 // upper bound of what they take in a chunk, where a large deletion isn't packed
+	prevBytes int   // of the values that they replace, which the events hold
 	proposals []*proposal
 	outcomes  []outcome // what each proposal gets if the batch commits
 	large     bool      // the last revision is, and has no events: see mvcc.Change
@@ -93,6 +96,7 @@ func (b *batch) add(p *proposal, o outcome, c *mvcc.Change) {
 	}
 	for i := range c.Records {
 		b.bytes += c.Records[i].Size()
+		b.encoded += limit.RecordSize(&c.Records[i])
 		b.count += int(c.Records[i].Sub) + 1 - before
 		before = int(c.Records[i].Sub) + 1
 	}

@@ -278,10 +278,14 @@ func (c *committer) storeNext() {
 	if c.storing || len(c.unstored) == 0 {
 		return
 	}
-	recs := recordsOf(c.unstored)
+	recs, bytes := recordsOf(c.unstored), 0
+	for _, b := range c.unstored {
+		bytes += b.bytes
+	}
 	c.unstored, c.storing = nil, true
 	c.job(func(ctx context.Context) func() error {
 		err := c.r.cfg.Store.Append(ctx, recs)
+		c.r.unstored.Add(-int64(bytes))
 		return func() error { return c.stored(recs, err) }
 	})
 }

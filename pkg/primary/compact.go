@@ -23,6 +23,10 @@ const maxAttempts = 4
 // this reign, then in the local copy, and followers hear of it. Errors are
 // mvcc.ErrCompacted and mvcc.ErrFutureRev as etcd's.
 func (r *Reign) Compact(ctx context.Context, rev record.Revision) error {
+	// The node that forwarded the request may not have heard yet that a permission was taken away.
+	if a := r.access(ctx); !a.All() {
+		return a.Root()
+	}
 	_, err := r.compact(ctx, rev, true)
 	return err
 }

@@ -23,6 +23,8 @@ var (
 	ErrNoSpace = errors.New("primary: too much is not in object storage yet")
 	// ErrQuota is an ErrNoSpace: the data has reached the operator's quota.
 	ErrQuota error = &refusal{"the data has reached the quota", ErrNoSpace}
+	// ErrDiskFull is an ErrNoSpace: what is left of the disk is kept for deletes and compaction.
+	ErrDiskFull error = &refusal{"the disk is nearly full", ErrNoSpace}
 	// ErrTenantQuota is an ErrNoSpace for the users of one role.
 	ErrTenantQuota error = &refusal{"the keys of a role have reached its quota", ErrNoSpace}
 	// ErrTenantWrites is an ErrQueueFull for the users of one role.

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/deletion"
+	"github.com/netsy-io/netsy/internal/limit"
 	"github.com/netsy-io/netsy/pkg/objectlog"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // logNext sends the next chunk to the object log, if one is due. On the
@@ -19,13 +21,11 @@ func (c *committer) logNext(now time.Time) {
 	if c.logging || len(c.unlogged) == 0 || !c.mode.eager() && !c.flushDue(now) {
 		return
 	}
-	all := c.mode.eager() || c.lossWindow() > 0
-	n, bytes, records := 0, 0, 0
-	for n < len(c.unlogged) && bytes < maxBatchBytes && records < objectlog.ChunkRecords && (all || c.unlogged[n].last <= c.ledger.acknowledged) {
-		bytes += c.unlogged[n].bytes
-		records += c.unlogged[n].count
-		n++
+	upTo := c.ledger.acknowledged
+	if c.mode.eager() || c.lossWindow() > 0 {
+		upTo = c.ledger.assigned
 	}
+	n, bytes := nextChunk(c.unlogged, upTo)
 	if n == 0 {
 		return
 	}
@@ -39,6 +39,20 @@ func (c *committer) logNext(now time.Time) {
 		}
 		return func() error { return c.logged(n, bytes, info, err) }
 	})
+}
+
+// nextChunk returns how many of the batches, up to a revision, make the next chunk, and their bytes. It cuts before a
+// batch that doesn't fit.
+func nextChunk(batches []*batch, upTo record.Revision) (n, bytes int) {
+	records, encoded := 0, int64(0)
+	for _, b := range batches {
+		encoded += b.encoded
+		if b.last > upTo || bytes >= maxBatchBytes || records >= objectlog.ChunkRecords || n > 0 && encoded > limit.Chunk {
+			break
+		}
+		n, bytes, records = n+1, bytes+b.bytes, records+b.count
+	}
+	return n, bytes
 }
 
 // flushDue says whether committed records wait that are enough, or old enough, or asked for.

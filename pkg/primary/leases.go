@@ -88,6 +88,9 @@ func (r *Reign) endLease(ctx context.Context, id int64, expired bool) (header *p
 			if err != nil {
 				return nil, nil, err
 			}
+			if n := w.DeletableAtOnce(end.Keys); n < len(end.Keys) { // their values are too large for one revision
+				end.Keys, end.At, end.Last = end.Keys[:n], 0, false
+			}
 			ch, err := w.EndLease(id, end.Keys, end.At, s)
 			if err != nil {
 				return nil, nil, err

@@ -189,11 +189,14 @@ func votersOf(d registry.Durability) int {
 	return len(d.Voters)
 }
 
-// refusedWith are the errors with which a write is refused before it is evaluated.
+// refusedWith are the errors with which a write is refused for lack of room or time.
 var refusedWith = []struct {
 	err    error
 	reason string
-}{{ErrDraining, "draining"}, {ErrNoSpace, "no_space"}, {ErrQueueFull, "queue_full"}, {ErrQuota, "quota"}, {ErrTenantQuota, "tenant_quota"}, {ErrTenantWrites, "tenant_writes"}}
+}{
+	{ErrDraining, "draining"}, {ErrNoSpace, "no_space"}, {ErrDiskFull, "no_space"}, {ErrQueueFull, "queue_full"},
+	{ErrQuota, "quota"}, {ErrTenantQuota, "tenant_quota"}, {ErrTenantWrites, "tenant_writes"},
+}
 
 // refuse counts a write refused with err, and returns err.
 func (m *Metrics) refuse(err error) error {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/loading"
 	"github.com/netsy-io/netsy/pkg/logevent"
 	"github.com/netsy-io/netsy/pkg/objectlog"
@@ -46,6 +47,12 @@ func (p *preflight) run(ctx context.Context) (*objectlog.Writer, error) {
 		err = p.uploadAndSeal(ctx, writer, end)
 		if err == nil {
 			return writer, nil
+		}
+		if errors.Is(err, datafile.ErrTooLarge) {
+			if err := p.dropOversized(ctx, writer.Next(), err); err != nil {
+				return nil, err
+			}
+			continue
 		}
 		var lost *objectlog.SlotLostError
 		if !errors.As(err, &lost) {
@@ -104,6 +111,24 @@ func (p *preflight) uploadAndSeal(ctx context.Context, w *objectlog.Writer, end 
 	st.SetLogged(chunk.First, chunk.Last)
 	p.log.Info("sealed the object log", "event", logevent.PreflightSealed, "revision", seal.Revision, "epoch", p.cfg.Epoch)
 	return nil
+}
+
+// dropOversized sets aside the local records from rev on, because no chunk can hold that revision. Earlier versions
+// accepted such writes. No replica could receive one either, so neither it nor anything after it was committed, unless
+// the node acknowledged from its own disk. In that case an operator must accept the loss.
+func (p *preflight) dropOversized(ctx context.Context, rev record.Revision, cause error) error {
+	t, err := p.terms()
+	if err != nil {
+		return err
+	}
+	if t.Durability.Local != nil {
+		return fmt.Errorf("revision %d is too large for the object log, and may have been acknowledged within the loss window; "+
+			"all before it is in the bucket: stop the node, move its data directory away, start it again, "+
+			"and run netsyctl cluster recover --accept-data-loss: %w", rev, cause)
+	}
+	p.log.Warn("giving up local records that were never committed: the first is too large for the object log",
+		"event", logevent.LoadingTruncate, "after", rev-1, "local_tail", p.cfg.Store.Tail().String())
+	return p.cfg.Store.TruncateAfter(ctx, rev-1)
 }
 
 // mayUpload refuses a copy that goes beyond the history that the cluster began with, before

@@ -159,6 +159,7 @@ type Reign struct {
 	draining   atomic.Bool
 	full       atomic.Bool  // too much is not in the object log yet: no puts are taken
 	wanted     atomic.Int64 // see quota.Use
+	unstored   atomic.Int64 // bytes of the records that have a revision and are not on the disk yet
 	tenants    quota.Tenants
 	eager      atomic.Bool                         // everything goes to the object log at once
 	rule       atomic.Pointer[registry.Durability] // under which receipts prove the reign; nil while they don't

@@ -2,6 +2,7 @@ package primary
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"time"
 
@@ -21,11 +22,13 @@ func (r *Reign) propose(ctx context.Context, values storing, keys iter.Seq[[]byt
 	if r.draining.Load() {
 		return nil, r.cfg.Metrics.refuse(ErrDraining)
 	}
-	if err := r.admit(values); err != nil {
-		return nil, r.cfg.Metrics.refuse(err)
+	if values != nil {
+		if err := r.admit(int64(values.Size())); err != nil {
+			return nil, r.cfg.Metrics.refuse(err)
+		}
 	}
 	r.cfg.Store.Warm(ctx, keys) // here many can wait for the disk; in the sequencer all would
-	p := &proposal{ctx: ctx, eval: eval, done: make(chan outcome, 1)}
+	p := &proposal{ctx: ctx, eval: eval, values: values, done: make(chan outcome, 1)}
 	select {
 	case r.queue <- p:
 	case <-r.over:
@@ -132,7 +135,15 @@ func (r *Reign) evaluate(b *batch, p *proposal, w *mvcc.Working) {
 	if b.empty() {
 		b.opened = now
 	}
-	result, change, err := p.eval(w, mvcc.Stamp{Epoch: r.cfg.Epoch, LeaderID: r.cfg.Self.NodeID, Now: now, LeaseValid: r.leases.Valid})
+	stamp := mvcc.Stamp{Epoch: r.cfg.Epoch, LeaderID: r.cfg.Self.NodeID, Now: now, LeaseValid: r.leases.Valid, Admit: r.admit}
+	if !r.tenantHasRoom(p, w, stamp) {
+		b.add(p, outcome{err: r.cfg.Metrics.refuse(ErrTenantQuota)}, nil)
+		return
+	}
+	result, change, err := p.eval(w, stamp)
+	if errors.Is(err, ErrNoSpace) {
+		err = r.cfg.Metrics.refuse(err)
+	}
 	if change != nil {
 		r.leases.Observe(change.Events)
 		if r.tenants.Any() {
@@ -141,5 +152,7 @@ func (r *Reign) evaluate(b *batch, p *proposal, w *mvcc.Working) {
 	}
 	// Errors wait for the commit as results do: they too tell what the tentative
 	// state looked like.
+	before := b.bytes
 	b.add(p, outcome{result: result, err: err}, change)
+	r.unstored.Add(int64(b.bytes - before))
 }

@@ -3,12 +3,14 @@ package primary
 import (
 	"bytes"
 	"context"
+	"errors"
 	"iter"
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/netsy-io/netsy/internal/auth"
+	"github.com/netsy-io/netsy/internal/limit"
 	"github.com/netsy-io/netsy/pkg/mvcc"
 )
 
@@ -78,8 +80,14 @@ func (r *Reign) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse, e
 // DeleteRange evaluates and commits the deletion of a key or a range of keys.
 func (r *Reign) DeleteRange(ctx context.Context, req *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
 	op := &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: req}}
-	return evaluated[pb.DeleteRangeResponse](r.propose(ctx, nil, written([]*pb.RequestOp{op}), judge(ctx, func(a auth.Access) error { return a.Delete(req) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+	eval := func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		resp, change, err := w.DeleteRange(req, s)
+		var tooLarge *limit.Error
+		if errors.As(err, &tooLarge) && w.Auth().Access(auth.CallerOf(ctx), s.Now).Read(req.Key, req.RangeEnd) != nil {
+			tooLarge.Parts = nil // they name keys
+		}
 		return resp, change, err
-	})))
+	}
+	allowed := func(a auth.Access) error { return a.Delete(req) }
+	return evaluated[pb.DeleteRangeResponse](r.propose(ctx, nil, written([]*pb.RequestOp{op}), judge(ctx, allowed, eval)))
 }

@@ -4,7 +4,10 @@ import (
 	"slices"
 	"sync"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"github.com/netsy-io/netsy/internal/deletion"
+	"github.com/netsy-io/netsy/internal/limit"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -27,8 +30,13 @@ type batch struct {
 
 // encoded is one record as a netsy.Record with its crc, or a large deletion. It is shared and never changes.
 type encoded struct {
-	rev record.Revision
-	msg []byte
+	rev  record.Revision
+	msg  []byte
+	size int // what it takes in a message; for a large deletion, if it is sent record by record
+}
+
+func encodedAs(rev record.Revision, msg []byte) encoded {
+	return encoded{rev: rev, msg: msg, size: 1 + protowire.SizeBytes(len(msg))} // 1: the field's tag
 }
 
 func newBatch(recs []record.Record) *batch {
@@ -46,12 +54,13 @@ func (b *batch) messages() []encoded {
 		b.encoded = make([]encoded, len(b.recs))
 		for i := range b.recs {
 			r := &b.recs[i]
-			if b.encoded[i] = (encoded{rev: r.Revision, msg: r.Value}); deletion.Packed(r) {
+			if deletion.Packed(r) {
+				b.encoded[i] = encoded{rev: r.Revision, msg: r.Value, size: int(limit.RecordSize(r))}
 				continue
 			}
 			from := len(buf)
 			buf = datafile.AppendRecord(buf, r)
-			b.encoded[i].msg = buf[from:len(buf):len(buf)]
+			b.encoded[i] = encodedAs(r.Revision, buf[from:len(buf):len(buf)])
 		}
 		b.recs = nil
 	})
@@ -85,19 +94,45 @@ func plain(msgs [][]byte) ([][]byte, error) {
 }
 
 // gather collects the records after a revision from consecutive batches, as many whole
-// revisions as fit into limit bytes, and at least one. It returns the last revision.
-func gather(batches []*batch, after record.Revision, limit int) (msgs [][]byte, last record.Revision) {
-	size := 0
+// revisions as fit into most bytes, and at least one. It returns the last revision.
+func gather(batches []*batch, after record.Revision, most int) (msgs [][]byte, last record.Revision) {
+	var o outgoing
 	for _, b := range batches {
 		for _, e := range b.messages() {
 			if e.rev <= after {
 				continue
 			}
-			if e.rev != last && last != 0 && size+len(e.msg) > limit {
-				return msgs, last
+			if o.add(e); o.overfull(most) {
+				return o.cut()
 			}
-			msgs, last, size = append(msgs, e.msg), e.rev, size+len(e.msg)
 		}
 	}
-	return msgs, last
+	return o.msgs, o.last
+}
+
+// outgoing gathers the records of the next message. The size of a revision is known only at its end, so the message is
+// cut before the revision with which it became too large.
+type outgoing struct {
+	msgs [][]byte
+	size int
+	last record.Revision
+
+	earlier, earlierSize int // how many of msgs are of the revisions before last, and their size
+}
+
+func (o *outgoing) add(e encoded) {
+	if e.rev != o.last {
+		o.earlier, o.earlierSize, o.last = len(o.msgs), o.size, e.rev
+	}
+	o.msgs, o.size = append(o.msgs, e.msg), o.size+e.size
+}
+
+// overfull reports whether there are more than most bytes, and more than one revision.
+func (o *outgoing) overfull(most int) bool { return o.size > most && o.earlier > 0 }
+
+// cut removes the revisions before the last one, and returns their records and the newest of them.
+func (o *outgoing) cut() (msgs [][]byte, last record.Revision) {
+	msgs = o.msgs[:o.earlier:o.earlier]
+	*o = outgoing{msgs: o.msgs[o.earlier:], size: o.size - o.earlierSize, last: o.last}
+	return msgs, o.last - 1
 }

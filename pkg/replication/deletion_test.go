@@ -60,7 +60,7 @@ func TestLargeDeletion(t *testing.T) {
 			i++
 		}
 	}
-	msgs, _ := gather([]*batch{newBatch(recs)}, 1, maxAppend)
+	msgs, _ := gather([]*batch{newBatch(recs)}, 1, 2*maxAppend)
 	if last := len(msgs); last != keys+2+1+2 || !deletion.Is(msgs[keys+2]) {
 		t.Errorf("%d elements", last)
 	}

@@ -23,9 +23,9 @@ import (
 )
 
 const (
-	// maxMessage bounds one message from the Primary: one that goes beyond maxAppend holds
-	// a single revision, of one large record or thousands of small ones.
-	maxMessage = datafile.MaxRecordSize + 4<<20
+	// maxMessage bounds one message from the Primary. This version sends at most limit.ReplicationMessage, but earlier
+	// ones send any revision that fits into a chunk, after up to maxAppend of others.
+	maxMessage = datafile.MaxChunkSize + 4<<20
 
 	// queuedAppends bounds the messages that wait to be stored, each of about maxAppend
 	// at most; beyond it, gRPC's flow control holds back the Primary's sender.

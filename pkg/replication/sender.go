@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/limit"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -90,42 +91,43 @@ func (s *stream) fromRing(w work) error {
 // errGone: what would have to be sent is no longer all there.
 var errGone = errors.New("replication: records are gone from the store")
 
+// errOversized: an import, or an earlier version, made a revision that no message can hold. It is from before this
+// epoch, so the replica finds it in the bucket.
+var errOversized = errors.New("replication: a revision is too large for a message")
+
 // fromStore sends the revisions after..upTo, which memory has forgotten. It checks that
 // compaction has taken nothing of them away.
 func (s *stream) fromStore(after, upTo record.Revision) error {
-	var recs [][]byte
-	size := 0
+	var out outgoing
 	seen := record.Place{Revision: after}
-	flush := func() error {
+	flush := func(recs [][]byte, last record.Revision) error {
 		// Looked at after reading: what was purged before shows here.
 		if s.feed.behind(s.sent()) {
 			return errGone
 		}
 		s.feed.cfg.Metrics.sentStore.Inc()
-		err := s.append(recs, seen.Revision)
-		recs, size = nil, 0
-		return err
+		return s.append(recs, last)
 	}
 	err := s.feed.cfg.Store.Records(s.ctx, after+1, upTo, func(r *record.Record) error {
-		if size >= maxAppend && r.Revision != seen.Revision {
-			if err := flush(); err != nil {
-				return err
-			}
-		}
 		if !r.Place().Follows(seen) {
 			return errGone
 		}
 		seen = r.Place()
-		msg := datafile.AppendRecord(make([]byte, 0, r.Size()+recordOverhead), r)
-		recs, size = append(recs, msg), size+len(msg)
+		out.add(encodedAs(r.Revision, datafile.AppendRecord(make([]byte, 0, r.Size()+recordOverhead), r)))
+		if out.overfull(maxAppend) {
+			return flush(out.cut())
+		}
+		if out.size > limit.Revision {
+			return errOversized
+		}
 		return nil
 	})
 	if err == nil && seen.Revision == upTo {
-		err = flush()
+		err = flush(out.msgs, out.last)
 	} else if err == nil {
 		err = errGone
 	}
-	if errors.Is(err, errGone) {
+	if errors.Is(err, errGone) || errors.Is(err, errOversized) {
 		return s.sendBehind()
 	}
 	if err != nil {

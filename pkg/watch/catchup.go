@@ -116,7 +116,11 @@ func (h *Hub) read(w *watcher, st *step) {
 func (h *Hub) readHistory(w *watcher, st *step) {
 	key, end := w.span.request()
 	prev := st.from - 1
-	err := h.history.Events(h.ctx, st.from, st.to, key, end, func(rev record.Revision, evs []*mvccpb.Event) error {
+	events := h.history.Events
+	if bare, ok := h.history.(bareHistory); ok && !w.prevKV {
+		events = bare.BareEvents
+	}
+	err := events(h.ctx, st.from, st.to, key, end, func(rev record.Revision, evs []*mvccpb.Event) error {
 		if rev <= prev || rev > st.to {
 			return fmt.Errorf("history gave revision %d after %d, up to %d", rev, prev, st.to)
 		}

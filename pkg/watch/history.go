@@ -21,3 +21,8 @@ type History interface {
 	// before the first compaction. It must not block.
 	CompactRevision() record.Revision
 }
+
+// bareHistory is a History that can leave the previous values out, for watches that don't want them.
+type bareHistory interface {
+	BareEvents(ctx context.Context, from, to record.Revision, key, end []byte, fn func(record.Revision, []*mvccpb.Event) error) error
+}

@@ -1,0 +1,95 @@
+package etcdapi
+
+import (
+	"bytes"
+	"errors"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// Decoding a message takes hundreds of times its size if it nests deeply, or has little but empty operations. So
+// transactions are measured while they are still encoded.
+
+const (
+	// maxTxnTotal bounds the compares and operations of a transaction together with all that are nested in it. Two full
+	// levels, 64 transactions with 64 compares and 64 operations in each branch, are well within it.
+	maxTxnTotal = 32768
+	// maxJSONDepth is how deeply messages nest in the deepest transaction that checkOperations lets pass.
+	maxJSONDepth = 2*maxTxnOps + 8
+)
+
+var errTxnTooLarge = errors.New("too many operations")
+
+// unmarshalTxn decodes a transaction unless it nests too deeply or has too many operations. gRPC reports any error of
+// a codec as Internal, so in that case txn becomes a stand-in that checkTxn refuses with etcd's error.
+func unmarshalTxn(encoded []byte, txn *pb.TxnRequest) error {
+	left := maxTxnTotal
+	switch err := measureTxn(encoded, 0, &left); {
+	case errors.Is(err, errTxnTooLarge):
+		txn.Compare = make([]*pb.Compare, maxTxnOps+1)
+		for i := range txn.Compare {
+			txn.Compare[i] = &pb.Compare{}
+		}
+		return nil
+	case err != nil:
+		return err
+	}
+	return txn.Unmarshal(encoded)
+}
+
+// Field numbers in etcd's rpc.proto.
+const (
+	txnCompare, txnSuccess, txnFailure = 1, 2, 3 // of TxnRequest
+	opTxn                              = 4       // of RequestOp
+)
+
+// measureTxn takes the compares and operations of an encoded TxnRequest off left.
+func measureTxn(txn []byte, depth int, left *int) error {
+	if depth > maxTxnOps { // each level takes at least one of maxTxnOps
+		return errTxnTooLarge
+	}
+	return eachMessage(txn, func(field protowire.Number, op []byte) error {
+		if field != txnCompare && field != txnSuccess && field != txnFailure {
+			return nil
+		}
+		if *left--; *left < 0 {
+			return errTxnTooLarge
+		}
+		if field == txnCompare {
+			return nil
+		}
+		return eachMessage(op, func(field protowire.Number, nested []byte) error {
+			if field != opTxn {
+				return nil
+			}
+			return measureTxn(nested, depth+1, left)
+		})
+	})
+}
+
+// eachMessage calls fn with each length-delimited field of an encoded message.
+func eachMessage(b []byte, fn func(protowire.Number, []byte) error) error {
+	for len(b) > 0 {
+		field, kind, tag := protowire.ConsumeTag(b)
+		if tag < 0 {
+			return protowire.ParseError(tag)
+		}
+		n := protowire.ConsumeFieldValue(field, kind, b[tag:])
+		if n < 0 {
+			return protowire.ParseError(n)
+		}
+		if kind == protowire.BytesType {
+			value, _ := protowire.ConsumeBytes(b[tag:])
+			if err := fn(field, value); err != nil {
+				return err
+			}
+		}
+		b = b[tag+n:]
+	}
+	return nil
+}
+
+// tooManyObjects reports whether a JSON text has more objects than the largest transaction, in which an operation takes
+// two. Keys and values are base64, which has no braces.
+func tooManyObjects(text []byte) bool { return bytes.Count(text, []byte("{")) > 2*maxTxnTotal+1 }

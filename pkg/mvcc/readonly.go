@@ -1,0 +1,74 @@
+package mvcc
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// ReadOnly reports whether no branch of req, at any depth, has a put or a delete.
+func ReadOnly(req *etcdserverpb.TxnRequest) bool {
+	writes := func(op *etcdserverpb.RequestOp) bool {
+		if txn := op.GetRequestTxn(); txn != nil {
+			return !ReadOnly(txn)
+		}
+		return op.GetRequestRange() == nil
+	}
+	return !slices.ContainsFunc(req.Success, writes) && !slices.ContainsFunc(req.Failure, writes)
+}
+
+// Txn answers a read-only transaction on sn, as Range answers a range, and with the same errors. No write waits for it,
+// and it ends with ctx.
+func (s *Store) Txn(ctx context.Context, sn *Snapshot, req *etcdserverpb.TxnRequest) (*etcdserverpb.TxnResponse, error) {
+	if err := checkOperations(req); err != nil {
+		return nil, err
+	}
+	if !ReadOnly(req) {
+		return nil, unsupported("a snapshot can't be written to")
+	}
+	for {
+		resp, err := s.txnOn(ctx, sn, req)
+		if !errors.As(err, new(*missingError)) {
+			return resp, err
+		}
+		if err = s.explain(ctx, sn.rev, err); !errors.Is(err, ErrCompacted) {
+			return nil, err
+		}
+		if sn, err = s.after(sn.rev); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (s *Store) txnOn(ctx context.Context, sn *Snapshot, req *etcdserverpb.TxnRequest) (*etcdserverpb.TxnResponse, error) {
+	e := evaluation{ctx: ctx, state: readOnlyState{s, sn}, tree: sn.tree, budget: budget{most: s.limits.readOnlyTxns}}
+	b, err := e.choose(req)
+	if err != nil {
+		return nil, err
+	}
+	if err := e.prepare(&b); err != nil {
+		return nil, err
+	}
+	return e.answer(&b)
+}
+
+// readOnlyState is a snapshot as the state of a transaction.
+type readOnlyState struct {
+	*Store
+	sn *Snapshot
+}
+
+func (r readOnlyState) Revision() record.Revision { return r.sn.rev }
+func (r readOnlyState) find(key []byte) *item     { return find(r.sn.tree, key) }
+
+func (r readOnlyState) rangeAt(ctx context.Context, req *etcdserverpb.RangeRequest, b *budget) (*etcdserverpb.RangeResponse, error) {
+	resp, err := r.rangeOn(ctx, r.sn, req, b)
+	if req.Revision < 0 { // the present state: Txn begins anew if that has been compacted
+		return resp, err
+	}
+	return resp, r.explain(ctx, record.Revision(req.Revision), err)
+}

@@ -1,0 +1,38 @@
+package mvcc
+
+import "golang.org/x/sys/unix"
+
+// maxReserve is enough for the largest deletion, which goes to the WAL and then to the file.
+const maxReserve = 64 << 20
+
+// disk is the file system of the data directory, in bytes. The zero value: not known.
+type disk struct{ size, free int64 }
+
+func diskOf(dir string) disk {
+	var st unix.Statfs_t
+	if unix.Statfs(dir, &st) != nil {
+		return disk{} // a disk that fails shows that in the next write
+	}
+	return disk{size: int64(st.Blocks) * int64(st.Bsize), free: int64(st.Bavail) * int64(st.Bsize)}
+}
+
+// shortOf reports whether storing so many bytes would use up the reserve that deletes and compaction need. A history
+// below minFree gets no reserve, as removing all of it would not make the disk usable again.
+func (f fileSize) shortOf(bytes int64) bool {
+	if f.disk.size == 0 || f.inUse < minFree {
+		return false
+	}
+	reserve := min(max(f.inUse/4, minFree), maxReserve)
+	return f.disk.free+(f.total-f.inUse)-2*bytes < reserve // in the WAL and in the file
+}
+
+// ShortOfRoom reports whether values of so many bytes would leave the disk too full for deleting and compacting. If so,
+// byHistory says whether the store itself takes most of the disk.
+func (s *Store) ShortOfRoom(bytes int64) (short, byHistory bool) {
+	size := *s.size.Load()
+	if !size.shortOf(bytes) {
+		return false, false
+	}
+	size.disk = diskOf(s.dir) // only writes measure it, and somebody may have made room since the last
+	return size.shortOf(bytes), size.total >= size.disk.size/2
+}

@@ -1,0 +1,98 @@
+package mvcc
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"slices"
+
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// The purge stops one revision before the compaction revision, whose own records must stay as events. So what that
+// revision overwrote or deleted stays until the next compaction, although no client can read it. That matters to
+// somebody who deletes much and compacts at once, to get room for the next write. Trimming removes those records early.
+// The file then looks as it does when a crash has interrupted the purge of that revision.
+
+// worthTrimming is the size from which records are trimmed. Fewer wait: once they are gone, the next purge has to look
+// through the whole table to be sure of that.
+const worthTrimming = 256 << 10
+
+// trimmable returns, in order, the records that revision rev took the place of, if they are worth trimming or some of
+// them are gone already. Its answer to whether rev is trimmed is the same before, during and after the trim.
+func trimmable(ctx context.Context, tx *sql.Tx, rev record.Revision) (gone []rowPos, trimmed bool, err error) {
+	p, err := readSpan(ctx, tx, rev-1, rev)
+	if err != nil {
+		return nil, false, err
+	}
+	for _, r := range p.span {
+		if r.before != 0 {
+			gone = append(gone, r.before)
+		}
+	}
+	slices.Sort(gone)
+	if len(p.unknown) > 0 {
+		return gone, true, nil
+	}
+	const rowOverhead = 64
+	total := 0
+	for _, pos := range gone {
+		var size int
+		err := tx.QueryRowContext(ctx, "SELECT length(key) + length(value) FROM records WHERE pos = ?", int64(pos)).Scan(&size)
+		if err != nil {
+			return nil, false, sqlError("plan trim", err)
+		}
+		if total += size + rowOverhead; total >= worthTrimming {
+			return gone, true, nil
+		}
+	}
+	return nil, false, nil
+}
+
+// trimDue reports whether the purge has reached the revision before the compaction revision, and that one has not been
+// trimmed yet.
+func (s *Store) trimDue(st *durable) bool {
+	return st.purged > 0 && st.purged == st.compact-1 && s.trimmed.Load() != int64(st.compact)
+}
+
+// errReplaced ends a step whose history a load has replaced.
+var errReplaced = errors.New("mvcc: the history has been replaced")
+
+// trimStep removes some of what the compaction revision took the place of. more is false once there is nothing left.
+func (s *Store) trimStep(ctx context.Context) (more bool, err error) {
+	st := s.state.Load()
+	if !s.trimDue(st) {
+		return false, nil
+	}
+	p := s.trimming.Swap(nil)
+	if p == nil || p.from != st.purged {
+		p = &purge{from: st.purged}
+		if err := s.read(ctx, "plan trim", func(tx *sql.Tx) (err error) {
+			p.gone, _, err = trimmable(ctx, tx, st.compact)
+			return err
+		}); err != nil {
+			return false, err
+		}
+	}
+	if len(p.gone) == 0 {
+		s.trimmed.Store(int64(st.compact))
+		return false, nil
+	}
+	part := p.gone[:min(len(p.gone), 2*purgeRecords)]
+	err = s.write("trim", func(w *writer, next *durable) error {
+		if next.purged != p.from {
+			return errReplaced
+		}
+		return deleteAll(w, part)
+	})
+	if err != nil {
+		if errors.Is(err, errReplaced) {
+			return true, nil
+		}
+		return false, err
+	}
+	s.metrics.purgedRecords.Add(float64(len(part)))
+	p.gone = p.gone[len(part):]
+	s.trimming.Store(p)
+	return true, nil
+}
