@@ -9,12 +9,11 @@ import (
 	"syscall"
 
 	"github.com/netsy-io/netsy/pkg/netsyctl"
-	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 func main() {
 	if err := Run(context.Background(), os.Args); err != nil {
-		fmt.Fprintln(os.Stderr, "netsyctl:", objectstore.Message(err))
+		fmt.Fprintln(os.Stderr, "netsyctl:", netsyctl.Message(err, os.Args))
 		os.Exit(netsyctl.ExitStatus(err))
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/tailscale/hujson"
 
+	"github.com/netsy-io/netsy/internal/redact"
 	"github.com/netsy-io/netsy/internal/suggest"
 	"github.com/netsy-io/netsy/internal/textfile"
 )
@@ -25,7 +26,7 @@ const maxFileSize = 64 << 10
 func Load(name string) (*Cluster, error) {
 	b, err := os.ReadFile(name)
 	if err != nil {
-		return nil, Problems{{File: name, Message: "can't be read: " + err.Error(), Delivered: true}}
+		return nil, Problems{{File: name, Message: "can't be read: " + err.Error(), Delivered: true}}.redacted()
 	}
 	return Parse(name, b)
 }
@@ -41,7 +42,7 @@ func Parse(name string, b []byte) (*Cluster, error) {
 	if err != nil {
 		p := syntaxProblem(name, err)
 		p.Delivered = cutShort(b, err)
-		return nil, Problems{p}
+		return nil, Problems{p}.redacted()
 	}
 	p := &parser{name: name, src: b, cluster: Defaults(), at: map[string]int{}, bad: map[string]bool{}}
 	p.value("", v)
@@ -70,6 +71,10 @@ var lastWord = regexp.MustCompile(`[-+.0-9A-Za-z/]+$`)
 
 var syntaxForm = regexp.MustCompile(`^hujson: line (\d+), column (\d+): `)
 
+// longLiteral matches where the library quotes a word that is too long to be a mistyped true, false or
+// number. It may be a credential without its quotes, or the file may be a key.
+var longLiteral = regexp.MustCompile(`(?s)(invalid literal): .{7,}`)
+
 func syntaxProblem(name string, err error) Problem {
 	p := Problem{File: name, Message: "not valid JSON (with comments): " + err.Error()}
 	if m := syntaxForm.FindStringSubmatch(err.Error()); m != nil {
@@ -77,6 +82,7 @@ func syntaxProblem(name string, err error) Problem {
 		p.Column, _ = strconv.Atoi(m[2])
 		p.Message = "not valid JSON (with comments): " + strings.TrimPrefix(err.Error(), m[0])
 	}
+	p.Message = longLiteral.ReplaceAllString(p.Message, "$1: text belongs in double quotes, on one line")
 	return p
 }
 
@@ -125,6 +131,8 @@ func (p *parser) value(path string, v hujson.Value) {
 
 func (p *parser) literal(path string, f *field, l hujson.Literal, offset int) {
 	switch {
+	case redact.HoldsKey(l.String()):
+		p.add(path, offset, "%s", redact.KeyGiven)
 	case f == nil:
 		p.add(path, offset, "must be an object in braces (got %s)", string(l))
 	case l.Kind() == 'n' && f.required:

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/netsy-io/netsy/internal/redact"
 )
 
 // Problem is one mistake in the configuration.
@@ -60,10 +62,19 @@ func (ps Problems) Lasting() bool {
 	return slices.ContainsFunc(ps, func(p Problem) bool { return !p.Delivered })
 }
 
-// orNil avoids an error that is a non-nil interface around no problems.
+// orNil returns the problems as an error without secrets, or nil if there are none.
 func (ps Problems) orNil() error {
 	if len(ps) == 0 {
 		return nil
+	}
+	return ps.redacted()
+}
+
+// redacted removes secrets: a problem quotes the value that it is about.
+func (ps Problems) redacted() Problems {
+	for i := range ps {
+		p := &ps[i]
+		p.File, p.Path, p.Message = redact.Text(p.File), redact.Text(p.Path), redact.Text(p.Message)
 	}
 	return ps
 }

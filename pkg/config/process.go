@@ -82,6 +82,7 @@ func resolve(program Program, get func(flag string) string, environ []string) (*
 	r.checkIdentity()
 	r.checkEndpoint()
 	r.checkVariables(environ)
+	r.process.Warnings = r.process.Warnings.redacted()
 	return r.process, r.problems.orNil()
 }
 

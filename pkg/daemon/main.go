@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/redact"
 	"github.com/netsy-io/netsy/internal/suggest"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/logevent"
@@ -74,7 +75,7 @@ func Main(p Program) int {
 	context.AfterFunc(ctx, stop)
 	err := p.run(ctx, os.Args)
 	if err != nil && !errors.As(err, new(*logged)) {
-		fmt.Fprintf(os.Stderr, "%s: %s\n", p.Settings, objectstore.Message(err))
+		fmt.Fprintf(os.Stderr, "%s: %s\n", p.Settings, redact.Text(objectstore.Message(err)))
 	}
 	return statusOf(err)
 }
@@ -99,6 +100,9 @@ func (p Program) app(begins func()) *cli.App {
 			return fmt.Errorf("%w%s (see --help)", err, suggest.Flag(err, c.App.Flags))
 		},
 		Action: func(c *cli.Context) error {
+			if err := redact.RefuseKeys(c); err != nil {
+				return err
+			}
 			if c.Args().Present() {
 				return strayArgument(p.Settings, c.Args().First())
 			}
@@ -143,7 +147,7 @@ func (p Program) examine(c *cli.Context, proc *config.Process, err error) error 
 	}
 	fmt.Fprintln(c.App.Writer, "the settings are valid")
 	if c.Bool("check") {
-		return check(c.Context, proc, p.Settings, c.Bool("with-elector"), c.App.Writer)
+		return check(c.Context, proc, p.Settings, c.Bool("with-elector"), redact.Writer(c.App.Writer))
 	}
 	return nil
 }

@@ -7,11 +7,14 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/netsy-io/netsy/internal/redact"
 )
 
-// NewLogger returns hclog's logger with two differences. A field has the same text in JSON as in
+// NewLogger returns hclog's logger with three differences. A field has the same text in JSON as in
 // the text format, where hclog writes a duration as a number and a store as {}. And an entry
 // is one line: hclog spreads an error of several lines over as many, which cuts it in half for grep.
+// Secrets are removed from messages and fields.
 func NewLogger(o *hclog.LoggerOptions) hclog.Logger { return logger{hclog.New(o)} }
 
 type logger struct{ hclog.Logger }
@@ -73,8 +76,9 @@ func plainValue(v any) any {
 	return oneLine(fmt.Sprint(v))
 }
 
-// oneLine joins the lines of s, which errors.Join and lists of problems have.
+// oneLine removes secrets from s and joins its lines, which errors.Join and lists of problems have.
 func oneLine(s string) string {
+	s = redact.Text(s)
 	if !strings.ContainsAny(s, "\r\n") {
 		return s
 	}

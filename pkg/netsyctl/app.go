@@ -3,11 +3,13 @@ package netsyctl
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/redact"
 	"github.com/netsy-io/netsy/internal/suggest"
 	"github.com/netsy-io/netsy/pkg/version"
 )
@@ -51,6 +53,7 @@ Each command's --help has examples. Flags go before arguments.`,
 		HideHelpCommand:      true,
 		Suggest:              true,
 		EnableBashCompletion: true,
+		ErrWriter:            redact.Writer(os.Stderr),
 		OnUsageError:         usageError,
 		ExitErrHandler:       func(*cli.Context, error) {},
 		Action:               noCommand,
@@ -66,10 +69,21 @@ func prepare(commands []*cli.Command) {
 		if len(c.Subcommands) > 0 && c.Action == nil {
 			c.Action = noCommand
 		}
+		c.Action = refusingKeys(c.Action)
 		if slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return f.Names()[0] == "config" }) {
 			c.Flags = append(c.Flags, contextFlag())
 		}
 		prepare(c.Subcommands)
+	}
+}
+
+// refusingKeys runs action unless the command was given a private key in place of a name.
+func refusingKeys(action cli.ActionFunc) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		if err := redact.RefuseKeys(c); err != nil {
+			return wrongUse("%w", err)
+		}
+		return action(c)
 	}
 }
 

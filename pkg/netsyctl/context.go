@@ -13,6 +13,8 @@ import (
 	"slices"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/redact"
 )
 
 // contextFile is ~/.config/netsy/contexts.json.
@@ -61,6 +63,9 @@ func readContexts() (*contextFile, error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("reading contexts: %w", err)
+	}
+	if redact.HoldsKey(string(b)) {
+		return nil, wrongUse("%s %s", path, redact.KeyGiven)
 	}
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()

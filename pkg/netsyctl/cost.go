@@ -15,6 +15,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/redact"
 	"github.com/netsy-io/netsy/internal/sleep"
 	"github.com/netsy-io/netsy/pkg/clusterview"
 	"github.com/netsy-io/netsy/pkg/cost"
@@ -224,7 +225,7 @@ func (x *shownCost) measure(ctx context.Context, targets []string, window time.D
 	x.Processes = []shownProcess{}
 	for _, u := range targets {
 		if err := failed[u]; err != nil {
-			x.Processes = append(x.Processes, shownProcess{Metrics: u, Error: strings.ReplaceAll(err.Error(), "\n", "; ")})
+			x.Processes = append(x.Processes, shownProcess{Metrics: redact.Text(u), Error: strings.ReplaceAll(redact.Text(err.Error()), "\n", "; ")})
 			continue
 		}
 		m := cost.SinceStart(after[u])
@@ -232,7 +233,7 @@ func (x *shownCost) measure(ctx context.Context, targets []string, window time.D
 			m = cost.Between(before[u], after[u])
 		}
 		did = append(did, m)
-		x.Processes = append(x.Processes, shownProcess{Metrics: u, Seconds: m.Seconds, Restarted: m.Restarted})
+		x.Processes = append(x.Processes, shownProcess{Metrics: redact.Text(u), Seconds: m.Seconds, Restarted: m.Restarted})
 	}
 	return did, ctx.Err()
 }

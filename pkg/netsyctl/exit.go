@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/netsy-io/netsy/internal/redact"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 // Statuses that the program ends with. Docs: docs/netsyctl.md.
@@ -31,6 +34,11 @@ func (e *usageFault) Error() string { return e.err.Error() }
 func (e *usageFault) Unwrap() error { return e.err }
 
 func wrongUse(format string, args ...any) error { return &usageFault{fmt.Errorf(format, args...)} }
+
+// Message returns what a program prints, without secrets, after the command line args returned err.
+func Message(err error, args []string) string {
+	return redact.Text(redact.Passwords(objectstore.Message(err), args))
+}
 
 // ExitStatus is the status that a program ends with whose command returned err.
 func ExitStatus(err error) int {

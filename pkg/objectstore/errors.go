@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/netsy-io/netsy/internal/redact"
 )
 
 // Every error of a Store wraps exactly one of these.
@@ -34,17 +36,17 @@ type Error struct {
 	Hint string
 }
 
-// Error returns the hint if there is one; Detail has the rest.
+// Error returns the hint if there is one; Detail has the rest. Neither contains a secret.
 func (e *Error) Error() string {
 	if e.Hint != "" {
-		return e.Hint
+		return redact.Text(e.Hint)
 	}
 	return e.Detail()
 }
 
 // Detail returns all that is known, for debug logs.
 func (e *Error) Detail() string {
-	return fmt.Sprintf("objectstore: %s %q: %v: %v", e.Op, e.Key, e.Kind, e.Err)
+	return redact.Text(fmt.Sprintf("objectstore: %s %q: %v: %v", e.Op, e.Key, e.Kind, e.Err))
 }
 
 // Message is err for people: where object storage is the cause, that comes first, and what
@@ -52,8 +54,8 @@ func (e *Error) Detail() string {
 func Message(err error) string {
 	text := err.Error()
 	if e, ok := errors.AsType[*Error](err); ok && e.Hint != "" {
-		if doing, ok := strings.CutSuffix(text, ": "+e.Hint); ok {
-			return fmt.Sprintf("%s (%s)", e.Hint, doing)
+		if doing, ok := strings.CutSuffix(text, ": "+e.Error()); ok {
+			return fmt.Sprintf("%s (%s)", e.Error(), doing)
 		}
 	}
 	return text

@@ -73,23 +73,32 @@ func unreachable(err string) string {
 	return "it does not answer"
 }
 
-// maxReason bounds what a node says of itself, in characters: more than a person reads.
-const maxReason = 300
+// maxReason bounds what a node says of itself, in characters: room for the longest of our own advice.
+const maxReason = 500
 
 // What is cut from the words of others, in this order. Paths begin after a space, a quote, a
-// bracket or an equals sign; keys of the bucket, such as chunks/1.netsy, stay.
+// bracket or an equals sign; keys of the bucket, such as chunks/1.netsy, stay. Words such as
+// "credentials" and "token" also occur in advice, so the word after them is cut only if it is assigned
+// to them, or has a digit.
 var secret = []*regexp.Regexp{
 	regexp.MustCompile(`[A-Za-z][A-Za-z0-9+.-]*://[^\s"'<>]+`), // addresses, bucket URLs
 	regexp.MustCompile(`\barn:[^\s"',]+`),                      // AWS principals
 	regexp.MustCompile(`[\w.+-]+@[\w.-]+`),                     // GCP principals, people
-	regexp.MustCompile(`(?i)\b(authorization|bearer|password|passwd|secret|token|signature|credential)s?\b["']?\s*[:= ]\s*\S+( \S{16,})?`), // header and query values
+	regexp.MustCompile(`(?i)\b(authorization|password|passwd|secret)["']?\s*[:=]\s*\S+( \S{16,})?`),
+	regexp.MustCompile(`(?i)\b(bearer|password|secret|token|signature|credential)s?["']?(\s*=\s*\S+|(\s*:\s*| )[^\s:]*\d\S{3,})`),
 	regexp.MustCompile(`\b(AKIA|ASIA)[A-Z0-9]{8,}`),                        // AWS key ids
 	regexp.MustCompile(`\[[0-9A-Fa-f:.%]+\](:\d+)?`),                       // IPv6 addresses
 	regexp.MustCompile(`\b\d{1,3}(\.\d{1,3}){3}(:\d+)?`),                   // IPv4 addresses
 	regexp.MustCompile(`\b[A-Za-z0-9.-]*[A-Za-z][A-Za-z0-9.-]*:\d{2,5}\b`), // host:port
 	regexp.MustCompile(`(^|[\s"'(=])/[\w.@/+-]+`),                          // paths
-	regexp.MustCompile(`\b[A-Za-z0-9+/_-]{40,}={0,2}`),                     // what looks random
 }
+
+// random matches what may be a key or a token, and longName the names of permissions and
+// links among that.
+var (
+	random   = regexp.MustCompile(`\b[A-Za-z0-9+/_-]{40,}={0,2}`)
+	longName = regexp.MustCompile(`^([A-Z]?[a-z]{2,}[/_-]?)+$`)
+)
 
 // redact cuts from text what not everybody may see, control characters, and what is too long.
 func redact(text string) string {
@@ -102,6 +111,12 @@ func redact(text string) string {
 	for _, re := range secret {
 		text = re.ReplaceAllString(text, " … ")
 	}
+	text = random.ReplaceAllStringFunc(text, func(s string) string {
+		if longName.MatchString(s) {
+			return s
+		}
+		return " … "
+	})
 	text = strings.Join(strings.Fields(text), " ")
 	if r := []rune(text); len(r) > maxReason {
 		text = string(r[:maxReason]) + " …"

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/redact"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -45,7 +46,7 @@ func (o Outage) Describe() string {
 	case o.Writes:
 		what = "object storage takes no writes"
 	}
-	return fmt.Sprintf("%s since %s: %s", what, o.Since.UTC().Format("15:04:05 UTC"), cause(o.Err))
+	return fmt.Sprintf("%s since %s: %s", what, o.Since.UTC().Format("15:04:05 UTC"), redact.Text(cause(o.Err)))
 }
 
 // cause is err's hint, else what is at the bottom of it: the words of the server, or of the system.

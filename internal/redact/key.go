@@ -1,0 +1,70 @@
+package redact
+
+import (
+	"bytes"
+	"encoding/base64"
+	"regexp"
+	"strings"
+)
+
+const (
+	// lineBreak is what becomes of the end of a key's line: in a file, in a quoted string, in a shell.
+	lineBreak = `(?:\s|\\+[rn])+`
+	// base64Text is at least one long line of base64, and the short last line after it.
+	base64Text = `[\w+/-]{40,}(?:` + lineBreak + `[\w+/-]{40,})*(?:(?:[\r\n]|\\+[rn])+[\w+/-]+| [\w+/-]+=)?=*`
+
+	// minKeyLen is less than the length of any key.
+	minKeyLen = 40
+)
+
+var (
+	// pemKey matches to the key's last line, or as far as its body goes if it was cut short.
+	pemKey = regexp.MustCompile(`-+BEGIN [A-Z0-9 ]*PRIVATE KEY-+(?:(?s:.*?)-+END [A-Z0-9 ]*PRIVATE KEY-*|` +
+		lineBreak + `(?:` + base64Text + `|[\w+/]+))`)
+	encoded    = regexp.MustCompile(base64Text)
+	lineBreaks = regexp.MustCompile(lineBreak)
+	urlSafe    = strings.NewReplacer("-", "+", "_", "/", "=", "")
+)
+
+// keySigns are bytes that a private key has, and a certificate or a path doesn't. In DER, they are
+// the key's version and the beginning of its next element.
+var keySigns = []string{
+	"PRIVATE KEY", "openssh-key-v1",
+	"\x02\x01\x00\x30\x0d\x06", "\x02\x01\x00\x30\x05\x06", // PKCS #8: RSA, Ed25519
+	"\x02\x01\x00\x30\x13\x06", "\x02\x01\x00\x30\x10\x06", // PKCS #8: elliptic curves
+	"\x02\x01\x00\x02\x81", "\x02\x01\x00\x02\x82", // PKCS #1
+	"\x02\x01\x01\x04\x20", "\x02\x01\x01\x04\x30", "\x02\x01\x01\x04\x42", // SEC 1
+}
+
+// HoldsKey reports whether s contains a private key: as PEM, or as base64 of PEM or DER.
+func HoldsKey(s string) bool { return withoutKeys(s) != s }
+
+func withoutKeys(s string) string {
+	if len(s) < minKeyLen {
+		return s
+	}
+	if strings.Contains(s, "PRIVATE KEY") {
+		s = pemKey.ReplaceAllLiteralString(s, Mark)
+	}
+	return encoded.ReplaceAllStringFunc(s, func(text string) string {
+		if encodesKey(text) {
+			return Mark
+		}
+		return text
+	})
+}
+
+// encodesKey reports whether base64 text decodes to a private key. The text may begin with the
+// directory that the key was taken to be in, so each of base64's four alignments is tried.
+func encodesKey(text string) bool {
+	text = urlSafe.Replace(lineBreaks.ReplaceAllLiteralString(text, ""))
+	for skip := range 4 {
+		b, _ := base64.RawStdEncoding.DecodeString(text[skip:]) // on an error, b is what came before it
+		for _, sign := range keySigns {
+			if bytes.Contains(b, []byte(sign)) {
+				return true
+			}
+		}
+	}
+	return false
+}
