@@ -39,7 +39,7 @@ func keyPrefix(s string) error {
 	return nil
 }
 
-var classForm = regexp.MustCompile(`^[A-Z0-9_]*$`)
+var classForm = regexp.MustCompile(`^[A-Za-z0-9_]*$`)
 
 // storageClass refuses classes whose objects must be restored before a read;
 // others are the provider's to know, S3-compatible servers have their own.
@@ -48,7 +48,7 @@ func storageClass(s string) error {
 	case s == "GLACIER" || s == "DEEP_ARCHIVE":
 		return fmt.Errorf("must be a class whose objects can be read at once (%s objects must be restored first)", s)
 	case !classForm.MatchString(s):
-		return fmt.Errorf("must be capital letters, digits and underscores, such as STANDARD (got %q)", s)
+		return fmt.Errorf("must be letters, digits and underscores, such as STANDARD (got %q)", s)
 	}
 	return nil
 }
@@ -58,14 +58,13 @@ func endpoint(s string) error {
 		return nil
 	}
 	u, err := url.Parse(s)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
-		return fmt.Errorf("must be a URL such as https://s3.example.com (got %q)", s)
-	}
-	if u.User != nil {
+	switch {
+	case strings.Contains(s, "@") && (err != nil || u.User != nil || u.Host == ""):
 		return fmt.Errorf("must have no user: %s", credentialsElsewhere)
-	}
-	if u.RawQuery != "" || u.Fragment != "" {
-		return fmt.Errorf("must have no query or fragment (got %q)", u.Redacted())
+	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
+		return fmt.Errorf("must be a URL such as https://s3.example.com (got %q)", s)
+	case u.RawQuery != "" || u.Fragment != "":
+		return errors.New("must have no query or fragment; a shared access signature belongs in AZURE_STORAGE_SAS_TOKEN")
 	}
 	return nil
 }

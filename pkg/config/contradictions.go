@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"time"
 )
 
@@ -67,6 +68,8 @@ func (c *Cluster) checkStorage(add addFunc) {
 		"must be the name of a container, 3 to 63 of a-z 0-9 and single hyphens (got %q)", s.BucketName)
 	add(!isFile && s.Provider != ProviderAzure && !bucketForm.MatchString(s.BucketName) && !(isS3 && accessPointForm.MatchString(s.BucketName)), "storage.bucket_name", provider,
 		"must be the name of a bucket, 3 to 222 of a-z 0-9 . _ - (got %q)", s.BucketName)
+	add(s.Provider != ProviderAzure && s.Class != strings.ToUpper(s.Class), "storage.class", provider,
+		"must be capital letters, digits and underscores, such as STANDARD (got %q)", s.Class)
 	for _, x := range s.Open().Contradictions() {
 		add(true, x.Setting, x.Others, "%s", x.Message)
 	}

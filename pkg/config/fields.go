@@ -15,7 +15,7 @@ var fields = []field{
 	optional("storage.key_prefix", func(c *Cluster) *string { return &c.Storage.KeyPrefix }, "", text("letters, digits, . _ - /", keyPrefix),
 		"Put before every object's key, so that clusters can share a bucket. No lifecycle rule may expire objects under it. It can't change later."),
 	optional("storage.class", func(c *Cluster) *string { return &c.Storage.Class }, "STANDARD", text("a class whose objects can be read at once", storageClass),
-		"Storage class of new objects; \"\" leaves it to the bucket. Ignored by provider \"file\"."),
+		"Storage class of new objects, or Azure's access tier (Hot, Cool, Cold); \"\" leaves it to the bucket. Ignored by provider \"file\"."),
 	optional("storage.encryption", func(c *Cluster) *string { return &c.Storage.Encryption }, EncryptionProvider, oneOf(EncryptionProvider, EncryptionKMS),
 		"Encryption at rest: as the bucket says, or with a key in the provider's key management service."),
 	optional("storage.kms_key_id", func(c *Cluster) *string { return &c.Storage.KMSKeyID }, "", text("an ARN, id or alias (s3), a key's full resource name (gcs), or an encryption scope (azure)", noSpace),

@@ -18,3 +18,12 @@ func TestStorageIsCarriedOverWhole(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
+
+func TestAzureTiersInAnyCase(t *testing.T) {
+	for tier, valid := range map[string]bool{"Hot": true, "COOL": true, "cold": true, "ARCHIVE": false, "Archive": false} {
+		_, err := Parse("f", []byte(`{"cluster_id": "a", "storage": {"provider": "azure", "bucket_name": "abc", "class": "`+tier+`"}}`))
+		if (err == nil) != valid {
+			t.Errorf("%s: %v", tier, err)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"os"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -17,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/leaderlock"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/registry"
 )
 
@@ -83,7 +85,7 @@ func (c *checks) bucket(ctx context.Context) objectstore.Store {
 	}
 	store, err := open.Open(ctx, storage.Open())
 	if err == nil {
-		err = objectstore.Probe(ctx, store)
+		err = retry.Probe(ctx, store, c.NewLogger("check", os.Stderr))
 	}
 	c.note("bucket "+storage.BucketName, err)
 	if err != nil {

@@ -14,7 +14,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectlog"
-	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/snapshot"
 )
@@ -47,7 +46,7 @@ func CompactOnce(ctx context.Context, p *config.Process, dir string, log hclog.L
 	if err != nil {
 		return compactor.Report{}, err
 	}
-	if err := objectstore.Probe(ctx, d.store); err != nil {
+	if err := retry.Probe(ctx, d.store, log); err != nil {
 		return compactor.Report{}, err
 	}
 	return d.newCompactor(dir).Once(ctx)

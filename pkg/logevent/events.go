@@ -265,7 +265,7 @@ const (
 const (
 	// ProcessStarting: A process starts; the line has its version, cluster and settings.
 	ProcessStarting = "process_starting"
-	// StorageAwaited: A starting process waits for object storage; error says why.
+	// StorageAwaited: A starting process waits for object storage, which is slow or fails; then error says why.
 	StorageAwaited = "storage_awaited"
 	// DeleteRefused: Object storage refuses to delete what each start writes below probe/.
 	DeleteRefused = "delete_refused"

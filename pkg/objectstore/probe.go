@@ -23,10 +23,13 @@ var (
 )
 
 const (
-	// racers write at the same time, names of objects times: enough to find a store that checks
-	// and writes in two steps, few enough to take no longer than one request.
-	racers = 8
-	names  = 3
+	// racers write one object at the same time. Two are enough to find a store that checks and writes
+	// in two steps, if there are many races. More would be slow where a writer that finds the object
+	// locked sleeps before it tries again: SeaweedFS takes over two seconds for each further writer.
+	racers = 2
+	// races is how many objects are created by racers, and how many others are replaced by them.
+	races = 8
+	names = 2 * races
 	// patience is how long a request of the probe is repeated: longer than the second that some
 	// stores want between two writes of one name, short for somebody who waits for a command.
 	patience = 5 * time.Second
@@ -48,10 +51,11 @@ func Probe(ctx context.Context, s Store) error {
 	if _, err := p.list(""); err != nil {
 		return err
 	}
-	defer p.cleanUp()
+	defer p.cleanUp(names)
 	var g errgroup.Group
-	for i := range names {
-		g.Go(func() error { return p.races(p.key(i)) })
+	for i := range races {
+		g.Go(func() error { return p.raceToCreate(p.key(i)) })
+		g.Go(func() error { return p.raceToReplace(p.key(races + i)) })
 	}
 	if err := g.Wait(); err != nil {
 		return err
@@ -66,13 +70,25 @@ type probe struct {
 	created atomic.Bool // there may be objects to delete
 }
 
-func (p *probe) key(i int) string { return fmt.Sprintf("%s%d", p.prefix, i) }
+func (p *probe) key(i int) string { return fmt.Sprintf("%s%02d", p.prefix, i) }
 
-// races has several writers create key, and then replace it.
-func (p *probe) races(key string) error {
-	created, err := p.race(key, "create the same object", IfAbsent())
+// raceToCreate has several writers create key.
+func (p *probe) raceToCreate(key string) error {
+	_, err := p.race(key, "create the same object", IfAbsent())
+	return err
+}
+
+// raceToReplace creates key, and has several writers replace that version of it.
+func (p *probe) raceToReplace(key string) error {
+	created, err := p.put(key, content("write", 0), IfAbsent())
+	if errors.Is(err, ErrPreconditionFailed) { // the echo of a write that was sent twice
+		created, _, err = p.holder(key, "write")
+		if err == nil && created == "" {
+			return p.unfit(ErrNoConditionalWrites, "lets nobody create an object")
+		}
+	}
 	if err != nil {
-		return err
+		return p.explained(key, err)
 	}
 	replaced, err := p.race(key, "replace the same version of an object", IfMatch(created))
 	if err == nil && replaced == created {
@@ -81,34 +97,25 @@ func (p *probe) races(key string) error {
 	return err
 }
 
+func (p *probe) put(key string, body []byte, cond Condition) (Version, error) {
+	return again(p.ctx, func() (Version, error) {
+		v, err := p.s.Put(p.ctx, key, body, cond)
+		if err == nil || errors.Is(err, ErrPreconditionFailed) || errors.Is(err, ErrUnknownOutcome) {
+			p.created.Store(true)
+		}
+		return v, err
+	})
+}
+
 // race has several writers do the same to key at the same time, and returns the version of the one
 // that won.
 func (p *probe) race(key, what string, cond Condition) (Version, error) {
 	versions, errs := make([]Version, racers), make([]error, racers)
-	waiting, decided := context.WithCancel(p.ctx) // decided sends no throttled write again, and interrupts none
-	defer decided()
-	var won, refused atomic.Bool
 	var wg sync.WaitGroup
 	for i := range racers {
-		wg.Go(func() {
-			versions[i], errs[i] = again(waiting, func() (Version, error) { return p.s.Put(p.ctx, key, content(what, i), cond) })
-			switch {
-			case errs[i] == nil:
-				won.Store(true)
-			case errors.Is(errs[i], ErrPreconditionFailed):
-				refused.Store(true)
-			}
-			if won.Load() && refused.Load() {
-				decided()
-			}
-		})
+		wg.Go(func() { versions[i], errs[i] = p.put(key, content(what, i), cond) })
 	}
 	wg.Wait()
-	for _, err := range errs {
-		if err == nil || errors.Is(err, ErrPreconditionFailed) || errors.Is(err, ErrUnknownOutcome) {
-			p.created.Store(true)
-		}
-	}
 	result, i := judge(errs)
 	switch result {
 	case severalWon:
@@ -212,17 +219,17 @@ func (p *probe) list(after string) (Page, error) {
 	return again(p.ctx, func() (Page, error) { return p.s.List(p.ctx, p.prefix, after, 0) })
 }
 
-// ordered lists all scratch objects but the first.
+// ordered lists the second half of the scratch objects.
 func (p *probe) ordered() error {
-	page, err := p.list(p.key(0))
+	page, err := p.list(p.key(races - 1))
 	if err != nil {
 		return err
 	}
-	if len(page.Objects) != names-1 {
+	if len(page.Objects) != races {
 		return p.unfit(ErrUnordered, "lists other objects than those after a key")
 	}
 	for i, o := range page.Objects {
-		if o.Key != p.key(i+1) {
+		if o.Key != p.key(races+i) {
 			return p.unfit(ErrUnordered, "doesn't list objects in the order of their names")
 		}
 	}
@@ -238,15 +245,15 @@ func (p *probe) unfit(lack error, does string) error {
 	return &Error{Kind: ErrPermanent, Op: "probe", Key: p.prefix, Err: lack, Hint: hint}
 }
 
-// cleanUp deletes the scratch objects. One that is left does no harm, so nothing depends on it.
-func (p *probe) cleanUp() {
+// cleanUp deletes the first n scratch objects. One that is left does no harm, so nothing depends on it.
+func (p *probe) cleanUp(n int) {
 	if !p.created.Load() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(p.ctx), cleanUpTimeout)
 	defer cancel()
 	var wg sync.WaitGroup
-	for i := range names {
+	for i := range n {
 		wg.Go(func() {
 			_, _ = again(ctx, func() (struct{}, error) { return struct{}{}, p.s.Delete(ctx, p.key(i), Always()) })
 		})
@@ -254,11 +261,13 @@ func (p *probe) cleanUp() {
 	wg.Wait()
 }
 
-// again sends a request until the store doesn't say any more that it can't take it now.
+// again repeats a request while the store is unavailable or the outcome is unknown. A write that took
+// effect the first time is refused the second time, which the probe allows for.
 func again[T any](ctx context.Context, request func() (T, error)) (T, error) {
 	for began, n := time.Now(), 1; ; n++ {
 		v, err := request()
-		if !Retryable(err) || time.Since(began) > patience || pause.Before(ctx, min(n, 4)) != nil {
+		transient := Retryable(err) || errors.Is(err, ErrUnknownOutcome)
+		if !transient || time.Since(began) > patience || pause.Before(ctx, min(n, 4)) != nil {
 			return v, err
 		}
 	}
@@ -267,7 +276,7 @@ func again[T any](ctx context.Context, request func() (T, error)) (T, error) {
 // Writable fails unless an object can be created now. It is a look, where Probe is a proof.
 func Writable(ctx context.Context, s Store) error {
 	p := &probe{ctx: ctx, s: s, prefix: "probe/" + rand.Text() + "-"}
-	defer p.cleanUp()
+	defer p.cleanUp(1)
 	_, err := s.Put(ctx, p.key(0), content("write", 0), IfAbsent())
 	p.created.Store(err == nil || errors.Is(err, ErrUnknownOutcome))
 	return err

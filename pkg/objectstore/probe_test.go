@@ -85,9 +85,9 @@ func TestProbeFindsOut(t *testing.T) {
 // checksThenWrites is a store that looks at the condition, and writes a moment later.
 func checksThenWrites() fault.Fault {
 	var looked sync.WaitGroup
-	looked.Add(8)
+	looked.Add(2)
 	return func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
-		if r.Op != "put" || !strings.HasSuffix(r.Key, "-0") || !r.Cond.IsAbsent() {
+		if r.Op != "put" || !strings.HasSuffix(r.Key, "-00") || !r.Cond.IsAbsent() {
 			return next(ctx, r)
 		}
 		looked.Done()
@@ -154,7 +154,7 @@ func TestProbePatience(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				mem := memstore.New(nil)
 				err := objectstore.Probe(t.Context(), fault.New(mem, fault.Nth(all, nth, 1, fault.Fail(kind))))
-				if deletes := 3; nth > requests-deletes {
+				if deletes := 16; nth > requests-deletes {
 					want = nil // one that is left does no harm
 				} else if kind == objectstore.ErrUnavailable {
 					empty(t, mem)
@@ -243,5 +243,40 @@ func TestWritable(t *testing.T) {
 	full := fault.New(mem, fault.If(fault.Puts(""), fault.Fail(objectstore.ErrPermanent)))
 	if err := objectstore.Writable(t.Context(), full); !errors.Is(err, objectstore.ErrPermanent) {
 		t.Fatal(err)
+	}
+}
+
+// TestProbeContendedLocks: a store where a writer sleeps for each writer ahead of it, as in SeaweedFS,
+// costs one such sleep.
+func TestProbeContendedLocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var mu sync.Mutex
+		ahead := map[string]time.Duration{}
+		s := fault.New(memstore.New(nil), fault.If(fault.Puts(""), fault.Hook(func(r *fault.Request) {
+			mu.Lock()
+			wait := ahead[r.Key+r.Cond.String()]
+			ahead[r.Key+r.Cond.String()] += 2 * time.Second
+			mu.Unlock()
+			time.Sleep(wait)
+		})))
+		began := time.Now()
+		if err := objectstore.Probe(t.Context(), s); err != nil || time.Since(began) > 2*time.Second {
+			t.Errorf("after %v: %v", time.Since(began), err)
+		}
+	})
+}
+
+// TestProbeLostAnswer: whichever write stays without an answer, the probe passes.
+func TestProbeLostAnswer(t *testing.T) {
+	for nth := 1; nth <= 40; nth++ {
+		synctest.Test(t, func(t *testing.T) {
+			lose := func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
+				_, _ = next(ctx, r)
+				return fault.Fail(objectstore.ErrUnknownOutcome)(ctx, r, next)
+			}
+			if err := objectstore.Probe(t.Context(), fault.New(memstore.New(nil), fault.Nth(fault.Puts(""), nth, 1, lose))); err != nil {
+				t.Errorf("write %d: %v", nth, err)
+			}
+		})
 	}
 }

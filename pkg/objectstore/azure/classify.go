@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
@@ -27,6 +28,10 @@ type request struct {
 func (s *Store) failed(a *attempt.Attempt, r request, err error) error {
 	e := &objectstore.Error{Kind: a.Unanswered(r.write), Op: r.op, Key: r.key, Err: a.Explain(err)}
 	p := attempt.Report{Service: "Azure Blob Storage", Bucket: s.cfg.Container, Endpoint: s.cfg.Endpoint, Op: r.op, Object: s.cfg.Container + "/" + s.prefix + r.key}
+	if errors.Is(err, errNoCredentials) {
+		e.Kind, e.Hint = objectstore.ErrPermanent, errNoCredentials.Error()
+		return e
+	}
 	if answer, ok := errors.AsType[*azcore.ResponseError](err); ok {
 		e.Kind, e.Err = kindOf(r, answer.StatusCode, bloberror.Code(answer.ErrorCode)), marked(answer.StatusCode, e.Err)
 		p = report(p, r, answer)
@@ -92,6 +97,28 @@ func marked(status int, err error) error {
 
 const credentials = "AZURE_STORAGE_SAS_TOKEN, AZURE_STORAGE_KEY, or the identity of this machine or pod"
 
+// forbidden has the next step for each 403 that no role assignment can cure.
+var forbidden = map[bloberror.Code]string{
+	bloberror.AuthorizationFailure: "the account's firewall or network rules shut this machine out: " +
+		"allow its address or subnet, or use a private endpoint",
+	"KeyBasedAuthenticationNotPermitted": "the account has shared key access switched off: " +
+		"unset AZURE_STORAGE_KEY and AZURE_STORAGE_SAS_TOKEN, and give the machine or pod an identity",
+	bloberror.AccountIsDisabled: "the storage account is disabled: check its subscription and billing",
+	bloberror.InsufficientAccountPermissions: "the account is disabled or read-only: " +
+		"check its subscription, and that storage.endpoint is not its secondary",
+	bloberror.AuthorizationSourceIPMismatch:     "the shared access signature is for other IP addresses: make one that includes this machine's",
+	bloberror.AuthorizationProtocolMismatch:     "the shared access signature is for https only: write storage.endpoint with https",
+	bloberror.AuthorizationServiceMismatch:      "the shared access signature is for another service: make one for blobs",
+	bloberror.AuthorizationResourceTypeMismatch: "the shared access signature is for other resource types: make one for containers and objects",
+	"KeyVaultEncryptionKeyNotFound":             "the account's encryption key is disabled or deleted: restore it in Key Vault",
+	"KeyVaultAccessTokenCannotBeAcquired":       "the account can't reach its encryption key: check the account's identity in Key Vault",
+	"RequestForbiddenByContainerEncryptionPolicy": "the container allows only its own encryption scope: " +
+		"name that in storage.kms_key_id, or leave the setting out",
+}
+
+// permissionCodes are those of a 403 that a role, or a signature with more permissions, cures. A proxy's has no code.
+var permissionCodes = []bloberror.Code{bloberror.AuthorizationPermissionMismatch, bloberror.UnauthorizedBlobOverwrite, ""}
+
 // report recognises what an answer says.
 func report(p attempt.Report, r request, answer *azcore.ResponseError) attempt.Report {
 	switch code := bloberror.Code(answer.ErrorCode); {
@@ -101,7 +128,9 @@ func report(p attempt.Report, r request, answer *azcore.ResponseError) attempt.R
 		p.Cause = attempt.Retention
 	case answer.StatusCode == http.StatusUnauthorized, code == bloberror.AuthenticationFailed:
 		p.Cause, p.Credentials = attempt.WrongCredentials, credentials+", and this machine's clock"
-	case answer.StatusCode == http.StatusForbidden:
+	case forbidden[code] != "":
+		p.Cause, p.Said, p.Advice = attempt.Forbidden, answer.ErrorCode, forbidden[code]
+	case answer.StatusCode == http.StatusForbidden && slices.Contains(permissionCodes, code):
 		p.Cause, p.Permission = attempt.MissingPermission, permission(r)
 	case answer.StatusCode == http.StatusTooManyRequests, code == bloberror.ServerBusy:
 		p.Cause = attempt.Throttled

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"strconv"
 	"strings"
 	"time"
@@ -128,34 +129,62 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 	if startAfter != "" {
 		in.StartFrom = ptr(s.prefix + startAfter)
 	}
-	a := attempt.Begin(ctx, s.readTimeout())
-	defer a.Close()
 	var page objectstore.Page
-	for pager := s.reads.NewListBlobsFlatPager(in); pager.More(); {
-		out, err := pager.NextPage(a.Context())
+	for item, err := range s.blobs(ctx, prefix, in) {
 		if err != nil {
-			return objectstore.Page{}, s.failed(a, request{op: "list", key: prefix}, err)
+			return objectstore.Page{}, err
 		}
-		for _, item := range out.Segment.BlobItems {
-			if item.Name == nil || item.Properties == nil {
-				continue
-			}
-			key := strings.TrimPrefix(*item.Name, s.prefix)
-			if key <= startAfter || objectstore.ValidateKey(key) != nil {
-				continue
-			}
-			if len(page.Objects) == limit {
-				page.More = true
-				return page, nil
-			}
-			size, err := sizeOf(nil, item.Properties.ContentLength)
-			if err != nil {
-				return objectstore.Page{}, objectstore.Errorf(objectstore.ErrUnavailable, "list", prefix, "%s: %w", key, err)
-			}
-			page.Objects = append(page.Objects, infoOf(key, size, item.Properties.ETag, item.Properties.LastModified))
+		key := strings.TrimPrefix(*item.Name, s.prefix)
+		if key <= startAfter || objectstore.ValidateKey(key) != nil {
+			continue
 		}
+		if len(page.Objects) == limit {
+			page.More = true
+			break
+		}
+		size, err := sizeOf(nil, item.Properties.ContentLength)
+		if err != nil {
+			return objectstore.Page{}, objectstore.Errorf(objectstore.ErrUnavailable, "list", prefix, "%s: %w", key, err)
+		}
+		page.Objects = append(page.Objects, infoOf(key, size, item.Properties.ETag, item.Properties.LastModified))
 	}
 	return page, nil
 }
 
+// blobs iterates over a listing, with a timeout for each page. It skips the directories that an account
+// with a hierarchical namespace lists among its blobs.
+func (s *Store) blobs(ctx context.Context, prefix string, in *container.ListBlobsFlatOptions) iter.Seq2[*container.BlobItem, error] {
+	return func(yield func(*container.BlobItem, error) bool) {
+		a := attempt.Begin(ctx, s.readTimeout())
+		defer a.Close()
+		for pager := s.reads.NewListBlobsFlatPager(in); pager.More(); a.Renew() {
+			out, err := pager.NextPage(a.Context())
+			if err != nil {
+				yield(nil, s.failed(a, request{op: "list", key: prefix}, err))
+				return
+			}
+			if out.Segment == nil {
+				yield(nil, objectstore.Errorf(objectstore.ErrPermanent, "list", prefix, "the answer is no listing: check storage.endpoint"))
+				return
+			}
+			for _, item := range out.Segment.BlobItems {
+				if item.Name == nil || item.Properties == nil || value(item.Properties.ResourceType) == "directory" {
+					continue
+				}
+				if !yield(item, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
 func ptr[T any](v T) *T { return &v }
+
+// value returns *p, or the zero value for a field that an answer left out.
+func value[T any](p *T) (v T) {
+	if p != nil {
+		v = *p
+	}
+	return v
+}

@@ -10,14 +10,14 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"regexp"
 	"strings"
 	"time"
 
-	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
-	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
-	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blob"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
+	"github.com/netsy-io/netsy/internal/redact"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -30,7 +30,7 @@ type Config struct {
 	// empty: that of the account in AZURE_STORAGE_ACCOUNT.
 	Endpoint string
 
-	// Tier is the access tier of new objects (Hot, Cool, Cold); empty for the account's default.
+	// Tier is the access tier of new objects (Hot, Cool, Cold), in any case; empty for the account's default.
 	Tier string
 	// EncryptionScope names the encryption scope of new objects; empty: as the container says.
 	EncryptionScope string
@@ -59,11 +59,13 @@ const (
 	readAttempts    = 3
 )
 
+var accountForm = regexp.MustCompile(`^[A-Za-z0-9]{3,24}$`)
+
 // Open makes a Store. It doesn't talk to the container: objectstore.Probe does.
 func Open(cfg Config) (*Store, error) {
 	s, err := open(cfg)
 	if err != nil {
-		return nil, &objectstore.Error{Kind: objectstore.ErrPermanent, Op: "open", Key: cfg.Container, Err: err}
+		return nil, &objectstore.Error{Kind: objectstore.ErrPermanent, Op: "open", Key: cfg.Container, Err: err, Hint: err.Error()}
 	}
 	return s, nil
 }
@@ -82,10 +84,16 @@ func open(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	if cfg.Tier, err = accessTier(cfg.Tier); err != nil {
+		return nil, err
+	}
 	account := os.Getenv("AZURE_STORAGE_ACCOUNT")
 	if cfg.Endpoint == "" {
 		if account == "" {
 			return nil, errors.New("no storage account is given: set storage.endpoint to https://ACCOUNT.blob.core.windows.net, or AZURE_STORAGE_ACCOUNT")
+		}
+		if !accountForm.MatchString(account) { // not quoted: it may be a key or a connection string
+			return nil, errors.New("AZURE_STORAGE_ACCOUNT must be the name of a storage account: 3 to 24 letters and digits")
 		}
 		cfg.Endpoint = "https://" + account + ".blob.core.windows.net"
 	}
@@ -100,11 +108,14 @@ func open(cfg Config) (*Store, error) {
 		account = accountOf(u)
 	}
 	s := &Store{cfg: cfg, prefix: prefix}
-	connect := clientFor(u.JoinPath(cfg.Container).String(), account)
-	if s.reads, err = connect(readAttempts - 1); err != nil {
+	connect, err := connector(u.JoinPath(cfg.Container), account)
+	if err != nil {
 		return nil, err
 	}
-	s.writes, err = connect(-1)
+	if s.reads, err = connect(clientOptions(readAttempts - 1)); err != nil {
+		return nil, err
+	}
+	s.writes, err = connect(clientOptions(-1))
 	return s, err
 }
 
@@ -118,36 +129,20 @@ func accountOf(u *url.URL) string {
 	return account
 }
 
-// clientFor returns what makes a client with a number of retries (-1: none), by the credentials in the environment: a shared
-// access signature, the account's key, or one of Microsoft Entra ID's ways (workload identity, managed identity, a client secret).
-func clientFor(containerURL, account string) func(retries int32) (*container.Client, error) {
-	options := func(retries int32) *container.ClientOptions {
-		return &container.ClientOptions{ClientOptions: azcore.ClientOptions{Retry: policy.RetryOptions{MaxRetries: retries, RetryDelay: 100 * time.Millisecond}}}
+// accessTier returns Azure's spelling of a tier that is given in any case. It leaves unknown names for
+// Azure to judge.
+func accessTier(name string) (string, error) {
+	if strings.EqualFold(name, string(blob.AccessTierArchive)) {
+		return "", errors.New("blobs in the archive tier can't be read at once: use Hot, Cool or Cold")
 	}
-	if token := os.Getenv("AZURE_STORAGE_SAS_TOKEN"); token != "" {
-		signed := containerURL + "?" + strings.TrimPrefix(token, "?")
-		return func(retries int32) (*container.Client, error) {
-			return container.NewClientWithNoCredential(signed, options(retries))
+	for _, tier := range blob.PossibleAccessTierValues() {
+		if strings.EqualFold(name, string(tier)) {
+			return string(tier), nil
 		}
 	}
-	if key := os.Getenv("AZURE_STORAGE_KEY"); key != "" {
-		return func(retries int32) (*container.Client, error) {
-			cred, err := container.NewSharedKeyCredential(account, key)
-			if err != nil {
-				return nil, fmt.Errorf("AZURE_STORAGE_KEY: %w", err)
-			}
-			return container.NewClientWithSharedKeyCredential(containerURL, cred, options(retries))
-		}
-	}
-	cred, err := azidentity.NewDefaultAzureCredential(nil)
-	return func(retries int32) (*container.Client, error) {
-		if err != nil {
-			return nil, err
-		}
-		return container.NewClient(containerURL, cred, options(retries))
-	}
+	return name, nil
 }
 
 func (s *Store) String() string {
-	return fmt.Sprintf("azure://%s/%s at %s", s.cfg.Container, s.prefix, s.cfg.Endpoint)
+	return fmt.Sprintf("azure://%s/%s at %s", s.cfg.Container, s.prefix, redact.Text(s.cfg.Endpoint))
 }

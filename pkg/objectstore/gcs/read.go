@@ -139,6 +139,7 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 	it := s.objects(a.Context(), prefix, startAfter, limit+2)
 	var page objectstore.Page
 	for {
+		a.Renew()
 		attrs, err := it.Next()
 		if errors.Is(err, iterator.Done) {
 			s.seen.Store(true)

@@ -15,16 +15,17 @@ var _ objectstore.Retainer = (*Store)(nil)
 
 // Retained lists old versions, and what is soft-deleted.
 func (s *Store) Retained(ctx context.Context, fn func(how string, o objectstore.Info)) error {
+	a := attempt.Begin(ctx, s.readTimeout())
+	defer a.Close()
 	for how, q := range map[string]*storage.Query{"old versions": {Versions: true}, "soft-deleted": {SoftDeleted: true}} {
 		q.Prefix, q.Projection = s.prefix, storage.ProjectionNoACL
-		for it := s.bucket.Retryer(retryReads...).Objects(ctx, q); ; {
+		for it := s.bucket.Retryer(retryReads...).Objects(a.Context(), q); ; {
+			a.Renew()
 			attrs, err := it.Next()
 			if errors.Is(err, iterator.Done) {
 				break
 			}
 			if err != nil {
-				a := attempt.Begin(ctx, s.readTimeout())
-				defer a.Close()
 				return s.failed(a, request{op: "list", list: true}, err)
 			}
 			if q.SoftDeleted || !attrs.Deleted.IsZero() {

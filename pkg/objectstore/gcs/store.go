@@ -19,6 +19,7 @@ import (
 	"google.golang.org/api/googleapi"
 	"google.golang.org/api/option"
 
+	"github.com/netsy-io/netsy/internal/redact"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -108,7 +109,7 @@ func validate(cfg *Config) (prefix string, options []option.ClientOption, err er
 
 func (s *Store) String() string {
 	if s.cfg.Endpoint != "" {
-		return fmt.Sprintf("gs://%s/%s at %s", s.cfg.Bucket, s.prefix, s.cfg.Endpoint)
+		return fmt.Sprintf("gs://%s/%s at %s", s.cfg.Bucket, s.prefix, redact.Text(s.cfg.Endpoint))
 	}
 	return fmt.Sprintf("gs://%s/%s", s.cfg.Bucket, s.prefix)
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -77,7 +78,7 @@ func Open(ctx context.Context, cfg Config) (objectstore.Store, error) {
 		}))
 	case ProviderAzure:
 		class := cfg.Class
-		if class == "STANDARD" { // the name that S3 and GCS have for their default
+		if strings.EqualFold(class, "STANDARD") { // the name that S3 and GCS have for their default
 			class = ""
 		}
 		return orNil(azure.Open(azure.Config{
@@ -138,6 +139,8 @@ func (cfg Config) Contradictions() []Contradiction {
 		"is given but storage.encryption is %q: set that to \"kms\", or leave the key out", cmp.Or(cfg.Encryption, EncryptionProviderManaged))
 	add(!isFile && !isS3 && kms && cfg.KMSKeyID == "", "storage.kms_key_id", []string{provider, encryption},
 		"must name the key for encryption \"kms\" with provider %q", cfg.Provider)
+	add(cfg.Provider == ProviderAzure && strings.EqualFold(cfg.Class, "archive"), "storage.class", []string{provider},
+		"must be a tier whose blobs can be read at once: Hot, Cool or Cold (archived blobs must be restored first)")
 	add(isFile && cfg.Endpoint != "", "storage.endpoint", []string{provider}, "has no meaning for provider %q: leave it out", cfg.Provider)
 	add(!isS3 && cfg.Region != "", "storage.region", []string{provider}, "has no meaning for provider %q: leave it out", cfg.Provider)
 	add(!isS3 && cfg.PathStyle, "storage.path_style", []string{provider}, "has no meaning for provider %q: leave it out", cfg.Provider)

@@ -5,6 +5,7 @@ package retry
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -54,7 +55,7 @@ func Prove(ctx context.Context, s objectstore.Store, log hclog.Logger) error {
 		}
 	}()
 	for wait := time.Second; ; wait = min(2*wait, longestWait) {
-		err := objectstore.Probe(ctx, watched)
+		err := Probe(ctx, watched, log)
 		if !objectstore.Retryable(err) && !errors.Is(err, objectstore.ErrUnknownOutcome) || ctx.Err() != nil {
 			return err
 		}
@@ -64,6 +65,24 @@ func Prove(ctx context.Context, s objectstore.Store, log hclog.Logger) error {
 		}
 	}
 }
+
+// Probe is objectstore.Probe that logs every few seconds while the store keeps it waiting.
+func Probe(ctx context.Context, s objectstore.Store, log hclog.Logger) error {
+	waiting, done := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer done()
+	wg.Go(func() {
+		for began := time.Now(); sleep.For(waiting, progressInterval) == nil; {
+			log.Info("still testing object storage", "event", logevent.StorageAwaited, "store", s.String(),
+				"waited", time.Since(began).Round(time.Second))
+		}
+	})
+	return objectstore.Probe(ctx, s)
+}
+
+// progressInterval is longer than the probe of a healthy store takes.
+const progressInterval = 3 * time.Second
 
 // deletes remembers that a delete was refused for good, which ends no proof.
 type deletes struct {

@@ -127,3 +127,16 @@ func TestProveWithoutDeletes(t *testing.T) {
 		t.Errorf("%v\n%s", err, log.String())
 	}
 }
+
+func TestProveSaysThatItWaits(t *testing.T) {
+	for delay, lines := range map[time.Duration]int{0: 0, 10 * time.Second: 6} {
+		synctest.Test(t, func(t *testing.T) {
+			var log bytes.Buffer
+			s := fault.New(memstore.New(nil), fault.If(fault.Ops("", "list"), fault.Hook(func(*fault.Request) { time.Sleep(delay) })))
+			err := Prove(t.Context(), s, hclog.New(&hclog.LoggerOptions{Output: &log}))
+			if err != nil || strings.Count(log.String(), "event=storage_awaited") != lines {
+				t.Errorf("listings of %v: %v\n%s", delay, err, log.String())
+			}
+		})
+	}
+}

@@ -97,6 +97,9 @@ var codes = map[string]meaning{
 	"InvalidToken":                {nil, attempt.WrongCredentials},
 	"UnrecognizedClientException": {nil, attempt.WrongCredentials},
 
+	"AccountProblem": {nil, attempt.Forbidden}, "AllAccessDisabled": {nil, attempt.Forbidden}, "NotSignedUp": {nil, attempt.Forbidden},
+	"UserSuspended": {nil, attempt.Forbidden}, // Ceph
+
 	"QuotaExceeded":                  {objectstore.ErrPermanent, attempt.QuotaUsedUp}, // Ceph
 	"XMinioAdminBucketQuotaExceeded": {objectstore.ErrPermanent, attempt.QuotaUsedUp},
 	"XMinioStorageFull":              {nil, attempt.DiskFull},

@@ -108,19 +108,19 @@ func (u *upload) complete(ctx context.Context, size int64) (objectstore.Version,
 	if u.cond.IsAbsent() {
 		in.IfNoneMatch = aws.String("*")
 	}
-	if v, ok := u.cond.Match(); ok {
-		in.IfMatch = aws.String(string(v))
-	}
-	a := attempt.Begin(ctx, attempt.Timeout(u.store.cfg.Timeout, size))
-	defer a.Close()
-	out, err := u.store.client.CompleteMultipartUpload(a.Context(), in, once)
-	if err != nil {
-		return "", u.store.failed(a, request{op: "put", key: u.key, write: true, cond: u.cond}, err)
-	}
-	if aws.ToString(out.ETag) == "" {
-		return "", &objectstore.Error{Kind: objectstore.ErrUnknownOutcome, Op: "put", Key: u.key, Err: errors.New("the answer has no ETag")}
-	}
-	return objectstore.Version(*out.ETag), nil
+	var version objectstore.Version
+	_, err := u.store.withIfMatch(ctx, u.key, u.cond, func(ifMatch *string) error {
+		in.IfMatch = ifMatch
+		a := attempt.Begin(ctx, attempt.Timeout(u.store.cfg.Timeout, size))
+		defer a.Close()
+		out, err := u.store.client.CompleteMultipartUpload(a.Context(), in, once)
+		if err != nil {
+			return u.store.failed(a, request{op: "put", key: u.key, write: true, cond: u.cond}, err)
+		}
+		version, err = written(u.key, out.ETag)
+		return err
+	})
+	return version, err
 }
 
 // abort frees the parts of an upload that failed with err, also when ctx has ended. Where

@@ -115,7 +115,7 @@ func (s *Store) Stat(ctx context.Context, key string) (objectstore.Info, error) 
 }
 
 // List returns one page. Objects whose names aren't keys (a console's "folders")
-// are passed over.
+// are passed over. So is startAfter itself, which SeaweedFS lists in buckets with versioning.
 func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) (objectstore.Page, error) {
 	limit, err := objectstore.CheckList(ctx, prefix, startAfter, limit)
 	if err != nil {
@@ -128,6 +128,7 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 	}
 	if startAfter != "" {
 		in.StartAfter = s.key(startAfter)
+		in.MaxKeys = aws.Int32(int32(min(limit+1, objectstore.MaxPage))) // one may be startAfter
 	}
 	for {
 		out, err := s.listOnce(ctx, prefix, in)
@@ -137,8 +138,12 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 		page := objectstore.Page{More: aws.ToBool(out.IsTruncated)}
 		for _, o := range out.Contents {
 			key := strings.TrimPrefix(aws.ToString(o.Key), s.prefix)
-			if objectstore.ValidateKey(key) != nil {
+			if key == startAfter || objectstore.ValidateKey(key) != nil {
 				continue
+			}
+			if len(page.Objects) == limit {
+				page.More = true
+				break
 			}
 			page.Objects = append(page.Objects, objectstore.Info{Key: key, Size: aws.ToInt64(o.Size), Version: objectstore.Version(aws.ToString(o.ETag)), Modified: aws.ToTime(o.LastModified)})
 		}

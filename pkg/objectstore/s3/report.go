@@ -42,6 +42,8 @@ func (s *Store) report(r request, ans answer, err error) attempt.Report {
 		if action := kmsAction.FindString(said(ans, err)); action != "" { // then the bucket's permissions are there
 			p.Permission = action + " of the bucket's KMS key"
 		}
+	case attempt.Forbidden:
+		p.Said, p.Advice = said(ans, err), "ask the provider about the account"
 	case attempt.Throttled:
 		p.Advice = "if it goes on and the bucket keeps versions, let a lifecycle rule remove old ones (docs/buckets.md)"
 	case attempt.WrongClock:

@@ -4,7 +4,7 @@
 //
 // Writes are sent once. The SDK's retries would hide which attempt an answer is
 // for; only with one attempt is it known whether a failed write may have happened.
-// Reads are retried by the SDK.
+// Reads are retried by the SDK. (etag.go has the one exception: a write that was refused.)
 package s3
 
 import (
@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -25,6 +26,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"github.com/netsy-io/netsy/internal/redact"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -63,8 +65,9 @@ type Store struct {
 	cfg         Config
 	prefix      string
 	client      *s3.Client
-	credentials string // where they come from, for people
-	renewed     bool   // the credentials are, by themselves
+	credentials string       // where they come from, for people
+	renewed     bool         // the credentials are, by themselves
+	etags       atomic.Int32 // the etagForm that the server takes in If-Match
 }
 
 var _ objectstore.Store = (*Store)(nil)
@@ -206,7 +209,7 @@ func accessPointRegion(bucket string) (string, error) {
 
 func (s *Store) String() string {
 	if s.cfg.Endpoint != "" {
-		return fmt.Sprintf("s3://%s/%s at %s", s.cfg.Bucket, s.prefix, s.cfg.Endpoint)
+		return fmt.Sprintf("s3://%s/%s at %s", s.cfg.Bucket, s.prefix, redact.Text(s.cfg.Endpoint))
 	}
 	return fmt.Sprintf("s3://%s/%s", s.cfg.Bucket, s.prefix)
 }

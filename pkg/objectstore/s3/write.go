@@ -45,21 +45,38 @@ func (s *Store) put(ctx context.Context, key string, body io.ReadSeeker, size in
 	if err := objectstore.CheckPut(ctx, key, cond); err != nil {
 		return "", err
 	}
-	in := s.putInput(key, body, size, cond)
-	var err error
-	if in.ContentMD5, err = contentMD5(body); err != nil {
+	sum, err := contentMD5(body)
+	if err != nil {
 		return "", &objectstore.Error{Kind: objectstore.ErrPermanent, Op: "put", Key: key, Err: err}
 	}
-	a := attempt.Begin(ctx, attempt.Timeout(s.cfg.Timeout, size))
-	defer a.Close()
-	out, err := s.client.PutObject(a.Context(), in, append(opts, once)...)
-	if err != nil {
-		return "", s.failed(a, request{op: "put", key: key, write: true, cond: cond}, err)
+	var version objectstore.Version
+	form, err := s.withIfMatch(ctx, key, cond, func(ifMatch *string) error {
+		if _, err := body.Seek(0, io.SeekStart); err != nil {
+			return objectstore.Errorf(objectstore.ErrPermanent, "put", key, "rewinding the body: %w", err)
+		}
+		in := s.putInput(key, body, size, cond)
+		in.ContentMD5, in.IfMatch = sum, ifMatch
+		a := attempt.Begin(ctx, attempt.Timeout(s.cfg.Timeout, size))
+		defer a.Close()
+		out, err := s.client.PutObject(a.Context(), in, append(opts, once)...)
+		if err != nil {
+			return s.failed(a, request{op: "put", key: key, write: true, cond: cond}, err)
+		}
+		version, err = written(key, out.ETag)
+		return err
+	})
+	if err == nil {
+		// Only a put shows which form works: some servers ignore If-Match on other requests.
+		s.etags.CompareAndSwap(int32(etagUnknown), int32(form))
 	}
-	if aws.ToString(out.ETag) == "" {
-		return "", &objectstore.Error{Kind: objectstore.ErrUnknownOutcome, Op: "put", Key: key, Err: errors.New("the answer has no ETag")}
+	return version, err
+}
+
+func written(key string, etag *string) (objectstore.Version, error) {
+	if aws.ToString(etag) == "" {
+		return "", objectstore.Errorf(objectstore.ErrUnknownOutcome, "put", key, "the answer has no ETag")
 	}
-	return objectstore.Version(*out.ETag), nil
+	return objectstore.Version(*etag), nil
 }
 
 func (s *Store) putInput(key string, body io.Reader, size int64, cond objectstore.Condition) *s3.PutObjectInput {
@@ -78,9 +95,6 @@ func (s *Store) putInput(key string, body io.Reader, size int64, cond objectstor
 	}
 	if cond.IsAbsent() {
 		in.IfNoneMatch = aws.String("*")
-	}
-	if v, ok := cond.Match(); ok {
-		in.IfMatch = aws.String(string(v))
 	}
 	return in
 }
@@ -105,20 +119,20 @@ func (s *Store) Delete(ctx context.Context, key string, cond objectstore.Conditi
 	if err := objectstore.CheckDelete(ctx, key, cond); err != nil {
 		return err
 	}
-	in := &s3.DeleteObjectInput{Bucket: &s.cfg.Bucket, Key: s.key(key)}
-	if v, ok := cond.Match(); ok {
-		in.IfMatch = aws.String(string(v))
+	if _, ok := cond.Match(); ok {
 		if err := s.mustExist(ctx, key); err != nil {
 			return err
 		}
 	}
-	a := attempt.Begin(ctx, s.cfg.Timeout)
-	defer a.Close()
-	_, err := s.client.DeleteObject(a.Context(), in, once)
-	if err == nil {
+	_, err := s.withIfMatch(ctx, key, cond, func(ifMatch *string) error {
+		a := attempt.Begin(ctx, s.cfg.Timeout)
+		defer a.Close()
+		in := &s3.DeleteObjectInput{Bucket: &s.cfg.Bucket, Key: s.key(key), IfMatch: ifMatch}
+		if _, err := s.client.DeleteObject(a.Context(), in, once); err != nil {
+			return s.failed(a, request{op: "delete", key: key, write: true, cond: cond}, err)
+		}
 		return nil
-	}
-	err = s.failed(a, request{op: "delete", key: key, write: true, cond: cond}, err)
+	})
 	if errors.Is(err, objectstore.ErrNotFound) {
 		return nil // Always: some servers say so where S3 says 204
 	}

@@ -12,13 +12,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-const racers = 8
-
 // race runs fn in several goroutines that start together.
-func race(fn func(i int)) {
+func (s *suite) race(fn func(i int)) {
 	start := make(chan struct{})
 	var wg sync.WaitGroup
-	for i := range racers {
+	for i := range s.o.Racers {
 		wg.Go(func() {
 			<-start
 			fn(i)
@@ -44,8 +42,8 @@ func testRaceStream(s *suite) {
 func (s *suite) raceForSlot(put func(key string, body []byte) (objectstore.Version, error)) {
 	for round := range s.o.Rounds {
 		key := fmt.Sprintf("chunks/%019d.netsy", round)
-		versions, errs := make([]objectstore.Version, racers), make([]error, racers)
-		race(func(i int) {
+		versions, errs := make([]objectstore.Version, s.o.Racers), make([]error, s.o.Racers)
+		s.race(func(i int) {
 			versions[i], errs[i] = retried(func() (objectstore.Version, error) { return put(key, []byte(body(round, i))) })
 		})
 		winner := -1
@@ -86,7 +84,7 @@ func testRaceCounter(s *suite) {
 	each := max(1, s.o.Rounds/5)
 	s.put("counter", "0", objectstore.IfAbsent())
 	var lost atomic.Int64
-	race(func(int) {
+	s.race(func(int) {
 		for done := 0; done < each; {
 			b, info, err := objectstore.ReadAll(s.ctx, s.store, "counter", 100)
 			if err != nil {
@@ -110,8 +108,8 @@ func testRaceCounter(s *suite) {
 			}
 		}
 	})
-	if got, _ := s.get("counter"); got != strconv.Itoa(racers*each) {
-		s.Fatalf("the counter is %s after %d increments (%d attempts were refused)", got, racers*each, lost.Load())
+	if got, _ := s.get("counter"); got != strconv.Itoa(s.o.Racers*each) {
+		s.Fatalf("the counter is %s after %d increments (%d attempts were refused)", got, s.o.Racers*each, lost.Load())
 	}
 }
 
@@ -124,8 +122,8 @@ func testRaceDelete(s *suite) {
 	for round := range s.o.Rounds {
 		key := fmt.Sprintf("k%d", round)
 		v := s.put(key, "contended", objectstore.IfAbsent())
-		errs := make([]error, racers)
-		race(func(i int) {
+		errs := make([]error, s.o.Racers)
+		s.race(func(i int) {
 			_, errs[i] = retried(func() (objectstore.Version, error) {
 				if i%2 == 0 {
 					return "", s.store.Delete(s.ctx, key, objectstore.IfMatch(v))

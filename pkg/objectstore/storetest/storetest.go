@@ -22,6 +22,8 @@ type Options struct {
 	RacingDeletesWin bool
 	// DeletesAlways: a deletion takes no notice of its condition (MinIO, Cloudflare R2).
 	DeletesAlways bool
+	// Racers is how many writers take part in each race; default 8.
+	Racers int
 	// Rounds of each race; default 50.
 	Rounds int
 	// Many is how many objects the paging test writes; default 1,100, beyond one page.
@@ -37,6 +39,7 @@ func Run(t *testing.T, newStore func(t *testing.T) objectstore.Store) {
 
 // RunWith is Run with options.
 func RunWith(t *testing.T, o Options, newStore func(t *testing.T) objectstore.Store) {
+	o.Racers = defaultTo(o.Racers, 8)
 	o.Rounds = defaultTo(o.Rounds, 50)
 	o.Many = defaultTo(o.Many, 1100)
 	o.Big = defaultTo(o.Big, 8<<20)

@@ -49,6 +49,9 @@ func Begin(ctx context.Context, timeout time.Duration) *Attempt {
 // Context is the request's.
 func (a *Attempt) Context() context.Context { return a.ctx }
 
+// Renew starts the clock again. A listing calls it as it advances, so that the timeout applies to each page.
+func (a *Attempt) Renew() { a.timer.Reset(a.timeout) }
+
 // Close ends the request.
 func (a *Attempt) Close() {
 	a.timer.Stop()

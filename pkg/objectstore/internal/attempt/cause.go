@@ -21,6 +21,7 @@ const (
 	WrongCredentials
 	ExpiredCredentials
 	MissingPermission
+	Forbidden // by a setting or the state of the account, whatever the permissions are
 	WrongClock
 	QuotaUsedUp
 	DiskFull
@@ -48,8 +49,8 @@ type Report struct {
 	Permission  string        // MissingPermission: what it takes
 	Ahead       time.Duration // WrongClock: the server's clock against ours; 0: not known
 	Region      string        // WrongRegion: the right one, if the server told
-	Advice      string        // Throttled, UnknownHost: what may help, in this service
-	Said        string        // Other, Unreachable: what the server, or the network, said
+	Advice      string        // Forbidden, Throttled, UnknownHost: what may help, in this service
+	Said        string        // Other, Forbidden, Unreachable: what the server, or the network, said
 }
 
 // String says in one line what is wrong, and then what to do.
@@ -69,6 +70,8 @@ func (r Report) String() string {
 		return "the credentials have expired: renew them and start again, or use a role, whose credentials are renewed by themselves"
 	case MissingPermission:
 		return fmt.Sprintf("the credentials lack a permission: %s of %s takes %s (docs/iam.md)", r.Op, r.Object, r.Permission)
+	case Forbidden:
+		return fmt.Sprintf("%s refuses access (%s): %s", r.Service, r.Said, r.Advice)
 	case WrongClock:
 		return r.clock()
 	case QuotaUsedUp:

@@ -1,0 +1,93 @@
+package azure
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
+	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
+)
+
+var errNoCredentials = errors.New("no Azure credentials: set AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_KEY, " +
+	"or give the machine or pod an identity")
+
+// connector returns a function that makes clients with the credentials in the environment: a shared access
+// signature, the account's key, or Microsoft Entra ID (workload identity, managed identity, a client secret).
+func connector(containerURL *url.URL, account string) (func(*container.ClientOptions) (*container.Client, error), error) {
+	address := containerURL.String()
+	if token := strings.TrimSpace(os.Getenv("AZURE_STORAGE_SAS_TOKEN")); token != "" {
+		if strings.Contains(token, "://") || strings.ContainsAny(token, " \t\r\n") {
+			return nil, errors.New("AZURE_STORAGE_SAS_TOKEN must be the token alone: the part of a signed URL after the question mark")
+		}
+		return func(o *container.ClientOptions) (*container.Client, error) {
+			return container.NewClientWithNoCredential(address+"?"+strings.TrimPrefix(token, "?"), o)
+		}, nil
+	}
+	if key := os.Getenv("AZURE_STORAGE_KEY"); key != "" {
+		cred, err := container.NewSharedKeyCredential(account, key)
+		if err != nil {
+			return nil, fmt.Errorf("AZURE_STORAGE_KEY: %w", err)
+		}
+		return func(o *container.ClientOptions) (*container.Client, error) {
+			return container.NewClientWithSharedKeyCredential(address, cred, o)
+		}, nil
+	}
+	if containerURL.Scheme != "https" {
+		return nil, fmt.Errorf("%w and use an endpoint with https", errNoCredentials)
+	}
+	chain, err := azidentity.NewDefaultAzureCredential(nil)
+	if err != nil {
+		return nil, err
+	}
+	cred := &entraID{chain: chain}
+	return func(o *container.ClientOptions) (*container.Client, error) {
+		return container.NewClient(address, cred, o)
+	}, nil
+}
+
+// entraID tells "there is no identity" from a failure to get a token. The library's error for the former
+// has no exported type.
+type entraID struct {
+	chain azcore.TokenCredential
+	found atomic.Bool // an identity has given a token, so it may again
+}
+
+func (e *entraID) GetToken(ctx context.Context, o policy.TokenRequestOptions) (azcore.AccessToken, error) {
+	token, err := e.chain.GetToken(ctx, o)
+	switch {
+	case err == nil:
+		e.found.Store(true)
+	case !e.found.Load() && ctx.Err() == nil && !errors.As(err, new(*azidentity.AuthenticationFailedError)):
+		err = fmt.Errorf("%w: %w", errNoCredentials, err)
+	}
+	return token, err
+}
+
+// clientOptions returns the options of a client that repeats a request up to retries times; -1 means never.
+func clientOptions(retries int32) *container.ClientOptions {
+	return &container.ClientOptions{ClientOptions: azcore.ClientOptions{
+		Retry:            policy.RetryOptions{MaxRetries: retries, RetryDelay: 100 * time.Millisecond},
+		PerRetryPolicies: []policy.Policy{hideQuery{}},
+	}}
+}
+
+// hideQuery removes the query, which holds the shared access signature, from the URL that net/http
+// puts into the error of a request without an answer.
+type hideQuery struct{}
+
+func (hideQuery) Do(req *policy.Request) (*http.Response, error) {
+	resp, err := req.Next()
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		failed.URL, _, _ = strings.Cut(failed.URL, "?")
+	}
+	return resp, err
+}

@@ -1,0 +1,154 @@
+package azure
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
+
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// transport answers without a network, so that time can be faked.
+type transport http.HandlerFunc
+
+func (f transport) Do(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	f(w, r)
+	resp := w.Result()
+	resp.Request = r
+	return resp, r.Context().Err()
+}
+
+func storeAt(t *testing.T, server transport) *Store {
+	t.Helper()
+	o := clientOptions(-1)
+	o.Transport = server
+	c, err := container.NewClientWithNoCredential("https://account.invalid/b", o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &Store{cfg: Config{Container: "b", Timeout: defaultTimeout}, prefix: "p/", reads: c, writes: c}
+}
+
+func blobXML(name, elements, properties string) string {
+	return fmt.Sprintf("<Blob><Name>p/%s</Name>%s<Properties><Content-Length>3</Content-Length>%s</Properties></Blob>", name, elements, properties)
+}
+
+func writeListing(w io.Writer, next string, blobs ...string) {
+	fmt.Fprintf(w, "<EnumerationResults><Blobs>%s</Blobs><NextMarker>%s</NextMarker></EnumerationResults>", strings.Join(blobs, ""), next)
+}
+
+func TestListSkipsDirectories(t *testing.T) {
+	const file, directory = "<ResourceType>file</ResourceType>", "<ResourceType>directory</ResourceType>"
+	s := storeAt(t, func(w http.ResponseWriter, _ *http.Request) {
+		writeListing(w, "", blobXML("chunks", "", directory), blobXML("chunks/1", "", file), blobXML("probe", "", directory))
+	})
+	page, err := s.List(t.Context(), "", "", 1)
+	if err != nil || len(page.Objects) != 1 || page.Objects[0].Key != "chunks/1" || page.More {
+		t.Errorf("%+v, %v", page, err)
+	}
+}
+
+func TestListHasATimeoutForEachPage(t *testing.T) {
+	for each, want := range map[time.Duration]error{40 * time.Second: nil, 50 * time.Second: objectstore.ErrUnavailable} {
+		synctest.Test(t, func(t *testing.T) {
+			s := storeAt(t, func(w http.ResponseWriter, r *http.Request) {
+				time.Sleep(each)
+				if n, _ := strconv.Atoi(r.URL.Query().Get("marker")); n < 5 {
+					writeListing(w, strconv.Itoa(n+1))
+					return
+				}
+				writeListing(w, "", blobXML("k", "", ""))
+			})
+			if page, err := s.List(t.Context(), "", "", 0); !errors.Is(err, want) || err == nil && len(page.Objects) != 1 {
+				t.Errorf("pages of %v: %+v, %v", each, page, err)
+			}
+		})
+	}
+}
+
+func TestRetained(t *testing.T) {
+	const version = "<VersionId>2026-01-01T00:00:00.0000000Z</VersionId>"
+	for hierarchical, want := range map[bool]string{false: "soft-deleted gone 3;old versions k 3;", true: "soft-deleted gone 3;"} {
+		s := storeAt(t, func(w http.ResponseWriter, r *http.Request) {
+			gone := blobXML("gone", "<Deleted>true</Deleted>", "")
+			switch {
+			case !strings.Contains(r.URL.Query().Get("include"), "versions"):
+				writeListing(w, "", gone, blobXML("k", "", ""))
+			case hierarchical:
+				w.WriteHeader(http.StatusBadRequest)
+			default:
+				writeListing(w, "", gone, blobXML("k", version, ""), blobXML("k", version+"<IsCurrentVersion>true</IsCurrentVersion>", ""), blobXML("l", "", ""))
+			}
+		})
+		got := ""
+		err := s.Retained(t.Context(), func(how string, o objectstore.Info) { got += fmt.Sprint(how, " ", o.Key, " ", o.Size, ";") })
+		if got != want || err != nil {
+			t.Errorf("hierarchical %t: %q, %v", hierarchical, got, err)
+		}
+	}
+}
+
+func TestEach403HasItsCause(t *testing.T) {
+	for code, want := range map[string]string{
+		"AuthorizationFailure": "firewall", "KeyBasedAuthenticationNotPermitted": "shared key access", "AccountIsDisabled": "account is disabled",
+		"AuthorizationSourceIPMismatch": "other IP addresses", "NotYetInvented": "403 NotYetInvented",
+	} {
+		s := storeAt(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("X-Ms-Error-Code", code)
+			w.WriteHeader(http.StatusForbidden)
+		})
+		err := objectstore.Probe(t.Context(), s)
+		if !errors.Is(err, objectstore.ErrPermanent) || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "lack a permission") {
+			t.Errorf("%s: %v", code, err)
+		}
+	}
+}
+
+func TestNoCredentials(t *testing.T) {
+	t.Setenv("AZURE_TOKEN_CREDENTIALS", "EnvironmentCredential") // so that no metadata service is asked
+	for _, name := range []string{"AZURE_TENANT_ID", "AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN"} {
+		t.Setenv(name, "")
+	}
+	for _, endpoint := range []string{"https://127.0.0.1:1/account", "http://127.0.0.1:1/account"} {
+		s, err := Open(Config{Container: "b", Endpoint: endpoint})
+		if err == nil {
+			_, err = s.Stat(t.Context(), "k")
+		}
+		if !errors.Is(err, objectstore.ErrPermanent) || !strings.HasPrefix(err.Error(), "no Azure credentials: set ") {
+			t.Errorf("%s: %v", endpoint, err)
+		}
+	}
+}
+
+// TestSignatureStaysOutOfErrors looks at the library's own error, which callers reach with errors.As.
+func TestSignatureStaysOutOfErrors(t *testing.T) {
+	srv := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer srv.Close()
+	t.Setenv("AZURE_STORAGE_SAS_TOKEN", "?sv=1&sig=hunter2\r")
+	s, err := Open(Config{Container: "b", Endpoint: srv.URL + "/account"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = s.Put(t.Context(), "k", nil, objectstore.Always())
+	if e, ok := errors.AsType[*objectstore.Error](err); !ok || !strings.Contains(e.Err.Error(), srv.URL) || strings.Contains(e.Err.Error(), "hunter2") {
+		t.Errorf("%#v", err)
+	}
+}
+
+func TestAccessTier(t *testing.T) {
+	for name, want := range map[string]string{"": "", "Hot": "Hot", "COOL": "Cool", "cold": "Cold", "ARCHIVE": "", "Archive": ""} {
+		if got, err := accessTier(name); got != want || (err != nil) != (name != "" && want == "") {
+			t.Errorf("%q: %q, %v", name, got, err)
+		}
+	}
+}
