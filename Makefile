@@ -75,7 +75,7 @@ test-failover: ## Measure how long writes stop when the Primary goes (FAULTFLAGS
 	cd test/faults && go test -count=1 -timeout 60m -v -run '^TestFailover$$' . $(or $(FAULTFLAGS),-runs 30)
 
 .PHONY: test-upgrade
-test-upgrade: ## Upgrade a cluster of the first release under load, and go back.
+test-upgrade: ## Upgrade a cluster of each release under load, and go back.
 	test/upgrade/build.sh
 	go test -count=1 -timeout 10m $(RACE) $(TESTFLAGS) ./test/upgrade
 

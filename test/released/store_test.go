@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,6 +32,7 @@ type cluster struct {
 	node        *proc.Proc
 	health      string
 	client      *load.Client
+	address     string // of the client port
 }
 
 const (
@@ -38,11 +40,17 @@ const (
 	nodeID    = "n-1"
 )
 
+// The released commits. Each has left an archive in testdata.
+const (
+	first  = "b69de55"
+	latest = "a438b3d" // also has transactions of many keys, a large deletion, users and a role, and was ended by kill -9
+)
+
 // open starts today's node on the stored cluster. The settings are those of the release.
-func open(t *testing.T, withDataDir bool) *cluster {
+func open(t *testing.T, release string, withDataDir bool) *cluster {
 	t.Helper()
 	dir := proc.Dir(t, "")
-	if out, err := exec.Command("tar", "-xzf", "testdata/b69de55.tar.gz", "-C", dir).CombinedOutput(); err != nil {
+	if out, err := exec.Command("tar", "-xzf", "testdata/"+release+".tar.gz", "-C", dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	c := &cluster{dir: dir, config: filepath.Join(dir, "cluster.jsonc"), health: freeport.Addr(t)}
@@ -51,6 +59,7 @@ func open(t *testing.T, withDataDir bool) *cluster {
 	}
 	must(t, os.WriteFile(c.config, fmt.Appendf(nil, `{"cluster_id": %q, "etcd_api": "etcd", "storage": {"provider": "file", "bucket_name": %q}}`, clusterID, c.path("objects")), 0o600))
 	client, peer := freeport.Addr(t), freeport.Addr(t)
+	c.address = client
 	c.register(t, client, peer)
 
 	var err error
@@ -102,13 +111,19 @@ func (c *cluster) certificate(t *testing.T, role identity.Role, name string) ide
 // TestStoredCluster: the cluster answers as it did, from its data directory and from the bucket alone,
 // and goes on from there.
 func TestStoredCluster(t *testing.T) {
-	for name, withDataDir := range map[string]bool{"with its data directory": true, "from the bucket alone": false} {
-		t.Run(name, func(t *testing.T) {
+	for _, run := range []struct {
+		release     string
+		withDataDir bool
+	}{{first, true}, {first, false}, {latest, true}, {latest, false}} {
+		t.Run(fmt.Sprintf("%s, with its data directory: %v", run.release, run.withDataDir), func(t *testing.T) {
 			t.Parallel()
-			c := open(t, withDataDir)
+			c := open(t, run.release, run.withDataDir)
 			c.checkRange(t, "now.json", 0)
 			c.checkRange(t, "at85.json", 85)
 			c.checkWatch(t, "watch.json", 75)
+			if run.release != first {
+				c.checkUsersAndLeases(t, "users-and-leases.txt")
+			}
 			put, err := c.client.KV.Put(t.Context(), &pb.PutRequest{Key: []byte("new"), Value: []byte("v")})
 			must(t, err)
 			if got, err := c.client.Get(t.Context(), "new"); err != nil || got.Count != 1 || got.Kvs[0].ModRevision != put.Header.Revision {
@@ -138,15 +153,21 @@ func (c *cluster) checkRange(t *testing.T, file string, revision int64) {
 
 func (c *cluster) checkWatch(t *testing.T, file string, from int64) {
 	t.Helper()
-	var want struct{ Events []*mvccpb.Event }
-	c.read(t, file, &want)
+	b, err := os.ReadFile(c.path(file))
+	must(t, err)
+	var want []*mvccpb.Event
+	for d := json.NewDecoder(bytes.NewReader(b)); d.More(); { // one document for each response
+		var response struct{ Events []*mvccpb.Event }
+		must(t, d.Decode(&response))
+		want = append(want, response.Events...)
+	}
 	w, err := c.client.Watch.Watch(t.Context())
 	must(t, err)
 	must(t, w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{
 		Key: everything, RangeEnd: everything, StartRevision: from, PrevKv: true,
 	}}}))
 	var got []*mvccpb.Event
-	for len(got) < len(want.Events) {
+	for len(got) < len(want) {
 		r, err := w.Recv()
 		must(t, err)
 		if r.Canceled {
@@ -154,7 +175,42 @@ func (c *cluster) checkWatch(t *testing.T, file string, from int64) {
 		}
 		got = append(got, r.Events...)
 	}
-	same(t, file, got, want.Events)
+	same(t, file, got, want)
+}
+
+// checkUsersAndLeases compares user u, role t and the list of leases with what etcdctl printed of them.
+func (c *cluster) checkUsersAndLeases(t *testing.T, file string) {
+	t.Helper()
+	src, err := identity.Open(identity.Options{Files: c.certificate(t, identity.RoleAdmin, "operator")})
+	must(t, err)
+	conn, err := identity.Dial(c.address, src.ClientCredentials(identity.ExpectNode(clusterID, nodeID)))
+	must(t, err)
+	defer conn.Close()
+	user, err := pb.NewAuthClient(conn).UserGet(t.Context(), &pb.AuthUserGetRequest{Name: "u"})
+	must(t, err)
+	role, err := pb.NewAuthClient(conn).RoleGet(t.Context(), &pb.AuthRoleGetRequest{Role: "t"})
+	must(t, err)
+	leases, err := pb.NewLeaseClient(conn).LeaseLeases(t.Context(), &pb.LeaseLeasesRequest{})
+	must(t, err)
+
+	got := fmt.Sprintf("User: u\nRoles: %s\nRole t\n", strings.Join(user.Roles, " "))
+	for _, access := range []string{"Read", "Write"} {
+		got += "KV " + access + ":\n"
+		for _, p := range role.Perm {
+			if strings.Contains(p.PermType.String(), strings.ToUpper(access)) {
+				got += fmt.Sprintf("\t[%s, %s) (prefix %[1]s)\n", p.Key, p.RangeEnd)
+			}
+		}
+	}
+	got += fmt.Sprintf("found %d leases\n", len(leases.Leases))
+	for _, l := range leases.Leases {
+		got += fmt.Sprintf("%016x\n", l.ID)
+	}
+	want, err := os.ReadFile(c.path(file))
+	must(t, err)
+	if got != string(want) {
+		t.Errorf("%s:\ngot  %q\nwant %q", file, got, want)
+	}
 }
 
 func (c *cluster) read(t *testing.T, file string, answer any) {

@@ -61,7 +61,7 @@ func surface(t *testing.T) names {
 	// Tests of pkg/daemon and pkg/logevent see to it that these pages are complete.
 	n.addLists(t, "metric", "../../docs/metrics.md")
 	n.addLists(t, "event", "../../docs/logs.md")
-	n.addAnswers(t, open(t, true))
+	n.addAnswers(t, open(t, latest, true))
 	return n
 }
 

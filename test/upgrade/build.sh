@@ -3,8 +3,9 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 mkdir -p bin
-# The first release, and the last version that knows no users and roles.
-for commit in b69de550db27ec7cf02a6f0b4e511f59b40d9d74 49a52301ee3efa53ec93f74d61ed7fd48e9da207; do
+# The first release, the last version that knows no users and roles, and the latest release.
+for commit in b69de550db27ec7cf02a6f0b4e511f59b40d9d74 49a52301ee3efa53ec93f74d61ed7fd48e9da207 \
+  a438b3d654adee0abe5c4779582fa66624e6b160; do
   dir=$PWD/bin/${commit::7}
   [ ! -d "$dir" ] || continue
   if ! git cat-file -e "$commit^{commit}" 2> /dev/null; then

@@ -23,7 +23,7 @@ import (
 func TestCapabilities(t *testing.T) {
 	c := newCluster(t, map[string]any{"etcd_api": "etcd"}, "elector-1", "node-1", "node-2", "node-3")
 	for _, id := range append(c.electors(), c.nodes()...) {
-		c.start(id, old)
+		c.start(id, first)
 	}
 	const ttl = 600 // seconds
 	primary, away := c.awaitReady(), ""
@@ -49,7 +49,7 @@ func TestCapabilities(t *testing.T) {
 		u.compact(others[0])
 		for _, id := range others {
 			if _, err := u.clients[id].keepAlive(c.ctx, lease); status.Code(err) != codes.Unimplemented {
-				t.Errorf("a lease is kept alive at %s while there are nodes of %s: %v", id, old, err)
+				t.Errorf("a lease is kept alive at %s while there are nodes of %s: %v", id, first, err)
 			}
 			if _, err := u.clients[id].Lease.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{TTL: 2}); err != nil {
 				t.Errorf("no lease at %s: %v", id, err)

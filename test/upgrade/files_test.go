@@ -22,7 +22,9 @@ var everything = []byte{0}
 // TestFiles: what one version leaves in its data directory, and in the bucket when it has compacted the history and
 // written a snapshot, the other reads as it was. So the way back is open after transactions of many keys and leases with a
 // record, too; and after it, leases go on.
-func TestFiles(t *testing.T) {
+func TestFiles(t *testing.T) { fromEachRelease(t, files) }
+
+func files(t *testing.T, old version) {
 	c := newCluster(t, map[string]any{"etcd_api": "etcd", "snapshot": map[string]any{"threshold_records": 20}}, "node-1")
 	const node = "node-1"
 	c.start(node, old, "--with-elector")
@@ -75,7 +77,7 @@ func (c *cluster) fill(node string, v version) (lease, compacted int64) {
 		if i == 30 {
 			compacted = done.Header.Revision
 		}
-		if i%10 == 9 && v == now {
+		if i%10 == 9 && v != first {
 			many := &pb.TxnRequest{}
 			for j := range 5 {
 				many.Success = append(many.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put(i + j)}})

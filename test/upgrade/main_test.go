@@ -17,7 +17,8 @@ import (
 type version string
 
 const (
-	old         version = "b69de55"
+	first       version = "b69de55" // the first release
+	latest      version = "a438b3d" // the latest release
 	beforeUsers version = "49a5230" // the last one that knows no users and roles
 	now         version = "this version"
 )
@@ -33,12 +34,19 @@ func TestMain(m *testing.M) {
 	os.Exit(proc.Main(m, "../../cmd/netsy-node", "../../cmd/netsy-elector", "../../cmd/netsy-compactor"))
 }
 
+// fromEachRelease runs a test once for each release that a cluster may be upgraded from.
+func fromEachRelease(t *testing.T, test func(t *testing.T, old version)) {
+	for _, old := range []version{latest, first} {
+		t.Run(string(old), func(t *testing.T) { test(t, old) })
+	}
+}
+
 // skip says why there is no test; empty: there are tests.
 func skip() string {
 	if testing.Short() {
 		return "-short has no upgrade"
 	}
-	for _, v := range []version{old, beforeUsers} {
+	for _, v := range []version{first, beforeUsers, latest} {
 		if _, err := os.Stat(programs + string(v)); err != nil {
 			return "version " + string(v) + " isn't built; make test-upgrade builds it"
 		}

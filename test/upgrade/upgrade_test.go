@@ -33,7 +33,9 @@ func (c *cluster) become(v version, mixed func()) {
 }
 
 // TestThereAndBack upgrades a cluster that serves Kubernetes, and goes back.
-func TestThereAndBack(t *testing.T) {
+func TestThereAndBack(t *testing.T) { fromEachRelease(t, thereAndBack) }
+
+func thereAndBack(t *testing.T, old version) {
 	c := newCluster(t, map[string]any{"compaction_interval": "0"}, "elector-1", "elector-2", "node-1", "node-2", "node-3")
 	for _, id := range append(c.electors(), c.nodes()...) {
 		c.start(id, old)

@@ -23,7 +23,7 @@ import (
 // TestUsers: users can be made once every node knows them. An older node that returns lets no user in. As Primary it keeps what it doesn't
 // know, and so does an older compactor: when all are of this version again, users find everything as it was.
 func TestUsers(t *testing.T) {
-	for _, from := range []version{old, beforeUsers} {
+	for _, from := range []version{first, beforeUsers} {
 		t.Run(string(from), func(t *testing.T) {
 			c := newCluster(t, map[string]any{"etcd_api": "etcd", "snapshot": map[string]any{"threshold_records": 20}}, "elector-1", "node-1", "node-2", "node-3")
 			c.issue(identity.RoleAdmin, "admin")

@@ -17,7 +17,7 @@ import (
 // disk, and a node of the old version finds everything on it.
 func TestLossWindowAndBack(t *testing.T) {
 	c := newCluster(t, nil, "elector-1", "node-1", "node-2")
-	c.start("elector-1", old)
+	c.start("elector-1", first)
 	proc.Until(t, c.ctx, "the elector is at work", func(ctx context.Context) error {
 		h, err := proc.AskHealth(ctx, c.members["elector-1"].health, "/healthz")
 		if err == nil && h.Status != 200 {
@@ -49,7 +49,7 @@ func TestLossWindowAndBack(t *testing.T) {
 		t.Fatalf("elected without the disk: %+v, %v", j, err)
 	}
 	c.set("durability", nil)
-	c.start("node-1", old)
+	c.start("node-1", first)
 	c.awaitReady()
 	for _, id := range c.nodes() {
 		cl := c.client(id)
