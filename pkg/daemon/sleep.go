@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -33,19 +34,37 @@ func handed() (*os.File, error) {
 	return os.NewFile(first, "the service manager's socket"), nil
 }
 
-// listenerOf makes a listener of a socket, which must have the port of bind, NETSY_BIND_CLIENT.
+// listenerOf makes a listener of a socket, which must be at bind, NETSY_BIND_CLIENT.
 func listenerOf(f *os.File, bind string) (*net.TCPListener, error) {
 	defer f.Close()
 	l, err := net.FileListener(f)
 	if err != nil {
 		return nil, fmt.Errorf("the socket of the service manager: %w", err)
 	}
-	tcp, ok := l.(*net.TCPListener)
-	_, want, _ := net.SplitHostPort(bind) // checked
-	if !ok || want != strconv.Itoa(tcp.Addr().(*net.TCPAddr).Port) {
-		return nil, errors.Join(fmt.Errorf("the service manager listens at %s, but NETSY_BIND_CLIENT is %s: make ListenStream= in netsy-node.socket the same port", l.Addr(), bind), l.Close())
+	if err := checkSocket(l.Addr(), bind); err != nil {
+		return nil, errors.Join(err, l.Close())
 	}
-	return tcp, nil
+	return l.(*net.TCPListener), nil
+}
+
+// checkSocket refuses a socket at which the node would serve where bind doesn't allow it to. If bind names no host, the
+// socket may be on any interface, or on all.
+func checkSocket(addr net.Addr, bind string) error {
+	host, port, _ := net.SplitHostPort(bind) // checked
+	if tcp, ok := addr.(*net.TCPAddr); ok && strconv.Itoa(tcp.Port) == port {
+		if host == "" {
+			return nil
+		}
+		ips, err := net.LookupIP(host)
+		if err != nil {
+			return fmt.Errorf("NETSY_BIND_CLIENT is %s: %w", bind, err)
+		}
+		if slices.ContainsFunc(ips, func(ip net.IP) bool { return ip.IsUnspecified() || ip.Equal(tcp.IP) }) {
+			return nil
+		}
+	}
+	return fmt.Errorf("the service manager listens at %s, but NETSY_BIND_CLIENT is %s: "+
+		"give ListenStream= in netsy-node.socket the same address and port", addr, bind)
 }
 
 // mayNotSleep says why a node with these settings could stop but wouldn't come back, or wouldn't be all that goes on.
@@ -75,7 +94,10 @@ func clientPort(p *config.Process, withElector bool, rest func() bool) (net.List
 		return nil, nil
 	}
 	l, err := listenerOf(f, p.BindClient)
-	if err != nil {
+	switch {
+	case errors.As(err, new(*net.DNSError)):
+		return nil, err // the name may be known at the next start
+	case err != nil:
 		return nil, &Misconfigured{err}
 	}
 	if p.Sleep() == 0 {

@@ -96,3 +96,23 @@ func TestHanded(t *testing.T) {
 		t.Errorf("another port: %v, %v", l, err)
 	}
 }
+
+// A node never serves on an interface that NETSY_BIND_CLIENT leaves out.
+func TestSocketAddress(t *testing.T) {
+	for _, c := range []struct {
+		socket, bind string
+		ok           bool
+	}{
+		{"::", ":2378", true}, {"::", "0.0.0.0:2378", true}, {"127.0.0.1", ":2378", true}, {"127.0.0.1", "[::]:2378", true},
+		{"127.0.0.1", "127.0.0.1:2378", true}, {"127.0.0.1", "localhost:2378", true}, {"::1", "[::1]:2378", true},
+		{"::", "127.0.0.1:2378", false}, {"0.0.0.0", "127.0.0.1:2378", false}, {"::", "localhost:2378", false},
+		{"127.0.0.2", "127.0.0.1:2378", false}, {"::1", "127.0.0.1:2378", false}, {"127.0.0.1", "127.0.0.1:2379", false},
+	} {
+		if err := checkSocket(&net.TCPAddr{IP: net.ParseIP(c.socket), Port: 2378}, c.bind); (err == nil) != c.ok {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+	if checkSocket(&net.UnixAddr{Name: "/run/netsy", Net: "unix"}, ":2378") == nil {
+		t.Error("a Unix socket is taken for the client port")
+	}
+}
