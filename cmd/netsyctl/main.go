@@ -8,10 +8,12 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/netsy-io/netsy/internal/input"
 	"github.com/netsy-io/netsy/pkg/netsyctl"
 )
 
 func main() {
+	input.CleanEnvironment()
 	if err := Run(context.Background(), os.Args); err != nil {
 		fmt.Fprintln(os.Stderr, "netsyctl:", netsyctl.Message(err, os.Args))
 		os.Exit(netsyctl.ExitStatus(err))

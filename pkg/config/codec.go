@@ -19,7 +19,7 @@ type codec[T any] struct {
 	limits string // for people: what is allowed
 	parse  func(hujson.Literal) (T, error)
 	show   func(T) string // as JSON
-	schema map[string]any // JSON Schema: it accepts all that parse does, and refuses what it can
+	schema map[string]any // JSON Schema: it accepts all that parse does (see oneOf), and refuses what it can
 }
 
 func textOf(l hujson.Literal) (string, bool) { return l.String(), l.Kind() == '"' }
@@ -43,6 +43,7 @@ func text(limits string, checks ...func(string) error) codec[string] {
 	}
 }
 
+// oneOf is one of some lowercase words, written in any case. The schema has editors suggest the lowercase ones.
 func oneOf(values ...string) codec[string] {
 	quoted := make([]string, len(values))
 	for i, v := range values {
@@ -50,12 +51,17 @@ func oneOf(values ...string) codec[string] {
 	}
 	limits := strings.Join(quoted, ", ")
 	c := text(limits, func(s string) error {
-		if slices.Contains(values, s) {
+		if slices.Contains(values, strings.ToLower(s)) {
 			return nil
 		}
 		return fmt.Errorf("must be one of %s (got %q)%s", limits, s, suggest.Hint(s, values))
 	})
 	c.schema["enum"] = values
+	parse := c.parse
+	c.parse = func(l hujson.Literal) (string, error) {
+		s, err := parse(l)
+		return strings.ToLower(s), err
+	}
 	return c
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/internal/input"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/logevent"
 )
@@ -115,7 +116,10 @@ func (r *resolver) take(get func(string) string) {
 		if !r.uses(s) {
 			continue
 		}
-		v := unwrap(get(s.flag))
+		v := input.Clean(get(s.flag))
+		if s.canonical != nil {
+			v = s.canonical(v)
+		}
 		r.given[s.flag] = v != ""
 		if v == "" {
 			v = s.def
@@ -125,16 +129,6 @@ func (r *resolver) take(get func(string) string) {
 		}
 		*s.at(r.process) = v
 	}
-}
-
-// unwrap takes off what a file of variables leaves around a value: the end of a Windows line in a
-// shell, and quotes in Docker. A data directory would otherwise have them in its name.
-func unwrap(v string) string {
-	v = strings.TrimRight(v, "\r")
-	if n := len(v); n >= 2 && (v[0] == '"' || v[0] == '\'') && v[n-1] == v[0] {
-		return v[1 : n-1]
-	}
-	return v
 }
 
 func (r *resolver) cluster() {

@@ -60,6 +60,7 @@ const settingsHead = `
 ## Environment variables and flags
 
 Each variable is also a flag, which wins: ` + "`NETSY_NODE_ID` is `--node-id`" + `. An empty variable counts as unset. One that looks like a misspelt setting is refused.
+Spaces, quotes and a carriage return around a value are ignored. Levels, formats and other choices may be written in any case, true and false also as yes and no, or on and off. Numbers are decimal, even with leading zeros.
 
 `
 

@@ -232,7 +232,7 @@ func TestWarnings(t *testing.T) {
 // TestWrappedValues: files of variables from Windows, and with quotes, mean what others do.
 func TestWrappedValues(t *testing.T) {
 	good := goodEnv(t, identity.RolePeer).with("data-dir", "/srv/it's")
-	for _, wrap := range []string{"%", "%\r", `"%"`, `'%'`, "\"%\"\r"} {
+	for _, wrap := range []string{"%", "%\r", `"%"`, `'%'`, "\"%\"\r", " % \t\r"} {
 		p, err := Resolve(NodeProgram, func(flag string) string {
 			if good[flag] == "" {
 				return ""
@@ -242,6 +242,21 @@ func TestWrappedValues(t *testing.T) {
 		if err != nil || p.DataDir != "/srv/it's" || p.NodeID != "node-1" {
 			t.Errorf("%q: %q, %v", wrap, p.DataDir, err)
 		}
+	}
+}
+
+// TestSpellings: case, leading zeros and the words for true and false make no difference.
+func TestSpellings(t *testing.T) {
+	e := goodEnv(t, identity.RolePeer).with("log-level", "INFO", "log-format", "Json\r", "status-page", "Off", "value-cache-mb", "010",
+		"bind-client", ":02378", "advertise-peer", "[::1]:02381")
+	p, err := Resolve(NodeProgram, e.get)
+	if err != nil || p.LogLevel != "info" || p.LogFormat != "json" || p.StatusPage != "false" || p.ValueCache() != 10<<20 ||
+		p.BindClient != ":2378" || p.AdvertisePeer != "[::1]:2381" {
+		t.Errorf("%+v, %v", p, err)
+	}
+	c, err := Parse("c", []byte(`{"cluster_id": "c", "etcd_api": "Etcd", "storage": {"provider": "S3", "bucket_name": "b-1"}}`))
+	if err != nil || c.EtcdAPI != APIEtcd || c.Storage.Provider != ProviderS3 {
+		t.Errorf("%+v, %v", c, err)
 	}
 }
 

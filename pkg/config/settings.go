@@ -1,6 +1,11 @@
 package config
 
-import "strconv"
+import (
+	"net"
+	"strconv"
+
+	"github.com/netsy-io/netsy/internal/input"
+)
 
 // Program is one of Netsy's servers, as a bit of a set.
 type Program int
@@ -37,6 +42,25 @@ type setting struct {
 	cure     string  // what to do when a required one is missing
 	programs Program
 	at       func(*Process) *string
+
+	// canonical returns the one spelling of a value that has several. It leaves a wrong value for the checks to refuse.
+	canonical func(string) string
+}
+
+func canonicalBool(v string) string {
+	if b, err := input.Bool(v); err == nil {
+		return strconv.FormatBool(b)
+	}
+	return v
+}
+
+// canonicalAddress removes the leading zeros of a port, since addresses are compared as text.
+func canonicalAddress(v string) string {
+	host, port, _ := net.SplitHostPort(v)
+	if n, err := strconv.ParseUint(port, 10, 16); err == nil {
+		return net.JoinHostPort(host, strconv.FormatUint(n, 10))
+	}
+	return v
 }
 
 func (s *setting) label() string { return s.env + " (--" + s.flag + ")" }
@@ -55,23 +79,23 @@ var settings = []setting{
 	{flag: "value-cache-mb", env: "NETSY_VALUE_CACHE_MB", def: strconv.Itoa(DefaultValueCacheMB), programs: NodeProgram, at: func(p *Process) *string { return &p.ValueCacheMB },
 		doc: "MiB of memory for values of live keys, up to 1048576, or 0 for no limit; the process may take twice as much. Other values are read from disk."},
 	{flag: "bind-client", env: "NETSY_BIND_CLIENT", def: ":2378", programs: NodeProgram, at: func(p *Process) *string { return &p.BindClient },
-		doc: "Where etcd clients connect."},
+		canonical: canonicalAddress, doc: "Where etcd clients connect."},
 	{flag: "advertise-client", env: "NETSY_ADVERTISE_CLIENT", defText: "host name, port of NETSY_BIND_CLIENT", programs: NodeProgram, at: func(p *Process) *string { return &p.AdvertiseClient },
-		doc: "host:port at which clients reach the node. A second node with the same id and other addresses is refused."},
+		canonical: canonicalAddress, doc: "host:port at which clients reach the node. A second node with the same id and other addresses is refused."},
 	{flag: "sleep-after", env: "NETSY_SLEEP_AFTER", def: "0", programs: NodeProgram, at: func(p *Process) *string { return &p.SleepAfter },
 		doc: "How long nobody is connected before a lone node stops, such as 15m; the service manager starts it with the next connection. 0: it never does."},
 	{flag: "bind-peer", env: "NETSY_BIND_PEER", def: ":2381", programs: NodeProgram, at: func(p *Process) *string { return &p.BindPeer },
-		doc: "Where the elector and other nodes connect."},
+		canonical: canonicalAddress, doc: "Where the elector and other nodes connect."},
 	{flag: "advertise-peer", env: "NETSY_ADVERTISE_PEER", defText: "host name, port of NETSY_BIND_PEER", programs: NodeProgram, at: func(p *Process) *string { return &p.AdvertisePeer },
-		doc: "host:port at which others reach NETSY_BIND_PEER."},
+		canonical: canonicalAddress, doc: "host:port at which others reach NETSY_BIND_PEER."},
 	{flag: "bind-election", env: "NETSY_BIND_ELECTION", def: ":8443", programs: overTLS, at: func(p *Process) *string { return &p.BindElection },
-		doc: "Where nodes, other electors and netsyctl ask the elector; on a node only with --with-elector."},
+		canonical: canonicalAddress, doc: "Where nodes, other electors and netsyctl ask the elector; on a node only with --with-elector."},
 	{flag: "advertise-election", env: "NETSY_ADVERTISE_ELECTION", defText: "host name, port of NETSY_BIND_ELECTION", programs: overTLS, at: func(p *Process) *string { return &p.AdvertiseElection },
-		doc: "host:port at which others reach NETSY_BIND_ELECTION."},
+		canonical: canonicalAddress, doc: "host:port at which others reach NETSY_BIND_ELECTION."},
 	{flag: "bind-health", env: "NETSY_BIND_HEALTH", def: ":8080", programs: allPrograms, at: func(p *Process) *string { return &p.BindHealth },
-		doc: "Plain HTTP: /healthz, /readyz, /metrics and, on nodes and electors, the status page at /status."},
+		canonical: canonicalAddress, doc: "Plain HTTP: /healthz, /readyz, /metrics and, on nodes and electors, the status page at /status."},
 	{flag: "status-page", env: "NETSY_STATUS_PAGE", def: "true", programs: overTLS, at: func(p *Process) *string { return &p.StatusPage },
-		doc: "true or false: whether there is a status page."},
+		canonical: canonicalBool, doc: "true or false: whether there is a status page."},
 	{flag: "tls-ca", env: "NETSY_TLS_CA", required: overTLS, cure: "set it to the CA's certificate (to make one: netsyctl cert ca --help)", programs: overTLS, at: func(p *Process) *string { return &p.TLS.CA },
 		doc: "File of the CAs whose certificates count, PEM or DER."},
 	{flag: "tls-cert", env: "NETSY_TLS_CERT", required: overTLS, cure: "set it to this process's certificate (to make one: netsyctl cert --help)", programs: overTLS, at: func(p *Process) *string { return &p.TLS.Cert },
@@ -79,7 +103,7 @@ var settings = []setting{
 	{flag: "tls-key", env: "NETSY_TLS_KEY", required: overTLS, cure: "set it to the key of this process's certificate", programs: overTLS, at: func(p *Process) *string { return &p.TLS.Key },
 		doc: "File of the certificate's key, not encrypted."},
 	{flag: "log-level", env: "NETSY_LOG_LEVEL", def: "info", programs: allPrograms, at: func(p *Process) *string { return &p.LogLevel },
-		doc: "trace, debug, info, warn or error."},
+		canonical: input.Word, doc: "trace, debug, info, warn or error."},
 	{flag: "log-format", env: "NETSY_LOG_FORMAT", def: "text", programs: allPrograms, at: func(p *Process) *string { return &p.LogFormat },
-		doc: "text or json."},
+		canonical: input.Word, doc: "text or json."},
 }

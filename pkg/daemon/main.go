@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/input"
 	"github.com/netsy-io/netsy/internal/redact"
 	"github.com/netsy-io/netsy/internal/suggest"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -70,6 +71,7 @@ func unlessGivenUp(ctx context.Context, log hclog.Logger, err error) error {
 // Main runs p with the process's arguments until it ends or SIGINT or SIGTERM comes,
 // and returns the exit status. A second signal kills.
 func Main(p Program) int {
+	input.CleanEnvironment()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop)
@@ -93,7 +95,7 @@ func (p Program) run(ctx context.Context, args []string) error {
 func (p Program) app(begins func()) *cli.App {
 	return &cli.App{
 		Name: p.Settings.String(), Usage: p.Usage, Description: p.Description, Version: version.Get().String(),
-		Flags:           append(config.Flags(p.Settings), p.Flags...),
+		Flags:           input.Flags(append(config.Flags(p.Settings), p.Flags...)),
 		HideHelpCommand: true,
 		// One message, as for any other mistake.
 		OnUsageError: func(c *cli.Context, err error, _ bool) error {
@@ -131,7 +133,7 @@ func (l *logged) Unwrap() error { return l.err }
 
 // strayArgument refuses what nobody reads. All that follows an argument, flags too, would be lost.
 func strayArgument(program config.Program, arg string) error {
-	if arg == "true" || arg == "false" {
+	if _, err := input.Bool(arg); err == nil {
 		return fmt.Errorf("unexpected argument %q: a flag that is true or false is written with an equals sign, such as --with-elector=%s", arg, arg)
 	}
 	return fmt.Errorf("unexpected argument %q: %s has flags only (see --help)", arg, program)

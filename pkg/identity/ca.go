@@ -110,9 +110,10 @@ type IssueRequest struct {
 func (ca *CA) Issue(r IssueRequest) (*KeyPair, error) {
 	id := Identity{ClusterID: ca.ClusterID, Role: r.Role, Name: r.Name}
 	if r.Role == RoleUser {
-		id.Role = RoleClient // in what is said of its name
-	}
-	if err := id.Validate(); err != nil {
+		if err := validateUser(r.Name); err != nil {
+			return nil, fmt.Errorf("identity: a user's name %w", err)
+		}
+	} else if err := id.Validate(); err != nil {
 		return nil, err
 	}
 	tmpl, err := template(r.Name, r.Validity, time.Now())

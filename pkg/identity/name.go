@@ -1,6 +1,11 @@
 package identity
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
 
 // MaxNameLen bounds cluster and node ids: they are parts of host names, file
 // names, object keys and metric labels, the tightest of which allow 63 bytes
@@ -35,6 +40,21 @@ func validateNameByte(s string, i int) error {
 		return fmt.Errorf("must not begin or end with a hyphen (got %q)", s)
 	case s[i-1] == '-':
 		return fmt.Errorf("must not have two hyphens in a row (got %q)", s)
+	}
+	return nil
+}
+
+// maxCommonName is X.509's bound of a common name, in characters (RFC 5280, ub-common-name).
+const maxCommonName = 64
+
+// validateUser checks the name of a user of etcd's Auth. It is only a certificate's common name, so it may be an
+// e-mail address, or any other text that people can read and type.
+func validateUser(s string) error {
+	switch n := utf8.RuneCountInString(s); {
+	case n == 0 || n > maxCommonName:
+		return fmt.Errorf("must have 1 to %d characters (got %d)", maxCommonName, n)
+	case !utf8.ValidString(s) || strings.TrimSpace(s) != s || strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }):
+		return fmt.Errorf("must be printable text that doesn't begin or end with a space (got %q)", s)
 	}
 	return nil
 }

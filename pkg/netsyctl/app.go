@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/input"
 	"github.com/netsy-io/netsy/internal/redact"
 	"github.com/netsy-io/netsy/internal/suggest"
 	"github.com/netsy-io/netsy/pkg/version"
@@ -73,6 +74,7 @@ func prepare(commands []*cli.Command) {
 		if slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return f.Names()[0] == "config" }) {
 			c.Flags = append(c.Flags, contextFlag())
 		}
+		c.Flags = input.Flags(c.Flags)
 		prepare(c.Subcommands)
 	}
 }

@@ -100,3 +100,27 @@ func TestVersion(t *testing.T) {
 		t.Errorf("%+v, %v", i, err)
 	}
 }
+
+// Every flag of every command that takes a number takes it as decimal. 08 is no octal number.
+func TestNumbersAreDecimal(t *testing.T) {
+	var walk func(path []string, list []*cli.Command)
+	walk = func(path []string, list []*cli.Command) {
+		for _, c := range list {
+			p := append(append([]string{}, path...), c.Name)
+			for _, f := range c.Flags {
+				with := func(value string) error {
+					_, err := run(t, append(p, "--"+f.Names()[0]+"="+value, "--help")...)
+					return err
+				}
+				if err := with("08"); err != nil && with("8") == nil {
+					t.Errorf("%v: %v", p, err)
+				}
+				if err := with("?"); err != nil && (!strings.Contains(err.Error(), "must be") || ExitStatus(err) != exitUnjudged) {
+					t.Errorf("%v: %v", p, err)
+				}
+			}
+			walk(p, c.Subcommands)
+		}
+	}
+	walk(nil, App().Commands)
+}

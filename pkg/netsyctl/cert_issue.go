@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"path/filepath"
 	"time"
 
@@ -111,7 +112,7 @@ func fileBase(role identity.Role, name string) string {
 	if role == identity.RolePeer {
 		return name
 	}
-	return string(role) + "-" + name
+	return string(role) + "-" + url.PathEscape(name) // a user's name may have a slash
 }
 
 func parseIPs(list []string) ([]net.IP, error) {

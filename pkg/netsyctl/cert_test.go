@@ -144,3 +144,20 @@ func TestInspectNamesProblems(t *testing.T) {
 		}
 	}
 }
+
+// A user's name is any text, and its files stay in the directory.
+func TestCertUserNames(t *testing.T) {
+	dir := t.TempDir()
+	mustRun(t, "cert", "ca", "--dir", dir, "--cluster-id", "c")
+	for name, file := range map[string]string{"alice@example.com": "user-alice@example.com", "/../Team A": "user-%2F..%2FTeam%20A"} {
+		mustRun(t, "cert", "user", "--dir", dir, "--force=Yes", "--validity", "024h", name)
+		if out := mustRun(t, "cert", "inspect", "-o", "JSON", filepath.Join(dir, file+".crt")); !strings.Contains(out, `"user": "`+name+`"`) {
+			t.Errorf("%s: %s", name, out)
+		}
+	}
+	for _, name := range []string{"", "alice\r", " alice", "\xff", strings.Repeat("a", 65)} {
+		if _, err := run(t, "cert", "user", "--dir", dir, name); err == nil || !strings.Contains(err.Error(), "a user's name must") {
+			t.Errorf("%q: %v", name, err)
+		}
+	}
+}

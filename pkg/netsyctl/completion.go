@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/input"
 )
 
 func completionCommand() *cli.Command {
@@ -33,7 +35,7 @@ func completionCommand() *cli.Command {
 }
 
 func completionScript(app *cli.App, shell string) (string, error) {
-	switch shell {
+	switch input.Word(shell) {
 	case "bash":
 		return bashCompletion, nil
 	case "zsh":

@@ -15,6 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/redact"
+	"github.com/netsy-io/netsy/internal/textfile"
 )
 
 // contextFile is ~/.config/netsy/contexts.json.
@@ -67,7 +68,7 @@ func readContexts() (*contextFile, error) {
 	if redact.HoldsKey(string(b)) {
 		return nil, wrongUse("%s %s", path, redact.KeyGiven)
 	}
-	d := json.NewDecoder(bytes.NewReader(b))
+	d := json.NewDecoder(bytes.NewReader(textfile.Decode(b)))
 	d.DisallowUnknownFields()
 	if err := d.Decode(f); err != nil {
 		return nil, wrongUse("%s: %w", path, err)

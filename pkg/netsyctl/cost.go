@@ -17,6 +17,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/redact"
 	"github.com/netsy-io/netsy/internal/sleep"
+	"github.com/netsy-io/netsy/internal/textfile"
 	"github.com/netsy-io/netsy/pkg/clusterview"
 	"github.com/netsy-io/netsy/pkg/cost"
 )
@@ -128,7 +129,7 @@ func pricesOf(c *cli.Context) (cost.Prices, error) {
 		if err != nil {
 			return p, wrongUse("--prices: %w", err)
 		}
-		if p, err = cost.ParsePrices(b, p); err != nil {
+		if p, err = cost.ParsePrices(textfile.Decode(b), p); err != nil {
 			return p, wrongUse("%s: %w", path, err)
 		}
 	}

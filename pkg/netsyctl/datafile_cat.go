@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/input"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -34,7 +35,7 @@ that aren't UTF-8 are in key_base64. If the file is damaged, prints the records 
 
   netsyctl datafile cat --values text --key-prefix /registry/pods/ snapshot.netsy`,
 		Flags: append(sourceFlags(),
-			&cli.StringFlag{Name: "values", Value: valuesBase64, Usage: strings.Join(valueStyles, ", ")},
+			input.AnyCase(&cli.StringFlag{Name: "values", Value: valuesBase64, Usage: strings.Join(valueStyles, ", ")}),
 			&cli.StringFlag{Name: "key-prefix", Usage: "only records whose key begins with it"}),
 		Action: func(c *cli.Context) error {
 			name, err := oneArg(c, "FILE")

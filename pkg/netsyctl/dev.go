@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/input"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/logevent"
@@ -39,8 +40,8 @@ them. The data stays in --dir.
 			&cli.IntFlag{Name: "client-port", Value: 2378, Usage: "port for etcd clients"},
 			&cli.IntFlag{Name: "peer-port", Value: 2381, Usage: "port between the processes"},
 			&cli.IntFlag{Name: "health-port", Value: 8080, Usage: "port for the status page, health and metrics; another if it is taken, 0 for none"},
-			&cli.StringFlag{Name: "etcd-api", Value: string(etcdapi.ProfileEtcd), Usage: "etcd (for etcdctl, too) or kubernetes (for kube-apiserver)"},
-			&cli.StringFlag{Name: "log-level", Value: "warn", Usage: "trace, debug, info, warn or error"},
+			input.AnyCase(&cli.StringFlag{Name: "etcd-api", Value: string(etcdapi.ProfileEtcd), Usage: "etcd (for etcdctl, too) or kubernetes (for kube-apiserver)"}),
+			input.AnyCase(&cli.StringFlag{Name: "log-level", Value: "warn", Usage: "trace, debug, info, warn or error"}),
 		},
 		Action: runDev,
 	}

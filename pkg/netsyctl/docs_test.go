@@ -111,12 +111,11 @@ func flagItem(f cli.Flag) string {
 		names = append(names, "`$"+v+"`")
 	}
 	def := strings.Trim(doc.GetDefaultText(), `"`)
-	_, isBool := f.(*cli.BoolFlag)
 	r, ok := f.(cli.RequiredFlag)
 	switch {
 	case ok && r.IsRequired():
 		def = " (**required**)"
-	case isBool || def == "":
+	case !doc.TakesValue() || def == "":
 		def = ""
 	default:
 		def = " (`" + def + "`)"

@@ -12,6 +12,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/netsy-io/netsy/internal/input"
 )
 
 // What -o takes.
@@ -25,13 +27,13 @@ var outputFormats = []string{formatTable, formatJSON, formatYAML}
 
 // outputFlag is on every command that has something to show.
 func outputFlag() cli.Flag {
-	return &cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: formatTable, Usage: "table, json or yaml",
+	return input.AnyCase(&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: formatTable, Usage: "table, json or yaml",
 		Action: func(_ *cli.Context, v string) error {
 			if !slices.Contains(outputFormats, v) {
 				return wrongUse("--output must be one of %s (got %q)", strings.Join(outputFormats, ", "), v)
 			}
 			return nil
-		}}
+		}})
 }
 
 // forPeople says whether the output is the table. What is for programs is one document,
