@@ -2,6 +2,7 @@ package guide
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 )
 
@@ -12,12 +13,18 @@ type block struct {
 	file     string // where its text goes
 	skip     string // why its commands are not run
 	text     string // ends with a newline, unless empty
+	source   string // the file of hidden steps that it is from; empty: the page
 }
 
 // commands reports whether the block is to be run.
 func (b block) commands() bool { return b.language == "sh" && b.skip == "" && b.file == "" }
 
 const fence = "```"
+
+// hiddenMark is the language of a block that stands for a line like <!-- test: NAME -->. Its text is the name.
+const hiddenMark = "<!-- test -->"
+
+var markForm = regexp.MustCompile(`^<!-- test: (.+) -->$`)
 
 // parse returns the fenced blocks of a page, in order. Blocks may be indented, as in
 // lists; that much is removed from each line.
@@ -27,7 +34,9 @@ func parse(page string) ([]block, error) {
 	var indent string
 	for i, line := range strings.Split(page, "\n") {
 		trimmed := strings.TrimLeft(line, " ")
-		switch {
+		switch mark := markForm.FindStringSubmatch(trimmed); {
+		case open == nil && mark != nil:
+			out = append(out, block{line: i + 1, language: hiddenMark, text: mark[1]})
 		case open == nil && strings.HasPrefix(trimmed, fence):
 			b, err := parseInfo(strings.TrimPrefix(trimmed, fence))
 			if err != nil {

@@ -11,6 +11,10 @@
 // A block of another kind is for people only. ```console and ```bash are refused, so
 // that no commands escape by being called something else.
 //
+// People paste a page's commands, so those that cause the trouble which a page is about are not
+// in it. The page has a line <!-- test: NAME --> in their place, and the blocks that follow the
+// same line in the file Options.Hidden are run there.
+//
 // The shell has a network, a process tree and an /etc of its own (Linux namespaces),
 // so a page uses its real ports, host names and paths, whatever else runs on the
 // machine, and nothing of it is left afterwards.

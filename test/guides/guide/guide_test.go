@@ -14,8 +14,8 @@ func TestParse(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []block{
-		{2, "sh", "", "", "echo a\n"}, {6, "text", "", "", "a\n  b\n"}, {10, "yaml", "/etc/x.yaml", "", "k: v\n"},
-		{13, "sh", "", "needs a cloud", "rm\n"}, {16, "mermaid", "", "", "x\n"},
+		{2, "sh", "", "", "echo a\n", ""}, {6, "text", "", "", "a\n  b\n", ""}, {10, "yaml", "/etc/x.yaml", "", "k: v\n", ""},
+		{13, "sh", "", "needs a cloud", "rm\n", ""}, {16, "mermaid", "", "", "x\n", ""},
 	}
 	if len(blocks) != len(want) {
 		t.Fatalf("got %d blocks, want %d", len(blocks), len(want))
@@ -73,6 +73,30 @@ func TestRun(t *testing.T) {
 	}
 	if _, err := os.Stat("/etc/guide"); err == nil {
 		t.Error("the page wrote to the machine's own /etc")
+	}
+}
+
+// Hidden steps run in the place of their marks, and neither is without the other.
+func TestHidden(t *testing.T) {
+	const one, two = "<!-- test: one -->\n", "<!-- test: two -->\n"
+	sh := func(text string) string { return "```sh\n" + text + "\n```\n" }
+	for _, c := range []struct{ page, hidden, want string }{
+		{sh("a") + "  " + two + sh("c") + one, one + sh("d") + sh("e") + two + sh("b"), "a\nb\nc\nd\ne\n"},
+		{one + two, one + sh("a"), ""},
+		{one, one + sh("a") + two + sh("b"), ""},
+		{one + one, one + sh("a"), ""},
+		{one, sh("a") + one + sh("b"), ""},
+	} {
+		o := write(t, c.page)
+		o.Hidden = write(t, c.hidden).Page
+		blocks, err := load(o)
+		got := ""
+		for _, b := range blocks {
+			got += b.text
+		}
+		if got != c.want || (err != nil) != (c.want == "") {
+			t.Errorf("%+v: %q, %v", c, got, err)
+		}
 	}
 }
 

@@ -3,6 +3,7 @@
 package guide
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"os/exec"
@@ -22,6 +23,8 @@ type Options struct {
 	Hosts []Host
 	// Own are directories, beside /etc, to which changes are not kept. They must exist.
 	Own []string
+	// Hidden is the path of a Markdown file with the steps that the page only marks; empty: there are none.
+	Hidden string
 	// Before is run first: what the page takes for granted.
 	Before string
 	// After is run last: what the page leaves to machines that the test doesn't have, or
@@ -51,13 +54,9 @@ const mark = "#guide:3f1c9a#"
 // was printed, for further checks.
 func Run(t *testing.T, o Options) string {
 	t.Helper()
-	page, err := os.ReadFile(o.Page)
+	blocks, err := load(o)
 	if err != nil {
 		t.Fatal(err)
-	}
-	blocks, err := parse(string(page))
-	if err != nil {
-		t.Fatalf("%s: %v", o.Page, err)
 	}
 	if o.Dir == "" {
 		o.Dir = t.TempDir()
@@ -99,6 +98,7 @@ func judge(t *testing.T, page string, blocks []block, output string, failure err
 	t.Helper()
 	last, ran := "", 0
 	for i, b := range blocks {
+		page := cmp.Or(b.source, page)
 		switch {
 		case b.skip != "":
 			t.Logf("%s:%d: not run: %s", page, b.line, b.skip)

@@ -58,8 +58,12 @@ func world(t *testing.T, page string) guide.Options {
 			t.Fatal(err)
 		}
 	}
+	hidden := filepath.Join("hidden", page)
+	if _, err := os.Stat(hidden); err != nil {
+		hidden = "" // if the page needs it, guide.Run says so
+	}
 	return guide.Options{
-		Page: pages + page, Env: []string{"LAB=" + lab, "LAB_TOOLS=" + dir}, Before: `. "$LAB/lab.sh"`, Timeout: limit,
+		Page: pages + page, Hidden: hidden, Env: []string{"LAB=" + lab, "LAB_TOOLS=" + dir}, Before: `. "$LAB/lab.sh"`, Timeout: limit,
 	}
 }
 

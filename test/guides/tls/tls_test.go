@@ -18,6 +18,6 @@ func TestTLS(t *testing.T) {
 	guide.Tool(t, tools, "etcdctl", ".", "go.etcd.io/etcd/etcdctl/v3")
 	guide.Run(t, guide.Options{
 		Page: root + "/docs/guides/tls.md", Path: []string{guide.Netsy(t, root), tools},
-		Before: guide.Script(t, "before.sh"), After: guide.Script(t, "after.sh"),
+		Hidden: "hidden.md", Before: guide.Script(t, "before.sh"), After: guide.Script(t, "after.sh"),
 	})
 }

@@ -1,0 +1,48 @@
+package docs
+
+import (
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// People paste a page's commands into production, often in a hurry. So no page but the quick start, whose cluster is made
+// to be thrown away, has a command that kills or deletes, or that answers a safety question for them. A test that needs
+// one has it in its hidden steps: see test/guides/guide.
+var destructive = regexp.MustCompile(`\b(p?kill|killall) +-|systemctl +kill|\brm +-|\b(shred|mkfs|wipefs|truncate|dd)\b +\S|` +
+	`\b(s3|storage) +(rm|rb|mv)\b|\bmv +/srv/|--delete\b|accept-data-loss.*--yes|--yes.*accept-data-loss|etcdctl\b.* del `)
+
+// A page that people open in trouble doesn't write to their data either, or overwrite a file to show what happens.
+var (
+	runbooks = []string{"troubleshooting.md", "backup-restore.md", "lost-bucket.md", "tls.md", "operations.md", "failure-scenarios.md"}
+	meddling = regexp.MustCompile(`\b(p?kill|killall|rm)\b|etcdctl\b.* (put|txn) |> */etc/|\bcp +\S*client\S*\.key +\S*node`)
+)
+
+func TestPagesAreSafeToPaste(t *testing.T) {
+	checked := 0
+	walk(t, os.DirFS("."), func(file, text string) {
+		if path.Ext(file) != ".md" || file == "guides/quick-start.md" {
+			return
+		}
+		runbook, inCommands := slices.Contains(runbooks, path.Base(file)), false
+		for i, line := range strings.Split(text, "\n") {
+			if line = strings.TrimSpace(line); fenceOf(line) != "" {
+				inCommands = !inCommands && (strings.HasPrefix(line, "```sh") || strings.HasPrefix(line, "```console"))
+				continue
+			}
+			if !inCommands {
+				continue
+			}
+			checked++
+			if destructive.MatchString(line) || runbook && meddling.MatchString(line) {
+				t.Errorf("%s:%d is not safe to paste: %s", file, i+1, line)
+			}
+		}
+	})
+	if checked < 200 {
+		t.Errorf("only %d lines of commands: is everything looked at?", checked)
+	}
+}
