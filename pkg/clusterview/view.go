@@ -45,6 +45,8 @@ type View struct {
 	Quota                  *Quota   `json:"quota"` // null: there is none, or the Primary doesn't answer
 	Users                  *Users   `json:"users"` // null: there were never any, or the Primary doesn't answer
 	Problems               []string `json:"problems"`
+
+	Certificates []Certificate `json:"certificates,omitempty"` // see Certificates; absent: the nodes were not asked
 }
 
 // Loss is what was given up with the disk of a node that was alone: some or all writes that it acknowledged at revisions

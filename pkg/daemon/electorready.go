@@ -18,9 +18,11 @@ const (
 	ElectorOriginRefused ElectorCode = "origin_refused" // the cluster can't begin because of what is in the bucket
 	ElectorStorageAway   ElectorCode = "storage_away"   // object storage doesn't answer, or takes no writes
 	ElectorHeldUp        ElectorCode = "held_up"        // somebody has to see to it: a damaged document, a missing permission
+
+	ElectorExpired ElectorCode = "certificate_expired" // its certificate or the CA's has expired: it can't connect to nodes
 )
 
-var electorCodes = []ElectorCode{ElectorInOffice, ElectorStandingBy, ElectorOriginRefused, ElectorStorageAway, ElectorHeldUp}
+var electorCodes = []ElectorCode{ElectorInOffice, ElectorStandingBy, ElectorOriginRefused, ElectorStorageAway, ElectorHeldUp, ElectorExpired}
 
 // electorReadiness is what /readyz says of an elector.
 type electorReadiness struct {
@@ -58,5 +60,10 @@ func judgeElector(inOffice bool, held error, away instrumented.Outage) electorRe
 }
 
 func (d *process) electorReadiness(e *elector.Elector) electorReadiness {
+	if d.source != nil {
+		if err := d.source.CheckExpiry(); err != nil {
+			return electorReadiness{Code: ElectorExpired, Reason: err.Error(), InOffice: e.InOffice()}
+		}
+	}
 	return judgeElector(e.InOffice(), e.Held(), d.electorReach.Away())
 }

@@ -163,7 +163,7 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 		Quota:              int64(d.Cluster.QuotaMB) << 20,
 		FlushAge:           time.Duration(d.Cluster.Replication.ChunkBuffer.ThresholdAgeMinutes) * time.Minute,
 		CompactionInterval: interval, CompactionWindow: retention, ProgressInterval: progressInterval,
-		Members: members, CheckHost: d.source.CheckHost,
+		Members: members, CheckHost: d.source.CheckHost, CheckExpiry: d.source.CheckExpiry,
 		Logger: d.log, Metrics: d.metrics,
 	})
 }

@@ -19,7 +19,7 @@ func (d *process) withStatusPage(rest http.Handler, p config.Program, known func
 	page := statuspage.New(statuspage.Options{
 		ClusterID: d.Cluster.ClusterID, Store: d.store, Known: known, Role: p.String(), Name: d.NodeID, Standing: standing,
 		Ask:    clusterview.AskBy(peerapi.Dialer{Source: d.source, ClusterID: d.Cluster.ClusterID}),
-		Logger: d.log.Named("statuspage"),
+		Source: d.source, Logger: d.log.Named("statuspage"),
 	})
 	return page.Handler(rest), page.Close
 }

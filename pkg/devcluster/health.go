@@ -31,7 +31,7 @@ func (c *Cluster) serveHealth(i int, n *node.Node, d peerapi.Dialer) (*health, e
 	}
 	h := &health{addr: l.Addr().String(), served: make(chan struct{}), page: statuspage.New(statuspage.Options{
 		ClusterID: c.o.ClusterID, Store: c.store, Known: n.ClusterState, Role: "netsy-node", Name: nodeID(i),
-		Ask: clusterview.AskBy(d), Logger: c.o.Logger.Named("statuspage"),
+		Ask: clusterview.AskBy(d), Source: d.Source, Logger: c.o.Logger.Named("statuspage"),
 	})}
 	h.server = &http.Server{Handler: h.page.Handler(n.HealthHandler(nil)), ReadHeaderTimeout: 10 * time.Second}
 	go func() { // ends with close

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/netsy-io/netsy/internal/sleep"
+	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/logevent"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -28,6 +30,8 @@ type conn struct {
 	notify chan struct{} // capacity 1: the state may have changed
 	tried  chan struct{} // closed when the node was dialled for the first time
 	try    sync.Once
+
+	expired atomic.Bool // the last session failed because a certificate has expired
 
 	// Guarded by office.mu.
 	reg    registry.Node
@@ -83,6 +87,7 @@ func (c *conn) listen(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		c.expired.Store(identity.SaysExpired(err.Error()))
 		if s := err.Error(); s != last { // a lasting failure is logged once
 			last = s
 			c.o.e.opt.Logger.Info("node is out of reach", "event", logevent.ElectorNodeLost, "node_id", c.id, "reason", err)

@@ -35,6 +35,10 @@ func (o *office) acceptLoss(ctx context.Context, cause error) error {
 		o.absent = absence{}
 		return cause
 	}
+	if o.certificateExpired(l.Node.NodeID) { // the node runs, so its disk is not to be given up
+		o.absent = absence{}
+		return transientError{fmt.Errorf("%w; %s can't be reached because a certificate has expired: renew it (docs/guides/tls.md#an-expired-certificate)", cause, l.Node)}
+	}
 	cause = transientError{fmt.Errorf("%w; %s acknowledged writes from its own disk: bring it back with that disk, or give up what only that has: netsyctl cluster recover", cause, l.Node)}
 	if o.absent.node == l.Node && !mayAcceptLoss(l, o.absent, time.Now()) {
 		return cause
@@ -68,4 +72,12 @@ func (o *office) hears(ref registry.NodeRef) bool {
 	defer o.mu.Unlock()
 	n := o.nodes[ref.NodeID]
 	return n != nil && n.state != nil && refOf(n.state) == ref
+}
+
+// certificateExpired reports whether an expired certificate is why a node sends no heartbeats.
+func (o *office) certificateExpired(nodeID string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	n := o.nodes[nodeID]
+	return n != nil && n.state == nil && n.expired.Load()
 }

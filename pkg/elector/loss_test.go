@@ -1,10 +1,15 @@
 package elector
 
 import (
+	"context"
+	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectlog"
 	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/pkg/registry"
@@ -118,4 +123,34 @@ func (b *bed) reignOf(n *modelNode) int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return n.served
+}
+
+// expiring is a Dialer whose handshakes with node-1 fail once expired is set.
+type expiring struct {
+	*dialer
+	expired atomic.Bool
+}
+
+func (d *expiring) Dial(ctx context.Context, n registry.NodeRef, address string) (peerpb.PeerClient, io.Closer, error) {
+	if n.NodeID == "node-1" && d.expired.Load() {
+		return nil, nil, identity.Expiry{}.Check(time.Now())
+	}
+	return d.dialer.Dial(ctx, n, address)
+}
+
+// TestExpiredCertificateIsNoLoss: a lone node whose certificate has expired still has its disk, so nobody gives that up or
+// advises to.
+func TestExpiredCertificateIsNoLoss(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *bed) {
+		var l logs
+		d := &expiring{dialer: &dialer{b: b}}
+		_, _, e := b.lostAlone(time.Minute, l.logger, func(o *Options) { o.Dialer = d })
+		d.expired.Store(true)
+		before := b.cluster()
+		time.Sleep(10 * time.Minute)
+		if c := b.cluster(); c.Epoch != before.Epoch || !strings.Contains(l.String(), "a certificate has expired") || strings.Contains(l.String(), "cluster recover") {
+			t.Errorf("epoch %d after %d:\n%s", c.Epoch, before.Epoch, l.String())
+		}
+		e.stop(t)
+	})
 }

@@ -2,6 +2,7 @@ package identity
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -43,6 +44,7 @@ type material struct {
 	pair      tls.Certificate
 	pool      *x509.CertPool
 	trustEnds time.Time // when the last certificate of pool expires
+	expiry    Expiry
 	owner     Identity
 }
 
@@ -129,12 +131,16 @@ func (f Files) parse(raw rawFiles, now time.Time) (*material, error) {
 	return m, nil
 }
 
+// verifyOwn checks the certificate as others will, and notes its expiry.
 func (m *material) verifyOwn(now time.Time) error {
 	chain, err := parseChain(m.pair.Certificate)
 	if err != nil {
 		return err
 	}
 	if err := verifyChain(chain, m.pool, x509.ExtKeyUsageClientAuth, now); err != nil {
+		return err
+	}
+	if m.expiry, err = expiryOf(chain, m.pool, now); err != nil {
 		return err
 	}
 	if !m.owner.Role.Serves() {
@@ -159,16 +165,27 @@ func parseChain(der [][]byte) ([]*x509.Certificate, error) {
 // names play no part: the identity takes their place.
 func verifyChain(chain []*x509.Certificate, pool *x509.CertPool, use x509.ExtKeyUsage, now time.Time) error {
 	if len(chain) == 0 {
-		return fmt.Errorf("no certificate was presented")
+		return errNoCertificate
 	}
+	_, err := verifiedPaths(chain, pool, use, now)
+	if err != nil {
+		// x509's own text doesn't say whether the leaf or its CA has expired, nor what to do.
+		if e, otherwise := expiryOf(chain, pool, now); otherwise == nil {
+			return cmp.Or(e.Check(now), err)
+		}
+	}
+	return err
+}
+
+// verifiedPaths returns the paths from a leaf to a CA of pool that are valid at the given time.
+func verifiedPaths(chain []*x509.Certificate, pool *x509.CertPool, use x509.ExtKeyUsage, at time.Time) ([][]*x509.Certificate, error) {
 	inter := x509.NewCertPool()
 	for _, c := range chain[1:] {
 		inter.AddCert(c)
 	}
-	_, err := chain[0].Verify(x509.VerifyOptions{
-		Roots: pool, Intermediates: inter, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{use},
+	return chain[0].Verify(x509.VerifyOptions{
+		Roots: pool, Intermediates: inter, CurrentTime: at, KeyUsages: []x509.ExtKeyUsage{use},
 	})
-	return err
 }
 
 // parsePool is strict where CertPool.AppendCertsFromPEM skips what it can't

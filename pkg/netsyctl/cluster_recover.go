@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/pkg/clusterview"
+	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/recovery"
 	"github.com/netsy-io/netsy/pkg/registry"
@@ -53,6 +54,12 @@ func runRecover(c *cli.Context) error {
 	f, err := recovery.Look(c.Context, b.store, b.reg, ask)
 	if err != nil {
 		return err
+	}
+	for _, n := range f.Nodes {
+		if n.Err != nil && identity.SaysExpired(n.Err.Error()) {
+			return fmt.Errorf("nothing was done: %s runs, perhaps with all its data, and can't be asked because its certificate has expired: "+
+				"renew that first (docs/guides/tls.md#an-expired-certificate)", n.Registered.NodeID)
+		}
 	}
 	accepted := c.Bool("accept-data-loss") && f.Decision.Verdict == recovery.Needed
 	if !accepted || forPeople(c) { // JSON and YAML are one document: with what was done, if anything is

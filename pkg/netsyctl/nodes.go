@@ -26,7 +26,7 @@ func nodesCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			ask, err := mayAsk(c, b.clusterID)
+			ask, _, err := mayAsk(c, b.clusterID)
 			if err != nil {
 				return err
 			}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/sleep"
 	"github.com/netsy-io/netsy/pkg/clusterview"
+	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/statuspage"
 )
 
@@ -69,7 +70,7 @@ func openStatus(c *cli.Context) (look func(context.Context) error, err error) {
 	if err != nil {
 		return nil, err
 	}
-	ask, err := mayAsk(c, b.clusterID)
+	ask, source, err := mayAsk(c, b.clusterID)
 	if err != nil {
 		return nil, err
 	}
@@ -77,6 +78,12 @@ func openStatus(c *cli.Context) (look func(context.Context) error, err error) {
 		v, err := b.view(ctx, ask)
 		if err != nil {
 			return err
+		}
+		if source != nil {
+			if err := source.CheckExpiry(); err != nil { // while --watch ran; all nodes would look dead
+				return fmt.Errorf("netsyctl's own certificate: %w", err)
+			}
+			v.Certificates = clusterview.Certificates(ctx, source, v)
 		}
 		s := shownStatus{v, append([]statuspage.Finding{}, statuspage.Findings(v, time.Now())...)}
 		if err := show(c, s, func(w io.Writer) { statusTable(w, &s) }); err != nil {
@@ -99,13 +106,17 @@ func (s *shownStatus) trouble() error {
 	return nil
 }
 
-// mayAsk makes the questions to nodes, or none (nil) if nothing names a certificate.
-func mayAsk(c *cli.Context, clusterID string) (clusterview.Ask, error) {
+// mayAsk returns the questions to nodes and the certificate that they are asked with, or nil if nothing names one.
+func mayAsk(c *cli.Context, clusterID string) (clusterview.Ask, *identity.Source, error) {
 	x, err := chosen(c)
 	if err != nil || x.TLSCA == "" && x.TLSCert == "" && x.TLSKey == "" {
-		return nil, err
+		return nil, nil, err
 	}
-	return asker(c, clusterID)
+	d, err := dialer(c, clusterID)
+	if err != nil {
+		return nil, nil, err
+	}
+	return clusterview.AskBy(d), d.Source, nil
 }
 
 // Of terminals: to the upper left, and to clear from there.
@@ -229,6 +240,8 @@ func stateRow(w io.Writer, n *clusterview.Node) {
 		row(w, n.NodeID, roles(n), "asleep", "-", "-", "-", "-", orDash(n.Version), "the next client starts it")
 	case s == nil && n.Error == "":
 		row(w, n.NodeID, roles(n), "not asked", "-", "-", "-", "-", orDash(n.Version), "-")
+	case s == nil && identity.SaysExpired(n.Error):
+		row(w, n.NodeID, roles(n), "expired", "-", "-", "-", "-", orDash(n.Version), "a certificate has expired")
 	case s == nil:
 		row(w, n.NodeID, roles(n), "unreachable", "-", "-", "-", "-", orDash(n.Version), n.Error)
 	default:

@@ -75,6 +75,8 @@ type Options struct {
 
 	// CheckHost says why etcd clients will refuse the certificate that the node has now. Nil: they don't.
 	CheckHost func() error
+	// CheckExpiry returns an error if the node's certificate, or its CA, has expired. Nil: it never does.
+	CheckExpiry func() error
 
 	Logger  hclog.Logger
 	Metrics *prometheus.Registry // served at /metrics of HealthHandler
@@ -106,6 +108,9 @@ func (o *Options) complete() error {
 	}
 	if o.Profile == "" {
 		o.Profile = etcdapi.ProfileKubernetes
+	}
+	if o.CheckExpiry == nil {
+		o.CheckExpiry = func() error { return nil }
 	}
 	if o.CheckHost == nil {
 		o.CheckHost = func() error { return nil }

@@ -31,6 +31,8 @@ const (
 	CodeNoPrimary  Code = "no_primary"   // no Primary is known; an elector is heard
 	CodeStorage    Code = "storage_away" // writes wait for object storage; a warning if they don't, though it fails for this node
 
+	CodeExpired Code = "certificate_expired" // its certificate or the CA's has expired: no new connection can be made
+
 	CodeHandingOver Code = "handing_over" // a warning: the Primary steps down on request, and writes wait
 	CodeCertificate Code = "certificate"  // a warning: etcd clients will refuse the node's certificate
 	CodeQuota       Code = "quota"        // a warning: the quota is reached, so that no values are stored, or nearly
@@ -39,7 +41,7 @@ const (
 // Codes are all of them.
 var Codes = []Code{
 	CodeOK, CodeFailed, CodeStopping, CodeStarting, CodeDisk, CodeTakingOver, CodeLoading, CodeFollowing, CodeNoElector, CodeNoPrimary, CodeStorage,
-	CodeHandingOver, CodeCertificate, CodeQuota,
+	CodeHandingOver, CodeCertificate, CodeQuota, CodeExpired,
 }
 
 // Readiness is whether requests are answered here, and if not, why.
@@ -98,6 +100,7 @@ const (
 // situation is what readiness is judged by.
 type situation struct {
 	failure   error
+	expired   error // says which certificate has expired; nil: none
 	stopping  bool
 	handsOver bool // as Primary, on request: it stays
 	health    pb.Health
@@ -112,6 +115,8 @@ type situation struct {
 	diskFull  bool // as Primary it refuses puts, to keep room for deletes and compaction
 	loading   bool
 	primary   string        // node id in cluster.json as last heard; empty: none
+	named     bool          // primary is this node's own id
+	lostDisk  bool          // and it had another data directory then
 	unheard   time.Duration // since an elector last heard this node
 	patience  time.Duration // how long that may be
 }
@@ -133,6 +138,8 @@ func judge(s situation) Readiness {
 		return not(CodeFailed, "%v", s.failure)
 	case s.stopping:
 		return not(CodeStopping, "the node is stopping")
+	case s.expired != nil:
+		return not(CodeExpired, "%v", s.expired)
 	case s.health == pb.Health_HEALTH_LOADING:
 		return not(CodeStarting, "the node is starting")
 	case s.health != pb.Health_HEALTH_HEALTHY && s.trouble != storage:
@@ -167,7 +174,9 @@ func judge(s situation) Readiness {
 		return not(CodeTakingOver, "this node was elected and takes the object log over")
 	case s.loading:
 		return not(CodeLoading, "the local copy catches up with the history")
-	case s.primary != "":
+	case s.lostDisk:
+		return not(CodeNoPrimary, "this node was the Primary and has lost its data directory; if no election follows, netsyctl status says what to do")
+	case s.primary != "" && !s.named:
 		return not(CodeFollowing, "%s is the Primary, and this node doesn't follow it yet", s.primary)
 	case s.unheard > s.patience:
 		return not(CodeNoElector, "no Primary is known, and no elector has been heard for %v; is one in office, and can it reach this node?", s.unheard.Truncate(time.Second))
@@ -219,6 +228,8 @@ func (n *Node) situation() situation {
 		primary: cs.Primary.GetNodeId(),
 		unheard: time.Since(n.started) - time.Duration(n.heard.Load()), patience: 3 * n.o.HeartbeatInterval,
 	}
+	s.expired, s.named = n.o.CheckExpiry(), s.primary == n.o.NodeID
+	s.lostDisk = s.named && cs.Primary.GetIncarnation() != n.Incarnation()
 	if t := n.state.troubled(); t != nil {
 		s.trouble = t.with
 	}

@@ -86,9 +86,26 @@ func TestReadiness(t *testing.T) {
 			t.Errorf("%+v: %+v", s, r)
 		}
 	})
+	each(func(s situation) {
+		s.expired = errors.New("the certificate expired")
+		r := judge(s)
+		if count[r.Code]++; r.OK() || s.failure == nil && !s.stopping && (r.Code != CodeExpired || r.Reason != s.expired.Error()) {
+			t.Errorf("%+v: %+v", s, r)
+		}
+	})
 	for _, c := range Codes {
 		if count[c] == 0 && c != CodeCertificate { // see TestReadyWarnsOfTheCertificate
 			t.Errorf("%s is never said", c)
+		}
+	}
+}
+
+// A node that cluster.json still names as Primary doesn't say that it has yet to follow itself.
+func TestFormerPrimaryFollowsNobody(t *testing.T) {
+	for _, lost := range []bool{false, true} {
+		r := judge(situation{health: pb.Health_HEALTH_HEALTHY, primary: "node-1", named: true, lostDisk: lost})
+		if r.Code != CodeNoPrimary || strings.Contains(r.Reason, "lost its data directory") != lost {
+			t.Errorf("lost its disk: %v: %+v", lost, r)
 		}
 	}
 }

@@ -60,7 +60,7 @@ func Findings(v *clusterview.View, now time.Time) []Finding {
 
 // findings says what is wrong, the worst first. It is a function of s alone.
 func findings(s *sight) []Finding {
-	out := slices.Concat(bucketFindings(s), writeFindings(s), quotaFindings(s), reignFindings(s), nodeFindings(s), logFindings(s), lossFindings(s))
+	out := slices.Concat(certificateFindings(s), bucketFindings(s), writeFindings(s), quotaFindings(s), reignFindings(s), nodeFindings(s), logFindings(s), lossFindings(s))
 	for _, p := range s.View.Problems {
 		out = append(out, Finding{Attention, "In the bucket: " + p, "Look with `netsyctl verify`; bring the object back from an older version of it or a copy of the bucket."})
 	}
@@ -82,7 +82,11 @@ func bucketFindings(s *sight) []Finding {
 	case refused(err):
 		return []Finding{{Trouble, "Object storage refuses this process" + known(s) + ".", "Check the credentials, permissions and name of the bucket. " + next}}
 	}
-	return []Finding{{Trouble, "Object storage doesn't answer this process" + known(s) + ".", awayNext(s.View.Durability.Mode)}}
+	mode := s.View.Durability.Mode
+	if _, noPrimary := primaryFinding(s); noPrimary {
+		mode = "" // no writes go on, in any mode
+	}
+	return []Finding{{Trouble, "Object storage doesn't answer this process" + known(s) + ".", awayNext(mode)}}
 }
 
 // notBegun: there is no cluster.json.
@@ -163,116 +167,29 @@ const storageAway = "storage_away"
 // quotaWarning is the code of nodes that warn of the quota, which quotaFindings does for them.
 const quotaWarning = "quota"
 
+// reignFindings reports what is wrong with the elector and the Primary.
 func reignFindings(s *sight) []Finding {
-	if !s.reignKnown() {
-		return nil
-	}
-	v := s.View
-	if slices.ContainsFunc(v.Nodes, func(n clusterview.Node) bool { return n.Asleep }) {
+	if s.reignKnown() && slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Asleep }) {
 		return []Finding{{Note, "The cluster sleeps, as nobody was connected: the next client starts it.", ""}}
 	}
-	out := electorFindings(s)
-	if v.Primary == nil {
-		return append(out, noPrimary(s))
+	var out []Finding
+	if f, ok := electorFinding(s); ok {
+		out = append(out, f)
 	}
-	i := slices.IndexFunc(v.Nodes, func(n clusterview.Node) bool { return n.Primary })
-	if i < 0 {
-		return append(out, Finding{Trouble, fmt.Sprintf("The Primary, %s, is not among the nodes that are known here.", v.Primary.NodeID), "See whether it is registered: `netsyctl nodes`."})
-	}
-	if f, ok := primaryFinding(s, &v.Nodes[i]); ok {
+	if f, ok := primaryFinding(s); ok {
 		out = append(out, f)
 	}
 	return out
 }
 
-func electorFindings(s *sight) []Finding {
-	const next = "Start one (`netsy-elector`, or `netsy-node --with-elector`), or see in its log why it isn't in office."
-	e := s.View.Elector
-	switch silent := s.Office.Sub(s.Renewed); {
-	case s.Office.IsZero(), held(s.View) != nil: // none can hold its office without object storage
-	case e == nil:
-		return []Finding{{Attention, "No elector is in office: nobody would replace a Primary that goes away.", next}}
-	case silent >= lapsed && s.Trouble == nil:
-		return []Finding{{Attention, fmt.Sprintf("The elector %s has not renewed its office for %s: nobody would replace a Primary that goes away.", electorName(e), age(silent)), next}}
-	}
-	return nil
-}
-
-// noPrimary: writes and linearizable reads wait.
-func noPrimary(s *sight) Finding {
-	what := "There is no Primary: writes, and reads that must be current, wait for one."
-	if f, ok := tooFew(s, what); ok {
-		return f
-	}
-	return Finding{Trouble, what, "An election takes a few seconds. If this stays, the elector's log says what holds it up (`elector_held_up`)."}
-}
-
-// tooFew: besides what, no other Primary can be elected.
-func tooFew(s *sight, what string) (f Finding, ok bool) {
-	fit, missing := voters(s.View)
-	d := s.View.Durability
-	if d.Mode != registry.ModeQuorum && d.Mode != registry.ModeLocal || fit >= d.Promises || s.Asked.IsZero() {
-		return f, false
-	}
-	if d.Local != nil {
-		node := d.Voters[0].NodeID
-		after := ""
-		if s.View.ObjectLog != nil {
-			after = fmt.Sprintf(" after revision %d", s.View.ObjectLog.Revision)
-		}
-		return Finding{Trouble, fmt.Sprintf("%s An election waits for %s with its disk: writes%s may be nowhere else.", what, node, after),
-			fmt.Sprintf("Start %s with that disk, and nothing is lost. If the disk is gone for good: `netsyctl cluster recover`.", node)}, true
-	}
-	return Finding{Trouble, fmt.Sprintf("%s An election needs %d of the %d voters, and %d %s fit. Missing: %s.", what, d.Promises, len(d.Voters), fit, isAre(fit), strings.Join(missing, ", ")),
-		"Bring these nodes back with their disks, and nothing is lost. If disks are gone for good: `netsyctl cluster recover`."}, true
-}
-
-// voters says how many answer and are healthy, and which are not.
-func voters(v *clusterview.View) (fit int, missing []string) {
-	for _, n := range v.Nodes {
-		switch {
-		case !n.Voter:
-		case n.State != nil && n.State.Health == "healthy": // all that an election asks for
-			fit++
-		default:
-			missing = append(missing, n.NodeID+" ("+condition(&n)+")")
-		}
-	}
-	return fit, missing
-}
-
-// primaryFinding is what is wrong with a Primary that is named.
-func primaryFinding(s *sight, n *clusterview.Node) (f Finding, ok bool) {
-	st := n.State
-	switch {
-	case st == nil && s.Asked.IsZero():
-		return f, false
-	case st == nil:
-		what := fmt.Sprintf("The Primary, %s, doesn't answer this process: %s.", n.NodeID, reason(n))
-		if f, ok := tooFew(s, what); ok {
-			return f, true
-		}
-		return Finding{Trouble, what,
-			"If it is gone, another is elected within seconds. If it stays, compare with this page on other nodes, and look at " + n.NodeID + "'s log."}, true
-	case st.PrimaryState == "active":
-		return f, false
-	case st.PrimaryState == "starting":
-		return Finding{Note, n.NodeID + " is becoming Primary: it catches up with the object log.", "If this stays, its log says what it waits for."}, true
-	case st.PrimaryState == "draining":
-		return Finding{Note, n.NodeID + " is handing over: it brings everything into the object log, and another becomes Primary.", ""}, true
-	}
-	return Finding{Trouble, n.NodeID + " is named Primary and isn't: writes, and reads that must be current, wait.",
-		"Another is elected within seconds. If this stays, the elector's log says what holds it up (`elector_held_up`)."}, true
-}
-
 func nodeFindings(s *sight) []Finding {
-	if s.Asked.IsZero() {
+	if s.Asked.IsZero() && (len(s.View.Nodes) > 0 || s.Registered.IsZero()) {
 		return nil
 	}
 	var out []Finding
 	for i := range s.View.Nodes {
 		n := &s.View.Nodes[i]
-		if f, ok := nodeFinding(n); ok {
+		if f, ok := nodeFinding(n); ok && !explained(s, n) {
 			out = append(out, f)
 		}
 	}
@@ -286,26 +203,46 @@ func nodeFindings(s *sight) []Finding {
 	return out
 }
 
+// explained reports whether the cause of what is wrong with n has a finding of its own. A second finding about its
+// effect would send the reader the wrong way.
+func explained(s *sight, n *clusterview.Node) bool {
+	_, noPrimary := primaryFinding(s)
+	_, noElector := electorFinding(s)
+	switch st := n.State; {
+	case !n.Registered:
+		return noPrimary || s.Registered.IsZero()
+	case st == nil:
+		return n.Asleep || n.Primary || s.cutOff(n)
+	case st.Leaving || st.Health != "healthy":
+		return false
+	}
+	switch n.State.ReadyCode {
+	case storageAway:
+		return true
+	case "connecting", "no_primary", "taking_over":
+		return noPrimary
+	case "no_elector":
+		return noElector
+	}
+	return n.State.WarningCode == "no_elector" && noElector
+}
+
 func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
 	st := n.State
 	switch {
 	case !n.Registered && n.Voter:
-		return Finding{Attention, fmt.Sprintf("%s is a voter, and that life of it is not registered any more: its disk is lost, or it is gone.", n.NodeID),
-			"An active Primary removes it by itself. If there is none, bring the node back with its disk."}, true
-	case !n.Registered:
-		return f, false
-	case n.Asleep, st == nil && n.Primary: // said already
+		return Finding{Attention, fmt.Sprintf("%s is a voter with a data directory that is not registered any more: its disk is lost, or it is gone.", n.NodeID),
+			"The Primary removes this voter by itself."}, true
+	case !n.Registered, st == nil && n.Error == "": // the second was not asked yet
 		return f, false
 	case st == nil:
-		return Finding{Attention, fmt.Sprintf("%s doesn't answer this process: %s.", n.NodeID, reason(n)), "See whether `netsy-node` runs there, and look at its log."}, true
+		return Finding{Attention, n.NodeID + " " + silence(n), "See whether `netsy-node` runs there, and look at its log."}, true
 	case st.Leaving:
 		return Finding{Note, n.NodeID + " is stopping on purpose.", ""}, true
 	case st.Health == "loading":
 		return Finding{Note, sentence(n.NodeID + " is loading" + because(st)), "Its log says how far it is."}, true
 	case st.Health != "healthy":
 		return Finding{Attention, sentence(n.NodeID + " is " + st.Health + because(st)), "Its log has more. It goes on by itself once the cause is mended."}, true
-	case st.ReadyCode == storageAway: // said already
-		return f, false
 	case !st.Healthy():
 		return Finding{Attention, sentence(n.NodeID + " isn't ready: " + st.ReadyReason), "If this stays, its log says why."}, true
 	case st.Warning != "" && st.WarningCode != quotaWarning:
@@ -323,20 +260,24 @@ func because(st *clusterview.State) string {
 	return ": " + st.Reason
 }
 
-// reason is why a node doesn't answer.
-func reason(n *clusterview.Node) string {
-	if n.Error == "" {
-		return "it was not asked yet"
+// silence ends a sentence about a node that was asked and didn't answer.
+func silence(n *clusterview.Node) string {
+	if n.Error == noAnswer {
+		return "doesn't answer this process."
 	}
-	return n.Error
+	return sentence("doesn't answer this process: " + n.Error)
 }
 
 func logFindings(s *sight) []Finding {
 	var out []Finding
 	v := s.View
 	if s.Oldest != nil && *s.Oldest > flushedBy {
+		where := "a quorum of voters' disks"
+		if v.Durability.Mode == registry.ModeLocal {
+			where = "the Primary's disk alone"
+		}
 		out = append(out, Finding{Attention, fmt.Sprintf("The oldest record that isn't in object storage has waited for %s.", age(*s.Oldest)),
-			"It is on a quorum of voters' disks meanwhile. See whether the Primary reaches object storage: its log, and `netsy_objectstore_*` in its metrics."})
+			"It is on " + where + " meanwhile. See whether the Primary reaches object storage: its log, and `netsy_objectstore_*` in its metrics."})
 	}
 	var snapshot int64
 	if v.Snapshot != nil {

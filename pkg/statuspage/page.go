@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/pkg/clusterview"
+	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/logevent"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -26,6 +27,7 @@ type Options struct {
 	ClusterID string
 	Store     objectstore.Store
 	Ask       clusterview.Ask
+	Source    *identity.Source // the process's certificate; nil: the page says nothing about certificates
 
 	// Known is the newest word of an elector that the process has, from memory. Nil, or one
 	// that returns nil: it has none.

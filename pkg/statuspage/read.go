@@ -2,6 +2,7 @@ package statuspage
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/clusterview"
@@ -30,16 +31,23 @@ const (
 
 // answers are those of the nodes that were asked.
 type answers struct {
-	asked []clusterview.Asked
-	at    time.Time // when they were asked; zero: never
+	asked        []clusterview.Asked
+	certificates []clusterview.Certificate
+	at           time.Time // when they were asked; zero: never
 }
 
 // ask asks all nodes that are known.
 func (p *Page) ask(ctx context.Context, _ answers, keep func(answers)) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	now := time.Now()
-	keep(answers{clusterview.AskAll(ctx, p.known().parts.Registered.Nodes, p.o.Ask), now})
+	a, parts := answers{at: time.Now()}, p.known().parts
+	var wg sync.WaitGroup
+	if p.o.Source != nil {
+		wg.Go(func() { a.certificates = clusterview.Certificates(ctx, p.o.Source, parts.View(p.o.ClusterID, "")) })
+	}
+	a.asked = clusterview.AskAll(ctx, parts.Registered.Nodes, p.o.Ask)
+	wg.Wait()
+	keep(a)
 }
 
 // bucket is what was read of it.

@@ -52,6 +52,8 @@ var reasons = []struct{ sign, words string }{
 	{"no such host", "its address is a name that can't be resolved here"},
 	{"no route to host", "there is no route to its address"},
 	{"network is unreachable", "there is no route to its address"},
+	{"certificate expired", "its certificate, or the CA's, has expired"},
+	{"expired certificate", "it refuses this process's certificate, which has expired"},
 	{"certificate", "its certificate and this process's don't go together"},
 	{"tls:", "its certificate and this process's don't go together"},
 	{"authentication handshake", "its certificate and this process's don't go together"},
@@ -70,8 +72,11 @@ func unreachable(err string) string {
 			return r.words
 		}
 	}
-	return "it does not answer"
+	return noAnswer
 }
+
+// noAnswer stands for a reason that has no words here.
+const noAnswer = "it does not answer"
 
 // maxReason bounds what a node says of itself, in characters: room for the longest of our own advice.
 const maxReason = 500

@@ -88,7 +88,10 @@ var levelWords = map[Level]string{Trouble: "Trouble", Attention: "Attention", No
 // judge sets what everybody reads first.
 func (p *page) judge(found []Finding, s *sight) {
 	sign := "✓"
-	p.Verdict, p.Summary = "All is well", summary(s.View)
+	p.Verdict, p.Summary = "All is well", summary(s)
+	if len(found) == 0 && !s.reignKnown() {
+		sign, p.Level, p.Verdict = "…", Note, "Nothing is known yet"
+	}
 	if len(found) > 0 {
 		p.Level = found[0].Level
 		switch p.Level {
@@ -104,7 +107,8 @@ func (p *page) judge(found []Finding, s *sight) {
 }
 
 // summary says how many of the nodes work, and who leads.
-func summary(v *clusterview.View) string {
+func summary(s *sight) string {
+	v := s.View
 	healthy, registered := 0, 0
 	for _, n := range v.Nodes {
 		if n.Registered {
@@ -114,14 +118,22 @@ func summary(v *clusterview.View) string {
 			healthy++
 		}
 	}
-	leads := "There is no Primary"
-	if v.Primary != nil {
+	var leads string
+	switch n := namedPrimary(v); {
+	case !s.reignKnown() && registered == 0:
+		return "Neither the Primary nor any node is known here."
+	case !s.reignKnown():
+		leads = "The Primary is not known here"
+	case v.Primary == nil, n != nil && lostDisk(v, n):
+		leads = "There is no Primary"
+	case n != nil && n.State == nil && n.Error != "":
+		leads = n.NodeID + " is named Primary and doesn't answer"
+	case n != nil && n.State != nil && n.State.PrimaryState == "replica":
+		leads = n.NodeID + " is named Primary and isn't"
+	case n != nil && !n.Registered && tooFewVoters(s):
+		leads = "There is no Primary"
+	default:
 		leads = v.Primary.NodeID + " is Primary"
-	}
-	for _, n := range v.Nodes {
-		if n.Primary && n.State == nil && n.Error != "" {
-			leads = n.NodeID + " is named Primary and doesn't answer"
-		}
 	}
 	verb := isAre(healthy)
 	if registered == 1 {
@@ -165,10 +177,10 @@ func quotaFact(q *clusterview.Quota) fact {
 func primaryFact(s *sight) fact {
 	v := s.View
 	f := fact{Name: "Primary", Value: unknown}
-	switch {
+	switch n := namedPrimary(v); {
 	case !s.reignKnown():
 		return f
-	case v.Primary == nil:
+	case v.Primary == nil, n != nil && lostDisk(v, n):
 		f.Value, f.Level = "none", Trouble
 	default:
 		f.Value = v.Primary.NodeID
@@ -351,6 +363,9 @@ func row(s *sight, n *clusterview.Node) nodeRow {
 	}
 	if n.Voter {
 		r.Roles = append(r.Roles, "voter")
+	}
+	if lostDisk(s.View, n) {
+		r.Note = "its earlier data directory"
 	}
 	if l, ok := looks[r.Condition]; ok {
 		r.Sign, r.Class = l.sign, l.class

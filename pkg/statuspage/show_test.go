@@ -55,6 +55,32 @@ func lone(s *sight) {
 	s.View.Durability = clusterview.Rule{Mode: registry.ModeLocal, Voters: []clusterview.Ref{{NodeID: "node-2", Incarnation: "i2"}}, Promises: 1, Local: &clusterview.Local{Window: 5}}
 }
 
+// emptied has the nodes at these places come back with empty data directories.
+func emptied(s *sight, places ...int) {
+	s.View.Unflushed, s.Oldest = nil, nil
+	for _, i := range places {
+		n := &s.View.Nodes[i]
+		old := clusterview.Node{NodeID: n.NodeID, Incarnation: n.Incarnation, Primary: n.Primary, Voter: n.Voter}
+		n.Incarnation, n.Primary, n.Voter, n.State.PrimaryState = "new", false, false, "replica"
+		n.State.ReadyCode, n.State.ReadyReason = "no_primary", "this node was the Primary and has lost its data directory"
+		s.View.Nodes = append(s.View.Nodes, old)
+	}
+}
+
+const day = 24 * time.Hour
+
+func certificate(kind clusterview.CertificateKind, name string, left time.Duration) clusterview.Certificate {
+	return clusterview.Certificate{Kind: kind, Name: name, Expires: t0.Add(left)}
+}
+
+// cutOff has the handshakes with the nodes at these places fail.
+func cutOff(s *sight, places ...int) {
+	s.View.Unflushed, s.Oldest = nil, nil
+	for _, i := range places {
+		s.View.Nodes[i].State, s.View.Nodes[i].Error = nil, unreachable("the certificate expired at")
+	}
+}
+
 // nothing is what is known before anything was read.
 func nothing() *sight {
 	return &sight{View: &clusterview.View{ClusterID: "shop", Durability: clusterview.Rule{Voters: []clusterview.Ref{}}, Nodes: []clusterview.Node{}}, Now: t0}
@@ -74,6 +100,26 @@ var states = map[string]func(*sight){
 	"local-gone": func(s *sight) {
 		lone(s)
 		s.View.Nodes[0].State, s.View.Nodes[0].Error, s.View.Unflushed, s.Oldest = nil, "no answer in time", nil, nil
+	},
+	"local-lost-disk": func(s *sight) { lone(s); emptied(s, 0) },
+	"all-disks-lost":  func(s *sight) { emptied(s, 0, 1, 2) },
+	"certificates-expiring": func(s *sight) {
+		s.View.Certificates = []clusterview.Certificate{
+			certificate(clusterview.OfCA, "", 13*day), certificate(clusterview.OfElector, "e-1", 3*day),
+			certificate(clusterview.OfNode, "node-1", 14*day), certificate(clusterview.OfNode, "node-2", 14*day+time.Second),
+		}
+	},
+	"certificates-expired": func(s *sight) {
+		cutOff(s, 0, 1)
+		s.View.Certificates = []clusterview.Certificate{certificate(clusterview.OfNode, "node-1", -time.Hour), certificate(clusterview.OfNode, "node-2", -day)}
+	},
+	"own-certificate-expired": func(s *sight) {
+		cutOff(s, 0, 1, 2)
+		s.View.Certificates = []clusterview.Certificate{{Kind: clusterview.OfNode, Name: "node-1", Expires: t0.Add(-time.Hour), Own: true}}
+	},
+	"ca-expired": func(s *sight) {
+		cutOff(s, 0, 1, 2)
+		s.View.Certificates = []clusterview.Certificate{certificate(clusterview.OfCA, "", -time.Hour), certificate(clusterview.OfNode, "node-1", -time.Hour)}
 	},
 	"loss-accepted": func(s *sight) {
 		s.View.Loss = &clusterview.Loss{NodeID: "node-1", After: 48210, Until: 58210, At: t0.Add(-3 * time.Hour)}
@@ -211,6 +257,52 @@ func TestFindings(t *testing.T) {
 			}
 			if f.Level != Note && f.Next == "" {
 				t.Errorf("%s says no next step: %+v", name, f)
+			}
+		}
+	}
+}
+
+// One cause is one finding, and its next step is the right one.
+func TestOneCauseOneFinding(t *testing.T) {
+	for name, want := range map[string]struct{ what, next string }{
+		"local-lost-disk":         {"node-2 has lost its disk", "cluster recover"},
+		"all-disks-lost":          {"Missing: node-1 (its disk is lost), node-2", "cluster recover"},
+		"certificates-expired":    {"certificates of node-1, node-2 expired, the first 24 h ago", "netsyctl cert"},
+		"own-certificate-expired": {"certificate of node-1 expired", "netsyctl cert"},
+		"ca-expired":              {"CA's certificate expired", "netsyctl cert ca"},
+		"no-nodes":                {"No node is registered", "netsy-node"},
+	} {
+		s := well()
+		states[name](s)
+		if f := findings(s); len(f) != 1 || f[0].Level != Trouble || !strings.Contains(f[0].What, want.what) || !strings.Contains(f[0].Next, want.next) {
+			t.Errorf("%s: %+v", name, f)
+		}
+	}
+}
+
+// When two things are wrong at once, no finding promises what another rules out.
+func TestFindingsAgree(t *testing.T) {
+	for name, change := range states {
+		for other, c := range map[string]struct {
+			change func(*sight)
+			never  string
+		}{
+			"elector-none": {states["elector-none"], "a few seconds"},
+			"storage-away": {states["storage-away"], "a few seconds"},
+			"expired": {func(s *sight) {
+				s.View.Certificates = []clusterview.Certificate{certificate(clusterview.OfNode, "node-3", -day)}
+			}, "cluster recover"},
+			"not asked": {func(s *sight) {
+				for i := range s.View.Nodes {
+					s.View.Nodes[i].State, s.View.Nodes[i].Error = nil, ""
+				}
+			}, "doesn't answer this process:"},
+		} {
+			s := well()
+			change(s)
+			c.change(s)
+			if found := fmt.Sprint(findings(s)); strings.Contains(found, c.never) {
+				t.Errorf("%s and %s: %s", name, other, found)
 			}
 		}
 	}

@@ -45,6 +45,7 @@ func (p *Page) look(ctx context.Context) sight {
 		}
 	}
 	v := b.parts.View(p.o.ClusterID, p.o.Store.String())
+	v.Certificates = a.certificates
 	s := sight{View: v, Now: time.Now(), Asked: a.at, Oldest: oldest(v), seen: b.seen}
 	if s.Oldest == nil {
 		v.Unflushed = nil // what follows from the log's end is as old as that

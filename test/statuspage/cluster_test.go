@@ -41,7 +41,7 @@ func newCluster(t *testing.T) *cluster {
 	t.Helper()
 	c := &cluster{t: t, dir: proc.Dir(t, ""), node: map[string]*member{}}
 	var err error
-	if c.ca, err = identity.NewCA(clusterID, time.Hour); err != nil {
+	if c.ca, err = identity.NewCA(clusterID, 365*24*time.Hour); err != nil {
 		t.Fatal(err)
 	}
 	c.must(c.ca.WriteFiles(c.path("ca.crt"), c.path("ca.key"), false))
@@ -65,7 +65,7 @@ func (c *cluster) must(err error) {
 
 func (c *cluster) issue(role identity.Role, name string) {
 	c.t.Helper()
-	pair, err := c.ca.Issue(identity.IssueRequest{Role: role, Name: name, IPs: []net.IP{net.IPv4(127, 0, 0, 1)}, Validity: 30 * time.Minute})
+	pair, err := c.ca.Issue(identity.IssueRequest{Role: role, Name: name, IPs: []net.IP{net.IPv4(127, 0, 0, 1)}, Validity: 90 * 24 * time.Hour})
 	c.must(err)
 	c.must(pair.WriteFiles(c.path(name+".crt"), c.path(name+".key"), true))
 }

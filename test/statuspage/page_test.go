@@ -141,7 +141,23 @@ func fits(t *testing.T, page context.Context, s screen) {
 	if len(out) > 0 {
 		t.Errorf("%s: these stick out: %q", s.name, out)
 	}
+	if broken := eval[[]string](t, page, brokenWords); s.width >= desk.width && len(broken) > 0 {
+		t.Errorf("%s: these words of the table go over two lines: %q", s.name, broken)
+	}
 }
+
+const brokenWords = `(() => {
+	const broken = [], texts = document.createTreeWalker(document.querySelector('table'), NodeFilter.SHOW_TEXT);
+	for (let text; text = texts.nextNode();) {
+		for (const word of text.data.matchAll(/\w+/g)) {
+			const range = new Range();
+			range.setStart(text, word.index);
+			range.setEnd(text, word.index + word[0].length);
+			if (range.getClientRects().length > 1) broken.push(word[0]);
+		}
+	}
+	return broken;
+})()`
 
 // contrast measures each piece of text against what is behind it, as WCAG 2 does.
 const contrast = `(() => {

@@ -60,7 +60,7 @@ tls:
     issuerKind: Issuer # or ClusterIssuer
     issuerGroup: cert-manager.io
     duration: 720h
-    renewBefore: 240h
+    renewBefore: 360h
 
 # How object storage is reached. Both empty: as the pod's identity (serviceAccount) or the
 # machine's says.

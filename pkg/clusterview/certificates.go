@@ -1,0 +1,83 @@
+package clusterview
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/netsy-io/netsy/pkg/identity"
+)
+
+// Certificate is one that the cluster depends on.
+type Certificate struct {
+	Kind    CertificateKind `json:"kind"`
+	Name    string          `json:"name,omitempty"` // of the node or the elector
+	Expires time.Time       `json:"expires_at"`
+	Own     bool            `json:"-"` // the process that looks connects with it
+}
+
+// CertificateKind says whose a certificate is.
+type CertificateKind string
+
+const (
+	OfNode    CertificateKind = "node"
+	OfElector CertificateKind = "elector"
+	OfCA      CertificateKind = "ca"
+)
+
+// handshakeTimeout bounds the wait for a certificate. It is short because a firewall may drop connections to the
+// elector's port, which netsyctl status needs for nothing else.
+const handshakeTimeout = 2 * time.Second
+
+// Certificates returns the certificates that v's nodes and its leading elector present, that of src if it is a node's or
+// an elector's, and their CAs. It reads them in TLS handshakes, which works with every version of Netsy and also after
+// they have expired. A process that can't be reached is left out.
+func Certificates(ctx context.Context, src *identity.Source, v *View) []Certificate {
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	var (
+		wg  sync.WaitGroup
+		mu  sync.Mutex
+		all []Certificate
+	)
+	own := src.Identity()
+	add := func(id identity.Identity, e identity.Expiry) {
+		mu.Lock()
+		defer mu.Unlock()
+		all = append(all, Certificate{Kind: OfCA, Expires: e.CA.UTC()})
+		if kind, ok := kindOfRole[id.Role]; ok {
+			all = append(all, Certificate{Kind: kind, Name: id.Name, Expires: e.Certificate.UTC(), Own: id == own})
+		}
+	}
+	ask := func(address string, want identity.Expect) {
+		wg.Go(func() {
+			if id, e, err := src.ServerExpiry(ctx, address, want); err == nil {
+				add(id, e)
+			}
+		})
+	}
+	add(own, src.Expiry())
+	for _, n := range v.Nodes {
+		if len(n.PeerURLs) == 0 || n.Error != "" && !identity.SaysExpired(n.Error) { // it wouldn't answer now either
+			continue
+		}
+		if u, err := url.Parse(n.PeerURLs[0]); err == nil {
+			ask(u.Host, identity.ExpectNode(v.ClusterID, n.NodeID))
+		}
+	}
+	// An elector within a node has the node's certificate, and a slash in its id.
+	if e := v.Elector; e != nil && e.Address != "" && !strings.Contains(e.LeaderID, "/") {
+		ask(e.Address, identity.ExpectElector(v.ClusterID))
+	}
+	wg.Wait()
+	slices.SortFunc(all, func(a, b Certificate) int {
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name), a.Expires.Compare(b.Expires))
+	})
+	return slices.Compact(all)
+}
+
+var kindOfRole = map[identity.Role]CertificateKind{identity.RolePeer: OfNode, identity.RoleElector: OfElector}

@@ -1,0 +1,105 @@
+package identity
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Expiry says until when a certificate is accepted.
+type Expiry struct {
+	Certificate time.Time
+	CA          time.Time // the earliest of the CA and the intermediates that vouch for the certificate
+}
+
+// expired is in the text of every error about an expired certificate. See SaysExpired.
+const expired = "certificate expired"
+
+// Check returns an error that names the remedy if the certificate or its CA has expired at now.
+func (e Expiry) Check(now time.Time) error {
+	const layout = time.DateTime + " UTC"
+	switch {
+	case now.After(e.CA):
+		return fmt.Errorf("the CA %s at %s: make a new CA, and new certificates from it (docs/guides/tls.md#an-expired-certificate)",
+			expired, e.CA.UTC().Format(layout))
+	case now.After(e.Certificate):
+		return fmt.Errorf("the %s at %s: issue a new one and replace the files, without a restart (docs/guides/tls.md#an-expired-certificate)",
+			expired, e.Certificate.UTC().Format(layout))
+	}
+	return nil
+}
+
+// SaysExpired reports whether the text of an error says that a connection failed because a certificate has expired, at
+// either end. It takes text because gRPC keeps nothing else of a handshake's error.
+func SaysExpired(text string) bool {
+	return strings.Contains(text, expired) || strings.Contains(text, "tls: expired certificate")
+}
+
+// CheckExpiry returns an error if the process's own certificate, or its CA, has expired. Connections that are open go on
+// then, but no new one can be made.
+func (s *Source) CheckExpiry() error {
+	s.mu.Lock()
+	expiry := s.cur.expiry
+	s.mu.Unlock()
+	if expiry.Check(time.Now()) == nil {
+		return nil
+	}
+	return s.Expiry().Check(time.Now()) // the files may have been renewed since Watch last looked
+}
+
+// Expiry returns that of the process's own certificate.
+func (s *Source) Expiry() Expiry { return s.current().expiry }
+
+// ServerExpiry returns the identity and the expiry of the certificate that the server at address presents, even if it
+// has expired. It sends the server no request.
+func (s *Source) ServerExpiry(ctx context.Context, address string, want Expect) (id Identity, expiry Expiry, err error) {
+	config := s.ClientTLS(want)
+	config.VerifyConnection = func(st tls.ConnectionState) (err error) {
+		if expiry, err = expiryOf(st.PeerCertificates, s.current().pool, time.Now()); err != nil {
+			return err
+		}
+		if id, err = FromCertificate(st.PeerCertificates[0]); err != nil {
+			return err
+		}
+		return want.Check(id)
+	}
+	conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return Identity{}, Expiry{}, fmt.Errorf("identity: the certificate of %s: %w", address, err)
+	}
+	_ = conn.Close() // nothing was sent that could be lost
+	return id, expiry, nil
+}
+
+// expiryOf returns the expiry of a leaf (first, intermediates after it) that a CA of pool has issued. If several CAs
+// vouch for it, as after a renewal with the same key, the one that lasts longest counts.
+func expiryOf(chain []*x509.Certificate, pool *x509.CertPool, now time.Time) (e Expiry, err error) {
+	if len(chain) == 0 {
+		return e, errNoCertificate
+	}
+	leaf := chain[0]
+	// x509 finds only the paths that are valid at a given time, so an expired one has to be looked for in the past.
+	for _, at := range []time.Time{now, leaf.NotAfter, leaf.NotBefore} {
+		var paths [][]*x509.Certificate
+		if paths, err = verifiedPaths(chain, pool, x509.ExtKeyUsageAny, at); err != nil {
+			continue
+		}
+		e.Certificate = leaf.NotAfter
+		for _, path := range paths {
+			issuers := path[min(1, len(path)-1):] // a CA's own path is only itself
+			first := slices.MinFunc(issuers, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
+			if first.NotAfter.After(e.CA) {
+				e.CA = first.NotAfter
+			}
+		}
+		return e, nil
+	}
+	return e, err
+}
+
+var errNoCertificate = errors.New("no certificate was presented")
