@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/lease"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -29,17 +28,23 @@ type Plan struct {
 type Summary struct {
 	Plan
 	Records          int64 `json:"records"`
-	Keys             int64 `json:"keys"`               // that live at the end
-	Leases           int64 `json:"leases"`             // with a new id each
+	Keys             int64 `json:"keys"` // that live at the end
+	Leases           int64 `json:"leases"`
+	LeasesLeftOut    int64 `json:"leases_left_out"`    // no key has held them; 0 with Options.KeepLeases
 	KeysWithoutLease int64 `json:"keys_without_lease"` // living ones, whose lease etcd doesn't know any more
 	Users            int64 `json:"users"`
 	Roles            int64 `json:"roles"`
+	Quotas           int64 `json:"quotas"` // of roles, in a file that Netsy has written
 }
 
 // Options of a conversion. Now is required.
 type Options struct {
 	Now      time.Time
 	Progress func(records, of int64) // nil is nobody
+
+	// KeepLeases takes over all leases with their ids, so that their holders can go on renewing them, as with etcd_api
+	// "etcd". Otherwise leases that keys hold get new ids, and others are left out.
+	KeepLeases bool
 }
 
 // Plan looks where the history begins and ends.
@@ -64,7 +69,10 @@ func (f *File) Convert(ctx context.Context, plan Plan, o Options, emit func(*rec
 	}
 	c := &conversion{
 		summary: Summary{Plan: plan}, o: o, emit: emit, file: f,
-		history: newHistory(plan.Purged), leases: newLeaseMap(leases, lease.NewMinter(o.Now)),
+		history: newHistory(plan.Purged), leases: newLeaseMap(leases, o),
+	}
+	if err := c.leases.records(c.pass); err != nil {
+		return Summary{}, err
 	}
 	err = f.entries(ctx, plan.Purged, func(e *entry) error { c.history.settle(e); return nil })
 	if err != nil {
@@ -134,6 +142,7 @@ func (c *conversion) end() (Summary, error) {
 		}
 	}
 	s := c.summary
-	s.Keys, s.Leases, s.KeysWithoutLease = int64(len(c.history.living)), c.leases.used(), int64(len(c.leases.orphans))
+	s.Keys, s.KeysWithoutLease = int64(len(c.history.living)), int64(len(c.leases.orphans))
+	s.Leases, s.LeasesLeftOut = c.leases.count()
 	return s, nil
 }

@@ -16,6 +16,9 @@ var (
 	bucketUsers = []byte("authUsers")
 	bucketRoles = []byte("authRoles")
 
+	// bucketQuotas is Netsy's addition: the quotas of roles as JSON, by role. etcd keeps the bucket and ignores it.
+	bucketQuotas = []byte("netsyQuotas")
+
 	otherBuckets = []string{"alarm", "cluster", "members", "members_removed"}
 )
 

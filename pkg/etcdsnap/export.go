@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 
@@ -33,6 +32,7 @@ type ExportSummary struct {
 	Unreadable int64           `json:"keys_without_lease"` // records whose lease isn't known: they have none now
 	Users      int64           `json:"users"`
 	Roles      int64           `json:"roles"`
+	Quotas     int64           `json:"quotas"` // of roles: in the file for an import, while etcd ignores them
 	Size       int64           `json:"size"`
 }
 
@@ -237,12 +237,19 @@ func (e *export) write(ent *entry) error {
 }
 
 func (e *export) end() error {
-	leases := maps.Clone(e.recorded)
+	leases := map[int64]etcdLease{}
+	for id, ttl := range e.recorded {
+		leases[id] = etcdLease{id: id, ttl: ttl}
+	}
 	for _, id := range e.held {
-		leases[id], _ = e.ttl(id)
+		ttl, _ := e.ttl(id)
+		leases[id] = etcdLease{id: id, ttl: ttl}
 	}
 	e.summary.Leases = int64(len(leases))
 	if err := e.writeUsers(); err != nil {
+		return err
+	}
+	if err := e.writeQuotas(); err != nil {
 		return err
 	}
 	return e.db.end(e.summary.Compacted, leases)

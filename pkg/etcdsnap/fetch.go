@@ -1,17 +1,19 @@
 package etcdsnap
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -29,7 +31,8 @@ var ErrWentOn = errors.New("etcdsnap: the server went on")
 // Fetch reads all keys of a running server that speaks etcd's API, as they are at one revision, into a File like that of
 // an etcd that has just been compacted. Any such server will do: of the API it needs Range, and LeaseTimeToLive where
 // leases have ids of their own. Unless the revision was asked for, the error is ErrWentOn if anything but the expiry of
-// leases has changed the server's keys by the end, or if the server has no Watch to tell.
+// leases has changed the server's keys by the end, or if the server has no Watch to tell. It is ErrIncomplete if fewer keys
+// were read than the server counts.
 func Fetch(ctx context.Context, conn *grpc.ClientConn, o FetchOptions) (_ *File, err error) {
 	tmp, err := os.CreateTemp(o.Dir, "netsy-import-")
 	if err != nil {
@@ -43,7 +46,10 @@ func Fetch(ctx context.Context, conn *grpc.ClientConn, o FetchOptions) (_ *File,
 	if err != nil {
 		return nil, err
 	}
-	f := &fetch{kv: pb.NewKVClient(conn), lease: pb.NewLeaseClient(conn), watch: pb.NewWatchClient(conn), db: db, o: o, revision: o.Revision, held: map[int64][]byte{}}
+	f := &fetch{
+		kv: pb.NewKVClient(conn), lease: pb.NewLeaseClient(conn), watch: pb.NewWatchClient(conn), auth: pb.NewAuthClient(conn),
+		db: db, o: o, revision: o.Revision, taken: map[string]bool{}, held: map[int64][]byte{},
+	}
 	if err := errors.Join(f.all(ctx), db.close()); err != nil {
 		return nil, err
 	}
@@ -51,33 +57,31 @@ func Fetch(ctx context.Context, conn *grpc.ClientConn, o FetchOptions) (_ *File,
 	if err != nil {
 		return nil, err
 	}
-	file.live = true
+	file.live, file.leftOut = true, f.leftOut
 	return file, nil
 }
 
 // fetch is one reading of a server.
 type fetch struct {
-	kv       pb.KVClient
-	lease    pb.LeaseClient
-	watch    pb.WatchClient
-	db       *newDB
-	o        FetchOptions
-	revision record.Revision
-	kine     bool // the server is kine, which serves what kube-apiserver needs
-	taken    int64
-	held     map[int64][]byte // a key of each lease
+	kv        pb.KVClient
+	lease     pb.LeaseClient
+	watch     pb.WatchClient
+	auth      pb.AuthClient
+	db        *newDB
+	o         FetchOptions
+	revision  record.Revision
+	kine      bool             // the server is kine, which serves what kube-apiserver needs
+	missorted bool             // its ranges miss keys that it has
+	taken     map[string]bool  // keys
+	leftOut   []string         // see File.LeftOut
+	held      map[int64][]byte // a key of each lease
 }
 
 func (f *fetch) all(ctx context.Context) error {
-	// kine lists only what is below a prefix that ends in a slash, which the first range is. It has no other keys.
-	for _, r := range [][2]string{{"/", "0"}, {"\x00", "/"}, {"0", "\x00"}} {
-		if f.kine {
-			break
-		}
-		if err := f.keys(ctx, r[0], r[1]); err != nil {
-			return err
-		}
+	if err := f.allKeys(ctx); err != nil {
+		return err
 	}
+	f.noteUsers(ctx)
 	leases, err := f.leases(ctx)
 	if err != nil {
 		return err
@@ -94,86 +98,67 @@ func (f *fetch) all(ctx context.Context) error {
 	return f.db.end(f.revision, leases)
 }
 
-// A page has as many keys as make some pageBytes, by the size of those before.
-const (
-	pageBytes   = 4 << 20
-	maxPageKeys = 1000 // of the largest values that etcd takes, less than gRPC's limit of 2 GiB
-)
-
-// keys reads a range, page by page.
-func (f *fetch) keys(ctx context.Context, from, to string) error {
-	for limit := int64(100); ; {
-		resp, err := f.kv.Range(ctx, &pb.RangeRequest{Key: []byte(from), RangeEnd: []byte(to), Limit: limit, Revision: int64(f.revision)})
-		switch {
-		case errors.Is(rpctypes.Error(err), rpctypes.ErrCompacted):
-			return fmt.Errorf("etcdsnap: the server has compacted revision %d, which was being read: import again: %w", f.revision, err)
-		case err != nil:
-			return fmt.Errorf("etcdsnap: reading from key %q on: %w", from, err)
+// leases returns the server's leases, with what they have left.
+func (f *fetch) leases(ctx context.Context) (map[int64]etcdLease, error) {
+	leases := map[int64]etcdLease{}
+	if f.kine { // there the id of a lease is its TTL
+		for id := range f.held {
+			leases[id] = etcdLease{id: id, ttl: id}
 		}
-		f.revision = cmp.Or(f.revision, record.Revision(resp.Header.Revision))
-		f.kine = f.kine || len(resp.Kvs) > 0 && resp.Kvs[0].Version == 0 // nobody else leaves versions out
-		size := 0
-		for _, kv := range resp.Kvs {
-			size += kv.Size()
-			if err := f.take(kv); err != nil {
-				return err
-			}
-		}
-		if f.o.Progress != nil {
-			f.o.Progress(f.taken, f.taken-int64(len(resp.Kvs))+resp.Count)
-		}
-		if !resp.More || len(resp.Kvs) == 0 {
-			return nil
-		}
-		from = string(resp.Kvs[len(resp.Kvs)-1].Key) + "\x00"
-		limit = min(max(limit*pageBytes/int64(max(size, 1)), 1), 2*limit, maxPageKeys)
+		return leases, nil
 	}
-}
-
-func (f *fetch) take(kv *mvccpb.KeyValue) error {
-	if f.kine { // it doesn't count versions
-		kv.Version = 1
-		if kv.CreateRevision != kv.ModRevision {
-			kv.Version = 2
+	ids := slices.Collect(maps.Keys(f.held))
+	all, err := f.lease.LeaseLeases(ctx, &pb.LeaseLeasesRequest{})
+	if err != nil && status.Code(err) != codes.Unimplemented {
+		f.leaveOut("leases without keys are not taken over, because the server doesn't list its leases: %s", status.Convert(err).Message())
+	}
+	for _, l := range all.GetLeases() {
+		if f.held[l.ID] == nil {
+			ids = append(ids, l.ID)
 		}
 	}
-	if kv.Lease != 0 && f.held[kv.Lease] == nil {
-		f.held[kv.Lease] = kv.Key
-	}
-	// The places of a revision only have to differ: below the compaction they say nothing.
-	f.taken++
-	e := entry{place: place{revision: record.Revision(kv.ModRevision), sub: f.taken}, kv: *kv}
-	if err := e.check(); err != nil {
-		return err
-	}
-	return f.db.putEntry(&e)
-}
-
-// leases returns what the leases of the keys have left, in seconds.
-func (f *fetch) leases(ctx context.Context) (map[int64]int64, error) {
-	left := map[int64]int64{}
-	for id, key := range f.held {
-		if f.kine { // there the id of a lease is its TTL
-			left[id] = id
-			continue
-		}
+	for _, id := range ids {
 		resp, err := f.lease.LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{ID: id})
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("etcdsnap: reading lease %x: %w", id, err)
-		case resp.TTL > 0 || resp.GrantedTTL > 0: // the TTL is 0 in a lease's last second, and negative until it is revoked
-			left[id] = max(resp.TTL, 1)
-		default:
-			ended, err := f.ended(ctx, key)
+		case resp.TTL > 0: // in a lease's last second it is 0, and then negative until the lease is revoked
+			leases[id] = etcdLease{id: id, ttl: resp.GrantedTTL, remaining: resp.TTL}
+		case resp.GrantedTTL > 0:
+			leases[id] = etcdLease{id: id, ttl: resp.GrantedTTL, remaining: 1}
+		case f.held[id] != nil:
+			ended, err := f.ended(ctx, f.held[id])
 			if err != nil {
 				return nil, err
 			}
 			if ended {
-				left[id] = 1
+				leases[id] = etcdLease{id: id, ttl: 1}
 			}
 		}
 	}
-	return left, nil
+	return leases, nil
+}
+
+// noteUsers finds out whether the server has users or roles. They are left out: no server tells its users' passwords.
+func (f *fetch) noteUsers(ctx context.Context) {
+	const cure = "import a snapshot instead (etcdctl snapshot save), or make them again; until then Auth is off"
+	users, err := f.auth.UserList(ctx, &pb.AuthUserListRequest{})
+	var roles *pb.AuthRoleListResponse
+	if err == nil {
+		roles, err = f.auth.RoleList(ctx, &pb.AuthRoleListRequest{})
+	}
+	switch {
+	case status.Code(err) == codes.Unimplemented:
+	case err != nil:
+		f.leaveOut("the server may have users and roles (%s), and they are not taken over: %s", status.Convert(err).Message(), cure)
+	case len(users.Users)+len(roles.Roles) > 0:
+		f.leaveOut("the server's %d users and %d roles are not taken over, because a running server doesn't tell passwords: %s",
+			len(users.Users), len(roles.Roles), cure)
+	}
+}
+
+func (f *fetch) leaveOut(format string, args ...any) {
+	f.leftOut = append(f.leftOut, fmt.Sprintf(format, args...))
 }
 
 // ended reports whether a lease that the server doesn't know has just ended, and taken its keys with it. Else it is one
@@ -191,7 +176,7 @@ const eventsTimeout = 10 * time.Second
 
 // onlyExpired reports whether all revisions up to now are known to come from leases that ended, and leaves those a last
 // second in left. A Kubernetes that has been stopped has such revisions for another hour, as its events expire.
-func (f *fetch) onlyExpired(ctx context.Context, now record.Revision, left map[int64]int64) bool {
+func (f *fetch) onlyExpired(ctx context.Context, now record.Revision, left map[int64]etcdLease) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	all := &pb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: int64(f.revision) + 1}
@@ -227,7 +212,7 @@ func (f *fetch) onlyExpired(ctx context.Context, now record.Revision, left map[i
 		if err != nil || resp.TTL > 0 { // a client deleted the key
 			return false
 		}
-		left[id] = 1
+		left[id] = etcdLease{id: id, ttl: 1}
 	}
 	return true
 }

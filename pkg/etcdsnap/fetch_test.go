@@ -25,17 +25,24 @@ import (
 type live struct {
 	pb.UnimplementedKVServer
 	pb.UnimplementedLeaseServer
+	pb.UnimplementedAuthServer
 	revision  int64
 	kvs       []*mvccpb.KeyValue // in order of their keys
 	ttl       map[int64]int64
 	compacted int64
 	requests  int
 	written   func(*live)
+	rewrite   func(*pb.RangeRequest) // as kine and its database do
+	users     []string
+	denied    error // of the lists of users and leases
 }
 
 func (s *live) Range(_ context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
 	if s.requests++; s.requests == 3 && s.written != nil {
 		s.written(s)
+	}
+	if s.rewrite != nil {
+		s.rewrite(r)
 	}
 	if r.Revision != 0 && r.Revision <= s.compacted {
 		return nil, rpctypes.ErrGRPCCompacted
@@ -64,6 +71,22 @@ func (s *live) LeaseTimeToLive(_ context.Context, r *pb.LeaseTimeToLiveRequest) 
 	return &pb.LeaseTimeToLiveResponse{ID: r.ID, TTL: -1}, nil
 }
 
+func (s *live) LeaseLeases(context.Context, *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
+	resp := &pb.LeaseLeasesResponse{}
+	for id := range s.ttl {
+		resp.Leases = append(resp.Leases, &pb.LeaseStatus{ID: id})
+	}
+	return resp, s.denied
+}
+
+func (s *live) UserList(context.Context, *pb.AuthUserListRequest) (*pb.AuthUserListResponse, error) {
+	return &pb.AuthUserListResponse{Users: s.users}, s.denied
+}
+
+func (s *live) RoleList(context.Context, *pb.AuthRoleListRequest) (*pb.AuthRoleListResponse, error) {
+	return &pb.AuthRoleListResponse{}, s.denied
+}
+
 func (s *live) serve(t *testing.T) *grpc.ClientConn {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -73,6 +96,7 @@ func (s *live) serve(t *testing.T) *grpc.ClientConn {
 	srv := grpc.NewServer()
 	pb.RegisterKVServer(srv, s)
 	pb.RegisterLeaseServer(srv, s)
+	pb.RegisterAuthServer(srv, s)
 	done := make(chan error, 1)
 	go func() { done <- srv.Serve(l) }()
 	conn, err := grpc.NewClient("passthrough:///"+l.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()))
@@ -213,4 +237,95 @@ func ttlOf(id int64) time.Duration {
 		return 0
 	}
 	return lease.ID(id).TTL()
+}
+
+// newKine makes a server without versions that has kine's own keys, and these.
+func newKine(keys ...string) *live {
+	s := &live{}
+	for _, key := range slices.Sorted(slices.Values(append(keys, kineHealthKey, kineCompactKey))) {
+		s.revision++
+		s.kvs = append(s.kvs, &mvccpb.KeyValue{Key: []byte(key), CreateRevision: s.revision, ModRevision: s.revision})
+	}
+	return s
+}
+
+// TestFetchIsComplete: whatever a server does to ranges, all keys are taken or the import fails.
+func TestFetchIsComplete(t *testing.T) {
+	keys := []string{"outside"}
+	for i := range 400 { // wherever a page ends, the next key is the last one and a space
+		keys = append(keys, "/roles/ops"+strings.Repeat(" ", i))
+	}
+	isAll := func(r *pb.RangeRequest) bool { return string(r.Key) == "\x00" && string(r.RangeEnd) == "\x00" }
+	nothing := func(r *pb.RangeRequest) { r.Key, r.RangeEnd = []byte("~"), []byte("~~") }
+	for name, c := range map[string]struct {
+		rewrite func(*pb.RangeRequest)
+		keys    int64
+		says    string // empty: it works
+	}{
+		"MySQL": {keys: 402, rewrite: func(r *pb.RangeRequest) {
+			if key, ok := bytes.CutSuffix(r.Key, []byte{0}); ok && !isAll(r) {
+				r.Key = append(key, '#')
+			}
+		}},
+		"a language's collation": {keys: 402, rewrite: func(r *pb.RangeRequest) {
+			if len(r.RangeEnd) > 0 && !isAll(r) {
+				nothing(r)
+			}
+		}},
+		"a kine that lists only prefixes": {keys: 401, rewrite: func(r *pb.RangeRequest) {
+			if isAll(r) {
+				nothing(r)
+			}
+		}},
+		"both": {says: `COLLATE "C"`, rewrite: func(r *pb.RangeRequest) {
+			if len(r.RangeEnd) > 0 {
+				nothing(r)
+			}
+		}},
+		"pages that skip keys": {says: `counts 401 keys from "/" to "0", but lists`, rewrite: func(r *pb.RangeRequest) {
+			if len(r.Key) > 1 {
+				r.Key = append(r.Key, "  "...)
+			}
+		}},
+		"pages that don't advance": {says: "doesn't list them", rewrite: func(r *pb.RangeRequest) { r.Key, r.Limit = []byte("/"), 10 }},
+		"a key that can't be read": {says: "kine counts 402 keys", rewrite: func(r *pb.RangeRequest) {
+			if string(r.Key) == "outside" {
+				nothing(r)
+			}
+		}},
+	} {
+		s := newKine(keys...)
+		s.rewrite = c.rewrite
+		_, sum, err := fetched(t, s.serve(t), FetchOptions{})
+		if sum.Keys != c.keys || errors.Is(err, ErrIncomplete) != (c.says != "") || err != nil && !strings.Contains(err.Error(), c.says) {
+			t.Errorf("%s: %d keys, %v; want %d keys, %q", name, sum.Keys, err, c.keys, c.says)
+		}
+	}
+}
+
+// TestFetchSaysWhatItLeavesOut: leases without keys come along if the server lists them; users never do.
+func TestFetchSaysWhatItLeavesOut(t *testing.T) {
+	for _, c := range []struct {
+		users  []string
+		denied error
+		leases int
+		says   []string
+	}{
+		{leases: 1},
+		{users: []string{"root", "joe"}, leases: 1, says: []string{"2 users and 0 roles are not taken over"}},
+		{denied: rpctypes.ErrGRPCPermissionDenied, says: []string{"may have users", "leases without keys are not taken over"}},
+	} {
+		s := newLive(3)
+		s.ttl, s.users, s.denied = map[int64]int64{7: 100}, c.users, c.denied
+		f, err := Fetch(t.Context(), s.serve(t), FetchOptions{Dir: t.TempDir()})
+		check(t, err)
+		leases, err := f.readLeases()
+		check(t, errors.Join(err, f.Close()))
+		if len(leases) != c.leases || c.leases > 0 && leases[7] != (etcdLease{id: 7, ttl: 3600, remaining: 100}) {
+			t.Errorf("%+v: leases %v", c, leases)
+		}
+		if !slices.EqualFunc(f.LeftOut(), c.says, strings.Contains) {
+			t.Errorf("%+v: it says %q", c, f.LeftOut())
+		}
+	}
 }

@@ -24,6 +24,7 @@ const lockTimeout = time.Second
 type File struct {
 	db      *bolt.DB
 	live    bool        // of a running server, whose leases have less left at each reading
+	leftOut []string    // see LeftOut
 	faulted atomic.Bool // bbolt was left in the midst of something, with its locks held
 }
 
@@ -33,10 +34,31 @@ type OpenOptions struct {
 	SkipHash bool
 	// Progress is told how much of the file was checked; nil is nobody.
 	Progress func(bytes, of int64)
+	// Dir is where a compressed file is unpacked; empty is the system's directory for temporary files.
+	Dir string
 }
 
-// Open checks the file at path, hash and structure, and opens it.
-func Open(ctx context.Context, path string, o OpenOptions) (*File, error) {
+// Open checks the file at path, hash and structure, and opens it. The file may be compressed with gzip.
+func Open(ctx context.Context, path string, o OpenOptions) (_ *File, err error) {
+	head, err := readHead(path)
+	if err != nil {
+		return nil, err
+	}
+	if !bytes.HasPrefix(head, []byte(gzipMagic)) {
+		return openUnpacked(ctx, path, o)
+	}
+	tmp, err := os.CreateTemp(o.Dir, "netsy-import-")
+	if err != nil {
+		return nil, fmt.Errorf("etcdsnap: %w", err)
+	}
+	defer func() { err = errors.Join(err, os.Remove(tmp.Name())) }() // an open file needs no name
+	if err := errors.Join(gunzip(ctx, tmp, path), tmp.Close()); err != nil {
+		return nil, err
+	}
+	return openUnpacked(ctx, tmp.Name(), o)
+}
+
+func openUnpacked(ctx context.Context, path string, o OpenOptions) (*File, error) {
 	if err := checkFile(ctx, path, o); err != nil {
 		return nil, err
 	}
@@ -51,6 +73,9 @@ func Open(ctx context.Context, path string, o OpenOptions) (*File, error) {
 	return f, nil
 }
 
+// LeftOut says, in sentences for people, what a running server has that Fetch could not take.
+func (f *File) LeftOut() []string { return f.leftOut }
+
 // Close closes the file; after a fault that is left to the end of the process.
 func (f *File) Close() error {
 	if f.faulted.Load() {
@@ -60,6 +85,13 @@ func (f *File) Close() error {
 }
 
 func checkFile(ctx context.Context, path string, o OpenOptions) error {
+	head, err := readHead(path)
+	if err != nil {
+		return err
+	}
+	if err := checkFormat(head); err != nil {
+		return err
+	}
 	f, err := os.Open(path)
 	if err != nil {
 		return fmt.Errorf("etcdsnap: %w", err)
@@ -72,6 +104,8 @@ func checkFile(ctx context.Context, path string, o OpenOptions) error {
 	size := info.Size()
 	if hasHash(size) {
 		size -= sha256.Size
+	} else if !o.SkipHash && !isDatabase(head) { // skipping the hash would not help
+		return corrupt("", "it doesn't begin like etcd's database: name the file that `etcdctl snapshot save` writes")
 	} else if !o.SkipHash {
 		return &Error{Class: ErrNoHash, Err: fmt.Errorf("%d bytes are not what `etcdctl snapshot save` writes: "+
 			"take a member's own database only when etcd is stopped, and say so with --skip-hash-check", size)}

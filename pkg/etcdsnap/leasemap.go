@@ -1,22 +1,70 @@
 package etcdsnap
 
-import "github.com/netsy-io/netsy/pkg/lease"
+import (
+	"maps"
+	"slices"
+	"strconv"
 
-// leaseMap gives etcd's leases new ids, which carry their terms: the same one for the
-// same lease. A lease that etcd doesn't know is none: its keys would live for ever in etcd
-// too.
+	"github.com/netsy-io/netsy/pkg/lease"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// leaseMap turns etcd's leases into Netsy's, in one of two ways. With a minter, each lease that a key holds gets a new id,
+// which carries its terms. Without one, all leases keep their ids and get records.
+//
+// A lease that etcd doesn't know is none: its keys would live for ever in etcd too.
 type leaseMap struct {
 	known   map[int64]etcdLease
 	minter  *lease.Minter
-	ids     map[int64]int64     // by etcd's
+	ids     map[int64]int64     // the new ones, by etcd's
 	orphans map[string]struct{} // living keys whose lease isn't known
 }
 
-func newLeaseMap(known map[int64]etcdLease, m *lease.Minter) *leaseMap {
-	return &leaseMap{known: known, minter: m, ids: map[int64]int64{}, orphans: map[string]struct{}{}}
+func newLeaseMap(known map[int64]etcdLease, o Options) *leaseMap {
+	m := &leaseMap{known: known, ids: map[int64]int64{}, orphans: map[string]struct{}{}}
+	if !o.KeepLeases {
+		m.minter = lease.NewMinter(o.Now)
+	}
+	return m
 }
 
-func (m *leaseMap) used() int64 { return int64(len(m.ids)) }
+// count returns how many leases were taken over, and how many were left out because no key has held them.
+func (m *leaseMap) count() (taken, leftOut int64) {
+	if m.minter == nil {
+		return int64(len(m.known)), 0
+	}
+	return int64(len(m.ids)), int64(len(m.known) - len(m.ids))
+}
+
+// leasesRevision is where the records of imported leases go. etcd has no entry of its first revision, and every reader of
+// a history expects a lease's record before the keys that hold the lease.
+const leasesRevision record.Revision = 1
+
+// records passes the records of the leases that keep their ids to emit.
+func (m *leaseMap) records(emit func(*record.Record) error) error {
+	if m.minter != nil || len(m.known) == 0 {
+		return nil
+	}
+	if len(m.known) > maxSub {
+		return unsupported("", "there are %d leases, and an import takes at most %d: revoke some, and take another snapshot", len(m.known), maxSub)
+	}
+	create := func(key, value []byte) error {
+		return emit(&record.Record{Revision: leasesRevision, Key: key, Value: value, Created: true, CreateRevision: leasesRevision, Version: 1})
+	}
+	if err := create([]byte(record.LeasesKey), nil); err != nil {
+		return err
+	}
+	for _, id := range slices.Sorted(maps.Keys(m.known)) {
+		ttl := max(m.known[id].ttl, m.known[id].remaining, lease.MinTTL) // what a renewal gives, and never less than was left
+		if ttl > maxEtcdTTL {
+			return corrupt(leaseName(id), "it lasts %d s, and etcd grants at most %d s", ttl, maxEtcdTTL)
+		}
+		if err := create(record.LeaseKey(id), strconv.AppendInt(nil, ttl, 10)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // translate returns the lease of an entry that becomes a record. Entries come in order.
 func (m *leaseMap) translate(e *entry) (int64, error) {
@@ -31,12 +79,15 @@ func (m *leaseMap) translate(e *entry) (int64, error) {
 		m.orphans[string(e.kv.Key)] = struct{}{}
 		return 0, nil
 	}
+	if m.minter == nil {
+		return l.id, nil
+	}
 	if id, ok := m.ids[l.id]; ok {
 		return id, nil
 	}
 	if l.seconds() > lease.MaxTTL {
-		return 0, unsupported(leaseName(l.id), "it lasts %d s, and no lease of Netsy lasts longer than %d s, so key %q would go too early: "+
-			"put it with a shorter lease or without one, and take another snapshot", l.seconds(), lease.MaxTTL, e.kv.Key)
+		return 0, unsupported(leaseName(l.id), `it lasts %d s, and with etcd_api "kubernetes" no lease lasts longer than %d s, `+
+			`so key %q would go too early: set etcd_api to "etcd" in the cluster file`, l.seconds(), lease.MaxTTL, e.kv.Key)
 	}
 	id, err := m.minter.Mint(l.seconds())
 	if err != nil {

@@ -12,6 +12,9 @@ import (
 // remaining TTL is only there where etcd checkpoints leases.
 type etcdLease struct{ id, ttl, remaining int64 }
 
+// maxEtcdTTL is the longest TTL that etcd and Netsy grant, in seconds.
+const maxEtcdTTL int64 = 9_000_000_000
+
 // seconds is how long the lease lasts from a start of etcd on.
 func (l etcdLease) seconds() int64 {
 	if l.remaining > 0 {
@@ -36,7 +39,7 @@ func (f *File) readLeases() (map[int64]etcdLease, error) {
 			}
 			id := int64(binary.BigEndian.Uint64(k))
 			l, err := parseLease(v)
-			if err == nil && (l.id != id || l.ttl < 0 || l.remaining < 0) {
+			if err == nil && (l.id != id || id == 0 || l.ttl < 0 || l.remaining < 0) {
 				err = fmt.Errorf("it is entered as id %d, TTL %d s, %d s remaining", l.id, l.ttl, l.remaining)
 			}
 			if err != nil {

@@ -89,11 +89,9 @@ func (d *newDB) putEntry(e *entry) error {
 	return d.put(bucketKey, e.bytes(), v)
 }
 
-// end writes what etcd expects beside the entries: the leases, with what they have left in seconds, and the revision up
-// to which history is gone, 0 if it isn't.
-func (d *newDB) end(compacted record.Revision, leases map[int64]int64) error {
-	for id, ttl := range leases {
-		l := etcdLease{id: id, ttl: ttl}
+// end writes what etcd expects beside the entries: the leases, and the revision up to which history is gone, 0 if it isn't.
+func (d *newDB) end(compacted record.Revision, leases map[int64]etcdLease) error {
+	for _, l := range leases {
 		if err := d.put(bucketLease, l.key(), l.bytes()); err != nil {
 			return err
 		}

@@ -41,7 +41,13 @@ type comparison struct {
 }
 
 func (c *comparison) next(want *record.Record) error {
+	if c.ignores(want) {
+		return nil
+	}
 	got, err := c.src.Next()
+	for err == nil && c.ignores(&got) {
+		got, err = c.src.Next()
+	}
 	if err == io.EOF {
 		return fmt.Errorf("%w: it ends before revision %d", ErrDiffers, want.Revision)
 	}
@@ -52,6 +58,11 @@ func (c *comparison) next(want *record.Record) error {
 		return fmt.Errorf("%w: revision %d/%d, key %q", ErrDiffers, got.Revision, got.Sub, got.Key)
 	}
 	return nil
+}
+
+// ignores reports whether r is a lease's record from a running server, whose leases come and go without a revision.
+func (c *comparison) ignores(r *record.Record) bool {
+	return c.live && bytes.HasPrefix(r.Key, []byte(record.LeasesKey))
 }
 
 func (c *comparison) equal(a, b *record.Record) bool {

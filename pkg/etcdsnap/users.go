@@ -2,6 +2,11 @@ package etcdsnap
 
 import (
 	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"unicode/utf8"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -9,15 +14,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// users returns the records of etcd's users and roles, none if there are none, and counts them in s.
+// users returns the records of etcd's users and roles and of the roles' quotas, none if there are none, and counts them in s.
 func (f *File) users(s *Summary) ([]record.Record, error) {
 	facts, err := f.readFacts()
 	if err != nil {
 		return nil, err
 	}
-	users, roles := map[string][]byte{}, map[string][]byte{}
+	users, roles, quotas := map[string][]byte{}, map[string][]byte{}, map[string][]byte{}
 	err = f.view(func(tx *bolt.Tx) error {
-		for name, to := range map[string]map[string][]byte{string(bucketUsers): users, string(bucketRoles): roles} {
+		for name, to := range map[string]map[string][]byte{string(bucketUsers): users, string(bucketRoles): roles, string(bucketQuotas): quotas} {
 			b := tx.Bucket([]byte(name))
 			if b == nil {
 				continue
@@ -36,7 +41,59 @@ func (f *File) users(s *Summary) ([]record.Record, error) {
 	if err != nil {
 		return nil, corrupt("", "%w", err)
 	}
+	limits, err := quotaRecords(recs, quotas, s.Start)
+	s.Quotas = int64(len(limits))
+	return append(recs, limits...), err
+}
+
+// quotaRecords returns the records, all of revision at, of the quotas whose roles are among the records users. A role may
+// have been deleted while an etcd held the file.
+func quotaRecords(users []record.Record, quotas map[string][]byte, at record.Revision) (recs []record.Record, _ error) {
+	state := auth.New()
+	for i := range users {
+		if err := state.Apply(&users[i]); err != nil {
+			return nil, corrupt("", "%w", err)
+		}
+	}
+	for _, role := range slices.Sorted(maps.Keys(quotas)) {
+		if state.Role(role) == nil {
+			continue
+		}
+		if !utf8.ValidString(role) { // it would get into heartbeats and metrics
+			return nil, corrupt("", "the role %q has a quota, but its name isn't UTF-8", role)
+		}
+		var q auth.Quota
+		if err := json.Unmarshal(quotas[role], &q); err != nil {
+			return nil, corrupt("", "the quota of role %q: %w", role, err)
+		}
+		set, err := state.SetQuota(role, q)
+		if err != nil {
+			return nil, corrupt("", "the quota of role %q: %w", role, err)
+		}
+		for _, r := range set {
+			r.Revision, r.CreateRevision = at, at
+			recs = append(recs, r)
+		}
+	}
 	return recs, nil
+}
+
+// writeQuotas writes the quotas of roles, in a bucket that is only there if there are any.
+func (e *export) writeQuotas() error {
+	for _, role := range e.users.Quotas() {
+		if _, err := e.db.tx.CreateBucketIfNotExists(bucketQuotas); err != nil {
+			return fmt.Errorf("etcdsnap: bucket %q: %w", bucketQuotas, err)
+		}
+		b, err := json.Marshal(e.users.Quota(role))
+		if err != nil {
+			return err
+		}
+		if err := e.db.put(bucketQuotas, []byte(role), b); err != nil {
+			return err
+		}
+		e.summary.Quotas++
+	}
+	return nil
 }
 
 // writeUsers writes users and roles as etcd keeps them, if there ever were any.
@@ -46,6 +103,9 @@ func (e *export) writeUsers() error {
 		on = []byte{1}
 	}
 	put := func(bucket []byte, name string, m interface{ Marshal() ([]byte, error) }) error {
+		if len(name) > bolt.MaxKeySize { // earlier versions took such names
+			return unsupported("", "the user or role %.50q… has a name of %d bytes, and etcd's files hold at most %d: delete it", name, len(name), bolt.MaxKeySize)
+		}
 		b, err := m.Marshal()
 		if err != nil {
 			return err

@@ -49,3 +49,31 @@ func TestUsersGoBothWays(t *testing.T) {
 		t.Errorf("%+v became %+v", want, got)
 	}
 }
+
+// TestQuotasGoBothWays: etcd has no quotas, but its file carries them from one Netsy to the next.
+func TestQuotasGoBothWays(t *testing.T) {
+	role, err := (&authpb.Role{Name: []byte("tenant")}).Marshal()
+	check(t, err)
+	recs, err := auth.Import(2, false, 3, nil, map[string][]byte{"tenant": role})
+	check(t, err)
+	quotas, err := quotaRecords(recs, map[string][]byte{"tenant": []byte(`{"bytes":5,"writes":7}`), "deleted": []byte(`{"bytes":1}`)}, 2)
+	check(t, err)
+	recs = append(recs, quotas...)
+	for i := range recs {
+		recs[i].Sub = int32(i)
+	}
+	path, out := exported(t, 0, recs)
+	in, back, err := convert(t, path)
+	check(t, err)
+	got := auth.New()
+	for i := range back {
+		check(t, got.Apply(&back[i]))
+	}
+	if out.Quotas != 1 || in.Quotas != 1 || got.Quota("tenant") != (auth.Quota{Bytes: 5, Writes: 7}) {
+		t.Errorf("exported %+v, imported %+v, the quota is %+v", out, in, got.Quota("tenant"))
+	}
+	for _, bad := range []string{`{`, `{"bytes":-1}`} {
+		_, err := quotaRecords(recs, map[string][]byte{"tenant": []byte(bad)}, 2)
+		wantError(t, err, ErrCorrupt)
+	}
+}

@@ -50,6 +50,7 @@ func tlsFlags() []cli.Flag {
 // bucket is a cluster seen from its object storage.
 type bucket struct {
 	clusterID string
+	etcdAPI   string // of the cluster file
 	store     objectstore.Store
 	reg       *registry.Registry
 }

@@ -91,6 +91,9 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 	if n := result.Unreadable; n > 0 {
 		result.Warnings = append(result.Warnings, fmt.Sprintf("%d records have a lease id that isn't Netsy's: they are written without a lease", n))
 	}
+	if n := result.Quotas; n > 0 {
+		result.Warnings = append(result.Warnings, fmt.Sprintf("%d roles have a quota, which etcd doesn't enforce: the file keeps them for netsyctl import etcd", n))
+	}
 	return result, nil
 }
 

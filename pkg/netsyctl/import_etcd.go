@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -30,7 +31,7 @@ docs/migration.md has all steps, and what is kept.
   netsyctl import etcd --from unix:///run/kine.sock --config cluster.jsonc`,
 		Flags: []cli.Flag{
 			clusterFileFlag(),
-			&cli.StringFlag{Name: "snapshot", Usage: "the file of etcdctl snapshot save"},
+			&cli.StringFlag{Name: "snapshot", Usage: "the file of etcdctl snapshot save; it may be compressed with gzip"},
 			&cli.StringFlag{Name: "from", Usage: "instead of a snapshot: the `URL` of a running server"},
 			&cli.StringFlag{Name: "cacert", Usage: "with --from: its CA (default: the system's)"},
 			&cli.StringFlag{Name: "cert", Usage: "with --from: the client's certificate"},
@@ -119,12 +120,14 @@ func (im *etcdImport) run(ctx context.Context, open opener) (result importResult
 	if err != nil {
 		return result, err
 	}
-	result.Store, result.Warnings = im.store.String(), warnings(&result.Summary)
+	result.Store, result.Warnings = im.store.String(), append(warnings(&result.Summary), f.LeftOut()...)
 	return result, nil
 }
 
 func (im *etcdImport) options() etcdsnap.Options {
-	return etcdsnap.Options{Now: im.now, Progress: func(n, of int64) { im.at("entries", n, of) }}
+	return etcdsnap.Options{
+		Now: im.now, KeepLeases: im.etcdAPI == config.APIEtcd, Progress: func(n, of int64) { im.at("entries", n, of) },
+	}
 }
 
 // compare finds out whether the snapshot that is there is of this very file.
@@ -194,6 +197,9 @@ func warnings(s *etcdsnap.Summary) (w []string) {
 	if s.KeysWithoutLease > 0 {
 		w = append(w, fmt.Sprintf("%d keys have a lease that etcd doesn't know any more: they are taken over without one and never expire", s.KeysWithoutLease))
 	}
+	if s.LeasesLeftOut > 0 {
+		w = append(w, fmt.Sprintf("%d leases have no keys and are left out, which does Kubernetes no harm: with etcd_api etcd all leases are kept, with their ids", s.LeasesLeftOut))
+	}
 	if s.Gaps > 0 {
 		w = append(w, fmt.Sprintf("the history has gaps (etcdutl snapshot restore --bump-revision makes them): it begins behind the last of them, at revision %d", s.Purged+1))
 	}
@@ -208,9 +214,10 @@ func (r *importResult) table(w io.Writer) {
 	}{
 		{"keys", r.Keys},
 		{"records", r.Records},
-		{"leases with a new id", r.Leases},
+		{"leases", r.Leases},
 		{"users", r.Users},
 		{"roles", r.Roles},
+		{"quotas of roles", r.Quotas},
 		{"etcd's revision", int64(r.Revision)},
 		{"etcd's compaction revision", int64(r.Compacted)},
 		{"history is readable from revision", int64(r.Purged) + 1},

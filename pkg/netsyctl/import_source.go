@@ -41,10 +41,11 @@ func etcdSource(c *cli.Context) (opener, error) {
 			return nil, wrongUse("--%s is for a running server (--from), not for a snapshot", flag)
 		}
 	}
-	skipHash := c.Bool("skip-hash-check")
+	o := etcdsnap.OpenOptions{SkipHash: c.Bool("skip-hash-check"), Dir: c.String("temp-dir")}
 	return func(ctx context.Context, p *progress) (*etcdsnap.File, error) {
 		p.step("checking %s", path)
-		f, err := etcdsnap.Open(ctx, path, etcdsnap.OpenOptions{SkipHash: skipHash, Progress: func(n, of int64) { p.at("bytes", n, of) }})
+		o.Progress = func(n, of int64) { p.at("bytes", n, of) }
+		f, err := etcdsnap.Open(ctx, path, o)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}

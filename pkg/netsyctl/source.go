@@ -95,7 +95,7 @@ func openFile(c *cli.Context, path string, by func(*cli.Context, open.Config) (o
 	if err != nil {
 		return nil, err
 	}
-	return &bucket{clusterID: file.ClusterID, store: st, reg: registry.New(st, file.ClusterID)}, nil
+	return &bucket{clusterID: file.ClusterID, etcdAPI: file.EtcdAPI, store: st, reg: registry.New(st, file.ClusterID)}, nil
 }
 
 var errNoDirectory = errors.New("the bucket's directory doesn't exist")

@@ -169,3 +169,41 @@ func TestLeasesGoOn(t *testing.T) {
 		t.Errorf("the long lease's key: %v, %v", resp, err)
 	}
 }
+
+// TestLeasesKeepTheirIDs: with etcd_api "etcd" the holders of leases go on as if nothing had happened, however long a
+// lease lasts and whether or not it has keys. That holds after a snapshot of Netsy's own, too.
+func TestLeasesKeepTheirIDs(t *testing.T) {
+	const year = 365 * 24 * 3600
+	e := startEtcd(t, t.TempDir())
+	long, err := e.Grant(within(t), year)
+	check(t, err)
+	idle, err := e.Grant(within(t), 3600)
+	check(t, err)
+	_, err = e.Put(within(t), "licence", "", clientv3.WithLease(long.ID))
+	check(t, err)
+	goesOn := func(p *place) {
+		t.Helper()
+		p.verify(t)
+		n := p.start(t, 3)
+		for _, l := range []*clientv3.LeaseGrantResponse{long, idle} {
+			if got, err := n.KeepAliveOnce(within(t), l.ID); err != nil || got.TTL != l.TTL {
+				t.Errorf("renewing lease %x: %+v, %v", l.ID, got, err)
+			}
+		}
+		_, err := n.Revoke(within(t), long.ID)
+		check(t, err)
+		if got, err := n.Get(within(t), "licence"); err != nil || got.Count != 0 {
+			t.Errorf("after its lease was revoked: %+v, %v", got, err)
+		}
+		n.stop(t)
+		p.mustCtl(t, "snapshot", "create")
+		p.verify(t)
+	}
+	first := newPlace(t).withEtcdAPI(t)
+	first.mustCtl(t, "import", "etcd", "--from", e.Endpoints()[0])
+	file, _ := first.export(t)
+	goesOn(first)
+	second := newPlace(t).withEtcdAPI(t)
+	second.mustCtl(t, "import", "etcd", "--snapshot", file)
+	goesOn(second)
+}

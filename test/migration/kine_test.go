@@ -15,12 +15,18 @@ import (
 func TestKine(t *testing.T) {
 	c := startKine(t)
 	want := writeLikeKubernetes(t, c)
+	const outside = "outside" // of the prefix that Kubernetes uses
+	_, err := c.Txn(within(t)).If(clientv3.Compare(clientv3.ModRevision(outside), "=", 0)).Then(clientv3.OpPut(outside, "1")).Commit()
+	check(t, err)
 	last := revision(t, c)
 	p := newPlace(t)
 	if done := p.mustCtl(t, "import", "etcd", "--from", c.Endpoints()[0]); done["result"] != "imported" || done["etcd_revision"] != float64(last) {
 		t.Errorf("%v", done)
 	}
 	n := p.start(t)
+	if deleted, err := n.Delete(within(t), outside); err != nil || deleted.Deleted != 1 {
+		t.Errorf("the key %q was not taken over: %v", outside, err)
+	}
 	equal(t, "keys", uncounted(stateAt(t, n.Client, 0)), want)
 }
 

@@ -3,6 +3,7 @@ package migration
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -69,6 +70,9 @@ func live(t *testing.T, version string, e *clientv3.Client) {
 	done := p.mustCtl(t, "import", "etcd", "--from", from, "--user", "root:secret")
 	if done["result"] != "imported" || done["etcd_revision"] != float64(last) || done["start_revision"] != float64(last+1) {
 		t.Errorf("%v", done)
+	}
+	if said := fmt.Sprint(done["warnings"]); !strings.Contains(said, "1 users and 0 roles are not taken over") {
+		t.Errorf("of the users it says %s", said)
 	}
 	if again := p.mustCtl(t, "import", "etcd", "--from", from, "--user", "root:secret"); again["result"] != "already imported" {
 		t.Errorf("a second import: %v", again)

@@ -91,3 +91,12 @@ func (n *netsy) stop(t testing.TB) {
 	}
 	n.Client, n.cluster = nil, nil
 }
+
+// withEtcdAPI sets etcd_api to "etcd" in the cluster file.
+func (p *place) withEtcdAPI(t testing.TB) *place {
+	t.Helper()
+	b, err := os.ReadFile(p.config)
+	check(t, err)
+	check(t, os.WriteFile(p.config, bytes.Replace(b, []byte("{"), []byte(`{"etcd_api": "etcd", `), 1), 0o600))
+	return p
+}

@@ -1,0 +1,134 @@
+package etcdsnap
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// ErrIncomplete means that the server has keys that reading it did not find.
+var ErrIncomplete = errors.New("etcdsnap: keys are missing")
+
+// allKeys reads every key at the revision.
+func (f *fetch) allKeys(ctx context.Context) error {
+	// This range comes first, because every version of kine lists it, and its keys tell whether the server is kine.
+	if err := f.keys(ctx, "/", "0"); err != nil {
+		return err
+	}
+	if len(f.taken) == 0 {
+		if err := f.key(ctx, []byte(kineHealthKey)); err != nil {
+			return err
+		}
+		f.missorted = len(f.taken) > 0
+	}
+	if f.kine {
+		return f.restOfKine(ctx)
+	}
+	if err := f.keys(ctx, "\x00", "/"); err != nil {
+		return err
+	}
+	return f.keys(ctx, "0", "\x00")
+}
+
+// A page has as many keys as make some pageBytes, by the size of those before.
+const (
+	pageBytes   = 4 << 20
+	minPageKeys = 2    // the last key of the page before, and a new one
+	maxPageKeys = 1000 // of the largest values that etcd takes, less than gRPC's limit of 2 GiB
+)
+
+// keys reads a range page by page, and compares what it got with the server's count.
+//
+// A page begins with the last key of the page before. The usual cursor, that key and a NUL, skips keys: kine on MySQL
+// turns the NUL into '#', which sorts after a space.
+func (f *fetch) keys(ctx context.Context, from, to string) error {
+	start, counted := len(f.taken), int64(0)
+	req := &pb.RangeRequest{Key: []byte(from), RangeEnd: []byte(to), Limit: 100}
+	for {
+		resp, err := f.read(ctx, req)
+		if err != nil {
+			return err
+		}
+		counted = max(counted, resp.Count) // later pages count only the rest
+		before, size := len(f.taken), 0
+		for _, kv := range resp.Kvs {
+			size += kv.Size()
+			if err := f.take(kv); err != nil {
+				return err
+			}
+		}
+		if f.o.Progress != nil {
+			f.o.Progress(int64(len(f.taken)), int64(start)+counted)
+		}
+		if !resp.More {
+			break
+		}
+		if len(f.taken) == before {
+			return fmt.Errorf("%w: the server has more keys after %q, but doesn't list them", ErrIncomplete, req.Key)
+		}
+		req.Key = resp.Kvs[len(resp.Kvs)-1].Key
+		req.Limit = min(max(req.Limit*pageBytes/int64(size), minPageKeys), 2*req.Limit, maxPageKeys)
+	}
+	if got := int64(len(f.taken) - start); got < counted {
+		return fmt.Errorf("%w: the server counts %d keys from %q to %q, but lists %d; import a snapshot of it, if it can make one",
+			ErrIncomplete, counted, from, to, got)
+	}
+	return nil
+}
+
+// key reads one key, if it is there at the revision.
+func (f *fetch) key(ctx context.Context, key []byte) error {
+	resp, err := f.read(ctx, &pb.RangeRequest{Key: key})
+	if err != nil || len(resp.Kvs) == 0 {
+		return err
+	}
+	return f.take(resp.Kvs[0])
+}
+
+// read sends req for the revision that is being read. The first answer settles that revision, unless it was asked for.
+func (f *fetch) read(ctx context.Context, req *pb.RangeRequest) (*pb.RangeResponse, error) {
+	req.Revision = int64(f.revision)
+	resp, err := f.kv.Range(ctx, req)
+	switch {
+	case errors.Is(rpctypes.Error(err), rpctypes.ErrCompacted):
+		return nil, fmt.Errorf("etcdsnap: the server has compacted revision %d, which was being read: import again: %w", f.revision, err)
+	case err != nil:
+		return nil, fmt.Errorf("etcdsnap: reading from key %q on: %w", req.Key, err)
+	}
+	f.revision = cmp.Or(f.revision, record.Revision(resp.GetHeader().GetRevision()))
+	f.kine = f.kine || len(resp.Kvs) > 0 && resp.Kvs[0].Version == 0 // nobody else leaves versions out
+	return resp, nil
+}
+
+// take stores a key, unless it was taken before.
+func (f *fetch) take(kv *mvccpb.KeyValue) error {
+	if f.taken[string(kv.Key)] {
+		return nil
+	}
+	f.taken[string(kv.Key)] = true
+	if f.kine { // it doesn't count versions
+		kv.Version = 1
+		if kv.CreateRevision != kv.ModRevision {
+			kv.Version = 2
+		}
+	}
+	if kv.Lease != 0 && f.held[kv.Lease] == nil {
+		f.held[kv.Lease] = kv.Key
+	}
+	// The places of a revision only have to differ: below the compaction they say nothing.
+	e := entry{place: place{revision: record.Revision(kv.ModRevision), sub: int64(len(f.taken))}, kv: *kv}
+	if e.revision > f.revision {
+		return unsupported(e.String(), "key %q is newer than revision %d, which was asked for: the server can't read the past", kv.Key, f.revision)
+	}
+	if err := e.check(); err != nil {
+		return err
+	}
+	return f.db.putEntry(&e)
+}

@@ -1,0 +1,69 @@
+package etcdsnap
+
+import (
+	"context"
+	"fmt"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+const (
+	// kineHealthKey is in every kine.
+	kineHealthKey = "/registry/health"
+	// kineCompactKey is the name under which kine lists its notes of compactions, which mean nothing elsewhere.
+	kineCompactKey = "compact_rev_key"
+)
+
+var errCollation = fmt.Errorf("%w: kine has the key %s, but doesn't list it below /, so its database doesn't sort keys by their bytes. "+
+	`In PostgreSQL, run ALTER TABLE kine ALTER COLUMN name TYPE text COLLATE "C", and import again`, ErrIncomplete, kineHealthKey)
+
+// restOfKine reads the keys of a kine that the range below "/" has missed, and compares the result with kine's count of
+// all keys.
+//
+// kine leaves ranges to its database, so a range misses keys where the database sorts by a language's rules, and no upper
+// bound suits all databases. Only the list of all names, which has no pages, and single keys work everywhere.
+func (f *fetch) restOfKine(ctx context.Context) error {
+	all := []byte{0}
+	counted, err := f.kv.Range(ctx, &pb.RangeRequest{Key: all, RangeEnd: all, CountOnly: true, Revision: int64(f.revision)})
+	var names *pb.RangeResponse
+	if err == nil {
+		names, err = f.kv.Range(ctx, &pb.RangeRequest{Key: all, RangeEnd: all, KeysOnly: true})
+	}
+	// Older versions list only what is below a prefix. To this range they answer nothing, or with their database's error.
+	if code := status.Code(err); code == codes.Unknown || code == codes.Unimplemented || err == nil && counted.Count == 0 {
+		if f.missorted {
+			return errCollation
+		}
+		f.leaveOut("this kine doesn't list all of its keys, so only those below / are taken over, where Kubernetes keeps everything")
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("etcdsnap: listing all keys: %w", err)
+	}
+	want := counted.Count
+	for _, kv := range names.Kvs {
+		switch {
+		case kv.CreateRevision > int64(f.revision), f.taken[string(kv.Key)]:
+		case string(kv.Key) == kineCompactKey:
+			want--
+		default:
+			if err := f.key(ctx, kv.Key); err != nil {
+				return err
+			}
+			if f.o.Progress != nil {
+				f.o.Progress(int64(len(f.taken)), want)
+			}
+		}
+	}
+	switch got := int64(len(f.taken)); {
+	case got >= want:
+		return nil
+	case f.missorted:
+		return errCollation
+	default:
+		return fmt.Errorf("%w: kine counts %d keys at revision %d, but %d were found: stop what writes to it, and import its present revision",
+			ErrIncomplete, want, f.revision, got)
+	}
+}

@@ -1,0 +1,94 @@
+package etcdsnap
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+)
+
+// gzipMagic begins a file that gzip has compressed. A database begins with zeros.
+const gzipMagic = "\x1f\x8b"
+
+// otherFormats are what people have in place of a snapshot file, with the next step for each.
+var otherFormats = []struct {
+	at          int
+	magic, text string
+}{
+	{0, gzipMagic, "it is compressed twice: unpack it with gunzip first"},
+	{0, "PK\x03\x04", "it is a zip archive: unpack it with unzip first"},
+	{0, "\x28\xb5\x2f\xfd", "it is compressed with zstd: unpack it with unzstd first"},
+	{0, "\xfd7zXZ\x00", "it is compressed with xz: unpack it with unxz first"},
+	{0, "BZh", "it is compressed with bzip2: unpack it with bunzip2 first"},
+	{0, "SQLite format 3\x00", "it is an SQLite database: if it is that of k3s or kine, run kine on it, and import with --from"},
+	{257, "ustar", "it is a tar archive: unpack the snapshot from it first"},
+}
+
+// headBytes is enough of a file to tell its format.
+const headBytes = 512
+
+// readHead returns the beginning of the file at path.
+func readHead(path string) ([]byte, error) {
+	info, err := os.Stat(path)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("etcdsnap: %w", err)
+	case info.IsDir():
+		return nil, corrupt("", "it is a directory: name a snapshot file, or member/snap/db of a stopped member with --skip-hash-check")
+	case !info.Mode().IsRegular():
+		return nil, corrupt("", "it is a pipe or a device: save the snapshot to a file first")
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, fmt.Errorf("etcdsnap: %w", err)
+	}
+	defer f.Close()
+	head, err := io.ReadAll(io.LimitReader(f, headBytes))
+	if err != nil {
+		return nil, fmt.Errorf("etcdsnap: %w", err)
+	}
+	return head, nil
+}
+
+// isDatabase reports whether a file begins with a meta page of bbolt.
+func isDatabase(head []byte) bool {
+	const magicAt = 16 // behind the page's header
+	return len(head) >= magicAt+4 && binary.LittleEndian.Uint32(head[magicAt:]) == boltMagic
+}
+
+// checkFormat refuses a file of another format that it knows, and names the format.
+func checkFormat(head []byte) error {
+	for _, f := range otherFormats {
+		if !isDatabase(head) && bytes.HasPrefix(head[min(f.at, len(head)):], []byte(f.magic)) {
+			return corrupt("", "%s", f.text)
+		}
+	}
+	return nil
+}
+
+// gunzip unpacks the file at path to the file to.
+func gunzip(ctx context.Context, to io.Writer, path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return fmt.Errorf("etcdsnap: %w", err)
+	}
+	defer f.Close()
+	unpacked, err := gzip.NewReader(f)
+	for err == nil {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if _, err = io.CopyN(to, unpacked, hashPiece); err == io.EOF {
+			return nil
+		}
+	}
+	if errors.As(err, new(*fs.PathError)) {
+		return fmt.Errorf("etcdsnap: unpacking: %w", err)
+	}
+	return corrupt("", "it is compressed with gzip, but damaged or cut off: %w", err)
+}
