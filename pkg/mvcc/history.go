@@ -99,13 +99,13 @@ func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys k
 		if err != nil {
 			return err
 		}
-		next = p.next
 		var before map[*record.Record]*record.Record
 		if previous {
-			if before, err = recordsBefore(ctx, tx, p.records); err != nil {
+			if before, err = recordsBefore(ctx, tx, &p); err != nil {
 				return sqlError("read events", err)
 			}
 		}
+		next = p.next
 		for _, r := range p.records {
 			if r.Internal() {
 				continue
@@ -125,14 +125,19 @@ func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys k
 	return out, next, err
 }
 
-// selectRecordsBefore: of each key in a list, its record at a revision.
+// selectRecordsBefore: of each key in a list, its record at a revision. CROSS JOIN keeps the order of the list.
 var selectRecordsBefore = `WITH later AS MATERIALIZED (SELECT key AS n, unhex(value ->> 0) AS name, value ->> 1 AS before FROM json_each(?))
 	SELECT ` + recordColumns + `, later.n FROM later CROSS JOIN records NOT INDEXED ON records.pos = ` + selectKeyAt("later.name", "(later.before << "+subBitsText+")")
 
-// recordsBefore returns the record that each of recs took the place of, where there is one.
-func recordsBefore(ctx context.Context, tx *sql.Tx, recs []*record.Record) (map[*record.Record]*record.Record, error) {
+// errPieceFull ends a query early.
+var errPieceFull = errors.New("mvcc: the piece is full")
+
+// recordsBefore returns the record that each of p's records took the place of, where there is one. Once these have
+// pieceBytes, it cuts p short before the next revision.
+func recordsBefore(ctx context.Context, tx *sql.Tx, p *piece) (map[*record.Record]*record.Record, error) {
 	before := map[*record.Record]*record.Record{}
-	for some := range slices.Chunk(recs, pieceRecords) {
+	size, last := 0, record.Revision(0)
+	for some := range slices.Chunk(p.records, pieceRecords) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
@@ -152,11 +157,20 @@ func recordsBefore(ctx context.Context, tx *sql.Tx, recs []*record.Record) (map[
 		err := selectJSON(context.WithoutCancel(ctx), tx, selectRecordsBefore, list, func(rows *sql.Rows) error {
 			var n int
 			r, err := scanRecord(rowWith{rows, &n})
-			if err == nil {
-				before[later[n]] = r
+			if err != nil {
+				return err
 			}
-			return err
+			if rev := later[n].Revision; size >= pieceBytes && rev != last {
+				p.next = rev
+				return errPieceFull
+			}
+			before[later[n]], size, last = r, size+r.Size(), later[n].Revision
+			return nil
 		})
+		if errors.Is(err, errPieceFull) {
+			p.records = slices.DeleteFunc(p.records, func(r *record.Record) bool { return r.Revision >= p.next })
+			break
+		}
 		if err != nil {
 			return nil, err
 		}

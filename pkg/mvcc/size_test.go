@@ -270,3 +270,25 @@ func TestDeleteReadsFewValues(t *testing.T) {
 		}
 	}
 }
+
+// TestEventsAreReadInPiecesOfPreviousValues: small records may have replaced large values.
+func TestEventsAreReadInPiecesOfPreviousValues(t *testing.T) {
+	const keys = 6
+	b := begin(t)
+	b.putKeys(t, 0, keys, pieceBytes/2)
+	from := b.w.Revision() + 1
+	for i := range keys {
+		b.del(t, string(numberedKey(i)))
+	}
+	for previous, want := range map[bool]int{true: 2, false: keys} {
+		evs, next, err := b.readEvents(t.Context(), from, b.w.Revision(), everything, previous)
+		if err != nil || len(evs) != want || next != from+record.Revision(want) {
+			t.Fatalf("with previous values %t: %d revisions, and %d is next: %v", previous, len(evs), next, err)
+		}
+		for _, e := range evs {
+			if (e.events[0].PrevKv != nil) != previous {
+				t.Errorf("with previous values %t: revision %d", previous, e.rev)
+			}
+		}
+	}
+}
