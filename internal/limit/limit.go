@@ -22,6 +22,9 @@ const (
 	Chunk = 32 << 20
 )
 
+// Request is more than any request may have.
+const Request = 2 << 20
+
 // Reading is how much one request may read.
 type Reading struct {
 	Keys   int64 // keys that the ranges and compares of a transaction go through

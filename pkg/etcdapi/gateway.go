@@ -194,12 +194,17 @@ var errGatewayAnswer = &limit.Error{
 }
 
 func (a *jsonAnswer) Write(b []byte) (int, error) {
-	if !a.tooLarge {
-		a.frames = append(a.frames, b...)
+	if a.tooLarge {
+		return len(b), nil
 	}
-	if len(a.frames) >= frameHeader && binary.BigEndian.Uint32(a.frames[1:]) > maxGatewayAnswer {
+	if a.frames = append(a.frames, b...); len(a.frames) < frameHeader {
+		return len(b), nil
+	}
+	if size := binary.BigEndian.Uint32(a.frames[1:]); size > maxGatewayAnswer {
 		a.tooLarge, a.frames = true, nil
 		a.cancel()
+	} else {
+		a.frames = slices.Grow(a.frames, max(0, frameHeader+int(size)-len(a.frames)))
 	}
 	return len(b), nil
 }
@@ -224,7 +229,8 @@ func (a *jsonAnswer) Flush() {
 
 // write writes m by itself, or for a stream as a line with m as the named field.
 func (a *jsonAnswer) write(code int, field string, m proto.Message) error {
-	b, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(m)
+	room := make([]byte, 0, 2*proto.Size(m)) // a buffer that grows to this size leaves several times as much garbage
+	b, err := protojson.MarshalOptions{UseProtoNames: true}.MarshalAppend(room, m)
 	if err != nil {
 		return err
 	}

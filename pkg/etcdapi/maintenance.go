@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/auth"
+	"github.com/netsy-io/netsy/internal/limit"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -100,7 +101,7 @@ func (s *maintenanceServer) Defragment(ctx context.Context, _ *pb.DefragmentRequ
 	store := s.o.Backend.Store()
 	store.Shrink()
 	err := store.AwaitShrunk(ctx)
-	if short, _ := store.ShortOfRoom(0); short && ctx.Err() == nil {
+	if short, _ := store.ShortOfRoom(limit.Request); short && ctx.Err() == nil {
 		return nil, status.Error(codes.ResourceExhausted, "netsy: the disk is still nearly full, as defragmenting frees only "+
 			"what has been compacted: delete what isn't needed and compact at the present revision, or enlarge the disk")
 	}

@@ -2,6 +2,7 @@ package primary
 
 import (
 	"github.com/netsy-io/netsy/internal/auth"
+	"github.com/netsy-io/netsy/internal/limit"
 	"github.com/netsy-io/netsy/internal/quota"
 	"github.com/netsy-io/netsy/pkg/mvcc"
 )
@@ -41,14 +42,11 @@ func (r *Reign) tenantHasRoom(p *proposal, w *mvcc.Working, s mvcc.Stamp) bool {
 	return r.tenants.Room(w.Auth().Access(auth.CallerOf(p.ctx), s.Now), int64(p.values.Size()))
 }
 
-// largestPut is the size of any ordinary request. Smaller ones count for as much, so that all are refused from the same
-// point on, which DiskFull reports.
-const largestPut = 2 << 20
-
 // diskShortOf reports whether the rest of the disk must be kept for deletes and compaction. If other files have filled
 // the disk and there are other nodes, nothing is kept: this node then fails and steps down, and puts go on elsewhere.
+// A small put counts for as much as a large one, so that all are refused from the point that DiskFull reports.
 func (r *Reign) diskShortOf(bytes int64) bool {
-	short, byHistory := r.cfg.Store.ShortOfRoom(r.unstored.Load() + max(bytes, largestPut))
+	short, byHistory := r.cfg.Store.ShortOfRoom(r.unstored.Load() + max(bytes, limit.Request))
 	return short && (byHistory || r.cfg.Alone != nil && r.cfg.Alone())
 }
 
