@@ -54,6 +54,13 @@ groups:
           summary: Netsy has no elector in office
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): no elector has been in office for 2 minutes. The Primary goes on, but nobody would replace it.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoelector
+      - alert: NetsyBucketLostHistory
+        expr: sum by (cluster, namespace, job) (netsy_node_history_mismatch) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: The bucket of Netsy was emptied, rolled back or replaced
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the bucket contradicts the history of {{ $value }} of the nodes, which have stopped serving. Their disks hold the data: wipe none. netsyctl status names the cause; netsyctl cluster recover rebuilds the bucket from the nodes.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketlosthistory
       - alert: NetsyClusterCannotBegin
         expr: max by (cluster, namespace, job) (netsy_office_origin_refused) == 1
         for: 1m

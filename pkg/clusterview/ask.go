@@ -2,14 +2,21 @@ package clusterview
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net/url"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/lineage"
 	"github.com/netsy-io/netsy/internal/quota"
+	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/peerapi"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -22,20 +29,49 @@ const AskTimeout = 5 * time.Second
 // Ask asks one registered node for its state.
 type Ask func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error)
 
+// ErrLives is in the error of a node that runs, but with which no connection can be made because of certificates.
+var ErrLives = errors.New("it runs, but its certificate and the one used here don't accept each other (another CA, or one has expired)")
+
 // AskBy makes an Ask that connects with d, whose certificate must be of an admin.
 func AskBy(d peerapi.Dialer) Ask {
 	return func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
-		u, err := url.Parse(n.PeerURLs[0])
-		if err != nil || u.Host == "" {
-			return nil, fmt.Errorf("peer url %q has no host:port", n.PeerURLs[0])
-		}
-		client, conn, err := d.Dial(ctx, n.Ref(), u.Host)
+		client, conn, err := Dial(ctx, d, n)
 		if err != nil {
 			return nil, err
 		}
 		defer conn.Close() // it says only that it was closed already
-		return client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
+		s, err := client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
+		if status.Code(err) != codes.Unavailable {
+			return s, err
+		}
+		switch d.Probe(ctx, peerAddress(n), identity.ExpectNode(d.ClusterID, n.NodeID)) {
+		case identity.Stranger, identity.Refused:
+			err = fmt.Errorf("%w: %s", ErrLives, status.Convert(err).Message())
+		}
+		return nil, err
 	}
+}
+
+// Dialer connects to nodes' peer ports, as peerapi.Dialer does.
+type Dialer interface {
+	Dial(ctx context.Context, node registry.NodeRef, address string) (peerpb.PeerClient, io.Closer, error)
+}
+
+// Dial connects to a registered node. The caller closes the Closer.
+func Dial(ctx context.Context, d Dialer, n registry.Node) (peerpb.PeerClient, io.Closer, error) {
+	address := peerAddress(n)
+	if address == "" {
+		return nil, nil, fmt.Errorf("peer url %q has no host:port", n.PeerURLs[0])
+	}
+	return d.Dial(ctx, n.Ref(), address)
+}
+
+// peerAddress returns the host:port of a node's first peer URL, or "".
+func peerAddress(n registry.Node) string {
+	if u, err := url.Parse(n.PeerURLs[0]); err == nil {
+		return u.Host
+	}
+	return ""
 }
 
 // Asked is a registered node, with its answer or why there is none.
@@ -60,6 +96,7 @@ type Answer struct {
 	Readiness    Readiness
 	Quota        quota.Use // of the active Primary; the zero value: there is none
 	Users        *Users    // nil: there were never any
+	History      lineage.Report
 }
 
 // Readiness is what a node's /readyz says; the zero value: it is too old to tell.
@@ -109,6 +146,7 @@ func answerOf(s *peerpb.NodeState) *Answer {
 		Committed: record.Revision(s.CommittedRevision), Started: time.Unix(0, s.StartTimeUnixNano), Leaving: s.Leaving,
 		Readiness: Readiness{s.GetReadiness().GetCode(), s.GetReadiness().GetReason(), s.GetReadiness().GetWarning(), s.GetReadiness().GetWarningCode()},
 		Quota:     quota.Of(s.Quota),
+		History:   lineage.ReportOf(s),
 	}
 	if u := s.Users; u != nil {
 		a.Users = &Users{Enabled: u.Enabled, Users: u.Users, Roles: u.Roles, Quotas: []RoleQuota{}}

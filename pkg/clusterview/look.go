@@ -2,10 +2,12 @@ package clusterview
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/lineage"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -14,13 +16,15 @@ import (
 
 // Look reads the documents, asks all registered nodes at once (none if ask is nil), and
 // finds the end of the log. It changes nothing. An error means that there is no cluster.json
-// to begin with (registry.ErrNotFound), or that it can't be read; whatever else is wrong is
+// to begin with (registry.ErrNotFound) and no node that misses it, or that it can't be read; whatever else is wrong is
 // among the problems, and a node that doesn't answer isn't even that.
 func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) (*View, error) {
 	r := NewReader(st, clusterID)
 	var p Parts
 	var err error
-	if p.Office, err = r.Office(ctx); err != nil {
+	p.Office, err = r.Office(ctx)
+	noCluster := err
+	if err != nil && (ask == nil || !errors.Is(err, registry.ErrNotFound)) {
 		return nil, err
 	}
 	var wrong []string
@@ -31,6 +35,9 @@ func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) 
 	if ask != nil {
 		p.Asked = AskAll(ctx, p.Registered.Nodes, ask)
 	}
+	if noCluster != nil && mismatchOf(p.Asked) == nil {
+		return nil, noCluster
+	}
 	p.End, err = r.End(ctx) // after the questions: what nodes hold is there, or on its way
 	wrong = append(wrong, problems(err, nil)...)
 	p.Snapshots, err = r.Snapshots(ctx)
@@ -38,6 +45,19 @@ func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) 
 	v := p.View(clusterID, st.String())
 	v.Problems = append(v.Problems, wrong...)
 	return v, ctx.Err()
+}
+
+// mismatchOf returns the gravest mismatch that a node reports, with that node's name; nil if none does.
+func mismatchOf(asked []Asked) (gravest *lineage.Error) {
+	for _, a := range asked {
+		if a.Answer == nil {
+			continue
+		}
+		if m := a.Answer.History.Mismatch; m != nil && (gravest == nil || m.Kind.StopsCluster() && !gravest.Kind.StopsCluster()) {
+			gravest = lineage.Errorf(m.Kind, "%s (says %s)", m.Detail, a.Answer.Node.NodeID)
+		}
+	}
+	return gravest
 }
 
 // addNodes lists the registered nodes, and the voters that are not among them: those

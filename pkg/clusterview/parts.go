@@ -153,6 +153,7 @@ func (p *Parts) View(clusterID, store string) *View {
 		v.addNodes(&c, r.Nodes, r.Members)
 	}
 	v.addStates(p.Asked)
+	v.Mismatch = mismatchOf(p.Asked)
 	if p.End != nil {
 		v.ObjectLog = LogEndOf(*p.End)
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/lineage"
 	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/internal/quota"
 	"github.com/netsy-io/netsy/pkg/bucket"
@@ -47,6 +48,9 @@ type View struct {
 	Problems               []string `json:"problems"`
 
 	Certificates []Certificate `json:"certificates,omitempty"` // see Certificates; absent: the nodes were not asked
+
+	// Mismatch is how a node has found the bucket to contradict its history, the gravest of them; nil: none has.
+	Mismatch *lineage.Error `json:"-"`
 }
 
 // Loss is what was given up with the disk of a node that was alone: some or all writes that it acknowledged at revisions

@@ -200,6 +200,10 @@ func (c *conn) hear(s *peerpb.NodeState) (lease *peerpb.ReadLease, first bool, e
 	if old == nil || old.Health != s.Health || old.PrimaryState != s.PrimaryState || old.Incarnation != s.Incarnation {
 		o.nudge()
 	}
+	if seq := s.GetHistory().GetSeq(); c.id == o.cluster.Primary.NodeID && seq > o.cluster.Seq && seq != old.GetHistory().GetSeq() {
+		o.lookNow = true // the replicas are to remember the Primary's write, too
+		o.nudge()
+	}
 	if o.e.opt.LeaseDuration == 0 || !o.leases.mayGrant(o.e.lock.MayAct(), &o.cluster, s) {
 		return nil, old == nil, nil
 	}

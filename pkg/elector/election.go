@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/lineage"
 	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/pkg/logevent"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -64,11 +66,19 @@ func (o *office) attempt(ctx context.Context) (outcome, error) {
 		return deferred, nil
 	}
 	wish := o.wish()
-	willing, err := o.survey(ctx, &wish)
+	var said testimony
+	willing, err := o.survey(ctx, &wish, &said)
+	c := o.clusterNow()
+	if objection := said.objection(&c); objection != nil {
+		return failed, objection
+	}
 	if err != nil {
 		return failed, o.acceptLoss(ctx, err)
 	}
-	if c := o.clusterNow(); c.Epoch == 0 { // the last moment to say so before there is a history
+	if promised := said.promised(); promised > max(c.Epoch, o.asked) {
+		return failed, o.skipTo(ctx, promised)
+	}
+	if c.Epoch == 0 { // the last moment to say so before there is a history
 		if err := o.e.reportLate(ctx, &c); err != nil {
 			return failed, err
 		}
@@ -204,24 +214,27 @@ func (o *office) tellPrior(ctx context.Context) error {
 
 // survey is the first half of step 2: see that enough nodes answer to finish an
 // election, before anything is changed. It returns those that may be chosen. Who is
-// wished for is waited for, and a wish that only the answers tell of replaces w.
-func (o *office) survey(ctx context.Context, w *Wish) ([]*conn, error) {
+// wished for is waited for, and a wish that only the answers tell of replaces w. Every answer is added to said.
+func (o *office) survey(ctx context.Context, w *Wish, said *testimony) ([]*conn, error) {
 	c := o.clusterNow()
 	next := c.Epoch + 1
-	enough := func(answers []*peerpb.NodeState) bool { return quorum.EnoughPromises(c.Durability, refsOf(answers)) }
+	enough := enoughFor(c.Durability)
 	answers, silent := o.askAll(ctx, o.all(), both(enough, w.met), func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
 		s, err := n.askState(ctx)
-		if err == nil && record.Epoch(s.PromisedEpoch) > next {
-			return nil, fmt.Errorf("elector: %s has promised epoch %d, but %s is at epoch %d: its data directory has seen a later cluster; put the newest copy of the bucket back, or for a new cluster name another directory",
+		if err != nil {
+			return nil, err
+		}
+		if said.add(s); record.Epoch(s.PromisedEpoch) > next {
+			return nil, fmt.Errorf("elector: %s has promised epoch %d, but %s is at epoch %d",
 				s.NodeId, s.PromisedEpoch, registry.ClusterKey, c.Epoch)
 		}
-		return s, err
+		return s, nil
 	})
 	if !enough(answers) {
 		return nil, notEnough("to begin an election", c.Durability, answers, silent)
 	}
-	if said := WishFor(answers, next); said.Epoch > w.Epoch {
-		*w = said
+	if told := WishFor(answers, next); told.Epoch > w.Epoch {
+		*w = told
 	}
 	willing := make([]*conn, 0, len(answers))
 	for _, a := range answers {
@@ -234,6 +247,9 @@ func (o *office) survey(ctx context.Context, w *Wish) ([]*conn, error) {
 
 // notEnough says which nodes an election needs.
 func notEnough(what string, d registry.Durability, answers []*peerpb.NodeState, silent []error) error {
+	if ids := awaited(answers); len(ids) > 0 {
+		return transientError{lineage.Errorf(lineage.Short, "the object log has lost its end, which may be on %s", strings.Join(ids, ", "))}
+	}
 	err := fmt.Errorf("elector: not enough nodes %s: %d answer and are healthy, %d needed", what, len(answers), quorum.NeededPromises(d))
 	if d.Mode == registry.ModeQuorum {
 		err = fmt.Errorf("%w of the %d voters (missing: %v)", err, len(d.Voters), quorum.Missing(d, refsOf(answers)))
@@ -246,7 +262,8 @@ func notEnough(what string, d registry.Durability, answers []*peerpb.NodeState, 
 func (o *office) collect(ctx context.Context, willing []*conn, w Wish) ([]Candidate, error) {
 	c := o.clusterNow()
 	next := c.Epoch + 1
-	enough := func(answers []*peerpb.NodeState) bool { return quorum.EnoughPromises(c.Durability, refsOf(answers)) }
+	o.asked = next
+	enough := enoughFor(c.Durability)
 	answers, silent := o.askAll(ctx, willing, both(enough, w.met), func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
 		return n.askPromise(ctx, next)
 	})

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/netsy-io/netsy/internal/sleep"
+	"github.com/netsy-io/netsy/internal/stranger"
 	"github.com/netsy-io/netsy/pkg/leaderlock"
 	"github.com/netsy-io/netsy/pkg/logevent"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -29,14 +30,15 @@ var errSuperseded = errors.New("elector: another elector took office")
 // Elector competes for office and, in office, elects. All it knows is in object
 // storage or asked of the nodes again: it can be killed at any point.
 type Elector struct {
-	opt    Options
-	reg    *registry.Registry
-	lock   *leaderlock.Lock
-	origin *origin.Settler        // of whoever leads
-	asker  *asker                 // used by the lock alone; nil: no elector is asked
-	office atomic.Pointer[office] // nil: not in office
-	held   atomic.Pointer[error]  // see Held; nil: nothing
-	served atomic.Bool            // was in office
+	opt     Options
+	reg     *registry.Registry
+	witness witness // of reg
+	lock    *leaderlock.Lock
+	origin  *origin.Settler        // of whoever leads
+	asker   *asker                 // used by the lock alone; nil: no elector is asked
+	office  atomic.Pointer[office] // nil: not in office
+	held    atomic.Pointer[error]  // see Held; nil: nothing
+	served  atomic.Bool            // was in office
 }
 
 // New makes an Elector; Run does the work.
@@ -44,7 +46,8 @@ func New(opt Options) (*Elector, error) {
 	if err := opt.complete(); err != nil {
 		return nil, err
 	}
-	e := &Elector{opt: opt, reg: registry.New(opt.Store, opt.ClusterID)}
+	e := &Elector{opt: opt}
+	e.reg = registry.New(opt.Store, opt.ClusterID).WithWitness(&e.witness)
 	ask := opt.ask
 	if opt.ElectorCredentials != nil {
 		e.asker = &asker{creds: opt.ElectorCredentials}
@@ -60,7 +63,7 @@ func New(opt Options) (*Elector, error) {
 	}
 	e.lock = lock
 	e.origin = origin.New(origin.Options{
-		Store: opt.Store, Registry: e.reg, Quorum: opt.Quorum, Logger: opt.Logger,
+		Store: opt.Store, Registry: e.reg, Quorum: opt.Quorum, MayCreate: e.mayCreate, Logger: opt.Logger,
 		Snapshots: snapshot.New(opt.Store, snapshot.Options{Logger: opt.Logger}),
 	})
 	return e, nil
@@ -91,13 +94,16 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 	if e.asker != nil {
 		defer func() { err = errors.Join(err, e.asker.close()) }()
 	}
+	if err := e.checkStrangers(ctx); err != nil || ctx.Err() != nil {
+		return err
+	}
 	for trouble := ""; ; {
 		wait := e.opt.RetryEvery
 		err := e.compete(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case errors.Is(err, errSuperseded):
+		case errors.Is(err, errSuperseded), contradicted(err): // takeOffice waits until the bucket is mended
 			e.opt.Logger.Warn("left office", "event", logevent.ElectorLeftOffice, "reason", err)
 		case !e.established():
 			return fmt.Errorf("elector: %w", err)
@@ -110,6 +116,23 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 			}
 		}
 		if sleep.For(ctx, wait) != nil {
+			return nil
+		}
+	}
+}
+
+// checkStrangers refuses to compete in the bucket of a running cluster with another CA. It waits for a bucket that
+// doesn't answer, as the lock would.
+func (e *Elector) checkStrangers(ctx context.Context) error {
+	for {
+		err := stranger.Check(ctx, e.opt.Store, e.opt.ClusterID, e.opt.Dialer)
+		if err == nil || ctx.Err() != nil {
+			return nil
+		}
+		if !transient(err) {
+			return fmt.Errorf("elector: %w", err)
+		}
+		if sleep.For(ctx, e.opt.RetryEvery) != nil {
 			return nil
 		}
 	}
@@ -149,6 +172,7 @@ func (e *Elector) lead(ctx context.Context) error {
 	e.opt.Logger.Info("took office", "event", logevent.ElectorTookOffice, "office", c.Office, "epoch", c.Epoch, "primary", c.Primary)
 	defer func() {
 		e.office.Store(nil)
+		e.hold(nil)
 		e.opt.Metrics.leave()
 		e.opt.Logger.Info("office ended", "event", logevent.ElectorOfficeEnded, "office", c.Office)
 	}()
@@ -166,8 +190,13 @@ func (e *Elector) takeOffice(ctx context.Context) (registry.Cluster, error) {
 		if err == nil {
 			err = e.reportLate(ctx, &c)
 		}
+		var id string
+		if err == nil {
+			id, err = e.historyID(ctx, &c)
+		}
 		if err == nil {
 			c, err = e.reg.SwapCluster(ctx, c, func(c *registry.Cluster) error {
+				c.HistoryID = id
 				c.Office++
 				c.LeaseTimeout = leaseTimeout(c.LeaseTimeout, e.opt.PrimaryPriorTimeout, false)
 				return nil
@@ -180,6 +209,14 @@ func (e *Elector) takeOffice(ctx context.Context) (registry.Cluster, error) {
 			return c, nil
 		case ctx.Err() != nil:
 			return registry.Cluster{}, context.Cause(ctx)
+		case contradicted(err):
+			e.hold(err)
+			retry = refusedPause
+			if s := err.Error(); s != trouble {
+				trouble = s
+				e.opt.Logger.Error("the bucket contradicts the cluster's history; to begin a new cluster instead, "+
+					"stop all processes and start them with empty data directories", "event", logevent.HistoryMismatch, "error", err)
+			}
 		case refused:
 			e.hold(err)
 			retry = refusedPause

@@ -15,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/sleep"
 	"github.com/netsy-io/netsy/pkg/logevent"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/pkg/registry"
 )
 
@@ -36,16 +37,18 @@ type office struct {
 	unsettled bool          // a write to cluster.json has an unknown outcome
 	told      tidings
 	absent    absence
-	trouble   string // last failure logged, so that a lasting one is logged once
+	asked     record.Epoch // the last epoch that nodes were asked to promise in this term
+	trouble   string       // last failure logged, so that a lasting one is logged once
 
-	mu      sync.Mutex
-	cluster registry.Cluster
-	members registry.Members
-	nodes   map[string]*conn     // by node id
-	state   *peerpb.ClusterState // what every node should know; replaced, never changed
-	leases  leaseBook
-	lookNow bool // something asks for a look that needn't wait
-	asking  bool // a Primary is being asked to remove a voter
+	mu        sync.Mutex
+	cluster   registry.Cluster
+	members   registry.Members
+	nodes     map[string]*conn     // by node id
+	state     *peerpb.ClusterState // what every node should know; replaced, never changed
+	leases    leaseBook
+	objection string // see object
+	lookNow   bool   // something asks for a look that needn't wait
+	asking    bool   // a Primary is being asked to remove a voter
 }
 
 // tidings remembers which Primary was told of its election, and when.
@@ -80,6 +83,7 @@ func (o *office) run(ctx context.Context) error {
 		if err != nil && !transient(err) {
 			return err
 		}
+		o.object(err)
 		if o.again(err, o.cluster.Epoch != epoch) {
 			continue
 		}
@@ -96,9 +100,9 @@ func (o *office) run(ctx context.Context) error {
 const maxConflicts = 3
 
 // again says whether to try again at once: the Primary was first to write
-// cluster.json, and no epoch was used up.
+// cluster.json, and no epoch was used up; or an epoch was skipped, and the election is still to come.
 func (o *office) again(err error, epochUsed bool) bool {
-	if epochUsed || !errors.Is(err, registry.ErrConflict) {
+	if (epochUsed || !errors.Is(err, registry.ErrConflict)) && !errors.Is(err, errEpochSkipped) {
 		o.conflicts = 0
 		return false
 	}
@@ -130,7 +134,7 @@ func (o *office) look(ctx context.Context, reigning bool) error {
 	if err != nil {
 		return err
 	}
-	quiet := reigning && !found.changed && !found.damaged && o.allHeard() && len(o.list.Gone()) == 0 && time.Since(o.read) < clusterEvery
+	quiet := reigning && !found.changed && !found.damaged && o.allHeard() && len(o.list.Gone()) == 0 && !o.clusterStale()
 	if !quiet {
 		if err := o.readCluster(ctx); err != nil {
 			return err
@@ -149,8 +153,7 @@ func (o *office) look(ctx context.Context, reigning bool) error {
 	return o.deregister(ctx, &before)
 }
 
-// clusterEvery is between two reads of cluster.json while all is well: only the Primary changes it then, and a successor
-// in office needs this one's lock first.
+// clusterEvery is between two reads of cluster.json under a Primary that doesn't say when it has changed the document.
 const clusterEvery = time.Minute
 
 // allHeard reports whether every registered node, and every voter, answers.
@@ -409,6 +412,7 @@ func condition(s *peerpb.NodeState) string {
 // from the last. mu is held, or o not shared yet.
 func (o *office) rebuild() {
 	s := clusterState(o.e.opt.ClusterID, &o.cluster, &o.members, o.nodes)
+	s.Objection = o.objection
 	if o.state != nil && proto.Equal(o.state, s) {
 		return
 	}
@@ -423,6 +427,7 @@ func (o *office) rebuild() {
 func clusterState(clusterID string, c *registry.Cluster, m *registry.Members, nodes map[string]*conn) *peerpb.ClusterState {
 	s := &peerpb.ClusterState{
 		ClusterId: clusterID, Seq: c.Seq, Epoch: int64(c.Epoch), CompactionRevision: int64(c.CompactionRevision),
+		HistoryId: c.HistoryID, Office: c.Office,
 	}
 	if !c.Primary.IsZero() {
 		s.Primary = &peerpb.NodeRef{NodeId: c.Primary.NodeID, Incarnation: c.Primary.Incarnation}

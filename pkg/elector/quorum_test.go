@@ -258,8 +258,8 @@ func TestPromiseWithoutAPrimary(t *testing.T) {
 		n2.set(func() { n2.promised = n1.served + 1 })
 		b.awaitActiveAbove(2)
 		time.Sleep(time.Minute)
-		if c := b.cluster(); c.Epoch != 3 {
-			t.Errorf("epoch %d, expected 3: one election is enough", c.Epoch)
+		if c := b.cluster(); c.Epoch != 4 {
+			t.Errorf("epoch %d, expected 4: the promised epoch is skipped, and one election is enough", c.Epoch)
 		}
 		e.stop(t)
 	})

@@ -70,7 +70,7 @@ func (l *loader) marks(ctx context.Context, f *facts) error {
 // held finds out whether the position remembered as logged is still in the log, and here.
 func (l *loader) held(ctx context.Context, f *facts) (err error) {
 	first, pos, ok := l.Store.Logged()
-	if !ok || freeable(pos.Revision, f.listed) {
+	if !ok || l.metGap && len(f.snapshots) > 0 && f.snapshots[0].pos.Revision > pos.Revision || freeable(pos.Revision, f.listed) {
 		return nil
 	}
 	// A record at or below the purged revision may be gone; that this copy had it was

@@ -72,6 +72,7 @@ func CatchUp(ctx context.Context, cfg Config) (objectlog.End, error) {
 		if err == nil || attempt == maxAttempts || !worthAnotherLook(err) {
 			return end, err
 		}
+		l.metGap = l.metGap || errors.Is(err, objectlog.ErrGap)
 		l.Logger.Info("looking again where to load from", "event", logevent.LoadingAgain, "attempt", attempt, "reason", err)
 	}
 }
@@ -92,6 +93,10 @@ func worthAnotherLook(err error) bool {
 type loader struct {
 	Config
 	damaged map[record.Revision]bool // snapshots that can't be read
+
+	// metGap: reading on from the position remembered as logged leads nowhere. In a bucket that was rebuilt from a
+	// node, only the newest snapshot bridges the gap.
+	metGap bool
 }
 
 // once is one attempt: place the copy, load a snapshot if need be, read the log.

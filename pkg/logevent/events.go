@@ -23,6 +23,10 @@ const (
 	RecordsSetAside = "records_set_aside"
 	// NewIncarnation: The data directory may be an older copy: the node joins as a new voter.
 	NewIncarnation = "new_incarnation"
+	// HistoryMismatch: The bucket was emptied, rolled back or replaced; nothing is served until that is mended.
+	HistoryMismatch = "history_mismatch"
+	// HistoryAgrees: The bucket holds this node's history again.
+	HistoryAgrees = "history_agrees"
 	// NodeDisplaced: Another process has this node's id; one of the two ends.
 	NodeDisplaced = "node_displaced"
 	// NoElector: No elector reaches this node, and writes aren't served.

@@ -35,6 +35,15 @@ func (s *Store) Copy(ctx context.Context, rev record.Revision) (*Copy, error) {
 	if rev > published {
 		return nil, ErrFutureRev
 	}
+	return s.copyUpTo(ctx, rev)
+}
+
+// CopyStored begins a copy that ends at the last stored record, published or not.
+func (s *Store) CopyStored(ctx context.Context) (*Copy, error) {
+	return s.copyUpTo(ctx, s.Tail().Revision)
+}
+
+func (s *Store) copyUpTo(ctx context.Context, rev record.Revision) (*Copy, error) {
 	c := &Copy{Revision: rev, s: s, next: 1}
 	s.copies.begin(c)
 	err := ErrCompacted

@@ -63,6 +63,8 @@ func (b *bucket) forget(ctx context.Context, id string, ask clusterview.Ask) (re
 	defer cancel()
 	if _, err := ask(asking, n); err == nil {
 		return n, fmt.Errorf("%s answers at %s: stop it first", n.Ref(), n.PeerURLs[0])
+	} else if errors.Is(err, clusterview.ErrLives) {
+		return n, fmt.Errorf("%s at %s: %w; is this the right bucket? If so, stop the node first", n.Ref(), n.PeerURLs[0], clusterview.ErrLives)
 	}
 	if n.Gone {
 		err = b.reg.DeleteNode(ctx, n)

@@ -19,7 +19,7 @@ import (
 func clusterRecoverCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "recover",
-		Usage: "elect without lost voters, giving up what only they had",
+		Usage: "elect without lost voters, or rebuild a lost bucket from the nodes",
 		Description: `For a cluster that can't elect a Primary because too many voters are gone for good. Up to a minute of
 acknowledged writes may be on their disks alone: these are lost. Without --accept-data-loss it only
 shows who answers, and what is at risk.
@@ -27,10 +27,15 @@ shows who answers, and what is at risk.
 Before: bring back every node and disk that you can, and switch the others off, since they may still
 serve clients. After: keep all nodes that answered running until one is Primary.
 
+For a bucket that was emptied or rolled back, --from-nodes copies the history back from the running
+nodes. Nothing is lost if all of them answer; otherwise it takes --accept-data-loss.
+
   netsyctl cluster recover --context prod
+  netsyctl cluster recover --context prod --from-nodes
   netsyctl cluster recover --context prod --accept-data-loss`,
 		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag(),
 			&cli.BoolFlag{Name: "accept-data-loss", Usage: "do it"},
+			&cli.BoolFlag{Name: "from-nodes", Usage: "rebuild a bucket that was emptied or rolled back, if nothing is lost by that"},
 			&cli.BoolFlag{Name: "yes", Usage: "don't ask for confirmation"}),
 		Action: runRecover,
 	}
@@ -48,7 +53,9 @@ func runRecover(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := b.readCluster(c.Context); err != nil {
+	if _, err := b.readCluster(c.Context); errors.Is(err, registry.ErrNotFound) {
+		return b.recoverWithoutCluster(c, ask, err)
+	} else if err != nil {
 		return err
 	}
 	f, err := recovery.Look(c.Context, b.store, b.reg, ask)
@@ -60,6 +67,14 @@ func runRecover(c *cli.Context) error {
 			return fmt.Errorf("nothing was done: %s runs, perhaps with all its data, and can't be asked because its certificate has expired: "+
 				"renew that first (docs/guides/tls.md#an-expired-certificate)", n.Registered.NodeID)
 		}
+		if errors.Is(n.Err, clusterview.ErrLives) { // it must not be given up for dead
+			return fmt.Errorf("%s: %w", n.Registered.NodeID, n.Err)
+		}
+	}
+	if plan, err := recovery.PlanRebuild(&f.Cluster, f.End.Last, f.Nodes); err != nil {
+		return err
+	} else if plan != nil {
+		return b.rebuild(c, plan)
 	}
 	accepted := c.Bool("accept-data-loss") && f.Decision.Verdict == recovery.Needed
 	if !accepted || forPeople(c) { // JSON and YAML are one document: with what was done, if anything is
@@ -101,6 +116,11 @@ func advise(c *cli.Context, f recovery.Findings) error {
 
 // refusal says why there is nothing to recover; nil if there is.
 func refusal(f recovery.Findings) error {
+	for _, n := range f.Nodes {
+		if a := n.Answer; a != nil && a.History.Mismatch != nil && f.Decision.Verdict != recovery.Needed && f.Decision.Primary.IsZero() {
+			return fmt.Errorf("%s: %w. To go on with the nodes' history instead, start them on an empty prefix and run this there", a.Node.NodeID, a.History.Mismatch)
+		}
+	}
 	d := f.Decision
 	switch d.Verdict {
 	case recovery.Unneeded:

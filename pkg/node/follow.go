@@ -38,6 +38,9 @@ func leadershipOf(cs *pb.ClusterState) leadership {
 func (n *Node) toFollow() (l leadership, address string, ok bool) {
 	_, _, _, cs := n.state.view()
 	l = leadershipOf(cs)
+	if n.history.kind() != "" { // following could remove the only copy of what the bucket has lost
+		return l, "", false
+	}
 	if l.primary.IsZero() || l.primary.NodeID == n.o.NodeID || l.epoch < n.mvcc.ElectionState().Promised {
 		return l, "", false
 	}
@@ -205,6 +208,9 @@ func (n *Node) whileLeads(ctx context.Context, l leadership) {
 	for {
 		changed := n.state.Changed()
 		_, _, _, cs := n.state.view()
+		if n.history.kind() != "" {
+			return
+		}
 		if leadershipOf(cs) != l || n.mvcc.ElectionState().Promised > l.epoch {
 			return
 		}

@@ -22,14 +22,25 @@ func (n *Node) learn(cs *pb.ClusterState) {
 		return
 	}
 	n.state.update(func(s *state) {
-		if cs.Seq >= s.cluster.Seq {
+		if supersedes(cs, s.cluster) {
 			s.cluster = cs
 		}
 	})
 }
 
-// named returns the epoch for which this node, in this incarnation, is Primary; 0 if none.
+// supersedes reports whether an elector's word replaces the last one. Seq alone decides only within one epoch of one
+// history: in a bucket that was rebuilt it may begin anew.
+func supersedes(cs, last *pb.ClusterState) bool {
+	otherHistory := cs.HistoryId != "" && last.HistoryId != "" && cs.HistoryId != last.HistoryId
+	return otherHistory || cs.Epoch > last.Epoch || cs.Epoch == last.Epoch && cs.Seq >= last.Seq
+}
+
+// named returns the epoch for which this node, in this incarnation, is Primary; 0 if none. A node whose history the
+// bucket contradicts is Primary of none.
 func (n *Node) named(cs *pb.ClusterState) record.Epoch {
+	if n.history.kind().StopsNode() {
+		return 0
+	}
 	if p := cs.Primary; p != nil && p.NodeId == n.o.NodeID && p.Incarnation == n.mvcc.Incarnation() {
 		return record.Epoch(cs.Epoch)
 	}
@@ -203,9 +214,9 @@ type office struct {
 
 // StillPrimary reads cluster.json anew.
 func (o office) StillPrimary(ctx context.Context) error {
-	c, err := o.n.registry.Cluster(ctx)
+	c, err := o.n.witnessed.Cluster(ctx)
 	if err != nil {
-		return err
+		return asDeposed(err)
 	}
 	return asDeposed(c.Reigns(o.epoch, o.n.ref()))
 }
@@ -217,16 +228,16 @@ func (o office) SetCompaction(ctx context.Context, rev record.Revision) error {
 
 // Terms reads what a reign takes over.
 func (o office) Terms(ctx context.Context) (primary.Terms, error) {
-	c, err := o.n.registry.Cluster(ctx)
+	c, err := o.n.witnessed.Cluster(ctx)
 	if err != nil {
-		return primary.Terms{}, err
+		return primary.Terms{}, asDeposed(err)
 	}
 	return primary.Terms{Durability: c.Durability, Compaction: c.CompactionRevision, Origin: c.Origin, Loss: c.Loss}, asDeposed(c.Reigns(o.epoch, o.n.ref()))
 }
 
 // SetDurability records the durability rule.
 func (o office) SetDurability(ctx context.Context, d registry.Durability) error {
-	_, err := o.n.registry.UpdateAsPrimary(ctx, o.epoch, o.n.ref(), func(c *registry.Cluster) error {
+	_, err := o.n.witnessed.UpdateAsPrimary(ctx, o.epoch, o.n.ref(), func(c *registry.Cluster) error {
 		c.Durability = d.Clone()
 		return nil
 	})
@@ -235,7 +246,7 @@ func (o office) SetDurability(ctx context.Context, d registry.Durability) error 
 
 // NoteLoss records what is lost with the disk that nobody waits for any more.
 func (o office) NoteLoss(ctx context.Context, l registry.Loss) error {
-	_, err := o.n.registry.UpdateAsPrimary(ctx, o.epoch, o.n.ref(), func(c *registry.Cluster) error {
+	_, err := o.n.witnessed.UpdateAsPrimary(ctx, o.epoch, o.n.ref(), func(c *registry.Cluster) error {
 		c.Loss, c.Durability.Local = l, nil
 		return nil
 	})

@@ -135,6 +135,9 @@ func (n *Node) registerMetrics() {
 	gauge("netsy_node_ready", "1 if the node serves reads and writes.", func() float64 {
 		return boolGauge(n.Readiness().OK())
 	})
+	gauge("netsy_node_history_mismatch", "1 while the node is not ready because the bucket was emptied, rolled back or replaced.", func() float64 {
+		return boolGauge(n.Readiness().Code == CodeHistory)
+	})
 	gauge("netsy_node_has_primary", "1 if the node is the Primary or follows it.", func() float64 { return boolGauge(n.state.HasLeader()) })
 	gauge("netsy_node_epoch", "Epoch that the node last heard of.", func() float64 {
 		_, _, _, cs := n.state.view()

@@ -11,7 +11,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/lineage"
 	"github.com/netsy-io/netsy/internal/quota"
+	"github.com/netsy-io/netsy/internal/stranger"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/logevent"
 	"github.com/netsy-io/netsy/pkg/mvcc"
@@ -40,6 +42,8 @@ type Node struct {
 	hub       *watch.Hub
 	applier   *replication.Applier
 	state     *state
+	history   history
+	witnessed *registry.Registry // for the Primary: it refuses a cluster.json that contradicts the history
 	api       *etcdapi.Server
 	peers     pb.PeerServer
 	others    *registry.NodeList        // of New, then of stayRegistered alone
@@ -49,6 +53,8 @@ type Node struct {
 	forwards  gauge                     // streams of replicas that forward to this node
 	quotaTold atomic.Pointer[quota.Use] // by the Primary that it follows; nil: nothing yet
 	heard     atomic.Int64              // when an elector last answered a heartbeat: nanoseconds after started
+
+	unregistered chan struct{} // of capacity 1: the registration may be gone
 
 	loadsAhead bool // see mayLoadAhead
 
@@ -67,12 +73,18 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	}
 	n := &Node{o: o, log: o.Logger.With("node_id", o.NodeID), started: time.Now(), state: newState(), failedCh: make(chan struct{}), leaving: make(chan struct{}, 1), ahead: make(chan struct{})}
 	n.registry = registry.New(o.Store, o.ClusterID)
+	n.history = history{n: n, unsaved: make(chan struct{}, 1), doubted: make(chan struct{}, 1)}
+	n.unregistered = make(chan struct{}, 1)
+	n.witnessed = n.registry.WithWitness(&n.history)
 	n.others = n.registry.NewNodeList()
 	n.meters = newMeters(o.Metrics)
-	n.objectLog = objectlog.New(o.Store, objectlog.Options{Logger: n.log.Named("objectlog"), Metrics: n.meters.objectLog})
+	n.objectLog = objectlog.New(o.Store, objectlog.Options{Logger: n.log.Named("objectlog"), Metrics: n.meters.objectLog, Won: n.history.appended})
 	n.snapshots = snapshot.New(o.Store, snapshot.Options{Logger: n.log.Named("snapshot"), Metrics: n.meters.snapshot})
 	if err := retry.Prove(ctx, o.Store, n.log); err != nil {
 		return nil, err
+	}
+	if err := stranger.Check(ctx, o.Store, o.ClusterID, o.Peers); err != nil {
+		return nil, fmt.Errorf("node: %w", err)
 	}
 	if err := n.listen(ctx); err != nil {
 		return nil, err
@@ -171,14 +183,17 @@ func (n *Node) watchOptions() watch.Options {
 
 // readCluster learns what is known before any elector calls.
 func (n *Node) readCluster(ctx context.Context) error {
-	c, err := n.registry.Cluster(ctx)
-	if errors.Is(err, registry.ErrNotFound) {
-		return nil // the first elector will make it
+	if err := n.history.load(ctx); err != nil {
+		return fmt.Errorf("node: %w", err)
 	}
+	c, err := n.history.check(ctx, true)
 	if err != nil {
 		return fmt.Errorf("node: %w", err)
 	}
-	n.loadsAhead = mayLoadAhead(n.mvcc.Tail(), c)
+	if c == nil {
+		return nil
+	}
+	n.loadsAhead = mayLoadAhead(n.mvcc.Tail(), *c)
 	if c.CompactionRevision > n.mvcc.CompactRevision() && c.CompactionRevision <= n.mvcc.Snapshot().Revision() {
 		if err := n.mvcc.Compact(ctx, c.CompactionRevision); err != nil {
 			return fmt.Errorf("node: compacting to %d as %s says: %w", c.CompactionRevision, registry.ClusterKey, err)
@@ -192,7 +207,7 @@ func (n *Node) ref() registry.NodeRef {
 }
 
 func (n *Node) setCompaction(ctx context.Context, epoch record.Epoch, rev record.Revision) error {
-	_, err := n.registry.UpdateAsPrimary(ctx, epoch, n.ref(), func(c *registry.Cluster) error {
+	_, err := n.witnessed.UpdateAsPrimary(ctx, epoch, n.ref(), func(c *registry.Cluster) error {
 		c.CompactionRevision = max(c.CompactionRevision, rev)
 		return nil
 	})
@@ -201,7 +216,7 @@ func (n *Node) setCompaction(ctx context.Context, epoch record.Epoch, rev record
 
 // asDeposed makes the registry's word for it the Primary's.
 func asDeposed(err error) error {
-	if errors.Is(err, registry.ErrDeposed) {
+	if errors.Is(err, registry.ErrDeposed) || errors.As(err, new(*lineage.Error)) {
 		return fmt.Errorf("%w: %w", primary.ErrDeposed, err)
 	}
 	return err

@@ -30,6 +30,9 @@ func (p peerNode) Changed() <-chan struct{} { return p.n.state.Changed() }
 // PrepareEpoch promises epoch. A reign of a lower epoch ends at once: the promise
 // says that it is over.
 func (p peerNode) PrepareEpoch(ctx context.Context, epoch record.Epoch) (*pb.NodeState, error) {
+	if _, mismatch := p.n.history.view(); mismatch != nil && mismatch.Kind.StopsNode() {
+		return nil, mismatch
+	}
 	es, err := p.n.mvcc.Promise(ctx, epoch)
 	var higher *mvcc.PromisedError
 	if errors.As(err, &higher) {
@@ -43,8 +46,12 @@ func (p peerNode) PrepareEpoch(ctx context.Context, epoch record.Epoch) (*pb.Nod
 	return p.n.nodeState(es), nil
 }
 
-// ClusterState keeps the newest word and wakes the governor.
-func (p peerNode) ClusterState(cs *pb.ClusterState) { p.n.learn(cs) }
+// ClusterState keeps the newest word and wakes the governor, unless the word is of another history.
+func (p peerNode) ClusterState(cs *pb.ClusterState) {
+	if p.n.history.told(cs) {
+		p.n.learn(cs)
+	}
+}
 
 // ReadLease passes a lease to the reign it is for.
 func (p peerNode) ReadLease(epoch record.Epoch, sent time.Time, d time.Duration) {
@@ -67,6 +74,9 @@ func (p peerNode) Answered(leaving bool) {
 
 func (n *Node) nodeState(es mvcc.ElectionState) *pb.NodeState {
 	health, reason, role, _ := n.state.view()
+	if _, mismatch := n.history.view(); mismatch != nil && mismatch.Kind.StopsNode() {
+		health, reason = pb.Health_HEALTH_DEGRADED, mismatch.Error() // so that electors of any version pass it over
+	}
 	ready, users := n.Readiness(), (*pb.Users)(nil)
 	if a := n.mvcc.Snapshot().Auth(); a.Recorded() {
 		u, r := a.Count()
@@ -84,8 +94,9 @@ func (n *Node) nodeState(es mvcc.ElectionState) *pb.NodeState {
 			Code: string(ready.Code), Reason: validText(ready.Reason),
 			Warning: validText(ready.Warning.Reason), WarningCode: string(ready.Warning.Code),
 		},
-		Quota: n.quotaOfReign(),
-		Users: users,
+		Quota:   n.quotaOfReign(),
+		Users:   users,
+		History: n.history.report(),
 	}
 }
 

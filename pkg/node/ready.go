@@ -24,6 +24,7 @@ const (
 	CodeStopping   Code = "stopping"     // it was told to end, and hands over
 	CodeStarting   Code = "starting"     // its ports aren't served yet
 	CodeDisk       Code = "disk"         // the local disk can't be written, or read; as a warning: it is nearly full
+	CodeHistory    Code = "history"      // the bucket was emptied, rolled back or replaced
 	CodeTakingOver Code = "taking_over"  // it was elected and takes the object log over
 	CodeLoading    Code = "loading"      // the local copy catches up
 	CodeFollowing  Code = "connecting"   // there is a Primary, which it doesn't follow yet
@@ -40,7 +41,7 @@ const (
 
 // Codes are all of them.
 var Codes = []Code{
-	CodeOK, CodeFailed, CodeStopping, CodeStarting, CodeDisk, CodeTakingOver, CodeLoading, CodeFollowing, CodeNoElector, CodeNoPrimary, CodeStorage,
+	CodeOK, CodeFailed, CodeStopping, CodeStarting, CodeDisk, CodeHistory, CodeTakingOver, CodeLoading, CodeFollowing, CodeNoElector, CodeNoPrimary, CodeStorage,
 	CodeHandingOver, CodeCertificate, CodeQuota, CodeExpired,
 }
 
@@ -111,6 +112,8 @@ type situation struct {
 	commits   commits
 	away      string // what fails of object storage, by this node's own requests; empty: nothing
 	told      string // why writes wait on the Primary that it follows; empty: they don't
+	mismatch  string // how the bucket contradicts this node's history; empty: it doesn't
+	objection string // the same of another node, as the elector tells it
 	quota     quota.Use
 	diskFull  bool // as Primary it refuses puts, to keep room for deletes and compaction
 	loading   bool
@@ -142,6 +145,8 @@ func judge(s situation) Readiness {
 		return not(CodeExpired, "%v", s.expired)
 	case s.health == pb.Health_HEALTH_LOADING:
 		return not(CodeStarting, "the node is starting")
+	case s.mismatch != "":
+		return not(CodeHistory, "%s", s.mismatch)
 	case s.health != pb.Health_HEALTH_HEALTHY && s.trouble != storage:
 		return not(CodeDisk, "%s", s.reason)
 	case s.hasLeader && s.commits == refuses:
@@ -168,6 +173,8 @@ func judge(s situation) Readiness {
 		return but(CodeQuota, "%s; beyond it puts are refused", s.quota)
 	case s.hasLeader:
 		return Readiness{Code: CodeOK}
+	case s.objection != "":
+		return not(CodeHistory, "%s", s.objection)
 	case s.away != "":
 		return not(CodeStorage, "there is no Primary, and this node can't become one%s", because(s.away))
 	case s.role == pb.PrimaryState_PRIMARY_STATE_STARTING:
@@ -230,6 +237,10 @@ func (n *Node) situation() situation {
 	}
 	s.expired, s.named = n.o.CheckExpiry(), s.primary == n.o.NodeID
 	s.lostDisk = s.named && cs.Primary.GetIncarnation() != n.Incarnation()
+	if _, mismatch := n.history.view(); mismatch != nil {
+		s.mismatch = mismatch.Error()
+	}
+	s.objection = cs.Objection
 	if t := n.state.troubled(); t != nil {
 		s.trouble = t.with
 	}

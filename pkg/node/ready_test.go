@@ -46,6 +46,22 @@ func each(f func(situation)) {
 	}
 }
 
+// A node whose history the bucket contradicts says so before all that follows from it. The elector's word on another
+// node explains why there is no Primary, and means nothing while there is one.
+func TestReadinessOfHistory(t *testing.T) {
+	each(func(s situation) {
+		runs := s.failure == nil && !s.stopping && s.health != pb.Health_HEALTH_LOADING
+		own, told := s, s
+		own.mismatch, told.objection = "emptied", "emptied"
+		if r := judge(own); (r.Code == CodeHistory && r.Reason == "emptied") != runs {
+			t.Fatalf("%+v: %+v", own, r)
+		}
+		if r := judge(told); (r.Code == CodeHistory) != (runs && !s.hasLeader && judge(s).Code != CodeDisk) {
+			t.Fatalf("%+v: %+v", told, r)
+		}
+	})
+}
+
 // TestReadiness tries every situation: it is ready exactly if reads and writes are served, and what is
 // said comes of what is.
 func TestReadiness(t *testing.T) {
@@ -94,7 +110,7 @@ func TestReadiness(t *testing.T) {
 		}
 	})
 	for _, c := range Codes {
-		if count[c] == 0 && c != CodeCertificate { // see TestReadyWarnsOfTheCertificate
+		if count[c] == 0 && c != CodeCertificate && c != CodeHistory { // each has a test of its own
 			t.Errorf("%s is never said", c)
 		}
 	}

@@ -82,8 +82,8 @@ func (n *Node) register(ctx context.Context, st *mvcc.Store) error {
 	}
 }
 
-// stayRegistered looks at the registration when an elector says that it is another process's, and
-// when no elector hears this node.
+// stayRegistered looks at the registration when an elector says that it is another process's, when
+// no elector hears this node, and while the bucket contradicts the node's history.
 func (n *Node) stayRegistered(ctx context.Context) error {
 	tick := time.NewTicker(unheardFor)
 	defer tick.Stop()
@@ -101,9 +101,10 @@ func (n *Node) stayRegistered(ctx context.Context) error {
 				return nil
 			case <-changed:
 				continue
+			case <-n.unregistered:
 			case <-tick.C:
 			}
-			if n.unheard() < unheardFor || n.checkRegistration(ctx) == nil {
+			if n.unheard() < unheardFor && n.history.kind() == "" || n.checkRegistration(ctx) == nil {
 				continue
 			}
 		}

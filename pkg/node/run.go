@@ -73,6 +73,8 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.tellHealth(stop, clientHealth) })
 	g.Go(func() error { return n.stayRegistered(stop) })
 	g.Go(func() error { return n.missElectors(stop) })
+	g.Go(func() error { return n.history.watch(stop) })
+	g.Go(func() error { return n.history.keepSaved(late) })
 	g.Go(func() error { return n.loadAhead(stop) })
 	g.Go(func() error {
 		defer stopped()

@@ -256,6 +256,12 @@ func (s *state) withMembers() (*pb.ClusterState, <-chan struct{}) {
 	return nil, s.changed
 }
 
+// started reports whether the node has begun to serve its ports.
+func (s *state) started() bool {
+	health, _, _, _ := s.view()
+	return health != pb.Health_HEALTH_LOADING
+}
+
 // view returns a copy of the plain values.
 func (s *state) view() (health pb.Health, reason string, role pb.PrimaryState, cluster *pb.ClusterState) {
 	s.mu.Lock()

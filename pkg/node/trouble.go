@@ -36,7 +36,7 @@ const (
 func (n *Node) storeFailed(err error) error {
 	switch {
 	case errors.Is(err, loading.ErrUnplaced), errors.As(err, new(*primary.BeyondOriginError)):
-		n.fail(fmt.Errorf("node: the data directory %s holds another history than the bucket; if the bucket is the right one, remove the directory: %w", n.o.DataDir, err))
+		n.fail(fmt.Errorf("node: the data directory %s holds another history than the bucket; if the bucket is the right one, move the directory away: %w", n.o.DataDir, err))
 		return n.fatal()
 	case beyondUse(err):
 		n.fail(fmt.Errorf("node: the local store can't go on: %w", err))

@@ -23,6 +23,7 @@ type Log struct {
 	logger    hclog.Logger
 	metrics   *Metrics
 	readAhead int64
+	won       func(ChunkInfo)
 	newID     func() datafile.ChunkID
 }
 
@@ -34,6 +35,9 @@ type Options struct {
 	// ReadAhead bounds the bytes of chunks that Read holds beyond the one it is
 	// passing on; 0 = 32 MiB, eight full chunks.
 	ReadAhead int64
+
+	// Won is called with each chunk that a Writer has appended. It must not block. nil: nobody is told.
+	Won func(ChunkInfo)
 }
 
 const (
@@ -45,7 +49,7 @@ const (
 
 // New makes a Log over store.
 func New(store objectstore.Store, o Options) *Log {
-	l := &Log{store: store, logger: o.Logger, metrics: o.Metrics, readAhead: o.ReadAhead, newID: randomID}
+	l := &Log{store: store, logger: o.Logger, metrics: o.Metrics, readAhead: o.ReadAhead, won: o.Won, newID: randomID}
 	if l.logger == nil {
 		l.logger = hclog.NewNullLogger()
 	}

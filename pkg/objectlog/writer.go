@@ -52,6 +52,9 @@ func (w *Writer) Append(ctx context.Context, recs []record.Record) (ChunkInfo, e
 		w.err = err
 		return ChunkInfo{}, err
 	}
+	if w.log.won != nil {
+		w.log.won(info)
+	}
 	m := w.log.metrics
 	m.appended.Inc()
 	m.appendedBytes.Add(float64(info.Size))

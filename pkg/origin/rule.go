@@ -55,7 +55,7 @@ func Begin(h Holds) (Source, error) {
 func lost(witness string) error {
 	return refuse(ErrClusterLost, witness, "%s was deleted or is not restored yet. It says which epoch is the newest and who must be heard before anybody reigns, "+
 		"so it can't be made anew: put back its newest version, from the bucket's versions or a backup; "+
-		"or make a new cluster of this history, in an empty prefix, with netsyctl restore", registry.ClusterKey)
+		"or rebuild it from running nodes, with netsyctl cluster recover; or make a new cluster of this history, in an empty prefix, with netsyctl restore", registry.ClusterKey)
 }
 
 // Resume is the rule for a cluster.json in which no elector has taken office yet: its

@@ -23,6 +23,9 @@ type Options struct {
 	Snapshots *snapshot.Store
 	Quorum    int          // for cluster.json, when it is created
 	Logger    hclog.Logger // nil: none
+
+	// MayCreate is called right before cluster.json is created. Settle returns its error. nil: it always may be.
+	MayCreate func(context.Context) error
 }
 
 // Settler settles what a cluster begins with. It remembers which objects it has read
@@ -92,6 +95,11 @@ func (s *Settler) create(ctx context.Context) (registry.Cluster, error) {
 	b, err := s.judge(ctx, from, f)
 	if err != nil {
 		return registry.Cluster{}, err
+	}
+	if s.o.MayCreate != nil {
+		if err := s.o.MayCreate(ctx); err != nil {
+			return registry.Cluster{}, err
+		}
 	}
 	b.Quorum = s.o.Quorum
 	c, err := s.o.Registry.CreateCluster(ctx, b)

@@ -59,6 +59,8 @@ func (n *fakeNode) Forward(s pb.Peer_ForwardServer) error            { return n.
 func (n *fakeNode) StepDown(_ context.Context, to string, e record.Epoch) (*pb.StepDownResponse, error) {
 	return n.stepDown(to, e)
 }
+func (n *fakeNode) CopyRecords(pb.Peer_CopyRecordsServer) error { return nil }
+
 func (n *fakeNode) SetQuota(_ context.Context, role string, q auth.Quota) error {
 	return n.setQuota(role, q)
 }

@@ -33,6 +33,7 @@ var Policy = identity.Policy{
 	pb.Peer_RemoveVoter_FullMethodName:      {identity.RoleElector, identity.RolePeer, identity.RoleAdmin},
 	pb.Peer_StepDown_FullMethodName:         {identity.RoleAdmin},
 	pb.Peer_SetQuota_FullMethodName:         {identity.RoleAdmin},
+	pb.Peer_CopyRecords_FullMethodName:      {identity.RoleAdmin},
 	pb.Peer_Follow_FullMethodName:           {identity.RolePeer},
 	pb.Peer_Forward_FullMethodName:          {identity.RolePeer},
 }
@@ -56,6 +57,8 @@ type Node interface {
 	// Answered says that an elector has heard a heartbeat, and whether that one said
 	// that the node is leaving.
 	Answered(leaving bool)
+	// CopyRecords sends everything that the node's disk holds.
+	CopyRecords(stream pb.Peer_CopyRecordsServer) error
 
 	// The rest is the active Primary's; another node returns primary.ErrNotPrimary.
 
@@ -97,6 +100,11 @@ func (s *Server) GetNodeState(context.Context, *pb.GetNodeStateRequest) (*pb.Nod
 func (s *Server) PushClusterState(_ context.Context, st *pb.ClusterState) (*pb.PushClusterStateResponse, error) {
 	s.node.ClusterState(st)
 	return &pb.PushClusterStateResponse{}, nil
+}
+
+// CopyRecords sends everything that the node's disk holds.
+func (s *Server) CopyRecords(_ *pb.CopyRecordsRequest, stream pb.Peer_CopyRecordsServer) error {
+	return toStatus(s.node.CopyRecords(stream))
 }
 
 // SetQuota gives a role a quota.

@@ -55,6 +55,11 @@ func (d Dialer) Dial(_ context.Context, n registry.NodeRef, address string) (pb.
 	return pb.NewPeerClient(conn), conn, nil
 }
 
+// Probe finds out whether a process lives at address, even if it has another CA.
+func (d Dialer) Probe(ctx context.Context, address string, want identity.Expect) identity.Presence {
+	return d.Source.Probe(ctx, address, want)
+}
+
 // ServerOptions are the peer port's side of what Dialer does.
 func ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{

@@ -94,6 +94,7 @@ func (d Durability) validate() error {
 // Cluster is cluster.json as of one version.
 type Cluster struct {
 	ClusterID string
+	HistoryID string // random, made with the document; empty in one that only earlier versions have written
 	Seq       int64  // grows by one with each write
 	WriteID   string // random, new with each write
 	Office    int64  // terms of electors
@@ -126,6 +127,7 @@ func parseCluster(b []byte, v objectstore.Version, clusterID string) (Cluster, e
 	if f.get("cluster_id", &c.ClusterID); f.err == nil && c.ClusterID != clusterID {
 		return Cluster{}, &ClusterMismatchError{Key: ClusterKey, Want: clusterID, Found: c.ClusterID}
 	}
+	f.optional("history_id", &c.HistoryID)
 	f.get("seq", &c.Seq)
 	f.get("write_id", &c.WriteID)
 	f.get("office", &c.Office)
@@ -194,6 +196,9 @@ func (c *Cluster) encode() []byte {
 	c.WriteID = newWriteID()
 	o := c.raw.clone()
 	o.set("cluster_id", c.ClusterID)
+	if c.HistoryID != "" {
+		o.set("history_id", c.HistoryID)
+	}
 	o.set("seq", c.Seq)
 	o.set("write_id", c.WriteID)
 	o.set("office", c.Office)

@@ -14,8 +14,8 @@ import (
 // else is wrong.
 const maxConflicts = 16
 
-// Cluster reads cluster.json. ErrNotFound if there is none yet.
-func (r *Registry) Cluster(ctx context.Context) (Cluster, error) {
+// readCluster reads cluster.json, whatever the witness has seen.
+func (r *Registry) readCluster(ctx context.Context) (Cluster, error) {
 	b, info, err := objectstore.ReadAll(ctx, r.store, ClusterKey, maxDocument)
 	if err != nil {
 		return Cluster{}, readError(ClusterKey, err)
@@ -45,7 +45,7 @@ type Beginning struct {
 // one wins, and all return the winner's: it may begin otherwise.
 func (r *Registry) CreateCluster(ctx context.Context, b Beginning) (Cluster, error) {
 	c := Cluster{
-		ClusterID: r.clusterID, Origin: b.Origin, Epoch: b.Epoch, CompactionRevision: b.CompactionRevision,
+		ClusterID: r.clusterID, HistoryID: NewHistoryID(), Origin: b.Origin, Epoch: b.Epoch, CompactionRevision: b.CompactionRevision,
 		Durability: Durability{Mode: ModeObjectStorage, Quorum: b.Quorum, Voters: []NodeRef{}},
 	}
 	if b.Origin == 0 && (b.Epoch != 0 || b.CompactionRevision != 0) || b.CompactionRevision > b.Origin {
@@ -83,6 +83,9 @@ func (r *Registry) SwapCluster(ctx context.Context, from Cluster, fn func(*Clust
 	if c.ClusterID != from.ClusterID || c.Origin != from.Origin || c.Seq != from.Seq || c.Epoch < from.Epoch || c.Office < from.Office {
 		return Cluster{}, fmt.Errorf("registry: %s: a change of cluster_id, origin or seq, or of epoch or office backwards, is never right", ClusterKey)
 	}
+	if from.HistoryID != "" && c.HistoryID != from.HistoryID {
+		return Cluster{}, fmt.Errorf("registry: %s: history_id never changes", ClusterKey)
+	}
 	if c.LeaseTimeout < from.LeaseTimeout && c.Epoch == from.Epoch {
 		return Cluster{}, fmt.Errorf("registry: %s: lease_timeout_nanos goes down only with a new epoch, which begins when all leases are over", ClusterKey)
 	}
@@ -102,7 +105,20 @@ func (r *Registry) putCluster(ctx context.Context, c Cluster, cond objectstore.C
 		return Cluster{}, err
 	}
 	c.version = v
+	if r.witness != nil {
+		r.witness.Saw(c.Mark())
+	}
 	return c, nil
+}
+
+// ReplaceCluster writes c in the place of the version that c was read as, or creates it if c is new. It is for a bucket
+// that is rebuilt from the nodes, and unlike SwapCluster it lets every field change. Its errors are those of SwapCluster.
+func (r *Registry) ReplaceCluster(ctx context.Context, c Cluster) (Cluster, error) {
+	c.ClusterID = r.clusterID
+	if c.version == "" {
+		return r.putCluster(ctx, c, objectstore.IfAbsent())
+	}
+	return r.putCluster(ctx, c, objectstore.IfMatch(c.version))
 }
 
 // UpdateCluster reads cluster.json, lets fn change it and swaps it in, again from

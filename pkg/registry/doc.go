@@ -32,7 +32,8 @@ const (
 type Registry struct {
 	store     objectstore.Store
 	clusterID string
-	startID   string // random; tells this process's registrations from another's
+	startID   string  // random; tells this process's registrations from another's
+	witness   Witness // nil: cluster.json is taken as it is
 }
 
 // New makes a Registry for the cluster whose documents are in store.

@@ -84,7 +84,7 @@ func (r *Registry) register(ctx context.Context, n Node, judge func(have *Node, 
 // this began at. A node then knows as little as after an old deletion of its registration alone, but no copy of its disk is to
 // be expected, and all voters would become others at once. It ends with the next election: from then on nodes are deregistered.
 func (r *Registry) lost(ctx context.Context, starts int64) (bool, record.Epoch, error) {
-	c, err := r.Cluster(ctx)
+	c, err := r.readCluster(ctx)
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return false, 0, err
 	}

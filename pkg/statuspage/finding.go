@@ -60,6 +60,9 @@ func Findings(v *clusterview.View, now time.Time) []Finding {
 
 // findings says what is wrong, the worst first. It is a function of s alone.
 func findings(s *sight) []Finding {
+	if f, ok := historyFinding(s.View); ok {
+		return []Finding{f}
+	}
 	out := slices.Concat(certificateFindings(s), bucketFindings(s), writeFindings(s), quotaFindings(s), reignFindings(s), nodeFindings(s), logFindings(s), lossFindings(s))
 	for _, p := range s.View.Problems {
 		out = append(out, Finding{Attention, "In the bucket: " + p, "Look with `netsyctl verify`; bring the object back from an older version of it or a copy of the bucket."})

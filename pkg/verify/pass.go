@@ -61,7 +61,7 @@ func freedUpTo(origin record.Revision, snapshots []bucket.File) record.Revision 
 	n := len(snapshots)
 	switch {
 	case n >= 2:
-		return snapshots[n-2].Revision
+		return max(snapshots[n-2].Revision, origin) // older snapshots lie before the origin of a rebuilt bucket
 	case origin >= 0:
 		return origin
 	case n == 1: // without cluster.json nobody knows: take it for what the cluster began with

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -146,7 +147,29 @@ type dialer struct{ from *party }
 
 func (d dialer) Dial(_ context.Context, _ registry.NodeRef, address string) (peerpb.PeerClient, io.Closer, error) {
 	c := conn{d.from, host(address)}
+	if !sameCA(d.from.name, host(address)) {
+		c = conn{d.from, "nobody"}
+	}
 	return peerpb.NewPeerClient(c), c, nil
+}
+
+// Probe finds out whether a process lives at an address, and whether it shares the CA.
+func (d dialer) Probe(_ context.Context, address string, _ identity.Expect) identity.Presence {
+	n := d.from.net
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	switch p := n.parties[host(address)]; {
+	case p == nil || p == d.from || p.held:
+		return identity.Absent
+	case sameCA(p.name, d.from.name):
+		return identity.Trusted
+	}
+	return identity.Stranger
+}
+
+// sameCA reports whether two parties can talk: those whose names begin with "stranger" have a CA of their own.
+func sameCA(a, b string) bool {
+	return strings.HasPrefix(a, "stranger") == strings.HasPrefix(b, "stranger")
 }
 
 const peerPort = ":2381"

@@ -140,6 +140,22 @@ tests:
               description: 'Netsy prod (storage/prod-netsy): the elector can''t begin the cluster because of what it finds in the bucket. /readyz of the electors names the object and the next step.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyclustercannotbegin'
       - {eval_time: 9m, alertname: NetsyClusterCannotBegin, exp_alerts: []}
+  - name: 'the bucket is emptied, and rebuilt'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_node_history_mismatch{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '0x2 1x4 0x5'}
+      - {series: 'netsy_node_history_mismatch{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-2"}', values: '0x2 1x4 0x5'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: NetsyBucketLostHistory, exp_alerts: []}
+      - eval_time: 3m
+        alertname: NetsyBucketLostHistory
+        exp_alerts:
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
+            exp_annotations:
+              summary: 'The bucket of Netsy was emptied, rolled back or replaced'
+              description: 'Netsy prod (storage/prod-netsy): the bucket contradicts the history of 2 of the nodes, which have stopped serving. Their disks hold the data: wipe none. netsyctl status names the cause; netsyctl cluster recover rebuilds the bucket from the nodes.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketlosthistory'
+      - {eval_time: 9m, alertname: NetsyBucketLostHistory, exp_alerts: []}
   - name: 'a node restarts; another isn''t ready for long'
     interval: 1m
     input_series:

@@ -198,7 +198,7 @@ func (x StepDownRefusal_Reason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StepDownRefusal_Reason.Descriptor instead.
 func (StepDownRefusal_Reason) EnumDescriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{25, 0}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{28, 0}
 }
 
 // Kind is what the replica has to know; the text is for people.
@@ -278,7 +278,7 @@ func (x ForwardError_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ForwardError_Kind.Descriptor instead.
 func (ForwardError_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{43, 0}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{46, 0}
 }
 
 // Pos identifies a record and everything before it.
@@ -352,6 +352,7 @@ type NodeState struct {
 	Readiness         *Readiness             `protobuf:"bytes,14,opt,name=readiness,proto3" json:"readiness,omitempty"` // as its /readyz says; absent: a version that doesn't tell
 	Quota             *QuotaUse              `protobuf:"bytes,15,opt,name=quota,proto3" json:"quota,omitempty"`         // of the active Primary; absent: there is none
 	Users             *Users                 `protobuf:"bytes,16,opt,name=users,proto3" json:"users,omitempty"`         // absent: there were never any
+	History           *History               `protobuf:"bytes,20,opt,name=history,proto3" json:"history,omitempty"`     // absent: a version that doesn't tell
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -498,6 +499,194 @@ func (x *NodeState) GetUsers() *Users {
 	return nil
 }
 
+func (x *NodeState) GetHistory() *History {
+	if x != nil {
+		return x.History
+	}
+	return nil
+}
+
+// History is what a node has seen of cluster.json, and whether the bucket still agrees with it.
+type History struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // empty: cluster.json had none
+	Epoch         int64                  `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Office        int64                  `protobuf:"varint,3,opt,name=office,proto3" json:"office,omitempty"`
+	Seq           int64                  `protobuf:"varint,4,opt,name=seq,proto3" json:"seq,omitempty"`
+	Members       []string               `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`   // node ids, as an elector last told them
+	Mismatch      string                 `protobuf:"bytes,6,opt,name=mismatch,proto3" json:"mismatch,omitempty"` // one of the kinds in internal/lineage; empty: the bucket agrees
+	Detail        string                 `protobuf:"bytes,7,opt,name=detail,proto3" json:"detail,omitempty"`     // of the mismatch, for people
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *History) Reset() {
+	*x = History{}
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *History) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*History) ProtoMessage() {}
+
+func (x *History) ProtoReflect() protoreflect.Message {
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use History.ProtoReflect.Descriptor instead.
+func (*History) Descriptor() ([]byte, []int) {
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *History) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *History) GetEpoch() int64 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
+}
+
+func (x *History) GetOffice() int64 {
+	if x != nil {
+		return x.Office
+	}
+	return 0
+}
+
+func (x *History) GetSeq() int64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *History) GetMembers() []string {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *History) GetMismatch() string {
+	if x != nil {
+		return x.Mismatch
+	}
+	return ""
+}
+
+func (x *History) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+type CopyRecordsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopyRecordsRequest) Reset() {
+	*x = CopyRecordsRequest{}
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopyRecordsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopyRecordsRequest) ProtoMessage() {}
+
+func (x *CopyRecordsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopyRecordsRequest.ProtoReflect.Descriptor instead.
+func (*CopyRecordsRequest) Descriptor() ([]byte, []int) {
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{3}
+}
+
+type CopyRecordsResponse struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	PurgedRevision int64                  `protobuf:"varint,1,opt,name=purged_revision,json=purgedRevision,proto3" json:"purged_revision,omitempty"` // up to here the records are only the state
+	Records        [][]byte               `protobuf:"bytes,2,rep,name=records,proto3" json:"records,omitempty"`                                      // netsy.Record with its crc, in order
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *CopyRecordsResponse) Reset() {
+	*x = CopyRecordsResponse{}
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopyRecordsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopyRecordsResponse) ProtoMessage() {}
+
+func (x *CopyRecordsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopyRecordsResponse.ProtoReflect.Descriptor instead.
+func (*CopyRecordsResponse) Descriptor() ([]byte, []int) {
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *CopyRecordsResponse) GetPurgedRevision() int64 {
+	if x != nil {
+		return x.PurgedRevision
+	}
+	return 0
+}
+
+func (x *CopyRecordsResponse) GetRecords() [][]byte {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
 // Users says how far etcd's Auth is used.
 type Users struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -511,7 +700,7 @@ type Users struct {
 
 func (x *Users) Reset() {
 	*x = Users{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[2]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -523,7 +712,7 @@ func (x *Users) String() string {
 func (*Users) ProtoMessage() {}
 
 func (x *Users) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[2]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -536,7 +725,7 @@ func (x *Users) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Users.ProtoReflect.Descriptor instead.
 func (*Users) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{2}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Users) GetEnabled() bool {
@@ -580,7 +769,7 @@ type RoleQuota struct {
 
 func (x *RoleQuota) Reset() {
 	*x = RoleQuota{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[3]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -592,7 +781,7 @@ func (x *RoleQuota) String() string {
 func (*RoleQuota) ProtoMessage() {}
 
 func (x *RoleQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[3]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -605,7 +794,7 @@ func (x *RoleQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoleQuota.ProtoReflect.Descriptor instead.
 func (*RoleQuota) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{3}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *RoleQuota) GetRole() string {
@@ -645,7 +834,7 @@ type SetQuotaRequest struct {
 
 func (x *SetQuotaRequest) Reset() {
 	*x = SetQuotaRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[4]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -657,7 +846,7 @@ func (x *SetQuotaRequest) String() string {
 func (*SetQuotaRequest) ProtoMessage() {}
 
 func (x *SetQuotaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[4]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -670,7 +859,7 @@ func (x *SetQuotaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetQuotaRequest.ProtoReflect.Descriptor instead.
 func (*SetQuotaRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{4}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *SetQuotaRequest) GetQuota() *RoleQuota {
@@ -688,7 +877,7 @@ type SetQuotaResponse struct {
 
 func (x *SetQuotaResponse) Reset() {
 	*x = SetQuotaResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[5]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -700,7 +889,7 @@ func (x *SetQuotaResponse) String() string {
 func (*SetQuotaResponse) ProtoMessage() {}
 
 func (x *SetQuotaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[5]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -713,7 +902,7 @@ func (x *SetQuotaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetQuotaResponse.ProtoReflect.Descriptor instead.
 func (*SetQuotaResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{5}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{8}
 }
 
 type Readiness struct {
@@ -728,7 +917,7 @@ type Readiness struct {
 
 func (x *Readiness) Reset() {
 	*x = Readiness{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[6]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -740,7 +929,7 @@ func (x *Readiness) String() string {
 func (*Readiness) ProtoMessage() {}
 
 func (x *Readiness) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[6]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -753,7 +942,7 @@ func (x *Readiness) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readiness.ProtoReflect.Descriptor instead.
 func (*Readiness) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{6}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Readiness) GetCode() string {
@@ -796,7 +985,7 @@ type Unflushed struct {
 
 func (x *Unflushed) Reset() {
 	*x = Unflushed{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[7]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -808,7 +997,7 @@ func (x *Unflushed) String() string {
 func (*Unflushed) ProtoMessage() {}
 
 func (x *Unflushed) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[7]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -821,7 +1010,7 @@ func (x *Unflushed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unflushed.ProtoReflect.Descriptor instead.
 func (*Unflushed) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{7}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Unflushed) GetRevisions() int64 {
@@ -858,7 +1047,7 @@ type Resignation struct {
 
 func (x *Resignation) Reset() {
 	*x = Resignation{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[8]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -870,7 +1059,7 @@ func (x *Resignation) String() string {
 func (*Resignation) ProtoMessage() {}
 
 func (x *Resignation) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[8]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -883,7 +1072,7 @@ func (x *Resignation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resignation.ProtoReflect.Descriptor instead.
 func (*Resignation) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{8}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Resignation) GetEpoch() int64 {
@@ -910,7 +1099,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[9]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -922,7 +1111,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[9]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -935,7 +1124,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{9}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Heartbeat) GetSeq() uint64 {
@@ -964,7 +1153,7 @@ type HeartbeatReply struct {
 
 func (x *HeartbeatReply) Reset() {
 	*x = HeartbeatReply{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[10]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -976,7 +1165,7 @@ func (x *HeartbeatReply) String() string {
 func (*HeartbeatReply) ProtoMessage() {}
 
 func (x *HeartbeatReply) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[10]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -989,7 +1178,7 @@ func (x *HeartbeatReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatReply.ProtoReflect.Descriptor instead.
 func (*HeartbeatReply) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{10}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *HeartbeatReply) GetSeq() uint64 {
@@ -1016,7 +1205,7 @@ type ReadLease struct {
 
 func (x *ReadLease) Reset() {
 	*x = ReadLease{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1028,7 +1217,7 @@ func (x *ReadLease) String() string {
 func (*ReadLease) ProtoMessage() {}
 
 func (x *ReadLease) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1041,7 +1230,7 @@ func (x *ReadLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadLease.ProtoReflect.Descriptor instead.
 func (*ReadLease) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{11}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReadLease) GetEpoch() int64 {
@@ -1067,7 +1256,7 @@ type PrepareEpochRequest struct {
 
 func (x *PrepareEpochRequest) Reset() {
 	*x = PrepareEpochRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1079,7 +1268,7 @@ func (x *PrepareEpochRequest) String() string {
 func (*PrepareEpochRequest) ProtoMessage() {}
 
 func (x *PrepareEpochRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1092,7 +1281,7 @@ func (x *PrepareEpochRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareEpochRequest.ProtoReflect.Descriptor instead.
 func (*PrepareEpochRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PrepareEpochRequest) GetEpoch() int64 {
@@ -1111,7 +1300,7 @@ type PrepareEpochResponse struct {
 
 func (x *PrepareEpochResponse) Reset() {
 	*x = PrepareEpochResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1123,7 +1312,7 @@ func (x *PrepareEpochResponse) String() string {
 func (*PrepareEpochResponse) ProtoMessage() {}
 
 func (x *PrepareEpochResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1136,7 +1325,7 @@ func (x *PrepareEpochResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareEpochResponse.ProtoReflect.Descriptor instead.
 func (*PrepareEpochResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PrepareEpochResponse) GetState() *NodeState {
@@ -1156,7 +1345,7 @@ type NodeRef struct {
 
 func (x *NodeRef) Reset() {
 	*x = NodeRef{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1168,7 +1357,7 @@ func (x *NodeRef) String() string {
 func (*NodeRef) ProtoMessage() {}
 
 func (x *NodeRef) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1181,7 +1370,7 @@ func (x *NodeRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRef.ProtoReflect.Descriptor instead.
 func (*NodeRef) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *NodeRef) GetNodeId() string {
@@ -1207,13 +1396,16 @@ type ClusterState struct {
 	Primary            *NodeRef               `protobuf:"bytes,4,opt,name=primary,proto3" json:"primary,omitempty"` // absent while a reign is being prepared
 	CompactionRevision int64                  `protobuf:"varint,5,opt,name=compaction_revision,json=compactionRevision,proto3" json:"compaction_revision,omitempty"`
 	Members            []*Member              `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
+	HistoryId          string                 `protobuf:"bytes,10,opt,name=history_id,json=historyId,proto3" json:"history_id,omitempty"` // empty: cluster.json has none, or the elector is too old to tell
+	Office             int64                  `protobuf:"varint,11,opt,name=office,proto3" json:"office,omitempty"`                       // 0: the elector is too old to tell
+	Objection          string                 `protobuf:"bytes,12,opt,name=objection,proto3" json:"objection,omitempty"`                  // why the nodes' histories hold up elections, for people; empty: they don't
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
 
 func (x *ClusterState) Reset() {
 	*x = ClusterState{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1225,7 +1417,7 @@ func (x *ClusterState) String() string {
 func (*ClusterState) ProtoMessage() {}
 
 func (x *ClusterState) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1238,7 +1430,7 @@ func (x *ClusterState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterState.ProtoReflect.Descriptor instead.
 func (*ClusterState) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ClusterState) GetClusterId() string {
@@ -1283,6 +1475,27 @@ func (x *ClusterState) GetMembers() []*Member {
 	return nil
 }
 
+func (x *ClusterState) GetHistoryId() string {
+	if x != nil {
+		return x.HistoryId
+	}
+	return ""
+}
+
+func (x *ClusterState) GetOffice() int64 {
+	if x != nil {
+		return x.Office
+	}
+	return 0
+}
+
+func (x *ClusterState) GetObjection() string {
+	if x != nil {
+		return x.Objection
+	}
+	return ""
+}
+
 type PushClusterStateResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1291,7 +1504,7 @@ type PushClusterStateResponse struct {
 
 func (x *PushClusterStateResponse) Reset() {
 	*x = PushClusterStateResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1303,7 +1516,7 @@ func (x *PushClusterStateResponse) String() string {
 func (*PushClusterStateResponse) ProtoMessage() {}
 
 func (x *PushClusterStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1316,7 +1529,7 @@ func (x *PushClusterStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushClusterStateResponse.ProtoReflect.Descriptor instead.
 func (*PushClusterStateResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 type GetNodeStateRequest struct {
@@ -1327,7 +1540,7 @@ type GetNodeStateRequest struct {
 
 func (x *GetNodeStateRequest) Reset() {
 	*x = GetNodeStateRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1339,7 +1552,7 @@ func (x *GetNodeStateRequest) String() string {
 func (*GetNodeStateRequest) ProtoMessage() {}
 
 func (x *GetNodeStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1352,7 +1565,7 @@ func (x *GetNodeStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNodeStateRequest.ProtoReflect.Descriptor instead.
 func (*GetNodeStateRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 type Member struct {
@@ -1368,7 +1581,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1380,7 +1593,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1393,7 +1606,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Member) GetNodeId() string {
@@ -1442,7 +1655,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1454,7 +1667,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1467,7 +1680,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ListMembersRequest) GetStandby() string {
@@ -1496,7 +1709,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1508,7 +1721,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1521,7 +1734,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListMembersResponse) GetMembers() []*Member {
@@ -1561,7 +1774,7 @@ type RemoveVoterRequest struct {
 
 func (x *RemoveVoterRequest) Reset() {
 	*x = RemoveVoterRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1573,7 +1786,7 @@ func (x *RemoveVoterRequest) String() string {
 func (*RemoveVoterRequest) ProtoMessage() {}
 
 func (x *RemoveVoterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1586,7 +1799,7 @@ func (x *RemoveVoterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveVoterRequest.ProtoReflect.Descriptor instead.
 func (*RemoveVoterRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RemoveVoterRequest) GetNode() *NodeRef {
@@ -1604,7 +1817,7 @@ type RemoveVoterResponse struct {
 
 func (x *RemoveVoterResponse) Reset() {
 	*x = RemoveVoterResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1616,7 +1829,7 @@ func (x *RemoveVoterResponse) String() string {
 func (*RemoveVoterResponse) ProtoMessage() {}
 
 func (x *RemoveVoterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1629,7 +1842,7 @@ func (x *RemoveVoterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveVoterResponse.ProtoReflect.Descriptor instead.
 func (*RemoveVoterResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 type StepDownRequest struct {
@@ -1642,7 +1855,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1654,7 +1867,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1667,7 +1880,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *StepDownRequest) GetSuccessor() string {
@@ -1694,7 +1907,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1706,7 +1919,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1719,7 +1932,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *StepDownResponse) GetEpoch() int64 {
@@ -1747,7 +1960,7 @@ type StepDownRefusal struct {
 
 func (x *StepDownRefusal) Reset() {
 	*x = StepDownRefusal{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1759,7 +1972,7 @@ func (x *StepDownRefusal) String() string {
 func (*StepDownRefusal) ProtoMessage() {}
 
 func (x *StepDownRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1772,7 +1985,7 @@ func (x *StepDownRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRefusal.ProtoReflect.Descriptor instead.
 func (*StepDownRefusal) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *StepDownRefusal) GetReason() StepDownRefusal_Reason {
@@ -1803,7 +2016,7 @@ type FollowRequest struct {
 
 func (x *FollowRequest) Reset() {
 	*x = FollowRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1815,7 +2028,7 @@ func (x *FollowRequest) String() string {
 func (*FollowRequest) ProtoMessage() {}
 
 func (x *FollowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1828,7 +2041,7 @@ func (x *FollowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRequest.ProtoReflect.Descriptor instead.
 func (*FollowRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *FollowRequest) GetMessage() isFollowRequest_Message {
@@ -1899,7 +2112,7 @@ type Hello struct {
 
 func (x *Hello) Reset() {
 	*x = Hello{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1911,7 +2124,7 @@ func (x *Hello) String() string {
 func (*Hello) ProtoMessage() {}
 
 func (x *Hello) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1924,7 +2137,7 @@ func (x *Hello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hello.ProtoReflect.Descriptor instead.
 func (*Hello) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Hello) GetNode() *NodeRef {
@@ -1974,7 +2187,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1986,7 +2199,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1999,7 +2212,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Receipt) GetIncarnation() string {
@@ -2072,7 +2285,7 @@ type CompactionAnswer struct {
 
 func (x *CompactionAnswer) Reset() {
 	*x = CompactionAnswer{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2084,7 +2297,7 @@ func (x *CompactionAnswer) String() string {
 func (*CompactionAnswer) ProtoMessage() {}
 
 func (x *CompactionAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2097,7 +2310,7 @@ func (x *CompactionAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompactionAnswer.ProtoReflect.Descriptor instead.
 func (*CompactionAnswer) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *CompactionAnswer) GetNumber() uint64 {
@@ -2135,7 +2348,7 @@ type FollowResponse struct {
 
 func (x *FollowResponse) Reset() {
 	*x = FollowResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2147,7 +2360,7 @@ func (x *FollowResponse) String() string {
 func (*FollowResponse) ProtoMessage() {}
 
 func (x *FollowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2160,7 +2373,7 @@ func (x *FollowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowResponse.ProtoReflect.Descriptor instead.
 func (*FollowResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FollowResponse) GetMessage() isFollowResponse_Message {
@@ -2230,7 +2443,7 @@ type Agreement struct {
 
 func (x *Agreement) Reset() {
 	*x = Agreement{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2242,7 +2455,7 @@ func (x *Agreement) String() string {
 func (*Agreement) ProtoMessage() {}
 
 func (x *Agreement) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2255,7 +2468,7 @@ func (x *Agreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreement.ProtoReflect.Descriptor instead.
 func (*Agreement) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Agreement) GetStream() uint64 {
@@ -2292,7 +2505,7 @@ type Append struct {
 
 func (x *Append) Reset() {
 	*x = Append{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2304,7 +2517,7 @@ func (x *Append) String() string {
 func (*Append) ProtoMessage() {}
 
 func (x *Append) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2317,7 +2530,7 @@ func (x *Append) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Append.ProtoReflect.Descriptor instead.
 func (*Append) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Append) GetRecords() [][]byte {
@@ -2388,7 +2601,7 @@ type QuotaUse struct {
 
 func (x *QuotaUse) Reset() {
 	*x = QuotaUse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2400,7 +2613,7 @@ func (x *QuotaUse) String() string {
 func (*QuotaUse) ProtoMessage() {}
 
 func (x *QuotaUse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2413,7 +2626,7 @@ func (x *QuotaUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaUse.ProtoReflect.Descriptor instead.
 func (*QuotaUse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *QuotaUse) GetInUse() int64 {
@@ -2450,7 +2663,7 @@ type CompactionQuestion struct {
 
 func (x *CompactionQuestion) Reset() {
 	*x = CompactionQuestion{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2462,7 +2675,7 @@ func (x *CompactionQuestion) String() string {
 func (*CompactionQuestion) ProtoMessage() {}
 
 func (x *CompactionQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2475,7 +2688,7 @@ func (x *CompactionQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompactionQuestion.ProtoReflect.Descriptor instead.
 func (*CompactionQuestion) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CompactionQuestion) GetNumber() uint64 {
@@ -2511,7 +2724,7 @@ type Logged struct {
 
 func (x *Logged) Reset() {
 	*x = Logged{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2523,7 +2736,7 @@ func (x *Logged) String() string {
 func (*Logged) ProtoMessage() {}
 
 func (x *Logged) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2536,7 +2749,7 @@ func (x *Logged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logged.ProtoReflect.Descriptor instead.
 func (*Logged) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Logged) GetFirst() int64 {
@@ -2561,7 +2774,7 @@ type Behind struct {
 
 func (x *Behind) Reset() {
 	*x = Behind{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2573,7 +2786,7 @@ func (x *Behind) String() string {
 func (*Behind) ProtoMessage() {}
 
 func (x *Behind) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2586,7 +2799,7 @@ func (x *Behind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Behind.ProtoReflect.Descriptor instead.
 func (*Behind) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 type ForwardRequest struct {
@@ -2616,7 +2829,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2628,7 +2841,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2641,7 +2854,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -2884,7 +3097,7 @@ type CallerRequest struct {
 
 func (x *CallerRequest) Reset() {
 	*x = CallerRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2896,7 +3109,7 @@ func (x *CallerRequest) String() string {
 func (*CallerRequest) ProtoMessage() {}
 
 func (x *CallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2909,7 +3122,7 @@ func (x *CallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallerRequest.ProtoReflect.Descriptor instead.
 func (*CallerRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *CallerRequest) GetToken() string {
@@ -2948,7 +3161,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2960,7 +3173,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2973,7 +3186,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 type ForwardResponse struct {
@@ -2994,7 +3207,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3006,7 +3219,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3019,7 +3232,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -3134,7 +3347,7 @@ type ReadIndex struct {
 
 func (x *ReadIndex) Reset() {
 	*x = ReadIndex{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3146,7 +3359,7 @@ func (x *ReadIndex) String() string {
 func (*ReadIndex) ProtoMessage() {}
 
 func (x *ReadIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3159,7 +3372,7 @@ func (x *ReadIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndex.ProtoReflect.Descriptor instead.
 func (*ReadIndex) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ReadIndex) GetRevision() int64 {
@@ -3186,7 +3399,7 @@ type LeaseGranted struct {
 
 func (x *LeaseGranted) Reset() {
 	*x = LeaseGranted{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3198,7 +3411,7 @@ func (x *LeaseGranted) String() string {
 func (*LeaseGranted) ProtoMessage() {}
 
 func (x *LeaseGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3211,7 +3424,7 @@ func (x *LeaseGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseGranted.ProtoReflect.Descriptor instead.
 func (*LeaseGranted) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *LeaseGranted) GetId() int64 {
@@ -3239,7 +3452,7 @@ type ForwardError struct {
 
 func (x *ForwardError) Reset() {
 	*x = ForwardError{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3251,7 +3464,7 @@ func (x *ForwardError) String() string {
 func (*ForwardError) ProtoMessage() {}
 
 func (x *ForwardError) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3264,7 +3477,7 @@ func (x *ForwardError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardError.ProtoReflect.Descriptor instead.
 func (*ForwardError) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ForwardError) GetKind() ForwardError_Kind {
@@ -3295,7 +3508,7 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x18netsy/peer/v1/peer.proto\x12\rnetsy.peer.v1\"7\n" +
 	"\x03Pos\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x03R\brevision\"\xcb\x05\n" +
+	"\brevision\x18\x02 \x01(\x03R\brevision\"\xfd\x05\n" +
 	"\tNodeState\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12-\n" +
@@ -3313,7 +3526,20 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\bresigned\x18\r \x01(\v2\x1a.netsy.peer.v1.ResignationR\bresigned\x126\n" +
 	"\treadiness\x18\x0e \x01(\v2\x18.netsy.peer.v1.ReadinessR\treadiness\x12-\n" +
 	"\x05quota\x18\x0f \x01(\v2\x17.netsy.peer.v1.QuotaUseR\x05quota\x12*\n" +
-	"\x05users\x18\x10 \x01(\v2\x14.netsy.peer.v1.UsersR\x05users\"\x7f\n" +
+	"\x05users\x18\x10 \x01(\v2\x14.netsy.peer.v1.UsersR\x05users\x120\n" +
+	"\ahistory\x18\x14 \x01(\v2\x16.netsy.peer.v1.HistoryR\ahistory\"\xa7\x01\n" +
+	"\aHistory\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
+	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12\x16\n" +
+	"\x06office\x18\x03 \x01(\x03R\x06office\x12\x10\n" +
+	"\x03seq\x18\x04 \x01(\x03R\x03seq\x12\x18\n" +
+	"\amembers\x18\x05 \x03(\tR\amembers\x12\x1a\n" +
+	"\bmismatch\x18\x06 \x01(\tR\bmismatch\x12\x16\n" +
+	"\x06detail\x18\a \x01(\tR\x06detail\"\x14\n" +
+	"\x12CopyRecordsRequest\"X\n" +
+	"\x13CopyRecordsResponse\x12'\n" +
+	"\x0fpurged_revision\x18\x01 \x01(\x03R\x0epurgedRevision\x12\x18\n" +
+	"\arecords\x18\x02 \x03(\fR\arecords\"\x7f\n" +
 	"\x05Users\x12\x18\n" +
 	"\aenabled\x18\x01 \x01(\bR\aenabled\x12\x14\n" +
 	"\x05users\x18\x02 \x01(\x03R\x05users\x12\x14\n" +
@@ -3354,7 +3580,7 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x05state\x18\x01 \x01(\v2\x18.netsy.peer.v1.NodeStateR\x05state\"D\n" +
 	"\aNodeRef\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12 \n" +
-	"\vincarnation\x18\x02 \x01(\tR\vincarnation\"\xe9\x01\n" +
+	"\vincarnation\x18\x02 \x01(\tR\vincarnation\"\xbe\x02\n" +
 	"\fClusterState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x10\n" +
@@ -3362,7 +3588,12 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x05epoch\x18\x03 \x01(\x03R\x05epoch\x120\n" +
 	"\aprimary\x18\x04 \x01(\v2\x16.netsy.peer.v1.NodeRefR\aprimary\x12/\n" +
 	"\x13compaction_revision\x18\x05 \x01(\x03R\x12compactionRevision\x12/\n" +
-	"\amembers\x18\x06 \x03(\v2\x15.netsy.peer.v1.MemberR\amembers\"\x1a\n" +
+	"\amembers\x18\x06 \x03(\v2\x15.netsy.peer.v1.MemberR\amembers\x12\x1d\n" +
+	"\n" +
+	"history_id\x18\n" +
+	" \x01(\tR\thistoryId\x12\x16\n" +
+	"\x06office\x18\v \x01(\x03R\x06office\x12\x1c\n" +
+	"\tobjection\x18\f \x01(\tR\tobjection\"\x1a\n" +
 	"\x18PushClusterStateResponse\"\x15\n" +
 	"\x13GetNodeStateRequest\"\x97\x01\n" +
 	"\x06Member\x12\x17\n" +
@@ -3530,7 +3761,7 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x15PRIMARY_STATE_REPLICA\x10\x01\x12\x1a\n" +
 	"\x16PRIMARY_STATE_STARTING\x10\x02\x12\x18\n" +
 	"\x14PRIMARY_STATE_ACTIVE\x10\x03\x12\x1a\n" +
-	"\x16PRIMARY_STATE_DRAINING\x10\x042\xdb\x05\n" +
+	"\x16PRIMARY_STATE_DRAINING\x10\x042\xb3\x06\n" +
 	"\x04Peer\x12I\n" +
 	"\n" +
 	"Heartbeats\x12\x1d.netsy.peer.v1.HeartbeatReply\x1a\x18.netsy.peer.v1.Heartbeat(\x010\x01\x12W\n" +
@@ -3539,7 +3770,8 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\fGetNodeState\x12\".netsy.peer.v1.GetNodeStateRequest\x1a\x18.netsy.peer.v1.NodeState\x12T\n" +
 	"\vRemoveVoter\x12!.netsy.peer.v1.RemoveVoterRequest\x1a\".netsy.peer.v1.RemoveVoterResponse\x12K\n" +
 	"\bStepDown\x12\x1e.netsy.peer.v1.StepDownRequest\x1a\x1f.netsy.peer.v1.StepDownResponse\x12K\n" +
-	"\bSetQuota\x12\x1e.netsy.peer.v1.SetQuotaRequest\x1a\x1f.netsy.peer.v1.SetQuotaResponse\x12I\n" +
+	"\bSetQuota\x12\x1e.netsy.peer.v1.SetQuotaRequest\x1a\x1f.netsy.peer.v1.SetQuotaResponse\x12V\n" +
+	"\vCopyRecords\x12!.netsy.peer.v1.CopyRecordsRequest\x1a\".netsy.peer.v1.CopyRecordsResponse0\x01\x12I\n" +
 	"\x06Follow\x12\x1c.netsy.peer.v1.FollowRequest\x1a\x1d.netsy.peer.v1.FollowResponse(\x010\x01\x12L\n" +
 	"\aForward\x12\x1d.netsy.peer.v1.ForwardRequest\x1a\x1e.netsy.peer.v1.ForwardResponse(\x010\x012`\n" +
 	"\bElection\x12T\n" +
@@ -3558,7 +3790,7 @@ func file_netsy_peer_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_netsy_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_netsy_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
+var file_netsy_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
 var file_netsy_peer_v1_peer_proto_goTypes = []any{
 	(Health)(0),                      // 0: netsy.peer.v1.Health
 	(PrimaryState)(0),                // 1: netsy.peer.v1.PrimaryState
@@ -3566,118 +3798,124 @@ var file_netsy_peer_v1_peer_proto_goTypes = []any{
 	(ForwardError_Kind)(0),           // 3: netsy.peer.v1.ForwardError.Kind
 	(*Pos)(nil),                      // 4: netsy.peer.v1.Pos
 	(*NodeState)(nil),                // 5: netsy.peer.v1.NodeState
-	(*Users)(nil),                    // 6: netsy.peer.v1.Users
-	(*RoleQuota)(nil),                // 7: netsy.peer.v1.RoleQuota
-	(*SetQuotaRequest)(nil),          // 8: netsy.peer.v1.SetQuotaRequest
-	(*SetQuotaResponse)(nil),         // 9: netsy.peer.v1.SetQuotaResponse
-	(*Readiness)(nil),                // 10: netsy.peer.v1.Readiness
-	(*Unflushed)(nil),                // 11: netsy.peer.v1.Unflushed
-	(*Resignation)(nil),              // 12: netsy.peer.v1.Resignation
-	(*Heartbeat)(nil),                // 13: netsy.peer.v1.Heartbeat
-	(*HeartbeatReply)(nil),           // 14: netsy.peer.v1.HeartbeatReply
-	(*ReadLease)(nil),                // 15: netsy.peer.v1.ReadLease
-	(*PrepareEpochRequest)(nil),      // 16: netsy.peer.v1.PrepareEpochRequest
-	(*PrepareEpochResponse)(nil),     // 17: netsy.peer.v1.PrepareEpochResponse
-	(*NodeRef)(nil),                  // 18: netsy.peer.v1.NodeRef
-	(*ClusterState)(nil),             // 19: netsy.peer.v1.ClusterState
-	(*PushClusterStateResponse)(nil), // 20: netsy.peer.v1.PushClusterStateResponse
-	(*GetNodeStateRequest)(nil),      // 21: netsy.peer.v1.GetNodeStateRequest
-	(*Member)(nil),                   // 22: netsy.peer.v1.Member
-	(*ListMembersRequest)(nil),       // 23: netsy.peer.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),      // 24: netsy.peer.v1.ListMembersResponse
-	(*RemoveVoterRequest)(nil),       // 25: netsy.peer.v1.RemoveVoterRequest
-	(*RemoveVoterResponse)(nil),      // 26: netsy.peer.v1.RemoveVoterResponse
-	(*StepDownRequest)(nil),          // 27: netsy.peer.v1.StepDownRequest
-	(*StepDownResponse)(nil),         // 28: netsy.peer.v1.StepDownResponse
-	(*StepDownRefusal)(nil),          // 29: netsy.peer.v1.StepDownRefusal
-	(*FollowRequest)(nil),            // 30: netsy.peer.v1.FollowRequest
-	(*Hello)(nil),                    // 31: netsy.peer.v1.Hello
-	(*Receipt)(nil),                  // 32: netsy.peer.v1.Receipt
-	(*CompactionAnswer)(nil),         // 33: netsy.peer.v1.CompactionAnswer
-	(*FollowResponse)(nil),           // 34: netsy.peer.v1.FollowResponse
-	(*Agreement)(nil),                // 35: netsy.peer.v1.Agreement
-	(*Append)(nil),                   // 36: netsy.peer.v1.Append
-	(*QuotaUse)(nil),                 // 37: netsy.peer.v1.QuotaUse
-	(*CompactionQuestion)(nil),       // 38: netsy.peer.v1.CompactionQuestion
-	(*Logged)(nil),                   // 39: netsy.peer.v1.Logged
-	(*Behind)(nil),                   // 40: netsy.peer.v1.Behind
-	(*ForwardRequest)(nil),           // 41: netsy.peer.v1.ForwardRequest
-	(*CallerRequest)(nil),            // 42: netsy.peer.v1.CallerRequest
-	(*ReadIndexRequest)(nil),         // 43: netsy.peer.v1.ReadIndexRequest
-	(*ForwardResponse)(nil),          // 44: netsy.peer.v1.ForwardResponse
-	(*ReadIndex)(nil),                // 45: netsy.peer.v1.ReadIndex
-	(*LeaseGranted)(nil),             // 46: netsy.peer.v1.LeaseGranted
-	(*ForwardError)(nil),             // 47: netsy.peer.v1.ForwardError
+	(*History)(nil),                  // 6: netsy.peer.v1.History
+	(*CopyRecordsRequest)(nil),       // 7: netsy.peer.v1.CopyRecordsRequest
+	(*CopyRecordsResponse)(nil),      // 8: netsy.peer.v1.CopyRecordsResponse
+	(*Users)(nil),                    // 9: netsy.peer.v1.Users
+	(*RoleQuota)(nil),                // 10: netsy.peer.v1.RoleQuota
+	(*SetQuotaRequest)(nil),          // 11: netsy.peer.v1.SetQuotaRequest
+	(*SetQuotaResponse)(nil),         // 12: netsy.peer.v1.SetQuotaResponse
+	(*Readiness)(nil),                // 13: netsy.peer.v1.Readiness
+	(*Unflushed)(nil),                // 14: netsy.peer.v1.Unflushed
+	(*Resignation)(nil),              // 15: netsy.peer.v1.Resignation
+	(*Heartbeat)(nil),                // 16: netsy.peer.v1.Heartbeat
+	(*HeartbeatReply)(nil),           // 17: netsy.peer.v1.HeartbeatReply
+	(*ReadLease)(nil),                // 18: netsy.peer.v1.ReadLease
+	(*PrepareEpochRequest)(nil),      // 19: netsy.peer.v1.PrepareEpochRequest
+	(*PrepareEpochResponse)(nil),     // 20: netsy.peer.v1.PrepareEpochResponse
+	(*NodeRef)(nil),                  // 21: netsy.peer.v1.NodeRef
+	(*ClusterState)(nil),             // 22: netsy.peer.v1.ClusterState
+	(*PushClusterStateResponse)(nil), // 23: netsy.peer.v1.PushClusterStateResponse
+	(*GetNodeStateRequest)(nil),      // 24: netsy.peer.v1.GetNodeStateRequest
+	(*Member)(nil),                   // 25: netsy.peer.v1.Member
+	(*ListMembersRequest)(nil),       // 26: netsy.peer.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),      // 27: netsy.peer.v1.ListMembersResponse
+	(*RemoveVoterRequest)(nil),       // 28: netsy.peer.v1.RemoveVoterRequest
+	(*RemoveVoterResponse)(nil),      // 29: netsy.peer.v1.RemoveVoterResponse
+	(*StepDownRequest)(nil),          // 30: netsy.peer.v1.StepDownRequest
+	(*StepDownResponse)(nil),         // 31: netsy.peer.v1.StepDownResponse
+	(*StepDownRefusal)(nil),          // 32: netsy.peer.v1.StepDownRefusal
+	(*FollowRequest)(nil),            // 33: netsy.peer.v1.FollowRequest
+	(*Hello)(nil),                    // 34: netsy.peer.v1.Hello
+	(*Receipt)(nil),                  // 35: netsy.peer.v1.Receipt
+	(*CompactionAnswer)(nil),         // 36: netsy.peer.v1.CompactionAnswer
+	(*FollowResponse)(nil),           // 37: netsy.peer.v1.FollowResponse
+	(*Agreement)(nil),                // 38: netsy.peer.v1.Agreement
+	(*Append)(nil),                   // 39: netsy.peer.v1.Append
+	(*QuotaUse)(nil),                 // 40: netsy.peer.v1.QuotaUse
+	(*CompactionQuestion)(nil),       // 41: netsy.peer.v1.CompactionQuestion
+	(*Logged)(nil),                   // 42: netsy.peer.v1.Logged
+	(*Behind)(nil),                   // 43: netsy.peer.v1.Behind
+	(*ForwardRequest)(nil),           // 44: netsy.peer.v1.ForwardRequest
+	(*CallerRequest)(nil),            // 45: netsy.peer.v1.CallerRequest
+	(*ReadIndexRequest)(nil),         // 46: netsy.peer.v1.ReadIndexRequest
+	(*ForwardResponse)(nil),          // 47: netsy.peer.v1.ForwardResponse
+	(*ReadIndex)(nil),                // 48: netsy.peer.v1.ReadIndex
+	(*LeaseGranted)(nil),             // 49: netsy.peer.v1.LeaseGranted
+	(*ForwardError)(nil),             // 50: netsy.peer.v1.ForwardError
 }
 var file_netsy_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: netsy.peer.v1.NodeState.health:type_name -> netsy.peer.v1.Health
 	1,  // 1: netsy.peer.v1.NodeState.primary_state:type_name -> netsy.peer.v1.PrimaryState
 	4,  // 2: netsy.peer.v1.NodeState.tail:type_name -> netsy.peer.v1.Pos
-	11, // 3: netsy.peer.v1.NodeState.unflushed:type_name -> netsy.peer.v1.Unflushed
-	12, // 4: netsy.peer.v1.NodeState.resigned:type_name -> netsy.peer.v1.Resignation
-	10, // 5: netsy.peer.v1.NodeState.readiness:type_name -> netsy.peer.v1.Readiness
-	37, // 6: netsy.peer.v1.NodeState.quota:type_name -> netsy.peer.v1.QuotaUse
-	6,  // 7: netsy.peer.v1.NodeState.users:type_name -> netsy.peer.v1.Users
-	7,  // 8: netsy.peer.v1.Users.quotas:type_name -> netsy.peer.v1.RoleQuota
-	7,  // 9: netsy.peer.v1.SetQuotaRequest.quota:type_name -> netsy.peer.v1.RoleQuota
-	5,  // 10: netsy.peer.v1.Heartbeat.state:type_name -> netsy.peer.v1.NodeState
-	15, // 11: netsy.peer.v1.HeartbeatReply.lease:type_name -> netsy.peer.v1.ReadLease
-	5,  // 12: netsy.peer.v1.PrepareEpochResponse.state:type_name -> netsy.peer.v1.NodeState
-	18, // 13: netsy.peer.v1.ClusterState.primary:type_name -> netsy.peer.v1.NodeRef
-	22, // 14: netsy.peer.v1.ClusterState.members:type_name -> netsy.peer.v1.Member
-	22, // 15: netsy.peer.v1.ListMembersResponse.members:type_name -> netsy.peer.v1.Member
-	18, // 16: netsy.peer.v1.RemoveVoterRequest.node:type_name -> netsy.peer.v1.NodeRef
-	4,  // 17: netsy.peer.v1.StepDownResponse.tail:type_name -> netsy.peer.v1.Pos
-	2,  // 18: netsy.peer.v1.StepDownRefusal.reason:type_name -> netsy.peer.v1.StepDownRefusal.Reason
-	18, // 19: netsy.peer.v1.StepDownRefusal.primary:type_name -> netsy.peer.v1.NodeRef
-	31, // 20: netsy.peer.v1.FollowRequest.hello:type_name -> netsy.peer.v1.Hello
-	4,  // 21: netsy.peer.v1.FollowRequest.held:type_name -> netsy.peer.v1.Pos
-	32, // 22: netsy.peer.v1.FollowRequest.receipt:type_name -> netsy.peer.v1.Receipt
-	18, // 23: netsy.peer.v1.Hello.node:type_name -> netsy.peer.v1.NodeRef
-	4,  // 24: netsy.peer.v1.Hello.tail:type_name -> netsy.peer.v1.Pos
-	33, // 25: netsy.peer.v1.Receipt.compaction:type_name -> netsy.peer.v1.CompactionAnswer
-	35, // 26: netsy.peer.v1.FollowResponse.agreement:type_name -> netsy.peer.v1.Agreement
-	36, // 27: netsy.peer.v1.FollowResponse.append:type_name -> netsy.peer.v1.Append
-	40, // 28: netsy.peer.v1.FollowResponse.behind:type_name -> netsy.peer.v1.Behind
-	4,  // 29: netsy.peer.v1.Agreement.pos:type_name -> netsy.peer.v1.Pos
-	39, // 30: netsy.peer.v1.Append.logged:type_name -> netsy.peer.v1.Logged
-	38, // 31: netsy.peer.v1.Append.compaction_question:type_name -> netsy.peer.v1.CompactionQuestion
-	37, // 32: netsy.peer.v1.Append.quota:type_name -> netsy.peer.v1.QuotaUse
-	4,  // 33: netsy.peer.v1.Logged.pos:type_name -> netsy.peer.v1.Pos
-	43, // 34: netsy.peer.v1.ForwardRequest.read_index:type_name -> netsy.peer.v1.ReadIndexRequest
-	42, // 35: netsy.peer.v1.ForwardRequest.of_caller:type_name -> netsy.peer.v1.CallerRequest
-	41, // 36: netsy.peer.v1.ForwardRequest.more:type_name -> netsy.peer.v1.ForwardRequest
-	41, // 37: netsy.peer.v1.CallerRequest.request:type_name -> netsy.peer.v1.ForwardRequest
-	46, // 38: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
-	47, // 39: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
-	45, // 40: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
-	44, // 41: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
-	3,  // 42: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
-	14, // 43: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
-	16, // 44: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
-	19, // 45: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
-	21, // 46: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
-	25, // 47: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
-	27, // 48: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
-	8,  // 49: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
-	30, // 50: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
-	41, // 51: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
-	23, // 52: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
-	13, // 53: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
-	17, // 54: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
-	20, // 55: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
-	5,  // 56: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
-	26, // 57: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
-	28, // 58: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
-	9,  // 59: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
-	34, // 60: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
-	44, // 61: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
-	24, // 62: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
-	53, // [53:63] is the sub-list for method output_type
-	43, // [43:53] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	14, // 3: netsy.peer.v1.NodeState.unflushed:type_name -> netsy.peer.v1.Unflushed
+	15, // 4: netsy.peer.v1.NodeState.resigned:type_name -> netsy.peer.v1.Resignation
+	13, // 5: netsy.peer.v1.NodeState.readiness:type_name -> netsy.peer.v1.Readiness
+	40, // 6: netsy.peer.v1.NodeState.quota:type_name -> netsy.peer.v1.QuotaUse
+	9,  // 7: netsy.peer.v1.NodeState.users:type_name -> netsy.peer.v1.Users
+	6,  // 8: netsy.peer.v1.NodeState.history:type_name -> netsy.peer.v1.History
+	10, // 9: netsy.peer.v1.Users.quotas:type_name -> netsy.peer.v1.RoleQuota
+	10, // 10: netsy.peer.v1.SetQuotaRequest.quota:type_name -> netsy.peer.v1.RoleQuota
+	5,  // 11: netsy.peer.v1.Heartbeat.state:type_name -> netsy.peer.v1.NodeState
+	18, // 12: netsy.peer.v1.HeartbeatReply.lease:type_name -> netsy.peer.v1.ReadLease
+	5,  // 13: netsy.peer.v1.PrepareEpochResponse.state:type_name -> netsy.peer.v1.NodeState
+	21, // 14: netsy.peer.v1.ClusterState.primary:type_name -> netsy.peer.v1.NodeRef
+	25, // 15: netsy.peer.v1.ClusterState.members:type_name -> netsy.peer.v1.Member
+	25, // 16: netsy.peer.v1.ListMembersResponse.members:type_name -> netsy.peer.v1.Member
+	21, // 17: netsy.peer.v1.RemoveVoterRequest.node:type_name -> netsy.peer.v1.NodeRef
+	4,  // 18: netsy.peer.v1.StepDownResponse.tail:type_name -> netsy.peer.v1.Pos
+	2,  // 19: netsy.peer.v1.StepDownRefusal.reason:type_name -> netsy.peer.v1.StepDownRefusal.Reason
+	21, // 20: netsy.peer.v1.StepDownRefusal.primary:type_name -> netsy.peer.v1.NodeRef
+	34, // 21: netsy.peer.v1.FollowRequest.hello:type_name -> netsy.peer.v1.Hello
+	4,  // 22: netsy.peer.v1.FollowRequest.held:type_name -> netsy.peer.v1.Pos
+	35, // 23: netsy.peer.v1.FollowRequest.receipt:type_name -> netsy.peer.v1.Receipt
+	21, // 24: netsy.peer.v1.Hello.node:type_name -> netsy.peer.v1.NodeRef
+	4,  // 25: netsy.peer.v1.Hello.tail:type_name -> netsy.peer.v1.Pos
+	36, // 26: netsy.peer.v1.Receipt.compaction:type_name -> netsy.peer.v1.CompactionAnswer
+	38, // 27: netsy.peer.v1.FollowResponse.agreement:type_name -> netsy.peer.v1.Agreement
+	39, // 28: netsy.peer.v1.FollowResponse.append:type_name -> netsy.peer.v1.Append
+	43, // 29: netsy.peer.v1.FollowResponse.behind:type_name -> netsy.peer.v1.Behind
+	4,  // 30: netsy.peer.v1.Agreement.pos:type_name -> netsy.peer.v1.Pos
+	42, // 31: netsy.peer.v1.Append.logged:type_name -> netsy.peer.v1.Logged
+	41, // 32: netsy.peer.v1.Append.compaction_question:type_name -> netsy.peer.v1.CompactionQuestion
+	40, // 33: netsy.peer.v1.Append.quota:type_name -> netsy.peer.v1.QuotaUse
+	4,  // 34: netsy.peer.v1.Logged.pos:type_name -> netsy.peer.v1.Pos
+	46, // 35: netsy.peer.v1.ForwardRequest.read_index:type_name -> netsy.peer.v1.ReadIndexRequest
+	45, // 36: netsy.peer.v1.ForwardRequest.of_caller:type_name -> netsy.peer.v1.CallerRequest
+	44, // 37: netsy.peer.v1.ForwardRequest.more:type_name -> netsy.peer.v1.ForwardRequest
+	44, // 38: netsy.peer.v1.CallerRequest.request:type_name -> netsy.peer.v1.ForwardRequest
+	49, // 39: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
+	50, // 40: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
+	48, // 41: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
+	47, // 42: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
+	3,  // 43: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
+	17, // 44: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
+	19, // 45: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
+	22, // 46: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
+	24, // 47: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
+	28, // 48: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
+	30, // 49: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
+	11, // 50: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
+	7,  // 51: netsy.peer.v1.Peer.CopyRecords:input_type -> netsy.peer.v1.CopyRecordsRequest
+	33, // 52: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
+	44, // 53: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
+	26, // 54: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
+	16, // 55: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
+	20, // 56: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
+	23, // 57: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
+	5,  // 58: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
+	29, // 59: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
+	31, // 60: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
+	12, // 61: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
+	8,  // 62: netsy.peer.v1.Peer.CopyRecords:output_type -> netsy.peer.v1.CopyRecordsResponse
+	37, // 63: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
+	47, // 64: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
+	27, // 65: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
+	55, // [55:66] is the sub-list for method output_type
+	44, // [44:55] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_netsy_peer_v1_peer_proto_init() }
@@ -3685,17 +3923,17 @@ func file_netsy_peer_v1_peer_proto_init() {
 	if File_netsy_peer_v1_peer_proto != nil {
 		return
 	}
-	file_netsy_peer_v1_peer_proto_msgTypes[26].OneofWrappers = []any{
+	file_netsy_peer_v1_peer_proto_msgTypes[29].OneofWrappers = []any{
 		(*FollowRequest_Hello)(nil),
 		(*FollowRequest_Held)(nil),
 		(*FollowRequest_Receipt)(nil),
 	}
-	file_netsy_peer_v1_peer_proto_msgTypes[30].OneofWrappers = []any{
+	file_netsy_peer_v1_peer_proto_msgTypes[33].OneofWrappers = []any{
 		(*FollowResponse_Agreement)(nil),
 		(*FollowResponse_Append)(nil),
 		(*FollowResponse_Behind)(nil),
 	}
-	file_netsy_peer_v1_peer_proto_msgTypes[37].OneofWrappers = []any{
+	file_netsy_peer_v1_peer_proto_msgTypes[40].OneofWrappers = []any{
 		(*ForwardRequest_Txn)(nil),
 		(*ForwardRequest_Put)(nil),
 		(*ForwardRequest_DeleteRange)(nil),
@@ -3710,7 +3948,7 @@ func file_netsy_peer_v1_peer_proto_init() {
 		(*ForwardRequest_Users)(nil),
 		(*ForwardRequest_OfCaller)(nil),
 	}
-	file_netsy_peer_v1_peer_proto_msgTypes[40].OneofWrappers = []any{
+	file_netsy_peer_v1_peer_proto_msgTypes[43].OneofWrappers = []any{
 		(*ForwardResponse_Response)(nil),
 		(*ForwardResponse_Lease)(nil),
 		(*ForwardResponse_Revision)(nil),
@@ -3723,7 +3961,7 @@ func file_netsy_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_netsy_peer_v1_peer_proto_rawDesc), len(file_netsy_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   44,
+			NumMessages:   47,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -29,6 +29,7 @@ const (
 	Peer_RemoveVoter_FullMethodName      = "/netsy.peer.v1.Peer/RemoveVoter"
 	Peer_StepDown_FullMethodName         = "/netsy.peer.v1.Peer/StepDown"
 	Peer_SetQuota_FullMethodName         = "/netsy.peer.v1.Peer/SetQuota"
+	Peer_CopyRecords_FullMethodName      = "/netsy.peer.v1.Peer/CopyRecords"
 	Peer_Follow_FullMethodName           = "/netsy.peer.v1.Peer/Follow"
 	Peer_Forward_FullMethodName          = "/netsy.peer.v1.Peer/Forward"
 )
@@ -65,6 +66,9 @@ type PeerClient interface {
 	// SetQuota gives a role of etcd's Auth a quota, or takes it away. Role: admin.
 	// FAILED_PRECONDITION if this node is not the active Primary.
 	SetQuota(ctx context.Context, in *SetQuotaRequest, opts ...grpc.CallOption) (*SetQuotaResponse, error)
+	// CopyRecords streams everything that this node's disk holds, as a snapshot would
+	// hold it, so that a bucket that lost its history can be rebuilt. Role: admin.
+	CopyRecords(ctx context.Context, in *CopyRecordsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CopyRecordsResponse], error)
 	// Follow streams the history of the active Primary to a replica, from where the
 	// two agree. The replica says Hello; the Primary answers with agreement points
 	// until the replica finds one that it holds, which its first Receipt says; then
@@ -158,9 +162,28 @@ func (c *peerClient) SetQuota(ctx context.Context, in *SetQuotaRequest, opts ...
 	return out, nil
 }
 
+func (c *peerClient) CopyRecords(ctx context.Context, in *CopyRecordsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CopyRecordsResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Peer_ServiceDesc.Streams[1], Peer_CopyRecords_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[CopyRecordsRequest, CopyRecordsResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Peer_CopyRecordsClient = grpc.ServerStreamingClient[CopyRecordsResponse]
+
 func (c *peerClient) Follow(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[FollowRequest, FollowResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &Peer_ServiceDesc.Streams[1], Peer_Follow_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &Peer_ServiceDesc.Streams[2], Peer_Follow_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -173,7 +196,7 @@ type Peer_FollowClient = grpc.BidiStreamingClient[FollowRequest, FollowResponse]
 
 func (c *peerClient) Forward(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ForwardRequest, ForwardResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &Peer_ServiceDesc.Streams[2], Peer_Forward_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &Peer_ServiceDesc.Streams[3], Peer_Forward_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -216,6 +239,9 @@ type PeerServer interface {
 	// SetQuota gives a role of etcd's Auth a quota, or takes it away. Role: admin.
 	// FAILED_PRECONDITION if this node is not the active Primary.
 	SetQuota(context.Context, *SetQuotaRequest) (*SetQuotaResponse, error)
+	// CopyRecords streams everything that this node's disk holds, as a snapshot would
+	// hold it, so that a bucket that lost its history can be rebuilt. Role: admin.
+	CopyRecords(*CopyRecordsRequest, grpc.ServerStreamingServer[CopyRecordsResponse]) error
 	// Follow streams the history of the active Primary to a replica, from where the
 	// two agree. The replica says Hello; the Primary answers with agreement points
 	// until the replica finds one that it holds, which its first Receipt says; then
@@ -256,6 +282,9 @@ func (UnimplementedPeerServer) StepDown(context.Context, *StepDownRequest) (*Ste
 }
 func (UnimplementedPeerServer) SetQuota(context.Context, *SetQuotaRequest) (*SetQuotaResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetQuota not implemented")
+}
+func (UnimplementedPeerServer) CopyRecords(*CopyRecordsRequest, grpc.ServerStreamingServer[CopyRecordsResponse]) error {
+	return status.Error(codes.Unimplemented, "method CopyRecords not implemented")
 }
 func (UnimplementedPeerServer) Follow(grpc.BidiStreamingServer[FollowRequest, FollowResponse]) error {
 	return status.Error(codes.Unimplemented, "method Follow not implemented")
@@ -399,6 +428,17 @@ func _Peer_SetQuota_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Peer_CopyRecords_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(CopyRecordsRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(PeerServer).CopyRecords(m, &grpc.GenericServerStream[CopyRecordsRequest, CopyRecordsResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Peer_CopyRecordsServer = grpc.ServerStreamingServer[CopyRecordsResponse]
+
 func _Peer_Follow_Handler(srv interface{}, stream grpc.ServerStream) error {
 	return srv.(PeerServer).Follow(&grpc.GenericServerStream[FollowRequest, FollowResponse]{ServerStream: stream})
 }
@@ -451,6 +491,11 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 			Handler:       _Peer_Heartbeats_Handler,
 			ServerStreams: true,
 			ClientStreams: true,
+		},
+		{
+			StreamName:    "CopyRecords",
+			Handler:       _Peer_CopyRecords_Handler,
+			ServerStreams: true,
 		},
 		{
 			StreamName:    "Follow",

@@ -1,0 +1,221 @@
+package elector
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/lineage"
+	"github.com/netsy-io/netsy/internal/quorum"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
+	"github.com/netsy-io/netsy/pkg/registry"
+)
+
+// witness is an elector's memory of cluster.json. It lasts as long as the process; the nodes' memory is on disk.
+type witness struct {
+	mu    sync.Mutex
+	mark  lineage.Mark
+	known bool
+}
+
+func (w *witness) Seen() (lineage.Mark, bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.mark, w.known
+}
+
+func (w *witness) Saw(now lineage.Mark) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.mark, w.known = w.mark.Advance(now), true
+}
+
+// Contradicted forgets a history that another one has replaced. An elector has no data to protect, and the bucket
+// may have been rebuilt from the nodes. If it wasn't, the nodes refuse the new history themselves.
+func (w *witness) Contradicted(mismatch *lineage.Error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if mismatch.Kind == lineage.Other {
+		w.mark = lineage.Mark{}
+	}
+}
+
+// contradicted reports whether err says that the bucket doesn't hold the history that somebody has seen.
+func contradicted(err error) bool { return errors.As(err, new(*lineage.Error)) }
+
+// mayCreate refuses to create cluster.json while a registered node answers that it has promised an epoch.
+func (e *Elector) mayCreate(ctx context.Context) error {
+	reports, err := e.askRegistered(ctx)
+	if err != nil {
+		return err
+	}
+	for _, r := range reports {
+		if objection := r.Objection(nil); objection != nil {
+			return objection
+		}
+	}
+	return nil
+}
+
+// historyID returns the id that c is to have. A cluster.json without one is from before histories had ids, but may be
+// an old copy: so an id that this process or a node knows goes before a new one.
+func (e *Elector) historyID(ctx context.Context, c *registry.Cluster) (string, error) {
+	seen, _ := e.witness.Seen()
+	if id := cmp.Or(c.HistoryID, seen.ID); id != "" {
+		return id, nil
+	}
+	reports, err := e.askRegistered(ctx)
+	for _, r := range reports {
+		if r.Seen.ID != "" && (r.Mismatch == nil || r.Mismatch.Kind != lineage.Other) {
+			return r.Seen.ID, nil
+		}
+	}
+	return registry.NewHistoryID(), err
+}
+
+// askRegisteredTimeout bounds the wait for a host that is gone, before an elector has connections of its own.
+const askRegisteredTimeout = time.Second
+
+// askRegistered returns the reports of the registered nodes that answer.
+func (e *Elector) askRegistered(ctx context.Context) ([]lineage.Report, error) {
+	nodes, _, err := e.reg.NewNodeList().Refresh(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, askRegisteredTimeout)
+	defer cancel()
+	reports := make([]lineage.Report, len(nodes))
+	var wg sync.WaitGroup
+	for i, n := range nodes {
+		wg.Go(func() { reports[i] = lineage.ReportOf(e.askOnce(ctx, n)) })
+	}
+	wg.Wait()
+	return slices.DeleteFunc(reports, func(r lineage.Report) bool { return r.NodeID == "" }), nil
+}
+
+// askOnce returns a node's state, or nil if it doesn't answer.
+func (e *Elector) askOnce(ctx context.Context, n registry.Node) *peerpb.NodeState {
+	addr, err := peerAddress(n)
+	if err != nil {
+		return nil
+	}
+	client, closer, err := e.opt.Dialer.Dial(ctx, n.Ref(), addr)
+	if err != nil {
+		return nil
+	}
+	defer closer.Close()
+	s, err := client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
+	if err != nil {
+		return nil
+	}
+	return s
+}
+
+// testimony is what the nodes that answer in an election, healthy or not, say of their history.
+type testimony struct {
+	mu      sync.Mutex
+	reports []lineage.Report
+}
+
+func (t *testimony) add(s *peerpb.NodeState) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.reports = append(t.reports, lineage.ReportOf(s))
+}
+
+// objection returns why no epoch may begin on c, or nil. Of several it picks the same one each time.
+func (t *testimony) objection(c *registry.Cluster) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	slices.SortFunc(t.reports, func(a, b lineage.Report) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	mark := c.Mark()
+	for _, r := range t.reports {
+		if objection := r.Objection(&mark); objection != nil {
+			return transientError{objection}
+		}
+	}
+	return nil
+}
+
+// promised returns the highest epoch that a node of this history has promised.
+func (t *testimony) promised() (highest record.Epoch) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, r := range t.reports {
+		if r.Mismatch == nil || r.Mismatch.Kind != lineage.Other {
+			highest = max(highest, r.Promised)
+		}
+	}
+	return highest
+}
+
+// awaited returns the nodes that an election must still hear, beyond what the durability rule asks for. That rule
+// relies on the object log. If a node says that the log has lost its end, the writes there may be on one disk only,
+// and all members are needed to find it.
+func awaited(answers []*peerpb.NodeState) (ids []string) {
+	for _, a := range answers {
+		if r := lineage.ReportOf(a); r.Mismatch != nil && r.Mismatch.Kind == lineage.Short {
+			ids = append(ids, r.Members...)
+		}
+	}
+	slices.Sort(ids)
+	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool {
+		return slices.ContainsFunc(answers, func(a *peerpb.NodeState) bool { return a.NodeId == id })
+	})
+}
+
+// enoughFor returns the test of whether answers suffice for an election under rule d.
+func enoughFor(d registry.Durability) func([]*peerpb.NodeState) bool {
+	return func(answers []*peerpb.NodeState) bool {
+		return quorum.EnoughPromises(d, refsOf(answers)) && len(awaited(answers)) == 0
+	}
+}
+
+// errEpochSkipped ends an attempt that has only moved cluster.json past a promised epoch.
+var errEpochSkipped = errors.New("a node had promised an epoch that this elector did not ask for")
+
+// skipTo begins epoch without a Primary, so that the next one is above it. A node has promised that epoch, and this
+// elector didn't ask for it: its predecessor died in an election, or the epoch had a Primary that the bucket forgot.
+func (o *office) skipTo(ctx context.Context, epoch record.Epoch) error {
+	c, err := o.swap(ctx, func(c *registry.Cluster) { c.Epoch, c.Primary = epoch, registry.NodeRef{} })
+	if err != nil {
+		return err
+	}
+	o.setCluster(c)
+	return transientError{fmt.Errorf("elector: skipping epoch %d: %w", epoch, errEpochSkipped)}
+}
+
+// object publishes why the nodes' histories hold up elections, at /readyz and to all nodes: those that lag, or have an
+// empty disk, can't find it out themselves. Any other err clears it.
+func (o *office) object(err error) {
+	var objection *lineage.Error
+	text := ""
+	if errors.As(err, &objection) {
+		text = objection.Error()
+	} else {
+		err = nil
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if text != o.objection {
+		o.e.hold(err)
+		o.objection = text
+		o.rebuild()
+	}
+}
+
+// clusterStale reports whether cluster.json is to be read although all is well. Only the Primary changes it then, and
+// its heartbeats say when it has. One that is too old to say so is checked on every clusterEvery.
+func (o *office) clusterStale() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if n := o.nodes[o.cluster.Primary.NodeID]; n != nil && n.state.GetHistory() != nil {
+		return n.state.History.Seq > o.cluster.Seq
+	}
+	return time.Since(o.read) >= clusterEvery
+}

@@ -1,0 +1,103 @@
+package elector
+
+import (
+	"bytes"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
+	"github.com/netsy-io/netsy/pkg/registry"
+)
+
+func (b *bed) empty() {
+	err := objectstore.ListAll(b.t.Context(), b.store.(*memstore.Store).Clone(), "", "", func(o objectstore.Info) error {
+		return b.store.Delete(b.t.Context(), o.Key, objectstore.Always())
+	})
+	if err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+func (b *bed) clusterBytes() []byte {
+	body, _, err := objectstore.ReadAll(b.t.Context(), b.store, registry.ClusterKey, 1<<20)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return body
+}
+
+func (b *bed) putBack(body []byte) {
+	if _, err := b.store.Put(b.t.Context(), registry.ClusterKey, body, objectstore.Always()); err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// Neither an elector that has seen cluster.json nor one that hears a node with a promise creates it again.
+func TestEmptiedBucket(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *bed) {
+		n := b.add("node-1")
+		e := b.elector("e1")
+		b.awaitPrimary(n)
+		newest := b.clusterBytes()
+		b.empty()
+		for _, who := range []string{"has seen it", "hears the node"} {
+			time.Sleep(30 * time.Second)
+			if c := b.cluster(); c.Seq != 0 || !contradicted(e.Held()) {
+				t.Errorf("an elector that %s: %+v, held by %v", who, c, e.Held())
+			}
+			e.stop(t)
+			n.start()
+			e = b.elector("e1")
+		}
+		b.putBack(newest)
+		b.awaitActiveAbove(1)
+		e.stop(t)
+	})
+}
+
+// Nodes that tell no history, as those of earlier versions, still stop elections on an old copy by their records.
+func TestOldCopy(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *bed) {
+		n := b.add("node-1")
+		e := b.elector("e1")
+		b.awaitPrimary(n)
+		old := b.clusterBytes()
+		n.start()
+		b.awaitActiveAbove(1)
+		e.stop(t)
+		b.putBack(old)
+		n.start()
+		b.add("node-2")
+		e = b.elector("e2")
+		time.Sleep(time.Minute)
+		if c := b.cluster(); c.Epoch != 1 || !contradicted(e.Held()) || e.ClusterState().GetObjection() == "" {
+			t.Errorf("%+v, held by %v, nodes are told %v", c, e.Held(), e.ClusterState())
+		}
+		e.stop(t)
+	})
+}
+
+// A cluster.json of an earlier version gets an id, and keeps it.
+func TestHistoryGetsAnID(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *bed) {
+		if _, err := b.reg.EnsureCluster(t.Context(), registry.QuorumMajority); err != nil {
+			t.Fatal(err)
+		}
+		b.putBack(regexp.MustCompile(`"history_id": "\w+",`).ReplaceAll(b.clusterBytes(), nil))
+		if bytes.Contains(b.clusterBytes(), []byte("history_id")) {
+			t.Fatal("it still has one")
+		}
+		var ids []string
+		for _, id := range []string{"e1", "e2"} {
+			e := b.elector(id)
+			b.awaitOffice(e)
+			ids = append(ids, b.cluster().HistoryID)
+			e.stop(t)
+		}
+		if ids[0] == "" || ids[1] != ids[0] {
+			t.Errorf("ids %q", ids)
+		}
+	})
+}

@@ -1,0 +1,38 @@
+package mvcc
+
+import (
+	"context"
+	"database/sql"
+)
+
+// The table lineage holds what the node has seen of its bucket. It lives in the SQLite file so that it comes and goes
+// with the records. It is made on first use and is no part of the schema's version: earlier versions ignore it.
+const createLineage = "CREATE TABLE IF NOT EXISTS lineage (id INTEGER PRIMARY KEY CHECK (id = 1), seen BLOB NOT NULL)"
+
+// SetLineage durably stores what the node has seen of its bucket. The store doesn't interpret the bytes.
+func (s *Store) SetLineage(seen []byte) error {
+	return s.write("store the lineage", func(w *writer, _ *durable) error {
+		if _, err := w.conn.ExecContext(context.Background(), createLineage); err != nil {
+			return err
+		}
+		_, err := w.conn.ExecContext(context.Background(), "REPLACE INTO lineage VALUES (1, ?)", seen)
+		return err
+	})
+}
+
+// Lineage returns what SetLineage stored last, or nil.
+func (s *Store) Lineage(ctx context.Context) (seen []byte, err error) {
+	const op = "read the lineage"
+	err = s.read(ctx, op, func(tx *sql.Tx) error {
+		var tables int
+		err := tx.QueryRowContext(ctx, "SELECT count(*) FROM sqlite_schema WHERE name = 'lineage'").Scan(&tables)
+		if err == nil && tables > 0 {
+			err = tx.QueryRowContext(ctx, "SELECT seen FROM lineage").Scan(&seen)
+		}
+		if err != nil {
+			return sqlError(op, err)
+		}
+		return nil
+	})
+	return seen, err
+}

@@ -1,0 +1,39 @@
+package node
+
+import (
+	"io"
+
+	"github.com/netsy-io/netsy/pkg/datafile"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// copyMessageBytes is the size at which a message of CopyRecords is sent.
+const copyMessageBytes = 1 << 20
+
+// CopyRecords sends everything that the disk holds, for a bucket that has lost it.
+func (p peerNode) CopyRecords(stream pb.Peer_CopyRecordsServer) error {
+	ctx := stream.Context()
+	c, err := p.n.mvcc.CopyStored(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	for done := false; !done; {
+		msg := &pb.CopyRecordsResponse{PurgedRevision: int64(c.Base())}
+		for size := 0; size < copyMessageBytes; {
+			r, err := c.Next(ctx)
+			if done = err == io.EOF; done {
+				break
+			}
+			if err != nil {
+				return err
+			}
+			b := datafile.AppendRecord(nil, r)
+			msg.Records, size = append(msg.Records, b), size+len(b)
+		}
+		if err := stream.Send(msg); err != nil {
+			return err
+		}
+	}
+	return nil
+}

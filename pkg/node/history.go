@@ -1,0 +1,198 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/netsy-io/netsy/internal/lineage"
+	"github.com/netsy-io/netsy/pkg/logevent"
+	"github.com/netsy-io/netsy/pkg/mvcc"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// memory is what a node keeps on its disk of the bucket.
+type memory struct {
+	lineage.Mark
+	Members []string `json:"members"`
+
+	// Checked is where the object log ended at the last check. The newest chunk alone would prove little: a Primary
+	// goes on appending behind a hole.
+	Checked logPos `json:"checked"`
+}
+
+// logPos is a position in the object log, with the slot of the chunk that ends there.
+type logPos struct {
+	Slot record.Revision `json:"slot"`
+	Pos  record.Pos      `json:"pos"`
+}
+
+// history is the node's knowledge of its own history, and whether the bucket agrees with it. It is the witness of the
+// node's registry. internal/lineage has the rules.
+type history struct {
+	n       *Node
+	unsaved chan struct{} // of capacity 1: the memory has changed
+	doubted chan struct{} // of capacity 1: there is a reason to check the bucket now
+
+	mu       sync.Mutex
+	memory   memory
+	mismatch *lineage.Error // nil: the bucket agrees
+	won      []logPos       // the chunks that this node has appended since the last check
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// hasHistory reports whether a node has anything to protect. One that hasn't takes any bucket as it is.
+func hasHistory(es mvcc.ElectionState) bool { return es.Promised > 0 || es.Tail.Revision > 0 }
+
+// load reads the memory from the disk.
+func (h *history) load(ctx context.Context) error {
+	b, err := h.n.mvcc.Lineage(ctx)
+	if err != nil || b == nil || !hasHistory(h.n.mvcc.ElectionState()) {
+		return err
+	}
+	if err := json.Unmarshal(b, &h.memory); err != nil {
+		return fmt.Errorf("%w: table lineage: %w", mvcc.ErrCorrupt, err)
+	}
+	return nil
+}
+
+// keepSaved writes the memory to the disk after each change, until ctx ends.
+func (h *history) keepSaved(ctx context.Context) error {
+	for {
+		select {
+		case <-h.unsaved:
+			h.save()
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// save may fail: an older memory still protects, and a failing disk is noticed by the writes that need it.
+func (h *history) save() {
+	m, _ := h.view()
+	b, err := json.Marshal(m)
+	if err == nil {
+		err = h.n.mvcc.SetLineage(b)
+	}
+	if err != nil {
+		h.n.log.Debug("what was seen of the bucket is not saved", "error", err)
+	}
+}
+
+func (h *history) view() (memory, *lineage.Error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.memory, h.mismatch
+}
+
+// kind returns the kind of the present mismatch, or "".
+func (h *history) kind() lineage.Kind {
+	if _, mismatch := h.view(); mismatch != nil {
+		return mismatch.Kind
+	}
+	return ""
+}
+
+// remember changes the memory, unless the bucket is in doubt: nothing is learned from a history that isn't ours.
+func (h *history) remember(change func(*memory)) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.mismatch != nil {
+		return
+	}
+	was := h.memory
+	change(&h.memory)
+	if m := &h.memory; m.Mark != was.Mark || m.Checked != was.Checked || !slices.Equal(m.Members, was.Members) {
+		signal(h.unsaved)
+	}
+}
+
+// Seen implements registry.Witness. The epochs on the disk count, too: earlier versions kept no memory.
+func (h *history) Seen() (lineage.Mark, bool) {
+	m, _ := h.view()
+	es := h.n.mvcc.ElectionState()
+	return m.Advance(lineage.Mark{Epoch: max(es.Served, es.Tail.Epoch)}), hasHistory(es)
+}
+
+// Saw implements registry.Witness.
+func (h *history) Saw(now lineage.Mark) {
+	blank := !hasHistory(h.n.mvcc.ElectionState())
+	h.remember(func(m *memory) {
+		if blank && m.ID != now.ID {
+			*m = memory{}
+		}
+		m.Mark = m.Advance(now)
+	})
+}
+
+// Contradicted implements registry.Witness.
+func (h *history) Contradicted(mismatch *lineage.Error) { h.setMismatch(mismatch) }
+
+// setMismatch records the outcome of a check, and wakes the governor, which ends what the node may no longer do.
+func (h *history) setMismatch(now *lineage.Error) {
+	h.mu.Lock()
+	was := h.mismatch
+	h.mismatch = now
+	h.mu.Unlock()
+	switch {
+	case now == nil && was == nil, now != nil && was != nil && *now == *was:
+		return
+	case now == nil:
+		h.n.log.Info("the bucket agrees with this node's history again", "event", logevent.HistoryAgrees)
+	default:
+		h.n.log.Error("the bucket contradicts this node's history; no requests are served", "event", logevent.HistoryMismatch,
+			"kind", now.Kind, "error", now)
+		signal(h.n.unregistered) // the registration may be gone, too, and the rescue finds the nodes by it
+	}
+	h.n.state.update(func(*state) {})
+}
+
+// told takes an elector's word on cluster.json, and reports whether it may be of this node's history. An older version
+// is no contradiction here: the elector may not have read the Primary's last write yet.
+func (h *history) told(cs *pb.ClusterState) bool {
+	if cs.ClusterId != h.n.o.ClusterID {
+		return true // Node.learn refuses it, and says so
+	}
+	now := lineage.Mark{ID: cs.HistoryId, Epoch: record.Epoch(cs.Epoch), Primary: cs.Primary.GetNodeId(), Office: cs.Office, Seq: cs.Seq}
+	seen, known := h.Seen()
+	mismatch := lineage.Compare(seen, now)
+	// An elector also begins a new term because its lock was deleted or put back, with the rest of the bucket.
+	if known && (mismatch != nil || now.Office != seen.Office && now.Office != 0 || h.kind() != "") {
+		signal(h.doubted)
+	}
+	if known && mismatch != nil && mismatch.Kind == lineage.Other {
+		return false
+	}
+	h.Saw(now)
+	if mismatch == nil && cs.Primary != nil && len(cs.Members) > 0 {
+		ids := make([]string, len(cs.Members))
+		for i, m := range cs.Members {
+			ids[i] = m.NodeId
+		}
+		h.remember(func(m *memory) { m.Members = ids })
+	}
+	return true
+}
+
+// report is the history as electors and netsyctl are told it.
+func (h *history) report() *pb.History {
+	m, mismatch := h.view()
+	if !hasHistory(h.n.mvcc.ElectionState()) {
+		return &pb.History{}
+	}
+	r := &pb.History{Id: m.ID, Epoch: int64(m.Epoch), Office: m.Office, Seq: m.Seq, Members: m.Members}
+	if mismatch != nil {
+		r.Mismatch, r.Detail = string(mismatch.Kind), mismatch.Detail
+	}
+	return r
+}

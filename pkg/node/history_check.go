@@ -1,0 +1,220 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/lineage"
+	"github.com/netsy-io/netsy/pkg/objectlog"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/primary"
+	"github.com/netsy-io/netsy/pkg/record"
+	"github.com/netsy-io/netsy/pkg/registry"
+)
+
+// How often the bucket is checked. An idle Primary makes three requests a minute for it, and its replicas none.
+const (
+	checkLeadingEvery    = 25 * time.Second // so that all nodes know within 30 s
+	checkIdleLogEvery    = 100 * time.Second
+	checkLeaderlessEvery = 5 * time.Second
+)
+
+// watch checks the bucket whenever that is due, until ctx ends.
+func (h *history) watch(ctx context.Context) error {
+	tick := time.NewTicker(watchEvery)
+	defer tick.Stop()
+	checked, logChecked := time.Now(), time.Now()
+	for wasWell, doubted := false, false; ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-h.doubted:
+			doubted = true
+		case <-tick.C:
+		}
+		term, _ := h.n.state.current()
+		leaderless := !h.n.state.HasLeader() || h.kind() != ""
+		well := !leaderless && h.n.heardLately()
+		doubted = doubted || wasWell && !well || leaderless && time.Since(checked) >= checkLeaderlessEvery
+		wasWell = well
+		if !doubted && (term == nil || time.Since(checked) < checkLeadingEvery) {
+			continue
+		}
+		m, _ := h.view()
+		withLog := doubted || m.Checked != h.logEnd() || time.Since(logChecked) >= checkIdleLogEvery
+		if checked, doubted = time.Now(), false; withLog {
+			logChecked = checked
+		}
+		h.recheck(ctx, withLog)
+		if term != nil && h.kind() == lineage.Short { // the next Primary's preflight uploads what is missing
+			term.End(fmt.Errorf("%w: the object log has lost its end", primary.ErrDeposed))
+		}
+	}
+}
+
+// recheck is check for a node that runs: a bucket that doesn't answer proves nothing either way.
+func (h *history) recheck(ctx context.Context, withLog bool) {
+	if _, known := h.Seen(); !known {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, storageTimeout)
+	defer cancel()
+	if _, err := h.check(ctx, withLog); err != nil {
+		h.n.log.Debug("the bucket can't be checked", "error", err)
+	}
+}
+
+// check reads cluster.json and, if withLog is set, the object log, and records whether they agree with the memory.
+// It returns cluster.json if it exists and they do.
+func (h *history) check(ctx context.Context, withLog bool) (*registry.Cluster, error) {
+	seen, known := h.Seen()
+	_, was := h.view()
+	end := h.logEnd()
+	c, err := h.n.registry.Cluster(ctx)
+	var mismatch *lineage.Error
+	switch {
+	case errors.Is(err, registry.ErrNotFound) && known:
+		mismatch = lineage.Gone(seen)
+	case errors.Is(err, registry.ErrNotFound):
+		return nil, nil // the first elector will make it
+	case errors.As(err, new(*registry.ClusterMismatchError)) && h.n.state.started():
+		mismatch = lineage.Errorf(lineage.Other, "cluster.json belongs to another cluster_id")
+	case err != nil:
+		return nil, err
+	case known:
+		mismatch = lineage.Compare(seen, c.Mark())
+	}
+	if mismatch == nil && withLog {
+		if mismatch, err = h.checkLog(ctx, end); err != nil {
+			h.n.log.Debug("the object log can't be checked", "error", err)
+			return &c, nil // what is wrong with it shows when it is needed
+		}
+	}
+	if _, now := h.view(); mismatch == nil && now != was {
+		return nil, nil // a read that began later found a mismatch
+	}
+	if h.setMismatch(mismatch); mismatch != nil {
+		return nil, nil
+	}
+	h.Saw(c.Mark())
+	if withLog {
+		h.remember(func(m *memory) { m.Checked = end })
+	}
+	return &c, nil
+}
+
+func (h *history) logEnd() logPos {
+	slot, pos, _ := h.n.mvcc.Logged()
+	return logPos{slot, pos}
+}
+
+// appended notes a chunk of this node's own, for the next check.
+func (h *history) appended(c objectlog.ChunkInfo) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.won = append(h.won, logPos{c.First, c.Last})
+}
+
+// checkLog looks whether the object log still holds where it ended at the last check, what this node has appended
+// since, and end. A position that is lost stays in the memory, so that a restart doesn't hide the hole.
+func (h *history) checkLog(ctx context.Context, end logPos) (*lineage.Error, error) {
+	m, was := h.view()
+	find, starting := h.firstUnlisted, !h.n.state.started()
+	if starting {
+		find = h.firstUnchained
+	}
+	suspect, err := find(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, at := range slices.Compact([]logPos{m.Checked, suspect, end}) {
+		if at.Pos.Revision == 0 {
+			continue
+		}
+		if !starting && was == nil { // it is enough that the chunk exists
+			if _, err := h.n.o.Store.Stat(ctx, objectlog.ChunkKey(at.Slot)); err == nil {
+				continue
+			}
+		}
+		mismatch, err := h.compareLog(ctx, at)
+		if mismatch != nil {
+			h.remember(func(m *memory) { m.Checked = at })
+		}
+		if mismatch != nil || err != nil {
+			return mismatch, err
+		}
+	}
+	return nil, nil
+}
+
+// firstUnlisted returns the first chunk that this node has appended since the last check and that a listing doesn't
+// show, or zero.
+func (h *history) firstUnlisted(ctx context.Context) (logPos, error) {
+	h.mu.Lock()
+	won := h.won
+	h.mu.Unlock()
+	if len(won) == 0 {
+		return logPos{}, nil
+	}
+	listed := map[string]bool{}
+	err := objectstore.ListAll(ctx, h.n.o.Store, objectlog.ChunkPrefix, objectlog.ChunkKey(won[0].Slot-1), func(o objectstore.Info) error {
+		listed[o.Key] = true
+		return nil
+	})
+	if err != nil {
+		return logPos{}, err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.won = slices.Clone(h.won[len(won):])
+	if i := slices.IndexFunc(won, func(at logPos) bool { return !listed[objectlog.ChunkKey(at.Slot)] }); i >= 0 {
+		return won[i], nil
+	}
+	return logPos{}, nil
+}
+
+// firstUnchained is firstUnlisted for a node that was Primary before it restarted, and no longer knows its chunks. It
+// follows the chain from the last check on, and returns where that breaks, or zero.
+func (h *history) firstUnchained(ctx context.Context) (logPos, error) {
+	m, _ := h.view()
+	if m.Seq == 0 || h.n.mvcc.ElectionState().Served != m.Epoch {
+		return logPos{}, nil
+	}
+	last := m.Checked.Pos.Revision
+	_, err := h.n.objectLog.Read(ctx, last, func(objectlog.Chunk) error { return nil })
+	var broken *objectlog.ChainError
+	if !errors.As(err, &broken) {
+		return logPos{}, err
+	}
+	slot, notChunk := objectlog.ParseChunkKey(broken.Key)
+	if broken.Kind != objectlog.ErrGap || notChunk != nil {
+		return logPos{}, nil
+	}
+	pos, err := h.n.mvcc.PosAt(ctx, slot)
+	return logPos{slot, pos}, err
+}
+
+// compareLog compares the object log's record at a position with the node's own.
+func (h *history) compareLog(ctx context.Context, at logPos) (*lineage.Error, error) {
+	found, err := h.n.objectLog.Lookup(ctx, at.Pos.Revision)
+	if err != nil {
+		return nil, err
+	}
+	facts := lineage.Logged{
+		Pos: at.Pos, Purged: h.n.mvcc.Purged(),
+		Found: found.Record, Snapshot: found.Snapshot, AnyChunk: found.AnyChunk, LaterChunks: found.LaterChunks,
+	}
+	err = h.n.mvcc.Records(ctx, at.Pos.Revision, at.Pos.Revision, func(r *record.Record) error {
+		if r.Pos() == at.Pos {
+			facts.Leader = r.LeaderID
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return lineage.CompareLog(facts), nil
+}
