@@ -37,7 +37,7 @@ func checkWritableKey(key []byte) error {
 		return status.Errorf(codes.InvalidArgument, "netsy: key has %d bytes, at most %d are allowed", len(key), maxKeyBytes)
 	}
 	if record.IsReserved(key) {
-		return status.Errorf(codes.InvalidArgument, "netsy: key %q is reserved", key)
+		return status.Errorf(codes.InvalidArgument, "netsy: key %.200q is reserved", key)
 	}
 	return nil
 }
@@ -117,10 +117,10 @@ func checkOperations(r *pb.TxnRequest, most int) error {
 
 func checkCompare(c *pb.Compare) error {
 	if _, ok := pb.Compare_CompareResult_name[int32(c.Result)]; !ok {
-		return status.Errorf(codes.InvalidArgument, "netsy: compare on key %q has an unknown operator %d", c.Key, c.Result)
+		return status.Errorf(codes.InvalidArgument, "netsy: compare on key %.200q has an unknown operator %d", c.Key, c.Result)
 	}
 	if _, ok := pb.Compare_CompareTarget_name[int32(c.Target)]; !ok {
-		return status.Errorf(codes.InvalidArgument, "netsy: compare on key %q has an unknown target %d", c.Key, c.Target)
+		return status.Errorf(codes.InvalidArgument, "netsy: compare on key %.200q has an unknown target %d", c.Key, c.Target)
 	}
 	return nil
 }

@@ -308,3 +308,20 @@ func TestSmallRequestsForMuch(t *testing.T) {
 		t.Errorf("%v, %v", resp, err)
 	}
 }
+
+// TestRefusalsQuoteLittle: a status travels in a header, and a client closes its whole connection over one that is too large.
+func TestRefusalsQuoteLittle(t *testing.T) {
+	kv := pb.NewKVClient(start(t, etcdapi.ProfileEtcd).dial(t, "client"))
+	key := "_netsy/" + strings.Repeat("\xff", 60_000)
+	for name, req := range map[string]*pb.TxnRequest{
+		"a reserved key":      {Success: []*pb.RequestOp{put(key, nil)}},
+		"an unknown operator": {Compare: []*pb.Compare{{Key: []byte(key), Result: 99}}},
+		"an unknown target":   {Compare: []*pb.Compare{{Key: []byte(key), Target: 99}}},
+	} {
+		_, err := kv.Txn(t.Context(), req)
+		wantCode(t, err, codes.InvalidArgument)
+		if n := len(fmt.Sprint(err)); n > 4<<10 {
+			t.Errorf("%s: the error has %d bytes", name, n)
+		}
+	}
+}
