@@ -27,11 +27,12 @@ const (
 // State is all users and roles at one revision. Whoever makes it may Apply records to it; after that it is read only, and
 // safe for concurrent use.
 type State struct {
-	head   head
-	users  map[string]*authpb.User // never changed, but replaced
-	roles  map[string]*authpb.Role
-	quotas map[string]Quota           // by role
-	rows   map[string]record.KeyState // of the records, by their keys
+	head    head
+	users   map[string]*authpb.User // never changed, but replaced
+	roles   map[string]*authpb.Role
+	quotas  map[string]Quota           // by role
+	renewed map[string]int64           // the later ends of tokens, by their ids
+	rows    map[string]record.KeyState // of the records, by their keys
 }
 
 // head is the value of record.AuthKey.
@@ -43,12 +44,18 @@ type head struct {
 
 // New returns the state before any record.
 func New() *State {
-	return &State{head: head{Revision: 1}, users: map[string]*authpb.User{}, roles: map[string]*authpb.Role{}, quotas: map[string]Quota{}, rows: map[string]record.KeyState{}}
+	return &State{
+		head: head{Revision: 1}, users: map[string]*authpb.User{}, roles: map[string]*authpb.Role{},
+		quotas: map[string]Quota{}, renewed: map[string]int64{}, rows: map[string]record.KeyState{},
+	}
 }
 
 // Clone returns a copy that records can be applied to.
 func (s *State) Clone() *State {
-	return &State{head: s.head, users: maps.Clone(s.users), roles: maps.Clone(s.roles), quotas: maps.Clone(s.quotas), rows: maps.Clone(s.rows)}
+	return &State{
+		head: s.head, users: maps.Clone(s.users), roles: maps.Clone(s.roles),
+		quotas: maps.Clone(s.quotas), renewed: maps.Clone(s.renewed), rows: maps.Clone(s.rows),
+	}
 }
 
 // Concerns reports whether a record is one of a State.
@@ -75,6 +82,8 @@ func (s *State) Apply(r *record.Record) error {
 		err = apply(s.users, key[len(usersPrefix):], r, &authpb.User{})
 	case strings.HasPrefix(key, rolesPrefix):
 		err = apply(s.roles, key[len(rolesPrefix):], r, &authpb.Role{})
+	case strings.HasPrefix(key, tokensPrefix):
+		err = s.applyRenewal(key[len(tokensPrefix):], r)
 	case strings.HasPrefix(key, quotasPrefix) && r.Deleted:
 		delete(s.quotas, key[len(quotasPrefix):])
 	case strings.HasPrefix(key, quotasPrefix):

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// TokenTTL is how long a token is good for. etcd's clients get a new one by themselves.
+// TokenTTL is how long a token is good for after it was made or renewed.
 const TokenTTL = time.Hour
 
 // SecretBytes is the length of the secret that signs tokens.
@@ -54,20 +54,34 @@ func (s *State) Token(user string, now time.Time) string {
 	return encode([]byte(user)) + "." + strconv.FormatInt(until, 10) + "." + encode(s.sign(s.users[user], until))
 }
 
-// owner returns whose token it is, or nil if it isn't good.
-func (s *State) owner(token string, now time.Time) *authpb.User {
-	parts := strings.Split(token, ".")
+// token is what Token encodes.
+type token struct {
+	user      string
+	until     int64
+	signature []byte
+	id        string // the text before the signature, which is no secret
+}
+
+func parseToken(text string) (t token, ok bool) {
+	parts := strings.SplitN(text, ".", 4)
 	if len(parts) != 3 {
-		return nil
+		return token{}, false
 	}
 	name, err1 := decode(parts[0])
 	until, err2 := strconv.ParseInt(parts[1], 10, 64)
 	signature, err3 := decode(parts[2])
-	if err1 != nil || err2 != nil || err3 != nil || now.Unix() >= until {
+	id := encode(name) + "." + strconv.FormatInt(until, 10) // however the client has spelled it
+	return token{string(name), until, signature, id}, err1 == nil && err2 == nil && err3 == nil
+}
+
+// owner returns whose token it is, or nil if it isn't good.
+func (s *State) owner(text string, now time.Time) *authpb.User {
+	t, ok := parseToken(text)
+	if !ok || now.Unix() >= s.end(t) {
 		return nil
 	}
-	u := s.users[string(name)]
-	if u == nil || len(u.Password) == 0 || !s.CanSign() || !hmac.Equal(signature, s.sign(u, until)) {
+	u := s.users[t.user]
+	if u == nil || len(u.Password) == 0 || !s.CanSign() || !hmac.Equal(t.signature, s.sign(u, t.until)) {
 		return nil
 	}
 	return u

@@ -1,0 +1,88 @@
+package auth
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+func withJoe(t *testing.T) *State {
+	s := New()
+	for _, r := range []*request{userAdd("root"), grant("root", "root"), userAdd("joe"), enable} {
+		if _, err := do(t, s, r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return s
+}
+
+// use does what a node and the Primary do for a call with the token. It returns how many records were written.
+func use(t *testing.T, s *State, token string, at time.Time) int {
+	t.Helper()
+	r, _ := s.Renewal(token, at)
+	if r == nil {
+		return 0
+	}
+	recs, err := s.Renew(r.Authenticate.SimpleToken, at)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range recs {
+		if signature := token[strings.LastIndex(token, ".")+1:]; strings.Contains(string(recs[i].Key), signature) {
+			t.Errorf("the key %s holds the token", recs[i].Key)
+		}
+		if err := s.Apply(&recs[i]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return len(recs)
+}
+
+func TestTokenInUseLivesOn(t *testing.T) {
+	s := withJoe(t)
+	unused, used, revision := s.Token("joe", now.Add(-time.Second)), s.Token("joe", now), s.Revision()
+	at, writes := now, 0
+	for range 24 * 60 {
+		if at = at.Add(time.Minute); s.owner(used, at) == nil {
+			t.Fatalf("the token in use has ended after %v", at.Sub(now))
+		}
+		writes += use(t, s, used, at)
+	}
+	if want := int(24 * time.Hour / RenewAfter); writes != want || s.Revision() != revision {
+		t.Errorf("%d writes in a day, want %d; auth_revision went from %d to %d", writes, want, revision, s.Revision())
+	}
+	if s.owner(unused, at) != nil || use(t, s, unused, at) != 0 {
+		t.Error("a token that wasn't used is still good")
+	}
+	if forged := used[:len(used)-2] + "AA"; forged != used && use(t, s, forged, at.Add(RenewAfter)) != 0 {
+		t.Error("a token with a wrong signature was renewed")
+	}
+	changed := s.Clone()
+	if _, err := do(t, changed, password("joe", "bmV3")); err != nil || changed.owner(used, at) != nil {
+		t.Errorf("a renewed token outlives its password: %v", err)
+	}
+	if s.owner(used, at.Add(TokenTTL-time.Second)) == nil || s.owner(used, at.Add(TokenTTL)) != nil {
+		t.Error("the token doesn't end TokenTTL after its last renewal")
+	}
+
+	at = at.Add(TokenTTL)
+	if n := use(t, s, s.Token("root", at), at.Add(RenewAfter)); n != 2 || len(s.renewed) != 1 {
+		t.Errorf("the next renewal wrote %d records, and left those of %v", n, s.renewed)
+	}
+}
+
+func TestRenewedTokensAreBounded(t *testing.T) {
+	s := withJoe(t)
+	at := now.Add(RenewAfter)
+	for i := range maxRenewed {
+		s.renewed[fmt.Sprint(encode([]byte("joe")), ".", i)] = at.Unix() + 1
+	}
+	if _, err := s.Renew(s.Token("joe", now), at); !errors.Is(err, errTooManyTokens) {
+		t.Errorf("one more of the same user: %v", err)
+	}
+	if n := use(t, s, s.Token("root", now), at); n != 1 {
+		t.Errorf("one of another user: %d records", n)
+	}
+}
