@@ -17,7 +17,7 @@ func BenchmarkMicroRenew(b *testing.B) {
 			before := heapInUse()
 			e := NewExpirer(time.Now(), func(context.Context, int64) error { return nil })
 			for id := 1; id <= leases; id++ {
-				e.Granted(int64(id), 60, record.Revision(id))
+				e.Granted(int64(id), 60, record.Revision(id), "")
 				e.Attach(fmt.Appendf(nil, "leased/%016x", id), int64(id))
 			}
 			memory := heapInUse() - before

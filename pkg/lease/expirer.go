@@ -8,6 +8,7 @@ import (
 	"iter"
 	"maps"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -29,8 +30,8 @@ var (
 )
 
 const (
-	// maxIdle bounds the leases that were granted and have no key: about 20 MB, a
-	// hundred thousand times what Kubernetes has.
+	// maxIdle bounds the leases without keys that one user has, and those that have no record either, which no
+	// quota counts: about 20 MB, a hundred thousand times what Kubernetes has.
 	maxIdle = 100_000
 
 	// maxInFlight bounds the leases that are ended at once: enough to fill
@@ -41,15 +42,17 @@ const (
 	// the lock.
 	sweepSize = 1024
 
-	// maxKeys and maxKeyBytes bound the keys that go at one revision. A lease of more ends in several.
-	maxKeys     = 50_000
+	// maxKeyBytes bounds the keys that go at one revision, as MaxKeys does.
 	maxKeyBytes = 8 << 20
 
 	// retryDelay is the time between attempts on a lease that couldn't be ended.
 	retryDelay = time.Second
 )
 
-// ExpireFunc ends a lease that has run out, with its keys, as an ordinary committed write, and calls Ending
+// MaxKeys bounds the keys that go at one revision. A lease with more ends in several. Only tests change it.
+var MaxKeys = 50_000
+
+// ExpireFunc ends a lease that has run out, with its keys, as an ordinary committed write, and calls End
 // for it. nil means that it is gone, or was renewed meanwhile.
 type ExpireFunc func(ctx context.Context, lease int64) error
 
@@ -58,20 +61,21 @@ type ExpireFunc func(ctx context.Context, lease int64) error
 // committed ends the term, and the Expirer with it. All methods may be called concurrently; none but Run waits for
 // anything.
 type Expirer struct {
-	start   time.Time // of the term, with a monotonic reading
 	expire  ExpireFunc
+	prove   func(context.Context) error // see WithProof; may be nil
 	logger  hclog.Logger
 	metrics *Metrics
 	wake    chan struct{} // something may be due earlier than Run expects
 
 	mu         sync.Mutex
+	clock      clock
 	table      *table
 	recorded   bool                // each lease without a key has a record
-	lastID     int64               // the second and sequence of the last id made here
+	serial     int64               // of the last id made here
 	unreadable map[string]struct{} // keys with a lease that isn't known and can't be ours
 }
 
-// Option changes how an Expirer reports.
+// Option configures an Expirer.
 type Option func(*Expirer)
 
 // WithLogger makes the Expirer log what it has to repeat.
@@ -85,7 +89,7 @@ func WithMetrics(m *Metrics) Option { return func(e *Expirer) { e.metrics = m } 
 // Later is safe. Restore the leases and Attach the keys there are, then Run it.
 func NewExpirer(start time.Time, expire ExpireFunc, opts ...Option) *Expirer {
 	e := &Expirer{
-		start: start, expire: expire,
+		expire: expire, clock: clock{lead: forever, proven: start}, serial: rand.Int64N(serials),
 		logger: hclog.NewNullLogger(), metrics: NewMetrics(nil),
 		wake: make(chan struct{}, 1), table: newTable(), unreadable: map[string]struct{}{},
 	}
@@ -95,8 +99,8 @@ func NewExpirer(start time.Time, expire ExpireFunc, opts ...Option) *Expirer {
 	return e
 }
 
-// now is the time since the start of the term.
-func (e *Expirer) now() time.Duration { return time.Since(e.start) }
+// now reads the clock. The caller holds mu.
+func (e *Expirer) now() time.Duration { return e.clock.at(time.Now()) }
 
 // Grant makes a lease of ttl seconds, at least MinTTL, whose id says its terms, and returns its id and TTL. It has no record.
 func (e *Expirer) Grant(ttl int64) (id, granted int64, err error) {
@@ -116,38 +120,51 @@ func (e *Expirer) Grant(ttl int64) (id, granted int64, err error) {
 	return id, ttl, nil
 }
 
-// Prepare returns the id and the TTL of a lease that is to be recorded at revision at. id 0: any.
-func (e *Expirer) Prepare(id, ttl int64, at record.Revision) (newID, granted int64, err error) {
+// Prepare returns the id and the TTL of a lease that is to be recorded. id 0: any. owner is the user against whose
+// share the lease counts; empty: somebody who may write all keys, and whom only the quota bounds.
+func (e *Expirer) Prepare(id, ttl int64, owner string) (newID, granted int64, err error) {
 	if ttl > maxRecordedTTL {
 		return 0, 0, fmt.Errorf("%w: %d s, at most %d s are possible", ErrLeaseTTLTooLarge, ttl, int64(maxRecordedTTL))
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	switch {
-	case e.table.idle >= maxIdle:
+	case owner != "" && !e.table.shares.Fits(owner, 1):
 		return 0, 0, ErrTooManyLeases
 	case id == 0:
-		id = e.recordedID(at)
+		id = e.nextID(0)
 	case e.table.leases[id] != nil:
 		return 0, 0, ErrLeaseExists
 	}
 	return id, max(ttl, MinTTL), nil
 }
 
-// Granted takes in a lease whose record has revision at.
-func (e *Expirer) Granted(id, ttl int64, at record.Revision) {
+// Granted takes in a lease whose record has revision at. owner is as for Prepare.
+func (e *Expirer) Granted(id, ttl int64, at record.Revision, owner string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.table.add(id, seconds(ttl), at, true, e.now())
+	e.table.setOwner(e.table.add(id, seconds(ttl), at, true, e.now()), owner)
 	e.metrics.granted.Inc()
 	e.changed()
 }
 
-// Restore takes in a lease that is recorded as the term begins: it has its whole TTL again.
-func (e *Expirer) Restore(id, ttl int64, at record.Revision) {
+// Disown frees the share of a user who was deleted. The leases last as long as they would have.
+func (e *Expirer) Disown(owner string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.table.add(id, seconds(ttl), at, false, 0)
+	for _, l := range e.table.leases {
+		if l.owner == owner {
+			e.table.setOwner(l, "")
+		}
+	}
+}
+
+// Restore takes in a lease that is recorded as the term begins: it has its whole TTL again. A TTL of 0 means that an
+// earlier Primary has begun to end it.
+func (e *Expirer) Restore(l record.Lease) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.table.add(l.ID, seconds(l.TTL), l.At, false, 0).created = l.Created
 	e.changed()
 }
 
@@ -166,12 +183,12 @@ func (e *Expirer) Recorded() bool {
 }
 
 // Renew gives a lease its whole TTL again, in memory only, and returns that and the revision of its record. One that
-// has run out is there until it is ended.
+// has run out can be renewed until End is called for it, and never afterwards.
 func (e *Expirer) Renew(id int64) (ttl int64, at record.Revision, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	l := e.table.leases[id]
-	if l == nil {
+	if l == nil || l.ending() {
 		return 0, 0, ErrLeaseNotFound
 	}
 	e.table.renew(l, e.now())
@@ -220,74 +237,76 @@ func (e *Expirer) Terms(id int64, keys bool) (Terms, error) {
 	return t, nil
 }
 
-// All lists the leases, the one that ends first before the others.
-func (e *Expirer) All() []int64 {
+// Len returns the number of leases.
+func (e *Expirer) Len() int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	all := slices.Collect(maps.Values(e.table.leases))
-	slices.SortFunc(all, func(a, b *entry) int { return cmp.Or(cmp.Compare(a.end, b.end), cmp.Compare(a.id, b.id)) })
-	ids := make([]int64, len(all))
-	for i, l := range all {
-		ids[i] = l.id
+	return len(e.table.leases)
+}
+
+// All lists the leases, the one that ends first before the others.
+func (e *Expirer) All() []int64 {
+	type row struct {
+		id  int64
+		end time.Duration
+	}
+	e.mu.Lock()
+	rows := make([]row, len(e.table.due))
+	for i, l := range e.table.due {
+		rows[i] = row{l.id, l.end}
+	}
+	e.mu.Unlock() // writes and renewals don't wait for the sort
+	slices.SortFunc(rows, func(a, b row) int { return cmp.Or(cmp.Compare(a.end, b.end), cmp.Compare(a.id, b.id)) })
+	ids := make([]int64, len(rows))
+	for i, r := range rows {
+		ids[i] = r.id
 	}
 	return ids
 }
 
-// Ending is a lease, or a part of one, that is about to go.
-type Ending struct {
-	Keys []string        // that go with it, in order
-	At   record.Revision // of its record; 0: it has none, or has more keys than can go at once
-	Last bool            // nothing of it is left afterwards
+// Part is what goes of a lease at one revision: all of it, unless it has very many keys.
+type Part struct {
+	Lease record.Lease
+	Keys  []string // in order
+	Last  bool     // nothing of the lease is left afterwards
 }
 
-// Ending returns what goes with a lease. expired: only if it has run out. ErrLeaseNotFound: it isn't there, or
-// was to have run out and hasn't.
-func (e *Expirer) Ending(id int64, expired bool) (Ending, error) {
+// End ends a lease, or the next part of one, by calling write, which returns the revision that it made. write may make
+// the part smaller, and must not call e. If expired is set, End does so only if the lease has run out. ErrLeaseNotFound
+// means that the lease isn't there, or has been renewed.
+//
+// The decision and the write are one step, so a renewal either comes before it, and prevents an expiry, or comes after
+// it, and fails. If write fails, nothing has changed.
+func (e *Expirer) End(id int64, expired bool, write func(*Part) (record.Revision, error)) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	l := e.table.leases[id]
 	if l == nil || expired && !over(l.end, e.now()) {
-		return Ending{}, ErrLeaseNotFound
+		return ErrLeaseNotFound
 	}
-	var out Ending
-	if out.Keys, out.Last = l.held(maxKeys, maxKeyBytes); out.Last {
-		out.At = l.at
-	}
-	return out, nil
-}
-
-// Ended forgets a lease of which nothing is left.
-func (e *Expirer) Ended(id int64) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if l := e.table.leases[id]; l != nil {
+	part := Part{Lease: record.Lease{ID: id, TTL: int64(l.ttl / time.Second), Created: l.created, At: l.at}}
+	part.Keys, part.Last = l.held(MaxKeys, maxKeyBytes)
+	rev, err := write(&part)
+	switch {
+	case err != nil:
+		return err
+	case part.Last:
 		e.table.drop(l)
+	case !l.ending():
+		e.table.beginEnding(l, rev, e.now()+retryDelay) // Run takes over if the caller doesn't go on
 	}
 	e.changed()
+	return nil
 }
 
-// recordedID makes the id of a lease whose record gets revision at. It doesn't say the lease's terms, and no other lease
-// gets it, whatever the Primaries' clocks say.
-func (e *Expirer) recordedID(at record.Revision) int64 {
-	for n := int64(at); ; n++ {
-		id := int64(makeID(1+(n>>sequenceBits)%maxSecond, 0, uint8(n)))
-		if e.table.leases[id] == nil {
-			return id
-		}
-	}
-}
-
-// nextID makes an id that says the lease's terms, and that this term neither made nor has seen. More than 256 in a second
-// borrow from the next.
+// nextID returns an id that no lease has, and that says ttl; a lease with a record says 0.
+//
+// Each term counts on from a random serial number. Nothing that the cluster stores could serve instead, since a restore
+// takes all of it back, while the holders of later leases live on. Neither could the clock, which may be wrong.
 func (e *Expirer) nextID(ttl int64) int64 {
-	next := max(secondAt(time.Now())<<sequenceBits, e.lastID+1)
 	for {
-		id := int64(makeID(next>>sequenceBits, ttl, uint8(next)))
-		e.lastID = next
-		if next++; next>>sequenceBits > maxSecond {
-			next = 1 << sequenceBits
-		}
-		if e.table.leases[id] == nil {
+		e.serial = (e.serial + 1) % serials
+		if id := int64(makeID(1+e.serial>>sequenceBits, ttl, uint8(e.serial))); e.table.leases[id] == nil {
 			return id
 		}
 	}
@@ -297,10 +316,10 @@ func (e *Expirer) nextID(ttl int64) int64 {
 func (e *Expirer) Valid(id int64) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	switch {
-	case e.table.leases[id] != nil:
+	switch l := e.table.leases[id]; {
+	case l != nil && !l.ending():
 		return nil // it may have run out; then the key goes with it
-	case e.recorded:
+	case l != nil, e.recorded:
 		return fmt.Errorf("%w: %016x", ErrLeaseNotFound, id)
 	}
 	old, err := Parse(id)
@@ -368,6 +387,10 @@ func (e *Expirer) changed() {
 	e.metrics.leases.Set(float64(len(e.table.leases)))
 	e.metrics.keys.Set(float64(len(e.table.keys)))
 	e.metrics.unreadable.Set(float64(len(e.unreadable)))
+	e.wakeRun()
+}
+
+func (e *Expirer) wakeRun() {
 	select {
 	case e.wake <- struct{}{}:
 	default:
@@ -377,6 +400,11 @@ func (e *Expirer) changed() {
 // Run ends leases as they run out, until ctx ends. It is called
 // once, after what there is was restored and attached.
 func (e *Expirer) Run(ctx context.Context) {
+	if e.prove != nil {
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		wg.Go(func() { e.keepTime(ctx) })
+	}
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for ctx.Err() == nil {
@@ -400,8 +428,8 @@ func (e *Expirer) untilNext(failed bool) (time.Duration, <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	at, ok := e.table.next()
-	if !ok {
-		return time.Duration(1<<63 - 1), e.wake
+	if !ok || at > e.clock.limit() { // then the next proof wakes Run
+		return forever, e.wake
 	}
 	return at - e.now(), e.wake
 }

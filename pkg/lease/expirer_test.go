@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // primary stands for the sequencer: it holds keys and deletes on request.
@@ -29,9 +31,9 @@ type primary struct {
 }
 
 // reign starts an Expirer over keys, as a new Primary does.
-func reign(t *testing.T, keys map[string]int64) *primary {
+func reign(t *testing.T, keys map[string]int64, opts ...Option) *primary {
 	p := &primary{t: t, keys: keys, deleted: map[string]time.Duration{}, started: time.Now()}
-	p.e = NewExpirer(p.started, p.expire)
+	p.e = NewExpirer(p.started, p.expire, opts...)
 	for k, l := range keys {
 		p.e.Attach([]byte(k), l)
 	}
@@ -56,7 +58,7 @@ func (p *primary) expire(ctx context.Context, lease int64) error {
 		return p.fail
 	}
 	for {
-		end, err := p.e.Ending(lease, true)
+		end, err := endPart(p.e, lease, true)
 		if errors.Is(err, ErrLeaseNotFound) {
 			return nil
 		}
@@ -69,10 +71,31 @@ func (p *primary) expire(ctx context.Context, lease int64) error {
 			p.e.Observe([]*mvccpb.Event{{Type: mvccpb.DELETE, Kv: &mvccpb.KeyValue{Key: []byte(k)}}})
 		}
 		if end.Last {
-			p.e.Ended(lease)
 			return nil
 		}
 	}
+}
+
+// endPart ends the next part of a lease at revision 100, and returns it.
+func endPart(e *Expirer, id int64, expired bool) (part Part, err error) {
+	err = e.End(id, expired, func(p *Part) (record.Revision, error) {
+		part = *p
+		return 100, nil
+	})
+	return part, err
+}
+
+// nextPart returns what would go with a lease, by a write that fails.
+func nextPart(e *Expirer, id int64, expired bool) (part Part, err error) {
+	failed := errors.New("the disk fails")
+	err = e.End(id, expired, func(p *Part) (record.Revision, error) {
+		part = *p
+		return 0, failed
+	})
+	if errors.Is(err, failed) {
+		err = nil
+	}
+	return part, err
 }
 
 func (p *primary) put(key string, lease int64) {
@@ -275,11 +298,11 @@ func TestLargeLease(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := reign(t, map[string]int64{})
 		id := p.grant(2)
-		const n = 2*maxKeys + 7
+		n := 2*MaxKeys + 7
 		for i := range n {
 			p.put(fmt.Sprint(i), id)
 		}
-		if end, err := p.e.Ending(id, false); err != nil || len(end.Keys) != maxKeys || end.Last || !slices.IsSorted(end.Keys) {
+		if end, err := nextPart(p.e, id, false); err != nil || len(end.Keys) != MaxKeys || end.Last || !slices.IsSorted(end.Keys) {
 			t.Errorf("%d keys at once, last %v: %v", len(end.Keys), end.Last, err)
 		}
 		time.Sleep(3 * time.Second)
@@ -302,7 +325,7 @@ func TestLongKeys(t *testing.T) {
 		for i := range 6 {
 			p.put(fmt.Sprint(i, long), id)
 		}
-		if end, err := p.e.Ending(id, false); err != nil || len(end.Keys) != 4 || end.Last {
+		if end, err := nextPart(p.e, id, false); err != nil || len(end.Keys) != 4 || end.Last {
 			t.Errorf("%d keys at once, last %v: %v", len(end.Keys), end.Last, err)
 		}
 	})
@@ -322,11 +345,12 @@ func TestDeletionsDetach(t *testing.T) {
 	})
 }
 
-// Clocks may have made an earlier Primary grant the id that would come next.
+// An earlier Primary may have granted the id that would come next.
 func TestIDsOfEarlierReignsAreNotReused(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		earlier := reign(t, map[string]int64{}).grant(5) // the clock of a bubble stands still
+		earlier := reign(t, map[string]int64{}).grant(5)
 		p := reign(t, map[string]int64{"a": earlier})
+		p.e.serial = (ID(earlier).second()-1)<<sequenceBits + int64(uint8(earlier)) - 1
 		if id := p.grant(5); id == earlier {
 			t.Error("the lease of another key was granted")
 		}
@@ -377,21 +401,21 @@ func TestRecordedLeases(t *testing.T) {
 		p := reign(t, map[string]int64{})
 		grant := func(id, ttl int64) int64 {
 			t.Helper()
-			id, ttl, err := p.e.Prepare(id, ttl, 7)
+			id, ttl, err := p.e.Prepare(id, ttl, "")
 			if err != nil {
 				t.Fatal(err)
 			}
-			p.e.Granted(id, ttl, 7)
+			p.e.Granted(id, ttl, 7, "")
 			return id
 		}
 		own, any := grant(42, 10), grant(0, 1)
 		if _, err := Parse(any); own != 42 || err == nil {
 			t.Errorf("ids %d and %d", own, any)
 		}
-		if _, _, err := p.e.Prepare(42, 10, 8); !errors.Is(err, ErrLeaseExists) {
+		if _, _, err := p.e.Prepare(42, 10, ""); !errors.Is(err, ErrLeaseExists) {
 			t.Error(err)
 		}
-		if _, _, err := p.e.Prepare(43, maxRecordedTTL+1, 8); !errors.Is(err, ErrLeaseTTLTooLarge) {
+		if _, _, err := p.e.Prepare(43, maxRecordedTTL+1, ""); !errors.Is(err, ErrLeaseTTLTooLarge) {
 			t.Error(err)
 		}
 		if all := p.e.All(); !slices.Equal(all, []int64{any, own}) {
@@ -412,7 +436,7 @@ func TestRecordedLeases(t *testing.T) {
 		if got, err := p.e.Terms(own, true); err != nil || got.TTL != 10*time.Second || got.Remaining != 6*time.Second || !slices.Equal(got.Keys, []string{"a", "b"}) {
 			t.Errorf("%+v, %v", got, err)
 		}
-		if _, err := p.e.Ending(own, true); !errors.Is(err, ErrLeaseNotFound) {
+		if _, err := nextPart(p.e, own, true); !errors.Is(err, ErrLeaseNotFound) {
 			t.Errorf("it has 6 s left: %v", err)
 		}
 		time.Sleep(time.Minute)
@@ -431,7 +455,7 @@ func TestRestoredLeases(t *testing.T) {
 		old := reign(t, map[string]int64{})
 		attached, idle := old.grant(10), old.grant(10)
 		p := reign(t, map[string]int64{"a": attached})
-		p.e.Restore(42, 10, 7)
+		p.e.Restore(record.Lease{ID: 42, TTL: 10, Created: 7, At: 7})
 		if err := errors.Join(p.e.Valid(attached), p.e.Valid(idle), p.e.Valid(42)); err != nil {
 			t.Error(err)
 		}
@@ -482,4 +506,105 @@ func TestBounds(t *testing.T) {
 			t.Errorf("with %s: from %s to %s, want from %s to %s", c.key, first, last, c.first, c.last)
 		}
 	}
+}
+
+// Once a part of a lease has gone, nothing brings it back, and the rest goes too, though nobody asks for it again.
+func TestEndingIsFinal(t *testing.T) {
+	defer func(n int) { MaxKeys = n }(MaxKeys)
+	MaxKeys = 1
+	inBubble(t, func(t *testing.T) {
+		p := reign(t, map[string]int64{})
+		p.e.Granted(42, 3600, 7, "")
+		for _, key := range []string{"a", "b", "c"} {
+			p.put(key, 42)
+		}
+		if _, err := nextPart(p.e, 42, false); err != nil {
+			t.Fatal(err)
+		}
+		if _, _, err := p.e.Renew(42); err != nil {
+			t.Errorf("after a write that failed: %v", err)
+		}
+		first, err := endPart(p.e, 42, false)
+		if want := (record.Lease{ID: 42, TTL: 3600, Created: 7, At: 7}); err != nil || first.Last || first.Lease != want {
+			t.Fatal(first, err)
+		}
+		if _, _, err := p.e.Renew(42); !errors.Is(err, ErrLeaseNotFound) {
+			t.Errorf("renewed: %v", err)
+		}
+		if err := p.e.Valid(42); !errors.Is(err, ErrLeaseNotFound) {
+			t.Errorf("given to another key: %v", err)
+		}
+		if _, _, err := p.e.Prepare(42, 60, ""); !errors.Is(err, ErrLeaseExists) {
+			t.Errorf("granted again: %v", err)
+		}
+		if next, err := nextPart(p.e, 42, true); err != nil || next.Lease != (record.Lease{ID: 42, Created: 7, At: 100}) {
+			t.Error(next, err)
+		}
+		time.Sleep(2 * retryDelay)
+		synctest.Wait()
+		if len(p.deleted) != 3 || p.e.Len() != 0 {
+			t.Errorf("deleted: %v; %d leases are left", p.deleted, p.e.Len())
+		}
+	})
+}
+
+// Terms that begin with the same history at the same time, as after a restore, give out different ids.
+func TestIDsDependOnNoHistoryAndNoClock(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		given := map[int64]bool{}
+		for range 3 {
+			e := NewExpirer(time.Now(), nil)
+			for range 300 {
+				recorded, _, err1 := e.Prepare(0, 60, "")
+				bare, _, err2 := e.Grant(60)
+				if err := errors.Join(err1, err2); err != nil || given[recorded] || given[bare] || recorded <= 0 {
+					t.Fatalf("ids %x and %x: %v", recorded, bare, err)
+				}
+				given[recorded], given[bare] = true, true
+			}
+		}
+	})
+}
+
+func TestSerialsWrap(t *testing.T) {
+	e := NewExpirer(time.Now(), nil)
+	e.serial = serials - 2
+	for range 3 {
+		if _, err := Parse(e.nextID(60)); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestSharesOfUsers(t *testing.T) {
+	e := NewExpirer(time.Now(), nil)
+	var last int64
+	take := func(owner string, most int) (n int) {
+		for ; n < most; n++ {
+			id, ttl, err := e.Prepare(0, 3600, owner)
+			if errors.Is(err, ErrTooManyLeases) {
+				break
+			}
+			e.Granted(id, ttl, 7, owner)
+			last = id
+		}
+		return n
+	}
+	want := func(what string, got, want int) {
+		t.Helper()
+		if got != want {
+			t.Errorf("%s: %d leases, want %d", what, got, want)
+		}
+	}
+	want("a greedy user", take("greedy", maxIdle+1), maxIdle)
+	e.Attach([]byte("k"), last)
+	want("after one of them got a key", take("greedy", 2), 1)
+	if _, err := endPart(e, last, false); err != nil {
+		t.Fatal(err)
+	}
+	want("after one was revoked", take("greedy", 2), 1)
+	want("another user", take("modest", 10), 10)
+	e.Disown("greedy")
+	want("a new user of the same name", take("greedy", 10), 10)
+	want("who may write all keys", take("", maxIdle+1), maxIdle+1)
 }

@@ -29,16 +29,18 @@ const (
 
 func seconds(ttl int64) time.Duration { return time.Duration(ttl) * time.Second }
 
-// An id is a positive int64: 31 bits of seconds since the start of 2024 (UTC), 24
-// bits of TTL in seconds, 8 bits that tell apart what was granted in one second.
-// The time is there to make ids unique and for people to read: nothing is ever
-// decided by it, since it comes from some other machine's clock.
+// An id is a positive int64: 24 bits of TTL in seconds, between the upper 31 and the lower 8 bits of a serial number.
+// A Minter, like the Primaries of earlier versions, makes the upper bits the seconds since the start of 2024 (UTC),
+// which is where their names come from. Nothing is ever decided by them.
 const (
 	sequenceBits = 8
 	ttlBits      = 24
 	secondBits   = 31
 
 	maxSecond = 1<<secondBits - 1
+
+	// serials is how many serial numbers there are: the upper bits are never 0.
+	serials = maxSecond << sequenceBits
 )
 
 var idEpoch = time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -69,8 +71,7 @@ func Parse(id int64) (ID, error) {
 // TTL returns the lease's time to live.
 func (l ID) TTL() time.Duration { return time.Duration(l.seconds()) * time.Second }
 
-// GrantedAt returns when the lease was granted, by the clock of the Primary that
-// granted it, to the second. It is for people; see the top of this file.
+// GrantedAt returns the upper bits as a time: for an id of a Minter, when the lease was taken over.
 func (l ID) GrantedAt() time.Time { return idEpoch.Add(time.Duration(l.second()) * time.Second) }
 
 func (l ID) String() string { return fmt.Sprintf("%016x", int64(l)) }

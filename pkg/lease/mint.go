@@ -10,8 +10,7 @@ import (
 var ErrNoIDs = errors.New("lease: no ids are left")
 
 // Minter makes ids for leases that were granted elsewhere and are taken over, all before
-// the first Primary. It counts down from now, so that none meets an id granted later. It
-// isn't safe for concurrent use.
+// the first Primary. It counts down from now. It isn't safe for concurrent use.
 type Minter struct{ next int64 }
 
 // NewMinter makes a Minter whose first id says that it was granted at now.

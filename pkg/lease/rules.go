@@ -2,7 +2,7 @@ package lease
 
 import "time"
 
-// All times here are on the monotonic clock of this process, counted from the
+// All times here are readings of the Expirer's clock, counted from the
 // start of the reign. No wall clock is ever compared with another.
 
 // endsAt is when a lease ends: ttl after its grant if this process granted it in

@@ -1,10 +1,12 @@
 package lease
 
 import (
+	"cmp"
 	"container/heap"
 	"slices"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/share"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -15,12 +17,13 @@ type table struct {
 	keys   map[string]*entry // the lease that each key holds
 	due    schedule          // every entry, by its next deadline
 	idle   int               // entries without keys
+	shares *share.Pool       // those of them that have an owner
 }
 
 // entry is a lease that has a record or keys, or was granted here and may still get some.
 type entry struct {
 	id   int64
-	ttl  time.Duration
+	ttl  time.Duration       // 0: see ending
 	at   record.Revision     // of its record; 0: it has none, and its id says its terms
 	here bool                // granted by this process in this term
 	end  time.Duration       // when the lease ends
@@ -28,19 +31,41 @@ type entry struct {
 	keys map[string]struct{} // nil if there are none
 	pos  int                 // in the schedule
 
-	first, last string // of all keys that it has held since it last had none
+	created     record.Revision // of its record's first version
+	owner       string          // the user who was granted it in this term; may be empty
+	first, last string          // of all keys that it has held since it last had none
 }
 
+// ending reports whether some keys have gone with the lease already. Then all will.
+func (e *entry) ending() bool { return e.ttl == 0 }
+
 func newTable() *table {
-	return &table{leases: map[int64]*entry{}, keys: map[string]*entry{}}
+	return &table{leases: map[int64]*entry{}, keys: map[string]*entry{}, shares: share.NewPool(maxIdle)}
+}
+
+// countIdle counts e as a lease without keys if n is 1, and no longer if n is -1.
+func (t *table) countIdle(e *entry, n int) {
+	t.idle += n
+	if e.owner != "" {
+		t.shares.Add(e.owner, n)
+	}
+}
+
+// setOwner makes e count against the share of owner whenever it has no keys.
+func (t *table) setOwner(e *entry, owner string) {
+	if len(e.keys) == 0 {
+		t.countIdle(e, -1)
+		defer t.countIdle(e, 1)
+	}
+	e.owner = owner
 }
 
 // add takes in a lease that was granted at now, or before this term.
 func (t *table) add(id int64, ttl time.Duration, at record.Revision, here bool, now time.Duration) *entry {
 	end := endsAt(here, now, ttl)
-	e := &entry{id: id, ttl: ttl, at: at, here: here, end: end, due: end}
+	e := &entry{id: id, ttl: ttl, created: at, at: at, here: here, end: end, due: end}
 	t.leases[id] = e
-	t.idle++
+	t.countIdle(e, 1)
 	heap.Push(&t.due, e)
 	return e
 }
@@ -48,6 +73,14 @@ func (t *table) add(id int64, ttl time.Duration, at record.Revision, here bool, 
 // renew lets e last for its whole TTL from now on.
 func (t *table) renew(e *entry, now time.Duration) {
 	e.here, e.end, e.due = true, now+e.ttl, now+e.ttl
+	heap.Fix(&t.due, e.pos)
+}
+
+// beginEnding notes that the first of several parts of e went at revision at, where its record got a TTL of 0. The
+// rest is due at the given time.
+func (t *table) beginEnding(e *entry, at record.Revision, due time.Duration) {
+	e.created, e.at = cmp.Or(e.created, at), at
+	e.ttl, e.end, e.due = 0, 0, due
 	heap.Fix(&t.due, e.pos)
 }
 
@@ -63,7 +96,7 @@ func (t *table) attach(key string, id int64, now time.Duration) {
 	}
 	if e.keys == nil {
 		e.keys, e.first, e.last = map[string]struct{}{}, key, key
-		t.idle--
+		t.countIdle(e, -1)
 	}
 	e.first, e.last = min(e.first, key), max(e.last, key)
 	e.keys[key] = struct{}{}
@@ -82,7 +115,7 @@ func (t *table) detach(key string, now time.Duration) {
 		return
 	}
 	e.keys = nil // a map doesn't shrink
-	t.idle++
+	t.countIdle(e, 1)
 	if e.at == 0 && (!e.here || over(e.end, now)) {
 		t.drop(e)
 	}
@@ -94,7 +127,7 @@ func (t *table) drop(e *entry) {
 		delete(t.keys, key)
 	}
 	if len(e.keys) == 0 {
-		t.idle--
+		t.countIdle(e, -1)
 	}
 	delete(t.leases, e.id)
 	heap.Remove(&t.due, e.pos)

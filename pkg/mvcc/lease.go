@@ -12,20 +12,14 @@ import (
 
 // Leases are records of Netsy's own: they survive what the keys do.
 
-// Lease is one that is recorded.
-type Lease struct {
-	ID, TTL int64
-	At      record.Revision // of its record
-}
-
 // Leases returns the leases at the end of the stored history, and whether all that there are have a record.
-func (s *Store) Leases(ctx context.Context) (leases []Lease, recorded bool, err error) {
+func (s *Store) Leases(ctx context.Context) (leases []record.Lease, recorded bool, err error) {
 	rows, err := s.readDB.QueryContext(ctx, "SELECT "+recordColumns+" FROM records WHERE "+isLease+" ORDER BY pos")
 	if err != nil {
 		return nil, false, sqlError("read leases", err)
 	}
 	defer rows.Close()
-	found := map[int64]Lease{}
+	found := map[int64]record.Lease{}
 	for rows.Next() {
 		r, err := scanRecord(rows)
 		if err != nil {
@@ -40,7 +34,7 @@ func (s *Store) Leases(ctx context.Context) (leases []Lease, recorded bool, err 
 		case r.Deleted:
 			delete(found, id)
 		default:
-			found[id] = Lease{id, ttl, r.Revision}
+			found[id] = record.Lease{ID: id, TTL: ttl, Created: r.CreateRevision, At: r.Revision}
 		}
 	}
 	if err := rows.Err(); err != nil {
@@ -63,10 +57,11 @@ func (w *Working) GrantLease(id, ttl int64, stamp Stamp) *Change {
 	return ch
 }
 
-// EndLease deletes those of keys that hold the lease, and its record, which has revision at, if that isn't 0. All
-// of it has one revision. The change is nil if there was nothing. After an error (ErrDisk; *limit.Error for more keys than
+// EndLease deletes those of keys that hold the lease. If they are its last, it also deletes the lease's record.
+// Otherwise it sets the record's TTL to 0, so that a later Primary finishes the job, and renews nothing. All of it has
+// one revision. The change is nil if there was nothing to do. After an error (ErrDisk; *limit.Error for more keys than
 // DeletableAtOnce) nothing has changed.
-func (w *Working) EndLease(id int64, keys []string, at record.Revision, stamp Stamp) (*Change, error) {
+func (w *Working) EndLease(l record.Lease, keys []string, last bool, stamp Stamp) (*Change, error) {
 	gone := make([]*item, 0, len(keys))
 	var (
 		sought []byte
@@ -74,12 +69,12 @@ func (w *Working) EndLease(id int64, keys []string, at record.Revision, stamp St
 	)
 	for _, key := range keys {
 		sought = append(sought[:0], key...)
-		if it := w.find(sought); it != nil && it.lease == id {
+		if it := w.find(sought); it != nil && it.lease == l.ID {
 			gone = append(gone, it)
 			size.delete(it)
 		}
 	}
-	end := record.Record{Key: record.LeaseKey(id), Deleted: true, CreateRevision: at, PrevRevision: at}
+	end, changed := endRecord(l, last)
 	size.own(&end)
 	ch, err := w.begin(size, stamp)
 	if err != nil {
@@ -88,10 +83,25 @@ func (w *Working) EndLease(id int64, keys []string, at record.Revision, stamp St
 	if _, err := w.deleteItems(gone, false, stamp, ch); err != nil {
 		return nil, err
 	}
-	if at != 0 {
+	if changed {
 		w.own(ch, end, stamp)
 	}
 	return ch.orNil(), nil
+}
+
+// endRecord returns what becomes of a lease's record when the last part of the lease goes, or another. changed is false
+// if nothing does.
+func endRecord(l record.Lease, last bool) (r record.Record, changed bool) {
+	r = record.Record{Key: record.LeaseKey(l.ID), CreateRevision: l.Created, PrevRevision: l.At}
+	if last {
+		r.Deleted = true
+		return r, l.At != 0
+	}
+	r.Value, r.Version = []byte("0"), 2
+	if l.At == 0 {
+		r.Created, r.Version = true, 1
+	}
+	return r, l.TTL != 0
 }
 
 // own adds a record of Netsy's own to ch, which has no event.

@@ -361,7 +361,7 @@ func (m *machine) delete(t *rapid.T) {
 func (m *machine) lease(t *rapid.T) {
 	named, lease, before := rapid.SliceOfDistinct(rapid.SampledFrom(keys), rapid.ID).Draw(t, "keys"), rapid.Int64Range(1, 2).Draw(t, "lease"), m.model.rev()
 	slices.Sort(named)
-	ch, err := m.w.EndLease(lease, named, 0, m.stamp())
+	ch, err := m.w.EndLease(record.Lease{ID: lease}, named, true, m.stamp())
 	if err != nil {
 		t.Fatal(err)
 	}

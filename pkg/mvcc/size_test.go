@@ -167,12 +167,12 @@ func TestOwnRecordsAreCounted(t *testing.T) {
 	for i := range 30 {
 		keys = append(keys, string(numberedKey(i)))
 	}
-	if _, err := b.w.EndLease(7, keys, 0, b.stamp); !tooLarge(err) || b.w.tree.Len() != 30 {
+	if _, err := b.w.EndLease(record.Lease{ID: 7}, keys, true, b.stamp); !tooLarge(err) || b.w.tree.Len() != 30 {
 		t.Fatalf("all keys at once: %v", err)
 	}
 	for len(keys) > 0 {
 		n := b.w.DeletableAtOnce(keys)
-		if _, err := b.w.EndLease(7, keys[:n], 0, b.stamp); err != nil || n != min(9, len(keys)) {
+		if _, err := b.w.EndLease(record.Lease{ID: 7}, keys[:n], true, b.stamp); err != nil || n != min(9, len(keys)) {
 			t.Fatalf("%d keys: %v", n, err)
 		}
 		keys = keys[n:]

@@ -87,7 +87,9 @@ func TestManyDeletesAllocateOnce(t *testing.T) {
 			_, ch, err := w.DeleteRange(&etcdserverpb.DeleteRangeRequest{Key: []byte("/k/"), RangeEnd: []byte("/k0")}, b.stamp)
 			return ch, err
 		},
-		"a lease": func(w *Working) (*Change, error) { return w.EndLease(lease, names, 1, b.stamp) },
+		"a lease": func(w *Working) (*Change, error) {
+			return w.EndLease(record.Lease{ID: lease, TTL: 60, Created: 1, At: 1}, names, true, b.stamp)
+		},
 	} {
 		w, err := b.NewWorking(t.Context())
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
@@ -14,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/auth"
 	"github.com/netsy-io/netsy/pkg/lease"
 	"github.com/netsy-io/netsy/pkg/mvcc"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // OldNodesError: what needs records of a new kind begins only once all nodes know them, since any may be the next Primary.
@@ -30,6 +32,16 @@ func (e *OldNodesError) Error() string {
 // GRPCStatus is what a client gets.
 func (e *OldNodesError) GRPCStatus() *status.Status {
 	return status.New(codes.Unimplemented, e.Error())
+}
+
+// newExpirer makes the table of this term's leases. Where clients can renew them, they run out only while a renewal
+// could be answered.
+func (r *Reign) newExpirer() *lease.Expirer {
+	opts := []lease.Option{lease.WithLogger(r.cfg.Logger.Named("lease")), lease.WithMetrics(r.cfg.Metrics.leases)}
+	if r.cfg.KnowLeases != nil {
+		opts = append(opts, lease.WithProof(r.Confirm))
+	}
+	return lease.NewExpirer(time.Now(), r.expire, opts...)
 }
 
 // LeaseGrant makes a lease whose id says everything about it, so nothing is stored.
@@ -50,15 +62,20 @@ func (r *Reign) GrantLease(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.
 	} else if err != nil {
 		return nil, err
 	}
-	return evaluated[pb.LeaseGrantResponse](r.propose(ctx, req, written(nil), judge(ctx, auth.Access.Some, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
-		id, ttl, err := r.leases.Prepare(req.ID, req.TTL, w.Revision()+1)
+	grant := func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+		owner := ""
+		if a := w.Auth().Access(auth.CallerOf(ctx), s.Now); !a.All() {
+			owner = a.User()
+		}
+		id, ttl, err := r.leases.Prepare(req.ID, req.TTL, owner)
 		if err != nil {
 			return nil, nil, err
 		}
 		ch := w.GrantLease(id, ttl, s)
-		r.leases.Granted(id, ttl, w.Revision())
+		r.leases.Granted(id, ttl, w.Revision(), owner)
 		return &pb.LeaseGrantResponse{Header: headerOf(w), ID: id, TTL: ttl}, ch, nil
-	})))
+	}
+	return evaluated[pb.LeaseGrantResponse](r.propose(ctx, req, written(nil), judge(ctx, auth.Access.Some, grant)))
 }
 
 // RevokeLease ends a lease and deletes its keys.
@@ -80,32 +97,45 @@ func (r *Reign) expire(ctx context.Context, id int64) error {
 	return err
 }
 
-// endLease deletes the keys of a lease together with it, in one write unless there are very many.
+// endLease deletes the keys of a lease together with it, in one write unless there are very many. The first write
+// decides: if the caller or the term doesn't last until the others are done, an Expirer does them.
 func (r *Reign) endLease(ctx context.Context, id int64, expired bool) (header *pb.ResponseHeader, keys int, err error) {
-	for last := false; !last; {
-		_, err := r.propose(ctx, nil, written(nil), judge(ctx, func(a auth.Access) error { return a.Lease(id, r.leases) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
-			end, err := r.leases.Ending(id, expired)
-			if err != nil {
-				return nil, nil, err
-			}
-			if n := w.DeletableAtOnce(end.Keys); n < len(end.Keys) { // their values are too large for one revision
-				end.Keys, end.At, end.Last = end.Keys[:n], 0, false
-			}
-			ch, err := w.EndLease(id, end.Keys, end.At, s)
-			if err != nil {
-				return nil, nil, err
-			}
-			if end.Last {
-				r.leases.Ended(id)
-			}
-			header, last, keys = headerOf(w), end.Last, keys+len(end.Keys)
-			return nil, ch, nil
-		}))
-		if err != nil {
-			return nil, 0, err
+	part, err := r.endPart(ctx, id, expired)
+	if err != nil {
+		return nil, 0, err
+	}
+	for keys = part.keys; !part.last; keys += part.keys {
+		switch part, err = r.endPart(auth.WithCaller(ctx, nil), id, true); {
+		case errors.Is(err, lease.ErrLeaseNotFound): // somebody else has done the rest
+			return r.present(), keys, nil
+		case err != nil: // whatever it is, it can't mean that nothing was done
+			return nil, keys, fmt.Errorf("%w: the lease has begun to end: %w", ErrUnknownOutcome, err)
 		}
 	}
-	return header, keys, nil
+	return part.header, keys, nil
+}
+
+// endedPart is what one write of endLease did.
+type endedPart struct {
+	header *pb.ResponseHeader
+	keys   int
+	last   bool
+}
+
+func (r *Reign) endPart(ctx context.Context, id int64, expired bool) (*endedPart, error) {
+	allowed := func(a auth.Access) error { return a.Lease(id, r.leases) }
+	end := func(w *mvcc.Working, s mvcc.Stamp) (result any, ch *mvcc.Change, err error) {
+		err = r.leases.End(id, expired, func(p *lease.Part) (_ record.Revision, err error) {
+			if n := w.DeletableAtOnce(p.Keys); n < len(p.Keys) { // their values are too large for one revision
+				p.Keys, p.Last = p.Keys[:n], false
+			}
+			ch, err = w.EndLease(p.Lease, p.Keys, p.Last, s)
+			result = &endedPart{header: headerOf(w), keys: len(p.Keys), last: p.Last}
+			return w.Revision(), err
+		})
+		return result, ch, err
+	}
+	return evaluated[endedPart](r.propose(ctx, nil, written(nil), judge(ctx, allowed, end)))
 }
 
 // KeepLease lets a lease last for its whole TTL from now on. It costs no write: a new Primary begins with the
@@ -117,15 +147,31 @@ func (r *Reign) KeepLease(ctx context.Context, req *pb.LeaseKeepAliveRequest) (*
 	if err := r.access(ctx).Lease(req.ID, r.leases); err != nil {
 		return nil, err
 	}
-	ttl, at, err := r.leases.Renew(req.ID)
-	proven := r.Confirm
-	if err != nil || at > r.cfg.Store.Snapshot().Revision() {
-		proven = r.settle // the grant, or the end, may still be lost with this term
+	ttl, err := r.renew(ctx, req.ID)
+	if errors.Is(err, lease.ErrLeaseNotFound) {
+		err = cmp.Or(r.settle(ctx), err) // the end may still be lost with this term
 	}
-	if err := proven(ctx); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	return &pb.LeaseKeepAliveResponse{Header: r.present(), ID: req.ID, TTL: ttl}, err
+	return &pb.LeaseKeepAliveResponse{Header: r.present(), ID: req.ID, TTL: ttl}, nil
+}
+
+// renew renews a lease, and proves that the term went on afterwards.
+func (r *Reign) renew(ctx context.Context, id int64) (ttl int64, err error) {
+	ttl, at, err := r.leases.Renew(id)
+	if err != nil {
+		return 0, err
+	}
+	prove := r.Confirm
+	if at > r.cfg.Store.Snapshot().Revision() {
+		prove = r.settle // the grant may still be lost with this term
+	}
+	if err := prove(ctx); err != nil {
+		return 0, err
+	}
+	_, _, err = r.leases.Renew(id) // the proof may have taken longer than the lease lasts
+	return ttl, err
 }
 
 // settle returns once all that was evaluated before is committed.
@@ -154,23 +200,29 @@ func (r *Reign) LeaseTerms(ctx context.Context, req *pb.LeaseTimeToLiveRequest) 
 	})))
 }
 
-// Leases lists the leases.
+// Leases lists the leases. There may be millions, so it reads them outside the sequencer, and then waits until what it
+// has read is committed.
 func (r *Reign) Leases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
-	return evaluated[pb.LeaseLeasesResponse](r.propose(ctx, nil, written(nil), judge(ctx, r.mayList, func(w *mvcc.Working, _ mvcc.Stamp) (any, *mvcc.Change, error) {
-		resp := &pb.LeaseLeasesResponse{Header: headerOf(w)}
-		for _, id := range r.leases.All() {
-			resp.Leases = append(resp.Leases, &pb.LeaseStatus{ID: id})
-		}
-		return resp, nil, nil
-	})))
+	ids := r.leases.All()
+	if err := r.settle(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.mayList(r.access(ctx), ids); err != nil {
+		return nil, err
+	}
+	resp := &pb.LeaseLeasesResponse{Header: r.present(), Leases: make([]*pb.LeaseStatus, len(ids))}
+	for i, id := range ids {
+		resp.Leases[i] = &pb.LeaseStatus{ID: id}
+	}
+	return resp, nil
 }
 
 // mayList returns nil for who may read the keys of all leases.
-func (r *Reign) mayList(a auth.Access) error {
+func (r *Reign) mayList(a auth.Access, ids []int64) error {
 	if a.All() {
 		return nil
 	}
-	for _, id := range r.leases.All() {
+	for _, id := range ids {
 		if err := a.LeaseKeys(id, r.leases); err != nil {
 			return err
 		}
@@ -179,7 +231,7 @@ func (r *Reign) mayList(a auth.Access) error {
 }
 
 // HoldsLeases reports whether any lease hasn't ended.
-func (r *Reign) HoldsLeases() bool { return len(r.leases.All()) > 0 }
+func (r *Reign) HoldsLeases() bool { return r.leases.Len() > 0 }
 
 // recordLeases sees to it that from now on each lease has a record.
 func (r *Reign) recordLeases(ctx context.Context) error {

@@ -5,11 +5,14 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/auth"
 	"github.com/netsy-io/netsy/pkg/lease"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -251,5 +254,130 @@ func TestLeaseIDsAreNotGivenTwice(t *testing.T) {
 		}
 		m.halt()
 		m.boot()
+	}
+}
+
+// leaseWithKeys grants lease 1, and gives it n keys.
+func leaseWithKeys(t *testing.T, m *machine, n int) {
+	t.Helper()
+	if _, err := m.reign.GrantLease(t.Context(), &pb.LeaseGrantRequest{ID: 1, TTL: 3600}); err != nil {
+		t.Fatal(err)
+	}
+	for i := range n {
+		if _, err := m.reign.Put(t.Context(), &pb.PutRequest{Key: []byte{'a' + byte(i)}, Lease: 1}); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// TestEndingOutlivesThePrimary: a lease that has lost some of its keys is not renewed and gets no new key, in this
+// term or the next, which deletes the rest.
+func TestEndingOutlivesThePrimary(t *testing.T) {
+	was := lease.MaxKeys
+	t.Cleanup(func() { lease.MaxKeys = was })
+	lease.MaxKeys = 2
+	w := newWorld(t)
+	a, b, ctx := w.machine("a"), w.machine("b"), within(t)
+	gone := func(r *Reign) {
+		t.Helper()
+		if _, err := r.KeepLease(ctx, &pb.LeaseKeepAliveRequest{ID: 1}); !errors.Is(err, lease.ErrLeaseNotFound) {
+			t.Errorf("renewed: %v", err)
+		}
+		if _, err := r.Put(ctx, &pb.PutRequest{Key: []byte("late"), Lease: 1}); !errors.Is(err, lease.ErrLeaseNotFound) {
+			t.Errorf("given to a key: %v", err)
+		}
+	}
+	a.mustStart()
+	leaseWithKeys(t, a, 7)
+	if part, err := a.reign.endPart(ctx, 1, false); err != nil || part.last {
+		t.Fatal(part, err)
+	}
+	gone(a.reign)
+	a.halt()
+	b.mustStart()
+	gone(b.reign)
+	for b.reign.HoldsLeases() && ctx.Err() == nil {
+		time.Sleep(time.Millisecond)
+	}
+	if err := b.reign.settle(ctx); err != nil {
+		t.Fatal(err)
+	}
+	left, err := b.st.Range(ctx, b.st.Snapshot(), &pb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("z")})
+	if err != nil || left.Count != 0 {
+		t.Error(left, err)
+	}
+	recs := slices.DeleteFunc(w.logged(), func(r record.Record) bool { return string(r.Key) != string(record.LeaseKey(1)) })
+	if len(recs) != 3 || string(recs[1].Value) != "0" || recs[1].Version != 2 || !recs[2].Deleted {
+		t.Fatalf("the lease's records: %+v", recs)
+	}
+	for i, r := range recs[1:] {
+		if r.CreateRevision != recs[0].Revision || r.PrevRevision != recs[i].Revision {
+			t.Errorf("%+v doesn't follow %+v", r, recs[i])
+		}
+	}
+}
+
+// TestRevokedInParts: all keys are gone when a revocation is answered.
+func TestRevokedInParts(t *testing.T) {
+	was := lease.MaxKeys
+	t.Cleanup(func() { lease.MaxKeys = was })
+	lease.MaxKeys = 2
+	m := newWorld(t).machine("a")
+	m.mustStart()
+	leaseWithKeys(t, m, 7)
+	if _, err := m.reign.RevokeLease(t.Context(), &pb.LeaseRevokeRequest{ID: 1}); err != nil {
+		t.Fatal(err)
+	}
+	left, err := m.st.Range(t.Context(), m.st.Snapshot(), &pb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("z")})
+	if err != nil || left.Count != 0 || m.reign.HoldsLeases() {
+		t.Error(left, err)
+	}
+}
+
+// TestLeaseOutlivesAnOutage: while the Primary can't prove its term, and so can't answer a renewal, no lease runs out.
+func TestLeaseOutlivesAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newWorld(t).machine("a")
+		m.mustStart()
+		if _, err := m.reign.GrantLease(t.Context(), &pb.LeaseGrantRequest{ID: 1, TTL: 8}); err != nil {
+			t.Fatal(err)
+		}
+		m.deny(objectstore.ErrUnavailable)
+		time.Sleep(time.Minute)
+		m.deny(nil)
+		time.Sleep(5 * time.Second)
+		if _, err := m.reign.KeepLease(t.Context(), &pb.LeaseKeepAliveRequest{ID: 1}); err != nil {
+			t.Error(err)
+		}
+		if time.Sleep(9 * time.Second); m.reign.HoldsLeases() {
+			t.Error("the lease doesn't run out afterwards")
+		}
+	})
+}
+
+// TestLeaseSharesAreTheUsers: leases count against the user who asked for them, until that user is deleted.
+func TestLeaseSharesAreTheUsers(t *testing.T) {
+	m := newWorld(t).machine("a")
+	m.mustStart()
+	makeUsers(t, m)
+	grant := func(user string) error {
+		_, err := m.reign.GrantLease(auth.WithCaller(t.Context(), &auth.Caller{Name: user}), &pb.LeaseGrantRequest{TTL: 3600})
+		return err
+	}
+	for id := range int64(100_000 - 1) {
+		m.reign.leases.Granted(id+1, 3600, 1, "joe")
+	}
+	if last, beyond, root := grant("joe"), grant("joe"), grant("root"); last != nil || !errors.Is(beyond, lease.ErrTooManyLeases) || root != nil {
+		t.Errorf("the last of a share: %v; one more: %v; another user: %v", last, beyond, root)
+	}
+	for _, r := range []*pb.InternalRaftRequest{
+		{AuthUserDelete: &pb.AuthUserDeleteRequest{Name: "joe"}}, {AuthUserAdd: &pb.AuthUserAddRequest{Name: "joe"}},
+	} {
+		if _, err := m.reign.Administer(t.Context(), r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := grant("joe"); err != nil {
+		t.Errorf("a new user of the same name: %v", err)
 	}
 }

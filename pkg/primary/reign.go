@@ -243,7 +243,7 @@ func start(ctx context.Context, cfg Config) (*Reign, error) {
 	}
 	r.proof = ask.New(func(ctx context.Context) (struct{}, error) { return struct{}{}, r.askOffice(ctx) })
 	r.ctx, r.cancel = context.WithCancelCause(context.Background())
-	r.leases = lease.NewExpirer(time.Now(), r.expire, lease.WithLogger(cfg.Logger.Named("lease")), lease.WithMetrics(cfg.Metrics.leases))
+	r.leases = r.newExpirer()
 	if r.feed, err = replication.NewFeed(ctx, replication.FeedConfig{
 		Store: cfg.Store, Self: cfg.Self, Epoch: cfg.Epoch, End: cfg.Store.Tail(),
 		HeartbeatInterval: cfg.HeartbeatInterval, DegradationCount: cfg.DegradationCount,
@@ -291,7 +291,7 @@ func (r *Reign) open(ctx context.Context, w *mvcc.Working, compacted record.Revi
 		r.leases.Record()
 	}
 	for _, l := range leases {
-		r.leases.Restore(l.ID, l.TTL, l.At)
+		r.leases.Restore(l)
 	}
 	sn.EachLeased(r.leases.Attach)
 	return nil

@@ -32,7 +32,8 @@ func (r *Reign) access(ctx context.Context) auth.Access {
 	return r.cfg.Store.Snapshot().Auth().Access(auth.CallerOf(ctx), time.Now())
 }
 
-// Administer changes users, roles, or whether they are in force, or disarms the quota's alarm. It returns the revision after it.
+// Administer changes users, roles, or whether they are in force, renews a token, or disarms the quota's alarm. It
+// returns the revision after it.
 func (r *Reign) Administer(ctx context.Context, req *pb.InternalRaftRequest) (record.Revision, error) {
 	if req.Alarm != nil {
 		if err := r.access(ctx).Root(); err != nil {
@@ -40,6 +41,9 @@ func (r *Reign) Administer(ctx context.Context, req *pb.InternalRaftRequest) (re
 		}
 		r.wanted.Store(0)
 		return r.cfg.Store.Snapshot().Revision(), nil
+	}
+	if req.Authenticate != nil {
+		return r.renewToken(ctx, req.Authenticate.SimpleToken)
 	}
 	if know := r.cfg.KnowUsers; know != nil && !r.cfg.Store.Snapshot().Auth().Recorded() {
 		if err := know(ctx); err != nil {
@@ -54,6 +58,9 @@ func (r *Reign) Administer(ctx context.Context, req *pb.InternalRaftRequest) (re
 			return nil, nil, err
 		}
 		ch, err := w.ChangeAuth(recs, s)
+		if err == nil && req.AuthUserDelete != nil {
+			r.leases.Disown(req.AuthUserDelete.Name)
+		}
 		r.countTenants(w)
 		return w.Revision(), ch, err
 	}))
@@ -61,6 +68,19 @@ func (r *Reign) Administer(ctx context.Context, req *pb.InternalRaftRequest) (re
 		return 0, err
 	}
 	return rev.(record.Revision), nil
+}
+
+// renewToken lets a token that is still good live on. The token itself is the permission.
+func (r *Reign) renewToken(ctx context.Context, token string) (record.Revision, error) {
+	_, err := r.propose(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+		recs, err := w.Auth().Renew(token, s.Now)
+		if err != nil {
+			return nil, nil, err
+		}
+		ch, err := w.ChangeAuth(recs, s)
+		return nil, ch, err
+	})
+	return r.cfg.Store.Snapshot().Revision(), err
 }
 
 // SetQuota gives a role a quota.

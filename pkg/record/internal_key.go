@@ -38,6 +38,15 @@ func IsReserved(key []byte) bool {
 // Internal says whether the record is one of Netsy's own marks.
 func (r *Record) Internal() bool { return IsReserved(r.Key) }
 
+// Lease is a lease as its record describes it.
+type Lease struct {
+	ID int64
+	// TTL is in seconds. It is 0 if the lease ends in several revisions, and the first of them has been written.
+	TTL int64
+	// Created and At are the revisions of the record's first and present version; 0 if the lease has no record.
+	Created, At Revision
+}
+
 // LeaseKey is the key of a lease's record, whose value is the TTL in seconds, in decimal.
 func LeaseKey(id int64) []byte { return fmt.Appendf(nil, "%s%016x", leasePrefix, uint64(id)) }
 

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,6 +55,33 @@ func (c *client) grant(ctx context.Context, o check.LeaseOp) error {
 	return o.Err
 }
 
+// holdLate is what one more client does until ctx ends: it gives a short lease several keys, and renews it at the
+// moment at which it runs out, or while its end is being committed.
+func (c *client) holdLate(ctx context.Context) {
+	for sleep(ctx, c.w.swarm.Think) {
+		o := c.askAnyNode(ctx, check.LeaseOp{Kind: check.Grant, TTL: 2 * time.Second})
+		for i := 0; i < 4 && o.Outcome == check.Done; i++ {
+			put := c.write(fmt.Sprintf("%slate-%d-%d", keyPrefix, c.values, i))
+			put.Client, put.Node, put.Lease = c.name, c.w.anyNode(c.rng), o.ID
+			c.do(ctx, put)
+		}
+		for o.Outcome == check.Done && sleep(ctx, o.Call+o.TTL+c.lateness()-c.w.tick()) {
+			o = c.askAnyNode(ctx, check.LeaseOp{Kind: check.Renew, ID: o.ID})
+		}
+	}
+}
+
+// lateness is nothing, or up to a few commits by the voters or by the object log.
+func (c *client) lateness() time.Duration {
+	commit := []time.Duration{0, c.w.swarm.Network.Usual, c.w.swarm.Store.Usual}[c.more.IntN(3)]
+	return time.Duration(c.more.Int64N(int64(4*commit) + 1))
+}
+
+func (c *client) askAnyNode(ctx context.Context, o check.LeaseOp) check.LeaseOp {
+	o.Client, o.Node = c.name, c.w.anyNode(c.rng)
+	return c.ask(ctx, o, leaseClient{conn{c.party, o.Node}})
+}
+
 // leaseID is the nth id that a client chooses.
 func leaseID(client, n int) int64 { return int64(1000*(client+1) + n) }
 
@@ -68,11 +96,11 @@ func (c *client) anyLease() int64 {
 	return c.leases[c.more.IntN(len(c.leases))]
 }
 
-// ask makes one call about a lease and records it.
+// ask makes one call about a lease and records it. A Grant asks for o.TTL, if that is set.
 func (c *client) ask(ctx context.Context, o check.LeaseOp, cl leaseClient) check.LeaseOp {
 	ctx, cancel := patience(ctx, c.more)
 	defer cancel()
-	ttl := ttls[c.more.IntN(len(ttls))]
+	ttl := cmp.Or(int64(o.TTL/time.Second), ttls[c.more.IntN(len(ttls))])
 	o.Call = c.w.tick()
 	switch o.Kind {
 	case check.Grant:

@@ -20,6 +20,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/deletion"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
+	"github.com/netsy-io/netsy/pkg/lease"
 	"github.com/netsy-io/netsy/pkg/registry"
 )
 
@@ -112,6 +113,11 @@ func simulate(t *testing.T, s swarm, happens func(*world, context.Context)) (r r
 		defer func(large int) { deletion.Large = large }(deletion.Large)
 		deletion.Large = 1
 	}
+	partKeys := 0
+	if s.API == etcdapi.ProfileEtcd && s.Seed%3 != 0 { // then a lease ends as the very large ones do
+		defer func(most int) { lease.MaxKeys = most }(lease.MaxKeys)
+		lease.MaxKeys, partKeys = 1, 1
+	}
 	dir := diskDir(t)
 	logs := &tail{}
 	level := hclog.Info
@@ -126,7 +132,7 @@ func simulate(t *testing.T, s swarm, happens func(*world, context.Context)) (r r
 		r = w.live(func(ctx context.Context) { happens(w, ctx) })
 	})
 	lived := time.Since(began)
-	r.evidence.Patience = searching
+	r.evidence.Patience, r.evidence.PartKeys = searching, partKeys
 	found := append(r.faults, reigns(r.clusters)...)
 	found = append(found, r.evidence.Faults()...)
 	t.Logf("%v of virtual time in %v: %s", r.lived.Round(time.Second), lived.Round(time.Millisecond), r)

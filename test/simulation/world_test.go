@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/mvcc"
 	"github.com/netsy-io/netsy/pkg/objectlog"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -179,6 +180,10 @@ func (w *world) live(happens func(context.Context)) result {
 	var users, watching sync.WaitGroup
 	for _, c := range w.clients {
 		users.Go(func() { c.run(ctx) })
+	}
+	if w.swarm.API == etcdapi.ProfileEtcd {
+		holder := w.newClient(len(w.clients) + 2)
+		users.Go(func() { holder.holdLate(ctx) })
 	}
 	watchCtx, stopWatching := context.WithCancel(context.Background())
 	for _, x := range w.watchers {

@@ -20,6 +20,9 @@ type Evidence struct {
 	State    []Event  // of a linearizable range over all keys at the end, in any order
 	Counters []string // keys that count: see [CounterValue]
 
+	// PartKeys is how many keys go at one revision with a lease that has more; 0: no lease has so many.
+	PartKeys int
+
 	// Began is when the times of Ops began, if the cluster has the same clock: then its records tell to the
 	// moment when something was decided.
 	Began time.Time

@@ -60,7 +60,15 @@ func bare(id int64) bool {
 // span is the life of a lease as the object log tells it.
 type span struct {
 	granted, ended int64 // revisions; 0: never
+	ending         int64 // the revision from which on it can't be renewed: before ended if its keys went in parts
 	ttl            time.Duration
+}
+
+// endsAt notes that the lease, or a part of it, went at rev.
+func (s *span) endsAt(rev int64) {
+	if s.ending == 0 || rev < s.ending {
+		s.ending = rev
+	}
 }
 
 // leases is what is known of them.
@@ -70,15 +78,18 @@ type leases struct {
 	spans map[int64]*span   // those that have a record
 	ends  map[int64][]int64 // by lease: the revisions at which keys went with it
 	wrote map[int64]time.Duration
+
+	partKeys int
 }
 
 // resolution is how exactly a record tells when it was written.
 const resolution = time.Millisecond
 
-// leases judges leases: none ends before its time is up, all its keys go with it at one revision, what has ended
-// never comes back, and what clients are told of one agrees with that. It returns the deletions that the ends of leases made.
+// leases judges leases: none ends before its time is up, all its keys go with it at one revision or in full parts, what
+// has begun to end never comes back, and what clients are told of one agrees with that. It returns the deletions that the ends of leases made.
 func (v *verdict) leases(e Evidence, ops []Op, log []Event, b bounds) []Op {
 	l := &leases{verdict: v, bounds: b, spans: map[int64]*span{}, ends: map[int64][]int64{}, wrote: map[int64]time.Duration{}}
+	l.partKeys = e.PartKeys
 	l.read(e.Chunks, e.Began)
 	deletions := l.follow(ops, log)
 	for _, o := range e.Leases {
@@ -103,6 +114,9 @@ func (l *leases) read(chunks []objectlog.Chunk, began time.Time) {
 				l.add("revision %d ends lease %x, which is not there", rev, id)
 			case r.Deleted:
 				s.ended = rev
+				s.endsAt(rev)
+			case s != nil && s.ending == 0 && ttl == 0:
+				s.endsAt(rev)
 			case s != nil:
 				l.add("revision %d grants lease %x again, which was granted at %d and ended at %d", rev, id, s.granted, s.ended)
 			default:
@@ -113,14 +127,15 @@ func (l *leases) read(chunks []objectlog.Chunk, began time.Time) {
 }
 
 // follow goes through the history: keys hold leases that are there, and go with them. A lease without a record has
-// ended where its keys went and no client can have deleted them.
+// ended, and a part of a large one has gone, where its keys went and no client can have deleted them.
 func (l *leases) follow(ops []Op, log []Event) (deletions []Op) {
 	ended := map[int64]int64{} // by revision
 	for id, s := range l.spans {
-		if s.ended != 0 {
-			ended[s.ended] = id
+		if s.ending != 0 {
+			ended[s.ending], ended[s.ended] = id, id
 		}
 	}
+	delete(ended, 0)
 	all := changes(log)
 	claim(ops, indexOf(all), l.before)
 	made := map[int64][]*change{}
@@ -131,7 +146,7 @@ func (l *leases) follow(ops []Op, log []Event) (deletions []Op) {
 	for rev := range int64(len(l.after)) {
 		id, ends := ended[rev]
 		for _, c := range made[rev] {
-			if old, _ := state.keys.Get(c.Key); c.Delete && !c.claimed && bare(old.Lease) {
+			if old, _ := state.keys.Get(c.Key); c.Delete && !c.claimed && (bare(old.Lease) || old.Lease != 0 && l.partKeys > 0) {
 				id, ends = old.Lease, true
 			}
 		}
@@ -139,7 +154,7 @@ func (l *leases) follow(ops []Op, log []Event) (deletions []Op) {
 			deletions = append(deletions, l.end(id, rev, state, made[rev])...)
 		}
 		for _, c := range made[rev] {
-			if s := l.spans[c.Lease]; c.Lease != 0 && !bare(c.Lease) && (s == nil || s.granted > rev || s.ended != 0 && s.ended < rev) {
+			if s := l.spans[c.Lease]; c.Lease != 0 && !bare(c.Lease) && (s == nil || s.granted > rev || s.ending != 0 && s.ending < rev) {
 				l.add("%+v holds a lease that is not there", c.Event)
 			}
 			state.set(c.Event)
@@ -148,7 +163,7 @@ func (l *leases) follow(ops []Op, log []Event) (deletions []Op) {
 	return deletions
 }
 
-// end judges what went with a lease. None here has so many keys that it ends in several revisions.
+// end judges what went with a lease at one revision.
 func (l *leases) end(id, rev int64, before *state, gone []*change) (deletions []Op) {
 	l.ends[id] = append(l.ends[id], rev)
 	held := map[string]bool{}
@@ -169,7 +184,11 @@ func (l *leases) end(id, rev int64, before *state, gone []*change) (deletions []
 			Outcome: Done, Rev: rev, Call: l.after[rev], Return: max(l.after[rev], l.before[rev]),
 		})
 	}
-	if len(held) > 0 {
+	s := l.spans[id]
+	if s != nil {
+		s.endsAt(rev)
+	}
+	if part := s != nil && s.ended > rev && len(gone) == l.partKeys; len(held) > 0 && !part {
 		l.add("lease %x ended at revision %d and left %v of its keys %v behind", id, rev, slices.Sorted(maps.Keys(held)), keys)
 	}
 	return deletions
@@ -188,23 +207,32 @@ func (l *leases) answer(o LeaseOp, all []LeaseOp) {
 		}
 		return
 	case o.Outcome == Refused:
-		if s != nil && l.before[s.granted] < o.Call && (s.ended == 0 || l.notBefore(s.ended) > o.Return) {
+		if s != nil && l.before[s.granted] < o.Call && (s.ending == 0 || l.notBefore(s.ending) > o.Return) {
 			l.add("%v was told that the lease is gone, which was granted at revision %d and ended at %d (0: never)", o, s.granted, s.ended)
 		}
 		return
 	case s == nil:
 		l.add("%v was acknowledged, and the lease is lost", o)
 		return
-	case o.Kind == Grant && (s.granted != o.Rev || s.ttl != o.TTL), o.Kind == Revoke && s.ended != o.Rev:
+	case o.Kind == Grant && (s.granted != o.Rev || s.ttl != o.TTL), o.Kind == Revoke && !s.revokedAt(o.Rev):
 		l.add("%v was acknowledged, but the lease for %v was granted at revision %d and ended at %d (0: never)", o, s.ttl, s.granted, s.ended)
 		return
 	case s.ended != 0 && l.before[s.ended] < o.Call:
 		l.add("%v found a lease that had ended at revision %d", o, s.ended)
 		return
+	case o.Kind == Renew && s.ending != 0 && l.before[s.ending] < o.Call:
+		l.add("%v renewed a lease that had begun to end at revision %d", o, s.ending)
+		return
 	}
 	if o.Kind != Revoke && o.Outcome == Done {
 		l.early(o, all)
 	}
+}
+
+// revokedAt reports whether a revocation may be answered with rev. If the lease went in parts, another may have
+// written the last of them.
+func (s *span) revokedAt(rev int64) bool {
+	return rev == s.ended || s.ending < s.ended && rev > s.ended
 }
 
 // notBefore is a time before which the revision had not taken effect.
@@ -221,10 +249,10 @@ func (l *leases) early(o LeaseOp, all []LeaseOp) {
 		if at += resolution; !exact {
 			at = l.before[rev]
 		}
-		if at < known { // of another lease: without records, ids may be given twice
+		if at < known && bare(o.ID) { // of another lease: without records, ids may be given twice
 			continue
 		}
-		if at < due && !revoked(o.ID, rev, l.before[rev], all) {
+		if o.TTL > 0 && at < due && !revoked(o.ID, rev, l.before[rev], all) {
 			l.add("%v: the lease ended at revision %d, at %v, %v too early", o, rev, at, due-at)
 		}
 	}
@@ -241,7 +269,7 @@ func (l *leases) early(o LeaseOp, all []LeaseOp) {
 // revoked reports whether a client may have ended the lease at rev, which took effect before the time at.
 func revoked(id, rev int64, at time.Duration, all []LeaseOp) bool {
 	return slices.ContainsFunc(all, func(o LeaseOp) bool {
-		return o.Kind == Revoke && o.ID == id && (o.Outcome == Done && o.Rev == rev || o.Outcome == Unknown && o.Call <= at)
+		return o.Kind == Revoke && o.ID == id && (o.Outcome == Done && o.Rev >= rev || o.Outcome == Unknown) && o.Call <= at
 	})
 }
 

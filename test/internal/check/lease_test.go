@@ -166,8 +166,11 @@ func TestTogetherFaults(t *testing.T) {
 		"revoked and still there":          {func(g *together) { g.remove(string(record.LeaseKey(8)), 7) }, "ended at 0 (0: never)"},
 		"granted again":                    {func(g *together) { g.record(string(record.LeaseKey(8)), 5).Key = record.LeaseKey(7) }, "grants lease 7 again"},
 		"ended and found":                  {func(g *together) { g.Leases[5].Outcome = Done }, "found a lease that had ended"},
-		"there and not found":              {func(g *together) { g.Leases[3].Outcome = Refused }, "the lease is gone"},
-		"not found before it ended":        {func(g *together) { g.Leases[8].Call, g.Leases[8].Return = 6e9, 7e9 }, "the lease is gone"},
+		"renewed while its end is committed": {func(g *together) {
+			g.Leases[8] = LeaseOp{Kind: Renew, ID: 7, TTL: 4 * time.Second, Outcome: Done, Call: 9100 * time.Millisecond, Return: 9200 * time.Millisecond}
+		}, "too early"},
+		"there and not found":       {func(g *together) { g.Leases[3].Outcome = Refused }, "the lease is gone"},
+		"not found before it ended": {func(g *together) { g.Leases[8].Call, g.Leases[8].Return = 6e9, 7e9 }, "the lease is gone"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := soundTogether(t)
@@ -176,6 +179,35 @@ func TestTogetherFaults(t *testing.T) {
 				t.Errorf("no fault says %q: %q", c.say, faults)
 			}
 		})
+	}
+}
+
+// TestEndInParts: lease 7 loses a at revision 9, and b with its record at 12.
+func TestEndInParts(t *testing.T) {
+	inParts := func() *together {
+		g := soundTogether(t)
+		g.PartKeys = 1
+		g.remove("b", 9)
+		g.remove(string(record.LeaseKey(7)), 9)
+		g.at(12, record.Record{Key: []byte("b"), Deleted: true}, record.Record{Key: record.LeaseKey(7), Deleted: true})
+		g.End = 12
+		return g
+	}
+	if faults := inParts().Faults(); len(faults) > 0 {
+		t.Fatalf("a sound history: %q", faults)
+	}
+	for say, spoil := range map[string]func(*together){
+		"had begun to end": func(g *together) {
+			g.Leases[8] = LeaseOp{Kind: Renew, ID: 7, TTL: 4 * time.Second, Outcome: Done, Call: 10 * time.Second, Return: 11 * time.Second}
+		},
+		"holds a lease that is not there": func(g *together) { g.record("end", 11).Lease = 7 },
+		"left [b] of its keys":            func(g *together) { g.PartKeys = 2 },
+	} {
+		g := inParts()
+		spoil(g)
+		if faults := g.Faults(); !slices.ContainsFunc(faults, func(s string) bool { return strings.Contains(s, say) }) {
+			t.Errorf("no fault says %q: %q", say, faults)
+		}
 	}
 }
 
