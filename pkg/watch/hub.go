@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/netsy-io/netsy/internal/share"
 	"github.com/netsy-io/netsy/pkg/record"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
@@ -39,8 +40,10 @@ type Hub struct {
 	lagging   map[*watcher]struct{}
 	streams   map[*Stream]struct{}
 	watchers  int
-	touched   []*watcher // scratch of Publish
-	err       error      // set by Close
+	shares    *share.Pool // of the watches
+	keyShares *share.Pool // of the bytes of their keys
+	touched   []*watcher  // scratch of Publish
+	err       error       // set by Close
 }
 
 // NewHub makes a hub for a store whose committed revision is start, and starts its
@@ -52,6 +55,7 @@ func NewHub(history History, start record.Revision, opts Options) *Hub {
 		rev:     start,
 		ring:    ring{from: start + 1, limit: load{opts.RingEvents, opts.RingBytes}},
 		lagging: map[*watcher]struct{}{}, streams: map[*Stream]struct{}{},
+		shares: share.NewPool(opts.MaxWatches), keyShares: share.NewPool(opts.MaxKeyBytes),
 	}
 	h.compacted = history.CompactRevision()
 	h.floor = h.compacted
@@ -272,7 +276,14 @@ func (h *Hub) removeLocked(w *watcher) {
 	}
 	w.state = gone
 	delete(w.stream.watchers, w.id)
-	h.watchers--
+	h.countLocked(w, -1)
+}
+
+// countLocked counts w as one of the hub's watches if n is 1, and no longer if n is -1.
+func (h *Hub) countLocked(w *watcher, n int) {
+	h.watchers += n
+	h.shares.Add(w.holder, n)
+	h.keyShares.Add(w.holder, n*w.span.size())
 	h.opts.Metrics.watchers.Set(float64(h.watchers))
 }
 

@@ -44,9 +44,10 @@ type Options struct {
 	// notifications gets one (default 10 minutes, etcd's; at least 100 ms).
 	ProgressInterval time.Duration
 
-	// MaxWatches bounds the watches of the hub (default 200000, about 100 MB of
-	// bookkeeping); beyond it a create request is refused.
-	MaxWatches int
+	// MaxWatches bounds the watches of one holder (default 200000, about 100 MB of bookkeeping), and MaxKeyBytes their
+	// keys and range ends (default 64 MiB). Beyond either, a create request is refused. All holders together get about
+	// twice as much: see package share.
+	MaxWatches, MaxKeyBytes int
 
 	// inlineRevisions is how far behind, at most, a watch may be to be brought up to
 	// date within the hub's lock. It makes catching up end however fast the store is
@@ -77,6 +78,7 @@ func (o Options) withDefaults() Options {
 	orInt(&o.inlineRevisions, 64)
 	orInt(&o.FragmentBytes, 3<<19)
 	orInt(&o.MaxWatches, 200_000)
+	orInt(&o.MaxKeyBytes, 64<<20)
 	if o.ProgressInterval <= 0 {
 		o.ProgressInterval = 10 * time.Minute
 	}

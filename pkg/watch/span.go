@@ -17,6 +17,7 @@ func parseSpan(key, end []byte) (s span, ok bool) {
 	switch {
 	case len(end) == 0:
 		s.hi = s.lo + "\x00"
+		s.lo = s.hi[:len(s.lo)] // one copy serves as both
 	case len(end) == 1 && end[0] == 0:
 		s.open = true
 	default:
@@ -28,6 +29,14 @@ func parseSpan(key, end []byte) (s span, ok bool) {
 // single says whether the span is exactly one key.
 func (s span) single() bool {
 	return !s.open && len(s.hi) == len(s.lo)+1 && s.hi[len(s.lo)] == 0 && s.hi[:len(s.lo)] == s.lo
+}
+
+// size is how many bytes of keys the span keeps in memory.
+func (s span) size() int {
+	if s.single() {
+		return len(s.hi)
+	}
+	return len(s.lo) + len(s.hi)
 }
 
 // request is the inverse of parseSpan, in the form that History takes.

@@ -19,11 +19,16 @@ const noID = -1
 // that doesn't get one asks again.
 const maxBroadcasts = 16
 
+// maxKeyBytes bounds the key of a watch, and its range end. It is the length of the first key after the longest one
+// that can be written.
+const maxKeyBytes = 64<<10 + 1
+
 // Reasons of refused create requests: etcd's texts where it has one.
 var (
 	reasonEmptyRange  = "mvcc: watcher range is empty"
 	reasonDuplicateID = "mvcc: duplicate watch ID provided on the WatchStream"
 	reasonNegativeID  = "watch: watch_id is negative; leave it 0 to be given one"
+	reasonLongKey     = "watch: key or range_end is longer than 64 KiB, which no stored key is"
 	reasonCompacted   = rpctypes.ErrorDesc(rpctypes.ErrGRPCCompacted)
 	reasonTooMany     = rpctypes.ErrorDesc(rpctypes.ErrGRPCRequestTooManyRequests)
 )
@@ -124,6 +129,14 @@ func (s *Stream) failLocked(err error) {
 // Create answers a create request: it makes the watch, or queues the refusal. It
 // waits while too many answers are unsent. It fails only if ctx or the stream ends.
 func (s *Stream) Create(ctx context.Context, r *pb.WatchCreateRequest) error {
+	return s.CreateFor(ctx, "", r)
+}
+
+// CreateFor is Create for a watch that counts against the share of holder.
+func (s *Stream) CreateFor(ctx context.Context, holder string, r *pb.WatchCreateRequest) error {
+	if max(len(r.Key), len(r.RangeEnd)) > maxKeyBytes {
+		return s.Refuse(ctx, reasonLongKey)
+	}
 	if err := s.controlToken(ctx); err != nil {
 		return err
 	}
@@ -139,11 +152,17 @@ func (s *Stream) Create(ctx context.Context, r *pb.WatchCreateRequest) error {
 		return s.err
 	}
 	how := admit(record.Revision(r.StartRevision), h.rev, h.floor)
-	if reason := s.refuseLocked(r, ok, how); reason != "" {
+	reason := s.refuseLocked(r, ok, how)
+	if fits := h.shares.Fits(holder, 1) && h.keyShares.Fits(holder, sp.size()); reason == "" && !fits {
+		reason = reasonTooMany
+	}
+	if reason != "" {
 		s.pushLocked(item{kind: refused, id: noID, rev: h.rev, reason: reason})
 		return nil
 	}
-	s.admitLocked(newWatcher(s, s.idLocked(r.WatchId), sp, r), how)
+	w := newWatcher(s, s.idLocked(r.WatchId), sp, r)
+	w.holder = holder
+	s.admitLocked(w, how)
 	return nil
 }
 
@@ -170,8 +189,6 @@ func (s *Stream) refuseLocked(r *pb.WatchCreateRequest, spanOK bool, how admissi
 		return reasonNegativeID
 	case r.WatchId > 0 && taken:
 		return reasonDuplicateID
-	case s.hub.watchers >= s.hub.opts.MaxWatches:
-		return reasonTooMany
 	}
 	return ""
 }
@@ -199,8 +216,7 @@ func (s *Stream) admitLocked(w *watcher, how admission) {
 		return
 	}
 	s.watchers[w.id] = w
-	h.watchers++
-	h.opts.Metrics.watchers.Set(float64(h.watchers))
+	h.countLocked(w, 1)
 	if how == admitLive {
 		h.index.add(w)
 		return

@@ -19,6 +19,7 @@ const (
 type watcher struct {
 	stream *Stream
 	id     int64
+	holder string // against whose share it counts
 	span   span
 	start  record.Revision // as requested; 0 = from now on
 
