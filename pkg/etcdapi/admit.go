@@ -30,7 +30,9 @@ func (s *Server) admit(ctx context.Context, who rule) (context.Context, error) {
 	if c.Token == "" && c.Right == auth.Keys {
 		return ctx, nil // nothing remains to be judged, also by a Primary that can't
 	}
-	return auth.WithCaller(ctx, c), nil
+	ctx = auth.WithCaller(ctx, c)
+	s.useToken(ctx)
+	return ctx, nil
 }
 
 // caller is who calls, or nil if he may do everything. Only in profile etcd is there anything that not everybody may do who is let in.

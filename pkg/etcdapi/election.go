@@ -1,7 +1,6 @@
 package etcdapi
 
 import (
-	"bytes"
 	"context"
 	"errors"
 
@@ -24,23 +23,15 @@ func (s *electionServer) Campaign(ctx context.Context, req *v3electionpb.Campaig
 	if err := s.only(ProfileEtcd, "Campaign"); err != nil {
 		return nil, err
 	}
-	c, err := s.enter(ctx, req.Name, req.Value, req.Lease)
-	if err != nil {
-		return nil, err
-	}
-	leader := &v3electionpb.LeaderKey{Name: req.Name, Key: c.key, Rev: c.rev, Lease: c.lease}
-	if c.before != nil && !bytes.Equal(c.before.Value, req.Value) {
-		if _, err := s.change(ctx, leader, putOp(c.key, req.Value, c.lease)); err != nil {
-			return nil, err
-		}
-	}
-	elected, err := s.awaitTurn(ctx, req.Name, c)
+	c := &contender{name: req.Name, value: req.Value, lease: req.Lease}
+	elected, err := s.contend(ctx, c)
 	if err != nil {
 		return nil, err
 	}
 	if elected == nil {
 		return nil, errNotLeader // its lease has ended; etcd says that it leads
 	}
+	leader := &v3electionpb.LeaderKey{Name: req.Name, Key: c.key, Rev: c.created, Lease: c.lease}
 	return &v3electionpb.CampaignResponse{Header: c.header, Leader: leader}, nil
 }
 

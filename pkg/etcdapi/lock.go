@@ -8,6 +8,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -22,11 +24,8 @@ func (s *lockServer) Lock(ctx context.Context, req *v3lockpb.LockRequest) (*v3lo
 	if err := s.only(ProfileEtcd, "Lock"); err != nil {
 		return nil, err
 	}
-	c, err := s.enter(ctx, req.Name, nil, req.Lease)
-	if err != nil {
-		return nil, err
-	}
-	held, err := s.awaitTurn(ctx, req.Name, c)
+	c := &contender{name: req.Name, lease: req.Lease, keepValue: true}
+	held, err := s.contend(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -48,63 +47,6 @@ func (s *lockServer) Unlock(ctx context.Context, req *v3lockpb.UnlockRequest) (*
 	return &v3lockpb.UnlockResponse{Header: resp.Header}, nil
 }
 
-// contender waits for a lock or for leadership with a key of its own, "name/" and its lease in hex. The key
-// with the lowest create revision has its turn. etcd's Go client, and so etcdctl, does the same by itself.
-type contender struct {
-	key    []byte
-	lease  int64
-	rev    int64            // that created the key
-	before *mvccpb.KeyValue // the key as it was, if the lease had one already
-	header *pb.ResponseHeader
-}
-
-// sessionTTL is of a lease that a caller didn't bring, in seconds. As in etcd, the caller has to keep it alive.
-const sessionTTL = 60
-
-// enter makes the caller's key, or finds it.
-func (s *Server) enter(ctx context.Context, name, value []byte, lease int64) (*contender, error) {
-	if lease == 0 {
-		granted, err := s.Lease().LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: sessionTTL})
-		if err != nil {
-			return nil, err
-		}
-		lease = granted.ID
-	}
-	c := &contender{key: fmt.Appendf(nil, "%s/%x", name, lease), lease: lease}
-	resp, err := s.KV().Txn(ctx, &pb.TxnRequest{
-		Compare: createdAt(c.key, 0),
-		Success: []*pb.RequestOp{putOp(c.key, value, lease)},
-		Failure: []*pb.RequestOp{{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: c.key}}}},
-	})
-	if err != nil {
-		return nil, err
-	}
-	c.header, c.rev = resp.Header, resp.Header.Revision
-	if !resp.Succeeded {
-		c.before = resp.Responses[0].GetResponseRange().Kvs[0]
-		c.rev = c.before.CreateRevision
-	}
-	return c, nil
-}
-
-// awaitTurn waits until no older key is left below the name. The header is nil if c's own is gone by then. A
-// caller that goes away leaves no key behind; one that loses its node finds its place again through another.
-func (s *Server) awaitTurn(ctx context.Context, name []byte, c *contender) (*pb.ResponseHeader, error) {
-	defer func() {
-		if ctx.Err() != nil { // should this fail, the key ends with its lease
-			_, _ = s.KV().Txn(context.WithoutCancel(ctx), &pb.TxnRequest{Compare: createdAt(c.key, c.rev), Success: []*pb.RequestOp{deleteOp(c.key)}})
-		}
-	}()
-	if err := s.awaitOlder(ctx, name, c.rev); err != nil {
-		return nil, err
-	}
-	own, err := s.KV().Range(ctx, &pb.RangeRequest{Key: c.key, MinCreateRevision: c.rev, MaxCreateRevision: c.rev, KeysOnly: true})
-	if err != nil || len(own.Kvs) == 0 {
-		return nil, err
-	}
-	return own.Header, nil
-}
-
 // awaitOlder waits for one key at a time, the youngest of the older ones: so a key that goes wakes one caller.
 func (s *Server) awaitOlder(ctx context.Context, name []byte, rev int64) error {
 	for {
@@ -124,11 +66,11 @@ func (s *Server) awaitOlder(ctx context.Context, name []byte, rev int64) error {
 }
 
 // follow calls f with each event of a watch until f returns false, and also returns when the watch is at an end
-// because its revision is compacted: callers read again then.
+// because its revision is compacted: callers read again then. A watch that is refused is an error.
 func (s *Server) follow(ctx context.Context, req *pb.WatchCreateRequest, f func(*pb.ResponseHeader, *mvccpb.Event) (more bool, err error)) error {
 	stream, watched := s.o.Backend.Hub().NewStream(), s.watch.watchedBy(ctx)
 	defer stream.Close()
-	if err := stream.Create(ctx, req); err != nil {
+	if err := stream.CreateFor(ctx, watched.holder(ctx), req); err != nil {
 		return s.watch.toStatus(ctx, err)
 	}
 	for {
@@ -143,6 +85,9 @@ func (s *Server) follow(ctx context.Context, req *pb.WatchCreateRequest, f func(
 			if more, err := f(s.header(record.Revision(r.Header.Revision)), e); err != nil || !more {
 				return err
 			}
+		}
+		if r.Canceled && r.CompactRevision == 0 {
+			return status.Error(codes.ResourceExhausted, r.CancelReason)
 		}
 		if r.Canceled {
 			return nil
@@ -160,6 +105,14 @@ func below(name []byte) *pb.RangeRequest {
 
 func createdAt(key []byte, rev int64) []*pb.Compare {
 	return []*pb.Compare{{Key: key, Target: pb.Compare_CREATE, Result: pb.Compare_EQUAL, TargetUnion: &pb.Compare_CreateRevision{CreateRevision: rev}}}
+}
+
+func modifiedAt(key []byte, rev int64) []*pb.Compare {
+	return []*pb.Compare{{Key: key, Target: pb.Compare_MOD, Result: pb.Compare_EQUAL, TargetUnion: &pb.Compare_ModRevision{ModRevision: rev}}}
+}
+
+func rangeOp(r *pb.RangeRequest) *pb.RequestOp {
+	return &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: r}}
 }
 
 func putOp(key, value []byte, lease int64) *pb.RequestOp {

@@ -6,6 +6,7 @@ package etcdapi
 import (
 	"context"
 	"math"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -109,6 +110,9 @@ type Server struct {
 	o        Options
 	watch    *WatchServer
 	spooling chan struct{} // of capacity 1: full while a snapshot is being written
+
+	contenders    *contenders
+	renewalFailed sync.Map // when a token last couldn't be renewed, by its user's name
 }
 
 // New makes a Server.
@@ -123,13 +127,17 @@ func New(o Options) *Server {
 		o.Profile = ProfileKubernetes
 	}
 	s := &Server{o: o, spooling: make(chan struct{}, 1)}
+	s.contenders = newContenders()
 	s.watch = NewWatchServer(WatchOptions{Hub: o.Backend.Hub, Leader: o.Backend.Leader(), Users: s.users, Logger: o.Logger})
 	return s
 }
 
-// Wait returns when nothing of any watch runs any more. Close the hub and stop the
+// Wait returns when nothing of any watch or lock runs any more. Close the hub and stop the
 // gRPC server first.
-func (s *Server) Wait() { s.watch.Wait() }
+func (s *Server) Wait() {
+	s.EndContenders()
+	s.watch.Wait()
+}
 
 // KV, Watch and Lease are the services by themselves, for who embeds the server.
 func (s *Server) KV() pb.KVServer       { return &kvServer{s} }

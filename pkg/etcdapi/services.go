@@ -167,6 +167,7 @@ func stream(name string, who rule, client bool, serve func(*Server, grpc.ServerS
 			if err != nil {
 				return err
 			}
+			defer s.keepToken(ctx)()
 			if ctx != g.Context() {
 				g = &admittedStream{g, ctx}
 			}

@@ -161,7 +161,7 @@ func handle(ctx context.Context, stream *watch.Stream, req *pb.WatchRequest, wat
 			if err := watched.mayCreate(ctx, r.CreateRequest); err != nil {
 				return stream.Refuse(ctx, err.Error()) // with its code, by which clients know it
 			}
-			return stream.Create(ctx, r.CreateRequest)
+			return stream.CreateFor(ctx, watched.holder(ctx), r.CreateRequest)
 		}
 	case *pb.WatchRequest_CancelRequest:
 		if r.CancelRequest != nil {

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/auth"
+	"github.com/netsy-io/netsy/pkg/identity"
 )
 
 // watched checks a watch stream against its user's permissions; it is nil for a caller who may read everything.
@@ -30,6 +31,19 @@ func (s *WatchServer) watchedBy(ctx context.Context) *watched {
 		return nil
 	}
 	return &watched{users: s.o.Users, caller: caller, opened: time.Now()}
+}
+
+// holder names whose share of the node's watches a watch counts against: its user's, or else its certificate's.
+func (w *watched) holder(ctx context.Context) string {
+	if w != nil {
+		if user := w.users(ctx, false).Access(w.caller, w.opened).User(); user != "" {
+			return "user " + user
+		}
+	}
+	if id, ok := identity.FromContext(ctx); ok {
+		return id.String()
+	}
+	return ""
 }
 
 // mayCreate returns nil if a watch may be made.

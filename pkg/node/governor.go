@@ -186,6 +186,7 @@ func (n *Node) await(ctx context.Context, r *primary.Reign) {
 	case <-deposed:
 		r.Stop(primary.ErrDeposed)
 	case <-ctx.Done():
+		n.api.EndContenders() // a lone node can't delete their keys any later
 		n.state.setRole(pb.PrimaryState_PRIMARY_STATE_DRAINING, r)
 		dctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 		if err := r.Drain(dctx); err != nil {

@@ -152,6 +152,7 @@ func (n *Node) peerServer() *grpc.Server {
 // ends what follows another's reign, and stops the servers.
 func (n *Node) shutdown(letClientsGo func(), peer *grpc.Server, endFollowing func()) {
 	n.log.Info("stopping", "event", logevent.NodeStopping)
+	n.api.EndContenders()
 	n.state.stop()
 	n.awaitNoReign()
 	if n.alone() {

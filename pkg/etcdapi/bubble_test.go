@@ -1,0 +1,147 @@
+package etcdapi
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/hashicorp/go-hclog"
+	"go.etcd.io/etcd/api/v3/authpb"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
+
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/mvcc"
+	"github.com/netsy-io/netsy/pkg/objectlog"
+	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
+	"github.com/netsy-io/netsy/pkg/primary"
+	"github.com/netsy-io/netsy/pkg/registry"
+	"github.com/netsy-io/netsy/pkg/snapshot"
+	"github.com/netsy-io/netsy/pkg/watch"
+)
+
+// bubble is a real Primary under fake time, with Auth on: joe may use the keys that begin with k.
+type bubble struct {
+	*testing.T
+	store *mvcc.Store
+	hub   *watch.Hub
+	term  *primary.Reign
+}
+
+// unopposed is a cluster.json that names the Primary for ever.
+type unopposed struct{ primary.Office }
+
+func (unopposed) StillPrimary(context.Context) error { return nil }
+func (unopposed) Terms(context.Context) (primary.Terms, error) {
+	return primary.Terms{Durability: registry.Durability{Mode: registry.ModeObjectStorage}}, nil
+}
+
+func inBubble(t *testing.T, o watch.Options, f func(*bubble)) {
+	synctest.Test(t, func(t *testing.T) {
+		log, bucket := hclog.NewNullLogger(), memstore.New(nil)
+		store, err := mvcc.Open(t.Context(), mvcc.Options{Dir: t.TempDir(), ClusterID: "c", NodeID: "n", Logger: log})
+		must(t, err)
+		t.Cleanup(func() { must(t, store.Close()) })
+		b := &bubble{T: t, store: store, hub: watch.NewHub(store, 0, o)}
+		t.Cleanup(func() { b.hub.Close(nil) })
+		b.term, err = primary.Start(t.Context(), primary.Config{
+			Store: store, Hub: b.hub, Office: unopposed{}, Epoch: 1, Logger: log, Metrics: primary.NewMetrics(nil),
+			Log: objectlog.New(bucket, objectlog.Options{}), Snapshots: snapshot.New(bucket, snapshot.Options{}),
+			Self: registry.NodeRef{NodeID: "n", Incarnation: store.Incarnation()},
+		})
+		must(t, err)
+		t.Cleanup(func() { b.term.Stop(primary.ErrStopped) })
+		keys := &authpb.Permission{Key: []byte("k"), RangeEnd: []byte("l"), PermType: authpb.READWRITE}
+		for _, r := range []*pb.InternalRaftRequest{
+			{AuthUserAdd: &pb.AuthUserAddRequest{Name: "root"}},
+			{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"}},
+			{AuthUserAdd: &pb.AuthUserAddRequest{Name: "joe", HashedPassword: "aGFzaA=="}},
+			{AuthRoleAdd: &pb.AuthRoleAddRequest{Name: "r"}},
+			{AuthRoleGrantPermission: &pb.AuthRoleGrantPermissionRequest{Name: "r", Perm: keys}},
+			{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: "joe", Role: "r"}},
+			{AuthEnable: &pb.AuthEnableRequest{}},
+		} {
+			b.administer(r)
+		}
+		f(b)
+	})
+}
+
+func (b *bubble) administer(r *pb.InternalRaftRequest) {
+	b.Helper()
+	_, err := b.term.Administer(b.Context(), r)
+	must(b.T, err)
+}
+
+// bubbleNode is a server in front of the bubble's Primary, from which it can be cut off.
+type bubbleNode struct {
+	Backend
+	*Server
+	b   *bubble
+	cut atomic.Bool
+	// txn, if it is set, stands between the node and the Primary. do has the Primary do the transaction.
+	txn func(ctx context.Context, do func() (*pb.TxnResponse, error)) (*pb.TxnResponse, error)
+}
+
+func (b *bubble) node() *bubbleNode {
+	n := &bubbleNode{b: b}
+	n.Server = New(Options{Backend: n, Profile: ProfileEtcd})
+	b.Cleanup(n.Wait)
+	return n
+}
+
+func (n *bubbleNode) Store() *mvcc.Store { return n.b.store }
+func (n *bubbleNode) Hub() *watch.Hub    { return n.b.hub }
+func (n *bubbleNode) Leader() LeaderView { return nil }
+func (n *bubbleNode) MemberID() uint64   { return 1 }
+
+func (n *bubbleNode) Primary(ctx context.Context) (Primary, error) {
+	if n.cut.Load() {
+		<-ctx.Done()
+		return nil, primary.ErrNotPrimary
+	}
+	return bubblePrimary{n.b.term, n}, nil
+}
+
+type bubblePrimary struct {
+	Primary
+	from *bubbleNode
+}
+
+func (p bubblePrimary) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
+	do := func() (*pb.TxnResponse, error) { return p.Primary.Txn(ctx, req) }
+	if p.from.txn == nil {
+		return do()
+	}
+	return p.from.txn(ctx, do)
+}
+
+// withToken returns the context of a call that brings a token, and a certificate that allows nothing.
+func (b *bubble) withToken(token string) (identified context.Context) {
+	a, err := identity.NewAuthorizer("c", Policy(ProfileEtcd), hclog.NewNullLogger(), nil)
+	must(b.T, err)
+	state := tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{{}}}}
+	ctx := peer.NewContext(b.Context(), &peer.Peer{AuthInfo: credentials.TLSInfo{State: state}})
+	ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(rpctypes.TokenFieldNameGRPC, token))
+	info := &grpc.UnaryServerInfo{FullMethod: "/etcdserverpb.KV/Range"}
+	_, err = a.UnaryInterceptor()(ctx, nil, info, func(ctx context.Context, _ any) (any, error) {
+		identified = ctx
+		return nil, nil
+	})
+	must(b.T, err)
+	return identified
+}
+
+// admitted is ctx as the handler of an RPC gets it.
+func (n *bubbleNode) admitted(ctx context.Context) context.Context {
+	ctx, err := n.admit(ctx, byKeys)
+	must(n.b.T, err)
+	return ctx
+}

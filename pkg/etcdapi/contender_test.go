@@ -1,0 +1,180 @@
+package etcdapi
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+
+	"github.com/netsy-io/netsy/pkg/lease"
+	"github.com/netsy-io/netsy/pkg/primary"
+	"github.com/netsy-io/netsy/pkg/watch"
+)
+
+// begin grants a lease if it isn't there, and begins a call. It returns when the call waits, or is done.
+func (b *bubble) begin(id int64, call func() error) <-chan error {
+	if _, err := b.term.GrantLease(b.Context(), &pb.LeaseGrantRequest{ID: id, TTL: 1e6}); !errors.Is(err, lease.ErrLeaseExists) {
+		must(b.T, err)
+	}
+	done := make(chan error, 1)
+	go func() { done <- call() }()
+	synctest.Wait()
+	return done
+}
+
+func (n *bubbleNode) campaign(ctx context.Context, id int64) <-chan error {
+	return n.b.begin(id, func() error {
+		_, err := (&electionServer{n.Server}).Campaign(ctx, &v3electionpb.CampaignRequest{Name: []byte("k"), Lease: id})
+		return err
+	})
+}
+
+func (n *bubbleNode) lock(ctx context.Context, id int64) <-chan error {
+	return n.b.begin(id, func() error {
+		_, err := (&lockServer{n.Server}).Lock(ctx, &v3lockpb.LockRequest{Name: []byte("k"), Lease: id})
+		return err
+	})
+}
+
+func (b *bubble) revoke(id int64) {
+	_, err := b.term.RevokeLease(b.Context(), &pb.LeaseRevokeRequest{ID: id})
+	must(b.T, err)
+}
+
+// wantKeys checks the contenders' keys, once everything has had time to settle.
+func (b *bubble) wantKeys(want ...string) {
+	b.Helper()
+	time.Sleep(time.Minute)
+	resp, err := b.store.Range(b.Context(), b.store.Snapshot(), &pb.RangeRequest{Key: []byte("k/"), RangeEnd: []byte("k0")})
+	must(b.T, err)
+	var got []string
+	for _, kv := range resp.Kvs {
+		got = append(got, string(kv.Key))
+	}
+	if !slices.Equal(got, want) {
+		b.Errorf("the keys are %q, want %q", got, want)
+	}
+}
+
+type contendFunc func(*bubbleNode, context.Context, int64) <-chan error
+
+// eachCall runs f for Lock and for Campaign, with a node at which lease 1 has its turn already.
+func eachCall(t *testing.T, o watch.Options, f func(*bubble, *bubbleNode, contendFunc)) {
+	for name, call := range map[string]contendFunc{"Lock": (*bubbleNode).lock, "Campaign": (*bubbleNode).campaign} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, o, func(b *bubble) {
+				n := b.node()
+				must(b.T, <-call(n, b.Context(), 1))
+				f(b, n, call)
+			})
+		})
+	}
+}
+
+func TestFailedContenderLeavesNoKey(t *testing.T) {
+	for name, fail := range map[string]func(*bubble, *bubbleNode, context.CancelFunc){
+		"the caller leaves": func(_ *bubble, _ *bubbleNode, leave context.CancelFunc) { leave() },
+		"the node stops":    func(_ *bubble, n *bubbleNode, _ context.CancelFunc) { n.EndContenders() },
+		"the user is deleted": func(b *bubble, _ *bubbleNode, _ context.CancelFunc) {
+			b.administer(&pb.InternalRaftRequest{AuthUserDelete: &pb.AuthUserDeleteRequest{Name: "joe"}})
+		},
+		"there is no Primary for a while": func(b *bubble, n *bubbleNode, _ context.CancelFunc) {
+			n.cut.Store(true)
+			b.revoke(1)
+			time.Sleep(time.Minute)
+			n.cut.Store(false)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			eachCall(t, watch.Options{}, func(b *bubble, n *bubbleNode, call contendFunc) {
+				ctx, leave := context.WithCancel(n.admitted(b.joe()))
+				defer leave()
+				waiting := call(n, ctx, 2)
+				b.wantKeys("k/1", "k/2")
+				fail(b, n, leave)
+				_, err := b.term.DeleteRange(b.Context(), &pb.DeleteRangeRequest{Key: []byte("k/1")})
+				must(b.T, err)
+				if <-waiting == nil {
+					b.Error("the call didn't fail")
+				}
+				b.wantKeys()
+			})
+		})
+	}
+}
+
+// TestContenderWithoutAWatch: a call whose user has no watch left fails, and doesn't ask again and again.
+func TestContenderWithoutAWatch(t *testing.T) {
+	eachCall(t, watch.Options{MaxWatches: 1}, func(b *bubble, n *bubbleNode, call contendFunc) {
+		joe := n.admitted(b.joe())
+		waiting := call(n, joe, 2)
+		if <-call(n, joe, 3) == nil {
+			b.Error("the call didn't fail")
+		}
+		b.wantKeys("k/1", "k/2")
+		b.revoke(1)
+		must(b.T, <-waiting)
+	})
+}
+
+// TestContenderLeavesDuringItsWrite: the key is committed long after the caller has left.
+func TestContenderLeavesDuringItsWrite(t *testing.T) {
+	eachCall(t, watch.Options{}, func(b *bubble, n *bubbleNode, call contendFunc) {
+		b.revoke(1)
+		slow := true
+		n.txn = func(ctx context.Context, do func() (*pb.TxnResponse, error)) (*pb.TxnResponse, error) {
+			resp, err := do()
+			if slow {
+				slow = false
+				time.Sleep(30 * time.Second)
+			}
+			return resp, errors.Join(err, ctx.Err())
+		}
+		ctx, cancel := context.WithTimeout(b.Context(), time.Second)
+		defer cancel()
+		if <-call(n, ctx, 2) == nil {
+			b.Error("the call didn't fail")
+		}
+		b.wantKeys()
+	})
+}
+
+// TestContenderInDoubt: the answer to the write of its key is lost with a Primary.
+func TestContenderInDoubt(t *testing.T) {
+	eachCall(t, watch.Options{}, func(b *bubble, n *bubbleNode, call contendFunc) {
+		lose := true
+		n.txn = func(_ context.Context, do func() (*pb.TxnResponse, error)) (*pb.TxnResponse, error) {
+			resp, err := do()
+			if lose {
+				lose = false
+				return nil, primary.ErrUnknownOutcome
+			}
+			return resp, err
+		}
+		waiting := call(n, b.Context(), 2)
+		b.wantKeys("k/1", "k/2")
+		b.revoke(1)
+		must(b.T, <-waiting)
+	})
+}
+
+// TestLateWithdrawalSparesTheNextCall: a client gives up on a node that is cut off, and gets its turn through another.
+func TestLateWithdrawalSparesTheNextCall(t *testing.T) {
+	eachCall(t, watch.Options{}, func(b *bubble, n *bubbleNode, call contendFunc) {
+		ctx, leave := context.WithCancel(b.Context())
+		waiting := call(n, ctx, 2)
+		n.cut.Store(true)
+		leave()
+		<-waiting
+		b.revoke(1)
+		must(b.T, <-call(b.node(), b.Context(), 2))
+		n.cut.Store(false)
+		b.wantKeys("k/2")
+	})
+}
