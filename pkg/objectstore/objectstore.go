@@ -58,6 +58,8 @@ type Store interface {
 	// List returns one page of the keys that begin with prefix and are greater
 	// than startAfter, in ascending byte order. limit <= 0 means the store's own
 	// page size; pages never exceed 1,000 keys. More is exact.
+	// Stores with real directories sort "a/b" before "a-b", so no key may begin with the name of
+	// a directory beside it.
 	List(ctx context.Context, prefix, startAfter string, limit int) (Page, error)
 
 	// Stat describes an object without its body, or ErrNotFound.

@@ -40,18 +40,18 @@ const (
 
 // Probe proves on scratch objects, which it deletes, that the store does what Netsy rests on: of
 // several writers that create an object, or replace one version of it, exactly one succeeds, and
-// listings are in order and begin after the key they are asked to. It returns ErrNoConditionalWrites
+// listings are in order and begin after the key they are asked to, also after deletions. It returns ErrNoConditionalWrites
 // or ErrUnordered if not; any other error (unreachable, credentials, no such bucket) is the Store's
 // own. What is throttled or briefly unavailable is asked again for a few seconds.
 // Run it once at the start of every process.
 func Probe(ctx context.Context, s Store) error {
-	p := &probe{ctx: ctx, s: s, prefix: "probe/" + rand.Text() + "-"}
+	p := newProbe(ctx, s, names)
 	// This says best what is wrong with an address, a bucket, credentials or a clock, before many
 	// requests at once do.
 	if _, err := p.list(""); err != nil {
 		return err
 	}
-	defer p.cleanUp(names)
+	defer p.cleanUp()
 	var g errgroup.Group
 	for i := range races {
 		g.Go(func() error { return p.raceToCreate(p.key(i)) })
@@ -60,7 +60,10 @@ func Probe(ctx context.Context, s Store) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	return p.ordered()
+	if err := p.ordered(); err != nil {
+		return err
+	}
+	return p.listsPastDeleted()
 }
 
 type probe struct {
@@ -68,6 +71,12 @@ type probe struct {
 	s       Store
 	prefix  string      // of the scratch objects
 	created atomic.Bool // there may be objects to delete
+	// The scratch objects that cleanUp deletes are key(from) up to, but not including, key(to).
+	from, to int
+}
+
+func newProbe(ctx context.Context, s Store, objects int) *probe {
+	return &probe{ctx: ctx, s: s, prefix: "probe/" + rand.Text() + "-", to: objects}
 }
 
 func (p *probe) key(i int) string { return fmt.Sprintf("%s%02d", p.prefix, i) }
@@ -236,6 +245,20 @@ func (p *probe) ordered() error {
 	return nil
 }
 
+// listsPastDeleted deletes the first half of the scratch objects, and asks for a page of one. A store with
+// versioning may count what was deleted against the page, and end the listing early.
+func (p *probe) listsPastDeleted() error {
+	if p.delete(p.ctx, 0, races) != nil {
+		return p.ctx.Err() // a process may run without the permission to delete
+	}
+	p.from = races
+	page, err := again(p.ctx, func() (Page, error) { return p.s.List(p.ctx, p.prefix, "", 1) })
+	if err == nil && (len(page.Objects) != 1 || page.Objects[0].Key != p.key(races) || !page.More) {
+		err = p.unfit(ErrUnordered, "lists the wrong objects after some were deleted (if the bucket has versioning, try one without)")
+	}
+	return err
+}
+
 // unfit says that the store can't hold a cluster, why, and what to do.
 func (p *probe) unfit(lack error, does string) error {
 	hint := fmt.Sprintf("%s %s, so a cluster's data would not be safe there: use a store that docs/buckets.md lists", p.s, does)
@@ -245,20 +268,25 @@ func (p *probe) unfit(lack error, does string) error {
 	return &Error{Kind: ErrPermanent, Op: "probe", Key: p.prefix, Err: lack, Hint: hint}
 }
 
-// cleanUp deletes the first n scratch objects. One that is left does no harm, so nothing depends on it.
-func (p *probe) cleanUp(n int) {
+// cleanUp deletes the scratch objects. One that is left does no harm, so nothing depends on it.
+func (p *probe) cleanUp() {
 	if !p.created.Load() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(p.ctx), cleanUpTimeout)
 	defer cancel()
-	var wg sync.WaitGroup
-	for i := range n {
-		wg.Go(func() {
-			_, _ = again(ctx, func() (struct{}, error) { return struct{}{}, p.s.Delete(ctx, p.key(i), Always()) })
+	_ = p.delete(ctx, p.from, p.to)
+}
+
+func (p *probe) delete(ctx context.Context, from, to int) error {
+	var g errgroup.Group
+	for i := from; i < to; i++ {
+		g.Go(func() error {
+			_, err := again(ctx, func() (struct{}, error) { return struct{}{}, p.s.Delete(ctx, p.key(i), Always()) })
+			return err
 		})
 	}
-	wg.Wait()
+	return g.Wait()
 }
 
 // again repeats a request while the store is unavailable or the outcome is unknown. A write that took
@@ -275,8 +303,8 @@ func again[T any](ctx context.Context, request func() (T, error)) (T, error) {
 
 // Writable fails unless an object can be created now. It is a look, where Probe is a proof.
 func Writable(ctx context.Context, s Store) error {
-	p := &probe{ctx: ctx, s: s, prefix: "probe/" + rand.Text() + "-"}
-	defer p.cleanUp(1)
+	p := newProbe(ctx, s, 1)
+	defer p.cleanUp()
 	_, err := s.Put(ctx, p.key(0), content("write", 0), IfAbsent())
 	p.created.Store(err == nil || errors.Is(err, ErrUnknownOutcome))
 	return err

@@ -69,6 +69,11 @@ func TestProbeFindsOut(t *testing.T) {
 		}), objectstore.ErrNoConditionalWrites, ""},
 		"ignores start-after": {rewrite(func(r *fault.Request) { r.StartAfter = "" }), objectstore.ErrUnordered, "lists other objects than those after a key"},
 		"lists without order": {listing(func(p *objectstore.Page) { slices.Reverse(p.Objects) }), objectstore.ErrUnordered, "doesn't list objects in the order of their names"},
+		"stops at deleted objects": {listing(func(p *objectstore.Page) {
+			if len(p.Objects) == 1 {
+				*p = objectstore.Page{}
+			}
+		}), objectstore.ErrUnordered, "after some were deleted"},
 		"lists less than all": {listing(func(p *objectstore.Page) { p.Objects = p.Objects[:len(p.Objects)/2] }), objectstore.ErrUnordered, "lists other objects"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -153,8 +158,13 @@ func TestProbePatience(t *testing.T) {
 		for kind, want := range map[error]error{objectstore.ErrUnavailable: nil, objectstore.ErrPermanent: objectstore.ErrPermanent} {
 			synctest.Test(t, func(t *testing.T) {
 				mem := memstore.New(nil)
-				err := objectstore.Probe(t.Context(), fault.New(mem, fault.Nth(all, nth, 1, fault.Fail(kind))))
-				if deletes := 16; nth > requests-deletes {
+				op := "" // of the request that fails
+				fail := func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
+					op = r.Op
+					return fault.Fail(kind)(ctx, r, next)
+				}
+				err := objectstore.Probe(t.Context(), fault.New(mem, fault.Nth(all, nth, 1, fail)))
+				if op == "delete" {
 					want = nil // one that is left does no harm
 				} else if kind == objectstore.ErrUnavailable {
 					empty(t, mem)

@@ -129,7 +129,7 @@ func TestProveWithoutDeletes(t *testing.T) {
 }
 
 func TestProveSaysThatItWaits(t *testing.T) {
-	for delay, lines := range map[time.Duration]int{0: 0, 10 * time.Second: 6} {
+	for delay, lines := range map[time.Duration]int{0: 0, 7100 * time.Millisecond: 7} {
 		synctest.Test(t, func(t *testing.T) {
 			var log bytes.Buffer
 			s := fault.New(memstore.New(nil), fault.If(fault.Ops("", "list"), fault.Hook(func(*fault.Request) { time.Sleep(delay) })))

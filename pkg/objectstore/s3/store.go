@@ -68,6 +68,8 @@ type Store struct {
 	credentials string       // where they come from, for people
 	renewed     bool         // the credentials are, by themselves
 	etags       atomic.Int32 // the etagForm that the server takes in If-Match
+
+	listsByVersions atomic.Bool // see seaweedfs.go
 }
 
 var _ objectstore.Store = (*Store)(nil)

@@ -30,7 +30,9 @@ func testMissing(s *suite) {
 			s.Fatalf("delete of a missing object: %v", err)
 		}
 	}
-	s.fails(s.getErr("a"), objectstore.ErrNotFound) // no object, though others are below it
+	if !s.o.Directories {
+		s.fails(s.getErr("a"), objectstore.ErrNotFound) // no object, though others are below it
+	}
 }
 
 func testEmptyObject(s *suite) {

@@ -63,6 +63,9 @@ func testList(s *suite) {
 		{"b", "", 0, "b", false},
 		{"b", "b", 0, "", false},
 	} {
+		if s.o.Directories && c.after == "a/3" {
+			continue
+		}
 		keys, more := s.list(c.prefix, c.after, c.limit)
 		if got := strings.Join(keys, " "); got != c.want || more != c.more {
 			s.Errorf("list %q after %q limit %d: %q more %v, expected %q more %v", c.prefix, c.after, c.limit, got, more, c.want, c.more)
@@ -74,6 +77,9 @@ func testList(s *suite) {
 // sort otherwise ("a-b" and "a.b" come before "a/b").
 func testListOrder(s *suite) {
 	keys := []string{"a/b", "a-b", "a.b", "a_b", "a0", "A", "a-b.c", "z/A", "z/a", "z/_", "z/0/1", "z/0-1", "z/0.1", "z/00"}
+	if s.o.Directories {
+		keys = []string{"b/c", "a-b", "a.b", "a_b", "a0", "A", "c", "z/A", "z/a", "z/_", "z/1/1", "z/0-1", "z/0.1", "z/00"}
+	}
 	for _, k := range keys {
 		s.put(k, k, objectstore.IfAbsent())
 	}

@@ -22,6 +22,9 @@ type Options struct {
 	RacingDeletesWin bool
 	// DeletesAlways: a deletion takes no notice of its condition (MinIO, Cloudflare R2).
 	DeletesAlways bool
+	// Directories: the backend keeps what is between slashes as directories (SeaweedFS). A directory
+	// can be read like an object, and its keys sort as its own name does: "a/b" before "a-b".
+	Directories bool
 	// Racers is how many writers take part in each race; default 8.
 	Racers int
 	// Rounds of each race; default 50.

@@ -1,0 +1,97 @@
+package s3
+
+import (
+	"context"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+)
+
+// listing is one call of List, and the page that it has collected so far.
+type listing struct {
+	prefix, startAfter string
+	limit              int
+	page               objectstore.Page
+}
+
+// List returns one page. Objects whose names aren't keys (a console's "folders") are passed over.
+func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) (objectstore.Page, error) {
+	limit, err := objectstore.CheckList(ctx, prefix, startAfter, limit)
+	if err != nil {
+		return objectstore.Page{}, err
+	}
+	// Some servers forget the prefix if startAfter lies outside of it.
+	if !strings.HasPrefix(startAfter, prefix) {
+		if startAfter > prefix {
+			return objectstore.Page{}, nil
+		}
+		startAfter = ""
+	}
+	l := &listing{prefix: prefix, startAfter: startAfter, limit: limit}
+	if s.listsByVersions.Load() {
+		err = s.listVersions(ctx, l)
+	} else {
+		err = s.listObjects(ctx, l)
+	}
+	if err != nil {
+		return objectstore.Page{}, err
+	}
+	return l.page, nil
+}
+
+// add puts o on the page, or notes that there are more objects than the page takes. It skips startAfter
+// itself, which some servers list.
+func (s *Store) add(l *listing, o types.Object) {
+	key, ours := strings.CutPrefix(aws.ToString(o.Key), s.prefix)
+	switch {
+	case !ours, key == l.startAfter, objectstore.ValidateKey(key) != nil:
+	case len(l.page.Objects) == l.limit:
+		l.page.More = true
+	default:
+		l.page.Objects = append(l.page.Objects, objectstore.Info{
+			Key: key, Size: aws.ToInt64(o.Size), Version: objectstore.Version(aws.ToString(o.ETag)), Modified: aws.ToTime(o.LastModified),
+		})
+	}
+}
+
+func (s *Store) listObjects(ctx context.Context, l *listing) error {
+	in := &s3.ListObjectsV2Input{Bucket: &s.cfg.Bucket, Prefix: s.key(l.prefix), MaxKeys: aws.Int32(int32(l.limit))}
+	if l.startAfter != "" {
+		in.StartAfter = s.key(l.startAfter)
+		in.MaxKeys = aws.Int32(int32(min(l.limit+1, objectstore.MaxPage))) // one may be startAfter
+	}
+	a := attempt.Begin(ctx, s.readTimeout())
+	defer a.Close()
+	for ; ; a.Renew() {
+		out, err := s.client.ListObjectsV2(a.Context(), in)
+		if err != nil {
+			return s.failed(a, request{op: "list", key: l.prefix}, err)
+		}
+		if incomplete, err := s.mayBeIncomplete(ctx, out); err != nil {
+			return err
+		} else if incomplete {
+			s.listsByVersions.Store(true)
+			return s.listVersions(ctx, l)
+		}
+		l.page.More = aws.ToBool(out.IsTruncated)
+		for _, o := range out.Contents {
+			s.add(l, o)
+		}
+		if len(l.page.Objects) > 0 || !l.page.More {
+			return nil
+		}
+		if aws.ToString(out.NextContinuationToken) == "" {
+			return errNoWayOn(l)
+		}
+		in.ContinuationToken = out.NextContinuationToken
+	}
+}
+
+func errNoWayOn(l *listing) error {
+	return objectstore.Errorf(objectstore.ErrPermanent, "list", l.prefix, "a page says that there are more keys, but not how to go on")
+}
