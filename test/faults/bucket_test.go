@@ -103,20 +103,27 @@ func newBucket(t testing.TB, dir string) *bucket {
 	return b
 }
 
-// newMinIO starts MinIO.
-func newMinIO(t testing.TB, bin, dir string) *bucket {
-	t.Helper()
-	addr := freeport.Addr(t)
-	b := &bucket{t: t, root: filepath.Join(dir, "s3")}
+// bucketAt returns the bucket of the S3 server that listens at addr.
+func bucketAt(t testing.TB, addr string) *bucket {
+	b := &bucket{t: t}
 	b.transport = &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		var d net.Dialer
 		return d.DialContext(ctx, "tcp", addr)
 	}}
+	t.Cleanup(b.transport.CloseIdleConnections)
+	return b
+}
+
+// newMinIO starts MinIO.
+func newMinIO(t testing.TB, bin, dir string) *bucket {
+	t.Helper()
+	addr := freeport.Addr(t)
+	b := bucketAt(t, addr)
+	b.root = filepath.Join(dir, "s3")
 	p := proc.Start(t, proc.Config{
 		Name: "minio", Binary: bin, LogFile: filepath.Join(dir, "minio.log"), Args: []string{"server", "--quiet", "--address", addr, "--console-address", freeport.Addr(t), b.root},
 		Env: []string{"MINIO_ROOT_USER=" + s3Access, "MINIO_ROOT_PASSWORD=" + s3Secret, "MINIO_REGION=" + s3Region, "MINIO_UPDATE=off", "HOME=" + dir},
 	})
-	t.Cleanup(b.transport.CloseIdleConnections)
 	c := awss3.New(awss3.Options{Region: s3Region, BaseEndpoint: aws.String("http://" + addr), UsePathStyle: true, Credentials: credentials.NewStaticCredentialsProvider(s3Access, s3Secret, "")})
 	proc.Until(t, t.Context(), "minio has a bucket", func(ctx context.Context) error {
 		if !p.Running() {

@@ -75,6 +75,12 @@ type member struct {
 // "compactor", and starts none. change may alter the cluster file.
 func newCluster(t testing.TB, change func(map[string]any), members ...string) *cluster {
 	t.Helper()
+	return newClusterOn(t, newBucket, change, members...)
+}
+
+// newClusterOn is newCluster with another S3 server.
+func newClusterOn(t testing.TB, newBucket func(t testing.TB, dir string) *bucket, change func(map[string]any), members ...string) *cluster {
+	t.Helper()
 	dir := proc.Dir(t, *keep)
 	c := &cluster{t: t, ctx: t.Context(), dir: dir, net: newNetwork(t), bucket: newBucket(t, dir), change: change, members: map[string]*member{}, lost: map[ref]bool{}}
 	var err error
