@@ -358,7 +358,10 @@ func row(s *sight, n *clusterview.Node) nodeRow {
 	if r.Version == "" {
 		r.Version = none
 	}
-	if n.Primary {
+	switch {
+	case n.Primary && lostDisk(s.View, n):
+		r.Roles = append(r.Roles, "former Primary")
+	case n.Primary:
 		r.Roles = append(r.Roles, "Primary")
 	}
 	if n.Voter {
