@@ -40,3 +40,31 @@ func TestListAfter(t *testing.T) {
 		}
 	}
 }
+
+// TestListSeaweedFS: with versioning, the listing of versions is believed, and not the one that ends early.
+func TestListSeaweedFS(t *testing.T) {
+	entry := func(kind, key string, size int, latest bool) string {
+		return fmt.Sprintf("<%s><Key>prod/%s</Key><Size>%d</Size><IsLatest>%t</IsLatest></%[1]s>", kind, key, size, latest)
+	}
+	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Server", "SeaweedFS 30GB 4.18")
+		switch q := r.URL.Query(); {
+		case q.Has("versioning"):
+			fmt.Fprint(w, "<VersioningConfiguration><Status>Suspended</Status></VersioningConfiguration>")
+		case !q.Has("versions"):
+			fmt.Fprint(w, "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>")
+		case q.Get("key-marker") == "":
+			fmt.Fprint(w, "<ListVersionsResult><IsTruncated>true</IsTruncated><NextKeyMarker>prod/b</NextKeyMarker>",
+				entry("DeleteMarker", "a", 0, true), entry("Version", "a", 1, false),
+				entry("DeleteMarker", "b", 0, true), entry("Version", "b", 1, true), "</ListVersionsResult>")
+		default:
+			fmt.Fprint(w, "<ListVersionsResult>", entry("Version", "c", 2, true), entry("DeleteMarker", "c", 0, false),
+				entry("Version", "c", 1, true), "</ListVersionsResult>")
+		}
+	}))
+	defer srv.Close()
+	page, err := open(t, srv.URL).List(t.Context(), "", "", 1)
+	if err != nil || len(page.Objects) != 1 || page.Objects[0].Key != "c" || page.Objects[0].Size != 2 || page.More {
+		t.Errorf("%+v, %v", page, err)
+	}
+}

@@ -54,10 +54,8 @@ func (s *Store) listVersions(ctx context.Context, l *listing) error {
 		if err != nil {
 			return s.failed(a, request{op: "list versions", key: l.prefix}, err)
 		}
-		for _, v := range out.Versions {
-			if aws.ToBool(v.IsLatest) {
-				s.add(l, types.Object{Key: v.Key, Size: v.Size, ETag: v.ETag, LastModified: v.LastModified})
-			}
+		for _, o := range current(out) {
+			s.add(l, o)
 		}
 		if l.page.More || !aws.ToBool(out.IsTruncated) {
 			return nil
@@ -68,4 +66,22 @@ func (s *Store) listVersions(ctx context.Context, l *listing) error {
 		// A key's current version comes first, so its remaining versions needn't be listed.
 		in.KeyMarker = out.NextKeyMarker
 	}
+}
+
+// current returns the objects that exist. SeaweedFS goes on calling a version from before versioning
+// the latest, also after it has listed the delete marker or the version that replaced it.
+func current(out *s3.ListObjectVersionsOutput) (objects []types.Object) {
+	decided := map[string]bool{}
+	for _, m := range out.DeleteMarkers {
+		if aws.ToBool(m.IsLatest) {
+			decided[aws.ToString(m.Key)] = true
+		}
+	}
+	for _, v := range out.Versions {
+		if key := aws.ToString(v.Key); aws.ToBool(v.IsLatest) && !decided[key] {
+			decided[key] = true
+			objects = append(objects, types.Object{Key: v.Key, Size: v.Size, ETag: v.ETag, LastModified: v.LastModified})
+		}
+	}
+	return objects
 }
