@@ -1,0 +1,63 @@
+package main
+
+import "fmt"
+
+// An accepted loss in quorum mode (netsyctl cluster recover). Receipts acknowledge at most Ahead revisions beyond the
+// log. The operator's swap records up to which revision none may be used again, and its own epoch. The first Primary
+// to seal the log in that epoch or later jumps there, and further if the log has grown since the operator looked: the
+// nodes that were given up may be only cut off, and go on acknowledging and uploading.
+
+// tooFarAhead reports whether receipts must wait for the log before they acknowledge revision r.
+func (c *Cfg) tooFarAhead(nd *Node, r uint8) bool {
+	return c.Recover && r > nd.Tip+c.Ahead && !c.h.farahead
+}
+
+// jumpN returns how many revisions the first chunk of the starting Primary nd takes.
+func (c *Cfg) jumpN(s *State, nd *Node) uint8 {
+	until := s.W.Until
+	if nd.Log.tailE() < s.W.LossE && !c.h.stalejump {
+		until = max(until, nd.Tip+c.Ahead)
+	}
+	if c.h.nojump || until <= nd.Tip {
+		return 1
+	}
+	return until - nd.Tip
+}
+
+// givenUp reports whether p is a Primary from before an accepted loss, and a later one is active.
+func (c *Cfg) givenUp(s *State, p int) bool {
+	return c.Recover && s.Nd[p].Ep < s.W.LossE && s.Nd[p].Ep < s.ActE
+}
+
+// ackGivenUp is ack for such a Primary. Its writes are lost, as the operator was told, but they must not share
+// a revision with a write of the history that goes on.
+func (c *Cfg) ackGivenUp(s *State, p int, r uint8) string {
+	for k := uint8(1); k <= r; k++ {
+		x := s.Nd[p].Log.at(k)
+		if x.val() == 0 || k <= s.Ack.N && s.Ack.at(k) == x {
+			continue
+		}
+		if k <= s.Ack.N && s.Ack.at(k).val() != 0 {
+			return fmt.Sprintf("ONE REVISION, TWO WRITES: %d is %v, and %s, which was given up, acknowledges %v there", k, s.Ack.at(k), nm(p), x)
+		}
+		s.W.Gone |= 1 << k
+	}
+	return ""
+}
+
+// succRecover is the operator's swap: the next epoch without a Primary, in which any node may be elected.
+func (c *Cfg) succRecover(s0 *State, emit emitFn) {
+	if s0.W.NAcc >= c.Accepts || s0.DEp >= c.MaxE || s0.DMode != mQ {
+		return
+	}
+	t := *s0
+	log, _ := t.chain()
+	t.W.NAcc++
+	t.DEp++
+	t.DPri, t.DMode = 0, mOS
+	t.W.Until, t.W.LossE = max(t.W.Until, log.N+c.Ahead), t.DEp
+	c.docChanged(&t)
+	t.W.Acc = t.DEp
+	t.W.Free |= above(^uint16(0), log.N)
+	emit(&t, "", kAccept, 0, int(t.DEp), 0)
+}
