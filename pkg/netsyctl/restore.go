@@ -27,9 +27,10 @@ func restoreCommand() *cli.Command {
 		Description: `Writes one snapshot into an empty bucket or prefix; a cluster that you start there begins with it. The
 source is only read, and its cluster may run, but the two must never serve the same clients.
 
-Times are by the Primaries' clocks: the result ends before the first record stamped later. Writes that
-aren't in the bucket yet are left out, with a warning. If history no longer reaches the point that you
-want, the message names the nearest ones left.
+The result ends before the first record that was written after the time. Times are by the Primaries'
+clocks, checked against the object store's: where they disagree there is a warning. Writes that aren't
+in the bucket yet are left out, with a warning. If history no longer reaches the point that you want,
+the message names the nearest ones left.
 
   netsyctl restore --config cluster.jsonc --to-time 2026-03-01T12:00:00Z --dry-run
   netsyctl restore --config cluster.jsonc --to-revision 4711 --into-config restored.jsonc`,
@@ -194,6 +195,7 @@ func (r *restoring) run(ctx context.Context) (result restoreResult, err error) {
 	case atEnd:
 		result.Warnings = onNodesOnly(cluster, "restore")
 	}
+	result.Warnings = append(result.Warnings, made.Warnings...)
 	switch {
 	case r.into.file != "":
 		r.step("writing %s, %d bytes", r.into.file, made.Size)

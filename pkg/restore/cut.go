@@ -14,6 +14,7 @@ type cut struct {
 	target Target
 	way    *way
 	draft  *snapshot.Draft
+	clocks clockCheck
 
 	held []record.Record // of the revision that may go on
 	last *Point          // the last one written
@@ -22,6 +23,7 @@ type cut struct {
 
 func (c *cut) take(r *record.Record) error {
 	if c.next != nil {
+		c.clocks.leftOut(r)
 		return nil
 	}
 	if len(c.held) > 0 && c.held[0].Revision != r.Revision {
@@ -29,7 +31,8 @@ func (c *cut) take(r *record.Record) error {
 			return err
 		}
 	}
-	if c.target.beyond(r) {
+	if c.target.beyond(r, c.clocks.times) {
+		c.clocks.cutAt(r)
 		c.next, c.held = pointOf(r), nil // all of its revision goes
 		switch purged := c.way.base.purged; {
 		case purged == 0 && c.last == nil:
@@ -39,6 +42,7 @@ func (c *cut) take(r *record.Record) error {
 		}
 		return nil
 	}
+	c.clocks.kept(r)
 	c.held = append(c.held, *r)
 	return nil
 }

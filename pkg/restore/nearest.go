@@ -12,7 +12,7 @@ import (
 func (s *search) nearest(ctx context.Context) (below, above *Point, err error) {
 	// Of what can be reached, the first that is beyond the target ...
 	err = s.survey(ctx, func(r *record.Record) {
-		if s.o.Target.beyond(r) && (above == nil || r.Revision < above.Revision) {
+		if s.o.Target.beyond(r, s.times) && (above == nil || r.Revision < above.Revision) {
 			above = pointOf(r)
 		}
 	})

@@ -38,6 +38,9 @@ type Result struct {
 	Chunks int             // that were read beyond it, of the result or to prove them
 	At     Point           // the last record
 	Next   *Point          // the first that isn't in it any more; nil: none is known
+
+	// Warnings say where a wrong clock may have moved the end of a restore to a time.
+	Warnings []string
 }
 
 // leaderID says in the header who made the snapshot.
@@ -86,6 +89,7 @@ type search struct {
 	contents  bucket.Contents
 	points    []point         // the snapshots whose headers are sound, ascending
 	freed     record.Revision // slots at or below it may have been freed
+	times     *storeTimes
 	tried     []string
 }
 
@@ -111,6 +115,7 @@ func look(ctx context.Context, o Options) (*search, error) {
 	if n := len(s.contents.Snapshots); n >= 2 {
 		s.freed = s.contents.Snapshots[n-2].Revision
 	}
+	s.times = newStoreTimes(s.contents, s.freed)
 	for _, f := range s.contents.Snapshots {
 		h, err := s.snapshots.Header(ctx, f.Revision)
 		switch {
@@ -186,7 +191,7 @@ func (s *search) try(ctx context.Context, p point) (_ *snapshot.Draft, _ Result,
 		}
 	}()
 	w := s.way(p)
-	c := &cut{target: s.o.Target, way: w, draft: d}
+	c := &cut{target: s.o.Target, way: w, draft: d, clocks: clockCheck{target: s.o.Target.Time, times: s.times}}
 	if err := w.follow(ctx, c.take, c.done); err != nil {
 		return nil, Result{}, err
 	}
@@ -197,5 +202,7 @@ func (s *search) try(ctx context.Context, p point) (_ *snapshot.Draft, _ Result,
 	if err != nil {
 		return nil, Result{}, err
 	}
-	return d, Result{Info: info, Base: p.pos.Revision, Chunks: w.chunks, At: *c.last, Next: c.next}, nil
+	return d, Result{
+		Info: info, Base: p.pos.Revision, Chunks: w.chunks, At: *c.last, Next: c.next, Warnings: c.clocks.warnings(),
+	}, nil
 }

@@ -11,9 +11,8 @@ import (
 type Target struct {
 	// Revision is the last one that is kept.
 	Revision record.Revision
-	// Time: everything stamped later goes, and everything after the first such record. The
-	// stamps are the Primaries' clocks', which may disagree and go back. What is certain is
-	// that nothing is kept that says it is of later than Time.
+	// Time: the first record that was written later goes, and everything after it. A record's time is
+	// its Primary's stamp, unless the object store's own times show that to be wrong.
 	Time time.Time
 }
 
@@ -34,12 +33,12 @@ func (t Target) validate() error {
 	return nil
 }
 
-// beyond says whether a record comes after the target.
-func (t Target) beyond(r *record.Record) bool {
+// beyond reports whether a record comes after the target.
+func (t Target) beyond(r *record.Record, times *storeTimes) bool {
 	if t.Revision > 0 {
 		return r.Revision > t.Revision
 	}
-	return r.CreatedAt.After(t.Time)
+	return times.writtenAt(r).After(t.Time)
 }
 
 // Point is a revision with the time of its record.
