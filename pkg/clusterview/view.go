@@ -53,7 +53,7 @@ type View struct {
 	Mismatch *lineage.Error `json:"-"`
 }
 
-// Loss is what was given up with the disk of a node that was alone: some or all writes that it acknowledged at revisions
+// Loss is what was given up with the disk of a lone node, or the disks of a quorum: some or all writes acknowledged at revisions
 // after After, up to Until.
 type Loss struct {
 	NodeID string          `json:"node_id"`

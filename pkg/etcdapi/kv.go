@@ -167,16 +167,14 @@ func (s *kvServer) DeleteRange(ctx context.Context, req *pb.DeleteRangeRequest) 
 	return resp, nil
 }
 
-// Compact drops history below a revision. Profile etcd; in profile kubernetes the
-// Primary compacts by itself.
+// Compact drops history below a revision. In profile kubernetes the Primary also compacts by itself, and may have
+// got there first. That is no failure, and kube-apiserver would log it as one.
 func (s *kvServer) Compact(ctx context.Context, req *pb.CompactionRequest) (*pb.CompactionResponse, error) {
-	if err := s.only(ProfileEtcd, "Compact"); err != nil {
-		return nil, err
-	}
 	_, err := onPrimary(ctx, s.Server, func(ctx context.Context, p Primary) (struct{}, error) {
 		return struct{}{}, p.Compact(ctx, record.Revision(req.Revision))
 	})
-	if err != nil {
+	overtaken := s.o.Profile == ProfileKubernetes && errors.Is(err, mvcc.ErrCompacted)
+	if err != nil && !overtaken {
 		return nil, toStatus(ctx, err)
 	}
 	if req.Physical {

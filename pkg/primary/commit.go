@@ -156,7 +156,7 @@ func (c *committer) take(b *batch) {
 	c.unstored = append(c.unstored, b)
 	c.unlogged = append(c.unlogged, b)
 	c.unloggedB += b.bytes
-	c.r.full.Store(c.unloggedB >= c.r.cfg.MaxUnlogged)
+	c.r.full.Store(c.backlogFull())
 	c.meterUnlogged()
 }
 

@@ -126,7 +126,11 @@ func (r *Reign) compactByItself(ctx context.Context) {
 		var h horizon
 		now := time.Now()
 		h, marks = horizonOf(append(marks, mark{now, r.cfg.Store.Snapshot().Revision()}), now, r.cfg.CompactionWindow)
+		before := r.cfg.Store.CompactRevision()
 		by, err := r.compactUpTo(ctx, h)
+		if r.cfg.Store.CompactRevision() > before {
+			r.announceCompaction(ctx)
+		}
 		if ctx.Err() != nil {
 			return
 		}

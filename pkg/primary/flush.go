@@ -11,6 +11,7 @@ import (
 	"github.com/netsy-io/netsy/internal/limit"
 	"github.com/netsy-io/netsy/pkg/objectlog"
 	"github.com/netsy-io/netsy/pkg/record"
+	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // logNext sends the next chunk to the object log, if one is due. On the
@@ -61,7 +62,20 @@ func (c *committer) flushDue(now time.Time) bool {
 		return c.windowDue(now)
 	}
 	return c.unlogged[0].last <= c.ledger.acknowledged &&
-		(c.unloggedB >= c.r.cfg.FlushBytes || now.Sub(c.unlogged[0].taken) >= c.r.cfg.FlushAge || len(c.toLog) > 0)
+		(c.unloggedB >= c.r.cfg.FlushBytes || c.ledger.assigned-c.ledger.logged >= flushRevisions ||
+			now.Sub(c.unlogged[0].taken) >= c.r.cfg.FlushAge || len(c.toLog) > 0)
+}
+
+// A quorum acknowledges only so many revisions beyond the object log, see ledger.commit. Uploads begin long before that.
+// If they fail, puts are refused while there is still room for the proposals that are queued, and for deletes.
+const (
+	flushRevisions       = registry.MostAheadByQuorum / 4
+	maxUnloggedRevisions = registry.MostAheadByQuorum - queueSize - maxBatchProposals
+)
+
+// backlogFull reports whether so much waits for the object log that puts must be refused.
+func (c *committer) backlogFull() bool {
+	return c.unloggedB >= c.r.cfg.MaxUnlogged || c.ledger.assigned-c.ledger.logged >= maxUnloggedRevisions
 }
 
 // answerLogged answers those whose revision the object log has.
@@ -83,9 +97,9 @@ func (c *committer) logged(n, bytes int, info objectlog.ChunkInfo, err error) er
 	clear(c.unlogged[:n])
 	c.unlogged = c.unlogged[n:]
 	c.unloggedB -= bytes
-	c.r.full.Store(c.unloggedB >= c.r.cfg.MaxUnlogged)
-	c.meterUnlogged()
 	c.ledger.logged = info.Last.Revision
+	c.r.full.Store(c.backlogFull())
+	c.meterUnlogged()
 	c.chunk, c.loggedAt = info, time.Now()
 	c.feed.Logged(info.First, info.Last)
 	c.noteLogged()

@@ -28,6 +28,10 @@ type ledger struct {
 	acknowledged record.Revision // the newest revision that was committed
 }
 
+// jumpMargin keeps acknowledged revisions this far below the end of the jump that would follow their loss. A watch
+// resumes at the revision after the last that it saw, and only a revision below the jump's end counts as compacted.
+const jumpMargin = 2
+
 // countReceipts: a compare-and-swap to mode quorum with this rule is known to have succeeded.
 func (l *ledger) countReceipts(d registry.Durability) { l.rule = &d }
 
@@ -46,6 +50,7 @@ func (l *ledger) commit() record.Revision {
 	if l.rule != nil {
 		c = max(c, quorum.Committed(*l.rule, l.self, l.stored, l.receipts),
 			quorum.CommittedAlone(*l.rule, l.self, quorum.Own{Proven: l.proven, Logged: l.logged, Late: l.late}))
+		c = min(c, l.logged+l.rule.Jump()-jumpMargin)
 	}
 	l.acknowledged = max(l.acknowledged, min(c, l.stored))
 	return l.acknowledged

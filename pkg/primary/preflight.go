@@ -23,7 +23,8 @@ type preflight struct {
 	cfg   Config
 	log   hclog.Logger
 	terms func() (Terms, error) // waits until they are read
-	loss  registry.Loss         // what this start has found missing; zero: nothing
+	loss  registry.Loss         // the last accepted one, as of the seal
+	noted bool                  // this start has recorded loss in cluster.json
 }
 
 // run returns the writer that holds the sealed end of the object log.
@@ -45,6 +46,9 @@ func (p *preflight) run(ctx context.Context) (*objectlog.Writer, error) {
 		}
 		writer := p.cfg.Log.NewWriter(p.cfg.Epoch, p.cfg.Self.NodeID, end.Last.Revision+1)
 		err = p.uploadAndSeal(ctx, writer, end)
+		if err == nil {
+			err = p.finishJump(ctx, writer)
+		}
 		if err == nil {
 			return writer, nil
 		}
@@ -143,28 +147,6 @@ func (p *preflight) mayUpload(end objectlog.End) error {
 		err = &BeyondOriginError{Origin: end.Last, Tail: p.cfg.Store.Tail()}
 	}
 	return err
-}
-
-// leaveOut returns up to which revision none may be used again, as acknowledged writes may be lost that had them; 0 if
-// there are none. cluster.json says so before the log does: a later start then goes on from there. end is that
-// of the object log.
-func (p *preflight) leaveOut(ctx context.Context, end record.Pos) (until record.Revision, err error) {
-	t, err := p.terms()
-	if err != nil {
-		return 0, err
-	}
-	loss, ok := t.Durability.Missing(p.cfg.Self, end)
-	if !ok {
-		return max(t.Loss.Until, p.loss.Until), nil
-	}
-	loss.At = time.Now().UTC()
-	if err := p.cfg.Office.NoteLoss(ctx, loss); err != nil {
-		return 0, fmt.Errorf("recording that writes may be lost: %w", err)
-	}
-	p.loss = loss
-	p.log.Warn("acknowledged writes may be lost with a disk that was given up", "event", logevent.WritesLost,
-		"node", loss.Node, "kept_up_to", loss.After, "missing_up_to", loss.Until)
-	return loss.Until, nil
 }
 
 func (p *preflight) upload(ctx context.Context, w *objectlog.Writer, to record.Revision) error {

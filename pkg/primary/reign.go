@@ -150,6 +150,8 @@ type Reign struct {
 
 	feed *replication.Feed
 
+	announcements announcements // the sequencer's
+
 	queue      chan *proposal
 	ready      chan struct{} // the committer is free: hand over a batch
 	batches    chan *batch   // of capacity 1: handing over never waits
@@ -216,7 +218,7 @@ func start(ctx context.Context, cfg Config) (*Reign, error) {
 	if err := g.Wait(); err != nil {
 		return nil, err
 	}
-	if p.loss.Until > 0 { // and Local went with it
+	if p.noted { // and Local went with it
 		terms.Loss, terms.Durability.Local = p.loss, nil
 	}
 	if until := terms.Loss.Until; until > terms.Compaction { // what a client has seen of a lost history is no beginning of this one
@@ -260,6 +262,9 @@ func start(ctx context.Context, cfg Config) (*Reign, error) {
 		return nil, err
 	}
 	cfg.Metrics.begin(cfg.Epoch, terms.Durability, cfg.Quota)
+	if terms.Loss.Until > 0 && terms.Loss.Until == terms.Compaction {
+		r.announceJump()
+	}
 	r.run(working, newCommitter(r, writer, r.feed, terms.Durability))
 	return r, nil
 }
@@ -269,6 +274,7 @@ func start(ctx context.Context, cfg Config) (*Reign, error) {
 // cluster.json says is compacted is so here too, before anybody reads.
 func (r *Reign) open(ctx context.Context, w *mvcc.Working, compacted record.Revision) error {
 	sn, st := w.Snapshot(), r.cfg.Store
+	r.cfg.Hub.CompactedAhead(min(compacted, sn.Revision()))
 	if err := st.Publish(sn); err != nil {
 		return err
 	}

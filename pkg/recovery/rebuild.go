@@ -70,6 +70,9 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *RebuildPlan) (registry.Clust
 	c.HistoryID = cmp.Or(p.seen.ID, c.HistoryID, registry.NewHistoryID())
 	c.Epoch, c.Office, c.Seq = max(p.seen.Epoch, log.end.Epoch)+epochGap, p.seen.Office+1, p.seen.Seq
 	c.Primary, c.Durability = registry.NodeRef{}, registry.Durability{}.WithoutDisk(p.Holders)
+	if len(p.Missing) > 0 {
+		c.RequireJump(registry.NodeRef{NodeID: p.Missing[0]}, log.end.Revision, time.Now())
+	}
 	if c, err = r.Registry.ReplaceCluster(ctx, c); err != nil {
 		return registry.Cluster{}, fmt.Errorf("recovery: %w", err)
 	}

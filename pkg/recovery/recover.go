@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/netsy-io/netsy/pkg/registry"
 )
@@ -17,7 +19,7 @@ var ErrNotNeeded = errors.New("recovery: not needed")
 // commit under it, so no voter is too many to ask); and the next epoch without a Primary,
 // so that the lost reign can't swap anything any more. Without heirs there is only the
 // object log, and any node may be elected. The elector does the rest, and the next
-// Primary records its own rule.
+// Primary jumps over the revisions that may be lost (registry.Loss) and records its own rule.
 //
 // registry.ErrConflict: something changed since the look; most likely nothing was done.
 // registry.ErrUnknownOutcome: it may have been done, or may be yet.
@@ -26,13 +28,20 @@ func Recover(ctx context.Context, reg *registry.Registry, f Findings) (registry.
 		return registry.Cluster{}, ErrNotNeeded
 	}
 	c, err := reg.SwapCluster(ctx, f.Cluster, func(c *registry.Cluster) error {
-		c.Epoch++
-		c.Primary = registry.NodeRef{}
-		c.Durability = c.Durability.WithoutDisk(f.Decision.Heirs)
+		c.AcceptLoss(f.lost(), f.Decision.Heirs, max(f.End.Last.Revision, f.Held().Revision), time.Now())
 		return nil
 	})
 	if err != nil {
 		return registry.Cluster{}, fmt.Errorf("recovery: %w", err)
 	}
 	return c, nil
+}
+
+// lost returns the voter that a loss is named after: the Primary if it is among those that don't answer.
+func (f *Findings) lost() registry.NodeRef {
+	missing := f.Decision.Missing
+	if len(missing) == 0 || slices.Contains(missing, f.Cluster.Primary) {
+		return f.Cluster.Primary
+	}
+	return missing[0]
 }

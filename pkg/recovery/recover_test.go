@@ -100,6 +100,9 @@ func TestRecover(t *testing.T) {
 		!now.Durability.Equal(registry.Durability{Mode: registry.ModeQuorum, Quorum: 0, Voters: []registry.NodeRef{ref(2, "1")}}) {
 		t.Errorf("%+v, %v", now, err)
 	}
+	if l := now.Loss; l.Node != ref(1, "1") || l.After != 7 || l.Until != 7+registry.MostAheadByQuorum || l.Epoch != 5 {
+		t.Errorf("the next Primary isn't told to jump: %+v", l)
+	}
 	// The lost reign can't swap anything any more.
 	if _, err := b.reg.UpdateAsPrimary(t.Context(), 4, ref(1, "1"), func(*registry.Cluster) error { return nil }); !errors.Is(err, registry.ErrDeposed) {
 		t.Errorf("the lost Primary: %v", err)

@@ -44,26 +44,3 @@ func (d Durability) WithoutDisk(voters []NodeRef) Durability {
 	}
 	return next.Clone()
 }
-
-// MostAhead is how many revisions a node may acknowledge from its own disk beyond the object log. A Primary
-// that follows an accepted loss leaves out as many, so that none gets two writes.
-const MostAhead = 10_000
-
-// Loss is what an accepted loss may have taken: acknowledged writes at revisions after After, up to Until. The
-// next Primary uses none of these again.
-type Loss struct {
-	Node  NodeRef         `json:"node"` // whose disk was given up
-	After record.Revision `json:"after"`
-	Until record.Revision `json:"until"`
-	At    time.Time       `json:"at"` // when the next Primary found out
-}
-
-// Missing returns what the object log, which ends at end, may lack for good when self begins as Primary: ok is
-// false if nothing. Nothing is missing while the rule is in force, as the election then had the disk; if self has that
-// disk; or if a Primary of a later epoch has written to the log.
-func (d Durability) Missing(self NodeRef, end record.Pos) (l Loss, ok bool) {
-	if d.Local == nil || d.Alone() != nil || d.Local.Node == self || end.Epoch > d.Local.Epoch {
-		return Loss{}, false
-	}
-	return Loss{Node: d.Local.Node, After: end.Revision, Until: end.Revision + MostAhead}, true
-}

@@ -67,6 +67,7 @@ func (a *Applier) Stored(_ context.Context, recs []record.Record) {
 func (a *Applier) Committed(ctx context.Context, rev, compaction record.Revision) error {
 	a.publishing.Lock()
 	defer a.publishing.Unlock()
+	a.hub.CompactedAhead(compaction)
 	if err := a.publish(ctx, rev); err != nil {
 		a.working = nil
 		return fmt.Errorf("replication: publishing up to revision %d: %w", rev, err)

@@ -40,6 +40,36 @@ func (h *Hub) Compacted(rev record.Revision) {
 	h.compactLocked(rev)
 }
 
+// CompactedAhead tells the hub that the cluster has compacted history at rev, which the hub may not have reached yet.
+// It must be called before revisions up to rev are published. Watches that wait for a revision between the hub's and
+// rev are cancelled as compacted, and no more are admitted: after an accepted loss their clients have seen writes that
+// are gone, and would take the revisions that were left out for the continuation of those.
+func (h *Hub) CompactedAhead(rev record.Revision) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if rev <= max(h.rev, h.floor) || h.err != nil {
+		return
+	}
+	h.raiseLocked(rev)
+	for s := range h.streams {
+		for _, w := range s.startingBetween(h.rev+1, rev) {
+			h.cancelCompactedLocked(w)
+		}
+	}
+}
+
+// startingBetween returns the watches whose start revision is above low and below high.
+func (s *Stream) startingBetween(low, high record.Revision) (ws []*watcher) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, w := range s.watchers {
+		if low < w.start && w.start < high {
+			ws = append(ws, w)
+		}
+	}
+	return ws
+}
+
 func (h *Hub) compactLocked(rev record.Revision) {
 	if rev <= h.compacted || h.err != nil {
 		return

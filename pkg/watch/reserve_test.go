@@ -164,3 +164,32 @@ func TestReserveConcurrently(t *testing.T) {
 		t.Errorf("agreed %d times, refused %d times", agreed, refused)
 	}
 }
+
+// After an accepted loss, a client comes to a node that has not yet seen the jump to revision 10, or is in the middle of it.
+func TestCompactedAhead(t *testing.T) {
+	const now, jump = 3, 10
+	for start := record.Revision(0); start <= jump+1; start++ {
+		for _, waiting := range []bool{true, false} {
+			inBubble(t, Options{}, func(r *rig) {
+				r.write("a", "2")
+				r.write("a", "3")
+				s, watch := r.stream(), &pb.WatchCreateRequest{Key: []byte("b"), StartRevision: int64(start)}
+				want := start > 0 && start < jump
+				if waiting {
+					r.create(s, watch)
+					synctest.Wait()
+					want = want && start > now+1 // the others have seen nothing that this node lacks
+				}
+				r.hub.CompactedAhead(jump)
+				if !waiting {
+					r.create(s, watch)
+				}
+				r.hub.Publish(jump+1, nil)
+				got := r.drain(s)
+				if cancelled := len(got) > 1 && got[1] == fmt.Sprintf("0@%d canceled compact=%d", now, jump); cancelled != want {
+					t.Errorf("start %d, waiting %t: %q", start, waiting, got)
+				}
+			})
+		}
+	}
+}

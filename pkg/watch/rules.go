@@ -25,10 +25,10 @@ func admit(start, rev, floor record.Revision) admission {
 	switch {
 	case start < 0:
 		return admitRefused
+	case start > 0 && start < floor: // floor may be above rev, see Hub.CompactedAhead
+		return admitCompacted
 	case start == 0 || start > rev:
 		return admitLive
-	case start < floor:
-		return admitCompacted
 	}
 	return admitCatchUp
 }

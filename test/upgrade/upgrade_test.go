@@ -70,7 +70,6 @@ func (u *use) kubernetes() {
 		}
 		_, grant := cl.Lease.LeaseGrant(u.ctx, &pb.LeaseGrantRequest{TTL: 2})
 		_, put := cl.KV.Put(u.ctx, &pb.PutRequest{Key: key})
-		_, compact := cl.KV.Compact(u.ctx, &pb.CompactionRequest{Revision: past})
 		_, revoke := cl.Lease.LeaseRevoke(u.ctx, &pb.LeaseRevokeRequest{ID: 1})
 		_, txn := cl.KV.Txn(u.ctx, two)
 		for _, answer := range []struct {
@@ -78,7 +77,7 @@ func (u *use) kubernetes() {
 			err  error
 			want codes.Code
 		}{
-			{"LeaseGrant", grant, codes.OK}, {"Put", put, codes.Unimplemented}, {"Compact", compact, codes.Unimplemented}, {"LeaseRevoke", revoke, codes.Unimplemented},
+			{"LeaseGrant", grant, codes.OK}, {"Put", put, codes.Unimplemented}, {"LeaseRevoke", revoke, codes.Unimplemented},
 			{"Txn of two puts", txn, codes.InvalidArgument},
 		} {
 			if status.Code(answer.err) != answer.want {

@@ -1,0 +1,78 @@
+package registry
+
+import (
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// TestLossesInAnyOrder takes all short sequences of accepted losses, of uploads by a Primary that was given up, and of
+// starts that end before the seal, within the jump, or after it. A Primary that serves is beyond every revision that
+// may have been acknowledged before a loss, and jumps only if there was one.
+func TestLossesInAnyOrder(t *testing.T) {
+	self, other := NodeRef{"x", "1"}, NodeRef{"y", "1"}
+	type world struct {
+		c     Cluster
+		end   record.Pos      // of the object log
+		ahead record.Revision // how far the last Primary that served acknowledges beyond the log; 0 once it is fenced
+		lost  record.Revision // the last revision that may have been lost
+		owed  bool            // a loss was accepted since a Primary served
+	}
+	accept := func(w *world) {
+		if w.c.Durability.Mode == ModeQuorum {
+			w.c.AcceptLoss(other, []NodeRef{self}, w.end.Revision, time.Unix(1, 0))
+			if w.owed = true; w.ahead > 0 {
+				w.lost = max(w.lost, w.end.Revision+w.ahead)
+			}
+		}
+	}
+	upload := func(w *world) {
+		if w.ahead == 0 {
+			return
+		}
+		if w.end.Revision += 7; w.owed {
+			w.lost = max(w.lost, w.end.Revision+w.ahead)
+		}
+	}
+	note := func(w *world) {
+		w.c.Epoch++
+		if l, first := w.c.Loss.AtSeal(w.c.Durability, self, w.end); first {
+			w.c.Loss, w.c.Durability.Local = l, nil
+			if !w.owed {
+				t.Fatalf("a jump without a loss: %+v", w)
+			}
+		}
+		if w.ahead == MostAhead && w.owed { // a lone node can't prove its epoch any more
+			w.ahead = 0
+		}
+	}
+	seal := func(w *world) {
+		note(w)
+		w.end, w.ahead = record.Pos{Epoch: w.c.Epoch, Revision: w.end.Revision + 1}, 0
+	}
+	serve := func(alone bool) func(*world) {
+		return func(w *world) {
+			seal(w)
+			if w.c.Loss.Until < w.lost {
+				t.Fatalf("serves although revisions up to %d may be lost: %+v", w.lost, w)
+			}
+			w.end.Revision, w.owed = max(w.end.Revision, w.c.Loss.Until), false
+			w.c.Durability = Durability{Mode: ModeQuorum, Quorum: QuorumMajority, Voters: []NodeRef{other, self}}
+			if alone {
+				w.c.Durability = Durability{Mode: ModeQuorum, Voters: []NodeRef{other}, Local: &Local{Node: other, Epoch: w.c.Epoch}}
+			}
+			w.ahead = w.c.Durability.Jump()
+		}
+	}
+	var walk func(w world, depth int)
+	walk = func(w world, depth int) {
+		for _, step := range []func(*world){accept, upload, note, seal, serve(false), serve(true)} {
+			next := w
+			if step(&next); depth > 1 {
+				walk(next, depth-1)
+			}
+		}
+	}
+	walk(world{}, 6)
+}

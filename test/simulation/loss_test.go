@@ -1,0 +1,226 @@
+package simulation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/netsy-io/netsy/pkg/mvcc"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/recovery"
+	"github.com/netsy-io/netsy/pkg/registry"
+	"github.com/netsy-io/netsy/test/internal/check"
+)
+
+// TestAcceptedLosses loses a quorum's disks in several ways. Afterwards revisions go on above all that a client has seen,
+// and a watch from a lost revision is cancelled as compacted, on every node. These worlds lose acknowledged writes on
+// purpose, so the swarm's checks of the clients' history don't apply.
+func TestAcceptedLosses(t *testing.T) {
+	for name, story := range map[string]func(*loss){
+		"a majority, and an old disk turns up": func(l *loss) {
+			survivor := l.replica()
+			survivor.crash() // so that it lacks the writes
+			l.write()
+			old := l.w.primary()
+			l.crashAll()
+			survivor.start()
+			l.accept()
+			l.watch(survivor) // before the jump
+			l.goesOn(survivor)
+			l.startAll()
+			l.goesOn(l.w.nodes...)
+			if files, _ := filepath.Glob(filepath.Join(old.dir, mvcc.SetAsideDir, "*.netsy")); len(files) != 1 {
+				l.t.Errorf("%s has set aside %q", old.name, files)
+			}
+		},
+		"all disks, and again in the middle of the jump": func(l *loss) {
+			l.write()
+			l.wipeAll()
+			l.accept()
+			l.await("the jump begins", func() bool {
+				end, err := l.w.logEnd()
+				return err == nil && int64(end) > l.seen
+			})
+			l.wipeAll()
+			l.accept()
+			l.watch(l.w.nodes...)
+			l.goesOn(l.w.nodes...)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if testing.Short() {
+				t.Skip("each jump stores 100,000 records on every node")
+			}
+			s := newSwarm(*seed, 0)
+			s.Nodes, s.Spare, s.Electors, s.Quorum, s.Window, s.Clients, s.Watchers = 3, 0, 1, -1, 0, 0, 0
+			s.Rates, s.Snapshots, s.Compaction, s.OneWriteASecond = storeRates{}, compaction{}, 0, false
+			s.Network, s.Store = delays{Usual: 2 * time.Millisecond}, delays{Usual: 50 * time.Millisecond}
+			s.QuorumTimeout, s.FlushAge, s.FlushBytes, s.Deregistration = time.Second, time.Hour, 4<<20, time.Hour
+			dir, logs := diskDir(t), &tail{}
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(s, dir, hclog.New(&hclog.LoggerOptions{Output: logs}))
+				l := &loss{t: t, w: w, client: w.newClient(0)}
+				defer l.end()
+				l.startAll()
+				story(l)
+			})
+			if t.Failed() {
+				t.Logf("logs: %s", logs.keep(t, s.Seed))
+			}
+		})
+	}
+}
+
+// loss is a world with one client, and an operator.
+type loss struct {
+	t       *testing.T
+	w       *world
+	client  *client
+	seen    int64         // the revision of the last write before a loss
+	watches []watchClient // that resume after seen
+}
+
+func (l *loss) end() {
+	for _, fault := range l.w.collect(0, nil).faults {
+		l.t.Error(fault)
+	}
+	l.w.bucket.close()
+	l.w.net.calls.Wait()
+}
+
+func (l *loss) startAll() {
+	for _, m := range l.w.machines() {
+		m.start()
+	}
+}
+
+func (l *loss) crashAll() {
+	var all sync.WaitGroup // at the same moment, or the Primary would upload what it has
+	for _, m := range l.w.nodes {
+		all.Go(m.crash)
+	}
+	all.Wait()
+}
+
+func (l *loss) wipeAll() {
+	l.crashAll()
+	for _, m := range l.w.nodes {
+		l.must(m.wipe())
+	}
+	l.startAll()
+}
+
+func (l *loss) must(err error) {
+	l.t.Helper()
+	if err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+func (l *loss) await(what string, done func() bool) {
+	l.t.Helper()
+	for began := time.Now(); !done(); time.Sleep(20 * time.Millisecond) {
+		if time.Since(began) > recoverWithin {
+			l.t.Fatalf("%s: not within %v", what, recoverWithin)
+		}
+	}
+}
+
+func (l *loss) awaitQuorum() {
+	l.await("three voters", func() bool {
+		c, err := registry.New(l.w.bucket.mem, clusterID).Cluster(l.t.Context())
+		voters := c.Durability.Voters
+		return err == nil && c.Durability.Mode == registry.ModeQuorum && len(voters) == 3 &&
+			!slices.ContainsFunc(voters, func(v registry.NodeRef) bool { return !l.w.intact(v) })
+	})
+	time.Sleep(time.Second) // until the Primary knows, too
+}
+
+// replica returns a voter that isn't the Primary.
+func (l *loss) replica() *machine {
+	l.awaitQuorum()
+	return l.w.nodes[(slices.Index(l.w.nodes, l.w.primary())+1)%len(l.w.nodes)]
+}
+
+// write makes writes that only the disks have.
+func (l *loss) write() {
+	l.awaitQuorum()
+	for i := range 10 {
+		l.seen = l.put(l.w.primary(), fmt.Sprintf("lost-%d-%d", l.seen, i))
+	}
+	if end, err := l.w.logEnd(); err != nil || int64(end) >= l.seen {
+		l.t.Fatalf("the object log ends at %d, the writes at %d: %v", end, l.seen, err)
+	}
+}
+
+func (l *loss) put(m *machine, key string) int64 {
+	ctx, cancel := context.WithTimeout(l.t.Context(), recoverWithin)
+	defer cancel()
+	rev, err := l.client.until(ctx, m.name, keyPrefix+key)
+	l.must(err)
+	return rev
+}
+
+// accept is netsyctl cluster recover --accept-data-loss.
+func (l *loss) accept() {
+	time.Sleep(5 * time.Second) // nodes that were just started register
+	reg := registry.New(l.w.bucket.mem, clusterID)
+	f, err := recovery.Look(l.t.Context(), l.w.bucket.mem, reg, func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
+		for _, m := range l.w.nodes {
+			if m.name == n.NodeID && m.up() {
+				return m.node.Load().PeerServer().GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
+			}
+		}
+		return nil, errors.New("it is off")
+	})
+	l.must(err)
+	_, err = recovery.Recover(l.t.Context(), reg, f)
+	l.must(err)
+}
+
+// watch resumes a watch after the last lost write on each node, as soon as the node takes it.
+func (l *loss) watch(nodes ...*machine) {
+	create := &pb.WatchCreateRequest{Key: []byte(keyPrefix), RangeEnd: []byte(keyEnd), StartRevision: l.seen + 1}
+	for _, m := range nodes {
+		l.await(m.name+" takes a watch", func() bool {
+			stream, err := conn{l.client.party, m.name}.watch(l.t.Context())
+			if err == nil {
+				err = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}})
+			}
+			if err == nil {
+				_, err = stream.Recv()
+			}
+			if err == nil {
+				l.watches = append(l.watches, stream)
+			}
+			return err == nil
+		})
+	}
+}
+
+func (l *loss) goesOn(nodes ...*machine) {
+	for _, m := range nodes {
+		if rev := l.put(m, "new-"+m.name); rev <= l.seen {
+			l.t.Errorf("%s gave revision %d, and a lost write had %d", m.name, rev, l.seen)
+		}
+		lost := l.client.do(l.t.Context(), check.Op{Node: m.name, Kind: check.Read, Key: keyPrefix + "lost", End: keyPrefix + "losu"})
+		if lost.Err != nil || len(lost.Saw) > 0 {
+			l.t.Errorf("%s has lost keys: %v", m.name, lost)
+		}
+	}
+	for _, stream := range l.watches {
+		if resp, err := stream.Recv(); err != nil || resp.CompactRevision <= l.seen {
+			l.t.Errorf("a watch that had seen revision %d got %v, %v", l.seen, resp, err)
+		}
+	}
+	l.watches = nil
+}
