@@ -195,7 +195,7 @@ func TestGatewayHeaders(t *testing.T) {
 	admin := cl.dial(t, "admin")
 	makeRoot(t, admin)
 	client := cl.httpClient(t, "client")
-	const read, watch, lock = `{"key":"aw=="}`, `{"create_request":{"key":"aw=="}}`, `{"name":"bA=="}`
+	const read, lock, election = `{"key":"aw=="}`, `{"name":"bA=="}`, `{"name":"ZQ=="}`
 	want := func(path, body, header, value string, code int, says string) {
 		t.Helper()
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "https://"+cl.clientAddr()+path, strings.NewReader(body))
@@ -217,7 +217,7 @@ func TestGatewayHeaders(t *testing.T) {
 	want("/v3/kv/range", read, "Grpc-Timeout", "caf\xe9", 400, "invalid grpc-timeout")
 	want("/v3/lock/lock", lock, "Grpc-Timeout", "0S", 200, "key")
 	want("/v3/lock/lock", lock, "Grpc-Timeout", "50m", 504, "context deadline exceeded")
-	want("/v3/watch", watch, "Grpc-Timeout", "1n", 504, "context deadline exceeded")
+	want("/v3/election/observe", election, "Grpc-Timeout", "50m", 504, "context deadline exceeded")
 	_, err := pb.NewAuthClient(admin).AuthEnable(t.Context(), &pb.AuthEnableRequest{})
 	must(t, err)
 	want("/v3/kv/range", read, "Grpc-Metadata-Token", "forged", 401, "invalid auth token")
