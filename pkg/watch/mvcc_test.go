@@ -35,6 +35,19 @@ func (h *held) Events(ctx context.Context, from, to record.Revision, key, end []
 	return h.Store.Events(ctx, from, to, key, end, fn)
 }
 
+func (h *held) BareEvents(ctx context.Context, from, to record.Revision, key, end []byte, fn func(record.Revision, []*mvccpb.Event) error) error {
+	if !h.first {
+		h.first = true
+		close(h.asked)
+	}
+	select {
+	case <-h.open:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	return h.Store.BareEvents(ctx, from, to, key, end, fn)
+}
+
 // TestReserveIsExact compacts a real store wherever a watch that reads from some
 // revision on agrees, and wherever it doesn't: it gets everything, previous values
 // and all, in just the cases in which it agreed.
