@@ -43,6 +43,12 @@ func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) 
 	p.Snapshots, err = r.Snapshots(ctx)
 	wrong = append(wrong, problems(err, nil)...)
 	v := p.View(clusterID, st.String())
+	if v.Mismatch == nil && objectionTo(&p.Office.Cluster, p.Asked) != nil {
+		// The nodes were asked after cluster.json was read, so they may rightly have seen a later version.
+		if c, err := r.reg.Cluster(ctx); err == nil {
+			v.Mismatch = objectionTo(&c, p.Asked)
+		}
+	}
 	v.Problems = append(v.Problems, wrong...)
 	return v, ctx.Err()
 }
@@ -58,6 +64,19 @@ func mismatchOf(asked []Asked) (gravest *lineage.Error) {
 		}
 	}
 	return gravest
+}
+
+// objectionTo returns a mismatch that no node has reported, because it hasn't noticed yet or is too old to; or nil.
+func objectionTo(c *registry.Cluster, asked []Asked) *lineage.Error {
+	mark := c.Mark()
+	for _, a := range asked {
+		if a.Answer != nil {
+			if objection := a.Answer.History.Objection(&mark); objection != nil {
+				return objection
+			}
+		}
+	}
+	return nil
 }
 
 // addNodes lists the registered nodes, and the voters that are not among them: those
