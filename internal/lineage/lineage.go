@@ -125,7 +125,7 @@ func (k Kind) Cause() string {
 func (k Kind) Rescue() string {
 	switch k {
 	case Other:
-		return "check storage in the cluster file; if the bucket is the right one, move this node's data directory away"
+		return "check storage in the cluster file; if the nodes' data is right: netsyctl cluster recover; if the bucket is, move the data directory away"
 	case Short:
 		return "start all nodes, and the next Primary uploads what is missing; if one is gone for good: netsyctl cluster recover"
 	}

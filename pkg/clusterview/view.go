@@ -232,6 +232,9 @@ func RuleOf(d registry.Durability) Rule {
 }
 
 func (r Rule) String() string {
+	if r.Mode == "" {
+		return "unknown"
+	}
 	if r.Local != nil {
 		return fmt.Sprintf("%s: %s acknowledges from its own disk; with that, writes of the last %gs are lost; an election needs it", r.Mode, r.Voters[0].NodeID, r.Local.Window)
 	}

@@ -49,7 +49,7 @@ func TestRebuildRealCluster(t *testing.T) {
 	}
 	eventually(t, ctx, "status names the cause and the rescue", func() error {
 		out, err := runOn(t, c, c, "status")
-		if !errors.Is(err, errTrouble) || !strings.Contains(out, "the bucket was emptied") || !strings.Contains(out, "netsyctl cluster recover") {
+		if !errors.Is(err, errTrouble) || !strings.Contains(out, "TROUBLE: The bucket was emptied") || !strings.Contains(out, "netsyctl cluster recover") {
 			return fmt.Errorf("%w: %s", err, out)
 		}
 		return nil

@@ -35,7 +35,7 @@ type Rebuilder struct {
 
 // Rebuild makes the bucket whole again. Unless the object log holds all that the nodes do, it writes a snapshot of the
 // source's disk, with which the history then begins. Then it writes a cluster.json of a later epoch, whose election
-// needs all holders. It deletes nothing, and can be run again after any error.
+// needs all holders; if members are missing, revisions jump. It deletes nothing, and can be run again after any error.
 func (r *Rebuilder) Rebuild(ctx context.Context, p *RebuildPlan) (registry.Cluster, error) {
 	c, tail := p.cluster, p.Source.Answer.Tail
 	log, err := r.readLog(ctx)

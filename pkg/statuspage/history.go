@@ -2,6 +2,7 @@ package statuspage
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/netsy-io/netsy/pkg/clusterview"
 )
@@ -19,6 +20,8 @@ func historyFinding(v *clusterview.View) (f Finding, ok bool) {
 	if mismatch == nil || !mismatch.Kind.StopsCluster() && slices.ContainsFunc(v.Nodes, serves) {
 		return f, false
 	}
-	return Finding{Trouble, sentence("The bucket contradicts the nodes; " + mismatch.Kind.Cause() + ": " + mismatch.Detail),
-		sentence("Wipe no disk; " + mismatch.Kind.Rescue())}, true
+	return Finding{Trouble, sentence(capital(mismatch.Kind.Cause()) + ": " + mismatch.Detail), sentence(capital(mismatch.Kind.Rescue()))}, true
 }
+
+// capital returns text, which begins with an ASCII letter, with that letter in upper case.
+func capital(text string) string { return strings.ToUpper(text[:1]) + text[1:] }

@@ -86,6 +86,9 @@ func (p *Page) read(ctx context.Context, b bucket, keep func(bucket)) {
 func (p *Page) readParts(ctx context.Context, b *bucket, keep func(bucket)) error {
 	r, before := p.reader, b.parts.Office
 	if err := part(ctx, &b.parts.Office, &b.seen.Office, 0, r.Office); err != nil {
+		if notBegun(err) { // the bucket may have been emptied, which only the nodes can tell
+			_ = part(ctx, &b.parts.Registered, &b.seen.Registered, 0, r.Registered) // err says more than a second failure
+		}
 		return err
 	}
 	if before == nil || before.Renewed != b.parts.Office.Renewed {

@@ -30,6 +30,7 @@ type accident struct {
 	deleted   string // prefix of the keys that are deleted, unless a copy is put back
 	copyAge   int    // 0: no copy; else a copy is put back that is copyAge-1 elections old
 	stopped   bool   // all processes are down meanwhile
+	blind     bool   // an elector starts on the emptied bucket before any node, and begins a new history
 	compacted bool   // nodes have purged history, and the compactor has freed chunks
 	heals     bool   // no command is needed
 }
@@ -41,6 +42,7 @@ func TestAccidents(t *testing.T) {
 		"emptied":                 {nodes: 3},
 		"emptied-lone":            {nodes: 1},
 		"emptied-stopped":         {nodes: 3, stopped: true},
+		"emptied-elector-first":   {nodes: 3, stopped: true, blind: true},
 		"emptied-compacted":       {nodes: 3, compacted: true},
 		"no-cluster-json":         {nodes: 3, deleted: registry.ClusterKey},
 		"no-chunks":               {nodes: 3, deleted: "chunks/"},
@@ -54,6 +56,9 @@ func TestAccidents(t *testing.T) {
 		"two-elections-lone":      {nodes: 1, copyAge: 3, stopped: true},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if testing.Short() && (a.compacted || a.deleted != "") {
+				t.Skip("the other accidents show the rules")
+			}
 			s := calmSwarm(a.nodes)
 			if a.compacted {
 				s.Compaction = 5 * time.Second
@@ -65,6 +70,48 @@ func TestAccidents(t *testing.T) {
 			script(t, s, func(d *drill) { d.suffer(a) })
 		})
 	}
+}
+
+// TestRebuildWithoutANode: the only disk with the last write is away while the bucket is rebuilt. Its revision gets no
+// second meaning, and when the disk comes back, the cluster goes on and the write is still on that disk.
+func TestRebuildWithoutANode(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the jump takes some seconds")
+	}
+	s := calmSwarm(3)
+	s.Quorum = 0
+	script(t, s, func(d *drill) {
+		d.write()
+		time.Sleep(5 * time.Second)
+		primary, kept := d.primary(), slices.Clone(d.acked)
+		others := slices.DeleteFunc(slices.Clone(d.nodes), func(m *machine) bool { return m == primary })
+		for _, m := range others {
+			m.crash()
+		}
+		lost, err := d.client.until(context.Background(), primary.name, keyPrefix+"lost")
+		primary.crash()
+		d.replace("", nil)
+		for _, m := range others {
+			m.start()
+		}
+		time.Sleep(30 * time.Second)
+		if err = errors.Join(err, d.rebuild(1)); err != nil {
+			_ = d.fail("%v", err)
+			return
+		}
+		d.nodes, d.acked = others, kept
+		d.expectAllWrites()
+		if next, _ := d.client.until(context.Background(), others[0].name, keyPrefix+"next"); next < lost+registry.MostAhead {
+			_ = d.fail("revision %d was lost, and the history goes on at %d", lost, next)
+		}
+		primary.start()
+		time.Sleep(time.Minute)
+		d.expectAllWrites()
+		state, _ := primary.node.Load().PeerServer().GetNodeState(context.Background(), nil)
+		if state.Readiness.Code != string(node.CodeHistory) || state.Tail.Revision != lost {
+			_ = d.fail("the disk with revision %d came back: %v", lost, state)
+		}
+	})
 }
 
 // TestStranger: a second cluster with a copy of the cluster file and its own CA leaves the bucket alone, even while
@@ -168,6 +215,10 @@ func (d *drill) suffer(a accident) {
 		old = nil
 	}
 	d.replace(a.deleted, old)
+	if a.blind {
+		d.electors[0].start()
+		time.Sleep(5 * time.Second)
+	}
 	if a.stopped {
 		d.startAll(last)
 	}
@@ -182,7 +233,7 @@ func (d *drill) suffer(a accident) {
 		d.startAll(d.crashAll())
 		time.Sleep(15 * time.Second)
 		d.expectStopped()
-		if err := d.rebuild(); err != nil {
+		if err := d.rebuild(0); err != nil {
 			_ = d.fail("rebuilding the bucket: %v", err)
 		}
 	}
@@ -301,8 +352,8 @@ func (d *drill) expectSoundBucket() {
 	}
 }
 
-// rebuild does what netsyctl cluster recover --from-nodes does.
-func (d *drill) rebuild() error {
+// rebuild does what netsyctl cluster recover does, for a plan that lacks so many members.
+func (d *drill) rebuild(missing int) error {
 	ctx, reg := context.Background(), registry.New(d.bucket.mem, clusterID)
 	admin := dialer{d.net.join("admin", identity.RoleAdmin)}
 	ask := func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
@@ -323,7 +374,7 @@ func (d *drill) rebuild() error {
 		return err
 	}
 	plan, err := recovery.PlanRebuild(cluster, f.End.Last, f.Nodes)
-	if err != nil || plan == nil || len(plan.Missing) > 0 {
+	if err != nil || plan == nil || len(plan.Missing) != missing {
 		return fmt.Errorf("the plan is %+v: %w", plan, err)
 	}
 	_, err = (&recovery.Rebuilder{Store: d.bucket.mem, Registry: reg, Dialer: admin, TempDir: d.dir}).Rebuild(ctx, plan)

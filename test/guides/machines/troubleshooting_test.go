@@ -54,7 +54,7 @@ var quoted = regexp.MustCompile("(?m)^\\| `([^`]+)`[^|]*\\|")
 // TestQuotedErrorsExist: what the pages quote is what the programs say.
 func TestQuotedErrorsExist(t *testing.T) {
 	var source bytes.Buffer
-	for _, dir := range []string{"pkg", "cmd"} {
+	for _, dir := range []string{"pkg", "internal", "cmd"} {
 		err := filepath.WalkDir(root+dir, func(path string, e fs.DirEntry, err error) error {
 			if err == nil && strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
 				source.WriteString(read(t, path))
