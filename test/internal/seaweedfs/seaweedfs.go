@@ -70,10 +70,12 @@ func Start(t testing.TB, o Options) (addr string) {
 		return err
 	})
 	key := aws.String("ready")
-	proc.Until(t, t.Context(), "weed has a volume", func(ctx context.Context) error {
-		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: &o.Bucket, Key: key, Body: strings.NewReader("yes")})
-		return err
-	})
+	for range 3 { // one of a new server's first writes takes 13 s
+		proc.Until(t, t.Context(), "weed takes writes", func(ctx context.Context) error {
+			_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: &o.Bucket, Key: key, Body: strings.NewReader("yes")})
+			return err
+		})
+	}
 	_, err = c.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: &o.Bucket, Key: key})
 	if err == nil && o.Versioned {
 		_, err = c.PutBucketVersioning(t.Context(), &s3.PutBucketVersioningInput{
