@@ -112,6 +112,24 @@ func TestRecover(t *testing.T) {
 	}
 }
 
+// A bucket that is rebuilt without some members may lack writes that they acknowledged.
+func TestRebuildJumpsOnlyWithoutAMember(t *testing.T) {
+	for _, missing := range [][]string{nil, {"node-3"}} {
+		b := newBed(t)
+		b.answer(ref(2, "1"), record.Pos{Epoch: 4, Revision: 5})
+		f := b.look(t)
+		plan := &RebuildPlan{Source: f.Nodes[1], Holders: []registry.NodeRef{ref(2, "1")}, Missing: missing, cluster: f.Cluster}
+		c, err := (&Rebuilder{Store: b.store, Registry: b.reg}).Rebuild(t.Context(), plan)
+		if err != nil {
+			t.Fatal(err)
+		}
+		l, jumps := c.Loss.AtSeal(c.Durability, ref(2, "1"), f.End.Last)
+		if jumps != (missing != nil) || jumps && l.Until != 5+registry.MostAheadByQuorum {
+			t.Errorf("without %q: %+v", missing, l)
+		}
+	}
+}
+
 // A lone node's disk is lost: the next Primary is told, so that it uses no lost revision again.
 func TestRecoverWithoutALoneNodesDisk(t *testing.T) {
 	b := newBed(t)

@@ -27,15 +27,15 @@ func TestUse(t *testing.T) {
 	t.Run("consistent reads", c.testConsistentReads)
 }
 
-// TestKubernetesProfile is what the default etcd_api must be enough for; the store compacts by
-// itself.
+// TestKubernetesProfile is what the default etcd_api must be enough for.
 func TestKubernetesProfile(t *testing.T) {
-	c := startCluster(t, oneNode, "kubernetes", harness.Options{EventTTL: eventTTL})
+	c := startCluster(t, oneNode, "kubernetes", harness.Options{EventTTL: eventTTL, CompactionInterval: compactionInterval})
 	t.Run("objects", c.testObjects)
 	t.Run("streamed lists", c.testStreamedLists)
 	t.Run("pages", c.testPages)
 	t.Run("watch", c.testWatch)
 	t.Run("events expire", c.testEventsExpire)
+	t.Run("compaction", c.testCompaction)
 }
 
 func namespaceNamed(name string) *corev1.Namespace {

@@ -27,10 +27,13 @@ const (
 	AdvertiseAddress = "192.0.2.1"
 )
 
+// DefaultInterval as Options.CompactionInterval leaves kube-apiserver its default of five minutes.
+const DefaultInterval time.Duration = -1
+
 // Options of kube-apiserver that tests need shorter than they are.
 type Options struct {
 	EventTTL           time.Duration
-	CompactionInterval time.Duration // 0: the store compacts by itself
+	CompactionInterval time.Duration // 0: the store compacts by itself; DefaultInterval: the flag is left out
 	Prefix             string        // of its keys; "": /registry
 }
 
@@ -70,7 +73,9 @@ func NewAPIServer(b Binaries, dir string, store *Store, o Options) (*APIServer, 
 		"--watch-cache-sizes=controllerrevisions.apps#0", // lists of these are always the store's
 		"--shutdown-watch-termination-grace-period=2s",   // else a stop waits a minute for open watches
 		"--event-ttl=" + o.EventTTL.String(),
-		"--etcd-compaction-interval=" + o.CompactionInterval.String(),
+	}
+	if o.CompactionInterval != DefaultInterval {
+		args = append(args, "--etcd-compaction-interval="+o.CompactionInterval.String())
 	}
 	if store.CA != "" {
 		args = append(args, "--etcd-cafile="+store.CA, "--etcd-certfile="+store.Cert, "--etcd-keyfile="+store.Key)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"time"
 )
@@ -14,7 +15,12 @@ type Member struct {
 	*Process
 	health string // base URL of /readyz and /metrics
 	leads  string // text of /metrics if it is the Primary, the leader, or the elector in office
+
+	dataDir string // of a node of Netsy
 }
+
+// LoseDisk removes the data directory of a node of Netsy that isn't running.
+func (m *Member) LoseDisk() error { return os.RemoveAll(m.dataDir) }
 
 // pageTimeout bounds a question, which a member answers in milliseconds or, if it is paused, not at all.
 const pageTimeout = 5 * time.Second

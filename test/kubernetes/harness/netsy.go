@@ -1,17 +1,21 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"time"
 )
 
 const clusterFile = `{
   "cluster_id": "kubernetes-test",
   "storage": {"provider": "file", "bucket_name": %q},
-  "compaction_interval": "5m",
+  "compaction_interval": %q,
+  "compaction_retention": %q,
   "etcd_api": %q
 }
 `
@@ -30,7 +34,8 @@ func newNetsy(ctx context.Context, b Binaries, dir, etcdAPI string, shape Shape)
 	if err := os.MkdirAll(objects, 0o700); err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(n.config, fmt.Appendf(nil, clusterFile, objects, etcdAPI), 0o600); err != nil {
+	interval := cmp.Or(shape.Compaction, 5*time.Minute)
+	if err := os.WriteFile(n.config, fmt.Appendf(nil, clusterFile, objects, interval.String(), shape.Compaction.String(), etcdAPI), 0o600); err != nil {
 		return nil, err
 	}
 	if err := n.certificate("ca", "--cluster-id", "kubernetes-test"); err != nil {
@@ -39,11 +44,16 @@ func newNetsy(ctx context.Context, b Binaries, dir, etcdAPI string, shape Shape)
 	if err := n.certificate("client", "kube-apiserver"); err != nil {
 		return nil, err
 	}
+	if err := n.certificate("admin", "operator"); err != nil {
+		return nil, err
+	}
 	s := &Store{
 		CA:   filepath.Join(n.certs, "ca.crt"),
 		Cert: filepath.Join(n.certs, "client-kube-apiserver.crt"), Key: filepath.Join(n.certs, "client-kube-apiserver.key"),
 		lock: filepath.Join(objects, "~lock"),
 	}
+	admin := filepath.Join(n.certs, "admin-operator")
+	s.ctl = []string{b.Ctl, "--config", n.config, "--tls-ca", s.CA, "--tls-cert", admin + ".crt", "--tls-key", admin + ".key"}
 	for i := range shape.Nodes {
 		node, endpoint, err := n.node(fmt.Sprintf("node-%d", i+1))
 		if err != nil {
@@ -59,6 +69,15 @@ func newNetsy(ctx context.Context, b Binaries, dir, etcdAPI string, shape Shape)
 		s.Electors = append(s.Electors, elector)
 	}
 	return s, nil
+}
+
+// AcceptDataLoss runs netsyctl cluster recover.
+func (s *Store) AcceptDataLoss(ctx context.Context) error {
+	args := slices.Concat([]string{"cluster", "recover", "--accept-data-loss", "--yes"}, s.ctl[1:])
+	if out, err := exec.CommandContext(ctx, s.ctl[0], args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("netsyctl cluster recover: %w\n%s", err, out)
+	}
+	return nil
 }
 
 // certificate runs netsyctl cert.
@@ -81,7 +100,7 @@ func (n *netsy) node(id string) (m *Member, endpoint string, err error) {
 	client, peer, health := ports[0], ports[1], ports[2]
 	p := n.process(id, n.Node, id, "NETSY_DATA_DIR="+filepath.Join(n.dir, id),
 		"NETSY_BIND_CLIENT="+client, "NETSY_ADVERTISE_CLIENT="+client, "NETSY_BIND_PEER="+peer, "NETSY_ADVERTISE_PEER="+peer, "NETSY_BIND_HEALTH="+health)
-	return &Member{Process: p, health: "http://" + health, leads: "\nnetsy_node_primary 1\n"}, "https://" + client, nil
+	return &Member{Process: p, health: "http://" + health, leads: "\nnetsy_node_primary 1\n", dataDir: filepath.Join(n.dir, id)}, "https://" + client, nil
 }
 
 func (n *netsy) elector(id string) (*Member, error) {

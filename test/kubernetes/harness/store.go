@@ -26,7 +26,10 @@ const (
 )
 
 // Shape is how many processes a store has. etcd has no electors.
-type Shape struct{ Nodes, Electors int }
+type Shape struct {
+	Nodes, Electors int
+	Compaction      time.Duration // how often Netsy compacts by itself, and how much history it keeps; 0: its defaults
+}
 
 // Store is what kube-apiserver keeps its objects in.
 type Store struct {
@@ -34,6 +37,7 @@ type Store struct {
 	CA, Cert, Key   string   // files; CA is empty for plain text
 	Nodes, Electors []*Member
 
+	ctl      []string  // netsyctl, and its flags for this cluster; nil if the store isn't Netsy
 	lock     string    // of the directory that stands for object storage; "" if there is none
 	database *database // under a kine; nil if there is none
 }

@@ -1,0 +1,81 @@
+package kubernetes_test
+
+import (
+	"context"
+	"strconv"
+	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/netsy-io/netsy/test/kubernetes/harness"
+)
+
+// selfCompacting is a Netsy that compacts long before a kube-apiserver with default flags would.
+var selfCompacting = harness.Shape{Nodes: 1, Electors: 1, Compaction: compactionInterval}
+
+func onlyOnNetsy(t *testing.T) {
+	t.Helper()
+	if target != harness.TargetNetsy {
+		t.Skip("tests what only Netsy does")
+	}
+}
+
+// TestDefaultFlags: kube-apiserver's cache hears of the compactions that Netsy makes by itself.
+func TestDefaultFlags(t *testing.T) {
+	onlyOnNetsy(t)
+	for _, profile := range []string{"kubernetes", "etcd"} {
+		t.Run(profile, func(t *testing.T) {
+			c := startCluster(t, selfCompacting, profile, harness.Options{EventTTL: eventTTL, CompactionInterval: harness.DefaultInterval})
+			c.testCachedListExpires(t)
+		})
+	}
+}
+
+// testCachedListExpires asks for the second page of a list until its revision is compacted. It changes no object of
+// that kind meanwhile, so the cache has no reason of its own to forget the revision.
+func (c *cluster) testCachedListExpires(t *testing.T) {
+	maps := c.client.CoreV1().ConfigMaps(c.namespace(t, "cached"))
+	for i := range 2 {
+		_, err := maps.Create(t.Context(), configMap(strconv.Itoa(i), ""), metav1.CreateOptions{})
+		check(t, err)
+	}
+	first, err := maps.List(t.Context(), metav1.ListOptions{Limit: 1})
+	check(t, err)
+	awaitExpired(t, func(ctx context.Context) error {
+		_, err := maps.List(ctx, metav1.ListOptions{Limit: 1, Continue: first.Continue})
+		return err
+	})
+}
+
+// TestCompactionLeftToNetsy has --etcd-compaction-interval=0. With that kube-apiserver never looks whether history
+// was compacted, on any store, so only the lists that it doesn't answer from its cache expire with a compaction.
+func TestCompactionLeftToNetsy(t *testing.T) {
+	onlyOnNetsy(t)
+	c := startCluster(t, selfCompacting, "kubernetes", harness.Options{EventTTL: eventTTL})
+	uncached := c.client.AppsV1().ControllerRevisions(c.namespace(t, "uncached"))
+	for i := range 2 {
+		o := &appsv1.ControllerRevision{ObjectMeta: metav1.ObjectMeta{Name: strconv.Itoa(i)}, Data: runtime.RawExtension{Raw: []byte("{}")}}
+		_, err := uncached.Create(t.Context(), o, metav1.CreateOptions{})
+		check(t, err)
+	}
+	first, err := uncached.List(t.Context(), metav1.ListOptions{Limit: 1})
+	check(t, err)
+	awaitExpired(t, func(ctx context.Context) error {
+		_, err := uncached.List(ctx, metav1.ListOptions{Limit: 1, Continue: first.Continue})
+		return err
+	})
+}
+
+// awaitExpired waits until list is answered with 410. kube-apiserver's own leases make revisions go on meanwhile.
+func awaitExpired(t *testing.T, list func(context.Context) error) {
+	t.Helper()
+	await(t, "the continue token expires", func(ctx context.Context) (bool, error) {
+		if err := list(ctx); !apierrors.IsResourceExpired(err) {
+			return false, err
+		}
+		return true, nil
+	})
+}
