@@ -22,28 +22,29 @@ type held struct {
 	first bool
 }
 
-func (h *held) Events(ctx context.Context, from, to record.Revision, key, end []byte, fn func(record.Revision, []*mvccpb.Event) error) error {
+func (h *held) wait(ctx context.Context) error {
 	if !h.first {
 		h.first = true
 		close(h.asked)
 	}
 	select {
 	case <-h.open:
+		return nil
 	case <-ctx.Done():
 		return ctx.Err()
+	}
+}
+
+func (h *held) Events(ctx context.Context, from, to record.Revision, key, end []byte, fn func(record.Revision, []*mvccpb.Event) error) error {
+	if err := h.wait(ctx); err != nil {
+		return err
 	}
 	return h.Store.Events(ctx, from, to, key, end, fn)
 }
 
 func (h *held) BareEvents(ctx context.Context, from, to record.Revision, key, end []byte, fn func(record.Revision, []*mvccpb.Event) error) error {
-	if !h.first {
-		h.first = true
-		close(h.asked)
-	}
-	select {
-	case <-h.open:
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := h.wait(ctx); err != nil {
+		return err
 	}
 	return h.Store.BareEvents(ctx, from, to, key, end, fn)
 }
