@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 
-// TestLeaseOutlivesOutage: for 25 s nobody can answer a renewal. The holder of a lease of 8 s, who asks all the time
+// TestLeaseOutlivesOutage: for 25 s nobody can answer a renewal. The holder of a lease of 4 s, who asks all the time
 // and waits long for each answer, still has it afterwards.
 func TestLeaseOutlivesOutage(t *testing.T) {
 	storeHangs := func(w *world, on bool) {
@@ -40,7 +40,7 @@ func TestLeaseOutlivesOutage(t *testing.T) {
 				holder.writable(ctx, w.nodes[0].name)
 				sleep(ctx, 10*time.Second)
 				node := leaseClient{conn{holder.party, w.primary().name}}
-				granted := holder.ask(ctx, check.LeaseOp{Kind: check.Grant, TTL: 8 * time.Second}, node)
+				granted := holder.ask(ctx, check.LeaseOp{Kind: check.Grant, TTL: 4 * time.Second}, node)
 				var outage sync.WaitGroup
 				defer outage.Wait()
 				outage.Go(func() {
