@@ -57,7 +57,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Name: "netsy_primary_start_duration_seconds", Help: "Time from this Primary's election until it was active.",
 		}),
 		refused: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "netsy_primary_refused_writes_total", Help: "Writes refused, by reason: draining, no_space (too much waits for object storage), queue_full, quota (the data has reached it), tenant_quota, tenant_writes (a role has reached its quota).",
+			Name: "netsy_primary_refused_writes_total", Help: "Writes refused, by reason: draining, no_space (too much waits for object storage), queue_full, quota (the data has reached it, or the disk is nearly full), tenant_quota, tenant_writes (a role has reached its quota).",
 		}, []string{"reason"}),
 		fallbacks: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "netsy_primary_quorum_fallbacks_total", Help: "Times the quorum path was left for object storage, by reason: leaving, too_few_voters, voters_change, receipts_late, node_joins.",
@@ -194,14 +194,14 @@ var refusedWith = []struct {
 	err    error
 	reason string
 }{
-	{ErrDraining, "draining"}, {ErrNoSpace, "no_space"}, {ErrDiskFull, "no_space"}, {ErrQueueFull, "queue_full"},
+	{ErrDraining, "draining"}, {ErrNoSpace, "no_space"}, {ErrQueueFull, "queue_full"},
 	{ErrQuota, "quota"}, {ErrTenantQuota, "tenant_quota"}, {ErrTenantWrites, "tenant_writes"},
 }
 
 // refuse counts a write refused with err, and returns err.
 func (m *Metrics) refuse(err error) error {
 	for _, r := range refusedWith {
-		if r.err == err {
+		if r.err == err || r.err == ErrQuota && err == ErrDiskFull { // the two have the same way out
 			m.refused.WithLabelValues(r.reason).Inc()
 		}
 	}

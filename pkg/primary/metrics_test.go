@@ -85,6 +85,9 @@ func TestReasonsAreShown(t *testing.T) {
 			t.Errorf("%s: %v", r.reason, got)
 		}
 	}
+	if m.refuse(ErrDiskFull) != ErrDiskFull || values(t, reg)["netsy_primary_refused_writes_total/quota"] != 2 {
+		t.Error("a nearly full disk is not counted")
+	}
 	if err := fmt.Errorf("other"); m.refuse(err) != err {
 		t.Error("refuse must return what it is given")
 	}
