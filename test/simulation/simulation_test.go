@@ -21,6 +21,7 @@ import (
 	"github.com/netsy-io/netsy/internal/deletion"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/lease"
+	"github.com/netsy-io/netsy/pkg/logevent"
 	"github.com/netsy-io/netsy/pkg/registry"
 )
 
@@ -135,6 +136,9 @@ func simulate(t *testing.T, s swarm, happens func(*world, context.Context)) (r r
 	r.evidence.Patience, r.evidence.PartKeys = searching, partKeys
 	found := append(r.faults, reigns(r.clusters)...)
 	found = append(found, r.evidence.Faults()...)
+	if bytes.Contains(logs.buf.Bytes(), []byte("event="+logevent.HistoryMismatch)) {
+		found = append(found, "a process took the bucket for one that forgot, which it never does here")
+	}
 	t.Logf("%v of virtual time in %v: %s", r.lived.Round(time.Second), lived.Round(time.Millisecond), r)
 	for _, f := range found {
 		t.Errorf("fault: %s", f)
