@@ -36,11 +36,11 @@ func leadershipOf(cs *pb.ClusterState) leadership {
 // toFollow returns whose reign this node should follow; ok is false if there is none
 // that it knows of and may follow.
 func (n *Node) toFollow() (l leadership, address string, ok bool) {
-	_, _, _, cs := n.state.view()
-	l = leadershipOf(cs)
 	if n.history.kind() != "" { // following could remove the only copy of what the bucket has lost
 		return l, "", false
 	}
+	_, _, _, cs := n.state.view()
+	l = leadershipOf(cs)
 	if l.primary.IsZero() || l.primary.NodeID == n.o.NodeID || l.epoch < n.mvcc.ElectionState().Promised {
 		return l, "", false
 	}
@@ -208,10 +208,10 @@ func (n *Node) whileLeads(ctx context.Context, l leadership) {
 	for {
 		changed := n.state.Changed()
 		_, _, _, cs := n.state.view()
-		if n.history.kind() != "" {
+		if leadershipOf(cs) != l || n.mvcc.ElectionState().Promised > l.epoch {
 			return
 		}
-		if leadershipOf(cs) != l || n.mvcc.ElectionState().Promised > l.epoch {
+		if n.history.kind() != "" {
 			return
 		}
 		select {

@@ -40,7 +40,7 @@ func (h *history) watch(ctx context.Context) error {
 		well := !leaderless && h.n.heardLately()
 		doubted = doubted || wasWell && !well || leaderless && time.Since(checked) >= checkLeaderlessEvery
 		wasWell = well
-		if !doubted && (term == nil || time.Since(checked) < checkLeadingEvery) {
+		if !doubted && (term == nil || time.Since(checked) < checkLeadingEvery-watchEvery/2) {
 			continue
 		}
 		m, _ := h.view()

@@ -12,12 +12,12 @@ var prober = reason{"objectstore.Probe", "at each start: tries whether the store
 // reasons are one for each role and key of the policies; deploy/iam/README.md shows when.
 var reasons = map[string]map[string]reason{
 	"node": {
-		"cluster.json":          {"registry.Cluster, registry.UpdateAsPrimary", "reads it at start, for some reads, and before a change; the Primary writes durability mode and compaction"},
+		"cluster.json":          {"registry.Cluster, registry.UpdateAsPrimary", "reads it at start, every 25 s as Primary, for some reads, and before a change; the Primary writes durability mode and compaction"},
 		"members.json":          {"clusterview.Registered", "the status page"},
-		"nodes/*":               {"registry.RegisterNode", "writes its own at each start; the status page reads all"},
-		"leader/elector.json":   {"leaderlock.Read", "MemberList: where the elector is"},
+		"nodes/*":               {"registry.RegisterNode", "writes its own and reads all at each start, as the status page does"},
+		"leader/elector.json":   {"leaderlock.Read", "at each start, and for MemberList: where the elector is"},
 		"leader/compactor.json": {"clusterview.Registered", "the status page"},
-		"chunks/*":              {"objectlog.Read, objectlog.Append", "reads them at start and when it has fallen behind; the Primary writes them"},
+		"chunks/*":              {"objectlog.Read, objectlog.Append", "reads them at start and when it has fallen behind; the Primary writes them, and checks that they stay"},
 		"snapshots/*":           {"snapshot.Open", "reads them at start and when it has fallen behind"},
 		"probe/*":               prober,
 	},
@@ -47,7 +47,7 @@ var reasons = map[string]map[string]reason{
 		"*":            {"clusterview.Look, verify.Run, restore.Make", "as operator-readonly"},
 		"cluster.json": {"recovery.Recover", "netsyctl cluster recover"},
 		"nodes/*":      {"registry.Deregister, registry.DeleteNode", "netsyctl cluster forget"},
-		"snapshots/*":  {"snapshot.Publish", "netsyctl snapshot create, import and restore"},
+		"snapshots/*":  {"snapshot.Publish", "netsyctl snapshot create, import, restore, and cluster recover --from-nodes"},
 		"probe/*":      {"objectstore.Probe", "netsyctl import and restore try the store first"},
 	},
 }
