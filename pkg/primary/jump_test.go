@@ -16,6 +16,9 @@ import (
 
 // A quorum's disks are lost, and the Primary that follows fails in the middle of the jump.
 func TestInterruptedJumpIsFinished(t *testing.T) {
+	if testing.Short() {
+		t.Skip("stores 100,000 records")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		w, m, _, _ := inQuorum(t)
 		m.mustCreate("/registry/kept", "v")
