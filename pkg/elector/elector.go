@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -97,6 +98,11 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 	if err := e.checkStrangers(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	wg.Go(func() { e.witnessOnStandby(ctx) })
 	for trouble := ""; ; {
 		wait := e.opt.RetryEvery
 		err := e.compete(ctx)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/lineage"
 	"github.com/netsy-io/netsy/internal/quorum"
+	"github.com/netsy-io/netsy/internal/sleep"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/pkg/registry"
@@ -42,6 +43,24 @@ func (w *witness) Contradicted(mismatch *lineage.Error) {
 	defer w.mu.Unlock()
 	if mismatch.Kind == lineage.Other {
 		w.mark = lineage.Mark{}
+	}
+}
+
+// witnessOnStandby reads cluster.json once when another elector leads. Otherwise an elector that has only stood by
+// would take an emptied bucket, in which no node is registered, for a new one. It returns when the witness knows the
+// document, or ctx ends.
+func (e *Elector) witnessOnStandby(ctx context.Context) {
+	for wait := e.opt.RetryEvery; sleep.For(ctx, wait) == nil; {
+		if _, known := e.witness.Seen(); known {
+			return
+		}
+		if id := e.lock.Holder().LeaderID; id == "" || id == e.opt.LeaderID {
+			continue
+		}
+		read, cancel := context.WithTimeout(ctx, e.opt.RequestTimeout)
+		_, _ = e.reg.Cluster(read) // the witness learns of a success, and the leader reports what is wrong
+		cancel()
+		wait = min(2*wait, time.Minute) // a cluster that can't begin shouldn't cost many requests
 	}
 }
 

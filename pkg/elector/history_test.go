@@ -57,6 +57,24 @@ func TestEmptiedBucket(t *testing.T) {
 	})
 }
 
+// An elector that has only stood by doesn't begin a new cluster either, although no registration tells it of the nodes.
+func TestEmptiedBucketAndStandby(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *bed) {
+		n := b.add("node-1")
+		leader := b.elector("e1")
+		b.awaitPrimary(n)
+		standby := b.elector("e2")
+		time.Sleep(2 * time.Second)
+		b.empty()
+		leader.stop(t)
+		time.Sleep(30 * time.Second)
+		if c := b.cluster(); c.Seq != 0 || !contradicted(standby.Held()) {
+			t.Errorf("%+v, held by %v", c, standby.Held())
+		}
+		standby.stop(t)
+	})
+}
+
 // Nodes that tell no history, as those of earlier versions, still stop elections on an old copy by their records.
 func TestOldCopy(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
