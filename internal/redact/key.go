@@ -36,6 +36,9 @@ var keySigns = []string{
 	"\x02\x01\x01\x04\x20", "\x02\x01\x01\x04\x30", "\x02\x01\x01\x04\x42", // SEC 1
 }
 
+// KeyGiven is the complaint about a setting that holds a private key.
+const KeyGiven = "holds a private key, which no setting takes: keep the key in a file, and give the file's path where one is asked for"
+
 // HoldsKey reports whether s contains a private key: as PEM, or as base64 of PEM or DER.
 func HoldsKey(s string) bool { return withoutKeys(s) != s }
 

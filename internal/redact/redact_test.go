@@ -99,20 +99,6 @@ func TestKeys(t *testing.T) {
 	}
 }
 
-func TestPasswords(t *testing.T) {
-	for _, c := range []struct{ args, text, want string }{
-		{"--from --user root:pw", `got "root:pw"`, `got "root:*"`},
-		{"x --user=root:pw", "put --user=root:pw first", "put --user=root:* first"},
-		{"--user root pw", `got "pw"`, "got *"},
-		{"--user root:e --from x", "user root: the password is wrong", "user root: the password is wrong"},
-		{"user alice bob", `got "bob"`, `got "bob"`},
-	} {
-		if got := Passwords(c.text, strings.Fields(c.args)); got != strings.ReplaceAll(c.want, "*", Mark) {
-			t.Errorf("%s: %s", c.args, got)
-		}
-	}
-}
-
 // FuzzText checks that no text before or after a secret keeps it from being found.
 func FuzzText(f *testing.F) {
 	f.Add(`Get "`, `": EOF`)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/input"
 	"github.com/netsy-io/netsy/internal/redact"
+	"github.com/netsy-io/netsy/internal/redact/cmdline"
 	"github.com/netsy-io/netsy/internal/suggest"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/logevent"
@@ -102,7 +103,7 @@ func (p Program) app(begins func()) *cli.App {
 			return fmt.Errorf("%w%s (see --help)", err, suggest.Flag(err, c.App.Flags))
 		},
 		Action: func(c *cli.Context) error {
-			if err := redact.RefuseKeys(c); err != nil {
+			if err := cmdline.RefuseKeys(c); err != nil {
 				return err
 			}
 			if c.Args().Present() {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/input"
 	"github.com/netsy-io/netsy/internal/redact"
+	"github.com/netsy-io/netsy/internal/redact/cmdline"
 	"github.com/netsy-io/netsy/internal/suggest"
 	"github.com/netsy-io/netsy/pkg/version"
 )
@@ -82,7 +83,7 @@ func prepare(commands []*cli.Command) {
 // refusingKeys runs action unless the command was given a private key in place of a name.
 func refusingKeys(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		if err := redact.RefuseKeys(c); err != nil {
+		if err := cmdline.RefuseKeys(c); err != nil {
 			return wrongUse("%w", err)
 		}
 		return action(c)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/redact"
+	"github.com/netsy-io/netsy/internal/redact/cmdline"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -37,7 +38,7 @@ func wrongUse(format string, args ...any) error { return &usageFault{fmt.Errorf(
 
 // Message returns what a program prints, without secrets, after the command line args returned err.
 func Message(err error, args []string) string {
-	return redact.Text(redact.Passwords(objectstore.Message(err), args))
+	return redact.Text(cmdline.Passwords(objectstore.Message(err), args))
 }
 
 // ExitStatus is the status that a program ends with whose command returned err.

@@ -1,4 +1,6 @@
-package redact
+// Package cmdline keeps secrets on a command line out of messages. It is apart from package redact so
+// that libraries needn't import the CLI library.
+package cmdline
 
 import (
 	"fmt"
@@ -6,28 +8,27 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/redact"
 )
 
-// KeyGiven is the complaint about a setting that holds a private key.
-const KeyGiven = "holds a private key, which no setting takes: keep the key in a file, and give the file's path where one is asked for"
-
 // RefuseKeys returns an error if an argument of the command, or one of its flags or their variables,
-// holds a private key. Used as a name, the key would reach places that Text doesn't guard: a
+// holds a private key. Used as a name, the key would reach places that redact.Text doesn't guard: a
 // directory, a certificate, a command's output.
 func RefuseKeys(c *cli.Context) error {
 	for _, f := range c.Command.Flags {
 		name := f.Names()[0]
-		if !HoldsKey(fmt.Sprint(c.Value(name))) {
+		if !redact.HoldsKey(fmt.Sprint(c.Value(name))) {
 			continue
 		}
 		label := "--" + name
 		if d, ok := f.(cli.DocGenerationFlag); ok && len(d.GetEnvVars()) > 0 {
 			label = fmt.Sprintf("%s (%s)", d.GetEnvVars()[0], label)
 		}
-		return fmt.Errorf("%s: %s", label, KeyGiven)
+		return fmt.Errorf("%s: %s", label, redact.KeyGiven)
 	}
-	if HoldsKey(strings.Join(c.Args().Slice(), " ")) {
-		return fmt.Errorf("an argument %s", KeyGiven)
+	if redact.HoldsKey(strings.Join(c.Args().Slice(), " ")) {
+		return fmt.Errorf("an argument %s", redact.KeyGiven)
 	}
 	return nil
 }
@@ -45,11 +46,11 @@ func Passwords(s string, args []string) string {
 			login, rest = rest[0], rest[1:]
 		}
 		if name, password, _ := strings.Cut(login, ":"); password != "" {
-			s = strings.NewReplacer(login, name+":"+Mark, strconv.Quote(login), strconv.Quote(name+":"+Mark)).Replace(s)
+			s = strings.NewReplacer(login, name+":"+redact.Mark, strconv.Quote(login), strconv.Quote(name+":"+redact.Mark)).Replace(s)
 		}
 		// A space in place of the colon, or within the password, makes an argument of what follows it.
 		if len(rest) > 0 && !strings.HasPrefix(rest[0], "-") {
-			s = strings.ReplaceAll(s, strconv.Quote(rest[0]), Mark)
+			s = strings.ReplaceAll(s, strconv.Quote(rest[0]), redact.Mark)
 		}
 	}
 	return s
