@@ -3,7 +3,7 @@
 SHELL := /bin/bash
 
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
-LDFLAGS := -X github.com/netsy-io/netsy/pkg/version.version=$(VERSION)
+LDFLAGS := -X github.com/netsy-io/netsy/internal/base/version.version=$(VERSION)
 # Leaves out what Google's client has for gRPC to its storage, which Netsy reaches by HTTP: a quarter of each binary.
 TAGS := disable_grpc_modules
 # Tests and the programs that they build have the same tags, and so share compiled packages. Vetting is left to make lint.
@@ -46,7 +46,7 @@ test-unit: ## Run all tests of the main module, also the long ones (RACE=-race f
 
 .PHONY: test-long
 test-long: ## Run the longest of the tests that make test leaves out: simulated clusters, elections among kills, processes.
-	go test $(RACE) $(TESTFLAGS) ./test/process ./test/released ./test/simulation ./pkg/compactor ./pkg/datafile ./pkg/elector ./pkg/etcdapi ./pkg/leaderlock ./pkg/mvcc
+	go test $(RACE) $(TESTFLAGS) ./test/process ./test/released ./test/simulation ./pkg/compactor ./pkg/datafile ./pkg/elector ./pkg/etcdapi ./internal/bucket/leaderlock ./internal/kv/mvcc
 	go test -short $(RACE) $(TESTFLAGS) ./pkg/devcluster
 
 .PHONY: test-objectstore
@@ -169,7 +169,7 @@ bench-large: ## Fill three nodes with ten million keys, and let a Kubernetes of 
 	cd test/bench && go run . -shapes large,kubernetes $(BENCHFLAGS)
 
 .PHONY: microbench
-microbench: ## Run the micro-benchmarks of pkg/ into bin/microbench/, minutes (BENCH=Tree, COUNT=6, BENCHTIME=200ms).
+microbench: ## Run the micro-benchmarks into bin/microbench/, minutes (BENCH=Tree, COUNT=6, BENCHTIME=200ms).
 	test/microbench/run.sh
 
 .PHONY: microbench-compare

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/quorum"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // rows are the tables of a page, row by row, without their heads.

@@ -13,10 +13,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/input"
+	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/daemon"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/config"
-	"github.com/netsy-io/netsy/pkg/daemon"
 )
 
 const description = `A compactor needs nothing but the bucket that the cluster file names, and some local

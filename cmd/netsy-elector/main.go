@@ -7,8 +7,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/daemon"
 	"github.com/netsy-io/netsy/pkg/config"
-	"github.com/netsy-io/netsy/pkg/daemon"
 )
 
 const description = `Electors need nothing but the bucket that the cluster file names and a way to the

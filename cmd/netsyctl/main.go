@@ -8,15 +8,15 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/netsy-io/netsy/internal/input"
-	"github.com/netsy-io/netsy/pkg/netsyctl"
+	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/ctl"
 )
 
 func main() {
 	input.CleanEnvironment()
 	if err := Run(context.Background(), os.Args); err != nil {
-		fmt.Fprintln(os.Stderr, "netsyctl:", netsyctl.Message(err, os.Args))
-		os.Exit(netsyctl.ExitStatus(err))
+		fmt.Fprintln(os.Stderr, "netsyctl:", ctl.Message(err, os.Args))
+		os.Exit(ctl.ExitStatus(err))
 	}
 }
 
@@ -26,5 +26,5 @@ func Run(ctx context.Context, args []string) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop)
-	return netsyctl.App().RunContext(ctx, args)
+	return ctl.App().RunContext(ctx, args)
 }

@@ -28,14 +28,14 @@ export SOURCE_DATE_EPOCH PACKAGE_VERSION BINARIES
 # -s -w: the symbols of stack traces stay. Neither the directory nor the state of the checkout gets
 # into them, so that they are the same wherever they are built.
 CGO_ENABLED=1 CGO_CFLAGS="$(go env CGO_CFLAGS) -DHAVE_FDATASYNC" GOOS=linux GOARCH=$ARCH go build -trimpath -buildvcs=false -tags netgo,osusergo,sqlite_omit_load_extension,disable_grpc_modules \
-  -ldflags "-s -w -linkmode external -extldflags -static -X github.com/netsy-io/netsy/pkg/version.version=$version -X github.com/netsy-io/netsy/pkg/version.commit=$commit" \
+  -ldflags "-s -w -linkmode external -extldflags -static -X github.com/netsy-io/netsy/internal/base/version.version=$version -X github.com/netsy-io/netsy/internal/base/version.commit=$commit" \
   -o "$BINARIES/" ./cmd/netsy-node ./cmd/netsy-elector ./cmd/netsy-compactor ./cmd/netsyctl
 
 # Documents and what they tell people to use lie as in the repository, so that links and commands fit.
 # Links to what isn't shipped lead to the repository as it was.
 cp -r LICENSE ./*.md deploy docs systemd "$BINARIES/"
 rm -r "$BINARIES"/deploy/packages "$BINARIES"/docs/*_test.go
-find "$BINARIES" -name '*.md' -exec sed -Ei "s#\]\((\.\./)*((pkg|test)/)#](https://github.com/netsy-io/netsy/blob/$ref/\2#g" {} +
+find "$BINARIES" -name '*.md' -exec sed -Ei "s#\]\((\.\./)*((pkg|internal|test)/)#](https://github.com/netsy-io/netsy/blob/$ref/\2#g" {} +
 
 # Completions are printed by a program that runs here, whatever ARCH is.
 netsyctl=("$BINARIES/netsyctl")

@@ -6,8 +6,8 @@ package quorum
 import (
 	"slices"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // receiptsNeeded returns R: how many voters beside the Primary must acknowledge a record before

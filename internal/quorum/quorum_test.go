@@ -5,8 +5,8 @@ import (
 	"math/bits"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 func ref(i int) registry.NodeRef {

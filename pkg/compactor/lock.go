@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/netsy-io/netsy/pkg/leaderlock"
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 )
 
 // LockKey is the lock of the compactors.

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/logevent"
-	"github.com/netsy-io/netsy/pkg/objectlog"
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/snapshot"
 )
 
 // pass is one pass. Each part begins with a listing of its own, so nothing that it does

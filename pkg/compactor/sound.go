@@ -3,8 +3,8 @@ package compactor
 import (
 	"slices"
 
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/snapshot"
 )
 
 // state is what this process knows of one version of a snapshot.

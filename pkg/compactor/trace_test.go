@@ -30,7 +30,7 @@ func TestTraces(t *testing.T) {
 	}
 	w.reign()
 	w.write(1)
-	w.once(c) // what snapshots cost is for pkg/snapshot and pkg/objectlog to show
+	w.once(c) // what snapshots cost is for internal/bucket/snapshot and internal/bucket/objectlog to show
 	w.write(1)
 	w.write(1)
 	w.once(c)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/tailscale/hujson"
 
-	"github.com/netsy-io/netsy/internal/suggest"
+	"github.com/netsy-io/netsy/internal/base/suggest"
 )
 
 // codec reads and shows one kind of value. Errors say what is wanted and what was got.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/tailscale/hujson"
 
-	"github.com/netsy-io/netsy/internal/redact"
-	"github.com/netsy-io/netsy/internal/suggest"
-	"github.com/netsy-io/netsy/internal/textfile"
+	"github.com/netsy-io/netsy/internal/base/redact"
+	"github.com/netsy-io/netsy/internal/base/suggest"
+	"github.com/netsy-io/netsy/internal/base/textfile"
 )
 
 // maxFileSize bounds the cluster file, which is a page long: what is larger is another file.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/netsy-io/netsy/internal/suggest"
+	"github.com/netsy-io/netsy/internal/base/suggest"
 )
 
 // Reference returns docs/configuration.md.

@@ -4,7 +4,7 @@ import (
 	"net"
 	"strconv"
 
-	"github.com/netsy-io/netsy/internal/input"
+	"github.com/netsy-io/netsy/internal/base/input"
 )
 
 // Program is one of Netsy's servers, as a bit of a set.

@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/clusterview"
+	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/statuspage"
 	"github.com/netsy-io/netsy/pkg/node"
-	"github.com/netsy-io/netsy/pkg/peerapi"
-	"github.com/netsy-io/netsy/pkg/statuspage"
 )
 
 // health is a node's health port, with the status page.

@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/devcluster"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 func dialNode(t *testing.T, c *devcluster.Cluster, i int) clientpb.KVClient {

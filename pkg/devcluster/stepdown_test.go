@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/replica/peerapi"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
-	"github.com/netsy-io/netsy/pkg/peerapi"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // stepDown has the Primary step down as soon as somebody can take over, and waits until another

@@ -8,10 +8,10 @@ import (
 
 	clientpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // roads are the nodes' ways to the object store.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/devcluster"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // twin registers a second process under node-2's id and returns its start id.

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // steps counts the operations of one elector (requests to object storage and to

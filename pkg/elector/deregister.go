@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/logevent"
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // Standing is what the elector knows of a registered node.

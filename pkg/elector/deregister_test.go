@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/registry"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
 // One node and one voter of its id, in every situation, beside a Primary n0 that is

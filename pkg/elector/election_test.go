@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // An elector cut off from object storage grants leases as long as it may; its

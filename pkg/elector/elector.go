@@ -14,15 +14,15 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/netsy-io/netsy/internal/sleep"
-	"github.com/netsy-io/netsy/internal/stranger"
-	"github.com/netsy-io/netsy/pkg/leaderlock"
-	"github.com/netsy-io/netsy/pkg/logevent"
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/bucket/stranger"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/origin"
-	"github.com/netsy-io/netsy/pkg/registry"
-	"github.com/netsy-io/netsy/pkg/snapshot"
 )
 
 // errSuperseded: another elector took office.
@@ -35,7 +35,7 @@ type Elector struct {
 	reg     *registry.Registry
 	witness witness // of reg
 	lock    *leaderlock.Lock
-	origin  *origin.Settler        // of whoever leads
+	origin  *bootstrap.Settler     // of whoever leads
 	asker   *asker                 // used by the lock alone; nil: no elector is asked
 	office  atomic.Pointer[office] // nil: not in office
 	held    atomic.Pointer[error]  // see Held; nil: nothing
@@ -63,7 +63,7 @@ func New(opt Options) (*Elector, error) {
 		return nil, fmt.Errorf("elector: %w", err)
 	}
 	e.lock = lock
-	e.origin = origin.New(origin.Options{
+	e.origin = bootstrap.New(bootstrap.Options{
 		Store: opt.Store, Registry: e.reg, Quorum: opt.Quorum, MayCreate: e.mayCreate, Logger: opt.Logger,
 		Snapshots: snapshot.New(opt.Store, snapshot.Options{Logger: opt.Logger}),
 	})
@@ -209,7 +209,7 @@ func (e *Elector) takeOffice(ctx context.Context) (registry.Cluster, error) {
 			})
 		}
 		retry := e.opt.RetryEvery
-		refused := errors.As(err, new(*origin.Error))
+		refused := errors.As(err, new(*bootstrap.Error))
 		switch {
 		case err == nil:
 			return c, nil
@@ -247,7 +247,7 @@ func (e *Elector) takeOffice(ctx context.Context) (registry.Cluster, error) {
 // reportLate reports a bootstrap.netsy that is not used, once.
 func (e *Elector) reportLate(ctx context.Context, c *registry.Cluster) error {
 	err := e.origin.Late(ctx, c)
-	if errors.Is(err, origin.ErrBootstrapLate) {
+	if errors.Is(err, bootstrap.ErrBootstrapLate) {
 		e.opt.Logger.Error("the cluster goes on without it", "event", logevent.ElectorBootstrapLate, "error", err)
 		return nil
 	}
@@ -255,7 +255,7 @@ func (e *Elector) reportLate(ctx context.Context, c *registry.Cluster) error {
 }
 
 // Held says what this elector can't do anything about until somebody does: the cluster can't
-// begin with what is in the bucket (*origin.Error), a document is damaged, a permission is
+// begin with what is in the bucket (*bootstrap.Error), a document is damaged, a permission is
 // missing. nil: nothing is, or it isn't this elector's to find out.
 func (e *Elector) Held() error {
 	if p := e.held.Load(); p != nil {
@@ -272,7 +272,7 @@ func (e *Elector) hold(err error) {
 		return
 	}
 	e.held.Store(&err)
-	if errors.As(err, new(*origin.Error)) {
+	if errors.As(err, new(*bootstrap.Error)) {
 		e.opt.Metrics.refused.Set(1)
 	}
 }

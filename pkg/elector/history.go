@@ -9,12 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/lineage"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/lineage"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/quorum"
-	"github.com/netsy-io/netsy/internal/sleep"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // witness is an elector's memory of cluster.json. It lasts as long as the process; the nodes' memory is on disk.

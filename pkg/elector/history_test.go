@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 func (b *bed) empty() {

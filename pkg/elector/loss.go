@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/logevent"
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // absence is a lone node that elections wait for, as its disk alone may hold acknowledged writes.

@@ -4,8 +4,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"github.com/netsy-io/netsy/internal/base/rolemetrics"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/rolemetrics"
 )
 
 // Metrics of an elector. Those of netsy_elector_ are shown only while it is in office.

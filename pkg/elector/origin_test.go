@@ -10,13 +10,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
-	"github.com/netsy-io/netsy/pkg/objectlog"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
-	"github.com/netsy-io/netsy/pkg/origin"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // historyEnd is where the tests' history ends.
@@ -64,7 +64,7 @@ func (b *bed) holding(key string, body []byte) {
 }
 
 // The keys under which a history can be found.
-var historyKeys = []string{origin.BootstrapKey, objectlog.SnapshotKey(historyEnd.Revision)}
+var historyKeys = []string{bootstrap.BootstrapKey, objectlog.SnapshotKey(historyEnd.Revision)}
 
 // A cluster that begins with a history begins right above its epoch.
 func TestFirstElectionAboveAHistory(t *testing.T) {
@@ -126,7 +126,7 @@ func TestUnknownOutcomesWhileItBegins(t *testing.T) {
 		for at := 1; at <= 5; at++ {
 			t.Run(fmt.Sprintf("write %d %v", at, what), func(t *testing.T) {
 				inBubble(t, func(t *testing.T, b *bed) {
-					b.holding(origin.BootstrapKey, body)
+					b.holding(bootstrap.BootstrapKey, body)
 					n := b.add("node-1")
 					f := &faulty{Store: b.store}
 					count := 0
@@ -167,7 +167,7 @@ func TestClusterThatCantBegin(t *testing.T) {
 		f := &faulty{Store: b.store}
 		e := b.elector("e1", out.logger, func(o *Options) { o.Store = f })
 		time.Sleep(10 * time.Minute)
-		if c := b.cluster(); c.Seq != 0 || e.InOffice() || !errors.Is(e.Held(), origin.ErrClusterLost) {
+		if c := b.cluster(); c.Seq != 0 || e.InOffice() || !errors.Is(e.Held(), bootstrap.ErrClusterLost) {
 			t.Errorf("cluster.json %+v, in office %v, held by %v", c, e.InOffice(), e.Held())
 		}
 		if got := strings.Count(out.String(), "elector_origin_refused"); got != 1 {
@@ -197,7 +197,7 @@ func TestHeldNoMore(t *testing.T) {
 		}
 		e := b.elector("e1")
 		time.Sleep(time.Minute)
-		if !errors.Is(e.Held(), origin.ErrClusterLost) {
+		if !errors.Is(e.Held(), bootstrap.ErrClusterLost) {
 			t.Errorf("held by %v", e.Held())
 		}
 		e.stop(t)
@@ -214,7 +214,7 @@ func TestBootstrapTooLate(t *testing.T) {
 		var out logs
 		e := b.elector("e1", out.logger)
 		b.awaitOffice(e)
-		if _, err := b.store.Put(t.Context(), origin.BootstrapKey, history(t), objectstore.Always()); err != nil {
+		if _, err := b.store.Put(t.Context(), bootstrap.BootstrapKey, history(t), objectstore.Always()); err != nil {
 			t.Fatal(err)
 		}
 		n := b.add("node-1")

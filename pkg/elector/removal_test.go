@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // registered says whether a node's registration is there.

@@ -3,9 +3,9 @@ package elector
 import (
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // Prior is what is known about the previous Primary when an election begins.

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/registry"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
 const longTimeout = 30 * time.Second

@@ -17,14 +17,14 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/internal/kv/watch"
+	"github.com/netsy-io/netsy/internal/replica/primary"
 	"github.com/netsy-io/netsy/pkg/identity"
-	"github.com/netsy-io/netsy/pkg/mvcc"
-	"github.com/netsy-io/netsy/pkg/objectlog"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
-	"github.com/netsy-io/netsy/pkg/primary"
-	"github.com/netsy-io/netsy/pkg/registry"
-	"github.com/netsy-io/netsy/pkg/snapshot"
-	"github.com/netsy-io/netsy/pkg/watch"
 )
 
 // bubble is a real Primary under fake time, with Auth on: joe may use the keys that begin with k.

@@ -13,7 +13,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/mem"
 
-	"github.com/netsy-io/netsy/internal/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil/effort"
 )
 
 // sample makes messages of all shapes, sizes around every threshold among them.

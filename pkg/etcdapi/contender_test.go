@@ -12,9 +12,9 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 
-	"github.com/netsy-io/netsy/pkg/lease"
-	"github.com/netsy-io/netsy/pkg/primary"
-	"github.com/netsy-io/netsy/pkg/watch"
+	"github.com/netsy-io/netsy/internal/kv/lease"
+	"github.com/netsy-io/netsy/internal/kv/watch"
+	"github.com/netsy-io/netsy/internal/replica/primary"
 )
 
 // begin grants a lease if it isn't there, and begins a call. It returns when the call waits, or is done.

@@ -23,7 +23,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"github.com/netsy-io/netsy/internal/limit"
+	"github.com/netsy-io/netsy/internal/kv/limit"
 )
 
 // gateway is etcd's JSON gateway: POST /v3/kv/range for KV.Range, and so on, as the annotations in etcd's protocol

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/netsy-io/netsy/pkg/watch"
+	"github.com/netsy-io/netsy/internal/kv/watch"
 )
 
 // TestLeaderIsRequired: each kind of call honours the wish for a leader, also when it comes through the gateway.

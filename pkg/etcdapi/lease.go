@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/pkg/lease"
+	"github.com/netsy-io/netsy/internal/kv/lease"
 )
 
 type leaseServer struct{ *Server }

@@ -10,8 +10,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/mem"
 
-	"github.com/netsy-io/netsy/internal/limit"
-	"github.com/netsy-io/netsy/pkg/forward"
+	"github.com/netsy-io/netsy/internal/kv/limit"
+	"github.com/netsy-io/netsy/internal/replica/forward"
 )
 
 // tree encodes a transaction with so many nested ones on each level.

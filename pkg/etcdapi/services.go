@@ -7,7 +7,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"google.golang.org/grpc"
 
-	"github.com/netsy-io/netsy/internal/auth"
+	"github.com/netsy-io/netsy/internal/kv/auth"
 )
 
 // rule returns nil for who may call an RPC. docs/users.md has them for people.

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/pkg/watch"
+	"github.com/netsy-io/netsy/internal/kv/watch"
 )
 
 // starting is a backend without a committed state yet.

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/auth"
-	"github.com/netsy-io/netsy/internal/sleep"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 

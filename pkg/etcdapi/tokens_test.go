@@ -10,8 +10,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 
-	"github.com/netsy-io/netsy/internal/auth"
-	"github.com/netsy-io/netsy/pkg/watch"
+	"github.com/netsy-io/netsy/internal/kv/auth"
+	"github.com/netsy-io/netsy/internal/kv/watch"
 )
 
 // joe logs in, and returns the context of his calls.

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/mvcc"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
 )
 
 // sick is a backend in the given state, whose Primary answers no read.

@@ -10,7 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/netsy-io/netsy/internal/auth"
+	"github.com/netsy-io/netsy/internal/kv/auth"
 )
 
 // TestStreamOutlivesToken: a client sends its token once, when it opens the stream, and adds watches for days.

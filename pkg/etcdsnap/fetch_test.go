@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/netsy-io/netsy/pkg/lease"
+	"github.com/netsy-io/netsy/internal/kv/lease"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 

@@ -15,7 +15,7 @@ const (
 	tombstoneMark = 't'
 )
 
-// Bounds of what Netsy can number; see pkg/mvcc.
+// Bounds of what Netsy can number; see internal/kv/mvcc.
 const (
 	maxRevision record.Revision = 1<<42 - 1
 	maxSub                      = 1<<20 - 1

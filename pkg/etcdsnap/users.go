@@ -10,7 +10,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
-	"github.com/netsy-io/netsy/internal/auth"
+	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 

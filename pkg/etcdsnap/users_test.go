@@ -6,7 +6,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/authpb"
 
-	"github.com/netsy-io/netsy/internal/auth"
+	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 

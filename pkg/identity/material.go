@@ -11,7 +11,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/textfile"
+	"github.com/netsy-io/netsy/internal/base/textfile"
 )
 
 // Files names the three files a process proves its identity with, PEM or DER. The

@@ -3,9 +3,9 @@ package node
 import (
 	"context"
 
-	"github.com/netsy-io/netsy/pkg/logevent"
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // mayLoadAhead reports whether a node that starts may load the object log before it knows who is Primary. Its

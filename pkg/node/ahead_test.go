@@ -3,8 +3,8 @@ package node
 import (
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 func TestMayLoadAhead(t *testing.T) {

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/sleep"
-	"github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/leaderlock"
-	"github.com/netsy-io/netsy/pkg/logevent"
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 

@@ -11,16 +11,16 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/quota"
-	"github.com/netsy-io/netsy/internal/sleep"
-	"github.com/netsy-io/netsy/pkg/forward"
-	"github.com/netsy-io/netsy/pkg/loading"
-	"github.com/netsy-io/netsy/pkg/logevent"
-	"github.com/netsy-io/netsy/pkg/mvcc"
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/internal/kv/quota"
+	"github.com/netsy-io/netsy/internal/replica/catchup"
+	"github.com/netsy-io/netsy/internal/replica/forward"
+	"github.com/netsy-io/netsy/internal/replica/replication"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/registry"
-	"github.com/netsy-io/netsy/pkg/replication"
 )
 
 // leadership is who is Primary of which epoch.
@@ -177,8 +177,8 @@ func (n *Node) followOnce(ctx context.Context, l leadership, client pb.PeerClien
 func (n *Node) catchUp(ctx context.Context) error {
 	n.loading.Store(true)
 	defer n.loading.Store(false)
-	end, err := loading.CatchUp(ctx, loading.Config{
-		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Limit: loading.AnyEpoch, Logger: n.log.Named("loading"), Metrics: n.meters.loading,
+	end, err := catchup.CatchUp(ctx, catchup.Config{
+		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Limit: catchup.AnyEpoch, Logger: n.log.Named("loading"), Metrics: n.meters.loading,
 	})
 	n.hub.Compacted(n.mvcc.CompactRevision())
 	if err != nil {

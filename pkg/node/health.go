@@ -8,18 +8,18 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/netsy-io/netsy/pkg/forward"
-	"github.com/netsy-io/netsy/pkg/loading"
-	"github.com/netsy-io/netsy/pkg/mvcc"
+	"github.com/netsy-io/netsy/internal/base/rolemetrics"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/internal/kv/watch"
+	"github.com/netsy-io/netsy/internal/replica/catchup"
+	"github.com/netsy-io/netsy/internal/replica/forward"
+	"github.com/netsy-io/netsy/internal/replica/primary"
+	"github.com/netsy-io/netsy/internal/replica/replication"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
-	"github.com/netsy-io/netsy/pkg/objectlog"
-	"github.com/netsy-io/netsy/pkg/primary"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/registry"
-	"github.com/netsy-io/netsy/pkg/replication"
-	"github.com/netsy-io/netsy/pkg/rolemetrics"
-	"github.com/netsy-io/netsy/pkg/snapshot"
-	"github.com/netsy-io/netsy/pkg/watch"
 )
 
 // HealthHandler answers /healthz (the process works), /readyz (it can serve reads
@@ -97,7 +97,7 @@ type meters struct {
 	watch     *watch.Metrics
 	objectLog *objectlog.Metrics
 	snapshot  *snapshot.Metrics
-	loading   *loading.Metrics
+	loading   *catchup.Metrics
 	primary   *primary.Metrics
 
 	replication *replication.Metrics
@@ -117,7 +117,7 @@ func newMeters(reg prometheus.Registerer) meters {
 		}),
 		primaryRole: reigns, replicaRole: follows, snapshots: newSnapshotGauges(reigns),
 		mvcc: mvcc.NewMetrics(reg), watch: watch.NewMetrics(reg),
-		objectLog: objectlog.NewMetrics(reg), snapshot: snapshot.NewMetrics(reg), loading: loading.NewMetrics(reg),
+		objectLog: objectlog.NewMetrics(reg), snapshot: snapshot.NewMetrics(reg), loading: catchup.NewMetrics(reg),
 		primary: primary.NewMetrics(reigns), replication: replication.NewMetrics(reigns, follows),
 		forward: forward.NewMetrics(follows),
 	}

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/netsy-io/netsy/internal/lineage"
-	"github.com/netsy-io/netsy/pkg/logevent"
-	"github.com/netsy-io/netsy/pkg/mvcc"
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/lineage"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -31,7 +31,7 @@ type logPos struct {
 }
 
 // history is the node's knowledge of its own history, and whether the bucket agrees with it. It is the witness of the
-// node's registry. internal/lineage has the rules.
+// node's registry. internal/bucket/lineage has the rules.
 type history struct {
 	n       *Node
 	unsaved chan struct{} // of capacity 1: the memory has changed

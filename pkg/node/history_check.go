@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/lineage"
-	"github.com/netsy-io/netsy/pkg/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/lineage"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/replica/primary"
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/primary"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // How often the bucket is checked. An idle Primary makes three requests a minute for it, and its replicas none.

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/forward"
-	"github.com/netsy-io/netsy/pkg/mvcc"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/internal/replica/forward"
+	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/replica/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
-	"github.com/netsy-io/netsy/pkg/peerapi"
-	"github.com/netsy-io/netsy/pkg/primary"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // peerNode is the node as electors see it.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/quota"
+	"github.com/netsy-io/netsy/internal/kv/quota"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 

@@ -12,11 +12,11 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/reflection"
 
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/kv/watch"
+	"github.com/netsy-io/netsy/internal/replica/peerapi"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
-	"github.com/netsy-io/netsy/pkg/logevent"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
-	"github.com/netsy-io/netsy/pkg/peerapi"
-	"github.com/netsy-io/netsy/pkg/watch"
 )
 
 // Run serves until ctx ends or the node can't go on, and closes everything, in

@@ -7,9 +7,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/netsy-io/netsy/internal/sleep"
-	"github.com/netsy-io/netsy/pkg/rolemetrics"
-	"github.com/netsy-io/netsy/pkg/snapshot"
+	"github.com/netsy-io/netsy/internal/base/rolemetrics"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 )
 
 // snapshotGauges show the newest snapshot as the Primary last saw it. A compactor that runs

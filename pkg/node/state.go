@@ -4,9 +4,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/replica/primary"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
-	"github.com/netsy-io/netsy/pkg/primary"
 )
 
 // state is what the node knows of itself and of the cluster. Everybody reads it;

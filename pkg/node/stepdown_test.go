@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/replica/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
-	"github.com/netsy-io/netsy/pkg/peerapi"
-	"github.com/netsy-io/netsy/pkg/primary"
 )
 
 // Whatever a hand-over fails with, and whatever has become of the reign: only what isn't

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/loading"
-	"github.com/netsy-io/netsy/pkg/logevent"
-	"github.com/netsy-io/netsy/pkg/mvcc"
-	"github.com/netsy-io/netsy/pkg/objectlog"
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/internal/replica/catchup"
+	"github.com/netsy-io/netsy/internal/replica/primary"
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/primary"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // trouble is what makes a node degraded: it must not be chosen, for it would fail. It
@@ -35,7 +35,7 @@ const (
 // store is beyond use must start anew. It returns the latter.
 func (n *Node) storeFailed(err error) error {
 	switch {
-	case errors.Is(err, loading.ErrUnplaced), errors.As(err, new(*primary.BeyondOriginError)):
+	case errors.Is(err, catchup.ErrUnplaced), errors.As(err, new(*primary.BeyondOriginError)):
 		n.fail(fmt.Errorf("node: the data directory %s holds another history than the bucket; if the bucket is the right one, move the directory away: %w", n.o.DataDir, err))
 		return n.fatal()
 	case beyondUse(err):

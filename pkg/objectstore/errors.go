@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/netsy-io/netsy/internal/redact"
+	"github.com/netsy-io/netsy/internal/base/redact"
 )
 
 // Every error of a Store wraps exactly one of these.

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 

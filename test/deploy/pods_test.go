@@ -24,7 +24,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/netsy-io/netsy/internal/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/identity"
 )

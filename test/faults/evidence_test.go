@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	bucketread "github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/mvcc"
-	"github.com/netsy-io/netsy/pkg/objectlog"
+	bucketread "github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/ctl/verify/verifytest"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/verify/verifytest"
 	"github.com/netsy-io/netsy/test/internal/check"
 	"github.com/netsy-io/netsy/test/internal/load"
 )

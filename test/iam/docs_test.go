@@ -100,8 +100,12 @@ func TestReasons(t *testing.T) {
 		for key, r := range keys {
 			for call := range strings.SplitSeq(r.calls, ", ") {
 				pkg, name, _ := strings.Cut(call, ".")
-				files, err := filepath.Glob("../../pkg/" + pkg + "/*.go")
-				must(t, err)
+				var files []string
+				for _, parent := range []string{"pkg", "internal", "internal/*"} {
+					found, err := filepath.Glob("../../" + parent + "/" + pkg + "/*.go")
+					must(t, err)
+					files = append(files, found...)
+				}
 				declared := regexp.MustCompile(`(?m)^func (\([a-z]+ \*?[A-Za-z]+\) )?` + name + `(\[|\()`)
 				if !slices.ContainsFunc(files, func(f string) bool {
 					b, err := os.ReadFile(f)

@@ -11,8 +11,8 @@ import (
 
 	// What the binaries are made of: go test must not take a result from its cache
 	// that was of other binaries.
-	_ "github.com/netsy-io/netsy/pkg/daemon"
-	_ "github.com/netsy-io/netsy/pkg/netsyctl"
+	_ "github.com/netsy-io/netsy/internal/ctl"
+	_ "github.com/netsy-io/netsy/internal/daemon"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 

@@ -28,8 +28,8 @@ var reasons = map[string]map[string]reason{
 		"leader/elector.json":   {"leaderlock.Run", "its lock, renewed every few seconds"},
 		"leader/compactor.json": {"clusterview.Registered", "the status page"},
 		"chunks/*":              {"clusterview.End", "the status page"},
-		"snapshots/*":           {"origin.Settle", "a cluster's first start"},
-		"bootstrap.netsy":       {"origin.Settle", "a cluster's first start"},
+		"snapshots/*":           {"bootstrap.Settle", "a cluster's first start"},
+		"bootstrap.netsy":       {"bootstrap.Settle", "a cluster's first start"},
 		"probe/*":               prober,
 	},
 	"compactor": {

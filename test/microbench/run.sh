@@ -1,5 +1,5 @@
 #!/bin/bash
-# Runs the micro-benchmarks of the working tree: the functions BenchmarkMicro* of pkg/. With a
+# Runs the micro-benchmarks of the working tree: the functions BenchmarkMicro*. With a
 # revision as its argument it runs them there, too, taking turns, and prints benchstat's table.
 # docs/benchmarks.md says more.
 #
@@ -12,7 +12,7 @@ cd "$(dirname "$0")/../.."
 root=$PWD base=${1:-} BENCH=${BENCH:-} COUNT=${COUNT:-6} BENCHTIME=${BENCHTIME:-200ms}
 mkdir -p "${OUT:=bin/microbench}"
 out=$(cd "$OUT" && pwd)
-mapfile -t packages < <(grep -rl --include='*_bench_test.go' '^func BenchmarkMicro' pkg | xargs -n1 dirname | sort -u)
+mapfile -t packages < <(grep -rl --include='*_bench_test.go' '^func BenchmarkMicro' pkg internal | xargs -n1 dirname | sort -u)
 work=$(mktemp -d)
 
 cleanup() {

@@ -11,8 +11,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/netsy-io/netsy/internal/ctl"
 	"github.com/netsy-io/netsy/pkg/devcluster"
-	"github.com/netsy-io/netsy/pkg/netsyctl"
 )
 
 // place is where a Netsy cluster lives.
@@ -32,7 +32,7 @@ func (p *place) objects() string { return filepath.Join(p.dir, "objects") }
 // ctl runs netsyctl, and returns what it prints as JSON.
 func (p *place) ctl(t testing.TB, args ...string) (result map[string]any, err error) {
 	t.Helper()
-	app := netsyctl.App()
+	app := ctl.App()
 	var out, log bytes.Buffer
 	app.Writer, app.ErrWriter = &out, &log
 	err = app.RunContext(t.Context(), append(append([]string{"netsyctl"}, args...), "--config", p.config, "-o", "json"))

@@ -9,13 +9,13 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/datafile"
-	"github.com/netsy-io/netsy/pkg/objectlog"
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/origin"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/registry"
-	"github.com/netsy-io/netsy/pkg/snapshot"
 )
 
 // A cluster begins with bootstrap.netsy, copied from the bucket into the bucket, while
@@ -25,14 +25,14 @@ func TestBeginOnS3(t *testing.T) {
 	t.Parallel()
 	g := startS3(t)
 	beginOn(t, g.open(t, g.config()), g.proxy)
-	g.reached(t, origin.BootstrapKey)
+	g.reached(t, bootstrap.BootstrapKey)
 }
 
 func TestBeginOnGCS(t *testing.T) {
 	t.Parallel()
 	g := startFakeGCS(t)
 	beginOn(t, g.open(t, g.config()), g.proxy)
-	g.reached(t, origin.BootstrapKey)
+	g.reached(t, bootstrap.BootstrapKey)
 }
 
 func beginOn(t *testing.T, s objectstore.Store, p *proxy) {
@@ -53,7 +53,7 @@ func beginOn(t *testing.T, s objectstore.Store, p *proxy) {
 	if _, err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.PutStream(t.Context(), origin.BootstrapKey, bytes.NewReader(b.Bytes()), int64(b.Len()), objectstore.IfAbsent()); err != nil {
+	if _, err := s.PutStream(t.Context(), bootstrap.BootstrapKey, bytes.NewReader(b.Bytes()), int64(b.Len()), objectstore.IfAbsent()); err != nil {
 		t.Fatal(err)
 	}
 	var n atomic.Int64
@@ -71,7 +71,7 @@ func beginOn(t *testing.T, s objectstore.Store, p *proxy) {
 			forward(w, r)
 		}
 	})
-	o := origin.New(origin.Options{Store: s, Registry: registry.New(s, "c"), Snapshots: snapshot.New(s, snapshot.Options{}), Quorum: -1})
+	o := bootstrap.New(bootstrap.Options{Store: s, Registry: registry.New(s, "c"), Snapshots: snapshot.New(s, snapshot.Options{}), Quorum: -1})
 	c := settle(t, o)
 	p.misbehave(nil)
 	if n.Load() < 3 {
@@ -88,7 +88,7 @@ func beginOn(t *testing.T, s objectstore.Store, p *proxy) {
 
 // settle tries until it succeeds; in between only what is in doubt or unavailable may be
 // reported.
-func settle(t *testing.T, o *origin.Settler) registry.Cluster {
+func settle(t *testing.T, o *bootstrap.Settler) registry.Cluster {
 	t.Helper()
 	var said []string
 	for range 10 {
@@ -96,7 +96,7 @@ func settle(t *testing.T, o *origin.Settler) registry.Cluster {
 		if err == nil {
 			return c
 		}
-		if said = append(said, err.Error()); errors.As(err, new(*origin.Error)) || errors.Is(err, objectstore.ErrPermanent) {
+		if said = append(said, err.Error()); errors.As(err, new(*bootstrap.Error)) || errors.Is(err, objectstore.ErrPermanent) {
 			break
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	// What the packages are made of: go test must not take a result from its cache
 	// that was of others.
-	_ "github.com/netsy-io/netsy/pkg/daemon"
+	_ "github.com/netsy-io/netsy/internal/daemon"
 )
 
 // built is what TestMain made: a release, with the packages, and the deb as it would be installed.

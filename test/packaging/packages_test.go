@@ -77,7 +77,7 @@ func wantDocuments(t *testing.T) {
 }
 
 // away is a link to what isn't shipped, as it is in the repository and in a release.
-var away = regexp.MustCompile(`\]\(((\.\./)*|https://github\.com/netsy-io/netsy/blob/[^/)]+/)(pkg|test)/`)
+var away = regexp.MustCompile(`\]\(((\.\./)*|https://github\.com/netsy-io/netsy/blob/[^/)]+/)(pkg|internal|test)/`)
 
 func sameText(a, b []byte) bool {
 	return bytes.Equal(away.ReplaceAll(a, []byte("](/$3/")), away.ReplaceAll(b, []byte("](/$3/")))

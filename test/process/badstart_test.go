@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/freeport"
-	"github.com/netsy-io/netsy/pkg/daemon"
+	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/daemon"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/ctl/verify"
 	"github.com/netsy-io/netsy/pkg/objectstore/file"
-	"github.com/netsy-io/netsy/pkg/verify"
 	"github.com/netsy-io/netsy/test/internal/check"
 	"github.com/netsy-io/netsy/test/internal/load"
 	"github.com/netsy-io/netsy/test/internal/proc"

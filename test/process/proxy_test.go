@@ -6,7 +6,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 

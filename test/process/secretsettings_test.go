@@ -18,10 +18,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/freeport"
-	"github.com/netsy-io/netsy/internal/redact"
+	"github.com/netsy-io/netsy/internal/base/redact"
+	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/ctl"
 	"github.com/netsy-io/netsy/pkg/config"
-	"github.com/netsy-io/netsy/pkg/netsyctl"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -99,11 +99,11 @@ func (m *misplaced) ctl(t *testing.T, args ...string) (err error) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	var out bytes.Buffer
-	app := netsyctl.App()
+	app := ctl.App()
 	app.Writer, app.ErrWriter = &out, redact.Writer(&out)
 	args = append([]string{"netsyctl"}, args...)
 	if err = app.RunContext(ctx, args); err != nil {
-		out.WriteString(netsyctl.Message(err, args))
+		out.WriteString(ctl.Message(err, args))
 	}
 	m.secrets.check(t, fmt.Sprintf("%.60q", args), append(out.Bytes(), '\n'))
 	return err
@@ -129,7 +129,7 @@ func (m *misplaced) commands(t *testing.T) {
 			walk(path, c.Subcommands)
 		}
 	}
-	walk(nil, netsyctl.App().Commands)
+	walk(nil, ctl.App().Commands)
 	for _, args := range [][]string{
 		{"--from", "--user", "root:" + userInfo},
 		{"--from", "http://127.0.0.1:1", "--user", "root", userInfo},

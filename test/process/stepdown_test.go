@@ -9,11 +9,11 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/netsy-io/netsy/pkg/handover"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl"
+	"github.com/netsy-io/netsy/internal/ctl/transfer"
 	"github.com/netsy-io/netsy/pkg/identity"
-	"github.com/netsy-io/netsy/pkg/netsyctl"
 	"github.com/netsy-io/netsy/pkg/objectstore/file"
-	"github.com/netsy-io/netsy/pkg/registry"
 	"github.com/netsy-io/netsy/test/internal/check"
 	"github.com/netsy-io/netsy/test/internal/load"
 	"github.com/netsy-io/netsy/test/internal/proc"
@@ -61,7 +61,7 @@ func TestStepDown(t *testing.T) {
 }
 
 // handOver has the Primary hand over as soon as it may: while nodes still catch up it refuses.
-func (c *cluster) handOver(ctx context.Context, to string) (r handover.Result) {
+func (c *cluster) handOver(ctx context.Context, to string) (r transfer.Result) {
 	c.t.Helper()
 	f := c.certs("admin")
 	args := []string{"netsyctl", "cluster", "step-down"}
@@ -78,11 +78,11 @@ func (c *cluster) handOver(ctx context.Context, to string) (r handover.Result) {
 	proc.Until(c.t, ctx, "the Primary hands over", func(ctx context.Context) error {
 		doc, err := reg.Cluster(ctx)
 		if err == nil && doc.Primary.NodeID == to {
-			r = handover.Result{Before: handover.Reign{Epoch: doc.Epoch, Primary: doc.Primary}, After: &handover.Reign{Epoch: doc.Epoch, Primary: doc.Primary}}
+			r = transfer.Result{Before: transfer.Reign{Epoch: doc.Epoch, Primary: doc.Primary}, After: &transfer.Reign{Epoch: doc.Epoch, Primary: doc.Primary}}
 			return nil // it is there already
 		}
 		var out, progress bytes.Buffer
-		app := netsyctl.App()
+		app := ctl.App()
 		app.Writer, app.ErrWriter = &out, &progress
 		if err := app.RunContext(ctx, args); err != nil {
 			if out.Len() > 0 { // it stepped down

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	// What the binaries are made of, for go test's cache.
-	_ "github.com/netsy-io/netsy/pkg/daemon"
+	_ "github.com/netsy-io/netsy/internal/daemon"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 

@@ -16,9 +16,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/ctl"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/identity"
-	"github.com/netsy-io/netsy/pkg/netsyctl"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -56,9 +56,9 @@ func surface(t *testing.T) names {
 		}
 		n.addHelp(program, p.Out.String())
 	}
-	n.addCommands(t, "netsyctl", netsyctl.App().Commands)
+	n.addCommands(t, "netsyctl", ctl.App().Commands)
 	n.addClusterFile(t)
-	// Tests of pkg/daemon and pkg/logevent see to it that these pages are complete.
+	// Tests of internal/daemon and internal/base/logevent see to it that these pages are complete.
 	n.addLists(t, "metric", "../../docs/metrics.md")
 	n.addLists(t, "event", "../../docs/logs.md")
 	n.addAnswers(t, open(t, latest, true))
@@ -94,7 +94,7 @@ func (n names) addCommands(t *testing.T, path string, commands []*cli.Command) {
 func run(t *testing.T, command string) []byte {
 	t.Helper()
 	var out bytes.Buffer
-	app := netsyctl.App()
+	app := ctl.App()
 	app.Writer, app.ErrWriter = &out, &bytes.Buffer{}
 	if err := app.RunContext(t.Context(), strings.Fields(command)); err != nil {
 		t.Errorf("%s: %v", command, err)

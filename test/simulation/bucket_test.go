@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // bucket is the one object store of a world. Each party sees it through faults of its own.

@@ -5,10 +5,10 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	votes "github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 // faultKind is one kind of thing that befalls a world.

@@ -12,15 +12,15 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/netsy-io/netsy/pkg/clusterview"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl/recovery"
+	"github.com/netsy-io/netsy/internal/ctl/verify"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
-	"github.com/netsy-io/netsy/pkg/recovery"
-	"github.com/netsy-io/netsy/pkg/registry"
-	"github.com/netsy-io/netsy/pkg/verify"
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 

@@ -10,13 +10,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/replica/primary"
 	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node"
-	"github.com/netsy-io/netsy/pkg/peerapi"
-	"github.com/netsy-io/netsy/pkg/primary"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 const clusterID = "simulated"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/netsy-io/netsy/pkg/registry"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
 // clusterDoc is what the judge looks at in cluster.json.

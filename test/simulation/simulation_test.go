@@ -18,11 +18,11 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"go.uber.org/goleak"
 
-	"github.com/netsy-io/netsy/internal/deletion"
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/kv/lease"
+	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
-	"github.com/netsy-io/netsy/pkg/lease"
-	"github.com/netsy-io/netsy/pkg/logevent"
-	"github.com/netsy-io/netsy/pkg/registry"
 )
 
 var (
@@ -111,8 +111,8 @@ const searching = 20 * time.Second
 func simulate(t *testing.T, s swarm, happens func(*world, context.Context)) (r result) {
 	t.Logf("seed %d: %v", s.Seed, s)
 	if s.Seed%2 == 0 { // then each deletion goes the way of the large ones
-		defer func(large int) { deletion.Large = large }(deletion.Large)
-		deletion.Large = 1
+		defer func(large int) { rangedel.Large = large }(rangedel.Large)
+		rangedel.Large = 1
 	}
 	partKeys := 0
 	if s.API == etcdapi.ProfileEtcd && s.Seed%3 != 0 { // then a lease ends as the very large ones do

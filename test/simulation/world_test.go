@@ -13,12 +13,12 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl/verify/verifytest"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
-	"github.com/netsy-io/netsy/pkg/mvcc"
-	"github.com/netsy-io/netsy/pkg/objectlog"
 	"github.com/netsy-io/netsy/pkg/record"
-	"github.com/netsy-io/netsy/pkg/registry"
-	"github.com/netsy-io/netsy/pkg/verify/verifytest"
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 

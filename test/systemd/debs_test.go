@@ -39,7 +39,7 @@ func nextDeb(t *testing.T, deb, dir string) string {
 	}
 	check(t, os.Remove(tree+"/DEBIAN/md5sums"))
 	run(t, "../..", "go", "build", "-trimpath", "-tags", "netgo,osusergo,sqlite_omit_load_extension,disable_grpc_modules", // as the package's, or all is compiled again
-		"-ldflags", "-s -w -linkmode external -extldflags -static -X github.com/netsy-io/netsy/pkg/version.version="+nextVersion,
+		"-ldflags", "-s -w -linkmode external -extldflags -static -X github.com/netsy-io/netsy/internal/base/version.version="+nextVersion,
 		"-o", tree+"/usr/bin/netsy-node", "./cmd/netsy-node")
 	name := filepath.Join(dir, "netsy_"+nextVersion+"-1_next.deb")
 	run(t, "", "dpkg-deb", "--root-owner-group", "-Znone", "--build", tree, name)

@@ -10,9 +10,9 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	bucketread "github.com/netsy-io/netsy/pkg/bucket"
-	"github.com/netsy-io/netsy/pkg/mvcc"
-	"github.com/netsy-io/netsy/pkg/objectlog"
+	bucketread "github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/objectstore/file"
 	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/test/internal/check"

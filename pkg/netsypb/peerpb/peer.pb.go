@@ -514,7 +514,7 @@ type History struct {
 	Office        int64                  `protobuf:"varint,3,opt,name=office,proto3" json:"office,omitempty"`
 	Seq           int64                  `protobuf:"varint,4,opt,name=seq,proto3" json:"seq,omitempty"`
 	Members       []string               `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`   // node ids, as an elector last told them
-	Mismatch      string                 `protobuf:"bytes,6,opt,name=mismatch,proto3" json:"mismatch,omitempty"` // one of the kinds in internal/lineage; empty: the bucket agrees
+	Mismatch      string                 `protobuf:"bytes,6,opt,name=mismatch,proto3" json:"mismatch,omitempty"` // one of the kinds in internal/bucket/lineage; empty: the bucket agrees
 	Detail        string                 `protobuf:"bytes,7,opt,name=detail,proto3" json:"detail,omitempty"`     // of the mismatch, for people
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

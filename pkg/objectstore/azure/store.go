@@ -17,7 +17,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blob"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
-	"github.com/netsy-io/netsy/internal/redact"
+	"github.com/netsy-io/netsy/internal/base/redact"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 

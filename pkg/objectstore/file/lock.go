@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/sleep"
+	"github.com/netsy-io/netsy/internal/base/sleep"
 )
 
 const lockName = "~lock"

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/redact"
+	"github.com/netsy-io/netsy/internal/base/redact"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 

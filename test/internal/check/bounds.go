@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 )
 
 // bounds says when each revision took effect, as far as the answers tell: after the time in after, and before

@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-// Ports are taken and claimed as by internal/freeport, whose module this one doesn't require.
+// Ports are taken and claimed as by internal/base/testutil/freeport, whose module this one doesn't require.
 const lowestPort, highestPort = 12000, 32000
 
 var claims struct {

@@ -1,6 +1,6 @@
 // Command lock is a model of the electors' lock in discrete time: who may act as leader, and when the read
 // leases that an elector granted must be over. Each rule can be taken out, which shows the shortest schedule that
-// goes wrong without it. The rules are those of pkg/leaderlock.
+// goes wrong without it. The rules are those of internal/bucket/leaderlock.
 //
 // There are two electors. Messages have no place of their own: an answer was given any time before it arrives, a
 // question may arrive at any time after it was sent, and a write lands at any time or never. Any process may pause,

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/sleep"
+	"github.com/netsy-io/netsy/internal/base/sleep"
 )
 
 const (

@@ -1,0 +1,92 @@
+package logevent
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/netsy-io/netsy/internal/base/redact"
+)
+
+// NewLogger returns hclog's logger with three differences. A field has the same text in JSON as in
+// the text format, where hclog writes a duration as a number and a store as {}. And an entry
+// is one line: hclog spreads an error of several lines over as many, which cuts it in half for grep.
+// Secrets are removed from messages and fields.
+func NewLogger(o *hclog.LoggerOptions) hclog.Logger { return logger{hclog.New(o)} }
+
+type logger struct{ hclog.Logger }
+
+func (l logger) Log(level hclog.Level, msg string, args ...any) {
+	if level >= l.GetLevel() {
+		l.Logger.Log(level, oneLine(msg), plain(args)...)
+	}
+}
+
+func (l logger) Trace(msg string, args ...any) { l.Log(hclog.Trace, msg, args...) }
+func (l logger) Debug(msg string, args ...any) { l.Log(hclog.Debug, msg, args...) }
+func (l logger) Info(msg string, args ...any)  { l.Log(hclog.Info, msg, args...) }
+func (l logger) Warn(msg string, args ...any)  { l.Log(hclog.Warn, msg, args...) }
+func (l logger) Error(msg string, args ...any) { l.Log(hclog.Error, msg, args...) }
+
+func (l logger) With(args ...any) hclog.Logger       { return logger{l.Logger.With(plain(args)...)} }
+func (l logger) Named(name string) hclog.Logger      { return logger{l.Logger.Named(name)} }
+func (l logger) ResetNamed(name string) hclog.Logger { return logger{l.Logger.ResetNamed(name)} }
+
+// plain returns a copy of args, keys and values alike, of which both formats make the same.
+func plain(args []any) []any {
+	out := make([]any, len(args))
+	for i, v := range args {
+		out[i] = plainValue(v)
+	}
+	return out
+}
+
+// plainValue leaves numbers, booleans and nil as they are. Lists stay lists; everything
+// else becomes a string of one line.
+func plainValue(v any) any {
+	switch v := v.(type) {
+	case nil:
+		return nil
+	case string:
+		return oneLine(v)
+	case time.Time:
+		return v.Format(time.RFC3339Nano)
+	case error, fmt.Stringer:
+		return oneLine(fmt.Sprint(v))
+	}
+	switch r := reflect.ValueOf(v); r.Kind() {
+	case reflect.Bool, reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64, reflect.Float32, reflect.Float64,
+		reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
+		return v
+	case reflect.Slice:
+		list := make([]string, r.Len())
+		for i := range list {
+			x := plainValue(r.Index(i).Interface())
+			s, ok := x.(string)
+			if !ok {
+				return v // of numbers
+			}
+			list[i] = s
+		}
+		return list
+	}
+	return oneLine(fmt.Sprint(v))
+}
+
+// oneLine removes secrets from s and joins its lines, which errors.Join and lists of problems have.
+func oneLine(s string) string {
+	s = redact.Text(s)
+	if !strings.ContainsAny(s, "\r\n") {
+		return s
+	}
+	var lines []string
+	for line := range strings.FieldsFuncSeq(s, func(r rune) bool { return r == '\n' || r == '\r' }) {
+		if line = strings.TrimSpace(line); line != "" {
+			lines = append(lines, line)
+		}
+	}
+	return strings.Join(lines, "; ")
+}

@@ -1,0 +1,69 @@
+// Package version says which Netsy this is.
+package version
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"runtime"
+	"runtime/debug"
+	"sync"
+)
+
+// Set by the linker, as in -X github.com/netsy-io/netsy/internal/base/version.version=v1.2.3. Without it
+// the version is the module's, as go install has it. commit is needed only where sources are built
+// outside of their repository.
+var version, commit string
+
+// Info is what is known of a build.
+type Info struct {
+	Version  string `json:"version"`
+	Commit   string `json:"commit"`   // "unknown" if the build doesn't say
+	Modified bool   `json:"modified"` // the sources differed from that commit
+	Go       string `json:"go"`
+	Platform string `json:"platform"`
+}
+
+// String returns the version of the build.
+func String() string { return Get().Version }
+
+// Get says what is known of this build.
+var Get = sync.OnceValue(func() Info {
+	b, ok := debug.ReadBuildInfo()
+	if !ok {
+		b = &debug.BuildInfo{}
+	}
+	return infoOf(b, version, commit)
+})
+
+// pseudoVersion is what Go calls a commit without a tag: v0.0.0-20260102030405-0123456789ab.
+var pseudoVersion = regexp.MustCompile(`\d{14}-([0-9a-f]{12})(\+|$)`)
+
+func infoOf(b *debug.BuildInfo, version, commit string) Info {
+	if version == "" && b.Main.Version != "(devel)" {
+		version = b.Main.Version
+	}
+	i := Info{Version: cmp.Or(version, "dev"), Go: cmp.Or(b.GoVersion, runtime.Version()), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	for _, s := range b.Settings {
+		switch s.Key {
+		case "vcs.revision":
+			commit = cmp.Or(commit, s.Value)
+		case "vcs.modified":
+			i.Modified = s.Value == "true"
+		}
+	}
+	if m := pseudoVersion.FindStringSubmatch(b.Main.Version); m != nil {
+		commit = cmp.Or(commit, m[1])
+	}
+	i.Commit = cmp.Or(commit, "unknown")
+	return i
+}
+
+// String is one line, the same of every program.
+func (i Info) String() string {
+	commit := i.Commit[:min(len(i.Commit), 12)]
+	if i.Modified {
+		commit += ", modified"
+	}
+	return fmt.Sprintf("%s (commit %s, %s, %s)", i.Version, commit, i.Go, i.Platform)
+}

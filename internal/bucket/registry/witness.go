@@ -1,0 +1,58 @@
+package registry
+
+import (
+	"context"
+	"errors"
+
+	"github.com/netsy-io/netsy/internal/bucket/lineage"
+)
+
+// Witness is a process's memory of cluster.json. Its methods may be called concurrently.
+type Witness interface {
+	// Seen returns the newest version that the process knows of; ok is false if it knows none.
+	Seen() (m lineage.Mark, ok bool)
+	// Saw is called with each version that was read or written and doesn't contradict Seen.
+	Saw(lineage.Mark)
+	// Contradicted is called when a read contradicts Seen.
+	Contradicted(*lineage.Error)
+}
+
+// WithWitness returns a Registry of the same process whose reads of cluster.json fail with a *lineage.Error if the
+// document is gone or went back. Every write begins with a read, so nothing is written on top of such a document.
+func (r *Registry) WithWitness(w Witness) *Registry {
+	witnessed := *r
+	witnessed.witness = w
+	return &witnessed
+}
+
+// Cluster reads cluster.json. ErrNotFound if there is none yet.
+func (r *Registry) Cluster(ctx context.Context) (Cluster, error) {
+	if r.witness == nil {
+		return r.readCluster(ctx)
+	}
+	seen, known := r.witness.Seen() // before the read: a version that is seen meanwhile may rightly be newer
+	c, err := r.readCluster(ctx)
+	var mismatch *lineage.Error
+	switch {
+	case known && errors.Is(err, ErrNotFound):
+		mismatch = lineage.Gone(seen)
+	case err != nil:
+		return Cluster{}, err
+	case known:
+		mismatch = lineage.Compare(seen, c.Mark())
+	}
+	if mismatch != nil {
+		r.witness.Contradicted(mismatch)
+		return Cluster{}, mismatch
+	}
+	r.witness.Saw(c.Mark())
+	return c, nil
+}
+
+// Mark identifies this version.
+func (c *Cluster) Mark() lineage.Mark {
+	return lineage.Mark{ID: c.HistoryID, Epoch: c.Epoch, Primary: c.Primary.NodeID, Office: c.Office, Seq: c.Seq}
+}
+
+// NewHistoryID returns a random id for a history.
+func NewHistoryID() string { return newWriteID() }

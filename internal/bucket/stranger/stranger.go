@@ -1,0 +1,105 @@
+// Package stranger keeps a second cluster out of a bucket. Two clusters with the same cluster file and different CAs
+// can't talk to each other, so each would take the other's members for dead, and take over.
+package stranger
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
+)
+
+// Prober is a dialer that can tell a process with another CA from one that is down.
+type Prober interface {
+	Probe(ctx context.Context, address string, want identity.Expect) identity.Presence
+}
+
+// Error says that a live member of the bucket's cluster doesn't share this process's CA.
+type Error struct{ Member, Address string }
+
+func (e *Error) Error() string {
+	return fmt.Sprintf("the bucket belongs to a running cluster with another CA: %s answers at %s. "+
+		"For a second cluster, name another bucket or storage.key_prefix (in a copy of a bucket, remove nodes/ and leader/); "+
+		"to join this one, use a certificate of its CA; to replace a lost CA, stop all of its processes first", e.Member, e.Address)
+}
+
+// probeTimeout bounds the wait for a host that is gone. A live process completes a handshake in milliseconds.
+const probeTimeout = 2 * time.Second
+
+// Check returns an *Error if a member that the bucket names lives and has another CA, unless another live member
+// shares ours: then that one is the stranger, and must not keep a cluster's own processes from restarting. With no
+// live member any CA will do, because people lose CAs. A dialer that is no Prober meets no strangers.
+func Check(ctx context.Context, store objectstore.Store, clusterID string, dialer any) error {
+	prober, ok := dialer.(Prober)
+	if !ok {
+		return nil
+	}
+	var members []member
+	err := retry.Do(ctx, retry.Attempts, func(int, error) {}, func() (err error) {
+		members, err = listMembers(ctx, store, clusterID)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("looking who else uses the bucket: %w", err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	probed := make(chan member, len(members))
+	for _, m := range members {
+		go func() { // the loop below waits for each
+			m.presence = prober.Probe(ctx, m.address, m.want)
+			probed <- m
+		}()
+	}
+	var found error
+	trusted := false
+	for range members {
+		switch m := <-probed; m.presence {
+		case identity.Trusted:
+			trusted = true
+			cancel()
+		case identity.Stranger:
+			found = &Error{Member: m.name, Address: m.address}
+		}
+	}
+	if trusted {
+		return nil
+	}
+	return found
+}
+
+type member struct {
+	name, address string
+	want          identity.Expect
+	presence      identity.Presence
+}
+
+// listMembers returns the registered nodes and the holder of the electors' lock. Documents that can't be understood
+// are left to the code that needs them.
+func listMembers(ctx context.Context, store objectstore.Store, clusterID string) (members []member, err error) {
+	nodes, _, err := registry.New(store, clusterID).NewNodeList().Refresh(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range nodes {
+		if u, err := url.Parse(n.PeerURLs[0]); err == nil {
+			members = append(members, member{name: "node " + n.NodeID, address: u.Host, want: identity.ExpectNode(clusterID, n.NodeID)})
+		}
+	}
+	holder, err := leaderlock.Read(ctx, store, bucket.ElectorLockKey, clusterID)
+	if errors.Is(err, objectstore.ErrUnavailable) {
+		return nil, err
+	}
+	if holder.LeaderID != "" && holder.Address != "" {
+		members = append(members, member{name: "the elector " + holder.LeaderID, address: holder.Address, want: identity.ExpectElector(clusterID)})
+	}
+	return members, nil
+}

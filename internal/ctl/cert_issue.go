@@ -1,0 +1,128 @@
+package ctl
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"path/filepath"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/pkg/identity"
+)
+
+func certNodeCommand() *cli.Command {
+	return issueCommand("node", identity.RolePeer, "NODE_ID", "issue a data node's certificate", `Name every host name and address by which etcd clients, such as kube-apiserver, reach the node: they
+check it. The certificate serves all of the node's ports.
+
+  netsyctl cert node --dns node-1.example.com --ip 10.0.0.1 node-1`)
+}
+
+func certElectorCommand() *cli.Command {
+	return issueCommand("elector", identity.RoleElector, "NAME", "issue a netsy-elector's certificate", `For an elector on its own; within a node (--with-elector) it uses the node's certificate.
+
+  netsyctl cert elector --dns elector-1.example.com elector-1`)
+}
+
+func certClientCommand() *cli.Command {
+	return issueCommand("client", identity.RoleClient, "NAME", "issue an etcd client's certificate", `For kube-apiserver (--etcd-certfile, --etcd-keyfile) or etcdctl (--cert, --key). Clients also need
+ca.crt (--etcd-cafile, --cacert).
+
+  netsyctl cert client kube-apiserver`)
+}
+
+func certAdminCommand() *cli.Command {
+	return issueCommand("admin", identity.RoleAdmin, "NAME", "issue an operator's certificate", `For netsyctl commands that ask nodes. Give each person their own, valid for a short time.
+
+  netsyctl cert admin --validity 24h alice`)
+}
+
+func certUserCommand() *cli.Command {
+	return issueCommand("user", identity.RoleUser, "NAME", "issue the certificate of a user of etcd's Auth", `For who may use only some keys, such as a tenant. The certificate names no role of Netsy, but the user,
+as its common name: it may do what that user's roles permit, and nothing while Auth is off.
+
+  netsyctl cert user tenant-a
+  etcdctl user add tenant-a --no-password`)
+}
+
+// issueCommand is what they have in common; the roles that serve have
+// addresses besides.
+func issueCommand(name string, role identity.Role, arg, usage, description string) *cli.Command {
+	flags := []cli.Flag{
+		&cli.StringFlag{Name: "ca-dir", Usage: "directory of ca.crt and ca.key", DefaultText: "that of --dir"},
+		validityFlag(365 * 24 * time.Hour), dirFlag(), forceFlag(), outputFlag(),
+	}
+	if role.Serves() {
+		flags = append([]cli.Flag{
+			&cli.StringSliceFlag{Name: "dns", Usage: "host name of the server; may be repeated"},
+			&cli.StringSliceFlag{Name: "ip", Usage: "IP address of the server; may be repeated"},
+		}, flags...)
+	}
+	return &cli.Command{
+		Name: name, Usage: usage, ArgsUsage: arg, Description: description, Flags: flags,
+		Action: func(c *cli.Context) error { return issue(c, role, arg) },
+	}
+}
+
+func issue(c *cli.Context, role identity.Role, arg string) error {
+	req, err := issueRequest(c, role, arg)
+	if err != nil {
+		return err
+	}
+	dir := c.String("ca-dir")
+	if dir == "" {
+		dir = c.String("dir")
+	}
+	ca, err := identity.ReadCA(filepath.Join(dir, caBase+".crt"), filepath.Join(dir, caBase+".key"))
+	if err != nil {
+		return fmt.Errorf("%w (make one with netsyctl cert ca, or name its directory with --ca-dir)", err)
+	}
+	pair, err := ca.Issue(req)
+	if err != nil {
+		return err
+	}
+	id := ""
+	if role != identity.RoleUser {
+		id = identity.Identity{ClusterID: ca.ClusterID, Role: role, Name: req.Name}.String()
+	}
+	return store(c, pair, c.String("dir"), fileBase(role, req.Name), id)
+}
+
+func issueRequest(c *cli.Context, role identity.Role, arg string) (r identity.IssueRequest, err error) {
+	r = identity.IssueRequest{Role: role, DNS: c.StringSlice("dns"), Validity: c.Duration("validity")}
+	if r.Name, err = oneArg(c, arg); err != nil {
+		return r, err
+	}
+	if r.IPs, err = parseIPs(c.StringSlice("ip")); err != nil {
+		return r, err
+	}
+	if role == identity.RolePeer && len(r.DNS)+len(r.IPs) == 0 {
+		return r, errors.New("a node needs a --dns or --ip by which etcd clients reach it: they would refuse a certificate without")
+	}
+	if fileBase(role, r.Name) == caBase {
+		return r, fmt.Errorf("a node named %q would have the CA's file names: name it otherwise", r.Name)
+	}
+	return r, nil
+}
+
+// fileBase keeps the roles' files apart; a node's is its id.
+func fileBase(role identity.Role, name string) string {
+	if role == identity.RolePeer {
+		return name
+	}
+	return string(role) + "-" + url.PathEscape(name) // a user's name may have a slash
+}
+
+func parseIPs(list []string) ([]net.IP, error) {
+	var ips []net.IP
+	for _, s := range list {
+		ip := net.ParseIP(s)
+		if ip == nil {
+			return nil, fmt.Errorf("--ip must be an IP address (got %q); host names go to --dns", s)
+		}
+		ips = append(ips, ip)
+	}
+	return ips, nil
+}

@@ -1,0 +1,81 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+)
+
+func clusterForgetCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "forget",
+		Usage:     "deregister a stopped node that moves to other addresses",
+		ArgsUsage: "NODE_ID",
+		Description: `Stop the node, forget it, and start it at its new addresses with its data directory or an empty one,
+never with an older copy. It stays a voter. A node that is gone for good needs no command.
+
+  netsyctl cluster forget --context prod node-3`,
+		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag()),
+		Action: func(c *cli.Context) error {
+			id, err := oneArg(c, "NODE_ID")
+			if err != nil {
+				return err
+			}
+			b, err := openBucket(c)
+			if err != nil {
+				return err
+			}
+			ask, err := asker(c, b.clusterID)
+			if err != nil {
+				return err
+			}
+			n, err := b.forget(c.Context, id, ask)
+			if err != nil {
+				return err
+			}
+			return show(c, forgotten{n.NodeID, n.Incarnation}, func(w io.Writer) { row(w, "forgotten", n.Ref().String()) })
+		},
+	}
+}
+
+type forgotten struct {
+	NodeID      string `json:"node_id"`
+	Incarnation string `json:"incarnation"`
+}
+
+// forget deregisters a node that doesn't answer. A second time it deletes what is left of the
+// registration, which nodes of earlier versions take for one.
+func (b *bucket) forget(ctx context.Context, id string, ask clusterview.Ask) (registry.Node, error) {
+	n, err := b.reg.Node(ctx, id)
+	if errors.Is(err, registry.ErrNotFound) {
+		return n, fmt.Errorf("%w: %q isn't registered (see netsyctl cluster show)", err, id)
+	}
+	if err != nil {
+		return n, err
+	}
+	asking, cancel := context.WithTimeout(ctx, clusterview.AskTimeout)
+	defer cancel()
+	if _, err := ask(asking, n); err == nil {
+		return n, fmt.Errorf("%s answers at %s: stop it first", n.Ref(), n.PeerURLs[0])
+	} else if errors.Is(err, clusterview.ErrLives) {
+		return n, fmt.Errorf("%s at %s: %w; is this the right bucket? If so, stop the node first", n.Ref(), n.PeerURLs[0], clusterview.ErrLives)
+	}
+	if n.Gone {
+		err = b.reg.DeleteNode(ctx, n)
+	} else {
+		err = b.reg.Deregister(ctx, n)
+	}
+	switch {
+	case errors.Is(err, registry.ErrConflict):
+		return n, fmt.Errorf("%w: %q has registered again meanwhile, so it lives", err, id)
+	case errors.Is(err, registry.ErrUnknownOutcome):
+		return n, fmt.Errorf("%w: run the command again", err)
+	}
+	return n, err
+}

@@ -1,0 +1,91 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	clientpb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/netsy-io/netsy/pkg/devcluster"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+func startLone(t *testing.T, ctx context.Context, dir string) *devcluster.Cluster {
+	t.Helper()
+	c, err := devcluster.Start(ctx, devcluster.Options{Dir: dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close() })
+	return c
+}
+
+// runOn runs a command on the bucket of one cluster, with the admin's certificate of the same or another one.
+func runOn(t *testing.T, bucketOf, adminOf *devcluster.Cluster, command string, args ...string) (string, error) {
+	f := adminOf.AdminFiles()
+	line := append(strings.Fields(command), "--config", bucketOf.ConfigFile(), "--tls-ca", f.CA, "--tls-cert", f.Cert, "--tls-key", f.Key)
+	return run(t, append(line, args...)...)
+}
+
+// A bucket is emptied under a real node: status names the cause and the rescue, and the rescue keeps the data.
+func TestRebuildRealCluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for the node and its elector to notice")
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 2*realTimeout)
+	defer cancel()
+	c := startLone(t, ctx, t.TempDir())
+	if _, err := kv(t, c, 0).Put(ctx, &clientpb.PutRequest{Key: []byte("k"), Value: []byte("v")}); err != nil {
+		t.Fatal(err)
+	}
+	err := objectstore.ListAll(ctx, c.Store(), "", "", func(o objectstore.Info) error { return c.Store().Delete(ctx, o.Key, objectstore.Always()) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, ctx, "status names the cause and the rescue", func() error {
+		out, err := runOn(t, c, c, "status")
+		if !errors.Is(err, errTrouble) || !strings.Contains(out, "TROUBLE: The bucket was emptied") || !strings.Contains(out, "netsyctl cluster recover") {
+			return fmt.Errorf("%w: %s", err, out)
+		}
+		return nil
+	})
+	if out, err := runOn(t, c, c, "cluster recover"); err != nil || !strings.Contains(out, "--from-nodes") || strings.Contains(out, "Done") {
+		t.Fatalf("without flags: %v\n%s", err, out)
+	}
+	if out, err := runOn(t, c, c, "cluster recover", "--from-nodes", "--yes"); err != nil || !strings.Contains(out, "Done") {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	eventually(t, ctx, "the key is served again", func() error {
+		r, err := kv(t, c, 0).Range(ctx, &clientpb.RangeRequest{Key: []byte("k")})
+		if err == nil && len(r.Kvs) != 1 {
+			t.Fatalf("the key is lost: %v", r)
+		}
+		return err
+	})
+	mustRun(t, "verify", "--config", c.ConfigFile())
+}
+
+// Somebody with a copy of the cluster file and another CA can neither start a cluster in the bucket, nor deregister or
+// give up a node that runs.
+func TestStrangerIsRefused(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), realTimeout)
+	defer cancel()
+	dir, second := t.TempDir(), t.TempDir()
+	production, stranger := startLone(t, ctx, dir), startLone(t, ctx, t.TempDir())
+	for command, args := range map[string][]string{"cluster forget": {"node-1"}, "cluster recover": {"--accept-data-loss", "--yes"}} {
+		if _, err := runOn(t, production, stranger, command, args...); err == nil || !strings.Contains(err.Error(), "it runs") {
+			t.Errorf("%s: %v", command, err)
+		}
+	}
+	if err := os.Symlink(filepath.Join(dir, "objects"), filepath.Join(second, "objects")); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := devcluster.Start(ctx, devcluster.Options{Dir: second}); err == nil || !strings.Contains(err.Error(), "running cluster with another CA") {
+		t.Errorf("a second cluster: %v", err)
+	}
+}

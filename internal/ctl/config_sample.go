@@ -1,0 +1,26 @@
+package ctl
+
+import (
+	"fmt"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/pkg/config"
+)
+
+func configSampleCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "sample",
+		Usage: "print a cluster file with every default, explained",
+		Description: `Change cluster_id and storage; keep or delete the rest.
+
+  netsyctl config sample > cluster.jsonc`,
+		Action: func(c *cli.Context) error {
+			if err := noArgs(c); err != nil {
+				return err
+			}
+			_, err := fmt.Fprint(c.App.Writer, config.Sample())
+			return err
+		},
+	}
+}

@@ -1,0 +1,66 @@
+package ctl
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"io"
+	"net"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// The local cluster says in a screen how to use it, serves its status page, and stops without a complaint.
+func TestDev(t *testing.T) {
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	dir := filepath.Join(t.TempDir(), "it's here")
+	r, w := io.Pipe()
+	var complaints bytes.Buffer
+	ended := make(chan error, 1)
+	go func() {
+		app := App()
+		app.Writer, app.ErrWriter = w, &complaints
+		err := app.RunContext(ctx, []string{"netsyctl", "dev", "--dir", dir, "--client-port", "0", "--peer-port", "0",
+			"--health-port", strconv.Itoa(taken.Addr().(*net.TCPAddr).Port)})
+		w.Close()
+		ended <- err
+	}()
+	lines, page := 0, ""
+	for out := bufio.NewScanner(r); out.Scan(); lines++ {
+		if rest, ok := strings.CutPrefix(out.Text(), "Status page:"); ok {
+			page = strings.TrimSpace(rest)
+		}
+		if !strings.Contains(out.Text(), "--etcd-keyfile") {
+			continue
+		}
+		resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Get(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if resp.Body.Close(); resp.StatusCode != http.StatusOK {
+			t.Errorf("%s: %s", page, resp.Status)
+		}
+		set, err := exec.Command("sh", "-c", `. "$1" && printf '%s\n' "$NETSY_CONFIG" "$NETSY_TLS_CA" "$NETSY_TLS_CERT" "$NETSY_TLS_KEY"`, "sh", filepath.Join(dir, "env")).Output()
+		v := strings.Split(string(set), "\n")
+		if err != nil || len(v) != 5 {
+			t.Fatalf("%v: %q", err, set)
+		}
+		if s := mustRun(t, "status", "--config", v[0], "--tls-ca", v[1], "--tls-cert", v[2], "--tls-key", v[3]); !strings.Contains(s, "1 of 1 answer") {
+			t.Errorf("netsyctl status:\n%s", s)
+		}
+		stop()
+	}
+	if err := <-ended; err != nil || complaints.Len() > 0 || page == "" || lines > 24 {
+		t.Errorf("%d lines, page %q, %v\n%s", lines, page, err, complaints.String())
+	}
+}

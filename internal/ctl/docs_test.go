@@ -1,0 +1,149 @@
+package ctl
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/urfave/cli/v2"
+)
+
+// docsMark ends what is written by hand in docs/netsyctl.md; the rest comes from the commands' help.
+const docsMark = "<!-- Written from the commands' help: go test ./internal/ctl -run TestDocsAreCurrent -update -->\n\n"
+
+// reference is docs/netsyctl.md behind the mark.
+func reference(app *cli.App) string {
+	var b strings.Builder
+	var walk func(path string, list []*cli.Command, fn func(string, *cli.Command))
+	walk = func(path string, list []*cli.Command, fn func(string, *cli.Command)) {
+		for _, c := range list {
+			fn(path+" "+c.Name, c)
+			walk(path+" "+c.Name, c.Subcommands, fn)
+		}
+	}
+	uses := map[string]int{}
+	var common []string
+	walk("netsyctl", app.Commands, func(name string, c *cli.Command) {
+		for _, f := range c.Flags {
+			row := flagItem(f)
+			if uses[row]++; uses[row] == commonFrom {
+				common = append(common, row)
+			}
+		}
+	})
+	b.WriteString("## Common flags\n\nMost commands have the first three; each names the others that it has.\n\n")
+	slices.SortStableFunc(common, func(x, y string) int { return cmp.Compare(uses[y]/mostly, uses[x]/mostly) })
+	b.WriteString(strings.Join(common, ""))
+	walk("netsyctl", app.Commands, func(name string, c *cli.Command) {
+		var own, shared []string
+		for _, f := range c.Flags {
+			switch row := flagItem(f); {
+			case uses[row] < commonFrom:
+				own = append(own, row)
+			case uses[row] < mostly:
+				shared = append(shared, "`--"+f.Names()[0]+"`")
+			}
+		}
+		if len(c.Subcommands) == 0 {
+			usage := strings.ToUpper(c.Usage[:1]) + c.Usage[1:] + "."
+			if strings.HasPrefix(c.Description, "  ") { // an example
+				usage += "\n\n"
+			} else {
+				usage += " "
+			}
+			fmt.Fprintf(&b, "\n### %s\n%s", name, markdown(usage+c.Description, name))
+		} else if about := markdown(c.Description, ""); about != "" {
+			fmt.Fprintf(&b, "\n### %s\n%s", name, about)
+		}
+		if len(own) > 0 {
+			b.WriteString("\n" + strings.Join(own, ""))
+		}
+		if len(shared) > 0 {
+			fmt.Fprintf(&b, "\n[Also](#common-flags) %s\n", strings.Join(shared, ", "))
+		}
+	})
+	return b.String()
+}
+
+// markdown makes paragraphs of the help text of a command, and code of what is indented in it. It leaves out an example
+// that shows no more than the command's name. A group has no name here: its examples are those of its commands.
+func markdown(help, name string) string {
+	plain := regexp.MustCompile(`^  ` + name + `( --(config|context) \S+)?$`)
+	var b strings.Builder
+	for _, part := range strings.Split(help, "\n\n") {
+		switch {
+		case !strings.HasPrefix(part, "  "):
+			part = pageInText.ReplaceAllString(strings.ReplaceAll(part, "\n", " "), "[$0]($1)")
+			b.WriteString("\n" + flagInText.ReplaceAllString(part, "`$0`") + "\n")
+		case strings.HasPrefix(part, "  {"):
+			b.WriteString("\n```json\n" + unindent(part) + "\n```\n")
+		case name != "" && !plain.MatchString(part):
+			b.WriteString("\n```sh\n" + unindent(part) + "\n```\n")
+		}
+	}
+	return b.String()
+}
+
+func unindent(s string) string { return strings.ReplaceAll(s[2:], "\n  ", "\n") }
+
+var (
+	flagInText = regexp.MustCompile(`--[a-z]+(-[a-z]+)*`)
+	pageInText = regexp.MustCompile(`docs/([a-z-]+\.md)`)
+)
+
+// commonFrom is how many commands have a flag, word for word, that is explained once for all.
+const commonFrom = 2
+
+// mostly is how many commands have one of the flags that are too common to name with each.
+const mostly = 20
+
+func flagItem(f cli.Flag) string {
+	doc := f.(cli.DocGenerationFlag)
+	var names []string
+	for _, n := range f.Names() {
+		names = append(names, "`"+strings.Repeat("-", min(len(n), 2))+n+"`")
+	}
+	for _, v := range doc.GetEnvVars() {
+		names = append(names, "`$"+v+"`")
+	}
+	def := strings.Trim(doc.GetDefaultText(), `"`)
+	r, ok := f.(cli.RequiredFlag)
+	switch {
+	case ok && r.IsRequired():
+		def = " (**required**)"
+	case !doc.TakesValue() || def == "":
+		def = ""
+	default:
+		def = " (`" + def + "`)"
+	}
+	return fmt.Sprintf("- %s%s: %s\n", strings.Join(names, ", "), def, doc.GetUsage())
+}
+
+func TestDocsAreCurrent(t *testing.T) {
+	const path = "../../docs/netsyctl.md"
+	got, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	head, _, ok := strings.Cut(string(got), docsMark)
+	if !ok {
+		t.Fatalf("%s has no place for the commands", path)
+	}
+	want := head + docsMark + reference(App())
+	for _, m := range regexp.MustCompile("(?m)^### (netsyctl .*)$").FindAllStringSubmatch(want, -1) {
+		if link := "(#" + strings.ReplaceAll(m[1], " ", "-") + ")"; !strings.Contains(head, link) {
+			t.Errorf("%s: the list of commands has no link %s", path, link)
+		}
+	}
+	if *update {
+		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if string(got) != want {
+		t.Errorf("%s is not what the commands' help says: run go test ./internal/ctl -run TestDocsAreCurrent -update", path)
+	}
+}

@@ -1,0 +1,62 @@
+package ctl
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/base/redact"
+	"github.com/netsy-io/netsy/internal/base/redact/cmdline"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// Statuses that the program ends with. Docs: docs/netsyctl.md.
+const (
+	exitDone     = 0 // done; of what judges: all is in order
+	exitFailed   = 1 // the command failed; of what judges: something is not in order
+	exitUnjudged = 2 // wrong use, nothing was done; of what judges: it couldn't be read to the end
+	exitTrouble  = 3 // of status: the cluster was shown, and requests fail or wait
+)
+
+// errTrouble: the cluster is in trouble, as was shown.
+var errTrouble = errors.New("something is wrong with the cluster: see above what it is, and what to do next")
+
+// unjudgedError: what was to be judged couldn't be read to the end.
+type unjudgedError struct{ err error }
+
+func (e *unjudgedError) Error() string { return e.err.Error() }
+func (e *unjudgedError) Unwrap() error { return e.err }
+
+// usageFault: the command line, or the environment or file that completes it, isn't one
+// that the command understands. Nothing was done.
+type usageFault struct{ err error }
+
+func (e *usageFault) Error() string { return e.err.Error() }
+func (e *usageFault) Unwrap() error { return e.err }
+
+func wrongUse(format string, args ...any) error { return &usageFault{fmt.Errorf(format, args...)} }
+
+// Message returns what a program prints, without secrets, after the command line args returned err.
+func Message(err error, args []string) string {
+	return redact.Text(cmdline.Passwords(objectstore.Message(err), args))
+}
+
+// ExitStatus is the status that a program ends with whose command returned err.
+func ExitStatus(err error) int {
+	var unjudged *unjudgedError
+	var usage *usageFault
+	switch {
+	case err == nil:
+		return exitDone
+	case errors.As(err, &unjudged), errors.As(err, &usage), isMissingFlag(err):
+		return exitUnjudged
+	case errors.Is(err, errTrouble):
+		return exitTrouble
+	default:
+		return exitFailed
+	}
+}
+
+// isMissingFlag knows the CLI library's complaint about a required flag: its type is the
+// library's own, so its words have to do (a test holds them).
+func isMissingFlag(err error) bool { return strings.HasPrefix(err.Error(), "Required flag") }

@@ -1,0 +1,140 @@
+package ctl
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"net/url"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/netsy-io/netsy/pkg/etcdsnap"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// opener opens the data of an import.
+type opener func(context.Context, *progress) (*etcdsnap.File, error)
+
+// etcdSource returns what opens the data that the flags name: a file, or a running server.
+func etcdSource(c *cli.Context) (opener, error) {
+	path, from := c.String("snapshot"), c.String("from")
+	if (path == "") == (from == "") {
+		return nil, wrongUse("import from where? --snapshot names a file, --from a running server: give one (see %s --help)", c.Command.HelpName)
+	}
+	if from != "" {
+		return liveEtcd(c, from)
+	}
+	for _, flag := range []string{"cacert", "cert", "key", "user", "revision"} {
+		if c.IsSet(flag) {
+			return nil, wrongUse("--%s is for a running server (--from), not for a snapshot", flag)
+		}
+	}
+	o := etcdsnap.OpenOptions{SkipHash: c.Bool("skip-hash-check"), Dir: c.String("temp-dir")}
+	return func(ctx context.Context, p *progress) (*etcdsnap.File, error) {
+		p.step("checking %s", path)
+		o.Progress = func(n, of int64) { p.at("bytes", n, of) }
+		f, err := etcdsnap.Open(ctx, path, o)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+		return f, nil
+	}, nil
+}
+
+// retries are for a server that is away for a moment: all requests only read.
+const retries = `{"methodConfig": [{"name": [{}], "retryPolicy": {
+	"maxAttempts": 5, "initialBackoff": "0.5s", "maxBackoff": "5s", "backoffMultiplier": 3, "retryableStatusCodes": ["UNAVAILABLE"]}}]}`
+
+// liveEtcd returns what reads a running server.
+func liveEtcd(c *cli.Context, from string) (opener, error) {
+	target, creds, err := dialed(from, c.String("cacert"), c.String("cert"), c.String("key"))
+	if err != nil {
+		return nil, err
+	}
+	user, password, given := strings.Cut(c.String("user"), ":")
+	if user != "" && !given {
+		return nil, wrongUse("--user wants NAME:PASSWORD")
+	}
+	o := etcdsnap.FetchOptions{Dir: c.String("temp-dir"), Revision: record.Revision(c.Int64("revision"))}
+	return func(ctx context.Context, p *progress) (*etcdsnap.File, error) {
+		conn, err := grpc.NewClient(target, grpc.WithTransportCredentials(creds), grpc.WithNoProxy(),
+			grpc.WithDefaultServiceConfig(retries), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", from, err)
+		}
+		defer conn.Close()
+		p.step("reading %s", from)
+		if user != "" {
+			resp, err := pb.NewAuthClient(conn).Authenticate(ctx, &pb.AuthenticateRequest{Name: user, Password: password})
+			if err != nil {
+				return nil, fmt.Errorf("%s: user %s: %w", from, user, err)
+			}
+			ctx = metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, resp.Token)
+		}
+		o.Progress = func(n, of int64) { p.at("keys", n, of) }
+		f, err := etcdsnap.Fetch(ctx, conn, o)
+		if errors.Is(err, etcdsnap.ErrWentOn) {
+			err = fmt.Errorf("%w: stop what writes to it and import again, or leave out what came later with --revision", err)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", from, err)
+		}
+		return f, nil
+	}, nil
+}
+
+// dialed returns gRPC's name for a server's URL, and with what its connection is protected.
+func dialed(from, caFile, certFile, keyFile string) (target string, _ credentials.TransportCredentials, _ error) {
+	u, err := url.Parse(from)
+	switch {
+	case err != nil || u.Host == "" && u.Scheme != "unix":
+		return "", nil, wrongUse("--from wants the URL of one server, as https://old:2379, not %q", from)
+	case u.Scheme == "unix":
+		return from, insecure.NewCredentials(), nil
+	case u.Scheme != "http" && u.Scheme != "https":
+		return "", nil, wrongUse("--from wants a URL with https, http or unix, not %q", from)
+	case u.Port() == "":
+		u.Host = net.JoinHostPort(u.Hostname(), "2379")
+	}
+	target = "passthrough:///" + u.Host
+	if u.Scheme == "http" {
+		if caFile != "" || certFile != "" {
+			return "", nil, wrongUse("%s has no TLS, so --cacert and --cert do nothing: write https", from)
+		}
+		return target, insecure.NewCredentials(), nil
+	}
+	config := &tls.Config{}
+	if caFile != "" {
+		cas, err := identity.ReadCertificates(caFile)
+		if err != nil {
+			return "", nil, wrongUse("--cacert: %w", err)
+		}
+		config.RootCAs = x509.NewCertPool()
+		for _, ca := range cas {
+			config.RootCAs.AddCert(ca)
+		}
+	}
+	if (certFile == "") != (keyFile == "") {
+		return "", nil, wrongUse("--cert and --key go together")
+	}
+	if certFile != "" {
+		pair, err := identity.ReadPair(certFile, keyFile)
+		if err != nil {
+			return "", nil, wrongUse("--cert, --key: %w", err)
+		}
+		config.Certificates = []tls.Certificate{pair}
+	}
+	return target, credentials.NewTLS(config), nil
+}

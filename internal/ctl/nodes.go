@@ -1,0 +1,64 @@
+package ctl
+
+import (
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+)
+
+func nodesCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "nodes",
+		Usage: "list the nodes, with addresses and state",
+		Description: `With an admin's certificate it also asks each node. Lists voters that aren't registered, too.
+
+  netsyctl nodes --context prod`,
+		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag()),
+		Action: func(c *cli.Context) error {
+			if err := noArgs(c); err != nil {
+				return err
+			}
+			b, err := openBucket(c)
+			if err != nil {
+				return err
+			}
+			ask, _, err := mayAsk(c, b.clusterID)
+			if err != nil {
+				return err
+			}
+			v, err := b.view(c.Context, ask)
+			if err != nil {
+				return err
+			}
+			if err := show(c, v.Nodes, func(w io.Writer) { nodesTable(w, v) }); err != nil {
+				return err
+			}
+			return damagedDocuments(v)
+		},
+	}
+}
+
+func nodesTable(w io.Writer, v *clusterview.View) {
+	row(w, "NODE", "INCARNATION", "STARTS", "ROLE", "HEALTH", "VERSION", "STARTED", "CLIENT", "PEER")
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		health, started := "not asked", "-"
+		switch {
+		case n.State != nil:
+			health, started = n.State.Condition(), showTime(n.State.Started)
+		case !n.Registered:
+			health = "gone"
+		case n.Asleep:
+			health = "asleep"
+		case n.Error != "":
+			health = "unreachable"
+		}
+		row(w, n.NodeID, n.Incarnation, strconv.FormatInt(n.StartCount, 10), roles(n), health, orDash(n.Version), started,
+			orDash(strings.Join(n.ClientURLs, ",")), orDash(strings.Join(n.PeerURLs, ",")))
+	}
+	problemRows(w, v.Problems)
+}

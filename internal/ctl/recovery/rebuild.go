@@ -1,0 +1,170 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// epochGap is how many epochs a rebuilt bucket leaves out. Nodes that don't answer may have seen later epochs than
+// those that do, and no epoch may have two Primaries.
+const epochGap = 1000
+
+// Rebuilder carries out a RebuildPlan.
+type Rebuilder struct {
+	Store    objectstore.Store
+	Registry *registry.Registry
+	Dialer   clusterview.Dialer
+	TempDir  string // for a file of the size of the data; empty: the system's
+}
+
+// Rebuild makes the bucket whole again. Unless the object log holds all that the nodes do, it writes a snapshot of the
+// source's disk, with which the history then begins. Then it writes a cluster.json of a later epoch, whose election
+// needs all holders; if members are missing, revisions jump. It deletes nothing, and can be run again after any error.
+func (r *Rebuilder) Rebuild(ctx context.Context, p *RebuildPlan) (registry.Cluster, error) {
+	c, tail := p.cluster, p.Source.Answer.Tail
+	log, err := r.readLog(ctx)
+	if err != nil {
+		return registry.Cluster{}, err
+	}
+	if c.Seq == 0 && log.firstSlot == 0 && log.end.Revision > 0 && log.end != tail {
+		return registry.Cluster{}, fmt.Errorf("recovery: %s holds only a snapshot, as after a restore or an import: to begin with it, "+
+			"start the nodes with empty data directories; to keep what the nodes hold, start them on an empty prefix and run this there", r.Store)
+	}
+	if !log.whole || log.end.Less(tail) {
+		if err := r.copySnapshot(ctx, p.Source); err != nil {
+			return registry.Cluster{}, fmt.Errorf("recovery: copying the disk of %s: %w", p.Source.Registered.NodeID, err)
+		}
+		if log, err = r.readLog(ctx); err != nil {
+			return registry.Cluster{}, err
+		}
+		if !log.whole || log.end.Less(tail) {
+			return registry.Cluster{}, fmt.Errorf("recovery: the object log has chunks that don't continue the history of %s, which ends at %v: "+
+				"bring back the node that wrote them; or start the nodes on an empty prefix and run this there", p.Source.Registered.NodeID, tail)
+		}
+	}
+	switch {
+	case log.snapshot == tail.Revision: // also if an earlier attempt wrote it
+		c.Origin = log.snapshot
+	case c.Seq == 0:
+		c.Origin = max(log.firstSlot-1, 0) // the slot of the first term is never freed
+	}
+	if log.purged > 0 {
+		c.CompactionRevision = max(c.CompactionRevision, log.purged+1)
+	}
+	c.HistoryID = cmp.Or(p.seen.ID, c.HistoryID, registry.NewHistoryID())
+	c.Epoch, c.Office, c.Seq = max(p.seen.Epoch, log.end.Epoch)+epochGap, p.seen.Office+1, p.seen.Seq
+	c.Primary, c.Durability = registry.NodeRef{}, registry.Durability{}.WithoutDisk(p.Holders)
+	if len(p.Missing) > 0 {
+		c.RequireJump(registry.NodeRef{NodeID: p.Missing[0]}, log.end.Revision, time.Now())
+	}
+	if c, err = r.Registry.ReplaceCluster(ctx, c); err != nil {
+		return registry.Cluster{}, fmt.Errorf("recovery: %w", err)
+	}
+	return c, nil
+}
+
+// logState is what a node with an empty disk would find in the bucket.
+type logState struct {
+	whole            bool       // the chain can be followed from the newest snapshot to its end
+	end              record.Pos // of a whole log
+	firstSlot        record.Revision
+	snapshot, purged record.Revision // the newest one, and up to where it is reduced
+}
+
+func (r *Rebuilder) readLog(ctx context.Context) (s logState, err error) {
+	page, err := r.Store.List(ctx, objectlog.ChunkPrefix, "", 1)
+	if err == nil && len(page.Objects) > 0 {
+		s.firstSlot, err = objectlog.ParseChunkKey(page.Objects[0].Key)
+	}
+	if err != nil {
+		return s, fmt.Errorf("recovery: listing chunks: %w", err)
+	}
+	newest, header, _, err := snapshot.New(r.Store, snapshot.Options{}).NewestSound(ctx)
+	if err != nil {
+		return s, fmt.Errorf("recovery: %w", err)
+	}
+	s.snapshot, s.purged = newest.Revision, header.Purged
+	end, err := objectlog.New(r.Store, objectlog.Options{}).Read(ctx, s.snapshot, func(objectlog.Chunk) error { return nil })
+	switch {
+	case err == nil:
+		s.whole, s.end = true, end.Last
+	case !errors.As(err, new(*objectlog.ChainError)) && !objectlog.Damaged(err):
+		return s, fmt.Errorf("recovery: reading the object log: %w", err)
+	}
+	return s, nil
+}
+
+// copySnapshot publishes a snapshot of everything on a node's disk.
+func (r *Rebuilder) copySnapshot(ctx context.Context, from clusterview.Asked) (err error) {
+	client, conn, err := clusterview.Dial(ctx, r.Dialer, from.Registered)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	draft, err := snapshot.NewDraft(r.TempDir)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, draft.Close()) }()
+	purged, err := receive(ctx, client, draft)
+	if err != nil {
+		return err
+	}
+	info, err := draft.Finish(datafile.Header{LeaderID: from.Registered.NodeID, CreatedAt: time.Now().UTC(), Purged: purged})
+	if err != nil {
+		return err
+	}
+	if info.Last != from.Answer.Tail {
+		return fmt.Errorf("it ended at %v, and now ends at %v: run the command again", from.Answer.Tail, info.Last)
+	}
+	_, err = snapshot.New(r.Store, snapshot.Options{}).Publish(ctx, draft, nil)
+	return err
+}
+
+// receive writes a node's records into a draft, and returns up to where they are reduced to the state.
+func receive(ctx context.Context, client peerpb.PeerClient, draft *snapshot.Draft) (purged record.Revision, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := client.CopyRecords(ctx, &peerpb.CopyRecordsRequest{})
+	if err != nil {
+		return 0, err
+	}
+	for {
+		msg, err := stream.Recv()
+		if err == io.EOF {
+			return purged, nil
+		}
+		if status.Code(err) == codes.Unimplemented {
+			return 0, errors.New("its version can't hand out its records: upgrade it, keeping its data directory")
+		}
+		if err != nil {
+			return 0, err
+		}
+		purged = record.Revision(msg.PurgedRevision)
+		for _, b := range msg.Records {
+			rec, err := datafile.DecodeRecord(b)
+			if err == nil {
+				err = draft.Write(&rec)
+			}
+			if err != nil {
+				return 0, err
+			}
+		}
+	}
+}

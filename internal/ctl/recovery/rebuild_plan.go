@@ -1,0 +1,90 @@
+package recovery
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/netsy-io/netsy/internal/bucket/lineage"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// RebuildPlan says how a bucket that has lost the cluster's history gets it back from the nodes' disks.
+type RebuildPlan struct {
+	Cause   *lineage.Error
+	Source  clusterview.Asked  // the node with the longest history
+	Holders []registry.NodeRef // the nodes that answer with a part of that history, Source among them
+	Missing []string           // ids of members that don't: acknowledged writes may be on their disks alone
+
+	cluster registry.Cluster // as it was read; zero: there is none
+	seen    lineage.Mark     // the highest of each field that anybody has seen or promised
+}
+
+// PlanRebuild decides whether the bucket must be rebuilt; the plan is nil if not. c is cluster.json, nil if there is
+// none, and end the last position of the object log. It is pure.
+func PlanRebuild(c *registry.Cluster, end record.Pos, nodes []clusterview.Asked) (*RebuildPlan, error) {
+	p := &RebuildPlan{}
+	var mark *lineage.Mark
+	if c != nil {
+		m := c.Mark()
+		p.cluster, mark = *c, &m
+		p.seen = lineage.Mark{Epoch: c.Epoch, Office: c.Office, Seq: c.Seq}
+	}
+	// An elector that saw no node may have begun a new history in the emptied bucket. While that has no record,
+	// replacing it loses nothing.
+	unused := end == record.Pos{}
+	var members []string
+	for _, n := range nodes {
+		a := n.Answer
+		if a == nil {
+			members = append(members, n.Registered.NodeID)
+			continue
+		}
+		h := a.History
+		if h.Mismatch != nil && h.Mismatch.Kind == lineage.Other && !unused {
+			continue
+		}
+		p.Cause = cmp.Or(p.Cause, h.Mismatch, h.Objection(mark))
+		members = append(members, h.Members...)
+		p.seen = lineage.Mark{
+			ID: cmp.Or(p.seen.ID, h.Seen.ID), Epoch: max(p.seen.Epoch, h.Seen.Epoch, h.Promised),
+			Office: max(p.seen.Office, h.Seen.Office), Seq: max(p.seen.Seq, h.Seen.Seq),
+		}
+		if a.Tail.Revision > 0 {
+			p.Holders = append(p.Holders, a.Node)
+			if p.Source.Answer == nil || p.Source.Answer.Tail.Less(a.Tail) {
+				p.Source = n
+			}
+		}
+	}
+	if p.Cause == nil {
+		return nil, nil
+	}
+	slices.Sort(members)
+	p.Missing = slices.DeleteFunc(slices.Compact(members), func(id string) bool {
+		return slices.ContainsFunc(p.Holders, func(h registry.NodeRef) bool { return h.NodeID == id })
+	})
+	return p, p.check(nodes)
+}
+
+// check returns why the plan can't be carried out now, or nil.
+func (p *RebuildPlan) check(nodes []clusterview.Asked) error {
+	if p.Source.Answer == nil {
+		return errors.New("no node that answers holds any record: start the nodes with their data directories")
+	}
+	for _, n := range nodes {
+		switch a := n.Answer; {
+		case a == nil || !slices.Contains(p.Holders, a.Node):
+		case a.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_REPLICA:
+			return fmt.Errorf("%s is still Primary, and notices within 30 s: run the command again then", a.Node.NodeID)
+		case a.History.Seen.ID != "" && a.History.Seen.ID != p.seen.ID:
+			return fmt.Errorf("the nodes hold different histories, %s and %s (%s): stop those that don't belong to this cluster",
+				p.seen.ID, a.History.Seen.ID, a.Node.NodeID)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,255 @@
+package ctl
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/statuspage"
+	"github.com/netsy-io/netsy/pkg/identity"
+)
+
+func statusCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "status",
+		Usage: "show the Primary, the nodes, the log's end, and what is wrong",
+		Description: `With an admin's certificate it asks every registered node, without one it reads only the bucket. What
+is wrong comes last, with the next step.
+
+Exit status: 0 requests are served, 1 it failed, or a document can't be understood, 2 wrong use,
+3 requests fail or wait.
+
+  netsyctl status --config cluster.jsonc --tls-ca certs/ca.crt \
+    --tls-cert certs/admin-alice.crt --tls-key certs/admin-alice.key
+  netsyctl status --context prod --watch`,
+		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag(),
+			&cli.BoolFlag{Name: "watch", Usage: "repeat until Ctrl-C"},
+			&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, DefaultText: "2s", Usage: "how long --watch pauses"}),
+		Action: runStatus,
+	}
+}
+
+func runStatus(c *cli.Context) error {
+	if err := noArgs(c); err != nil {
+		return err
+	}
+	const least = 100 * time.Millisecond // each look lists the bucket, which costs
+	if d := c.Duration("interval"); d < least {
+		return wrongUse("--interval must be at least %s (got %s)", least, d)
+	}
+	look, err := openStatus(c)
+	if c.Bool("watch") && (err == nil || errors.Is(err, errNoDirectory)) {
+		return watchStatus(c, func(ctx context.Context) (err error) {
+			if look == nil { // the first node may have made the directory by now
+				if look, err = openStatus(c); err != nil {
+					return err
+				}
+			}
+			return look(ctx)
+		})
+	}
+	if err != nil {
+		return err
+	}
+	return look(c.Context)
+}
+
+// openStatus returns a function that shows the status once.
+func openStatus(c *cli.Context) (look func(context.Context) error, err error) {
+	b, err := openBucket(c)
+	if err != nil {
+		return nil, err
+	}
+	ask, source, err := mayAsk(c, b.clusterID)
+	if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context) error {
+		v, err := b.view(ctx, ask)
+		if err != nil {
+			return err
+		}
+		if source != nil {
+			if err := source.CheckExpiry(); err != nil { // while --watch ran; all nodes would look dead
+				return fmt.Errorf("netsyctl's own certificate: %w", err)
+			}
+			v.Certificates = clusterview.Certificates(ctx, source, v)
+		}
+		s := shownStatus{v, append([]statuspage.Finding{}, statuspage.Findings(v, time.Now())...)}
+		if err := show(c, s, func(w io.Writer) { statusTable(w, &s) }); err != nil {
+			return err
+		}
+		return cmp.Or(damagedDocuments(v), s.trouble())
+	}, nil
+}
+
+// shownStatus is what is shown.
+type shownStatus struct {
+	*clusterview.View
+	Findings []statuspage.Finding `json:"findings"` // the worst first
+}
+
+func (s *shownStatus) trouble() error {
+	if len(s.Findings) > 0 && s.Findings[0].Level == statuspage.Trouble {
+		return errTrouble
+	}
+	return nil
+}
+
+// mayAsk returns the questions to nodes and the certificate that they are asked with, or nil if nothing names one.
+func mayAsk(c *cli.Context, clusterID string) (clusterview.Ask, *identity.Source, error) {
+	x, err := chosen(c)
+	if err != nil || x.TLSCA == "" && x.TLSCert == "" && x.TLSKey == "" {
+		return nil, nil, err
+	}
+	d, err := dialer(c, clusterID)
+	if err != nil {
+		return nil, nil, err
+	}
+	return clusterview.AskBy(d), d.Source, nil
+}
+
+// Of terminals: to the upper left, and to clear from there.
+const toTop = "\x1b[H\x1b[J"
+
+// watchStatus shows each look in the place of the last one. What is wrong for a while is shown
+// in its place, too. For programs it writes one document after the other.
+func watchStatus(c *cli.Context, look func(context.Context) error) error {
+	out := c.App.Writer
+	defer func() { c.App.Writer = out }()
+	return every(c.Context, c.Duration("interval"), func(ctx context.Context) error {
+		var b bytes.Buffer // written at once, lest it flicker
+		if c.App.Writer = &b; forPeople(c) {
+			fmt.Fprintf(&b, "%severy %s, %s; Ctrl-C ends it\n\n", toTop, c.Duration("interval"), showTime(time.Now()))
+		} else if c.String("output") == formatYAML {
+			b.WriteString("---\n")
+		}
+		if err := look(ctx); ctx.Err() != nil {
+			return err // what is half seen isn't shown
+		} else if err != nil && forPeople(c) {
+			fmt.Fprintf(&b, "\n%v\n", err)
+		} else if err != nil {
+			fmt.Fprintln(c.App.ErrWriter, "netsyctl:", err)
+		}
+		_, err := out.Write(b.Bytes())
+		return err
+	})
+}
+
+// every calls fn at once and then with a pause between two calls, until ctx ends, which is
+// no error, or fn fails.
+func every(ctx context.Context, pause time.Duration, fn func(context.Context) error) error {
+	for {
+		if err := fn(ctx); ctx.Err() != nil {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		if sleep.For(ctx, pause) != nil {
+			return nil
+		}
+	}
+}
+
+func statusTable(w io.Writer, s *shownStatus) {
+	v := s.View
+	row(w, "cluster", v.ClusterID+" in "+v.Store)
+	row(w, "elector", fmt.Sprintf("%s (office %d)", v.Elector, v.Office))
+	row(w, "primary", fmt.Sprintf("%s, epoch %d", v.Primary, v.Epoch))
+	row(w, "durability", v.Durability.String())
+	row(w, "object log", v.ObjectLog.String())
+	row(w, "not in it", unflushed(v))
+	row(w, "snapshot", v.Snapshot.String())
+	row(w, "compacted", fmt.Sprintf("to revision %d", v.CompactionRevision))
+	row(w, "compactor", v.Compactor.String())
+	if v.Loss != nil {
+		row(w, "lost", v.Loss.String())
+	}
+	if v.Quota != nil {
+		row(w, "quota", v.Quota.String())
+	}
+	if v.Users != nil {
+		row(w, "users", v.Users.String())
+	}
+	row(w, "nodes", answers(v))
+	row(w)
+	row(w, "NODE", "ROLE", "HEALTH", "STATE", "REVISION", "EPOCH", "LAG", "VERSION", "NOTE")
+	for i := range v.Nodes {
+		stateRow(w, &v.Nodes[i])
+	}
+	for _, f := range s.Findings {
+		row(w)
+		fmt.Fprintf(w, "%s: %s", strings.ToUpper(string(f.Level)), f.What)
+		if f.Next != "" {
+			fmt.Fprintf(w, " Next: %s", f.Next)
+		}
+		row(w)
+	}
+}
+
+// unflushed says what is acknowledged and not in the object log yet.
+func unflushed(v *clusterview.View) string {
+	switch {
+	case v.Unflushed == nil:
+		return "unknown: the Primary wasn't asked or doesn't answer"
+	case *v.Unflushed == 0:
+		return "nothing"
+	case v.OldestUnflushedSeconds != nil && v.Durability.Local != nil:
+		return fmt.Sprintf("%s on %s alone, %d bytes, the oldest for %s", plural(int(*v.Unflushed), "revision"), v.Durability.Voters[0].NodeID, *v.UnflushedBytes, seconds(*v.OldestUnflushedSeconds))
+	case v.OldestUnflushedSeconds != nil:
+		return fmt.Sprintf("%s, %d bytes, the oldest for %s", plural(int(*v.Unflushed), "revision"), *v.UnflushedBytes, seconds(*v.OldestUnflushedSeconds))
+	case v.ObjectLog == nil || v.ObjectLog.Written == nil:
+		return plural(int(*v.Unflushed), "revision")
+	}
+	return fmt.Sprintf("%s, since about %s", plural(int(*v.Unflushed), "revision"), showTime(*v.ObjectLog.Written))
+}
+
+func answers(v *clusterview.View) string {
+	answer, registered := 0, 0
+	for i := range v.Nodes {
+		if v.Nodes[i].Registered {
+			registered++
+		}
+		if v.Nodes[i].State != nil {
+			answer++
+		}
+	}
+	if !v.Asked {
+		return fmt.Sprintf("%d registered; not asked: an admin's certificate is needed (--tls-ca, --tls-cert, --tls-key)", registered)
+	}
+	return fmt.Sprintf("%d of %d answer", answer, registered)
+}
+
+// stateRow is a node's line: what it says of itself, or that it says nothing.
+func stateRow(w io.Writer, n *clusterview.Node) {
+	s := n.State
+	switch {
+	case !n.Registered:
+		row(w, n.NodeID, roles(n), "gone", "-", "-", "-", "-", "-", "incarnation "+n.Incarnation+" is not registered any more")
+	case n.Asleep:
+		row(w, n.NodeID, roles(n), "asleep", "-", "-", "-", "-", orDash(n.Version), "the next client starts it")
+	case s == nil && n.Error == "":
+		row(w, n.NodeID, roles(n), "not asked", "-", "-", "-", "-", orDash(n.Version), "-")
+	case s == nil && identity.SaysExpired(n.Error):
+		row(w, n.NodeID, roles(n), "expired", "-", "-", "-", "-", orDash(n.Version), "a certificate has expired")
+	case s == nil:
+		row(w, n.NodeID, roles(n), "unreachable", "-", "-", "-", "-", orDash(n.Version), n.Error)
+	default:
+		note := s.Note()
+		if s.Leaving {
+			note = "leaving " + note
+		}
+		row(w, n.NodeID, roles(n), s.Condition(), s.PrimaryState, strconv.FormatInt(int64(s.Revision), 10), strconv.FormatInt(int64(s.Epoch), 10),
+			strconv.FormatInt(s.Lag, 10), orDash(n.Version), orDash(note))
+	}
+}

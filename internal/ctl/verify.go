@@ -1,0 +1,89 @@
+package ctl
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/ctl/verify"
+)
+
+func verifyCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "verify",
+		Usage: "read a whole bucket and check that it is sound",
+		Description: `Checks that every object is sound, the log has no gap, each snapshot matches the log, and the documents
+agree. It changes nothing, and may run while the cluster works. It downloads everything, snapshots
+twice, which may cost money.
+
+Exit status: 0 sound, perhaps with warnings, 1 errors, 2 unreadable.
+
+  netsyctl verify --config cluster.jsonc
+  netsyctl verify --dir /backup/bucket`,
+		Flags: append(sourceFlags(), outputFlag()),
+		Action: func(c *cli.Context) error {
+			if err := noArgs(c); err != nil {
+				return &unjudgedError{err}
+			}
+			st, clusterID, err := openSource(c)
+			if err != nil {
+				return &unjudgedError{err}
+			}
+			p := &progress{w: c.App.ErrWriter}
+			p.step("reading %s", st)
+			r, err := verify.Run(c.Context, verify.Options{Store: st, ClusterID: clusterID, Progress: func(at verify.Progress) {
+				p.at("bytes", at.Bytes, at.OfBytes)
+			}})
+			if err != nil {
+				return &unjudgedError{err}
+			}
+			shown := verified{Store: st.String(), Sound: r.Sound(), Report: r}
+			if err := show(c, shown, shown.table); err != nil {
+				return &unjudgedError{err}
+			}
+			if n := r.Count(verify.Error); n > 0 {
+				return fmt.Errorf("%s is not sound: %s", st, plural(n, "error"))
+			}
+			return nil
+		},
+	}
+}
+
+func plural(n int, what string) string {
+	if n == 1 {
+		return "1 " + what
+	}
+	return fmt.Sprintf("%d %ss", n, what)
+}
+
+// verified is what verify shows.
+type verified struct {
+	Store string `json:"store"`
+	Sound bool   `json:"sound"`
+	verify.Report
+}
+
+func (v *verified) table(w io.Writer) {
+	verdict := "not sound"
+	if v.Sound {
+		verdict = "sound"
+	}
+	t := v.Totals
+	row(w, "bucket", v.Store)
+	row(w, "cluster", orDash(v.ClusterID))
+	row(w, "objects", fmt.Sprintf("%d, %d bytes", t.Objects, t.Bytes))
+	row(w, "chunks", fmt.Sprintf("%d, and %s", t.Chunks-t.Tombstones, plural(t.Tombstones, "tombstone")))
+	row(w, "snapshots", fmt.Sprint(t.Snapshots))
+	row(w, "records", fmt.Sprintf("%d, of %d keys at the end", t.Records, t.Keys))
+	row(w, "log", fmt.Sprintf("up to revision %d of epoch %d", t.Last, t.LastEpoch))
+	row(w, "verdict", fmt.Sprintf("%s: %s, %s", verdict, plural(v.Count(verify.Error), "error"), plural(v.Count(verify.Warning), "warning")))
+	for _, f := range v.Findings {
+		row(w)
+		row(w, fmt.Sprintf("%s: %s: %s", f.Severity, f.Kind, f.Key))
+		row(w, "  "+f.Message)
+		if f.Next != "" {
+			row(w, "  next: "+f.Next)
+		}
+	}
+}

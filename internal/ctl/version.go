@@ -1,0 +1,27 @@
+package ctl
+
+import (
+	"io"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/base/version"
+)
+
+func versionCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "version",
+		Usage: "print which build of netsyctl this is",
+		Description: `netsyctl status shows what nodes run.
+
+  netsyctl version`,
+		Flags: []cli.Flag{outputFlag()},
+		Action: func(c *cli.Context) error {
+			if err := noArgs(c); err != nil {
+				return err
+			}
+			i := version.Get()
+			return show(c, i, func(w io.Writer) { row(w, "netsyctl version "+i.String()) })
+		},
+	}
+}

@@ -1,0 +1,132 @@
+package daemon
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/elector"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/open"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
+)
+
+// How long --check waits: for the bucket, longer than its client tries again by itself, and for
+// each of the other processes.
+const (
+	bucketPatience = 30 * time.Second
+	dialPatience   = 5 * time.Second
+)
+
+// checks tries what a process will need, one thing after the other, and says of each how it is.
+type checks struct {
+	*config.Process
+	out   io.Writer
+	tried int
+	bad   int
+}
+
+// check is --check, of settings that are valid. It changes nothing: what it proves conditional
+// writes with, it removes.
+func check(ctx context.Context, p *config.Process, program config.Program, withElector bool, out io.Writer) error {
+	c := &checks{Process: p, out: out}
+	if program == config.NodeProgram {
+		c.note("data directory "+p.DataDir, checkDataDir(p.DataDir, unix.Access))
+	}
+	for _, l := range []port{
+		{"NETSY_BIND_CLIENT", p.BindClient}, {"NETSY_BIND_PEER", p.BindPeer}, {"NETSY_BIND_ELECTION", p.BindElection}, {"NETSY_BIND_HEALTH", p.BindHealth},
+	} {
+		if l.addr == "" || l.setting == "NETSY_BIND_ELECTION" && program == config.NodeProgram && !withElector {
+			continue
+		}
+		ls, err := listen(l)
+		c.note("port "+l.addr, errors.Join(err, closeAll(ls)))
+	}
+	if store := c.bucket(ctx); store != nil && program != config.CompactorProgram {
+		if err := c.others(ctx, store); err != nil {
+			return err
+		}
+	}
+	if c.bad > 0 {
+		return fmt.Errorf("%d of %d checks failed", c.bad, c.tried)
+	}
+	return nil
+}
+
+func (c *checks) note(what string, err error) {
+	c.tried++
+	if err != nil {
+		c.bad++
+		fmt.Fprintf(c.out, "FAILED  %s: %v\n", what, err)
+		return
+	}
+	fmt.Fprintf(c.out, "ok      %s\n", what)
+}
+
+// bucket returns the store if it can be used. A directory that isn't there is left so.
+func (c *checks) bucket(ctx context.Context) objectstore.Store {
+	ctx, cancel := context.WithTimeout(ctx, bucketPatience)
+	defer cancel()
+	storage := c.Cluster.Storage
+	if storage.Open().MissingDir() {
+		c.note("bucket "+storage.BucketName+", which doesn't exist yet: a new cluster will begin there", nil)
+		return nil
+	}
+	store, err := open.Open(ctx, storage.Open())
+	if err == nil {
+		err = retry.Probe(ctx, store, c.NewLogger("check", os.Stderr))
+	}
+	c.note("bucket "+storage.BucketName, err)
+	if err != nil {
+		return nil
+	}
+	return store
+}
+
+// others connects to the cluster's other processes, as far as the bucket names any.
+func (c *checks) others(ctx context.Context, store objectstore.Store) error {
+	source, err := identity.Open(identity.Options{Files: c.TLS})
+	if err != nil {
+		return err
+	}
+	dial := func(what, addr string, want identity.Expect) {
+		ctx, cancel := context.WithTimeout(ctx, dialPatience)
+		defer cancel()
+		conn, err := (&tls.Dialer{Config: source.ClientTLS(want)}).DialContext(ctx, "tcp", addr)
+		if err == nil {
+			err = conn.Close()
+		}
+		c.note(what+" at "+addr, err)
+	}
+	nodes, problems, err := registry.New(store, c.Cluster.ClusterID).NewNodeList().Refresh(ctx)
+	for _, err := range append(problems, err) {
+		if err != nil {
+			c.note("registered nodes", err)
+		}
+	}
+	for _, n := range nodes {
+		if u, err := url.Parse(n.PeerURLs[0]); err == nil && n.NodeID != c.NodeID {
+			dial("node "+n.NodeID, u.Host, identity.ExpectNode(c.Cluster.ClusterID, n.NodeID))
+		}
+	}
+	holder, err := leaderlock.Read(ctx, store, elector.LockKey, c.Cluster.ClusterID)
+	switch {
+	case errors.Is(err, objectstore.ErrNotFound):
+	case err != nil:
+		c.note("elector", err)
+	case holder.Address != "" && holder.Address != c.AdvertiseElection:
+		dial("elector "+holder.LeaderID, holder.Address, identity.ExpectElector(c.Cluster.ClusterID))
+	}
+	return nil
+}

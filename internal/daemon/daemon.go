@@ -1,0 +1,117 @@
+// Package daemon makes running processes out of their settings: it opens the
+// object store, the certificates and the ports, and hands plain values to the
+// packages that do the work.
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"runtime"
+	"time"
+
+	grpcprom "github.com/grpc-ecosystem/go-grpc-middleware/providers/prometheus"
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+	"google.golang.org/grpc"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/internal/daemon/sdnotify"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
+	"github.com/netsy-io/netsy/pkg/objectstore/open"
+)
+
+// process is what every server process has.
+type process struct {
+	*config.Process
+	log     hclog.Logger
+	metrics *prometheus.Registry
+	store   objectstore.Store
+	source  *identity.Source
+	tls     *identity.Metrics
+	rpcs    *grpcprom.ServerMetrics
+	manager *sdnotify.Notifier  // the service manager
+	reach   *instrumented.Reach // by all that this process asks of object storage
+	client  net.Listener        // a node's client port, if the service manager has opened it; else nil
+
+	electorReach *instrumented.Reach // by what its elector asks
+}
+
+func newProcess(ctx context.Context, p *config.Process, log hclog.Logger) (*process, error) {
+	d, err := newStoreProcess(ctx, p, log)
+	if err != nil {
+		return nil, err
+	}
+	d.tls = identity.NewMetrics(d.metrics)
+	d.rpcs = grpcprom.NewServerMetrics(grpcprom.WithServerHandlingTimeHistogram())
+	d.metrics.MustRegister(d.rpcs)
+	if d.source, err = identity.Open(identity.Options{Files: p.TLS, Host: p.ClientHost(), Logger: log.Named("identity"), Metrics: d.tls}); err != nil {
+		return nil, fmt.Errorf("reading certificates: %w", err)
+	}
+	return d, nil
+}
+
+// newStoreProcess is newProcess for one that talks to object storage only: it has no
+// certificate.
+func newStoreProcess(ctx context.Context, p *config.Process, log hclog.Logger) (*process, error) {
+	manager, err := sdnotify.FromEnvironment()
+	if err != nil {
+		return nil, err
+	}
+	d := &process{Process: p, log: log, metrics: prometheus.NewRegistry(), manager: manager}
+	d.tellStatus("opening object storage")
+	d.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	promauto.With(d.metrics).NewGauge(prometheus.GaugeOpts{
+		Name: "netsy_build_info", Help: "Always 1; its labels say which build this is.", ConstLabels: prometheus.Labels{"version": version.String(), "goversion": runtime.Version()},
+	}).Set(1)
+	missing := p.Cluster.Storage.Open().MissingDir()
+	st, err := open.Open(ctx, p.Cluster.Storage.Open())
+	if err != nil {
+		return nil, err
+	}
+	if missing {
+		log.Warn("the bucket's directory did not exist and was created: a NEW, EMPTY cluster begins in it. If yours is elsewhere, stop, and correct storage.bucket_name",
+			"event", logevent.BucketCreated, "directory", p.Cluster.Storage.BucketName)
+	}
+	measures := instrumented.NewMetrics(d.metrics)
+	measures.Log = log.Named("objectstore")
+	d.store, d.reach = instrumented.Wrap(st, measures), &measures.Reach
+	d.sayStart()
+	return d, nil
+}
+
+// sayStart logs what somebody who reads only this log has to know first.
+func (d *process) sayStart() {
+	v, c := version.Get(), d.Cluster
+	d.log.Info("starting", "event", logevent.ProcessStarting, "version", v.Version, "commit", v.Commit, "go", v.Go, "cluster_id", c.ClusterID, "store", d.store,
+		"quorum", c.Replication.Quorum, "heartbeat_interval", c.HeartbeatInterval, "primary_prior_timeout", c.Elector.PrimaryPriorTimeout)
+	for _, w := range d.Warnings {
+		d.log.Warn(w.Message, "event", logevent.SettingDoubtful, "setting", w.Path)
+	}
+}
+
+// serverOptions protect and measure a gRPC server.
+func (d *process) serverOptions(port identity.Port, policy identity.Policy) ([]grpc.ServerOption, error) {
+	opts, err := d.source.ServerOptions(port, policy, d.log, d.tls)
+	measure := []grpc.ServerOption{
+		grpc.ChainUnaryInterceptor(d.rpcs.UnaryServerInterceptor()),
+		grpc.ChainStreamInterceptor(d.rpcs.StreamServerInterceptor()),
+	}
+	return append(measure, opts...), err // refused calls count too
+}
+
+// certificatesEvery is how often the certificates' files are looked at while no
+// connection makes anybody look: for the metrics, and to report faults early.
+const certificatesEvery = 30 * time.Second
+
+// watchCertificates does that until ctx ends.
+func (d *process) watchCertificates(ctx context.Context) error {
+	d.source.Watch(ctx, certificatesEvery)
+	return nil
+}

@@ -1,0 +1,156 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/redact"
+	"github.com/netsy-io/netsy/internal/base/redact/cmdline"
+	"github.com/netsy-io/netsy/internal/base/suggest"
+	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// Program is the command line of a server.
+type Program struct {
+	Settings           config.Program // which settings it has
+	Usage, Description string
+	Flags              []cli.Flag // beside its settings
+	Run                func(*cli.Context, *config.Process) error
+}
+
+// Exit statuses. A service manager may start a process again that ended with StatusFailure:
+// what it needs may be there the next time. StatusConfig, sysexits' EX_CONFIG, says that it
+// would fail in the same way until somebody changes a setting or the cluster file.
+const (
+	StatusOK      = 0
+	StatusFailure = 1
+	StatusConfig  = 78
+)
+
+// Misconfigured is an error of what the process was told.
+type Misconfigured struct{ Err error }
+
+func (m *Misconfigured) Error() string { return m.Err.Error() }
+func (m *Misconfigured) Unwrap() error { return m.Err }
+
+// statusOf is the exit status after err. Mistakes in the configuration count only if time
+// can't mend any of them: files that others deliver, certificates above all, may come later.
+func statusOf(err error) int {
+	var problems config.Problems
+	switch {
+	case err == nil:
+		return StatusOK
+	case errors.As(err, new(*Misconfigured)):
+		return StatusConfig
+	case errors.As(err, &problems) && problems.Lasting():
+		return StatusConfig
+	}
+	return StatusFailure
+}
+
+// unlessGivenUp is err of a service's start, nil if ctx's end is all that it is about: who
+// stops a service while it starts has stopped it.
+func unlessGivenUp(ctx context.Context, log hclog.Logger, err error) error {
+	if err == nil || ctx.Err() == nil || !errors.Is(err, context.Canceled) && !errors.Is(err, context.Cause(ctx)) {
+		return err
+	}
+	log.Info("stopped during the start", "event", logevent.StartGivenUp, "error", err)
+	return nil
+}
+
+// Main runs p with the process's arguments until it ends or SIGINT or SIGTERM comes,
+// and returns the exit status. A second signal kills.
+func Main(p Program) int {
+	input.CleanEnvironment()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	context.AfterFunc(ctx, stop)
+	err := p.run(ctx, os.Args)
+	if err != nil && !errors.As(err, new(*logged)) {
+		fmt.Fprintf(os.Stderr, "%s: %s\n", p.Settings, redact.Text(objectstore.Message(err)))
+	}
+	return statusOf(err)
+}
+
+// run runs p. An error that comes before its action is one of the flags.
+func (p Program) run(ctx context.Context, args []string) error {
+	begun := false
+	err := p.app(func() { begun = true }).RunContext(ctx, args)
+	if err != nil && !begun {
+		return &Misconfigured{err}
+	}
+	return err
+}
+
+func (p Program) app(begins func()) *cli.App {
+	return &cli.App{
+		Name: p.Settings.String(), Usage: p.Usage, Description: p.Description, Version: version.Get().String(),
+		Flags:           input.Flags(append(config.Flags(p.Settings), p.Flags...)),
+		HideHelpCommand: true,
+		// One message, as for any other mistake.
+		OnUsageError: func(c *cli.Context, err error, _ bool) error {
+			return fmt.Errorf("%w%s (see --help)", err, suggest.Flag(err, c.App.Flags))
+		},
+		Action: func(c *cli.Context) error {
+			if err := cmdline.RefuseKeys(c); err != nil {
+				return err
+			}
+			if c.Args().Present() {
+				return strayArgument(p.Settings, c.Args().First())
+			}
+			begins()
+			proc, err := config.FromFlags(p.Settings, c)
+			if c.Bool("validate") || c.Bool("check") {
+				return p.examine(c, proc, err)
+			}
+			if err == nil {
+				err = p.Run(c, proc)
+			}
+			if err != nil && proc.LogFormat == "json" {
+				proc.NewLogger(p.Settings.String(), os.Stderr).Error("the process can't go on", "event", logevent.ProcessFailed, "error", err)
+				return &logged{err}
+			}
+			return err
+		},
+	}
+}
+
+// logged is an error that whoever reads it has been told already.
+type logged struct{ err error }
+
+func (l *logged) Error() string { return l.err.Error() }
+func (l *logged) Unwrap() error { return l.err }
+
+// strayArgument refuses what nobody reads. All that follows an argument, flags too, would be lost.
+func strayArgument(program config.Program, arg string) error {
+	if _, err := input.Bool(arg); err == nil {
+		return fmt.Errorf("unexpected argument %q: a flag that is true or false is written with an equals sign, such as --with-elector=%s", arg, arg)
+	}
+	return fmt.Errorf("unexpected argument %q: %s has flags only (see --help)", arg, program)
+}
+
+// examine is --validate and --check. err is of the settings.
+func (p Program) examine(c *cli.Context, proc *config.Process, err error) error {
+	for _, w := range proc.Warnings {
+		fmt.Fprintln(c.App.Writer, "warning:", w)
+	}
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(c.App.Writer, "the settings are valid")
+	if c.Bool("check") {
+		return check(c.Context, proc, p.Settings, c.Bool("with-elector"), redact.Writer(c.App.Writer))
+	}
+	return nil
+}

@@ -1,0 +1,169 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"os"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
+
+	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/replica/primary"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/elector"
+	"github.com/netsy-io/netsy/pkg/etcdapi"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/node"
+)
+
+// compaction returns how often the Primary compacts history by itself, 0 being never, and how much of it stays: with
+// profile kubernetes what kube-apiserver itself keeps with its defaults.
+func compaction(c *config.Cluster) (interval, retention time.Duration) {
+	if c.EtcdAPI == config.APIEtcd && c.CompactionRetention == 0 {
+		return 0, 0 // its clients say when, by the Compact RPC
+	}
+	return c.CompactionInterval, cmp.Or(c.CompactionRetention, node.DefaultCompactionWindow)
+}
+
+// progressInterval is how often a quiet watch is told the revision, if it asked to be. It is what
+// kubeadm sets for etcd, whose own default of 10 minutes is longer than kube-apiserver keeps history:
+// a watch of something that rarely changes would resume, after a node went away, at a revision that
+// is compacted, and its cache would have to be read anew.
+const progressInterval = 5 * time.Second
+
+// RunNode runs a data node, and with withElector an elector beside it in the same
+// process, until ctx ends or it can't go on.
+func RunNode(ctx context.Context, p *config.Process, withElector bool, log hclog.Logger) (err error) {
+	if err := checkDataDir(p.DataDir, unix.Access); err != nil {
+		return err
+	}
+	if err := keepTemporaryFilesIn(p.DataDir); err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	var n *node.Node
+	client, err := clientPort(p, withElector, func() bool { return rests(n, stop, log) })
+	if err != nil {
+		return err
+	}
+	d, err := newProcess(ctx, p, log)
+	if err != nil {
+		return unlessGivenUp(ctx, log, err)
+	}
+	d.client = client
+	electors := &electorClient{d: d}
+	defer func() { err = errors.Join(err, electors.close()) }()
+	health, err := d.openHealth()
+	if err != nil {
+		return err
+	}
+	d.tellStatus("opening the data directory and registering the node")
+	if n, err = d.newNode(ctx, electors.members); err != nil {
+		return errors.Join(unlessGivenUp(ctx, log, err), health.close())
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	var e *elector.Elector      // nil: none here
+	var electorState func() any // nil: none here
+	if withElector {
+		// The data directory is locked, so no other process lives under this name:
+		// after a crash the office needn't be waited for.
+		if e, err = d.newElector("node-"+p.NodeID+"/"+n.Incarnation(), true); err != nil {
+			g.Go(func() error { return err }) // which ends the node in order
+		} else {
+			electorState = func() any { return d.electorReadiness(e) }
+		}
+	}
+	// The elector goes last: the node takes leave of it, and it finds the next Primary.
+	electing, endElecting := context.WithCancel(context.WithoutCancel(ctx))
+	defer endElecting()
+	g.Go(func() error {
+		defer endElecting()
+		err := n.Run(ctx)
+		if e != nil && err == nil {
+			e.SeeOut(electing, p.NodeID)
+		}
+		return err
+	})
+	if e != nil {
+		g.Go(func() error { return d.serveElector(electing, e) })
+	}
+	pages, closePage := d.withStatusPage(n.HealthHandler(electorState), config.NodeProgram, n.ClusterState, nil)
+	defer closePage()
+	g.Go(func() error { return health.serve(electing, pages) }) // it says so while the node hands over
+	g.Go(func() error { return d.watchCertificates(ctx) })
+	g.Go(func() error {
+		return d.tellManager(ctx, func() (bool, string) { r := n.Readiness(); return r.OK(), r.Line() })
+	})
+	if err = g.Wait(); err == nil && errors.Is(context.Cause(ctx), errAsleep) {
+		d.tellStatus(errAsleep.Error())
+	}
+	return err
+}
+
+// keepTemporaryFilesIn has SQLite sort large results in dir, unless the operator has named another place. In a container
+// the data directory may be the only writable one. SQLite reads the variable once, when it opens its first file.
+func keepTemporaryFilesIn(dir string) error {
+	const variable = "SQLITE_TMPDIR"
+	if os.Getenv(variable) != "" {
+		return nil
+	}
+	return os.Setenv(variable, dir)
+}
+
+// openPorts opens those of a node that the service manager hasn't opened.
+func (d *process) openPorts() (client, peer net.Listener, err error) {
+	ports := []port{{"NETSY_BIND_PEER", d.BindPeer}}
+	if d.client == nil {
+		ports = append(ports, port{"NETSY_BIND_CLIENT", d.BindClient})
+	}
+	ls, err := listen(ports...)
+	if err != nil {
+		return nil, nil, err
+	}
+	if client = d.client; client == nil {
+		client = ls[1]
+	}
+	return client, ls[0], nil
+}
+
+func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.Node, error) {
+	policy := etcdapi.Policy(etcdapi.Profile(d.Cluster.EtcdAPI))
+	clientOpts, err := d.serverOptions(identity.ClientPort, policy)
+	if err != nil {
+		return nil, err
+	}
+	shared, clientHTTP, err := d.source.SharedPort(identity.ClientPort, policy, d.log, d.tls)
+	if err != nil {
+		return nil, err
+	}
+	peerOpts, err := d.serverOptions(identity.PeerPort, peerapi.Policy)
+	if err != nil {
+		return nil, err
+	}
+	interval, retention := compaction(d.Cluster)
+	return node.New(ctx, node.Options{
+		ClusterID: d.Cluster.ClusterID, NodeID: d.NodeID, Version: version.String(), DataDir: d.DataDir, ValueCache: d.ValueCache(), Store: d.store, Reach: d.reach,
+		Listen: d.openPorts, Sleeps: d.Sleep() > 0,
+		AdvertiseClient: []string{"https://" + d.AdvertiseClient}, AdvertisePeer: []string{"https://" + d.AdvertisePeer},
+		ClientServer: append(clientOpts, shared), ClientHTTP: clientHTTP.Serve, PeerServer: peerOpts,
+		Peers:   peerapi.Dialer{Source: d.source, ClusterID: d.Cluster.ClusterID},
+		Profile: etcdapi.Profile(d.Cluster.EtcdAPI), HeartbeatInterval: d.Cluster.HeartbeatInterval,
+		DegradationCount: d.Cluster.Replication.DegradationCount,
+		Quorum:           d.Cluster.Replication.Quorum, QuorumTimeout: d.Cluster.Replication.QuorumTimeout,
+		FlushBytes:         d.Cluster.Replication.ChunkBuffer.ThresholdSizeMB << 20,
+		Window:             primary.Window{Loss: d.Cluster.Durability.Window, AcceptLossAfter: d.Cluster.Durability.AcceptLossAfter},
+		CommitInterval:     d.Cluster.Durability.CommitInterval,
+		Quota:              int64(d.Cluster.QuotaMB) << 20,
+		FlushAge:           time.Duration(d.Cluster.Replication.ChunkBuffer.ThresholdAgeMinutes) * time.Minute,
+		CompactionInterval: interval, CompactionWindow: retention, ProgressInterval: progressInterval,
+		Members: members, CheckHost: d.source.CheckHost, CheckExpiry: d.source.CheckExpiry,
+		Logger: d.log, Metrics: d.metrics,
+	})
+}

@@ -1,0 +1,74 @@
+// Package limit holds the limits on what one request may write, read and answer, and says how much a record counts
+// for. A request beyond a limit is refused before anything has changed. docs/etcd-compatibility.md states the limits
+// for users.
+package limit
+
+import (
+	"github.com/netsy-io/netsy/internal/kv/rangedel"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// A revision is never split: it is one message to a replica, a part of one chunk, and one response to a watch.
+const (
+	// ReplicationMessage is the largest message that replicas of every released version accept.
+	ReplicationMessage = 20 << 20
+	// Revision bounds the records of one revision, as RecordSize counts them. It leaves room for the other fields of a
+	// replication message.
+	Revision = ReplicationMessage - 16<<10
+	// Replaced bounds the values that one revision overwrites or deletes. A watch with prev_kv gets them all in one
+	// response, and gRPC sends no message above 2 GiB.
+	Replaced = 1 << 30
+	// Chunk bounds the records of a chunk that has several revisions. It is half of what readers accept.
+	Chunk = 32 << 20
+)
+
+// Request is more than any request may have.
+const Request = 2 << 20
+
+// Reading is how much one request may read.
+type Reading struct {
+	Keys   int64 // keys that the ranges and compares of a transaction go through
+	Values int64 // bytes of the values that are compared, sorted by, overwritten, or read from the history
+	Answer int64 // bytes of the keys and values in the answer, as KeyValueSize counts them
+}
+
+// ForRange returns the limits of a plain range: its answer may be as large as a gRPC message can be.
+func ForRange() Reading { return Reading{Values: 2000 << 20, Answer: 2000 << 20} }
+
+// ForReadOnlyTxn returns the limits of a transaction without puts and deletes. It holds up nobody, but its answer is
+// encoded into one buffer.
+func ForReadOnlyTxn() Reading { return Reading{Keys: 5_000_000, Values: 256 << 20, Answer: 256 << 20} }
+
+// ForWrite returns the limits of a request that writes. All other writes wait for it, and its answer must fit into the
+// message that takes it to a replica.
+func ForWrite() Reading { return Reading{Keys: 500_000, Values: 256 << 20, Answer: 60 << 20} }
+
+// What the other fields take at most beside key and value, with tags and lengths, in a data file or a message.
+const (
+	tombstoneOverhead = 108
+	putOverhead       = 136
+	keyValueOverhead  = 50
+)
+
+// PutSize returns what the record of a put counts for.
+func PutSize(key, value int64) int64 { return key + value + putOverhead }
+
+// TombstoneSize returns what the record of a delete counts for.
+func TombstoneSize(key int64) int64 { return key + tombstoneOverhead }
+
+// KeyValueSize returns what a key with its value counts for in an answer.
+func KeyValueSize(key, value int64) int64 { return key + value + keyValueOverhead }
+
+// RecordSize returns an upper bound of the encoded size of a record that the sequencer made. A packed deletion counts
+// for all its tombstones, since that is how chunks and older replicas get it.
+func RecordSize(r *record.Record) int64 {
+	if rangedel.Packed(r) {
+		if d, err := rangedel.Open(r.Value); err == nil { // whoever unpacks a damaged one reports it
+			return int64(d.KeyBytes() + d.Len*tombstoneOverhead)
+		}
+	}
+	if r.Deleted {
+		return TombstoneSize(int64(r.Size()))
+	}
+	return PutSize(int64(len(r.Key)), int64(len(r.Value)))
+}

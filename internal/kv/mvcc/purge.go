@@ -1,0 +1,615 @@
+package mvcc
+
+import (
+	"context"
+	"database/sql"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/kv/rangedel"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// CompactRevision is the oldest revision that can be read; 0 before any compaction.
+// Whoever was told ErrCompacted finds it above the revision asked for.
+func (s *Store) CompactRevision() record.Revision { return record.Revision(s.compacted.Load()) }
+
+// Purged is the revision of which the file holds the state, and nothing that was
+// superseded there; 0 if all of the history is stored.
+func (s *Store) Purged() record.Revision { return s.state.Load().purged }
+
+// Compact durably makes rev the oldest revision that can be read: for reads and
+// events it takes effect at once, atomically; superseded records are removed later,
+// in the background. ErrCompacted if rev is compacted already, ErrFutureRev if it
+// is not published.
+func (s *Store) Compact(ctx context.Context, rev record.Revision) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	err := s.write("compact", func(_ *writer, next *durable) error {
+		if err := mayCompact(next.compact, s.Snapshot().Revision(), rev); err != nil {
+			return fmt.Errorf("%w: compaction to %d", err, rev)
+		}
+		next.compact = rev
+		return nil
+	})
+	if err == nil {
+		s.publishMu.Lock()
+		s.announceLocked()
+		s.publishMu.Unlock()
+		s.pins.dropBelow(rev)
+		s.streams.dropBelow(rev)
+		s.purger.wake()
+	}
+	return err
+}
+
+func mayCompact(compacted, published, rev record.Revision) error {
+	switch {
+	case rev <= compacted:
+		return ErrCompacted
+	case rev > published:
+		return ErrFutureRev
+	}
+	return nil
+}
+
+// sawCompacted raises what CompactRevision returns to a committed value.
+func (s *Store) sawCompacted(rev record.Revision) {
+	for {
+		old := s.compacted.Load()
+		if int64(rev) <= old || s.compacted.CompareAndSwap(old, int64(rev)) {
+			return
+		}
+	}
+}
+
+// purgeTarget is the revision that physical compaction may reach: with reads allowed
+// from compact on, the state at compact-1 and everything after it stays, so that the
+// tombstone at compact is still an event and every event has its previous value.
+// Nothing goes that is not in the object log yet.
+func purgeTarget(compact, logged record.Revision) record.Revision {
+	return max(0, min(compact-1, logged))
+}
+
+// succession is one record of the history, as the purge rule sees it.
+type succession struct {
+	pos     rowPos
+	key     []byte
+	before  rowPos // the key's record that it took the place of; 0: it made the key
+	deleted bool   // its row goes, too
+}
+
+// superseded returns what the state after a span of the history doesn't need, if all that
+// the state before it doesn't need is gone: what the span's records took the place of, and the
+// tombstones among them. So of each key its newest record stays, unless that is a tombstone.
+func superseded(span []succession) []rowPos {
+	var gone []rowPos
+	for _, r := range span {
+		if r.before != 0 {
+			gone = append(gone, r.before)
+		}
+		if r.deleted {
+			gone = append(gone, r.pos)
+		}
+	}
+	return gone
+}
+
+const (
+	// purgeRecords bounds a step of the purge: how many records of history it goes
+	// through, so that a writer waits a few milliseconds for it at most. Each takes the place of one at most.
+	purgeRecords = 256
+	// stepsPerCheckpoint: what so many steps write stays below the thousand pages of WAL
+	// at which a commit, and with it its writer, would have to wait for a checkpoint.
+	stepsPerCheckpoint = 2
+	// maxPause bounds the pause after a step: it is as long as the step, so that at least
+	// half of the time is the writers', but a disk that hangs is not waited for twice.
+	maxPause = time.Second
+)
+
+// purger removes superseded records in the background, in small steps. Each step is
+// one transaction that raises the purged revision with the deletions, so that at any
+// moment, after any crash, the file holds exactly the state at the purged
+// revision and all that came after. Only what a revision of many records makes superfluous goes in
+// several transactions, of which the last raises it: see purge.
+type purger struct {
+	s      *Store
+	woken  chan struct{}
+	failed atomic.Bool // the last work did: the next wake tries again
+	done   sync.WaitGroup
+}
+
+// startPurger starts the purge of what a former process left, and all to come; it
+// ends with the store's context.
+func startPurger(s *Store) *purger {
+	p := &purger{s: s, woken: make(chan struct{}, 1)}
+	p.wake()
+	p.done.Go(func() { p.run(s.ctx) })
+	return p
+}
+
+func (p *purger) wake() {
+	select {
+	case p.woken <- struct{}{}:
+	default: // it is awake already
+	}
+}
+
+// logged wakes the purger if there is something to do now that the object log has what comes before
+// target; the Primary tells of each chunk, so not each time.
+func (p *purger) logged(target, purged record.Revision) {
+	if target > purged || p.failed.Load() {
+		p.wake()
+	}
+}
+
+// run works until there is nothing to do, then waits for the next wake. A failed
+// step is counted and tried again with the next wake: nothing depends on it but space.
+func (p *purger) run(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-p.woken:
+		}
+		err := p.work(ctx)
+		if err != nil && p.s.shrink.Load() {
+			p.s.shrinkErr.Store(&err)
+		}
+		p.s.publishMu.Lock()
+		p.s.announceLocked() // to AwaitPurged
+		p.s.publishMu.Unlock()
+		if p.failed.Store(err != nil); err != nil && ctx.Err() == nil {
+			p.s.metrics.purgeErrors.Inc()
+			p.s.log.Warn("removing superseded records failed; will be tried again", "event", logevent.PurgeFailed, "error", err)
+		}
+	}
+}
+
+// work takes steps until there is none left.
+func (p *purger) work(ctx context.Context) error {
+	for n := 1; ctx.Err() == nil; n++ {
+		start := time.Now()
+		more, err := p.step(ctx)
+		if err != nil {
+			return err
+		}
+		took := time.Since(start)
+		if n%stepsPerCheckpoint == 0 || !more && n > 1 {
+			if err := p.s.checkpoint(ctx); err != nil {
+				return err
+			}
+		}
+		if !more {
+			return nil
+		}
+		_ = sleep.For(ctx, min(took, maxPause)) // the loop looks at ctx
+	}
+	return nil
+}
+
+// step drops what was discarded, purges, trims, and when that is done gives space back.
+func (p *purger) step(ctx context.Context) (more bool, err error) {
+	if more, err = p.s.discardStep(ctx); more || err != nil {
+		return more, err
+	}
+	if more, err = p.s.purgeStep(ctx); more || err != nil {
+		return more, err
+	}
+	if more, err = p.s.trimStep(ctx); more || err != nil {
+		return more, err
+	}
+	return p.s.vacuumStep()
+}
+
+// purge is what the purger is about to delete. If it is more than one transaction should, it is of a
+// single revision, and goes in the order of the history. On the way, keys that this revision deletes are missing
+// before it, and some of its tombstones: a state that is read from the file has its effect all the same.
+// The last part has its last tombstone, so the revision never seems to be missing.
+type purge struct {
+	from, to record.Revision // the purged revision, before and after
+	gone     []rowPos
+}
+
+// purgeStep takes a step towards the target; more is false when it has been reached, or the step failed.
+// Reading needs no lock: records at or below the target change by purging alone.
+func (s *Store) purgeStep(ctx context.Context) (more bool, err error) {
+	st, target := s.purgeTarget()
+	if target <= st.purged {
+		return false, nil
+	}
+	p := s.purging.Swap(nil)
+	if p == nil || p.from != st.purged {
+		if p, err = s.planPurge(ctx, st.purged, target); err != nil {
+			return false, err
+		}
+	}
+	part := p.gone[:min(len(p.gone), 2*purgeRecords)]
+	p.gone = p.gone[len(part):]
+	err = s.write("purge", func(w *writer, next *durable) error {
+		if next.purged != p.from {
+			part, p.gone = nil, nil
+			return nil // a load has replaced the history
+		}
+		if err := deleteAll(w, part); err != nil || len(p.gone) > 0 {
+			return err
+		}
+		next.purged = p.to
+		return w.lowerSchema()
+	})
+	if err != nil {
+		return false, err
+	}
+	s.metrics.purgedRecords.Add(float64(len(part)))
+	if len(p.gone) > 0 {
+		s.purging.Store(p)
+		return true, nil
+	}
+	return p.to < target, nil
+}
+
+// planPurge chooses the end of the step and the records that go.
+func (s *Store) planPurge(ctx context.Context, purged, target record.Revision) (*purge, error) {
+	p := &purge{from: purged}
+	err := s.read(ctx, "plan purge", func(tx *sql.Tx) (err error) {
+		if p.to, err = stepEnd(ctx, tx, purged, target); err != nil {
+			return err
+		}
+		p.gone, err = supersededAt(ctx, tx, purged, p.to)
+		return err
+	})
+	slices.Sort(p.gone)
+	return p, err
+}
+
+// stepEnd is the last revision that the step goes through: purgeRecords at most, or one revision. A large deletion is
+// a step of its own.
+func stepEnd(ctx context.Context, tx *sql.Tx, purged, target record.Revision) (record.Revision, error) {
+	var large sql.NullInt64
+	err := tx.QueryRowContext(ctx, "SELECT min(pos) FROM records WHERE "+isDeletion+" AND pos > ? AND pos <= ?", int64(lastOf(purged)), int64(lastOf(target))).Scan(&large)
+	if err != nil {
+		return 0, sqlError("plan purge", err)
+	}
+	if large.Valid {
+		target = max(rowPos(large.Int64).revision()-1, purged+1)
+	}
+	var pos int64
+	err = tx.QueryRowContext(ctx, "SELECT pos FROM records WHERE pos > ? AND pos <= ? ORDER BY pos LIMIT 1 OFFSET ?",
+		int64(lastOf(purged)), int64(lastOf(target)), purgeRecords).Scan(&pos)
+	switch {
+	case errors.Is(err, sql.ErrNoRows):
+		return target, nil
+	case err != nil:
+		return 0, sqlError("plan purge", err)
+	}
+	return max(rowPos(pos).revision()-1, purged+1), nil
+}
+
+var (
+	// selectSpan: the records of a span, each with the one of its key before it, which it names.
+	selectSpan = `SELECT r.pos, CASE WHEN r.created THEN 0 ELSE ` + selectKeyAt("r.key", "(r.prev_revision << "+subBitsText+")") + ` END, r.deleted, r.created, r.key,
+			CASE WHEN r.key = X'' THEN r.value END
+		FROM records AS r NOT INDEXED WHERE r.pos > ? AND r.pos <= ? ORDER BY r.pos`
+
+	// selectDeleted is that for the keys of a large deletion, each with its revision before.
+	selectDeleted = `WITH deleted AS MATERIALIZED (SELECT key AS n, unhex(value ->> 0) AS name, value ->> 1 AS before FROM json_each(?))
+		SELECT ` + selectKeyAt("deleted.name", "(deleted.before << "+subBitsText+")") + ` FROM deleted ORDER BY deleted.n`
+
+	// selectBefore looks through the whole table, once, for the records that those of some keys at some positions
+	// took the place of.
+	selectBefore = `WITH later AS MATERIALIZED (SELECT value ->> 0 AS pos, unhex(value ->> 1) AS key FROM json_each(?))
+		SELECT later.pos, max(r.pos) FROM records AS r NOT INDEXED CROSS JOIN later ON later.key = r.key AND r.pos < later.pos GROUP BY later.pos`
+)
+
+// supersededAt lists what the state at to doesn't need, if all that the one at purged
+// doesn't need is gone.
+func supersededAt(ctx context.Context, tx *sql.Tx, purged, to record.Revision) (gone []rowPos, err error) {
+	p, err := readSpan(ctx, tx, purged, to)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.findBefore(ctx, tx); err != nil {
+		return nil, sqlError("plan purge", err)
+	}
+	return superseded(p.span), nil
+}
+
+// readSpan reads the records after a revision, up to another.
+func readSpan(ctx context.Context, tx *sql.Tx, after, to record.Revision) (*plan, error) {
+	rows, err := tx.QueryContext(ctx, selectSpan, int64(lastOf(after)), int64(lastOf(to)))
+	if err != nil {
+		return nil, sqlError("plan purge", err)
+	}
+	defer rows.Close()
+	p := &plan{unknown: map[rowPos]int{}}
+	for rows.Next() {
+		var (
+			r       succession
+			created bool
+			value   []byte
+		)
+		if err := rows.Scan(&r.pos, &r.before, &r.deleted, &created, &r.key, &value); err != nil {
+			return nil, sqlError("plan purge", err)
+		}
+		if packed(r.key, value) {
+			if err := p.addDeletion(ctx, tx, value); err != nil {
+				return nil, err
+			}
+			created = true // so nothing is looked for
+		}
+		p.add(r, created)
+	}
+	if err := errors.Join(rows.Err(), rows.Close()); err != nil {
+		return nil, sqlError("plan purge", err)
+	}
+	return p, nil
+}
+
+// plan is a span of the history whose superseded records are looked for.
+type plan struct {
+	span    []succession
+	unknown map[rowPos]int // those in span that name a record which isn't there, by position
+}
+
+func (p *plan) add(r succession, created bool) {
+	if !created && r.before == 0 {
+		p.unknown[r.pos] = len(p.span)
+	}
+	p.span = append(p.span, r)
+}
+
+// addDeletion adds what a large deletion took the place of. Its tombstones go with their row.
+func (p *plan) addDeletion(ctx context.Context, tx *sql.Tx, packed []byte) error {
+	d, err := rangedel.Open(packed)
+	if err != nil {
+		return fmt.Errorf("%w: plan purge: %w", ErrCorrupt, err)
+	}
+	var keys [][2]any
+	pos := firstOf(d.First.Revision) | rowPos(d.First.Sub)
+	if err := d.Each(func(key []byte, _, prev record.Revision) {
+		keys = append(keys, [2]any{hex.EncodeToString(key), prev})
+	}); err != nil {
+		return fmt.Errorf("%w: plan purge: %w", ErrCorrupt, err)
+	}
+	for some := range slices.Chunk(keys, pieceRecords) {
+		i := 0
+		err := selectJSON(ctx, tx, selectDeleted, some, func(rows *sql.Rows) error {
+			r := succession{pos: pos}
+			if err := rows.Scan(&r.before); err != nil {
+				return err
+			}
+			if r.before == 0 {
+				r.key, _ = hex.DecodeString(some[i][0].(string))
+			}
+			p.add(r, false)
+			i++
+			pos++
+			return nil
+		})
+		if err != nil {
+			return sqlError("plan purge", err)
+		}
+	}
+	return nil
+}
+
+// findBefore finds what the unknown records took the place of, if it is there. They
+// name a record that isn't: a snapshot that others have reduced to the state at its end has
+// such. Whatever is there must go, or it would be taken for the key's state.
+func (p *plan) findBefore(ctx context.Context, tx *sql.Tx) error {
+	if len(p.unknown) == 0 {
+		return nil
+	}
+	var later [][2]any
+	for pos, i := range p.unknown {
+		later = append(later, [2]any{pos, hex.EncodeToString(p.span[i].key)})
+	}
+	return selectJSON(ctx, tx, selectBefore, later, func(rows *sql.Rows) error {
+		var pos, before rowPos
+		err := rows.Scan(&pos, &before)
+		if err == nil {
+			p.span[p.unknown[pos]].before = before
+		}
+		return err
+	})
+}
+
+// selectJSON calls fn with each row of a query whose one argument is a list.
+func selectJSON(ctx context.Context, tx *sql.Tx, query string, list [][2]any, fn func(*sql.Rows) error) error {
+	arg, err := json.Marshal(list)
+	if err != nil {
+		return err
+	}
+	rows, err := tx.QueryContext(ctx, query, string(arg))
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		if err := fn(rows); err != nil {
+			return err
+		}
+	}
+	return rows.Err()
+}
+
+func deleteAll(w *writer, gone []rowPos) error {
+	stmt, err := w.conn.PrepareContext(context.Background(), "DELETE FROM records WHERE pos = ?")
+	if err != nil {
+		return err
+	}
+	defer stmt.Close()
+	for _, pos := range gone {
+		if _, err := stmt.Exec(int64(pos)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// A table of records that is not needed any more is renamed, in the transaction
+// that makes it so, and emptied in the background: to drop it at once would take as
+// long as reading it.
+const discardPrefix = "records_discarded_"
+
+// discardRows bounds a step of emptying, as purgeRecords bounds a purge.
+const discardRows = 512
+
+// discard renames a table, if it is there, so that the background will drop it.
+func discard(c execer, table string) error {
+	ctx := context.Background()
+	var there int
+	if err := c.QueryRowContext(ctx, "SELECT count(*) FROM sqlite_schema WHERE type = 'table' AND name = ?", table).Scan(&there); err != nil || there == 0 {
+		return err
+	}
+	n, err := unusedNumber(c)
+	if err != nil {
+		return err
+	}
+	_, err = c.ExecContext(ctx, fmt.Sprintf("ALTER TABLE %s RENAME TO %s%d", table, discardPrefix, n))
+	return err
+}
+
+// unusedNumber is one with which no name in the schema ends.
+func unusedNumber(c execer) (int, error) {
+	rows, err := c.QueryContext(context.Background(), "SELECT name FROM sqlite_schema")
+	if err != nil {
+		return 0, err
+	}
+	defer rows.Close()
+	unused := 1
+	for rows.Next() {
+		var name string
+		if err := rows.Scan(&name); err != nil {
+			return 0, err
+		}
+		if n, err := strconv.Atoi(name[strings.LastIndexByte(name, '_')+1:]); err == nil && n >= unused {
+			unused = n + 1
+		}
+	}
+	return unused, rows.Err()
+}
+
+const selectDiscarded = "SELECT coalesce(min(name), '') FROM sqlite_schema WHERE type = 'table' AND name GLOB '" + discardPrefix + "*'"
+
+// discardStep empties what was discarded by one step, and drops what is empty; more
+// says that there was something left.
+func (s *Store) discardStep(ctx context.Context) (more bool, err error) {
+	var table string
+	if err := s.readDB.QueryRowContext(ctx, selectDiscarded).Scan(&table); err != nil {
+		return false, sqlError("look for discarded records", err)
+	}
+	if table == "" {
+		return false, nil
+	}
+	if err := s.write("drop discarded records", func(w *writer, _ *durable) error { return shrinkDiscarded(w.conn) }); err != nil {
+		return false, err
+	}
+	return true, nil
+}
+
+// shrinkDiscarded takes from a discarded table its index, then rows, and in the end drops it.
+func shrinkDiscarded(c execer) error {
+	ctx := context.Background()
+	var table, index string
+	if err := c.QueryRowContext(ctx, selectDiscarded).Scan(&table); err != nil || table == "" {
+		return err
+	}
+	if err := c.QueryRowContext(ctx, "SELECT coalesce(min(name), '') FROM sqlite_schema WHERE type = 'index' AND tbl_name = ?", table).Scan(&index); err != nil {
+		return err
+	}
+	if index != "" {
+		_, err := c.ExecContext(ctx, "DROP INDEX "+index)
+		return err
+	}
+	res, err := c.ExecContext(ctx, fmt.Sprintf("DELETE FROM %s WHERE pos IN (SELECT pos FROM %s ORDER BY pos LIMIT %d)", table, table, discardRows))
+	if err != nil {
+		return err
+	}
+	if n, err := res.RowsAffected(); err != nil || n == discardRows {
+		return err
+	}
+	_, err = c.ExecContext(ctx, "DROP TABLE "+table)
+	return err
+}
+
+const (
+	// vacuumPages bounds a step that gives free pages back to the file system, as
+	// purgeRecords bounds a purge: each page may be a page to move.
+	vacuumPages = 128
+	// keepFree: less than this is not worth moving pages for; appends will use it.
+	keepFree = 16 << 20
+	// keepShare is the part of the file, as one in so many, that may be free: history
+	// comes and goes between two compactions, and needs it again.
+	keepShare = 4
+)
+
+// worthVacuum: much of the file is free. Below that, free pages are simply used again.
+func worthVacuum(s fileSize) bool {
+	free := s.total - s.inUse
+	return free > keepFree && free > s.total/keepShare
+}
+
+// Shrink has the purger give back all free pages, once.
+func (s *Store) Shrink() {
+	s.shrinkErr.Store(nil)
+	s.shrink.Store(true)
+	s.purger.wake()
+}
+
+// AwaitShrunk returns once what Shrink asked for is done, or has failed, or ctx ends.
+func (s *Store) AwaitShrunk(ctx context.Context) error {
+	var failed *error
+	err := s.await(ctx, s.ctx.Done(), func() bool {
+		failed = s.shrinkErr.Load()
+		return failed != nil || !s.shrink.Load()
+	})
+	if failed != nil {
+		return *failed
+	}
+	return err
+}
+
+// vacuumStep gives back some free pages, if there are many or Shrink asks for it; more says that there
+// still are.
+func (s *Store) vacuumStep() (more bool, err error) {
+	if s.load.Load() != nil { // what is staged is at the end of the file, and would be moved
+		return false, nil
+	}
+	before, all := *s.size.Load(), s.shrink.Load()
+	if !all && !worthVacuum(before) {
+		return false, nil
+	}
+	if err := s.write("vacuum", freePages); err != nil {
+		return false, err
+	}
+	after := *s.size.Load()
+	s.metrics.vacuumed.Add(float64(max(0, before.total-after.total)))
+	if all && after.inUse == after.total {
+		s.shrink.Store(false)
+	}
+	return after.inUse < after.total && (all || worthVacuum(after)), nil
+}
+
+// freePages steps through the pragma: it frees one page for each row it returns.
+func freePages(w *writer, _ *durable) error {
+	rows, err := w.conn.QueryContext(context.Background(), fmt.Sprintf("PRAGMA incremental_vacuum(%d)", vacuumPages))
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	for rows.Next() {
+	}
+	return rows.Err()
+}

@@ -1,0 +1,551 @@
+package mvcc
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"sort"
+	"sync/atomic"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/netsy-io/netsy/internal/kv/rangedel"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Range answers req on sn: from memory at sn's own revision and that of a list under
+// way, from SQLite at other old ones; values that memory doesn't hold come from there, too. The header's
+// revision is sn's, or that of a later published state if sn has been compacted meanwhile; count is
+// exact, whatever the limit. Errors: ErrCompacted, ErrFutureRev, ErrUnsupported (unknown sort), ErrDisk,
+// ErrOvertaken, *limit.Error. What the answer points to is shared and must not be changed.
+func (s *Store) Range(ctx context.Context, sn *Snapshot, req *etcdserverpb.RangeRequest) (*etcdserverpb.RangeResponse, error) {
+	if err := checkSort(req); err != nil {
+		return nil, err
+	}
+	for {
+		resp, err := s.rangeOn(ctx, sn, req, &budget{most: s.limits.ranges})
+		at, present := record.Revision(req.Revision), req.Revision <= 0
+		if present {
+			at = sn.rev
+		}
+		err = s.explain(ctx, at, err)
+		if !present || !errors.Is(err, ErrCompacted) {
+			return resp, err
+		}
+		if sn, err = s.after(sn.rev); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// after returns the published state, for a read of the present one to begin anew: rev has been
+// compacted, so it isn't the present any more.
+func (s *Store) after(rev record.Revision) (*Snapshot, error) {
+	if sn := s.Snapshot(); sn.rev != rev {
+		return sn, nil
+	}
+	return nil, ErrOvertaken
+}
+
+func (s *Store) rangeOn(ctx context.Context, sn *Snapshot, req *etcdserverpb.RangeRequest, b *budget) (*etcdserverpb.RangeResponse, error) {
+	at := record.Revision(req.Revision)
+	switch {
+	case at > sn.rev:
+		return nil, ErrFutureRev
+	case at <= 0 || at == sn.rev: // etcd takes negative ones for "now", too
+		resp, err := rangeTree(ctx, s, sn.tree, req, sn.rev, b)
+		if err == nil && resp.More {
+			s.pin(sn)
+		}
+		return resp, err
+	case at < s.CompactRevision():
+		return nil, ErrCompacted
+	}
+	if pinned := s.pins.at(at); pinned != nil {
+		return rangeTree(ctx, s, pinned.tree, req, sn.rev, b)
+	}
+	return s.rangeOld(ctx, s, sn, req, sn.rev, b)
+}
+
+// pin keeps sn for the later pages of a list.
+func (s *Store) pin(sn *Snapshot) {
+	if sn.rev >= s.CompactRevision() { // below, they are refused: a load has overtaken it
+		s.pins.add(sn)
+	}
+}
+
+func checkSort(req *etcdserverpb.RangeRequest) error {
+	_, order := etcdserverpb.RangeRequest_SortOrder_name[int32(req.SortOrder)]
+	_, target := etcdserverpb.RangeRequest_SortTarget_name[int32(req.SortTarget)]
+	if !order || !target {
+		return unsupported("sort order %d, target %d", req.SortOrder, req.SortTarget)
+	}
+	return nil
+}
+
+// rangeTree answers req, its revision aside, from a tree.
+func rangeTree(ctx context.Context, from filler, t *tree, req *etcdserverpb.RangeRequest, header record.Revision, b *budget) (*etcdserverpb.RangeResponse, error) {
+	if single(req.RangeEnd) {
+		f := found{bare: needsNoValues(req), keep: true}
+		if it := find(t, req.Key); it != nil {
+			f.add(it)
+		}
+		return answer(ctx, from, req, f, int64(len(f.kvs)), header, b)
+	}
+	keys := newKeyRange(req.Key, req.RangeEnd)
+	if req.CountOnly {
+		return answer(ctx, from, req, found{}, count(t, keys), header, b)
+	}
+	limit := fetchLimit(req)
+	f := collect(t, keys, limit, needsNoValues(req))
+	total := int64(len(f.kvs))
+	if limit != 0 && len(f.kvs) == limit {
+		total = count(t, keys)
+	}
+	return answer(ctx, from, req, f, total, header, b)
+}
+
+func answer(ctx context.Context, from filler, req *etcdserverpb.RangeRequest, f found, total int64, header record.Revision, b *budget) (*etcdserverpb.RangeResponse, error) {
+	if req.CountOnly {
+		f = found{}
+	}
+	if req.SortTarget == etcdserverpb.RangeRequest_VALUE {
+		if err := b.readValues(f.size(f.kvs)); err != nil {
+			return nil, err
+		}
+		if err := from.fill(ctx, f, f.kvs); err != nil {
+			return nil, err
+		}
+		f.absent = nil
+	}
+	resp := shape(req, f.kvs, total, header)
+	if err := b.answer(f.size(resp.Kvs)); err != nil {
+		return nil, err
+	}
+	return resp, from.fill(ctx, f, resp.Kvs)
+}
+
+func needsNoValues(req *etcdserverpb.RangeRequest) bool {
+	return req.CountOnly || req.KeysOnly && req.SortTarget != etcdserverpb.RangeRequest_VALUE
+}
+
+// filler reads the values that some of kvs, all of which are of f, lack.
+type filler interface {
+	fill(ctx context.Context, f found, kvs []*mvccpb.KeyValue) error
+}
+
+// fetchLimit is how many keys, in key order, an answer to req needs to be shaped
+// from: one more than its limit, to know whether there are more; 0 (all) when
+// filters or an order may bring any key to the front. As in etcd, an order that
+// comes from the sort target alone does not count: it sorts the first page only.
+func fetchLimit(req *etcdserverpb.RangeRequest) int {
+	const most = 1 << 40 // larger limits are none, and limit+1 can't overflow
+	if req.SortOrder != etcdserverpb.RangeRequest_NONE || filtered(req) || req.Limit <= 0 || req.Limit > most {
+		return 0
+	}
+	return int(req.Limit) + 1
+}
+
+func filtered(req *etcdserverpb.RangeRequest) bool {
+	return req.MinModRevision != 0 || req.MaxModRevision != 0 || req.MinCreateRevision != 0 || req.MaxCreateRevision != 0
+}
+
+// shape makes the answer from the keys fetched (fetchLimit of them) and the number
+// of keys in the whole range. It may reorder kvs and never changes what they point to.
+func shape(req *etcdserverpb.RangeRequest, kvs []*mvccpb.KeyValue, total int64, header record.Revision) *etcdserverpb.RangeResponse {
+	resp := &etcdserverpb.RangeResponse{
+		Header: &etcdserverpb.ResponseHeader{Revision: int64(header)},
+		Count:  total,
+	}
+	kvs = filter(req, kvs)
+	sortKeys(req, kvs)
+	if req.Limit > 0 && int64(len(kvs)) > req.Limit {
+		kvs, resp.More = kvs[:req.Limit], true
+	}
+	if req.KeysOnly {
+		kvs = withoutValues(kvs)
+	}
+	resp.Kvs = kvs
+	return resp
+}
+
+func filter(req *etcdserverpb.RangeRequest, kvs []*mvccpb.KeyValue) []*mvccpb.KeyValue {
+	within := func(v, low, high int64) bool { return (low == 0 || v >= low) && (high == 0 || v <= high) }
+	kept := kvs[:0]
+	for _, kv := range kvs {
+		if within(kv.ModRevision, req.MinModRevision, req.MaxModRevision) &&
+			within(kv.CreateRevision, req.MinCreateRevision, req.MaxCreateRevision) {
+			kept = append(kept, kv)
+		}
+	}
+	return kept
+}
+
+func withoutValues(kvs []*mvccpb.KeyValue) []*mvccpb.KeyValue {
+	bare := make([]mvccpb.KeyValue, len(kvs))
+	out := make([]*mvccpb.KeyValue, len(kvs))
+	for i, kv := range kvs {
+		bare[i] = *kv
+		bare[i].Value = nil
+		out[i] = &bare[i]
+	}
+	return out
+}
+
+// sortKeys orders kvs, which are in key order. A target other than KEY without an
+// order sorts ascending. sort.Sort is not stable; etcd uses it too, so that keys
+// that compare equal come in the same order here and there.
+func sortKeys(req *etcdserverpb.RangeRequest, kvs []*mvccpb.KeyValue) {
+	if inKeyOrder(req) {
+		return
+	}
+	var s sort.Interface = kvSorter{kvs, compareBy(req.SortTarget)}
+	if req.SortOrder == etcdserverpb.RangeRequest_DESCEND {
+		s = sort.Reverse(s)
+	}
+	sort.Sort(s)
+}
+
+func inKeyOrder(req *etcdserverpb.RangeRequest) bool {
+	return req.SortTarget == etcdserverpb.RangeRequest_KEY && req.SortOrder != etcdserverpb.RangeRequest_DESCEND
+}
+
+func compareBy(target etcdserverpb.RangeRequest_SortTarget) func(a, b *mvccpb.KeyValue) int {
+	switch target {
+	case etcdserverpb.RangeRequest_VERSION:
+		return func(a, b *mvccpb.KeyValue) int { return cmp.Compare(a.Version, b.Version) }
+	case etcdserverpb.RangeRequest_CREATE:
+		return func(a, b *mvccpb.KeyValue) int { return cmp.Compare(a.CreateRevision, b.CreateRevision) }
+	case etcdserverpb.RangeRequest_MOD:
+		return func(a, b *mvccpb.KeyValue) int { return cmp.Compare(a.ModRevision, b.ModRevision) }
+	case etcdserverpb.RangeRequest_VALUE:
+		return func(a, b *mvccpb.KeyValue) int { return bytes.Compare(a.Value, b.Value) }
+	}
+	return func(a, b *mvccpb.KeyValue) int { return bytes.Compare(a.Key, b.Key) }
+}
+
+type kvSorter struct {
+	kvs     []*mvccpb.KeyValue
+	compare func(a, b *mvccpb.KeyValue) int
+}
+
+func (s kvSorter) Len() int           { return len(s.kvs) }
+func (s kvSorter) Swap(i, j int)      { s.kvs[i], s.kvs[j] = s.kvs[j], s.kvs[i] }
+func (s kvSorter) Less(i, j int) bool { return s.compare(s.kvs[i], s.kvs[j]) < 0 }
+
+// rangeOld answers req at req.Revision from base, a later state all of which is stored, with
+// what has changed since taken back.
+func (s *Store) rangeOld(ctx context.Context, from filler, base *Snapshot, req *etcdserverpb.RangeRequest, header record.Revision, b *budget) (*etcdserverpb.RangeResponse, error) {
+	start := time.Now()
+	var (
+		f     found
+		total int64
+	)
+	err := s.readOld(ctx, base, record.Revision(req.Revision), func(o *oldState) (err error) {
+		o.budget = b
+		f, total, err = o.answer(ctx, req)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	resp, err := answer(ctx, from, req, f, total, header, b)
+	if err != nil {
+		return nil, err
+	}
+	s.metrics.oldRangeSeconds.Observe(time.Since(start).Seconds())
+	return resp, nil
+}
+
+// readOld calls fn with the state at a past revision. One read transaction sees the compaction revision,
+// the changes since and what was before them, so compaction can't take away what fn reads.
+func (s *Store) readOld(ctx context.Context, base *Snapshot, at record.Revision, fn func(*oldState) error) error {
+	const op = "read at an old revision"
+	return s.read(ctx, op, func(tx *sql.Tx) error {
+		if err := s.checkCompacted(ctx, tx, at); err != nil {
+			return err
+		}
+		records, err := tx.PrepareContext(ctx, selectRecordAt)
+		if err != nil {
+			return sqlError(op, err)
+		}
+		return fn(&oldState{base: base, at: at, tx: tx, records: records})
+	})
+}
+
+// oldState is the state at a past revision, seen from a later one.
+type oldState struct {
+	base    *Snapshot
+	at      record.Revision
+	tx      *sql.Tx
+	records *sql.Stmt // selectRecordAt
+	budget  *budget   // nil for a stream, which holds few values at a time
+}
+
+func (o *oldState) answer(ctx context.Context, req *etcdserverpb.RangeRequest) (found, int64, error) {
+	f := found{bare: needsNoValues(req)}
+	if single(req.RangeEnd) {
+		err := o.get(ctx, req.Key, &f)
+		return f, int64(len(f.kvs)), err
+	}
+	keys := newKeyRange(req.Key, req.RangeEnd)
+	changed, err := o.changedSince(ctx, keys, o.base.rev)
+	if err != nil {
+		return found{}, 0, err
+	}
+	total := count(o.base.tree, keys) + changed.difference(o.base)
+	if req.CountOnly {
+		return found{}, total, nil
+	}
+	err = o.collect(ctx, keys, changed, fetchLimit(req), &f)
+	return f, total, err
+}
+
+// maxHops is how many records of a key are followed one by one: each costs about as much as
+// going through some tens of the history.
+const maxHops = 256
+
+// get follows the key's records back from its present one, to what f is given. Where it was made anew
+// since, or is gone, or has been written all the time, the whole history since says what was before.
+func (o *oldState) get(ctx context.Context, key []byte, f *found) error {
+	it, upTo := find(o.base.tree, key), o.base.rev
+	if it != nil {
+		rev := it.pos.revision()
+		if rev <= o.at {
+			f.add(it)
+			return nil
+		}
+		for range maxHops {
+			r, err := o.record(ctx, key, rev)
+			if err != nil {
+				return err
+			}
+			upTo = rev
+			if r.Created {
+				break
+			}
+			if rev = r.PrevRevision; rev <= o.at {
+				return o.value(ctx, key, rev, f)
+			}
+		}
+	}
+	changed, err := o.changedSince(ctx, newKeyRange(key, nil), upTo)
+	if err != nil {
+		return err
+	}
+	if before := changed.first[string(key)]; before != 0 {
+		return o.value(ctx, key, before, f)
+	}
+	return nil
+}
+
+// value gives f the key as its record at rev left it.
+func (o *oldState) value(ctx context.Context, key []byte, rev record.Revision, f *found) error {
+	r, err := o.record(ctx, key, rev)
+	if err != nil {
+		return err
+	}
+	if f.bare {
+		r.Value = nil
+	}
+	f.kvs = append(f.kvs, keyValue(r))
+	if o.budget == nil {
+		return nil
+	}
+	return o.budget.readValues(int64(r.Size()))
+}
+
+// record reads the key's record at rev, which another one, or the state, says there is.
+func (o *oldState) record(ctx context.Context, key []byte, rev record.Revision) (*record.Record, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	r, err := recordAt(context.WithoutCancel(ctx), o.records, rev, key) // the driver makes an interruptible query several times dearer
+	if err == nil && r == nil {
+		err = fmt.Errorf("%w: there is no record of key %q at revision %d", ErrCorrupt, key, rev)
+	}
+	return r, err
+}
+
+// collect gives f the keys of the range in order; limit 0 means all.
+func (o *oldState) collect(ctx context.Context, keys keyRange, changed *changes, limit int, f *found) (err error) {
+	before := changed.existedFrom(keys.key)
+	full := func() bool { return limit != 0 && len(f.kvs) >= limit }
+	// until adds what lived then, and was changed since, up to key.
+	until := func(more func(key string) bool) {
+		for len(before) > 0 && err == nil && !full() && more(before[0]) {
+			err = o.value(ctx, []byte(before[0]), changed.first[before[0]], f)
+			before = before[1:]
+		}
+	}
+	o.base.tree.Ascend(pivot(keys.key), func(it *item) bool {
+		if keys.past(it.key()) {
+			return false
+		}
+		until(func(key string) bool { return key <= it.name })
+		if _, was := changed.first[it.name]; !was && err == nil && !full() {
+			f.add(it)
+		}
+		return err == nil && !full()
+	})
+	until(func(string) bool { return true })
+	return err
+}
+
+// changes are the keys that were changed in a span of the history. first is where
+// each key's record before the first of those changes is; 0: there was none.
+type changes struct {
+	first   map[string]record.Revision
+	existed []string // those that there were before, in order; made when it is needed first
+}
+
+// selectChanges needs no index by key: it goes through the span in the table's order.
+const selectChanges = "SELECT key, CASE WHEN created THEN 0 ELSE prev_revision END, CASE WHEN " + isDeletion + " THEN value END FROM records NOT INDEXED WHERE pos > ? AND pos <= ?"
+
+// changedSince reads what was changed in keys after o.at, up to a revision.
+func (o *oldState) changedSince(ctx context.Context, keys keyRange, upTo record.Revision) (*changes, error) {
+	query, args := selectChanges+" AND (key >= ? OR "+isDeletion+")", []any{int64(lastOf(o.at)), int64(lastOf(upTo)), blob(keys.key)}
+	if !keys.open {
+		query, args = query+" AND key < ?", append(args, blob(keys.end))
+	}
+	rows, err := o.tx.QueryContext(ctx, query+" ORDER BY pos", args...)
+	if err != nil {
+		return nil, sqlError("read changes", err)
+	}
+	defer rows.Close()
+	c := &changes{first: map[string]record.Revision{}}
+	for rows.Next() {
+		var (
+			key, value sql.RawBytes
+			prev       record.Revision // 0: it made the key
+		)
+		if err := rows.Scan(&key, &prev, &value); err != nil {
+			return nil, sqlError("read changes", err)
+		}
+		if !packed(key, value) {
+			c.add(key, prev)
+			continue
+		}
+		d, err := rangedel.Open(value)
+		if err == nil {
+			err = d.Each(func(key []byte, _, prev record.Revision) {
+				if keys.contains(key) {
+					c.add(key, prev)
+				}
+			})
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%w: read changes: %w", ErrCorrupt, err)
+		}
+	}
+	if err := rows.Err(); err != nil {
+		return nil, sqlError("read changes", err)
+	}
+	return c, nil
+}
+
+// add takes the next change, of a key that was there before unless prev is 0.
+func (c *changes) add(key []byte, prev record.Revision) {
+	if _, known := c.first[string(key)]; !known && !record.IsReserved(key) {
+		c.first[string(key)] = prev
+	}
+}
+
+// existedFrom returns the keys from key on that there were before the changes, in order.
+func (c *changes) existedFrom(key []byte) []string {
+	if c.existed == nil {
+		c.existed = make([]string, 0, len(c.first))
+		for key, before := range c.first {
+			if before != 0 {
+				c.existed = append(c.existed, key)
+			}
+		}
+		slices.Sort(c.existed)
+	}
+	i, _ := slices.BinarySearch(c.existed, string(key))
+	return c.existed[i:]
+}
+
+// difference is how many more keys there were before the changes than in sn, which is
+// after them.
+func (c *changes) difference(sn *Snapshot) (n int64) {
+	for key, before := range c.first {
+		if before != 0 {
+			n++
+		}
+		if find(sn.tree, []byte(key)) != nil {
+			n--
+		}
+	}
+	return n
+}
+
+// keyRange is what a request's key and range_end select, bytewise: one key (no
+// end), everything from key on (end "\0"), or [key, end).
+type keyRange struct {
+	key, end []byte
+	open     bool // no upper bound; end is unused
+}
+
+func newKeyRange(key, rangeEnd []byte) keyRange {
+	switch {
+	case len(rangeEnd) == 0:
+		return keyRange{key: key, end: append(bytes.Clone(key), 0)}
+	case len(rangeEnd) == 1 && rangeEnd[0] == 0:
+		return keyRange{key: key, open: true}
+	}
+	return keyRange{key: key, end: rangeEnd}
+}
+
+// single says whether the range is exactly one key.
+func single(rangeEnd []byte) bool { return len(rangeEnd) == 0 }
+
+func (r keyRange) contains(key []byte) bool { return bytes.Compare(key, r.key) >= 0 && !r.past(key) }
+
+// past says whether key lies beyond the range.
+func (r keyRange) past(key []byte) bool {
+	return !r.open && bytes.Compare(key, r.end) >= 0
+}
+
+// maxPins bounds the snapshots kept for paged lists: as many lists can be under way
+// without their later pages costing more than the first. What a pin holds beyond
+// the present state is what has changed since, and compaction drops it.
+const maxPins = 16
+
+// pins keeps the snapshots from which a list was cut short: the next page will be
+// asked for at the same revision, and needn't come from SQLite. The oldest goes first.
+// It takes no lock; a pin lost to a race costs time only.
+type pins struct {
+	slots [maxPins]atomic.Pointer[Snapshot]
+	added atomic.Uint64
+}
+
+func (p *pins) add(sn *Snapshot) {
+	if p.at(sn.rev) == nil {
+		p.slots[p.added.Add(1)%maxPins].Store(sn)
+	}
+}
+
+func (p *pins) at(rev record.Revision) *Snapshot {
+	for i := range p.slots {
+		if sn := p.slots[i].Load(); sn != nil && sn.rev == rev {
+			return sn
+		}
+	}
+	return nil
+}
+
+// dropBelow forgets what can't be read any more.
+func (p *pins) dropBelow(rev record.Revision) {
+	for i := range p.slots {
+		if sn := p.slots[i].Load(); sn != nil && sn.rev < rev {
+			p.slots[i].CompareAndSwap(sn, nil)
+		}
+	}
+}

@@ -1,0 +1,123 @@
+package mvcc
+
+import (
+	"bufio"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// SetAsideDir is the directory, below the data directory, that holds the records which a node had to give up.
+// Netsy never reads or removes its files.
+const SetAsideDir = "set-aside"
+
+// setAsideDraft is the name of a file until it is complete and durable. A draft that a crash left is overwritten.
+const setAsideDraft = "incomplete"
+
+// setAside copies the stored records beyond revision after into a data file, and makes that file durable. It must
+// be called before records are removed that may be missing from the cluster's history. A node can't tell whether
+// such records were ever acknowledged: after an accepted loss, its disk may hold the only copy of them.
+//
+// q must see one moment of the database, because the records are read twice.
+func (s *Store) setAside(ctx context.Context, q querier, after record.Revision) error {
+	// The kind Snapshot allows the gaps that compaction leaves.
+	header := datafile.Header{Kind: datafile.Snapshot, CreatedAt: time.Now()}
+	err := eachRecord(ctx, q, after+1, maxRevision, func(r *record.Record) error {
+		header.RecordsCount++
+		header.Epoch = r.Epoch
+		return nil
+	})
+	if err != nil || header.RecordsCount == 0 {
+		return err
+	}
+	path, footer, err := s.writeSetAside(ctx, q, after, header)
+	if errors.As(err, new(*os.PathError)) || errors.As(err, new(*os.LinkError)) {
+		err = fmt.Errorf("%w: %w", ErrDisk, err)
+	}
+	if err != nil {
+		return fmt.Errorf("mvcc: setting aside the records after revision %d: %w", after, err)
+	}
+	s.log.Warn("set aside records that the cluster's history may lack; netsyctl datafile cat shows them",
+		"event", logevent.RecordsSetAside, "path", path, "records", header.RecordsCount, "from", footer.First, "to", footer.Last)
+	return nil
+}
+
+// writeSetAside writes the file. Its name includes the records' checksum, so that another attempt with the same
+// records replaces the file, and other records with the same revisions don't.
+func (s *Store) writeSetAside(ctx context.Context, q querier, after record.Revision, h datafile.Header) (string, datafile.Footer, error) {
+	dir := filepath.Join(s.dir, SetAsideDir)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return "", datafile.Footer{}, err
+	}
+	f, err := os.OpenFile(filepath.Join(dir, setAsideDraft), os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
+	if err != nil {
+		return "", datafile.Footer{}, err
+	}
+	buffered := bufio.NewWriter(f)
+	w := datafile.NewWriter(buffered, h)
+	var footer datafile.Footer
+	if err = eachRecord(ctx, q, after+1, maxRevision, w.Write); err == nil {
+		footer, err = w.Close()
+	}
+	if err = errors.Join(err, buffered.Flush(), f.Sync(), f.Close()); err != nil {
+		return "", footer, errors.Join(err, os.Remove(f.Name()))
+	}
+	path := filepath.Join(dir, fmt.Sprintf("%d-%d-%016x.netsy", footer.First, footer.Last, footer.RecordsCRC))
+	if err := os.Rename(f.Name(), path); err != nil {
+		return "", footer, err
+	}
+	return path, footer, errors.Join(syncDir(dir), syncDir(s.dir))
+}
+
+// setAsideUnshared sets aside the stored records that can't be shown to be part of another copy of the history.
+// epochEnds has that copy's last position in each epoch, ascending.
+func (s *Store) setAsideUnshared(ctx context.Context, epochEnds []record.Pos) error {
+	return s.read(ctx, "set aside", func(tx *sql.Tx) error {
+		shared, err := lastShared(epochEnds, func(rev record.Revision) (record.Pos, error) {
+			return newestUpTo(ctx, tx, rev)
+		})
+		if err != nil {
+			return err
+		}
+		return s.setAside(ctx, tx, shared)
+	})
+}
+
+// lastShared returns the newest revision up to which the local copy is certainly part of another history, or 0.
+// epochEnds has that history's last known position in each epoch, ascending. newest returns the position of the last
+// local record at or below a revision, or zero.
+//
+// One Primary assigns all revisions of an epoch. So a history that has a record of an epoch also has the epoch's
+// earlier records and everything before them, even if compaction has removed them since.
+func lastShared(epochEnds []record.Pos, newest func(record.Revision) (record.Pos, error)) (record.Revision, error) {
+	for _, end := range slices.Backward(epochEnds) {
+		local, err := newest(end.Revision)
+		if err != nil || local.Revision == 0 || local.Epoch == end.Epoch {
+			return local.Revision, err
+		}
+	}
+	return 0, nil
+}
+
+// newestUpTo returns the position of the last stored record at or below rev, or zero if there is none.
+func newestUpTo(ctx context.Context, q querier, rev record.Revision) (record.Pos, error) {
+	var pos, epoch int64
+	err := q.QueryRowContext(ctx, "SELECT pos, epoch FROM records WHERE pos <= ? ORDER BY pos DESC LIMIT 1",
+		int64(lastOf(rev))).Scan(&pos, &epoch)
+	switch {
+	case errors.Is(err, sql.ErrNoRows):
+		return record.Pos{}, nil
+	case err != nil:
+		return record.Pos{}, sqlError("read epoch", err)
+	}
+	return record.Pos{Epoch: record.Epoch(epoch), Revision: rowPos(pos).revision()}, nil
+}

@@ -1,0 +1,153 @@
+package mvcc
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/netsy-io/netsy/internal/kv/limit"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// revisionSize is the size of a revision that is about to be made. Every write adds up what it will do, and asks
+// Working.begin, before it changes anything.
+type revisionSize struct {
+	records  int64 // see limit.Revision
+	replaced int64 // see limit.Replaced
+	puts     bool
+}
+
+// put counts a value of the given size that takes the place of prev, which may be nil.
+func (s *revisionSize) put(key []byte, value int64, prev *item) {
+	s.records += limit.PutSize(int64(len(key)), value)
+	s.replaced += prev.valueSize()
+	s.puts = true
+}
+
+func (s *revisionSize) delete(it *item) {
+	s.records += limit.TombstoneSize(int64(len(it.name)))
+	s.replaced += it.valueSize()
+}
+
+// own counts one of Netsy's own records.
+func (s *revisionSize) own(r *record.Record) { s.records += limit.RecordSize(r) }
+
+func (s revisionSize) within(most revisionSize) bool {
+	return s.records <= most.records && s.replaced <= most.replaced
+}
+
+// part returns the size of one part of a deletion that is too large for s. It leaves room for the record that ends a
+// lease, and for keys that clients add before the part is deleted.
+func (s revisionSize) part() revisionSize {
+	return revisionSize{records: s.records / 10 * 9, replaced: s.replaced / 10 * 9}
+}
+
+// begin decides whether a revision of the given size may be made, and returns the empty change if so. Errors:
+// *limit.Error, and that of the stamp's Admit.
+func (w *Working) begin(size revisionSize, stamp Stamp) (*Change, error) {
+	if most := w.store.limits.revision; !size.within(most) {
+		cause := fmt.Sprintf("one request may write or delete %d MiB of keys and values", (most.records+1<<20-1)>>20)
+		if size.records <= most.records {
+			cause = fmt.Sprintf("one request may overwrite or delete %d MiB of values", most.replaced>>20)
+		}
+		return nil, &limit.Error{Cause: cause, Advice: "split it into several requests, each for fewer keys"}
+	}
+	if size.puts && stamp.Admit != nil {
+		if err := stamp.Admit(size.records); err != nil {
+			return nil, err
+		}
+	}
+	return newChange(), nil
+}
+
+// eachDeleted calls fn once for each key that lies in any of the ranges, in order, until fn returns false. It sorts
+// the ranges.
+func (w *Working) eachDeleted(ranges []keyRange, fn func(*item) bool) {
+	slices.SortFunc(ranges, func(a, b keyRange) int { return bytes.Compare(a.key, b.key) })
+	var done []byte // the keys below it have been visited
+	more := true
+	for _, r := range ranges {
+		if bytes.Compare(r.key, done) < 0 {
+			r.key = done
+		}
+		w.tree.Ascend(w.at(r.key), func(it *item) bool {
+			if r.past(it.key()) {
+				return false
+			}
+			more = fn(it)
+			return more
+		})
+		if r.open || !more {
+			return
+		}
+		if bytes.Compare(r.end, done) > 0 {
+			done = r.end
+		}
+	}
+}
+
+// sizeDeletes counts the keys of the ranges. It stops as soon as the revision is too large.
+func (w *Working) sizeDeletes(size *revisionSize, ranges []keyRange) {
+	w.eachDeleted(ranges, func(it *item) bool {
+		size.delete(it)
+		return size.within(w.store.limits.revision)
+	})
+}
+
+// maxParts is how many parts a refusal names, which is enough for a million short keys. Other writes wait while the
+// keys are counted.
+const maxParts = 8
+
+// parts cuts the beginning of r into ranges that can each be deleted at once. It leaves out the last one: that is what
+// the request deletes when it is repeated.
+func (w *Working) parts(r keyRange) (parts []limit.Range) {
+	var (
+		size revisionSize
+		from string
+		last *item
+	)
+	w.eachDeleted([]keyRange{r}, func(it *item) bool {
+		size.delete(it)
+		switch {
+		case last == nil && bytes.HasPrefix(it.key(), r.key):
+			from = string(r.key)
+		case last == nil: // r.key may be "\x00", which no command line can hold
+			from = separator(string(r.key), it.name)
+		case !size.within(w.store.limits.revision.part()):
+			end := separator(last.name, it.name)
+			parts, from, size = append(parts, limit.Range{Key: from, End: end}), end, revisionSize{}
+			size.delete(it)
+		}
+		last = it
+		return len(parts) < maxParts
+	})
+	return parts
+}
+
+// separator returns the shortest prefix of high that sorts after low. low must sort before high.
+func separator(low, high string) string {
+	n := 0
+	for n < len(low) && low[n] == high[n] {
+		n++
+	}
+	return high[:n+1]
+}
+
+// DeletableAtOnce returns how many of keys, from the first on, one revision can delete together with a lease's record.
+// It returns at least 1 if there are any.
+func (w *Working) DeletableAtOnce(keys []string) int {
+	var (
+		size   revisionSize
+		sought []byte
+	)
+	for i, key := range keys {
+		sought = append(sought[:0], key...)
+		if it := w.find(sought); it != nil {
+			size.delete(it)
+		}
+		if i > 0 && !size.within(w.store.limits.revision.part()) {
+			return i
+		}
+	}
+	return len(keys)
+}

@@ -1,0 +1,170 @@
+package mvcc
+
+import (
+	"context"
+	"fmt"
+	"sort"
+
+	"github.com/tidwall/btree"
+
+	"github.com/netsy-io/netsy/internal/kv/auth"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Snapshot is the state at one revision. It is immutable and safe for any number
+// of readers.
+type Snapshot struct {
+	tree    *tree
+	rev     record.Revision
+	auth    *auth.State // nil: there are no users
+	written *turnover   // nil: nothing that the value cache doesn't know of
+}
+
+// Revision is the revision of which this is the state; 0 before anything is known.
+func (sn *Snapshot) Revision() record.Revision { return sn.rev }
+
+// Len is the number of keys.
+func (sn *Snapshot) Len() int { return sn.tree.Len() }
+
+// Size is what the keys of a range take with their values, in bytes. It walks them.
+func (sn *Snapshot) Size(r auth.Range) (bytes int64) {
+	sn.tree.Ascend(&item{name: r.Key}, func(it *item) bool {
+		if r.End != "" && it.name >= r.End {
+			return false
+		}
+		bytes += it.size()
+		return true
+	})
+	return bytes
+}
+
+// EachLeased calls fn for each key that has a lease, in byte order. The key must not
+// be changed.
+func (sn *Snapshot) EachLeased(fn func(key []byte, lease int64)) {
+	sn.tree.Scan(func(it *item) bool {
+		if it.lease != 0 {
+			fn(it.key(), it.lease)
+		}
+		return true
+	})
+}
+
+// Snapshot returns the published state: the newest committed one. It takes no lock.
+func (s *Store) Snapshot() *Snapshot { return s.published.Load() }
+
+// Publish makes sn the state that reads see. Its records must be stored
+// (ErrNotStored), so that it can be read at its revision later; the revision never
+// goes back (ErrRevisionBack).
+func (s *Store) Publish(sn *Snapshot) error {
+	s.publishMu.Lock()
+	defer s.publishMu.Unlock()
+	if have := s.Snapshot().rev; sn.rev < have {
+		return fmt.Errorf("%w: %d to %d", ErrRevisionBack, have, sn.rev)
+	}
+	if tail := s.Tail().Revision; sn.rev > tail {
+		return fmt.Errorf("%w: revision %d, stored up to %d", ErrNotStored, sn.rev, tail)
+	}
+	s.published.Store(sn)
+	s.loaded.Store(nil)
+	if sn.written != nil {
+		written := sn.written.take(sn.rev)
+		s.cache.turn(written)
+		clear(written) // the array may live on for a while
+	}
+	s.metrics.observePublished(sn)
+	s.announceLocked()
+	return nil
+}
+
+// announceLocked wakes who awaits a publication or compaction. It needs publishMu.
+func (s *Store) announceLocked() {
+	if s.publication != nil {
+		close(s.publication)
+		s.publication = nil
+	}
+}
+
+// AwaitPublished returns once the published revision is rev or later, ctx ends, or cancel is closed. cancel may be nil.
+func (s *Store) AwaitPublished(ctx context.Context, rev record.Revision, cancel <-chan struct{}) error {
+	return s.await(ctx, cancel, func() bool { return s.Snapshot().rev >= rev })
+}
+
+// AwaitCompacted is AwaitPublished for the compaction revision.
+func (s *Store) AwaitCompacted(ctx context.Context, rev record.Revision, cancel <-chan struct{}) error {
+	return s.await(ctx, cancel, func() bool { return s.CompactRevision() >= rev })
+}
+
+// AwaitPurged returns once what compaction has made superfluous by now is gone from the file, or ctx ends.
+func (s *Store) AwaitPurged(ctx context.Context) error {
+	return s.await(ctx, nil, func() bool {
+		st, target := s.purgeTarget()
+		return st.purged >= target && !s.trimDue(st)
+	})
+}
+
+// await returns once something announced made reached true, ctx ends, or cancel is closed.
+func (s *Store) await(ctx context.Context, cancel <-chan struct{}, reached func() bool) error {
+	for !reached() {
+		s.publishMu.Lock()
+		if reached() {
+			s.publishMu.Unlock()
+			return nil
+		}
+		if s.publication == nil {
+			s.publication = make(chan struct{})
+		}
+		next := s.publication
+		s.publishMu.Unlock()
+		select {
+		case <-next:
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-cancel:
+			return context.Canceled
+		}
+	}
+	return nil
+}
+
+// tree holds the live keys in byte order. Netsy's own keys are never in it.
+type tree = btree.BTreeG[*item]
+
+func newTree() *tree {
+	less := func(a, b *item) bool { return a.name < b.name }
+	return btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})
+}
+
+func find(t *tree, key []byte) *item {
+	it, _ := t.Get(pivot(key))
+	return it
+}
+
+// collect returns the keys of r in order; limit 0 means all. It never walks further.
+func collect(t *tree, r keyRange, limit int, bare bool) found {
+	f := found{bare: bare}
+	t.Ascend(pivot(r.key), func(it *item) bool {
+		if r.past(it.key()) {
+			return false
+		}
+		f.add(it)
+		return limit == 0 || len(f.kvs) < limit
+	})
+	return f
+}
+
+// count is the number of keys in r, by rank, without walking them.
+func count(t *tree, r keyRange) int64 {
+	end := t.Len()
+	if !r.open {
+		end = rank(t, r.end)
+	}
+	return int64(max(0, end-rank(t, r.key)))
+}
+
+// rank is the number of keys below key.
+func rank(t *tree, key []byte) int {
+	return sort.Search(t.Len(), func(i int) bool {
+		it, _ := t.GetAt(i)
+		return it.name >= string(key)
+	})
+}

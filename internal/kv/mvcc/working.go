@@ -1,0 +1,720 @@
+package mvcc
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/tidwall/btree"
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/netsy-io/netsy/internal/kv/auth"
+	"github.com/netsy-io/netsy/internal/kv/limit"
+	"github.com/netsy-io/netsy/internal/kv/rangedel"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Stamp is what the Primary puts on each record it makes.
+type Stamp struct {
+	Epoch    record.Epoch
+	LeaderID string
+	Now      time.Time
+
+	// LeaseValid says whether a key may be given a lease, by returning nil. If it is
+	// nil itself, any lease is good.
+	LeaseValid func(id int64) error
+
+	// Admit is asked whether there is room for a revision that stores values, with the size of its records, before
+	// anything has changed. nil admits all.
+	Admit func(bytes int64) error
+}
+
+func (s Stamp) checkLease(id int64) error {
+	if id == 0 || s.LeaseValid == nil {
+		return nil
+	}
+	return s.LeaseValid(id)
+}
+
+// Change is what one write did: the records to commit, all of one revision, and the events to
+// send once they are.
+type Change struct {
+	Records []record.Record
+	// Events have PrevKv where there was a value before, but see NeedsPrevious.
+	Events []*mvccpb.Event
+	// Large: many keys were deleted, and Events lacks those of them that had no lease. Watches read them from the history.
+	Large bool
+
+	previous int64 // bytes of the values that deletes have read for their events
+	one      struct {
+		record [1]record.Record
+		event  [1]*mvccpb.Event
+	} // most writes are one record: they take one allocation
+}
+
+func newChange() *Change {
+	ch := &Change{}
+	ch.Records, ch.Events = ch.one.record[:0], ch.one.event[:0]
+	return ch
+}
+
+// orNil returns nil for a change of nothing.
+func (ch *Change) orNil() *Change {
+	if len(ch.Records) == 0 {
+		return nil
+	}
+	return ch
+}
+
+// The deletes of one revision read previous values from the disk for so many events, and so many bytes, at most.
+const (
+	maxPrevious      = 1000
+	maxPreviousBytes = 16 << 20
+)
+
+// NeedsPrevious reports whether the previous value is read from the disk for the event of r. Of the many
+// that one request deletes, the later ones have it only if it is in memory: a watch that wants
+// it reads it from the history.
+func NeedsPrevious(r *record.Record) bool { return !r.Deleted || r.Sub < maxPrevious }
+
+// Working is the tentative state: the published one and what has been assigned a
+// revision since. One goroutine owns it. Requests' keys and values are kept, not
+// copied: they must not be changed afterwards.
+type Working struct {
+	store   *Store
+	tree    *tree
+	rev     record.Revision
+	auth    *auth.State // nil: there are no users
+	ownAuth bool        // no snapshot has it
+	undo    undoLog
+	written *turnover
+
+	hint  btree.PathHint // where the last key was: a write looks for its key several times
+	pivot item           // what is looked for
+	room  []deleteEvent  // for the events of the next deletes
+
+	applied int64 // bytes of the previous values of the revision that Apply is replaying
+}
+
+// NewWorking makes the state at the end of the stored history: the published
+// snapshot and all records stored beyond it. At start that is the whole history.
+func (s *Store) NewWorking(ctx context.Context) (*Working, error) {
+	return s.newWorking(ctx, s.Tail().Revision)
+}
+
+// NewWorkingAt makes the state at rev, which is stored and known to be committed: the
+// published snapshot and the records from there to rev. It is where a replica goes
+// on applying what is committed.
+func (s *Store) NewWorkingAt(ctx context.Context, rev record.Revision) (*Working, error) {
+	if tail := s.Tail().Revision; rev > tail {
+		return nil, fmt.Errorf("%w: revision %d, stored up to %d", ErrNotStored, rev, tail)
+	}
+	return s.newWorking(ctx, rev)
+}
+
+func (s *Store) newWorking(ctx context.Context, to record.Revision) (*Working, error) {
+	base, err := s.base(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	s.publishMu.Lock() // Copy marks both trees
+	w := &Working{store: s, tree: base.tree.Copy(), rev: base.rev, auth: base.auth, undo: undoLog{floor: base.rev}, written: new(turnover)}
+	s.publishMu.Unlock()
+	start := time.Now()
+	if err := w.load(ctx, to); err != nil {
+		return nil, fmt.Errorf("mvcc: load state: %w", err)
+	}
+	s.metrics.stateSeconds.Set(time.Since(start).Seconds())
+	return w, nil
+}
+
+// base is the newest known state on the way to the one at revision to: the published one, or what a load left if
+// nothing was removed from that since.
+func (s *Store) base(ctx context.Context, to record.Revision) (*Snapshot, error) {
+	if l := s.loaded.Load(); l != nil && l.rev > s.Snapshot().rev && l.rev <= to {
+		if pos, err := s.PosAt(ctx, l.rev); err != nil || pos == l.end {
+			return &l.Snapshot, err
+		}
+	}
+	return s.Snapshot(), nil
+}
+
+// Revision is the last assigned revision.
+func (w *Working) Revision() record.Revision { return w.rev }
+
+// Snapshot returns the present tentative state; it costs the same at any size.
+func (w *Working) Snapshot() *Snapshot {
+	w.ownAuth = false
+	return &Snapshot{tree: w.tree.Copy(), rev: w.rev, auth: w.auth, written: w.written}
+}
+
+// Put writes a key. Errors, after which nothing has changed: ErrKeyNotFound,
+// ErrUnsupported, *limit.Error, those of the stamp's LeaseValid and Admit.
+func (w *Working) Put(req *etcdserverpb.PutRequest, stamp Stamp) (*etcdserverpb.PutResponse, *Change, error) {
+	if err := checkPut(req); err != nil {
+		return nil, nil, err
+	}
+	var size revisionSize
+	if err := w.preparePut(req, stamp, &size, &budget{most: w.store.limits.writes}); err != nil {
+		return nil, nil, err
+	}
+	ch, err := w.begin(size, stamp)
+	if err != nil {
+		return nil, nil, err
+	}
+	resp, err := w.put(req, stamp, ch)
+	return resp, ch.orNil(), err
+}
+
+// preparePut refuses what put can't do, and counts what it will write and read. The order is etcd's: it decides which
+// of two errors a client gets.
+func (w *Working) preparePut(p *etcdserverpb.PutRequest, stamp Stamp, size *revisionSize, b *budget) error {
+	if err := stamp.checkLease(p.Lease); err != nil {
+		return err
+	}
+	prev, value := w.find(p.Key), int64(len(p.Value))
+	if (p.IgnoreValue || p.IgnoreLease) && prev == nil {
+		return ErrKeyNotFound
+	}
+	if p.IgnoreValue {
+		value = prev.valueSize()
+	}
+	size.put(p.Key, value, prev)
+	if err := b.readValues(prev.valueSize()); err != nil || !p.PrevKv {
+		return err
+	}
+	return b.answerItem(prev)
+}
+
+// put is Put of a request that was checked and prepared, as a part of ch. After an error it has changed nothing.
+func (w *Working) put(req *etcdserverpb.PutRequest, stamp Stamp, ch *Change) (*etcdserverpb.PutResponse, error) {
+	prev := w.find(req.Key)
+	value, lease := req.Value, req.Lease
+	was, err := w.value(prev)
+	if err != nil {
+		return nil, err
+	}
+	if req.IgnoreValue {
+		value = was.Value
+	}
+	if req.IgnoreLease {
+		lease = prev.lease
+	}
+	w.change(ch, putRecord(req.Key, value, lease, prev), stamp, prev, was)
+	resp := &etcdserverpb.PutResponse{Header: w.header()}
+	if req.PrevKv {
+		resp.PrevKv = was
+	}
+	return resp, nil
+}
+
+// DeleteRange deletes a key or a range of keys. The change is nil when there was none. Errors, after which
+// nothing has changed: ErrUnsupported, *limit.Error, ErrDisk.
+func (w *Working) DeleteRange(req *etcdserverpb.DeleteRangeRequest, stamp Stamp) (*etcdserverpb.DeleteRangeResponse, *Change, error) {
+	if err := checkDelete(req); err != nil {
+		return nil, nil, err
+	}
+	var size revisionSize
+	if err := w.prepareDeletes([]*etcdserverpb.DeleteRangeRequest{req}, &size, &budget{most: w.store.limits.writes}); err != nil {
+		return nil, nil, err
+	}
+	ch, err := w.begin(size, stamp)
+	if err != nil {
+		var tooLarge *limit.Error
+		if errors.As(err, &tooLarge) {
+			tooLarge.Parts = w.parts(newKeyRange(req.Key, req.RangeEnd))
+		}
+		return nil, nil, err
+	}
+	resp, err := w.deleteRange(req, stamp, ch)
+	return resp, ch.orNil(), err
+}
+
+// prepareDeletes counts what the deletes of one request will write and answer. They may overlap.
+func (w *Working) prepareDeletes(reqs []*etcdserverpb.DeleteRangeRequest, size *revisionSize, b *budget) (err error) {
+	var all, answered []keyRange
+	for _, req := range reqs {
+		keys := newKeyRange(req.Key, req.RangeEnd)
+		if all = append(all, keys); req.PrevKv {
+			answered = append(answered, keys)
+		}
+	}
+	w.eachDeleted(answered, func(it *item) bool {
+		err = b.answerItem(it)
+		return err == nil
+	})
+	if err == nil {
+		w.sizeDeletes(size, all)
+	}
+	return err
+}
+
+// deleteRange is DeleteRange of a request that was checked, as a part of ch.
+func (w *Working) deleteRange(req *etcdserverpb.DeleteRangeRequest, stamp Stamp, ch *Change) (*etcdserverpb.DeleteRangeResponse, error) {
+	gone := w.items(req.Key, req.RangeEnd)
+	was, err := w.deleteItems(gone, req.PrevKv, stamp, ch)
+	if err != nil {
+		return nil, err
+	}
+	resp := &etcdserverpb.DeleteRangeResponse{Header: w.header(), Deleted: int64(len(gone))}
+	if req.PrevKv {
+		resp.PrevKvs = was
+	}
+	return resp, nil
+}
+
+// deleteItems deletes keys as a part of ch, and returns what was before; without all, perhaps not of each.
+func (w *Working) deleteItems(gone []*item, all bool, stamp Stamp, ch *Change) ([]*mvccpb.KeyValue, error) {
+	if !all && len(gone) >= rangedel.Large {
+		w.deleteMany(gone, stamp, ch)
+		return nil, nil
+	}
+	previous, f := gone, found{}
+	if !all {
+		previous = ch.withPrevious(gone)
+	}
+	for _, it := range previous {
+		f.add(it)
+	}
+	if err := w.fill(w.store.ctx, f, f.kvs); err != nil {
+		return nil, err
+	}
+	ch.Records, ch.Events = slices.Grow(ch.Records, len(gone)), slices.Grow(ch.Events, len(gone))
+	w.undo.entries = slices.Grow(w.undo.entries, len(gone))
+	w.written.grow(len(gone))
+	for i, it := range gone {
+		was := it.inMemory()
+		if i < len(previous) {
+			was = f.kvs[i]
+		}
+		w.change(ch, tombstone(it), stamp, it, was)
+	}
+	return f.kvs, nil
+}
+
+// withPrevious returns the first of the keys that are deleted next: those whose values are read for their events.
+func (ch *Change) withPrevious(gone []*item) []*item {
+	n := 0
+	for n < len(gone) && len(ch.Records)+n < maxPrevious && ch.previous < maxPreviousBytes {
+		ch.previous += gone[n].valueSize()
+		n++
+	}
+	return gone[:n]
+}
+
+// deleteMany is deleteItems for a large deletion, without the values before.
+func (w *Working) deleteMany(gone []*item, stamp Stamp, ch *Change) {
+	var first record.Record
+	ch.place(&first, w.rev, stamp)
+	ch.Large = true
+	p := rangedel.NewPacker(&first, len(gone))
+	for _, it := range gone {
+		p.Add(it.key(), record.Revision(it.origin.revision()), it.pos.revision())
+		if it.lease != 0 {
+			ch.Events = append(ch.Events, w.deleted(&record.Record{Revision: first.Revision, Sub: 1, Key: it.key()}, nil))
+		}
+	}
+	ch.Records = append(ch.Records, p.Record())
+	w.remove(first.Revision, gone)
+}
+
+// remove deletes keys, as a large deletion at rev did.
+func (w *Working) remove(rev record.Revision, gone []*item) {
+	w.advance(rev)
+	if len(gone) == 0 {
+		return
+	}
+	if first, last := gone[0], gone[len(gone)-1]; slices.IsSortedFunc(gone, byKey) && rank(w.tree, last.key())-rank(w.tree, first.key()) == len(gone)-1 {
+		w.tree.DeleteRange(first, last, &btree.DeleteRangeOptions{NoReturn: true, MaxInclusive: true})
+	} else {
+		for _, it := range gone {
+			w.tree.DeleteHint(it, &w.hint)
+		}
+	}
+	w.undo.entries = append(w.undo.entries, undoEntry{rev: rev, gone: gone})
+	w.written.add(turn{rev: rev, gone: gone})
+}
+
+// ApplyAll is Apply for all records of one revision, of which nobody wants events.
+func (w *Working) ApplyAll(recs []record.Record) error {
+	for i := range recs {
+		if !rangedel.Packed(&recs[i]) {
+			if _, err := w.apply(&recs[i], false); err != nil {
+				return err
+			}
+			continue
+		}
+		d, err := rangedel.Open(recs[i].Value)
+		if err != nil {
+			return err
+		}
+		gone, err := w.itemsOf(&d)
+		if err != nil {
+			return err
+		}
+		w.remove(d.First.Revision, gone)
+	}
+	return nil
+}
+
+// itemsOf are the keys that a large deletion deletes: as a rule all that there are between two of them.
+func (w *Working) itemsOf(d *rangedel.Deletion) ([]*item, error) {
+	var between []*item
+	if end := append(bytes.Clone(d.High), 0); count(w.tree, newKeyRange(d.Low, end)) == int64(d.Len) {
+		between = w.items(d.Low, end)
+	}
+	items, next := make([]*item, 0, d.Len), 0
+	err := d.Each(func(key []byte, _, _ record.Revision) {
+		if next < len(between) && bytes.Equal(between[next].key(), key) {
+			items = append(items, between[next])
+			next++
+		} else if it := w.find(key); it != nil {
+			items = append(items, it)
+		}
+	})
+	return items, err
+}
+
+// items are the keys that a request's key and range_end select, in order.
+func (w *Working) items(key, end []byte) []*item {
+	if single(end) {
+		if it := w.find(key); it != nil {
+			return []*item{it}
+		}
+		return nil
+	}
+	r := newKeyRange(key, end)
+	items := make([]*item, 0, count(w.tree, r))
+	w.tree.Ascend(w.at(r.key), func(it *item) bool {
+		if r.past(it.key()) {
+			return false
+		}
+		items = append(items, it)
+		return true
+	})
+	return items
+}
+
+func (w *Working) header() *etcdserverpb.ResponseHeader {
+	return &etcdserverpb.ResponseHeader{Revision: int64(w.rev)}
+}
+
+// place gives r its place in the history: behind those that ch has, or else behind rev.
+func (ch *Change) place(r *record.Record, rev record.Revision, stamp Stamp) {
+	r.Revision, r.Sub, r.Epoch, r.LeaderID, r.CreatedAt = rev+1, 0, stamp.Epoch, stamp.LeaderID, stamp.Now
+	if n := len(ch.Records); n > 0 {
+		r.Revision, r.Sub = rev, ch.Records[n-1].Sub+1
+	}
+	if r.Created {
+		r.CreateRevision = r.Revision
+	}
+}
+
+// change applies a record as a part of ch.
+func (w *Working) change(ch *Change, r record.Record, stamp Stamp, prev *item, was *mvccpb.KeyValue) {
+	ch.place(&r, w.rev, stamp)
+	ch.Events = append(ch.Events, w.write(&r, firstOf(r.Revision)|rowPos(r.Sub), prev, was))
+	ch.Records = append(ch.Records, r)
+}
+
+func putRecord(key, value []byte, lease int64, prev *item) record.Record {
+	r := record.Record{Key: key, Value: value, Lease: lease, Version: 1, Created: prev == nil}
+	if prev != nil {
+		r.Version = prev.version + 1
+		r.CreateRevision, r.PrevRevision = record.Revision(prev.origin.revision()), prev.pos.revision()
+	}
+	return r
+}
+
+func tombstone(prev *item) record.Record {
+	return record.Record{
+		Key: prev.key(), Deleted: true,
+		CreateRevision: record.Revision(prev.origin.revision()), PrevRevision: prev.pos.revision(),
+	}
+}
+
+// Apply replays a record that follows the present state, of which nothing is kept: it may be a part of
+// a larger message. Netsy's own records have no event. On an
+// error (ErrDisk: the previous value could not be read) nothing has changed. See NeedsPrevious.
+func (w *Working) Apply(r *record.Record) (*mvccpb.Event, error) {
+	if r.Sub == 0 {
+		w.applied = 0
+	}
+	ev, err := w.apply(r, NeedsPrevious(r) && (!r.Deleted || w.applied < maxPreviousBytes))
+	if r.Deleted && ev != nil && ev.PrevKv != nil {
+		w.applied += int64(len(ev.PrevKv.Value))
+	}
+	return ev, err
+}
+
+func (w *Working) apply(r *record.Record, needsPrevious bool) (*mvccpb.Event, error) {
+	pos, err := packPos(r.Revision, r.Sub)
+	if err != nil {
+		return nil, err
+	}
+	if r.Internal() {
+		w.advance(r.Revision)
+		return nil, w.learn(r)
+	}
+	prev := w.find(r.Key)
+	var was *mvccpb.KeyValue
+	if needsPrevious {
+		if was, err = w.value(prev); err != nil {
+			return nil, err
+		}
+	} else if prev != nil {
+		was = prev.inMemory()
+	}
+	own := *r
+	own.Value = bytes.Clone(r.Value)
+	if r.Deleted { // else the item has a copy
+		own.Key = bytes.Clone(r.Key)
+	}
+	return w.write(&own, pos, prev, was), nil
+}
+
+// write makes r the present state of its key, in place of prev, with the value was.
+func (w *Working) write(r *record.Record, pos rowPos, prev *item, was *mvccpb.KeyValue) *mvccpb.Event {
+	w.advance(r.Revision)
+	t, ev, key := turn{rev: r.Revision, old: prev}, (*mvccpb.Event)(nil), r.Key
+	if r.Deleted {
+		ev = w.deleted(r, was)
+		w.tree.DeleteHint(w.at(r.Key), &w.hint)
+	} else {
+		ev = &mvccpb.Event{Type: mvccpb.PUT, PrevKv: was}
+		t.new, ev.Kv = newItem(pos, keyValue(r)) // the event shares what the tree has
+		w.tree.SetHint(t.new, &w.hint)
+		key = t.new.key()
+	}
+	w.undo.add(r.Revision, key, prev)
+	w.written.add(t)
+	return ev
+}
+
+// deleteEvent is the event of a delete.
+type deleteEvent struct {
+	event mvccpb.Event
+	kv    mvccpb.KeyValue
+}
+
+// deletionsAtOnce is for how many deletes of a revision room is made at once. Whoever still has one of
+// their events keeps the others in memory.
+const deletionsAtOnce = 16
+
+// deleted is event for a tombstone.
+func (w *Working) deleted(r *record.Record, was *mvccpb.KeyValue) *mvccpb.Event {
+	if len(w.room) == 0 {
+		n := 1
+		if r.Sub > 0 {
+			n = deletionsAtOnce
+		}
+		w.room = make([]deleteEvent, n)
+	}
+	d := &w.room[0]
+	w.room = w.room[1:]
+	d.kv.Key, d.kv.ModRevision = r.Key, int64(r.Revision)
+	d.event.Type, d.event.Kv, d.event.PrevKv = mvccpb.DELETE, &d.kv, was
+	return &d.event
+}
+
+func (w *Working) advance(to record.Revision) {
+	if to > w.rev {
+		w.undo.forget(w.store.Snapshot().rev)
+		w.rev = to
+	}
+}
+
+// Grown calls fn for each key that the last revision wrote, with how many bytes more it takes now, its value included.
+func (w *Working) Grown(fn func(key []byte, bytes int64)) {
+	for _, t := range w.written.at(w.rev) {
+		switch {
+		case t.new != nil:
+			fn(t.new.key(), t.new.size()-t.old.size())
+		case t.old != nil:
+			fn(t.old.key(), -t.old.size())
+		}
+		for _, it := range t.gone {
+			fn(it.key(), -it.size())
+		}
+	}
+}
+
+// takeBack undoes what ch did, the last write, of which nobody has been told.
+func (w *Working) takeBack(ch *Change) {
+	if len(ch.Records) == 0 {
+		return
+	}
+	for n := len(w.undo.entries); n > 0 && w.undo.entries[n-1].rev == w.rev; n-- {
+		w.undo.pop().undo(w.tree)
+	}
+	w.written.drop(w.rev)
+	w.rev--
+}
+
+// find returns the key or nil.
+func (w *Working) find(key []byte) *item {
+	it, _ := w.tree.GetHint(w.at(key), &w.hint)
+	return it
+}
+
+func (w *Working) at(key []byte) *item {
+	w.pivot.name = asString(key)
+	return &w.pivot
+}
+
+// value returns the key with its value, or nil for no key. It may read the disk: ErrDisk.
+func (w *Working) value(it *item) (*mvccpb.KeyValue, error) {
+	kv, err := w.store.get(w.store.ctx, w.store.sequenced, it)
+	return kv, w.blame(err)
+}
+
+// fill is for the present state, past's for older ones.
+func (w *Working) fill(ctx context.Context, f found, kvs []*mvccpb.KeyValue) error {
+	return w.blame(past{w}.fill(ctx, f, kvs))
+}
+
+type past struct{ *Working }
+
+func (p past) fill(ctx context.Context, f found, kvs []*mvccpb.KeyValue) error {
+	return p.store.fillFrom(ctx, p.store.sequenced, f, kvs)
+}
+
+// undoLog remembers what each unpublished revision replaced, so that a transaction
+// can read at a revision that isn't in SQLite yet. It is as long as the writes in
+// flight, which the sequencer bounds.
+type undoLog struct {
+	floor   record.Revision // the oldest state that can be made
+	entries []undoEntry     // by revision
+}
+
+type undoEntry struct {
+	rev  record.Revision
+	key  []byte
+	prev *item // nil: the key did not exist
+
+	gone []*item // or else the keys of a large deletion
+}
+
+// undo turns t, in which the entry's change is the last one, into the state before it.
+func (e undoEntry) undo(t *tree) {
+	for _, it := range e.gone {
+		t.Set(it)
+	}
+	if e.gone != nil {
+		return
+	}
+	if e.prev != nil {
+		t.Set(e.prev)
+	} else {
+		t.Delete(pivot(e.key))
+	}
+}
+
+func (u *undoLog) add(rev record.Revision, key []byte, prev *item) {
+	u.entries = append(u.entries, undoEntry{rev: rev, key: key, prev: prev})
+}
+
+// pop removes the last entry.
+func (u *undoLog) pop() undoEntry {
+	n := len(u.entries) - 1
+	last := u.entries[n]
+	u.entries = u.entries[:n]
+	return last
+}
+
+// forget drops what is needed for states before rev only.
+func (u *undoLog) forget(rev record.Revision) {
+	if rev <= u.floor {
+		return
+	}
+	u.floor = rev
+	n := 0
+	for n < len(u.entries) && u.entries[n].rev <= rev {
+		n++
+	}
+	clear(u.entries[:n]) // the array may live on for a while
+	if n < len(u.entries) {
+		u.entries = u.entries[n:]
+	} else {
+		u.entries = u.entries[:0]
+	}
+}
+
+// at turns t, a copy of the newest state, into the one at rev >= floor.
+func (u *undoLog) at(t *tree, rev record.Revision) *tree {
+	for i := len(u.entries) - 1; i >= 0 && u.entries[i].rev > rev; i-- {
+		u.entries[i].undo(t)
+	}
+	return t
+}
+
+// turnover is what a Working has written and the value cache hasn't been told: a value may
+// only be let go once it can be read from SQLite, and one that was replaced stays the present one if what
+// replaced it is never committed. One goroutine adds, another may take.
+type turnover struct {
+	mu      sync.Mutex
+	entries []turn // by revision
+}
+
+// turn is one write: new took the place of old. Either may be nil.
+type turn struct {
+	rev      record.Revision
+	new, old *item
+	gone     []*item // of a large deletion
+}
+
+// grow makes room for n more.
+func (t *turnover) grow(n int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.entries = slices.Grow(t.entries, n)
+}
+
+func (t *turnover) add(e turn) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.entries = append(t.entries, e)
+}
+
+// before is how many entries were there before the last revision, rev. It needs mu.
+func (t *turnover) before(rev record.Revision) int {
+	n := len(t.entries)
+	for n > 0 && t.entries[n-1].rev == rev {
+		n--
+	}
+	return n
+}
+
+// drop removes what was written at a revision, the last one.
+func (t *turnover) drop(rev record.Revision) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.entries = t.entries[:t.before(rev)]
+}
+
+// at returns what was written at a revision, the last one.
+func (t *turnover) at(rev record.Revision) []turn {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Clone(t.entries[t.before(rev):]) // take clears what it was given
+}
+
+// take removes what was written up to a revision.
+func (t *turnover) take(to record.Revision) []turn {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	n := 0
+	for n < len(t.entries) && t.entries[n].rev <= to {
+		n++
+	}
+	taken := t.entries[:n:n]
+	if t.entries = t.entries[n:]; len(t.entries) == 0 {
+		t.entries = nil
+	}
+	return taken
+}

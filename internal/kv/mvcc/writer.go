@@ -1,0 +1,313 @@
+package mvcc
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/mattn/go-sqlite3"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// durable is everything that is stored beside the records and changes with them,
+// and the tail, which is derived from them. The store keeps the last committed one
+// in memory; a transaction works on a copy, which is installed after its commit.
+type durable struct {
+	promised, served record.Epoch
+	tail             record.Pos
+	compact          record.Revision // logical: reads below it are refused
+	purged           record.Revision // physical: superseded records at or below it are gone
+	logged           loggedPos
+}
+
+// loggedPos is the newest position known to be in the object log, and the first
+// revision of the chunk that holds it.
+type loggedPos struct {
+	first record.Revision
+	pos   record.Pos
+}
+
+// writer owns the one connection that changes the file. Transactions are not
+// interrupted by a caller's context: an interrupted commit would be one more way
+// not to know. Its statements are the driver's own, used with mu held only.
+type writer struct {
+	mu            sync.Mutex  // one transaction at a time
+	held          heldReaders // see lockWriter
+	conn          *sql.Conn
+	records       *inserter
+	begin, commit driver.Stmt
+	meta          driver.Stmt // selectDurable
+	update        driver.Stmt // updateDurable
+	size          driver.Stmt // selectSize
+
+	deletions atomic.Bool // the file may have rows of large deletions, and so their schema
+}
+
+// opAppend is the operation that there may be thousands of in a second.
+const opAppend = "append"
+
+// write runs fn in one transaction and, once it is durable, installs the state fn
+// left in next. fn must not touch the store otherwise. When it fails, nothing
+// was stored and the state in memory is as it was, or the store is poisoned.
+func (s *Store) write(op string, fn func(w *writer, next *durable) error) error {
+	if err := s.lockWriter(); err != nil {
+		return err
+	}
+	defer s.unlockWriter()
+	w := s.writer
+	if err := execute(w.begin); err != nil {
+		return sqlError(op+": begin", err)
+	}
+	next, err := s.transact(w, op, fn)
+	if err != nil {
+		return s.rollback(op, err)
+	}
+	if err := execute(w.commit); err != nil {
+		s.measured = time.Time{} // the size that was noted isn't the file's
+		return s.commitFailed(op, err)
+	}
+	s.install(next)
+	return nil
+}
+
+// lockWriter waits for the turn to write, if the store takes writes. Without a WAL it waits for readers, too.
+func (s *Store) lockWriter() error {
+	w := s.writer
+	w.mu.Lock()
+	err := s.writable()
+	if err == nil && s.withoutWAL.Load() {
+		w.held, err = s.holdReaders()
+	}
+	if err != nil {
+		w.mu.Unlock()
+	}
+	return err
+}
+
+func (s *Store) unlockWriter() {
+	w := s.writer
+	w.held.release()
+	w.held = nil
+	w.mu.Unlock()
+}
+
+// transact is the inside of a transaction. The stored state is read again in it: if
+// it isn't what memory says, some other process writes this file.
+func (s *Store) transact(w *writer, op string, fn func(*writer, *durable) error) (*durable, error) {
+	stored, err := w.stored()
+	if err != nil {
+		return nil, err
+	}
+	if stored != *s.state.Load() {
+		return nil, s.poison(fmt.Errorf("stored state %+v differs from memory %+v: does another process write the file?", stored, *s.state.Load()))
+	}
+	next := stored
+	next.logged = *s.logged.Load()
+	if err := fn(w, &next); err != nil {
+		return nil, err
+	}
+	if op != opAppend || time.Since(s.measured) >= sizeEvery {
+		if err := s.measure(w); err != nil {
+			return nil, err
+		}
+	}
+	before := stored
+	before.tail = next.tail // follows from the records
+	if before != next {
+		if err := run(w.update, next.updateArgs()); err != nil {
+			return nil, err
+		}
+	}
+	return &next, nil
+}
+
+// install makes a committed state the present one.
+func (s *Store) install(d *durable) {
+	s.state.Store(d)
+	s.sawCompacted(d.compact)
+	s.metrics.observeState(d)
+}
+
+// rollback undoes the open transaction (SQLite may have done so itself) and returns
+// the cause, classified.
+func (s *Store) rollback(op string, cause error) error {
+	if isSQL(cause) {
+		cause = sqlError(op, cause)
+	}
+	if !autoCommit(s.writer.conn) {
+		if err := s.writer.exec("ROLLBACK"); err != nil {
+			return s.poison(fmt.Errorf("%w; rollback: %w", cause, err))
+		}
+	}
+	return cause
+}
+
+// commitFailed resolves a failed COMMIT: the store is poisoned unless the failure is
+// of a kind that stores nothing and reading the state back confirms it.
+func (s *Store) commitFailed(op string, cause error) error {
+	err := s.rollback(op+": commit", cause)
+	if errors.Is(err, ErrPoisoned) {
+		return err
+	}
+	if !commitRefused(cause) {
+		return s.poison(err)
+	}
+	stored, readErr := s.writer.stored()
+	if readErr != nil {
+		return s.poison(fmt.Errorf("%w; read back: %w", err, readErr))
+	}
+	if stored != *s.state.Load() {
+		return s.poison(fmt.Errorf("%w; yet it was stored", err))
+	}
+	return err
+}
+
+// commitRefused says whether a COMMIT that failed with err is known to have stored
+// nothing: SQLite found no room, no permission or a constraint before it wrote the
+// commit mark. After an I/O error one can't tell: the frames may be in the WAL and
+// come back with the next start, and a later fsync that succeeds proves nothing
+// about the one that failed. Errors from elsewhere are not understood, so no.
+func commitRefused(err error) bool {
+	var se sqlite3.Error
+	if !errors.As(err, &se) {
+		return false
+	}
+	switch se.Code {
+	case sqlite3.ErrFull, sqlite3.ErrReadonly, sqlite3.ErrConstraint, sqlite3.ErrBusy:
+		return true
+	}
+	return false
+}
+
+// poison refuses every later write.
+func (s *Store) poison(cause error) error {
+	err := fmt.Errorf("%w: %w", ErrPoisoned, cause)
+	s.poisoned.CompareAndSwap(nil, &err)
+	s.log.Error("store takes no more writes", "event", logevent.StoreClosedToWrites, "error", cause)
+	return err
+}
+
+func (s *Store) writable() error {
+	if s.closed.Load() {
+		return ErrClosed
+	}
+	if err := s.poisoned.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+func (w *writer) prepare() error {
+	return w.conn.Raw(func(c any) (err error) {
+		conn := c.(*sqlite3.SQLiteConn)
+		if w.records, err = newInserter(conn, "records"); err != nil {
+			return err
+		}
+		for query, to := range map[string]*driver.Stmt{
+			"BEGIN IMMEDIATE": &w.begin, "COMMIT": &w.commit, selectDurable: &w.meta, updateDurable: &w.update, selectSize: &w.size,
+		} {
+			if *to, err = conn.Prepare(query); err != nil {
+				return sqlError("prepare", err)
+			}
+		}
+		return nil
+	})
+}
+
+// close waits for the transaction under way. A statement left open would keep the
+// connection, and with it the file, open.
+func (w *writer) close() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var errs []error
+	if w.records != nil {
+		errs = append(errs, w.records.close())
+	}
+	for _, stmt := range []driver.Stmt{w.begin, w.commit, w.meta, w.update, w.size} {
+		if stmt != nil {
+			errs = append(errs, stmt.Close())
+		}
+	}
+	return errors.Join(append(errs, w.conn.Close())...)
+}
+
+// stored reads the state beside the records, as the transaction sees it.
+func (w *writer) stored() (d durable, err error) {
+	var row [durableColumns]int64
+	if err := queryInts(w.meta, row[:]); err != nil {
+		return durable{}, err
+	}
+	return durableOf(row), nil
+}
+
+func (w *writer) exec(query string) error {
+	_, err := w.conn.ExecContext(context.Background(), query)
+	return err
+}
+
+// execute is for BEGIN and COMMIT, whose outcome must be the step's own: run never reads a row, and takes
+// the error from the statement's reset.
+func execute(stmt driver.Stmt) error {
+	_, err := stmt.(driver.StmtExecContext).ExecContext(context.Background(), nil)
+	return err
+}
+
+// autoCommit says that a connection is in no transaction.
+func autoCommit(conn *sql.Conn) bool {
+	auto := false
+	err := conn.Raw(func(c any) error {
+		auto = c.(*sqlite3.SQLiteConn).AutoCommit()
+		return nil
+	})
+	return err == nil && auto
+}
+
+const (
+	selectDurable = `SELECT promised, served, compact_revision, purged_revision, logged_first, logged_epoch, logged_revision,
+	coalesce((SELECT max(pos) FROM records), 0), coalesce((SELECT epoch FROM records ORDER BY pos DESC LIMIT 1), 0) FROM meta`
+	updateDurable = `UPDATE meta SET promised=?, served=?, compact_revision=?, purged_revision=?, logged_first=?, logged_epoch=?, logged_revision=?`
+)
+
+// durableColumns is the number of selectDurable's columns, all integers.
+const durableColumns = 9
+
+func durableOf(row [durableColumns]int64) durable {
+	return durable{
+		promised: record.Epoch(row[0]), served: record.Epoch(row[1]),
+		compact: record.Revision(row[2]), purged: record.Revision(row[3]),
+		logged: loggedPos{first: record.Revision(row[4]), pos: record.Pos{Epoch: record.Epoch(row[5]), Revision: record.Revision(row[6])}},
+		tail:   record.Pos{Epoch: record.Epoch(row[8]), Revision: rowPos(row[7]).revision()},
+	}
+}
+
+func readDurable(ctx context.Context, q interface {
+	QueryRowContext(context.Context, string, ...any) *sql.Row
+}) (durable, error) {
+	var row [durableColumns]int64
+	dest := make([]any, durableColumns)
+	for i := range row {
+		dest[i] = &row[i]
+	}
+	if err := q.QueryRowContext(ctx, selectDurable).Scan(dest...); err != nil {
+		return durable{}, sqlError("read the stored state", err)
+	}
+	return durableOf(row), nil
+}
+
+func (d *durable) updateArgs() []driver.NamedValue {
+	var args []driver.NamedValue
+	for i, v := range []int64{
+		int64(d.promised), int64(d.served), int64(d.compact), int64(d.purged),
+		int64(d.logged.first), int64(d.logged.pos.Epoch), int64(d.logged.pos.Revision),
+	} {
+		args = append(args, driver.NamedValue{Ordinal: i + 1, Value: v})
+	}
+	return args
+}

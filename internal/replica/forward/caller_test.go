@@ -1,0 +1,85 @@
+package forward
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/kv/auth"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+func (p *fakePrimary) Administer(_ context.Context, req *etcdpb.InternalRaftRequest) (record.Revision, error) {
+	return record.Revision(len(req.AuthRoleAdd.GetName())), nil
+}
+
+// TestCallers: the Primary learns whose request it is, if it was to be judged, and takes a request as nobody's else.
+func TestCallers(t *testing.T) {
+	var seen *auth.Caller
+	p := &fakePrimary{txn: func(ctx context.Context, _ *etcdpb.TxnRequest) (*etcdpb.TxnResponse, error) {
+		seen = auth.CallerOf(ctx)
+		return &etcdpb.TxnResponse{}, nil
+	}}
+	c := dialOpen(t, serveAt(t, "127.0.0.1:0", reigning(p)).addr)
+	for _, want := range []*auth.Caller{nil, {Token: "t"}, {Name: "n"}, {Right: auth.Keys, Token: "t"}, {}} {
+		ctx := t.Context()
+		if want != nil {
+			ctx = auth.WithCaller(ctx, want)
+		}
+		if _, err := c.Txn(ctx, numbered(1)); err != nil {
+			t.Fatal(err)
+		}
+		if (seen == nil) != (want == nil) || want != nil && *seen != *want {
+			t.Errorf("%+v became %+v", want, seen)
+		}
+		rev, err := c.Administer(ctx, &etcdpb.InternalRaftRequest{AuthRoleAdd: &etcdpb.AuthRoleAddRequest{Name: "role"}})
+		if err != nil || rev != 4 {
+			t.Errorf("a change of users: %d, %v", rev, err)
+		}
+	}
+}
+
+// TestCallersAreNotLost: a request that says whose it is holds one that doesn't, and a Primary refuses what it can't take apart.
+func TestCallersAreNotLost(t *testing.T) {
+	txn := &pb.ForwardRequest{Request: &pb.ForwardRequest_Txn{}}
+	of := func(r *pb.ForwardRequest) *pb.ForwardRequest {
+		return &pb.ForwardRequest{Request: &pb.ForwardRequest_OfCaller{OfCaller: &pb.CallerRequest{Request: r}}}
+	}
+	for name, req := range map[string]*pb.ForwardRequest{"of nothing": of(nil), "twice": of(of(txn))} {
+		a := answer(t.Context(), req, reigning(&fakePrimary{}))
+		if err := decodeError(a.GetError()); status.Code(err) != codes.Unimplemented {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// TestBadCallerLeavesTheStreamAlone: a caller that can't be sent is refused, and a write that is under way gets its answer.
+func TestBadCallerLeavesTheStreamAlone(t *testing.T) {
+	begun, finish := make(chan struct{}, 4), make(chan struct{})
+	p := &fakePrimary{txn: func(context.Context, *etcdpb.TxnRequest) (*etcdpb.TxnResponse, error) {
+		begun <- struct{}{}
+		<-finish
+		return &etcdpb.TxnResponse{}, nil
+	}}
+	c := dialOpen(t, serveAt(t, "127.0.0.1:0", reigning(p)).addr)
+	neighbour := make(chan error)
+	go func() {
+		_, err := c.Txn(t.Context(), numbered(1))
+		neighbour <- err
+	}()
+	<-begun
+	for i, bad := range []*auth.Caller{{Token: "caf\xe9"}, {Name: "caf\xe9"}, {Token: strings.Repeat("t", MaxRequestBytes)}} {
+		if _, err := c.Put(auth.WithCaller(t.Context(), bad), &etcdpb.PutRequest{}); status.Code(err) != codes.Unauthenticated {
+			t.Errorf("caller %d: %v", i, err)
+		}
+	}
+	close(finish)
+	if err := <-neighbour; err != nil {
+		t.Errorf("another client's write: %v", err)
+	}
+}

@@ -1,0 +1,84 @@
+package primary
+
+import (
+	"context"
+	"strconv"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// kube-apiservers agree on compactions through one key. Its value is the compaction revision, and they watch it to drop
+// older states from their caches. Its version elects the compactor: a kube-apiserver that finds another version than it
+// saw last time skips its turn. A Primary that compacts by itself takes part in this like one more kube-apiserver.
+const (
+	compactRevKey = "compact_rev_key"
+
+	// The range of Kubernetes' keys under its default prefix.
+	kubernetesKeys, kubernetesKeysEnd = "/registry/", "/registry0"
+)
+
+// announcements lets the sequencer tell when a compaction has removed nothing but earlier announcements. Such a
+// compaction isn't announced, or an idle store would write at every interval, for ever.
+type announcements struct {
+	last      record.Revision // of this Primary's last announcement
+	lastOther record.Revision // of the last write that was no announcement
+}
+
+// announceCompaction writes the compaction revision to compactRevKey, if Kubernetes uses this store.
+func (r *Reign) announceCompaction(ctx context.Context) {
+	if _, err := r.propose(ctx, nil, written(nil), r.announcement); err != nil && ctx.Err() == nil {
+		r.cfg.Logger.Warn("kube-apiserver could not be told of a compaction", "event", logevent.CompactionFailed,
+			"key", compactRevKey, "error", err)
+	}
+}
+
+// announceJump makes the announcement the first proposal of a Primary that has not begun to serve, and doesn't wait for
+// it. The loss may have taken compactRevKey itself, and a kube-apiserver that has seen the key panics if it is gone.
+func (r *Reign) announceJump() {
+	r.queue <- &proposal{ctx: r.ctx, eval: r.announcement, done: make(chan outcome, 1)}
+}
+
+// announcement is the evaluator of both.
+func (r *Reign) announcement(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+	read := func(req *pb.RangeRequest) *pb.RequestOp {
+		return &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: req}}
+	}
+	found, _, err := w.Txn(&pb.TxnRequest{Success: []*pb.RequestOp{
+		read(&pb.RangeRequest{Key: []byte(compactRevKey)}),
+		read(&pb.RangeRequest{Key: []byte(kubernetesKeys), RangeEnd: []byte(kubernetesKeysEnd), CountOnly: true}),
+	}}, s)
+	if err != nil {
+		return nil, nil, err
+	}
+	var key *mvccpb.KeyValue
+	if kvs := found.Responses[0].GetResponseRange().Kvs; len(kvs) > 0 {
+		key = kvs[0]
+	}
+	if w.Revision() != r.announcements.last {
+		r.announcements.lastOther = w.Revision()
+	}
+	compacted := r.cfg.Store.CompactRevision()
+	if !mustAnnounce(min(compacted, r.announcements.lastOther), key, found.Responses[1].GetResponseRange().Count > 0) {
+		return nil, nil, nil
+	}
+	resp, change, err := w.Put(&pb.PutRequest{Key: []byte(compactRevKey), Value: strconv.AppendInt(nil, int64(compacted), 10)}, s)
+	if err == nil {
+		r.announcements.last = w.Revision()
+	}
+	return resp, change, err
+}
+
+// mustAnnounce reports whether compactRevKey is to be written after history was compacted up to rev. key is that key's
+// state, nil if it is absent. The stores of other applications never get the key.
+func mustAnnounce(rev record.Revision, key *mvccpb.KeyValue, hasKubernetesKeys bool) bool {
+	if key == nil {
+		return hasKubernetesKeys
+	}
+	announced, err := strconv.ParseInt(string(key.Value), 10, 64)
+	return err == nil && announced < int64(rev)
+}

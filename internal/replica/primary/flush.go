@@ -1,0 +1,148 @@
+package primary
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/kv/limit"
+	"github.com/netsy-io/netsy/internal/kv/rangedel"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// logNext sends the next chunk to the object log, if one is due. On the
+// object-storage path everything is due at once, and winning the slot is what
+// commits it; with receipts only what is committed goes, once it is enough or old enough. A lone node's goes
+// then, committed or not.
+func (c *committer) logNext(now time.Time) {
+	if c.logging || len(c.unlogged) == 0 || !c.mode.eager() && !c.flushDue(now) {
+		return
+	}
+	upTo := c.ledger.acknowledged
+	if c.mode.eager() || c.lossWindow() > 0 {
+		upTo = c.ledger.assigned
+	}
+	n, bytes := nextChunk(c.unlogged, upTo)
+	if n == 0 {
+		return
+	}
+	recs := recordsOf(c.unlogged[:n])
+	c.logging = true
+	c.job(func(ctx context.Context) func() error {
+		var info objectlog.ChunkInfo
+		all, err := rangedel.Unpack(recs)
+		if err == nil {
+			info, err = c.log.Append(ctx, all)
+		}
+		return func() error { return c.logged(n, bytes, info, err) }
+	})
+}
+
+// nextChunk returns how many of the batches, up to a revision, make the next chunk, and their bytes. It cuts before a
+// batch that doesn't fit.
+func nextChunk(batches []*batch, upTo record.Revision) (n, bytes int) {
+	records, encoded := 0, int64(0)
+	for _, b := range batches {
+		encoded += b.encoded
+		if b.last > upTo || bytes >= maxBatchBytes || records >= objectlog.ChunkRecords || n > 0 && encoded > limit.Chunk {
+			break
+		}
+		n, bytes, records = n+1, bytes+b.bytes, records+b.count
+	}
+	return n, bytes
+}
+
+// flushDue says whether committed records wait that are enough, or old enough, or asked for.
+func (c *committer) flushDue(now time.Time) bool {
+	if c.lossWindow() > 0 {
+		return c.windowDue(now)
+	}
+	return c.unlogged[0].last <= c.ledger.acknowledged &&
+		(c.unloggedB >= c.r.cfg.FlushBytes || c.ledger.assigned-c.ledger.logged >= flushRevisions ||
+			now.Sub(c.unlogged[0].taken) >= c.r.cfg.FlushAge || len(c.toLog) > 0)
+}
+
+// A quorum acknowledges only so many revisions beyond the object log, see ledger.commit. Uploads begin long before that.
+// If they fail, puts are refused while there is still room for the proposals that are queued, and for deletes.
+const (
+	flushRevisions       = registry.MostAheadByQuorum / 4
+	maxUnloggedRevisions = registry.MostAheadByQuorum - queueSize - maxBatchProposals
+)
+
+// backlogFull reports whether so much waits for the object log that puts must be refused.
+func (c *committer) backlogFull() bool {
+	return c.unloggedB >= c.r.cfg.MaxUnlogged || c.ledger.assigned-c.ledger.logged >= maxUnloggedRevisions
+}
+
+// answerLogged answers those whose revision the object log has.
+func (c *committer) answerLogged() {
+	c.toLog = slices.DeleteFunc(c.toLog, func(q request) bool {
+		if q.rev > c.ledger.logged {
+			return false
+		}
+		q.done <- nil
+		return true
+	})
+}
+
+func (c *committer) logged(n, bytes int, info objectlog.ChunkInfo, err error) error {
+	c.logging = false
+	if err != nil {
+		return c.slotError(err)
+	}
+	clear(c.unlogged[:n])
+	c.unlogged = c.unlogged[n:]
+	c.unloggedB -= bytes
+	c.ledger.logged = info.Last.Revision
+	c.r.full.Store(c.backlogFull())
+	c.meterUnlogged()
+	c.chunk, c.loggedAt = info, time.Now()
+	c.feed.Logged(info.First, info.Last)
+	c.noteLogged()
+	c.answerLogged()
+	return nil
+}
+
+// meterUnlogged shows what waits for the object log.
+func (c *committer) meterUnlogged() {
+	var oldest time.Time
+	if len(c.unlogged) > 0 {
+		oldest = c.unlogged[0].taken
+	}
+	c.r.cfg.Metrics.noteUnlogged(c.unloggedB, oldest)
+}
+
+// noteLogged tells the local copy how far the object log has come, once it has come
+// as far itself.
+func (c *committer) noteLogged() {
+	if c.chunk.First > 0 && c.chunk.Last.Revision <= c.ledger.stored {
+		c.r.cfg.Store.SetLogged(c.chunk.First, c.chunk.Last)
+	}
+}
+
+// slotError turns a lost slot into what it means here: a later reign has begun.
+func (c *committer) slotError(err error) error {
+	var lost *objectlog.SlotLostError
+	if errors.As(err, &lost) {
+		return &HigherEpochError{Own: c.r.cfg.Epoch, Seen: lost.Winner.Epoch, Where: lost.Key}
+	}
+	return fmt.Errorf("primary: object log: %w", err)
+}
+
+// flushedAt is when the records that are committed and not in the object log must go there.
+func (c *committer) flushedAt() (time.Time, bool) {
+	if len(c.unlogged) == 0 || c.logging {
+		return time.Time{}, false
+	}
+	if w := c.lossWindow(); w > 0 {
+		return c.unlogged[0].taken.Add(uploadAfter(w)), true
+	}
+	if c.unlogged[0].last > c.ledger.acknowledged {
+		return time.Time{}, false
+	}
+	return c.unlogged[0].taken.Add(c.r.cfg.FlushAge), true
+}

@@ -1,0 +1,59 @@
+package primary
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// The jump. After an accepted loss, clients may have seen revisions that the history lacks. Before a Primary serves, it
+// uses up those revisions with records that no client sees, and compacts history up to the last of them. So no revision
+// gets a second meaning, and a client that resumes from a lost revision is told to list again.
+
+// jumpChunk is the number of revisions that one chunk leaves out.
+const jumpChunk = registry.MostAhead
+
+// leaveOut decides how far the jump goes, and returns up to which revision the seal's own chunk leaves revisions out.
+// end is that of the object log. cluster.json has the decision before the log does, so that the next Primary finishes
+// a jump that is interrupted.
+func (p *preflight) leaveOut(ctx context.Context, end record.Pos) (until record.Revision, err error) {
+	t, err := p.terms()
+	if err != nil {
+		return 0, err
+	}
+	if !p.noted {
+		p.loss = t.Loss
+	}
+	if loss, first := p.loss.AtSeal(t.Durability, p.cfg.Self, end); first {
+		loss.At = time.Now().UTC()
+		if err := p.cfg.Office.NoteLoss(ctx, loss); err != nil {
+			return 0, fmt.Errorf("recording that writes may be lost: %w", err)
+		}
+		p.loss, p.noted = loss, true
+		p.log.Warn("acknowledged writes may be lost with a disk that was given up", "event", logevent.WritesLost,
+			"node", loss.Node, "kept_up_to", loss.After, "missing_up_to", loss.Until)
+	}
+	return min(p.loss.Until, end.Revision+jumpChunk), nil
+}
+
+// finishJump leaves out the revisions that the seal's chunk had no room for.
+func (p *preflight) finishJump(ctx context.Context, w *objectlog.Writer) error {
+	for w.Next() <= p.loss.Until {
+		last := record.Record{Revision: w.Next() - 1, Epoch: p.cfg.Epoch, LeaderID: p.cfg.Self.NodeID, CreatedAt: time.Now()}
+		recs := record.Skipped(last, min(p.loss.Until, last.Revision+jumpChunk))
+		chunk, err := appendWithin(ctx, p.cfg.SlotTimeout, w, recs)
+		if err != nil {
+			return err
+		}
+		if err := p.cfg.Store.Append(ctx, recs); err != nil {
+			return err
+		}
+		p.cfg.Store.SetLogged(chunk.First, chunk.Last)
+	}
+	return nil
+}

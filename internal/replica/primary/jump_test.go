@@ -1,0 +1,96 @@
+package primary
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/fault"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// A quorum's disks are lost, and the Primary that follows fails in the middle of the jump.
+func TestInterruptedJumpIsFinished(t *testing.T) {
+	if testing.Short() {
+		t.Skip("stores 100,000 records")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		w, m, _, _ := inQuorum(t)
+		m.mustCreate("/registry/kept", "v")
+		time.Sleep(2 * defaultFlushAge)
+		lost := m.mustCreate(compactRevKey, "0")
+		m.halt()
+		w.set(func() {
+			c := registry.Cluster{Epoch: w.epoch, Durability: w.durability}
+			c.AcceptLoss(ref(0), nil, 1, time.Now()) // the operator saw the log before its last chunk
+			w.epoch, w.durability, w.loss = c.Epoch, c.Durability, c.Loss
+		})
+
+		next, chunks := w.machine("q"), 0
+		next.tune = func(c *Config) { c.SlotTimeout = time.Second }
+		next.net.Inject(fault.If(func(r *fault.Request) bool {
+			if r.Op == "put" && strings.HasPrefix(r.Key, "chunks") {
+				chunks++
+			}
+			return chunks > 2
+		}, fault.Fail(objectstore.ErrUnavailable)))
+		if err := next.start(t.Context()); err == nil || next.st.Tail().Revision <= jumpChunk {
+			t.Fatalf("the first start came to %v: %v", next.st.Tail(), err)
+		}
+		next.net.Heal()
+		next.mustStart()
+
+		until := lost - 1 + registry.MostAheadByQuorum
+		if w.loss.After != lost-1 || w.loss.Until != until || w.compaction != until {
+			t.Errorf("loss %+v and compaction at %d, want both up to %d", w.loss, w.compaction, until)
+		}
+		if rev := next.mustCreate("new", "v"); rev != until+2 {
+			t.Errorf("the first write has revision %d, want %d, after the announcement", rev, until+2)
+		}
+		if err := next.st.Events(t.Context(), lost+1, lost+1, []byte("k"), nil, nil); !errors.Is(err, mvcc.ErrCompacted) {
+			t.Errorf("history from a lost revision on: %v", err)
+		}
+		if got := next.announced(); got != until {
+			t.Errorf("%s says %d, want %d", compactRevKey, got, until)
+		}
+		sound(t, w.logged())
+	})
+}
+
+// A watch that resumes after any acknowledged revision is below the end of the jump that would follow a loss.
+func TestNothingIsAcknowledgedBeyondTheJump(t *testing.T) {
+	const logged, far = 5, 10 * registry.MostAheadByQuorum
+	for _, rule := range []registry.Durability{
+		{Mode: registry.ModeQuorum, Quorum: registry.QuorumMajority, Voters: refs(3)},
+		{Mode: registry.ModeQuorum, Voters: refs(1), Local: &registry.Local{Node: ref(0)}},
+	} {
+		l := ledger{
+			self: ref(0), assigned: far, stored: far, proven: far, logged: logged,
+			receipts: map[registry.NodeRef]record.Revision{ref(1): far},
+		}
+		l.countReceipts(rule)
+		if got, want := l.commit(), logged+rule.Jump()-2; got != want {
+			t.Errorf("mode %s: acknowledged up to %d, want %d", rule.Shown(), got, want)
+		}
+	}
+}
+
+// Small writes are uploaded, and if that fails refused, before acknowledgements have to wait.
+func TestBacklogCountsRevisions(t *testing.T) {
+	for ahead, want := range map[record.Revision]struct{ due, full bool }{
+		flushRevisions - 1: {}, flushRevisions: {due: true}, registry.MostAheadByQuorum - queueSize: {due: true, full: true},
+	} {
+		c := committer{r: &Reign{}, ledger: ledger{assigned: ahead, acknowledged: ahead}}
+		c.r.cfg.complete()
+		now := time.Now()
+		c.unlogged = []*batch{{last: 1, taken: now}}
+		if due, full := c.flushDue(now), c.backlogFull(); due != want.due || full != want.full {
+			t.Errorf("%d revisions ahead: upload due %t, puts refused %t", ahead, due, full)
+		}
+	}
+}

@@ -1,0 +1,226 @@
+package primary
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/kv/lease"
+	"github.com/netsy-io/netsy/internal/kv/quota"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Metrics are the write path's. They are meant to be seen while the node is Primary: see
+// package rolemetrics.
+type Metrics struct {
+	epoch         prometheus.Gauge
+	startSeconds  prometheus.Gauge
+	commitSeconds *prometheus.HistogramVec
+	batchWrites   prometheus.Histogram
+	batchBytes    prometheus.Histogram
+	refused       *prometheus.CounterVec
+	switches      *prometheus.CounterVec
+	fallbacks     *prometheus.CounterVec
+	quorum        prometheus.Gauge
+	voters        prometheus.Gauge
+	unlogged      prometheus.Gauge
+	lossWindow    prometheus.Gauge
+	quota         prometheus.Gauge
+	tenants       tenantMetrics
+	oldest        atomic.Int64 // when the oldest record was taken that is not in the object log: Unix nanoseconds; 0: none
+	leases        *lease.Metrics
+
+	compactions       *prometheus.CounterVec
+	compactionBlocked prometheus.Gauge
+	compactionForced  prometheus.Counter
+}
+
+// The values of labels.
+const (
+	pathQuorum  = "quorum"
+	pathStorage = "object-storage"
+
+	compactionDone   = "done"
+	compactionFailed = "failed"
+)
+
+// NewMetrics registers the metrics with reg; nil keeps them unregistered.
+func NewMetrics(reg prometheus.Registerer) *Metrics {
+	f := promauto.With(reg)
+	m := &Metrics{
+		leases: lease.NewMetrics(reg),
+		epoch:  f.NewGauge(prometheus.GaugeOpts{Name: "netsy_primary_epoch", Help: "The Primary's epoch."}),
+		startSeconds: f.NewGauge(prometheus.GaugeOpts{
+			Name: "netsy_primary_start_duration_seconds", Help: "Time from this Primary's election until it was active.",
+		}),
+		refused: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "netsy_primary_refused_writes_total", Help: "Writes refused, by reason: draining, no_space (too much waits for object storage), queue_full, quota (the data has reached it, or the disk is nearly full), tenant_quota, tenant_writes (a role has reached its quota).",
+		}, []string{"reason"}),
+		fallbacks: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "netsy_primary_quorum_fallbacks_total", Help: "Times the quorum path was left for object storage, by reason: leaving, too_few_voters, voters_change, receipts_late, node_joins.",
+		}, []string{"reason"}),
+		voters: f.NewGauge(prometheus.GaugeOpts{
+			Name: "netsy_primary_voters", Help: "Voters, this node among them; 0 in mode object-storage.",
+		}),
+		compactions: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "netsy_primary_compactions_total", Help: "Compactions of history, by result: done, failed.",
+		}, []string{"result"}),
+		commitSeconds: f.NewHistogramVec(prometheus.HistogramOpts{
+			Name: "netsy_primary_commit_duration_seconds", Help: "Time to commit a batch, from its first write on, by path: quorum, object-storage.",
+			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16),
+		}, []string{"path"}),
+		switches: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "netsy_primary_path_switches_total", Help: "Changes of the commit path, by the path changed to: quorum, object-storage.",
+		}, []string{"path"}),
+		quorum: f.NewGauge(prometheus.GaugeOpts{
+			Name: "netsy_primary_quorum_mode", Help: "1 in durability mode quorum.",
+		}),
+		unlogged: f.NewGauge(prometheus.GaugeOpts{
+			Name: "netsy_primary_unlogged_bytes", Help: "Bytes of keys and values not yet in the object log.",
+		}),
+		lossWindow: f.NewGauge(prometheus.GaugeOpts{
+			Name: "netsy_primary_loss_window_seconds", Help: "How much a lost disk may cost: this Primary acknowledges from it; 0: nothing.",
+		}),
+		quota: f.NewGauge(prometheus.GaugeOpts{
+			Name: "netsy_primary_quota_bytes", Help: "Quota for the Primary's netsy_node_db_in_use_bytes; 0: none.",
+		}),
+		compactionBlocked: f.NewGauge(prometheus.GaugeOpts{
+			Name: "netsy_primary_compaction_blocked_since_timestamp_seconds", Help: "Since when watches hold back the compaction of history; 0: they don't.",
+		}),
+		compactionForced: f.NewCounter(prometheus.CounterOpts{
+			Name: "netsy_primary_compaction_forced_total", Help: "Compactions that cancelled watches.",
+		}),
+		batchWrites: f.NewHistogram(prometheus.HistogramOpts{
+			Name: "netsy_primary_batch_records", Help: "Records in a committed batch.",
+			Buckets: prometheus.ExponentialBuckets(1, 2, 13),
+		}),
+		batchBytes: f.NewHistogram(prometheus.HistogramOpts{
+			Name: "netsy_primary_batch_bytes", Help: "Bytes of keys and values in a committed batch.",
+			Buckets: prometheus.ExponentialBuckets(256, 4, 9),
+		}),
+	}
+	m.showLabels()
+	if reg != nil {
+		reg.MustRegister(&m.tenants)
+	}
+	f.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "netsy_primary_unlogged_oldest_age_seconds", Help: "Age of the oldest record not yet in the object log.",
+	}, func() float64 { return ageOf(m.oldest.Load(), time.Now()) })
+	return m
+}
+
+// showLabels makes counters that count from 0, so that the first event shows in rates.
+func (m *Metrics) showLabels() {
+	for _, path := range []string{pathQuorum, pathStorage} {
+		m.commitSeconds.WithLabelValues(path)
+		m.switches.WithLabelValues(path)
+	}
+	for _, r := range refusedWith {
+		m.refused.WithLabelValues(r.reason)
+	}
+	for _, w := range fallbacks {
+		m.fallbacks.WithLabelValues(w.reason())
+	}
+	m.compactions.WithLabelValues(compactionDone)
+	m.compactions.WithLabelValues(compactionFailed)
+}
+
+// begin makes the gauges those of a reign that begins.
+func (m *Metrics) begin(epoch record.Epoch, d registry.Durability, quota int64) {
+	m.epoch.Set(float64(epoch))
+	m.quota.Set(float64(quota))
+	m.quorum.Set(0) // receipts count once this reign has recorded so
+	m.lossWindow.Set(0)
+	m.voters.Set(float64(votersOf(d)))
+	m.noteUnlogged(0, time.Time{})
+	m.compactionBlocked.Set(0)
+}
+
+// tenantMetrics shows what roles take of their quotas, as it was last noted.
+type tenantMetrics struct {
+	now atomic.Pointer[[]quota.TenantUse]
+}
+
+var (
+	tenantInUse = prometheus.NewDesc("netsy_primary_tenant_in_use_bytes", "What the keys of a role take, if that is bounded.", []string{"role"}, nil)
+	tenantQuota = prometheus.NewDesc("netsy_primary_tenant_quota_bytes", "What they may take.", []string{"role"}, nil)
+)
+
+func (t *tenantMetrics) Describe(to chan<- *prometheus.Desc) { to <- tenantInUse; to <- tenantQuota }
+
+func (t *tenantMetrics) Collect(to chan<- prometheus.Metric) {
+	all := t.now.Load()
+	if all == nil {
+		return
+	}
+	for _, u := range *all {
+		if u.Quota.Bytes > 0 {
+			to <- prometheus.MustNewConstMetric(tenantInUse, prometheus.GaugeValue, float64(u.InUse), u.Role)
+			to <- prometheus.MustNewConstMetric(tenantQuota, prometheus.GaugeValue, float64(u.Quota.Bytes), u.Role)
+		}
+	}
+}
+
+// noteUnlogged shows what is not in the object log yet; without an oldest there is none.
+func (m *Metrics) noteUnlogged(bytes int, oldest time.Time) {
+	m.unlogged.Set(float64(bytes))
+	if oldest.IsZero() {
+		m.oldest.Store(0)
+		return
+	}
+	m.oldest.Store(oldest.UnixNano())
+}
+
+// ageOf a moment in Unix nanoseconds, in seconds; 0 stands for none.
+func ageOf(at int64, now time.Time) float64 {
+	if at == 0 {
+		return 0
+	}
+	return max(now.Sub(time.Unix(0, at)).Seconds(), 0)
+}
+
+func votersOf(d registry.Durability) int {
+	if d.Mode != registry.ModeQuorum {
+		return 0
+	}
+	return len(d.Voters)
+}
+
+// refusedWith are the errors with which a write is refused for lack of room or time.
+var refusedWith = []struct {
+	err    error
+	reason string
+}{
+	{ErrDraining, "draining"}, {ErrNoSpace, "no_space"}, {ErrQueueFull, "queue_full"},
+	{ErrQuota, "quota"}, {ErrTenantQuota, "tenant_quota"}, {ErrTenantWrites, "tenant_writes"},
+}
+
+// refuse counts a write refused with err, and returns err.
+func (m *Metrics) refuse(err error) error {
+	for _, r := range refusedWith {
+		if r.err == err || r.err == ErrQuota && err == ErrDiskFull { // the two have the same way out
+			m.refused.WithLabelValues(r.reason).Inc()
+		}
+	}
+	return err
+}
+
+func (m *Metrics) observeBatch(b *batch, took time.Duration, logged bool) {
+	path := pathQuorum
+	if logged {
+		path = pathStorage
+	}
+	m.commitSeconds.WithLabelValues(path).Observe(took.Seconds())
+	m.batchWrites.Observe(float64(len(b.records)))
+	m.batchBytes.Observe(float64(b.bytes))
+}
+
+func boolGauge(b bool) float64 {
+	if b {
+		return 1
+	}
+	return 0
+}

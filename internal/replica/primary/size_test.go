@@ -1,0 +1,186 @@
+package primary
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/kv/auth"
+	"github.com/netsy-io/netsy/internal/kv/limit"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/internal/kv/rangedel"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// TestChunksFit gathers revisions of any accepted size into batches and chunks. Packed deletions take little memory, and
+// much of a chunk.
+func TestChunksFit(t *testing.T) {
+	rng := rand.New(rand.NewPCG(5, 6))
+	value := make([]byte, limit.Revision)
+	p := rangedel.NewPacker(&record.Record{Revision: 1, Epoch: 1}, 0)
+	for range limit.Revision / limit.TombstoneSize(5000) {
+		p.Add(value[:5000], 1, 1)
+	}
+	packed := p.Record()
+	var batches []*batch
+	sizes := map[*batch]int{}
+	for range 300 {
+		b := &batch{}
+		for b.empty() || !b.full() && rng.IntN(4) > 0 {
+			size := rng.IntN(limit.Revision >> rng.IntN(12))
+			ch := &mvcc.Change{Records: []record.Record{{Value: value[:size], Key: []byte("k")}}}
+			if rng.IntN(2) == 0 {
+				size, ch = limit.Revision, &mvcc.Change{Records: []record.Record{packed}, Large: true}
+			}
+			b.add(&proposal{}, outcome{}, ch)
+			sizes[b] += size
+		}
+		batches = append(batches, b)
+	}
+	for len(batches) > 0 {
+		n, _ := nextChunk(batches, 0)
+		size := 0
+		for _, b := range batches[:n] {
+			size += sizes[b]
+		}
+		if n == 0 || size > datafile.MaxChunkSize/8*5 {
+			t.Fatalf("a chunk of %d batches and %d bytes", n, size)
+		}
+		batches = batches[n:]
+	}
+}
+
+// TestOversizedRevisionOfAnEarlierVersion: a node holds a revision that no chunk can, between two others that the object
+// log lacks. It starts without that one and the next, unless they may have been acknowledged.
+func TestOversizedRevisionOfAnEarlierVersion(t *testing.T) {
+	w := newWorld(t)
+	m := w.machine("a")
+	m.mustStart()
+	m.reign.Stop(ErrStopped)
+	var recs []record.Record
+	add := func(rev record.Revision, sub int, value []byte) {
+		recs = append(recs, record.Record{
+			Revision: rev, Sub: int32(sub), Epoch: 1, Key: fmt.Appendf(nil, "k%d.%d", rev, sub), Value: value, Created: true, CreateRevision: rev, Version: 1,
+		})
+	}
+	add(2, 0, nil)
+	value := make([]byte, 1<<20)
+	for sub := range datafile.MaxChunkSize / len(value) {
+		add(3, sub, value)
+	}
+	add(4, 0, nil)
+	if err := m.st.Append(t.Context(), recs); err != nil {
+		t.Fatal(err)
+	}
+
+	w.durability.Local = &registry.Local{Node: registry.NodeRef{NodeID: "a", Incarnation: m.st.Incarnation()}, Epoch: 1, Window: time.Second}
+	if err := m.start(t.Context()); err == nil || !strings.Contains(err.Error(), "--accept-data-loss") || m.st.Tail().Revision != 4 {
+		t.Fatalf("with a loss window: %v", err)
+	}
+	w.durability.Local = nil
+	m.mustStart()
+	m.mustCreate("next", "v")
+	if sn := m.st.Snapshot(); sn.Revision() != 4 || sn.Len() != 2 {
+		t.Errorf("%d keys at revision %d", sn.Len(), sn.Revision())
+	}
+	m.agree()
+}
+
+// atOnce has n writes all pass the checks before the queue, and then be evaluated. It returns how many succeeded.
+func atOnce(t *testing.T, r *Reign, n int, refusal error, write func(i int) error) int {
+	t.Helper()
+	held, release := make(chan struct{}), make(chan struct{})
+	r.queue <- &proposal{ctx: t.Context(), done: make(chan outcome, 1), eval: func(*mvcc.Working, mvcc.Stamp) (any, *mvcc.Change, error) {
+		close(held)
+		<-release
+		return nil, nil, nil
+	}}
+	<-held
+	var (
+		writes       sync.WaitGroup
+		done, failed atomic.Int32
+	)
+	for i := range n {
+		writes.Go(func() {
+			err := write(i)
+			if err == nil {
+				done.Add(1)
+				return
+			}
+			if failed.Add(1); !errors.Is(err, refusal) {
+				t.Error(err)
+			}
+		})
+	}
+	for len(r.queue)+int(failed.Load()) < n {
+		time.Sleep(time.Millisecond) // a channel's length can only be polled
+	}
+	close(release)
+	writes.Wait()
+	return int(done.Load())
+}
+
+func TestTenantQuotaHoldsForWritesAtOnce(t *testing.T) {
+	m := newWorld(t).machine("a")
+	m.mustStart()
+	makeUsers(t, m)
+	grant := &pb.AuthRoleGrantPermissionRequest{Name: "r", Perm: &authpb.Permission{Key: []byte("t/"), RangeEnd: []byte("t0"), PermType: authpb.WRITE}}
+	if _, err := m.reign.Administer(t.Context(), &pb.InternalRaftRequest{AuthRoleGrantPermission: grant}); err != nil {
+		t.Fatal(err)
+	}
+	if err := m.reign.SetQuota(t.Context(), "r", auth.Quota{Bytes: 10_500}); err != nil {
+		t.Fatal(err)
+	}
+	joe := auth.WithCaller(t.Context(), &auth.Caller{Name: "joe"})
+	if done := atOnce(t, m.reign, 60, ErrTenantQuota, func(i int) error {
+		_, err := m.reign.Put(joe, &pb.PutRequest{Key: fmt.Appendf(nil, "t/%d", i), Value: make([]byte, 1000)})
+		return err
+	}); done != 10 {
+		t.Errorf("%d puts were taken", done)
+	}
+}
+
+// TestQuotaCountsTheRevision: small requests that keep a large value, all at once.
+func TestQuotaCountsTheRevision(t *testing.T) {
+	m := newWorld(t).machine("a")
+	m.tune = func(c *Config) { c.Quota = 1_100_000 }
+	m.mustStart()
+	m.mustCreate("k", strings.Repeat("v", 100_000))
+	if done := atOnce(t, m.reign, 60, ErrQuota, func(int) error {
+		_, err := m.reign.Put(t.Context(), &pb.PutRequest{Key: []byte("k"), IgnoreValue: true})
+		return err
+	}); done < 5 || done > 9 {
+		t.Errorf("%d puts were taken", done)
+	}
+}
+
+func TestCompactChecksPermission(t *testing.T) {
+	m := newWorld(t).machine("a")
+	m.mustStart()
+	makeUsers(t, m)
+	for i, c := range []struct {
+		caller auth.Caller
+		want   error
+	}{
+		{auth.Caller{Name: "joe"}, rpctypes.ErrGRPCPermissionDenied},
+		{auth.Caller{}, rpctypes.ErrGRPCUserEmpty},
+		{auth.Caller{Name: "root"}, nil},
+		{auth.Caller{Right: auth.Keys}, nil},
+	} {
+		rev := record.Revision(i + 1)
+		if err := m.reign.Compact(auth.WithCaller(t.Context(), &c.caller), rev); !errors.Is(err, c.want) || (m.st.CompactRevision() == rev) != (c.want == nil) {
+			t.Errorf("%+v: %v", c.caller, err)
+		}
+	}
+}

@@ -1,0 +1,190 @@
+package primary
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/netsy-io/netsy/internal/kv/auth"
+	"github.com/netsy-io/netsy/internal/kv/quota"
+)
+
+// makeUsers makes root, and joe, who may use the key own, and puts users in force.
+func makeUsers(t *testing.T, m *machine) {
+	t.Helper()
+	for _, r := range []*pb.InternalRaftRequest{
+		{AuthUserAdd: &pb.AuthUserAddRequest{Name: "root"}},
+		{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"}},
+		{AuthUserAdd: &pb.AuthUserAddRequest{Name: "joe"}},
+		{AuthRoleAdd: &pb.AuthRoleAddRequest{Name: "r"}},
+		{AuthRoleGrantPermission: &pb.AuthRoleGrantPermissionRequest{Name: "r", Perm: &authpb.Permission{Key: []byte("own"), PermType: authpb.READWRITE}}},
+		{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: "joe", Role: "r"}},
+		{AuthEnable: &pb.AuthEnableRequest{}},
+	} {
+		if _, err := m.reign.Administer(t.Context(), r); err != nil {
+			t.Fatalf("%v: %v", r, err)
+		}
+	}
+}
+
+// judged checks that joe may use his key, and nothing else.
+func judged(t *testing.T, m *machine) {
+	t.Helper()
+	r, ctx := m.reign, auth.WithCaller(t.Context(), &auth.Caller{Name: "joe"})
+	for key, want := range map[string]error{"own": nil, "other": rpctypes.ErrGRPCPermissionDenied} {
+		id := int64(len(key))
+		op := &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte(key)}}}
+		if _, err := r.GrantLease(t.Context(), &pb.LeaseGrantRequest{ID: id, TTL: 600}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := r.Put(t.Context(), &pb.PutRequest{Key: []byte(key), Lease: id}); err != nil {
+			t.Fatal(err)
+		}
+		for what, do := range map[string]func() (any, error){
+			"put":          func() (any, error) { return r.Put(ctx, &pb.PutRequest{Key: []byte(key), IgnoreLease: true}) },
+			"transaction":  func() (any, error) { return r.Txn(ctx, &pb.TxnRequest{Failure: []*pb.RequestOp{op}}) },
+			"keep a lease": func() (any, error) { return r.KeepLease(ctx, &pb.LeaseKeepAliveRequest{ID: id}) },
+			"a lease's keys": func() (any, error) {
+				return r.LeaseTerms(ctx, &pb.LeaseTimeToLiveRequest{ID: id, Keys: true})
+			},
+			"put with the lease": func() (any, error) { return r.Put(ctx, &pb.PutRequest{Key: []byte("own"), Lease: id}) },
+		} {
+			if _, err := do(); !errors.Is(err, want) {
+				t.Errorf("%s, %s: %v, want %v", key, what, err, want)
+			}
+		}
+		if _, err := r.DeleteRange(ctx, &pb.DeleteRangeRequest{Key: []byte(key)}); !errors.Is(err, want) {
+			t.Errorf("delete %s: %v, want %v", key, err, want)
+		}
+		if _, err := r.RevokeLease(ctx, &pb.LeaseRevokeRequest{ID: id}); !errors.Is(err, want) {
+			t.Errorf("end the lease of %s: %v, want %v", key, err, want)
+		}
+		if _, err := r.RevokeLease(t.Context(), &pb.LeaseRevokeRequest{ID: id}); (err == nil) != (want != nil) {
+			t.Errorf("end the lease of %s afterwards: %v", key, err)
+		}
+	}
+	if _, err := r.Administer(ctx, &pb.InternalRaftRequest{AuthDisable: &pb.AuthDisableRequest{}}); !errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
+		t.Errorf("joe disables Auth: %v", err)
+	}
+	if _, err := r.GrantLease(auth.WithCaller(t.Context(), &auth.Caller{}), &pb.LeaseGrantRequest{TTL: 600}); !errors.Is(err, rpctypes.ErrGRPCUserEmpty) {
+		t.Errorf("a lease for nobody: %v", err)
+	}
+}
+
+// TestUsersOutliveReigns: what users may do is the same for the next Primary, with the same disk or an empty one.
+func TestUsersOutliveReigns(t *testing.T) {
+	w := newWorld(t)
+	a := w.machine("a")
+	a.mustStart()
+	makeUsers(t, a)
+	judged(t, a)
+	a.halt()
+	a.boot()
+	a.mustStart()
+	judged(t, a)
+	a.halt()
+	b := w.machine("b")
+	b.mustStart()
+	judged(t, b)
+	if got, want := b.st.Snapshot().Auth().Revision(), uint64(7); got != want { // enabling counts for nothing
+		t.Errorf("auth_revision %d, want %d", got, want)
+	}
+}
+
+// TestUsersNeedAllNodes: nothing of users is written while there are nodes that don't know them.
+func TestUsersNeedAllNodes(t *testing.T) {
+	m := newWorld(t).machine("a")
+	old := &OldNodesError{What: "it works", Nodes: []string{"b"}}
+	m.tune = func(c *Config) {
+		c.KnowUsers = func(context.Context) error {
+			if old == nil {
+				return nil
+			}
+			return old
+		}
+	}
+	m.mustStart()
+	before := m.st.Tail()
+	add := func(name string) error {
+		_, err := m.reign.Administer(t.Context(), &pb.InternalRaftRequest{AuthUserAdd: &pb.AuthUserAddRequest{Name: name}})
+		return err
+	}
+	if err := add("joe"); !errors.Is(err, old) || m.st.Tail() != before {
+		t.Errorf("%v, and the history goes on from %v to %v", err, before, m.st.Tail())
+	}
+	old = nil
+	if err := add("joe"); err != nil {
+		t.Error(err)
+	}
+	old = &OldNodesError{} // isn't asked for again
+	if err := add("eve"); err != nil {
+		t.Error(fmt.Errorf("later: %w", err))
+	}
+}
+
+// TestTenants: a role's users write within its quota, others as they like, and so it stays with the next Primary.
+func TestTenants(t *testing.T) {
+	m := newWorld(t).machine("a")
+	m.mustStart()
+	makeUsers(t, m)
+	if err := m.reign.SetQuota(t.Context(), "nobody", auth.Quota{Bytes: 1}); !errors.Is(err, rpctypes.ErrGRPCRoleNotFound) {
+		t.Error(err)
+	}
+	joe := auth.WithCaller(t.Context(), &auth.Caller{Name: "joe"})
+	put := func(ctx context.Context, size int) error {
+		_, err := m.reign.Put(ctx, &pb.PutRequest{Key: []byte("own"), Value: make([]byte, size)})
+		return err
+	}
+	if err := put(t.Context(), 997); err != nil {
+		t.Fatal(err)
+	}
+	if err := m.reign.SetQuota(t.Context(), "r", auth.Quota{Bytes: 2000}); err != nil {
+		t.Fatal(err)
+	}
+	for _, next := range []bool{false, true} {
+		if next {
+			m.halt()
+			m.boot()
+			m.mustStart()
+		}
+		for m.reign.TenantUse()[0].InUse == 0 {
+			time.Sleep(time.Millisecond) // it is counted in the background
+		}
+		if use := m.reign.TenantUse(); len(use) != 1 || use[0] != (quota.TenantUse{Role: "r", Quota: auth.Quota{Bytes: 2000}, InUse: 1000}) {
+			t.Errorf("%+v", use)
+		}
+		if err := put(joe, 1000); !errors.Is(err, ErrTenantQuota) || !errors.Is(err, ErrNoSpace) {
+			t.Errorf("next %t: %v", next, err)
+		}
+		if err := put(joe, 900); err != nil {
+			t.Error(err)
+		}
+		if err := put(t.Context(), 5000); err != nil {
+			t.Errorf("who is no tenant: %v", err)
+		}
+		if _, err := m.reign.DeleteRange(joe, &pb.DeleteRangeRequest{Key: []byte("own")}); err != nil {
+			t.Errorf("a deletion: %v", err)
+		}
+		if err := put(joe, 997); err != nil {
+			t.Errorf("after it: %v", err)
+		}
+	}
+	if err := m.reign.SetQuota(t.Context(), "r", auth.Quota{Writes: 1}); err != nil {
+		t.Fatal(err)
+	}
+	var refused error
+	var all errgroup.Group
+	for range 20 { // five may wait
+		all.Go(func() error { return put(joe, 1) })
+	}
+	if refused = all.Wait(); !errors.Is(refused, ErrTenantWrites) || !errors.Is(refused, ErrQueueFull) {
+		t.Error(refused)
+	}
+}

@@ -1,0 +1,93 @@
+package primary
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"iter"
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/netsy-io/netsy/internal/kv/auth"
+	"github.com/netsy-io/netsy/internal/kv/limit"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+)
+
+// Txn evaluates and commits one transaction. The request must have been validated.
+func (r *Reign) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
+	return evaluated[pb.TxnResponse](r.propose(ctx, valuesOf(req), replaced(req), judge(ctx, func(a auth.Access) error { return a.Txn(req, r.leases) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+		resp, change, err := w.Txn(req, s)
+		return resp, change, err
+	})))
+}
+
+// valuesOf returns req if it may store a value, else nil.
+func valuesOf(req *pb.TxnRequest) storing {
+	if !puts(req) {
+		return nil
+	}
+	return req
+}
+
+// puts reports whether a transaction stores a value in either branch.
+func puts(req *pb.TxnRequest) bool {
+	put := func(op *pb.RequestOp) bool {
+		txn := op.GetRequestTxn()
+		return op.GetRequestPut() != nil || txn != nil && puts(txn)
+	}
+	return slices.ContainsFunc(req.Success, put) || slices.ContainsFunc(req.Failure, put)
+}
+
+// replaced are the keys whose previous values a transaction is likely to need. One that creates a key needs none.
+func replaced(req *pb.TxnRequest) iter.Seq[[]byte] {
+	if len(req.Compare) == 1 && len(req.Success) == 1 && expectsAbsent(req.Compare[0], req.Success[0].GetRequestPut().GetKey()) {
+		return written(nil)
+	}
+	return written(req.Success)
+}
+
+// expectsAbsent reports whether c is one of the usual ways to ask that key doesn't exist.
+func expectsAbsent(c *pb.Compare, key []byte) bool {
+	numbered := c.Target == pb.Compare_MOD || c.Target == pb.Compare_CREATE || c.Target == pb.Compare_VERSION
+	zero := c.GetModRevision() == 0 && c.GetCreateRevision() == 0 && c.GetVersion() == 0
+	return numbered && zero && c.Result == pb.Compare_EQUAL && bytes.Equal(c.Key, key)
+}
+
+// written are the keys that operations write, but for ranges and nested transactions.
+func written(ops []*pb.RequestOp) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for _, op := range ops {
+			key := op.GetRequestPut().GetKey()
+			if del := op.GetRequestDeleteRange(); del != nil && len(del.RangeEnd) == 0 {
+				key = del.Key
+			}
+			if key != nil && !yield(key) {
+				return
+			}
+		}
+	}
+}
+
+// Put evaluates and commits one put.
+func (r *Reign) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse, error) {
+	return evaluated[pb.PutResponse](r.propose(ctx, req, slices.Values([][]byte{req.Key}), judge(ctx, func(a auth.Access) error { return a.Put(req, r.leases) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+		resp, change, err := w.Put(req, s)
+		return resp, change, err
+	})))
+}
+
+// DeleteRange evaluates and commits the deletion of a key or a range of keys.
+func (r *Reign) DeleteRange(ctx context.Context, req *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
+	op := &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: req}}
+	eval := func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+		resp, change, err := w.DeleteRange(req, s)
+		var tooLarge *limit.Error
+		if errors.As(err, &tooLarge) && w.Auth().Access(auth.CallerOf(ctx), s.Now).Read(req.Key, req.RangeEnd) != nil {
+			tooLarge.Parts = nil // they name keys
+		}
+		return resp, change, err
+	}
+	allowed := func(a auth.Access) error { return a.Delete(req) }
+	return evaluated[pb.DeleteRangeResponse](r.propose(ctx, nil, written([]*pb.RequestOp{op}), judge(ctx, allowed, eval)))
+}

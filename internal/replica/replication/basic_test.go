@@ -1,0 +1,99 @@
+package replication
+
+import (
+	"sync/atomic"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/kv/quota"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// TestFollowFromTheStart: an empty copy gets everything, and shows what is committed.
+func TestFollowFromTheStart(t *testing.T) {
+	p, r := newNode(t, "p"), newNode(t, "r")
+	f := p.reign(1)
+	r.follow(1, newLink(t, f, "r")).mustAgree()
+	r.awaitReceipt(f, 1)
+	rev := p.write(100)
+	r.awaitReceipt(f, rev)
+	if got := r.st.Snapshot().Revision(); got > 1 {
+		t.Fatalf("revision %d is published, nothing of it is committed", got)
+	}
+	p.commit()
+	r.awaitPublished(rev)
+	sameCopy(t, p, r)
+	fs := f.Followers()
+	if len(fs) != 1 || fs[0].Ref != r.ref() || !fs[0].Connected || !fs[0].Healthy {
+		t.Fatalf("%+v", fs)
+	}
+}
+
+// TestFollowingOnceCaughtUp: a copy that is behind counts as following when it shows what was committed before.
+func TestFollowingOnceCaughtUp(t *testing.T) {
+	p, r := newNode(t, "p"), newNode(t, "r")
+	f := p.reign(1)
+	rev := p.write(5000)
+	p.commit()
+	shown := make(chan record.Revision, 1)
+	r.follow(1, newLink(t, f, "r"), func(c *FollowConfig) {
+		c.Following = func() { shown <- r.st.Snapshot().Revision() }
+	}).mustAgree()
+	if got := <-shown; got < rev {
+		t.Errorf("revision %d is shown, of %d", got, rev)
+	}
+}
+
+// TestQuotaUse: a follower hears what the Primary's data takes of the quota, with each message.
+func TestQuotaUse(t *testing.T) {
+	p, r := newNode(t, "p"), newNode(t, "r")
+	p.reign(1)
+	end := p.feed.cfg.End
+	p.abdicate()
+	var now atomic.Pointer[quota.Use]
+	now.Store(&quota.Use{InUse: 1, Limit: 10})
+	cfg := p.feedConfig(1, end)
+	cfg.QuotaUse = func() quota.Use { return *now.Load() }
+	f, err := NewFeed(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.feed = f
+	told := make(chan quota.Use, 8)
+	r.follow(1, newLink(t, f, "r"), func(c *FollowConfig) { c.QuotaUse = func(u quota.Use) { told <- u } }).mustAgree()
+	for _, next := range []quota.Use{{InUse: 9, Limit: 10, Wanted: 2}, {}} {
+		if use := <-told; use != *now.Load() {
+			t.Errorf("it hears %+v, not %+v", use, *now.Load())
+		}
+		now.Store(&next)
+	}
+	if use := <-told; use != (quota.Use{}) {
+		t.Errorf("it hears %+v of no quota", use)
+	}
+}
+
+// TestWritesWait: a follower hears why writes wait, also one that comes later, and when they don't any more.
+func TestWritesWait(t *testing.T) {
+	p := newNode(t, "p")
+	f := p.reign(1)
+	told := map[string]chan string{}
+	follow := func(id string) {
+		told[id] = make(chan string, 8)
+		r := newNode(t, id)
+		r.follow(1, newLink(t, f, id), func(c *FollowConfig) { c.WritesWait = func(why string) { told[id] <- why } }).mustAgree()
+	}
+	follow("r1")
+	f.WritesWait("full")
+	if why := <-told["r1"]; why != "full" {
+		t.Errorf("r1 hears %q", why)
+	}
+	follow("r2")
+	if why := <-told["r2"]; why != "full" {
+		t.Errorf("r2 hears %q", why)
+	}
+	f.WritesWait("")
+	for id, c := range told {
+		if why := <-c; why != "" {
+			t.Errorf("%s hears %q", id, why)
+		}
+	}
+}

@@ -1,0 +1,138 @@
+package replication
+
+import (
+	"slices"
+	"sync"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/netsy-io/netsy/internal/kv/limit"
+	"github.com/netsy-io/netsy/internal/kv/rangedel"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// recordOverhead is what a record in memory takes beside its key and value: the struct,
+// or its encoding's other fields and the slice of it.
+const recordOverhead = 256
+
+// batch is a run of whole revisions as the sequencer made it. It is encoded when a
+// follower first needs it, once, and the bytes are shared among all: on a Primary
+// without followers nobody pays for it, and the sequencer never does.
+type batch struct {
+	first, last record.Revision
+	size        int
+
+	once    sync.Once
+	recs    []record.Record // until encoded
+	encoded []encoded
+}
+
+// encoded is one record as a netsy.Record with its crc, or a large deletion. It is shared and never changes.
+type encoded struct {
+	rev  record.Revision
+	msg  []byte
+	size int // what it takes in a message; for a large deletion, if it is sent record by record
+}
+
+func encodedAs(rev record.Revision, msg []byte) encoded {
+	return encoded{rev: rev, msg: msg, size: 1 + protowire.SizeBytes(len(msg))} // 1: the field's tag
+}
+
+func newBatch(recs []record.Record) *batch {
+	b := &batch{first: recs[0].Revision, last: recs[len(recs)-1].Revision, recs: recs}
+	for i := range recs {
+		b.size += recs[i].Size() + recordOverhead
+	}
+	return b
+}
+
+// messages returns the encoded records.
+func (b *batch) messages() []encoded {
+	b.once.Do(func() {
+		buf := make([]byte, 0, b.size) // an encoding's other fields are below the overhead
+		b.encoded = make([]encoded, len(b.recs))
+		for i := range b.recs {
+			r := &b.recs[i]
+			if rangedel.Packed(r) {
+				b.encoded[i] = encoded{rev: r.Revision, msg: r.Value, size: int(limit.RecordSize(r))}
+				continue
+			}
+			from := len(buf)
+			buf = datafile.AppendRecord(buf, r)
+			b.encoded[i] = encodedAs(r.Revision, buf[from:len(buf):len(buf)])
+		}
+		b.recs = nil
+	})
+	return b.encoded
+}
+
+// plain returns messages as a follower wants them that doesn't know large deletions: all records one by one.
+func plain(msgs [][]byte) ([][]byte, error) {
+	if !slices.ContainsFunc(msgs, rangedel.Is) {
+		return msgs, nil
+	}
+	var out [][]byte
+	for _, msg := range msgs {
+		if !rangedel.Is(msg) {
+			out = append(out, msg)
+			continue
+		}
+		d, err := rangedel.Open(msg)
+		if err != nil {
+			return nil, err
+		}
+		recs, err := rangedel.Unpack([]record.Record{d.Record()})
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range newBatch(recs).messages() {
+			out = append(out, e.msg)
+		}
+	}
+	return out, nil
+}
+
+// gather collects the records after a revision from consecutive batches, as many whole
+// revisions as fit into most bytes, and at least one. It returns the last revision.
+func gather(batches []*batch, after record.Revision, most int) (msgs [][]byte, last record.Revision) {
+	var o outgoing
+	for _, b := range batches {
+		for _, e := range b.messages() {
+			if e.rev <= after {
+				continue
+			}
+			if o.add(e); o.overfull(most) {
+				return o.cut()
+			}
+		}
+	}
+	return o.msgs, o.last
+}
+
+// outgoing gathers the records of the next message. The size of a revision is known only at its end, so the message is
+// cut before the revision with which it became too large.
+type outgoing struct {
+	msgs [][]byte
+	size int
+	last record.Revision
+
+	earlier, earlierSize int // how many of msgs are of the revisions before last, and their size
+}
+
+func (o *outgoing) add(e encoded) {
+	if e.rev != o.last {
+		o.earlier, o.earlierSize, o.last = len(o.msgs), o.size, e.rev
+	}
+	o.msgs, o.size = append(o.msgs, e.msg), o.size+e.size
+}
+
+// overfull reports whether there are more than most bytes, and more than one revision.
+func (o *outgoing) overfull(most int) bool { return o.size > most && o.earlier > 0 }
+
+// cut removes the revisions before the last one, and returns their records and the newest of them.
+func (o *outgoing) cut() (msgs [][]byte, last record.Revision) {
+	msgs = o.msgs[:o.earlier:o.earlier]
+	*o = outgoing{msgs: o.msgs[o.earlier:], size: o.size - o.earlierSize, last: o.last}
+	return msgs, o.last - 1
+}

@@ -1,0 +1,178 @@
+package clusterview
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/bucket/lineage"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Look reads the documents, asks all registered nodes at once (none if ask is nil), and
+// finds the end of the log. It changes nothing. An error means that there is no cluster.json
+// to begin with (registry.ErrNotFound) and no node that misses it, or that it can't be read; whatever else is wrong is
+// among the problems, and a node that doesn't answer isn't even that.
+func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) (*View, error) {
+	r := NewReader(st, clusterID)
+	var p Parts
+	var err error
+	p.Office, err = r.Office(ctx)
+	noCluster := err
+	if err != nil && (ask == nil || !errors.Is(err, registry.ErrNotFound)) {
+		return nil, err
+	}
+	var wrong []string
+	p.Registered, err = r.Registered(ctx)
+	if wrong = append(wrong, problems(err, nil)...); err != nil {
+		p.Registered = &Registered{} // the Primary and the voters are known all the same
+	}
+	if ask != nil {
+		p.Asked = AskAll(ctx, p.Registered.Nodes, ask)
+	}
+	if noCluster != nil && mismatchOf(p.Asked) == nil {
+		return nil, noCluster
+	}
+	p.End, err = r.End(ctx) // after the questions: what nodes hold is there, or on its way
+	wrong = append(wrong, problems(err, nil)...)
+	p.Snapshots, err = r.Snapshots(ctx)
+	wrong = append(wrong, problems(err, nil)...)
+	v := p.View(clusterID, st.String())
+	if v.Mismatch == nil && objectionTo(&p.Office.Cluster, p.Asked) != nil {
+		// The nodes were asked after cluster.json was read, so they may rightly have seen a later version.
+		if c, err := r.reg.Cluster(ctx); err == nil {
+			v.Mismatch = objectionTo(&c, p.Asked)
+		}
+	}
+	v.Problems = append(v.Problems, wrong...)
+	return v, ctx.Err()
+}
+
+// mismatchOf returns the gravest mismatch that a node reports, with that node's name; nil if none does.
+func mismatchOf(asked []Asked) (gravest *lineage.Error) {
+	for _, a := range asked {
+		if a.Answer == nil {
+			continue
+		}
+		if m := a.Answer.History.Mismatch; m != nil && (gravest == nil || m.Kind.StopsCluster() && !gravest.Kind.StopsCluster()) {
+			gravest = lineage.Errorf(m.Kind, "%s (says %s)", m.Detail, a.Answer.Node.NodeID)
+		}
+	}
+	return gravest
+}
+
+// objectionTo returns a mismatch that no node has reported, because it hasn't noticed yet or is too old to; or nil.
+func objectionTo(c *registry.Cluster, asked []Asked) *lineage.Error {
+	mark := c.Mark()
+	for _, a := range asked {
+		if a.Answer != nil {
+			if objection := a.Answer.History.Objection(&mark); objection != nil {
+				return objection
+			}
+		}
+	}
+	return nil
+}
+
+// addNodes lists the registered nodes, and the voters that are not among them: those
+// whose disk is lost, or who are gone.
+func (v *View) addNodes(c *registry.Cluster, nodes []registry.Node, members registry.Members) {
+	known := map[registry.NodeRef]bool{}
+	for _, n := range nodes {
+		known[n.Ref()] = true
+		v.Nodes = append(v.Nodes, Node{Registered: true, StartCount: n.StartCount, Version: n.Version, ClientURLs: n.ClientURLs, PeerURLs: n.PeerURLs,
+			NodeID: n.NodeID, Incarnation: n.Incarnation, sleeps: n.Sleeps})
+	}
+	voters := map[registry.NodeRef]bool{}
+	for _, x := range c.Durability.Voters {
+		voters[x] = true
+	}
+	for _, x := range append([]registry.NodeRef{c.Primary}, c.Durability.Voters...) {
+		if !x.IsZero() && !known[x] {
+			known[x] = true
+			v.Nodes = append(v.Nodes, Node{NodeID: x.NodeID, Incarnation: x.Incarnation, ClientURLs: []string{}, PeerURLs: []string{}})
+		}
+	}
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		ref := registry.NodeRef{NodeID: n.NodeID, Incarnation: n.Incarnation}
+		n.MemberID, n.Primary, n.Voter = members.IDs[n.NodeID], ref == c.Primary, voters[ref]
+	}
+}
+
+// addStates puts the answers to the nodes. An answer of another life than the one that is
+// registered is none of that one.
+func (v *View) addStates(asked []Asked) {
+	for _, a := range asked {
+		for i := range v.Nodes {
+			n := &v.Nodes[i]
+			switch {
+			case !n.Registered || n.NodeID != a.Registered.NodeID:
+			case a.Err != nil:
+				n.Error = strings.ReplaceAll(status.Convert(a.Err).Message(), "\n", "; ")
+			case a.Answer.Node.Incarnation != n.Incarnation:
+				n.Error = "incarnation " + a.Answer.Node.Incarnation + " answers at its address"
+			default:
+				n.State = stateOf(a.Answer)
+			}
+		}
+	}
+}
+
+func stateOf(a *Answer) *State {
+	return &State{Health: HealthName(a.Health), Reason: a.HealthReason, PrimaryState: PrimaryStateName(a.PrimaryState), ServedEpoch: a.ServedEpoch,
+		Revision: a.Tail.Revision, Epoch: a.Tail.Epoch, Committed: a.Committed, Started: a.Started, Leaving: a.Leaving, unflushed: a.Unflushed,
+		ReadyCode: a.Readiness.Code, ReadyReason: a.Readiness.Reason, Warning: a.Readiness.Warning, WarningCode: a.Readiness.WarningCode,
+		quota: a.Quota, users: a.Users}
+}
+
+// HealthName is for people: healthy, degraded and so on.
+func HealthName(h peerpb.Health) string {
+	return strings.ToLower(strings.TrimPrefix(h.String(), "HEALTH_"))
+}
+
+// PrimaryStateName is for people: replica, primary and so on.
+func PrimaryStateName(s peerpb.PrimaryState) string {
+	return strings.ToLower(strings.TrimPrefix(s.String(), "PRIMARY_STATE_"))
+}
+
+// measure sets what follows from the rest.
+func (v *View) measure() {
+	var log, committed record.Revision
+	if v.ObjectLog != nil {
+		log, committed = v.ObjectLog.Revision, v.ObjectLog.Revision
+	}
+	for i := range v.Nodes {
+		s := v.Nodes[i].State
+		if s == nil { // one that sleeps has stopped its elector, too, and all in order
+			v.Nodes[i].Asleep = v.Nodes[i].sleeps && v.Elector == nil
+			continue
+		}
+		if q := s.quota; v.Nodes[i].Primary && q.Limit > 0 {
+			v.Quota = &Quota{InUse: q.InUse, Limit: q.Limit, Near: q.Near(), Reached: q.Reached()}
+		}
+		if v.Nodes[i].Primary {
+			v.Users = s.users
+		}
+		switch u := s.unflushed; {
+		case !v.Nodes[i].Primary:
+		case u != nil:
+			age := u.OldestAge.Seconds()
+			v.Unflushed, v.UnflushedBytes, v.OldestUnflushedSeconds = &u.Revisions, &u.Bytes, &age
+		case v.ObjectLog != nil:
+			n := max(int64(s.Committed-log), 0)
+			v.Unflushed = &n
+		}
+		committed = max(committed, s.Committed)
+	}
+	for i := range v.Nodes {
+		if s := v.Nodes[i].State; s != nil {
+			s.Lag = max(int64(committed-s.Revision), 0)
+		}
+	}
+}

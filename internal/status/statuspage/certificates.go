@@ -1,0 +1,84 @@
+package statuspage
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+)
+
+// expiryWarning is how long before it expires a certificate is warned of.
+const expiryWarning = 14 * 24 * time.Hour
+
+// certificateFindings reports the certificates that have expired, and those that soon will.
+func certificateFindings(s *sight) []Finding {
+	const (
+		renew = "Issue new certificates (`netsyctl cert --help`) and replace the files. No restart is needed, and no data is lost: see docs/guides/tls.md#renewal."
+		broke = "no new connection can be made, so clients fail as soon as they reconnect."
+	)
+	var out []Finding
+	var expired, expiring []clusterview.Certificate
+	for _, c := range s.View.Certificates {
+		switch left := c.Expires.Sub(s.Now); {
+		case left > expiryWarning:
+		case c.Kind == clusterview.OfCA && left < 0: // renewing the others wouldn't help
+			return []Finding{{Trouble, fmt.Sprintf("The CA's certificate expired %s: %s", when(s, c.Expires), broke),
+				"Make a new CA (`netsyctl cert ca`) and new certificates from it, and replace the files of every process and client. " +
+					"No data is lost: see docs/guides/tls.md#an-expired-certificate."}}
+		case c.Kind == clusterview.OfCA:
+			out = append(out, Finding{Attention, fmt.Sprintf("The CA's certificate expires %s.", when(s, c.Expires)),
+				"Change to a new CA before then, while the cluster runs: see docs/guides/tls.md#another-ca."})
+		case left < 0:
+			expired = append(expired, c)
+		default:
+			expiring = append(expiring, c)
+		}
+	}
+	if len(expired) > 0 {
+		out = append(out, Finding{Trouble, expirySentence(s, expired, "expired", "expired") + " No new connection can be made to such a process, or by it.", renew})
+	}
+	if len(expiring) > 0 {
+		out = append(out, Finding{Attention, expirySentence(s, expiring, "expires", "expire soon"), renew})
+	}
+	return out
+}
+
+// expirySentence names the owners of some certificates, and the earliest of their dates.
+func expirySentence(s *sight, list []clusterview.Certificate, one, several string) string {
+	var names []string
+	for _, c := range list {
+		if c.Kind == clusterview.OfElector {
+			c.Name = "the elector " + c.Name
+		}
+		names = append(names, c.Name)
+	}
+	first := slices.MinFunc(list, func(a, b clusterview.Certificate) int { return a.Expires.Compare(b.Expires) }).Expires
+	if len(list) == 1 {
+		return fmt.Sprintf("The certificate of %s %s %s.", names[0], one, when(s, first))
+	}
+	return fmt.Sprintf("The certificates of %s %s, the first %s.", strings.Join(names, ", "), several, when(s, first))
+}
+
+// when gives a moment both by its distance and by its date.
+func when(s *sight, t time.Time) string {
+	distance := "in " + age(t.Sub(s.Now))
+	if t.Before(s.Now) {
+		distance = ago(s.Now, t)
+	}
+	return distance + ", at " + t.UTC().Format("2006-01-02 15:04 UTC")
+}
+
+// anyExpired reports whether a certificate for which match is true has expired.
+func (s *sight) anyExpired(match func(clusterview.Certificate) bool) bool {
+	return slices.ContainsFunc(s.View.Certificates, func(c clusterview.Certificate) bool { return s.Now.After(c.Expires) && match(c) })
+}
+
+// cutOff reports whether an expired certificate keeps this process from asking n. Such a node may well be running, with
+// all its data.
+func (s *sight) cutOff(n *clusterview.Node) bool {
+	return n.Registered && n.State == nil && s.anyExpired(func(c clusterview.Certificate) bool {
+		return c.Own || c.Kind == clusterview.OfCA || c.Kind == clusterview.OfNode && c.Name == n.NodeID
+	})
+}

@@ -1,0 +1,152 @@
+package statuspage
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+)
+
+// electorFinding reports that no elector is at work.
+func electorFinding(s *sight) (f Finding, ok bool) {
+	const (
+		effect = ": no Primary can be elected when one is needed."
+		next   = "Start one (`netsy-elector`, or `netsy-node --with-elector`), or see in its log why it isn't in office."
+	)
+	e := s.View.Elector
+	switch silent := s.Office.Sub(s.Renewed); {
+	case s.Office.IsZero(), held(s.View) != nil: // none can hold its office without object storage
+	case e == nil:
+		return Finding{Attention, "No elector is in office" + effect, next}, true
+	case silent >= lapsed && s.Trouble == nil:
+		return Finding{Attention, fmt.Sprintf("The elector %s has not renewed its office for %s%s", electorName(e), age(silent), effect), next}, true
+	}
+	return f, false
+}
+
+// primaryFinding reports that no Primary is at work, and what the next one waits for.
+func primaryFinding(s *sight) (f Finding, ok bool) {
+	const wait = "writes, and reads that must be current, wait"
+	n := namedPrimary(s.View)
+	switch {
+	case !s.reignKnown(), len(s.View.Nodes) == 0: // nodeFindings says that there are none
+		return f, false
+	case s.View.Primary == nil:
+		return electionFinding(s, "There is no Primary: "+wait+" for one."), true
+	case n == nil:
+		return Finding{Trouble, fmt.Sprintf("The Primary, %s, is not among the nodes that are known here.", s.View.Primary.NodeID),
+			"See whether it is registered: `netsyctl nodes`."}, true
+	case lostDisk(s.View, n):
+		return electionFinding(s, fmt.Sprintf("There is no Primary: %s was, and has come back with an empty data directory.", n.NodeID)), true
+	case !n.Registered && (s.Remembered || s.Registered.Before(s.Office)) && !tooFewVoters(s): // it may be newer than the list
+		return Finding{Note, fmt.Sprintf("The Primary, %s, is not among the registrations that were last read here.", n.NodeID),
+			"They are read once a minute. If this stays, see `netsyctl status`."}, true
+	case !n.Registered && s.View.Asked:
+		return electionFinding(s, fmt.Sprintf("There is no Primary: %s was, and is not registered any more.", n.NodeID)), true
+	case n.State == nil && n.Error == "", s.cutOff(n): // nothing is known of it
+		return f, false
+	case n.State == nil:
+		return electionFinding(s, fmt.Sprintf("The Primary, %s, %s", n.NodeID, silence(n))), true
+	case n.State.PrimaryState == "active":
+		return f, false
+	case n.State.PrimaryState == "starting":
+		return Finding{Note, n.NodeID + " is becoming Primary: it catches up with the object log.", "If this stays, its log says what it waits for."}, true
+	case n.State.PrimaryState == "draining":
+		return Finding{Note, n.NodeID + " is handing over: it brings everything into the object log, and another becomes Primary.", ""}, true
+	}
+	return electionFinding(s, n.NodeID+" is named Primary and isn't: "+wait+"."), true
+}
+
+// namedPrimary returns the node that cluster.json names, or nil.
+func namedPrimary(v *clusterview.View) *clusterview.Node {
+	if i := slices.IndexFunc(v.Nodes, func(n clusterview.Node) bool { return n.Primary }); i >= 0 {
+		return &v.Nodes[i]
+	}
+	return nil
+}
+
+// lostDisk reports whether another data directory has registered under n's id. One that fails to answer doesn't count:
+// the registrations may be a minute old, so n may be the newer of the two.
+func lostDisk(v *clusterview.View, n *clusterview.Node) bool {
+	return !n.Registered && slices.ContainsFunc(v.Nodes, func(other clusterview.Node) bool {
+		return other.Registered && other.NodeID == n.NodeID && other.Incarnation != "" && other.Error == ""
+	})
+}
+
+// electionFinding adds to what, a sentence that says that a Primary is needed, what keeps one from being elected.
+func electionFinding(s *sight, what string) Finding {
+	d := s.View.Durability
+	fit, missing := voters(s)
+	_, noElector := electorFinding(s)
+	switch {
+	case s.anyExpired(func(clusterview.Certificate) bool { return true }):
+		return Finding{Trouble, what, "Renew the expired certificates first: an election needs new connections."}
+	case tooFewVoters(s) && d.Local != nil:
+		return loneDiskFinding(s, what)
+	case tooFewVoters(s):
+		return Finding{Trouble,
+			fmt.Sprintf("%s An election needs %d of the %d voters, and %d %s fit. Missing: %s.", what, d.Promises, len(d.Voters), fit, isAre(fit), strings.Join(missing, ", ")),
+			"Bring these nodes back with their disks, and nothing is lost. If disks are gone for good: `netsyctl cluster recover`."}
+	case s.Trouble != nil, held(s.View) != nil:
+		return Finding{Trouble, what, "An election needs object storage: see to that first."}
+	case noElector:
+		return Finding{Trouble, what, "An election needs an elector: start one."}
+	case s.View.Asked && !slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Registered && mayBeElected(&n) }):
+		return Finding{Trouble, what, "An election needs a healthy node, and none answers: see whether `netsy-node` runs, and look at its log."}
+	}
+	return Finding{Trouble, what, "If a Primary is gone, an election takes a few seconds. If this stays, the elector's log says what holds it up (`elector_held_up`)."}
+}
+
+// loneDiskFinding is for a node that acknowledged writes from its own disk alone: nobody is elected without that disk.
+func loneDiskFinding(s *sight, what string) Finding {
+	d := s.View.Durability
+	node, after := d.Voters[0].NodeID, ""
+	if s.View.ObjectLog != nil {
+		after = fmt.Sprintf(" after revision %d", s.View.ObjectLog.Revision)
+	}
+	giveUp := "If the disk is gone for good: `netsyctl cluster recover`."
+	if wait := time.Duration(d.Local.AcceptLossAfter * float64(time.Second)); wait > 0 {
+		giveUp += " The elector gives the disk up by itself once it has been gone for " + age(wait) + "."
+	}
+	if slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Voter && lostDisk(s.View, &n) }) {
+		return Finding{Trouble,
+			fmt.Sprintf("%s has lost its disk and runs with an empty data directory. No Primary is elected, because writes%s may be on the old disk alone.", node, after),
+			fmt.Sprintf("If the old disk still exists, restart %s with it, and nothing is lost. %s", node, giveUp)}
+	}
+	return Finding{Trouble, fmt.Sprintf("%s An election waits for %s with its disk: writes%s may be nowhere else.", what, node, after),
+		fmt.Sprintf("Start %s with that disk, and nothing is lost. %s", node, giveUp)}
+}
+
+// tooFewVoters reports whether an election would have to wait for voters.
+func tooFewVoters(s *sight) bool {
+	fit, _ := voters(s)
+	d := s.View.Durability
+	return (d.Mode == registry.ModeQuorum || d.Mode == registry.ModeLocal) && fit < d.Promises
+}
+
+// voters returns how many voters may take part in an election, and names the others.
+func voters(s *sight) (fit int, missing []string) {
+	for _, n := range s.View.Nodes {
+		switch {
+		case !n.Voter:
+		case lostDisk(s.View, &n):
+			missing = append(missing, n.NodeID+" (its disk is lost)")
+		case !n.Registered && !s.Registered.IsZero(), !mayBeElected(&n):
+			missing = append(missing, n.NodeID+" ("+condition(&n)+")")
+		default:
+			fit++
+		}
+	}
+	return fit, missing
+}
+
+// mayBeElected reports whether n is healthy, which is all that an election asks for, or wasn't asked.
+func mayBeElected(n *clusterview.Node) bool {
+	if n.State == nil {
+		return n.Error == ""
+	}
+	return n.State.Health == "healthy"
+}

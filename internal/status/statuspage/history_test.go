@@ -1,0 +1,23 @@
+package statuspage
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/bucket/lineage"
+)
+
+// A bucket that was emptied is the only finding, not "the cluster hasn't begun". One stray disk beside a Primary that
+// serves is no trouble of the cluster's.
+func TestHistoryFinding(t *testing.T) {
+	s := nothing()
+	s.View.Mismatch = lineage.Gone(lineage.Mark{Epoch: 4})
+	if f := findings(s); len(f) != 1 || f[0].Level != Trouble || !strings.Contains(f[0].What, "emptied") || !strings.Contains(f[0].Next, "cluster recover") {
+		t.Errorf("emptied: %+v", f)
+	}
+	s = well()
+	s.View.Mismatch = lineage.Errorf(lineage.Other, "another id")
+	if f, ok := historyFinding(s.View); ok {
+		t.Errorf("a stray disk: %+v", f)
+	}
+}

@@ -1,0 +1,118 @@
+package statuspage
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+)
+
+// How often is read, while somebody looks.
+const (
+	// askEvery is for the nodes, which cost no request to object storage: what a person who watches
+	// takes for live.
+	askEvery = 2 * time.Second
+	// readEvery is for the bucket: cluster.json and the elector's lock, 12 requests a minute.
+	readEvery = 10 * time.Second
+	// listEvery is for what costs listings: who is registered, the end of the object log, the
+	// newest snapshot. Another 12 requests a minute.
+	listEvery = time.Minute
+)
+
+const (
+	// askTimeout bounds the questions to the nodes: longer than one that works needs, shorter
+	// than a viewer waits.
+	askTimeout = 1500 * time.Millisecond
+	// readTimeout bounds one read of the bucket, retries included.
+	readTimeout = 10 * time.Second
+)
+
+// answers are those of the nodes that were asked.
+type answers struct {
+	asked        []clusterview.Asked
+	certificates []clusterview.Certificate
+	at           time.Time // when they were asked; zero: never
+}
+
+// ask asks all nodes that are known.
+func (p *Page) ask(ctx context.Context, _ answers, keep func(answers)) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	a, parts := answers{at: time.Now()}, p.known().parts
+	var wg sync.WaitGroup
+	if p.o.Source != nil {
+		wg.Go(func() { a.certificates = clusterview.Certificates(ctx, p.o.Source, parts.View(p.o.ClusterID, "")) })
+	}
+	a.asked = clusterview.AskAll(ctx, parts.Registered.Nodes, p.o.Ask)
+	wg.Wait()
+	keep(a)
+}
+
+// bucket is what was read of it.
+type bucket struct {
+	parts clusterview.Parts
+	seen  seen
+}
+
+// seen says how the bucket was seen: when each part was last read (zero: never), and what follows.
+type seen struct {
+	Office, Registered, End, Snapshots time.Time
+
+	// Renewed is since when the elector's lock has been seen as it is. It is older than the lock's
+	// lifetime only if nobody renews it.
+	Renewed time.Time
+	// Trouble is why the bucket could not be read; nil: it could.
+	Trouble error
+	// Remembered: the reign is what an elector told this process, newer than cluster.json as it was read.
+	Remembered bool
+}
+
+// read reads what is due of the bucket. It logs what is wrong with that once: the page has it
+// in few words.
+func (p *Page) read(ctx context.Context, b bucket, keep func(bucket)) {
+	bounded, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	err := p.readParts(bounded, &b, keep)
+	if old := b.seen.Trouble; err != nil && (old == nil || old.Error() != err.Error()) && ctx.Err() == nil {
+		p.o.Logger.Warn("the status page can't read the bucket", "event", logevent.StatusPageBlind, "error", err)
+	}
+	b.seen.Trouble = err
+	keep(b)
+}
+
+// readParts stops at the first failure: the next part would fail alike, later.
+func (p *Page) readParts(ctx context.Context, b *bucket, keep func(bucket)) error {
+	r, before := p.reader, b.parts.Office
+	if err := part(ctx, &b.parts.Office, &b.seen.Office, 0, r.Office); err != nil {
+		if notBegun(err) { // the bucket may have been emptied, which only the nodes can tell
+			_ = part(ctx, &b.parts.Registered, &b.seen.Registered, 0, r.Registered) // err says more than a second failure
+		}
+		return err
+	}
+	if before == nil || before.Renewed != b.parts.Office.Renewed {
+		b.seen.Renewed = time.Now() // or earlier: the lock was read a moment ago
+	}
+	if err := part(ctx, &b.parts.Registered, &b.seen.Registered, listEvery, r.Registered); err != nil {
+		return err
+	}
+	keep(*b) // the first search for the log's end may take seconds
+	if err := part(ctx, &b.parts.End, &b.seen.End, listEvery, r.End); err != nil {
+		return err
+	}
+	return part(ctx, &b.parts.Snapshots, &b.seen.Snapshots, listEvery, r.Snapshots)
+}
+
+// part reads one part, if it was last read as long ago as every.
+func part[T any](ctx context.Context, v **T, at *time.Time, every time.Duration, read func(context.Context) (*T, error)) error {
+	now := time.Now()
+	if now.Sub(*at) < every {
+		return nil
+	}
+	got, err := read(ctx)
+	if err == nil {
+		*v, *at = got, now
+	}
+	return err
+}
