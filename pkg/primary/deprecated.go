@@ -1,0 +1,13 @@
+// Package primary keeps the released names of the types that node.Node reaches, so that programs that name
+// them still compile. The code is in internal/replica/primary.
+//
+// Deprecated: these types are Netsy's insides, and nothing will be added here.
+package primary
+
+import "github.com/netsy-io/netsy/internal/replica/primary"
+
+type (
+	ReadLease = primary.ReadLease
+	Reign     = primary.Reign
+	Unflushed = primary.Unflushed
+)
