@@ -9,7 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -75,24 +75,24 @@ func asker(c *cli.Context, clusterID string) (clusterview.Ask, error) {
 }
 
 // dialer connects to nodes with that certificate.
-func dialer(c *cli.Context, clusterID string) (peerapi.Dialer, error) {
+func dialer(c *cli.Context, clusterID string) (peer.Dialer, error) {
 	x, err := chosen(c)
 	if err != nil {
-		return peerapi.Dialer{}, err
+		return peer.Dialer{}, err
 	}
 	if x.TLSCA == "" || x.TLSCert == "" || x.TLSKey == "" {
-		return peerapi.Dialer{}, wrongUse("nodes answer to an admin's certificate: name its files with --tls-ca, --tls-cert and --tls-key, or in a context (see netsyctl cert admin --help)")
+		return peer.Dialer{}, wrongUse("nodes answer to an admin's certificate: name its files with --tls-ca, --tls-cert and --tls-key, or in a context (see netsyctl cert admin --help)")
 	}
 	src, err := identity.Open(identity.Options{Files: identity.Files{CA: x.TLSCA, Cert: x.TLSCert, Key: x.TLSKey}})
 	if err != nil {
-		return peerapi.Dialer{}, fmt.Errorf("reading certificates: %w", err)
+		return peer.Dialer{}, fmt.Errorf("reading certificates: %w", err)
 	}
 	// A wrong certificate would make every node look dead.
-	id, allowed := src.Identity(), peerapi.Policy[peerpb.Peer_GetNodeState_FullMethodName]
+	id, allowed := src.Identity(), peer.Policy[peerpb.Peer_GetNodeState_FullMethodName]
 	if id.ClusterID != clusterID || !slices.Contains(allowed, id.Role) {
-		return peerapi.Dialer{}, fmt.Errorf("%s is for %s, but nodes of cluster %q answer only to its roles %v: make one with netsyctl cert admin", x.TLSCert, id, clusterID, allowed)
+		return peer.Dialer{}, fmt.Errorf("%s is for %s, but nodes of cluster %q answer only to its roles %v: make one with netsyctl cert admin", x.TLSCert, id, clusterID, allowed)
 	}
-	return peerapi.Dialer{Source: src, ClusterID: clusterID}, nil
+	return peer.Dialer{Source: src, ClusterID: clusterID}, nil
 }
 
 // readCluster reads cluster.json; that there is none is put into words.

@@ -21,7 +21,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -56,7 +56,7 @@ func (n *labNode) StepDown(context.Context, *peerpb.StepDownRequest) (*peerpb.St
 		return nil, status.Error(codes.Unavailable, "gone")
 	}
 	if r := n.refusal; r != nil {
-		return nil, (&peerapi.StepDownRefused{Reason: r.Reason, Primary: r.Primary, Err: errors.New("refused")}).GRPCStatus().Err()
+		return nil, (&peer.StepDownRefused{Reason: r.Reason, Primary: r.Primary, Err: errors.New("refused")}).GRPCStatus().Err()
 	}
 	return &peerpb.StepDownResponse{Epoch: 4, Tail: n.state.Tail}, nil
 }
@@ -133,7 +133,7 @@ func (l *lab) start(id string, tail record.Revision, change func(*peerpb.NodeSta
 	}
 	src, err := identity.Open(identity.Options{Files: identity.Files{CA: l.path("ca.crt"), Cert: l.path(id + ".crt"), Key: l.path(id + ".key")}})
 	l.must(err)
-	opts, err := src.ServerOptions(identity.PeerPort, peerapi.Policy, hclog.NewNullLogger(), nil)
+	opts, err := src.ServerOptions(identity.PeerPort, peer.Policy, hclog.NewNullLogger(), nil)
 	l.must(err)
 	ln, err := net.Listen("tcp", n.addr)
 	l.must(err)

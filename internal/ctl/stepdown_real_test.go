@@ -11,7 +11,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/transfer"
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 
@@ -49,7 +49,7 @@ func TestStepDownRealCluster(t *testing.T) {
 	askUntilFit := func(command string, args ...string) (out string, err error) {
 		eventually(t, ctx, "somebody can take over", func() error {
 			out, err = ask(command, args...)
-			var r *peerapi.StepDownRefused
+			var r *peer.StepDownRefused
 			if errors.As(err, &r) && (r.Reason == peerpb.StepDownRefusal_REASON_UNFIT || r.Reason == peerpb.StepDownRefusal_REASON_ALONE) {
 				return err
 			}

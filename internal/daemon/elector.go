@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -61,7 +61,7 @@ func (d *process) newElector(leaderID string, sole bool) (*elector.Elector, erro
 		HeartbeatInterval: c.HeartbeatInterval, DegradationCount: c.Elector.DegradationCount,
 		PrimaryPriorTimeout: c.Elector.PrimaryPriorTimeout, LeaseDuration: c.LeaseDuration(),
 		DeregistrationTimeout: c.Elector.DeregistrationTimeout,
-		Dialer:                peerapi.Dialer{Source: d.source, ClusterID: c.ClusterID},
+		Dialer:                peer.Dialer{Source: d.source, ClusterID: c.ClusterID},
 		ElectorCredentials:    d.source.ClientCredentials(identity.ExpectElector(c.ClusterID)),
 		Logger:                d.log.Named("elector"), Metrics: elector.NewMetrics(d.metrics),
 	})

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/elector"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -28,7 +28,7 @@ func TestElectorReadiness(t *testing.T) {
 		if _, err := store.Put(t.Context(), registry.MembersKey, nil, objectstore.Always()); err != nil {
 			t.Fatal(err)
 		}
-		e, err := elector.New(elector.Options{Store: store, ClusterID: "c", LeaderID: "e", Dialer: peerapi.Dialer{}})
+		e, err := elector.New(elector.Options{Store: store, ClusterID: "c", LeaderID: "e", Dialer: peer.Dialer{}})
 		if err != nil {
 			t.Fatal(err)
 		}

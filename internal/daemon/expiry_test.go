@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/statuspage"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -36,7 +36,7 @@ func TestCertificateExpires(t *testing.T) {
 	}
 	findings := func() (text string) {
 		id := w.cluster.ClusterID
-		v, err := clusterview.Look(t.Context(), r.store, id, clusterview.AskBy(peerapi.Dialer{Source: admin, ClusterID: id}))
+		v, err := clusterview.Look(t.Context(), r.store, id, clusterview.AskBy(peer.Dialer{Source: admin, ClusterID: id}))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/netsy-io/netsy/internal/base/version"
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/elector"
@@ -143,7 +143,7 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 	if err != nil {
 		return nil, err
 	}
-	peerOpts, err := d.serverOptions(identity.PeerPort, peerapi.Policy)
+	peerOpts, err := d.serverOptions(identity.PeerPort, peer.Policy)
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +153,7 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 		Listen: d.openPorts, Sleeps: d.Sleep() > 0,
 		AdvertiseClient: []string{"https://" + d.AdvertiseClient}, AdvertisePeer: []string{"https://" + d.AdvertisePeer},
 		ClientServer: append(clientOpts, shared), ClientHTTP: clientHTTP.Serve, PeerServer: peerOpts,
-		Peers:   peerapi.Dialer{Source: d.source, ClusterID: d.Cluster.ClusterID},
+		Peers:   peer.Dialer{Source: d.source, ClusterID: d.Cluster.ClusterID},
 		Profile: etcdapi.Profile(d.Cluster.EtcdAPI), HeartbeatInterval: d.Cluster.HeartbeatInterval,
 		DegradationCount: d.Cluster.Replication.DegradationCount,
 		Quorum:           d.Cluster.Replication.Quorum, QuorumTimeout: d.Cluster.Replication.QuorumTimeout,

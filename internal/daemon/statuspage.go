@@ -3,7 +3,7 @@ package daemon
 import (
 	"net/http"
 
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/statuspage"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -18,7 +18,7 @@ func (d *process) withStatusPage(rest http.Handler, p config.Program, known func
 	}
 	page := statuspage.New(statuspage.Options{
 		ClusterID: d.Cluster.ClusterID, Store: d.store, Known: known, Role: p.String(), Name: d.NodeID, Standing: standing,
-		Ask:    clusterview.AskBy(peerapi.Dialer{Source: d.source, ClusterID: d.Cluster.ClusterID}),
+		Ask:    clusterview.AskBy(peer.Dialer{Source: d.source, ClusterID: d.Cluster.ClusterID}),
 		Source: d.source, Logger: d.log.Named("statuspage"),
 	})
 	return page.Handler(rest), page.Close

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/statuspage"
 	"github.com/netsy-io/netsy/pkg/node"
@@ -22,7 +22,7 @@ type health struct {
 
 // serveHealth opens node i's health port: the configured one or, since nothing but a browser
 // depends on it, any other that is free.
-func (c *Cluster) serveHealth(i int, n *node.Node, d peerapi.Dialer) (*health, error) {
+func (c *Cluster) serveHealth(i int, n *node.Node, d peer.Dialer) (*health, error) {
 	l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(c.o.HealthPort+i)))
 	if err != nil {
 		if l, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/netsy-io/netsy/internal/base/version"
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/elector"
@@ -83,11 +83,11 @@ func (c *Cluster) startNode(ctx context.Context, i int) (*member, error) {
 	if err != nil {
 		return nil, err
 	}
-	peerOpts, err := src.ServerOptions(identity.PeerPort, peerapi.Policy, c.o.Logger, nil)
+	peerOpts, err := src.ServerOptions(identity.PeerPort, peer.Policy, c.o.Logger, nil)
 	if err != nil {
 		return nil, err
 	}
-	client, peer, err := c.listen(i)
+	clientPort, peerPort, err := c.listen(i)
 	if err != nil {
 		return nil, err
 	}
@@ -95,14 +95,14 @@ func (c *Cluster) startNode(ctx context.Context, i int) (*member, error) {
 	if c.o.WrapNode != nil {
 		store = c.o.WrapNode(i, store)
 	}
-	dialer := peerapi.Dialer{Source: src, ClusterID: c.o.ClusterID}
+	dialer := peer.Dialer{Source: src, ClusterID: c.o.ClusterID}
 	measures := instrumented.NewMetrics(nil)
-	m := &member{client: client.Addr().String(), peer: peer.Addr().String(), stop: make(chan struct{}), stopped: make(chan struct{})}
+	m := &member{client: clientPort.Addr().String(), peer: peerPort.Addr().String(), stop: make(chan struct{}), stopped: make(chan struct{})}
 	m.node, err = node.New(ctx, node.Options{
 		ClusterID: c.o.ClusterID, NodeID: id, Version: version.String(),
 		DataDir: filepath.Join(c.o.Dir, id), ValueCache: cmp.Or(c.o.ValueCache, config.DefaultValueCacheMB<<20),
 		Store: instrumented.Wrap(store, measures), Reach: &measures.Reach,
-		Client: client, Peer: peer,
+		Client: clientPort, Peer: peerPort,
 		AdvertiseClient: []string{"https://" + m.client}, AdvertisePeer: []string{"https://" + m.peer},
 		ClientServer: append(clientOpts, shared), ClientHTTP: clientHTTP.Serve, PeerServer: peerOpts,
 		Peers: dialer, Quorum: quorum, Quota: c.o.Quota,
@@ -111,7 +111,7 @@ func (c *Cluster) startNode(ctx context.Context, i int) (*member, error) {
 		Logger: c.o.Logger.Named(id), Metrics: prometheus.NewRegistry(),
 	})
 	if err != nil {
-		return nil, errors.Join(err, client.Close(), peer.Close())
+		return nil, errors.Join(err, clientPort.Close(), peerPort.Close())
 	}
 	if c.o.HealthPort != 0 {
 		if m.health, err = c.serveHealth(i, m.node, dialer); err != nil {
@@ -133,7 +133,7 @@ func (c *Cluster) startElector() error {
 		// elector of this cluster lives.
 		LeaderID: "elector", SoleLeaderID: true,
 		LeaseDuration: leaseDuration,
-		Dialer:        peerapi.Dialer{Source: src, ClusterID: c.o.ClusterID},
+		Dialer:        peer.Dialer{Source: src, ClusterID: c.o.ClusterID},
 		Logger:        c.o.Logger.Named("elector"),
 	})
 	if err != nil {

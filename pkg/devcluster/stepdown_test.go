@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node"
@@ -53,7 +53,7 @@ func stepDown(t *testing.T, c *devcluster.Cluster, to string) (from, then *node.
 
 // nobodyYet: no node that may take over follows as yet, or its receipts are late.
 func nobodyYet(err error) bool {
-	r, ok := peerapi.Refusal(err)
+	r, ok := peer.Refusal(err)
 	return ok && (r.Reason == pb.StepDownRefusal_REASON_UNFIT || r.Reason == pb.StepDownRefusal_REASON_ALONE)
 }
 
@@ -95,10 +95,10 @@ func TestStepDown(t *testing.T) {
 
 func TestStepDownRefused(t *testing.T) {
 	c := start(t, devcluster.Options{Dir: t.TempDir(), Nodes: 1, MaxNodes: 2})
-	refused := func(n *node.Node, to string, epoch int64, want pb.StepDownRefusal_Reason) *peerapi.StepDownRefused {
+	refused := func(n *node.Node, to string, epoch int64, want pb.StepDownRefusal_Reason) *peer.StepDownRefused {
 		t.Helper()
 		_, err := n.PeerServer().StepDown(t.Context(), &pb.StepDownRequest{Successor: to, Epoch: epoch})
-		r, ok := peerapi.Refusal(err)
+		r, ok := peer.Refusal(err)
 		if !ok || r.Reason != want {
 			t.Fatalf("%v, want %v", err, want)
 		}
@@ -169,7 +169,7 @@ func askToStepDown(t *testing.T, n *node.Node, epoch int64) <-chan error {
 func TestStepDownThatFails(t *testing.T) {
 	c, all, i, epoch := away(t)
 	n := c.Node(i)
-	if r, ok := peerapi.Refusal(<-askToStepDown(t, n, epoch)); !ok || r.Reason != pb.StepDownRefusal_REASON_STORAGE_AWAY {
+	if r, ok := peer.Refusal(<-askToStepDown(t, n, epoch)); !ok || r.Reason != pb.StepDownRefusal_REASON_STORAGE_AWAY {
 		t.Fatal(r)
 	}
 	s, err := n.PeerServer().GetNodeState(t.Context(), &pb.GetNodeStateRequest{})
@@ -187,7 +187,7 @@ func TestStopDuringStepDown(t *testing.T) {
 	answer := askToStepDown(t, c.Node(i), epoch)
 	stopped := make(chan error, 1)
 	go func() { stopped <- c.StopNode(i) }()
-	if r, ok := peerapi.Refusal(<-answer); !ok || r.Reason != pb.StepDownRefusal_REASON_BUSY {
+	if r, ok := peer.Refusal(<-answer); !ok || r.Reason != pb.StepDownRefusal_REASON_BUSY {
 		t.Error(r)
 	}
 	all.Heal()

@@ -15,7 +15,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -121,7 +121,7 @@ func setQuota(t testing.TB, c *devcluster.Cluster, dir string, q *peerpb.RoleQuo
 		t.Fatal(err)
 	}
 	i := slices.IndexFunc(nodes, func(n registry.Node) bool { return n.Ref() == now.Primary })
-	client, conn, err := peerapi.Dialer{Source: src, ClusterID: "dev-cluster"}.Dial(t.Context(), now.Primary, strings.TrimPrefix(nodes[i].PeerURLs[0], "https://"))
+	client, conn, err := peer.Dialer{Source: src, ClusterID: "dev-cluster"}.Dial(t.Context(), now.Primary, strings.TrimPrefix(nodes[i].PeerURLs[0], "https://"))
 	if err != nil {
 		t.Fatal(err)
 	}

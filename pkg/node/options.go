@@ -82,7 +82,7 @@ type Options struct {
 	Metrics *prometheus.Registry // served at /metrics of HealthHandler
 }
 
-// Dialer connects to nodes' peer ports; peerapi.Dialer in life.
+// Dialer connects to nodes' peer ports; peer.Dialer in life.
 type Dialer interface {
 	// Dial makes a client for the node at address (host:port). It need not wait for
 	// the connection. The caller closes the Closer.

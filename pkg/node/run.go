@@ -14,7 +14,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/kv/watch"
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
@@ -143,7 +143,7 @@ func (n *Node) clientServer(hs *health.Server) *grpc.Server {
 }
 
 func (n *Node) peerServer() *grpc.Server {
-	s := grpc.NewServer(append(peerapi.ServerOptions(), n.o.PeerServer...)...)
+	s := grpc.NewServer(append(peer.ServerOptions(), n.o.PeerServer...)...)
 	pb.RegisterPeerServer(s, n.peers)
 	return s
 }

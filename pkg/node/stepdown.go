@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -25,7 +25,7 @@ const handOverTimeout = 5 * time.Second
 
 // StepDown ends this node's reign of epoch on request: like a stop, but the node stays, and
 // lets electors know whom it wishes in its place. What it refuses is a
-// *peerapi.StepDownRefused: the reign goes on.
+// *peer.StepDownRefused: the reign goes on.
 func (p peerNode) StepDown(ctx context.Context, successor string, epoch record.Epoch) (*pb.StepDownResponse, error) {
 	n := p.n
 	r, _ := n.state.current()
@@ -70,7 +70,7 @@ func (b backend) MoveLeader(ctx context.Context, member uint64) error {
 		return nil
 	}
 	_, err := peerNode{n}.StepDown(ctx, successor, r.Epoch())
-	var no *peerapi.StepDownRefused
+	var no *peer.StepDownRefused
 	switch {
 	case errors.As(err, &no) && no.Reason == pb.StepDownRefusal_REASON_NOT_PRIMARY:
 		return rpctypes.ErrGRPCNotLeader
@@ -144,8 +144,8 @@ func (n *Node) notPrimary(epoch record.Epoch) error {
 	return e
 }
 
-func refused(reason pb.StepDownRefusal_Reason, err error) *peerapi.StepDownRefused {
-	return &peerapi.StepDownRefused{Reason: reason, Err: err}
+func refused(reason pb.StepDownRefusal_Reason, err error) *peer.StepDownRefused {
+	return &peer.StepDownRefused{Reason: reason, Err: err}
 }
 
 // untilStopping calls f once the node begins to stop, until the function that it returns

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
@@ -27,7 +27,7 @@ func TestHandOverFailed(t *testing.T) {
 			goesOn: reason, stops: pb.StepDownRefusal_REASON_BUSY, isOver: pb.StepDownRefusal_REASON_NOT_PRIMARY,
 		} {
 			err := n.handOverFailed(4, fmt.Errorf("%w (%w)", cause, context.Canceled), now)
-			var refused *peerapi.StepDownRefused
+			var refused *peer.StepDownRefused
 			switch definite := errors.As(err, &refused); {
 			case definite != (reason != 0):
 				t.Errorf("%v, %v: %v", cause, now, err)

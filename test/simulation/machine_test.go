@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -190,7 +190,7 @@ func (m *machine) runNode(ctx context.Context, p *party) error {
 		return fmt.Errorf("starting: %w", err)
 	}
 	m.node.Store(n)
-	if p.guard, err = identity.NewAuthorizer(clusterID, peerapi.Policy, m.w.log.Named(m.name), nil); err != nil {
+	if p.guard, err = identity.NewAuthorizer(clusterID, peer.Policy, m.w.log.Named(m.name), nil); err != nil {
 		return err
 	}
 	m.w.net.change(func() {

@@ -17,7 +17,7 @@ var ErrUnfit = errors.New("nothing was done: the node that was to take over is n
 
 // heirs are the nodes that may take over: the one named, or else all but the Primary.
 // There are none if the Primary will refuse in any case: it knows better why.
-func heirs(peers map[string]*peer, primary, named string) (out []*peer) {
+func heirs(peers map[string]*nodeConn, primary, named string) (out []*nodeConn) {
 	for id, p := range peers {
 		if id != primary && (named == "" || id == named) {
 			out = append(out, p)
@@ -27,7 +27,7 @@ func heirs(peers map[string]*peer, primary, named string) (out []*peer) {
 }
 
 // oneFit asks all of them at once, and returns nil as soon as one is fit, or if there are none.
-func oneFit(ctx context.Context, heirs []*peer) error {
+func oneFit(ctx context.Context, heirs []*nodeConn) error {
 	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
 	said := make(chan error, len(heirs))
 	var wg sync.WaitGroup
@@ -52,7 +52,7 @@ func oneFit(ctx context.Context, heirs []*peer) error {
 }
 
 // fit: the node says that it could be elected.
-func (p *peer) fit(ctx context.Context) error {
+func (p *nodeConn) fit(ctx context.Context) error {
 	s, err := p.client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
 	switch {
 	case err != nil:

@@ -14,12 +14,12 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// What can become of it besides a refusal, which is a *peerapi.StepDownRefused.
+// What can become of it besides a refusal, which is a *peer.StepDownRefused.
 var (
 	// ErrDenied: whoever asks has no admin's certificate. Nothing was done.
 	ErrDenied = errors.New("permission denied: use an admin certificate (netsyctl cert admin NAME)")
@@ -42,7 +42,7 @@ type Request struct {
 	Progress  func(format string, args ...any)
 }
 
-// Dialer connects to nodes' peer ports; peerapi.Dialer in life.
+// Dialer connects to nodes' peer ports; peer.Dialer in life.
 type Dialer interface {
 	Dial(ctx context.Context, node registry.NodeRef, address string) (peerpb.PeerClient, io.Closer, error)
 }
@@ -92,7 +92,7 @@ func Run(ctx context.Context, req Request) (*Result, error) {
 	req.Progress("asking %s, Primary of epoch %d, to step down%s", r.Before.Primary.NodeID, r.Before.Epoch, inFavourOf(req.Successor))
 	began := time.Now()
 	resp, err := primary.client.StepDown(ctx, &peerpb.StepDownRequest{Successor: req.Successor, Epoch: int64(r.Before.Epoch)})
-	if refused, ok := peerapi.Refusal(err); ok {
+	if refused, ok := peer.Refusal(err); ok {
 		return nil, inWords(refused, r.Before)
 	}
 	if denied(err) {
@@ -117,7 +117,7 @@ func inFavourOf(successor string) string {
 }
 
 // inWords adds what the Primary can't know: which one the question was for.
-func inWords(r *peerapi.StepDownRefused, before Reign) error {
+func inWords(r *peer.StepDownRefused, before Reign) error {
 	switch r.Reason {
 	case peerpb.StepDownRefusal_REASON_NOT_PRIMARY: // below
 	case peerpb.StepDownRefusal_REASON_BUSY: // it may not go on
@@ -133,7 +133,7 @@ func inWords(r *peerapi.StepDownRefused, before Reign) error {
 }
 
 // await follows what becomes of it. asked is why the question had no answer; nil: it had.
-func (r *Result) await(ctx context.Context, peers map[string]*peer, began time.Time, asked error, progress func(string, ...any)) (*Result, error) {
+func (r *Result) await(ctx context.Context, peers map[string]*nodeConn, began time.Time, asked error, progress func(string, ...any)) (*Result, error) {
 	after, err := nextReign(ctx, peers, r.Before.Epoch)
 	if err != nil {
 		if asked != nil {
@@ -154,15 +154,15 @@ func (r *Result) await(ctx context.Context, peers map[string]*peer, began time.T
 	}
 }
 
-// peer is a connection to a node.
-type peer struct {
+// nodeConn is a connection to a node.
+type nodeConn struct {
 	ref    registry.NodeRef
 	client peerpb.PeerClient
 	conn   io.Closer
 }
 
-func connect(ctx context.Context, req Request) (map[string]*peer, error) {
-	peers := map[string]*peer{}
+func connect(ctx context.Context, req Request) (map[string]*nodeConn, error) {
+	peers := map[string]*nodeConn{}
 	for _, n := range req.Nodes {
 		u, err := url.Parse(n.PeerURLs[0])
 		if err != nil || u.Host == "" {
@@ -172,12 +172,12 @@ func connect(ctx context.Context, req Request) (map[string]*peer, error) {
 		if err != nil {
 			return peers, fmt.Errorf("connecting to %s: %w", n.NodeID, err)
 		}
-		peers[n.NodeID] = &peer{n.Ref(), client, conn}
+		peers[n.NodeID] = &nodeConn{n.Ref(), client, conn}
 	}
 	return peers, nil
 }
 
-func closeAll(peers map[string]*peer) {
+func closeAll(peers map[string]*nodeConn) {
 	for _, p := range peers {
 		_ = p.conn.Close() // it says only that it was closed already
 	}

@@ -17,7 +17,7 @@ const lookEvery = 20 * time.Millisecond
 const askTimeout = time.Second
 
 // nextReign asks all nodes until one says that it is active in an epoch above old.
-func nextReign(ctx context.Context, peers map[string]*peer, old record.Epoch) (*Reign, error) {
+func nextReign(ctx context.Context, peers map[string]*nodeConn, old record.Epoch) (*Reign, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	found := make(chan *Reign, len(peers))
 	var wg sync.WaitGroup
@@ -39,7 +39,7 @@ func nextReign(ctx context.Context, peers map[string]*peer, old record.Epoch) (*
 }
 
 // reign asks until the node is active in an epoch above old; nil: ctx ended first.
-func (p *peer) reign(ctx context.Context, old record.Epoch) *Reign {
+func (p *nodeConn) reign(ctx context.Context, old record.Epoch) *Reign {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
 	for ctx.Err() == nil {
@@ -58,7 +58,7 @@ func (p *peer) reign(ctx context.Context, old record.Epoch) *Reign {
 const reachTimeout = 5 * time.Second
 
 // reachable: the node answers.
-func (p *peer) reachable(ctx context.Context) error {
+func (p *nodeConn) reachable(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
 	defer cancel()
 	_, err := p.client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
@@ -66,7 +66,7 @@ func (p *peer) reachable(ctx context.Context) error {
 }
 
 // state is nil if there is no answer, which may come yet.
-func (p *peer) state(ctx context.Context) *peerpb.NodeState {
+func (p *nodeConn) state(ctx context.Context) *peerpb.NodeState {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	s, err := p.client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})

@@ -8,6 +8,7 @@ import (
 
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -92,8 +93,8 @@ func done[Req unmarshaler, Resp marshaler](ctx context.Context, req *pb.ForwardR
 	if err != nil {
 		return failure(req, err, write)
 	}
-	if n := out.Size(); n > MaxMessageBytes-framing {
-		return failure(req, fmt.Errorf("%w: forward: the response has %d bytes, at most %d can be forwarded", primary.ErrUnknownOutcome, n, MaxMessageBytes-framing), true)
+	if n := out.Size(); n > peer.MaxMessageBytes-framing {
+		return failure(req, fmt.Errorf("%w: forward: the response has %d bytes, at most %d can be forwarded", primary.ErrUnknownOutcome, n, peer.MaxMessageBytes-framing), true)
 	}
 	b, err := out.Marshal()
 	if err != nil {

@@ -5,11 +5,6 @@ const (
 	// room for gRPC's and our own framing as etcd leaves.
 	MaxRequestBytes = 2 << 20
 
-	// MaxMessageBytes is what gRPC must let pass, in both directions. Answers can be
-	// larger than requests: a transaction may read a list. 64 MiB is beyond any that
-	// Kubernetes asks for, and little enough to hold twice in memory.
-	MaxMessageBytes = 64 << 20
-
 	// framing bounds what a message has besides the etcd message in it.
 	framing = 64
 

@@ -19,6 +19,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/kv/lease"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -120,7 +121,7 @@ func serveAt(tb testing.TB, addr string, primaryOf PrimaryFunc, opts ...grpc.Ser
 		tb.Fatal(err)
 	}
 	s := &server{primaryOf: primaryOf, ended: make(chan error, 10), addr: l.Addr().String()}
-	s.grpc = grpc.NewServer(append([]grpc.ServerOption{grpc.MaxRecvMsgSize(MaxMessageBytes), grpc.WaitForHandlers(true)}, opts...)...)
+	s.grpc = grpc.NewServer(append([]grpc.ServerOption{grpc.MaxRecvMsgSize(peer.MaxMessageBytes), grpc.WaitForHandlers(true)}, opts...)...)
 	pb.RegisterPeerServer(s.grpc, s)
 	served := make(chan error, 1)
 	go func() { served <- s.grpc.Serve(l) }()
@@ -142,7 +143,7 @@ func dial(tb testing.TB, addr string) *Client {
 func dialPeer(tb testing.TB, addr string) pb.PeerClient {
 	tb.Helper()
 	conn, err := grpc.NewClient("passthrough:///"+addr, grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessageBytes)))
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(peer.MaxMessageBytes)))
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -402,7 +403,7 @@ func TestTooLargeResponse(t *testing.T) {
 	}}
 	s := serveAt(t, "127.0.0.1:0", reigning(p))
 	c := dial(t, s.addr)
-	if err := asking(t.Context(), c, true, MaxMessageBytes); !errors.Is(err, primary.ErrUnknownOutcome) {
+	if err := asking(t.Context(), c, true, peer.MaxMessageBytes); !errors.Is(err, primary.ErrUnknownOutcome) {
 		t.Fatal(err)
 	}
 	if err := asking(t.Context(), c, true, 0); err != nil {

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/replica/forward"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	"github.com/netsy-io/netsy/pkg/identity"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -42,11 +42,11 @@ func newPort(t *testing.T, n Node) *port {
 		t.Fatal(err)
 	}
 	p := &port{t: t, ca: ca, addr: l.Addr().String()}
-	opts, err := p.source(identity.RolePeer, "node-1").ServerOptions(identity.PeerPort, Policy, nil, nil)
+	opts, err := p.source(identity.RolePeer, "node-1").ServerOptions(identity.PeerPort, peer.Policy, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := grpc.NewServer(append(ServerOptions(), opts...)...)
+	s := grpc.NewServer(append(peer.ServerOptions(), opts...)...)
 	pb.RegisterPeerServer(s, New(n, time.Hour))
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(l) }()
@@ -75,10 +75,10 @@ func (p *port) source(role identity.Role, name string) *identity.Source {
 	return src
 }
 
-// dial connects as Dialer does.
+// dial connects as peer.Dialer does.
 func (p *port) dial(role identity.Role, name string) pb.PeerClient {
 	p.t.Helper()
-	c, conn, err := Dialer{Source: p.source(role, name), ClusterID: clusterID}.Dial(p.t.Context(), registry.NodeRef{NodeID: "node-1"}, p.addr)
+	c, conn, err := peer.Dialer{Source: p.source(role, name), ClusterID: clusterID}.Dial(p.t.Context(), registry.NodeRef{NodeID: "node-1"}, p.addr)
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -239,7 +239,7 @@ func TestLargestMessage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	body := []byte(strings.Repeat("x", forward.MaxMessageBytes-64))
+	body := []byte(strings.Repeat("x", peer.MaxMessageBytes-64))
 	if err := s.Send(&pb.ForwardRequest{Id: 1, Request: &pb.ForwardRequest_Txn{Txn: body}}); err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,6 @@
 // Package peerapi serves the node's side of the contract in proto/netsy/peer: the
 // elector's questions and its word on who is Primary, and what replicas ask of the
-// Primary. It says who may call what, and makes errors gRPC's.
+// Primary. It turns errors into gRPC statuses.
 package peerapi
 
 import (
@@ -15,28 +15,9 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/auth"
-	"github.com/netsy-io/netsy/pkg/identity"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
-
-// electors are the roles under which an elector may speak: its own, or that of the
-// node which it runs within.
-var electors = []identity.Role{identity.RoleElector, identity.RolePeer}
-
-// Policy says who may call what.
-var Policy = identity.Policy{
-	pb.Peer_Heartbeats_FullMethodName:       electors,
-	pb.Peer_PrepareEpoch_FullMethodName:     electors,
-	pb.Peer_PushClusterState_FullMethodName: electors,
-	pb.Peer_GetNodeState_FullMethodName:     {identity.RoleElector, identity.RolePeer, identity.RoleAdmin},
-	pb.Peer_RemoveVoter_FullMethodName:      {identity.RoleElector, identity.RolePeer, identity.RoleAdmin},
-	pb.Peer_StepDown_FullMethodName:         {identity.RoleAdmin},
-	pb.Peer_SetQuota_FullMethodName:         {identity.RoleAdmin},
-	pb.Peer_CopyRecords_FullMethodName:      {identity.RoleAdmin},
-	pb.Peer_Follow_FullMethodName:           {identity.RolePeer},
-	pb.Peer_Forward_FullMethodName:          {identity.RolePeer},
-}
 
 // ErrPromised: the node has promised a higher epoch than it was asked to prepare.
 var ErrPromised = errors.New("peerapi: a higher epoch was promised already")
@@ -71,7 +52,7 @@ type Node interface {
 	// RemoveVoter returns once cluster.json says that the node is no voter.
 	RemoveVoter(ctx context.Context, node registry.NodeRef) error
 	// StepDown ends the reign of epoch, in favour of the node named, if one is, and
-	// returns once it is over. A *StepDownRefused: nothing has changed. Another error: it
+	// returns once it is over. A *peer.StepDownRefused: nothing has changed. Another error: it
 	// may be over, or not.
 	StepDown(ctx context.Context, successor string, epoch record.Epoch) (*pb.StepDownResponse, error)
 	// SetQuota gives a role a quota; the zero one: none.

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	"github.com/netsy-io/netsy/pkg/identity"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -27,8 +28,8 @@ func TestStepDown(t *testing.T) {
 	}{
 		{4, nil, codes.OK, 0},
 		{0, nil, codes.InvalidArgument, 0},
-		{4, fmt.Errorf("wrapped: %w", &StepDownRefused{Reason: pb.StepDownRefusal_REASON_NOT_PRIMARY, Primary: who, Err: primary.ErrNotPrimary}), codes.FailedPrecondition, pb.StepDownRefusal_REASON_NOT_PRIMARY},
-		{4, &StepDownRefused{Reason: pb.StepDownRefusal_REASON_BEHIND, Err: errors.New("behind")}, codes.FailedPrecondition, pb.StepDownRefusal_REASON_BEHIND},
+		{4, fmt.Errorf("wrapped: %w", &peer.StepDownRefused{Reason: pb.StepDownRefusal_REASON_NOT_PRIMARY, Primary: who, Err: primary.ErrNotPrimary}), codes.FailedPrecondition, pb.StepDownRefusal_REASON_NOT_PRIMARY},
+		{4, &peer.StepDownRefused{Reason: pb.StepDownRefusal_REASON_BEHIND, Err: errors.New("behind")}, codes.FailedPrecondition, pb.StepDownRefusal_REASON_BEHIND},
 		{4, primary.ErrNotPrimary, codes.FailedPrecondition, 0},
 		{4, errors.New("disk"), codes.Unavailable, 0},
 	} {
@@ -42,7 +43,7 @@ func TestStepDown(t *testing.T) {
 		if status.Code(err) != tc.want {
 			t.Errorf("%v: %v", tc.err, err)
 		}
-		r, ok := Refusal(err)
+		r, ok := peer.Refusal(err)
 		if ok != (tc.refused != 0) || ok && r.Reason != tc.refused {
 			t.Errorf("%v: refused: %+v", tc.err, r)
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/quota"
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -33,7 +33,7 @@ type Ask func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error)
 var ErrLives = errors.New("it runs, but its certificate and the one used here don't accept each other (another CA, or one has expired)")
 
 // AskBy makes an Ask that connects with d, whose certificate must be of an admin.
-func AskBy(d peerapi.Dialer) Ask {
+func AskBy(d peer.Dialer) Ask {
 	return func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
 		client, conn, err := Dial(ctx, d, n)
 		if err != nil {
@@ -52,7 +52,7 @@ func AskBy(d peerapi.Dialer) Ask {
 	}
 }
 
-// Dialer connects to nodes' peer ports, as peerapi.Dialer does.
+// Dialer connects to nodes' peer ports, as peer.Dialer does.
 type Dialer interface {
 	Dial(ctx context.Context, node registry.NodeRef, address string) (peerpb.PeerClient, io.Closer, error)
 }

@@ -1,4 +1,6 @@
-package peerapi
+// Package peer holds what both sides of a node's peer port share: how to connect, who may call what, and how a
+// refusal travels. A program that only asks nodes needs this package, and none of the code that serves the port.
+package peer
 
 import (
 	"context"
@@ -10,7 +12,6 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/replica/forward"
 	"github.com/netsy-io/netsy/pkg/identity"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
@@ -20,9 +21,10 @@ const (
 	// allows clients no less. What must be found sooner has heartbeats of its own.
 	keepaliveEvery = 10 * time.Second
 
-	// maxMessageBytes is the largest message of the peer port: forwarded answers. A
-	// batch of a follow stream has 4 MB of records, or a single larger one.
-	maxMessageBytes = forward.MaxMessageBytes
+	// MaxMessageBytes is the largest message of the peer port. The largest ones are answers to forwarded
+	// transactions, which may read a list. 64 MiB is more than Kubernetes asks for, and little enough to hold twice
+	// in memory.
+	MaxMessageBytes = 64 << 20
 
 	// How much may be on its way and unread, in a stream and in a connection. gRPC
 	// begins with 64 KiB, which a batch would fill many times over, each time waiting
@@ -43,7 +45,7 @@ func (d Dialer) Dial(_ context.Context, n registry.NodeRef, address string) (pb.
 	conn, err := identity.Dial(address, d.Source.ClientCredentials(identity.ExpectNode(d.ClusterID, n.NodeID)),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveEvery, Timeout: keepaliveEvery / 2}),
 		grpc.WithInitialWindowSize(streamWindow), grpc.WithInitialConnWindowSize(connectionWindow),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes)),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessageBytes)),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			// A node that restarts is wanted back at once: gRPC's own backoff grows to two minutes.
 			Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
@@ -66,7 +68,7 @@ func ServerOptions() []grpc.ServerOption {
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: keepaliveEvery / 2, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: keepaliveEvery, Timeout: keepaliveEvery / 2}),
 		grpc.InitialWindowSize(streamWindow), grpc.InitialConnWindowSize(connectionWindow),
-		grpc.MaxRecvMsgSize(maxMessageBytes),
+		grpc.MaxRecvMsgSize(MaxMessageBytes),
 		grpc.WaitForHandlers(true), // Stop returns when nothing of any stream runs any more
 	}
 }

@@ -1,0 +1,24 @@
+package peer
+
+import (
+	"github.com/netsy-io/netsy/pkg/identity"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// electors are the roles under which an elector may speak: its own, or that of the
+// node which it runs within.
+var electors = []identity.Role{identity.RoleElector, identity.RolePeer}
+
+// Policy says who may call what.
+var Policy = identity.Policy{
+	pb.Peer_Heartbeats_FullMethodName:       electors,
+	pb.Peer_PrepareEpoch_FullMethodName:     electors,
+	pb.Peer_PushClusterState_FullMethodName: electors,
+	pb.Peer_GetNodeState_FullMethodName:     {identity.RoleElector, identity.RolePeer, identity.RoleAdmin},
+	pb.Peer_RemoveVoter_FullMethodName:      {identity.RoleElector, identity.RolePeer, identity.RoleAdmin},
+	pb.Peer_StepDown_FullMethodName:         {identity.RoleAdmin},
+	pb.Peer_SetQuota_FullMethodName:         {identity.RoleAdmin},
+	pb.Peer_CopyRecords_FullMethodName:      {identity.RoleAdmin},
+	pb.Peer_Follow_FullMethodName:           {identity.RolePeer},
+	pb.Peer_Forward_FullMethodName:          {identity.RolePeer},
+}
