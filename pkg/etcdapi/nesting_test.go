@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/mem"
 
 	"github.com/netsy-io/netsy/internal/kv/limit"
-	"github.com/netsy-io/netsy/internal/replica/forward"
+	"github.com/netsy-io/netsy/internal/peer"
 )
 
 // tree encodes a transaction with so many nested ones on each level.
@@ -73,7 +73,7 @@ func TestLargestTransactionInJSON(t *testing.T) {
 // TestAnswersToWritesCanBeDelivered: a write must not happen and then fail for the size of its answer.
 func TestAnswersToWritesCanBeDelivered(t *testing.T) {
 	const perOperation = 64 // its header and framing
-	if largest := limit.ForWrite().Answer + maxTxnTotal*perOperation; largest >= min(forward.MaxMessageBytes, maxGatewayAnswer) {
+	if largest := limit.ForWrite().Answer + maxTxnTotal*perOperation; largest >= min(peer.MaxMessageBytes, maxGatewayAnswer) {
 		t.Errorf("an answer may have %d bytes", largest)
 	}
 }
