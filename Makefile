@@ -46,7 +46,7 @@ test-unit: ## Run all tests of the main module, also the long ones (RACE=-race f
 
 .PHONY: test-long
 test-long: ## Run the longest of the tests that make test leaves out: simulated clusters, elections among kills, processes.
-	go test $(RACE) $(TESTFLAGS) ./test/process ./test/released ./test/simulation ./internal/replica/primary ./pkg/compactor ./pkg/datafile ./pkg/elector ./pkg/etcdapi ./internal/bucket/leaderlock ./internal/kv/mvcc
+	go test $(RACE) $(TESTFLAGS) ./test/process ./test/released ./test/simulation ./internal/ctl ./internal/replica/primary ./pkg/compactor ./pkg/datafile ./pkg/elector ./pkg/etcdapi ./internal/bucket/leaderlock ./internal/kv/mvcc
 	go test -short $(RACE) $(TESTFLAGS) ./pkg/devcluster
 
 .PHONY: test-objectstore

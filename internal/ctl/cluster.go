@@ -103,8 +103,8 @@ func (b *bucket) readCluster(ctx context.Context) (registry.Cluster, error) {
 
 func (b *bucket) inWords(err error) error {
 	if errors.Is(err, registry.ErrNotFound) {
-		return fmt.Errorf("%w: no elector has begun work on %s: check storage in the cluster file, or start the cluster; "+
-			"if the bucket was emptied, start the nodes with their data directories and run netsyctl cluster recover", err, b.store)
+		return fmt.Errorf("%w: cluster.json: no elector has begun work on %s: check storage in the cluster file, or start the cluster; "+
+			"if the bucket was emptied, start the nodes with their data directories and run netsyctl cluster recover", registry.ErrNotFound, b.store)
 	}
 	return err
 }

@@ -37,14 +37,27 @@ func TestRebuildRealCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for the node and its elector to notice")
 	}
+	t.Run("the objects are deleted", func(t *testing.T) {
+		testRebuild(t, func(ctx context.Context, store objectstore.Store, _ string) error {
+			return objectstore.ListAll(ctx, store, "", "", func(o objectstore.Info) error { return store.Delete(ctx, o.Key, objectstore.Always()) })
+		})
+	})
+	t.Run("the directory is replaced by an empty one", func(t *testing.T) {
+		testRebuild(t, func(_ context.Context, _ objectstore.Store, dir string) error {
+			return errors.Join(os.Rename(dir, dir+".old"), os.Mkdir(dir, 0o700))
+		})
+	})
+}
+
+func testRebuild(t *testing.T, empty func(ctx context.Context, store objectstore.Store, dir string) error) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*realTimeout)
 	defer cancel()
-	c := startLone(t, ctx, t.TempDir())
+	dir := t.TempDir()
+	c := startLone(t, ctx, dir)
 	if _, err := kv(t, c, 0).Put(ctx, &clientpb.PutRequest{Key: []byte("k"), Value: []byte("v")}); err != nil {
 		t.Fatal(err)
 	}
-	err := objectstore.ListAll(ctx, c.Store(), "", "", func(o objectstore.Info) error { return c.Store().Delete(ctx, o.Key, objectstore.Always()) })
-	if err != nil {
+	if err := empty(ctx, c.Store(), filepath.Join(dir, "objects")); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, ctx, "status names the cause and the rescue", func() error {

@@ -73,7 +73,7 @@ func (h *history) check(ctx context.Context, withLog bool) (*registry.Cluster, e
 	seen, known := h.Seen()
 	_, was := h.view()
 	end := h.logEnd()
-	c, err := h.n.registry.Cluster(ctx)
+	c, err := h.readCluster(ctx)
 	var mismatch *lineage.Error
 	switch {
 	case errors.Is(err, registry.ErrNotFound) && known:
@@ -104,6 +104,16 @@ func (h *history) check(ctx context.Context, withLog bool) (*registry.Cluster, e
 		h.remember(func(m *memory) { m.Checked = end })
 	}
 	return &c, nil
+}
+
+// readCluster reads cluster.json from the bucket that is there now. A store in a directory refuses all requests once
+// the directory was emptied or replaced, which would make the accident look like an outage.
+func (h *history) readCluster(ctx context.Context) (registry.Cluster, error) {
+	c, err := h.n.registry.Cluster(ctx)
+	if store, ok := h.n.o.Store.(objectstore.Reopener); ok && errors.Is(err, objectstore.ErrPermanent) && store.Reopen(ctx) == nil {
+		return h.n.registry.Cluster(ctx)
+	}
+	return c, err
 }
 
 func (h *history) logEnd() logPos {

@@ -76,6 +76,14 @@ type Retainer interface {
 	Retained(ctx context.Context, fn func(how string, o Info)) error
 }
 
+// Reopener is implemented by stores that notice when the bucket is replaced under them, and fail with ErrPermanent from
+// then on. Only a caller that checks whose bucket it has found should reopen one.
+type Reopener interface {
+	// Reopen goes on with the bucket that is now in the old one's place. It does nothing if the bucket is the same, and
+	// fails if there is none.
+	Reopen(ctx context.Context) error
+}
+
 // Version is an opaque token that changes whenever the bytes of a key do: an ETag,
 // a generation. S3's may repeat for equal bytes, so documents that are swapped carry
 // a random write id. The zero Version is no version.

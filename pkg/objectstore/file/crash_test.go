@@ -260,7 +260,7 @@ func TestForeignFile(t *testing.T) {
 	}
 }
 
-// TestDirectoryGone: a store whose directory went away never says "not found".
+// TestDirectoryGone: a store whose directory went away never says "not found", until it is reopened.
 func TestDirectoryGone(t *testing.T) {
 	for name, replace := range map[string]bool{"removed": false, "replaced": true} {
 		t.Run(name, func(t *testing.T) {
@@ -279,6 +279,21 @@ func TestDirectoryGone(t *testing.T) {
 			_, err = s.Put(ctx, "k", nil, objectstore.IfAbsent())
 			mustBe(t, err, objectstore.ErrPermanent)
 			mustBe(t, s.Delete(ctx, "k", objectstore.Always()), objectstore.ErrPermanent)
+
+			if !replace {
+				if err := s.Reopen(ctx); err == nil {
+					t.Error("a missing directory was reopened")
+				}
+				if err := os.Mkdir(dir, 0o700); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if err := s.Reopen(ctx); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := s.Put(ctx, "chunks/k", nil, objectstore.IfAbsent()); err != nil {
+				t.Errorf("after Reopen: %v", err)
+			}
 		})
 	}
 }

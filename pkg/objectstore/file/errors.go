@@ -9,7 +9,7 @@ import (
 
 var (
 	errUnsuitable    = errors.New("the file system can't hold this")
-	errDirectoryGone = errors.New("the directory of the store was removed or replaced; restart when it is back")
+	errDirectoryGone = errors.New("the directory of the store was removed or replaced; nodes go on when it is back, other processes need a restart")
 	errBodySize      = errors.New("the body is not of the given size")
 )
 

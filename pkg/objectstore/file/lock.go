@@ -37,10 +37,8 @@ func openLock(path string) (*lock, error) {
 
 // acquire waits for the lock or for ctx.
 func (l *lock) acquire(ctx context.Context) error {
-	select {
-	case l.turn <- struct{}{}:
-	case <-ctx.Done():
-		return fmt.Errorf("waiting for the lock of the directory: %w", context.Cause(ctx))
+	if err := l.takeTurn(ctx); err != nil {
+		return err
 	}
 	err := l.flock(ctx)
 	if err == nil {
@@ -52,6 +50,35 @@ func (l *lock) acquire(ctx context.Context) error {
 		<-l.turn
 	}
 	return err
+}
+
+func (l *lock) takeTurn(ctx context.Context) error {
+	select {
+	case l.turn <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("waiting for the lock of the directory: %w", context.Cause(ctx))
+	}
+}
+
+// reopen switches to the lock file that is at the path now, if that is another one. It calls replaced before any writer
+// can use the new file.
+func (l *lock) reopen(ctx context.Context, replaced func()) error {
+	if err := l.takeTurn(ctx); err != nil {
+		return err
+	}
+	defer func() { <-l.turn }()
+	if l.stillThere() == nil {
+		return nil
+	}
+	next, err := openLock(l.path)
+	if err != nil {
+		return err
+	}
+	replaced()
+	old := l.f
+	l.f = next.f
+	return old.Close()
 }
 
 // flock polls, because a blocking flock can't be given up when ctx ends. Between

@@ -46,7 +46,10 @@ type Store struct {
 	now    func() time.Time
 }
 
-var _ objectstore.Store = (*Store)(nil)
+var (
+	_ objectstore.Store    = (*Store)(nil)
+	_ objectstore.Reopener = (*Store)(nil)
+)
 
 // Open makes the directory ready: creates what is missing, removes what crashed
 // processes left in ~tmp, and proves that the file system can do what the store
@@ -84,7 +87,7 @@ func (s *Store) prepare() error {
 	if err := createAll(s.sys, s.dir); err != nil {
 		return err
 	}
-	if err := os.Mkdir(filepath.Join(s.dir, tempDir), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := makeDir(filepath.Join(s.dir, tempDir)); err != nil {
 		return err
 	}
 	s.dirs = newDirs(s.sys, s.dir)
@@ -93,6 +96,18 @@ func (s *Store) prepare() error {
 		return err
 	}
 	return removeLeftovers(filepath.Join(s.dir, tempDir))
+}
+
+// Reopen goes on in a directory that was emptied or replaced. It doesn't create a directory that is missing, which may
+// be on a disk that isn't mounted.
+func (s *Store) Reopen(ctx context.Context) error {
+	if err := makeDir(filepath.Join(s.dir, tempDir)); err != nil {
+		return noEffect("reopen", s.dir, err)
+	}
+	if err := s.lock.reopen(ctx, s.dirs.forget); err != nil {
+		return noEffect("reopen", s.dir, err)
+	}
+	return nil
 }
 
 func (s *Store) String() string { return "file://" + filepath.Join(s.dir, s.prefix) }

@@ -20,6 +20,14 @@ type store struct {
 
 func (s *store) String() string { return s.inner.String() }
 
+// Reopen implements objectstore.Reopener. A store that can't notice a replaced bucket needs no reopening.
+func (s *store) Reopen(ctx context.Context) error {
+	if r, ok := s.inner.(objectstore.Reopener); ok {
+		return r.Reopen(ctx)
+	}
+	return nil
+}
+
 func (s *store) Get(ctx context.Context, key string) (*objectstore.Object, error) {
 	start := time.Now()
 	o, err := s.inner.Get(ctx, key)
