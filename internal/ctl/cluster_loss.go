@@ -24,7 +24,7 @@ type loss struct {
 	Epoch      record.Epoch        `json:"epoch"` // the new one, if recovered
 	Durability clusterview.Rule    `json:"durability"`
 	ObjectLog  *clusterview.LogEnd `json:"object_log"`
-	Nodes      []shownAsked        `json:"nodes"`
+	Nodes      []askedRow          `json:"nodes"`
 	Problems   []string            `json:"problems"`
 
 	// Everything up to here is left; everything acknowledged after it is at risk.
@@ -36,8 +36,8 @@ type loss struct {
 	} `json:"held"`
 }
 
-// shownAsked is a node that was asked, or a voter that there was nobody to ask for.
-type shownAsked struct {
+// askedRow is a node that was asked, or a voter that there was nobody to ask for.
+type askedRow struct {
 	NodeID      string          `json:"node_id"`
 	Incarnation string          `json:"incarnation"`
 	Voter       bool            `json:"voter"`
@@ -60,7 +60,7 @@ func showLoss(c *cli.Context, f recovery.Findings, done *registry.Cluster) error
 
 func lossOf(f recovery.Findings) *loss {
 	l := &loss{ClusterID: f.Cluster.ClusterID, Needed: f.Decision.Verdict == recovery.Needed, Epoch: f.Cluster.Epoch,
-		Durability: clusterview.RuleOf(f.Cluster.Durability), ObjectLog: clusterview.LogEndOf(f.End), Nodes: []shownAsked{}, Problems: []string{}}
+		Durability: clusterview.RuleOf(f.Cluster.Durability), ObjectLog: clusterview.LogEndOf(f.End), Nodes: []askedRow{}, Problems: []string{}}
 	for _, p := range f.Problems {
 		l.Problems = append(l.Problems, p.Error())
 	}
@@ -72,7 +72,7 @@ func lossOf(f recovery.Findings) *loss {
 	}
 	for _, v := range f.Decision.Missing {
 		if !seen[v] {
-			l.Nodes = append(l.Nodes, shownAsked{NodeID: v.NodeID, Incarnation: v.Incarnation, Voter: true, Error: "this life of the node is not registered any more"})
+			l.Nodes = append(l.Nodes, askedRow{NodeID: v.NodeID, Incarnation: v.Incarnation, Voter: true, Error: "this life of the node is not registered any more"})
 		}
 	}
 	held := f.Held()
@@ -86,8 +86,8 @@ func lossOf(f recovery.Findings) *loss {
 	return l
 }
 
-func asked(n clusterview.Asked, d registry.Durability) shownAsked {
-	a := shownAsked{NodeID: n.Registered.NodeID, Incarnation: n.Registered.Incarnation}
+func asked(n clusterview.Asked, d registry.Durability) askedRow {
+	a := askedRow{NodeID: n.Registered.NodeID, Incarnation: n.Registered.Incarnation}
 	if n.Err != nil {
 		a.Error = strings.ReplaceAll(status.Convert(n.Err).Message(), "\n", "; ")
 	} else {
@@ -137,7 +137,7 @@ func (l *loss) risk() string {
 		showTime(*l.ObjectLog.Written))
 }
 
-func (n *shownAsked) row(w io.Writer) {
+func (n *askedRow) row(w io.Writer) {
 	voter, answers := "-", "no"
 	if n.Voter {
 		voter = "yes"

@@ -181,7 +181,7 @@ Commands use --context or --config, else NETSY_CONTEXT, else NETSY_CONFIG, else 
 	}
 }
 
-type shownContext struct {
+type contextRow struct {
 	Name    string `json:"name"`
 	Current bool   `json:"current"`
 	contextOfFiles
@@ -201,9 +201,9 @@ func contextListCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			list := []shownContext{}
+			list := []contextRow{}
 			for _, name := range slices.Sorted(maps.Keys(f.Contexts)) {
-				list = append(list, shownContext{name, name == f.Current, f.Contexts[name]})
+				list = append(list, contextRow{name, name == f.Current, f.Contexts[name]})
 			}
 			return show(c, list, func(w io.Writer) {
 				row(w, "CURRENT", "NAME", "CONFIG", "CERTIFICATE")

@@ -60,18 +60,18 @@ retries, minimum sizes and terms of storage classes, KMS, and traffic between zo
 	}
 }
 
-// shownCost is what the command shows.
-type shownCost struct {
-	ClusterID string         `json:"cluster_id"`
-	Store     string         `json:"store"`
-	Window    float64        `json:"window_seconds"` // 0: since each process's start
-	Processes []shownProcess `json:"processes"`
-	Prices    cost.Prices    `json:"prices"`
-	Uncounted string         `json:"uncounted,omitempty"` // why old versions and soft-deleted objects aren't in it
+// costOutput is what the command shows.
+type costOutput struct {
+	ClusterID string       `json:"cluster_id"`
+	Store     string       `json:"store"`
+	Window    float64      `json:"window_seconds"` // 0: since each process's start
+	Processes []processRow `json:"processes"`
+	Prices    cost.Prices  `json:"prices"`
+	Uncounted string       `json:"uncounted,omitempty"` // why old versions and soft-deleted objects aren't in it
 	cost.Estimate
 }
 
-type shownProcess struct {
+type processRow struct {
 	Metrics   string  `json:"metrics"`
 	Seconds   float64 `json:"seconds"` // measured
 	Restarted bool    `json:"restarted"`
@@ -104,7 +104,7 @@ func runCost(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	x := &shownCost{ClusterID: b.clusterID, Store: v.Store, Window: window.Seconds(), Prices: prices}
+	x := &costOutput{ClusterID: b.clusterID, Store: v.Store, Window: window.Seconds(), Prices: prices}
 	did, err := x.measure(c.Context, targets, window, &progress{w: c.App.ErrWriter})
 	if err != nil {
 		return err
@@ -207,7 +207,7 @@ func metricsURL(s string) (string, error) {
 }
 
 // measure reads every target's counters, and again after window, unless that is 0.
-func (x *shownCost) measure(ctx context.Context, targets []string, window time.Duration, p *progress) ([]cost.Measured, error) {
+func (x *costOutput) measure(ctx context.Context, targets []string, window time.Duration, p *progress) ([]cost.Measured, error) {
 	before, failed := scrapeAll(ctx, targets)
 	after := before
 	answer := len(targets) - len(failed)
@@ -223,10 +223,10 @@ func (x *shownCost) measure(ctx context.Context, targets []string, window time.D
 		}
 	}
 	var did []cost.Measured
-	x.Processes = []shownProcess{}
+	x.Processes = []processRow{}
 	for _, u := range targets {
 		if err := failed[u]; err != nil {
-			x.Processes = append(x.Processes, shownProcess{Metrics: redact.Text(u), Error: strings.ReplaceAll(redact.Text(err.Error()), "\n", "; ")})
+			x.Processes = append(x.Processes, processRow{Metrics: redact.Text(u), Error: strings.ReplaceAll(redact.Text(err.Error()), "\n", "; ")})
 			continue
 		}
 		m := cost.SinceStart(after[u])
@@ -234,7 +234,7 @@ func (x *shownCost) measure(ctx context.Context, targets []string, window time.D
 			m = cost.Between(before[u], after[u])
 		}
 		did = append(did, m)
-		x.Processes = append(x.Processes, shownProcess{Metrics: redact.Text(u), Seconds: m.Seconds, Restarted: m.Restarted})
+		x.Processes = append(x.Processes, processRow{Metrics: redact.Text(u), Seconds: m.Seconds, Restarted: m.Restarted})
 	}
 	return did, ctx.Err()
 }
@@ -260,7 +260,7 @@ func scrapeAll(ctx context.Context, urls []string) (map[string]*cost.Sample, map
 	return samples, failed
 }
 
-func (x *shownCost) table(w io.Writer) {
+func (x *costOutput) table(w io.Writer) {
 	row(w, "cluster", x.ClusterID+" in "+x.Store)
 	row(w, "measured", x.howMeasured())
 	for _, p := range x.Processes {
@@ -296,7 +296,7 @@ func (x *shownCost) table(w io.Writer) {
 	row(w, "a month", fmt.Sprintf("%s: requests %s, stored %s, read %s", money(x.Total), money(x.Requests), money(x.Storage), money(x.ReadCost)))
 }
 
-func (x *shownCost) howMeasured() string {
+func (x *costOutput) howMeasured() string {
 	answer := 0
 	for _, p := range x.Processes {
 		if p.Error == "" {

@@ -25,7 +25,7 @@ func TestCost(t *testing.T) {
 			"# TYPE netsy_objectstore_operations_total counter\nnetsy_objectstore_operations_total{op=\"put\",result=\"ok\"} %d\n", 10*looks.Add(1))
 	}))
 	defer srv.Close()
-	var x shownCost
+	var x costOutput
 	out, err := l.top("cost", "--window", "1s", "--health-port", "0", "--metrics", srv.URL, "--metrics", strings.TrimPrefix(srv.URL, "http://"), "--metrics", "127.0.0.1:1", "-o", "json")
 	l.must(errors.Join(err, json.Unmarshal([]byte(out), &x)))
 	if len(x.Processes) != 2 || x.Processes[0].Seconds < 1 || x.Processes[1].Error == "" || len(x.Operations) != 1 || x.Operations[0].Measured != 10 {

@@ -50,8 +50,8 @@ that aren't UTF-8 are in key_base64. If the file is damaged, prints the records 
 	}
 }
 
-// shownRecord is one line of cat.
-type shownRecord struct {
+// recordRow is one line of cat.
+type recordRow struct {
 	Revision       record.Revision `json:"revision"`
 	Sub            int32           `json:"sub"`
 	Epoch          record.Epoch    `json:"epoch"`
@@ -87,13 +87,13 @@ func catDataFile(c *cli.Context, name string) error {
 		if !bytes.HasPrefix(r.Key, prefix) {
 			return c.Context.Err()
 		}
-		return errors.Join(e.Encode(shownRecordOf(r, values)), c.Context.Err())
+		return errors.Join(e.Encode(recordRowOf(r, values)), c.Context.Err())
 	})
 	return errors.Join(err, w.Flush())
 }
 
-func shownRecordOf(r *record.Record, values string) *shownRecord {
-	s := &shownRecord{Revision: r.Revision, Sub: r.Sub, Epoch: r.Epoch, Deleted: r.Deleted, Created: r.Created, CreateRevision: r.CreateRevision,
+func recordRowOf(r *record.Record, values string) *recordRow {
+	s := &recordRow{Revision: r.Revision, Sub: r.Sub, Epoch: r.Epoch, Deleted: r.Deleted, Created: r.Created, CreateRevision: r.CreateRevision,
 		PrevRevision: r.PrevRevision, Version: r.Version, Lease: r.Lease, DEK: r.DEK, Leader: r.LeaderID, ValueSize: len(r.Value),
 		CreatedAt: timeOrNil(r.CreatedAt), CompactedAt: timeOrNil(r.CompactedAt), ReplicatedAt: timeOrNil(r.ReplicatedAt)}
 	s.Key, s.KeyBytes = textOrBytes(r.Key)

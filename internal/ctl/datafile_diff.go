@@ -44,15 +44,15 @@ damaged or unreadable.
 	}
 }
 
-type shownDiff struct {
-	Files       [2]string         `json:"files"`
-	Total       int               `json:"total"`
-	Differences []shownDifference `json:"differences"`
+type diffOutput struct {
+	Files       [2]string       `json:"files"`
+	Total       int             `json:"total"`
+	Differences []differenceRow `json:"differences"`
 
 	limit int
 }
 
-type shownDifference struct {
+type differenceRow struct {
 	Kind     string          `json:"kind"` // -, + or ~
 	Revision record.Revision `json:"revision"`
 	Sub      int32           `json:"sub"`
@@ -81,8 +81,8 @@ func (c *cursor) next() error {
 }
 
 // diffDataFiles holds one record of each file at a time: both ascend by revision.
-func diffDataFiles(c *cli.Context) (*shownDiff, error) {
-	d := &shownDiff{Differences: []shownDifference{}, limit: c.Int("limit")}
+func diffDataFiles(c *cli.Context) (*diffOutput, error) {
+	d := &diffOutput{Differences: []differenceRow{}, limit: c.Int("limit")}
 	var at [2]cursor
 	for i, name := range c.Args().Slice() {
 		f, err := openDataFile(c, name)
@@ -157,16 +157,16 @@ func differing(a, b *record.Record) (names []string) {
 	return names
 }
 
-func (d *shownDiff) add(kind string, r *record.Record, fields []string) {
+func (d *diffOutput) add(kind string, r *record.Record, fields []string) {
 	if d.Total++; d.Total > d.limit {
 		return
 	}
-	x := shownDifference{Kind: kind, Revision: r.Revision, Sub: r.Sub, Fields: fields}
+	x := differenceRow{Kind: kind, Revision: r.Revision, Sub: r.Sub, Fields: fields}
 	x.Key, x.KeyBytes = textOrBytes(r.Key)
 	d.Differences = append(d.Differences, x)
 }
 
-func (d *shownDiff) table(w io.Writer) {
+func (d *diffOutput) table(w io.Writer) {
 	for _, x := range d.Differences {
 		key := fmt.Sprintf("%x", x.KeyBytes)
 		if x.Key != nil {

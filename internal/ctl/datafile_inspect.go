@@ -42,8 +42,8 @@ func datafileInspectCommand() *cli.Command {
 	}
 }
 
-// shownFile is a data file.
-type shownFile struct {
+// fileOutput is a data file.
+type fileOutput struct {
 	File        string          `json:"file"`
 	Size        int64           `json:"size"` // bytes as stored
 	Kind        string          `json:"kind"`
@@ -65,14 +65,14 @@ type shownFile struct {
 
 // inspectDataFile reads a file to its end, or to the damage. An error says that there is
 // nothing to show.
-func inspectDataFile(c *cli.Context, name string) (*shownFile, error) {
+func inspectDataFile(c *cli.Context, name string) (*fileOutput, error) {
 	f, err := openDataFile(c, name)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close() // it was read only
 	h := f.Header()
-	x := &shownFile{File: name, Size: f.size, Kind: h.Kind.String(), Compression: h.Compression.String(), Records: h.RecordsCount,
+	x := &fileOutput{File: name, Size: f.size, Kind: h.Kind.String(), Compression: h.Compression.String(), Records: h.RecordsCount,
 		Epoch: h.Epoch, Leader: h.LeaderID, ChunkID: h.ChunkID.String(), Purged: h.Purged}
 	if h.Tombstone() {
 		x.Kind = slotTombstone
@@ -106,7 +106,7 @@ func inspectDataFile(c *cli.Context, name string) (*shownFile, error) {
 
 // misplaced says what is wrong with the name of a file: under a key of Netsy's it must be
 // what the key says.
-func misplaced(name string, h *datafile.Header, x *shownFile) string {
+func misplaced(name string, h *datafile.Header, x *fileOutput) string {
 	key, ok := strings.CutPrefix(name, bucketPrefix)
 	if !ok {
 		return "" // a file may be called anything
@@ -123,14 +123,14 @@ func misplaced(name string, h *datafile.Header, x *shownFile) string {
 	return ""
 }
 
-func (x *shownFile) verdict() error {
+func (x *fileOutput) verdict() error {
 	if x.Problem != "" {
 		return fmt.Errorf("%s is not sound", x.File)
 	}
 	return nil
 }
 
-func (x *shownFile) table(w io.Writer) {
+func (x *fileOutput) table(w io.Writer) {
 	row(w, "file", x.File)
 	row(w, "kind", x.Kind)
 	row(w, "size", fmt.Sprintf("%d bytes, compression %s", x.Size, x.Compression))

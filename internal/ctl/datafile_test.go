@@ -32,7 +32,7 @@ func TestDatafileInspect(t *testing.T) {
 			}
 		}
 	}
-	var x shownFile
+	var x fileOutput
 	k.damage(objectlog.ChunkKey(13))
 	if err := splitJSON(t, &x, "datafile", "inspect", "-o", "json", filepath.Join(k.dir, objectlog.ChunkKey(13))); ExitStatus(err) != exitFailed || x.Problem == "" || x.Records != 3 || x.CRC != "" {
 		t.Errorf("%v: %+v", err, x)
@@ -63,7 +63,7 @@ func TestDatafileStatuses(t *testing.T) {
 			}
 		}
 	}
-	var list []shownVerdict
+	var list []verdictRow
 	err := splitJSON(t, &list, "datafile", "verify", "--dir", k.dir, "-o", "json", good, in("cut"), "bucket:"+moved)
 	if ExitStatus(err) != exitFailed || !strings.Contains(err.Error(), "2 of 3 files") || len(list) != 3 || !list[0].Sound || list[1].Sound || !strings.Contains(list[2].Problem, "from revision 16 on, under the key of a chunk from revision 18 on") {
 		t.Errorf("%v: %+v", err, list)
@@ -108,7 +108,7 @@ func TestDatafileCat(t *testing.T) {
 	}
 	golden(t, "cat.jsonl", out)
 	for i, line := range strings.Split(strings.TrimSpace(out), "\n") {
-		var r shownRecord
+		var r recordRow
 		if err := json.Unmarshal([]byte(line), &r); err != nil {
 			t.Fatal(err)
 		}
@@ -174,7 +174,7 @@ func TestDatafileDiff(t *testing.T) {
 	if _, err := split(t, "datafile", "diff", "--dir", k.dir, filepath.Join(k.dir, objectlog.SnapshotKey(12)), "bucket:"+objectlog.SnapshotKey(12)); err != nil {
 		t.Error(err)
 	}
-	var d shownDiff
+	var d diffOutput
 	err := splitJSON(t, &d, "datafile", "diff", "--dir", k.dir, "-o", "json", "bucket:"+objectlog.SnapshotKey(7), "bucket:"+objectlog.SnapshotKey(12))
 	if ExitStatus(err) != exitFailed || d.Total == 0 || d.Total != len(d.Differences) {
 		t.Errorf("%v: %+v", err, d)

@@ -31,16 +31,16 @@ func datafileVerifyCommand() *cli.Command {
 	}
 }
 
-type shownVerdict struct {
+type verdictRow struct {
 	File    string `json:"file"`
 	Sound   bool   `json:"sound"`
 	Problem string `json:"problem,omitempty"`
 }
 
 func verifyDataFiles(c *cli.Context) error {
-	list, bad := []shownVerdict{}, 0
+	list, bad := []verdictRow{}, 0
 	for _, name := range c.Args().Slice() {
-		v := shownVerdict{File: name}
+		v := verdictRow{File: name}
 		x, err := inspectDataFile(c, name)
 		switch {
 		case isDamage(err):

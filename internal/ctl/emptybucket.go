@@ -17,9 +17,9 @@ import (
 // errNotEmpty means that a new history can't begin where there is something.
 var errNotEmpty = errors.New("there is something in the bucket already")
 
-// lonely says whether there is nothing (0), or nothing but one snapshot, whose revision is
+// soleSnapshot says whether there is nothing (0), or nothing but one snapshot, whose revision is
 // returned. Anything else is errNotEmpty, which names it.
-func (b *bucket) lonely(ctx context.Context) (record.Revision, error) {
+func (b *bucket) soleSnapshot(ctx context.Context) (record.Revision, error) {
 	const naming = 5 // objects; more would not say more
 	var names []string
 	page, err := b.store.List(ctx, "", "", naming+1)

@@ -95,7 +95,7 @@ type importResult struct {
 }
 
 func (im *etcdImport) run(ctx context.Context, open opener) (result importResult, err error) {
-	there, err := im.lonely(ctx)
+	there, err := im.soleSnapshot(ctx)
 	if err != nil {
 		return result, err
 	}
@@ -173,7 +173,7 @@ func (im *etcdImport) publish(ctx context.Context, f *etcdsnap.File, plan etcdsn
 	if err != nil {
 		return result, err
 	}
-	if there, err := im.lonely(ctx); err != nil || there != 0 && there != info.Last.Revision { // converting took its time
+	if there, err := im.soleSnapshot(ctx); err != nil || there != 0 && there != info.Last.Revision { // converting took its time
 		return result, errors.Join(fmt.Errorf("something else began to write into %s meanwhile: stop it, empty this place, and import again", im.store), err)
 	}
 	im.step("writing %s, %d bytes, and reading it back", info.Key, info.Size)
@@ -182,7 +182,7 @@ func (im *etcdImport) publish(ctx context.Context, f *etcdsnap.File, plan etcdsn
 	if err != nil {
 		return result, err
 	}
-	if there, err := im.lonely(ctx); err != nil || there != info.Last.Revision || !created {
+	if there, err := im.soleSnapshot(ctx); err != nil || there != info.Last.Revision || !created {
 		return result, errors.Join(fmt.Errorf("something else began to write into %s meanwhile: stop it, empty this place, and import again", im.store), err)
 	}
 	result.Result, result.Key, result.Size = imported, info.Key, info.Size

@@ -83,15 +83,15 @@ func tailFrom(ctx context.Context, st objectstore.Store, n int) (record.Revision
 	return last[0], nil
 }
 
-// shownLog is a part of the chain.
-type shownLog struct {
+// logOutput is a part of the chain.
+type logOutput struct {
 	Store     string            `json:"store"`
 	Snapshots []record.Revision `json:"snapshots"`
-	Slots     []shownSlot       `json:"slots"`
+	Slots     []slotRow         `json:"slots"`
 	Next      record.Revision   `json:"next,omitempty"` // where the next page begins
 }
 
-func readLog(ctx context.Context, st objectstore.Store, clusterID string, from record.Revision, limit int) (*shownLog, error) {
+func readLog(ctx context.Context, st objectstore.Store, clusterID string, from record.Revision, limit int) (*logOutput, error) {
 	page, err := st.List(ctx, objectlog.ChunkPrefix, objectlog.ChunkKey(from-1), limit+1)
 	if err != nil {
 		return nil, err
@@ -101,7 +101,7 @@ func readLog(ctx context.Context, st objectstore.Store, clusterID string, from r
 		return nil, err
 	}
 	// Snapshots after the chunks: those that are missing are in these.
-	l := &shownLog{Store: st.String(), Snapshots: []record.Revision{}}
+	l := &logOutput{Store: st.String(), Snapshots: []record.Revision{}}
 	err = objectstore.ListAll(ctx, st, objectlog.SnapshotPrefix, "", func(o objectstore.Info) error {
 		if rev, err := objectlog.ParseSnapshotKey(o.Key); err == nil { // verify tells of other keys
 			l.Snapshots = append(l.Snapshots, rev)
@@ -118,7 +118,7 @@ func readLog(ctx context.Context, st objectstore.Store, clusterID string, from r
 	if len(page.Objects) > limit { // the slot behind the page settles its last, and isn't shown
 		l.Next, _ = objectlog.ParseChunkKey(page.Objects[limit].Key) // a foreign key comes last: it is shown, too
 	}
-	l.Slots = []shownSlot{}
+	l.Slots = []slotRow{}
 	for _, s := range chainOf(slots, from, freed, newest) {
 		if l.Next == 0 || s.First < l.Next {
 			l.Slots = append(l.Slots, s)
@@ -155,8 +155,8 @@ func originOf(ctx context.Context, st objectstore.Store, clusterID string) recor
 
 // readSlots reads the headers of what was listed, and the chunks whose ends only they can
 // tell. What was deleted since is left out.
-func readSlots(ctx context.Context, st objectstore.Store, listed []objectstore.Info) ([]shownSlot, error) {
-	all := make([]*shownSlot, len(listed))
+func readSlots(ctx context.Context, st objectstore.Store, listed []objectstore.Info) ([]slotRow, error) {
+	all := make([]*slotRow, len(listed))
 	err := eachOf(ctx, len(listed), func(ctx context.Context, i int) (err error) {
 		all[i], err = readSlot(ctx, st, listed[i])
 		return err
@@ -164,7 +164,7 @@ func readSlots(ctx context.Context, st objectstore.Store, listed []objectstore.I
 	if err != nil {
 		return nil, err
 	}
-	var slots []shownSlot
+	var slots []slotRow
 	for _, s := range all {
 		if s != nil {
 			slots = append(slots, *s)
@@ -188,8 +188,8 @@ func eachOf(ctx context.Context, n int, fn func(context.Context, int) error) err
 	return g.Wait()
 }
 
-func readSlot(ctx context.Context, st objectstore.Store, o objectstore.Info) (*shownSlot, error) {
-	s := &shownSlot{Kind: slotForeign, Key: o.Key, Size: o.Size}
+func readSlot(ctx context.Context, st objectstore.Store, o objectstore.Info) (*slotRow, error) {
+	s := &slotRow{Kind: slotForeign, Key: o.Key, Size: o.Size}
 	rev, err := objectlog.ParseChunkKey(o.Key)
 	if err != nil {
 		s.Problem = "not a name of Netsy's: move it away from " + objectlog.ChunkPrefix
@@ -220,7 +220,7 @@ func readSlot(ctx context.Context, st objectstore.Store, o objectstore.Info) (*s
 }
 
 // readEnd reads a chunk to know its last revision.
-func (s *shownSlot) readEnd(ctx context.Context, st objectstore.Store) error {
+func (s *slotRow) readEnd(ctx context.Context, st objectstore.Store) error {
 	b, _, err := objectstore.ReadAll(ctx, st, s.Key, datafile.MaxChunkSize*2)
 	switch {
 	case errors.Is(err, objectstore.ErrNotFound):
@@ -247,7 +247,7 @@ func isTrouble(ctx context.Context, err error) bool {
 }
 
 // show shows it, and fails if something is wrong in it.
-func (l *shownLog) show(c *cli.Context) error {
+func (l *logOutput) show(c *cli.Context) error {
 	if err := show(c, l, l.table); err != nil {
 		return err
 	}
@@ -263,7 +263,7 @@ func (l *shownLog) show(c *cli.Context) error {
 	return nil
 }
 
-func (l *shownLog) table(w io.Writer) {
+func (l *logOutput) table(w io.Writer) {
 	row(w, "FIRST", "LAST", "KIND", "RECORDS", "BYTES", "EPOCH", "LEADER", "WRITTEN", "NOTE")
 	for i := range l.Slots {
 		l.Slots[i].row(w)
@@ -274,7 +274,7 @@ func (l *shownLog) table(w io.Writer) {
 	}
 }
 
-func (s *shownSlot) row(w io.Writer) {
+func (s *slotRow) row(w io.Writer) {
 	last, created, note := "?", "-", s.Problem
 	if s.Last != 0 {
 		last = strconv.FormatInt(int64(s.Last), 10)

@@ -18,8 +18,8 @@ const (
 	slotForeign   = "foreign" // not a name of Netsy's
 )
 
-// shownSlot is a place of the chain: an object, or what is between two.
-type shownSlot struct {
+// slotRow is a place of the chain: an object, or what is between two.
+type slotRow struct {
 	Kind    string          `json:"kind"`
 	Key     string          `json:"key,omitempty"`
 	First   record.Revision `json:"first"`
@@ -36,7 +36,7 @@ type shownSlot struct {
 // settled says whether the slot behind a chunk settles where it ends: it is as far away as the
 // chunk has records, one for each revision. If it is nearer or farther, some revisions have
 // several records, or something is missing or overlaps: only the chunk itself can tell.
-func settled(s *shownSlot, next record.Revision) bool {
+func settled(s *slotRow, next record.Revision) bool {
 	return s.Kind == slotChunk && int64(next-s.First) == s.Records
 }
 
@@ -44,7 +44,7 @@ func settled(s *shownSlot, next record.Revision) bool {
 // slots ascend; the last revision of each chunk is set where it had to be read. begin is the
 // first revision that is looked at, freed the one up to which slots may have been freed,
 // and newest that of the newest snapshot. It is pure.
-func chainOf(slots []shownSlot, begin, freed, newest record.Revision) (out []shownSlot) {
+func chainOf(slots []slotRow, begin, freed, newest record.Revision) (out []slotRow) {
 	next, header := begin, record.Epoch(0)
 	sure := begin <= freed+1 // whether a slot must begin at next
 	for i := range slots {
@@ -78,20 +78,20 @@ func chainOf(slots []shownSlot, begin, freed, newest record.Revision) (out []sho
 		out = append(out, s)
 	}
 	if newest >= next && sure && newest > freed {
-		out = append(out, shownSlot{Kind: slotGap, Key: objectlog.ChunkKey(max(next, freed+1)), First: max(next, freed+1), Last: newest,
+		out = append(out, slotRow{Kind: slotGap, Key: objectlog.ChunkKey(max(next, freed+1)), First: max(next, freed+1), Last: newest,
 			Problem: "missing, but there is " + objectlog.SnapshotKey(newest)})
 	}
 	return out
 }
 
 // missing are the places from first to last where no slot is.
-func missing(first, last, freed record.Revision) (out []shownSlot) {
+func missing(first, last, freed record.Revision) (out []slotRow) {
 	if first <= freed {
-		out = append(out, shownSlot{Kind: slotFreed, First: first, Last: min(last, freed)})
+		out = append(out, slotRow{Kind: slotFreed, First: first, Last: min(last, freed)})
 		first = freed + 1
 	}
 	if first <= last {
-		out = append(out, shownSlot{Kind: slotGap, Key: objectlog.ChunkKey(first), First: first, Last: last,
+		out = append(out, slotRow{Kind: slotGap, Key: objectlog.ChunkKey(first), First: first, Last: last,
 			Problem: "missing, but the log goes on at " + objectlog.ChunkKey(last+1)})
 	}
 	return out

@@ -27,7 +27,7 @@ func (k *kept) write(key string, b []byte) {
 }
 
 // kinds are the kinds of places and where they begin.
-func kinds(slots []shownSlot) string {
+func kinds(slots []slotRow) string {
 	var all []string
 	for _, s := range slots {
 		x := fmt.Sprintf("%s %d-%d", s.Kind, s.First, s.Last)
@@ -47,10 +47,10 @@ func TestLog(t *testing.T) {
 	}
 	golden(t, "log.txt", out)
 
-	var l shownLog
+	var l logOutput
 	whole := "tombstone 1-0, freed 2-7, chunk 8-8, chunk 9-11, chunk 12-12, chunk 13-15, chunk 16-17"
 	for _, source := range [][]string{{"--config", k.config}, {"--dir", k.dir}} {
-		l = shownLog{}
+		l = logOutput{}
 		if err := splitJSON(t, &l, append([]string{"log", "-o", "json"}, source...)...); err != nil || kinds(l.Slots) != whole || l.Next != 0 || len(l.Snapshots) != 2 {
 			t.Errorf("%v: %s", err, kinds(l.Slots))
 		}
@@ -60,7 +60,7 @@ func TestLog(t *testing.T) {
 		var all []string
 		from := record.Revision(1)
 		for from > 0 {
-			var p shownLog
+			var p logOutput
 			if err := splitJSON(t, &p, "log", "--dir", k.dir, "-o", "json", "--limit", fmt.Sprint(limit), "--from", fmt.Sprint(from)); err != nil || len(p.Slots) == 0 || len(p.Slots) > limit+1 {
 				t.Fatalf("%v: %+v", err, p)
 			}
@@ -71,7 +71,7 @@ func TestLog(t *testing.T) {
 		}
 	}
 	// A page may begin within a chunk: what is before it isn't known, and isn't missing.
-	l = shownLog{}
+	l = logOutput{}
 	if err := splitJSON(t, &l, "log", "--dir", k.dir, "-o", "json", "--from", "10"); err != nil || kinds(l.Slots) != "chunk 12-12, chunk 13-15, chunk 16-17" {
 		t.Errorf("%v: %s", err, kinds(l.Slots))
 	}
@@ -107,7 +107,7 @@ func TestLogOfDamage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			k := keep(t)
 			c.do(k)
-			var l shownLog
+			var l logOutput
 			err := splitJSON(t, &l, "log", "--config", k.config, "-o", "json")
 			if got := kinds(l.Slots); got != c.want || ExitStatus(err) != exitFailed || !strings.Contains(err.Error(), "see netsyctl verify") {
 				t.Errorf("%v: got\n%s\nwant\n%s", err, got, c.want)
@@ -132,15 +132,15 @@ func tombstoneOf(t *testing.T, chunk []byte) []byte {
 // reported: above what may have been freed as gaps, below as freed.
 func TestChainOfExhaustively(t *testing.T) {
 	sizes := []record.Revision{1, 3, 2, 1, 2} // revisions of the chunks
-	var chunks []shownSlot
+	var chunks []slotRow
 	end := record.Revision(0)
 	for _, n := range sizes {
-		chunks = append(chunks, shownSlot{Kind: slotChunk, First: end + 1, Records: int64(n), Epoch: 1, Last: end + n})
+		chunks = append(chunks, slotRow{Kind: slotChunk, First: end + 1, Records: int64(n), Epoch: 1, Last: end + n})
 		end += n
 	}
 	for lost := range 1 << len(chunks) {
 		for freed := record.Revision(0); freed <= end; freed++ {
-			var there []shownSlot
+			var there []slotRow
 			isLost := map[record.Revision]bool{}
 			for i, c := range chunks {
 				if lost&(1<<i) == 0 {
@@ -183,7 +183,7 @@ func TestChainOfExhaustively(t *testing.T) {
 }
 
 // lastThere is where the last slot begins; behind it, what is freed isn't shown.
-func lastThere(there []shownSlot) record.Revision {
+func lastThere(there []slotRow) record.Revision {
 	if len(there) == 0 {
 		return 0
 	}
@@ -191,10 +191,10 @@ func lastThere(there []shownSlot) record.Revision {
 }
 
 func TestChainOfFaults(t *testing.T) {
-	chunk := func(first, last record.Revision, epoch record.Epoch) shownSlot {
-		return shownSlot{Kind: slotChunk, First: first, Last: last, Records: int64(last - first + 1), Epoch: epoch}
+	chunk := func(first, last record.Revision, epoch record.Epoch) slotRow {
+		return slotRow{Kind: slotChunk, First: first, Last: last, Records: int64(last - first + 1), Epoch: epoch}
 	}
-	for want, slots := range map[string][]shownSlot{
+	for want, slots := range map[string][]slotRow{
 		"chunk 1-4, chunk 3-5!":            {chunk(1, 4, 1), chunk(3, 5, 1)},
 		"chunk 1-2, chunk 3-5!":            {chunk(1, 2, 2), chunk(3, 5, 1)},
 		"chunk 1-2, chunk 3-5, chunk 6-6!": {chunk(1, 2, 1), chunk(3, 5, 3), chunk(6, 6, 2)},
@@ -203,7 +203,7 @@ func TestChainOfFaults(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
-	if got := kinds(chainOf([]shownSlot{chunk(5, 6, 1)}, 1, 2, 0)); got != "freed 1-2, gap 3-4!, chunk 5-6" {
+	if got := kinds(chainOf([]slotRow{chunk(5, 6, 1)}, 1, 2, 0)); got != "freed 1-2, gap 3-4!, chunk 5-6" {
 		t.Error(got)
 	}
 	if got := chainOf(nil, 1, 12, 12); len(got) != 0 { // the snapshot that a cluster begins with
@@ -217,7 +217,7 @@ func TestLogTail(t *testing.T) {
 		"1": "chunk 16-17", "3": "chunk 12-12, chunk 13-15, chunk 16-17",
 		"999": "tombstone 1-0, freed 2-7, chunk 8-8, chunk 9-11, chunk 12-12, chunk 13-15, chunk 16-17",
 	} {
-		var l shownLog
+		var l logOutput
 		if err := splitJSON(t, &l, "log", "-o", "json", "--dir", k.dir, "--tail", n); err != nil || kinds(l.Slots) != want || l.Next != 0 {
 			t.Errorf("--tail %s: %v: %s", n, err, kinds(l.Slots))
 		}

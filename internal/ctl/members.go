@@ -42,7 +42,7 @@ func membersCommand() *cli.Command {
 	}
 }
 
-type shownMember struct {
+type memberRow struct {
 	MemberID   uint64   `json:"member_id,string"` // a string: JSON's numbers are not this precise
 	NodeID     string   `json:"node_id"`
 	Registered bool     `json:"registered"`
@@ -52,7 +52,7 @@ type shownMember struct {
 
 // members lists them by node id. With damaged registrations it returns the others, and
 // an error.
-func (b *bucket) members(ctx context.Context) ([]shownMember, error) {
+func (b *bucket) members(ctx context.Context) ([]memberRow, error) {
 	m, err := b.reg.Members(ctx)
 	if err != nil {
 		return nil, b.inWords(err)
@@ -61,9 +61,9 @@ func (b *bucket) members(ctx context.Context) ([]shownMember, error) {
 	if err != nil {
 		return nil, err
 	}
-	list := []shownMember{}
+	list := []memberRow{}
 	for id, member := range m.IDs {
-		x := shownMember{MemberID: member, NodeID: id, PeerURLs: []string{}, ClientURLs: []string{}}
+		x := memberRow{MemberID: member, NodeID: id, PeerURLs: []string{}, ClientURLs: []string{}}
 		if i := slices.IndexFunc(nodes, func(n registry.Node) bool { return n.NodeID == id }); i >= 0 {
 			x.Registered, x.PeerURLs, x.ClientURLs = true, nodes[i].PeerURLs, nodes[i].ClientURLs
 		}
@@ -71,17 +71,17 @@ func (b *bucket) members(ctx context.Context) ([]shownMember, error) {
 	}
 	for _, n := range nodes { // registered, and not given an id yet
 		if _, ok := m.IDs[n.NodeID]; !ok {
-			list = append(list, shownMember{NodeID: n.NodeID, Registered: true, PeerURLs: n.PeerURLs, ClientURLs: n.ClientURLs})
+			list = append(list, memberRow{NodeID: n.NodeID, Registered: true, PeerURLs: n.PeerURLs, ClientURLs: n.ClientURLs})
 		}
 	}
-	slices.SortFunc(list, func(a, b shownMember) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	slices.SortFunc(list, func(a, b memberRow) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	if err := errors.Join(problems...); err != nil {
 		return list, fmt.Errorf("%s: %w", b.store, err)
 	}
 	return list, nil
 }
 
-func membersTable(w io.Writer, list []shownMember) {
+func membersTable(w io.Writer, list []memberRow) {
 	row(w, "MEMBER ID", "NODE", "REGISTERED", "PEER", "CLIENT")
 	for _, m := range list {
 		id, yes := "-", "no"

@@ -166,7 +166,7 @@ func (p place) empty(ctx context.Context) error {
 	if p.bucket == nil {
 		return nil
 	}
-	rev, err := p.bucket.lonely(ctx)
+	rev, err := p.bucket.soleSnapshot(ctx)
 	if err == nil && rev != 0 {
 		err = notEmpty(p.bucket.store, []string{fmt.Sprintf("a snapshot at revision %d", rev)})
 	}
@@ -221,7 +221,7 @@ func (r *restoring) publish(ctx context.Context, d *snapshot.Draft, info snapsho
 	if err != nil {
 		return err
 	}
-	if there, err := into.lonely(ctx); err != nil || there != info.Last.Revision {
+	if there, err := into.soleSnapshot(ctx); err != nil || there != info.Last.Revision {
 		return errors.Join(fmt.Errorf("something else began to write into %s meanwhile: stop it, empty this place, and restore again", into.store), err)
 	}
 	return nil

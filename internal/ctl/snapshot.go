@@ -28,8 +28,8 @@ func snapshotCommand() *cli.Command {
 	}
 }
 
-// shownSnapshot is one snapshot.
-type shownSnapshot struct {
+// snapshotRow is one snapshot.
+type snapshotRow struct {
 	Key      string          `json:"key"`
 	Revision record.Revision `json:"revision"`
 	Epoch    record.Epoch    `json:"epoch"`
@@ -40,9 +40,9 @@ type shownSnapshot struct {
 	Problem  string          `json:"problem,omitempty"`
 }
 
-type shownSnapshots struct {
-	Store     string          `json:"store"`
-	Snapshots []shownSnapshot `json:"snapshots"`
+type snapshotsOutput struct {
+	Store     string        `json:"store"`
+	Snapshots []snapshotRow `json:"snapshots"`
 	now       time.Time
 }
 
@@ -71,15 +71,15 @@ func snapshotListCommand() *cli.Command {
 	}
 }
 
-func listSnapshots(ctx context.Context, st objectstore.Store) (*shownSnapshots, error) {
+func listSnapshots(ctx context.Context, st objectstore.Store) (*snapshotsOutput, error) {
 	snapshots := snapshot.New(st, snapshot.Options{})
 	all, err := snapshots.List(ctx)
 	if err != nil {
 		return nil, err
 	}
-	out := &shownSnapshots{Store: st.String(), Snapshots: []shownSnapshot{}, now: time.Now()}
+	out := &snapshotsOutput{Store: st.String(), Snapshots: []snapshotRow{}, now: time.Now()}
 	for _, l := range all {
-		s := shownSnapshot{Key: objectlog.SnapshotKey(l.Revision), Revision: l.Revision, Size: l.Size, Written: l.Modified}
+		s := snapshotRow{Key: objectlog.SnapshotKey(l.Revision), Revision: l.Revision, Size: l.Size, Written: l.Modified}
 		h, err := snapshots.Header(ctx, l.Revision)
 		switch {
 		case errors.Is(err, objectstore.ErrNotFound):
@@ -97,7 +97,7 @@ func listSnapshots(ctx context.Context, st objectstore.Store) (*shownSnapshots, 
 }
 
 // show shows the list, and fails if there is a problem in it.
-func (l *shownSnapshots) show(c *cli.Context) error {
+func (l *snapshotsOutput) show(c *cli.Context) error {
 	if err := show(c, l, l.table); err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (l *shownSnapshots) show(c *cli.Context) error {
 	return nil
 }
 
-func (l *shownSnapshots) table(w io.Writer) {
+func (l *snapshotsOutput) table(w io.Writer) {
 	row(w, "REVISION", "EPOCH", "HISTORY FROM", "RECORDS", "BYTES", "AGE", "KEY")
 	for _, s := range l.Snapshots {
 		age := l.now.Sub(s.Written).Round(time.Second).String()
@@ -254,13 +254,13 @@ func snapshotArg(c *cli.Context) (record.Revision, error) {
 	return record.Revision(n), nil
 }
 
-func verifySnapshots(ctx context.Context, st objectstore.Store, only record.Revision, p *progress) (*shownSnapshots, error) {
+func verifySnapshots(ctx context.Context, st objectstore.Store, only record.Revision, p *progress) (*snapshotsOutput, error) {
 	list, err := listSnapshots(ctx, st)
 	if err != nil {
 		return nil, err
 	}
 	all := list.Snapshots
-	list.Snapshots = []shownSnapshot{}
+	list.Snapshots = []snapshotRow{}
 	snapshots := snapshot.New(st, snapshot.Options{})
 	for _, s := range all {
 		if only != 0 && s.Revision != only {

@@ -85,7 +85,7 @@ func openStatus(c *cli.Context) (look func(context.Context) error, err error) {
 			}
 			v.Certificates = clusterview.Certificates(ctx, source, v)
 		}
-		s := shownStatus{v, append([]statuspage.Finding{}, statuspage.Findings(v, time.Now())...)}
+		s := statusOutput{v, append([]statuspage.Finding{}, statuspage.Findings(v, time.Now())...)}
 		if err := show(c, s, func(w io.Writer) { statusTable(w, &s) }); err != nil {
 			return err
 		}
@@ -93,13 +93,13 @@ func openStatus(c *cli.Context) (look func(context.Context) error, err error) {
 	}, nil
 }
 
-// shownStatus is what is shown.
-type shownStatus struct {
+// statusOutput is what is shown.
+type statusOutput struct {
 	*clusterview.View
 	Findings []statuspage.Finding `json:"findings"` // the worst first
 }
 
-func (s *shownStatus) trouble() error {
+func (s *statusOutput) trouble() error {
 	if len(s.Findings) > 0 && s.Findings[0].Level == statuspage.Trouble {
 		return errTrouble
 	}
@@ -161,10 +161,10 @@ func every(ctx context.Context, pause time.Duration, fn func(context.Context) er
 	}
 }
 
-func statusTable(w io.Writer, s *shownStatus) {
+func statusTable(w io.Writer, s *statusOutput) {
 	v := s.View
 	row(w, "cluster", v.ClusterID+" in "+v.Store)
-	row(w, "elector", fmt.Sprintf("%s (office %d)", v.Elector, v.Office))
+	row(w, "elector", fmt.Sprintf("%s (office %d)", v.Elector, v.ElectorTerm))
 	row(w, "primary", fmt.Sprintf("%s, epoch %d", v.Primary, v.Epoch))
 	row(w, "durability", v.Durability.String())
 	row(w, "object log", v.ObjectLog.String())

@@ -24,7 +24,7 @@ import (
 type kept struct {
 	t           *testing.T
 	dir, config string
-	bed         *buckettest.Bed
+	bed         *buckettest.Fixture
 }
 
 func keep(t *testing.T) *kept {
@@ -206,7 +206,7 @@ func TestRestoreBeyondTheLog(t *testing.T) {
 
 func TestSnapshotCommands(t *testing.T) {
 	k := keep(t)
-	var list shownSnapshots
+	var list snapshotsOutput
 	if err := splitJSON(t, &list, "snapshot", "list", "--config", k.config, "-o", "json"); err != nil || len(list.Snapshots) != 2 || list.Snapshots[1].Purged != 9 || list.Snapshots[1].Epoch != 4 {
 		t.Errorf("%v: %+v", err, list)
 	}

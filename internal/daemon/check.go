@@ -25,8 +25,8 @@ import (
 // How long --check waits: for the bucket, longer than its client tries again by itself, and for
 // each of the other processes.
 const (
-	bucketPatience = 30 * time.Second
-	dialPatience   = 5 * time.Second
+	bucketTimeout = 30 * time.Second
+	dialTimeout   = 5 * time.Second
 )
 
 // checks tries what a process will need, one thing after the other, and says of each how it is.
@@ -76,7 +76,7 @@ func (c *checks) note(what string, err error) {
 
 // bucket returns the store if it can be used. A directory that isn't there is left so.
 func (c *checks) bucket(ctx context.Context) objectstore.Store {
-	ctx, cancel := context.WithTimeout(ctx, bucketPatience)
+	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
 	storage := c.Cluster.Storage
 	if storage.Open().MissingDir() {
@@ -101,7 +101,7 @@ func (c *checks) others(ctx context.Context, store objectstore.Store) error {
 		return err
 	}
 	dial := func(what, addr string, want identity.Expect) {
-		ctx, cancel := context.WithTimeout(ctx, dialPatience)
+		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 		defer cancel()
 		conn, err := (&tls.Dialer{Config: source.ClientTLS(want)}).DialContext(ctx, "tcp", addr)
 		if err == nil {

@@ -47,7 +47,7 @@ func RunElector(ctx context.Context, p *config.Process, log hclog.Logger) error 
 	g.Go(func() error {
 		return d.tellManager(ctx, func() (bool, string) { r := d.electorReadiness(e); return r.OK, r.Line() })
 	})
-	health, closePage := d.withStatusPage(d.electorHealth(e), config.ElectorProgram, e.ClusterState, e.Standing)
+	health, closePage := d.withStatusPage(d.electorHealth(e), config.ElectorProgram, e.ClusterState, e.Status)
 	defer closePage()
 	g.Go(func() error { return port.serve(ctx, health) })
 	return g.Wait()

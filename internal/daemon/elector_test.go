@@ -66,8 +66,8 @@ func TestElectorReadiness(t *testing.T) {
 func TestElectorInWaitingAsks(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	inOffice, _ := w.runningNodes(t)
-	inOffice.untilServed(t, pb.Election_ListMembers_FullMethodName)
+	isLeader, _ := w.runningNodes(t)
+	isLeader.untilServed(t, pb.Election_ListMembers_FullMethodName)
 }
 
 // untilServed waits until the process has answered a call of method without an error.

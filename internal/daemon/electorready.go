@@ -29,7 +29,7 @@ type electorReadiness struct {
 	OK       bool        `json:"ok"`
 	Code     ElectorCode `json:"code"`
 	Reason   string      `json:"reason"` // for people; empty if OK
-	InOffice bool        `json:"in_office"`
+	IsLeader bool        `json:"in_office"`
 }
 
 // Line is r for people.
@@ -40,18 +40,18 @@ func (r electorReadiness) Line() string {
 	return fmt.Sprintf("not ready (%s): %s", r.Code, r.Reason)
 }
 
-// judgeElector is the rule. away is of object storage, by this elector's own requests: its lock may be
+// classifyElector is the rule. away is of object storage, by this elector's own requests: its lock may be
 // refused where other writes are taken.
-func judgeElector(inOffice bool, held error, away instrumented.Outage) electorReadiness {
-	r := electorReadiness{InOffice: inOffice}
+func classifyElector(isLeader bool, held error, unavailable instrumented.Outage) electorReadiness {
+	r := electorReadiness{IsLeader: isLeader}
 	switch {
-	case away.Lasts():
-		r.Code, r.Reason = ElectorStorageAway, away.Describe()
+	case unavailable.Lasts():
+		r.Code, r.Reason = ElectorStorageAway, unavailable.Describe()
 	case errors.As(held, new(*bootstrap.Error)):
 		r.Code, r.Reason = ElectorOriginRefused, held.Error()
 	case held != nil:
 		r.Code, r.Reason = ElectorHeldUp, held.Error()
-	case inOffice:
+	case isLeader:
 		r.OK, r.Code = true, ElectorInOffice
 	default:
 		r.OK, r.Code = true, ElectorStandingBy
@@ -62,8 +62,8 @@ func judgeElector(inOffice bool, held error, away instrumented.Outage) electorRe
 func (d *process) electorReadiness(e *elector.Elector) electorReadiness {
 	if d.source != nil {
 		if err := d.source.CheckExpiry(); err != nil {
-			return electorReadiness{Code: ElectorExpired, Reason: err.Error(), InOffice: e.InOffice()}
+			return electorReadiness{Code: ElectorExpired, Reason: err.Error(), IsLeader: e.IsLeader()}
 		}
 	}
-	return judgeElector(e.InOffice(), e.Held(), d.electorReach.Away())
+	return classifyElector(e.IsLeader(), e.Blocked(), d.electorReach.Away())
 }

@@ -61,8 +61,8 @@ func (d *process) startingHealth() http.Handler {
 	mux := http.NewServeMux()
 	answer := func(w http.ResponseWriter, ok bool) {
 		reason := "the process is starting"
-		if away := d.reach.Away(); away.Err != nil {
-			reason = away.Describe()
+		if unavailable := d.reach.Away(); unavailable.Err != nil {
+			reason = unavailable.Describe()
 		}
 		writeHealth(w, ok, map[string]any{"ok": ok, "code": codeStarting, "reason": reason, "node_id": d.NodeID})
 	}

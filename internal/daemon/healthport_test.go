@@ -91,7 +91,7 @@ func TestHealthWhileStarting(t *testing.T) {
 	d := &process{Process: &config.Process{BindHealth: "127.0.0.1:0", NodeID: "n"}, metrics: prometheus.NewRegistry()}
 	measures := instrumented.NewMetrics(nil)
 	d.reach = &measures.Reach
-	away := instrumented.Wrap(fault.New(memstore.New(nil), fault.Fail(objectstore.ErrUnavailable)), measures)
+	unavailable := instrumented.Wrap(fault.New(memstore.New(nil), fault.Fail(objectstore.ErrUnavailable)), measures)
 	ask := func(h http.Handler, path string) (int, string) {
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
@@ -104,7 +104,7 @@ func TestHealthWhileStarting(t *testing.T) {
 	if status, body := ask(p, "/readyz"); status != 503 || !strings.Contains(body, `"code":"starting"`) {
 		t.Errorf("%d %s", status, body)
 	}
-	_, _ = away.Stat(t.Context(), "k")
+	_, _ = unavailable.Stat(t.Context(), "k")
 	if status, body := ask(p, "/healthz"); status != 200 || !strings.Contains(body, "object storage doesn't answer") {
 		t.Errorf("%d %s", status, body)
 	}

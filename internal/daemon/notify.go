@@ -7,20 +7,20 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 )
 
-// lookEvery is how often a process looks at itself for its service manager: a state that
+// pollInterval is how often a process looks at itself for its service manager: a state that
 // nothing tells of shows within a second.
-const lookEvery = time.Second
+const pollInterval = time.Second
 
 // tellManager tells the service manager, if there is one, when the process is ready for the
 // first time, how it is, and that it stops when ctx ends. look says how the process is.
 // It waits for the word of readiness, which is tried at each look until it is out. Nothing
 // depends on the rest.
-func (d *process) tellManager(ctx context.Context, look func() (ready bool, line string)) error {
-	tick := time.NewTicker(lookEvery)
+func (d *process) tellManager(ctx context.Context, poll func() (ready bool, line string)) error {
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	told, warned := false, false
 	for {
-		ready, line := look()
+		ready, line := poll()
 		d.tellStatus(line)
 		if ready && !told {
 			err := d.manager.Ready()

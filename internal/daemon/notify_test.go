@@ -27,11 +27,11 @@ func TestReadinessIsToldAgain(t *testing.T) {
 	d := &process{manager: manager, log: hclog.New(&hclog.LoggerOptions{Output: &log})}
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	looks, seen, ended := make(chan struct{}), make(chan struct{}), make(chan error, 1)
+	polls, seen, ended := make(chan struct{}), make(chan struct{}), make(chan error, 1)
 	go func() {
 		ended <- d.tellManager(ctx, func() (bool, string) {
 			select {
-			case looks <- struct{}{}:
+			case polls <- struct{}{}:
 			case <-seen:
 			}
 			return true, "ready"
@@ -39,7 +39,7 @@ func TestReadinessIsToldAgain(t *testing.T) {
 	}()
 	for range 3 { // at the third, two were in vain
 		select {
-		case <-looks:
+		case <-polls:
 		case err := <-ended:
 			t.Fatalf("it ended: %v", err)
 		}

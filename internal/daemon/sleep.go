@@ -176,7 +176,7 @@ var errAsleep = errors.New("asleep: the next client starts this node")
 
 // rests reports whether n, to which no client is connected, is stopped.
 func rests(n *node.Node, stop context.CancelCauseFunc, log hclog.Logger) bool {
-	if why := n.Needed(); why != "" {
+	if why := n.KeepAwakeReason(); why != "" {
 		log.Info("no client is connected, but the node is needed", "event", logevent.NodeKeptAwake, "reason", why)
 		return false
 	}

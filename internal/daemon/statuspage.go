@@ -12,12 +12,12 @@ import (
 
 // withStatusPage is rest with the status page beside it, unless the settings say that there is
 // none. known is the elector's word, standing how the process stands; close ends the page.
-func (d *process) withStatusPage(rest http.Handler, p config.Program, known func() *pb.ClusterState, standing func() string) (h http.Handler, close func()) {
+func (d *process) withStatusPage(rest http.Handler, p config.Program, known func() *pb.ClusterState, status func() string) (h http.Handler, close func()) {
 	if d.StatusPage != "true" {
 		return rest, func() {}
 	}
 	page := statuspage.New(statuspage.Options{
-		ClusterID: d.Cluster.ClusterID, Store: d.store, Known: known, Role: p.String(), Name: d.NodeID, Standing: standing,
+		ClusterID: d.Cluster.ClusterID, Store: d.store, Known: known, Role: p.String(), Name: d.NodeID, Status: status,
 		Ask:    clusterview.AskBy(peer.Dialer{Source: d.source, ClusterID: d.Cluster.ClusterID}),
 		Source: d.source, Logger: d.log.Named("statuspage"),
 	})

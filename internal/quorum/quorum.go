@@ -10,10 +10,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// receiptsNeeded returns R: how many voters beside the Primary must acknowledge a record before
+// acksNeeded returns R: how many voters beside the Primary must acknowledge a record before
 // it is committed, if the Primary is a voter itself. ok is false where acknowledgements can't
 // commit at all: they are switched off, or there are fewer than two voters.
-func receiptsNeeded(d registry.Durability) (r int, ok bool) {
+func acksNeeded(d registry.Durability) (r int, ok bool) {
 	v := len(d.Voters)
 	switch {
 	case v < 2 || d.Quorum == 0:
@@ -28,8 +28,8 @@ func receiptsNeeded(d registry.Durability) (r int, ok bool) {
 // Committed returns the newest revision that is on the disks of R voters and of the Primary
 // itself; receipts has what each node acknowledged. A Primary that is no voter, in this incarnation,
 // needs one acknowledgement more. Nodes and incarnations that are no voters don't count.
-func Committed(d registry.Durability, self registry.NodeRef, own record.Revision, receipts map[registry.NodeRef]record.Revision) record.Revision {
-	need, ok := receiptsNeeded(d)
+func Committed(d registry.Durability, self registry.NodeRef, own record.Revision, acks map[registry.NodeRef]record.Revision) record.Revision {
+	need, ok := acksNeeded(d)
 	if !ok {
 		return 0
 	}
@@ -39,7 +39,7 @@ func Committed(d registry.Durability, self registry.NodeRef, own record.Revision
 	var others []record.Revision
 	for _, v := range d.Voters {
 		if v != self {
-			others = append(others, receipts[v])
+			others = append(others, acks[v])
 		}
 	}
 	if len(others) < need {
@@ -70,11 +70,11 @@ func CommittedAlone(d registry.Durability, self registry.NodeRef, own Own) recor
 // Primary had acknowledged anything by then. None of them had promised a later epoch, and an election
 // needs the promise of at least one of them.
 func Proven(d registry.Durability, self registry.NodeRef, answered []registry.NodeRef) bool {
-	receipts := make(map[registry.NodeRef]record.Revision, len(answered))
+	acks := make(map[registry.NodeRef]record.Revision, len(answered))
 	for _, a := range answered {
-		receipts[a] = 1
+		acks[a] = 1
 	}
-	return Committed(d, self, 1, receipts) == 1
+	return Committed(d, self, 1, acks) == 1
 }
 
 // NeededPromises returns how many of the V voters must promise an epoch before an election may choose:

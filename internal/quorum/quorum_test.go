@@ -31,13 +31,13 @@ func durabilities(maxVoters int, fn func(registry.Durability)) {
 
 // The rule against its definition: a revision is committed when so many voters have
 // it durably, the Primary's own copy being one of them or needed beside them.
-func TestCommittedByReceiptsExhaustively(t *testing.T) {
+func TestCommittedByAcksExhaustively(t *testing.T) {
 	const top = 3 // revisions 0..top
 	checked := 0
 	durabilities(4, func(d registry.Durability) {
 		for _, self := range []registry.NodeRef{ref(0), ref(9)} {
 			others := refs(len(d.Voters))
-			receipts := map[registry.NodeRef]record.Revision{
+			acks := map[registry.NodeRef]record.Revision{
 				// None of these may count: no voter, another incarnation, the Primary itself.
 				ref(8): top, {NodeID: "n1", Incarnation: "wiped"}: top, self: top,
 			}
@@ -46,7 +46,7 @@ func TestCommittedByReceiptsExhaustively(t *testing.T) {
 				if i < len(others) {
 					for r := record.Revision(0); r <= top; r++ {
 						if others[i] != self {
-							receipts[others[i]] = r
+							acks[others[i]] = r
 						}
 						fill(i + 1)
 					}
@@ -55,12 +55,12 @@ func TestCommittedByReceiptsExhaustively(t *testing.T) {
 				for own := record.Revision(0); own <= top; own++ {
 					want := record.Revision(0)
 					for r := record.Revision(1); r <= top; r++ {
-						if definedAsCommitted(d, self, own, receipts, r) {
+						if definedAsCommitted(d, self, own, acks, r) {
 							want = r
 						}
 					}
-					if got := Committed(d, self, own, receipts); got != want {
-						t.Fatalf("rule %+v, Primary %v at %d, receipts %v: committed %d, want %d", d, self, own, receipts, got, want)
+					if got := Committed(d, self, own, acks); got != want {
+						t.Fatalf("rule %+v, Primary %v at %d, receipts %v: committed %d, want %d", d, self, own, acks, got, want)
 					}
 					checked++
 				}
@@ -71,13 +71,13 @@ func TestCommittedByReceiptsExhaustively(t *testing.T) {
 	t.Logf("%d cases", checked)
 }
 
-func definedAsCommitted(d registry.Durability, self registry.NodeRef, own record.Revision, receipts map[registry.NodeRef]record.Revision, r record.Revision) bool {
+func definedAsCommitted(d registry.Durability, self registry.NodeRef, own record.Revision, acks map[registry.NodeRef]record.Revision, r record.Revision) bool {
 	if len(d.Voters) < 2 || d.Quorum == 0 || own < r {
 		return false
 	}
 	copies := 0
 	for _, v := range d.Voters {
-		if v == self || receipts[v] >= r {
+		if v == self || acks[v] >= r {
 			copies++
 		}
 	}
@@ -102,14 +102,14 @@ func TestElectionsMeetCommitsAndRounds(t *testing.T) {
 				// its own although it promised, since it stops then; but if it has, it
 				// can't commit any more, so it stands outside only if it hasn't.
 				outside := ^promised & (1<<n - 1)
-				receipts := map[registry.NodeRef]record.Revision{}
+				acks := map[registry.NodeRef]record.Revision{}
 				for _, v := range subset(d.Voters, outside) {
-					receipts[v] = 1
+					acks[v] = 1
 				}
 				if self == ref(0) && n > 0 && promised&1 != 0 {
 					continue // the Primary itself has promised: its reign is over
 				}
-				if Committed(d, self, 1, receipts) > 0 {
+				if Committed(d, self, 1, acks) > 0 {
 					t.Fatalf("rule %+v: %v could commit behind the back of promises by %v", d, self, p)
 				}
 				if Proven(d, self, subset(d.Voters, outside)) {
@@ -136,16 +136,16 @@ func TestEnoughPromisesExhaustively(t *testing.T) {
 	const most = 6
 	for v := 1; v <= most; v++ {
 		for q := -1; q <= most+1; q++ {
-			receipts := q
+			acks := q
 			if q == -1 {
-				receipts = v / 2
+				acks = v / 2
 			}
 			d := registry.Durability{Mode: registry.ModeQuorum, Quorum: q, Voters: refs(v)}
 			for mask := uint(0); mask < 1<<v; mask++ {
 				have := bits.OnesCount(mask)
 				meetsAll := true
 				for commit := uint(0); commit < 1<<v; commit++ { // sets of R+1 voters that hold a commit
-					if bits.OnesCount(commit) == receipts+1 && commit&mask == 0 {
+					if bits.OnesCount(commit) == acks+1 && commit&mask == 0 {
 						meetsAll = false
 					}
 				}

@@ -158,7 +158,7 @@ func factsOf(o *objectstore.Object, first record.Revision) (facts, error) {
 	if rec.Revision != first {
 		return facts{}, fmt.Errorf("%w: its first revision is %d", objectlog.ErrMisplaced, rec.Revision)
 	}
-	f.beginsReign = beginsReign(&f.header, &rec)
+	f.startsTerm = startsTerm(&f.header, &rec)
 	return f, nil
 }
 

@@ -1,6 +1,6 @@
 // Package compactor turns the object log into snapshots and frees what they supersede.
 // Any number of compactors may work at once without harm: DESIGN.md says why. The rules
-// are in threshold.go, sound.go, reign.go and free.go; they are pure.
+// are in threshold.go, verified.go, gc_rules.go and gc_rules.go; they are pure.
 package compactor
 
 import (

@@ -16,7 +16,7 @@ import (
 // one is freed, and the pass says so until the corrupt one is below two sound ones.
 func TestCorruptNewest(t *testing.T) {
 	w := newWorld(t)
-	w.reign()
+	w.term()
 	w.write(1)
 	w.snapshot() // 2
 	w.write(1)
@@ -54,7 +54,7 @@ func TestCorruptNewest(t *testing.T) {
 // The log ends where a corrupt snapshot does: its place is taken, and nothing is lost.
 func TestCorruptAtTheEnd(t *testing.T) {
 	w := newWorld(t)
-	w.reign()
+	w.term()
 	w.write(1)
 	w.snapshot() // 2
 	w.write(1)
@@ -84,7 +84,7 @@ func TestCorruptAtTheEnd(t *testing.T) {
 // them. Nothing goes on by itself, and the error says what to do.
 func TestTwoCorrupt(t *testing.T) {
 	w := newWorld(t)
-	w.reign()
+	w.term()
 	w.write(1)
 	w.snapshot() // 2
 	w.write(1)
@@ -114,7 +114,7 @@ func TestTwoCorrupt(t *testing.T) {
 // log from its beginning is the base.
 func TestOnlySnapshotCorrupt(t *testing.T) {
 	w := newWorld(t)
-	w.reign()
+	w.term()
 	w.write(1)
 	w.snapshot() // 2
 	w.write(1)
@@ -133,7 +133,7 @@ func TestOnlySnapshotCorrupt(t *testing.T) {
 func TestDeletedByHand(t *testing.T) {
 	w := build(t, "RwwSw") // snapshot 3
 	w.epoch++              // its Primary was paused before its first write
-	w.reign()              // 5
+	w.term()               // 5
 	w.snapshot()
 	w.write(1)
 	w.snapshot() // 6
@@ -164,7 +164,7 @@ func TestDeletedByHand(t *testing.T) {
 func TestReplacedSnapshotIsReadAgain(t *testing.T) {
 	w := newWorld(t)
 	c := w.compactor(nil)
-	w.reign()
+	w.term()
 	for range 2 {
 		w.write(1)
 		w.once(c) // 2, 3: both are known to be sound

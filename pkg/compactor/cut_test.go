@@ -22,7 +22,7 @@ func build(t testing.TB, script string) *world {
 	for _, c := range script {
 		switch c {
 		case 'R':
-			w.reign()
+			w.term()
 		case 'w':
 			w.write(1)
 		case 'W':
@@ -199,7 +199,7 @@ func (w *world) goOn(s *memstore.Store, damage string) {
 		next.chunkAt[k] = true
 	}
 	next.history = append([]record.Record(nil), w.history...)
-	next.reign()
+	next.term()
 	next.write(1)
 	r, err := next.compactor(nil).Once(next.ctx())
 	if err != nil && damage == "" || r.Written != next.end() {
@@ -230,7 +230,7 @@ func TestTwoPlans(t *testing.T) {
 		w := build(t, script)
 		old := planned(t, w, w.mem)
 		if rng.IntN(2) == 0 {
-			w.reign()
+			w.term()
 		}
 		w.write(2)
 		w.snapshot()

@@ -52,7 +52,7 @@ func (c *Compactor) Plan(ctx context.Context) (Plan, error) {
 	if err != nil {
 		return Plan{}, err
 	}
-	list := c.judge(listed)
+	list := c.classifySnapshots(listed)
 	plan := Plan{Snapshots: []record.Revision{}, Steps: []Step{}}
 	for _, s := range list {
 		plan.Snapshots = append(plan.Snapshots, s.Revision)
@@ -70,12 +70,12 @@ func (c *Compactor) Plan(ctx context.Context) (Plan, error) {
 	}
 	if plan.Because = c.o.Thresholds.due(plan.Beyond); plan.Because != "" {
 		plan.Write = base.Revision + record.Revision(plan.Beyond.Records)
-		list = append(list, judged{Listed: snapshot.Listed{Revision: plan.Write, Modified: plan.Now}, state: sound})
+		list = append(list, classified{Listed: snapshot.Listed{Revision: plan.Write, Modified: plan.Now}, state: sound})
 	}
 	return plan, c.planFreeing(ctx, &plan, list)
 }
 
-func (c *Compactor) planFreeing(ctx context.Context, plan *Plan, list []judged) error {
+func (c *Compactor) planFreeing(ctx context.Context, plan *Plan, list []classified) error {
 	l := limits{second: secondSound(assumed(list)), now: plan.Now, retention: c.o.Retention, keep: c.o.Keep}
 	if l.second > 0 {
 		err := c.bucket.slots(ctx, l.second, func(page []slot) error {
@@ -100,7 +100,7 @@ func (c *Compactor) planFreeing(ctx context.Context, plan *Plan, list []judged) 
 
 // now is a time that the store's clock has reached: that of the newest of the objects that
 // are written often, and of the snapshots.
-func (c *Compactor) now(ctx context.Context, list []judged) (now time.Time, err error) {
+func (c *Compactor) now(ctx context.Context, list []classified) (now time.Time, err error) {
 	for _, s := range list {
 		if s.Modified.After(now) {
 			now = s.Modified

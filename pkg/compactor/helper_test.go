@@ -74,8 +74,8 @@ func (w *world) pass(d time.Duration) { w.clock = w.clock.Add(d) }
 
 func (w *world) end() record.Revision { return record.Revision(len(w.history)) }
 
-// reign begins a reign with a chunk that is its seal.
-func (w *world) reign() {
+// term begins a reign with a chunk that is its seal.
+func (w *world) term() {
 	w.t.Helper()
 	w.epoch++
 	w.compacted(0)

@@ -30,7 +30,7 @@ func TestKilled(t *testing.T) {
 	w.must(err)
 	w.store = s
 	w.compacted(0)
-	w.reign()
+	w.term()
 
 	var wg sync.WaitGroup
 	killed := make(chan struct{})
@@ -53,7 +53,7 @@ func TestKilled(t *testing.T) {
 		default:
 		}
 		if n%20 == 19 {
-			w.reign()
+			w.term()
 			w.compacted(w.end() - 5)
 		}
 		w.write(1 + n%3)

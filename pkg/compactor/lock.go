@@ -16,9 +16,9 @@ import (
 // LockKey is the lock of the compactors.
 const LockKey = "leader/compactor.json"
 
-// lockPatience is how long a pass waits for the lock: long enough to see that a dead
+// lockWaitTimeout is how long a pass waits for the lock: long enough to see that a dead
 // holder's goes stale. One that is renewed meanwhile has a live holder.
-const lockPatience = leaderlock.DefaultTimeout + 4*time.Second
+const lockWaitTimeout = leaderlock.DefaultTimeout + 4*time.Second
 
 var (
 	errBusy = errors.New("compactor: another compactor has the lock")
@@ -43,10 +43,10 @@ func (c *Compactor) locked(ctx context.Context, p *pass) error {
 	}
 	competing, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	patience := time.AfterFunc(lockPatience, func() { cancel(errBusy) })
-	defer patience.Stop()
+	timer := time.AfterFunc(lockWaitTimeout, func() { cancel(errBusy) })
+	defer timer.Stop()
 	err = lock.Run(competing, func(ctx context.Context) error {
-		if !patience.Stop() {
+		if !timer.Stop() {
 			return errBusy
 		}
 		err := p.run(ctx)
@@ -77,7 +77,7 @@ func (p *pass) settle(cause error, holder string, err error) error {
 		p.report.Outcome, p.report.Holder = LockLost, holder
 		return nil
 	case errors.Is(cause, errBusy):
-		return fmt.Errorf("compactor: no lock within %v: %s could not be read or written (the log has the reasons)", lockPatience, LockKey)
+		return fmt.Errorf("compactor: no lock within %v: %s could not be read or written (the log has the reasons)", lockWaitTimeout, LockKey)
 	default:
 		return err
 	}

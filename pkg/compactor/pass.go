@@ -52,18 +52,18 @@ func overtook(err error) bool {
 }
 
 // list lists the snapshots with what is known of them, and forgets what isn't there.
-func (p *pass) list(ctx context.Context) ([]judged, error) {
+func (p *pass) list(ctx context.Context) ([]classified, error) {
 	listed, err := p.snapshots.List(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("listing snapshots: %w", err)
 	}
-	return p.judge(listed), nil
+	return p.classifySnapshots(listed), nil
 }
 
-func (c *Compactor) judge(listed []snapshot.Listed) []judged {
-	known, list := map[record.Revision]knowledge{}, make([]judged, len(listed))
+func (c *Compactor) classifySnapshots(listed []snapshot.Listed) []classified {
+	known, list := map[record.Revision]knowledge{}, make([]classified, len(listed))
 	for i, l := range listed {
-		list[i] = judged{Listed: l}
+		list[i] = classified{Listed: l}
 		if k, ok := c.known[l.Revision]; ok && k.version == l.Version {
 			list[i].state, known[l.Revision] = k.state, k
 		}
@@ -73,7 +73,7 @@ func (c *Compactor) judge(listed []snapshot.Listed) []judged {
 }
 
 // learn notes what reading a snapshot has shown.
-func (p *pass) learn(s judged, err error) state {
+func (p *pass) learn(s classified, err error) state {
 	k := knowledge{version: s.Version, state: sound}
 	if err != nil {
 		k.state, k.err = corrupt, &CorruptError{s.Revision, err}
@@ -86,7 +86,7 @@ func (p *pass) learn(s judged, err error) state {
 
 // complain notes the corrupt snapshots, which are problems of the pass. One below two sound
 // ones matters no more: it goes when it is old.
-func (p *pass) complain(list []judged) {
+func (p *pass) complain(list []classified) {
 	p.report.Corrupt = nil
 	second := secondSound(list)
 	for _, s := range list {
@@ -102,7 +102,7 @@ func (p *pass) complain(list []judged) {
 }
 
 // beyond measures the log behind a snapshot.
-func (c *Compactor) beyond(ctx context.Context, base judged, now time.Time) (b Beyond, last slot, err error) {
+func (c *Compactor) beyond(ctx context.Context, base classified, now time.Time) (b Beyond, last slot, err error) {
 	t, err := c.bucket.tail(ctx, base.Revision)
 	if err != nil || t.chunks == 0 {
 		return Beyond{}, slot{}, err
@@ -153,14 +153,14 @@ func (p *pass) write(ctx context.Context, compaction record.Revision) error {
 }
 
 // merge writes the snapshot at the log's end, from the newest one that is sound.
-func (p *pass) merge(ctx context.Context, list []judged, compaction record.Revision, reason string) error {
+func (p *pass) merge(ctx context.Context, list []classified, compaction record.Revision, reason string) error {
 	for {
 		base, _ := newestUsable(list)
 		draft, info, err := p.snapshots.Merge(ctx, p.log, snapshot.MergeOptions{
 			Base: base.Revision, Compaction: compaction, Progress: p.progress(logevent.SnapshotMerging),
 		})
 		if errors.Is(err, snapshot.ErrBase) && objectlog.Damaged(err) {
-			i := slices.IndexFunc(list, func(s judged) bool { return s.Revision == base.Revision })
+			i := slices.IndexFunc(list, func(s classified) bool { return s.Revision == base.Revision })
 			list[i].state = p.learn(base, err)
 			continue
 		}
@@ -177,7 +177,7 @@ func (p *pass) merge(ctx context.Context, list []judged, compaction record.Revis
 }
 
 // unmerged explains why there is no snapshot, where the reason isn't obvious.
-func (p *pass) unmerged(list []judged, base judged, err error) error {
+func (p *pass) unmerged(list []classified, base classified, err error) error {
 	above := 0
 	for _, s := range list {
 		if s.Revision > base.Revision {

@@ -29,13 +29,13 @@ func TestPasses(t *testing.T) {
 	if r := w.once(c); !r.quiet() || r.Outcome != Done {
 		t.Errorf("an empty log: %+v", r)
 	}
-	w.reign()  // 1
+	w.term()   // 1
 	w.write(2) // 2, 3
 	if r := w.once(c); r.Written != 3 {
 		t.Errorf("first snapshot: %+v", r)
 	}
 	w.write(2) // 4, 5
-	w.reign()  // 6
+	w.term()   // 6
 	w.pass(2 * retention)
 	if r := w.once(c); r.Written != 6 || r.Tombstones != 1 || r.Deleted != 1 {
 		t.Errorf("second snapshot: %+v", r)
@@ -83,7 +83,7 @@ func TestOtherCluster(t *testing.T) {
 // History is reduced as cluster.json says.
 func TestReduces(t *testing.T) {
 	w := newWorld(t)
-	w.reign()
+	w.term()
 	w.write(9)
 	w.compacted(7)
 	w.once(w.compactor(nil))
@@ -98,7 +98,7 @@ func TestReduces(t *testing.T) {
 func TestAgesAreTheStores(t *testing.T) {
 	w := newWorld(t)
 	c := w.compactor(func(o *Options) { o.Thresholds = Thresholds{Age: 10 * time.Minute} })
-	w.reign()
+	w.term()
 	if r := w.once(c); r.Written != 0 {
 		t.Errorf("a log of no age: %+v", r)
 	}
@@ -129,7 +129,7 @@ func TestAgesAreTheStores(t *testing.T) {
 // nothing is to be freed; one that knows them reads none again.
 func TestReadsBeforeItFrees(t *testing.T) {
 	w := newWorld(t)
-	w.reign()
+	w.term()
 	w.write(1)
 	w.snapshot()
 	w.write(1)
@@ -169,7 +169,7 @@ func TestReadsBeforeItFrees(t *testing.T) {
 
 func TestPlanChangesNothing(t *testing.T) {
 	w := newWorld(t)
-	w.reign()
+	w.term()
 	w.write(2)
 	w.snapshot()
 	w.write(2)
@@ -194,7 +194,7 @@ func TestPlanChangesNothing(t *testing.T) {
 // A superseded chunk that can't be understood is left and complained of; the others go.
 func TestDamagedChunkStays(t *testing.T) {
 	w := newWorld(t)
-	w.reign()
+	w.term()
 	w.write(1)
 	w.write(1)
 	w.snapshot()
@@ -211,7 +211,7 @@ func TestDamagedChunkStays(t *testing.T) {
 
 func TestForeignKey(t *testing.T) {
 	w := newWorld(t)
-	w.reign()
+	w.term()
 	_, err := w.mem.Put(w.ctx(), "chunks/readme", []byte("x"), objectstore.IfAbsent())
 	w.must(err)
 	if _, err := w.compactor(nil).Once(w.ctx()); !errors.Is(err, objectlog.ErrForeignKey) {

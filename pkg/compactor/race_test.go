@@ -95,19 +95,19 @@ func (r *race) idle(atMost time.Duration) { time.Sleep(time.Duration(r.intn(int(
 
 func (r *race) run() {
 	ctx, cancel := context.WithCancel(r.t.Context())
-	var reigns, others sync.WaitGroup
+	var terms, others sync.WaitGroup
 	for e := record.Epoch(1); e <= 5; e++ {
 		s := r.faulty(ctx, &others, "chunks/")
-		reigns.Go(func() {
+		terms.Go(func() {
 			time.Sleep(time.Duration(e) * 2 * time.Second)
-			r.reign(ctx, e, s)
+			r.term(ctx, e, s)
 		})
 	}
 	for range 2 {
 		s := r.faulty(ctx, &others, "")
 		others.Go(func() { r.compact(ctx, s) })
 	}
-	reigns.Wait()
+	terms.Wait()
 	cancel()
 	others.Wait()
 	for _, late := range r.lates { // the last ones, long after everybody has gone
@@ -171,8 +171,8 @@ func (r *race) compact(ctx context.Context, s objectstore.Store) {
 	}
 }
 
-// reign is a Primary: it reads the log, stops at a higher epoch, adopts lower ones.
-func (r *race) reign(ctx context.Context, epoch record.Epoch, s objectstore.Store) {
+// term is a Primary: it reads the log, stops at a higher epoch, adopts lower ones.
+func (r *race) term(ctx context.Context, epoch record.Epoch, s objectstore.Store) {
 	for range 20 {
 		l, err := load(ctx, s)
 		end, readErr := objectlog.New(s, objectlog.Options{}).Read(ctx, l.upTo(), func(objectlog.Chunk) error { return nil })

@@ -53,11 +53,11 @@ func TestDue(t *testing.T) {
 	}
 }
 
-func TestBeginsReign(t *testing.T) {
+func TestStartsTerm(t *testing.T) {
 	for header := record.Epoch(0); header <= 2; header++ {
 		for epoch := record.Epoch(0); epoch <= header; epoch++ {
 			for _, key := range []string{"k", record.EpochStartKey, "_netsy/other"} {
-				got := beginsReign(&datafile.Header{Epoch: header}, &record.Record{Epoch: epoch, Key: []byte(key)})
+				got := startsTerm(&datafile.Header{Epoch: header}, &record.Record{Epoch: epoch, Key: []byte(key)})
 				if want := epoch < header || key == record.EpochStartKey; got != want {
 					t.Errorf("header %d, first record %d %q: %v", header, epoch, key, got)
 				}
@@ -79,8 +79,8 @@ const (
 	tombstone
 	plainOld
 	plainYoung
-	reignOld
-	reignYoung
+	termOld
+	termYoung
 	rewritten // old as listed, written anew before it was read
 	kinds
 )
@@ -96,9 +96,9 @@ func TestFreeChunksExhaustively(t *testing.T) {
 		page, known := smallWorld(kind)
 		for mask := range pow(3, len(snapshotsAt)) {
 			states := digits(mask, 3, len(snapshotsAt))
-			var list []judged
+			var list []classified
 			for i, st := range states {
-				list = append(list, judged{snapshot.Listed{Revision: snapshotsAt[i], Modified: ruleOld}, state(st)})
+				list = append(list, classified{snapshot.Listed{Revision: snapshotsAt[i], Modified: ruleOld}, state(st)})
 			}
 			l := limits{second: secondSound(list), now: ruleNow, retention: retention, keep: 2}
 			got := map[string]Action{}
@@ -119,7 +119,7 @@ func TestFreeChunksExhaustively(t *testing.T) {
 
 // wanted is what must happen to a slot: its two revisions are in two snapshots known to be
 // sound, something is listed behind it, and it is old.
-func wanted(i int, kind []int, list []judged) Action {
+func wanted(i int, kind []int, list []classified) Action {
 	holders := 0
 	for _, s := range list {
 		if s.state == sound && s.Revision >= record.Revision(2*i+2) {
@@ -145,7 +145,7 @@ func wanted(i int, kind []int, list []judged) Action {
 		return ""
 	case kind[i] == plainOld:
 		return DeleteChunk
-	case kind[i] == reignOld:
+	case kind[i] == termOld:
 		return Tombstone
 	}
 	return ""
@@ -162,11 +162,11 @@ func smallWorld(kind []int) (page []slot, known map[record.Revision]facts) {
 			page[n-1].next = first
 		}
 		info := objectstore.Info{Key: objectlog.ChunkKey(first), Modified: ruleOld, Version: "v1"}
-		if k == plainYoung || k == reignYoung {
+		if k == plainYoung || k == termYoung {
 			info.Modified = ruleYoung
 		}
 		page = append(page, slot{first: first, info: info})
-		f := facts{info: info, header: datafile.Header{Kind: datafile.Chunk, RecordsCount: 2}, beginsReign: k == reignOld || k == reignYoung}
+		f := facts{info: info, header: datafile.Header{Kind: datafile.Chunk, RecordsCount: 2}, startsTerm: k == termOld || k == termYoung}
 		if k == rewritten {
 			f.info.Modified, f.info.Version = ruleYoung, "v2"
 		}
@@ -182,13 +182,13 @@ func smallWorld(kind []int) (page []slot, known map[record.Revision]facts) {
 func TestFreeSnapshotsExhaustively(t *testing.T) {
 	const n = 5
 	for world := range pow(6, n) {
-		var list []judged
+		var list []classified
 		for i, d := range digits(world, 6, n) {
 			modified := ruleOld
 			if d >= 3 {
 				modified = ruleYoung
 			}
-			list = append(list, judged{snapshot.Listed{Revision: record.Revision(i + 1), Modified: modified, Version: "v"}, state(d % 3)})
+			list = append(list, classified{snapshot.Listed{Revision: record.Revision(i + 1), Modified: modified, Version: "v"}, state(d % 3)})
 		}
 		for keep := range 5 {
 			l := limits{second: secondSound(list), now: ruleNow, retention: retention, keep: keep}
@@ -207,7 +207,7 @@ func TestFreeSnapshotsExhaustively(t *testing.T) {
 	}
 }
 
-func wantedSnapshots(list []judged, keep int) (want []record.Revision) {
+func wantedSnapshots(list []classified, keep int) (want []record.Revision) {
 	for i, s := range list {
 		soundAbove, usableAbove := 0, 0
 		for _, o := range list[i+1:] {
@@ -225,7 +225,7 @@ func wantedSnapshots(list []judged, keep int) (want []record.Revision) {
 	return want
 }
 
-func show(list []judged) (s string) {
+func show(list []classified) (s string) {
 	for _, j := range list {
 		s += fmt.Sprintf("%d:%d(%v) ", j.Revision, j.state, j.Modified == ruleOld)
 	}

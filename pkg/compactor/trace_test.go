@@ -28,7 +28,7 @@ func TestTraces(t *testing.T) {
 		inOrder(lines, "delete chunks/", "put chunks/")
 		out.WriteString("# " + what + "\n" + regexp.MustCompile(`\d+B`).ReplaceAllString(strings.Join(lines, "\n"), "nB") + "\n\n")
 	}
-	w.reign()
+	w.term()
 	w.write(1)
 	w.once(c) // what snapshots cost is for internal/bucket/snapshot and internal/bucket/objectlog to show
 	w.write(1)

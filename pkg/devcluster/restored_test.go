@@ -36,11 +36,11 @@ func TestRestored(t *testing.T) {
 	dir := t.TempDir()
 	was := map[record.Revision][]*mvccpb.KeyValue{}
 	var last int64
-	for reign := range 3 {
+	for term := range 3 {
 		c, conn := begin(t, dir)
 		kv := pb.NewKVClient(conn)
 		for i := range 12 {
-			last = put(t, conn, fmt.Sprintf("key-%d", i%5), fmt.Sprintf("%d/%d", reign, i), 0)
+			last = put(t, conn, fmt.Sprintf("key-%d", i%5), fmt.Sprintf("%d/%d", term, i), 0)
 			if i%4 == 3 {
 				r, err := kv.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: fmt.Appendf(nil, "key-%d", i%3)})
 				if err != nil {

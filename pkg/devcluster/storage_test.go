@@ -133,7 +133,7 @@ func TestPrimaryCutOffFromStorage(t *testing.T) {
 
 // Object storage is away for everybody, long enough that the Primary gives up, and back:
 // writes go on by themselves.
-func TestStorageAwayForAll(t *testing.T) {
+func TestStorageUnavailableForAll(t *testing.T) {
 	var all *fault.Store
 	c := start(t, devcluster.Options{Dir: t.TempDir(), Nodes: 3, Wrap: func(s objectstore.Store) objectstore.Store {
 		all = fault.New(s)
@@ -157,7 +157,7 @@ func TestStorageAwayForAll(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	reign, err := c.Node(first).Active(t.Context())
+	term, err := c.Node(first).Active(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -168,7 +168,7 @@ func TestStorageAwayForAll(t *testing.T) {
 		defer close(done)
 		_, _ = dialNode(t, c, first).Put(ctx, &clientpb.PutRequest{Key: []byte("unknown"), Value: []byte("v")})
 	}()
-	<-reign.Over()
+	<-term.Over()
 	cancel()
 	<-done
 	all.Heal()

@@ -42,7 +42,7 @@ type bed struct {
 	mu      sync.Mutex
 	nodes   map[string]*modelNode // by address
 	procs   map[string]*process   // electors, by address
-	reigns  map[int64]string      // who started in an epoch
+	terms   map[int64]string      // who started in an epoch
 	actives int
 	changed chan struct{} // closed and replaced when a node's state changes
 }
@@ -53,7 +53,7 @@ func inBubble(t *testing.T, fn func(t *testing.T, b *bed)) {
 		store := memstore.New(time.Now)
 		fn(t, &bed{
 			t: t, store: store, reg: registry.New(store, testCluster),
-			nodes: map[string]*modelNode{}, procs: map[string]*process{}, reigns: map[int64]string{}, changed: make(chan struct{}),
+			nodes: map[string]*modelNode{}, procs: map[string]*process{}, terms: map[int64]string{}, changed: make(chan struct{}),
 		})
 	})
 }
@@ -83,7 +83,7 @@ type modelNode struct {
 	leaving          bool               // says that it stops on purpose
 	stuck            bool               // answers no request and sends no heartbeat, as a host that is gone without a word
 	removed          []registry.NodeRef // voters that it was asked to remove, as Primary
-	resigned         *peerpb.Resignation
+	steppedDown      *peerpb.Resignation
 }
 
 // add registers a new node, healthy and up.
@@ -164,7 +164,7 @@ func (n *modelNode) stateLocked() *peerpb.NodeState {
 	return &peerpb.NodeState{
 		NodeId: n.id, Incarnation: n.incarnation, Health: n.health, PrimaryState: n.primary,
 		StartTimeUnixNano: n.startTime, Tail: &peerpb.Pos{Epoch: int64(n.tail.Epoch), Revision: int64(n.tail.Revision)},
-		PromisedEpoch: n.promised, ServedEpoch: n.served, Leaving: n.leaving, Resigned: n.resigned,
+		PromisedEpoch: n.promised, ServedEpoch: n.served, Leaving: n.leaving, Resigned: n.steppedDown,
 	}
 }
 
@@ -262,10 +262,10 @@ func (c *client) PushClusterState(ctx context.Context, s *peerpb.ClusterState, _
 	switch {
 	case me && s.Epoch > n.served && s.Epoch >= n.promised:
 		n.served, n.promised, n.primary, n.leaseEnd = s.Epoch, s.Epoch, peerpb.PrimaryState_PRIMARY_STATE_STARTING, time.Time{}
-		if who, ok := n.b.reigns[s.Epoch]; ok {
+		if who, ok := n.b.terms[s.Epoch]; ok {
 			n.b.t.Errorf("epoch %d has two Primaries: %s and %s", s.Epoch, who, n.id)
 		}
-		n.b.reigns[s.Epoch] = n.id + "/" + n.incarnation
+		n.b.terms[s.Epoch] = n.id + "/" + n.incarnation
 		n.wakeLocked()
 	case s.Epoch > n.served && n.primary != peerpb.PrimaryState_PRIMARY_STATE_REPLICA:
 		n.primary, n.leaseEnd = peerpb.PrimaryState_PRIMARY_STATE_REPLICA, time.Time{}
@@ -405,7 +405,7 @@ func (b *bed) elector(id string, change ...func(*Options)) *process {
 }
 
 // askElector asks the elector at an address whether it is in office.
-func (b *bed) askElector(ctx context.Context, h leaderlock.Holder, q leaderlock.Question) (leaderlock.Answer, error) {
+func (b *bed) askElector(ctx context.Context, h leaderlock.Holder, q leaderlock.Probe) (leaderlock.Answer, error) {
 	b.mu.Lock()
 	p := b.procs[h.Address]
 	b.mu.Unlock()

@@ -23,7 +23,7 @@ import (
 // conn is the elector's connection to one node, with two goroutines: listen (hears
 // heartbeats and answers them) and push (tells the node the state of the cluster).
 type conn struct {
-	o      *office
+	o      *leader
 	id     string // of the node
 	cancel context.CancelFunc
 	ended  chan struct{} // closed when both goroutines have ended
@@ -34,25 +34,25 @@ type conn struct {
 	expired atomic.Bool // the last session failed because a certificate has expired
 
 	// Guarded by office.mu.
-	reg    registry.Node
-	client peerpb.PeerClient    // nil while there is none
-	state  *peerpb.NodeState    // as of the last heartbeat; nil while none is heard
-	word   *peerpb.NodeState    // as of the last heartbeat, also after the stream ended; nil before the first
-	heard  time.Time            // when the last heartbeat came, or reg was first seen
-	leaves bool                 // the last heartbeat since reg was first seen said that the node stops on purpose
-	pushed *peerpb.ClusterState // last state the node is known to have taken on this connection
+	reg         registry.Node
+	client      peerpb.PeerClient    // nil while there is none
+	state       *peerpb.NodeState    // as of the last heartbeat; nil while none is heard
+	word        *peerpb.NodeState    // as of the last heartbeat, also after the stream ended; nil before the first
+	lastContact time.Time            // when the last heartbeat came, or reg was first seen
+	leaves      bool                 // the last heartbeat since reg was first seen said that the node stops on purpose
+	pushed      *peerpb.ClusterState // last state the node is known to have taken on this connection
 }
 
 // connect starts a connection that lives until ctx ends or close is called.
-func (o *office) connect(ctx context.Context, n registry.Node) *conn {
+func (l *leader) connect(ctx context.Context, n registry.Node) *conn {
 	ctx, cancel := context.WithCancel(ctx)
-	c := &conn{o: o, id: n.NodeID, cancel: cancel, reg: n, heard: time.Now(), ended: make(chan struct{}), notify: make(chan struct{}, 1), tried: make(chan struct{})}
+	c := &conn{o: l, id: n.NodeID, cancel: cancel, reg: n, lastContact: time.Now(), ended: make(chan struct{}), notify: make(chan struct{}, 1), tried: make(chan struct{})}
 	pushed := make(chan struct{})
-	o.wg.Go(func() {
+	l.wg.Go(func() {
 		defer close(pushed)
 		c.push(ctx)
 	})
-	o.wg.Go(func() {
+	l.wg.Go(func() {
 		defer close(c.ended)
 		c.listen(ctx)
 		<-pushed
@@ -103,7 +103,7 @@ func (c *conn) lost() {
 	c.o.mu.Lock()
 	heard := c.state != nil
 	c.client, c.state, c.pushed = nil, nil, nil
-	c.o.lookNow = c.o.lookNow || heard && c.leaves
+	c.o.pollNow = c.o.pollNow || heard && c.leaves
 	c.o.mu.Unlock()
 	if heard {
 		c.o.nudge()
@@ -164,7 +164,7 @@ func (c *conn) register(n registry.Node) (changed bool) {
 		c.reg = n
 		return false
 	}
-	c.reg, c.heard, c.leaves = n, time.Now(), false
+	c.reg, c.lastContact, c.leaves = n, time.Now(), false
 	return true
 }
 
@@ -189,27 +189,27 @@ func (c *conn) answer(stream grpc.BidiStreamingClient[peerpb.HeartbeatReply, pee
 // hear stores a node's state and decides about its lease, in one step under mu:
 // an election that has begun before grants nothing after.
 func (c *conn) hear(s *peerpb.NodeState) (lease *peerpb.ReadLease, first bool, err error) {
-	o := c.o
-	o.mu.Lock()
-	defer o.mu.Unlock()
+	l := c.o
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if s == nil || s.NodeId != c.id || s.Incarnation == "" {
 		return nil, false, fmt.Errorf("the heartbeat is of node %q, not of %q: check advertise addresses", s.GetNodeId(), c.id)
 	}
 	old, now := c.state, time.Now()
-	c.state, c.word, c.heard, c.leaves = s, s, now, s.Leaving
+	c.state, c.word, c.lastContact, c.leaves = s, s, now, s.Leaving
 	if old == nil || old.Health != s.Health || old.PrimaryState != s.PrimaryState || old.Incarnation != s.Incarnation {
-		o.nudge()
+		l.nudge()
 	}
-	if seq := s.GetHistory().GetSeq(); c.id == o.cluster.Primary.NodeID && seq > o.cluster.Seq && seq != old.GetHistory().GetSeq() {
-		o.lookNow = true // the replicas are to remember the Primary's write, too
-		o.nudge()
+	if seq := s.GetHistory().GetSeq(); c.id == l.cluster.Primary.NodeID && seq > l.cluster.Seq && seq != old.GetHistory().GetSeq() {
+		l.pollNow = true // the replicas are to remember the Primary's write, too
+		l.nudge()
 	}
-	if o.e.opt.LeaseDuration == 0 || !o.leases.mayGrant(o.e.lock.MayAct(), &o.cluster, s) {
+	if l.e.opt.LeaseDuration == 0 || !l.leases.mayGrant(l.e.lock.MayAct(), &l.cluster, s) {
 		return nil, old == nil, nil
 	}
-	o.leases.granted(now)
-	o.e.opt.Metrics.leases.Inc()
-	return &peerpb.ReadLease{Epoch: int64(o.cluster.Epoch), DurationNanos: int64(o.e.opt.LeaseDuration)}, old == nil, nil
+	l.leases.granted(now)
+	l.e.opt.Metrics.leases.Inc()
+	return &peerpb.ReadLease{Epoch: int64(l.cluster.Epoch), DurationNanos: int64(l.e.opt.LeaseDuration)}, old == nil, nil
 }
 
 // peerAddress is the host:port of a node's first peer URL.

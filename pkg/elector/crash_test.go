@@ -187,11 +187,11 @@ func TestPausedElectorWakes(t *testing.T) {
 		f.mu.Lock()
 		f.frost = thaw
 		f.mu.Unlock()
-		stale := e1.office.Load() // what a goroutine of e1 that was paused holds in its hands
+		stale := e1.leader.Load() // what a goroutine of e1 that was paused holds in its hands
 		conn := stale.node(old.id)
 
 		e2 := b.elector("e2")
-		b.awaitOffice(e2)
+		b.awaitLeadership(e2)
 		before := b.cluster()
 		b.mu.Lock()
 		s := old.stateLocked()

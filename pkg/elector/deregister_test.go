@@ -29,9 +29,9 @@ func TestDeregistrationExhaustively(t *testing.T) {
 										before.Durability.Voters = append(before.Durability.Voters, voter)
 									}
 								}
-								ss := []Standing{{Node: registry.Node{NodeID: "n0", Incarnation: "i"}, Heard: base, Answers: ref(0)}}
+								ss := []NodeStatus{{Node: registry.Node{NodeID: "n0", Incarnation: "i"}, LastContact: base, Answers: ref(0)}}
 								if !reg.IsZero() {
-									ss = append(ss, Standing{Node: registry.Node{NodeID: "n1", Incarnation: reg.Incarnation}, Heard: base.Add(-silent), Answers: answers, Leaving: leaving})
+									ss = append(ss, NodeStatus{Node: registry.Node{NodeID: "n1", Incarnation: reg.Incarnation}, LastContact: base.Add(-silent), Answers: answers, Leaving: leaving})
 								}
 								voters, nodes := Deregistration(before, c, ss, base, timeout)
 
@@ -85,13 +85,13 @@ func TestDeregistrationOfMany(t *testing.T) {
 			for voters := range uint(1 << n) {
 				for primary := range n + 1 {
 					c := &registry.Cluster{Epoch: 4, Primary: ref(primary), Durability: registry.Durability{Mode: registry.ModeQuorum, Voters: refs(voters)}}
-					var ss []Standing
+					var ss []NodeStatus
 					for i := range n {
 						heard := base
 						if gone>>i&1 != 0 {
 							heard = base.Add(-time.Minute - time.Duration(i)*time.Second) // higher ids are gone longer
 						}
-						ss = append(ss, Standing{Node: registry.Node{NodeID: ref(i).NodeID, Incarnation: "i"}, Heard: heard})
+						ss = append(ss, NodeStatus{Node: registry.Node{NodeID: ref(i).NodeID, Incarnation: "i"}, LastContact: heard})
 					}
 					gotVoters, gotNodes := Deregistration(c, c, ss, base, time.Minute)
 					due := gone &^ (1 << primary)

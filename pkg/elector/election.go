@@ -19,15 +19,15 @@ import (
 
 // elect is one attempt at an election, from a cluster.json just read. Anything that
 // goes wrong ends the attempt; the next one starts from the beginning.
-func (o *office) elect(ctx context.Context) error {
+func (l *leader) elect(ctx context.Context) error {
 	begun := time.Now()
-	result, err := o.attempt(ctx)
+	result, err := l.attempt(ctx)
 	if err != nil {
 		result = failed
 	}
-	o.e.opt.Metrics.elections.WithLabelValues(string(result)).Inc()
+	l.e.opt.Metrics.elections.WithLabelValues(string(result)).Inc()
 	if result == elected {
-		o.e.opt.Metrics.duration.Observe(time.Since(begun).Seconds())
+		l.e.opt.Metrics.duration.Observe(time.Since(begun).Seconds())
 	}
 	return err
 }
@@ -42,99 +42,99 @@ const (
 	failed   outcome = "failed"
 )
 
-func (o *office) attempt(ctx context.Context) (outcome, error) {
-	defer o.openLeases() // also of what an earlier attempt left uncertain, once it is settled
-	if err := o.settle(ctx); err != nil {
+func (l *leader) attempt(ctx context.Context) (outcome, error) {
+	defer l.openLeases() // also of what an earlier attempt left uncertain, once it is settled
+	if err := l.settle(ctx); err != nil {
 		return failed, err
 	}
-	o.closeLeases()
-	step := o.askPrior(ctx)
-	for left := o.leasesLeft(); step == Wait && left <= o.e.opt.RetryEvery; left = o.leasesLeft() {
+	l.closeLeases()
+	step := l.askPrior(ctx)
+	for left := l.leasesLeft(); step == Wait && left <= l.e.opt.RetryEvery; left = l.leasesLeft() {
 		// Not worth a look at everything again: the moment leases are over it goes on,
 		// and the moment the Primary is back it is asked.
-		if err := o.awaitChange(ctx, left); err != nil {
+		if err := l.awaitChange(ctx, left); err != nil {
 			return waiting, err
 		}
-		step = o.askPrior(ctx)
+		step = l.askPrior(ctx)
 	}
 	switch step {
 	case Wait:
 		return waiting, nil
 	case Tell:
-		return deferred, o.tellPrior(ctx)
+		return deferred, l.tellPrior(ctx)
 	case Defer:
 		return deferred, nil
 	}
-	wish := o.wish()
+	hint := l.hint()
 	var said testimony
-	willing, err := o.survey(ctx, &wish, &said)
-	c := o.clusterNow()
+	willing, err := l.survey(ctx, &hint, &said)
+	c := l.clusterNow()
 	if objection := said.objection(&c); objection != nil {
 		return failed, objection
 	}
 	if err != nil {
-		return failed, o.acceptLoss(ctx, err)
+		return failed, l.acceptLoss(ctx, err)
 	}
-	if promised := said.promised(); promised > max(c.Epoch, o.asked) {
-		return failed, o.skipTo(ctx, promised)
+	if promised := said.promised(); promised > max(c.Epoch, l.asked) {
+		return failed, l.skipTo(ctx, promised)
 	}
 	if c.Epoch == 0 { // the last moment to say so before there is a history
-		if err := o.e.reportLate(ctx, &c); err != nil {
+		if err := l.e.reportLate(ctx, &c); err != nil {
 			return failed, err
 		}
 	}
-	candidates, err := o.collect(ctx, willing, wish)
+	candidates, err := l.collect(ctx, willing, hint)
 	if err != nil {
 		return failed, err
 	}
-	best, _ := Choose(candidates, wish) // there is at least one: the promises were enough
-	return elected, o.crown(ctx, best, wish)
+	best, _ := Choose(candidates, hint) // there is at least one: the promises were enough
+	return elected, l.crown(ctx, best, hint)
 }
 
-// wish is that of the last Primary to step down on request, as far as heartbeats have told.
-func (o *office) wish() Wish {
-	o.mu.Lock()
-	defer o.mu.Unlock()
+// hint is that of the last Primary to step down on request, as far as heartbeats have told.
+func (l *leader) hint() TransferHint {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	var said []*peerpb.NodeState
-	for _, n := range o.nodes {
+	for _, n := range l.nodes {
 		said = append(said, n.word)
 	}
-	return WishFor(said, o.cluster.Epoch+1)
+	return HintFor(said, l.cluster.Epoch+1)
 }
 
 // settle ends an uncertainty left by an earlier write: once a later one has
 // succeeded on the version that is there now, the earlier one can't land any more.
-func (o *office) settle(ctx context.Context) error {
-	if !o.unsettled {
+func (l *leader) settle(ctx context.Context) error {
+	if !l.unsettled {
 		return nil
 	}
-	c, err := o.swap(ctx, func(*registry.Cluster) {})
+	c, err := l.swap(ctx, func(*registry.Cluster) {})
 	if err != nil {
 		return err
 	}
-	o.setCluster(c)
+	l.setCluster(c)
 	return nil
 }
 
 // closeLeases begins an election: from here on no heartbeat is answered with a lease.
-func (o *office) closeLeases() {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.leases.closed = true
+func (l *leader) closeLeases() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.leases.closed = true
 }
 
 // openLeases ends it. While a write of ours may still land, it isn't ended.
-func (o *office) openLeases() {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.leases.closed = o.unsettled || o.promisedNext()
+func (l *leader) openLeases() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.leases.closed = l.unsettled || l.promisedNext()
 }
 
 // promisedNext reports whether a node has promised the next epoch, to an attempt that went no further: it can't follow
 // the Primary any more, so an election is due even if that is at work. mu is held.
-func (o *office) promisedNext() bool {
-	for _, n := range o.nodes {
-		if n.state != nil && record.Epoch(n.state.PromisedEpoch) == o.cluster.Epoch+1 {
+func (l *leader) promisedNext() bool {
+	for _, n := range l.nodes {
+		if n.state != nil && record.Epoch(n.state.PromisedEpoch) == l.cluster.Epoch+1 {
 			return true
 		}
 	}
@@ -142,23 +142,23 @@ func (o *office) promisedNext() bool {
 }
 
 // askPrior is step 1: ask the previous Primary first.
-func (o *office) askPrior(ctx context.Context) Step {
-	o.mu.Lock()
-	p := Prior{Epoch: o.cluster.Epoch, Primary: o.cluster.Primary}
-	seq, c := o.cluster.Seq, o.nodes[o.cluster.Primary.NodeID]
-	o.mu.Unlock()
+func (l *leader) askPrior(ctx context.Context) Step {
+	l.mu.Lock()
+	p := Prior{Epoch: l.cluster.Epoch, Primary: l.cluster.Primary}
+	seq, c := l.cluster.Seq, l.nodes[l.cluster.Primary.NodeID]
+	l.mu.Unlock()
 	if c != nil {
-		p.Answer = o.priorAnswer(ctx, c)
+		p.Answer = l.priorAnswer(ctx, c)
 	}
-	p.Told = o.told.seq == seq
-	p.Patience = p.Told && time.Since(o.told.at) < o.e.opt.PrimaryPriorTimeout
+	p.Announced = l.announced.seq == seq
+	p.Patience = p.Announced && time.Since(l.announced.at) < l.e.opt.PrimaryPriorTimeout
 
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	p.LeasesOver, p.PromisedNext = o.leases.over(time.Now()), o.promisedNext()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p.LeasesOver, p.PromisedNext = l.leases.over(time.Now()), l.promisedNext()
 	step := Judge(p)
 	if step == Go {
-		o.leases.clear()
+		l.leases.clear()
 	}
 	return step
 }
@@ -167,12 +167,12 @@ func (o *office) askPrior(ctx context.Context) Step {
 // in its last heartbeat that it stepped down need not be asked: it may be gone by
 // now, and what it said stays true. One that isn't heard is asked all the same,
 // but no longer than until leases are over: what it would be waited for.
-func (o *office) priorAnswer(ctx context.Context, c *conn) *peerpb.NodeState {
-	o.mu.Lock()
+func (l *leader) priorAnswer(ctx context.Context, c *conn) *peerpb.NodeState {
+	l.mu.Lock()
 	word, heard := c.word, c.state != nil
-	last := Prior{Epoch: o.cluster.Epoch, Primary: o.cluster.Primary, Answer: word}
-	left := o.leases.left(time.Now())
-	o.mu.Unlock()
+	last := Prior{Epoch: l.cluster.Epoch, Primary: l.cluster.Primary, Answer: word}
+	left := l.leases.left(time.Now())
+	l.mu.Unlock()
 	if steppedDown(last) {
 		return word
 	}
@@ -183,43 +183,43 @@ func (o *office) priorAnswer(ctx context.Context, c *conn) *peerpb.NodeState {
 	}
 	answer, err := c.askState(ctx)
 	if err != nil {
-		o.e.opt.Logger.Debug("the previous Primary gives no answer", "node_id", c.id, "reason", err)
+		l.e.opt.Logger.Debug("the previous Primary gives no answer", "node_id", c.id, "reason", err)
 	}
 	return answer
 }
 
 // leasesLeft is how long read leases may still be valid.
-func (o *office) leasesLeft() time.Duration {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.leases.left(time.Now())
+func (l *leader) leasesLeft() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.leases.left(time.Now())
 }
 
 // tellPrior tells a Primary that was chosen, perhaps by an elector that then died,
 // and hasn't begun.
-func (o *office) tellPrior(ctx context.Context) error {
-	o.mu.Lock()
-	s, c := o.state, o.nodes[o.cluster.Primary.NodeID]
-	seq := o.cluster.Seq
-	o.mu.Unlock()
+func (l *leader) tellPrior(ctx context.Context) error {
+	l.mu.Lock()
+	s, c := l.state, l.nodes[l.cluster.Primary.NodeID]
+	seq := l.cluster.Seq
+	l.mu.Unlock()
 	if c == nil {
 		return nil // it was asked a moment ago, and has moved since
 	}
 	if err := c.tell(ctx, s); err != nil {
 		return transientError{err}
 	}
-	o.told = tidings{seq: seq, at: time.Now()}
+	l.announced = announcement{seq: seq, at: time.Now()}
 	return nil
 }
 
 // survey is the first half of step 2: see that enough nodes answer to finish an
 // election, before anything is changed. It returns those that may be chosen. Who is
 // wished for is waited for, and a wish that only the answers tell of replaces w. Every answer is added to said.
-func (o *office) survey(ctx context.Context, w *Wish, said *testimony) ([]*conn, error) {
-	c := o.clusterNow()
+func (l *leader) survey(ctx context.Context, w *TransferHint, said *testimony) ([]*conn, error) {
+	c := l.clusterNow()
 	next := c.Epoch + 1
 	enough := enoughFor(c.Durability)
-	answers, silent := o.askAll(ctx, o.all(), both(enough, w.met), func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
+	answers, silent := l.askAll(ctx, l.all(), both(enough, w.met), func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
 		s, err := n.askState(ctx)
 		if err != nil {
 			return nil, err
@@ -233,12 +233,12 @@ func (o *office) survey(ctx context.Context, w *Wish, said *testimony) ([]*conn,
 	if !enough(answers) {
 		return nil, notEnough("to begin an election", c.Durability, answers, silent)
 	}
-	if told := WishFor(answers, next); told.Epoch > w.Epoch {
+	if told := HintFor(answers, next); told.Epoch > w.Epoch {
 		*w = told
 	}
 	willing := make([]*conn, 0, len(answers))
 	for _, a := range answers {
-		if n := o.node(a.NodeId); n != nil {
+		if n := l.node(a.NodeId); n != nil {
 			willing = append(willing, n)
 		}
 	}
@@ -259,12 +259,12 @@ func notEnough(what string, d registry.Durability, answers []*peerpb.NodeState, 
 
 // collect is step 3: promises of the next epoch, by the durability rule of the version of cluster.json that crown
 // replaces. Heartbeats and earlier answers are not used.
-func (o *office) collect(ctx context.Context, willing []*conn, w Wish) ([]Candidate, error) {
-	c := o.clusterNow()
+func (l *leader) collect(ctx context.Context, willing []*conn, w TransferHint) ([]Candidate, error) {
+	c := l.clusterNow()
 	next := c.Epoch + 1
-	o.asked = next
+	l.asked = next
 	enough := enoughFor(c.Durability)
-	answers, silent := o.askAll(ctx, willing, both(enough, w.met), func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
+	answers, silent := l.askAll(ctx, willing, both(enough, w.met), func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
 		return n.askPromise(ctx, next)
 	})
 	if !enough(answers) {
@@ -289,39 +289,39 @@ func both(enough, met func([]*peerpb.NodeState) bool) func([]*peerpb.NodeState) 
 // crown is step 4: the next epoch with its Primary, in one write that is conditional on the version by whose rule the
 // promises were counted; mode and voters are carried over. The Primary is told first, then the others. That it can't be
 // told now is no failure: its connection goes on trying.
-func (o *office) crown(ctx context.Context, best Candidate, w Wish) error {
-	over := o.leasesLeft() == 0 // also those of earlier electors, which may have been longer
-	c, err := o.swap(ctx, func(c *registry.Cluster) {
+func (l *leader) crown(ctx context.Context, best Candidate, w TransferHint) error {
+	over := l.leasesLeft() == 0 // also those of earlier electors, which may have been longer
+	c, err := l.swap(ctx, func(c *registry.Cluster) {
 		c.Epoch++
 		c.Primary = best.Node
-		c.LeaseTimeout = leaseTimeout(c.LeaseTimeout, o.e.opt.PrimaryPriorTimeout, over)
+		c.LeaseTimeout = leaseTimeout(c.LeaseTimeout, l.e.opt.PrimaryPriorTimeout, over)
 	})
 	if err != nil {
 		return err
 	}
-	o.e.opt.Logger.Info("new epoch begun", "event", logevent.ElectionReign, "epoch", c.Epoch, "mode", c.Durability.Shown())
-	o.e.opt.Logger.Info("primary elected", "event", logevent.ElectionDone, "epoch", c.Epoch, "primary", best.Node, "tail", best.Tail)
+	l.e.opt.Logger.Info("new epoch begun", "event", logevent.ElectionReign, "epoch", c.Epoch, "mode", c.Durability.Shown())
+	l.e.opt.Logger.Info("primary elected", "event", logevent.ElectionDone, "epoch", c.Epoch, "primary", best.Node, "tail", best.Tail)
 	if w.Epoch > 0 {
-		o.e.opt.Logger.Info("the Primary before had stepped down on request", "event", logevent.ElectionWish, "epoch", c.Epoch,
-			"resigned", w.Resigned, "successor", w.Successor, "granted", w.granted(best.Node.NodeID))
+		l.e.opt.Logger.Info("the Primary before had stepped down on request", "event", logevent.ElectionWish, "epoch", c.Epoch,
+			"resigned", w.SteppedDown, "successor", w.Successor, "granted", w.granted(best.Node.NodeID))
 	}
-	o.mu.Lock()
-	s, n := clusterState(o.e.opt.ClusterID, &c, &o.members, o.nodes), o.nodes[best.Node.NodeID]
-	o.mu.Unlock()
+	l.mu.Lock()
+	s, n := clusterState(l.e.opt.ClusterID, &c, &l.members, l.nodes), l.nodes[best.Node.NodeID]
+	l.mu.Unlock()
 	if n != nil {
 		if err := n.tell(ctx, s); err != nil {
-			o.e.opt.Logger.Info("primary not told yet, trying again", "event", logevent.ElectionUntold, "primary", best.Node, "reason", err)
+			l.e.opt.Logger.Info("primary not told yet, trying again", "event", logevent.ElectionUntold, "primary", best.Node, "reason", err)
 		}
 	}
-	o.told = tidings{seq: c.Seq, at: time.Now()}
-	o.setCluster(c)
+	l.announced = announcement{seq: c.Seq, at: time.Now()}
+	l.setCluster(c)
 	return nil
 }
 
-func (o *office) clusterNow() registry.Cluster {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.cluster
+func (l *leader) clusterNow() registry.Cluster {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.cluster
 }
 
 // transientError marks what another attempt can mend.
@@ -339,7 +339,7 @@ var errLate = errors.New("no answer, and enough others gave one")
 // askAll asks several nodes at once and returns the answers of those that may be
 // chosen (healthy, not leaving), in the order of conns, and a reason for each of the
 // others. Once enough of them have answered it waits for the rest no longer than lateGrace.
-func (o *office) askAll(ctx context.Context, conns []*conn, enough func([]*peerpb.NodeState) bool,
+func (l *leader) askAll(ctx context.Context, conns []*conn, enough func([]*peerpb.NodeState) bool,
 	ask func(context.Context, *conn) (*peerpb.NodeState, error)) (answers []*peerpb.NodeState, silent []error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -388,20 +388,20 @@ func unfit(s *peerpb.NodeState) error {
 }
 
 // all returns the connections by node id.
-func (o *office) all() []*conn {
-	o.mu.Lock()
-	defer o.mu.Unlock()
+func (l *leader) all() []*conn {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	var cs []*conn
-	for _, id := range slices.Sorted(maps.Keys(o.nodes)) {
-		cs = append(cs, o.nodes[id])
+	for _, id := range slices.Sorted(maps.Keys(l.nodes)) {
+		cs = append(cs, l.nodes[id])
 	}
 	return cs
 }
 
-func (o *office) node(id string) *conn {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.nodes[id]
+func (l *leader) node(id string) *conn {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.nodes[id]
 }
 
 func refsOf(states []*peerpb.NodeState) []registry.NodeRef {

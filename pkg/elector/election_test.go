@@ -52,25 +52,25 @@ func TestNoLeaseDuringAnElection(t *testing.T) {
 				if e == nil {
 					return nil
 				}
-				office := e.office.Load()
-				if !strings.HasPrefix(call, "state") || office == nil || office.clusterNow().Primary.IsZero() {
+				leader := e.leader.Load()
+				if !strings.HasPrefix(call, "state") || leader == nil || leader.clusterNow().Primary.IsZero() {
 					return nil
 				}
 				asked.Add(1)
-				c := office.node("node-1")
+				c := leader.node("node-1")
 				b.mu.Lock()
 				s := n1.stateLocked()
 				b.mu.Unlock()
 				s.PrimaryState = active
-				office.mu.Lock()
+				leader.mu.Lock()
 				before := c.state
-				office.mu.Unlock()
+				leader.mu.Unlock()
 				if lease, _, err := c.hear(s); lease != nil || err != nil {
 					t.Errorf("%s: granted %v (%v)", call, lease, err)
 				}
-				office.mu.Lock()
+				leader.mu.Lock()
 				c.state = before
-				office.mu.Unlock()
+				leader.mu.Unlock()
 				return nil
 			}}
 		})
@@ -89,7 +89,7 @@ func TestNoLeaseDuringAnElection(t *testing.T) {
 
 // An election with an unknown outcome, while the Primary comes back: no leases until a later write has settled it. Then the
 // other node, which has promised the next epoch, gets it, and there are leases again.
-func TestUnknownReignIsSettled(t *testing.T) {
+func TestUnknownTermIsSettled(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2 := b.add("node-1"), b.add("node-2")
 		f := &faulty{Store: b.store}
@@ -111,7 +111,7 @@ func TestUnknownReignIsSettled(t *testing.T) {
 		})
 		first := b.awaitActiveAbove(0)
 		time.Sleep(time.Minute)
-		office, puts := e.office.Load(), 0
+		leader, puts := e.leader.Load(), 0
 		f.mu.Lock()
 		f.plan = func(op, key string) fate {
 			if op != "put" || key != registry.ClusterKey {
@@ -120,9 +120,9 @@ func TestUnknownReignIsSettled(t *testing.T) {
 			if puts++; puts == 1 {
 				return late
 			}
-			office.mu.Lock()
-			defer office.mu.Unlock()
-			if !office.leases.closed {
+			leader.mu.Lock()
+			defer leader.mu.Unlock()
+			if !leader.leases.closed {
 				t.Error("leases are open while a new reign may still begin")
 			}
 			return pass
@@ -153,7 +153,7 @@ func TestSupersededBeforeTheChoice(t *testing.T) {
 			}
 			if puts++; puts == 3 { // created, office, choice
 				_, err := b.reg.UpdateCluster(context.Background(), func(c *registry.Cluster) error {
-					c.Office, c.Epoch, c.Primary = c.Office+1, c.Epoch+1, registry.NodeRef{}
+					c.ElectorTerm, c.Epoch, c.Primary = c.ElectorTerm+1, c.Epoch+1, registry.NodeRef{}
 					return nil
 				})
 				if err != nil {
@@ -166,8 +166,8 @@ func TestSupersededBeforeTheChoice(t *testing.T) {
 		if got := b.awaitPrimary(n); got != 2 {
 			t.Errorf("active in epoch %d, expected 2: epoch 1 is the other's", got)
 		}
-		if c := b.cluster(); c.Office != 3 {
-			t.Errorf("office %d, expected 3: the elector took office again", c.Office)
+		if c := b.cluster(); c.ElectorTerm != 3 {
+			t.Errorf("office %d, expected 3: the elector took office again", c.ElectorTerm)
 		}
 		e.stop(t)
 	})
@@ -201,7 +201,7 @@ func TestPromisesAreCounted(t *testing.T) {
 }
 
 // The service answers in office only, and else says whom to ask.
-func TestListMembersOutOfOffice(t *testing.T) {
+func TestListMembersWhenNotLeader(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		b.add("node-1")
 		e1 := b.elector("e1")

@@ -37,8 +37,8 @@ type Elector struct {
 	lock    *leaderlock.Lock
 	origin  *bootstrap.Settler     // of whoever leads
 	asker   *asker                 // used by the lock alone; nil: no elector is asked
-	office  atomic.Pointer[office] // nil: not in office
-	held    atomic.Pointer[error]  // see Held; nil: nothing
+	leader  atomic.Pointer[leader] // nil: not in office
+	blocked atomic.Pointer[error]  // see Held; nil: nothing
 	served  atomic.Bool            // was in office
 }
 
@@ -75,12 +75,12 @@ func (e *Elector) Register(s grpc.ServiceRegistrar) {
 	peerpb.RegisterElectionServer(s, &electionService{e: e})
 }
 
-// InOffice reports whether this elector is the one in office, as far as it knows.
-func (e *Elector) InOffice() bool { return e.office.Load() != nil && e.lock.Leads() }
+// IsLeader reports whether this elector is the one in office, as far as it knows.
+func (e *Elector) IsLeader() bool { return e.leader.Load() != nil && e.lock.Leads() }
 
-// Standing is how this elector stands, for people.
-func (e *Elector) Standing() string {
-	if e.InOffice() {
+// Status is how this elector stands, for people.
+func (e *Elector) Status() string {
+	if e.IsLeader() {
 		return "in office"
 	}
 	return "standing by"
@@ -103,21 +103,21 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	wg.Go(func() { e.witnessOnStandby(ctx) })
-	for trouble := ""; ; {
+	for lastLoggedErr := ""; ; {
 		wait := e.opt.RetryEvery
 		err := e.compete(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case errors.Is(err, errSuperseded), contradicted(err): // takeOffice waits until the bucket is mended
+		case errors.Is(err, errSuperseded), contradicted(err): // becomeLeader waits until the bucket is mended
 			e.opt.Logger.Warn("left office", "event", logevent.ElectorLeftOffice, "reason", err)
 		case !e.established():
 			return fmt.Errorf("elector: %w", err)
 		default:
 			e.hold(err)
 			wait = refusedPause
-			if s := err.Error(); s != trouble {
-				trouble = s
+			if s := err.Error(); s != lastLoggedErr {
+				lastLoggedErr = s
 				e.opt.Logger.Error(heldUp(err)+", retrying every "+refusedPause.String(), "event", logevent.ElectorHeldUp, "error", err)
 			}
 		}
@@ -146,7 +146,7 @@ func (e *Elector) checkStrangers(ctx context.Context) error {
 
 // compete is one attempt to take office, and the term in it.
 func (e *Elector) compete(ctx context.Context) error {
-	if e.Held() != nil {
+	if e.Blocked() != nil {
 		forget := time.AfterFunc(heldFor, func() { e.hold(nil) })
 		defer forget.Stop()
 	}
@@ -161,7 +161,7 @@ func (e *Elector) established() bool {
 
 // lead is one term in office, begun while the lock is held.
 func (e *Elector) lead(ctx context.Context) error {
-	c, err := e.takeOffice(ctx)
+	c, err := e.becomeLeader(ctx)
 	if err != nil {
 		return err
 	}
@@ -171,27 +171,27 @@ func (e *Elector) lead(ctx context.Context) error {
 			return err
 		}
 	}
-	o := newOffice(e, c, e.lock.Vacant())
+	l := newLeader(e, c, e.lock.Vacant())
 	e.served.Store(true)
-	e.office.Store(o)
+	e.leader.Store(l)
 	e.opt.Metrics.enter(c.Epoch)
-	e.opt.Logger.Info("took office", "event", logevent.ElectorTookOffice, "office", c.Office, "epoch", c.Epoch, "primary", c.Primary)
+	e.opt.Logger.Info("took office", "event", logevent.ElectorTookOffice, "office", c.ElectorTerm, "epoch", c.Epoch, "primary", c.Primary)
 	defer func() {
-		e.office.Store(nil)
+		e.leader.Store(nil)
 		e.hold(nil)
 		e.opt.Metrics.leave()
-		e.opt.Logger.Info("office ended", "event", logevent.ElectorOfficeEnded, "office", c.Office)
+		e.opt.Logger.Info("office ended", "event", logevent.ElectorOfficeEnded, "office", c.ElectorTerm)
 	}()
-	return o.run(ctx)
+	return l.run(ctx)
 }
 
-// takeOffice settles what history the cluster begins with, unless an earlier elector has, and
+// becomeLeader settles what history the cluster begins with, unless an earlier elector has, and
 // then writes to cluster.json: after that nothing that an earlier elector still has under way
 // can land there. The write also says how long leases may last from here on, before this one
 // grants any. An unknown outcome is settled by doing it again.
-func (e *Elector) takeOffice(ctx context.Context) (registry.Cluster, error) {
+func (e *Elector) becomeLeader(ctx context.Context) (registry.Cluster, error) {
 	defer e.hold(nil)
-	for conflicts, trouble := 0, ""; ; {
+	for conflicts, lastLoggedErr := 0, ""; ; {
 		c, err := e.origin.Settle(ctx)
 		if err == nil {
 			err = e.reportLate(ctx, &c)
@@ -203,7 +203,7 @@ func (e *Elector) takeOffice(ctx context.Context) (registry.Cluster, error) {
 		if err == nil {
 			c, err = e.reg.SwapCluster(ctx, c, func(c *registry.Cluster) error {
 				c.HistoryID = id
-				c.Office++
+				c.ElectorTerm++
 				c.LeaseTimeout = leaseTimeout(c.LeaseTimeout, e.opt.PrimaryPriorTimeout, false)
 				return nil
 			})
@@ -218,16 +218,16 @@ func (e *Elector) takeOffice(ctx context.Context) (registry.Cluster, error) {
 		case contradicted(err):
 			e.hold(err)
 			retry = refusedPause
-			if s := err.Error(); s != trouble {
-				trouble = s
+			if s := err.Error(); s != lastLoggedErr {
+				lastLoggedErr = s
 				e.opt.Logger.Error("the bucket contradicts the cluster's history; to begin a new cluster instead, "+
 					"stop all processes and start them with empty data directories", "event", logevent.HistoryMismatch, "error", err)
 			}
 		case refused:
 			e.hold(err)
 			retry = refusedPause
-			if s := err.Error(); s != trouble {
-				trouble = s
+			if s := err.Error(); s != lastLoggedErr {
+				lastLoggedErr = s
 				e.opt.Logger.Error("the cluster can't begin, looking again until it can", "event", logevent.ElectorOriginRefused, "error", err)
 			}
 		case !transient(err):
@@ -254,11 +254,11 @@ func (e *Elector) reportLate(ctx context.Context, c *registry.Cluster) error {
 	return err
 }
 
-// Held says what this elector can't do anything about until somebody does: the cluster can't
+// Blocked says what this elector can't do anything about until somebody does: the cluster can't
 // begin with what is in the bucket (*bootstrap.Error), a document is damaged, a permission is
 // missing. nil: nothing is, or it isn't this elector's to find out.
-func (e *Elector) Held() error {
-	if p := e.held.Load(); p != nil {
+func (e *Elector) Blocked() error {
+	if p := e.blocked.Load(); p != nil {
 		return *p
 	}
 	return nil
@@ -267,11 +267,11 @@ func (e *Elector) Held() error {
 // hold notes what that is; nil: nothing.
 func (e *Elector) hold(err error) {
 	if err == nil {
-		e.held.Store(nil)
+		e.blocked.Store(nil)
 		e.opt.Metrics.refused.Set(0)
 		return
 	}
-	e.held.Store(&err)
+	e.blocked.Store(&err)
 	if errors.As(err, new(*bootstrap.Error)) {
 		e.opt.Metrics.refused.Set(1)
 	}
@@ -296,13 +296,13 @@ const heldFor = 2 * refusedPause
 // ClusterState is what this elector tells the nodes while it is in office; nil: it isn't.
 // Nobody may change it.
 func (e *Elector) ClusterState() *peerpb.ClusterState {
-	o := e.office.Load()
-	if o == nil || !e.lock.Leads() {
+	l := e.leader.Load()
+	if l == nil || !e.lock.Leads() {
 		return nil
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.state
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.state
 }
 
 // seeOutTimeout bounds the wait of SeeOut: for a Primary to be elected, to flush some
@@ -314,11 +314,11 @@ const seeOutTimeout = 3 * time.Second
 // An elector that ends with the node would leave it to a successor that doesn't know that
 // the node won't come back.
 func (e *Elector) SeeOut(ctx context.Context, nodeID string) {
-	o := e.office.Load()
-	if o == nil || len(o.all()) < 2 {
+	l := e.leader.Load()
+	if l == nil || len(l.all()) < 2 {
 		return
 	}
-	n := o.node(nodeID)
+	n := l.node(nodeID)
 	if n == nil {
 		return
 	}

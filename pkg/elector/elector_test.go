@@ -21,7 +21,7 @@ func TestFirstElection(t *testing.T) {
 			t.Errorf("active in epoch %d, expected 1", got)
 		}
 		c := b.cluster()
-		if c.Epoch != 1 || c.Primary.NodeID != "node-1" || c.Office != 1 || c.Durability.Quorum != -1 {
+		if c.Epoch != 1 || c.Primary.NodeID != "node-1" || c.ElectorTerm != 1 || c.Durability.Quorum != -1 {
 			t.Errorf("cluster.json: %+v", c)
 		}
 		b.await("a lease", func() bool { return time.Now().Before(n.leaseEnd) })
@@ -63,13 +63,13 @@ func TestRefusedAtTheStart(t *testing.T) {
 // One that was at work stays when object storage refuses it, says so, asks seldom, and
 // goes on once it may: in office, and in waiting.
 func TestRefusedAtWork(t *testing.T) {
-	for _, inOffice := range []bool{true, false} {
+	for _, isLeader := range []bool{true, false} {
 		inBubble(t, func(t *testing.T, b *bed) {
 			n := b.add("node-1")
 			f, refuse, requests := refusing(b.store)
 			mine := func(o *Options) { o.Store = f }
 			var e, other *process
-			if inOffice {
+			if isLeader {
 				e = b.elector("e1", mine)
 				b.awaitPrimary(n)
 			} else {
@@ -78,13 +78,13 @@ func TestRefusedAtWork(t *testing.T) {
 				e = b.elector("e1", mine)
 			}
 			time.Sleep(time.Minute)
-			if err := e.Held(); err != nil {
+			if err := e.Blocked(); err != nil {
 				t.Errorf("held before: %v", err)
 			}
 			refuse.Store(true)
 			time.Sleep(3 * time.Minute) // it looks seldom at peace
-			if err := e.Held(); !errors.Is(err, objectstore.ErrPermanent) || e.InOffice() {
-				t.Errorf("in office: %t, held: %v", e.InOffice(), err)
+			if err := e.Blocked(); !errors.Is(err, objectstore.ErrPermanent) || e.IsLeader() {
+				t.Errorf("in office: %t, held: %v", e.IsLeader(), err)
 			}
 			before := requests.Load()
 			time.Sleep(time.Minute)
@@ -93,8 +93,8 @@ func TestRefusedAtWork(t *testing.T) {
 			}
 			refuse.Store(false)
 			time.Sleep(time.Minute)
-			if err := e.Held(); err != nil || e.InOffice() != inOffice {
-				t.Errorf("afterwards: in office: %t, held: %v", e.InOffice(), err)
+			if err := e.Blocked(); err != nil || e.IsLeader() != isLeader {
+				t.Errorf("afterwards: in office: %t, held: %v", e.IsLeader(), err)
 			}
 			e.stop(t)
 			if other != nil {

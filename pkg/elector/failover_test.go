@@ -95,7 +95,7 @@ func TestFailoverTimeWithElector(t *testing.T) {
 		for i := range 7 {
 			next, nextF := start(i + 1)
 			time.Sleep(time.Minute + time.Duration(i)*77*time.Millisecond)
-			if !e.InOffice() {
+			if !e.IsLeader() {
 				t.Fatal("office has changed hands in peace")
 			}
 			p := map[string]*modelNode{"node-1": n1, "node-2": n2, "node-3": n3}[b.cluster().Primary.NodeID]

@@ -160,7 +160,7 @@ func TestAskerOverGRPC(t *testing.T) {
 				return ls[addr].DialContext(ctx)
 			})}}
 		for addr, want := range map[string]bool{"e1:8443": true, "e2:8443": false, "e3:8443": false} {
-			answer, err := a.ask(t.Context(), leaderlock.Holder{LeaderID: "e", Address: addr}, leaderlock.Question{Standby: "s"})
+			answer, err := a.ask(t.Context(), leaderlock.Holder{LeaderID: "e", Address: addr}, leaderlock.Probe{Standby: "s"})
 			if (err == nil) != want || (answer.Renewal != "") != want || (answer.ID != "") != want {
 				t.Errorf("%s: %+v, %v, in office: %v", addr, answer, err, want)
 			}
@@ -168,7 +168,7 @@ func TestAskerOverGRPC(t *testing.T) {
 		// One that doesn't answer in time is dialled anew: its name may stand for another host by then.
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second/2)
 		defer cancel()
-		if _, err := a.ask(ctx, leaderlock.Holder{LeaderID: "e", Address: "gone:8443"}, leaderlock.Question{}); err == nil || a.conn != nil {
+		if _, err := a.ask(ctx, leaderlock.Holder{LeaderID: "e", Address: "gone:8443"}, leaderlock.Probe{}); err == nil || a.conn != nil {
 			t.Errorf("%v, and the connection is kept: %v", err, a.conn != nil)
 		}
 		if err := a.close(); err != nil {

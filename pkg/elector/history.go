@@ -200,18 +200,18 @@ var errEpochSkipped = errors.New("a node had promised an epoch that this elector
 
 // skipTo begins epoch without a Primary, so that the next one is above it. A node has promised that epoch, and this
 // elector didn't ask for it: its predecessor died in an election, or the epoch had a Primary that the bucket forgot.
-func (o *office) skipTo(ctx context.Context, epoch record.Epoch) error {
-	c, err := o.swap(ctx, func(c *registry.Cluster) { c.Epoch, c.Primary = epoch, registry.NodeRef{} })
+func (l *leader) skipTo(ctx context.Context, epoch record.Epoch) error {
+	c, err := l.swap(ctx, func(c *registry.Cluster) { c.Epoch, c.Primary = epoch, registry.NodeRef{} })
 	if err != nil {
 		return err
 	}
-	o.setCluster(c)
+	l.setCluster(c)
 	return transientError{fmt.Errorf("elector: skipping epoch %d: %w", epoch, errEpochSkipped)}
 }
 
 // object publishes why the nodes' histories hold up elections, at /readyz and to all nodes: those that lag, or have an
 // empty disk, can't find it out themselves. Any other err clears it.
-func (o *office) object(err error) {
+func (l *leader) object(err error) {
 	var objection *lineage.Error
 	text := ""
 	if errors.As(err, &objection) {
@@ -219,22 +219,22 @@ func (o *office) object(err error) {
 	} else {
 		err = nil
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if text != o.objection {
-		o.e.hold(err)
-		o.objection = text
-		o.rebuild()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if text != l.objection {
+		l.e.hold(err)
+		l.objection = text
+		l.rebuild()
 	}
 }
 
 // clusterStale reports whether cluster.json is to be read although all is well. Only the Primary changes it then, and
 // its heartbeats say when it has. One that is too old to say so is checked on every clusterEvery.
-func (o *office) clusterStale() bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if n := o.nodes[o.cluster.Primary.NodeID]; n != nil && n.state.GetHistory() != nil {
-		return n.state.History.Seq > o.cluster.Seq
+func (l *leader) clusterStale() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if n := l.nodes[l.cluster.Primary.NodeID]; n != nil && n.state.GetHistory() != nil {
+		return n.state.History.Seq > l.cluster.Seq
 	}
-	return time.Since(o.read) >= clusterEvery
+	return time.Since(l.read) >= clusterEvery
 }

@@ -44,8 +44,8 @@ func TestEmptiedBucket(t *testing.T) {
 		b.empty()
 		for _, who := range []string{"has seen it", "hears the node"} {
 			time.Sleep(30 * time.Second)
-			if c := b.cluster(); c.Seq != 0 || !contradicted(e.Held()) {
-				t.Errorf("an elector that %s: %+v, held by %v", who, c, e.Held())
+			if c := b.cluster(); c.Seq != 0 || !contradicted(e.Blocked()) {
+				t.Errorf("an elector that %s: %+v, held by %v", who, c, e.Blocked())
 			}
 			e.stop(t)
 			n.start()
@@ -68,8 +68,8 @@ func TestEmptiedBucketAndStandby(t *testing.T) {
 		b.empty()
 		leader.stop(t)
 		time.Sleep(30 * time.Second)
-		if c := b.cluster(); c.Seq != 0 || !contradicted(standby.Held()) {
-			t.Errorf("%+v, held by %v", c, standby.Held())
+		if c := b.cluster(); c.Seq != 0 || !contradicted(standby.Blocked()) {
+			t.Errorf("%+v, held by %v", c, standby.Blocked())
 		}
 		standby.stop(t)
 	})
@@ -90,8 +90,8 @@ func TestOldCopy(t *testing.T) {
 		b.add("node-2")
 		e = b.elector("e2")
 		time.Sleep(time.Minute)
-		if c := b.cluster(); c.Epoch != 1 || !contradicted(e.Held()) || e.ClusterState().GetObjection() == "" {
-			t.Errorf("%+v, held by %v, nodes are told %v", c, e.Held(), e.ClusterState())
+		if c := b.cluster(); c.Epoch != 1 || !contradicted(e.Blocked()) || e.ClusterState().GetObjection() == "" {
+			t.Errorf("%+v, held by %v, nodes are told %v", c, e.Blocked(), e.ClusterState())
 		}
 		e.stop(t)
 	})
@@ -110,7 +110,7 @@ func TestHistoryGetsAnID(t *testing.T) {
 		var ids []string
 		for _, id := range []string{"e1", "e2"} {
 			e := b.elector(id)
-			b.awaitOffice(e)
+			b.awaitLeadership(e)
 			ids = append(ids, b.cluster().HistoryID)
 			e.stop(t)
 		}

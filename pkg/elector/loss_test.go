@@ -80,7 +80,7 @@ func TestElectorAcceptsTheLoss(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		gone, other, e := b.lostAlone(time.Minute)
 		at := time.Now()
-		b.awaitActiveAbove(b.reignOf(gone))
+		b.awaitActiveAbove(b.termOf(gone))
 		if d := time.Since(at); d < time.Minute || d > 70*time.Second {
 			t.Errorf("elected after %v", d)
 		}
@@ -119,7 +119,7 @@ func TestNodeThatStillUploadsIsNotGivenUp(t *testing.T) {
 	})
 }
 
-func (b *bed) reignOf(n *modelNode) int64 {
+func (b *bed) termOf(n *modelNode) int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return n.served

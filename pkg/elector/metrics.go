@@ -10,7 +10,7 @@ import (
 
 // Metrics of an elector. Those of netsy_elector_ are shown only while it is in office.
 type Metrics struct {
-	inOffice *rolemetrics.Role
+	isLeader *rolemetrics.Role
 	held     prometheus.Gauge // the office, by this process
 	refused  prometheus.Gauge
 
@@ -27,13 +27,13 @@ type Metrics struct {
 
 // NewMetrics makes the metrics; with a nil registerer they count for nobody.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
-	inOffice := rolemetrics.New(reg)
-	always, f := promauto.With(reg), promauto.With(inOffice)
+	isLeader := rolemetrics.New(reg)
+	always, f := promauto.With(reg), promauto.With(isLeader)
 	counter := func(name, help string) prometheus.Counter {
 		return f.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
 	}
 	m := &Metrics{
-		inOffice: inOffice,
+		isLeader: isLeader,
 		held:     always.NewGauge(prometheus.GaugeOpts{Name: "netsy_office_held", Help: "1 while this process's elector leads."}),
 		refused: always.NewGauge(prometheus.GaugeOpts{Name: "netsy_office_origin_refused",
 			Help: "1 while the elector can't begin the cluster because of what is in the bucket."}),
@@ -61,11 +61,11 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 func (m *Metrics) enter(epoch record.Epoch) {
 	m.epoch.Set(float64(epoch))
 	m.held.Set(1)
-	m.inOffice.Enter()
+	m.isLeader.Enter()
 }
 
 func (m *Metrics) leave() {
-	m.inOffice.Leave()
+	m.isLeader.Leave()
 	m.held.Set(0)
 	for _, c := range conditions {
 		m.nodes.WithLabelValues(c).Set(0)

@@ -78,7 +78,7 @@ type Options struct {
 	// in office, while waiting for its place as standby. nil: it isn't asked, and the lock
 	// looked at instead, which costs each waiting elector 24 requests a minute instead of one in two minutes.
 	ElectorCredentials credentials.TransportCredentials
-	ask                func(context.Context, leaderlock.Holder, leaderlock.Question) (leaderlock.Answer, error) // instead, for tests
+	ask                func(context.Context, leaderlock.Holder, leaderlock.Probe) (leaderlock.Answer, error) // instead, for tests
 
 	Logger  hclog.Logger // nil: none
 	Metrics *Metrics     // nil: unregistered

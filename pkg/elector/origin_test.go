@@ -77,7 +77,7 @@ func TestFirstElectionAboveAHistory(t *testing.T) {
 				if got := b.awaitPrimary(n); got != int64(historyEnd.Epoch)+1 {
 					t.Errorf("active in epoch %d, expected %d", got, historyEnd.Epoch+1)
 				}
-				if c := b.cluster(); c.Origin != historyEnd.Revision || c.CompactionRevision != 0 || c.Office != 1 {
+				if c := b.cluster(); c.Origin != historyEnd.Revision || c.CompactionRevision != 0 || c.ElectorTerm != 1 {
 					t.Errorf("cluster.json: %+v", c)
 				}
 				n.kill()
@@ -167,8 +167,8 @@ func TestClusterThatCantBegin(t *testing.T) {
 		f := &faulty{Store: b.store}
 		e := b.elector("e1", out.logger, func(o *Options) { o.Store = f })
 		time.Sleep(10 * time.Minute)
-		if c := b.cluster(); c.Seq != 0 || e.InOffice() || !errors.Is(e.Held(), bootstrap.ErrClusterLost) {
-			t.Errorf("cluster.json %+v, in office %v, held by %v", c, e.InOffice(), e.Held())
+		if c := b.cluster(); c.Seq != 0 || e.IsLeader() || !errors.Is(e.Blocked(), bootstrap.ErrClusterLost) {
+			t.Errorf("cluster.json %+v, in office %v, held by %v", c, e.IsLeader(), e.Blocked())
 		}
 		if got := strings.Count(out.String(), "elector_origin_refused"); got != 1 {
 			t.Errorf("said %d times: %s", got, out.String())
@@ -182,8 +182,8 @@ func TestClusterThatCantBegin(t *testing.T) {
 			t.Fatal(err)
 		}
 		b.awaitPrimary(n)
-		if e.Held() != nil {
-			t.Errorf("still held by %v", e.Held())
+		if e.Blocked() != nil {
+			t.Errorf("still held by %v", e.Blocked())
 		}
 		e.stop(t)
 	})
@@ -197,12 +197,12 @@ func TestHeldNoMore(t *testing.T) {
 		}
 		e := b.elector("e1")
 		time.Sleep(time.Minute)
-		if !errors.Is(e.Held(), bootstrap.ErrClusterLost) {
-			t.Errorf("held by %v", e.Held())
+		if !errors.Is(e.Blocked(), bootstrap.ErrClusterLost) {
+			t.Errorf("held by %v", e.Blocked())
 		}
 		e.stop(t)
-		if e.Held() != nil {
-			t.Errorf("stopped, and still held by %v", e.Held())
+		if e.Blocked() != nil {
+			t.Errorf("stopped, and still held by %v", e.Blocked())
 		}
 	})
 }
@@ -213,7 +213,7 @@ func TestBootstrapTooLate(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		var out logs
 		e := b.elector("e1", out.logger)
-		b.awaitOffice(e)
+		b.awaitLeadership(e)
 		if _, err := b.store.Put(t.Context(), bootstrap.BootstrapKey, history(t), objectstore.Always()); err != nil {
 			t.Fatal(err)
 		}
@@ -230,7 +230,7 @@ func TestBootstrapTooLate(t *testing.T) {
 		e.stop(t)
 		var again logs
 		e = b.elector("e2", again.logger)
-		b.awaitOffice(e)
+		b.awaitLeadership(e)
 		if !strings.Contains(again.String(), "elector_bootstrap_late") {
 			t.Errorf("the next one says nothing of it: %s", again.String())
 		}

@@ -278,11 +278,11 @@ func TestElectorsStartTogether(t *testing.T) {
 		time.Sleep(time.Minute)
 		in := 0
 		for _, e := range es {
-			if e.InOffice() {
+			if e.IsLeader() {
 				in++
 			}
 		}
-		if c := b.cluster(); in != 1 || c.Epoch != 1 || c.Office != 1 {
+		if c := b.cluster(); in != 1 || c.Epoch != 1 || c.ElectorTerm != 1 {
 			t.Errorf("%d in office, %+v", in, c)
 		}
 		for _, e := range es {
@@ -362,7 +362,7 @@ func TestPromiseOfAnotherEpoch(t *testing.T) {
 		n := b.add("node-1")
 		e := b.elector("e1")
 		b.awaitPrimary(n)
-		conn := e.office.Load().node("node-1")
+		conn := e.leader.Load().node("node-1")
 		n.set(func() { n.forgets = true })
 		if s, err := conn.askPromise(t.Context(), 7); err == nil {
 			t.Errorf("taken for a promise of epoch 7: %v", s)

@@ -218,7 +218,7 @@ func TestDeregistrationsThatGoWrong(t *testing.T) {
 				n2.start()
 				f.land()
 				time.Sleep(time.Minute)
-				if !b.registered("node-2") || !e.InOffice() || b.cluster().Epoch != 1 {
+				if !b.registered("node-2") || !e.IsLeader() || b.cluster().Epoch != 1 {
 					t.Error("a late write took the new registration, or the office")
 				}
 				e.stop(t)
@@ -425,7 +425,7 @@ func TestPausedElectorDeregistersNobody(t *testing.T) {
 		f := &faulty{Store: b.store}
 		e := b.elector("e1", func(o *Options) { o.Store = f })
 		b.awaitActiveAbove(0)
-		stale := &office{e: &Elector{opt: e.opt, reg: b.reg, lock: e.lock}} // its request is on the way
+		stale := &leader{e: &Elector{opt: e.opt, reg: b.reg, lock: e.lock}} // its request is on the way
 		f.die()
 		time.Sleep(time.Minute)
 		n, err := b.reg.Node(t.Context(), "node-2")
@@ -475,9 +475,9 @@ func TestNewRegistrationIsASignOfLife(t *testing.T) {
 		"the same": {node("i", 1, "a"), false}, "another version": {node("i", 1, "b"), false},
 		"a start": {node("i", 2, "a"), true}, "a disk": {node("j", 1, "a"), true},
 	} {
-		conn := &conn{reg: node("i", 1, "a"), heard: long, leaves: true}
-		if got := conn.register(c.now); got != c.life || conn.heard.Equal(long) == c.life || conn.leaves == c.life || conn.reg.Version != c.now.Version {
-			t.Errorf("%s: changed %v, heard %v ago, leaves %v", name, got, time.Since(conn.heard), conn.leaves)
+		conn := &conn{reg: node("i", 1, "a"), lastContact: long, leaves: true}
+		if got := conn.register(c.now); got != c.life || conn.lastContact.Equal(long) == c.life || conn.leaves == c.life || conn.reg.Version != c.now.Version {
+			t.Errorf("%s: changed %v, heard %v ago, leaves %v", name, got, time.Since(conn.lastContact), conn.leaves)
 		}
 	}
 }

@@ -18,8 +18,8 @@ type Prior struct {
 	// incarnation's answer is not its answer.
 	Answer *peerpb.NodeState
 
-	Told     bool // this elector has told it of its election
-	Patience bool // and not so long ago that it should have begun
+	Announced bool // this elector has told it of its election
+	Patience  bool // and not so long ago that it should have begun
 
 	LeasesOver   bool // no read lease can be valid any more, by the clock
 	PromisedNext bool // a node has promised the next epoch, and follows this Primary no more
@@ -60,7 +60,7 @@ func Judge(p Prior) Step {
 		return Defer
 	case served > p.Epoch, record.Epoch(a.PromisedEpoch) > p.Epoch:
 		return byLeases(p) // it can't begin this epoch any more
-	case !p.Told:
+	case !p.Announced:
 		return Tell
 	case p.Patience:
 		return Defer
@@ -97,11 +97,11 @@ func broken(a *peerpb.NodeState) bool {
 	return a.Health == peerpb.Health_HEALTH_DEGRADED && a.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_DRAINING
 }
 
-// reigns says whether a node's state is that of the Primary that c names, at work:
+// isPrimary says whether a node's state is that of the Primary that c names, at work:
 // starting, active or draining in this epoch, and not broken.
-func reigns(a *peerpb.NodeState, c *registry.Cluster) bool {
+func isPrimary(a *peerpb.NodeState, c *registry.Cluster) bool {
 	return a != nil && !c.Primary.IsZero() &&
-		Judge(Prior{Epoch: c.Epoch, Primary: c.Primary, Answer: a, Told: true}) == Defer
+		Judge(Prior{Epoch: c.Epoch, Primary: c.Primary, Answer: a, Announced: true}) == Defer
 }
 
 func refOf(a *peerpb.NodeState) registry.NodeRef {
@@ -173,7 +173,7 @@ type Candidate struct {
 // an older epoch may be of a history that was given up). Among equals it goes by the wish,
 // then by the latest start, then by the higher id, so that the choice doesn't depend on the
 // order of answers.
-func Choose(cs []Candidate, w Wish) (best Candidate, ok bool) {
+func Choose(cs []Candidate, w TransferHint) (best Candidate, ok bool) {
 	for i, c := range cs {
 		if i == 0 || better(c, best, w) {
 			best = c
@@ -182,7 +182,7 @@ func Choose(cs []Candidate, w Wish) (best Candidate, ok bool) {
 	return best, len(cs) > 0
 }
 
-func better(a, b Candidate, w Wish) bool {
+func better(a, b Candidate, w TransferHint) bool {
 	switch {
 	case a.Tail != b.Tail:
 		return b.Tail.Less(a.Tail)
@@ -197,47 +197,47 @@ func better(a, b Candidate, w Wish) bool {
 	}
 }
 
-// Wish is what a Primary that stepped down on request asks of the next elections. It
+// TransferHint is what a Primary that stepped down on request asks of the next elections. It
 // breaks ties between candidates with equal histories and does nothing else, so it
 // matters for nobody's safety, and a node that is alone is chosen whatever it wished.
-type Wish struct {
-	Epoch     record.Epoch // the one resigned; 0: there is no wish
-	Resigned  string       // node id of who should not be Primary
-	Successor string       // node id of who should; empty: anybody else
+type TransferHint struct {
+	Epoch       record.Epoch // the one resigned; 0: there is no wish
+	SteppedDown string       // node id of who should not be Primary
+	Successor   string       // node id of who should; empty: anybody else
 }
 
-// wishedElections is how many epochs after the one resigned may be begun with the wish: an
+// hintEpochs is how many epochs after the one resigned may be begun with the wish: an
 // election that fails is held again, but a node that is chosen and never begins must not be
 // chosen for ever. A wish is over in any case once a later Primary has begun: its histories
 // end in a later epoch, and when it dies nobody is worth waiting for.
-const wishedElections = 3
+const hintEpochs = 3
 
-// WishFor returns the wish among what nodes say of themselves that holds in the election
+// HintFor returns the wish among what nodes say of themselves that holds in the election
 // of epoch next: the newest one, unless one of them has begun a later reign.
-func WishFor(states []*peerpb.NodeState, next record.Epoch) Wish {
-	var w Wish
-	var reigned record.Epoch // the last epoch in which somebody is known to have begun, by word or by record
+func HintFor(states []*peerpb.NodeState, next record.Epoch) TransferHint {
+	var w TransferHint
+	var wasPrimary record.Epoch // the last epoch in which somebody is known to have begun, by word or by record
 	for _, s := range states {
-		reigned = max(reigned, record.Epoch(s.GetServedEpoch()), record.Epoch(s.GetTail().GetEpoch()))
+		wasPrimary = max(wasPrimary, record.Epoch(s.GetServedEpoch()), record.Epoch(s.GetTail().GetEpoch()))
 		r := s.GetResigned()
 		e := record.Epoch(r.GetEpoch())
-		if e > w.Epoch && next > e && next <= e+wishedElections {
-			w = Wish{Epoch: e, Resigned: s.NodeId, Successor: r.Successor}
+		if e > w.Epoch && next > e && next <= e+hintEpochs {
+			w = TransferHint{Epoch: e, SteppedDown: s.NodeId, Successor: r.Successor}
 		}
 	}
-	if reigned > w.Epoch {
-		return Wish{}
+	if wasPrimary > w.Epoch {
+		return TransferHint{}
 	}
 	return w
 }
 
 // rank is where the wish puts a candidate among those whose histories equal its own: the
 // higher, the better.
-func (w Wish) rank(c Candidate) int {
+func (w TransferHint) rank(c Candidate) int {
 	switch {
 	case w.Epoch == 0 || c.Tail.Epoch != w.Epoch:
 		return 0 // no wish, or it was about an earlier reign
-	case c.Node.NodeID == w.Resigned:
+	case c.Node.NodeID == w.SteppedDown:
 		return -1
 	case c.Node.NodeID == w.Successor:
 		return 1
@@ -247,7 +247,7 @@ func (w Wish) rank(c Candidate) int {
 
 // met says whether there is nobody among those who haven't answered yet for whom the wish
 // is worth waiting, as for a late answer.
-func (w Wish) met(answers []*peerpb.NodeState) bool {
+func (w TransferHint) met(answers []*peerpb.NodeState) bool {
 	if w.Epoch == 0 {
 		return true
 	}
@@ -260,6 +260,6 @@ func (w Wish) met(answers []*peerpb.NodeState) bool {
 }
 
 // granted says whether the wish was met by the choice of node id.
-func (w Wish) granted(id string) bool {
-	return id == w.Successor || w.Successor == "" && id != w.Resigned
+func (w TransferHint) granted(id string) bool {
+	return id == w.Successor || w.Successor == "" && id != w.SteppedDown
 }

@@ -37,24 +37,24 @@ func TestChooseExhaustively(t *testing.T) {
 			}
 		}
 	}
-	wishes := []Wish{{}}
+	hints := []TransferHint{{}}
 	for e := range 3 {
 		for _, to := range []string{"", "n0", "n1", "n9"} {
-			wishes = append(wishes, Wish{Epoch: record.Epoch(e), Resigned: "n2", Successor: to})
+			hints = append(hints, TransferHint{Epoch: record.Epoch(e), SteppedDown: "n2", Successor: to})
 		}
 	}
-	for _, w := range wishes {
+	for _, w := range hints {
 		rank := func(c Candidate) int {
-			wished := 0
+			hinted := 0
 			if w.Epoch > 0 && c.Tail.Epoch == w.Epoch {
 				switch c.Node.NodeID {
-				case w.Resigned:
-					wished = -1
+				case w.SteppedDown:
+					hinted = -1
 				case w.Successor:
-					wished = 1
+					hinted = 1
 				}
 			}
-			return int(c.Tail.Epoch)*100000 + int(c.Tail.Revision)*10000 + wished*1000 + int(c.StartTime)*10 + int(c.Node.NodeID[1]-'0')
+			return int(c.Tail.Epoch)*100000 + int(c.Tail.Revision)*10000 + hinted*1000 + int(c.StartTime)*10 + int(c.Node.NodeID[1]-'0')
 		}
 		for _, a := range all {
 			for _, b := range all {
@@ -109,7 +109,7 @@ func TestJudgeExhaustively(t *testing.T) {
 				for _, patience := range bools {
 					for _, primary := range []registry.NodeRef{{}, ref(0)} {
 						for _, next := range bools {
-							p := Prior{Epoch: 4, Primary: primary, Answer: a, Told: told, Patience: patience, LeasesOver: over, PromisedNext: next}
+							p := Prior{Epoch: 4, Primary: primary, Answer: a, Announced: told, Patience: patience, LeasesOver: over, PromisedNext: next}
 							checkVerdict(t, p, Judge(p))
 						}
 					}
@@ -126,8 +126,8 @@ func checkVerdict(t *testing.T, p Prior, got Step) {
 	t.Helper()
 	a := p.Answer
 	genuine := a != nil && refOf(a) == p.Primary && a.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_UNSPECIFIED
-	inOffice := genuine && a.ServedEpoch == 4 && a.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_REPLICA
-	steppedDown := genuine && a.ServedEpoch == 4 && !inOffice
+	isLeader := genuine && a.ServedEpoch == 4 && a.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_REPLICA
+	steppedDown := genuine && a.ServedEpoch == 4 && !isLeader
 	notBegun := genuine && a.ServedEpoch < 4 && a.PromisedEpoch <= 4
 	degraded := genuine && a.Health == peerpb.Health_HEALTH_DEGRADED && a.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_DRAINING
 	want := Wait
@@ -138,9 +138,9 @@ func checkVerdict(t *testing.T, p Prior, got Step) {
 		if p.LeasesOver {
 			want = Go
 		}
-	case inOffice && !degraded:
+	case isLeader && !degraded:
 		want = Defer
-	case notBegun && !p.Told:
+	case notBegun && !p.Announced:
 		want = Tell
 	case notBegun && p.Patience:
 		want = Defer
@@ -223,7 +223,7 @@ func TestLeaseBookExhaustively(t *testing.T) {
 type world struct {
 	now, end int // end: from here on no lease is valid
 	recorded time.Duration
-	inOffice bool
+	isLeader bool
 	book     leaseBook
 	done     string // what was done, for messages
 }
@@ -238,13 +238,13 @@ func TestLeaseTimeoutExhaustively(t *testing.T) {
 		return func(w world) (world, bool) {
 			d := time.Duration(own) * time.Second
 			w.recorded = leaseTimeout(w.recorded, d, false)
-			w.book, w.inOffice = leaseBook{own: d, earlier: w.recorded, vacant: w.time()}, true
+			w.book, w.isLeader = leaseBook{own: d, earlier: w.recorded, vacant: w.time()}, true
 			return w, true
 		}
 	}
-	reign := func(lands bool) func(world) (world, bool) {
+	term := func(lands bool) func(world) (world, bool) {
 		return func(w world) (world, bool) {
-			if !w.inOffice || !w.book.over(w.time()) {
+			if !w.isLeader || !w.book.over(w.time()) {
 				return w, false
 			}
 			w.book.clear()
@@ -259,27 +259,27 @@ func TestLeaseTimeoutExhaustively(t *testing.T) {
 		"g": func(w world) (world, bool) { // grants
 			w.book.granted(w.time())
 			w.end = max(w.end, w.now+int(w.book.own/time.Second))
-			return w, w.inOffice
+			return w, w.isLeader
 		},
 		".": func(w world) (world, bool) { w.now++; return w, true }, // a second passes
 		"w": func(w world) (world, bool) { // the Primary says itself that it stepped down
 			w.book.clear()
 			w.end = w.now
-			return w, w.inOffice
+			return w, w.isLeader
 		},
-		"r": reign(true), "x": reign(false), // a reign begins, or its write never lands
+		"r": term(true), "x": term(false), // a reign begins, or its write never lands
 	}
 	states := 0
 	var explore func(w world, depth int)
 	explore = func(w world, depth int) {
 		states++
-		if w.inOffice && w.book.over(w.time()) && w.now < w.end {
+		if w.isLeader && w.book.over(w.time()) && w.now < w.end {
 			t.Fatalf("%s: leases are said to be over, one is valid for %d s", w.done, w.end-w.now)
 		}
 		if left := time.Duration(w.end-w.now) * time.Second; left > w.recorded {
 			t.Fatalf("%s: a lease is valid for %v, recorded are %v", w.done, left, w.recorded)
 		}
-		if w.inOffice && w.recorded < w.book.own {
+		if w.isLeader && w.recorded < w.book.own {
 			t.Fatalf("%s: recorded are %v, leases of the one in office may last %v", w.done, w.recorded, w.book.own)
 		}
 		if depth == 0 {
@@ -319,7 +319,7 @@ func TestLeaseTimeout(t *testing.T) {
 
 // Every pair of resignations, every epoch and every reign begun: the newest that is recent
 // enough holds, until somebody reigns in a later epoch.
-func TestWishForExhaustively(t *testing.T) {
+func TestHintForExhaustively(t *testing.T) {
 	said := func(id string, epoch int64) *peerpb.NodeState {
 		s := &peerpb.NodeState{NodeId: id}
 		if epoch > 0 {
@@ -331,45 +331,45 @@ func TestWishForExhaustively(t *testing.T) {
 		for b := range int64(8) {
 			for i := range int64(100) {
 				next, served := i%10, i/10
-				var want Wish
+				var want TransferHint
 				for _, x := range []*peerpb.NodeState{said("n1", a), said("n2", b)} {
 					e := x.GetResigned().GetEpoch()
-					if e > int64(want.Epoch) && e+1 <= next && next <= e+wishedElections {
-						want = Wish{Epoch: record.Epoch(e), Resigned: x.NodeId, Successor: "to-" + x.NodeId}
+					if e > int64(want.Epoch) && e+1 <= next && next <= e+hintEpochs {
+						want = TransferHint{Epoch: record.Epoch(e), SteppedDown: x.NodeId, Successor: "to-" + x.NodeId}
 					}
 				}
 				if served > int64(want.Epoch) {
-					want = Wish{}
+					want = TransferHint{}
 				}
-				reign := &peerpb.NodeState{NodeId: "n3", ServedEpoch: served}
+				term := &peerpb.NodeState{NodeId: "n3", ServedEpoch: served}
 				heard := &peerpb.NodeState{NodeId: "n4", Tail: &peerpb.Pos{Epoch: served}} // followed it, and it is gone
-				for _, states := range [][]*peerpb.NodeState{{nil, said("n1", a), said("n2", b), reign}, {heard, said("n2", b), nil, said("n1", a)}} {
-					if got := WishFor(states, record.Epoch(next)); got != want && a != b {
+				for _, states := range [][]*peerpb.NodeState{{nil, said("n1", a), said("n2", b), term}, {heard, said("n2", b), nil, said("n1", a)}} {
+					if got := HintFor(states, record.Epoch(next)); got != want && a != b {
 						t.Errorf("resigned %d and %d, reigned in %d, election of %d: %+v, want %+v", a, b, served, next, got, want)
 					}
 				}
 			}
 		}
 	}
-	if w := WishFor(nil, 1); w != (Wish{}) || !w.met(nil) {
+	if w := HintFor(nil, 1); w != (TransferHint{}) || !w.met(nil) {
 		t.Error(w)
 	}
 }
 
-func TestWishMet(t *testing.T) {
+func TestHintMet(t *testing.T) {
 	of := func(ids ...string) (ss []*peerpb.NodeState) {
 		for _, id := range ids {
 			ss = append(ss, &peerpb.NodeState{NodeId: id})
 		}
 		return ss
 	}
-	any, one := Wish{Epoch: 1, Resigned: "n1"}, Wish{Epoch: 1, Resigned: "n1", Successor: "n2"}
+	any, one := TransferHint{Epoch: 1, SteppedDown: "n1"}, TransferHint{Epoch: 1, SteppedDown: "n1", Successor: "n2"}
 	for _, c := range []struct {
-		w    Wish
+		w    TransferHint
 		of   []*peerpb.NodeState
 		want bool
 	}{
-		{Wish{}, nil, true}, {any, nil, false}, {any, of("n1"), false}, {any, of("n1", "n3"), true},
+		{TransferHint{}, nil, true}, {any, nil, false}, {any, of("n1"), false}, {any, of("n1", "n3"), true},
 		{one, of("n1"), false}, {one, of("n3"), false}, {one, of("n3", "n1", "n2"), true},
 	} {
 		if got := c.w.met(c.of); got != c.want {

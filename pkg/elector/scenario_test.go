@@ -174,7 +174,7 @@ func (b *bed) quorum(voters ...*modelNode) {
 		b.t.Fatal(err)
 	}
 	_, err := b.reg.UpdateCluster(ctx, func(c *registry.Cluster) error {
-		c.Office, c.Epoch, c.Durability.Mode = 1, 1, registry.ModeQuorum
+		c.ElectorTerm, c.Epoch, c.Durability.Mode = 1, 1, registry.ModeQuorum
 		for _, n := range voters {
 			c.Durability.Voters = append(c.Durability.Voters, registry.NodeRef{NodeID: n.id, Incarnation: n.incarnation})
 		}
@@ -193,23 +193,23 @@ func TestHandOver(t *testing.T) {
 		b.awaitPrimary(n)
 		e2 := b.elector("e2")
 		time.Sleep(time.Minute)
-		if !e1.InOffice() || e2.InOffice() {
+		if !e1.IsLeader() || e2.IsLeader() {
 			t.Fatal("two electors, and not the first one in office")
 		}
 		e1.stop(t)
-		b.awaitOffice(e2)
+		b.awaitLeadership(e2)
 		time.Sleep(time.Minute)
-		if c := b.cluster(); c.Epoch != 1 || c.Office != 2 {
-			t.Errorf("a new elector made epoch %d, office %d; expected 1 and 2", c.Epoch, c.Office)
+		if c := b.cluster(); c.Epoch != 1 || c.ElectorTerm != 2 {
+			t.Errorf("a new elector made epoch %d, office %d; expected 1 and 2", c.Epoch, c.ElectorTerm)
 		}
 		e2.stop(t)
 	})
 }
 
-func (b *bed) awaitOffice(e *process) {
+func (b *bed) awaitLeadership(e *process) {
 	b.t.Helper()
 	for range 3600 {
-		if e.InOffice() {
+		if e.IsLeader() {
 			return
 		}
 		time.Sleep(time.Second)
@@ -292,7 +292,7 @@ func TestDamage(t *testing.T) {
 			put(b, registry.ClusterKey, "{}")
 			time.Sleep(clusterEvery + defaultDiscoverEvery)
 			var damaged *registry.DamagedError
-			if err := e.Held(); !errors.As(err, &damaged) {
+			if err := e.Blocked(); !errors.As(err, &damaged) {
 				t.Errorf("held up by %v", err)
 			}
 			n.kill()

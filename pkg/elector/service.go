@@ -26,21 +26,21 @@ type electionService struct {
 // ListMembers returns the members as every node is told. FAILED_PRECONDITION, with
 // the elector in office as far as known, if it is not this one.
 func (s *electionService) ListMembers(_ context.Context, r *peerpb.ListMembersRequest) (*peerpb.ListMembersResponse, error) {
-	o := s.e.office.Load()
-	if o == nil || !s.e.lock.Leads() {
+	l := s.e.leader.Load()
+	if l == nil || !s.e.lock.Leads() {
 		h := s.e.lock.Holder()
 		if h.LeaderID == "" || h.LeaderID == s.e.opt.LeaderID {
 			return nil, status.Error(codes.FailedPrecondition, "elector: not in office, and no other elector is known to be: try again")
 		}
 		return nil, status.Errorf(codes.FailedPrecondition, "elector: not in office: ask %s at %q", h.LeaderID, h.Address)
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.members.Seq == 0 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.members.Seq == 0 {
 		return nil, status.Error(codes.Unavailable, "elector: in office, but the members are not known yet: try again")
 	}
-	a := s.e.lock.Answer(leaderlock.Question{Standby: r.GetStandby(), Shown: r.GetAnswer()})
-	return &peerpb.ListMembersResponse{Members: o.state.Members, Seq: o.state.Seq, LockWriteId: a.Renewal, AnswerId: a.ID}, nil
+	a := s.e.lock.Answer(leaderlock.Probe{Standby: r.GetStandby(), Shown: r.GetAnswer()})
+	return &peerpb.ListMembersResponse{Members: l.state.Members, Seq: l.state.Seq, LockWriteId: a.Renewal, AnswerId: a.ID}, nil
 }
 
 // asker asks the elector that holds the lock whether it is in office, over a
@@ -53,7 +53,7 @@ type asker struct {
 }
 
 // ask returns the elector's answer if it says that it is in office.
-func (a *asker) ask(ctx context.Context, h leaderlock.Holder, q leaderlock.Question) (leaderlock.Answer, error) {
+func (a *asker) ask(ctx context.Context, h leaderlock.Holder, q leaderlock.Probe) (leaderlock.Answer, error) {
 	if a.conn == nil || a.addr != h.Address {
 		if err := a.connect(h.Address); err != nil {
 			return leaderlock.Answer{}, err

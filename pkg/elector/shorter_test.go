@@ -45,13 +45,13 @@ func (b *bed) lowered() {
 // primary_prior_timeout is lowered and the electors restarted one at a time: leases by
 // the longer timeout are waited out, also by the elector after the next.
 func TestTimeoutLowered(t *testing.T) {
-	for offices := 1; offices <= 3; offices++ {
-		t.Run(fmt.Sprintf("%d offices", offices), func(t *testing.T) {
+	for electorTerms := 1; electorTerms <= 3; electorTerms++ {
+		t.Run(fmt.Sprintf("%d offices", electorTerms), func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b *bed) {
 				n1, n2, end := b.longLease()
-				for i := 1; i < offices; i++ {
+				for i := 1; i < electorTerms; i++ {
 					e := b.elector(fmt.Sprintf("e%d", i))
-					for !e.InOffice() {
+					for !e.IsLeader() {
 						time.Sleep(100 * time.Millisecond)
 					}
 					e.stop(t)
@@ -86,7 +86,7 @@ func TestTimeoutLoweredAndPrimaryRestarted(t *testing.T) {
 		n1, n2, _ := b.longLease()
 		n2.stop()
 		e := b.elector("short")
-		for !e.InOffice() {
+		for !e.IsLeader() {
 			time.Sleep(100 * time.Millisecond)
 		}
 		n1.kill()

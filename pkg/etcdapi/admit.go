@@ -102,12 +102,12 @@ func (s *Server) reader(ctx context.Context, key, end []byte) func(*mvcc.Snapsho
 	if c == nil {
 		return func(*mvcc.Snapshot) error { return nil }
 	}
-	var judged *auth.State
+	var authorized *auth.State
 	return func(sn *mvcc.Snapshot) error {
-		if sn.Auth() == judged {
+		if sn.Auth() == authorized {
 			return nil
 		}
-		judged = sn.Auth()
+		authorized = sn.Auth()
 		return accessTo(sn, c).Read(key, end)
 	}
 }

@@ -32,15 +32,15 @@ type bubble struct {
 	*testing.T
 	store *mvcc.Store
 	hub   *watch.Hub
-	term  *primary.Reign
+	term  *primary.Term
 }
 
 // unopposed is a cluster.json that names the Primary for ever.
-type unopposed struct{ primary.Office }
+type unopposed struct{ primary.ClusterRecord }
 
 func (unopposed) StillPrimary(context.Context) error { return nil }
-func (unopposed) Terms(context.Context) (primary.Terms, error) {
-	return primary.Terms{Durability: registry.Durability{Mode: registry.ModeObjectStorage}}, nil
+func (unopposed) StartState(context.Context) (primary.StartState, error) {
+	return primary.StartState{Durability: registry.Durability{Mode: registry.ModeObjectStorage}}, nil
 }
 
 func inBubble(t *testing.T, o watch.Options, f func(*bubble)) {
@@ -52,7 +52,7 @@ func inBubble(t *testing.T, o watch.Options, f func(*bubble)) {
 		b := &bubble{T: t, store: store, hub: watch.NewHub(store, 0, o)}
 		t.Cleanup(func() { b.hub.Close(nil) })
 		b.term, err = primary.Start(t.Context(), primary.Config{
-			Store: store, Hub: b.hub, Office: unopposed{}, Epoch: 1, Logger: log, Metrics: primary.NewMetrics(nil),
+			Store: store, Hub: b.hub, ClusterRecord: unopposed{}, Epoch: 1, Logger: log, Metrics: primary.NewMetrics(nil),
 			Log: objectlog.New(bucket, objectlog.Options{}), Snapshots: snapshot.New(bucket, snapshot.Options{}),
 			Self: registry.NodeRef{NodeID: "n", Incarnation: store.Incarnation()},
 		})

@@ -17,14 +17,14 @@ import (
 // benchNode is a node with a state to read, and a Primary that answers at once.
 type benchNode struct {
 	Backend
-	st    *mvcc.Store
-	reign counter
+	st   *mvcc.Store
+	term counter
 }
 
 func (n *benchNode) Store() *mvcc.Store                       { return n.st }
 func (n *benchNode) Leader() LeaderView                       { return nil } // no watch is opened
 func (n *benchNode) MemberID() uint64                         { return 8 }
-func (n *benchNode) Primary(context.Context) (Primary, error) { return &n.reign, nil }
+func (n *benchNode) Primary(context.Context) (Primary, error) { return &n.term, nil }
 
 // counter takes writes and changes nothing.
 type counter struct {
@@ -77,7 +77,7 @@ func newBenchNode(b *testing.B) *benchNode {
 	if err := st.Publish(w.Snapshot()); err != nil {
 		b.Fatal(err)
 	}
-	return &benchNode{st: st, reign: counter{st: st}}
+	return &benchNode{st: st, term: counter{st: st}}
 }
 
 // BenchmarkMicroHandler is one request through the API's handlers, from the bytes that
@@ -86,7 +86,7 @@ func newBenchNode(b *testing.B) *benchNode {
 func BenchmarkMicroHandler(b *testing.B) {
 	n := newBenchNode(b)
 	kv := New(Options{Backend: n, ClusterID: 7}).KV()
-	b.Run("txn", func(b *testing.B) { benchTxn(b, &n.reign, kv) })
+	b.Run("txn", func(b *testing.B) { benchTxn(b, &n.term, kv) })
 	b.Run("get", func(b *testing.B) { benchRange(b, kv, &pb.RangeRequest{Key: benchKey(4711)}, 1) })
 	b.Run("list500", func(b *testing.B) {
 		benchRange(b, kv, &pb.RangeRequest{Key: []byte("/registry/pods/"), RangeEnd: []byte("/registry/pods0"), Limit: 500}, benchKeys)

@@ -29,22 +29,22 @@ func (b *fakeBackend) Primary(ctx context.Context) (Primary, error) {
 
 func (b *fakeBackend) Leader() LeaderView { return nil } // no watch is opened
 
-// reign is a Primary that answers everything with err.
-type reign struct {
+// term is a Primary that answers everything with err.
+type term struct {
 	Primary
 	err error
 }
 
 func ask(b *fakeBackend) error {
 	_, err := onPrimary(context.Background(), New(Options{Backend: b}), func(_ context.Context, p Primary) (struct{}, error) {
-		return struct{}{}, p.(*reign).err
+		return struct{}{}, p.(*term).err
 	})
 	return err
 }
 
 func TestOnPrimary(t *testing.T) {
 	failed := errors.New("failed")
-	draining, gone, done := &reign{err: primary.ErrDraining}, &reign{err: primary.ErrNotPrimary}, &reign{}
+	draining, gone, done := &term{err: primary.ErrDraining}, &term{err: primary.ErrNotPrimary}, &term{}
 	tests := []struct {
 		name      string
 		primaries []Primary
@@ -53,9 +53,9 @@ func TestOnPrimary(t *testing.T) {
 	}{
 		{"done at once", []Primary{done}, nil, 1},
 		{"done by the next after certainly not done", []Primary{draining, draining, gone, done}, nil, 4},
-		{"an unknown outcome is never repeated", []Primary{&reign{err: primary.ErrUnknownOutcome}, done}, primary.ErrUnknownOutcome, 1},
-		{"nor if it also says not Primary", []Primary{&reign{err: errors.Join(primary.ErrUnknownOutcome, primary.ErrNotPrimary)}, done}, primary.ErrUnknownOutcome, 1},
-		{"any other error stands", []Primary{&reign{err: failed}, done}, failed, 1},
+		{"an unknown outcome is never repeated", []Primary{&term{err: primary.ErrUnknownOutcome}, done}, primary.ErrUnknownOutcome, 1},
+		{"nor if it also says not Primary", []Primary{&term{err: errors.Join(primary.ErrUnknownOutcome, primary.ErrNotPrimary)}, done}, primary.ErrUnknownOutcome, 1},
+		{"any other error stands", []Primary{&term{err: failed}, done}, failed, 1},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -74,7 +74,7 @@ func TestOnPrimary(t *testing.T) {
 
 // TestOnPrimaryWaits: nothing spins on a Primary that drains, and nothing waits for ever.
 func TestOnPrimaryWaits(t *testing.T) {
-	for name, primaries := range map[string][]Primary{"draining": {&reign{err: primary.ErrDraining}}, "none": nil} {
+	for name, primaries := range map[string][]Primary{"draining": {&term{err: primary.ErrDraining}}, "none": nil} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began, b := time.Now(), &fakeBackend{primaries: primaries}

@@ -128,7 +128,7 @@ func send(ctx context.Context, g pb.Watch_WatchServer, stream *watch.Stream, wat
 			return err
 		}
 		if watched.mayRead(ctx, r.Events) != nil {
-			return errJudgeAgain
+			return errAuthorizeAgain
 		}
 		if err := g.Send(r); err != nil {
 			return err

@@ -66,9 +66,9 @@ func TestThereAndBack(t *testing.T) {
 	}
 }
 
-// TestExportOfReigns: epoch starts are tombstones of nothing, so no revision is missing and
+// TestExportOfTerms: epoch starts are tombstones of nothing, so no revision is missing and
 // the last is never given out again; leases are those of living keys.
-func TestExportOfReigns(t *testing.T) {
+func TestExportOfTerms(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
 	minter := lease.NewMinter(now)
 	held, gone := mint(t, minter, 60), mint(t, minter, 70)

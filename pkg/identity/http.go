@@ -83,9 +83,9 @@ func (h *HTTP) Serve(ctx context.Context, handler http.Handler) error {
 	drained := make(chan struct{})
 	defer context.AfterFunc(ctx, func() {
 		defer close(drained)
-		patience, cancel := context.WithTimeout(requests, h.drain)
+		drainCtx, cancel := context.WithTimeout(requests, h.drain)
 		defer cancel()
-		_ = srv.Shutdown(patience) // whoever isn't done is cut off
+		_ = srv.Shutdown(drainCtx) // whoever isn't done is cut off
 		end()
 		srv.Close()
 	})()

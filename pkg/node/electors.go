@@ -41,7 +41,7 @@ func (n *Node) missElectors(ctx context.Context) error {
 // forlorn reports whether this node has no Primary and hears no elector that could name one.
 // A bucket that contradicts its history explains that already.
 func (n *Node) forlorn() bool {
-	return !n.state.HasLeader() && !n.heardLately() && n.history.kind() == ""
+	return !n.state.HasLeader() && !n.recentContact() && n.history.kind() == ""
 }
 
 // whyNoElector waits until it is clear why no elector is heard; empty: one is, or object storage

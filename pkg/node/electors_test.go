@@ -55,7 +55,7 @@ func TestMissingElector(t *testing.T) {
 						}
 					}
 					if c.hearsAt > 0 && at >= c.hearsAt {
-						n.heard.Store(int64(time.Since(n.started)))
+						n.lastContact.Store(int64(time.Since(n.started)))
 					}
 					time.Sleep(time.Second / 2)
 					synctest.Wait()

@@ -60,12 +60,12 @@ type page struct {
 	HasLeader    bool            `json:"has_leader"`
 	Revision     record.Revision `json:"revision"`
 	Draining     bool            `json:"draining"`
-	Reign        *reignPage      `json:"reign,omitempty"`
+	Term         *termPage       `json:"reign,omitempty"`
 	Elector      any             `json:"elector,omitempty"`
 }
 
-// reignPage is what a Primary says of its reign.
-type reignPage struct {
+// termPage is what a Primary says of its reign.
+type termPage struct {
 	Durability registry.Mode `json:"durability"`
 	Voters     []string      `json:"voters,omitempty"` // node ids
 	ReadLease  bool          `json:"read_lease"`       // reads need no proof of the reign now
@@ -81,11 +81,11 @@ func (n *Node) page(ok bool) page {
 	if r.Warning.Code != "" {
 		p.Warning = &r.Warning
 	}
-	if reign, _ := n.state.current(); reign != nil {
-		mode, voters, lease := reign.Standing()
-		p.Reign = &reignPage{Durability: mode, ReadLease: lease}
+	if term, _ := n.state.current(); term != nil {
+		mode, voters, lease := term.Status()
+		p.Term = &termPage{Durability: mode, ReadLease: lease}
 		for _, v := range voters {
-			p.Reign.Voters = append(p.Reign.Voters, v.NodeID)
+			p.Term.Voters = append(p.Term.Voters, v.NodeID)
 		}
 	}
 	return p
@@ -110,15 +110,15 @@ type meters struct {
 }
 
 func newMeters(reg prometheus.Registerer) meters {
-	reigns, follows := rolemetrics.New(reg), rolemetrics.New(reg)
+	terms, follows := rolemetrics.New(reg), rolemetrics.New(reg)
 	return meters{
 		displaced: promauto.With(reg).NewCounter(prometheus.CounterOpts{
 			Name: "netsy_node_displaced_total", Help: "Times that another process had registered under this node's id.",
 		}),
-		primaryRole: reigns, replicaRole: follows, snapshots: newSnapshotGauges(reigns),
+		primaryRole: terms, replicaRole: follows, snapshots: newSnapshotGauges(terms),
 		mvcc: mvcc.NewMetrics(reg), watch: watch.NewMetrics(reg),
 		objectLog: objectlog.NewMetrics(reg), snapshot: snapshot.NewMetrics(reg), loading: catchup.NewMetrics(reg),
-		primary: primary.NewMetrics(reigns), replication: replication.NewMetrics(reigns, follows),
+		primary: primary.NewMetrics(terms), replication: replication.NewMetrics(terms, follows),
 		forward: forward.NewMetrics(follows),
 	}
 }

@@ -163,11 +163,11 @@ func (h *history) told(cs *pb.ClusterState) bool {
 	if cs.ClusterId != h.n.o.ClusterID {
 		return true // Node.learn refuses it, and says so
 	}
-	now := lineage.Mark{ID: cs.HistoryId, Epoch: record.Epoch(cs.Epoch), Primary: cs.Primary.GetNodeId(), Office: cs.Office, Seq: cs.Seq}
+	now := lineage.Mark{ID: cs.HistoryId, Epoch: record.Epoch(cs.Epoch), Primary: cs.Primary.GetNodeId(), ElectorTerm: cs.Office, Seq: cs.Seq}
 	seen, known := h.Seen()
 	mismatch := lineage.Compare(seen, now)
 	// An elector also begins a new term because its lock was deleted or put back, with the rest of the bucket.
-	if known && (mismatch != nil || now.Office != seen.Office && now.Office != 0 || h.kind() != "") {
+	if known && (mismatch != nil || now.ElectorTerm != seen.ElectorTerm && now.ElectorTerm != 0 || h.kind() != "") {
 		signal(h.doubted)
 	}
 	if known && mismatch != nil && mismatch.Kind == lineage.Other {
@@ -190,7 +190,7 @@ func (h *history) report() *pb.History {
 	if !hasHistory(h.n.mvcc.ElectionState()) {
 		return &pb.History{}
 	}
-	r := &pb.History{Id: m.ID, Epoch: int64(m.Epoch), Office: m.Office, Seq: m.Seq, Members: m.Members}
+	r := &pb.History{Id: m.ID, Epoch: int64(m.Epoch), Office: m.ElectorTerm, Seq: m.Seq, Members: m.Members}
 	if mismatch != nil {
 		r.Mismatch, r.Detail = string(mismatch.Kind), mismatch.Detail
 	}

@@ -37,7 +37,7 @@ func (h *history) watch(ctx context.Context) error {
 		}
 		term, _ := h.n.state.current()
 		leaderless := !h.n.state.HasLeader() || h.kind() != ""
-		well := !leaderless && h.n.heardLately()
+		well := !leaderless && h.n.recentContact()
 		doubted = doubted || wasWell && !well || leaderless && time.Since(checked) >= checkLeaderlessEvery
 		wasWell = well
 		if !doubted && (term == nil || time.Since(checked) < checkLeadingEvery-watchEvery/2) {

@@ -15,7 +15,7 @@ const leaveTimeout = 3 * time.Second
 func (n *Node) takeLeave() {
 	t := time.NewTimer(leaveTimeout)
 	defer t.Stop()
-	if n.heardLately() {
+	if n.recentContact() {
 		select {
 		case <-n.leaving:
 		case <-t.C:
@@ -28,13 +28,15 @@ func (n *Node) takeLeave() {
 	}
 }
 
-// unheard is how long no elector has answered a heartbeat, or the node has run without one.
-func (n *Node) unheard() time.Duration {
-	return time.Since(n.started) - time.Duration(n.heard.Load())
+// sinceContact is how long no elector has answered a heartbeat, or the node has run without one.
+func (n *Node) sinceContact() time.Duration {
+	return time.Since(n.started) - time.Duration(n.lastContact.Load())
 }
 
-// heardLately: an elector has answered a heartbeat not long ago.
-func (n *Node) heardLately() bool { return n.heard.Load() > 0 && n.unheard() < 3*n.o.HeartbeatInterval }
+// recentContact: an elector has answered a heartbeat not long ago.
+func (n *Node) recentContact() bool {
+	return n.lastContact.Load() > 0 && n.sinceContact() < 3*n.o.HeartbeatInterval
+}
 
 // alone: no other node is known, so no other will be Primary.
 func (n *Node) alone() bool {

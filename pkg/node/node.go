@@ -35,24 +35,24 @@ type Node struct {
 	log     hclog.Logger
 	started time.Time
 
-	mvcc      *mvcc.Store
-	objectLog *objectlog.Log
-	snapshots *snapshot.Store
-	registry  *registry.Registry
-	hub       *watch.Hub
-	applier   *replication.Applier
-	state     *state
-	history   history
-	witnessed *registry.Registry // for the Primary: it refuses a cluster.json that contradicts the history
-	api       *etcdapi.Server
-	peers     pb.PeerServer
-	others    *registry.NodeList        // of New, then of stayRegistered alone
-	leaving   chan struct{}             // of capacity 1: an elector has heard that this node leaves
-	loading   atomic.Bool               // the local copy catches up
-	ahead     chan struct{}             // closed once loadAhead has ended: the local copy is the governor's
-	forwards  gauge                     // streams of replicas that forward to this node
-	quotaTold atomic.Pointer[quota.Use] // by the Primary that it follows; nil: nothing yet
-	heard     atomic.Int64              // when an elector last answered a heartbeat: nanoseconds after started
+	mvcc        *mvcc.Store
+	objectLog   *objectlog.Log
+	snapshots   *snapshot.Store
+	registry    *registry.Registry
+	hub         *watch.Hub
+	applier     *replication.Applier
+	state       *state
+	history     history
+	witnessed   *registry.Registry // for the Primary: it refuses a cluster.json that contradicts the history
+	api         *etcdapi.Server
+	peers       pb.PeerServer
+	others      *registry.NodeList        // of New, then of stayRegistered alone
+	leaving     chan struct{}             // of capacity 1: an elector has heard that this node leaves
+	loading     atomic.Bool               // the local copy catches up
+	ahead       chan struct{}             // closed once loadAhead has ended: the local copy is the governor's
+	forwards    gauge                     // streams of replicas that forward to this node
+	quotaTold   atomic.Pointer[quota.Use] // by the Primary that it follows; nil: nothing yet
+	lastContact atomic.Int64              // when an elector last answered a heartbeat: nanoseconds after started
 
 	unregistered chan struct{} // of capacity 1: the registration may be gone
 
@@ -244,7 +244,7 @@ var errStopping = errors.New("node: stopping")
 
 // Active waits until this node is the active Primary, or ctx ends. It returns at
 // once when the node is stopping and has no reign.
-func (n *Node) Active(ctx context.Context) (*primary.Reign, error) {
+func (n *Node) Active(ctx context.Context) (*primary.Term, error) {
 	return awaitState(ctx, n, n.state.current)
 }
 

@@ -42,7 +42,7 @@ func (p peerNode) PrepareEpoch(ctx context.Context, epoch record.Epoch) (*pb.Nod
 		p.n.storeFailed(err)
 		return nil, err
 	}
-	p.n.endReignBelow(epoch)
+	p.n.endTermBelow(epoch)
 	return p.n.nodeState(es), nil
 }
 
@@ -62,7 +62,7 @@ func (p peerNode) ReadLease(epoch record.Epoch, sent time.Time, d time.Duration)
 
 // Answered notes that an elector hears this node, and that it knows that it leaves.
 func (p peerNode) Answered(leaving bool) {
-	p.n.heard.Store(int64(time.Since(p.n.started)))
+	p.n.lastContact.Store(int64(time.Since(p.n.started)))
 	if !leaving {
 		return
 	}
@@ -94,7 +94,7 @@ func (n *Node) nodeState(es mvcc.ElectionState) *pb.NodeState {
 			Code: string(ready.Code), Reason: validText(ready.Reason),
 			Warning: validText(ready.Warning.Reason), WarningCode: string(ready.Warning.Code),
 		},
-		Quota:   n.quotaOfReign(),
+		Quota:   n.quotaOfTerm(),
 		Users:   users,
 		History: n.history.report(),
 	}
@@ -128,7 +128,7 @@ func (p peerNode) Forward(stream pb.Peer_ForwardServer) error {
 
 // local is this node's own reign, for other nodes.
 type local struct {
-	*primary.Reign
+	*primary.Term
 	n *Node
 }
 

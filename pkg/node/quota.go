@@ -22,8 +22,8 @@ func (n *Node) quotaUse() quota.Use {
 	return quota.Use{Limit: n.o.Quota}
 }
 
-// quotaOfReign is that of this node's own data while it is the Primary, else nil.
-func (n *Node) quotaOfReign() *pb.QuotaUse {
+// quotaOfTerm is that of this node's own data while it is the Primary, else nil.
+func (n *Node) quotaOfTerm() *pb.QuotaUse {
 	r, _ := n.state.current()
 	if r == nil {
 		return nil

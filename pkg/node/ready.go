@@ -100,41 +100,41 @@ const (
 
 // situation is what readiness is judged by.
 type situation struct {
-	failure   error
-	expired   error // says which certificate has expired; nil: none
-	stopping  bool
-	handsOver bool // as Primary, on request: it stays
-	health    pb.Health
-	reason    string // of health
-	trouble   need   // empty: none
-	role      pb.PrimaryState
-	hasLeader bool
-	commits   commits
-	away      string // what fails of object storage, by this node's own requests; empty: nothing
-	told      string // why writes wait on the Primary that it follows; empty: they don't
-	mismatch  string // how the bucket contradicts this node's history; empty: it doesn't
-	objection string // the same of another node, as the elector tells it
-	quota     quota.Use
-	diskFull  bool // as Primary it refuses puts, to keep room for deletes and compaction
-	loading   bool
-	primary   string        // node id in cluster.json as last heard; empty: none
-	named     bool          // primary is this node's own id
-	lostDisk  bool          // and it had another data directory then
-	unheard   time.Duration // since an elector last heard this node
-	patience  time.Duration // how long that may be
+	failure        error
+	expired        error // says which certificate has expired; nil: none
+	stopping       bool
+	handsOver      bool // as Primary, on request: it stays
+	health         pb.Health
+	reason         string // of health
+	degradation    need   // empty: none
+	role           pb.PrimaryState
+	hasLeader      bool
+	commits        commits
+	unavailable    string // what fails of object storage, by this node's own requests; empty: nothing
+	told           string // why writes wait on the Primary that it follows; empty: they don't
+	mismatch       string // how the bucket contradicts this node's history; empty: it doesn't
+	objection      string // the same of another node, as the elector tells it
+	quota          quota.Use
+	diskFull       bool // as Primary it refuses puts, to keep room for deletes and compaction
+	loading        bool
+	primary        string        // node id in cluster.json as last heard; empty: none
+	named          bool          // primary is this node's own id
+	lostDisk       bool          // and it had another data directory then
+	sinceContact   time.Duration // since an elector last heard this node
+	contactTimeout time.Duration // how long that may be
 }
 
-// judge is the rule. What is nearest to the node itself comes first: it is what has to be
+// readinessOf is the rule. What is nearest to the node itself comes first: it is what has to be
 // mended before the rest can show.
-func judge(s situation) Readiness {
+func readinessOf(s situation) Readiness {
 	not := func(c Code, format string, args ...any) Readiness {
 		return Readiness{Code: c, Reason: fmt.Sprintf(format, args...)}
 	}
 	but := func(c Code, format string, args ...any) Readiness {
 		return Readiness{Code: CodeOK, Warning: Readied{c, fmt.Sprintf(format, args...)}}
 	}
-	if s.away == "" && s.trouble == storage {
-		s.away = s.reason
+	if s.unavailable == "" && s.degradation == storage {
+		s.unavailable = s.reason
 	}
 	switch {
 	case s.failure != nil:
@@ -147,36 +147,36 @@ func judge(s situation) Readiness {
 		return not(CodeStarting, "the node is starting")
 	case s.mismatch != "":
 		return not(CodeHistory, "%s", s.mismatch)
-	case s.health != pb.Health_HEALTH_HEALTHY && s.trouble != storage:
+	case s.health != pb.Health_HEALTH_HEALTHY && s.degradation != storage:
 		return not(CodeDisk, "%s", s.reason)
 	case s.hasLeader && s.commits == refuses:
-		return not(CodeStorage, "writes are refused, as too much waits for object storage%s", because(s.away))
-	case s.hasLeader && s.commits == byLog && s.away != "":
-		return not(CodeStorage, "writes wait%s", because(s.away))
+		return not(CodeStorage, "writes are refused, as too much waits for object storage%s", because(s.unavailable))
+	case s.hasLeader && s.commits == byLog && s.unavailable != "":
+		return not(CodeStorage, "writes wait%s", because(s.unavailable))
 	case s.hasLeader && s.told != "":
 		return not(CodeStorage, "on the Primary, %s, %s", s.primary, s.told)
 	case s.hasLeader && s.diskFull:
 		return but(CodeDisk, "%s", diskFullAdvice)
 	case s.hasLeader && s.quota.Reached():
 		return but(CodeQuota, "puts are refused: %s; deletes, reads and compaction go on", s.quota)
-	case s.hasLeader && s.commits == byVoters && s.away != "":
-		return but(CodeStorage, "writes go on until 64 MB wait for object storage, and no node can be elected%s", because(s.away))
-	case s.hasLeader && s.commits == byDisk && s.away != "":
-		return but(CodeStorage, "writes go on until the loss window is over%s", because(s.away))
-	case s.hasLeader && s.away != "":
-		return but(CodeStorage, "this node can't be elected%s", because(s.away))
+	case s.hasLeader && s.commits == byVoters && s.unavailable != "":
+		return but(CodeStorage, "writes go on until 64 MB wait for object storage, and no node can be elected%s", because(s.unavailable))
+	case s.hasLeader && s.commits == byDisk && s.unavailable != "":
+		return but(CodeStorage, "writes go on until the loss window is over%s", because(s.unavailable))
+	case s.hasLeader && s.unavailable != "":
+		return but(CodeStorage, "this node can't be elected%s", because(s.unavailable))
 	case s.hasLeader && s.handsOver:
 		return but(CodeHandingOver, "this node is Primary and hands over, as it was asked to: writes wait")
-	case s.hasLeader && s.unheard > s.patience:
-		return but(CodeNoElector, "no elector has been heard for %v: nobody would replace a Primary that fails", s.unheard.Truncate(time.Second))
+	case s.hasLeader && s.sinceContact > s.contactTimeout:
+		return but(CodeNoElector, "no elector has been heard for %v: nobody would replace a Primary that fails", s.sinceContact.Truncate(time.Second))
 	case s.hasLeader && s.quota.Near():
 		return but(CodeQuota, "%s; beyond it puts are refused", s.quota)
 	case s.hasLeader:
 		return Readiness{Code: CodeOK}
 	case s.objection != "":
 		return not(CodeHistory, "%s", s.objection)
-	case s.away != "":
-		return not(CodeStorage, "there is no Primary, and this node can't become one%s", because(s.away))
+	case s.unavailable != "":
+		return not(CodeStorage, "there is no Primary, and this node can't become one%s", because(s.unavailable))
 	case s.role == pb.PrimaryState_PRIMARY_STATE_STARTING:
 		return not(CodeTakingOver, "this node was elected and takes the object log over")
 	case s.loading:
@@ -185,8 +185,8 @@ func judge(s situation) Readiness {
 		return not(CodeNoPrimary, "this node was the Primary and has lost its data directory; if no election follows, netsyctl status says what to do")
 	case s.primary != "" && !s.named:
 		return not(CodeFollowing, "%s is the Primary, and this node doesn't follow it yet", s.primary)
-	case s.unheard > s.patience:
-		return not(CodeNoElector, "no Primary is known, and no elector has been heard for %v; is one in office, and can it reach this node?", s.unheard.Truncate(time.Second))
+	case s.sinceContact > s.contactTimeout:
+		return not(CodeNoElector, "no Primary is known, and no elector has been heard for %v; is one in office, and can it reach this node?", s.sinceContact.Truncate(time.Second))
 	}
 	return not(CodeNoPrimary, "no Primary is known; an elector is at work, see its log or /readyz for what it waits for")
 }
@@ -199,7 +199,9 @@ func because(why string) string {
 }
 
 // Readiness says whether requests are answered here, as /readyz does.
-func (n *Node) Readiness() Readiness { return judge(n.situation()).unlessRefused(n.o.CheckHost()) }
+func (n *Node) Readiness() Readiness {
+	return readinessOf(n.situation()).unlessRefused(n.o.CheckHost())
+}
 
 // Changed returns a channel that is closed when the node's state changes. Not all that
 // Readiness goes by tells of it: look now and then, too.
@@ -232,8 +234,8 @@ func (n *Node) situation() situation {
 		failure: n.fatal(), stopping: stopping, handsOver: handsOver,
 		health: health, reason: reason, role: role,
 		hasLeader: n.state.HasLeader(), quota: n.quotaUse(), loading: n.loading.Load(),
-		primary: cs.Primary.GetNodeId(),
-		unheard: time.Since(n.started) - time.Duration(n.heard.Load()), patience: 3 * n.o.HeartbeatInterval,
+		primary:      cs.Primary.GetNodeId(),
+		sinceContact: time.Since(n.started) - time.Duration(n.lastContact.Load()), contactTimeout: 3 * n.o.HeartbeatInterval,
 	}
 	s.expired, s.named = n.o.CheckExpiry(), s.primary == n.o.NodeID
 	s.lostDisk = s.named && cs.Primary.GetIncarnation() != n.Incarnation()
@@ -241,11 +243,11 @@ func (n *Node) situation() situation {
 		s.mismatch = mismatch.Error()
 	}
 	s.objection = cs.Objection
-	if t := n.state.troubled(); t != nil {
-		s.trouble = t.with
+	if t := n.state.currentDegradation(); t != nil {
+		s.degradation = t.with
 	}
-	if away := n.o.Reach.Away(); away.Lasts() {
-		s.away = away.Describe()
+	if unavailable := n.o.Reach.Away(); unavailable.Lasts() {
+		s.unavailable = unavailable.Describe()
 	}
 	if r, _ := n.state.current(); r != nil {
 		s.commits, s.diskFull = commitsOf(r), r.DiskFull()
@@ -255,14 +257,14 @@ func (n *Node) situation() situation {
 	return s
 }
 
-func commitsOf(r *primary.Reign) commits {
+func commitsOf(r *primary.Term) commits {
 	switch {
 	case r.Full():
 		return refuses
-	case r.Eager():
+	case r.FlushesImmediately():
 		return byLog
 	}
-	if mode, _, _ := r.Standing(); mode == registry.ModeLocal {
+	if mode, _, _ := r.Status(); mode == registry.ModeLocal {
 		return byDisk
 	}
 	return byVoters

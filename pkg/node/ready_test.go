@@ -17,20 +17,20 @@ func each(f func(situation)) {
 	for _, failure := range []error{nil, errors.New("broken")} {
 		for i := range 4 {
 			for _, health := range []pb.Health{pb.Health_HEALTH_LOADING, pb.Health_HEALTH_HEALTHY, pb.Health_HEALTH_DEGRADED} {
-				for _, trouble := range []need{"", disk, storage} {
+				for _, degradation := range []need{"", disk, storage} {
 					for role := range pb.PrimaryState_name {
 						for _, leader := range bools {
 							for _, commits := range []commits{notHere, byLog, byVoters, byDisk, refuses} {
 								for j := range 32 {
 									s := situation{
-										failure: failure, stopping: i&1 != 0, handsOver: i&2 != 0, health: health, reason: "reason", trouble: trouble,
-										role: pb.PrimaryState(role), hasLeader: leader, commits: commits, away: texts[j&1], told: texts[j>>1&1], loading: j&4 != 0,
-										primary: []string{"", "node-2"}[j>>3&1], unheard: time.Duration(j>>4) * time.Minute, patience: time.Second,
+										failure: failure, stopping: i&1 != 0, handsOver: i&2 != 0, health: health, reason: "reason", degradation: degradation,
+										role: pb.PrimaryState(role), hasLeader: leader, commits: commits, unavailable: texts[j&1], told: texts[j>>1&1], loading: j&4 != 0,
+										primary: []string{"", "node-2"}[j>>3&1], sinceContact: time.Duration(j>>4) * time.Minute, contactTimeout: time.Second,
 									}
 									for _, use := range []quota.Use{{InUse: 99}, {InUse: 90, Limit: 100}, {InUse: 90, Limit: 100, Wanted: 11}} {
 										s.quota = use
 										switch {
-										case (trouble != "") != (health == pb.Health_HEALTH_DEGRADED && !s.stopping): // trouble makes it degraded, and stopping without one
+										case (degradation != "") != (health == pb.Health_HEALTH_DEGRADED && !s.stopping): // trouble makes it degraded, and stopping without one
 										case commits != notHere && !leader, s.told != "" && (commits != notHere || !leader):
 										default:
 											f(s)
@@ -53,10 +53,10 @@ func TestReadinessOfHistory(t *testing.T) {
 		runs := s.failure == nil && !s.stopping && s.health != pb.Health_HEALTH_LOADING
 		own, told := s, s
 		own.mismatch, told.objection = "emptied", "emptied"
-		if r := judge(own); (r.Code == CodeHistory && r.Reason == "emptied") != runs {
+		if r := readinessOf(own); (r.Code == CodeHistory && r.Reason == "emptied") != runs {
 			t.Fatalf("%+v: %+v", own, r)
 		}
-		if r := judge(told); (r.Code == CodeHistory) != (runs && !s.hasLeader && judge(s).Code != CodeDisk) {
+		if r := readinessOf(told); (r.Code == CodeHistory) != (runs && !s.hasLeader && readinessOf(s).Code != CodeDisk) {
 			t.Fatalf("%+v: %+v", told, r)
 		}
 	})
@@ -67,21 +67,21 @@ func TestReadinessOfHistory(t *testing.T) {
 func TestReadiness(t *testing.T) {
 	count := map[Code]int{}
 	each(func(s situation) {
-		r := judge(s)
+		r := readinessOf(s)
 		count[r.Code]++
 		count[r.Warning.Code]++
-		works := s.failure == nil && !s.stopping && (s.health == pb.Health_HEALTH_HEALTHY || s.trouble == storage)
-		away := s.away != "" || s.trouble == storage
-		writesWait := s.told != "" || s.commits == refuses || s.commits == byLog && away
+		works := s.failure == nil && !s.stopping && (s.health == pb.Health_HEALTH_HEALTHY || s.degradation == storage)
+		unavailable := s.unavailable != "" || s.degradation == storage
+		writesWait := s.told != "" || s.commits == refuses || s.commits == byLog && unavailable
 		if want := works && s.hasLeader && !writesWait; r.OK() != want {
 			t.Errorf("%+v: %+v", s, r)
 		}
 		// What is only object storage's fault is said to be: a node that is left out for it serves
 		// reads as well as any other.
-		if want := works && (writesWait || !s.hasLeader && away); (r.Code == CodeStorage) != want || r.Except(string(CodeStorage)) != (r.OK() || want) {
+		if want := works && (writesWait || !s.hasLeader && unavailable); (r.Code == CodeStorage) != want || r.Except(string(CodeStorage)) != (r.OK() || want) {
 			t.Errorf("%+v: %+v", s, r)
 		}
-		if s.away != "" && (r.Code == CodeStorage || r.Warning.Code == CodeStorage) && s.told == "" && !strings.HasSuffix(r.Reason+r.Warning.Reason, ": "+s.away) {
+		if s.unavailable != "" && (r.Code == CodeStorage || r.Warning.Code == CodeStorage) && s.told == "" && !strings.HasSuffix(r.Reason+r.Warning.Reason, ": "+s.unavailable) {
 			t.Errorf("%+v: the cause isn't named: %+v", s, r)
 		}
 		var warning Code
@@ -89,11 +89,11 @@ func TestReadiness(t *testing.T) {
 		case !r.OK():
 		case s.quota.Reached():
 			warning = CodeQuota
-		case away:
+		case unavailable:
 			warning = CodeStorage
 		case s.handsOver:
 			warning = CodeHandingOver
-		case s.unheard > s.patience:
+		case s.sinceContact > s.contactTimeout:
 			warning = CodeNoElector
 		case s.quota.Near():
 			warning = CodeQuota
@@ -104,7 +104,7 @@ func TestReadiness(t *testing.T) {
 	})
 	each(func(s situation) {
 		s.expired = errors.New("the certificate expired")
-		r := judge(s)
+		r := readinessOf(s)
 		if count[r.Code]++; r.OK() || s.failure == nil && !s.stopping && (r.Code != CodeExpired || r.Reason != s.expired.Error()) {
 			t.Errorf("%+v: %+v", s, r)
 		}
@@ -119,7 +119,7 @@ func TestReadiness(t *testing.T) {
 // A node that cluster.json still names as Primary doesn't say that it has yet to follow itself.
 func TestFormerPrimaryFollowsNobody(t *testing.T) {
 	for _, lost := range []bool{false, true} {
-		r := judge(situation{health: pb.Health_HEALTH_HEALTHY, primary: "node-1", named: true, lostDisk: lost})
+		r := readinessOf(situation{health: pb.Health_HEALTH_HEALTHY, primary: "node-1", named: true, lostDisk: lost})
 		if r.Code != CodeNoPrimary || strings.Contains(r.Reason, "lost its data directory") != lost {
 			t.Errorf("lost its disk: %v: %+v", lost, r)
 		}
@@ -130,7 +130,7 @@ func TestFormerPrimaryFollowsNobody(t *testing.T) {
 func TestReadyWarnsOfTheCertificate(t *testing.T) {
 	refused := errors.New("valid for localhost")
 	warned := Readied{CodeCertificate, "valid for localhost"}
-	away := Readied{CodeStorage, "x"}
+	unavailable := Readied{CodeStorage, "x"}
 	for _, tc := range []struct {
 		have Readiness
 		err  error
@@ -138,7 +138,7 @@ func TestReadyWarnsOfTheCertificate(t *testing.T) {
 	}{
 		{Readiness{Code: CodeOK}, nil, Readiness{Code: CodeOK}},
 		{Readiness{Code: CodeOK}, refused, Readiness{Code: CodeOK, Warning: warned}},
-		{Readiness{Code: CodeOK, Warning: away}, refused, Readiness{Code: CodeOK, Warning: away}},
+		{Readiness{Code: CodeOK, Warning: unavailable}, refused, Readiness{Code: CodeOK, Warning: unavailable}},
 		{Readiness{Code: CodeDisk}, refused, Readiness{Code: CodeDisk}},
 	} {
 		if got := tc.have.unlessRefused(tc.err); got != tc.want {
@@ -150,11 +150,11 @@ func TestReadyWarnsOfTheCertificate(t *testing.T) {
 // TestDoubt: an idle node asks object storage nothing, unless there is a reason.
 func TestDoubt(t *testing.T) {
 	for _, c := range []struct {
-		failing bool
-		waiting time.Duration
-		unheard bool
-		tried   time.Duration
-		want    bool
+		failing      bool
+		waiting      time.Duration
+		sinceContact bool
+		tried        time.Duration
+		want         bool
 	}{
 		{false, 0, false, time.Hour, false},
 		{false, writesTake, false, time.Hour, false},
@@ -163,7 +163,7 @@ func TestDoubt(t *testing.T) {
 		{false, 0, true, calmEvery - 1, false},
 		{false, 0, true, calmEvery, true},
 	} {
-		if doubt(c.failing, c.waiting, c.unheard, c.tried) != c.want {
+		if doubt(c.failing, c.waiting, c.sinceContact, c.tried) != c.want {
 			t.Errorf("%+v", c)
 		}
 	}

@@ -24,9 +24,9 @@ const (
 	// registerRetry is the pause between attempts to register while object storage is away.
 	registerRetry = time.Second
 
-	// unheardFor is how long no elector has heard this node before the node looks whether it is
+	// noContactFor is how long no elector has heard this node before the node looks whether it is
 	// still registered: an elector that couldn't reach it may have removed it.
-	unheardFor = 15 * time.Second
+	noContactFor = 15 * time.Second
 
 	// answerTimeout bounds the question who is at an address: a live node answers within
 	// milliseconds, and a machine that is gone would otherwise delay each start.
@@ -85,7 +85,7 @@ func (n *Node) register(ctx context.Context, st *mvcc.Store) error {
 // stayRegistered looks at the registration when an elector says that it is another process's, when
 // no elector hears this node, and while the bucket contradicts the node's history.
 func (n *Node) stayRegistered(ctx context.Context) error {
-	tick := time.NewTicker(unheardFor)
+	tick := time.NewTicker(noContactFor)
 	defer tick.Stop()
 	seen := n.registry.StartID() // of the process that was last found registered
 	for {
@@ -104,7 +104,7 @@ func (n *Node) stayRegistered(ctx context.Context) error {
 			case <-n.unregistered:
 			case <-tick.C:
 			}
-			if n.unheard() < unheardFor && n.history.kind() == "" || n.checkRegistration(ctx) == nil {
+			if n.sinceContact() < noContactFor && n.history.kind() == "" || n.checkRegistration(ctx) == nil {
 				continue
 			}
 		}
@@ -133,7 +133,7 @@ func (n *Node) checkRegistration(ctx context.Context) error {
 	var displaced *registry.DisplacedError
 	if errors.As(err, &displaced) {
 		err = n.settle(ctx, self, displaced)
-	} else if err == nil && n.unheard() >= unheardFor {
+	} else if err == nil && n.sinceContact() >= noContactFor {
 		if claim := n.claimed(ctx); claim != nil {
 			n.fail(claim)
 		}
@@ -148,7 +148,7 @@ func (n *Node) checkRegistration(ctx context.Context) error {
 func (n *Node) settle(ctx context.Context, self registry.Node, d *registry.DisplacedError) error {
 	n.meters.displaced.Inc()
 	at := nobody
-	if n.heardLately() { // electors ask at the node's address
+	if n.recentContact() { // electors ask at the node's address
 		at = this
 	} else if !d.Copy {
 		at = n.whoIsAt(ctx, d.By)
@@ -156,7 +156,7 @@ func (n *Node) settle(ctx context.Context, self registry.Node, d *registry.Displ
 	say := func(level hclog.Level, what string) {
 		n.log.Log(level, what, "event", logevent.NodeDisplaced, "registered", d.By.Ref(), "address", d.By.PeerURLs[0])
 	}
-	switch judgeTwin(d.Copy, at) {
+	switch classifyTwin(d.Copy, at) {
 	case takeBack:
 		say(hclog.Warn, "another process has registered under this node's id; this one answers at the node's address, and registers again")
 		return n.registry.ReclaimNode(ctx, self, d.By)
@@ -187,11 +187,11 @@ const (
 	wait     verdict = "it looks again later"
 )
 
-// judgeTwin is the rule by which one of two processes with the same id stays: the one that answers
+// classifyTwin is the rule by which one of two processes with the same id stays: the one that answers
 // at the node's address. But one whose data directory was copied and started elsewhere ends in any
 // case: the copy may have given promises and receipts in its name. Its next start makes it a new
 // incarnation.
-func judgeTwin(copied bool, at occupant) verdict {
+func classifyTwin(copied bool, at occupant) verdict {
 	switch {
 	case copied || at == another:
 		return giveWay

@@ -15,7 +15,7 @@ func TestJudgeTwin(t *testing.T) {
 		{false, this, takeBack}, {false, another, giveWay}, {false, nobody, wait},
 		{true, this, giveWay}, {true, another, giveWay}, {true, nobody, giveWay},
 	} {
-		if got := judgeTwin(c.copied, c.at); got != c.want {
+		if got := classifyTwin(c.copied, c.at); got != c.want {
 			t.Errorf("copied %v, %s answers: %s, want: %s", c.copied, c.at, got, c.want)
 		}
 	}
@@ -28,7 +28,7 @@ func TestTwinsDontFight(t *testing.T) {
 		for at, sees := range map[string][2]occupant{"first": {this, another}, "second": {another, this}, "nobody": {nobody, nobody}} {
 			// The first finds the second registered, maybe from a copy of its disk; the second, if the
 			// first has taken its registration back, finds that.
-			first, second := judgeTwin(copied, sees[0]), judgeTwin(false, sees[1])
+			first, second := classifyTwin(copied, sees[0]), classifyTwin(false, sees[1])
 			if first == takeBack && second != giveWay || second == takeBack && first != giveWay {
 				t.Errorf("copied %v, the %s answers: the first: %s, the second: %s", copied, at, first, second)
 			}

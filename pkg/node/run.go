@@ -68,7 +68,7 @@ func (n *Node) Run(ctx context.Context) error {
 		<-answered
 		gracefully(client)
 	}
-	g.Go(func() error { return n.mendItself(stop) })
+	g.Go(func() error { return n.recoverLoop(stop) })
 	g.Go(func() error { return n.watchStorage(stop) })
 	g.Go(func() error { return n.tellHealth(stop, clientHealth) })
 	g.Go(func() error { return n.stayRegistered(stop) })
@@ -78,7 +78,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.loadAhead(stop) })
 	g.Go(func() error {
 		defer stopped()
-		return n.govern(stop, late)
+		return n.runRoles(stop, late)
 	})
 	g.Go(func() error {
 		select {
@@ -154,7 +154,7 @@ func (n *Node) shutdown(letClientsGo func(), peer *grpc.Server, endFollowing fun
 	n.log.Info("stopping", "event", logevent.NodeStopping)
 	n.api.EndContenders()
 	n.state.stop()
-	n.awaitNoReign()
+	n.awaitNoTerm()
 	if n.alone() {
 		n.state.orphan()
 	}
@@ -166,7 +166,7 @@ func (n *Node) shutdown(letClientsGo func(), peer *grpc.Server, endFollowing fun
 	peer.Stop() // the elector's streams never end by themselves
 }
 
-func (n *Node) awaitNoReign() {
+func (n *Node) awaitNoTerm() {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*drainTimeout)
 	defer cancel()
 	for {

@@ -15,17 +15,17 @@ type state struct {
 	mu      sync.Mutex
 	changed chan struct{}
 
-	health  pb.Health
-	reason  string   // why it is not healthy
-	trouble *trouble // why it is degraded and what will mend it; nil if it isn't, or for good
-	role    pb.PrimaryState
-	reign   *primary.Reign // not nil only while role is active or draining
-	remote  *remote        // not nil only while this node follows another's reign
-	waits   string         // why writes wait there; empty: they don't
-	cluster *pb.ClusterState
+	health      pb.Health
+	reason      string       // why it is not healthy
+	degradation *degradation // why it is degraded and what will mend it; nil if it isn't, or for good
+	role        pb.PrimaryState
+	term        *primary.Term // not nil only while role is active or draining
+	remote      *remote       // not nil only while this node follows another's reign
+	waits       string        // why writes wait there; empty: they don't
+	cluster     *pb.ClusterState
 
-	resigned *pb.Resignation // the last one that stands; nil: none
-	handing  bool            // it drains because it was asked to step down; the node stays
+	steppedDown *pb.Resignation // the last one that stands; nil: none
+	handing     bool            // it drains because it was asked to step down; the node stays
 
 	stopping chan struct{} // closed when the node begins to stop
 	orphaned chan struct{} // closed when no Primary will be reached through this node any more
@@ -62,10 +62,10 @@ func (s *state) Changed() <-chan struct{} {
 	return s.changed
 }
 
-func (s *state) setRole(role pb.PrimaryState, reign *primary.Reign) {
+func (s *state) setRole(role pb.PrimaryState, term *primary.Term) {
 	s.update(func(s *state) {
-		s.role, s.reign, s.handing = role, reign, false
-		if reign != nil {
+		s.role, s.term, s.handing = role, term, false
+		if term != nil {
 			s.gainLeader()
 		} else if s.leaderless.IsZero() {
 			s.loseLeader()
@@ -99,37 +99,37 @@ func (s *state) writesWait() string {
 func (s *state) setHealth(h pb.Health, reason string) {
 	s.update(func(s *state) {
 		if !s.isStopping() {
-			s.health, s.reason, s.trouble = h, reason, nil
+			s.health, s.reason, s.degradation = h, reason, nil
 		}
 	})
 }
 
 // degrade makes the node unfit to be chosen until what is wrong is mended. It has no
 // effect once the node is stopping. A disk that can't store outweighs object storage.
-func (s *state) degrade(t trouble) {
+func (s *state) degrade(t degradation) {
 	s.update(func(s *state) {
-		if s.isStopping() || s.trouble != nil && s.trouble.with == disk && t.with != disk {
+		if s.isStopping() || s.degradation != nil && s.degradation.with == disk && t.with != disk {
 			return
 		}
-		s.health, s.reason, s.trouble = pb.Health_HEALTH_DEGRADED, t.reason, &t
+		s.health, s.reason, s.degradation = pb.Health_HEALTH_DEGRADED, t.reason, &t
 	})
 }
 
-// mended makes the node healthy, if t is still all that is wrong with it.
-func (s *state) mended(t *trouble) (ok bool) {
+// recovered makes the node healthy, if t is still all that is wrong with it.
+func (s *state) recovered(t *degradation) (ok bool) {
 	s.update(func(s *state) {
-		if ok = s.trouble == t && !s.isStopping(); ok {
-			s.health, s.reason, s.trouble = pb.Health_HEALTH_HEALTHY, "", nil
+		if ok = s.degradation == t && !s.isStopping(); ok {
+			s.health, s.reason, s.degradation = pb.Health_HEALTH_HEALTHY, "", nil
 		}
 	})
 	return ok
 }
 
-// troubled returns what is wrong with the node and may be mended; nil if nothing is.
-func (s *state) troubled() *trouble {
+// currentDegradation returns what is wrong with the node and may be mended; nil if nothing is.
+func (s *state) currentDegradation() *degradation {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.trouble
+	return s.degradation
 }
 
 // serves says whether requests can be answered here: a node that can't reach object
@@ -137,14 +137,14 @@ func (s *state) troubled() *trouble {
 func (s *state) serves() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.health == pb.Health_HEALTH_HEALTHY || s.trouble != nil && s.trouble.with == storage
+	return s.health == pb.Health_HEALTH_HEALTHY || s.degradation != nil && s.degradation.with == storage
 }
 
 // stop makes the node unfit to be chosen, for good: it is about to end. It is
 // called once.
 func (s *state) stop() {
 	s.update(func(s *state) {
-		s.health, s.reason, s.trouble = pb.Health_HEALTH_DEGRADED, "the node is stopping", nil
+		s.health, s.reason, s.degradation = pb.Health_HEALTH_DEGRADED, "the node is stopping", nil
 		close(s.stopping)
 	})
 }
@@ -223,11 +223,11 @@ func (s *state) close() {
 }
 
 // current returns the active reign, or nil and a channel that is closed at the next change.
-func (s *state) current() (*primary.Reign, <-chan struct{}) {
+func (s *state) current() (*primary.Term, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.reign != nil && s.reign.Err() == nil {
-		return s.reign, nil
+	if s.term != nil && s.term.Err() == nil {
+		return s.term, nil
 	}
 	return nil, s.changed
 }
@@ -238,8 +238,8 @@ func (s *state) leader() (etcdapi.Primary, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.reign != nil && s.reign.Err() == nil:
-		return s.reign, nil
+	case s.term != nil && s.term.Err() == nil:
+		return s.term, nil
 	case s.remote != nil && !s.remote.over():
 		return s.remote, nil
 	}

@@ -27,10 +27,10 @@ func TestLeaderLostAfterTheGrace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newState()
 		defer s.close()
-		reign := &primary.Reign{}
-		lead := func(r *primary.Reign) { s.setRole(pb.PrimaryState_PRIMARY_STATE_REPLICA, r) }
+		term := &primary.Term{}
+		lead := func(r *primary.Term) { s.setRole(pb.PrimaryState_PRIMARY_STATE_REPLICA, r) }
 
-		lead(reign)
+		lead(term)
 		held := s.Lost()
 		time.Sleep(2 * leaderlessGrace)
 		if !s.HasLeader() || isClosed(held) {
@@ -42,7 +42,7 @@ func TestLeaderLostAfterTheGrace(t *testing.T) {
 		if s.HasLeader() || isClosed(held) {
 			t.Fatal("told before the grace was over")
 		}
-		lead(reign)
+		lead(term)
 		time.Sleep(2 * leaderlessGrace)
 		synctest.Wait()
 		if !s.HasLeader() || isClosed(held) || isClosed(s.Lost()) {
@@ -55,7 +55,7 @@ func TestLeaderLostAfterTheGrace(t *testing.T) {
 		if !isClosed(held) || !isClosed(s.Lost()) {
 			t.Fatal("not told after the grace")
 		}
-		lead(reign)
+		lead(term)
 		if isClosed(s.Lost()) {
 			t.Fatal("the new leader counts as lost")
 		}

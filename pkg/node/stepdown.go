@@ -39,8 +39,8 @@ func (p peerNode) StepDown(ctx context.Context, successor string, epoch record.E
 	defer cancel()
 	defer n.untilStopping(cancel)()
 
-	wish := &pb.Resignation{Epoch: int64(epoch), Successor: successor}
-	if !n.state.beginHandOver(r, wish) {
+	hint := &pb.Resignation{Epoch: int64(epoch), Successor: successor}
+	if !n.state.beginHandOver(r, hint) {
 		return nil, refused(pb.StepDownRefusal_REASON_BUSY, errors.New("node: it hands over or stops already"))
 	}
 	n.log.Info("stepping down on request", "event", logevent.PrimarySteppingDown, "epoch", epoch, "successor", successor)
@@ -107,7 +107,7 @@ func (n *Node) mayStepDown(successor string) error {
 		return refused(pb.StepDownRefusal_REASON_UNKNOWN_NODE, fmt.Errorf("node: %q is not a member of the cluster", successor))
 	case n.alone():
 		return refused(pb.StepDownRefusal_REASON_ALONE, errors.New("node: no other node is a member of the cluster"))
-	case !n.heardLately():
+	case !n.recentContact():
 		return refused(pb.StepDownRefusal_REASON_NO_ELECTOR, errors.New("node: no elector has been heard lately, so nobody would be elected"))
 	}
 	return nil
@@ -125,8 +125,8 @@ func (n *Node) handOverFailed(epoch record.Epoch, err error, now afterHandOver) 
 		return refused(pb.StepDownRefusal_REASON_BUSY, fmt.Errorf("node: it stops, and hands over as it does: %w", err))
 	}
 	for is, reason := range map[error]pb.StepDownRefusal_Reason{
-		primary.ErrNoHeir: pb.StepDownRefusal_REASON_ALONE, primary.ErrUnfitHeir: pb.StepDownRefusal_REASON_UNFIT,
-		primary.ErrHeirBehind: pb.StepDownRefusal_REASON_BEHIND, primary.ErrNotFlushed: pb.StepDownRefusal_REASON_STORAGE_AWAY,
+		primary.ErrNoSuccessor: pb.StepDownRefusal_REASON_ALONE, primary.ErrSuccessorUnhealthy: pb.StepDownRefusal_REASON_UNFIT,
+		primary.ErrSuccessorBehind: pb.StepDownRefusal_REASON_BEHIND, primary.ErrNotFlushed: pb.StepDownRefusal_REASON_STORAGE_AWAY,
 	} {
 		if errors.Is(err, is) {
 			return refused(reason, err)
@@ -164,10 +164,10 @@ func (n *Node) untilStopping(f func()) (end func()) {
 }
 
 // beginHandOver says that r drains and, before it is over, whom it wishes in its place.
-func (s *state) beginHandOver(r *primary.Reign, wish *pb.Resignation) (ok bool) {
+func (s *state) beginHandOver(r *primary.Term, hint *pb.Resignation) (ok bool) {
 	s.update(func(s *state) {
-		if ok = s.reign == r && s.role == pb.PrimaryState_PRIMARY_STATE_ACTIVE && !s.isStopping(); ok {
-			s.role, s.resigned, s.handing = pb.PrimaryState_PRIMARY_STATE_DRAINING, wish, true
+		if ok = s.term == r && s.role == pb.PrimaryState_PRIMARY_STATE_ACTIVE && !s.isStopping(); ok {
+			s.role, s.steppedDown, s.handing = pb.PrimaryState_PRIMARY_STATE_DRAINING, hint, true
 		}
 	})
 	return ok
@@ -183,13 +183,13 @@ const (
 )
 
 // endHandOver takes that back, and makes r active again if it goes on.
-func (s *state) endHandOver(r *primary.Reign) (now afterHandOver) {
+func (s *state) endHandOver(r *primary.Term) (now afterHandOver) {
 	s.update(func(s *state) {
-		s.resigned = nil
+		s.steppedDown = nil
 		switch {
 		case s.stops():
 			now = stops
-		case s.reign != r || r.Err() != nil:
+		case s.term != r || r.Err() != nil:
 			now = isOver
 		default:
 			now, s.role, s.handing = goesOn, pb.PrimaryState_PRIMARY_STATE_ACTIVE, false
@@ -215,10 +215,10 @@ func (s *state) stops() bool {
 func (s *state) resignation() *pb.Resignation {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.resigned == nil {
+	if s.steppedDown == nil {
 		return nil
 	}
-	return proto.CloneOf(s.resigned)
+	return proto.CloneOf(s.steppedDown)
 }
 
 // unflushed is what the active Primary has not brought into the object log; nil if this

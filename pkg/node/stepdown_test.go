@@ -15,8 +15,8 @@ import (
 // known is left open, and only a reign that goes on is said to.
 func TestHandOverFailed(t *testing.T) {
 	reasons := map[error]pb.StepDownRefusal_Reason{
-		primary.ErrBusy: pb.StepDownRefusal_REASON_BUSY, primary.ErrNoHeir: pb.StepDownRefusal_REASON_ALONE,
-		primary.ErrUnfitHeir: pb.StepDownRefusal_REASON_UNFIT, primary.ErrHeirBehind: pb.StepDownRefusal_REASON_BEHIND,
+		primary.ErrBusy: pb.StepDownRefusal_REASON_BUSY, primary.ErrNoSuccessor: pb.StepDownRefusal_REASON_ALONE,
+		primary.ErrSuccessorUnhealthy: pb.StepDownRefusal_REASON_UNFIT, primary.ErrSuccessorBehind: pb.StepDownRefusal_REASON_BEHIND,
 		primary.ErrNotFlushed: pb.StepDownRefusal_REASON_STORAGE_AWAY, primary.ErrMayEnd: 0,
 		context.DeadlineExceeded: pb.StepDownRefusal_REASON_BUSY, // before anything was begun
 	}
@@ -42,12 +42,12 @@ func TestHandOverFailed(t *testing.T) {
 
 // A hand-over that fails as the node begins to stop doesn't make the Primary active again.
 func TestStopOutlivesHandOver(t *testing.T) {
-	for name, stop := range map[string]func(*state, *primary.Reign){
-		"the governor first":  func(s *state, r *primary.Reign) { s.setRole(pb.PrimaryState_PRIMARY_STATE_DRAINING, r) },
-		"the shutdown first":  func(s *state, _ *primary.Reign) { s.stop() },
-		"the governor is out": func(s *state, _ *primary.Reign) { s.stop(); s.setRole(pb.PrimaryState_PRIMARY_STATE_REPLICA, nil) },
+	for name, stop := range map[string]func(*state, *primary.Term){
+		"the governor first":  func(s *state, r *primary.Term) { s.setRole(pb.PrimaryState_PRIMARY_STATE_DRAINING, r) },
+		"the shutdown first":  func(s *state, _ *primary.Term) { s.stop() },
+		"the governor is out": func(s *state, _ *primary.Term) { s.stop(); s.setRole(pb.PrimaryState_PRIMARY_STATE_REPLICA, nil) },
 	} {
-		s, r := newState(), &primary.Reign{}
+		s, r := newState(), &primary.Term{}
 		s.setRole(pb.PrimaryState_PRIMARY_STATE_ACTIVE, r)
 		if !s.beginHandOver(r, &pb.Resignation{Epoch: 1}) || s.beginHandOver(r, &pb.Resignation{Epoch: 1}) {
 			t.Fatalf("%s: it doesn't begin once", name)
@@ -65,7 +65,7 @@ func TestStopOutlivesHandOver(t *testing.T) {
 		}
 		s.close()
 	}
-	s, r := newState(), &primary.Reign{}
+	s, r := newState(), &primary.Term{}
 	defer s.close()
 	s.setRole(pb.PrimaryState_PRIMARY_STATE_ACTIVE, r)
 	s.beginHandOver(r, &pb.Resignation{Epoch: 1})

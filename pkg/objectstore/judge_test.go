@@ -15,7 +15,7 @@ func TestJudge(t *testing.T) {
 			errs[i] = kinds[rest%len(kinds)]
 			count[errs[i]]++
 		}
-		got, which := judge(errs)
+		got, which := classify(errs)
 		want := oneWon
 		switch {
 		case count[nil] > 1:

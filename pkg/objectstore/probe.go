@@ -30,9 +30,9 @@ const (
 	// races is how many objects are created by racers, and how many others are replaced by them.
 	races = 8
 	names = 2 * races
-	// patience is how long a request of the probe is repeated: longer than the second that some
+	// retryTimeout is how long a request of the probe is repeated: longer than the second that some
 	// stores want between two writes of one name, short for somebody who waits for a command.
-	patience = 5 * time.Second
+	retryTimeout = 5 * time.Second
 	// cleanUpTimeout is how long deleting the scratch objects may go on, also once ctx has ended:
 	// a request or two, and short against the 15 s after which a service manager kills.
 	cleanUpTimeout = 2 * time.Second
@@ -125,7 +125,7 @@ func (p *probe) race(key, what string, cond Condition) (Version, error) {
 		wg.Go(func() { versions[i], errs[i] = p.put(key, content(what, i), cond) })
 	}
 	wg.Wait()
-	result, i := judge(errs)
+	result, i := classify(errs)
 	switch result {
 	case severalWon:
 		return "", p.unfit(ErrNoConditionalWrites, "lets several writers "+what)
@@ -156,9 +156,9 @@ const (
 	failed             // for a reason that isn't a condition
 )
 
-// judge says what the answers to writes that exclude each other show, and which of them shows it.
+// classify says what the answers to writes that exclude each other show, and which of them shows it.
 // One that the store couldn't take shows nothing, and isn't needed where one succeeded and another was refused.
-func judge(errs []error) (o outcome, which int) {
+func classify(errs []error) (o outcome, which int) {
 	won, refused, unclear, throttled := -1, 0, -1, -1
 	for i, err := range errs {
 		switch {
@@ -295,7 +295,7 @@ func again[T any](ctx context.Context, request func() (T, error)) (T, error) {
 	for began, n := time.Now(), 1; ; n++ {
 		v, err := request()
 		transient := Retryable(err) || errors.Is(err, ErrUnknownOutcome)
-		if !transient || time.Since(began) > patience || pause.Before(ctx, min(n, 4)) != nil {
+		if !transient || time.Since(began) > retryTimeout || pause.Before(ctx, min(n, 4)) != nil {
 			return v, err
 		}
 	}

@@ -8,6 +8,6 @@ import "github.com/netsy-io/netsy/internal/replica/primary"
 
 type (
 	ReadLease = primary.ReadLease
-	Reign     = primary.Reign
+	Reign     = primary.Term
 	Unflushed = primary.Unflushed
 )

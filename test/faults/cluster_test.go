@@ -406,8 +406,8 @@ func (c *cluster) awaitVoters() {
 	})
 }
 
-// inOffice waits until exactly one of the running electors is in office.
-func (c *cluster) inOffice() (id string) {
+// isLeader waits until exactly one of the running electors is in office.
+func (c *cluster) leadingElector() (id string) {
 	c.t.Helper()
 	proc.Until(c.t, c.ctx, "one elector is in office", func(ctx context.Context) error {
 		var in []string
@@ -420,7 +420,7 @@ func (c *cluster) inOffice() (id string) {
 			if err != nil {
 				return err
 			}
-			if h.InOffice {
+			if h.IsLeader {
 				in = append(in, e)
 			}
 		}

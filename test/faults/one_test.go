@@ -18,7 +18,7 @@ func TestOneNode(t *testing.T) {
 	c.start("node-1")
 	c.awaitActive()
 	u.more(50)
-	c.kill(c.inOffice())
+	c.kill(c.leadingElector())
 	u.more(50)
 	for _, id := range c.electors() {
 		if !c.members[id].Running() {

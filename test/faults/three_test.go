@@ -102,9 +102,9 @@ func TestElectorGone(t *testing.T) {
 	c, u := three(t)
 	before, err := c.clusterJSON()
 	c.must(err)
-	c.kill(c.inOffice())
+	c.kill(c.leadingElector())
 	u.more(200)
-	c.inOffice() // the other
+	c.leadingElector() // the other
 	u.more(100)
 	for _, id := range c.electors() {
 		if c.members[id].Running() {
@@ -118,7 +118,7 @@ func TestElectorGone(t *testing.T) {
 	for _, id := range c.electors() {
 		c.start(id)
 	}
-	c.inOffice()
+	c.leadingElector()
 	u.more(50)
 	if after, err := c.clusterJSON(); err != nil || after.Epoch != before.Epoch {
 		t.Errorf("epoch %d became epoch %d (%v), though only electors were killed", before.Epoch, after.Epoch, err)
@@ -186,7 +186,7 @@ func TestPartitions(t *testing.T) {
 		"what the Primary sends":        {links: func(c *cluster, p string) []link { return oneWay(p, c.others(p)) }, deposes: true},
 		"what is sent to the Primary":   {links: func(c *cluster, p string) []link { return oneWay(p, c.others(p), reversed) }, deposes: true},
 		"a replica from all":            {links: func(c *cluster, p string) []link { o := c.other(p); return between([]string{o}, c.others(o)) }},
-		"an elector from all":           {links: func(c *cluster, _ string) []link { e := c.inOffice(); return between([]string{e}, c.others(e)) }},
+		"an elector from all":           {links: func(c *cluster, _ string) []link { e := c.leadingElector(); return between([]string{e}, c.others(e)) }},
 		"the electors from the members": {links: func(c *cluster, _ string) []link { return between(c.electors(), c.nodes()) }},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -27,8 +27,8 @@ func (c *cluster) awaitLocal() {
 	id := c.awaitActive()
 	proc.Until(c.t, c.ctx, id+" acknowledges from its own disk", func(ctx context.Context) error {
 		h, err := proc.AskHealth(ctx, c.members[id].health, "/readyz")
-		if err == nil && h.Reign.Durability != "local" {
-			err = fmt.Errorf("durability is %q", h.Reign.Durability)
+		if err == nil && h.Term.Durability != "local" {
+			err = fmt.Errorf("durability is %q", h.Term.Durability)
 		}
 		return err
 	})
@@ -48,7 +48,7 @@ func TestLossWindow(t *testing.T) {
 		c.awaitLocal()
 		u.more(100)
 	}
-	c.kill(c.inOffice())
+	c.kill(c.leadingElector())
 	u.more(50)
 	for _, m := range []mood{refusing, losing, slow, unreachable, late} {
 		t.Logf("the bucket is %s", m)

@@ -39,7 +39,7 @@ func compactorOn(t *testing.T, s objectstore.Store) {
 	var total compactor.Report
 	next := record.Revision(1)
 	for epoch := record.Epoch(1); epoch <= 4; epoch++ {
-		next = aReign(ctx, t, s, epoch, next)
+		next = aTerm(ctx, t, s, epoch, next)
 		r, err := c.Once(ctx)
 		if err != nil || r.Outcome != compactor.Done || r.Written != next-1 {
 			t.Fatalf("epoch %d: %+v, %v", epoch, r, err)
@@ -80,8 +80,8 @@ func awaitLater(ctx context.Context, t *testing.T, s objectstore.Store) {
 	}
 }
 
-// aReign appends a seal and three chunks.
-func aReign(ctx context.Context, t *testing.T, s objectstore.Store, epoch record.Epoch, next record.Revision) record.Revision {
+// aTerm appends a seal and three chunks.
+func aTerm(ctx context.Context, t *testing.T, s objectstore.Store, epoch record.Epoch, next record.Revision) record.Revision {
 	t.Helper()
 	w := objectlog.New(s, objectlog.Options{}).NewWriter(epoch, "node", next)
 	prev := record.KeyState{}

@@ -124,7 +124,7 @@ func groupOf(t *testing.T, root, name string) int {
 // source, so that neither changes without the other.
 func TestStopIsNotCutShort(t *testing.T) {
 	drain, leave := constant(t, "options.go", "drainTimeout"), constant(t, "leave.go", "leaveTimeout")
-	own := 2*drain + drain + leave // awaitNoReign, gracefully, takeLeave
+	own := 2*drain + drain + leave // awaitNoTerm, gracefully, takeLeave
 	if own != 18*time.Second {
 		t.Errorf("a node's stop takes up to %v: say so in systemd/netsy-node.service and docs/vms.md, and here", own)
 	}

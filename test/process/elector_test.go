@@ -32,12 +32,12 @@ func TestElectorGone(t *testing.T) {
 	}
 	l.More(t, ctx, 50)
 	elector = c.startElector("elector-1")
-	c.awaitInOffice(ctx, elector, "elector-1")
+	c.awaitIsLeader(ctx, elector, "elector-1")
 	l.More(t, ctx, 50)
 	elector.Kill()
 	l.More(t, ctx, 50)
 	elector = c.startElector("elector-1")
-	c.awaitInOffice(ctx, elector, "elector-1") // which takes until its own old lock is stale
+	c.awaitIsLeader(ctx, elector, "elector-1") // which takes until its own old lock is stale
 	l.More(t, ctx, 50)
 
 	if after := c.awaitActive(ctx, node, "node-1"); after.Epoch != before.Epoch {
@@ -69,7 +69,7 @@ func TestNodeAndElectorKilled(t *testing.T) {
 		elector.Kill()
 		if electorFirst {
 			elector = c.startElector("elector-1")
-			c.awaitInOffice(ctx, elector, "elector-1")
+			c.awaitIsLeader(ctx, elector, "elector-1")
 			node = c.startNode("node-1")
 		} else {
 			node = c.startNode("node-1")

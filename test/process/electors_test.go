@@ -27,12 +27,12 @@ func TestTwoElectors(t *testing.T) {
 	l := load.Start(t, h, cl, "w")
 	l.More(t, ctx, 50)
 
-	first := c.whoIsInOffice(ctx, electors)
-	office := c.awaitOffice(t, ctx, 0)
+	first := c.whoLeads(ctx, electors)
+	electorTerm := c.awaitElectorTerm(t, ctx, 0)
 	electors[first].Kill()
 	other := map[string]string{"elector-1": "elector-2", "elector-2": "elector-1"}[first]
-	c.awaitInOffice(ctx, electors[other], other)
-	office = c.awaitOffice(t, ctx, office)
+	c.awaitIsLeader(ctx, electors[other], other)
+	electorTerm = c.awaitElectorTerm(t, ctx, electorTerm)
 	l.More(t, ctx, 50)
 	if after := c.awaitActive(ctx, node, "node-1"); after.Epoch != before.Epoch {
 		t.Errorf("the Primary's epoch went from %d to %d, though only an elector was killed", before.Epoch, after.Epoch)
@@ -43,19 +43,19 @@ func TestTwoElectors(t *testing.T) {
 	if after := c.awaitActive(ctx, node, "node-1"); after.Epoch <= before.Epoch {
 		t.Errorf("the new reign has epoch %d, the one before had %d", after.Epoch, before.Epoch)
 	}
-	if got := c.whoIsInOffice(ctx, electors); got != other {
+	if got := c.whoLeads(ctx, electors); got != other {
 		t.Errorf("%s is in office, but %s was and is alive", got, other)
 	}
-	if j, err := c.readClusterJSON(); err != nil || j.Office != office {
-		t.Errorf("office %d, want %d still (%v)", j.Office, office, err)
+	if j, err := c.readClusterJSON(); err != nil || j.Office != electorTerm {
+		t.Errorf("office %d, want %d still (%v)", j.Office, electorTerm, err)
 	}
 	l.More(t, ctx, 50)
 	l.Stop()
 	c.conclude(ctx, h, w, cl)
 }
 
-// whoIsInOffice waits until exactly one elector says that it is in office.
-func (c *cluster) whoIsInOffice(ctx context.Context, electors map[string]*proc.Proc) (id string) {
+// whoLeads waits until exactly one elector says that it is in office.
+func (c *cluster) whoLeads(ctx context.Context, electors map[string]*proc.Proc) (id string) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(ctx, proc.EventTimeout)
 	defer cancel()
@@ -69,7 +69,7 @@ func (c *cluster) whoIsInOffice(ctx context.Context, electors map[string]*proc.P
 			if err != nil {
 				return err
 			}
-			if h.InOffice {
+			if h.IsLeader {
 				in = append(in, e)
 			}
 		}

@@ -21,9 +21,9 @@ func (c *cluster) awaitActive(ctx context.Context, p *proc.Proc, id string) proc
 	return c.awaitHealth(ctx, p, id, "/readyz", "is the active Primary", func(h proc.Health) bool { return h.Status == 200 && h.Active() })
 }
 
-func (c *cluster) awaitInOffice(ctx context.Context, p *proc.Proc, id string) {
+func (c *cluster) awaitIsLeader(ctx context.Context, p *proc.Proc, id string) {
 	c.t.Helper()
-	c.awaitHealth(ctx, p, id, "/healthz", "is in office", func(h proc.Health) bool { return h.InOffice })
+	c.awaitHealth(ctx, p, id, "/healthz", "is in office", func(h proc.Health) bool { return h.IsLeader })
 }
 
 var leaseGranted = regexp.MustCompile(`(?m)^netsy_elector_leases_total [1-9]`)

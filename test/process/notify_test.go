@@ -65,7 +65,7 @@ func TestServiceManager(t *testing.T) {
 	}
 	c.elector("elector-1").env = map[string]string{"NOTIFY_SOCKET": electors.path}
 	e := c.startElector("elector-1")
-	inOffice := func(s string) bool { return strings.HasPrefix(s, "STATUS=ready, in_office") }
+	isLeader := func(s string) bool { return strings.HasPrefix(s, "STATUS=ready, in_office") }
 	before := electors.until("READY=1")
 	nodes.until("READY=1")
 	ctx, cancel := context.WithTimeout(t.Context(), proc.EventTimeout)
@@ -73,7 +73,7 @@ func TestServiceManager(t *testing.T) {
 	if h, err := proc.AskHealth(ctx, c.nodes["node-1"].health, "/readyz"); err != nil || h.Status != 200 {
 		t.Errorf("it was called ready, and /readyz says %+v, %v", h, err)
 	}
-	if !slices.ContainsFunc(before, inOffice) { // it may have led already at the first look
+	if !slices.ContainsFunc(before, isLeader) { // it may have led already at the first look
 		electors.until("STATUS=ready, in_office")
 	}
 	n.Stop()

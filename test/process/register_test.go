@@ -96,8 +96,8 @@ func (f *follower) run(ctx context.Context, c *cluster) {
 	}
 }
 
-// awaitOffice waits until an office beyond old is taken and returns its number.
-func (c *cluster) awaitOffice(t testing.TB, ctx context.Context, old int64) int64 {
+// awaitElectorTerm waits until an office beyond old is taken and returns its number.
+func (c *cluster) awaitElectorTerm(t testing.TB, ctx context.Context, old int64) int64 {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(ctx, proc.EventTimeout)
 	defer cancel()

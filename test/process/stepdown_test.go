@@ -78,7 +78,7 @@ func (c *cluster) handOver(ctx context.Context, to string) (r transfer.Result) {
 	proc.Until(c.t, ctx, "the Primary hands over", func(ctx context.Context) error {
 		doc, err := reg.Cluster(ctx)
 		if err == nil && doc.Primary.NodeID == to {
-			r = transfer.Result{Before: transfer.Reign{Epoch: doc.Epoch, Primary: doc.Primary}, After: &transfer.Reign{Epoch: doc.Epoch, Primary: doc.Primary}}
+			r = transfer.Result{Before: transfer.Term{Epoch: doc.Epoch, Primary: doc.Primary}, After: &transfer.Term{Epoch: doc.Epoch, Primary: doc.Primary}}
 			return nil // it is there already
 		}
 		var out, progress bytes.Buffer

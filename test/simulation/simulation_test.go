@@ -134,7 +134,7 @@ func simulate(t *testing.T, s swarm, happens func(*world, context.Context)) (r r
 	})
 	lived := time.Since(began)
 	r.evidence.Patience, r.evidence.PartKeys = searching, partKeys
-	found := append(r.faults, reigns(r.clusters)...)
+	found := append(r.faults, terms(r.clusters)...)
 	found = append(found, r.evidence.Faults()...)
 	if bytes.Contains(logs.buf.Bytes(), []byte("event="+logevent.HistoryMismatch)) {
 		found = append(found, "a process took the bucket for one that forgot, which it never does here")

@@ -192,7 +192,7 @@ func kill(t *testing.T, m *machine) {
 	serves(t, m, "before-kill", "3")
 }
 
-// storageAway: services that start while object storage is away come when it does, without help.
+// storageUnavailable: services that start while object storage is away come when it does, without help.
 func storageAway(t *testing.T, m *machine) {
 	m.sh(t, "systemctl stop netsy-node netsy-elector s3; systemctl start --no-block netsy-node netsy-elector")
 	until(t, "the node says what it waits for", func(context.Context) error {

@@ -64,7 +64,7 @@ func (s *Settler) Settle(ctx context.Context) (registry.Cluster, error) {
 		if errors.Is(err, registry.ErrNotFound) {
 			c, err = s.create(ctx)
 		}
-		if err == nil && c.Office == 0 {
+		if err == nil && c.ElectorTerm == 0 {
 			err = s.complete(ctx, &c)
 		}
 		if !errors.As(err, new(*Error)) {

@@ -77,7 +77,7 @@ func TestSettle(t *testing.T) {
 				}
 				w.settled(got, c.holds[key(last)], c.holds[BootstrapKey])
 				is := registry.Beginning{Quorum: got.Durability.Quorum, Origin: got.Origin, Epoch: got.Epoch, CompactionRevision: got.CompactionRevision}
-				if c.want.Quorum = -1; is != c.want || got.Office != 0 || !got.Primary.IsZero() {
+				if c.want.Quorum = -1; is != c.want || got.ElectorTerm != 0 || !got.Primary.IsZero() {
 					t.Errorf("begun with %+v, expected %+v", got, c.want)
 				}
 				if late := s.Late(t.Context(), &got); late != nil {
@@ -156,7 +156,7 @@ func TestResumed(t *testing.T) {
 func TestSettledForGood(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		c, err := w.settler().Settle(t.Context())
-		if err != nil || w.office(c) != nil {
+		if err != nil || w.electorTerm(c) != nil {
 			t.Fatal(err)
 		}
 		w.put("snapshots/x", nil)
@@ -164,7 +164,7 @@ func TestSettledForGood(t *testing.T) {
 		w.put(registry.MembersKey, nil)
 		var seen []string
 		s := w.settler(fault.Hook(func(r *fault.Request) { seen = append(seen, r.Op+" "+r.Key) }))
-		if c, err := s.Settle(t.Context()); err != nil || c.Office != 1 {
+		if c, err := s.Settle(t.Context()); err != nil || c.ElectorTerm != 1 {
 			t.Error(c, err)
 		}
 		if !slices.Equal(seen, []string{"get cluster.json"}) {
@@ -305,7 +305,7 @@ func race(t *testing.T, w *world, a, b int, act func(*world), histories [][]byte
 	}
 	act(w)
 	var settled []registry.Cluster
-	offices := 0
+	electorTerms := 0
 	for i := range results {
 		for tu.pass(i) {
 			time.Sleep(time.Second) // pauses between attempts
@@ -314,8 +314,8 @@ func race(t *testing.T, w *world, a, b int, act func(*world), histories [][]byte
 		switch {
 		case r.err == nil:
 			settled = append(settled, r.c)
-			if w.office(r.c) == nil {
-				offices++
+			if w.electorTerm(r.c) == nil {
+				electorTerms++
 			}
 		case errors.As(r.err, new(*Error)), errors.Is(r.err, objectstore.ErrUnavailable): // replaced while it is read
 		default:
@@ -330,7 +330,7 @@ func race(t *testing.T, w *world, a, b int, act func(*world), histories [][]byte
 	switch {
 	case err == nil:
 		w.settled(c, histories...)
-	case offices > 0:
+	case electorTerms > 0:
 		t.Errorf("a cluster has begun, and now %v", err)
 	case !errors.Is(err, ErrGone) && !errors.Is(err, ErrChanged) && !errors.Is(err, objectstore.ErrUnavailable):
 		t.Errorf("nobody could begin: %v", err)
@@ -349,14 +349,14 @@ func TestBegunMeanwhile(t *testing.T) {
 					return
 				}
 				c, err := registry.New(w.inner, testCluster).CreateCluster(t.Context(), registry.Beginning{})
-				if err != nil || w.office(c) != nil {
+				if err != nil || w.electorTerm(c) != nil {
 					t.Error(err)
 				}
 				w.put(registry.MembersKey, nil)
 				w.put("chunks/0000000000000000001.netsy", nil)
 				w.put(key(1), nil)
 			}))
-			if c, err := s.Settle(t.Context()); err != nil || c.Office != 1 && at < 6 {
+			if c, err := s.Settle(t.Context()); err != nil || c.ElectorTerm != 1 && at < 6 {
 				t.Errorf("at %d: %+v, %v", at, c, err)
 			}
 		})

@@ -46,7 +46,7 @@ func (w *world) check(r *fault.Request) {
 		return
 	}
 	c, err := registry.New(w.inner, testCluster).Cluster(context.Background())
-	if err != nil || r.Key != objectlog.SnapshotKey(c.Origin) || !r.Cond.IsAbsent() || c.Office != 0 && w.bytes(r.Key) == nil {
+	if err != nil || r.Key != objectlog.SnapshotKey(c.Origin) || !r.Cond.IsAbsent() || c.ElectorTerm != 0 && w.bytes(r.Key) == nil {
 		w.t.Errorf("%s is written (%v) while cluster.json says %+v (%v)", r.Key, r.Cond, c, err)
 	}
 }
@@ -102,9 +102,9 @@ func (w *world) cluster() registry.Cluster {
 	return c
 }
 
-// office is what an elector does after Settle.
-func (w *world) office(c registry.Cluster) error {
-	_, err := registry.New(w.inner, testCluster).SwapCluster(context.Background(), c, func(c *registry.Cluster) error { c.Office++; return nil })
+// electorTerm is what an elector does after Settle.
+func (w *world) electorTerm(c registry.Cluster) error {
+	_, err := registry.New(w.inner, testCluster).SwapCluster(context.Background(), c, func(c *registry.Cluster) error { c.ElectorTerm++; return nil })
 	return err
 }
 

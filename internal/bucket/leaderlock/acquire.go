@@ -82,13 +82,13 @@ func (l *Lock) await(ctx context.Context, w *watch) error {
 
 // ask asks the holder. While it is silent, an answer isn't waited for beyond the moment in which the lock can be taken.
 func (l *Lock) ask(ctx context.Context, h Holder, w *watch) error {
-	patience := time.Duration(askTimeout)
+	timeout := time.Duration(askTimeout)
 	if w.silent > 0 {
-		patience = min(patience, l.untilFree(w))
+		timeout = min(timeout, l.untilFree(w))
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	a, err := l.o.Ask(ctx, h, Question{Standby: w.name, Shown: w.shown})
+	a, err := l.o.Ask(ctx, h, Probe{Standby: w.name, Shown: w.shown})
 	if err == nil {
 		w.hear(a, time.Now())
 	}
@@ -102,7 +102,7 @@ func (l *Lock) untilFree(w *watch) time.Duration {
 		left -= time.Since(w.since)
 	}
 	if w.standsBy() && !w.answered.IsZero() {
-		left = min(left, standbyPatience-time.Since(w.answered))
+		left = min(left, standbyTimeout-time.Since(w.answered))
 	}
 	return left
 }

@@ -26,7 +26,7 @@ func askedPair(t *testing.T, s objectstore.Store, names bool) *asked {
 	p := &asked{a: contend(t, s, "a"), names: names}
 	p.term = <-p.a.led
 	p.b = contend(t, s, "b", func(o *Options) {
-		o.Ask = func(ctx context.Context, h Holder, q Question) (Answer, error) {
+		o.Ask = func(ctx context.Context, h Holder, q Probe) (Answer, error) {
 			if !p.names {
 				q.Standby = "" // as if it were of an earlier version
 			}
@@ -99,7 +99,7 @@ func TestHolderIsReplacedInTime(t *testing.T) {
 						t.Errorf("taken over after %v", d)
 					}
 					<-p.term.Done()
-					if got := p.a.Answer(Question{}).Renewal; got != "" {
+					if got := p.a.Answer(Probe{}).Renewal; got != "" {
 						t.Errorf("what lost the lock says that it wrote %q", got)
 					}
 					p.stop(t)

@@ -54,7 +54,7 @@ type Options struct {
 
 	// Ask asks a holder whether it leads; no error if it says so, with what its Lock.Answer returned. It saves
 	// those who wait the looking, and makes them standbys. nil: no holder is asked.
-	Ask func(context.Context, Holder, Question) (Answer, error)
+	Ask func(context.Context, Holder, Probe) (Answer, error)
 
 	RenewEvery time.Duration // also how often others look if no holder can be asked
 	Timeout    time.Duration // without renewal, until others take over
@@ -168,7 +168,7 @@ func (l *Lock) Run(ctx context.Context, lead func(context.Context) error) error 
 		l.mu.Lock()
 		l.vacant = vacant
 		l.mu.Unlock()
-		lost, err := l.reign(ctx, s, sent, lead)
+		lost, err := l.lead(ctx, s, sent, lead)
 		if !lost {
 			return err
 		}
@@ -176,9 +176,9 @@ func (l *Lock) Run(ctx context.Context, lead func(context.Context) error) error 
 	}
 }
 
-// reign leads while the lock is renewed. lost says that the lock is gone, and err
+// lead leads while the lock is renewed. lost says that the lock is gone, and err
 // then why; else err is lead's.
-func (l *Lock) reign(ctx context.Context, s seen, sent time.Time, lead func(context.Context) error) (lost bool, err error) {
+func (l *Lock) lead(ctx context.Context, s seen, sent time.Time, lead func(context.Context) error) (lost bool, err error) {
 	l.o.Logger.Info("leadership taken", "event", logevent.LeaderLockTaken, "key", l.o.Key, "leader_id", l.o.LeaderID)
 	leadCtx, cancel := context.WithCancelCause(ctx)
 	r := &renewal{l: l, held: s, cancel: cancel}

@@ -106,7 +106,7 @@ func TestJudgeExhaustively(t *testing.T) {
 				case now.version == "v1":
 					want = unchanged
 				}
-				if got := judge(now, held, pending); got != want {
+				if got := classify(now, held, pending); got != want {
 					t.Errorf("pending %b, found %q at %q: %d, expected %d", mask, id, now.version, got, want)
 				}
 			}

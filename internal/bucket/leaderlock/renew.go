@@ -107,7 +107,7 @@ func (r *renewal) resolve(ctx context.Context, cause error) error {
 	if err != nil {
 		return fmt.Errorf("%w; reading it back: %w", cause, err)
 	}
-	switch judge(now, r.held, r.pending) {
+	switch classify(now, r.held, r.pending) {
 	case ours:
 		r.held = now
 		r.renewed(r.pending[now.WriteID])
@@ -127,9 +127,9 @@ const (
 	unchanged         // what was held before is still there
 )
 
-// judge tells by write id what the lock as it is now means for a holder. All
+// classify tells by write id what the lock as it is now means for a holder. All
 // pending writes are conditional on the same version, so at most one of them ever lands.
-func judge(now, held seen, pending map[string]time.Time) verdict {
+func classify(now, held seen, pending map[string]time.Time) verdict {
 	if now.version == "" {
 		return lost
 	}
@@ -150,7 +150,7 @@ func (l *Lock) release(ctx context.Context, r *renewal) {
 	from := r.held
 	if len(r.pending) > 0 {
 		now, err := l.look(ctx)
-		if err == nil && judge(now, from, r.pending) == ours {
+		if err == nil && classify(now, from, r.pending) == ours {
 			from = now
 		}
 	}

@@ -3,19 +3,19 @@ package leaderlock
 import "time"
 
 // The lock may name one of those who wait as standby. It needn't wait for the timeout when the holder is gone: it
-// takes the lock once the holder hasn't answered it for standbyPatience. In return the holder acts only while it
+// takes the lock once the holder hasn't answered it for standbyTimeout. In return the holder acts only while it
 // knows that its standby had an answer less than touch ago.
 //
 // How it knows: each answer has an id, and each question shows the id of the last answer. A question may have been
 // on its way for any time; what it shows was received after it was given. test/model/lock has the rules, and what
 // goes wrong without each.
 const (
-	touch           = 500 * time.Millisecond // four lost or late questions, or a round trip of 200 ms
-	standbyPatience = time.Second            // longer than touch, so that a holder that was slow for once can drop its standby first
+	touch          = 500 * time.Millisecond // four lost or late questions, or a round trip of 200 ms
+	standbyTimeout = time.Second            // longer than touch, so that a holder that was slow for once can drop its standby first
 )
 
-// Question is what one who waits tells the holder that it asks.
-type Question struct {
+// Probe is what one who waits tells the holder that it asks.
+type Probe struct {
 	Standby string // the name under which it waits
 	Shown   string // the id of the last answer that it got under this name; "": none yet
 }
@@ -44,7 +44,7 @@ func inTouch(now, shown time.Time) time.Duration {
 }
 
 // mayTakeOver is the rule by which a standby that the lock names takes it. answered is when it got the last answer.
-func mayTakeOver(now, answered time.Time) bool { return stale(now, answered, standbyPatience) }
+func mayTakeOver(now, answered time.Time) bool { return stale(now, answered, standbyTimeout) }
 
 // standbys is what a holder knows of those who wait. Lock.mu guards it.
 type standbys struct {
@@ -53,7 +53,7 @@ type standbys struct {
 }
 
 // ask takes in a question, and returns the id of its answer.
-func (s *standbys) ask(q Question, now time.Time) string {
+func (s *standbys) ask(q Probe, now time.Time) string {
 	w := s.waiters[q.Standby]
 	if w == nil {
 		for name, w := range s.waiters { // whoever gave up, or waits under another name now
@@ -113,7 +113,7 @@ func (s *standbys) known(name string) {
 }
 
 // Answer takes in the question of one who waits, who may be named as standby from then on. It is for a holder that leads.
-func (l *Lock) Answer(q Question) Answer {
+func (l *Lock) Answer(q Probe) Answer {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	a := Answer{Renewal: l.renewal}

@@ -20,7 +20,7 @@ import (
 // A holder and its standby, with clocks of every rate from 95% to 105%, and an answer that was on its way for any time: the holder
 // never acts once the standby takes the lock for vacant, which is before it takes it.
 func TestNeverTwoWithStandby(t *testing.T) {
-	if touch > standbyPatience {
+	if touch > standbyTimeout {
 		t.Error("the lock would be taken before it is vacant")
 	}
 	for _, holderRate := range []int{95, 98, 100, 102, 105} {
@@ -44,7 +44,7 @@ func TestNeverTwoWithStandby(t *testing.T) {
 // TestStandbys: what a holder knows of those who ask.
 func TestStandbys(t *testing.T) {
 	var s standbys
-	ask := func(ms int, name, shown string) string { return s.ask(Question{Standby: name, Shown: shown}, at(ms)) }
+	ask := func(ms int, name, shown string) string { return s.ask(Probe{Standby: name, Shown: shown}, at(ms)) }
 	if !(s.sureFor(at(0), time.Hour) == time.Hour) {
 		t.Error("not sure without a standby")
 	}
@@ -114,7 +114,7 @@ func TestStandbyTakesOver(t *testing.T) {
 					if p.a.MayAct() {
 						t.Error("both act")
 					}
-					if d := time.Since(at); d > standbyPatience {
+					if d := time.Since(at); d > standbyTimeout {
 						t.Errorf("taken over after %v", d)
 					}
 					if d := p.b.Vacant().Sub(at); d < touch-touchEvery || d > touch {
@@ -227,7 +227,7 @@ func compete(t *testing.T, s objectstore.Store, r *rand.Rand) (took int) {
 		}
 		return upTo(2 * time.Second)
 	}
-	ask := func(ctx context.Context, h Holder, q Question) (Answer, error) {
+	ask := func(ctx context.Context, h Holder, q Probe) (Answer, error) {
 		answer := make(chan Answer, 1)
 		go func() { // it arrives, whether or not anybody waits for the answer
 			time.Sleep(slow())

@@ -12,16 +12,16 @@ import (
 // Mark identifies a version of cluster.json well enough to tell whether another version can have followed it. A field
 // with its zero value is unknown, and never causes a mismatch.
 type Mark struct {
-	ID      string       `json:"id"` // of the history
-	Epoch   record.Epoch `json:"epoch"`
-	Primary string       `json:"primary"` // node id of that epoch's Primary
-	Office  int64        `json:"office"`  // the elector's term
-	Seq     int64        `json:"seq"`     // known only together with Office
+	ID          string       `json:"id"` // of the history
+	Epoch       record.Epoch `json:"epoch"`
+	Primary     string       `json:"primary"` // node id of that epoch's Primary
+	ElectorTerm int64        `json:"office"`  // the elector's term
+	Seq         int64        `json:"seq"`     // known only together with ElectorTerm
 }
 
 // changes counts the writes to cluster.json other than those by which an elector begins to lead. Seq alone would not
 // do: electors that restart on an old copy raise it until the copy looks new.
-func (m Mark) changes() int64 { return m.Seq - m.Office }
+func (m Mark) changes() int64 { return m.Seq - m.ElectorTerm }
 
 // Compare reports how cluster.json, which is now at mark now, contradicts a version that was seen before it was read.
 // It returns nil if now can be that version or a later one.
@@ -35,10 +35,10 @@ func Compare(seen, now Mark) *Error {
 		return nil
 	case seen.Primary != "" && now.Primary != "" && seen.Primary != now.Primary:
 		return Errorf(Other, "cluster.json names %s as Primary of epoch %d, which was %s", now.Primary, now.Epoch, seen.Primary)
-	case seen.Office == 0 || now.Office == 0:
+	case seen.ElectorTerm == 0 || now.ElectorTerm == 0:
 		return nil
-	case now.Office < seen.Office || now.changes() < seen.changes():
-		return Errorf(Older, "cluster.json is an earlier version than seq %d (office %d) of epoch %d", seen.Seq, seen.Office, seen.Epoch)
+	case now.ElectorTerm < seen.ElectorTerm || now.changes() < seen.changes():
+		return Errorf(Older, "cluster.json is an earlier version than seq %d (office %d) of epoch %d", seen.Seq, seen.ElectorTerm, seen.Epoch)
 	}
 	return nil
 }
@@ -51,8 +51,8 @@ func (m Mark) Advance(now Mark) Mark {
 	now.ID = cmp.Or(now.ID, m.ID)
 	if now.Epoch == m.Epoch {
 		now.Primary = cmp.Or(now.Primary, m.Primary)
-		if now.Office == 0 {
-			now.Office, now.Seq = m.Office, m.Seq
+		if now.ElectorTerm == 0 {
+			now.ElectorTerm, now.Seq = m.ElectorTerm, m.Seq
 		}
 	}
 	return now

@@ -17,7 +17,7 @@ func kindOf(e *Error) Kind {
 
 // The writes that cluster.json gets: an elector begins to lead, an election, a change by the Primary.
 var writes = []func(Mark) Mark{
-	func(m Mark) Mark { m.Office++; m.Seq++; return m },
+	func(m Mark) Mark { m.ElectorTerm++; m.Seq++; return m },
 	func(m Mark) Mark { m.Epoch++; m.Seq++; m.Primary = []string{"a", "b"}[m.Epoch%2]; return m },
 	func(m Mark) Mark { m.Seq++; return m },
 }
@@ -36,8 +36,8 @@ func TestCompareOverAllHistories(t *testing.T) {
 				t.Fatalf("%+v was put back over %+v unnoticed", old, now)
 			}
 			restarted := old
-			restarted.Office, restarted.Seq = old.Office+9, old.Seq+9
-			if onlyOffices := now.Seq-old.Seq == now.Office-old.Office; (Compare(now, restarted) == nil) != onlyOffices {
+			restarted.ElectorTerm, restarted.Seq = old.ElectorTerm+9, old.Seq+9
+			if onlyElectorTerms := now.Seq-old.Seq == now.ElectorTerm-old.ElectorTerm; (Compare(now, restarted) == nil) != onlyElectorTerms {
 				t.Fatalf("%+v over %+v: %v", restarted, now, Compare(now, restarted))
 			}
 		}
@@ -47,19 +47,19 @@ func TestCompareOverAllHistories(t *testing.T) {
 			}
 		}
 	}
-	extend([]Mark{{ID: "x", Office: 1, Seq: 2}})
+	extend([]Mark{{ID: "x", ElectorTerm: 1, Seq: 2}})
 }
 
 func TestCompareOfOthersAndUnknowns(t *testing.T) {
-	seen := Mark{ID: "x", Epoch: 3, Primary: "a", Office: 2, Seq: 9}
+	seen := Mark{ID: "x", Epoch: 3, Primary: "a", ElectorTerm: 2, Seq: 9}
 	for name, c := range map[string]struct {
 		now  Mark
 		want Kind
 	}{
 		"another id, though later":       {Mark{ID: "y", Epoch: 9}, Other},
 		"another id, and earlier":        {Mark{ID: "y", Epoch: 1}, Other},
-		"the epoch has another Primary":  {Mark{ID: "x", Epoch: 3, Primary: "b", Office: 3, Seq: 12}, Other},
-		"an earlier version lost the id": {Mark{Epoch: 3, Primary: "a", Office: 2, Seq: 9}, ""},
+		"the epoch has another Primary":  {Mark{ID: "x", Epoch: 3, Primary: "b", ElectorTerm: 3, Seq: 12}, Other},
+		"an earlier version lost the id": {Mark{Epoch: 3, Primary: "a", ElectorTerm: 2, Seq: 9}, ""},
 		"an old elector tells no office": {Mark{Epoch: 3, Primary: "a", Seq: 1}, ""},
 	} {
 		if got := kindOf(Compare(seen, c.now)); got != c.want || seen.Advance(c.now) != seen {
@@ -93,7 +93,7 @@ func TestCompareLog(t *testing.T) {
 }
 
 func TestObjection(t *testing.T) {
-	now := &Mark{ID: "x", Epoch: 2, Office: 1, Seq: 5}
+	now := &Mark{ID: "x", Epoch: 2, ElectorTerm: 1, Seq: 5}
 	says := func(k Kind, epoch int64) *peerpb.NodeState {
 		return &peerpb.NodeState{History: &peerpb.History{Id: "x", Epoch: epoch, Mismatch: string(k)}}
 	}

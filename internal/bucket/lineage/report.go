@@ -19,7 +19,7 @@ type Report struct {
 func ReportOf(s *peerpb.NodeState) Report {
 	h := s.GetHistory()
 	r := Report{NodeID: s.GetNodeId(), Promised: record.Epoch(s.GetPromisedEpoch()), Members: h.GetMembers()}
-	r.Seen = Mark{ID: h.GetId(), Epoch: record.Epoch(h.GetEpoch()), Office: h.GetOffice(), Seq: h.GetSeq()}.
+	r.Seen = Mark{ID: h.GetId(), Epoch: record.Epoch(h.GetEpoch()), ElectorTerm: h.GetOffice(), Seq: h.GetSeq()}.
 		Advance(Mark{Epoch: min(r.Promised, record.Epoch(max(s.GetServedEpoch(), s.GetTail().GetEpoch())))})
 	if kind := Kind(h.GetMismatch()); kind != "" {
 		r.Mismatch = &Error{Kind: kind, Detail: h.GetDetail()}

@@ -75,19 +75,19 @@ func infoOf(h datafile.Header, recs []record.Record, size int) ChunkInfo {
 // that was paused may then take it again: what is in a slot proves nothing unless
 // a listing made after it was read shows fewer than two.
 
-// judgeStart says whether the slots behind after can be trusted at all.
-func judgeStart(after record.Revision, snapshots []record.Revision) error {
+// checkStart says whether the slots behind after can be trusted at all.
+func checkStart(after record.Revision, snapshots []record.Revision) error {
 	if n := len(snapshots); n >= 2 && snapshots[n-2] > after {
 		return &ChainError{Kind: ErrSuperseded, Key: SnapshotKey(snapshots[n-1]), Err: fmt.Errorf("two snapshots are above revision %d: load this one", after)}
 	}
 	return nil
 }
 
-// judgeEnd says whether the chain that was read from after on ends before next. Slot
+// checkEnd says whether the chain that was read from after on ends before next. Slot
 // next was found missing before the snapshots were listed: the order matters, since
 // the compactor deletes a chunk only once its snapshot is there.
-func judgeEnd(after, next record.Revision, snapshots []record.Revision) error {
-	if err := judgeStart(after, snapshots); err != nil {
+func checkEnd(after, next record.Revision, snapshots []record.Revision) error {
+	if err := checkStart(after, snapshots); err != nil {
 		return err
 	}
 	if n := len(snapshots); n > 0 && snapshots[n-1] >= next {
@@ -120,10 +120,10 @@ const (
 	freed                // ours, but a snapshot has taken its place since
 )
 
-// judgeSlot compares what is in a slot with what was sent to it. It is pure. The
+// classifySlot compares what is in a slot with what was sent to it. It is pure. The
 // chunk id alone would do, being random; epoch and leader are compared as well so
 // that a broken source of randomness can't make two writers believe to have won.
-func judgeSlot(found, sent *datafile.Header) verdict {
+func classifySlot(found, sent *datafile.Header) verdict {
 	switch {
 	case found.Epoch != sent.Epoch, found.LeaderID != sent.LeaderID, found.ChunkID != sent.ChunkID:
 		return lost

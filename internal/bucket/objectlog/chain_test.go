@@ -80,7 +80,7 @@ func TestJudgeEndExhaustively(t *testing.T) {
 					aboveStart++
 				}
 			}
-			if got, want := judgeStart(after, snapshots), aboveStart >= 2; errors.Is(got, ErrSuperseded) != want || (got != nil) != want {
+			if got, want := checkStart(after, snapshots), aboveStart >= 2; errors.Is(got, ErrSuperseded) != want || (got != nil) != want {
 				t.Fatalf("start %d, snapshots %v: %v", after, snapshots, got)
 			}
 			for next := record.Revision(1); next < 10; next++ {
@@ -97,7 +97,7 @@ func TestJudgeEndExhaustively(t *testing.T) {
 				case behind > 0:
 					want = ErrGap
 				}
-				got := judgeEnd(after, next, snapshots)
+				got := checkEnd(after, next, snapshots)
 				if !errors.Is(got, want) || (got == nil) != (want == nil) {
 					t.Fatalf("after %d, next %d, snapshots %v: %v, want %v", after, next, snapshots, got, want)
 				}
@@ -149,7 +149,7 @@ func TestJudgeSlotExhaustively(t *testing.T) {
 					want = freed
 				}
 			}
-			got := judgeSlot(&found, &sent)
+			got := classifySlot(&found, &sent)
 			counts[got]++
 			if got != want {
 				t.Fatalf("found %+v, sent %+v: %d, want %d", found, sent, got, want)

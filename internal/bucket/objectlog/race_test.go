@@ -19,15 +19,15 @@ import (
 )
 
 var (
-	raceSeed  = flag.Uint64("race.seed", 0, "run only this seed of TestRacingReigns")
-	raceSeeds = flag.Uint64("race.seeds", 150, "number of seeds of TestRacingReigns")
+	raceSeed  = flag.Uint64("race.seed", 0, "run only this seed of TestRacingTerms")
+	raceSeeds = flag.Uint64("race.seeds", 150, "number of seeds of TestRacingTerms")
 )
 
-// TestRacingReigns lets the Primaries of several epochs work on one bucket at the same
+// TestRacingTerms lets the Primaries of several epochs work on one bucket at the same
 // time, as only deposed ones that don't know it can, while writes get lost, are
 // answered wrongly or land much later, and a compactor frees slots at any time.
 // What a writer was told must be true of the history in the end.
-func TestRacingReigns(t *testing.T) {
+func TestRacingTerms(t *testing.T) {
 	first, last := uint64(1), *raceSeeds
 	if *raceSeed != 0 {
 		first, last = *raceSeed, *raceSeed
@@ -37,7 +37,7 @@ func TestRacingReigns(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			defer func() {
 				if t.Failed() { // that ends the test around it too
-					t.Logf("again with: go test -run TestRacingReigns -race.seed=%d", seed)
+					t.Logf("again with: go test -run TestRacingTerms -race.seed=%d", seed)
 				}
 			}()
 			r := newRace(t, seed)
@@ -95,13 +95,13 @@ func (r *race) idle(atMost time.Duration) { time.Sleep(time.Duration(r.intn(int(
 // run starts one reign after the other without waiting for the older ones to end.
 func (r *race) run() {
 	ctx, cancel := context.WithCancel(r.t.Context())
-	var reigns, others sync.WaitGroup
+	var terms, others sync.WaitGroup
 	for e := record.Epoch(1); e <= 5; e++ {
 		late := &fault.Late{}
 		r.lates = append(r.lates, late)
-		reigns.Go(func() {
+		terms.Go(func() {
 			time.Sleep(time.Duration(e) * time.Second)
-			r.reign(ctx, e, r.faulty(late))
+			r.term(ctx, e, r.faulty(late))
 		})
 		others.Go(func() {
 			for ctx.Err() == nil {
@@ -116,7 +116,7 @@ func (r *race) run() {
 			r.compact(ctx)
 		}
 	})
-	reigns.Wait()
+	terms.Wait()
 	cancel()
 	others.Wait()
 	for _, late := range r.lates { // the last ones, long after everybody has gone
@@ -138,8 +138,8 @@ func (r *race) faulty(late *fault.Late) objectstore.Store {
 	)
 }
 
-// reign is a Primary: it reads the log, stops at a higher epoch, adopts lower ones.
-func (r *race) reign(ctx context.Context, epoch record.Epoch, s objectstore.Store) {
+// term is a Primary: it reads the log, stops at a higher epoch, adopts lower ones.
+func (r *race) term(ctx context.Context, epoch record.Epoch, s objectstore.Store) {
 	l := New(s, Options{})
 	for range 20 {
 		end, err := l.Read(ctx, r.newestSnapshot(), func(Chunk) error { return nil })

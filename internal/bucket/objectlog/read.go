@@ -36,7 +36,7 @@ func (l *Log) Read(ctx context.Context, after record.Revision, fn func(Chunk) er
 	if err != nil {
 		return End{}, err
 	}
-	if err := judgeStart(after, snapshots); err != nil {
+	if err := checkStart(after, snapshots); err != nil {
 		return End{}, err
 	}
 	r := &reading{log: l, after: after, floor: after, fn: fn, chain: chain{next: after + 1}}
@@ -50,7 +50,7 @@ func (l *Log) Read(ctx context.Context, after record.Revision, fn func(Chunk) er
 	if snapshots, err = l.snapshots(ctx); err != nil {
 		return r.chain.end, err
 	}
-	if err := judgeEnd(r.floor, r.chain.next, snapshots); err != nil {
+	if err := checkEnd(r.floor, r.chain.next, snapshots); err != nil {
 		return r.chain.end, err
 	}
 	return r.chain.end, r.pass()
@@ -231,7 +231,7 @@ func (r *reading) trust(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return judgeStart(r.floor, snapshots)
+	return checkStart(r.floor, snapshots)
 }
 
 // pass passes on what was held.

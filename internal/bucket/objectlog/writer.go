@@ -151,7 +151,7 @@ func (a *attempt) readBack(ctx context.Context) (decided bool, err error) {
 	if err != nil {
 		return false, a.giveUp(err)
 	}
-	switch judgeSlot(&found, &a.header) {
+	switch classifySlot(&found, &a.header) {
 	case won:
 		return true, nil
 	case freed:

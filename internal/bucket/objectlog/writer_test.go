@@ -230,7 +230,7 @@ func TestAppendKeepsAmbiguityThroughLaterErrors(t *testing.T) {
 	})
 }
 
-func TestFirstSlotOfAReignIsHeldAgainstSnapshots(t *testing.T) {
+func TestFirstSlotOfATermIsHeldAgainstSnapshots(t *testing.T) {
 	for _, c := range []struct {
 		snapshot record.Revision
 		freed    bool

@@ -16,9 +16,9 @@ type document struct {
 	version objectstore.Version
 }
 
-// patience is how long a write is sent again that is refused and has no effect: longer than the second that some stores
+// retryTimeout is how long a write is sent again that is refused and has no effect: longer than the second that some stores
 // want between two writes of an object. The same write still holds then; starting over might not.
-const patience = 2 * time.Second
+const retryTimeout = 2 * time.Second
 
 // cas writes body under cond and finds out what came of it. read gives the
 // document as it is now (errors.Is ErrNotFound if it is absent). It returns the
@@ -28,7 +28,7 @@ func (r *Registry) cas(ctx context.Context, key string, body []byte, writeID str
 	read func(context.Context) (document, error)) (objectstore.Version, error) {
 	began := time.Now()
 	v, err := r.store.Put(ctx, key, body, cond)
-	for n := 1; objectstore.Retryable(err) && time.Since(began) < patience && retry.Pause(ctx, min(n, 3)) == nil; n++ {
+	for n := 1; objectstore.Retryable(err) && time.Since(began) < retryTimeout && retry.Pause(ctx, min(n, 3)) == nil; n++ {
 		v, err = r.store.Put(ctx, key, body, cond)
 	}
 	switch {

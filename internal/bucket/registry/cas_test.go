@@ -12,14 +12,14 @@ import (
 
 // What a swap makes of each way in which a write can go wrong.
 func TestSwapOutcomes(t *testing.T) {
-	raise := func(c *Cluster) error { c.Office++; return nil }
+	raise := func(c *Cluster) error { c.ElectorTerm++; return nil }
 	puts := fault.Puts(ClusterKey)
 	t.Run("lost reply is found", func(t *testing.T) {
 		r, f, ctx := setup(t)
 		from := mustCluster(t, r)
 		f.Inject(fault.Once(puts, fault.LostReply()))
 		c, err := r.SwapCluster(ctx, from, raise)
-		if err != nil || c.Office != 1 || c.Version() == from.Version() {
+		if err != nil || c.ElectorTerm != 1 || c.Version() == from.Version() {
 			t.Fatalf("%+v, %v", c, err)
 		}
 		if _, err := r.SwapCluster(ctx, c, raise); err != nil {
@@ -30,7 +30,7 @@ func TestSwapOutcomes(t *testing.T) {
 		r, f, ctx := setup(t)
 		from := mustCluster(t, r)
 		f.Inject(fault.Once(puts, fault.EchoedRetry()))
-		if c, err := r.SwapCluster(ctx, from, raise); err != nil || c.Office != 1 {
+		if c, err := r.SwapCluster(ctx, from, raise); err != nil || c.ElectorTerm != 1 {
 			t.Fatalf("%+v, %v", c, err)
 		}
 	})
@@ -56,7 +56,7 @@ func TestSwapOutcomes(t *testing.T) {
 		if _, err := late.Land(ctx); !errors.Is(err, objectstore.ErrPreconditionFailed) {
 			t.Errorf("the late write: %v", err)
 		}
-		if now, _ := r.Cluster(ctx); now.Office != 0 || now.WriteID != c.WriteID {
+		if now, _ := r.Cluster(ctx); now.ElectorTerm != 0 || now.WriteID != c.WriteID {
 			t.Errorf("%+v", now)
 		}
 	})
@@ -100,7 +100,7 @@ func TestThrottledSwap(t *testing.T) {
 		c := mustCluster(t, r)
 		for range 20 {
 			var err error
-			if c, err = r.SwapCluster(ctx, c, func(c *Cluster) error { c.Office++; return nil }); err != nil {
+			if c, err = r.SwapCluster(ctx, c, func(c *Cluster) error { c.ElectorTerm++; return nil }); err != nil {
 				t.Fatal(err)
 			}
 		}

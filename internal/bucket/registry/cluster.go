@@ -93,13 +93,13 @@ func (d Durability) validate() error {
 
 // Cluster is cluster.json as of one version.
 type Cluster struct {
-	ClusterID string
-	HistoryID string // random, made with the document; empty in one that only earlier versions have written
-	Seq       int64  // grows by one with each write
-	WriteID   string // random, new with each write
-	Office    int64  // terms of electors
-	Epoch     record.Epoch
-	Primary   NodeRef // zero while a reign is being prepared
+	ClusterID   string
+	HistoryID   string // random, made with the document; empty in one that only earlier versions have written
+	Seq         int64  // grows by one with each write
+	WriteID     string // random, new with each write
+	ElectorTerm int64  // terms of electors
+	Epoch       record.Epoch
+	Primary     NodeRef // zero while a reign is being prepared
 
 	// LeaseTimeout is longer than any read lease that may still be valid lasts,
 	// whichever elector granted it; 0 if no elector has said so yet.
@@ -130,7 +130,7 @@ func parseCluster(b []byte, v objectstore.Version, clusterID string) (Cluster, e
 	f.optional("history_id", &c.HistoryID)
 	f.get("seq", &c.Seq)
 	f.get("write_id", &c.WriteID)
-	f.get("office", &c.Office)
+	f.get("office", &c.ElectorTerm)
 	f.get("epoch", &c.Epoch)
 	f.optional("lease_timeout_nanos", &c.LeaseTimeout)
 	f.get("compaction_revision", &c.CompactionRevision)
@@ -166,8 +166,8 @@ func (c *Cluster) validate() error {
 		return bad("seq", "is %d, expected 1 or more", c.Seq)
 	case c.WriteID == "":
 		return bad("write_id", "is empty")
-	case c.Office < 0:
-		return bad("office", "is negative: %d", c.Office)
+	case c.ElectorTerm < 0:
+		return bad("office", "is negative: %d", c.ElectorTerm)
 	case c.Epoch < 0:
 		return bad("epoch", "is negative: %d", c.Epoch)
 	case c.LeaseTimeout < 0:
@@ -201,7 +201,7 @@ func (c *Cluster) encode() []byte {
 	}
 	o.set("seq", c.Seq)
 	o.set("write_id", c.WriteID)
-	o.set("office", c.Office)
+	o.set("office", c.ElectorTerm)
 	o.set("epoch", c.Epoch)
 	o.set("lease_timeout_nanos", int64(c.LeaseTimeout))
 	o.set("compaction_revision", c.CompactionRevision)

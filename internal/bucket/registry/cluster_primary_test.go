@@ -12,19 +12,19 @@ func TestUpdateAsPrimary(t *testing.T) {
 	r, _, ctx := setup(t)
 	mustCluster(t, r)
 	me := NodeRef{"n1", "i1"}
-	reign := func(e record.Epoch, p NodeRef) {
+	term := func(e record.Epoch, p NodeRef) {
 		t.Helper()
 		if _, err := r.UpdateCluster(ctx, func(c *Cluster) error { c.Epoch, c.Primary = e, p; return nil }); err != nil {
 			t.Fatal(err)
 		}
 	}
 	compact := func(c *Cluster) error { c.CompactionRevision++; return nil }
-	reign(1, me)
+	term(1, me)
 	if c, err := r.UpdateAsPrimary(ctx, 1, me, compact); err != nil || c.CompactionRevision != 1 {
 		t.Fatalf("%+v, %v", c, err)
 	}
 	for name, fn := range map[string]func(*Cluster){
-		"epoch": func(c *Cluster) { c.Epoch++ }, "primary": func(c *Cluster) { c.Primary = NodeRef{} }, "office": func(c *Cluster) { c.Office++ },
+		"epoch": func(c *Cluster) { c.Epoch++ }, "primary": func(c *Cluster) { c.Primary = NodeRef{} }, "office": func(c *Cluster) { c.ElectorTerm++ },
 		"lease_timeout_nanos": func(c *Cluster) { c.LeaseTimeout++ },
 	} {
 		if _, err := r.UpdateAsPrimary(ctx, 1, me, func(c *Cluster) error { fn(c); return nil }); err == nil {
@@ -32,9 +32,9 @@ func TestUpdateAsPrimary(t *testing.T) {
 		}
 	}
 	for name, change := range map[string]func(){
-		"new reign":           func() { reign(2, NodeRef{}) },
-		"another Primary":     func() { reign(2, NodeRef{"n2", "i1"}) },
-		"another incarnation": func() { reign(2, NodeRef{"n1", "i2"}) },
+		"new reign":           func() { term(2, NodeRef{}) },
+		"another Primary":     func() { term(2, NodeRef{"n2", "i1"}) },
+		"another incarnation": func() { term(2, NodeRef{"n1", "i2"}) },
 	} {
 		change()
 		var deposed *DeposedError

@@ -80,7 +80,7 @@ func (r *Registry) SwapCluster(ctx context.Context, from Cluster, fn func(*Clust
 		return Cluster{}, err
 	}
 	c.Durability = c.Durability.Clone() // fn's voters stay the caller's own
-	if c.ClusterID != from.ClusterID || c.Origin != from.Origin || c.Seq != from.Seq || c.Epoch < from.Epoch || c.Office < from.Office {
+	if c.ClusterID != from.ClusterID || c.Origin != from.Origin || c.Seq != from.Seq || c.Epoch < from.Epoch || c.ElectorTerm < from.ElectorTerm {
 		return Cluster{}, fmt.Errorf("registry: %s: a change of cluster_id, origin or seq, or of epoch or office backwards, is never right", ClusterKey)
 	}
 	if from.HistoryID != "" && c.HistoryID != from.HistoryID {
@@ -144,23 +144,23 @@ func (r *Registry) UpdateCluster(ctx context.Context, fn func(*Cluster) error) (
 // ErrDeposed, and nothing is written.
 func (r *Registry) UpdateAsPrimary(ctx context.Context, epoch record.Epoch, self NodeRef, fn func(*Cluster) error) (Cluster, error) {
 	return r.UpdateCluster(ctx, func(c *Cluster) error {
-		if err := c.Reigns(epoch, self); err != nil {
+		if err := c.CheckPrimary(epoch, self); err != nil {
 			return err
 		}
 		before := *c
 		if err := fn(c); err != nil {
 			return err
 		}
-		if c.Epoch != before.Epoch || c.Primary != before.Primary || c.Office != before.Office || c.LeaseTimeout != before.LeaseTimeout {
+		if c.Epoch != before.Epoch || c.Primary != before.Primary || c.ElectorTerm != before.ElectorTerm || c.LeaseTimeout != before.LeaseTimeout {
 			return fmt.Errorf("registry: %s: office, epoch, primary and lease_timeout_nanos are the elector's to change", ClusterKey)
 		}
 		return nil
 	})
 }
 
-// Reigns returns nil if the document names self as Primary of epoch, else a
+// CheckPrimary returns nil if the document names self as Primary of epoch, else a
 // *DeposedError.
-func (c *Cluster) Reigns(epoch record.Epoch, self NodeRef) error {
+func (c *Cluster) CheckPrimary(epoch record.Epoch, self NodeRef) error {
 	if c.Epoch == epoch && c.Primary == self && !self.IsZero() {
 		return nil
 	}

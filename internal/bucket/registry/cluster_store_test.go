@@ -25,7 +25,7 @@ func TestEnsureCluster(t *testing.T) {
 		}
 	}
 	c := got[0]
-	if c.Epoch != 0 || c.Office != 0 || c.Seq != 1 || !c.Primary.IsZero() || c.Origin != 0 || c.Durability.Mode != ModeObjectStorage || len(c.Durability.Voters) != 0 {
+	if c.Epoch != 0 || c.ElectorTerm != 0 || c.Seq != 1 || !c.Primary.IsZero() || c.Origin != 0 || c.Durability.Mode != ModeObjectStorage || len(c.Durability.Voters) != 0 {
 		t.Errorf("created: %+v", c)
 	}
 }
@@ -48,7 +48,7 @@ func TestCreateCluster(t *testing.T) {
 			t.Errorf("creators disagree: %+v, %+v", o, c)
 		}
 	}
-	if c.Origin != 10*record.Revision(c.Epoch) || c.CompactionRevision != record.Revision(c.Epoch) || c.Office != 0 || c.Seq != 1 || !c.Primary.IsZero() {
+	if c.Origin != 10*record.Revision(c.Epoch) || c.CompactionRevision != record.Revision(c.Epoch) || c.ElectorTerm != 0 || c.Seq != 1 || !c.Primary.IsZero() {
 		t.Errorf("created: %+v", c)
 	}
 	if now, err := r.EnsureCluster(ctx, 5); err != nil || now.Origin != c.Origin || now.Durability.Quorum != -1 {
@@ -114,7 +114,7 @@ func TestConcurrentUpdatesLoseNothing(t *testing.T) {
 func TestSwapIsFromOneVersionOnly(t *testing.T) {
 	r, _, ctx := setup(t)
 	old := mustCluster(t, r)
-	raise := func(c *Cluster) error { c.Office++; return nil }
+	raise := func(c *Cluster) error { c.ElectorTerm++; return nil }
 	if _, err := r.SwapCluster(ctx, old, raise); err != nil {
 		t.Fatal(err)
 	}
@@ -123,7 +123,7 @@ func TestSwapIsFromOneVersionOnly(t *testing.T) {
 	}
 	for name, fn := range map[string]func(*Cluster){
 		"cluster_id": func(c *Cluster) { c.ClusterID = "x" }, "origin": func(c *Cluster) { c.Origin = 5 },
-		"office back": func(c *Cluster) { c.Office-- }, "mode": func(c *Cluster) { c.Durability.Mode = "x" },
+		"office back": func(c *Cluster) { c.ElectorTerm-- }, "mode": func(c *Cluster) { c.Durability.Mode = "x" },
 		"quorum without voters": func(c *Cluster) { c.Durability.Mode = ModeQuorum },
 		"half a primary":        func(c *Cluster) { c.Epoch, c.Primary.NodeID = 1, "n" },
 	} {

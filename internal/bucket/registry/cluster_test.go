@@ -74,7 +74,7 @@ func TestLeaseTimeout(t *testing.T) {
 	}
 	must(set(30*time.Second+1, 1))
 	must(r.UpdateAsPrimary(ctx, 1, me, func(c *Cluster) error { c.CompactionRevision++; return nil }))
-	must(r.UpdateCluster(ctx, func(c *Cluster) error { c.Office++; return nil }))
+	must(r.UpdateCluster(ctx, func(c *Cluster) error { c.ElectorTerm++; return nil }))
 	must(r.EnsureCluster(ctx, 0))
 	if c, err := r.Cluster(ctx); err != nil || c.LeaseTimeout != 30*time.Second+1 || !strings.Contains(content(t, f, ClusterKey), `"lease_timeout_nanos": 30000000001`) {
 		t.Fatalf("%+v, %v:\n%s", c, err, content(t, f, ClusterKey))

@@ -77,7 +77,7 @@ func TestVotersAreNotShared(t *testing.T) {
 // A Primary changes the durability rule while an elector begins a new reign: over
 // every way in which the Primary's write can go wrong, at every moment at which
 // the elector's can fall, with late writes landing or not.
-func TestDurabilityAgainstANewReign(t *testing.T) {
+func TestDurabilityAgainstANewTerm(t *testing.T) {
 	const (
 		never = iota
 		beforeWrite
@@ -93,16 +93,16 @@ func TestDurabilityAgainstANewReign(t *testing.T) {
 		"unavailable": func(*fault.Late) fault.Fault { return fault.Fail(objectstore.ErrUnavailable) },
 	}
 	for name, broken := range faults {
-		for reign := never; reign <= afterwards; reign++ {
-			t.Run(fmt.Sprintf("%s %d", name, reign), func(t *testing.T) {
+		for term := never; term <= afterwards; term++ {
+			t.Run(fmt.Sprintf("%s %d", name, term), func(t *testing.T) {
 				r, f, ctx := setup(t)
 				mustCluster(t, r)
 				me := NodeRef{"n1", "i1"}
 				if _, err := r.UpdateCluster(ctx, func(c *Cluster) error { c.Epoch, c.Primary = 1, me; return nil }); err != nil {
 					t.Fatal(err)
 				}
-				newReign := func(when int) {
-					if when != reign {
+				newTerm := func(when int) {
+					if when != term {
 						return
 					}
 					if _, err := r.UpdateCluster(ctx, func(c *Cluster) error { c.Epoch, c.Primary = 2, NodeRef{}; return nil }); err != nil {
@@ -112,9 +112,9 @@ func TestDurabilityAgainstANewReign(t *testing.T) {
 				var late fault.Late
 				inject := broken(&late)
 				f.Inject(fault.Once(fault.Puts(ClusterKey), func(ctx context.Context, q *fault.Request, next fault.Next) (fault.Response, error) {
-					newReign(beforeWrite)
+					newTerm(beforeWrite)
 					resp, err := inject(ctx, q, next)
-					newReign(beforeAnswer)
+					newTerm(beforeAnswer)
 					return resp, err
 				}))
 				want := Durability{Mode: ModeQuorum, Quorum: 1, Voters: []NodeRef{me, {"n2", "i2"}}}
@@ -123,7 +123,7 @@ func TestDurabilityAgainstANewReign(t *testing.T) {
 				if rerr != nil {
 					t.Fatal(rerr)
 				}
-				newReign(afterwards)
+				newTerm(afterwards)
 				landed, lerr := late.Land(ctx)
 				now, rerr := r.Cluster(ctx)
 				if rerr != nil {
@@ -136,15 +136,15 @@ func TestDurabilityAgainstANewReign(t *testing.T) {
 					t.Errorf("deposed by nobody: %+v", now)
 				case err != nil && !errors.Is(err, ErrUnknownOutcome) && !errors.Is(err, ErrDeposed) && there:
 					t.Errorf("%v, and yet it was written", err)
-				case err == nil && reign == beforeWrite:
+				case err == nil && term == beforeWrite:
 					t.Error("a deposed Primary wrote")
 				case landed && lerr == nil && !errors.Is(err, ErrUnknownOutcome):
 					t.Errorf("%v, and yet it could land", err)
 				}
-				if settled := reign == beforeWrite || reign == beforeAnswer; settled && errors.Is(err, ErrUnknownOutcome) {
+				if settled := term == beforeWrite || term == beforeAnswer; settled && errors.Is(err, ErrUnknownOutcome) {
 					t.Errorf("unknown, though another version is there: %v", err)
 				}
-				if wantEpoch := map[bool]int64{true: 1, false: 2}[reign == never]; int64(now.Epoch) != wantEpoch {
+				if wantEpoch := map[bool]int64{true: 1, false: 2}[term == never]; int64(now.Epoch) != wantEpoch {
 					t.Errorf("epoch %d, expected %d", now.Epoch, wantEpoch)
 				}
 			})

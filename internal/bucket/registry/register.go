@@ -30,13 +30,13 @@ func (r *Registry) StartID() string { return r.startID }
 // become a new incarnation. Only the node itself calls it; after ErrUnknownOutcome calling it
 // again is right.
 func (r *Registry) RegisterNode(ctx context.Context, n Node) error {
-	return r.register(ctx, n, judgeStart)
+	return r.register(ctx, n, checkStart)
 }
 
 // KeepNode makes sure that a running node is registered, and registers it again if its document
 // is gone. A *DisplacedError: another process is registered under its id.
 func (r *Registry) KeepNode(ctx context.Context, n Node) error {
-	return r.register(ctx, n, judgeRunning)
+	return r.register(ctx, n, checkRunning)
 }
 
 // ReclaimNode registers a running node in the place of another process, that of a DisplacedError.
@@ -46,7 +46,7 @@ func (r *Registry) ReclaimNode(ctx context.Context, n, by Node) error {
 		if have != nil && have.StartID == by.StartID {
 			return true, nil
 		}
-		return judgeRunning(have, n)
+		return checkRunning(have, n)
 	})
 }
 
@@ -116,12 +116,12 @@ func (r *Registry) putNode(ctx context.Context, n Node, cond objectstore.Conditi
 	return err
 }
 
-// judgeStart decides about the registration n of a process that starts, where have is there.
+// checkStart decides about the registration n of a process that starts, where have is there.
 //
 // A start is counted durably before it is registered. So an original is always ahead of what was
 // registered of its incarnation, and a copy or a rolled-back disk isn't. Where that isn't known,
 // only a first start is certainly no copy, unless all registrations are lost.
-func judgeStart(have *Node, n Node) (write bool, err error) {
+func checkStart(have *Node, n Node) (write bool, err error) {
 	last := int64(0)
 	if have != nil {
 		if !have.Gone && !sameAddresses(have, &n) {
@@ -142,8 +142,8 @@ func judgeStart(have *Node, n Node) (write bool, err error) {
 	return true, nil
 }
 
-// judgeRunning decides about the registration n of a process that was registered before.
-func judgeRunning(have *Node, n Node) (write bool, err error) {
+// checkRunning decides about the registration n of a process that was registered before.
+func checkRunning(have *Node, n Node) (write bool, err error) {
 	switch {
 	case have == nil:
 		return true, nil

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// releasedStart is judgeStart as released versions have it, which know neither gone documents nor
+// releasedStart is checkStart as released versions have it, which know neither gone documents nor
 // the rule for a missing one. They run beside this one during an upgrade.
 func releasedStart(have *Node, n Node) (write bool, err error) {
 	switch {
@@ -84,7 +84,7 @@ func (l *life) register(released bool) {
 // start opens the disk and registers. forgot reports whether the node goes on as an incarnation
 // that was started from a newer state of the disk: what it promised then is forgotten.
 func (l life) start(released bool) (next life, forgot bool) {
-	judge := judgeStart
+	judge := checkStart
 	if released {
 		judge = releasedStart
 	}
@@ -103,7 +103,7 @@ func (l life) start(released bool) (next life, forgot bool) {
 
 // keep is what the running process does now and then.
 func (l life) keep() life {
-	if write, _ := judgeRunning(l.registered(), l.disk.node(l.process)); write {
+	if write, _ := checkRunning(l.registered(), l.disk.node(l.process)); write {
 		l.register(false)
 	}
 	return l
@@ -186,15 +186,15 @@ func TestRegistrationRules(t *testing.T) {
 					case by != "this process" && (known == 0 || known >= 3):
 						want = ErrRolledBack
 					}
-					if write, err := judgeStart(&have, self); !errors.Is(err, want) || write != (want == nil && (gone || by != "this process")) {
+					if write, err := checkStart(&have, self); !errors.Is(err, want) || write != (want == nil && (gone || by != "this process")) {
 						t.Errorf("a start finds %s: %v, %v", what, write, err)
 					}
-					if write, err := judgeStart(&have, fresh); write != (!moved || gone) || write != (err == nil) {
+					if write, err := checkStart(&have, fresh); write != (!moved || gone) || write != (err == nil) {
 						t.Errorf("the first start of a disk finds %s: %v, %v", what, write, err)
 					}
 
 					isCopy := known > 3 || known == 3 && by == "another process"
-					write, err := judgeRunning(&have, self)
+					write, err := checkRunning(&have, self)
 					var d *DisplacedError
 					displaced := errors.As(err, &d)
 					if displaced != (isCopy || by != "this process" && !gone) || displaced && d.Copy != isCopy || write != (gone && !displaced) {
@@ -206,10 +206,10 @@ func TestRegistrationRules(t *testing.T) {
 	}
 	for starts := int64(1); starts <= 3; starts++ {
 		n := disk{1, starts}.node(7)
-		if write, err := judgeStart(nil, n); write != (starts == 1) || errors.Is(err, ErrRolledBack) != (starts > 1) {
+		if write, err := checkStart(nil, n); write != (starts == 1) || errors.Is(err, ErrRolledBack) != (starts > 1) {
 			t.Errorf("start %d without a document: %v, %v", starts, write, err)
 		}
-		if write, err := judgeRunning(nil, n); !write || err != nil {
+		if write, err := checkRunning(nil, n); !write || err != nil {
 			t.Errorf("running without a document: %v, %v", write, err)
 		}
 	}

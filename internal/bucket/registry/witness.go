@@ -51,7 +51,7 @@ func (r *Registry) Cluster(ctx context.Context) (Cluster, error) {
 
 // Mark identifies this version.
 func (c *Cluster) Mark() lineage.Mark {
-	return lineage.Mark{ID: c.HistoryID, Epoch: c.Epoch, Primary: c.Primary.NodeID, Office: c.Office, Seq: c.Seq}
+	return lineage.Mark{ID: c.HistoryID, Epoch: c.Epoch, Primary: c.Primary.NodeID, ElectorTerm: c.ElectorTerm, Seq: c.Seq}
 }
 
 // NewHistoryID returns a random id for a history.

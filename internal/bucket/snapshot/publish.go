@@ -40,7 +40,7 @@ func (s *Store) Publish(ctx context.Context, d *Draft, progress func(Progress)) 
 	if err != nil {
 		return false, fmt.Errorf("snapshot: verifying %q after it was written: %w", d.info.Key, err)
 	}
-	if created, err = judgePublished(won, sum{d.header, d.footer}, found); err != nil {
+	if created, err = checkPublished(won, sum{d.header, d.footer}, found); err != nil {
 		return false, fmt.Errorf("snapshot: %q: %w", d.info.Key, err)
 	}
 	if created {
@@ -109,11 +109,11 @@ func uploadFailed(key string, err, doubt error) error {
 	return fmt.Errorf("snapshot: writing %q: %w", key, err)
 }
 
-// judgePublished says whether what was found, sound, under the key of what was sent is it,
+// checkPublished says whether what was found, sound, under the key of what was sent is it,
 // or may stand for it. It is pure. won: the store said that it took what was sent, and
 // nothing else can be there. Contents are compared by their checksums; two writers' headers
 // differ in their times.
-func judgePublished(won bool, sent, found sum) (ours bool, err error) {
+func checkPublished(won bool, sent, found sum) (ours bool, err error) {
 	switch {
 	case sameHeader(&sent.header, &found.header) && sent.footer == found.footer:
 		return true, nil

@@ -143,10 +143,10 @@ func TestJudgePublished(t *testing.T) {
 		"other epoch": {change(func(s *sum) { s.header.Epoch = 4 }), false, ErrConflict},
 		"other end":   {change(func(s *sum) { s.footer.Last = 8 }), false, ErrConflict},
 	} {
-		if ours, err := judgePublished(false, sent, c.found); ours != c.ours || !errors.Is(err, c.want) {
+		if ours, err := checkPublished(false, sent, c.found); ours != c.ours || !errors.Is(err, c.want) {
 			t.Errorf("%s: %t, %v", name, ours, err)
 		}
-		if ours, err := judgePublished(true, sent, c.found); ours != c.ours || errors.Is(err, ErrUnverified) == ours {
+		if ours, err := checkPublished(true, sent, c.found); ours != c.ours || errors.Is(err, ErrUnverified) == ours {
 			t.Errorf("%s, won: %t, %v", name, ours, err)
 		}
 	}

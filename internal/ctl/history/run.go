@@ -16,8 +16,8 @@ var (
 	ErrOverlap = errors.New("chunks overlap")
 	// ErrEpochBack: a record is of an older epoch than the one before it.
 	ErrEpochBack = errors.New("epochs go back along the chain")
-	// ErrReign: an epoch begins without its epoch start, or one comes within an epoch.
-	ErrReign = errors.New("a reign doesn't begin with its epoch start")
+	// ErrTerm: an epoch begins without its epoch start, or one comes within an epoch.
+	ErrTerm = errors.New("a reign doesn't begin with its epoch start")
 	// ErrEpochStart: an epoch start doesn't follow the one before it.
 	ErrEpochStart = errors.New("an epoch start doesn't follow the last one")
 	// ErrOther: the record at a snapshot's revision is of another epoch than the snapshot.
@@ -122,7 +122,7 @@ func (r *Run) record(slot record.Revision, rec *record.Record) error {
 	case rec.Epoch < r.last.Epoch:
 		return broken(ErrEpochBack, slot, "%v follows %v", rec.Pos(), r.last)
 	case isStart != (rec.Epoch > r.last.Epoch):
-		return broken(ErrReign, slot, "%v of key %q follows %v", rec.Pos(), clip(rec.Key), r.last)
+		return broken(ErrTerm, slot, "%v of key %q follows %v", rec.Pos(), clip(rec.Key), r.last)
 	case isStart && rec.PrevRevision != r.start:
 		return broken(ErrEpochStart, slot, "%v says that the last one was at revision %d, but it was at %d", rec.Pos(), rec.PrevRevision, r.start)
 	}

@@ -146,7 +146,7 @@ func TestBestTail(t *testing.T) {
 }
 
 // Heirs are who is healthy and a voter, or holds the most.
-func TestHeirs(t *testing.T) {
+func TestSuccessors(t *testing.T) {
 	d := registry.Durability{Mode: registry.ModeQuorum, Quorum: -1, Voters: []registry.NodeRef{ref(1, "1"), ref(2, "1"), ref(3, "1"), ref(4, "1"), ref(5, "1")}}
 	answer := func(n int, incarnation string, rev record.Revision, h peerpb.Health) clusterview.Answer {
 		return clusterview.Answer{Node: ref(n, incarnation), Health: h, PrimaryState: peerpb.PrimaryState_PRIMARY_STATE_REPLICA, Tail: record.Pos{Epoch: 1, Revision: rev}}
@@ -163,7 +163,7 @@ func TestHeirs(t *testing.T) {
 		{"no voter, but most", []clusterview.Answer{answer(1, "1", 5, healthy), answer(9, "1", 7, healthy)}, []registry.NodeRef{ref(1, "1"), ref(9, "1")}},
 		{"no voter, and less", []clusterview.Answer{answer(1, "1", 5, healthy), answer(2, "new", 3, healthy)}, []registry.NodeRef{ref(1, "1")}},
 	} {
-		if got := Decide(d, c.answers).Heirs; !slices.Equal(got, c.want) {
+		if got := Decide(d, c.answers).Successors; !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
 		}
 	}

@@ -68,7 +68,7 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *RebuildPlan) (registry.Clust
 		c.CompactionRevision = max(c.CompactionRevision, log.purged+1)
 	}
 	c.HistoryID = cmp.Or(p.seen.ID, c.HistoryID, registry.NewHistoryID())
-	c.Epoch, c.Office, c.Seq = max(p.seen.Epoch, log.end.Epoch)+epochGap, p.seen.Office+1, p.seen.Seq
+	c.Epoch, c.ElectorTerm, c.Seq = max(p.seen.Epoch, log.end.Epoch)+epochGap, p.seen.ElectorTerm+1, p.seen.Seq
 	c.Primary, c.Durability = registry.NodeRef{}, registry.Durability{}.WithoutDisk(p.Holders)
 	if len(p.Missing) > 0 {
 		c.RequireJump(registry.NodeRef{NodeID: p.Missing[0]}, log.end.Revision, time.Now())

@@ -32,7 +32,7 @@ func PlanRebuild(c *registry.Cluster, end record.Pos, nodes []clusterview.Asked)
 	if c != nil {
 		m := c.Mark()
 		p.cluster, mark = *c, &m
-		p.seen = lineage.Mark{Epoch: c.Epoch, Office: c.Office, Seq: c.Seq}
+		p.seen = lineage.Mark{Epoch: c.Epoch, ElectorTerm: c.ElectorTerm, Seq: c.Seq}
 	}
 	// An elector that saw no node may have begun a new history in the emptied bucket. While that has no record,
 	// replacing it loses nothing.
@@ -52,7 +52,7 @@ func PlanRebuild(c *registry.Cluster, end record.Pos, nodes []clusterview.Asked)
 		members = append(members, h.Members...)
 		p.seen = lineage.Mark{
 			ID: cmp.Or(p.seen.ID, h.Seen.ID), Epoch: max(p.seen.Epoch, h.Seen.Epoch, h.Promised),
-			Office: max(p.seen.Office, h.Seen.Office), Seq: max(p.seen.Seq, h.Seen.Seq),
+			ElectorTerm: max(p.seen.ElectorTerm, h.Seen.ElectorTerm), Seq: max(p.seen.Seq, h.Seen.Seq),
 		}
 		if a.Tail.Revision > 0 {
 			p.Holders = append(p.Holders, a.Node)

@@ -28,7 +28,7 @@ func Recover(ctx context.Context, reg *registry.Registry, f Findings) (registry.
 		return registry.Cluster{}, ErrNotNeeded
 	}
 	c, err := reg.SwapCluster(ctx, f.Cluster, func(c *registry.Cluster) error {
-		c.AcceptLoss(f.lost(), f.Decision.Heirs, max(f.End.Last.Revision, f.Held().Revision), time.Now())
+		c.AcceptLoss(f.lost(), f.Decision.Successors, max(f.End.Last.Revision, f.Held().Revision), time.Now())
 		return nil
 	})
 	if err != nil {

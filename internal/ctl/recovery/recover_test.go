@@ -22,7 +22,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // bed is a cluster of documents and answers.
 type bed struct {
-	bucket *buckettest.Bed
+	bucket *buckettest.Fixture
 	store  *fault.Store // of the bucket
 	reg    *registry.Registry
 	states map[string]*peerpb.NodeState
@@ -96,7 +96,7 @@ func TestRecover(t *testing.T) {
 		t.Fatal(err)
 	}
 	now, err := b.reg.Cluster(t.Context())
-	if err != nil || now.WriteID != c.WriteID || now.Epoch != 5 || !now.Primary.IsZero() || now.Office != f.Cluster.Office ||
+	if err != nil || now.WriteID != c.WriteID || now.Epoch != 5 || !now.Primary.IsZero() || now.ElectorTerm != f.Cluster.ElectorTerm ||
 		!now.Durability.Equal(registry.Durability{Mode: registry.ModeQuorum, Quorum: 0, Voters: []registry.NodeRef{ref(2, "1")}}) {
 		t.Errorf("%+v, %v", now, err)
 	}
@@ -230,18 +230,18 @@ func TestDamagedRegistration(t *testing.T) {
 }
 
 // The election after a recovery needs every heir: the first to answer is not enough.
-func TestElectionAfterRecoveryAsksEveryHeir(t *testing.T) {
+func TestElectionAfterRecoveryAsksEverySuccessor(t *testing.T) {
 	for n := 1; n <= 4; n++ {
-		var heirs []registry.NodeRef
+		var successors []registry.NodeRef
 		for i := range n {
-			heirs = append(heirs, ref(i, "1"))
+			successors = append(successors, ref(i, "1"))
 		}
-		rule := registry.Durability{}.WithoutDisk(heirs)
+		rule := registry.Durability{}.WithoutDisk(successors)
 		for answered := range 1 << n {
 			var who []registry.NodeRef
 			for i := range n {
 				if answered>>i&1 != 0 {
-					who = append(who, heirs[i])
+					who = append(who, successors[i])
 				}
 			}
 			if got, want := quorum.EnoughPromises(rule, who), len(who) == n; got != want {

@@ -12,7 +12,7 @@ import (
 // revisions.
 type cut struct {
 	target Target
-	way    *way
+	replay *replay
 	draft  *snapshot.Draft
 	clocks clockCheck
 
@@ -34,11 +34,11 @@ func (c *cut) take(r *record.Record) error {
 	if c.target.beyond(r, c.clocks.times) {
 		c.clocks.cutAt(r)
 		c.next, c.held = pointOf(r), nil // all of its revision goes
-		switch purged := c.way.base.purged; {
+		switch purged := c.replay.base.purged; {
 		case purged == 0 && c.last == nil:
-			return noWay("it begins beyond %v (%v)", c.target, c.next)
+			return noReplay("it begins beyond %v (%v)", c.target, c.next)
 		case r.Revision <= purged+1:
-			return noWay("its history is reduced up to revision %d, and what is left of that is already beyond %v (%v)", purged, c.target, c.next)
+			return noReplay("its history is reduced up to revision %d, and what is left of that is already beyond %v (%v)", purged, c.target, c.next)
 		}
 		return nil
 	}
@@ -50,7 +50,7 @@ func (c *cut) take(r *record.Record) error {
 func (c *cut) flush() error {
 	for i := range c.held {
 		if err := c.draft.Write(&c.held[i]); errors.Is(err, datafile.ErrUsage) {
-			return noWay("its records can't be made one snapshot: %w", err)
+			return noReplay("its records can't be made one snapshot: %w", err)
 		} else if err != nil {
 			return err
 		}
@@ -74,8 +74,8 @@ func (c *cut) needed() record.Revision {
 	return c.next.Revision
 }
 
-// judge says whether the draft is the target, when all was read that there is.
-func (c *cut) judge(w *way) error {
+// check says whether the draft is the target, when all was read that there is.
+func (c *cut) check(w *replay) error {
 	if err := c.flush(); err != nil {
 		return err
 	}
@@ -83,14 +83,14 @@ func (c *cut) judge(w *way) error {
 	last, proven := w.run.Last().Revision, w.run.Proven()
 	switch {
 	case c.last == nil:
-		return noWay("nothing is at or before %v", c.target)
+		return noReplay("nothing is at or before %v", c.target)
 	case c.next != nil && proven < c.needed(),
 		c.next == nil && c.target.Revision > 0 && last >= c.target.Revision && proven < c.target.Revision,
 		c.next == nil && c.target.Revision > 0 && last < c.target.Revision && ended,
 		c.next == nil && c.target.Revision == 0 && (ended || proven < last):
-		return noWay("what it leads to is proven only up to revision %d: %w", proven, w.why())
+		return noReplay("what it leads to is proven only up to revision %d: %w", proven, w.why())
 	case last < c.target.Revision:
-		return noWay("the log ends at revision %d", last)
+		return noReplay("the log ends at revision %d", last)
 	}
 	return nil
 }

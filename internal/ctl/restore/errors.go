@@ -31,10 +31,10 @@ func (e *UnreachableError) Error() string {
 
 func (e *UnreachableError) Unwrap() error { return ErrUnreachable }
 
-// wayError is why one way to the target isn't one. Others may be.
-type wayError struct{ err error }
+// replayError is why one way to the target isn't one. Others may be.
+type replayError struct{ err error }
 
-func (e *wayError) Error() string { return e.err.Error() }
-func (e *wayError) Unwrap() error { return e.err }
+func (e *replayError) Error() string { return e.err.Error() }
+func (e *replayError) Unwrap() error { return e.err }
 
-func noWay(format string, args ...any) error { return &wayError{fmt.Errorf(format, args...)} }
+func noReplay(format string, args ...any) error { return &replayError{fmt.Errorf(format, args...)} }

@@ -32,16 +32,16 @@ func (s *search) nearest(ctx context.Context) (below, above *Point, err error) {
 // survey shows every record at whose revision a history could end.
 func (s *search) survey(ctx context.Context, visit func(*record.Record)) error {
 	for _, p := range append(s.points[:len(s.points):len(s.points)], point{}) {
-		w := s.way(p)
+		w := s.replay(p)
 		var seen []record.Record // without keys and values: until it is known that they count
-		var way *wayError
+		var replay *replayError
 		err := w.follow(ctx, func(r *record.Record) error {
 			if r.Revision > w.base.purged {
 				seen = append(seen, record.Record{Revision: r.Revision, CreatedAt: r.CreatedAt})
 			}
 			return nil
 		}, func(record.Revision) bool { return false })
-		if err != nil && !errors.As(err, &way) {
+		if err != nil && !errors.As(err, &replay) {
 			return err
 		}
 		if w.run == nil {

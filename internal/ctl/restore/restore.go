@@ -144,11 +144,11 @@ func (s *search) moved(ctx context.Context) (bool, error) {
 func (s *search) find(ctx context.Context) (*snapshot.Draft, Result, error) {
 	for _, p := range s.ways() {
 		d, res, err := s.try(ctx, p)
-		var way *wayError
+		var replay *replayError
 		switch {
 		case err == nil:
 			return d, res, nil
-		case !errors.As(err, &way):
+		case !errors.As(err, &replay):
 			return nil, Result{}, err
 		}
 		s.tried = append(s.tried, fmt.Sprintf("from %v: %v", p, err))
@@ -190,12 +190,12 @@ func (s *search) try(ctx context.Context, p point) (_ *snapshot.Draft, _ Result,
 			err = errors.Join(err, d.Close())
 		}
 	}()
-	w := s.way(p)
-	c := &cut{target: s.o.Target, way: w, draft: d, clocks: clockCheck{target: s.o.Target.Time, times: s.times}}
+	w := s.replay(p)
+	c := &cut{target: s.o.Target, replay: w, draft: d, clocks: clockCheck{target: s.o.Target.Time, times: s.times}}
 	if err := w.follow(ctx, c.take, c.done); err != nil {
 		return nil, Result{}, err
 	}
-	if err := c.judge(w); err != nil {
+	if err := c.check(w); err != nil {
 		return nil, Result{}, err
 	}
 	info, err := d.Finish(datafile.Header{LeaderID: leaderID, CreatedAt: time.Now(), Purged: p.purged})

@@ -15,9 +15,9 @@ import (
 // sees only that others follow, was not asked to step down.
 var ErrUnfit = errors.New("nothing was done: the node that was to take over is not known to be healthy")
 
-// heirs are the nodes that may take over: the one named, or else all but the Primary.
+// successors are the nodes that may take over: the one named, or else all but the Primary.
 // There are none if the Primary will refuse in any case: it knows better why.
-func heirs(peers map[string]*nodeConn, primary, named string) (out []*nodeConn) {
+func successors(peers map[string]*nodeConn, primary, named string) (out []*nodeConn) {
 	for id, p := range peers {
 		if id != primary && (named == "" || id == named) {
 			out = append(out, p)
@@ -27,17 +27,17 @@ func heirs(peers map[string]*nodeConn, primary, named string) (out []*nodeConn) 
 }
 
 // oneFit asks all of them at once, and returns nil as soon as one is fit, or if there are none.
-func oneFit(ctx context.Context, heirs []*nodeConn) error {
+func oneFit(ctx context.Context, successors []*nodeConn) error {
 	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
-	said := make(chan error, len(heirs))
+	said := make(chan error, len(successors))
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel()
-	for _, p := range heirs {
+	for _, p := range successors {
 		wg.Go(func() { said <- p.fit(ctx) })
 	}
 	var why []string
-	for range heirs {
+	for range successors {
 		err := <-said
 		if err == nil {
 			return nil

@@ -47,20 +47,20 @@ type Dialer interface {
 	Dial(ctx context.Context, node registry.NodeRef, address string) (peerpb.PeerClient, io.Closer, error)
 }
 
-// Reign is who was Primary of which epoch.
-type Reign struct {
+// Term is who was Primary of which epoch.
+type Term struct {
 	Epoch   record.Epoch     `json:"epoch"`
 	Primary registry.NodeRef `json:"primary"`
 }
 
 // Result is what happened.
 type Result struct {
-	Before       Reign           `json:"before"`
+	Before       Term            `json:"before"`
 	Wished       string          `json:"wished"` // node id; empty: any other
 	SteppedDown  bool            `json:"stepped_down"`
 	Revision     record.Revision `json:"revision"`      // the last one of the reign before; 0: not known
 	DrainSeconds float64         `json:"drain_seconds"` // until it had stepped down
-	After        *Reign          `json:"after"`         // null: nobody was active in time
+	After        *Term           `json:"after"`         // null: nobody was active in time
 	AsWished     bool            `json:"as_wished"`
 	Seconds      float64         `json:"seconds"` // from the question until the next one was seen to be active
 }
@@ -85,10 +85,10 @@ func Run(ctx context.Context, req Request) (*Result, error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("%w: %s doesn't answer, and was not asked to: %w", ErrNoPrimary, req.Cluster.Primary, err)
 	}
-	if err := oneFit(ctx, heirs(peers, req.Cluster.Primary.NodeID, req.Successor)); err != nil {
+	if err := oneFit(ctx, successors(peers, req.Cluster.Primary.NodeID, req.Successor)); err != nil {
 		return nil, err
 	}
-	r := &Result{Before: Reign{req.Cluster.Epoch, req.Cluster.Primary}, Wished: req.Successor}
+	r := &Result{Before: Term{req.Cluster.Epoch, req.Cluster.Primary}, Wished: req.Successor}
 	req.Progress("asking %s, Primary of epoch %d, to step down%s", r.Before.Primary.NodeID, r.Before.Epoch, inFavourOf(req.Successor))
 	began := time.Now()
 	resp, err := primary.client.StepDown(ctx, &peerpb.StepDownRequest{Successor: req.Successor, Epoch: int64(r.Before.Epoch)})
@@ -117,7 +117,7 @@ func inFavourOf(successor string) string {
 }
 
 // inWords adds what the Primary can't know: which one the question was for.
-func inWords(r *peer.StepDownRefused, before Reign) error {
+func inWords(r *peer.StepDownRefused, before Term) error {
 	switch r.Reason {
 	case peerpb.StepDownRefusal_REASON_NOT_PRIMARY: // below
 	case peerpb.StepDownRefusal_REASON_BUSY: // it may not go on
@@ -134,7 +134,7 @@ func inWords(r *peer.StepDownRefused, before Reign) error {
 
 // await follows what becomes of it. asked is why the question had no answer; nil: it had.
 func (r *Result) await(ctx context.Context, peers map[string]*nodeConn, began time.Time, asked error, progress func(string, ...any)) (*Result, error) {
-	after, err := nextReign(ctx, peers, r.Before.Epoch)
+	after, err := nextTerm(ctx, peers, r.Before.Epoch)
 	if err != nil {
 		if asked != nil {
 			return r, fmt.Errorf("%w: %w", ErrUnknown, asked)

@@ -10,22 +10,22 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// lookEvery is how often each node is asked: a small part of what a hand-over takes.
-const lookEvery = 20 * time.Millisecond
+// pollInterval is how often each node is asked: a small part of what a hand-over takes.
+const pollInterval = 20 * time.Millisecond
 
 // askTimeout bounds one question, so that a node that is gone is asked again.
 const askTimeout = time.Second
 
-// nextReign asks all nodes until one says that it is active in an epoch above old.
-func nextReign(ctx context.Context, peers map[string]*nodeConn, old record.Epoch) (*Reign, error) {
+// nextTerm asks all nodes until one says that it is active in an epoch above old.
+func nextTerm(ctx context.Context, peers map[string]*nodeConn, old record.Epoch) (*Term, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	found := make(chan *Reign, len(peers))
+	found := make(chan *Term, len(peers))
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel()
 	for _, p := range peers {
 		wg.Go(func() {
-			if r := p.reign(ctx, old); r != nil {
+			if r := p.term(ctx, old); r != nil {
 				found <- r
 			}
 		})
@@ -38,13 +38,13 @@ func nextReign(ctx context.Context, peers map[string]*nodeConn, old record.Epoch
 	}
 }
 
-// reign asks until the node is active in an epoch above old; nil: ctx ended first.
-func (p *nodeConn) reign(ctx context.Context, old record.Epoch) *Reign {
-	tick := time.NewTicker(lookEvery)
+// term asks until the node is active in an epoch above old; nil: ctx ended first.
+func (p *nodeConn) term(ctx context.Context, old record.Epoch) *Term {
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		if s := p.state(ctx); s.GetPrimaryState() == peerpb.PrimaryState_PRIMARY_STATE_ACTIVE && record.Epoch(s.ServedEpoch) > old {
-			return &Reign{record.Epoch(s.ServedEpoch), registry.NodeRef{NodeID: s.NodeId, Incarnation: s.Incarnation}}
+			return &Term{record.Epoch(s.ServedEpoch), registry.NodeRef{NodeID: s.NodeId, Incarnation: s.Incarnation}}
 		}
 		select {
 		case <-tick.C:

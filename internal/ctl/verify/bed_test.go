@@ -14,7 +14,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // bed is a bucket to be verified.
 type bed struct {
-	*buckettest.Bed
+	*buckettest.Fixture
 	t testing.TB
 }
 

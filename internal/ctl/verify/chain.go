@@ -43,7 +43,7 @@ func (c *chain) take(ch *bucket.Chunk) {
 		c.next, c.unsure, c.last = ch.Revision+1, true, record.Pos{}
 		return
 	}
-	c.reigns(ch)
+	c.checkEpochs(ch)
 	c.next, c.unsure, c.last = ch.Last().Revision+1, false, ch.Last()
 	c.header = max(c.header, ch.Header.Epoch)
 }
@@ -71,8 +71,8 @@ func (c *chain) gap(to record.Revision, witness string) {
 	c.last = record.Pos{}
 }
 
-// reigns checks epochs along the chunk.
-func (c *chain) reigns(ch *bucket.Chunk) {
+// checkEpochs checks epochs along the chunk.
+func (c *chain) checkEpochs(ch *bucket.Chunk) {
 	if ch.Header.Epoch < c.header {
 		c.add(Finding{Error, KindEpochs, ch.Key, fmt.Sprintf("was written in epoch %d, after chunks of epoch %d", ch.Header.Epoch, c.header), nextHistory})
 	}

@@ -163,26 +163,26 @@ func (d *documents) origin(c *bucket.Contents) record.Revision {
 	}
 }
 
-// judgeDocuments holds the documents against each other and against the history. was is
+// checkDocuments holds the documents against each other and against the history. was is
 // how they were before the history was read, now how they are after.
-func judgeDocuments(r *Report, was, now *documents, c *bucket.Contents, h *pass) {
+func checkDocuments(r *Report, was, now *documents, c *bucket.Contents, h *pass) {
 	for _, f := range now.findings {
 		r.add(f)
 	}
-	judgePresence(r, now, c)
+	checkPresence(r, now, c)
 	if now.cluster != nil {
-		judgeEpochs(r, now.cluster, h.epoch)
+		checkEpochs(r, now.cluster, h.epoch)
 	}
 	if was.cluster != nil {
-		judgeRevisions(r, was.cluster, c, r.Totals.Last)
+		checkRevisions(r, was.cluster, c, r.Totals.Last)
 	}
 	if was.members != nil || now.members != nil {
-		judgeMembers(r, was, now)
+		checkMembers(r, was, now)
 	}
 }
 
-// judgePresence says which documents are missing.
-func judgePresence(r *Report, d *documents, c *bucket.Contents) {
+// checkPresence says which documents are missing.
+func checkPresence(r *Report, d *documents, c *bucket.Contents) {
 	begun := len(c.Chunks) > 0 || len(d.nodes) > 0 || d.members != nil
 	switch {
 	case d.cluster != nil || d.unreadable[registry.ClusterKey]:
@@ -198,16 +198,16 @@ func judgePresence(r *Report, d *documents, c *bucket.Contents) {
 	}
 }
 
-// judgeEpochs: each reign begins in cluster.json.
-func judgeEpochs(r *Report, c *registry.Cluster, highest record.Epoch) {
+// checkEpochs: each reign begins in cluster.json.
+func checkEpochs(r *Report, c *registry.Cluster, highest record.Epoch) {
 	if highest > c.Epoch {
 		r.add(Finding{Error, KindEpochs, registry.ClusterKey, fmt.Sprintf("says epoch %d, but there are files of epoch %d", c.Epoch, highest),
 			"an older version of it was brought back, or the files are another cluster's: bring back its newest version"})
 	}
 }
 
-// judgeRevisions holds the numbers of cluster.json against how far the log goes.
-func judgeRevisions(r *Report, c *registry.Cluster, b *bucket.Contents, end record.Revision) {
+// checkRevisions holds the numbers of cluster.json against how far the log goes.
+func checkRevisions(r *Report, c *registry.Cluster, b *bucket.Contents, end record.Revision) {
 	if c.CompactionRevision > end {
 		f := Finding{Error, KindDocument, registry.ClusterKey, fmt.Sprintf("says that history is compacted up to revision %d, but the log ends at %d", c.CompactionRevision, end),
 			"the end of the log is missing: see the other findings, and look for lifecycle rules on the bucket"}
@@ -230,9 +230,9 @@ func judgeRevisions(r *Report, c *registry.Cluster, b *bucket.Contents, end reco
 	}
 }
 
-// judgeMembers: who takes part has a member id. A node that has just come gets one within
+// checkMembers: who takes part has a member id. A node that has just come gets one within
 // a heartbeat or two, so that only what both looks show counts.
-func judgeMembers(r *Report, was, now *documents) {
+func checkMembers(r *Report, was, now *documents) {
 	has := func(id string) bool { return now.members != nil && now.members.IDs[id] != 0 }
 	for _, n := range was.nodes {
 		if !has(n.NodeID) {
@@ -250,8 +250,8 @@ func judgeMembers(r *Report, was, now *documents) {
 	}
 }
 
-// judgeForeign reports keys that Netsy doesn't make, and what is left of a beginning.
-func judgeForeign(r *Report, c *bucket.Contents) {
+// checkForeign reports keys that Netsy doesn't make, and what is left of a beginning.
+func checkForeign(r *Report, c *bucket.Contents) {
 	for _, o := range c.Foreign {
 		f := Finding{Warning, KindForeign, o.Key, "Netsy makes no such key", "move it away, or give Netsy a key prefix of its own"}
 		if strings.HasPrefix(o.Key, "chunks/") || strings.HasPrefix(o.Key, objectlog.SnapshotPrefix) {

@@ -34,7 +34,7 @@ type pass struct {
 	points []point         // sound snapshots, ascending
 	chain  *chain
 	at     int // the stretch before points[at]
-	now    *stretch
+	now    *segment
 
 	held     []span       // of the chunks that were read, in order
 	epoch    record.Epoch // the highest of any header
@@ -204,12 +204,12 @@ func (p *pass) ended() {
 		p.report.add(Finding{Note, KindRetained, "chunks/", fmt.Sprintf("%d chunks at or below revision %d are in snapshots and still there", p.retained, p.freed),
 			"the compactor frees them when they are old enough"})
 	}
-	p.judgePresent()
+	p.checkPresent()
 }
 
-// judgePresent says whether a cluster could load its state: the newest sound snapshot, and
+// checkPresent says whether a cluster could load its state: the newest sound snapshot, and
 // everything since.
-func (p *pass) judgePresent() {
+func (p *pass) checkPresent() {
 	s := p.now
 	if !s.known {
 		p.broken = true

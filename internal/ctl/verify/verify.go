@@ -103,8 +103,8 @@ func (v *verifier) try(ctx context.Context) (r Report, moved bool, err error) {
 	r = h.report
 	r.ClusterID = docs.clusterID
 	r.Totals.Objects, r.Totals.Bytes = contents.Objects, contents.Bytes
-	judgeDocuments(&r, docs, later, &contents, h)
-	judgeForeign(&r, &contents)
+	checkDocuments(&r, docs, later, &contents, h)
+	checkForeign(&r, &contents)
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return a.Severity.rank() - b.Severity.rank() })
 	same := slices.EqualFunc(now, contents.Snapshots, func(a, b bucket.File) bool { return a.Revision == b.Revision && a.Version == b.Version })
 	return r, !same, nil

@@ -440,7 +440,7 @@ func TestEveryFlippedByteOfFilesIsFound(t *testing.T) {
 	for _, key := range []string{chunkKey(1), chunkKey(8), chunkKey(9), chunkKey(13), chunkKey(16), snapshotKey(7), snapshotKey(12)} {
 		body := sound.Get(key)
 		for i := 0; i < len(body); i += 2 {
-			in := *sound.Bed
+			in := *sound.Fixture
 			in.Store = sound.Store.Clone()
 			b := &bed{&in, t}
 			flipped := slices.Clone(body)

@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// patience is how long a manager that doesn't read may hold up who tells it something; its
+// writeTimeout is how long a manager that doesn't read may hold up who tells it something; its
 // queue has room, as long as it works.
-const patience = time.Second
+const writeTimeout = time.Second
 
 // Notifier sends to one socket, or nowhere. Safe for concurrent use.
 type Notifier struct {
@@ -68,7 +68,7 @@ func (n *Notifier) send(state string) error {
 		return fmt.Errorf("notifying the service manager: %w", err)
 	}
 	defer conn.Close()
-	if err := conn.SetWriteDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 		return fmt.Errorf("notifying the service manager: %w", err)
 	}
 	if _, err := conn.Write([]byte(state)); err != nil {

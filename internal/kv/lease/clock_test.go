@@ -40,7 +40,7 @@ func TestLeasesWaitForAnOutage(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				from := time.Now().Add(2200 * time.Millisecond)
 				back := from.Add(time.Minute)
-				p := reign(t, map[string]int64{}, WithProof(func(context.Context) error {
+				p := term(t, map[string]int64{}, WithProof(func(context.Context) error {
 					if now := time.Now(); now.After(from) && now.Before(back) {
 						return fail(back)
 					}
@@ -59,7 +59,7 @@ func TestLeasesWaitForAnOutage(t *testing.T) {
 func TestNoProofsWithoutLeases(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var proofs atomic.Int64
-		p := reign(t, map[string]int64{}, WithProof(func(context.Context) error { proofs.Add(1); return nil }))
+		p := term(t, map[string]int64{}, WithProof(func(context.Context) error { proofs.Add(1); return nil }))
 		p.e.Record()
 		time.Sleep(time.Minute)
 		if n := proofs.Load(); n != 0 {

@@ -216,21 +216,21 @@ func (e *Expirer) Bounds(id int64) (first, last string) {
 	return "", ""
 }
 
-// Terms is what a lease is at a moment.
-type Terms struct {
+// Status is what a lease is at a moment.
+type Status struct {
 	TTL, Remaining time.Duration
 	Keys           []string // in order
 }
 
-// Terms describes a lease, with its keys if they are wanted.
-func (e *Expirer) Terms(id int64, keys bool) (Terms, error) {
+// Status describes a lease, with its keys if they are wanted.
+func (e *Expirer) Status(id int64, keys bool) (Status, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	l := e.table.leases[id]
 	if l == nil {
-		return Terms{}, ErrLeaseNotFound
+		return Status{}, ErrLeaseNotFound
 	}
-	t := Terms{TTL: l.ttl, Remaining: max(0, l.end-e.now())}
+	t := Status{TTL: l.ttl, Remaining: max(0, l.end-e.now())}
 	if keys {
 		t.Keys, _ = l.held(len(l.keys), math.MaxInt)
 	}

@@ -30,8 +30,8 @@ type primary struct {
 	calls   int
 }
 
-// reign starts an Expirer over keys, as a new Primary does.
-func reign(t *testing.T, keys map[string]int64, opts ...Option) *primary {
+// term starts an Expirer over keys, as a new Primary does.
+func term(t *testing.T, keys map[string]int64, opts ...Option) *primary {
 	p := &primary{t: t, keys: keys, deleted: map[string]time.Duration{}, started: time.Now()}
 	p.e = NewExpirer(p.started, p.expire, opts...)
 	for k, l := range keys {
@@ -152,7 +152,7 @@ func inBubble(t *testing.T, f func(t *testing.T)) { t.Helper(); synctest.Test(t,
 
 func TestKeysGoWithTheirLease(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		p := reign(t, map[string]int64{})
+		p := term(t, map[string]int64{})
 		time.Sleep(3 * time.Second)
 		short, long := p.grant(1), p.grant(10)
 		p.put("a", short)
@@ -169,7 +169,7 @@ func TestKeysGoWithTheirLease(t *testing.T) {
 
 func TestAnotherPutRearms(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		p := reign(t, map[string]int64{})
+		p := term(t, map[string]int64{})
 		for range 5 { // renewed, as kube-apiserver does: a new lease each time
 			p.put("master", p.grant(15))
 			time.Sleep(10 * time.Second)
@@ -185,13 +185,13 @@ func TestAnotherPutRearms(t *testing.T) {
 	})
 }
 
-func TestEarlierLeasesCountFromTheReignsStart(t *testing.T) {
+func TestEarlierLeasesCountFromTheTermsStart(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		old := reign(t, map[string]int64{})
+		old := term(t, map[string]int64{})
 		time.Sleep(time.Hour)
 		id := old.grant(20)
 		time.Sleep(15 * time.Second)
-		p := reign(t, map[string]int64{"a": id})
+		p := term(t, map[string]int64{"a": id})
 		time.Sleep(19 * time.Second)
 		if err := p.e.Valid(id); err != nil {
 			t.Error(err)
@@ -208,7 +208,7 @@ func TestEarlierLeasesCountFromTheReignsStart(t *testing.T) {
 
 func TestValid(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		p := reign(t, map[string]int64{})
+		p := term(t, map[string]int64{})
 		time.Sleep(time.Minute)
 		id := p.grant(30)
 		for _, bad := range []int64{0, -4, 12345, id ^ 1<<62 | -1<<63} {
@@ -233,7 +233,7 @@ func TestValid(t *testing.T) {
 
 func TestGrantBounds(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		p := reign(t, map[string]int64{})
+		p := term(t, map[string]int64{})
 		for _, ttl := range []int64{MaxTTL + 1, 1 << 62} {
 			if _, _, err := p.e.Grant(ttl); !errors.Is(err, ErrLeaseTTLTooLarge) {
 				t.Errorf("%d: %v", ttl, err)
@@ -247,7 +247,7 @@ func TestGrantBounds(t *testing.T) {
 
 func TestIDsAreUniqueAndForgotten(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		p := reign(t, map[string]int64{})
+		p := term(t, map[string]int64{})
 		seen := map[int64]bool{}
 		for range maxIdle {
 			id := p.grant(5)
@@ -272,7 +272,7 @@ func TestIDsAreUniqueAndForgotten(t *testing.T) {
 
 func TestFailuresAreRepeated(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		p := reign(t, map[string]int64{})
+		p := term(t, map[string]int64{})
 		p.setFail(errors.New("object storage is away"))
 		for i := range 200 {
 			p.put(fmt.Sprint(i), p.grant(2))
@@ -296,7 +296,7 @@ func TestFailuresAreRepeated(t *testing.T) {
 
 func TestLargeLease(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		p := reign(t, map[string]int64{})
+		p := term(t, map[string]int64{})
 		id := p.grant(2)
 		n := 2*MaxKeys + 7
 		for i := range n {
@@ -319,7 +319,7 @@ func TestLargeLease(t *testing.T) {
 // Few long keys end a part as many short ones do.
 func TestLongKeys(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		p := reign(t, map[string]int64{})
+		p := term(t, map[string]int64{})
 		id := p.grant(2)
 		long := strings.Repeat("k", maxKeyBytes/4)
 		for i := range 6 {
@@ -334,7 +334,7 @@ func TestLongKeys(t *testing.T) {
 // The event of a deletion ends the hold, whatever else it says.
 func TestDeletionsDetach(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		p := reign(t, map[string]int64{})
+		p := term(t, map[string]int64{})
 		id := p.grant(2)
 		p.put("a", id)
 		p.e.Observe([]*mvccpb.Event{{Type: mvccpb.DELETE, Kv: &mvccpb.KeyValue{Key: []byte("a"), Lease: id}}})
@@ -346,10 +346,10 @@ func TestDeletionsDetach(t *testing.T) {
 }
 
 // An earlier Primary may have granted the id that would come next.
-func TestIDsOfEarlierReignsAreNotReused(t *testing.T) {
+func TestIDsOfEarlierTermsAreNotReused(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		earlier := reign(t, map[string]int64{}).grant(5)
-		p := reign(t, map[string]int64{"a": earlier})
+		earlier := term(t, map[string]int64{}).grant(5)
+		p := term(t, map[string]int64{"a": earlier})
 		p.e.serial = (ID(earlier).second()-1)<<sequenceBits + int64(uint8(earlier)) - 1
 		if id := p.grant(5); id == earlier {
 			t.Error("the lease of another key was granted")
@@ -359,7 +359,7 @@ func TestIDsOfEarlierReignsAreNotReused(t *testing.T) {
 
 func TestForeignIDsAreLeftAlone(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		p := reign(t, map[string]int64{"imported": 42})
+		p := term(t, map[string]int64{"imported": 42})
 		time.Sleep(200 * 24 * time.Hour)
 		p.expect("imported", -1)
 		if n := len(p.e.unreadable); n != 1 {
@@ -398,7 +398,7 @@ func TestRunStopsWhileDeleting(t *testing.T) {
 // ended.
 func TestRecordedLeases(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		p := reign(t, map[string]int64{})
+		p := term(t, map[string]int64{})
 		grant := func(id, ttl int64) int64 {
 			t.Helper()
 			id, ttl, err := p.e.Prepare(id, ttl, "")
@@ -433,7 +433,7 @@ func TestRecordedLeases(t *testing.T) {
 			t.Errorf("an idle lease ran out 38 s ago: %v, %d attempts to end it", err, p.calls)
 		}
 		time.Sleep(4 * time.Second)
-		if got, err := p.e.Terms(own, true); err != nil || got.TTL != 10*time.Second || got.Remaining != 6*time.Second || !slices.Equal(got.Keys, []string{"a", "b"}) {
+		if got, err := p.e.Status(own, true); err != nil || got.TTL != 10*time.Second || got.Remaining != 6*time.Second || !slices.Equal(got.Keys, []string{"a", "b"}) {
 			t.Errorf("%+v, %v", got, err)
 		}
 		if _, err := nextPart(p.e, own, true); !errors.Is(err, ErrLeaseNotFound) {
@@ -442,7 +442,7 @@ func TestRecordedLeases(t *testing.T) {
 		time.Sleep(time.Minute)
 		p.expect("a", 50)
 		p.expect("b", 50)
-		if _, err := p.e.Terms(own, false); !errors.Is(err, ErrLeaseNotFound) || len(p.e.table.leases) != 0 {
+		if _, err := p.e.Status(own, false); !errors.Is(err, ErrLeaseNotFound) || len(p.e.table.leases) != 0 {
 			t.Error(err)
 		}
 	})
@@ -452,9 +452,9 @@ func TestRecordedLeases(t *testing.T) {
 // valid for keys that hold it, and no others: what was revoked doesn't come back.
 func TestRestoredLeases(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		old := reign(t, map[string]int64{})
+		old := term(t, map[string]int64{})
 		attached, idle := old.grant(10), old.grant(10)
-		p := reign(t, map[string]int64{"a": attached})
+		p := term(t, map[string]int64{"a": attached})
 		p.e.Restore(record.Lease{ID: 42, TTL: 10, Created: 7, At: 7})
 		if err := errors.Join(p.e.Valid(attached), p.e.Valid(idle), p.e.Valid(42)); err != nil {
 			t.Error(err)
@@ -513,7 +513,7 @@ func TestEndingIsFinal(t *testing.T) {
 	defer func(n int) { MaxKeys = n }(MaxKeys)
 	MaxKeys = 1
 	inBubble(t, func(t *testing.T) {
-		p := reign(t, map[string]int64{})
+		p := term(t, map[string]int64{})
 		p.e.Granted(42, 3600, 7, "")
 		for _, key := range []string{"a", "b", "c"} {
 			p.put(key, 42)

@@ -12,21 +12,21 @@ func TestNoChangeOfPrimaryShortensALease(t *testing.T) {
 	const n = 6
 	for granted := time.Duration(0); granted < n; granted++ {
 		for ttl := time.Duration(1); ttl < n; ttl++ {
-			for reign := time.Duration(0); reign < n; reign++ { // real time of its start
-				here := reign <= granted
-				at := granted - reign // on the reign's clock
+			for term := time.Duration(0); term < n; term++ { // real time of its start
+				here := term <= granted
+				at := granted - term // on the reign's clock
 				if !here {
 					at = 0 // unknown
 				}
-				end := reign + endsAt(here, at, ttl) // real time
+				end := term + endsAt(here, at, ttl) // real time
 				if end < granted+ttl {
-					t.Errorf("granted %d for %d, reign from %d: ends at %d", granted, ttl, reign, end)
+					t.Errorf("granted %d for %d, reign from %d: ends at %d", granted, ttl, term, end)
 				}
 				if here && end != granted+ttl {
-					t.Errorf("granted %d for %d in the reign from %d: ends at %d", granted, ttl, reign, end)
+					t.Errorf("granted %d for %d in the reign from %d: ends at %d", granted, ttl, term, end)
 				}
-				if !here && end != reign+ttl {
-					t.Errorf("granted %d for %d before the reign from %d: ends at %d", granted, ttl, reign, end)
+				if !here && end != term+ttl {
+					t.Errorf("granted %d for %d before the reign from %d: ends at %d", granted, ttl, term, end)
 				}
 			}
 		}

@@ -61,7 +61,7 @@ func TestFollowRule(t *testing.T) {
 				for agreedEpoch := range record.Epoch(5) {
 					for rev := range record.Revision(6) {
 						if s == nil {
-							s = copyOf(t, reign(1, 1, 2), reign(3, 3, 4))
+							s = copyOf(t, term(1, 1, 2), term(3, 3, 4))
 							publishAt(t, s, published)
 							if _, err := s.Promise(t.Context(), promised); err != nil {
 								t.Fatal(err)
@@ -107,7 +107,7 @@ func TestFollowRule(t *testing.T) {
 func TestFollowIsDurable(t *testing.T) {
 	dir := t.TempDir()
 	s := openDir(t, dir)
-	if err := s.AppendLogged(t.Context(), reign(1, 1, 5)); err != nil {
+	if err := s.AppendLogged(t.Context(), term(1, 1, 5)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Follow(t.Context(), 2, record.Pos{Epoch: 1, Revision: 3}); err != nil {
@@ -127,7 +127,7 @@ func TestFollowIsDurable(t *testing.T) {
 
 // TestFollowCompacted: what compaction relies on stays.
 func TestFollowCompacted(t *testing.T) {
-	s := copyOf(t, reign(1, 1, 6))
+	s := copyOf(t, term(1, 1, 6))
 	publishAt(t, s, 4)
 	if err := s.Compact(t.Context(), 4); err != nil {
 		t.Fatal(err)
@@ -141,16 +141,16 @@ func TestFollowCompacted(t *testing.T) {
 }
 
 func TestAppendFollowed(t *testing.T) {
-	s := copyOf(t, reign(1, 1, 2))
+	s := copyOf(t, term(1, 1, 2))
 	ctx := t.Context()
-	recs := reign(2, 3, 6)
+	recs := term(2, 3, 6)
 	for name, c := range map[string]struct {
 		e    record.Epoch
 		recs []record.Record
 		ok   func(error) bool
 	}{
 		"gap":          {2, recs[1:], func(err error) bool { return judged[*OrderError](err, false) }},
-		"again":        {2, reign(1, 1, 2), func(err error) bool { return judged[*OrderError](err, false) }},
+		"again":        {2, term(1, 1, 2), func(err error) bool { return judged[*OrderError](err, false) }},
 		"later record": {1, recs, func(err error) bool { return err != nil && strings.Contains(err.Error(), "epoch 1") }},
 	} {
 		if err := s.AppendFollowed(ctx, c.e, c.recs); !c.ok(err) {

@@ -136,13 +136,13 @@ func TestCopyRefused(t *testing.T) {
 // TestCopyOvertakenByALoad: what is left of the copy isn't read from another history.
 func TestCopyOvertakenByALoad(t *testing.T) {
 	s := openDir(t, t.TempDir())
-	if err := s.AppendLogged(t.Context(), reign(1, 1, 3)); err != nil {
+	if err := s.AppendLogged(t.Context(), term(1, 1, 3)); err != nil {
 		t.Fatal(err)
 	}
 	publishAt(t, s, 3)
 	c := beginCopy(t, s, 0)
 	defer c.Close()
-	recs := reign(1, 1, 9)
+	recs := term(1, 1, 9)
 	if err := loadAll(t, s, recs, recs[8].Pos(), 5); err != nil {
 		t.Fatal(err)
 	}

@@ -227,7 +227,7 @@ func TestFollowCrashChild(t *testing.T) {
 		if err := s.Follow(ctx, e, agreed); err != nil {
 			t.Fatal(err)
 		}
-		if err := s.AppendFollowed(ctx, e, reign(e, agreed.Revision+1, agreed.Revision+10)); err != nil {
+		if err := s.AppendFollowed(ctx, e, term(e, agreed.Revision+1, agreed.Revision+10)); err != nil {
 			t.Fatal(err)
 		}
 		fmt.Println("followed", e)

@@ -24,21 +24,21 @@ var ErrSetAsideBefore = errors.New("mvcc: files were set aside before, and damag
 // A file is distrusted at the earliest so long after the last was set aside, and only while fewer
 // than so many are there, which takes somebody to look at them and remove them.
 const (
-	distrustPause = time.Hour
-	mostAside     = 3
+	markCorruptPause = time.Hour
+	mostAside        = 3
 )
 
-// distrusted is what the note that a file is damaged has behind the file's name.
-const distrusted = "-distrusted"
+// markedCorrupt is what the note that a file is damaged has behind the file's name.
+const markedCorrupt = "-distrusted"
 
-// Distrust notes durably that the file was found damaged while it was in use: the next Open
+// MarkCorrupt notes durably that the file was found damaged while it was in use: the next Open
 // says ErrCorrupt, though what it checks by itself may all be well. Errors: ErrSetAsideBefore,
 // ErrDisk.
-func (s *Store) Distrust(why error) error {
-	if err := mayDistrust(s.dir, time.Now()); err != nil {
+func (s *Store) MarkCorrupt(why error) error {
+	if err := mayMarkCorrupt(s.dir, time.Now()); err != nil {
 		return err
 	}
-	f, err := os.OpenFile(filepath.Join(s.dir, dbName+distrusted), os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
+	f, err := os.OpenFile(filepath.Join(s.dir, dbName+markedCorrupt), os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err != nil {
 		return fmt.Errorf("%w: distrust: %w", ErrDisk, err)
 	}
@@ -49,9 +49,9 @@ func (s *Store) Distrust(why error) error {
 	return nil
 }
 
-// mayDistrust says ErrSetAsideBefore of a directory in which files were. A name from the future, as a
+// mayMarkCorrupt says ErrSetAsideBefore of a directory in which files were. A name from the future, as a
 // clock that was set back leaves it, is one of several, no more.
-func mayDistrust(dir string, now time.Time) error {
+func mayMarkCorrupt(dir string, now time.Time) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return fmt.Errorf("mvcc: %w", err)
@@ -64,7 +64,7 @@ func mayDistrust(dir string, now time.Time) error {
 		}
 		there++
 		at, err := time.Parse(asideTime, stamp[:min(len(stamp), len(asideTime))])
-		if lately := err == nil && !at.After(now) && now.Sub(at) < distrustPause; lately || there >= mostAside {
+		if lately := err == nil && !at.After(now) && now.Sub(at) < markCorruptPause; lately || there >= mostAside {
 			return fmt.Errorf("%w: %s", ErrSetAsideBefore, e.Name())
 		}
 	}
@@ -79,7 +79,7 @@ func belongs(name string) bool {
 // checkTrusted says ErrCorrupt of a file that was distrusted. A note about another file, in whose
 // place this one was put, is removed.
 func checkTrusted(path, incarnation string) error {
-	note, err := os.ReadFile(path + distrusted)
+	note, err := os.ReadFile(path + markedCorrupt)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 		return nil
@@ -90,7 +90,7 @@ func checkTrusted(path, incarnation string) error {
 	if of == incarnation {
 		return fmt.Errorf("%w: it was found damaged while it was in use: %s", ErrCorrupt, why)
 	}
-	if err := os.Remove(path + distrusted); err != nil {
+	if err := os.Remove(path + markedCorrupt); err != nil {
 		return fmt.Errorf("mvcc: %w", err)
 	}
 	return nil
@@ -132,7 +132,7 @@ func SetAside(dir string) (path string, err error) {
 }
 
 // beside are the suffixes of what may lie beside the database and belongs to it.
-var beside = []string{"-wal", "-shm", "-journal", distrusted}
+var beside = []string{"-wal", "-shm", "-journal", markedCorrupt}
 
 func freeName(name string) (string, error) {
 	for i := 0; i < 1000; i++ { // a file for each second is taken at most a few times

@@ -12,12 +12,12 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// TestDistrust: a file that was found damaged in use is refused from then on, and goes aside with
+// TestMarkCorrupt: a file that was found damaged in use is refused from then on, and goes aside with
 // the reason. The one after it isn't distrusted so soon.
-func TestDistrust(t *testing.T) {
+func TestMarkCorrupt(t *testing.T) {
 	dir := t.TempDir()
 	s := openDir(t, dir)
-	if err := s.Distrust(errors.New("a hole at revision 7")); err != nil {
+	if err := s.MarkCorrupt(errors.New("a hole at revision 7")); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Close(); err != nil {
@@ -32,11 +32,11 @@ func TestDistrust(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if why, err := os.ReadFile(path + distrusted); !strings.HasSuffix(string(why), "\na hole at revision 7") {
+	if why, err := os.ReadFile(path + markedCorrupt); !strings.HasSuffix(string(why), "\na hole at revision 7") {
 		t.Error(string(why), err)
 	}
 	s = openDir(t, dir)
-	if err := s.Distrust(errors.New("again")); !errors.Is(err, ErrSetAsideBefore) {
+	if err := s.MarkCorrupt(errors.New("again")); !errors.Is(err, ErrSetAsideBefore) {
 		t.Error(err)
 	}
 	if err := s.Close(); err != nil {
@@ -45,46 +45,46 @@ func TestDistrust(t *testing.T) {
 	openDir(t, dir)
 }
 
-// TestDistrustOfAFileThatIsGone: what was said of a file says nothing of the next.
-func TestDistrustOfAFileThatIsGone(t *testing.T) {
+// TestMarkCorruptOfAFileThatIsGone: what was said of a file says nothing of the next.
+func TestMarkCorruptOfAFileThatIsGone(t *testing.T) {
 	dir := t.TempDir()
 	s := openDir(t, dir)
-	if err := errors.Join(s.Distrust(errors.New("damaged")), s.Close(), os.Remove(filepath.Join(dir, dbName))); err != nil {
+	if err := errors.Join(s.MarkCorrupt(errors.New("damaged")), s.Close(), os.Remove(filepath.Join(dir, dbName))); err != nil {
 		t.Fatal(err)
 	}
 	openDir(t, dir)
 }
 
-// TestDistrustOfAnotherFile: another was put in the place of the one that was found damaged, by somebody
+// TestMarkCorruptOfAnotherFile: another was put in the place of the one that was found damaged, by somebody
 // who knew nothing of the note.
-func TestDistrustOfAnotherFile(t *testing.T) {
+func TestMarkCorruptOfAnotherFile(t *testing.T) {
 	dir, other := t.TempDir(), t.TempDir()
 	s := openDir(t, dir)
-	if err := errors.Join(s.Distrust(errors.New("damaged")), s.Close(), openDir(t, other).Close()); err != nil {
+	if err := errors.Join(s.MarkCorrupt(errors.New("damaged")), s.Close(), openDir(t, other).Close()); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Rename(filepath.Join(other, dbName), filepath.Join(dir, dbName)); err != nil {
 		t.Fatal(err)
 	}
 	openDir(t, dir)
-	if _, err := os.Stat(filepath.Join(dir, dbName+distrusted)); !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(dir, dbName+markedCorrupt)); !errors.Is(err, os.ErrNotExist) {
 		t.Error("the note is still there: ", err)
 	}
 }
 
-// TestDistrustOnADiskThatFails: the note can't be written.
-func TestDistrustOnADiskThatFails(t *testing.T) {
+// TestMarkCorruptOnADiskThatFails: the note can't be written.
+func TestMarkCorruptOnADiskThatFails(t *testing.T) {
 	dir := t.TempDir()
 	s := openDir(t, dir)
-	if err := os.Mkdir(filepath.Join(dir, dbName+distrusted), 0o700); err != nil {
+	if err := os.Mkdir(filepath.Join(dir, dbName+markedCorrupt), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Distrust(errors.New("damaged")); !errors.Is(err, ErrDisk) {
+	if err := s.MarkCorrupt(errors.New("damaged")); !errors.Is(err, ErrDisk) {
 		t.Error(err)
 	}
 }
 
-func TestMayDistrust(t *testing.T) {
+func TestMayMarkCorrupt(t *testing.T) {
 	now := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
 	for names, may := range map[string]bool{
 		"":                                   true,
@@ -110,7 +110,7 @@ func TestMayDistrust(t *testing.T) {
 		for _, name := range strings.Fields(names) {
 			write(t, filepath.Join(dir, name), nil)
 		}
-		if err := mayDistrust(dir, now); errors.Is(err, ErrSetAsideBefore) == may || err != nil && may {
+		if err := mayMarkCorrupt(dir, now); errors.Is(err, ErrSetAsideBefore) == may || err != nil && may {
 			t.Errorf("%s: %v", names, err)
 		}
 	}
@@ -163,7 +163,7 @@ func TestCorruptFilesAreNamedAndSetAside(t *testing.T) {
 			s := openDir(t, dir)
 			first := s.Incarnation()
 			b := &begun{Store: s, stamp: Stamp{Epoch: 1}}
-			b.reign(t, 1)
+			b.term(t, 1)
 			for range 50 {
 				b.put(t, "k", strings.Repeat("v", 1000))
 			}
@@ -261,7 +261,7 @@ func TestReadFailures(t *testing.T) {
 	o := options(t.TempDir())
 	o.ValueCache, o.ReadFailed = noValues, func(err error) { told = append(told, err) }
 	b := &begun{Store: open(t, o), stamp: Stamp{Epoch: 1, LeaderID: "n1", Now: testNow}}
-	b.reign(t, 1)
+	b.term(t, 1)
 	b.put(t, "a", "1")
 	b.put(t, "b", "1")
 	fails, err := newValueReaders(filepath.Join(o.Dir, "no", "such", "file"), 1)

@@ -187,7 +187,7 @@ func TestApplyAllIsApply(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
 	for round := range effort.Of(60) {
 		b := &begun{Store: openDir(t, t.TempDir()), stamp: Stamp{Epoch: 1, LeaderID: "n1", Now: testNow}}
-		b.reign(t, 1)
+		b.term(t, 1)
 		b.fill(t, 1+random.IntN(3000))
 		other, err := b.NewWorking(t.Context())
 		if err != nil {

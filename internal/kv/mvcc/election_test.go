@@ -7,8 +7,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestReignRules: all small states and epochs, for promising, serving and storing.
-func TestReignRules(t *testing.T) {
+// TestTermRules: all small states and epochs, for promising, serving and storing.
+func TestTermRules(t *testing.T) {
 	for promised := range record.Epoch(4) {
 		for served := range promised + 1 {
 			for e := range record.Epoch(5) {

@@ -72,12 +72,12 @@ func beginBounded(t testing.TB, valueCache int64) *begun {
 	o.ValueCache = valueCache
 	s := open(t, o)
 	b := &begun{Store: s, stamp: Stamp{Epoch: 1, LeaderID: "n1", Now: testNow}}
-	b.reign(t, 1)
+	b.term(t, 1)
 	return b
 }
 
-// reign promises, serves and begins an epoch on what is stored.
-func (b *begun) reign(t testing.TB, e record.Epoch) {
+// term promises, serves and begins an epoch on what is stored.
+func (b *begun) term(t testing.TB, e record.Epoch) {
 	t.Helper()
 	if _, err := b.Serve(t.Context(), e); err != nil {
 		t.Fatal(err)
@@ -165,10 +165,10 @@ var everyKey = etcdserverpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}
 func (b *begun) reads(t testing.TB) float64 { t.Helper(); return metricValue(t, b.metrics.valueReads) }
 
 // copyOf makes a store that holds epochs' runs of records: reign(e, from, to) each.
-func copyOf(t testing.TB, reigns ...[]record.Record) *Store {
+func copyOf(t testing.TB, terms ...[]record.Record) *Store {
 	t.Helper()
 	s := openDir(t, t.TempDir())
-	for i, recs := range reigns {
+	for i, recs := range terms {
 		if i > 0 { // as a Primary does
 			prev, err := s.LastEpochStart(t.Context())
 			if err != nil {
@@ -183,8 +183,8 @@ func copyOf(t testing.TB, reigns ...[]record.Record) *Store {
 	return s
 }
 
-// reign makes the records of an epoch's revisions, the first of which begins it.
-func reign(e record.Epoch, from, to record.Revision) []record.Record {
+// term makes the records of an epoch's revisions, the first of which begins it.
+func term(e record.Epoch, from, to record.Revision) []record.Record {
 	recs := []record.Record{record.EpochStart(from, e, "n1", record.KeyState{}, testNow)}
 	for rev := from + 1; rev <= to; rev++ {
 		recs = append(recs, record.Record{Revision: rev, Epoch: e, Key: fmt.Appendf(nil, "k%d", rev), Value: []byte("v"), Created: true, CreateRevision: rev, Version: 1})

@@ -70,7 +70,7 @@ func TestEventsInPieces(t *testing.T) {
 }
 
 func TestEpochStartsAndPosAt(t *testing.T) {
-	s := copyOf(t, reign(1, 1, 2), reign(3, 3, 3), reign(4, 4, 6))
+	s := copyOf(t, term(1, 1, 2), term(3, 3, 3), term(4, 4, 6))
 	got, err := s.EpochStarts(t.Context())
 	if want := []record.Pos{{Epoch: 1, Revision: 1}, {Epoch: 3, Revision: 3}, {Epoch: 4, Revision: 4}}; err != nil || !reflect.DeepEqual(got, want) {
 		t.Fatal(got, err)

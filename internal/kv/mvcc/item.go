@@ -12,11 +12,11 @@ import (
 // item is a live key, as the tree holds it. All of it is immutable but whether its value is
 // in memory: trees of many revisions share it.
 type item struct {
-	pos            rowPos // where its record is stored
-	origin         origin
-	version, lease int64
-	value          atomic.Pointer[cached] // nil: in SQLite only
-	name           string                 // the key, which as a slice would take 8 bytes more; last, next to its bytes: see itemOf
+	pos              rowPos // where its record is stored
+	createRevAndSize createRevAndSize
+	version, lease   int64
+	value            atomic.Pointer[cached] // nil: in SQLite only
+	name             string                 // the key, which as a slice would take 8 bytes more; last, next to its bytes: see itemOf
 }
 
 // key is the name as bytes, which must not be changed.
@@ -28,28 +28,28 @@ func pivot(key []byte) *item { return &item{name: asString(key)} }
 // asString shares the bytes of b, which must not change while the string is in use.
 func asString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// origin is the revision in which a key was created, and how large its value is: an item has no room for a number more.
-type origin uint64
+// createRevAndSize is the revision in which a key was created, and how large its value is: an item has no room for a number more.
+type createRevAndSize uint64
 
 const (
 	sizeBits = 2 + subBits // what maxRevision leaves of 64
 	maxSize  = 1<<sizeBits - 1
 )
 
-// newOrigin takes a value of 4 MiB or more, as only an import can have, for one of that size.
-func newOrigin(created int64, size int) origin {
-	return origin(created)<<sizeBits | origin(min(size, maxSize))
+// newCreateRevAndSize takes a value of 4 MiB or more, as only an import can have, for one of that size.
+func newCreateRevAndSize(created int64, size int) createRevAndSize {
+	return createRevAndSize(created)<<sizeBits | createRevAndSize(min(size, maxSize))
 }
 
-func (o origin) revision() int64 { return int64(o >> sizeBits) }
-func (o origin) size() int64     { return int64(o & maxSize) }
+func (o createRevAndSize) revision() int64 { return int64(o >> sizeBits) }
+func (o createRevAndSize) size() int64     { return int64(o & maxSize) }
 
 // size is what a key and its value take; nil: nothing.
 func (it *item) size() int64 {
 	if it == nil {
 		return 0
 	}
-	return int64(len(it.name)) + it.origin.size()
+	return int64(len(it.name)) + it.createRevAndSize.size()
 }
 
 // valueSize returns an upper bound of the size of the value, which is exact below 4 MiB. it may be nil.
@@ -57,10 +57,10 @@ func (it *item) valueSize() int64 {
 	switch {
 	case it == nil:
 		return 0
-	case it.origin.size() == maxSize:
+	case it.createRevAndSize.size() == maxSize:
 		return datafile.MaxRecordSize
 	}
-	return it.origin.size()
+	return it.createRevAndSize.size()
 }
 
 // cached is a key with its value in memory. kv is what answers and events share; it never
@@ -77,7 +77,7 @@ type cached struct {
 // newItem makes an item with its value in memory, and what is shared of it. The key is copied.
 func newItem(pos rowPos, kv *mvccpb.KeyValue) (*item, *mvccpb.KeyValue) {
 	it := itemOf(kv.Key)
-	it.pos, it.origin, it.version, it.lease = pos, newOrigin(kv.CreateRevision, len(kv.Value)), kv.Version, kv.Lease
+	it.pos, it.createRevAndSize, it.version, it.lease = pos, newCreateRevAndSize(kv.CreateRevision, len(kv.Value)), kv.Version, kv.Lease
 	c := &cached{kv: *kv, item: it}
 	c.kv.Key = it.key()
 	it.value.Store(c)
@@ -138,7 +138,7 @@ func (it *item) inMemory() *mvccpb.KeyValue {
 // bare is the key without its value.
 func (it *item) bare() mvccpb.KeyValue {
 	return mvccpb.KeyValue{
-		Key: it.key(), CreateRevision: it.origin.revision(), ModRevision: it.modRevision(), Version: it.version, Lease: it.lease,
+		Key: it.key(), CreateRevision: it.createRevAndSize.revision(), ModRevision: it.modRevision(), Version: it.version, Lease: it.lease,
 	}
 }
 

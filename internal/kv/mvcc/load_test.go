@@ -266,7 +266,7 @@ func TestLoadLeavesPromises(t *testing.T) {
 		t.Fatal(err)
 	}
 	incarnation, starts := s.Incarnation(), s.StartCount()
-	if err := s.AppendLogged(t.Context(), reign(1, 1, 2)); err != nil {
+	if err := s.AppendLogged(t.Context(), term(1, 1, 2)); err != nil {
 		t.Fatal(err)
 	}
 	l, err := s.BeginLoad(t.Context())
@@ -356,7 +356,7 @@ func TestLoadRefused(t *testing.T) {
 func TestLoadNeverTakesAway(t *testing.T) {
 	dir := t.TempDir()
 	s := openDir(t, dir)
-	if err := s.AppendLogged(t.Context(), reign(1, 1, 20)); err != nil {
+	if err := s.AppendLogged(t.Context(), term(1, 1, 20)); err != nil {
 		t.Fatal(err)
 	}
 	l, err := s.BeginLoad(t.Context())

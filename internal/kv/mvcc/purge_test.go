@@ -391,7 +391,7 @@ func TestPurgeOfManyAtOnce(t *testing.T) {
 	for parts := range 3 {
 		dir := t.TempDir()
 		b := &begun{Store: openDir(t, dir), stamp: Stamp{Epoch: 1, LeaderID: "n1", Now: testNow}}
-		b.reign(t, 1)
+		b.term(t, 1)
 		b.put(t, "other", "1")
 		b.put(t, "other", "2")
 		var puts []record.Record

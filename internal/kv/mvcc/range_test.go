@@ -134,7 +134,7 @@ func TestEveryOldState(t *testing.T) {
 	del("again")
 	put("again") // made anew
 	put("again")
-	b.reign(t, 2)
+	b.term(t, 2)
 	want[b.w.Revision()] = want[b.w.Revision()-1]
 	put("new")
 	del("b")

@@ -30,7 +30,7 @@ func TestForeignAndNewerFilesAreRefused(t *testing.T) {
 func TestIndexOfFormerVersions(t *testing.T) {
 	dir := t.TempDir()
 	s := openDir(t, dir)
-	if err := s.AppendLogged(t.Context(), reign(1, 1, 5)); err != nil {
+	if err := s.AppendLogged(t.Context(), term(1, 1, 5)); err != nil {
 		t.Fatal(err)
 	}
 	for _, q := range []string{"DROP INDEX epoch_starts_1", "DROP INDEX later_keys_2", "DROP INDEX leases_3", "DROP INDEX deletions_4", "CREATE INDEX records_by_key ON records (key, pos, deleted)",

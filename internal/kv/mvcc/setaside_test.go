@@ -55,7 +55,7 @@ var removals = map[string]func(*testing.T, *Store) error{
 func TestRemovedRecordsAreSetAside(t *testing.T) {
 	for name, remove := range removals {
 		t.Run(name, func(t *testing.T) {
-			s := copyOf(t, reign(1, 1, 6))
+			s := copyOf(t, term(1, 1, 6))
 			if err := remove(t, s); err != nil {
 				t.Fatal(err)
 			}
@@ -69,7 +69,7 @@ func TestRemovedRecordsAreSetAside(t *testing.T) {
 func TestNothingIsSetAsideFromACopyThatIsOnlyBehind(t *testing.T) {
 	for name, remove := range removals {
 		t.Run(name, func(t *testing.T) {
-			s := copyOf(t, reign(1, 1, 4))
+			s := copyOf(t, term(1, 1, 4))
 			if err := remove(t, s); err != nil {
 				t.Fatal(err)
 			}
@@ -83,7 +83,7 @@ func TestNothingIsSetAsideFromACopyThatIsOnlyBehind(t *testing.T) {
 func TestRecordsStayIfTheyCannotBeSetAside(t *testing.T) {
 	for name, remove := range removals {
 		t.Run(name, func(t *testing.T) {
-			s := copyOf(t, reign(1, 1, 6))
+			s := copyOf(t, term(1, 1, 6))
 			if err := os.WriteFile(filepath.Join(s.dir, SetAsideDir), nil, 0o600); err != nil {
 				t.Fatal(err)
 			}
@@ -100,8 +100,8 @@ func TestRecordsStayIfTheyCannotBeSetAside(t *testing.T) {
 }
 
 func TestSetAsideKeepsEachLostEndOnce(t *testing.T) {
-	s := copyOf(t, reign(1, 1, 4))
-	for _, end := range [][]record.Record{reign(1, 1, 6)[4:], reign(1, 1, 6)[4:], reign(2, 5, 6)} {
+	s := copyOf(t, term(1, 1, 4))
+	for _, end := range [][]record.Record{term(1, 1, 6)[4:], term(1, 1, 6)[4:], term(2, 5, 6)} {
 		if err := errors.Join(s.AppendLogged(t.Context(), end), s.TruncateAfter(t.Context(), 4)); err != nil {
 			t.Fatal(err)
 		}

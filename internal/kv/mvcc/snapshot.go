@@ -16,8 +16,8 @@ import (
 type Snapshot struct {
 	tree    *tree
 	rev     record.Revision
-	auth    *auth.State // nil: there are no users
-	written *turnover   // nil: nothing that the value cache doesn't know of
+	auth    *auth.State        // nil: there are no users
+	written *unpublishedWrites // nil: nothing that the value cache doesn't know of
 }
 
 // Revision is the revision of which this is the state; 0 before anything is known.

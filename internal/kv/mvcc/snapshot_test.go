@@ -35,7 +35,7 @@ func TestPublishRefusesWhatIsNotStoredOrOlder(t *testing.T) {
 // TestAwaitPublished: each waiter is woken when its revision is there, or its context ends.
 func TestAwaitPublished(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := copyOf(t, reign(1, 1, 9))
+		s := copyOf(t, term(1, 1, 9))
 		if err := s.AwaitPublished(t.Context(), 0, nil); err != nil {
 			t.Fatal(err)
 		}
@@ -74,7 +74,7 @@ func TestAwaitPublished(t *testing.T) {
 
 func TestAwaitCompacted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := copyOf(t, reign(1, 1, 9))
+		s := copyOf(t, term(1, 1, 9))
 		publishAt(t, s, 9)
 		woken := make([]chan error, 8)
 		for rev := range woken {
@@ -112,7 +112,7 @@ func TestAwaitCompacted(t *testing.T) {
 func TestOrigin(t *testing.T) {
 	for _, rev := range []int64{1, 77, int64(maxRevision)} {
 		for size, want := range map[int]int64{0: 0, 1: 1, 1<<22 - 1: 1<<22 - 1, 1 << 22: 1<<22 - 1, 1 << 30: 1<<22 - 1} {
-			if o := newOrigin(rev, size); o.revision() != rev || o.size() != want {
+			if o := newCreateRevAndSize(rev, size); o.revision() != rev || o.size() != want {
 				t.Errorf("revision %d, size %d: %d, %d", rev, size, o.revision(), o.size())
 			}
 		}

@@ -58,7 +58,7 @@ func TestCompactionAtADeleteFreesItsValues(t *testing.T) {
 		}
 
 		b.Store = reopen(t, b.Store, b.dir)
-		b.reign(t, 2)
+		b.term(t, 2)
 		if err := b.Compact(t.Context(), b.w.Revision()); err != nil {
 			t.Fatal(err)
 		}

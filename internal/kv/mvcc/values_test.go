@@ -86,7 +86,7 @@ func TestNothingReplacedIsKept(t *testing.T) {
 	b.del(t, "3")
 	check("written", b.w)
 	check("loaded", b.loadAnew(t, 10))
-	b.reign(t, 2)
+	b.term(t, 2)
 	check("loaded for the next reign", b.w)
 }
 
@@ -110,15 +110,15 @@ func TestUnpublishedValuesStay(t *testing.T) {
 	}
 }
 
-// TestReplacedValueOfALostReign: what an uncommitted write took the place of is the present value still.
-func TestReplacedValueOfALostReign(t *testing.T) {
+// TestReplacedValueOfALostTerm: what an uncommitted write took the place of is the present value still.
+func TestReplacedValueOfALostTerm(t *testing.T) {
 	const room = 2 * cachedOverhead
 	b := beginBounded(t, room)
 	b.put(t, "a", "1")
 	if _, err := putChange(b, "a", "2"); err != nil {
 		t.Fatal(err)
 	}
-	b.reign(t, 2)
+	b.term(t, 2)
 	for i := range 4 {
 		b.put(t, fmt.Sprint(i), "") // lets a's value go
 	}

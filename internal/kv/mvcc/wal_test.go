@@ -76,7 +76,7 @@ func TestEmptyStoreLoadsWithoutWAL(t *testing.T) {
 
 func TestLoadKeepsTheWALForOthers(t *testing.T) {
 	for name, store := range map[string]func(t *testing.T) *Store{
-		"records to read": func(t *testing.T) *Store { return copyOf(t, reign(1, 1, 3)) },
+		"records to read": func(t *testing.T) *Store { return copyOf(t, term(1, 1, 3)) },
 		"another connection": func(t *testing.T) *Store {
 			s := openDir(t, t.TempDir())
 			if err := s.checkpoint(t.Context()); err != nil {

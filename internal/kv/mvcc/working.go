@@ -92,7 +92,7 @@ type Working struct {
 	auth    *auth.State // nil: there are no users
 	ownAuth bool        // no snapshot has it
 	undo    undoLog
-	written *turnover
+	written *unpublishedWrites
 
 	hint  btree.PathHint // where the last key was: a write looks for its key several times
 	pivot item           // what is looked for
@@ -123,7 +123,7 @@ func (s *Store) newWorking(ctx context.Context, to record.Revision) (*Working, e
 		return nil, err
 	}
 	s.publishMu.Lock() // Copy marks both trees
-	w := &Working{store: s, tree: base.tree.Copy(), rev: base.rev, auth: base.auth, undo: undoLog{floor: base.rev}, written: new(turnover)}
+	w := &Working{store: s, tree: base.tree.Copy(), rev: base.rev, auth: base.auth, undo: undoLog{floor: base.rev}, written: new(unpublishedWrites)}
 	s.publishMu.Unlock()
 	start := time.Now()
 	if err := w.load(ctx, to); err != nil {
@@ -314,7 +314,7 @@ func (w *Working) deleteMany(gone []*item, stamp Stamp, ch *Change) {
 	ch.Large = true
 	p := rangedel.NewPacker(&first, len(gone))
 	for _, it := range gone {
-		p.Add(it.key(), record.Revision(it.origin.revision()), it.pos.revision())
+		p.Add(it.key(), record.Revision(it.createRevAndSize.revision()), it.pos.revision())
 		if it.lease != 0 {
 			ch.Events = append(ch.Events, w.deleted(&record.Record{Revision: first.Revision, Sub: 1, Key: it.key()}, nil))
 		}
@@ -426,7 +426,7 @@ func putRecord(key, value []byte, lease int64, prev *item) record.Record {
 	r := record.Record{Key: key, Value: value, Lease: lease, Version: 1, Created: prev == nil}
 	if prev != nil {
 		r.Version = prev.version + 1
-		r.CreateRevision, r.PrevRevision = record.Revision(prev.origin.revision()), prev.pos.revision()
+		r.CreateRevision, r.PrevRevision = record.Revision(prev.createRevAndSize.revision()), prev.pos.revision()
 	}
 	return r
 }
@@ -434,7 +434,7 @@ func putRecord(key, value []byte, lease int64, prev *item) record.Record {
 func tombstone(prev *item) record.Record {
 	return record.Record{
 		Key: prev.key(), Deleted: true,
-		CreateRevision: record.Revision(prev.origin.revision()), PrevRevision: prev.pos.revision(),
+		CreateRevision: record.Revision(prev.createRevAndSize.revision()), PrevRevision: prev.pos.revision(),
 	}
 }
 
@@ -653,10 +653,10 @@ func (u *undoLog) at(t *tree, rev record.Revision) *tree {
 	return t
 }
 
-// turnover is what a Working has written and the value cache hasn't been told: a value may
+// unpublishedWrites is what a Working has written and the value cache hasn't been told: a value may
 // only be let go once it can be read from SQLite, and one that was replaced stays the present one if what
 // replaced it is never committed. One goroutine adds, another may take.
-type turnover struct {
+type unpublishedWrites struct {
 	mu      sync.Mutex
 	entries []turn // by revision
 }
@@ -669,20 +669,20 @@ type turn struct {
 }
 
 // grow makes room for n more.
-func (t *turnover) grow(n int) {
+func (t *unpublishedWrites) grow(n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.entries = slices.Grow(t.entries, n)
 }
 
-func (t *turnover) add(e turn) {
+func (t *unpublishedWrites) add(e turn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.entries = append(t.entries, e)
 }
 
 // before is how many entries were there before the last revision, rev. It needs mu.
-func (t *turnover) before(rev record.Revision) int {
+func (t *unpublishedWrites) before(rev record.Revision) int {
 	n := len(t.entries)
 	for n > 0 && t.entries[n-1].rev == rev {
 		n--
@@ -691,21 +691,21 @@ func (t *turnover) before(rev record.Revision) int {
 }
 
 // drop removes what was written at a revision, the last one.
-func (t *turnover) drop(rev record.Revision) {
+func (t *unpublishedWrites) drop(rev record.Revision) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.entries = t.entries[:t.before(rev)]
 }
 
 // at returns what was written at a revision, the last one.
-func (t *turnover) at(rev record.Revision) []turn {
+func (t *unpublishedWrites) at(rev record.Revision) []turn {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.Clone(t.entries[t.before(rev):]) // take clears what it was given
 }
 
 // take removes what was written up to a revision.
-func (t *turnover) take(to record.Revision) []turn {
+func (t *unpublishedWrites) take(to record.Revision) []turn {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	n := 0

@@ -17,7 +17,7 @@ import (
 
 // TestNewWorkingAt: at every revision it is the state there, not more.
 func TestNewWorkingAt(t *testing.T) {
-	s := copyOf(t, reign(1, 1, 9))
+	s := copyOf(t, term(1, 1, 9))
 	for rev := range record.Revision(10) {
 		w, err := s.NewWorkingAt(t.Context(), rev)
 		if err != nil {

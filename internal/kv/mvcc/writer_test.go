@@ -110,7 +110,7 @@ func TestCommitRule(t *testing.T) {
 func TestUnknownCommitPoisons(t *testing.T) {
 	dir := t.TempDir()
 	b := &begun{Store: openDir(t, dir), stamp: Stamp{Epoch: 1, LeaderID: "n1"}}
-	b.reign(t, 1)
+	b.term(t, 1)
 	b.put(t, "a", "1")
 	before := *b.state.Load()
 	b.writer.mu.Lock()

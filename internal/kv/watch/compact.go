@@ -85,7 +85,7 @@ func (h *Hub) raiseLocked(floor record.Revision) {
 	}
 	h.floor = floor
 	for w := range h.lagging {
-		if outrun(w.next, floor) {
+		if isCompacted(w.next, floor) {
 			h.cancelCompactedLocked(w)
 		}
 	}

@@ -144,7 +144,7 @@ func (s *Stream) missed(from, to record.Revision, changed func(span) bool) (ws [
 
 // skipLocked makes the synced w read from next on, or cancels it if that is gone.
 func (h *Hub) skipLocked(w *watcher, next record.Revision) {
-	if outrun(next, h.floor) {
+	if isCompacted(next, h.floor) {
 		h.cancelCompactedLocked(w)
 		return
 	}

@@ -74,7 +74,7 @@ func (s *Stream) notify() {
 		if !w.notify {
 			continue
 		}
-		if w.quiet && !w.notifying && mayNotify(w.standing(), h.rev) {
+		if w.quiet && !w.notifying && mayNotify(w.progressState(), h.rev) {
 			w.notifying = true
 			s.pushLocked(item{kind: progress, id: w.id, w: w, rev: h.rev})
 		}

@@ -37,8 +37,8 @@ func admit(start, rev, floor record.Revision) admission {
 // up to rev, and may join the fan-out.
 func caughtUp(next, rev record.Revision) bool { return next > rev }
 
-// outrun says whether a watch that still has to read from next on is below floor.
-func outrun(next, floor record.Revision) bool { return next < floor }
+// isCompacted says whether a watch that still has to read from next on is below floor.
+func isCompacted(next, floor record.Revision) bool { return next < floor }
 
 // needs is the highest revision that history may be compacted at without a watch
 // missing anything whose next revision to read is next: its events from there on,
@@ -59,20 +59,20 @@ func mayReserve(target, rev, needed record.Revision) bool {
 	return target <= rev && (needed == 0 || target <= needed)
 }
 
-// standing is what progress depends on, of one watch.
-type standing struct {
+// progressState is what progress depends on, of one watch.
+type progressState struct {
 	synced bool            // everything up to the hub's revision is in the stream's queue
 	start  record.Revision // as requested; 0 = from now on
 }
 
 // mayNotify says whether "everything up to rev was sent" is true of the watch and
 // meaningful to it. A watch that starts in the future is told nothing before then.
-func mayNotify(st standing, rev record.Revision) bool { return st.synced && rev >= st.start }
+func mayNotify(st progressState, rev record.Revision) bool { return st.synced && rev >= st.start }
 
 // mayBroadcast says whether it is so of all watches of a stream, so that one
 // notification, which the client hands to all of them, can say it. It is of no
 // use without any.
-func mayBroadcast(all iter.Seq[standing], rev record.Revision) bool {
+func mayBroadcast(all iter.Seq[progressState], rev record.Revision) bool {
 	some := false
 	for st := range all {
 		if !mayNotify(st, rev) {

@@ -41,7 +41,7 @@ func TestAdmit(t *testing.T) {
 	}
 }
 
-func TestCaughtUpAndOutrun(t *testing.T) {
+func TestCaughtUpAndIsCompacted(t *testing.T) {
 	for next := record.Revision(1); next <= most; next++ {
 		for rev := record.Revision(0); rev <= most; rev++ {
 			missing, lost := false, false
@@ -52,22 +52,22 @@ func TestCaughtUpAndOutrun(t *testing.T) {
 			if got := caughtUp(next, rev); got == missing {
 				t.Errorf("caughtUp(%d, %d) = %v", next, rev, got)
 			}
-			if got := outrun(next, rev); got != lost {
+			if got := isCompacted(next, rev); got != lost {
 				t.Errorf("outrun(%d, %d) = %v", next, rev, got)
 			}
 		}
 	}
 }
 
-// standings returns all sets of up to n standings with starts up to top.
-func standings(n int, top record.Revision) [][]standing {
-	sets := [][]standing{nil}
+// progressStates returns all sets of up to n standings with starts up to top.
+func progressStates(n int, top record.Revision) [][]progressState {
+	sets := [][]progressState{nil}
 	for prev := sets; n > 0; n-- {
-		var longer [][]standing
+		var longer [][]progressState
 		for _, set := range prev {
 			for start := range top + 1 {
 				for _, is := range []bool{false, true} {
-					longer = append(longer, append(slices.Clone(set), standing{is, start}))
+					longer = append(longer, append(slices.Clone(set), progressState{is, start}))
 				}
 			}
 		}
@@ -77,7 +77,7 @@ func standings(n int, top record.Revision) [][]standing {
 }
 
 func TestMayBroadcast(t *testing.T) {
-	for _, set := range standings(3, 3) {
+	for _, set := range progressStates(3, 3) {
 		for rev := record.Revision(1); rev <= 4; rev++ {
 			synced, started := 0, 0
 			for _, st := range set {

@@ -258,7 +258,7 @@ func (s *Stream) Progress() {
 	defer h.mu.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.err != nil || !mayBroadcast(s.standingsLocked(), h.rev) {
+	if s.err != nil || !mayBroadcast(s.progressStatesLocked(), h.rev) {
 		return
 	}
 	if t := s.queue.tail(); t != nil && t.kind == broadcast {
@@ -271,10 +271,10 @@ func (s *Stream) Progress() {
 	}
 }
 
-func (s *Stream) standingsLocked() iter.Seq[standing] {
-	return func(yield func(standing) bool) {
+func (s *Stream) progressStatesLocked() iter.Seq[progressState] {
+	return func(yield func(progressState) bool) {
 		for _, w := range s.watchers {
-			if !yield(w.standing()) {
+			if !yield(w.progressState()) {
 				return
 			}
 		}

@@ -56,7 +56,9 @@ func newWatcher(s *Stream, id int64, sp span, r *pb.WatchCreateRequest) *watcher
 	return w
 }
 
-func (w *watcher) standing() standing { return standing{synced: w.state == synced, start: w.start} }
+func (w *watcher) progressState() progressState {
+	return progressState{synced: w.state == synced, start: w.start}
+}
 
 // batch is events for one watch: whole revisions, in order.
 type batch struct {

@@ -129,9 +129,9 @@ func count(t *testing.T, cfg Config, name string) int {
 	return 0
 }
 
-// TestReceiptsAreKept: what the copy has beyond the log stays: it may have been
+// TestAcksAreKept: what the copy has beyond the log stays: it may have been
 // acknowledged because this node has it.
-func TestReceiptsAreKept(t *testing.T) {
+func TestAcksAreKept(t *testing.T) {
 	for name, prepare := range map[string]func(w *world){
 		"chunks alone": func(w *world) {},
 		"a snapshot":   func(w *world) { w.snapshot(7, 4) },

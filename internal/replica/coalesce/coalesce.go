@@ -7,11 +7,11 @@ import (
 	"sync"
 )
 
-// Shared puts a question on behalf of all who were waiting before it was sent. Who
+// Group puts a question on behalf of all who were waiting before it was sent. Who
 // comes later joins the next one: an answer that may be older than the one who asks
 // proves nothing to it. One question is out at a time, so under load the next one
 // gathers many. Safe for concurrent use.
-type Shared[T any] struct {
+type Group[T any] struct {
 	question func(context.Context) (T, error)
 	wake     chan struct{} // of capacity 1: somebody waits
 
@@ -26,13 +26,13 @@ type pending[T any] struct {
 }
 
 // New makes a Shared that asks by calling question. Run must be running.
-func New[T any](question func(context.Context) (T, error)) *Shared[T] {
-	return &Shared[T]{question: question, wake: make(chan struct{}, 1)}
+func New[T any](question func(context.Context) (T, error)) *Group[T] {
+	return &Group[T]{question: question, wake: make(chan struct{}, 1)}
 }
 
 // Answer returns the answer to a question that was sent after the call. When over is
 // closed first it returns ended; when ctx ends first, its error.
-func (s *Shared[T]) Answer(ctx context.Context, over <-chan struct{}, ended error) (T, error) {
+func (s *Group[T]) Answer(ctx context.Context, over <-chan struct{}, ended error) (T, error) {
 	p := s.join()
 	var none T
 	select {
@@ -46,7 +46,7 @@ func (s *Shared[T]) Answer(ctx context.Context, over <-chan struct{}, ended erro
 }
 
 // Run puts the questions until ctx ends.
-func (s *Shared[T]) Run(ctx context.Context) {
+func (s *Group[T]) Run(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -61,7 +61,7 @@ func (s *Shared[T]) Run(ctx context.Context) {
 }
 
 // join returns a question that has not been sent.
-func (s *Shared[T]) join() *pending[T] {
+func (s *Group[T]) join() *pending[T] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.next == nil {
@@ -75,7 +75,7 @@ func (s *Shared[T]) join() *pending[T] {
 }
 
 // take closes the next question to further joiners; nil if nobody waits.
-func (s *Shared[T]) take() *pending[T] {
+func (s *Group[T]) take() *pending[T] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := s.next

@@ -29,7 +29,7 @@ func (unaryKV) Txn(ctx context.Context, req *etcdpb.TxnRequest) (*etcdpb.TxnResp
 // BenchmarkForward sends transactions of Kubernetes' kind, with a 1 KiB value, to a
 // Primary that does nothing, over TCP on this host; beside it the same as unary calls.
 func BenchmarkForward(b *testing.B) {
-	s := serveAt(b, "127.0.0.1:0", reigning(&fakePrimary{txn: echo}))
+	s := serveAt(b, "127.0.0.1:0", withPrimary(&fakePrimary{txn: echo}))
 	unary := serveUnary(b)
 	c := dial(b, s.addr)
 	req := &etcdpb.TxnRequest{

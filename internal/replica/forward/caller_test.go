@@ -25,7 +25,7 @@ func TestCallers(t *testing.T) {
 		seen = auth.CallerOf(ctx)
 		return &etcdpb.TxnResponse{}, nil
 	}}
-	c := dialOpen(t, serveAt(t, "127.0.0.1:0", reigning(p)).addr)
+	c := dialOpen(t, serveAt(t, "127.0.0.1:0", withPrimary(p)).addr)
 	for _, want := range []*auth.Caller{nil, {Token: "t"}, {Name: "n"}, {Right: auth.Keys, Token: "t"}, {}} {
 		ctx := t.Context()
 		if want != nil {
@@ -51,7 +51,7 @@ func TestCallersAreNotLost(t *testing.T) {
 		return &pb.ForwardRequest{Request: &pb.ForwardRequest_OfCaller{OfCaller: &pb.CallerRequest{Request: r}}}
 	}
 	for name, req := range map[string]*pb.ForwardRequest{"of nothing": of(nil), "twice": of(of(txn))} {
-		a := answer(t.Context(), req, reigning(&fakePrimary{}))
+		a := answer(t.Context(), req, withPrimary(&fakePrimary{}))
 		if err := decodeError(a.GetError()); status.Code(err) != codes.Unimplemented {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -66,7 +66,7 @@ func TestBadCallerLeavesTheStreamAlone(t *testing.T) {
 		<-finish
 		return &etcdpb.TxnResponse{}, nil
 	}}
-	c := dialOpen(t, serveAt(t, "127.0.0.1:0", reigning(p)).addr)
+	c := dialOpen(t, serveAt(t, "127.0.0.1:0", withPrimary(p)).addr)
 	neighbour := make(chan error)
 	go func() {
 		_, err := c.Txn(t.Context(), numbered(1))

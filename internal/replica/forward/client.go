@@ -29,7 +29,7 @@ type Client struct {
 	log     hclog.Logger
 	metrics *Metrics
 	queue   chan *call
-	reads   *coalesce.Shared[ReadIndex]
+	reads   *coalesce.Group[ReadIndex]
 
 	ctx    context.Context
 	cancel context.CancelFunc

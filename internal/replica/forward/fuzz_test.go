@@ -77,7 +77,7 @@ func FuzzRequest(f *testing.F) {
 		}
 		f.Add(b)
 	}
-	p := reigning(&fakePrimary{txn: echo})
+	p := withPrimary(&fakePrimary{txn: echo})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		req := &pb.ForwardRequest{}
 		if proto.Unmarshal(b, req) != nil {

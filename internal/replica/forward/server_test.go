@@ -165,12 +165,12 @@ func dialOpen(t *testing.T, addr string) *Client {
 	}
 }
 
-func reigning(p Primary) PrimaryFunc {
+func withPrimary(p Primary) PrimaryFunc {
 	return func(context.Context) (Primary, error) { return p, nil }
 }
 
 func TestEveryRequest(t *testing.T) {
-	c := dial(t, serveAt(t, "127.0.0.1:0", reigning(&fakePrimary{})).addr)
+	c := dial(t, serveAt(t, "127.0.0.1:0", withPrimary(&fakePrimary{})).addr)
 	ctx := t.Context()
 	if resp, err := c.Txn(ctx, numbered(6)); err != nil || !resp.Succeeded || resp.Header.Revision != 7 {
 		t.Error(resp, err)
@@ -230,7 +230,7 @@ func TestManyCallers(t *testing.T) {
 		all.Wait() // none is answered before all are there
 		return &etcdpb.TxnResponse{Header: &etcdpb.ResponseHeader{Revision: req.Compare[0].GetCreateRevision()}}, nil
 	}}
-	c := dialOpen(t, serveAt(t, "127.0.0.1:0", reigning(p)).addr)
+	c := dialOpen(t, serveAt(t, "127.0.0.1:0", withPrimary(p)).addr)
 	var g sync.WaitGroup
 	for i := range callers {
 		g.Go(func() {
@@ -245,14 +245,14 @@ func TestManyCallers(t *testing.T) {
 // A node that isn't Primary says so for each request, and the stream goes on.
 func TestNotPrimary(t *testing.T) {
 	var mu sync.Mutex
-	var reign Primary
+	var term Primary
 	s := serveAt(t, "127.0.0.1:0", func(context.Context) (Primary, error) {
 		mu.Lock()
 		defer mu.Unlock()
-		if reign == nil {
+		if term == nil {
 			return nil, primary.ErrNotPrimary
 		}
-		return reign, nil
+		return term, nil
 	})
 	c := dial(t, s.addr)
 	for i := range 3 {
@@ -261,7 +261,7 @@ func TestNotPrimary(t *testing.T) {
 		}
 	}
 	mu.Lock()
-	reign = &fakePrimary{}
+	term = &fakePrimary{}
 	mu.Unlock()
 	if err := asking(t.Context(), c, true, 1); err != nil {
 		t.Fatal(err)
@@ -291,7 +291,7 @@ func TestServerKilled(t *testing.T) {
 			return 0, ctx.Err()
 		},
 	}
-	s := serveAt(t, "127.0.0.1:0", reigning(p))
+	s := serveAt(t, "127.0.0.1:0", withPrimary(p))
 	c := dial(t, s.addr)
 	write, read := make(chan error, 1), make(chan error, 1)
 	go func() { write <- asking(t.Context(), c, true, 0) }()
@@ -313,7 +313,7 @@ func TestServerKilled(t *testing.T) {
 	if err := asking(t.Context(), c, true, 0); !errors.Is(err, primary.ErrNotPrimary) || errors.Is(err, primary.ErrUnknownOutcome) {
 		t.Errorf("nobody listens, so nothing was sent: %v", err)
 	}
-	serveAt(t, s.addr, reigning(&fakePrimary{}))
+	serveAt(t, s.addr, withPrimary(&fakePrimary{}))
 	for { // gRPC connects again in its own time
 		err := asking(t.Context(), c, true, 0)
 		if err == nil {
@@ -349,7 +349,7 @@ func TestTimeoutEndsTheWork(t *testing.T) {
 			req := &pb.ForwardRequest{TimeoutNanos: int64(limit), Request: &pb.ForwardRequest_Txn{}}
 			begun := time.Now()
 			g.Go(func() {
-				if a := answer(t.Context(), req, reigning(p)); a.GetError().GetKind() != pb.ForwardError_KIND_UNKNOWN_OUTCOME {
+				if a := answer(t.Context(), req, withPrimary(p)); a.GetError().GetKind() != pb.ForwardError_KIND_UNKNOWN_OUTCOME {
 					t.Error(a)
 				}
 				if took := time.Since(begun); took != limit {
@@ -370,7 +370,7 @@ func TestServerReadsNoMoreThanItServes(t *testing.T) {
 		<-release
 		return &etcdpb.TxnResponse{Header: &etcdpb.ResponseHeader{Revision: req.Compare[0].GetCreateRevision()}}, nil
 	}}
-	c := dialOpen(t, serveAt(t, "127.0.0.1:0", reigning(p)).addr)
+	c := dialOpen(t, serveAt(t, "127.0.0.1:0", withPrimary(p)).addr)
 	var g sync.WaitGroup
 	for i := range maxServed + 500 {
 		g.Go(func() {
@@ -401,7 +401,7 @@ func TestTooLargeResponse(t *testing.T) {
 		}
 		return &etcdpb.TxnResponse{Header: &etcdpb.ResponseHeader{Revision: 1}}, nil
 	}}
-	s := serveAt(t, "127.0.0.1:0", reigning(p))
+	s := serveAt(t, "127.0.0.1:0", withPrimary(p))
 	c := dial(t, s.addr)
 	if err := asking(t.Context(), c, true, peer.MaxMessageBytes); !errors.Is(err, primary.ErrUnknownOutcome) {
 		t.Fatal(err)
@@ -418,7 +418,7 @@ func TestTooLargeResponse(t *testing.T) {
 
 // A stream on which answers can't be sent ends, rather than staying silent.
 func TestSendFails(t *testing.T) {
-	s := serveAt(t, "127.0.0.1:0", reigning(&fakePrimary{}), grpc.MaxSendMsgSize(1))
+	s := serveAt(t, "127.0.0.1:0", withPrimary(&fakePrimary{}), grpc.MaxSendMsgSize(1))
 	c := dial(t, s.addr)
 	if err := asking(t.Context(), c, true, 0); !errors.Is(err, primary.ErrUnknownOutcome) {
 		t.Fatal(err)
@@ -435,7 +435,7 @@ func TestHalfClosed(t *testing.T) {
 		<-release
 		return 7, ctx.Err()
 	}}
-	s := serveAt(t, "127.0.0.1:0", reigning(p))
+	s := serveAt(t, "127.0.0.1:0", withPrimary(p))
 	stream, err := dialPeer(t, s.addr).Forward(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -473,7 +473,7 @@ func TestBadRequests(t *testing.T) {
 		{Request: &pb.ForwardRequest_DeleteRange{DeleteRange: []byte{0xff}}},
 		{TimeoutNanos: -1, Request: &pb.ForwardRequest_Compact{Compact: 3}},
 	} {
-		a := answer(t.Context(), req, reigning(struct{ Primary }{})) // asking it anything panics
+		a := answer(t.Context(), req, withPrimary(struct{ Primary }{})) // asking it anything panics
 		if k := a.GetError().GetKind(); a.GetError() == nil || k == pb.ForwardError_KIND_UNKNOWN_OUTCOME {
 			t.Errorf("%v: %v", req, a)
 		}
@@ -523,7 +523,7 @@ func TestProposalsGoOnWithoutTheirAskers(t *testing.T) {
 		{&pb.ForwardRequest{Request: &pb.ForwardRequest_LeaseTtl{LeaseTtl: 3}}, again},
 		{&pb.ForwardRequest{Request: &pb.ForwardRequest_ReadIndex{}}, again},
 	} {
-		if got := answer(t.Context(), c.req, reigning(&timelessPrimary{})).GetError().GetKind(); got != c.want {
+		if got := answer(t.Context(), c.req, withPrimary(&timelessPrimary{})).GetError().GetKind(); got != c.want {
 			t.Errorf("%T: %v, want %v", c.req.Request, got, c.want)
 		}
 	}

@@ -111,7 +111,7 @@ func TestWaitingAnswersShareAMessage(t *testing.T) {
 
 // Each side tells the other, and what came in one message is worked on side by side.
 func TestSeveralOverTheWire(t *testing.T) {
-	s := serveAt(t, "127.0.0.1:0", reigning(&fakePrimary{}))
+	s := serveAt(t, "127.0.0.1:0", withPrimary(&fakePrimary{}))
 	stream, err := dialPeer(t, s.addr).Forward(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -30,21 +30,21 @@ type announcements struct {
 }
 
 // announceCompaction writes the compaction revision to compactRevKey, if Kubernetes uses this store.
-func (r *Reign) announceCompaction(ctx context.Context) {
-	if _, err := r.propose(ctx, nil, written(nil), r.announcement); err != nil && ctx.Err() == nil {
-		r.cfg.Logger.Warn("kube-apiserver could not be told of a compaction", "event", logevent.CompactionFailed,
+func (t *Term) announceCompaction(ctx context.Context) {
+	if _, err := t.propose(ctx, nil, written(nil), t.announcement); err != nil && ctx.Err() == nil {
+		t.cfg.Logger.Warn("kube-apiserver could not be told of a compaction", "event", logevent.CompactionFailed,
 			"key", compactRevKey, "error", err)
 	}
 }
 
 // announceJump makes the announcement the first proposal of a Primary that has not begun to serve, and doesn't wait for
 // it. The loss may have taken compactRevKey itself, and a kube-apiserver that has seen the key panics if it is gone.
-func (r *Reign) announceJump() {
-	r.queue <- &proposal{ctx: r.ctx, eval: r.announcement, done: make(chan outcome, 1)}
+func (t *Term) announceJump() {
+	t.queue <- &proposal{ctx: t.ctx, eval: t.announcement, done: make(chan outcome, 1)}
 }
 
 // announcement is the evaluator of both.
-func (r *Reign) announcement(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+func (t *Term) announcement(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 	read := func(req *pb.RangeRequest) *pb.RequestOp {
 		return &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: req}}
 	}
@@ -59,16 +59,16 @@ func (r *Reign) announcement(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, 
 	if kvs := found.Responses[0].GetResponseRange().Kvs; len(kvs) > 0 {
 		key = kvs[0]
 	}
-	if w.Revision() != r.announcements.last {
-		r.announcements.lastOther = w.Revision()
+	if w.Revision() != t.announcements.last {
+		t.announcements.lastOther = w.Revision()
 	}
-	compacted := r.cfg.Store.CompactRevision()
-	if !mustAnnounce(min(compacted, r.announcements.lastOther), key, found.Responses[1].GetResponseRange().Count > 0) {
+	compacted := t.cfg.Store.CompactRevision()
+	if !mustAnnounce(min(compacted, t.announcements.lastOther), key, found.Responses[1].GetResponseRange().Count > 0) {
 		return nil, nil, nil
 	}
 	resp, change, err := w.Put(&pb.PutRequest{Key: []byte(compactRevKey), Value: strconv.AppendInt(nil, int64(compacted), 10)}, s)
 	if err == nil {
-		r.announcements.last = w.Revision()
+		t.announcements.last = w.Revision()
 	}
 	return resp, change, err
 }

@@ -22,8 +22,8 @@ const (
 // A batch of this size has spread its fixed costs, and goes to a committer that is ready whatever else waits. If it took
 // all that waits, large writes would move as one: the disks idle while all are evaluated, and nobody is answered until all are stored.
 const (
-	ampleBytes   = 512 << 10
-	ampleRecords = 256
+	largeEnoughBytes   = 512 << 10
+	largeEnoughRecords = 256
 )
 
 // proposal is one client's wish, evaluated by the sequencer in its turn.
@@ -71,8 +71,8 @@ func (b *batch) next() *batch {
 
 func (b *batch) empty() bool { return len(b.proposals) == 0 }
 
-func (b *batch) ample() bool {
-	return b.full() || b.bytes >= ampleBytes || len(b.records) >= ampleRecords
+func (b *batch) largeEnough() bool {
+	return b.full() || b.bytes >= largeEnoughBytes || len(b.records) >= largeEnoughRecords
 }
 
 func (b *batch) full() bool {

@@ -30,7 +30,7 @@ const (
 // its proposals. One goroutine owns all of it. Work that takes time is done by jobs,
 // at most one of each kind, whose results come back as functions for that goroutine.
 type committer struct {
-	r    *Reign
+	r    *Term
 	feed replicas
 	log  *objectlog.Writer
 
@@ -52,13 +52,13 @@ type committer struct {
 	timer                     *time.Timer
 }
 
-func newCommitter(r *Reign, log *objectlog.Writer, feed replicas, d registry.Durability) *committer {
+func newCommitter(t *Term, log *objectlog.Writer, feed replicas, d registry.Durability) *committer {
 	at := log.Next() - 1
 	return &committer{
-		r: r, feed: feed, log: log,
+		r: t, feed: feed, log: log,
 		ledger: ledger{
-			self: r.cfg.Self, assigned: at, stored: at, logged: at, acknowledged: at,
-			receipts: map[registry.NodeRef]record.Revision{},
+			self: t.cfg.Self, assigned: at, stored: at, logged: at, acknowledged: at,
+			acks: map[registry.NodeRef]record.Revision{},
 		},
 		durability: newDurability(d),
 		results:    make(chan func() error),
@@ -120,9 +120,9 @@ func (c *committer) loop(ctx context.Context) error {
 		case q := <-c.r.requests:
 			c.request(q)
 		case <-c.feed.Changed():
-			c.hearFollowers()
+			c.collectAcks()
 		case <-c.timer.C:
-			c.hearFollowers() // silence is news too
+			c.collectAcks() // silence is news too
 		}
 	}
 }
@@ -134,7 +134,7 @@ func (c *committer) canTake() bool {
 	if len(c.unproven) >= maxUnproven {
 		return false
 	}
-	if c.mode.eager() {
+	if c.mode.flushesImmediately() {
 		return len(c.inFlight) == 0
 	}
 	return !c.storing && len(c.unstored) == 0 && len(c.inFlight) < maxInFlight && c.bytes < maxInFlightBytes
@@ -170,9 +170,9 @@ func (c *committer) advance() error {
 	c.storeNext()
 	now := time.Now()
 	c.decide(now)
-	c.r.eager.Store(c.mode.eager() || c.waitsForLog())
+	c.r.flushImmediately.Store(c.mode.flushesImmediately() || c.waitsForLog())
 	c.logNext(now)
-	if err := c.storageAway(now); err != nil {
+	if err := c.storageUnavailable(now); err != nil {
 		return err
 	}
 	c.noteUnflushed()
@@ -207,7 +207,7 @@ func (c *committer) release() error {
 	if n > 0 {
 		c.inFlight = c.inFlight[n:]
 		select {
-		case c.r.eased <- struct{}{}:
+		case c.r.released <- struct{}{}:
 		default:
 		}
 	}
@@ -302,11 +302,11 @@ func (c *committer) stored(recs []record.Record, err error) error {
 	return nil
 }
 
-// hearFollowers takes in their receipts.
-func (c *committer) hearFollowers() {
+// collectAcks takes in their receipts.
+func (c *committer) collectAcks() {
 	c.followers = c.feed.Followers()
 	for _, f := range c.followers {
-		c.ledger.receipts[f.Ref] = f.Receipt
+		c.ledger.acks[f.Ref] = f.Receipt
 		switch {
 		case !f.Connected || !f.Healthy:
 			delete(c.caught, f.Ref)

@@ -22,42 +22,42 @@ const maxAttempts = 4
 // within a heartbeat interval; then it is recorded in cluster.json, where it outlives
 // this reign, then in the local copy, and followers hear of it. Errors are
 // mvcc.ErrCompacted and mvcc.ErrFutureRev as etcd's.
-func (r *Reign) Compact(ctx context.Context, rev record.Revision) error {
+func (t *Term) Compact(ctx context.Context, rev record.Revision) error {
 	// The node that forwarded the request may not have heard yet that a permission was taken away.
-	if a := r.access(ctx); !a.All() {
+	if a := t.access(ctx); !a.All() {
 		return a.Root()
 	}
-	_, err := r.compact(ctx, rev, true)
+	_, err := t.compact(ctx, rev, true)
 	return err
 }
 
 // compact puts rev to all nodes that follow and to this one, and, unless one refuses,
 // or in any case with force, makes it the compaction revision. It returns the answers.
-func (r *Reign) compact(ctx context.Context, rev record.Revision, force bool) ([]replication.CompactionAnswer, error) {
-	answers, done, err := r.tryCompact(ctx, rev, force)
+func (t *Term) compact(ctx context.Context, rev record.Revision, force bool) ([]replication.CompactionAnswer, error) {
+	answers, done, err := t.tryCompact(ctx, rev, force)
 	switch {
 	case done:
-		r.cfg.Metrics.compactions.WithLabelValues(compactionDone).Inc()
+		t.cfg.Metrics.compactions.WithLabelValues(compactionDone).Inc()
 	case err != nil && !errors.Is(err, mvcc.ErrCompacted) && !errors.Is(err, mvcc.ErrFutureRev) && ctx.Err() == nil:
-		r.cfg.Metrics.compactions.WithLabelValues(compactionFailed).Inc()
+		t.cfg.Metrics.compactions.WithLabelValues(compactionFailed).Inc()
 	}
 	return answers, err
 }
 
-func (r *Reign) tryCompact(ctx context.Context, rev record.Revision, force bool) (_ []replication.CompactionAnswer, done bool, _ error) {
-	st := r.cfg.Store
+func (t *Term) tryCompact(ctx context.Context, rev record.Revision, force bool) (_ []replication.CompactionAnswer, done bool, _ error) {
+	st := t.cfg.Store
 	if rev <= st.Snapshot().Revision() {
-		if err := r.awaitLogged(ctx, rev); err != nil {
+		if err := t.awaitLogged(ctx, rev); err != nil {
 			return nil, false, err
 		}
 	}
 	select {
-	case r.compacting <- struct{}{}:
-		defer func() { <-r.compacting }()
+	case t.compacting <- struct{}{}:
+		defer func() { <-t.compacting }()
 	case <-ctx.Done():
 		return nil, false, ctx.Err()
 	}
-	if r.ctx.Err() != nil {
+	if t.ctx.Err() != nil {
 		return nil, false, ErrNotPrimary
 	}
 	if rev <= st.CompactRevision() {
@@ -66,29 +66,29 @@ func (r *Reign) tryCompact(ctx context.Context, rev record.Revision, force bool)
 	if rev > st.Snapshot().Revision() {
 		return nil, false, mvcc.ErrFutureRev
 	}
-	answers := r.question(ctx, rev, force)
+	answers := t.question(ctx, rev, force)
 	if needed, _ := refusals(answers); needed > 0 && !force {
 		return answers, false, nil
 	}
-	if err := r.cfg.Office.SetCompaction(ctx, rev); err != nil {
+	if err := t.cfg.ClusterRecord.SetCompaction(ctx, rev); err != nil {
 		return answers, false, err
 	}
 	if err := st.Compact(ctx, rev); err != nil {
 		return answers, false, err
 	}
-	r.cfg.Hub.Compacted(rev)
-	r.feed.Committed(st.Snapshot().Revision(), rev)
-	r.cfg.Logger.Info("compacted history", "event", logevent.Compaction, "revision", rev)
+	t.cfg.Hub.Compacted(rev)
+	t.feed.Committed(st.Snapshot().Revision(), rev)
+	t.cfg.Logger.Info("compacted history", "event", logevent.Compaction, "revision", rev)
 	return answers, true, nil
 }
 
 // awaitLogged brings everything up to rev, which is committed, into the object log. Where a
 // quorum was lost, a cluster goes on from the log, and a disk that comes back gives up what it has
 // beyond that: it can't if it has compacted some of it.
-func (r *Reign) awaitLogged(ctx context.Context, rev record.Revision) error {
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.SlotTimeout)
+func (t *Term) awaitLogged(ctx context.Context, rev record.Revision) error {
+	ctx, cancel := context.WithTimeout(ctx, t.cfg.SlotTimeout)
 	defer cancel()
-	over, err := r.request(ctx, request{kind: logUpTo, rev: rev})
+	over, err := t.request(ctx, request{kind: logUpTo, rev: rev})
 	if over {
 		return ErrNotPrimary
 	}
@@ -100,22 +100,22 @@ func (r *Reign) awaitLogged(ctx context.Context, rev record.Revision) error {
 
 // question asks this node's watches, then, unless they refuse, every follower's. A
 // follower has a heartbeat interval to answer in.
-func (r *Reign) question(ctx context.Context, rev record.Revision, force bool) []replication.CompactionAnswer {
-	own := replication.CompactionAnswer{Ref: r.cfg.Self, Answered: true}
-	if own.Needed, own.Agreed = r.cfg.Hub.Reserve(rev, force); !own.Agreed && !force {
+func (t *Term) question(ctx context.Context, rev record.Revision, force bool) []replication.CompactionAnswer {
+	own := replication.CompactionAnswer{Ref: t.cfg.Self, Answered: true}
+	if own.Needed, own.Agreed = t.cfg.Hub.Reserve(rev, force); !own.Agreed && !force {
 		return []replication.CompactionAnswer{own}
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.HeartbeatInterval)
+	ctx, cancel := context.WithTimeout(ctx, t.cfg.HeartbeatInterval)
 	defer cancel()
-	return append(r.feed.AskCompaction(ctx, rev, force), own)
+	return append(t.feed.AskCompaction(ctx, rev, force), own)
 }
 
 // compactByItself compacts on the configured interval.
-func (r *Reign) compactByItself(ctx context.Context) {
-	defer r.cfg.Metrics.compactionBlocked.Set(0)
+func (t *Term) compactByItself(ctx context.Context) {
+	defer t.cfg.Metrics.compactionBlocked.Set(0)
 	// A reign knows only of its own time how old a revision is.
-	marks := []mark{{time.Now(), r.cfg.Store.Snapshot().Revision()}}
-	tick := time.NewTicker(r.cfg.CompactionInterval)
+	marks := []mark{{time.Now(), t.cfg.Store.Snapshot().Revision()}}
+	tick := time.NewTicker(t.cfg.CompactionInterval)
 	defer tick.Stop()
 	for blocked := false; ; {
 		select {
@@ -125,35 +125,35 @@ func (r *Reign) compactByItself(ctx context.Context) {
 		}
 		var h horizon
 		now := time.Now()
-		h, marks = horizonOf(append(marks, mark{now, r.cfg.Store.Snapshot().Revision()}), now, r.cfg.CompactionWindow)
-		before := r.cfg.Store.CompactRevision()
-		by, err := r.compactUpTo(ctx, h)
-		if r.cfg.Store.CompactRevision() > before {
-			r.announceCompaction(ctx)
+		h, marks = horizonOf(append(marks, mark{now, t.cfg.Store.Snapshot().Revision()}), now, t.cfg.CompactionWindow)
+		before := t.cfg.Store.CompactRevision()
+		by, err := t.compactUpTo(ctx, h)
+		if t.cfg.Store.CompactRevision() > before {
+			t.announceCompaction(ctx)
 		}
 		if ctx.Err() != nil {
 			return
 		}
 		if err != nil {
-			r.cfg.Logger.Warn("compaction failed; trying again at the next interval", "event", logevent.CompactionFailed, "revision", h.wanted, "error", err)
+			t.cfg.Logger.Warn("compaction failed; trying again at the next interval", "event", logevent.CompactionFailed, "revision", h.wanted, "error", err)
 			continue
 		}
 		if len(by) > 0 != blocked {
 			blocked = len(by) > 0
-			r.tellBlocked(now, h, by)
+			t.tellBlocked(now, h, by)
 		}
 	}
 }
 
 // tellBlocked notes that watches hold back compaction, or none does any more.
-func (r *Reign) tellBlocked(now time.Time, h horizon, by []replication.CompactionAnswer) {
+func (t *Term) tellBlocked(now time.Time, h horizon, by []replication.CompactionAnswer) {
 	if len(by) == 0 {
-		r.cfg.Metrics.compactionBlocked.Set(0)
+		t.cfg.Metrics.compactionBlocked.Set(0)
 		return
 	}
-	r.cfg.Metrics.compactionBlocked.Set(float64(now.Unix()))
-	r.cfg.Logger.Warn("watches that are far behind hold back the compaction of history; they are cancelled when what they need is too old",
-		"event", logevent.CompactionBlocked, "wanted", h.wanted, "nodes", describe(by), "kept_for", heldWindows*r.cfg.CompactionWindow)
+	t.cfg.Metrics.compactionBlocked.Set(float64(now.Unix()))
+	t.cfg.Logger.Warn("watches that are far behind hold back the compaction of history; they are cancelled when what they need is too old",
+		"event", logevent.CompactionBlocked, "wanted", h.wanted, "nodes", describe(by), "kept_for", heldWindows*t.cfg.CompactionWindow)
 }
 
 // describe names who needs what.
@@ -171,28 +171,28 @@ func describe(by []replication.CompactionAnswer) string {
 
 // compactUpTo compacts as far towards h as watches let it, and returns who doesn't let
 // it go all the way.
-func (r *Reign) compactUpTo(ctx context.Context, h horizon) (by []replication.CompactionAnswer, err error) {
-	needed, by := refusals(r.needs())
+func (t *Term) compactUpTo(ctx context.Context, h horizon) (by []replication.CompactionAnswer, err error) {
+	needed, by := refusals(t.needs())
 	for range maxAttempts {
 		rev, force := h.target(needed)
-		if rev <= r.cfg.Store.CompactRevision() {
+		if rev <= t.cfg.Store.CompactRevision() {
 			break
 		}
-		answers, err := r.compact(ctx, rev, force)
+		answers, err := t.compact(ctx, rev, force)
 		if err != nil {
 			return by, err
 		}
 		lower, refused := refusals(answers)
 		if force {
-			r.cfg.Metrics.compactionForced.Inc()
-			r.cfg.Logger.Warn("compacted history that watches still needed: they were cancelled", "event", logevent.CompactionForced, "revision", rev, "nodes", describe(by))
+			t.cfg.Metrics.compactionForced.Inc()
+			t.cfg.Logger.Warn("compacted history that watches still needed: they were cancelled", "event", logevent.CompactionForced, "revision", rev, "nodes", describe(by))
 		}
 		if lower == 0 || force {
 			break
 		}
 		needed, by = lower, refused
 	}
-	if h.wanted <= r.cfg.Store.CompactRevision() {
+	if h.wanted <= t.cfg.Store.CompactRevision() {
 		by = nil
 	}
 	return by, nil
@@ -200,11 +200,11 @@ func (r *Reign) compactUpTo(ctx context.Context, h horizon) (by []replication.Co
 
 // needs is what the watches of each node need, as far as is known without asking:
 // the answers that refuse.
-func (r *Reign) needs() (refused []replication.CompactionAnswer) {
-	if rev, any := r.cfg.Hub.MinNeeded(); any {
-		refused = append(refused, replication.CompactionAnswer{Ref: r.cfg.Self, Answered: true, Needed: rev})
+func (t *Term) needs() (refused []replication.CompactionAnswer) {
+	if rev, any := t.cfg.Hub.MinNeeded(); any {
+		refused = append(refused, replication.CompactionAnswer{Ref: t.cfg.Self, Answered: true, Needed: rev})
 	}
-	for _, f := range r.feed.Followers() {
+	for _, f := range t.feed.Followers() {
 		if f.Connected && f.Needed > 0 {
 			refused = append(refused, replication.CompactionAnswer{Ref: f.Ref, Answered: true, Needed: f.Needed})
 		}

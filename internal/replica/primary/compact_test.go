@@ -62,11 +62,11 @@ func (c *compacting) metric(m prometheus.Metric) *dto.Metric {
 }
 
 func (c *compacting) blocked() bool {
-	return c.metric(c.m.reign.cfg.Metrics.compactionBlocked).GetGauge().GetValue() > 0
+	return c.metric(c.m.term.cfg.Metrics.compactionBlocked).GetGauge().GetValue() > 0
 }
 
 func (c *compacting) forced() float64 {
-	return c.metric(c.m.reign.cfg.Metrics.compactionForced).GetCounter().GetValue()
+	return c.metric(c.m.term.cfg.Metrics.compactionForced).GetCounter().GetValue()
 }
 
 // TestCompactsByItself: what was current a window ago is the compaction revision. A new
@@ -81,7 +81,7 @@ func TestCompactsByItself(t *testing.T) {
 		if c.blocked() || c.forced() > 0 {
 			t.Error("nobody holds it back")
 		}
-		c.m.reign.Stop(ErrStopped)
+		c.m.term.Stop(ErrStopped)
 		was := c.m.st.CompactRevision()
 		c.m.mustStart()
 		started := c.m.st.Snapshot().Revision()
@@ -237,7 +237,7 @@ func TestCompactAtOnce(t *testing.T) {
 		} {
 			set(func() { p.needs, p.deaf, p.asked = x.needs, x.deaf, nil })
 			began := time.Now()
-			if err := m.reign.Compact(t.Context(), x.rev); !errors.Is(err, x.err) {
+			if err := m.term.Compact(t.Context(), x.rev); !errors.Is(err, x.err) {
 				t.Errorf("%s: %v", x.name, err)
 			}
 			if took := time.Since(began); took != x.took {
@@ -252,8 +252,8 @@ func TestCompactAtOnce(t *testing.T) {
 				}
 			})
 		}
-		m.reign.Stop(ErrStopped)
-		if err := m.reign.Compact(t.Context(), last); !errors.Is(err, ErrNotPrimary) {
+		m.term.Stop(ErrStopped)
+		if err := m.term.Compact(t.Context(), last); !errors.Is(err, ErrNotPrimary) {
 			t.Error(err)
 		}
 	})

@@ -72,7 +72,7 @@ func crashAt(t *testing.T, k int, done bool, successor string) bool {
 	if a.start(ctx) == nil {
 		for i := range 4 {
 			key := fmt.Sprint("k", i)
-			rev, err := create(ctx, a.reign, key, key)
+			rev, err := create(ctx, a.term, key, key)
 			if err == nil {
 				acked[key] = rev
 			} else {
@@ -152,7 +152,7 @@ func TestLatePutAfterTheSeal(t *testing.T) {
 		cancel() // it has given the first one up and tries again, in vain
 		return fault.Response{}, objectstore.Errorf(objectstore.ErrUnavailable, r.Op, r.Key, "cut off")
 	}))
-	if _, err := create(ctx, a.reign, "late", "x"); !errors.Is(err, context.Canceled) {
+	if _, err := create(ctx, a.term, "late", "x"); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
 	a.halt()
@@ -179,7 +179,7 @@ func TestCompactionIsInherited(t *testing.T) {
 		a.mustCreate(k, "v")
 	}
 	compacted := a.st.Snapshot().Revision() - 1
-	if err := a.reign.Compact(t.Context(), compacted); err != nil {
+	if err := a.term.Compact(t.Context(), compacted); err != nil {
 		t.Fatal(err)
 	}
 	a.halt()

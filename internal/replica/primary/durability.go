@@ -9,8 +9,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// standing is what the choice of a durability rule depends on.
-type standing struct {
+// ruleInputs is what the choice of a durability rule depends on.
+type ruleInputs struct {
 	self      registry.NodeRef
 	quorum    int                // as configured; -1: majority; 0: never by receipts
 	voters    []registry.NodeRef // of cluster.json
@@ -30,7 +30,7 @@ type standing struct {
 //
 // All of this is safe in any combination, because the rule changes only while
 // receipts acknowledge nothing and everything acknowledged is in the object log.
-func (s *standing) wanted() registry.Durability {
+func (s *ruleInputs) wanted() registry.Durability {
 	d := registry.Durability{Mode: registry.ModeObjectStorage, Quorum: s.quorum, Voters: s.nextVoters()}
 	switch {
 	case s.leaving || s.handingOver:
@@ -42,7 +42,7 @@ func (s *standing) wanted() registry.Durability {
 	return d
 }
 
-func (s *standing) nextVoters() []registry.NodeRef {
+func (s *ruleInputs) nextVoters() []registry.NodeRef {
 	voters := []registry.NodeRef{}
 	for _, v := range s.voters {
 		if !s.gone(v) {
@@ -63,7 +63,7 @@ func (s *standing) nextVoters() []registry.NodeRef {
 }
 
 // gone: v is to be a voter no longer.
-func (s *standing) gone(v registry.NodeRef) bool {
+func (s *ruleInputs) gone(v registry.NodeRef) bool {
 	if v.NodeID == s.self.NodeID {
 		return s.leaving || v != s.self
 	}
@@ -72,23 +72,23 @@ func (s *standing) gone(v registry.NodeRef) bool {
 }
 
 // sound: f can be relied on to send receipts.
-func (s *standing) sound(f Follower) bool { return f.Connected && f.Healthy && s.caught[f.Ref] }
+func (s *ruleInputs) sound(f Follower) bool { return f.Connected && f.Healthy && s.caught[f.Ref] }
 
 // mayInherit: f could be the next Primary and hold everything soon. Where receipts may have
 // acknowledged, by the rule that is recorded, it is a voter.
-func (s *standing) mayInherit(f Follower, recorded registry.Durability) bool {
+func (s *ruleInputs) mayInherit(f Follower, recorded registry.Durability) bool {
 	return s.sound(f) && (recorded.Mode != registry.ModeQuorum || votes(recorded, f.Ref))
 }
 
 func votes(d registry.Durability, ref registry.NodeRef) bool { return slices.Contains(d.Voters, ref) }
 
 // canCommit says whether receipts would commit under d as things are.
-func (s *standing) canCommit(d registry.Durability) bool {
-	receipts := map[registry.NodeRef]record.Revision{}
+func (s *ruleInputs) canCommit(d registry.Durability) bool {
+	acks := map[registry.NodeRef]record.Revision{}
 	for _, f := range s.followers {
 		if s.sound(f) {
-			receipts[f.Ref] = 1
+			acks[f.Ref] = 1
 		}
 	}
-	return quorum.Committed(d, s.self, 1, receipts) == 1
+	return quorum.Committed(d, s.self, 1, acks) == 1
 }

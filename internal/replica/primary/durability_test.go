@@ -17,34 +17,34 @@ func TestWantedDurability(t *testing.T) {
 	const quorum, os = registry.ModeQuorum, registry.ModeObjectStorage
 	for _, c := range []struct {
 		name   string
-		s      standing
+		s      ruleInputs
 		mode   registry.Mode
 		voters []registry.NodeRef
 	}{
-		{"alone", standing{quorum: -1}, os, []registry.NodeRef{self}},
-		{"a follower that has not caught up", standing{quorum: -1, followers: []Follower{up(a)}}, os, []registry.NodeRef{self}},
-		{"a follower that has", standing{quorum: -1, followers: []Follower{up(a)}, caught: all}, quorum, []registry.NodeRef{self, a}},
-		{"two at once", standing{quorum: -1, followers: []Follower{up(b), up(a)}, caught: all}, quorum, []registry.NodeRef{self, a, b}},
-		{"receipts switched off", standing{quorum: 0, followers: []Follower{up(a)}, caught: all}, os, []registry.NodeRef{self, a}},
-		{"a voter is away", standing{quorum: -1, voters: []registry.NodeRef{a, self, b}, followers: []Follower{up(a)}, caught: all}, quorum, []registry.NodeRef{a, self, b}},
-		{"too many are away", standing{quorum: -1, voters: []registry.NodeRef{a, self}}, os, []registry.NodeRef{a, self}},
-		{"static: one receipt of one", standing{quorum: 1, followers: []Follower{up(a)}, caught: all}, quorum, []registry.NodeRef{self, a}},
-		{"static: two receipts of one", standing{quorum: 2, followers: []Follower{up(a)}, caught: all}, os, []registry.NodeRef{self, a}},
-		{"a voter to be removed", standing{quorum: -1, voters: []registry.NodeRef{self, a, b}, removed: []registry.NodeRef{b}, followers: []Follower{up(a)}, caught: all}, quorum, []registry.NodeRef{self, a}},
-		{"one to be removed that is there", standing{quorum: -1, voters: []registry.NodeRef{self, a}, removed: []registry.NodeRef{a}, followers: []Follower{up(a)}, caught: all}, os, []registry.NodeRef{self}},
-		{"a wiped voter is back", standing{quorum: -1, voters: []registry.NodeRef{self, a}, followers: []Follower{up(wiped)}, caught: all}, quorum, []registry.NodeRef{self, wiped}},
-		{"a wiped voter is back, not caught up", standing{quorum: -1, voters: []registry.NodeRef{self, a, b}, followers: []Follower{up(wiped), up(b)}, caught: map[registry.NodeRef]bool{b: true}}, quorum, []registry.NodeRef{self, b}},
-		{"the Primary's own lost incarnation", standing{quorum: -1, voters: []registry.NodeRef{{NodeID: self.NodeID, Incarnation: "old"}, a}, followers: []Follower{up(a)}, caught: all}, quorum, []registry.NodeRef{a, self}},
-		{"leaving", standing{quorum: -1, leaving: true, voters: []registry.NodeRef{self, a, b}, followers: []Follower{up(a), up(b)}, caught: all}, os, []registry.NodeRef{a, b}},
-		{"handing over", standing{quorum: -1, handingOver: true, voters: []registry.NodeRef{self, a, b}, followers: []Follower{up(a), up(b)}, caught: all}, os, []registry.NodeRef{self, a, b}},
-		{"alone, with a loss window", standing{quorum: -1, local: local}, quorum, []registry.NodeRef{self}},
-		{"alone, receipts switched off", standing{quorum: 0, local: local}, quorum, []registry.NodeRef{self}},
-		{"alone for now: another is a voter", standing{quorum: -1, local: local, voters: []registry.NodeRef{self, a}}, os, []registry.NodeRef{self, a}},
-		{"alone, with a new disk", standing{quorum: -1, local: local, voters: []registry.NodeRef{{NodeID: self.NodeID, Incarnation: "old"}}}, quorum, []registry.NodeRef{self}},
-		{"alone, leaving", standing{quorum: -1, local: local, leaving: true, voters: []registry.NodeRef{self}}, os, []registry.NodeRef{}},
-		{"alone, handing over", standing{quorum: -1, local: local, handingOver: true, voters: []registry.NodeRef{self}}, os, []registry.NodeRef{self}},
-		{"silent", standing{quorum: -1, followers: []Follower{{Ref: a, Connected: true}}, caught: all}, os, []registry.NodeRef{self}},
-		{"left", standing{quorum: -1, followers: []Follower{{Ref: a, Receipt: 9}}, caught: all}, os, []registry.NodeRef{self}},
+		{"alone", ruleInputs{quorum: -1}, os, []registry.NodeRef{self}},
+		{"a follower that has not caught up", ruleInputs{quorum: -1, followers: []Follower{up(a)}}, os, []registry.NodeRef{self}},
+		{"a follower that has", ruleInputs{quorum: -1, followers: []Follower{up(a)}, caught: all}, quorum, []registry.NodeRef{self, a}},
+		{"two at once", ruleInputs{quorum: -1, followers: []Follower{up(b), up(a)}, caught: all}, quorum, []registry.NodeRef{self, a, b}},
+		{"receipts switched off", ruleInputs{quorum: 0, followers: []Follower{up(a)}, caught: all}, os, []registry.NodeRef{self, a}},
+		{"a voter is away", ruleInputs{quorum: -1, voters: []registry.NodeRef{a, self, b}, followers: []Follower{up(a)}, caught: all}, quorum, []registry.NodeRef{a, self, b}},
+		{"too many are away", ruleInputs{quorum: -1, voters: []registry.NodeRef{a, self}}, os, []registry.NodeRef{a, self}},
+		{"static: one receipt of one", ruleInputs{quorum: 1, followers: []Follower{up(a)}, caught: all}, quorum, []registry.NodeRef{self, a}},
+		{"static: two receipts of one", ruleInputs{quorum: 2, followers: []Follower{up(a)}, caught: all}, os, []registry.NodeRef{self, a}},
+		{"a voter to be removed", ruleInputs{quorum: -1, voters: []registry.NodeRef{self, a, b}, removed: []registry.NodeRef{b}, followers: []Follower{up(a)}, caught: all}, quorum, []registry.NodeRef{self, a}},
+		{"one to be removed that is there", ruleInputs{quorum: -1, voters: []registry.NodeRef{self, a}, removed: []registry.NodeRef{a}, followers: []Follower{up(a)}, caught: all}, os, []registry.NodeRef{self}},
+		{"a wiped voter is back", ruleInputs{quorum: -1, voters: []registry.NodeRef{self, a}, followers: []Follower{up(wiped)}, caught: all}, quorum, []registry.NodeRef{self, wiped}},
+		{"a wiped voter is back, not caught up", ruleInputs{quorum: -1, voters: []registry.NodeRef{self, a, b}, followers: []Follower{up(wiped), up(b)}, caught: map[registry.NodeRef]bool{b: true}}, quorum, []registry.NodeRef{self, b}},
+		{"the Primary's own lost incarnation", ruleInputs{quorum: -1, voters: []registry.NodeRef{{NodeID: self.NodeID, Incarnation: "old"}, a}, followers: []Follower{up(a)}, caught: all}, quorum, []registry.NodeRef{a, self}},
+		{"leaving", ruleInputs{quorum: -1, leaving: true, voters: []registry.NodeRef{self, a, b}, followers: []Follower{up(a), up(b)}, caught: all}, os, []registry.NodeRef{a, b}},
+		{"handing over", ruleInputs{quorum: -1, handingOver: true, voters: []registry.NodeRef{self, a, b}, followers: []Follower{up(a), up(b)}, caught: all}, os, []registry.NodeRef{self, a, b}},
+		{"alone, with a loss window", ruleInputs{quorum: -1, local: local}, quorum, []registry.NodeRef{self}},
+		{"alone, receipts switched off", ruleInputs{quorum: 0, local: local}, quorum, []registry.NodeRef{self}},
+		{"alone for now: another is a voter", ruleInputs{quorum: -1, local: local, voters: []registry.NodeRef{self, a}}, os, []registry.NodeRef{self, a}},
+		{"alone, with a new disk", ruleInputs{quorum: -1, local: local, voters: []registry.NodeRef{{NodeID: self.NodeID, Incarnation: "old"}}}, quorum, []registry.NodeRef{self}},
+		{"alone, leaving", ruleInputs{quorum: -1, local: local, leaving: true, voters: []registry.NodeRef{self}}, os, []registry.NodeRef{}},
+		{"alone, handing over", ruleInputs{quorum: -1, local: local, handingOver: true, voters: []registry.NodeRef{self}}, os, []registry.NodeRef{self}},
+		{"silent", ruleInputs{quorum: -1, followers: []Follower{{Ref: a, Connected: true}}, caught: all}, os, []registry.NodeRef{self}},
+		{"left", ruleInputs{quorum: -1, followers: []Follower{{Ref: a, Receipt: 9}}, caught: all}, os, []registry.NodeRef{self}},
 	} {
 		c.s.self = self
 		d := c.s.wanted()

@@ -46,9 +46,9 @@ var (
 	ErrDeposed = errors.New("primary: deposed")
 	// ErrStopped: the node asked the reign to end.
 	ErrStopped = errors.New("primary: stopped")
-	// ErrStorageAway: object storage hasn't taken what waits for it for too long, as seen
+	// ErrStorageUnavailable: object storage hasn't taken what waits for it for too long, as seen
 	// from here.
-	ErrStorageAway = errors.New("primary: object storage can't be reached")
+	ErrStorageUnavailable = errors.New("primary: object storage can't be reached")
 )
 
 // BeyondOriginError: no reign of this cluster has begun, and the local copy has more than

@@ -19,11 +19,11 @@ import (
 // commits it; with receipts only what is committed goes, once it is enough or old enough. A lone node's goes
 // then, committed or not.
 func (c *committer) logNext(now time.Time) {
-	if c.logging || len(c.unlogged) == 0 || !c.mode.eager() && !c.flushDue(now) {
+	if c.logging || len(c.unlogged) == 0 || !c.mode.flushesImmediately() && !c.flushDue(now) {
 		return
 	}
 	upTo := c.ledger.acknowledged
-	if c.mode.eager() || c.lossWindow() > 0 {
+	if c.mode.flushesImmediately() || c.lossWindow() > 0 {
 		upTo = c.ledger.assigned
 	}
 	n, bytes := nextChunk(c.unlogged, upTo)

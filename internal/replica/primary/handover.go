@@ -13,12 +13,12 @@ import (
 var (
 	// ErrBusy: it hands over already.
 	ErrBusy = errors.New("primary: handing over already")
-	// ErrNoHeir: no other node could take over now.
-	ErrNoHeir = errors.New("primary: no other node could take over")
-	// ErrUnfitHeir: the node that is to take over can't now.
-	ErrUnfitHeir = errors.New("primary: the node can't take over")
-	// ErrHeirBehind: none that may take over came to hold everything in time.
-	ErrHeirBehind = errors.New("primary: no node that may take over came to hold everything in time")
+	// ErrNoSuccessor: no other node could take over now.
+	ErrNoSuccessor = errors.New("primary: no other node could take over")
+	// ErrSuccessorUnhealthy: the node that is to take over can't now.
+	ErrSuccessorUnhealthy = errors.New("primary: the node can't take over")
+	// ErrSuccessorBehind: none that may take over came to hold everything in time.
+	ErrSuccessorBehind = errors.New("primary: no node that may take over came to hold everything in time")
 	// ErrNotFlushed: object storage did not take everything in time.
 	ErrNotFlushed = errors.New("primary: object storage did not take everything in time")
 )
@@ -33,33 +33,33 @@ var ErrMayEnd = errors.New("primary: handing over, with unknown outcome")
 // can't be, or not before ctx ends, the reign goes on and takes writes again: those that
 // came meanwhile were refused with ErrDraining. Any error but ErrNotPrimary and ErrMayEnd
 // says so.
-func (r *Reign) HandOver(ctx context.Context, heir string) error {
+func (t *Term) HandOver(ctx context.Context, successor string) error {
 	select {
-	case r.handing <- struct{}{}:
-		defer func() { <-r.handing }()
+	case t.handing <- struct{}{}:
+		defer func() { <-t.handing }()
 	default:
 		return ErrBusy
 	}
-	if over, err := r.request(ctx, request{kind: askHeir, heir: heir}); over {
+	if over, err := t.request(ctx, request{kind: askSuccessor, successor: successor}); over {
 		return ErrNotPrimary
 	} else if err != nil {
 		return fmt.Errorf("primary: looking for who could take over: %w", err)
 	}
-	r.draining.Store(true)
-	err := r.answerAll(ctx)
+	t.draining.Store(true)
+	err := t.answerAll(ctx)
 	if err == nil {
-		_, err = r.request(ctx, request{kind: handOver, heir: heir})
+		_, err = t.request(ctx, request{kind: handOver, successor: successor})
 	}
 	if err == nil {
-		r.Stop(ErrStopped)
-		return r.handedOver()
+		t.Stop(ErrStopped)
+		return t.handedOver()
 	}
-	return r.reignOn(heir, err)
+	return t.cancelHandOver(successor, err)
 }
 
 // handedOver: the reign is over, which is a hand-over only if nothing else ended it.
-func (r *Reign) handedOver() error {
-	if err := r.Err(); !errors.Is(err, ErrStopped) {
+func (t *Term) handedOver() error {
+	if err := t.Err(); !errors.Is(err, ErrStopped) {
 		return fmt.Errorf("%w: %w", ErrNotPrimary, err)
 	}
 	return nil
@@ -68,17 +68,17 @@ func (r *Reign) handedOver() error {
 // withdrawTimeout bounds a question to the committer, which never waits for anything.
 const withdrawTimeout = 10 * time.Second
 
-// reignOn takes the hand-over to heir back, which failed for cause, unless it has succeeded
+// cancelHandOver takes the hand-over to heir back, which failed for cause, unless it has succeeded
 // by now.
-func (r *Reign) reignOn(heir string, cause error) error {
+func (t *Term) cancelHandOver(successor string, cause error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), withdrawTimeout)
 	defer cancel()
-	over, why := r.request(ctx, request{kind: withdraw, heir: heir})
+	over, why := t.request(ctx, request{kind: withdraw, successor: successor})
 	if over {
-		<-r.over
-		return r.handedOver()
+		<-t.over
+		return t.handedOver()
 	}
-	r.draining.Store(false)
+	t.draining.Store(false)
 	if ctx.Err() != nil {
 		return fmt.Errorf("%w: %w", ErrMayEnd, cause)
 	}
@@ -87,10 +87,10 @@ func (r *Reign) reignOn(heir string, cause error) error {
 
 // handing is the part of the committer that hands over.
 
-// heirs lists the followers that could take over now; only the one named, if one is. Where
+// successors lists the followers that could take over now; only the one named, if one is. Where
 // receipts may have acknowledged they are voters: others may lack what is acknowledged.
-func (c *committer) heirs(named string) []Follower {
-	s := c.standing()
+func (c *committer) successors(named string) []Follower {
+	s := c.ruleInputs()
 	var out []Follower
 	for _, f := range c.followers {
 		if (named == "" || f.Ref.NodeID == named) && f.Ref != c.r.cfg.Self && s.mayInherit(f, c.recorded) {
@@ -100,27 +100,27 @@ func (c *committer) heirs(named string) []Follower {
 	return out
 }
 
-// noHeir says why there is none, or nil.
-func (c *committer) noHeir(named string) error {
+// noSuccessor says why there is none, or nil.
+func (c *committer) noSuccessor(named string) error {
 	switch {
-	case len(c.heirs(named)) > 0:
+	case len(c.successors(named)) > 0:
 		return nil
 	case named == "":
-		return ErrNoHeir
+		return ErrNoSuccessor
 	}
 	for _, f := range c.followers {
 		if f.Ref.NodeID != named || !f.Connected {
 			continue
 		}
 		return fmt.Errorf("%w: %s follows; in time: %t, up to revision %d, the object log is at %d, voter: %t",
-			ErrUnfitHeir, f.Ref, f.Healthy, f.Receipt, c.ledger.logged, votes(c.recorded, f.Ref))
+			ErrSuccessorUnhealthy, f.Ref, f.Healthy, f.Receipt, c.ledger.logged, votes(c.recorded, f.Ref))
 	}
-	return fmt.Errorf("%w: %s doesn't follow this Primary", ErrUnfitHeir, named)
+	return fmt.Errorf("%w: %s doesn't follow this Primary", ErrSuccessorUnhealthy, named)
 }
 
 // inherited: one that may take over holds everything that was assigned.
 func (c *committer) inherited(named string) bool {
-	for _, f := range c.heirs(named) {
+	for _, f := range c.successors(named) {
 		if f.Receipt >= c.ledger.assigned {
 			return true
 		}
@@ -136,7 +136,7 @@ func (c *committer) withdrawHandOver(named string) error {
 		c.stay()
 	}
 	if flushed := len(c.inFlight)+len(c.unlogged) == 0 && !c.logging; flushed && !c.inherited(named) {
-		return ErrHeirBehind
+		return ErrSuccessorBehind
 	}
 	return fmt.Errorf("%w: it is at revision %d of %d", ErrNotFlushed, c.ledger.logged, c.ledger.assigned)
 }
@@ -155,8 +155,8 @@ type unflushed struct {
 }
 
 // Unflushed says what is not in the object log as of now.
-func (r *Reign) Unflushed() Unflushed {
-	u := r.unflushed.Load()
+func (t *Term) Unflushed() Unflushed {
+	u := t.unflushed.Load()
 	if u == nil {
 		return Unflushed{}
 	}

@@ -15,46 +15,46 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-func handOverWithin(t *testing.T, m *machine, heir string, d time.Duration) error {
+func handOverWithin(t *testing.T, m *machine, successor string, d time.Duration) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	defer cancel()
-	return m.reign.HandOver(ctx, heir)
+	return m.term.HandOver(ctx, successor)
 }
 
 // The heir and the log hold everything, the mode lets anybody be chosen, and the Primary
 // stays a voter.
 func TestHandOver(t *testing.T) {
-	for _, heir := range []string{"", ref(1).NodeID, ref(2).NodeID} {
+	for _, successor := range []string{"", ref(1).NodeID, ref(2).NodeID} {
 		synctest.Test(t, func(t *testing.T) {
 			w, m, a, b := inQuorum(t)
 			rev := m.mustCreate("k", "v")
-			if u := m.reign.Unflushed(); u.Revisions != 1 || u.Bytes <= 0 || u.Age <= 0 {
+			if u := m.term.Unflushed(); u.Revisions != 1 || u.Bytes <= 0 || u.Age <= 0 {
 				t.Errorf("%+v", u)
 			}
 			time.Sleep(3 * time.Second)
-			if u := m.reign.Unflushed(); u.Age < 3*time.Second || u.Age > 4*time.Second {
+			if u := m.term.Unflushed(); u.Age < 3*time.Second || u.Age > 4*time.Second {
 				t.Errorf("%+v", u)
 			}
-			if err := handOverWithin(t, m, heir, time.Second); err != nil {
+			if err := handOverWithin(t, m, successor, time.Second); err != nil {
 				t.Fatal(err)
 			}
-			if log := w.logged(); log[len(log)-1].Revision != rev || !errors.Is(m.reign.Err(), ErrStopped) {
-				t.Fatalf("the log ends at %d, acknowledged is %d; %v", log[len(log)-1].Revision, rev, m.reign.Err())
+			if log := w.logged(); log[len(log)-1].Revision != rev || !errors.Is(m.term.Err(), ErrStopped) {
+				t.Fatalf("the log ends at %d, acknowledged is %d; %v", log[len(log)-1].Revision, rev, m.term.Err())
 			}
-			if heir == ref(1).NodeID && a.got != rev || heir == ref(2).NodeID && b.got != rev {
-				t.Errorf("%s: they hold %d and %d, not %d", heir, a.got, b.got, rev)
+			if successor == ref(1).NodeID && a.got != rev || successor == ref(2).NodeID && b.got != rev {
+				t.Errorf("%s: they hold %d and %d, not %d", successor, a.got, b.got, rev)
 			}
-			if d := w.rule(); d.Mode != registry.ModeObjectStorage || !slices.Contains(d.Voters, m.reign.cfg.Self) || len(d.Voters) != 3 {
+			if d := w.rule(); d.Mode != registry.ModeObjectStorage || !slices.Contains(d.Voters, m.term.cfg.Self) || len(d.Voters) != 3 {
 				t.Error(d)
 			}
-			if _, err := create(t.Context(), m.reign, "late", "v"); !errors.Is(err, ErrDraining) && !errors.Is(err, ErrNotPrimary) {
+			if _, err := create(t.Context(), m.term, "late", "v"); !errors.Is(err, ErrDraining) && !errors.Is(err, ErrNotPrimary) {
 				t.Error(err)
 			}
-			if err := m.reign.HandOver(t.Context(), heir); !errors.Is(err, ErrNotPrimary) {
+			if err := m.term.HandOver(t.Context(), successor); !errors.Is(err, ErrNotPrimary) {
 				t.Error(err)
 			}
-			if u := m.reign.Unflushed(); u != (Unflushed{}) {
+			if u := m.term.Unflushed(); u != (Unflushed{}) {
 				t.Errorf("%+v", u)
 			}
 		})
@@ -67,7 +67,7 @@ func TestHandOverWithoutQuorum(t *testing.T) {
 		w := newWorld(t)
 		m := w.machine("p")
 		m.mustStart()
-		if err := handOverWithin(t, m, "", time.Second); !errors.Is(err, ErrNoHeir) {
+		if err := handOverWithin(t, m, "", time.Second); !errors.Is(err, ErrNoSuccessor) {
 			t.Error(err)
 		}
 		a := m.follow(ref(1))
@@ -86,7 +86,7 @@ func TestHandOverToOneBehind(t *testing.T) {
 		w, m, a, _ := inQuorum(t)
 		a.mute(true)
 		m.mustCreate("k", "v")
-		if err := handOverWithin(t, m, a.ref.NodeID, time.Second); !errors.Is(err, ErrHeirBehind) || !errors.Is(err, context.DeadlineExceeded) {
+		if err := handOverWithin(t, m, a.ref.NodeID, time.Second); !errors.Is(err, ErrSuccessorBehind) || !errors.Is(err, context.DeadlineExceeded) {
 			t.Fatal(err)
 		}
 		m.mustCreate("k2", "v")
@@ -104,25 +104,25 @@ func TestHandOverRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, m, a, b := inQuorum(t)
 		rule := m.w.rule()
-		for _, heir := range []string{"nobody", m.id} {
-			if err := handOverWithin(t, m, heir, time.Second); !errors.Is(err, ErrUnfitHeir) {
-				t.Errorf("%s: %v", heir, err)
+		for _, successor := range []string{"nobody", m.id} {
+			if err := handOverWithin(t, m, successor, time.Second); !errors.Is(err, ErrSuccessorUnhealthy) {
+				t.Errorf("%s: %v", successor, err)
 			}
 		}
 		// A follower that isn't a voter yet may lack what receipts acknowledged.
 		c := m.follow(ref(3))
 		synctest.Wait()
-		if err := handOverWithin(t, m, c.ref.NodeID, time.Second); !errors.Is(err, ErrUnfitHeir) {
+		if err := handOverWithin(t, m, c.ref.NodeID, time.Second); !errors.Is(err, ErrSuccessorUnhealthy) {
 			t.Error(err)
 		}
 		a.gone()
-		if err := handOverWithin(t, m, a.ref.NodeID, time.Second); !errors.Is(err, ErrUnfitHeir) {
+		if err := handOverWithin(t, m, a.ref.NodeID, time.Second); !errors.Is(err, ErrSuccessorUnhealthy) {
 			t.Error(err)
 		}
 		m.mustCreate("k", "v")
 		c.gone() // before b: were it the last one left, it would become a voter
 		b.gone()
-		if err := handOverWithin(t, m, "", time.Second); !errors.Is(err, ErrNoHeir) {
+		if err := handOverWithin(t, m, "", time.Second); !errors.Is(err, ErrNoSuccessor) {
 			t.Error(err)
 		}
 		if now := m.w.rule(); !slices.Equal(rule.Voters, now.Voters) {
@@ -133,7 +133,7 @@ func TestHandOverRefused(t *testing.T) {
 }
 
 // Object storage that takes nothing ends the attempt, not the reign.
-func TestHandOverWithStorageAway(t *testing.T) {
+func TestHandOverWithStorageUnavailable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, _, _ := inQuorum(t)
 		m.mustCreate("k", "v")
@@ -158,11 +158,11 @@ func TestHandOverBehindAWrite(t *testing.T) {
 		synctest.Wait()
 		m.net.Inject(chunkPuts)
 		wrote := make(chan error, 1)
-		go func() { _, err := create(t.Context(), m.reign, "k", "v"); wrote <- err }()
+		go func() { _, err := create(t.Context(), m.term, "k", "v"); wrote <- err }()
 		synctest.Wait()
 		err := handOverWithin(t, m, "", time.Second)
-		if !errors.Is(err, ErrNotFlushed) || !errors.Is(err, context.DeadlineExceeded) || m.reign.Err() != nil {
-			t.Fatal(err, m.reign.Err())
+		if !errors.Is(err, ErrNotFlushed) || !errors.Is(err, context.DeadlineExceeded) || m.term.Err() != nil {
+			t.Fatal(err, m.term.Err())
 		}
 		m.net.Heal()
 		if err := <-wrote; err != nil {
@@ -198,8 +198,8 @@ func TestHandOverUnconfirmed(t *testing.T) {
 			m.mustCreate("k", "v")
 			synctest.Wait()
 			m.deny(denial)
-			if err := handOverWithin(t, m, "", time.Second); !errors.Is(err, want) || m.reign.Err() == nil {
-				t.Errorf("%v: %v; %v", denial, err, m.reign.Err())
+			if err := handOverWithin(t, m, "", time.Second); !errors.Is(err, want) || m.term.Err() == nil {
+				t.Errorf("%v: %v; %v", denial, err, m.term.Err())
 			}
 		})
 	}
@@ -207,7 +207,7 @@ func TestHandOverUnconfirmed(t *testing.T) {
 
 // A hand-over taken back leaves the reign as it was: receipts acknowledge, and one batch
 // follows another without the log, even if object storage stays away.
-func TestReceiptsGoOnAfterHandOver(t *testing.T) {
+func TestAcksGoOnAfterHandOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, a, b := inQuorum(t)
 		rev := m.mustCreate("k", "v")
@@ -218,8 +218,8 @@ func TestReceiptsGoOnAfterHandOver(t *testing.T) {
 		a.mute(true)
 		b.mute(true)
 		done := make(chan error, 6)
-		for i, sent := range []record.Revision{1, 2, 2, 2, 2, 6} { // see worthHandingOver
-			go func() { _, err := create(t.Context(), m.reign, fmt.Sprint("k", i), "v"); done <- err }()
+		for i, sent := range []record.Revision{1, 2, 2, 2, 2, 6} { // see shouldSubmit
+			go func() { _, err := create(t.Context(), m.term, fmt.Sprint("k", i), "v"); done <- err }()
 			synctest.Wait()
 			if a.got != rev+sent {
 				t.Errorf("write %d: revision %d was sent, not %d", i, a.got, rev+sent)
@@ -248,15 +248,15 @@ func TestHandOverOfDeposed(t *testing.T) {
 		release := make(chan struct{})
 		m.net.Inject(fault.Once(fault.Puts("chunks/"), fault.Hold(release)))
 		done := make(chan error, 1)
-		go func() { done <- m.reign.HandOver(within(t), "") }()
+		go func() { done <- m.term.HandOver(within(t), "") }()
 		synctest.Wait()
-		if err := m.reign.HandOver(t.Context(), ""); !errors.Is(err, ErrBusy) {
+		if err := m.term.HandOver(t.Context(), ""); !errors.Is(err, ErrBusy) {
 			t.Error(err)
 		}
-		if _, err := create(t.Context(), m.reign, "late", "v"); !errors.Is(err, ErrDraining) {
+		if _, err := create(t.Context(), m.term, "late", "v"); !errors.Is(err, ErrDraining) {
 			t.Error(err)
 		}
-		m.reign.End(ErrDeposed)
+		m.term.End(ErrDeposed)
 		close(release)
 		if err := <-done; !errors.Is(err, ErrNotPrimary) || !errors.Is(err, ErrDeposed) {
 			t.Error(err)
@@ -274,19 +274,19 @@ func TestDrainAfterHandOver(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		handed, drained := make(chan error, 1), make(chan error, 1)
 		m.net.Inject(chunkPuts)
-		go func() { _, _ = create(t.Context(), m.reign, "k", "v") }()
+		go func() { _, _ = create(t.Context(), m.term, "k", "v") }()
 		synctest.Wait()
-		go func() { handed <- m.reign.HandOver(ctx, "") }()
+		go func() { handed <- m.term.HandOver(ctx, "") }()
 		synctest.Wait()
-		go func() { drained <- m.reign.Drain(within(t)) }()
+		go func() { drained <- m.term.Drain(within(t)) }()
 		synctest.Wait()
 		stop()
 		m.net.Heal()
 		if err := <-handed; !errors.Is(err, context.Canceled) {
 			t.Error(err)
 		}
-		if err := <-drained; err != nil || !errors.Is(m.reign.Err(), ErrStopped) {
-			t.Error(err, m.reign.Err())
+		if err := <-drained; err != nil || !errors.Is(m.term.Err(), ErrStopped) {
+			t.Error(err, m.term.Err())
 		}
 		if d := w.rule(); d.Mode != registry.ModeObjectStorage {
 			t.Error(d)
@@ -303,7 +303,7 @@ func TestMayInheritExhaustively(t *testing.T) {
 				for _, connected := range bools {
 					for _, healthy := range bools {
 						f := Follower{Ref: ref(1), Connected: connected, Healthy: healthy}
-						s := standing{self: ref(0), caught: map[registry.NodeRef]bool{ref(1): caught}}
+						s := ruleInputs{self: ref(0), caught: map[registry.NodeRef]bool{ref(1): caught}}
 						d := registry.Durability{Mode: mode, Voters: []registry.NodeRef{ref(0)}}
 						if voter {
 							d.Voters = append(d.Voters, ref(1))

@@ -22,7 +22,7 @@ const jumpChunk = registry.MostAhead
 // end is that of the object log. cluster.json has the decision before the log does, so that the next Primary finishes
 // a jump that is interrupted.
 func (p *preflight) leaveOut(ctx context.Context, end record.Pos) (until record.Revision, err error) {
-	t, err := p.terms()
+	t, err := p.startState()
 	if err != nil {
 		return 0, err
 	}
@@ -31,7 +31,7 @@ func (p *preflight) leaveOut(ctx context.Context, end record.Pos) (until record.
 	}
 	if loss, first := p.loss.AtSeal(t.Durability, p.cfg.Self, end); first {
 		loss.At = time.Now().UTC()
-		if err := p.cfg.Office.NoteLoss(ctx, loss); err != nil {
+		if err := p.cfg.ClusterRecord.NoteLoss(ctx, loss); err != nil {
 			return 0, fmt.Errorf("recording that writes may be lost: %w", err)
 		}
 		p.loss, p.noted = loss, true

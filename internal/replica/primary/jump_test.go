@@ -71,9 +71,9 @@ func TestNothingIsAcknowledgedBeyondTheJump(t *testing.T) {
 	} {
 		l := ledger{
 			self: ref(0), assigned: far, stored: far, proven: far, logged: logged,
-			receipts: map[registry.NodeRef]record.Revision{ref(1): far},
+			acks: map[registry.NodeRef]record.Revision{ref(1): far},
 		}
-		l.countReceipts(rule)
+		l.countAcks(rule)
 		if got, want := l.commit(), logged+rule.Jump()-2; got != want {
 			t.Errorf("mode %s: acknowledged up to %d, want %d", rule.Shown(), got, want)
 		}
@@ -85,7 +85,7 @@ func TestBacklogCountsRevisions(t *testing.T) {
 	for ahead, want := range map[record.Revision]struct{ due, full bool }{
 		flushRevisions - 1: {}, flushRevisions: {due: true}, registry.MostAheadByQuorum - queueSize: {due: true, full: true},
 	} {
-		c := committer{r: &Reign{}, ledger: ledger{assigned: ahead, acknowledged: ahead}}
+		c := committer{r: &Term{}, ledger: ledger{assigned: ahead, acknowledged: ahead}}
 		c.r.cfg.complete()
 		now := time.Now()
 		c.unlogged = []*batch{{last: 1, taken: now}}

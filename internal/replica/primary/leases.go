@@ -36,29 +36,29 @@ func (e *OldNodesError) GRPCStatus() *status.Status {
 
 // newExpirer makes the table of this term's leases. Where clients can renew them, they run out only while a renewal
 // could be answered.
-func (r *Reign) newExpirer() *lease.Expirer {
-	opts := []lease.Option{lease.WithLogger(r.cfg.Logger.Named("lease")), lease.WithMetrics(r.cfg.Metrics.leases)}
-	if r.cfg.KnowLeases != nil {
-		opts = append(opts, lease.WithProof(r.Confirm))
+func (t *Term) newExpirer() *lease.Expirer {
+	opts := []lease.Option{lease.WithLogger(t.cfg.Logger.Named("lease")), lease.WithMetrics(t.cfg.Metrics.leases)}
+	if t.cfg.KnowLeases != nil {
+		opts = append(opts, lease.WithProof(t.Confirm))
 	}
-	return lease.NewExpirer(time.Now(), r.expire, opts...)
+	return lease.NewExpirer(time.Now(), t.expire, opts...)
 }
 
 // LeaseGrant makes a lease whose id says everything about it, so nothing is stored.
-func (r *Reign) LeaseGrant(ctx context.Context, ttl int64) (id, granted int64, err error) {
-	if err := r.Confirm(ctx); err != nil {
+func (t *Term) LeaseGrant(ctx context.Context, ttl int64) (id, granted int64, err error) {
+	if err := t.Confirm(ctx); err != nil {
 		return 0, 0, err
 	}
-	return r.leases.Grant(ttl)
+	return t.leases.Grant(ttl)
 }
 
 // GrantLease makes a lease with a record, and with the id that is asked for. While there are older nodes, one
 // of any id is made as they know it.
-func (r *Reign) GrantLease(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
+func (t *Term) GrantLease(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 	var old *OldNodesError
-	if err := r.recordLeases(ctx); errors.As(err, &old) && req.ID == 0 {
-		id, ttl, err := r.LeaseGrant(ctx, req.TTL)
-		return &pb.LeaseGrantResponse{Header: r.present(), ID: id, TTL: ttl}, err
+	if err := t.recordLeases(ctx); errors.As(err, &old) && req.ID == 0 {
+		id, ttl, err := t.LeaseGrant(ctx, req.TTL)
+		return &pb.LeaseGrantResponse{Header: t.present(), ID: id, TTL: ttl}, err
 	} else if err != nil {
 		return nil, err
 	}
@@ -67,30 +67,30 @@ func (r *Reign) GrantLease(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.
 		if a := w.Auth().Access(auth.CallerOf(ctx), s.Now); !a.All() {
 			owner = a.User()
 		}
-		id, ttl, err := r.leases.Prepare(req.ID, req.TTL, owner)
+		id, ttl, err := t.leases.Prepare(req.ID, req.TTL, owner)
 		if err != nil {
 			return nil, nil, err
 		}
 		ch := w.GrantLease(id, ttl, s)
-		r.leases.Granted(id, ttl, w.Revision(), owner)
+		t.leases.Granted(id, ttl, w.Revision(), owner)
 		return &pb.LeaseGrantResponse{Header: headerOf(w), ID: id, TTL: ttl}, ch, nil
 	}
-	return evaluated[pb.LeaseGrantResponse](r.propose(ctx, req, written(nil), judge(ctx, auth.Access.Some, grant)))
+	return evaluated[pb.LeaseGrantResponse](t.propose(ctx, req, written(nil), authorize(ctx, auth.Access.Some, grant)))
 }
 
 // RevokeLease ends a lease and deletes its keys.
-func (r *Reign) RevokeLease(ctx context.Context, req *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
-	if err := r.recordLeases(ctx); err != nil {
+func (t *Term) RevokeLease(ctx context.Context, req *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
+	if err := t.recordLeases(ctx); err != nil {
 		return nil, err
 	}
-	rev, _, err := r.endLease(ctx, req.ID, false)
+	rev, _, err := t.endLease(ctx, req.ID, false)
 	return &pb.LeaseRevokeResponse{Header: rev}, err
 }
 
 // expire ends a lease that has run out.
-func (r *Reign) expire(ctx context.Context, id int64) error {
-	_, keys, err := r.endLease(ctx, id, true)
-	r.leases.Expired(keys)
+func (t *Term) expire(ctx context.Context, id int64) error {
+	_, keys, err := t.endLease(ctx, id, true)
+	t.leases.Expired(keys)
 	if errors.Is(err, lease.ErrLeaseNotFound) {
 		return nil // gone, or renewed
 	}
@@ -99,15 +99,15 @@ func (r *Reign) expire(ctx context.Context, id int64) error {
 
 // endLease deletes the keys of a lease together with it, in one write unless there are very many. The first write
 // decides: if the caller or the term doesn't last until the others are done, an Expirer does them.
-func (r *Reign) endLease(ctx context.Context, id int64, expired bool) (header *pb.ResponseHeader, keys int, err error) {
-	part, err := r.endPart(ctx, id, expired)
+func (t *Term) endLease(ctx context.Context, id int64, expired bool) (header *pb.ResponseHeader, keys int, err error) {
+	part, err := t.endPart(ctx, id, expired)
 	if err != nil {
 		return nil, 0, err
 	}
 	for keys = part.keys; !part.last; keys += part.keys {
-		switch part, err = r.endPart(auth.WithCaller(ctx, nil), id, true); {
+		switch part, err = t.endPart(auth.WithCaller(ctx, nil), id, true); {
 		case errors.Is(err, lease.ErrLeaseNotFound): // somebody else has done the rest
-			return r.present(), keys, nil
+			return t.present(), keys, nil
 		case err != nil: // whatever it is, it can't mean that nothing was done
 			return nil, keys, fmt.Errorf("%w: the lease has begun to end: %w", ErrUnknownOutcome, err)
 		}
@@ -122,10 +122,10 @@ type endedPart struct {
 	last   bool
 }
 
-func (r *Reign) endPart(ctx context.Context, id int64, expired bool) (*endedPart, error) {
-	allowed := func(a auth.Access) error { return a.Lease(id, r.leases) }
+func (t *Term) endPart(ctx context.Context, id int64, expired bool) (*endedPart, error) {
+	allowed := func(a auth.Access) error { return a.Lease(id, t.leases) }
 	end := func(w *mvcc.Working, s mvcc.Stamp) (result any, ch *mvcc.Change, err error) {
-		err = r.leases.End(id, expired, func(p *lease.Part) (_ record.Revision, err error) {
+		err = t.leases.End(id, expired, func(p *lease.Part) (_ record.Revision, err error) {
 			if n := w.DeletableAtOnce(p.Keys); n < len(p.Keys) { // their values are too large for one revision
 				p.Keys, p.Last = p.Keys[:n], false
 			}
@@ -135,60 +135,60 @@ func (r *Reign) endPart(ctx context.Context, id int64, expired bool) (*endedPart
 		})
 		return result, ch, err
 	}
-	return evaluated[endedPart](r.propose(ctx, nil, written(nil), judge(ctx, allowed, end)))
+	return evaluated[endedPart](t.propose(ctx, nil, written(nil), authorize(ctx, allowed, end)))
 }
 
 // KeepLease lets a lease last for its whole TTL from now on. It costs no write: a new Primary begins with the
 // whole TTL of each lease, and it begins after the proof that this one still was.
-func (r *Reign) KeepLease(ctx context.Context, req *pb.LeaseKeepAliveRequest) (*pb.LeaseKeepAliveResponse, error) {
-	if err := r.recordLeases(ctx); err != nil {
+func (t *Term) KeepLease(ctx context.Context, req *pb.LeaseKeepAliveRequest) (*pb.LeaseKeepAliveResponse, error) {
+	if err := t.recordLeases(ctx); err != nil {
 		return nil, err
 	}
-	if err := r.access(ctx).Lease(req.ID, r.leases); err != nil {
+	if err := t.access(ctx).Lease(req.ID, t.leases); err != nil {
 		return nil, err
 	}
-	ttl, err := r.renew(ctx, req.ID)
+	ttl, err := t.renew(ctx, req.ID)
 	if errors.Is(err, lease.ErrLeaseNotFound) {
-		err = cmp.Or(r.settle(ctx), err) // the end may still be lost with this term
+		err = cmp.Or(t.settle(ctx), err) // the end may still be lost with this term
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &pb.LeaseKeepAliveResponse{Header: r.present(), ID: req.ID, TTL: ttl}, nil
+	return &pb.LeaseKeepAliveResponse{Header: t.present(), ID: req.ID, TTL: ttl}, nil
 }
 
 // renew renews a lease, and proves that the term went on afterwards.
-func (r *Reign) renew(ctx context.Context, id int64) (ttl int64, err error) {
-	ttl, at, err := r.leases.Renew(id)
+func (t *Term) renew(ctx context.Context, id int64) (ttl int64, err error) {
+	ttl, at, err := t.leases.Renew(id)
 	if err != nil {
 		return 0, err
 	}
-	prove := r.Confirm
-	if at > r.cfg.Store.Snapshot().Revision() {
-		prove = r.settle // the grant may still be lost with this term
+	prove := t.Confirm
+	if at > t.cfg.Store.Snapshot().Revision() {
+		prove = t.settle // the grant may still be lost with this term
 	}
 	if err := prove(ctx); err != nil {
 		return 0, err
 	}
-	_, _, err = r.leases.Renew(id) // the proof may have taken longer than the lease lasts
+	_, _, err = t.leases.Renew(id) // the proof may have taken longer than the lease lasts
 	return ttl, err
 }
 
 // settle returns once all that was evaluated before is committed.
-func (r *Reign) settle(ctx context.Context) error {
-	_, err := r.propose(ctx, nil, written(nil), func(*mvcc.Working, mvcc.Stamp) (any, *mvcc.Change, error) { return nil, nil, nil })
+func (t *Term) settle(ctx context.Context) error {
+	_, err := t.propose(ctx, nil, written(nil), func(*mvcc.Working, mvcc.Stamp) (any, *mvcc.Change, error) { return nil, nil, nil })
 	return err
 }
 
 // LeaseTerms describes a lease.
-func (r *Reign) LeaseTerms(ctx context.Context, req *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
-	return evaluated[pb.LeaseTimeToLiveResponse](r.propose(ctx, nil, written(nil), judge(ctx, func(a auth.Access) error {
+func (t *Term) LeaseTerms(ctx context.Context, req *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
+	return evaluated[pb.LeaseTimeToLiveResponse](t.propose(ctx, nil, written(nil), authorize(ctx, func(a auth.Access) error {
 		if !req.Keys {
 			return a.Some()
 		}
-		return a.LeaseKeys(req.ID, r.leases)
+		return a.LeaseKeys(req.ID, t.leases)
 	}, func(w *mvcc.Working, _ mvcc.Stamp) (any, *mvcc.Change, error) {
-		t, err := r.leases.Terms(req.ID, req.Keys)
+		t, err := t.leases.Status(req.ID, req.Keys)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -202,15 +202,15 @@ func (r *Reign) LeaseTerms(ctx context.Context, req *pb.LeaseTimeToLiveRequest) 
 
 // Leases lists the leases. There may be millions, so it reads them outside the sequencer, and then waits until what it
 // has read is committed.
-func (r *Reign) Leases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
-	ids := r.leases.All()
-	if err := r.settle(ctx); err != nil {
+func (t *Term) Leases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
+	ids := t.leases.All()
+	if err := t.settle(ctx); err != nil {
 		return nil, err
 	}
-	if err := r.mayList(r.access(ctx), ids); err != nil {
+	if err := t.mayList(t.access(ctx), ids); err != nil {
 		return nil, err
 	}
-	resp := &pb.LeaseLeasesResponse{Header: r.present(), Leases: make([]*pb.LeaseStatus, len(ids))}
+	resp := &pb.LeaseLeasesResponse{Header: t.present(), Leases: make([]*pb.LeaseStatus, len(ids))}
 	for i, id := range ids {
 		resp.Leases[i] = &pb.LeaseStatus{ID: id}
 	}
@@ -218,12 +218,12 @@ func (r *Reign) Leases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.Lease
 }
 
 // mayList returns nil for who may read the keys of all leases.
-func (r *Reign) mayList(a auth.Access, ids []int64) error {
+func (t *Term) mayList(a auth.Access, ids []int64) error {
 	if a.All() {
 		return nil
 	}
 	for _, id := range ids {
-		if err := a.LeaseKeys(id, r.leases); err != nil {
+		if err := a.LeaseKeys(id, t.leases); err != nil {
 			return err
 		}
 	}
@@ -231,31 +231,31 @@ func (r *Reign) mayList(a auth.Access, ids []int64) error {
 }
 
 // HoldsLeases reports whether any lease hasn't ended.
-func (r *Reign) HoldsLeases() bool { return r.leases.Len() > 0 }
+func (t *Term) HoldsLeases() bool { return t.leases.Len() > 0 }
 
 // recordLeases sees to it that from now on each lease has a record.
-func (r *Reign) recordLeases(ctx context.Context) error {
-	if r.leases.Recorded() {
+func (t *Term) recordLeases(ctx context.Context) error {
+	if t.leases.Recorded() {
 		return nil
 	}
-	if r.cfg.KnowLeases != nil {
-		if err := r.cfg.KnowLeases(ctx); err != nil {
+	if t.cfg.KnowLeases != nil {
+		if err := t.cfg.KnowLeases(ctx); err != nil {
 			return err
 		}
 	}
-	_, err := r.propose(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
-		if r.leases.Recorded() {
+	_, err := t.propose(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+		if t.leases.Recorded() {
 			return nil, nil, nil
 		}
-		r.leases.Record()
+		t.leases.Record()
 		return nil, w.RecordLeases(s), nil
 	})
 	return err
 }
 
 // present is a header with the published revision.
-func (r *Reign) present() *pb.ResponseHeader {
-	return &pb.ResponseHeader{Revision: int64(r.cfg.Store.Snapshot().Revision())}
+func (t *Term) present() *pb.ResponseHeader {
+	return &pb.ResponseHeader{Revision: int64(t.cfg.Store.Snapshot().Revision())}
 }
 
 func headerOf(w *mvcc.Working) *pb.ResponseHeader {

@@ -22,26 +22,26 @@ func TestRevokedTogether(t *testing.T) {
 	m := newWorld(t).machine("a")
 	m.mustStart()
 	ctx := t.Context()
-	granted, err := m.reign.GrantLease(ctx, &pb.LeaseGrantRequest{ID: 42, TTL: 3600})
+	granted, err := m.term.GrantLease(ctx, &pb.LeaseGrantRequest{ID: 42, TTL: 3600})
 	if err != nil || granted.ID != 42 || granted.TTL != 3600 {
 		t.Fatal(granted, err)
 	}
-	if _, err := m.reign.GrantLease(ctx, &pb.LeaseGrantRequest{ID: 42, TTL: 5}); !errors.Is(err, lease.ErrLeaseExists) {
+	if _, err := m.term.GrantLease(ctx, &pb.LeaseGrantRequest{ID: 42, TTL: 5}); !errors.Is(err, lease.ErrLeaseExists) {
 		t.Error(err)
 	}
 	for _, key := range []string{"b", "a", "kept"} {
-		if _, err := m.reign.Put(ctx, &pb.PutRequest{Key: []byte(key), Lease: 42}); err != nil {
+		if _, err := m.term.Put(ctx, &pb.PutRequest{Key: []byte(key), Lease: 42}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := m.reign.Put(ctx, &pb.PutRequest{Key: []byte("kept")}); err != nil {
+	if _, err := m.term.Put(ctx, &pb.PutRequest{Key: []byte("kept")}); err != nil {
 		t.Fatal(err)
 	}
-	terms, err := m.reign.LeaseTerms(ctx, &pb.LeaseTimeToLiveRequest{ID: 42, Keys: true})
-	if err != nil || terms.GrantedTTL != 3600 || len(terms.Keys) != 2 || string(terms.Keys[0]) != "a" || terms.TTL < 3000 {
-		t.Fatal(terms, err)
+	status, err := m.term.LeaseTerms(ctx, &pb.LeaseTimeToLiveRequest{ID: 42, Keys: true})
+	if err != nil || status.GrantedTTL != 3600 || len(status.Keys) != 2 || string(status.Keys[0]) != "a" || status.TTL < 3000 {
+		t.Fatal(status, err)
 	}
-	revoked, err := m.reign.RevokeLease(ctx, &pb.LeaseRevokeRequest{ID: 42})
+	revoked, err := m.term.RevokeLease(ctx, &pb.LeaseRevokeRequest{ID: 42})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,13 +57,13 @@ func TestRevokedTogether(t *testing.T) {
 	if !slices.Equal(gone, []string{"a", "b", string(record.LeaseKey(42))}) {
 		t.Errorf("deleted: %q", gone)
 	}
-	if _, err := m.reign.RevokeLease(ctx, &pb.LeaseRevokeRequest{ID: 42}); !errors.Is(err, lease.ErrLeaseNotFound) {
+	if _, err := m.term.RevokeLease(ctx, &pb.LeaseRevokeRequest{ID: 42}); !errors.Is(err, lease.ErrLeaseNotFound) {
 		t.Error(err)
 	}
-	if _, err := m.reign.KeepLease(ctx, &pb.LeaseKeepAliveRequest{ID: 42}); !errors.Is(err, lease.ErrLeaseNotFound) {
+	if _, err := m.term.KeepLease(ctx, &pb.LeaseKeepAliveRequest{ID: 42}); !errors.Is(err, lease.ErrLeaseNotFound) {
 		t.Error(err)
 	}
-	if _, err := m.reign.Put(ctx, &pb.PutRequest{Key: []byte("late"), Lease: 42}); !errors.Is(err, lease.ErrLeaseNotFound) {
+	if _, err := m.term.Put(ctx, &pb.PutRequest{Key: []byte("late"), Lease: 42}); !errors.Is(err, lease.ErrLeaseNotFound) {
 		t.Error(err)
 	}
 }
@@ -75,19 +75,19 @@ func TestLeasesOutliveTheirPrimary(t *testing.T) {
 	a.mustStart()
 	ctx := t.Context()
 	for id := range int64(3) {
-		if _, err := a.reign.GrantLease(ctx, &pb.LeaseGrantRequest{ID: id + 1, TTL: 3600}); err != nil {
+		if _, err := a.term.GrantLease(ctx, &pb.LeaseGrantRequest{ID: id + 1, TTL: 3600}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := a.reign.Put(ctx, &pb.PutRequest{Key: []byte("k"), Lease: 1}); err != nil {
+	if _, err := a.term.Put(ctx, &pb.PutRequest{Key: []byte("k"), Lease: 1}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := a.reign.RevokeLease(ctx, &pb.LeaseRevokeRequest{ID: 2}); err != nil {
+	if _, err := a.term.RevokeLease(ctx, &pb.LeaseRevokeRequest{ID: 2}); err != nil {
 		t.Fatal(err)
 	}
 	before := a.st.Tail().Revision
 	for range 100 {
-		if kept, err := a.reign.KeepLease(ctx, &pb.LeaseKeepAliveRequest{ID: 1}); err != nil || kept.TTL != 3600 {
+		if kept, err := a.term.KeepLease(ctx, &pb.LeaseKeepAliveRequest{ID: 1}); err != nil || kept.TTL != 3600 {
 			t.Fatal(kept, err)
 		}
 	}
@@ -97,7 +97,7 @@ func TestLeasesOutliveTheirPrimary(t *testing.T) {
 	a.halt()
 	b := w.machine("b")
 	b.mustStart()
-	all, err := b.reign.Leases(ctx, &pb.LeaseLeasesRequest{})
+	all, err := b.term.Leases(ctx, &pb.LeaseLeasesRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,14 +108,14 @@ func TestLeasesOutliveTheirPrimary(t *testing.T) {
 	if !slices.Equal(ids, []int64{1, 3}) {
 		t.Errorf("leases %v", ids)
 	}
-	if terms, err := b.reign.LeaseTerms(ctx, &pb.LeaseTimeToLiveRequest{ID: 1, Keys: true}); err != nil || len(terms.Keys) != 1 {
-		t.Error(terms, err)
+	if status, err := b.term.LeaseTerms(ctx, &pb.LeaseTimeToLiveRequest{ID: 1, Keys: true}); err != nil || len(status.Keys) != 1 {
+		t.Error(status, err)
 	}
-	if _, err := b.reign.Put(ctx, &pb.PutRequest{Key: []byte("k2"), Lease: 2}); !errors.Is(err, lease.ErrLeaseNotFound) {
+	if _, err := b.term.Put(ctx, &pb.PutRequest{Key: []byte("k2"), Lease: 2}); !errors.Is(err, lease.ErrLeaseNotFound) {
 		t.Errorf("a revoked lease is back: %v", err)
 	}
 	// Where no client can keep leases alive any more, they need no records again.
-	unrecorded, _, err := b.reign.LeaseGrant(ctx, 60)
+	unrecorded, _, err := b.term.LeaseGrant(ctx, 60)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -126,7 +126,7 @@ func TestLeasesOutliveTheirPrimary(t *testing.T) {
 			b.tune = func(c *Config) { c.KnowLeases = nil }
 		}
 		b.mustStart()
-		_, err := b.reign.Put(ctx, &pb.PutRequest{Key: []byte("event"), Lease: unrecorded})
+		_, err := b.term.Put(ctx, &pb.PutRequest{Key: []byte("event"), Lease: unrecorded})
 		if recorded != errors.Is(err, lease.ErrLeaseNotFound) || !recorded && err != nil {
 			t.Errorf("records needed: %v, a lease without one: %v", recorded, err)
 		}
@@ -138,38 +138,38 @@ func TestLeasesBesideOldNodes(t *testing.T) {
 	m := newWorld(t).machine("a")
 	m.mustStart()
 	ctx := t.Context()
-	m.reign.cfg.KnowLeases = func(context.Context) error { return &OldNodesError{Nodes: []string{"b"}} }
-	granted, err := m.reign.GrantLease(ctx, &pb.LeaseGrantRequest{TTL: 60})
+	m.term.cfg.KnowLeases = func(context.Context) error { return &OldNodesError{Nodes: []string{"b"}} }
+	granted, err := m.term.GrantLease(ctx, &pb.LeaseGrantRequest{TTL: 60})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := lease.Parse(granted.ID); err != nil {
 		t.Error(err)
 	}
-	if _, err := m.reign.Put(ctx, &pb.PutRequest{Key: []byte("k"), Lease: granted.ID}); err != nil {
+	if _, err := m.term.Put(ctx, &pb.PutRequest{Key: []byte("k"), Lease: granted.ID}); err != nil {
 		t.Error(err)
 	}
 	var old *OldNodesError
-	if _, err := m.reign.KeepLease(ctx, &pb.LeaseKeepAliveRequest{ID: granted.ID}); !errors.As(err, &old) {
+	if _, err := m.term.KeepLease(ctx, &pb.LeaseKeepAliveRequest{ID: granted.ID}); !errors.As(err, &old) {
 		t.Error(err)
 	}
-	if _, err := m.reign.GrantLease(ctx, &pb.LeaseGrantRequest{ID: 7, TTL: 60}); !errors.As(err, &old) {
+	if _, err := m.term.GrantLease(ctx, &pb.LeaseGrantRequest{ID: 7, TTL: 60}); !errors.As(err, &old) {
 		t.Error(err)
 	}
-	m.reign.cfg.KnowLeases = func(context.Context) error { return nil } // b was upgraded
-	if kept, err := m.reign.KeepLease(ctx, &pb.LeaseKeepAliveRequest{ID: granted.ID}); err != nil || kept.TTL != 60 {
+	m.term.cfg.KnowLeases = func(context.Context) error { return nil } // b was upgraded
+	if kept, err := m.term.KeepLease(ctx, &pb.LeaseKeepAliveRequest{ID: granted.ID}); err != nil || kept.TTL != 60 {
 		t.Error(kept, err)
 	}
 }
 
 // TestAnswersAboutLeasesAreCommitted: nobody hears of a grant or of an end that may still be lost with the term.
 func TestAnswersAboutLeasesAreCommitted(t *testing.T) {
-	for name, change := range map[string]func(context.Context, *Reign) error{
-		"granted": func(ctx context.Context, r *Reign) error {
+	for name, change := range map[string]func(context.Context, *Term) error{
+		"granted": func(ctx context.Context, r *Term) error {
 			_, err := r.GrantLease(ctx, &pb.LeaseGrantRequest{ID: 2, TTL: 3600})
 			return err
 		},
-		"revoked": func(ctx context.Context, r *Reign) error {
+		"revoked": func(ctx context.Context, r *Term) error {
 			_, err := r.RevokeLease(ctx, &pb.LeaseRevokeRequest{ID: 1})
 			return err
 		},
@@ -183,7 +183,7 @@ func TestAnswersAboutLeasesAreCommitted(t *testing.T) {
 			if change == nil {
 				ttl = lease.MinTTL
 			}
-			if _, err := m.reign.GrantLease(t.Context(), &pb.LeaseGrantRequest{ID: 1, TTL: ttl}); err != nil {
+			if _, err := m.term.GrantLease(t.Context(), &pb.LeaseGrantRequest{ID: 1, TTL: ttl}); err != nil {
 				t.Fatal(err)
 			}
 			release := make(chan struct{})
@@ -194,7 +194,7 @@ func TestAnswersAboutLeasesAreCommitted(t *testing.T) {
 				if change == nil {
 					changed <- nil
 				} else {
-					changed <- change(within(t), m.reign)
+					changed <- change(within(t), m.term)
 				}
 			}()
 			for m.st.Tail().Revision == before {
@@ -206,15 +206,15 @@ func TestAnswersAboutLeasesAreCommitted(t *testing.T) {
 			}
 			for what, ask := range map[string]func(context.Context) error{
 				"KeepLease": func(ctx context.Context) error {
-					_, err := m.reign.KeepLease(ctx, &pb.LeaseKeepAliveRequest{ID: id})
+					_, err := m.term.KeepLease(ctx, &pb.LeaseKeepAliveRequest{ID: id})
 					return err
 				},
 				"LeaseTerms": func(ctx context.Context) error {
-					_, err := m.reign.LeaseTerms(ctx, &pb.LeaseTimeToLiveRequest{ID: id})
+					_, err := m.term.LeaseTerms(ctx, &pb.LeaseTimeToLiveRequest{ID: id})
 					return err
 				},
 				"Put": func(ctx context.Context) error {
-					_, err := m.reign.Put(ctx, &pb.PutRequest{Key: []byte("k"), Lease: id})
+					_, err := m.term.Put(ctx, &pb.PutRequest{Key: []byte("k"), Lease: id})
 					return err
 				},
 			} {
@@ -228,7 +228,7 @@ func TestAnswersAboutLeasesAreCommitted(t *testing.T) {
 			if err := <-changed; err != nil {
 				t.Error(err)
 			}
-			if _, err := m.reign.KeepLease(t.Context(), &pb.LeaseKeepAliveRequest{ID: id}); (err != nil) != (name != "granted") {
+			if _, err := m.term.KeepLease(t.Context(), &pb.LeaseKeepAliveRequest{ID: id}); (err != nil) != (name != "granted") {
 				t.Error(err)
 			}
 		})
@@ -241,7 +241,7 @@ func TestLeaseIDsAreNotGivenTwice(t *testing.T) {
 	given := map[int64]bool{}
 	for range 3 {
 		m.mustStart()
-		l, err := m.reign.GrantLease(t.Context(), &pb.LeaseGrantRequest{TTL: 60})
+		l, err := m.term.GrantLease(t.Context(), &pb.LeaseGrantRequest{TTL: 60})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -249,7 +249,7 @@ func TestLeaseIDsAreNotGivenTwice(t *testing.T) {
 			t.Errorf("lease %x was given twice", l.ID)
 		}
 		given[l.ID] = true
-		if _, err := m.reign.RevokeLease(t.Context(), &pb.LeaseRevokeRequest{ID: l.ID}); err != nil {
+		if _, err := m.term.RevokeLease(t.Context(), &pb.LeaseRevokeRequest{ID: l.ID}); err != nil {
 			t.Fatal(err)
 		}
 		m.halt()
@@ -260,11 +260,11 @@ func TestLeaseIDsAreNotGivenTwice(t *testing.T) {
 // leaseWithKeys grants lease 1, and gives it n keys.
 func leaseWithKeys(t *testing.T, m *machine, n int) {
 	t.Helper()
-	if _, err := m.reign.GrantLease(t.Context(), &pb.LeaseGrantRequest{ID: 1, TTL: 3600}); err != nil {
+	if _, err := m.term.GrantLease(t.Context(), &pb.LeaseGrantRequest{ID: 1, TTL: 3600}); err != nil {
 		t.Fatal(err)
 	}
 	for i := range n {
-		if _, err := m.reign.Put(t.Context(), &pb.PutRequest{Key: []byte{'a' + byte(i)}, Lease: 1}); err != nil {
+		if _, err := m.term.Put(t.Context(), &pb.PutRequest{Key: []byte{'a' + byte(i)}, Lease: 1}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -278,7 +278,7 @@ func TestEndingOutlivesThePrimary(t *testing.T) {
 	lease.MaxKeys = 2
 	w := newWorld(t)
 	a, b, ctx := w.machine("a"), w.machine("b"), within(t)
-	gone := func(r *Reign) {
+	gone := func(r *Term) {
 		t.Helper()
 		if _, err := r.KeepLease(ctx, &pb.LeaseKeepAliveRequest{ID: 1}); !errors.Is(err, lease.ErrLeaseNotFound) {
 			t.Errorf("renewed: %v", err)
@@ -289,17 +289,17 @@ func TestEndingOutlivesThePrimary(t *testing.T) {
 	}
 	a.mustStart()
 	leaseWithKeys(t, a, 7)
-	if part, err := a.reign.endPart(ctx, 1, false); err != nil || part.last {
+	if part, err := a.term.endPart(ctx, 1, false); err != nil || part.last {
 		t.Fatal(part, err)
 	}
-	gone(a.reign)
+	gone(a.term)
 	a.halt()
 	b.mustStart()
-	gone(b.reign)
-	for b.reign.HoldsLeases() && ctx.Err() == nil {
+	gone(b.term)
+	for b.term.HoldsLeases() && ctx.Err() == nil {
 		time.Sleep(time.Millisecond)
 	}
-	if err := b.reign.settle(ctx); err != nil {
+	if err := b.term.settle(ctx); err != nil {
 		t.Fatal(err)
 	}
 	left, err := b.st.Range(ctx, b.st.Snapshot(), &pb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("z")})
@@ -325,11 +325,11 @@ func TestRevokedInParts(t *testing.T) {
 	m := newWorld(t).machine("a")
 	m.mustStart()
 	leaseWithKeys(t, m, 7)
-	if _, err := m.reign.RevokeLease(t.Context(), &pb.LeaseRevokeRequest{ID: 1}); err != nil {
+	if _, err := m.term.RevokeLease(t.Context(), &pb.LeaseRevokeRequest{ID: 1}); err != nil {
 		t.Fatal(err)
 	}
 	left, err := m.st.Range(t.Context(), m.st.Snapshot(), &pb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("z")})
-	if err != nil || left.Count != 0 || m.reign.HoldsLeases() {
+	if err != nil || left.Count != 0 || m.term.HoldsLeases() {
 		t.Error(left, err)
 	}
 }
@@ -339,17 +339,17 @@ func TestLeaseOutlivesAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newWorld(t).machine("a")
 		m.mustStart()
-		if _, err := m.reign.GrantLease(t.Context(), &pb.LeaseGrantRequest{ID: 1, TTL: 8}); err != nil {
+		if _, err := m.term.GrantLease(t.Context(), &pb.LeaseGrantRequest{ID: 1, TTL: 8}); err != nil {
 			t.Fatal(err)
 		}
 		m.deny(objectstore.ErrUnavailable)
 		time.Sleep(time.Minute)
 		m.deny(nil)
 		time.Sleep(5 * time.Second)
-		if _, err := m.reign.KeepLease(t.Context(), &pb.LeaseKeepAliveRequest{ID: 1}); err != nil {
+		if _, err := m.term.KeepLease(t.Context(), &pb.LeaseKeepAliveRequest{ID: 1}); err != nil {
 			t.Error(err)
 		}
-		if time.Sleep(9 * time.Second); m.reign.HoldsLeases() {
+		if time.Sleep(9 * time.Second); m.term.HoldsLeases() {
 			t.Error("the lease doesn't run out afterwards")
 		}
 	})
@@ -361,11 +361,11 @@ func TestLeaseSharesAreTheUsers(t *testing.T) {
 	m.mustStart()
 	makeUsers(t, m)
 	grant := func(user string) error {
-		_, err := m.reign.GrantLease(auth.WithCaller(t.Context(), &auth.Caller{Name: user}), &pb.LeaseGrantRequest{TTL: 3600})
+		_, err := m.term.GrantLease(auth.WithCaller(t.Context(), &auth.Caller{Name: user}), &pb.LeaseGrantRequest{TTL: 3600})
 		return err
 	}
 	for id := range int64(100_000 - 1) {
-		m.reign.leases.Granted(id+1, 3600, 1, "joe")
+		m.term.leases.Granted(id+1, 3600, 1, "joe")
 	}
 	if last, beyond, root := grant("joe"), grant("joe"), grant("root"); last != nil || !errors.Is(beyond, lease.ErrTooManyLeases) || root != nil {
 		t.Errorf("the last of a share: %v; one more: %v; another user: %v", last, beyond, root)
@@ -373,7 +373,7 @@ func TestLeaseSharesAreTheUsers(t *testing.T) {
 	for _, r := range []*pb.InternalRaftRequest{
 		{AuthUserDelete: &pb.AuthUserDeleteRequest{Name: "joe"}}, {AuthUserAdd: &pb.AuthUserAddRequest{Name: "joe"}},
 	} {
-		if _, err := m.reign.Administer(t.Context(), r); err != nil {
+		if _, err := m.term.Administer(t.Context(), r); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -14,11 +14,11 @@ type ledger struct {
 	assigned record.Revision // given out by the sequencer
 	stored   record.Revision // durable here
 	logged   record.Revision // in the object log
-	receipts map[registry.NodeRef]record.Revision
+	acks     map[registry.NodeRef]record.Revision
 
 	// rule is the one that cluster.json is known to have, with mode quorum, and under
 	// which receipts acknowledge; nil while they acknowledge nothing and prove
-	// nothing. See countReceipts and ignoreReceipts.
+	// nothing. See countAcks and ignoreAcks.
 	rule *registry.Durability
 
 	// For a lone node, see quorum.CommittedAlone.
@@ -32,12 +32,12 @@ type ledger struct {
 // resumes at the revision after the last that it saw, and only a revision below the jump's end counts as compacted.
 const jumpMargin = 2
 
-// countReceipts: a compare-and-swap to mode quorum with this rule is known to have succeeded.
-func (l *ledger) countReceipts(d registry.Durability) { l.rule = &d }
+// countAcks: a compare-and-swap to mode quorum with this rule is known to have succeeded.
+func (l *ledger) countAcks(d registry.Durability) { l.rule = &d }
 
-// ignoreReceipts: a compare-and-swap to mode object-storage is about to be sent. What
+// ignoreAcks: a compare-and-swap to mode object-storage is about to be sent. What
 // becomes of it is not known from then on, whatever is read back.
-func (l *ledger) ignoreReceipts() { l.rule = nil }
+func (l *ledger) ignoreAcks() { l.rule = nil }
 
 // mayLeaveQuorum says whether mode object-storage may be recorded: everything that
 // receipts acknowledged is in the object log.
@@ -48,7 +48,7 @@ func (l *ledger) mayLeaveQuorum() bool { return l.acknowledged <= l.logged }
 func (l *ledger) commit() record.Revision {
 	c := l.logged
 	if l.rule != nil {
-		c = max(c, quorum.Committed(*l.rule, l.self, l.stored, l.receipts),
+		c = max(c, quorum.Committed(*l.rule, l.self, l.stored, l.acks),
 			quorum.CommittedAlone(*l.rule, l.self, quorum.Own{Proven: l.proven, Logged: l.logged, Late: l.late}))
 		c = min(c, l.logged+l.rule.Jump()-jumpMargin)
 	}

@@ -9,18 +9,18 @@ import (
 
 // What a lone node's disk commits ends with the rule, as receipts do.
 func TestLedgerOfALoneNode(t *testing.T) {
-	l := ledger{self: ref(0), assigned: 9, stored: 9, logged: 3, proven: 7, receipts: map[registry.NodeRef]record.Revision{}}
+	l := ledger{self: ref(0), assigned: 9, stored: 9, logged: 3, proven: 7, acks: map[registry.NodeRef]record.Revision{}}
 	if got := l.commit(); got != 3 {
 		t.Errorf("without a rule %d", got)
 	}
-	l.countReceipts(registry.Durability{Mode: registry.ModeQuorum, Voters: refs(1), Local: &registry.Local{Node: ref(0)}})
+	l.countAcks(registry.Durability{Mode: registry.ModeQuorum, Voters: refs(1), Local: &registry.Local{Node: ref(0)}})
 	if l.late = true; l.commit() != 3 {
 		t.Error("committed although the upload is late")
 	}
 	if l.late = false; l.commit() != 7 || l.mayLeaveQuorum() {
 		t.Errorf("%+v", l)
 	}
-	l.ignoreReceipts()
+	l.ignoreAcks()
 	if l.proven = 9; l.commit() != 7 {
 		t.Errorf("without a rule again %d", l.acknowledged)
 	}
@@ -38,11 +38,11 @@ func TestLedgerExhaustively(t *testing.T) {
 	steps := []step{
 		{"store", func(l *ledger) { l.stored = min(l.stored+1, l.assigned) }},
 		{"log", func(l *ledger) { l.logged = min(l.logged+1, l.assigned) }},
-		{"receipt", func(l *ledger) { l.receipts[ref(1)] = min(l.receipts[ref(1)]+1, l.assigned) }},
-		{"count", func(l *ledger) { l.countReceipts(rule) }},
+		{"receipt", func(l *ledger) { l.acks[ref(1)] = min(l.acks[ref(1)]+1, l.assigned) }},
+		{"count", func(l *ledger) { l.countAcks(rule) }},
 		{"leave", func(l *ledger) {
 			if l.mayLeaveQuorum() {
-				l.ignoreReceipts()
+				l.ignoreAcks()
 			}
 		}},
 	}
@@ -51,10 +51,10 @@ func TestLedgerExhaustively(t *testing.T) {
 		before := l.acknowledged
 		got := l.commit()
 		byLog := min(l.logged, l.stored)
-		byReceipts := min(l.receipts[ref(1)], l.stored)
+		byAcks := min(l.acks[ref(1)], l.stored)
 		want := max(before, byLog)
 		if l.rule != nil {
-			want = max(want, byReceipts)
+			want = max(want, byAcks)
 		}
 		if got != want {
 			t.Fatalf("after%s: committed %d, want %d (%+v)", path, got, want, l)
@@ -67,10 +67,10 @@ func TestLedgerExhaustively(t *testing.T) {
 		}
 		for _, s := range steps {
 			next := l
-			next.receipts = map[registry.NodeRef]record.Revision{ref(1): l.receipts[ref(1)]}
+			next.acks = map[registry.NodeRef]record.Revision{ref(1): l.acks[ref(1)]}
 			s.do(&next)
 			walk(next, depth-1, path+" "+s.name)
 		}
 	}
-	walk(ledger{self: ref(0), assigned: 2, receipts: map[registry.NodeRef]record.Revision{}}, 7, "")
+	walk(ledger{self: ref(0), assigned: 2, acks: map[registry.NodeRef]record.Revision{}}, 7, "")
 }

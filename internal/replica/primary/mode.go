@@ -21,8 +21,8 @@ const (
 // counts reports whether acknowledgements of voters commit.
 func (m mode) counts() bool { return m == byVoters || m == falling }
 
-// eager reports whether everything goes to the object log at once.
-func (m mode) eager() bool { return m != byVoters }
+// flushesImmediately reports whether everything goes to the object log at once.
+func (m mode) flushesImmediately() bool { return m != byVoters }
 
 // event is what may change the mode.
 type event int

@@ -20,11 +20,11 @@ import (
 // "Preflight"). It may go round several times: each time another writer's chunk
 // is found where ours was to go, it is adopted first.
 type preflight struct {
-	cfg   Config
-	log   hclog.Logger
-	terms func() (Terms, error) // waits until they are read
-	loss  registry.Loss         // the last accepted one, as of the seal
-	noted bool                  // this start has recorded loss in cluster.json
+	cfg        Config
+	log        hclog.Logger
+	startState func() (StartState, error) // waits until they are read
+	loss       registry.Loss              // the last accepted one, as of the seal
+	noted      bool                       // this start has recorded loss in cluster.json
 }
 
 // run returns the writer that holds the sealed end of the object log.
@@ -121,7 +121,7 @@ func (p *preflight) uploadAndSeal(ctx context.Context, w *objectlog.Writer, end 
 // accepted such writes. No replica could receive one either, so neither it nor anything after it was committed, unless
 // the node acknowledged from its own disk. In that case an operator must accept the loss.
 func (p *preflight) dropOversized(ctx context.Context, rev record.Revision, cause error) error {
-	t, err := p.terms()
+	t, err := p.startState()
 	if err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func (p *preflight) mayUpload(end objectlog.End) error {
 	if end.Chunk.Key != "" {
 		return nil // a reign has sealed the log
 	}
-	t, err := p.terms()
+	t, err := p.startState()
 	if err == nil && t.Origin > 0 && end.Last.Revision == t.Origin {
 		err = &BeyondOriginError{Origin: end.Last, Tail: p.cfg.Store.Tail()}
 	}
@@ -151,7 +151,7 @@ func (p *preflight) mayUpload(end objectlog.End) error {
 
 func (p *preflight) upload(ctx context.Context, w *objectlog.Writer, to record.Revision) error {
 	chunks := objectlog.NewCutter(objectlog.ChunkThreshold, func(recs []record.Record) error {
-		chunk, err := appendWithin(ctx, uploadPatience*p.cfg.SlotTimeout, w, recs)
+		chunk, err := appendWithin(ctx, uploadTimeoutFactor*p.cfg.SlotTimeout, w, recs)
 		if err == nil {
 			p.cfg.Store.SetLogged(chunk.First, chunk.Last)
 		}

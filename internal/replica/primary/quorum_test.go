@@ -60,12 +60,12 @@ type puppet struct {
 
 // follow makes a follower of the machine's reign.
 func (m *machine) follow(ref registry.NodeRef) *puppet {
-	p := &puppet{ref: ref, epoch: m.reign.Epoch(), say: make(chan *peerpb.FollowRequest, 1000), ended: make(chan struct{})}
+	p := &puppet{ref: ref, epoch: m.term.Epoch(), say: make(chan *peerpb.FollowRequest, 1000), ended: make(chan struct{})}
 	p.ctx, p.leave = context.WithCancel(context.Background())
 	p.say <- &peerpb.FollowRequest{Message: &peerpb.FollowRequest_Hello{Hello: &peerpb.Hello{
 		Node: &peerpb.NodeRef{NodeId: ref.NodeID, Incarnation: ref.Incarnation}, Epoch: int64(p.epoch), Tail: &peerpb.Pos{},
 	}}}
-	feed := m.reign.Feed()
+	feed := m.term.Feed()
 	go func() { // ended by gone, at the latest when the test ends
 		defer close(p.ended)
 		feed.Serve(ref.NodeID, p)
@@ -77,7 +77,7 @@ func (m *machine) follow(ref registry.NodeRef) *puppet {
 		for {
 			select {
 			case <-beat.C:
-				p.receipt()
+				p.ack()
 			case <-p.ended:
 				return
 			}
@@ -117,11 +117,11 @@ func (p *puppet) Send(msg *peerpb.FollowResponse) error {
 		}
 	}
 	p.mu.Unlock()
-	p.receipt()
+	p.ack()
 	return nil
 }
 
-func (p *puppet) receipt() {
+func (p *puppet) ack() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.muted || !p.answered {
@@ -151,7 +151,7 @@ func (p *puppet) mute(on bool) {
 	p.mu.Lock()
 	p.muted = on
 	p.mu.Unlock()
-	p.receipt()
+	p.ack()
 }
 
 // inQuorum is a machine whose reign has two followers and commits by receipts.
@@ -186,7 +186,7 @@ func (w *world) awaitMode(mode registry.Mode) {
 
 var chunkPuts = fault.If(func(r *fault.Request) bool { return r.Op == "put" && len(r.Key) > 6 && r.Key[:6] == "chunks" }, fault.Fail(objectstore.ErrUnavailable))
 
-func TestReceiptsCommitWithoutObjectStorage(t *testing.T) {
+func TestAcksCommitWithoutObjectStorage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, _, b := inQuorum(t)
 		m.net.Inject(chunkPuts)
@@ -206,7 +206,7 @@ func TestReceiptsCommitWithoutObjectStorage(t *testing.T) {
 	})
 }
 
-func TestLateReceiptsFallBackToTheLog(t *testing.T) {
+func TestLateAcksFallBackToTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, a, b := inQuorum(t)
 		m.mustCreate("by receipts", "v")
@@ -232,7 +232,7 @@ func TestNothingIsAcknowledgedByNobody(t *testing.T) {
 		m.net.Inject(chunkPuts)
 		done := make(chan error, 1)
 		go func() {
-			_, err := create(t.Context(), m.reign, "k", "v")
+			_, err := create(t.Context(), m.term, "k", "v")
 			done <- err
 		}()
 		time.Sleep(8 * time.Second) // less than the feed's patience
@@ -252,7 +252,7 @@ func TestNothingIsAcknowledgedByNobody(t *testing.T) {
 
 // From the sending of the swap to object-storage on, whatever becomes of it, receipts
 // acknowledge nothing.
-func TestReceiptsCountForNothingOnceTheSwapIsSent(t *testing.T) {
+func TestAcksCountForNothingOnceTheSwapIsSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, a, b := inQuorum(t)
 		sent, answer := make(chan struct{}), make(chan error)
@@ -274,7 +274,7 @@ func TestReceiptsCountForNothingOnceTheSwapIsSent(t *testing.T) {
 		b.mute(false)
 		done := make(chan error, 1)
 		go func() {
-			_, err := create(t.Context(), m.reign, "k", "v")
+			_, err := create(t.Context(), m.term, "k", "v")
 			done <- err
 		}()
 		time.Sleep(time.Second)
@@ -300,7 +300,7 @@ func TestReceiptsCountForNothingOnceTheSwapIsSent(t *testing.T) {
 
 // Nothing is acknowledged by receipts before the swap to quorum is known to have
 // succeeded.
-func TestReceiptsCountOnlyOnceTheSwapIsKnown(t *testing.T) {
+func TestAcksCountOnlyOnceTheSwapIsKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		m := w.machine("p")
@@ -318,7 +318,7 @@ func TestReceiptsCountOnlyOnceTheSwapIsKnown(t *testing.T) {
 		m.net.Inject(chunkPuts)
 		done := make(chan error, 1)
 		go func() {
-			_, err := create(t.Context(), m.reign, "k", "v")
+			_, err := create(t.Context(), m.term, "k", "v")
 			done <- err
 		}()
 		for _, result := range []error{registry.ErrUnknownOutcome, objectstore.ErrUnavailable} {
@@ -354,12 +354,12 @@ func TestRoundThatOutlivesTheRuleProvesNothing(t *testing.T) {
 		})
 		a.mute(true)
 		b.mute(true)
-		go create(t.Context(), m.reign, "k", "v") // its receipts will be late
+		go create(t.Context(), m.term, "k", "v") // its receipts will be late
 		time.Sleep(500 * time.Millisecond)
 		m.deny(objectstore.ErrUnavailable)
 		read := make(chan error, 1)
 		go func() {
-			_, err := m.reign.Snapshot(t.Context())
+			_, err := m.term.Snapshot(t.Context())
 			read <- err
 		}()
 		time.Sleep(700 * time.Millisecond) // the swap is sent
@@ -379,7 +379,7 @@ func provedByRound(t *testing.T, m *machine) (bool, error) {
 	defer m.deny(nil)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 	defer cancel()
-	_, err := m.reign.Snapshot(ctx)
+	_, err := m.term.Snapshot(ctx)
 	return err == nil, err
 }
 
@@ -388,18 +388,18 @@ func provedByRound(t *testing.T, m *machine) (bool, error) {
 func TestTooMuchThatIsNotLoggedIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, m, _, _ := inQuorum(t)
-		lease, _, err := m.reign.LeaseGrant(t.Context(), 60)
+		lease, _, err := m.term.LeaseGrant(t.Context(), 60)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := m.reign.Put(t.Context(), &pb.PutRequest{Key: []byte("leased"), Lease: lease}); err != nil {
+		if _, err := m.term.Put(t.Context(), &pb.PutRequest{Key: []byte("leased"), Lease: lease}); err != nil {
 			t.Fatal(err)
 		}
 		m.net.Inject(chunkPuts)
 		big := string(make([]byte, 1<<20))
 		n := 0
 		for ; n < 100 && err == nil; n++ {
-			_, err = create(t.Context(), m.reign, fmt.Sprint("k", n), big)
+			_, err = create(t.Context(), m.term, fmt.Sprint("k", n), big)
 		}
 		if !errors.Is(err, ErrNoSpace) || n < 60 {
 			t.Fatalf("after %d MiB: %v", n, err)
@@ -408,23 +408,23 @@ func TestTooMuchThatIsNotLoggedIsRefused(t *testing.T) {
 			t.Fatal("reads must go on:", err)
 		}
 		get := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: []byte("k0")}}}
-		if resp, err := m.reign.Txn(t.Context(), &pb.TxnRequest{Success: []*pb.RequestOp{get}}); err != nil || !resp.Succeeded {
+		if resp, err := m.term.Txn(t.Context(), &pb.TxnRequest{Success: []*pb.RequestOp{get}}); err != nil || !resp.Succeeded {
 			t.Fatal("a transaction that only reads:", err)
 		}
 		del := &pb.DeleteRangeRequest{Key: []byte("k1")}
-		if resp, err := m.reign.DeleteRange(t.Context(), del); err != nil || resp.Deleted != 1 {
+		if resp, err := m.term.DeleteRange(t.Context(), del); err != nil || resp.Deleted != 1 {
 			t.Fatal("a delete:", resp, err)
 		}
 		del.Key = []byte("k2")
 		inTxn := &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: del}}
-		if resp, err := m.reign.Txn(t.Context(), &pb.TxnRequest{Success: []*pb.RequestOp{inTxn}}); err != nil || !resp.Succeeded {
+		if resp, err := m.term.Txn(t.Context(), &pb.TxnRequest{Success: []*pb.RequestOp{inTxn}}); err != nil || !resp.Succeeded {
 			t.Fatal("a delete in a transaction:", err)
 		}
 		put := createTxn("k3", "v")
 		put.Success, put.Failure = put.Failure, put.Success
 		for name, op := range map[string]func() error{
-			"put":                       func() error { _, err := m.reign.Put(t.Context(), &pb.PutRequest{Key: []byte("k3")}); return err },
-			"put where a compare fails": func() error { _, err := m.reign.Txn(t.Context(), put); return err },
+			"put":                       func() error { _, err := m.term.Put(t.Context(), &pb.PutRequest{Key: []byte("k3")}); return err },
+			"put where a compare fails": func() error { _, err := m.term.Txn(t.Context(), put); return err },
 		} {
 			if err := op(); !errors.Is(err, ErrNoSpace) {
 				t.Errorf("%s: %v", name, err)
@@ -437,7 +437,7 @@ func TestTooMuchThatIsNotLoggedIsRefused(t *testing.T) {
 		m.net.Heal()
 		for errors.Is(err, ErrNoSpace) {
 			time.Sleep(100 * time.Millisecond)
-			_, err = create(t.Context(), m.reign, "after", "v")
+			_, err = create(t.Context(), m.term, "after", "v")
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -450,7 +450,7 @@ func TestVotersChangeOverTheBridge(t *testing.T) {
 		w, m, a, b := inQuorum(t)
 		m.mustCreate("k1", "v")
 		b.gone()
-		if err := m.reign.RemoveVoter(within(t), ref(2)); err != nil {
+		if err := m.term.RemoveVoter(within(t), ref(2)); err != nil {
 			t.Fatal(err)
 		}
 		w.awaitMode(registry.ModeQuorum)
@@ -482,17 +482,17 @@ func TestHandOverLeavesEverythingInTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, _, _ := inQuorum(t)
 		rev := m.mustCreate("k", "v")
-		if err := m.reign.Drain(within(t)); err != nil {
+		if err := m.term.Drain(within(t)); err != nil {
 			t.Fatal(err)
 		}
 		if log := w.logged(); log[len(log)-1].Revision != rev {
 			t.Fatalf("the log ends at %d, acknowledged is %d", log[len(log)-1].Revision, rev)
 		}
-		if d := w.durability; d.Mode != registry.ModeObjectStorage || slices.Contains(d.Voters, m.reign.cfg.Self) {
+		if d := w.durability; d.Mode != registry.ModeObjectStorage || slices.Contains(d.Voters, m.term.cfg.Self) {
 			t.Fatal(d)
 		}
-		if !errors.Is(m.reign.Err(), ErrStopped) {
-			t.Fatal(m.reign.Err())
+		if !errors.Is(m.term.Err(), ErrStopped) {
+			t.Fatal(m.term.Err())
 		}
 	})
 }
@@ -557,7 +557,7 @@ func TestEndWhileManyWaitForProof(t *testing.T) {
 		write := func(key string, n int) {
 			for range n {
 				clients.Go(func() {
-					if _, err := create(t.Context(), m.reign, key, "v"); err != nil && !errors.Is(err, ErrNotPrimary) {
+					if _, err := create(t.Context(), m.term, key, "v"); err != nil && !errors.Is(err, ErrNotPrimary) {
 						t.Error(err)
 					}
 				})
@@ -568,11 +568,11 @@ func TestEndWhileManyWaitForProof(t *testing.T) {
 			write("exists", 1)
 		}
 		write("new", 1)
-		for _, n := range []int{1, 4, 32, 38, 76} { // the least that is worthHandingOver
+		for _, n := range []int{1, 4, 32, 38, 76} { // the least that is shouldSubmit
 			write("exists", n)
 		}
 		time.Sleep(2 * defaultQuorumTimeout) // "new" goes to the object log instead
-		m.reign.Stop(ErrStopped)
+		m.term.Stop(ErrStopped)
 		clients.Wait()
 	})
 }
@@ -584,7 +584,7 @@ func TestCompactedDiskComesBack(t *testing.T) {
 		w, m, a, b := inQuorum(t)
 		m.mustCreate("logged", "v")
 		rev := m.mustCreate("compacted", "v")
-		if err := m.reign.Compact(within(t), rev); err != nil {
+		if err := m.term.Compact(within(t), rev); err != nil {
 			t.Fatal(err)
 		}
 		m.mustCreate("lost", "v")

@@ -16,7 +16,7 @@ import (
 
 // desktop is a sequencer without its goroutines, on a state of so many keys.
 type desktop struct {
-	r     *Reign
+	r     *Term
 	st    *mvcc.Store
 	keys  int
 	value []byte // of each
@@ -48,7 +48,7 @@ func newDesktop(b *testing.B, keys, valueSize int) *desktop {
 			b.Error(err)
 		}
 	})
-	r := &Reign{cfg: Config{Epoch: 1, Metrics: NewMetrics(nil)}}
+	r := &Term{cfg: Config{Epoch: 1, Metrics: NewMetrics(nil)}}
 	r.cfg.Self.NodeID = "n"
 	r.leases = lease.NewExpirer(time.Now(), r.expire)
 	d := &desktop{r: r, st: st, keys: keys, value: make([]byte, valueSize), order: rand.New(rand.NewPCG(1, 2)).Perm(keys)}

@@ -22,7 +22,7 @@ func TestFewBatchesUnderWay(t *testing.T) {
 	for n := 1; n <= 5000; n++ {
 		batches, gathered, underWay := 0, 0, 0
 		for range n {
-			if gathered++; worthHandingOver(gathered, underWay) {
+			if gathered++; shouldSubmit(gathered, underWay) {
 				batches, gathered, underWay = batches+1, 0, underWay+gathered
 			}
 		}
@@ -34,7 +34,7 @@ func TestFewBatchesUnderWay(t *testing.T) {
 
 func TestSmallBatchesWait(t *testing.T) {
 	for underWay, least := range map[int]int{0: 1, 1: 1, 2: 4, 5: 25, 6: amortized, amortized: amortized, 100: 100} {
-		if !worthHandingOver(least, underWay) || least > 1 && worthHandingOver(least-1, underWay) {
+		if !shouldSubmit(least, underWay) || least > 1 && shouldSubmit(least-1, underWay) {
 			t.Errorf("with %d proposals under way, the least batch isn't one of %d", underWay, least)
 		}
 	}
@@ -63,7 +63,7 @@ func TestLargeWritesDoNotMoveAsOne(t *testing.T) {
 						req.Success = append(req.Success, createTxn(fmt.Sprint(i, "/", j), strings.Repeat("v", tc.size)).Success...)
 					}
 					clients.Go(func() {
-						_, err := m.reign.propose(t.Context(), req, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+						_, err := m.term.propose(t.Context(), req, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 							time.Sleep(time.Millisecond) // in which all else that can be done is
 							evaluated.Add(1)
 							return w.Txn(req, s)
@@ -107,7 +107,7 @@ func TestCommitInterval(t *testing.T) {
 		} {
 			clients.Go(func() {
 				time.Sleep(c.sent)
-				_, err := m.reign.Txn(t.Context(), createTxn(c.key, strings.Repeat("v", c.size)))
+				_, err := m.term.Txn(t.Context(), createTxn(c.key, strings.Repeat("v", c.size)))
 				if at := time.Since(begun); err != nil || at != c.answered {
 					t.Errorf("%s: answered at %v, want %v; error %v", c.what, at, c.answered, err)
 				}

@@ -67,7 +67,7 @@ func TestOversizedRevisionOfAnEarlierVersion(t *testing.T) {
 	w := newWorld(t)
 	m := w.machine("a")
 	m.mustStart()
-	m.reign.Stop(ErrStopped)
+	m.term.Stop(ErrStopped)
 	var recs []record.Record
 	add := func(rev record.Revision, sub int, value []byte) {
 		recs = append(recs, record.Record{
@@ -98,7 +98,7 @@ func TestOversizedRevisionOfAnEarlierVersion(t *testing.T) {
 }
 
 // atOnce has n writes all pass the checks before the queue, and then be evaluated. It returns how many succeeded.
-func atOnce(t *testing.T, r *Reign, n int, refusal error, write func(i int) error) int {
+func atOnce(t *testing.T, r *Term, n int, refusal error, write func(i int) error) int {
 	t.Helper()
 	held, release := make(chan struct{}), make(chan struct{})
 	r.queue <- &proposal{ctx: t.Context(), done: make(chan outcome, 1), eval: func(*mvcc.Working, mvcc.Stamp) (any, *mvcc.Change, error) {
@@ -136,15 +136,15 @@ func TestTenantQuotaHoldsForWritesAtOnce(t *testing.T) {
 	m.mustStart()
 	makeUsers(t, m)
 	grant := &pb.AuthRoleGrantPermissionRequest{Name: "r", Perm: &authpb.Permission{Key: []byte("t/"), RangeEnd: []byte("t0"), PermType: authpb.WRITE}}
-	if _, err := m.reign.Administer(t.Context(), &pb.InternalRaftRequest{AuthRoleGrantPermission: grant}); err != nil {
+	if _, err := m.term.Administer(t.Context(), &pb.InternalRaftRequest{AuthRoleGrantPermission: grant}); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.reign.SetQuota(t.Context(), "r", auth.Quota{Bytes: 10_500}); err != nil {
+	if err := m.term.SetQuota(t.Context(), "r", auth.Quota{Bytes: 10_500}); err != nil {
 		t.Fatal(err)
 	}
 	joe := auth.WithCaller(t.Context(), &auth.Caller{Name: "joe"})
-	if done := atOnce(t, m.reign, 60, ErrTenantQuota, func(i int) error {
-		_, err := m.reign.Put(joe, &pb.PutRequest{Key: fmt.Appendf(nil, "t/%d", i), Value: make([]byte, 1000)})
+	if done := atOnce(t, m.term, 60, ErrTenantQuota, func(i int) error {
+		_, err := m.term.Put(joe, &pb.PutRequest{Key: fmt.Appendf(nil, "t/%d", i), Value: make([]byte, 1000)})
 		return err
 	}); done != 10 {
 		t.Errorf("%d puts were taken", done)
@@ -157,8 +157,8 @@ func TestQuotaCountsTheRevision(t *testing.T) {
 	m.tune = func(c *Config) { c.Quota = 1_100_000 }
 	m.mustStart()
 	m.mustCreate("k", strings.Repeat("v", 100_000))
-	if done := atOnce(t, m.reign, 60, ErrQuota, func(int) error {
-		_, err := m.reign.Put(t.Context(), &pb.PutRequest{Key: []byte("k"), IgnoreValue: true})
+	if done := atOnce(t, m.term, 60, ErrQuota, func(int) error {
+		_, err := m.term.Put(t.Context(), &pb.PutRequest{Key: []byte("k"), IgnoreValue: true})
 		return err
 	}); done < 5 || done > 9 {
 		t.Errorf("%d puts were taken", done)
@@ -179,7 +179,7 @@ func TestCompactChecksPermission(t *testing.T) {
 		{auth.Caller{Right: auth.Keys}, nil},
 	} {
 		rev := record.Revision(i + 1)
-		if err := m.reign.Compact(auth.WithCaller(t.Context(), &c.caller), rev); !errors.Is(err, c.want) || (m.st.CompactRevision() == rev) != (c.want == nil) {
+		if err := m.term.Compact(auth.WithCaller(t.Context(), &c.caller), rev); !errors.Is(err, c.want) || (m.st.CompactRevision() == rev) != (c.want == nil) {
 			t.Errorf("%+v: %v", c.caller, err)
 		}
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// judge has what eval does done only if allowed returns nil for the caller of ctx, by the state at the proposal's turn.
-func judge(ctx context.Context, allowed func(auth.Access) error, eval evaluator) evaluator {
+// authorize has what eval does done only if allowed returns nil for the caller of ctx, by the state at the proposal's turn.
+func authorize(ctx context.Context, allowed func(auth.Access) error, eval evaluator) evaluator {
 	caller := auth.CallerOf(ctx)
 	if caller == nil {
 		return eval
@@ -28,40 +28,40 @@ func judge(ctx context.Context, allowed func(auth.Access) error, eval evaluator)
 }
 
 // access is what the caller of ctx may do by the published state.
-func (r *Reign) access(ctx context.Context) auth.Access {
-	return r.cfg.Store.Snapshot().Auth().Access(auth.CallerOf(ctx), time.Now())
+func (t *Term) access(ctx context.Context) auth.Access {
+	return t.cfg.Store.Snapshot().Auth().Access(auth.CallerOf(ctx), time.Now())
 }
 
 // Administer changes users, roles, or whether they are in force, renews a token, or disarms the quota's alarm. It
 // returns the revision after it.
-func (r *Reign) Administer(ctx context.Context, req *pb.InternalRaftRequest) (record.Revision, error) {
+func (t *Term) Administer(ctx context.Context, req *pb.InternalRaftRequest) (record.Revision, error) {
 	if req.Alarm != nil {
-		if err := r.access(ctx).Root(); err != nil {
+		if err := t.access(ctx).Root(); err != nil {
 			return 0, err
 		}
-		r.wanted.Store(0)
-		return r.cfg.Store.Snapshot().Revision(), nil
+		t.wanted.Store(0)
+		return t.cfg.Store.Snapshot().Revision(), nil
 	}
 	if req.Authenticate != nil {
-		return r.renewToken(ctx, req.Authenticate.SimpleToken)
+		return t.renewToken(ctx, req.Authenticate.SimpleToken)
 	}
-	if know := r.cfg.KnowUsers; know != nil && !r.cfg.Store.Snapshot().Auth().Recorded() {
+	if know := t.cfg.KnowUsers; know != nil && !t.cfg.Store.Snapshot().Auth().Recorded() {
 		if err := know(ctx); err != nil {
 			return 0, err
 		}
 	}
 	secret := make([]byte, auth.SecretBytes)
 	rand.Read(secret) // it never fails
-	rev, err := r.propose(ctx, nil, written(nil), judge(ctx, auth.Access.Root, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+	rev, err := t.propose(ctx, nil, written(nil), authorize(ctx, auth.Access.Root, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		recs, err := w.Auth().Change(req, secret)
 		if err != nil {
 			return nil, nil, err
 		}
 		ch, err := w.ChangeAuth(recs, s)
 		if err == nil && req.AuthUserDelete != nil {
-			r.leases.Disown(req.AuthUserDelete.Name)
+			t.leases.Disown(req.AuthUserDelete.Name)
 		}
-		r.countTenants(w)
+		t.countTenants(w)
 		return w.Revision(), ch, err
 	}))
 	if err != nil {
@@ -71,8 +71,8 @@ func (r *Reign) Administer(ctx context.Context, req *pb.InternalRaftRequest) (re
 }
 
 // renewToken lets a token that is still good live on. The token itself is the permission.
-func (r *Reign) renewToken(ctx context.Context, token string) (record.Revision, error) {
-	_, err := r.propose(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+func (t *Term) renewToken(ctx context.Context, token string) (record.Revision, error) {
+	_, err := t.propose(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		recs, err := w.Auth().Renew(token, s.Now)
 		if err != nil {
 			return nil, nil, err
@@ -80,46 +80,46 @@ func (r *Reign) renewToken(ctx context.Context, token string) (record.Revision, 
 		ch, err := w.ChangeAuth(recs, s)
 		return nil, ch, err
 	})
-	return r.cfg.Store.Snapshot().Revision(), err
+	return t.cfg.Store.Snapshot().Revision(), err
 }
 
 // SetQuota gives a role a quota.
-func (r *Reign) SetQuota(ctx context.Context, role string, q auth.Quota) error {
-	_, err := r.propose(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+func (t *Term) SetQuota(ctx context.Context, role string, q auth.Quota) error {
+	_, err := t.propose(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		recs, err := w.Auth().SetQuota(role, q)
 		if err != nil {
 			return nil, nil, err
 		}
 		ch, err := w.ChangeAuth(recs, s)
-		r.countTenants(w)
+		t.countTenants(w)
 		return nil, ch, err
 	})
 	return err
 }
 
 // countTenants learns of the roles' quotas as they are now, and counts in the background what is stored already.
-func (r *Reign) countTenants(w *mvcc.Working) {
+func (t *Term) countTenants(w *mvcc.Working) {
 	sn := w.Snapshot()
-	r.tenants.Update(sn.Auth(), sn.Size, func(count func()) { r.goFunc(func(context.Context) { count() }) })
+	t.tenants.Update(sn.Auth(), sn.Size, func(count func()) { t.goFunc(func(context.Context) { count() }) })
 }
 
 // admitTenant returns once the caller's quotas let him write, or why they don't.
-func (r *Reign) admitTenant(ctx context.Context, values storing) error {
-	if auth.CallerOf(ctx) == nil || !r.tenants.Any() {
+func (t *Term) admitTenant(ctx context.Context, values storing) error {
+	if auth.CallerOf(ctx) == nil || !t.tenants.Any() {
 		return nil
 	}
-	switch a := r.access(ctx); {
-	case values != nil && !r.tenants.Room(a, int64(values.Size())):
+	switch a := t.access(ctx); {
+	case values != nil && !t.tenants.Room(a, int64(values.Size())):
 		return ErrTenantQuota
-	case !r.tenants.Wait(ctx, a, r.over):
+	case !t.tenants.Wait(ctx, a, t.over):
 		return ErrTenantWrites
 	}
 	return nil
 }
 
 // TenantUse returns what roles take of their quotas, and has the metrics say so.
-func (r *Reign) TenantUse() []quota.TenantUse {
-	all := r.tenants.Use()
-	r.cfg.Metrics.tenants.now.Store(&all)
+func (t *Term) TenantUse() []quota.TenantUse {
+	all := t.tenants.Use()
+	t.cfg.Metrics.tenants.now.Store(&all)
 	return all
 }

@@ -28,16 +28,16 @@ func makeUsers(t *testing.T, m *machine) {
 		{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: "joe", Role: "r"}},
 		{AuthEnable: &pb.AuthEnableRequest{}},
 	} {
-		if _, err := m.reign.Administer(t.Context(), r); err != nil {
+		if _, err := m.term.Administer(t.Context(), r); err != nil {
 			t.Fatalf("%v: %v", r, err)
 		}
 	}
 }
 
-// judged checks that joe may use his key, and nothing else.
-func judged(t *testing.T, m *machine) {
+// authorized checks that joe may use his key, and nothing else.
+func authorized(t *testing.T, m *machine) {
 	t.Helper()
-	r, ctx := m.reign, auth.WithCaller(t.Context(), &auth.Caller{Name: "joe"})
+	r, ctx := m.term, auth.WithCaller(t.Context(), &auth.Caller{Name: "joe"})
 	for key, want := range map[string]error{"own": nil, "other": rpctypes.ErrGRPCPermissionDenied} {
 		id := int64(len(key))
 		op := &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte(key)}}}
@@ -78,21 +78,21 @@ func judged(t *testing.T, m *machine) {
 	}
 }
 
-// TestUsersOutliveReigns: what users may do is the same for the next Primary, with the same disk or an empty one.
-func TestUsersOutliveReigns(t *testing.T) {
+// TestUsersOutliveTerms: what users may do is the same for the next Primary, with the same disk or an empty one.
+func TestUsersOutliveTerms(t *testing.T) {
 	w := newWorld(t)
 	a := w.machine("a")
 	a.mustStart()
 	makeUsers(t, a)
-	judged(t, a)
+	authorized(t, a)
 	a.halt()
 	a.boot()
 	a.mustStart()
-	judged(t, a)
+	authorized(t, a)
 	a.halt()
 	b := w.machine("b")
 	b.mustStart()
-	judged(t, b)
+	authorized(t, b)
 	if got, want := b.st.Snapshot().Auth().Revision(), uint64(7); got != want { // enabling counts for nothing
 		t.Errorf("auth_revision %d, want %d", got, want)
 	}
@@ -113,7 +113,7 @@ func TestUsersNeedAllNodes(t *testing.T) {
 	m.mustStart()
 	before := m.st.Tail()
 	add := func(name string) error {
-		_, err := m.reign.Administer(t.Context(), &pb.InternalRaftRequest{AuthUserAdd: &pb.AuthUserAddRequest{Name: name}})
+		_, err := m.term.Administer(t.Context(), &pb.InternalRaftRequest{AuthUserAdd: &pb.AuthUserAddRequest{Name: name}})
 		return err
 	}
 	if err := add("joe"); !errors.Is(err, old) || m.st.Tail() != before {
@@ -134,18 +134,18 @@ func TestTenants(t *testing.T) {
 	m := newWorld(t).machine("a")
 	m.mustStart()
 	makeUsers(t, m)
-	if err := m.reign.SetQuota(t.Context(), "nobody", auth.Quota{Bytes: 1}); !errors.Is(err, rpctypes.ErrGRPCRoleNotFound) {
+	if err := m.term.SetQuota(t.Context(), "nobody", auth.Quota{Bytes: 1}); !errors.Is(err, rpctypes.ErrGRPCRoleNotFound) {
 		t.Error(err)
 	}
 	joe := auth.WithCaller(t.Context(), &auth.Caller{Name: "joe"})
 	put := func(ctx context.Context, size int) error {
-		_, err := m.reign.Put(ctx, &pb.PutRequest{Key: []byte("own"), Value: make([]byte, size)})
+		_, err := m.term.Put(ctx, &pb.PutRequest{Key: []byte("own"), Value: make([]byte, size)})
 		return err
 	}
 	if err := put(t.Context(), 997); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.reign.SetQuota(t.Context(), "r", auth.Quota{Bytes: 2000}); err != nil {
+	if err := m.term.SetQuota(t.Context(), "r", auth.Quota{Bytes: 2000}); err != nil {
 		t.Fatal(err)
 	}
 	for _, next := range []bool{false, true} {
@@ -154,10 +154,10 @@ func TestTenants(t *testing.T) {
 			m.boot()
 			m.mustStart()
 		}
-		for m.reign.TenantUse()[0].InUse == 0 {
+		for m.term.TenantUse()[0].InUse == 0 {
 			time.Sleep(time.Millisecond) // it is counted in the background
 		}
-		if use := m.reign.TenantUse(); len(use) != 1 || use[0] != (quota.TenantUse{Role: "r", Quota: auth.Quota{Bytes: 2000}, InUse: 1000}) {
+		if use := m.term.TenantUse(); len(use) != 1 || use[0] != (quota.TenantUse{Role: "r", Quota: auth.Quota{Bytes: 2000}, InUse: 1000}) {
 			t.Errorf("%+v", use)
 		}
 		if err := put(joe, 1000); !errors.Is(err, ErrTenantQuota) || !errors.Is(err, ErrNoSpace) {
@@ -169,14 +169,14 @@ func TestTenants(t *testing.T) {
 		if err := put(t.Context(), 5000); err != nil {
 			t.Errorf("who is no tenant: %v", err)
 		}
-		if _, err := m.reign.DeleteRange(joe, &pb.DeleteRangeRequest{Key: []byte("own")}); err != nil {
+		if _, err := m.term.DeleteRange(joe, &pb.DeleteRangeRequest{Key: []byte("own")}); err != nil {
 			t.Errorf("a deletion: %v", err)
 		}
 		if err := put(joe, 997); err != nil {
 			t.Errorf("after it: %v", err)
 		}
 	}
-	if err := m.reign.SetQuota(t.Context(), "r", auth.Quota{Writes: 1}); err != nil {
+	if err := m.term.SetQuota(t.Context(), "r", auth.Quota{Writes: 1}); err != nil {
 		t.Fatal(err)
 	}
 	var refused error

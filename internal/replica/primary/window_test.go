@@ -66,7 +66,7 @@ func TestLoneNodeUploadsWithinTheWindow(t *testing.T) {
 		if n := chunks(); n < 12 || n > 15 {
 			t.Errorf("%d chunks in a minute, expected one every 4 seconds", n)
 		}
-		if mode, voters, _ := m.reign.Standing(); mode != registry.ModeLocal || len(voters) != 1 {
+		if mode, voters, _ := m.term.Status(); mode != registry.ModeLocal || len(voters) != 1 {
 			t.Errorf("mode %s, voters %v", mode, voters)
 		}
 		time.Sleep(testWindow)
@@ -87,10 +87,10 @@ func TestLoneNodeNeedsProof(t *testing.T) {
 		done := began(t, m, "k")
 		time.Sleep(time.Second)
 		pending(t, done)
-		if !m.reign.Eager() {
+		if !m.term.FlushesImmediately() {
 			t.Error("it isn't shown that writes wait")
 		}
-		m.reign.RenewLease(ReadLease{Epoch: m.reign.Epoch(), Sent: time.Now(), Duration: 2 * time.Second})
+		m.term.RenewLease(ReadLease{Epoch: m.term.Epoch(), Sent: time.Now(), Duration: 2 * time.Second})
 		if err := <-done; err != nil { // object storage is still away
 			t.Fatal(err)
 		}
@@ -139,8 +139,8 @@ func TestLateUploadStopsALoneNode(t *testing.T) {
 			}
 			time.Sleep(time.Hour)
 			pending(t, done)
-			if !m.reign.Eager() || m.reign.Err() != nil {
-				t.Errorf("eager: %t, %v", m.reign.Eager(), m.reign.Err())
+			if !m.term.FlushesImmediately() || m.term.Err() != nil {
+				t.Errorf("eager: %t, %v", m.term.FlushesImmediately(), m.term.Err())
 			}
 			m.net.Heal()
 			if err := <-done; err != nil {
@@ -158,7 +158,7 @@ func TestLoneNodeLeavesTheMode(t *testing.T) {
 	for name, leave := range map[string]func(*testing.T, *machine){
 		"another node joins": func(_ *testing.T, m *machine) { m.w.set(func() { m.alone = false }) },
 		"it stops": func(t *testing.T, m *machine) {
-			if err := m.reign.Drain(t.Context()); err != nil {
+			if err := m.term.Drain(t.Context()); err != nil {
 				t.Error(err)
 			}
 		},

@@ -54,7 +54,7 @@ type machine struct {
 	hub    *watch.Hub
 	denial error // what StillPrimary answers instead of the truth; under w.mu
 	silent bool  // StillPrimary doesn't answer at all; under w.mu
-	reign  *Reign
+	term   *Term
 	quorum int // as configured
 	alone  bool
 	tune   func(*Config) // changes the configuration, if set
@@ -81,9 +81,9 @@ func (m *machine) boot() {
 
 // halt ends the process: whatever it had not written is gone.
 func (m *machine) halt() {
-	if m.reign != nil {
-		m.reign.Stop(ErrStopped)
-		m.reign = nil
+	if m.term != nil {
+		m.term.Stop(ErrStopped)
+		m.term = nil
 	}
 	if m.st != nil {
 		m.hub.Close(nil)
@@ -108,13 +108,13 @@ func (m *machine) startAt(ctx context.Context, epoch record.Epoch) error {
 	log := objectlog.New(m.net, objectlog.Options{})
 	cfg := Config{
 		KnowLeases: func(context.Context) error { return nil },
-		Store:      m.st, Log: log, Snapshots: snapshot.New(m.net, snapshot.Options{}), Hub: m.hub, Office: desk{m, epoch}, Epoch: epoch, Self: registry.NodeRef{NodeID: m.id, Incarnation: m.st.Incarnation()}, Quorum: m.quorum, Alone: func() bool { return m.alone }, Logger: hclog.NewNullLogger(), Metrics: NewMetrics(nil),
+		Store:      m.st, Log: log, Snapshots: snapshot.New(m.net, snapshot.Options{}), Hub: m.hub, ClusterRecord: desk{m, epoch}, Epoch: epoch, Self: registry.NodeRef{NodeID: m.id, Incarnation: m.st.Incarnation()}, Quorum: m.quorum, Alone: func() bool { return m.alone }, Logger: hclog.NewNullLogger(), Metrics: NewMetrics(nil),
 	}
 	if m.tune != nil {
 		m.tune(&cfg)
 	}
 	r, err := Start(ctx, cfg)
-	m.reign = r
+	m.term = r
 	return err
 }
 
@@ -149,9 +149,9 @@ func (d desk) StillPrimary(ctx context.Context) error {
 	return nil
 }
 
-func (d desk) Terms(ctx context.Context) (t Terms, err error) {
+func (d desk) StartState(ctx context.Context) (t StartState, err error) {
 	err = d.StillPrimary(ctx)
-	d.m.w.set(func() { t = Terms{d.m.w.durability.Clone(), d.m.w.compaction, d.m.w.origin, d.m.w.loss} })
+	d.m.w.set(func() { t = StartState{d.m.w.durability.Clone(), d.m.w.compaction, d.m.w.origin, d.m.w.loss} })
 	return t, err
 }
 
@@ -199,7 +199,7 @@ func (d desk) NoteLoss(ctx context.Context, l registry.Loss) error {
 }
 
 // create is kube-apiserver's create. It returns the revision.
-func create(ctx context.Context, r *Reign, key, value string) (record.Revision, error) {
+func create(ctx context.Context, r *Term, key, value string) (record.Revision, error) {
 	resp, err := r.Txn(ctx, createTxn(key, value))
 	if err != nil {
 		return 0, err
@@ -221,7 +221,7 @@ func createTxn(key, value string) *pb.TxnRequest {
 
 func (m *machine) mustCreate(key, value string) record.Revision {
 	m.w.t.Helper()
-	rev, err := create(m.w.t.Context(), m.reign, key, value)
+	rev, err := create(m.w.t.Context(), m.term, key, value)
 	if err != nil {
 		m.w.t.Fatal(err)
 	}
@@ -230,7 +230,7 @@ func (m *machine) mustCreate(key, value string) record.Revision {
 
 // read is a linearizable get; ok is false if the key is absent.
 func (m *machine) read(ctx context.Context, key string) (value string, mod record.Revision, ok bool, err error) {
-	sn, err := m.reign.Snapshot(ctx)
+	sn, err := m.term.Snapshot(ctx)
 	if err != nil {
 		return "", 0, false, err
 	}

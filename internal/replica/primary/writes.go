@@ -15,8 +15,8 @@ import (
 )
 
 // Txn evaluates and commits one transaction. The request must have been validated.
-func (r *Reign) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
-	return evaluated[pb.TxnResponse](r.propose(ctx, valuesOf(req), replaced(req), judge(ctx, func(a auth.Access) error { return a.Txn(req, r.leases) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+func (t *Term) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
+	return evaluated[pb.TxnResponse](t.propose(ctx, valuesOf(req), replaced(req), authorize(ctx, func(a auth.Access) error { return a.Txn(req, t.leases) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		resp, change, err := w.Txn(req, s)
 		return resp, change, err
 	})))
@@ -70,15 +70,15 @@ func written(ops []*pb.RequestOp) iter.Seq[[]byte] {
 }
 
 // Put evaluates and commits one put.
-func (r *Reign) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse, error) {
-	return evaluated[pb.PutResponse](r.propose(ctx, req, slices.Values([][]byte{req.Key}), judge(ctx, func(a auth.Access) error { return a.Put(req, r.leases) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+func (t *Term) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse, error) {
+	return evaluated[pb.PutResponse](t.propose(ctx, req, slices.Values([][]byte{req.Key}), authorize(ctx, func(a auth.Access) error { return a.Put(req, t.leases) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		resp, change, err := w.Put(req, s)
 		return resp, change, err
 	})))
 }
 
 // DeleteRange evaluates and commits the deletion of a key or a range of keys.
-func (r *Reign) DeleteRange(ctx context.Context, req *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
+func (t *Term) DeleteRange(ctx context.Context, req *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
 	op := &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: req}}
 	eval := func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		resp, change, err := w.DeleteRange(req, s)
@@ -89,5 +89,5 @@ func (r *Reign) DeleteRange(ctx context.Context, req *pb.DeleteRangeRequest) (*p
 		return resp, change, err
 	}
 	allowed := func(a auth.Access) error { return a.Delete(req) }
-	return evaluated[pb.DeleteRangeResponse](r.propose(ctx, nil, written([]*pb.RequestOp{op}), judge(ctx, allowed, eval)))
+	return evaluated[pb.DeleteRangeResponse](t.propose(ctx, nil, written([]*pb.RequestOp{op}), authorize(ctx, allowed, eval)))
 }

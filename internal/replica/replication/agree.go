@@ -29,7 +29,7 @@ type history struct {
 // known is false when the answer lies below the starts that are left. An error means
 // that held can't be a position of a copy of this history at all.
 func (h history) commonWith(held record.Pos) (pos record.Pos, known bool, err error) {
-	i := h.reignBelow(func(start record.Pos) bool { return start.Epoch <= held.Epoch })
+	i := h.termBelow(func(start record.Pos) bool { return start.Epoch <= held.Epoch })
 	if i < 0 {
 		return record.Pos{}, h.whole(), nil
 	}
@@ -45,15 +45,15 @@ func (h history) commonWith(held record.Pos) (pos record.Pos, known bool, err er
 
 // at returns the position at a revision of this history.
 func (h history) at(rev record.Revision) (pos record.Pos, known bool, err error) {
-	i := h.reignBelow(func(start record.Pos) bool { return start.Revision <= rev })
+	i := h.termBelow(func(start record.Pos) bool { return start.Revision <= rev })
 	if i < 0 {
 		return record.Pos{}, h.whole(), nil
 	}
 	return record.Pos{Epoch: h.starts[i].Epoch, Revision: rev}, true, nil
 }
 
-// reignBelow returns the last start for which ok holds (it holds up to there), or -1.
-func (h history) reignBelow(ok func(record.Pos) bool) int {
+// termBelow returns the last start for which ok holds (it holds up to there), or -1.
+func (h history) termBelow(ok func(record.Pos) bool) int {
 	return sort.Search(len(h.starts), func(i int) bool { return !ok(h.starts[i]) }) - 1
 }
 

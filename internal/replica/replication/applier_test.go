@@ -23,7 +23,7 @@ func TestPublishedRule(t *testing.T) {
 	for _, limit := range []int{0, 3 * (2 + recordOverhead), 64 << 20} {
 		t.Run(fmt.Sprint(limit), func(t *testing.T) {
 			p := newNode(t, "p")
-			p.reign(1)
+			p.term(1)
 			p.write(60)
 			all := p.records()
 			r := newNode(t, "r")
@@ -139,7 +139,7 @@ func TestReplacedBetween(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	f := p.reign(3)
+	f := p.term(3)
 	r.follow(3, newLink(t, f, "r"))
 	rev := p.write(1)
 	p.commit()
@@ -147,19 +147,19 @@ func TestReplacedBetween(t *testing.T) {
 	sameCopy(t, p, r)
 }
 
-// TestReignBetween: the node reigns between two streams; the Applier goes on from what
+// TestTermBetween: the node reigns between two streams; the Applier goes on from what
 // the reign has published.
-func TestReignBetween(t *testing.T) {
+func TestTermBetween(t *testing.T) {
 	a, b := newNode(t, "a"), newNode(t, "b")
 	for e := record.Epoch(1); e < 7; e += 2 {
-		f := a.reign(e)
+		f := a.term(e)
 		following := b.follow(e, newLink(t, f, "b"))
 		rev := a.write(5)
 		a.commit()
 		b.awaitPublished(rev)
 		following.stop()
 		a.abdicate()
-		f = b.reign(e + 1)
+		f = b.term(e + 1)
 		following = a.follow(e+1, newLink(t, f, "a"))
 		rev = b.write(5)
 		b.commit()
@@ -173,7 +173,7 @@ func TestReignBetween(t *testing.T) {
 // come and go.
 func TestWatchesOnAReplica(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
-	f := p.reign(1)
+	f := p.term(1)
 	var mu sync.Mutex
 	var seen []*mvccpb.Event
 	ctx, cancel := context.WithCancel(t.Context())

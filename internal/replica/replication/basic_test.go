@@ -11,11 +11,11 @@ import (
 // TestFollowFromTheStart: an empty copy gets everything, and shows what is committed.
 func TestFollowFromTheStart(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
-	f := p.reign(1)
+	f := p.term(1)
 	r.follow(1, newLink(t, f, "r")).mustAgree()
-	r.awaitReceipt(f, 1)
+	r.awaitAck(f, 1)
 	rev := p.write(100)
-	r.awaitReceipt(f, rev)
+	r.awaitAck(f, rev)
 	if got := r.st.Snapshot().Revision(); got > 1 {
 		t.Fatalf("revision %d is published, nothing of it is committed", got)
 	}
@@ -31,7 +31,7 @@ func TestFollowFromTheStart(t *testing.T) {
 // TestFollowingOnceCaughtUp: a copy that is behind counts as following when it shows what was committed before.
 func TestFollowingOnceCaughtUp(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
-	f := p.reign(1)
+	f := p.term(1)
 	rev := p.write(5000)
 	p.commit()
 	shown := make(chan record.Revision, 1)
@@ -46,7 +46,7 @@ func TestFollowingOnceCaughtUp(t *testing.T) {
 // TestQuotaUse: a follower hears what the Primary's data takes of the quota, with each message.
 func TestQuotaUse(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
-	p.reign(1)
+	p.term(1)
 	end := p.feed.cfg.End
 	p.abdicate()
 	var now atomic.Pointer[quota.Use]
@@ -74,7 +74,7 @@ func TestQuotaUse(t *testing.T) {
 // TestWritesWait: a follower hears why writes wait, also one that comes later, and when they don't any more.
 func TestWritesWait(t *testing.T) {
 	p := newNode(t, "p")
-	f := p.reign(1)
+	f := p.term(1)
 	told := map[string]chan string{}
 	follow := func(id string) {
 		told[id] = make(chan string, 8)

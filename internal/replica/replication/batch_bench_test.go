@@ -90,13 +90,13 @@ func BenchmarkMicroReplicate(b *testing.B) {
 
 func benchReplicate(b *testing.B, n int) {
 	p, r := newNode(b, "p"), newNode(b, "r")
-	f := p.reign(1)
+	f := p.term(1)
 	l := &link{serve: f.Serve, peer: "r", window: 16}
 	b.Cleanup(l.wg.Wait)
 	following := r.follow(1, l)
 	following.mustAgree()
 	rev := record.Revision(1)
-	r.awaitReceipt(f, rev)
+	r.awaitAck(f, rev)
 	b.ReportAllocs()
 	for b.Loop() {
 		b.StopTimer()
@@ -105,7 +105,7 @@ func benchReplicate(b *testing.B, n int) {
 		rev += record.Revision(n)
 		f.Send(recs)
 		f.Stored(rev)
-		r.awaitReceipt(f, rev)
+		r.awaitAck(f, rev)
 		f.Committed(rev, 0)
 		r.awaitPublished(rev)
 	}

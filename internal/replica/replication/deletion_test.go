@@ -16,7 +16,7 @@ import (
 func TestLargeDeletion(t *testing.T) {
 	keys := rangedel.Large
 	p, r := newNode(t, "p"), newNode(t, "r")
-	f := p.reign(1)
+	f := p.term(1)
 	r.follow(1, newLink(t, f, "r")).mustAgree()
 	former := dialRaw(t, f, "former")
 	former.join(record.Pos{})
@@ -40,7 +40,7 @@ func TestLargeDeletion(t *testing.T) {
 	p.store(recs)
 	f.Stored(p.w.Revision())
 
-	r.awaitReceipt(f, p.w.Revision())
+	r.awaitAck(f, p.w.Revision())
 	p.commit()
 	r.awaitPublished(p.w.Revision())
 	sameCopy(t, p, r)

@@ -95,8 +95,8 @@ type Feed struct {
 	logged     *peerpb.Logged // how far the object log has come; nil: not known
 	writesWait string
 	round      uint64
-	question   question                // the one that is open
-	questions  uint64                  // how many there have been
+	query      compactionQuery         // the one that is open
+	queries    uint64                  // how many there have been
 	copies     map[string]*replicaCopy // by node id
 	waiters    map[chan struct{}]struct{}
 }
@@ -106,7 +106,7 @@ type Feed struct {
 type replicaCopy struct {
 	ref       registry.NodeRef
 	stream    *stream // the newest one; nil when it has left
-	receipt   record.Revision
+	ack       record.Revision
 	round     uint64 // the newest round it answered
 	published record.Revision
 	needed    record.Revision
@@ -172,7 +172,7 @@ func (f *Feed) trimLocked() {
 	received := f.stored
 	for _, c := range f.copies {
 		if c.stream != nil {
-			received = min(received, c.receipt)
+			received = min(received, c.ack)
 		}
 	}
 	f.ring.trim(f.stored, received)
@@ -247,7 +247,7 @@ func (f *Feed) Followers() []Follower {
 	for _, c := range f.copies {
 		out = append(out, Follower{
 			Ref: c.ref, Connected: c.connected(), Healthy: f.healthyLocked(c, now),
-			Receipt: c.receipt, Published: c.published, Needed: c.needed,
+			Receipt: c.ack, Published: c.published, Needed: c.needed,
 		})
 	}
 	slices.SortFunc(out, func(a, b Follower) int { return strings.Compare(a.Ref.NodeID, b.Ref.NodeID) })
@@ -257,7 +257,7 @@ func (f *Feed) Followers() []Follower {
 func (c *replicaCopy) connected() bool { return c.stream != nil && c.stream.agreed }
 
 func (f *Feed) healthyLocked(c *replicaCopy, now time.Time) bool {
-	return c.connected() && now.Sub(c.stream.heard) <= time.Duration(f.cfg.DegradationCount)*f.cfg.HeartbeatInterval
+	return c.connected() && now.Sub(c.stream.lastContact) <= time.Duration(f.cfg.DegradationCount)*f.cfg.HeartbeatInterval
 }
 
 // silence is how long a stream may be silent before it is ended.

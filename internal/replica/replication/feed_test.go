@@ -34,7 +34,7 @@ func TestCatchUp(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, r := newNode(t, "p"), newNode(t, "r")
-			f := p.reign(1)
+			f := p.term(1)
 			f.ring.limit = c.limit
 			dialRaw(t, f, "slow").join(record.Pos{Epoch: 1, Revision: 1}) // for whom memory keeps what it may
 			for range 6 {
@@ -71,7 +71,7 @@ func TestCatchUp(t *testing.T) {
 // small its bound is.
 func TestUnstoredStaysInMemory(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
-	f := p.reign(1)
+	f := p.term(1)
 	f.ring.limit = 1
 	var all []record.Record
 	for range 10 {
@@ -80,7 +80,7 @@ func TestUnstoredStaysInMemory(t *testing.T) {
 		all = append(all, recs...)
 	}
 	r.follow(1, newLink(t, f, "r"))
-	r.awaitReceipt(f, p.w.Revision())
+	r.awaitAck(f, p.w.Revision())
 	f.mu.Lock()
 	if len(f.ring.batches) != 10 {
 		t.Errorf("%d batches are left", len(f.ring.batches))
@@ -99,7 +99,7 @@ func TestUnstoredStaysInMemory(t *testing.T) {
 // nothing else that is stored.
 func TestReceivedIsForgotten(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
-	f := p.reign(1)
+	f := p.term(1)
 	expect := func(what string, batches int) {
 		t.Helper()
 		f.mu.Lock()
@@ -124,17 +124,17 @@ func TestReceivedIsForgotten(t *testing.T) {
 	for range 4 {
 		revs = append(revs, p.write(5))
 	}
-	r.awaitReceipt(f, revs[3])
+	r.awaitAck(f, revs[3])
 	expect("one has nothing", 4)
 	for got := 0; got < 20; { // a receipt is for what was sent
 		got += len(slow.next().Records)
 	}
-	slow.sendReceipt(slow.receipt(revs[1], 0))
+	slow.sendAck(slow.ack(revs[1], 0))
 	await(t, f, "its receipt", func(fs []Follower) bool { return fs[1].Receipt == revs[1] })
 	expect("one has two", 2)
 	slow.cancel()
 	await(t, f, "its leaving", func(fs []Follower) bool { return !fs[1].Connected })
-	r.awaitReceipt(f, p.write(5))
+	r.awaitAck(f, p.write(5))
 	expect("the other one has everything", 0)
 }
 
@@ -142,7 +142,7 @@ func TestReceivedIsForgotten(t *testing.T) {
 // at the agreement or later.
 func TestBehind(t *testing.T) {
 	p := newNode(t, "p")
-	f := p.reign(1)
+	f := p.term(1)
 	f.ring.limit = 1
 	for range 5 {
 		p.write(20)
@@ -173,7 +173,7 @@ func TestBehind(t *testing.T) {
 			t.Errorf("%s: %v, %v", name, last, err)
 		}
 	}
-	waiting.sendReceipt(waiting.receipt(0, 0))
+	waiting.sendAck(waiting.ack(0, 0))
 	if last, err := waiting.end(); last.GetBehind() == nil || err != io.EOF {
 		t.Errorf("%v, %v", last, err)
 	}
@@ -186,7 +186,7 @@ func TestBehind(t *testing.T) {
 // TestMissingRecords: the sender notices by itself that something is missing.
 func TestMissingRecords(t *testing.T) {
 	p := newNode(t, "p")
-	f := p.reign(1)
+	f := p.term(1)
 	p.write(5)
 	f.mu.Lock()
 	f.last += 2 // were sent and stored, and are gone
@@ -202,7 +202,7 @@ func TestMissingRecords(t *testing.T) {
 // TestSlowFollower: one that doesn't read holds up neither the Primary nor the others.
 func TestSlowFollower(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
-	f := p.reign(1)
+	f := p.term(1)
 	slow := dialRaw(t, f, "slow")
 	slow.join(record.Pos{Epoch: 1, Revision: 1})
 	r.follow(1, newLink(t, f, "r"))
@@ -229,13 +229,13 @@ func TestSlowFollower(t *testing.T) {
 
 func TestHelloRefused(t *testing.T) {
 	p := newNode(t, "p")
-	p.reign(1)
+	p.term(1)
 	p.abdicate()
 	var higher []record.Epoch
 	if _, err := p.st.Promise(t.Context(), 3); err != nil {
 		t.Fatal(err)
 	}
-	f := p.reign(3)
+	f := p.term(3)
 	f.cfg.HigherEpoch = func(e record.Epoch) { higher = append(higher, e) }
 	node := &peerpb.NodeRef{NodeId: "r", Incarnation: "i"}
 	tail := message(record.Pos{Epoch: 1, Revision: 1})
@@ -259,7 +259,7 @@ func TestHelloRefused(t *testing.T) {
 		}
 	}
 	r := dialRaw(t, f, "r")
-	r.sendReceipt(r.receipt(1, 0))
+	r.sendAck(r.ack(1, 0))
 	if _, err := r.end(); status.Code(err) != codes.InvalidArgument {
 		t.Errorf("a receipt first: %v", err)
 	}
@@ -276,7 +276,7 @@ func TestHelloRefused(t *testing.T) {
 // TestDialogueRefused: whoever doesn't play by the rules of the agreement is sent away.
 func TestDialogueRefused(t *testing.T) {
 	p := newNode(t, "p")
-	f := p.reign(2)
+	f := p.term(2)
 	p.write(5)
 	held := func(e record.Epoch, rev record.Revision) *peerpb.FollowRequest {
 		return &peerpb.FollowRequest{Message: &peerpb.FollowRequest_Held{Held: message(record.Pos{Epoch: e, Revision: rev})}}
@@ -300,15 +300,15 @@ func TestDialogueRefused(t *testing.T) {
 	r := dialRaw(t, f, "r")
 	r.hello(record.Pos{Epoch: 2, Revision: 4})
 	r.agreement()
-	r.sendReceipt(r.receipt(3, 0))
+	r.sendAck(r.ack(3, 0))
 	if _, err := r.end(); status.Code(err) != codes.InvalidArgument {
 		t.Errorf("a first receipt of another revision: %v", err)
 	}
 }
 
-// TestReceiptRule: of all small receipts exactly those are taken that keep the terms.
-func TestReceiptRule(t *testing.T) {
-	start := terms{ref: registry.NodeRef{NodeID: "r", Incarnation: "i"}, epoch: 2, stream: 7, sent: 3, round: 3, receipt: 1, answered: 1}
+// TestAckRule: of all small receipts exactly those are taken that keep the terms.
+func TestAckRule(t *testing.T) {
+	start := streamState{ref: registry.NodeRef{NodeID: "r", Incarnation: "i"}, epoch: 2, stream: 7, sent: 3, round: 3, ack: 1, answered: 1}
 	for _, incarnation := range []string{"i", "j", ""} {
 		for epoch := range int64(4) {
 			for _, stream := range []uint64{0, 6, 7} {
@@ -322,7 +322,7 @@ func TestReceiptRule(t *testing.T) {
 							ok := incarnation == "i" && epoch == 2 && stream == 7 && rev >= 1 && rev <= 3 && round >= 1 && round <= 3 && other >= 0
 							want := start
 							if ok {
-								want.receipt, want.answered = record.Revision(rev), round
+								want.ack, want.answered = record.Revision(rev), round
 							}
 							if (err == nil) != ok || got != want || err != nil && !errors.Is(err, ErrProtocol) {
 								t.Fatalf("%q %d %d %d %d: %v, %+v", incarnation, epoch, stream, rev, round, err, got)
@@ -338,7 +338,7 @@ func TestReceiptRule(t *testing.T) {
 // TestAnswerRule: of all answers exactly those are taken that were asked for, go on, and
 // don't contradict the last.
 func TestAnswerRule(t *testing.T) {
-	start := terms{stream: 7, asked: 4, answer: answer{number: 2, needed: 5}}
+	start := streamState{stream: 7, asked: 4, answer: answer{number: 2, needed: 5}}
 	for number := range uint64(7) {
 		for needed := int64(-1); needed < 7; needed++ {
 			for _, agreed := range []bool{false, true} {
@@ -360,10 +360,10 @@ func TestAnswerRule(t *testing.T) {
 	}
 }
 
-// TestReceiptsRefused: one wrong receipt ends the stream and doesn't count.
-func TestReceiptsRefused(t *testing.T) {
+// TestAcksRefused: one wrong receipt ends the stream and doesn't count.
+func TestAcksRefused(t *testing.T) {
 	p := newNode(t, "p")
-	f := p.reign(2)
+	f := p.term(2)
 	for name, spoil := range map[string]func(*peerpb.Receipt){
 		"incarnation": func(r *peerpb.Receipt) { r.Incarnation = "x" },
 		"epoch":       func(r *peerpb.Receipt) { r.Epoch = 1 },
@@ -379,9 +379,9 @@ func TestReceiptsRefused(t *testing.T) {
 		for n := 0; n == 0; {
 			n = len(r.next().Records)
 		}
-		bad := r.receipt(p.w.Revision(), 0)
+		bad := r.ack(p.w.Revision(), 0)
 		spoil(bad)
-		r.sendReceipt(bad)
+		r.sendAck(bad)
 		if _, err := r.end(); status.Code(err) != codes.InvalidArgument {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -397,7 +397,7 @@ func TestReceiptsRefused(t *testing.T) {
 // receipts count no more. What was receipted stays.
 func TestNewestStreamCounts(t *testing.T) {
 	p := newNode(t, "p")
-	f := p.reign(1)
+	f := p.term(1)
 	rev := p.write(3)
 	old := dialRaw(t, f, "r")
 	old.join(record.Pos{Epoch: 1, Revision: 1})
@@ -411,13 +411,13 @@ func TestNewestStreamCounts(t *testing.T) {
 		t.Errorf("the old stream: %v", err)
 	}
 	// Its handler may be gone; a receipt that was under way goes through the feed itself.
-	if err := f.receipt(&stream{feed: f, terms: terms{ref: registry.NodeRef{NodeID: "r", Incarnation: "r-1"}, epoch: 1, stream: old.stream, sent: rev}}, old.receipt(rev, 0)); !errors.Is(err, errReplaced) {
+	if err := f.handleAck(&stream{feed: f, state: streamState{ref: registry.NodeRef{NodeID: "r", Incarnation: "r-1"}, epoch: 1, stream: old.stream, sent: rev}}, old.ack(rev, 0)); !errors.Is(err, errReplaced) {
 		t.Errorf("a receipt of the old stream: %v", err)
 	}
 	if fs := f.Followers(); len(fs) != 1 || fs[0].Receipt != 1 || fs[0].Connected {
 		t.Errorf("%+v", fs)
 	}
-	young.sendReceipt(young.receipt(2, 0))
+	young.sendAck(young.ack(2, 0))
 	await(t, f, "the new stream", func(fs []Follower) bool { return fs[0].Receipt == 2 && fs[0].Connected })
 	young.cancel()
 	await(t, f, "it to leave", func(fs []Follower) bool { return !fs[0].Connected })
@@ -436,7 +436,7 @@ func TestNewestStreamCounts(t *testing.T) {
 
 func TestClose(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
-	f := p.reign(1)
+	f := p.term(1)
 	following := r.follow(1, newLink(t, f, "r"))
 	following.mustAgree()
 	silent := dialRaw(t, f, "silent") // says nothing, and is not read from
@@ -458,7 +458,7 @@ func TestClose(t *testing.T) {
 
 func TestSendPanicsOnAGap(t *testing.T) {
 	p := newNode(t, "p")
-	f := p.reign(1)
+	f := p.term(1)
 	defer func() {
 		if recover() == nil {
 			t.Error("taken")
@@ -469,7 +469,7 @@ func TestSendPanicsOnAGap(t *testing.T) {
 
 func TestNewFeedWantsTheSeal(t *testing.T) {
 	p := newNode(t, "p")
-	p.reign(1)
+	p.term(1)
 	for _, end := range []record.Pos{{}, {Epoch: 1, Revision: 2}, {Epoch: 2, Revision: 1}} {
 		if _, err := NewFeed(t.Context(), p.feedConfig(end.Epoch, end)); err == nil {
 			t.Errorf("%v was taken for the seal", end)
@@ -507,7 +507,7 @@ func TestSilentFollower(t *testing.T) {
 		if d := time.Since(began); d < 2*time.Second || d > 4*time.Second {
 			t.Errorf("noticed after %v", d)
 		}
-		r.sendReceipt(r.receipt(1, 0))
+		r.sendAck(r.ack(1, 0))
 		synctest.Wait()
 		if fs := f.Followers(); !fs[0].Healthy {
 			t.Errorf("%+v", fs)
@@ -526,7 +526,7 @@ func TestSilentFollower(t *testing.T) {
 func TestHeartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newNode(t, "p")
-		f := p.reign(1)
+		f := p.term(1)
 		r := dialRaw(t, f, "r")
 		r.join(record.Pos{Epoch: 1, Revision: 1})
 		if a := r.next(); a.CommittedRevision != 1 || len(a.Records) != 0 {

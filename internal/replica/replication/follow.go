@@ -95,8 +95,8 @@ func Follow(ctx context.Context, cfg FollowConfig) error {
 	cfg.setDefaults()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	r := &replica{cfg: cfg, cancel: cancel, wakeReceipt: make(chan struct{}, 1), wakeApply: make(chan struct{}, 1), queue: make(chan entry, queuedAppends)}
-	r.alive = time.AfterFunc(r.patience(), func() { cancel(fmt.Errorf("%w: more than %v", ErrSilent, r.patience())) })
+	r := &replica{cfg: cfg, cancel: cancel, wakeAck: make(chan struct{}, 1), wakeApply: make(chan struct{}, 1), queue: make(chan entry, queuedAppends)}
+	r.alive = time.AfterFunc(r.silenceTimeout(), func() { cancel(fmt.Errorf("%w: more than %v", ErrSilent, r.silenceTimeout())) })
 	defer r.alive.Stop()
 	err := r.follow(ctx)
 	if ctx.Err() != nil {
@@ -115,14 +115,14 @@ type replica struct {
 	alive  *time.Timer // ends the stream when nothing is heard
 	queue  chan entry  // from receive to store
 
-	wakeReceipt, wakeApply chan struct{} // of capacity 1
+	wakeAck, wakeApply chan struct{} // of capacity 1
 
 	mu                    sync.Mutex
 	stored                record.Revision // durable, in this stream's history
 	round                 uint64          // the newest seen
 	committed, compaction record.Revision // the newest seen
 	logged                *peerpb.Logged  // the newest seen
-	question              question        // the newest seen
+	query                 compactionQuery // the newest seen
 	said                  answer          // to the newest question answered; written by apply alone
 }
 
@@ -132,8 +132,8 @@ type entry struct {
 	size int
 }
 
-// patience is how long the Primary may say nothing.
-func (r *replica) patience() time.Duration {
+// silenceTimeout is how long the Primary may say nothing.
+func (r *replica) silenceTimeout() time.Duration {
 	return time.Duration(r.cfg.DegradationCount+1) * r.cfg.HeartbeatInterval
 }
 
@@ -161,7 +161,7 @@ func (r *replica) follow(ctx context.Context) error {
 // begin takes the store to the agreement point and says so: the first receipt.
 func (r *replica) begin(ctx context.Context, agreed record.Pos) error {
 	r.alive.Stop() // nothing is sent before the first receipt
-	defer func() { r.alive.Reset(r.patience()) }()
+	defer func() { r.alive.Reset(r.silenceTimeout()) }()
 	tail := r.cfg.Store.Tail()
 	err := r.cfg.Store.Follow(ctx, r.cfg.Epoch, agreed)
 	var conflict *mvcc.TruncateError
@@ -178,11 +178,11 @@ func (r *replica) begin(ctx context.Context, agreed record.Pos) error {
 	}
 	r.cfg.Applier.Agreed(agreed.Revision)
 	r.stored = agreed.Revision
-	receipt, err := r.receipt()
+	ack, err := r.nextAck()
 	if err != nil {
 		return err
 	}
-	if err := r.say(receipt); err != nil {
+	if err := r.say(ack); err != nil {
 		return err
 	}
 	r.cfg.Logger.Info("following", "event", logevent.Following, "epoch", r.cfg.Epoch, "agreed", agreed)
@@ -192,7 +192,7 @@ func (r *replica) begin(ctx context.Context, agreed record.Pos) error {
 // run works until one part of it fails, and returns why.
 func (r *replica) run(ctx context.Context) error {
 	var wg sync.WaitGroup
-	for _, part := range []func(context.Context) error{r.receive, r.store, r.apply, r.receipts} {
+	for _, part := range []func(context.Context) error{r.receive, r.store, r.apply, r.sendAcks} {
 		wg.Go(func() { r.cancel(part(ctx)) })
 	}
 	wg.Wait()
@@ -205,7 +205,7 @@ func (r *replica) recv() (*peerpb.FollowResponse, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.alive.Reset(r.patience())
+	r.alive.Reset(r.silenceTimeout())
 	if msg.GetBehind() != nil {
 		return nil, ErrBehind
 	}
@@ -246,7 +246,7 @@ func (r *replica) receive(ctx context.Context) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
-		r.alive.Reset(r.patience())
+		r.alive.Reset(r.silenceTimeout())
 	}
 }
 
@@ -282,14 +282,14 @@ func (r *replica) note(a *peerpb.Append) {
 	if a.Logged != nil {
 		r.logged = a.Logged
 	}
-	if q := questionOf(a.CompactionQuestion); q.number > r.question.number {
-		r.question = q
+	if q := queryOf(a.CompactionQuestion); q.number > r.query.number {
+		r.query = q
 	}
 	asked := a.Round > r.round
 	r.round = max(r.round, a.Round)
 	r.mu.Unlock()
 	if asked {
-		notify(r.wakeReceipt)
+		notify(r.wakeAck)
 	}
 	notify(r.wakeApply)
 }
@@ -331,7 +331,7 @@ func (r *replica) append(ctx context.Context, recs []record.Record) error {
 	r.mu.Lock()
 	r.stored = recs[len(recs)-1].Revision
 	r.mu.Unlock()
-	notify(r.wakeReceipt)
+	notify(r.wakeAck)
 	notify(r.wakeApply)
 	return nil
 }
@@ -346,7 +346,7 @@ func (r *replica) apply(ctx context.Context) error {
 		case <-r.wakeApply:
 		}
 		r.mu.Lock()
-		committed, compaction, logged, stored, q := r.committed, r.compaction, r.logged, r.stored, r.question
+		committed, compaction, logged, stored, q := r.committed, r.compaction, r.logged, r.stored, r.query
 		r.mu.Unlock()
 		if pos := position(logged.GetPos()); pos.Revision > 0 && pos.Revision <= stored {
 			r.cfg.Store.SetLogged(record.Revision(logged.First), pos) // what a reign of this node would begin from
@@ -365,23 +365,23 @@ func (r *replica) apply(ctx context.Context) error {
 	}
 }
 
-// receipts sends a receipt when there is something new to say, and at least every
+// sendAcks sends a receipt when there is something new to say, and at least every
 // heartbeat interval.
-func (r *replica) receipts(ctx context.Context) error {
+func (r *replica) sendAcks(ctx context.Context) error {
 	beat := time.NewTimer(r.cfg.HeartbeatInterval)
 	defer beat.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-r.wakeReceipt:
+		case <-r.wakeAck:
 		case <-beat.C:
 		}
-		receipt, err := r.receipt()
+		ack, err := r.nextAck()
 		if err != nil {
 			return err
 		}
-		err = r.rpc.Send(receipt)
+		err = r.rpc.Send(ack)
 		if errors.Is(err, io.EOF) {
 			<-ctx.Done() // the stream has ended: receive learns why
 			return context.Cause(ctx)
@@ -389,15 +389,15 @@ func (r *replica) receipts(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		r.cfg.Metrics.sentReceipts.Inc()
-		r.cfg.Metrics.lastReceipt.SetToCurrentTime()
+		r.cfg.Metrics.sentAcks.Inc()
+		r.cfg.Metrics.lastAck.SetToCurrentTime()
 		beat.Reset(r.cfg.HeartbeatInterval)
 	}
 }
 
-// receipt says what holds now. What it says of records and rounds is read before the
+// nextAck says what holds now. What it says of records and rounds is read before the
 // promise is: a round that began after a later promise was made is never answered.
-func (r *replica) receipt() (*peerpb.FollowRequest, error) {
+func (r *replica) nextAck() (*peerpb.FollowRequest, error) {
 	r.mu.Lock()
 	stored, round, answer := r.stored, r.round, r.said
 	r.mu.Unlock()

@@ -24,7 +24,7 @@ import (
 // that have it; what they share stays.
 func TestDivergence(t *testing.T) {
 	a, b, c := newNode(t, "a"), newNode(t, "b"), newNode(t, "c")
-	f := a.reign(1)
+	f := a.term(1)
 	b.follow(1, newLink(t, f, "b"))
 	c.follow(1, newLink(t, f, "c"))
 	shared := a.write(10)
@@ -33,17 +33,17 @@ func TestDivergence(t *testing.T) {
 	c.awaitPublished(shared)
 	a.abdicate()
 
-	b.reign(2) // b alone has this and loses it
+	b.term(2) // b alone has this and loses it
 	b.write(3)
 	b.abdicate()
-	c.reign(3) // c knows nothing of reign 2
+	c.term(3) // c knows nothing of reign 2
 	c.write(1)
 	c.commit()
 	c.abdicate()
 	// b published its own seal, which tells it from a copy that may be cut: it was
 	// committed, so this can't be. Nothing is changed.
 	before := b.records()
-	f = c.reign(4)
+	f = c.term(4)
 	if err := b.follow(4, newLink(t, f, "b")).ended(); !errors.Is(err, ErrConflict) {
 		t.Fatal(err)
 	}
@@ -80,7 +80,7 @@ func TestDeepDivergence(t *testing.T) {
 	if err := p.st.AppendLogged(ctx, run(3, 4, 5)); err != nil {
 		t.Fatal(err)
 	}
-	f := p.reign(6)
+	f := p.term(6)
 	l := newLink(t, f, "r")
 	var points []string
 	l.down = func(m *peerpb.FollowResponse) error {
@@ -112,13 +112,13 @@ func run(e record.Epoch, from, to record.Revision) (recs []record.Record) {
 	return recs
 }
 
-// TestSameReignIsNeverCut: a Primary that has less than it once sent is refused.
-func TestSameReignIsNeverCut(t *testing.T) {
+// TestSameTermIsNeverCut: a Primary that has less than it once sent is refused.
+func TestSameTermIsNeverCut(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
-	f := p.reign(1)
+	f := p.term(1)
 	following := r.follow(1, newLink(t, f, "r"))
 	rev := p.write(5)
-	r.awaitReceipt(f, rev)
+	r.awaitAck(f, rev)
 	following.stop()
 	f.mu.Lock()
 	f.last, f.stored, f.ring = 3, 3, ring{}
@@ -161,7 +161,7 @@ func TestPurgedReplica(t *testing.T) {
 	if err := p.st.AppendLogged(ctx, run(1, 1, 3)); err != nil {
 		t.Fatal(err)
 	}
-	f := p.reign(2)
+	f := p.term(2)
 	if err := r.follow(2, newLink(t, f, "r")).ended(); !errors.Is(err, ErrPurged) {
 		t.Fatal(err)
 	}
@@ -297,10 +297,10 @@ func TestBadAgreements(t *testing.T) {
 	}
 }
 
-// TestReceiptsFollowStoring: whatever a receipt says is in the file when it is sent.
-func TestReceiptsFollowStoring(t *testing.T) {
+// TestAcksFollowStoring: whatever a receipt says is in the file when it is sent.
+func TestAcksFollowStoring(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
-	f := p.reign(1)
+	f := p.term(1)
 	l := newLink(t, f, "r")
 	l.up = func(m *peerpb.FollowRequest) error {
 		rec := m.GetReceipt()
@@ -316,17 +316,17 @@ func TestReceiptsFollowStoring(t *testing.T) {
 	for range 50 {
 		p.write(3)
 	}
-	r.awaitReceipt(f, p.w.Revision())
+	r.awaitAck(f, p.w.Revision())
 }
 
-// TestPromiseEndsReceipts: once a replica has promised a later epoch, nothing that the
+// TestPromiseEndsAcks: once a replica has promised a later epoch, nothing that the
 // old Primary does afterwards gets an answer from it: no record is receipted, no round
 // is answered. Again and again, at whatever moment it happens.
-func TestPromiseEndsReceipts(t *testing.T) {
+func TestPromiseEndsAcks(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	for round := range 30 {
 		e := record.Epoch(2*round + 1)
-		f := p.reign(e)
+		f := p.term(e)
 		following := r.follow(e, newLink(t, f, "r"))
 		following.mustAgree()
 		var writing atomic.Bool
@@ -383,13 +383,13 @@ func TestPromiseIsReadLast(t *testing.T) {
 	}
 	r := &replica{cfg: FollowConfig{Store: n.st, Self: n.ref(), Epoch: 1, Applier: n.applier}}
 	r.cfg.setDefaults()
-	if _, err := r.receipt(); err != nil {
+	if _, err := r.nextAck(); err != nil {
 		t.Fatal(err)
 	}
 	r.mu.Lock() // it gets this far and no further
 	got := make(chan error, 1)
 	go func() {
-		_, err := r.receipt()
+		_, err := r.nextAck()
 		got <- err
 	}()
 	if _, err := n.st.Promise(t.Context(), 2); err != nil { // an fsync: the other has begun long ago
@@ -406,7 +406,7 @@ func TestPromiseIsReadLast(t *testing.T) {
 // TestRounds: an answer proves what held after the round began, and nothing else.
 func TestRounds(t *testing.T) {
 	p, a, b := newNode(t, "p"), newNode(t, "a"), newNode(t, "b")
-	f := p.reign(1)
+	f := p.term(1)
 	nobody := func(refs []registry.NodeRef) bool { return len(refs) == 0 }
 	if err := f.Round(t.Context(), nobody); err != nil {
 		t.Fatal(err)
@@ -486,9 +486,9 @@ func TestSilentPrimary(t *testing.T) {
 	})
 }
 
-// TestRefusedAtTheFirstReceipt: what the Primary says as it ends the stream comes through
+// TestRefusedAtTheFirstAck: what the Primary says as it ends the stream comes through
 // even if the first receipt finds it ended.
-func TestRefusedAtTheFirstReceipt(t *testing.T) {
+func TestRefusedAtTheFirstAck(t *testing.T) {
 	r := newNode(t, "r")
 	l := &link{t: t, window: 16}
 	l.serve = func(_ string, s peerpb.Peer_FollowServer) error {
@@ -527,7 +527,7 @@ func TestUnreachable(t *testing.T) {
 // the next stream.
 func TestCutAnywhere(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
-	f := p.reign(1)
+	f := p.term(1)
 	for n := range 24 {
 		l := newLink(t, f, "r")
 		left := n / 2

@@ -55,7 +55,7 @@ func serveGRPC(t testing.TB, f *Feed) peerpb.PeerClient {
 // gRPC takes by default, commits, a round, the end of the reign.
 func TestOverGRPC(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
-	f := p.reign(1)
+	f := p.term(1)
 	p.write(2000)
 	big := p.make(1, strings.Repeat("v", 6<<20))
 	f.Send(big)
@@ -82,7 +82,7 @@ func TestOverGRPC(t *testing.T) {
 // sender then waits. Neither Send nor Close does.
 func TestStuckReaderOverGRPC(t *testing.T) {
 	p := newNode(t, "p")
-	f := p.reign(1)
+	f := p.term(1)
 	client := serveGRPC(t, f)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -115,7 +115,7 @@ func BenchmarkSend(b *testing.B) {
 
 func benchmarkSend(b *testing.B, followers int) {
 	p := newNode(b, "p")
-	f := p.reign(1)
+	f := p.term(1)
 	var wg sync.WaitGroup
 	for n := range followers {
 		wg.Go(func() { drain(f, fmt.Sprint(n)) })
@@ -195,16 +195,16 @@ func (d *drained) Recv() (*peerpb.FollowRequest, error) {
 			Node: &peerpb.NodeRef{NodeId: d.id, Incarnation: "i"}, Epoch: 1, Tail: message(record.Pos{Epoch: 1, Revision: 1})}}}, nil
 	case 2:
 		d.stream = <-d.agreed
-		return d.receipt(1), nil
+		return d.ack(1), nil
 	}
 	select {
 	case rev := <-d.heard:
-		return d.receipt(rev), nil
+		return d.ack(rev), nil
 	case <-d.ctx.Done():
 		return nil, d.ctx.Err()
 	}
 }
 
-func (d *drained) receipt(rev record.Revision) *peerpb.FollowRequest {
+func (d *drained) ack(rev record.Revision) *peerpb.FollowRequest {
 	return &peerpb.FollowRequest{Message: &peerpb.FollowRequest_Receipt{Receipt: &peerpb.Receipt{Incarnation: "i", Epoch: 1, Stream: d.stream, Revision: int64(rev)}}}
 }

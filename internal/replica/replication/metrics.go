@@ -22,19 +22,19 @@ type Metrics struct {
 
 	followers     prometheus.Gauge
 	streamsServed prometheus.Counter
-	receipts      prometheus.Counter
+	acks          prometheus.Counter
 	rounds        prometheus.Counter
 	behind        prometheus.Counter
 	sentRing      prometheus.Counter
 	sentStore     prometheus.Counter
 
-	following    *rolemetrics.Role // a Primary, over a stream: only then is lag known
-	inSync       prometheus.Gauge
-	lag          prometheus.Gauge
-	lastReceipt  prometheus.Gauge
-	stored       prometheus.Counter
-	sentReceipts prometheus.Counter
-	streams      *prometheus.CounterVec
+	following *rolemetrics.Role // a Primary, over a stream: only then is lag known
+	inSync    prometheus.Gauge
+	lag       prometheus.Gauge
+	lastAck   prometheus.Gauge
+	stored    prometheus.Counter
+	sentAcks  prometheus.Counter
+	streams   *prometheus.CounterVec
 }
 
 // NewMetrics makes the metrics and registers the Primary's with primary and the replica's
@@ -53,7 +53,7 @@ func NewMetrics(primary, replica prometheus.Registerer) *Metrics {
 	m := &Metrics{
 		followers:     gauge(p, "netsy_primary_followers", "Replicas that follow this Primary."),
 		streamsServed: counter(p, "netsy_primary_follow_streams_total", "Follow streams begun by replicas."),
-		receipts:      counter(p, "netsy_primary_receipts_total", "Acknowledgements from followers."),
+		acks:          counter(p, "netsy_primary_receipts_total", "Acknowledgements from followers."),
 		rounds:        counter(p, "netsy_primary_rounds_total", "Rounds that asked followers whether the term goes on."),
 		behind:        counter(p, "netsy_primary_followers_behind_total", "Times that a replica was told to load the object log first."),
 		sentRing:      sent.WithLabelValues("memory"),
@@ -61,9 +61,9 @@ func NewMetrics(primary, replica prometheus.Registerer) *Metrics {
 		following:     following,
 		inSync:        gauge(r, "netsy_replica_following", "1 while this replica follows a Primary."),
 		lag:           gauge(promauto.With(following), "netsy_replica_lag_revisions", "Committed revisions that this replica doesn't serve yet."),
-		lastReceipt:   gauge(promauto.With(following), "netsy_replica_last_receipt_timestamp_seconds", "When this replica last sent the Primary an acknowledgement."),
+		lastAck:       gauge(promauto.With(following), "netsy_replica_last_receipt_timestamp_seconds", "When this replica last sent the Primary an acknowledgement."),
 		stored:        counter(r, "netsy_replica_stored_records_total", "Records received from a Primary and stored."),
-		sentReceipts:  counter(r, "netsy_replica_receipts_total", "Acknowledgements sent to a Primary."),
+		sentAcks:      counter(r, "netsy_replica_receipts_total", "Acknowledgements sent to a Primary."),
 		streams: r.NewCounterVec(prometheus.CounterOpts{Name: "netsy_replica_follow_streams_total",
 			Help: "Streams to a Primary that have ended, by why."}, []string{"reason"}),
 	}
@@ -111,8 +111,8 @@ func (f *Feed) now(at time.Time) (n followersNow) {
 		if f.healthyLocked(c, at) {
 			n.healthy++
 		}
-		n.silent = max(n.silent, at.Sub(c.stream.heard))
-		n.behind = max(n.behind, f.last-c.receipt)
+		n.silent = max(n.silent, at.Sub(c.stream.lastContact))
+		n.behind = max(n.behind, f.last-c.ack)
 	}
 	return n
 }
@@ -121,7 +121,7 @@ func (f *Feed) now(at time.Time) (n followersNow) {
 func (m *Metrics) agreed() (ended func()) {
 	m.lag.Set(0)
 	m.inSync.Set(1)
-	m.lastReceipt.SetToCurrentTime()
+	m.lastAck.SetToCurrentTime()
 	m.following.Enter()
 	return func() {
 		m.following.Leave()

@@ -78,7 +78,7 @@ func (c *cluster) election() {
 		}
 	}
 	c.preflight(best)
-	c.primary, c.feed = best, best.reign(c.epoch)
+	c.primary, c.feed = best, best.term(c.epoch)
 	c.log = best.records()
 	c.learn(len(c.log))
 }
@@ -210,7 +210,7 @@ func TestModel(t *testing.T) {
 			rev := c.primary.write(1)
 			for _, n := range c.nodes {
 				if n != c.primary {
-					n.awaitReceipt(c.feed, rev)
+					n.awaitAck(c.feed, rev)
 				}
 			}
 			c.commit()

@@ -54,11 +54,11 @@ func (r *raw) agreement() record.Pos {
 	return position(m.GetAgreement().Pos)
 }
 
-func (r *raw) receipt(rev record.Revision, round uint64) *peerpb.Receipt {
+func (r *raw) ack(rev record.Revision, round uint64) *peerpb.Receipt {
 	return &peerpb.Receipt{Incarnation: r.incarnation, Epoch: int64(r.epoch), Stream: r.stream, Revision: int64(rev), Round: round}
 }
 
-func (r *raw) sendReceipt(m *peerpb.Receipt) {
+func (r *raw) sendAck(m *peerpb.Receipt) {
 	r.t.Helper()
 	r.send(&peerpb.FollowRequest{Message: &peerpb.FollowRequest_Receipt{Receipt: m}})
 }
@@ -68,7 +68,7 @@ func (r *raw) join(tail record.Pos) record.Pos {
 	r.t.Helper()
 	r.hello(tail)
 	pos := r.agreement()
-	r.sendReceipt(r.receipt(pos.Revision, 0))
+	r.sendAck(r.ack(pos.Revision, 0))
 	return pos
 }
 

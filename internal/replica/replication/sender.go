@@ -58,7 +58,7 @@ func (s *stream) look() work {
 	f := s.feed
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	w := work{after: s.terms.sent, news: s.noted != f.noteLocked()}
+	w := work{after: s.state.sent, news: s.noted != f.noteLocked()}
 	if w.after >= f.last {
 		return w
 	}
@@ -73,7 +73,7 @@ func (s *stream) look() work {
 }
 
 func (f *Feed) noteLocked() note {
-	return note{committed: f.committed, compaction: f.compaction, round: f.round, question: f.question, writesWait: f.writesWait}
+	return note{committed: f.committed, compaction: f.compaction, round: f.round, query: f.query, writesWait: f.writesWait}
 }
 
 func (s *stream) fromRing(w work) error {
@@ -139,7 +139,7 @@ func (s *stream) fromStore(after, upTo record.Revision) error {
 func (s *stream) sent() record.Revision {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
-	return s.terms.sent
+	return s.state.sent
 }
 
 // append sends records up to last, and what else there is to say. What the stream is
@@ -148,13 +148,13 @@ func (s *stream) append(recs [][]byte, last record.Revision) error {
 	f := s.feed
 	f.mu.Lock()
 	n := f.noteLocked()
-	s.noted, s.terms.sent, s.terms.round = n, last, n.round
-	s.terms.asked = max(s.terms.asked, n.question.number)
+	s.noted, s.state.sent, s.state.round = n, last, n.round
+	s.state.asked = max(s.state.asked, n.query.number)
 	logged := f.logged
 	f.mu.Unlock()
 	return s.rpc.Send(&peerpb.FollowResponse{Message: &peerpb.FollowResponse_Append{Append: &peerpb.Append{
 		Records: recs, CommittedRevision: int64(n.committed), CompactionRevision: int64(n.compaction), Round: n.round, Logged: logged,
-		CompactionQuestion: n.question.message(), WritesWait: n.writesWait,
+		CompactionQuestion: n.query.message(), WritesWait: n.writesWait,
 		Quota: f.cfg.QuotaUse().Message(),
 	}}})
 }

@@ -63,7 +63,7 @@ func TestMessagesAreCutBeforeARevision(t *testing.T) {
 // that no message can hold it is sent to the bucket.
 func TestLargeRevisionsFromTheStore(t *testing.T) {
 	p := newNode(t, "p")
-	f := p.reign(1)
+	f := p.term(1)
 	f.ring.limit = 1
 	value := make([]byte, 1<<20)
 	for i, sizes := range [][2]int{{1, 900_000}, {20, limit.Revision/20 - 200}, {21, len(value)}} {

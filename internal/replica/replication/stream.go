@@ -31,25 +31,25 @@ type stream struct {
 	deletions bool // the follower knows large deletions; set before anything is sent
 
 	// Guarded by feed.mu.
-	heard  time.Time
-	agreed bool
-	ill    bool // as last looked at by watch
-	terms  terms
-	noted  note
+	lastContact time.Time
+	agreed      bool
+	ill         bool // as last looked at by watch
+	state       streamState
+	noted       note
 }
 
 // note is the part of an Append that isn't records.
 type note struct {
 	committed, compaction record.Revision
 	round                 uint64
-	question              question
+	query                 compactionQuery
 	writesWait            string
 }
 
 // Serve serves one replica's stream until it ends. peer is the node id by its
 // certificate.
 func (f *Feed) Serve(peer string, rpc peerpb.Peer_FollowServer) error {
-	s := &stream{feed: f, rpc: rpc, peer: peer, wake: make(chan struct{}, 1), heard: time.Now()}
+	s := &stream{feed: f, rpc: rpc, peer: peer, wake: make(chan struct{}, 1), lastContact: time.Now()}
 	s.ctx, s.cancel = context.WithCancelCause(rpc.Context())
 	defer s.cancel(errReturned)
 	defer context.AfterFunc(f.ctx, func() { s.cancel(context.Cause(f.ctx)) })()
@@ -82,20 +82,20 @@ func (s *stream) watch() error {
 func (f *Feed) hush(s *stream, now time.Time) (giveUp bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if c := f.copies[s.terms.ref.NodeID]; c != nil && c.stream == s && s.agreed {
+	if c := f.copies[s.state.ref.NodeID]; c != nil && c.stream == s && s.agreed {
 		if ill := !f.healthyLocked(c, now); ill != s.ill {
 			s.ill = ill
 			notify(f.changed)
 		}
 	}
-	return now.Sub(s.heard) > f.silence()
+	return now.Sub(s.lastContact) > f.silence()
 }
 
 // leave forgets the stream, not the receipts.
 func (f *Feed) leave(s *stream) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if c := f.copies[s.terms.ref.NodeID]; c != nil && c.stream == s {
+	if c := f.copies[s.state.ref.NodeID]; c != nil && c.stream == s {
 		c.stream = nil
 		f.countLocked()
 		notify(f.changed)
@@ -153,7 +153,7 @@ func (s *stream) receive() error {
 		if err != nil {
 			return err
 		}
-		if err := s.feed.receipt(s, msg.GetReceipt()); err != nil {
+		if err := s.feed.handleAck(s, msg.GetReceipt()); err != nil {
 			return err
 		}
 	}
@@ -168,7 +168,7 @@ func (s *stream) recv() (*peerpb.FollowRequest, error) {
 		return nil, err
 	}
 	s.feed.mu.Lock()
-	s.heard = time.Now()
+	s.lastContact = time.Now()
 	s.feed.mu.Unlock()
 	return msg, nil
 }
@@ -206,7 +206,7 @@ func (f *Feed) enter(s *stream, ref registry.NodeRef) error {
 	if s.ctx.Err() != nil {
 		return context.Cause(s.ctx)
 	}
-	s.terms = terms{ref: ref, epoch: f.cfg.Epoch, stream: rand.Uint64()}
+	s.state = streamState{ref: ref, epoch: f.cfg.Epoch, stream: rand.Uint64()}
 	c := f.copies[ref.NodeID]
 	if c != nil && c.stream != nil {
 		c.stream.cancel(errReplaced)
@@ -237,7 +237,7 @@ func (s *stream) agree(held record.Pos) error {
 			return fmt.Errorf("%w: it holds %v instead of %v", ErrProtocol, held, last)
 		}
 		last = pos
-		msg := &peerpb.Agreement{Stream: s.terms.stream, Pos: &peerpb.Pos{Epoch: int64(pos.Epoch), Revision: int64(pos.Revision)}}
+		msg := &peerpb.Agreement{Stream: s.state.stream, Pos: &peerpb.Pos{Epoch: int64(pos.Epoch), Revision: int64(pos.Revision)}}
 		if err := s.rpc.Send(&peerpb.FollowResponse{Message: &peerpb.FollowResponse_Agreement{Agreement: msg}}); err != nil {
 			return err
 		}
@@ -266,23 +266,23 @@ func (f *Feed) common(held record.Pos) (record.Pos, bool, error) {
 func (s *stream) begin(pos record.Pos, first *peerpb.Receipt) error {
 	f := s.feed
 	f.mu.Lock()
-	s.terms.sent = pos.Revision
+	s.state.sent = pos.Revision
 	f.mu.Unlock()
 	if record.Revision(first.Revision) != pos.Revision {
 		return fmt.Errorf("%w: first receipt of revision %d, agreed on %v", ErrProtocol, first.Revision, pos)
 	}
-	if err := f.receipt(s, first); err != nil {
+	if err := f.handleAck(s, first); err != nil {
 		return err
 	}
-	f.cfg.Logger.Info("follower agreed", "event", logevent.FollowerJoined, "node", s.terms.ref, "agreed", pos)
+	f.cfg.Logger.Info("follower agreed", "event", logevent.FollowerJoined, "node", s.state.ref, "agreed", pos)
 	if !f.goFunc(func() { s.cancel(s.send()) }) {
 		return context.Cause(f.ctx)
 	}
 	return nil
 }
 
-// receipt takes a receipt of s, which counts only while s is the node's newest stream.
-func (f *Feed) receipt(s *stream, r *peerpb.Receipt) error {
+// handleAck takes a receipt of s, which counts only while s is the node's newest stream.
+func (f *Feed) handleAck(s *stream, r *peerpb.Receipt) error {
 	if r == nil {
 		return fmt.Errorf("%w: anything but receipts after the agreement", ErrProtocol)
 	}
@@ -291,26 +291,26 @@ func (f *Feed) receipt(s *stream, r *peerpb.Receipt) error {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	c := f.copies[s.terms.ref.NodeID]
+	c := f.copies[s.state.ref.NodeID]
 	if c == nil || c.stream != s {
 		return errReplaced
 	}
-	answered := s.terms.answer.number
-	if err := s.terms.accept(r); err != nil {
+	answered := s.state.answer.number
+	if err := s.state.accept(r); err != nil {
 		return err
 	}
 	if !s.agreed {
 		s.agreed = true
 		f.countLocked()
 	}
-	c.receipt = max(c.receipt, s.terms.receipt)
+	c.ack = max(c.ack, s.state.ack)
 	f.trimLocked()
 	c.published, c.needed = record.Revision(r.PublishedRevision), record.Revision(r.NeededRevision)
-	if r.Round > c.round || s.terms.answer.number > answered {
+	if r.Round > c.round || s.state.answer.number > answered {
 		c.round = max(c.round, r.Round)
 		f.tellWaitersLocked()
 	}
-	f.cfg.Metrics.receipts.Inc()
+	f.cfg.Metrics.acks.Inc()
 	notify(f.changed)
 	return nil
 }

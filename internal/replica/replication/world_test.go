@@ -63,8 +63,8 @@ func (n *node) ref() registry.NodeRef {
 	return registry.NodeRef{NodeID: n.id, Incarnation: n.st.Incarnation()}
 }
 
-// reign makes n the Primary of epoch e: the seal is stored and committed.
-func (n *node) reign(e record.Epoch) *Feed {
+// term makes n the Primary of epoch e: the seal is stored and committed.
+func (n *node) term(e record.Epoch) *Feed {
 	n.t.Helper()
 	n.abdicate()
 	ctx := n.t.Context()
@@ -220,8 +220,8 @@ func await(t testing.TB, f *Feed, what string, ok func([]Follower) bool) {
 	}
 }
 
-// awaitReceipt waits until n has receipted rev.
-func (n *node) awaitReceipt(f *Feed, rev record.Revision) {
+// awaitAck waits until n has receipted rev.
+func (n *node) awaitAck(f *Feed, rev record.Revision) {
 	n.t.Helper()
 	await(n.t, f, fmt.Sprintf("receipt of %d by %s", rev, n.id), func(fs []Follower) bool {
 		i := slices.IndexFunc(fs, func(x Follower) bool { return x.Ref == n.ref() })

@@ -22,7 +22,7 @@ func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) 
 	r := NewReader(st, clusterID)
 	var p Parts
 	var err error
-	p.Office, err = r.Office(ctx)
+	p.Leadership, err = r.Leadership(ctx)
 	noCluster := err
 	if err != nil && (ask == nil || !errors.Is(err, registry.ErrNotFound)) {
 		return nil, err
@@ -43,7 +43,7 @@ func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) 
 	p.Snapshots, err = r.Snapshots(ctx)
 	wrong = append(wrong, problems(err, nil)...)
 	v := p.View(clusterID, st.String())
-	if v.Mismatch == nil && objectionTo(&p.Office.Cluster, p.Asked) != nil {
+	if v.Mismatch == nil && objectionTo(&p.Leadership.Cluster, p.Asked) != nil {
 		// The nodes were asked after cluster.json was read, so they may rightly have seen a later version.
 		if c, err := r.reg.Cluster(ctx); err == nil {
 			v.Mismatch = objectionTo(&c, p.Asked)

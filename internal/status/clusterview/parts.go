@@ -16,15 +16,15 @@ import (
 // Parts are what a View is made of. Who looks once reads them all; who looks again and
 // again, each when it is due. A nil one was not read, and its place in the View is empty.
 type Parts struct {
-	Office     *Office
+	Leadership *Leadership
 	Registered *Registered
 	End        *bucket.LogEnd
 	Snapshots  *Snapshots
 	Asked      []Asked // nil: nobody was asked
 }
 
-// Office is who rules, and by which rule.
-type Office struct {
+// Leadership is who rules, and by which rule.
+type Leadership struct {
 	Cluster  registry.Cluster
 	Elector  *Leader
 	Renewed  objectstore.Version // of the elector's lock: it changes with each renewal
@@ -59,14 +59,14 @@ func NewReader(st objectstore.Store, clusterID string) *Reader {
 	return &Reader{store: st, clusterID: clusterID, reg: reg, list: reg.NewNodeList()}
 }
 
-// Office costs two requests. An error means that there is no cluster.json
+// Leadership costs two requests. An error means that there is no cluster.json
 // (registry.ErrNotFound), or that it can't be read.
-func (r *Reader) Office(ctx context.Context) (*Office, error) {
+func (r *Reader) Leadership(ctx context.Context) (*Leadership, error) {
 	c, err := r.reg.Cluster(ctx)
 	if err != nil {
 		return nil, err
 	}
-	o := &Office{Cluster: c}
+	o := &Leadership{Cluster: c}
 	h, version, err := leaderlock.ReadVersion(ctx, r.store, bucket.ElectorLockKey, r.clusterID)
 	o.Elector, o.Renewed, o.Problems = leaderOf(h, err), version, problems(err, objectstore.ErrNotFound)
 	return o, nil
@@ -140,9 +140,9 @@ func problems(err, expected error) []string {
 func (p *Parts) View(clusterID, store string) *View {
 	v := &View{ClusterID: clusterID, Store: store, Durability: Rule{Voters: []Ref{}}, Nodes: []Node{}, Problems: []string{}, Asked: p.Asked != nil}
 	var c registry.Cluster
-	if o := p.Office; o != nil {
+	if o := p.Leadership; o != nil {
 		c = o.Cluster
-		v.Seq, v.Office, v.Epoch, v.Primary, v.Durability = c.Seq, c.Office, c.Epoch, refOf(c.Primary), RuleOf(c.Durability)
+		v.Seq, v.ElectorTerm, v.Epoch, v.Primary, v.Durability = c.Seq, c.ElectorTerm, c.Epoch, refOf(c.Primary), RuleOf(c.Durability)
 		v.CompactionRevision, v.Origin, v.Elector = c.CompactionRevision, c.Origin, o.Elector
 		v.Loss = lossOf(c.Loss)
 		v.Problems = append(v.Problems, o.Problems...)

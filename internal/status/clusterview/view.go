@@ -23,7 +23,7 @@ type View struct {
 	ClusterID          string          `json:"cluster_id"`
 	Store              string          `json:"store"`
 	Seq                int64           `json:"seq"`
-	Office             int64           `json:"office"`
+	ElectorTerm        int64           `json:"office"`
 	Epoch              record.Epoch    `json:"epoch"`
 	Primary            *Ref            `json:"primary"` // null: none
 	Durability         Rule            `json:"durability"`

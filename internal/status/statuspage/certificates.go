@@ -13,7 +13,7 @@ import (
 const expiryWarning = 14 * 24 * time.Hour
 
 // certificateFindings reports the certificates that have expired, and those that soon will.
-func certificateFindings(s *sight) []Finding {
+func certificateFindings(s *pageData) []Finding {
 	const (
 		renew = "Issue new certificates (`netsyctl cert --help`) and replace the files. No restart is needed, and no data is lost: see docs/guides/tls.md#renewal."
 		broke = "no new connection can be made, so clients fail as soon as they reconnect."
@@ -46,7 +46,7 @@ func certificateFindings(s *sight) []Finding {
 }
 
 // expirySentence names the owners of some certificates, and the earliest of their dates.
-func expirySentence(s *sight, list []clusterview.Certificate, one, several string) string {
+func expirySentence(s *pageData, list []clusterview.Certificate, one, several string) string {
 	var names []string
 	for _, c := range list {
 		if c.Kind == clusterview.OfElector {
@@ -62,7 +62,7 @@ func expirySentence(s *sight, list []clusterview.Certificate, one, several strin
 }
 
 // when gives a moment both by its distance and by its date.
-func when(s *sight, t time.Time) string {
+func when(s *pageData, t time.Time) string {
 	distance := "in " + age(t.Sub(s.Now))
 	if t.Before(s.Now) {
 		distance = ago(s.Now, t)
@@ -71,13 +71,13 @@ func when(s *sight, t time.Time) string {
 }
 
 // anyExpired reports whether a certificate for which match is true has expired.
-func (s *sight) anyExpired(match func(clusterview.Certificate) bool) bool {
+func (s *pageData) anyExpired(match func(clusterview.Certificate) bool) bool {
 	return slices.ContainsFunc(s.View.Certificates, func(c clusterview.Certificate) bool { return s.Now.After(c.Expires) && match(c) })
 }
 
 // cutOff reports whether an expired certificate keeps this process from asking n. Such a node may well be running, with
 // all its data.
-func (s *sight) cutOff(n *clusterview.Node) bool {
+func (s *pageData) cutOff(n *clusterview.Node) bool {
 	return n.Registered && n.State == nil && s.anyExpired(func(c clusterview.Certificate) bool {
 		return c.Own || c.Kind == clusterview.OfCA || c.Kind == clusterview.OfNode && c.Name == n.NodeID
 	})

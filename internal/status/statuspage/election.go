@@ -11,14 +11,14 @@ import (
 )
 
 // electorFinding reports that no elector is at work.
-func electorFinding(s *sight) (f Finding, ok bool) {
+func electorFinding(s *pageData) (f Finding, ok bool) {
 	const (
 		effect = ": no Primary can be elected when one is needed."
 		next   = "Start one (`netsy-elector`, or `netsy-node --with-elector`), or see in its log why it isn't in office."
 	)
 	e := s.View.Elector
-	switch silent := s.Office.Sub(s.Renewed); {
-	case s.Office.IsZero(), held(s.View) != nil: // none can hold its office without object storage
+	switch silent := s.Leadership.Sub(s.Renewed); {
+	case s.Leadership.IsZero(), held(s.View) != nil: // none can hold its office without object storage
 	case e == nil:
 		return Finding{Attention, "No elector is in office" + effect, next}, true
 	case silent >= lapsed && s.Trouble == nil:
@@ -28,11 +28,11 @@ func electorFinding(s *sight) (f Finding, ok bool) {
 }
 
 // primaryFinding reports that no Primary is at work, and what the next one waits for.
-func primaryFinding(s *sight) (f Finding, ok bool) {
+func primaryFinding(s *pageData) (f Finding, ok bool) {
 	const wait = "writes, and reads that must be current, wait"
 	n := namedPrimary(s.View)
 	switch {
-	case !s.reignKnown(), len(s.View.Nodes) == 0: // nodeFindings says that there are none
+	case !s.termKnown(), len(s.View.Nodes) == 0: // nodeFindings says that there are none
 		return f, false
 	case s.View.Primary == nil:
 		return electionFinding(s, "There is no Primary: "+wait+" for one."), true
@@ -41,7 +41,7 @@ func primaryFinding(s *sight) (f Finding, ok bool) {
 			"See whether it is registered: `netsyctl nodes`."}, true
 	case lostDisk(s.View, n):
 		return electionFinding(s, fmt.Sprintf("There is no Primary: %s was, and has come back with an empty data directory.", n.NodeID)), true
-	case !n.Registered && (s.Remembered || s.Registered.Before(s.Office)) && !tooFewVoters(s): // it may be newer than the list
+	case !n.Registered && (s.Remembered || s.Registered.Before(s.Leadership)) && !tooFewVoters(s): // it may be newer than the list
 		return Finding{Note, fmt.Sprintf("The Primary, %s, is not among the registrations that were last read here.", n.NodeID),
 			"They are read once a minute. If this stays, see `netsyctl status`."}, true
 	case !n.Registered && s.View.Asked:
@@ -77,7 +77,7 @@ func lostDisk(v *clusterview.View, n *clusterview.Node) bool {
 }
 
 // electionFinding adds to what, a sentence that says that a Primary is needed, what keeps one from being elected.
-func electionFinding(s *sight, what string) Finding {
+func electionFinding(s *pageData, what string) Finding {
 	d := s.View.Durability
 	fit, missing := voters(s)
 	_, noElector := electorFinding(s)
@@ -101,7 +101,7 @@ func electionFinding(s *sight, what string) Finding {
 }
 
 // loneDiskFinding is for a node that acknowledged writes from its own disk alone: nobody is elected without that disk.
-func loneDiskFinding(s *sight, what string) Finding {
+func loneDiskFinding(s *pageData, what string) Finding {
 	d := s.View.Durability
 	node, after := d.Voters[0].NodeID, ""
 	if s.View.ObjectLog != nil {
@@ -121,14 +121,14 @@ func loneDiskFinding(s *sight, what string) Finding {
 }
 
 // tooFewVoters reports whether an election would have to wait for voters.
-func tooFewVoters(s *sight) bool {
+func tooFewVoters(s *pageData) bool {
 	fit, _ := voters(s)
 	d := s.View.Durability
 	return (d.Mode == registry.ModeQuorum || d.Mode == registry.ModeLocal) && fit < d.Promises
 }
 
 // voters returns how many voters may take part in an election, and names the others.
-func voters(s *sight) (fit int, missing []string) {
+func voters(s *pageData) (fit int, missing []string) {
 	for _, n := range s.View.Nodes {
 		switch {
 		case !n.Voter:

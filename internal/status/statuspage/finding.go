@@ -48,7 +48,7 @@ const (
 
 // Findings are those of a View that was just made.
 func Findings(v *clusterview.View, now time.Time) []Finding {
-	s := &sight{View: v, Now: now, Oldest: oldest(v), seen: seen{Office: now, Renewed: now, Registered: now, End: now}}
+	s := &pageData{View: v, Now: now, Oldest: oldest(v), seen: seen{Leadership: now, Renewed: now, Registered: now, End: now}}
 	if v.Asked {
 		s.Asked = now
 	}
@@ -59,11 +59,11 @@ func Findings(v *clusterview.View, now time.Time) []Finding {
 }
 
 // findings says what is wrong, the worst first. It is a function of s alone.
-func findings(s *sight) []Finding {
+func findings(s *pageData) []Finding {
 	if f, ok := historyFinding(s.View); ok {
 		return []Finding{f}
 	}
-	out := slices.Concat(certificateFindings(s), bucketFindings(s), writeFindings(s), quotaFindings(s), reignFindings(s), nodeFindings(s), logFindings(s), lossFindings(s))
+	out := slices.Concat(certificateFindings(s), bucketFindings(s), writeFindings(s), quotaFindings(s), termFindings(s), nodeFindings(s), logFindings(s), lossFindings(s))
 	for _, p := range s.View.Problems {
 		out = append(out, Finding{Attention, "In the bucket: " + p, "Look with `netsyctl verify`; bring the object back from an older version of it or a copy of the bucket."})
 	}
@@ -71,7 +71,7 @@ func findings(s *sight) []Finding {
 	return out
 }
 
-func bucketFindings(s *sight) []Finding {
+func bucketFindings(s *pageData) []Finding {
 	err := s.Trouble
 	next := "Look at this process's log (`status_page_blind`) and at `storage` in the cluster file."
 	switch {
@@ -89,7 +89,7 @@ func bucketFindings(s *sight) []Finding {
 	if _, noPrimary := primaryFinding(s); noPrimary {
 		mode = "" // no writes go on, in any mode
 	}
-	return []Finding{{Trouble, "Object storage doesn't answer this process" + known(s) + ".", awayNext(mode)}}
+	return []Finding{{Trouble, "Object storage doesn't answer this process" + known(s) + ".", unavailableNext(mode)}}
 }
 
 // notBegun: there is no cluster.json.
@@ -101,14 +101,14 @@ func refused(err error) bool { return errors.Is(err, objectstore.ErrPermanent) }
 // damaged: a document can't be understood, or is another cluster's.
 func damaged(err error) bool { return registry.Permanent(err) && !refused(err) }
 
-func known(s *sight) string {
-	if s.Office.IsZero() {
+func known(s *pageData) string {
+	if s.Leadership.IsZero() {
 		return "; nothing of the bucket was read yet"
 	}
-	return fmt.Sprintf("; what is shown of the bucket is %s old", age(s.Now.Sub(s.Office)))
+	return fmt.Sprintf("; what is shown of the bucket is %s old", age(s.Now.Sub(s.Leadership)))
 }
 
-func awayNext(m registry.Mode) string {
+func unavailableNext(m registry.Mode) string {
 	switch m {
 	case registry.ModeQuorum:
 		return "Reads and writes go on until 64 MB wait for it; no Primary can be elected meanwhile. Check the network and the provider's status."
@@ -122,7 +122,7 @@ func awayNext(m registry.Mode) string {
 
 // writeFindings is why writes wait for object storage, said once: the Primary's word goes first, as others
 // have it from there.
-func writeFindings(s *sight) []Finding {
+func writeFindings(s *pageData) []Finding {
 	from := held(s.View)
 	if from == nil {
 		return nil
@@ -132,7 +132,7 @@ func writeFindings(s *sight) []Finding {
 }
 
 // quotaFindings is what the Primary says of the quota, for all nodes.
-func quotaFindings(s *sight) []Finding {
+func quotaFindings(s *pageData) []Finding {
 	const next = "Delete what isn't needed; there is room once history is compacted. Or raise `quota_mb` in the cluster file, and restart the nodes one after the other."
 	switch q := s.View.Quota; {
 	case q == nil:
@@ -164,15 +164,15 @@ func sentence(text string) string {
 	return strings.TrimSuffix(text, ".") + "."
 }
 
-// storageAway is the code of nodes on which writes wait for object storage.
+// storageUnavailable is the code of nodes on which writes wait for object storage.
 const storageAway = "storage_away"
 
 // quotaWarning is the code of nodes that warn of the quota, which quotaFindings does for them.
 const quotaWarning = "quota"
 
-// reignFindings reports what is wrong with the elector and the Primary.
-func reignFindings(s *sight) []Finding {
-	if s.reignKnown() && slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Asleep }) {
+// termFindings reports what is wrong with the elector and the Primary.
+func termFindings(s *pageData) []Finding {
+	if s.termKnown() && slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Asleep }) {
 		return []Finding{{Note, "The cluster sleeps, as nobody was connected: the next client starts it.", ""}}
 	}
 	var out []Finding
@@ -185,7 +185,7 @@ func reignFindings(s *sight) []Finding {
 	return out
 }
 
-func nodeFindings(s *sight) []Finding {
+func nodeFindings(s *pageData) []Finding {
 	if s.Asked.IsZero() && (len(s.View.Nodes) > 0 || s.Registered.IsZero()) {
 		return nil
 	}
@@ -208,7 +208,7 @@ func nodeFindings(s *sight) []Finding {
 
 // explained reports whether the cause of what is wrong with n has a finding of its own. A second finding about its
 // effect would send the reader the wrong way.
-func explained(s *sight, n *clusterview.Node) bool {
+func explained(s *pageData, n *clusterview.Node) bool {
 	_, noPrimary := primaryFinding(s)
 	_, noElector := electorFinding(s)
 	switch st := n.State; {
@@ -271,7 +271,7 @@ func silence(n *clusterview.Node) string {
 	return sentence("doesn't answer this process: " + n.Error)
 }
 
-func logFindings(s *sight) []Finding {
+func logFindings(s *pageData) []Finding {
 	var out []Finding
 	v := s.View
 	if s.Oldest != nil && *s.Oldest > flushedBy {
@@ -294,7 +294,7 @@ func logFindings(s *sight) []Finding {
 }
 
 // lossFindings is what an accepted loss may have taken.
-func lossFindings(s *sight) []Finding {
+func lossFindings(s *pageData) []Finding {
 	l := s.View.Loss
 	if l == nil || s.Now.Sub(l.At) > lossShown {
 		return nil

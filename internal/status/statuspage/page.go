@@ -34,7 +34,7 @@ type Options struct {
 	Known func() *peerpb.ClusterState
 
 	Role, Name string        // of the process, for people: netsy-node, node-1
-	Standing   func() string // how it stands, for people: in office, say; nil: nothing to add
+	Status     func() string // how it stands, for people: in office, say; nil: nothing to add
 
 	Logger hclog.Logger // nil: none
 }
@@ -112,7 +112,7 @@ func (p *Page) guard(next http.HandlerFunc) http.Handler {
 			return
 		}
 		// A server that can't set it (a test's recorder) has no slow readers either.
-		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(patience + writeTimeout))
+		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(viewerTimeout + writeTimeout))
 		next(w, r)
 	})
 }
@@ -141,20 +141,20 @@ type document struct {
 
 // about says who looked, when, and what to make of it. A time that is null: never.
 type about struct {
-	Process      string     `json:"process"`
-	At           time.Time  `json:"at"`
-	NodesAsked   *time.Time `json:"nodes_asked_at"`
-	OfficeRead   *time.Time `json:"cluster_json_read_at"`
-	NodesRead    *time.Time `json:"registrations_read_at"`
-	LogRead      *time.Time `json:"object_log_read_at"`
-	SnapshotRead *time.Time `json:"snapshots_read_at"`
-	Findings     []Finding  `json:"findings"`
+	Process        string     `json:"process"`
+	At             time.Time  `json:"at"`
+	NodesAsked     *time.Time `json:"nodes_asked_at"`
+	LeadershipRead *time.Time `json:"cluster_json_read_at"`
+	NodesRead      *time.Time `json:"registrations_read_at"`
+	LogRead        *time.Time `json:"object_log_read_at"`
+	SnapshotRead   *time.Time `json:"snapshots_read_at"`
+	Findings       []Finding  `json:"findings"`
 }
 
 func (p *Page) serveJSON(w http.ResponseWriter, r *http.Request) {
 	s := p.look(r.Context())
 	d := document{s.View, about{
-		Process: p.o.Role + " " + p.o.Name, At: s.Now.UTC(), NodesAsked: moment(s.Asked), OfficeRead: moment(s.Office),
+		Process: p.o.Role + " " + p.o.Name, At: s.Now.UTC(), NodesAsked: moment(s.Asked), LeadershipRead: moment(s.Leadership),
 		NodesRead: moment(s.Registered), LogRead: moment(s.End), SnapshotRead: moment(s.Snapshots), Findings: append([]Finding{}, findings(&s)...),
 	}}
 	for i, f := range d.StatusPage.Findings {

@@ -30,7 +30,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // world is a bucket and its one node, which can be made to hang or fail.
 type world struct {
-	bed     *buckettest.Bed
+	bed     *buckettest.Fixture
 	store   *fault.Store
 	trace   fault.Trace
 	asked   atomic.Int64
@@ -164,7 +164,7 @@ func TestHangs(t *testing.T) {
 				}
 			})
 			time.Sleep(3 * time.Second)
-			says(t, look(t, p, patience), "Something is wrong", "The Primary, node-1, doesn&#39;t answer this process: no answer in time.", "unreachable")
+			says(t, look(t, p, viewerTimeout), "Something is wrong", "The Primary, node-1, doesn&#39;t answer this process: no answer in time.", "unreachable")
 		})
 	})
 	t.Run("object storage later", func(t *testing.T) {
@@ -175,15 +175,15 @@ func TestHangs(t *testing.T) {
 			w.set(func() { w.storage = hang })
 			for range 15 {
 				time.Sleep(2 * time.Second)
-				look(t, p, patience/2)
+				look(t, p, viewerTimeout/2)
 			}
-			body := look(t, p, patience/2)
+			body := look(t, p, viewerTimeout/2)
 			old := age(time.Since(begin))
 			says(t, body, "Object storage doesn&#39;t answer this process; what is shown of the bucket is "+old+" old.", "node-1 is Primary; 1 of 1 node is healthy.",
 				"cluster.json was read "+old+" ago")
 			w.set(func() { w.storage = nil })
 			time.Sleep(readEvery)
-			if body := look(t, p, patience/2); strings.Contains(body, "Object storage") {
+			if body := look(t, p, viewerTimeout/2); strings.Contains(body, "Object storage") {
 				t.Error(body)
 			}
 		})
@@ -194,7 +194,7 @@ func TestHangs(t *testing.T) {
 			w.set(func() {
 				w.storage = func(context.Context, *fault.Request) error { time.Sleep(100 * time.Millisecond); return nil }
 			})
-			says(t, look(t, p, patience), "node-1 is Primary; 1 of 1 node is healthy.", "the object log never")
+			says(t, look(t, p, viewerTimeout), "node-1 is Primary; 1 of 1 node is healthy.", "the object log never")
 			time.Sleep(2 * time.Second)
 			says(t, look(t, p, 0), "the object log 2 s ago")
 		})
@@ -203,9 +203,9 @@ func TestHangs(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w, p := newWorld(t)
 			w.set(func() { w.storage = hang })
-			says(t, look(t, p, patience), "No node is known here yet")
+			says(t, look(t, p, viewerTimeout), "No node is known here yet")
 			time.Sleep(readTimeout)
-			body := look(t, p, patience)
+			body := look(t, p, viewerTimeout)
 			says(t, body, "Object storage doesn&#39;t answer this process; nothing of the bucket was read yet.", "cluster.json was read never")
 			if strings.Contains(body, "There is no Primary:") {
 				t.Error("it says that there is no Primary, which it can't know")
@@ -220,7 +220,7 @@ func TestHangs(t *testing.T) {
 				}
 			})
 			time.Sleep(3 * time.Second)
-			says(t, look(t, p, patience), "b is Primary; 1 of 1 node is healthy.", "as the elector says")
+			says(t, look(t, p, viewerTimeout), "b is Primary; 1 of 1 node is healthy.", "as the elector says")
 		})
 	})
 	t.Run("a viewer who leaves", func(t *testing.T) {

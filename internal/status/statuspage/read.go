@@ -58,7 +58,7 @@ type bucket struct {
 
 // seen says how the bucket was seen: when each part was last read (zero: never), and what follows.
 type seen struct {
-	Office, Registered, End, Snapshots time.Time
+	Leadership, Registered, End, Snapshots time.Time
 
 	// Renewed is since when the elector's lock has been seen as it is. It is older than the lock's
 	// lifetime only if nobody renews it.
@@ -84,14 +84,14 @@ func (p *Page) read(ctx context.Context, b bucket, keep func(bucket)) {
 
 // readParts stops at the first failure: the next part would fail alike, later.
 func (p *Page) readParts(ctx context.Context, b *bucket, keep func(bucket)) error {
-	r, before := p.reader, b.parts.Office
-	if err := part(ctx, &b.parts.Office, &b.seen.Office, 0, r.Office); err != nil {
+	r, before := p.reader, b.parts.Leadership
+	if err := part(ctx, &b.parts.Leadership, &b.seen.Leadership, 0, r.Leadership); err != nil {
 		if notBegun(err) { // the bucket may have been emptied, which only the nodes can tell
 			_ = part(ctx, &b.parts.Registered, &b.seen.Registered, 0, r.Registered) // err says more than a second failure
 		}
 		return err
 	}
-	if before == nil || before.Renewed != b.parts.Office.Renewed {
+	if before == nil || before.Renewed != b.parts.Leadership.Renewed {
 		b.seen.Renewed = time.Now() // or earlier: the lock was read a moment ago
 	}
 	if err := part(ctx, &b.parts.Registered, &b.seen.Registered, listEvery, r.Registered); err != nil {

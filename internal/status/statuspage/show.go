@@ -24,7 +24,7 @@ type page struct {
 	Level     Level  // empty: all is well
 	Verdict   string
 	Summary   string
-	Findings  []shownFinding
+	Findings  []findingRow
 	Facts     []fact
 	Nodes     []nodeRow
 	More      int // nodes that are not shown
@@ -32,7 +32,7 @@ type page struct {
 	Refresh   int // seconds, without JavaScript
 }
 
-type shownFinding struct {
+type findingRow struct {
 	Level Level
 	Word  string
 	What  []piece
@@ -58,7 +58,7 @@ type nodeRow struct {
 	Note              string
 }
 
-func (o *Options) show(s *sight) *page {
+func (o *Options) show(s *pageData) *page {
 	v := s.View
 	found := findings(s)
 	p := &page{
@@ -66,11 +66,11 @@ func (o *Options) show(s *sight) *page {
 		Taken: s.Now.UTC().Format(time.RFC3339), TakenTime: s.Now.UTC().Format("15:04:05 UTC"),
 		Facts: facts(s), Ages: ages(s),
 	}
-	if o.Standing != nil {
-		p.Process += ", " + o.Standing()
+	if o.Status != nil {
+		p.Process += ", " + o.Status()
 	}
 	for _, f := range found {
-		p.Findings = append(p.Findings, shownFinding{f.Level, levelWords[f.Level], pieces(f.What), pieces(f.Next)})
+		p.Findings = append(p.Findings, findingRow{f.Level, levelWords[f.Level], pieces(f.What), pieces(f.Next)})
 	}
 	for i := range v.Nodes {
 		if i == maxNodes {
@@ -86,10 +86,10 @@ func (o *Options) show(s *sight) *page {
 var levelWords = map[Level]string{Trouble: "Trouble", Attention: "Attention", Note: "Note"}
 
 // judge sets what everybody reads first.
-func (p *page) judge(found []Finding, s *sight) {
+func (p *page) judge(found []Finding, s *pageData) {
 	sign := "✓"
 	p.Verdict, p.Summary = "All is well", summary(s)
-	if len(found) == 0 && !s.reignKnown() {
+	if len(found) == 0 && !s.termKnown() {
 		sign, p.Level, p.Verdict = "…", Note, "Nothing is known yet"
 	}
 	if len(found) > 0 {
@@ -107,7 +107,7 @@ func (p *page) judge(found []Finding, s *sight) {
 }
 
 // summary says how many of the nodes work, and who leads.
-func summary(s *sight) string {
+func summary(s *pageData) string {
 	v := s.View
 	healthy, registered := 0, 0
 	for _, n := range v.Nodes {
@@ -120,9 +120,9 @@ func summary(s *sight) string {
 	}
 	var leads string
 	switch n := namedPrimary(v); {
-	case !s.reignKnown() && registered == 0:
+	case !s.termKnown() && registered == 0:
 		return "Neither the Primary nor any node is known here."
-	case !s.reignKnown():
+	case !s.termKnown():
 		leads = "The Primary is not known here"
 	case v.Primary == nil, n != nil && lostDisk(v, n):
 		leads = "There is no Primary"
@@ -144,7 +144,7 @@ func summary(s *sight) string {
 
 const unknown = "unknown"
 
-func facts(s *sight) []fact {
+func facts(s *pageData) []fact {
 	v := s.View
 	all := []fact{
 		primaryFact(s), electorFact(s), durabilityFact(&v.Durability), revisionFact(v), unflushedFact(s), logFact(s), snapshotFact(s),
@@ -174,11 +174,11 @@ func quotaFact(q *clusterview.Quota) fact {
 	return f
 }
 
-func primaryFact(s *sight) fact {
+func primaryFact(s *pageData) fact {
 	v := s.View
 	f := fact{Name: "Primary", Value: unknown}
 	switch n := namedPrimary(v); {
-	case !s.reignKnown():
+	case !s.termKnown():
 		return f
 	case v.Primary == nil, n != nil && lostDisk(v, n):
 		f.Value, f.Level = "none", Trouble
@@ -197,21 +197,21 @@ func primaryFact(s *sight) fact {
 	return f
 }
 
-func electorFact(s *sight) fact {
+func electorFact(s *pageData) fact {
 	e := s.View.Elector
 	f := fact{Name: "Elector", Value: unknown}
 	switch {
-	case s.Office.IsZero():
+	case s.Leadership.IsZero():
 		return f
 	case e == nil:
 		f.Value, f.Level = "none in office", Attention
 		return f
 	}
-	f.Value, f.Detail = electorName(e), fmt.Sprintf("office %d", s.View.Office)
+	f.Value, f.Detail = electorName(e), fmt.Sprintf("office %d", s.View.ElectorTerm)
 	if strings.Contains(e.LeaderID, "/") {
 		f.Detail += ", within the node"
 	}
-	if silent := s.Office.Sub(s.Renewed); silent >= lapsed {
+	if silent := s.Leadership.Sub(s.Renewed); silent >= lapsed {
 		f.Detail, f.Level = fmt.Sprintf("not renewed for %s", age(silent)), Attention
 	}
 	return f
@@ -257,7 +257,7 @@ func revisionFact(v *clusterview.View) fact {
 }
 
 // unflushedFact is what is acknowledged and on nodes only.
-func unflushedFact(s *sight) fact {
+func unflushedFact(s *pageData) fact {
 	f := fact{Name: "Not in object storage yet", Value: unknown, Detail: "only the Primary knows"}
 	n := s.View.Unflushed
 	switch {
@@ -280,7 +280,7 @@ func unflushedFact(s *sight) fact {
 	return f
 }
 
-func logFact(s *sight) fact {
+func logFact(s *pageData) fact {
 	f := fact{Name: "Object log", Value: unknown}
 	l := s.View.ObjectLog
 	switch {
@@ -294,7 +294,7 @@ func logFact(s *sight) fact {
 	return f
 }
 
-func snapshotFact(s *sight) fact {
+func snapshotFact(s *pageData) fact {
 	f := fact{Name: "Last snapshot", Value: unknown}
 	switch n := s.View.Snapshot; {
 	case s.Snapshots.IsZero():
@@ -306,10 +306,10 @@ func snapshotFact(s *sight) fact {
 	return f
 }
 
-func compactedFact(s *sight) fact {
+func compactedFact(s *pageData) fact {
 	f := fact{Name: "Compacted to", Value: unknown}
 	switch r := s.View.CompactionRevision; {
-	case !s.reignKnown():
+	case !s.termKnown():
 	case r == 0:
 		f.Value, f.Detail = "nothing", "all history is there"
 	default:
@@ -318,7 +318,7 @@ func compactedFact(s *sight) fact {
 	return f
 }
 
-func compactorFact(s *sight) fact {
+func compactorFact(s *pageData) fact {
 	f := fact{Name: "Compactor", Value: unknown}
 	switch c := s.View.Compactor; {
 	case s.Registered.IsZero():
@@ -349,7 +349,7 @@ var looks = map[string]struct{ sign, class string }{
 	"not asked yet": {"?", "note"},
 }
 
-func row(s *sight, n *clusterview.Node) nodeRow {
+func row(s *pageData, n *clusterview.Node) nodeRow {
 	const none = "–"
 	r := nodeRow{
 		Name: n.NodeID, Incarnation: short(n.Incarnation), Condition: condition(n), Sign: "✕", Class: "trouble", State: none, Revision: none, Lag: none,
@@ -386,11 +386,11 @@ func row(s *sight, n *clusterview.Node) nodeRow {
 }
 
 // ages says how old what is shown is.
-func ages(s *sight) string {
+func ages(s *pageData) string {
 	seen := []struct {
 		what string
 		at   time.Time
-	}{{"nodes were asked", s.Asked}, {"cluster.json was read", s.Office}, {"registrations", s.Registered}, {"the object log", s.End}, {"snapshots", s.Snapshots}}
+	}{{"nodes were asked", s.Asked}, {"cluster.json was read", s.Leadership}, {"registrations", s.Registered}, {"the object log", s.End}, {"snapshots", s.Snapshots}}
 	var out []string
 	for _, x := range seen {
 		out = append(out, x.what+" "+ago(s.Now, x.at))

@@ -27,11 +27,11 @@ func state(health, primary string, rev int64) *clusterview.State {
 }
 
 // well is a cluster of three in which nothing is wrong.
-func well() *sight {
+func well() *pageData {
 	written := t0.Add(-40 * time.Second)
 	unflushed, oldest := int64(1234), 12*time.Second
 	v := &clusterview.View{
-		ClusterID: "shop", Store: "s3", Seq: 9, Office: 3, Epoch: 7, Primary: &clusterview.Ref{NodeID: "node-2", Incarnation: "i2"}, CompactionRevision: 1200,
+		ClusterID: "shop", Store: "s3", Seq: 9, ElectorTerm: 3, Epoch: 7, Primary: &clusterview.Ref{NodeID: "node-2", Incarnation: "i2"}, CompactionRevision: 1200,
 		Durability: clusterview.Rule{Mode: registry.ModeQuorum, Quorum: -1, Promises: 2, Voters: make([]clusterview.Ref, 3)},
 		Elector:    &clusterview.Leader{LeaderID: "node-node-1/0123456789abcdef"}, Asked: true, Unflushed: &unflushed,
 		ObjectLog: &clusterview.LogEnd{Revision: 4321, Epoch: 7, Key: "chunks/x", Written: &written},
@@ -45,18 +45,18 @@ func well() *sight {
 		}
 		v.Nodes = append(v.Nodes, n)
 	}
-	return &sight{View: v, Now: t0, Asked: t0.Add(-time.Second), Oldest: &oldest, seen: seen{Office: t0.Add(-5 * time.Second), Renewed: t0.Add(-5 * time.Second),
+	return &pageData{View: v, Now: t0, Asked: t0.Add(-time.Second), Oldest: &oldest, seen: seen{Leadership: t0.Add(-5 * time.Second), Renewed: t0.Add(-5 * time.Second),
 		Registered: t0.Add(-30 * time.Second), End: t0.Add(-30 * time.Second), Snapshots: t0.Add(-30 * time.Second)}}
 }
 
 // lone makes it a node that acknowledges from its own disk.
-func lone(s *sight) {
+func lone(s *pageData) {
 	s.View.Nodes = s.View.Nodes[1:2]
 	s.View.Durability = clusterview.Rule{Mode: registry.ModeLocal, Voters: []clusterview.Ref{{NodeID: "node-2", Incarnation: "i2"}}, Promises: 1, Local: &clusterview.Local{Window: 5}}
 }
 
 // emptied has the nodes at these places come back with empty data directories.
-func emptied(s *sight, places ...int) {
+func emptied(s *pageData, places ...int) {
 	s.View.Unflushed, s.Oldest = nil, nil
 	for _, i := range places {
 		n := &s.View.Nodes[i]
@@ -74,7 +74,7 @@ func certificate(kind clusterview.CertificateKind, name string, left time.Durati
 }
 
 // cutOff has the handshakes with the nodes at these places fail.
-func cutOff(s *sight, places ...int) {
+func cutOff(s *pageData, places ...int) {
 	s.View.Unflushed, s.Oldest = nil, nil
 	for _, i := range places {
 		s.View.Nodes[i].State, s.View.Nodes[i].Error = nil, unreachable("the certificate expired at")
@@ -82,125 +82,127 @@ func cutOff(s *sight, places ...int) {
 }
 
 // nothing is what is known before anything was read.
-func nothing() *sight {
-	return &sight{View: &clusterview.View{ClusterID: "shop", Durability: clusterview.Rule{Voters: []clusterview.Ref{}}, Nodes: []clusterview.Node{}}, Now: t0}
+func nothing() *pageData {
+	return &pageData{View: &clusterview.View{ClusterID: "shop", Durability: clusterview.Rule{Voters: []clusterview.Ref{}}, Nodes: []clusterview.Node{}}, Now: t0}
 }
 
 const hostile = "<script>alert(1)</script>\"'`&<img src=x onerror=alert(1)>"
 
 // states that a cluster, or what is known of it, can be in, each a change to one that is well.
-var states = map[string]func(*sight){
-	"well": func(*sight) {},
-	"storage-mode": func(s *sight) {
+var states = map[string]func(*pageData){
+	"well": func(*pageData) {},
+	"storage-mode": func(s *pageData) {
 		n := int64(0)
 		s.View.Durability.Mode, s.View.Unflushed, s.Oldest, s.View.CompactionRevision = registry.ModeObjectStorage, &n, nil, 0
 		s.View.Compactor = &clusterview.Leader{LeaderID: "compactor-1"}
 	},
-	"local": func(s *sight) { lone(s) },
-	"local-gone": func(s *sight) {
+	"local": func(s *pageData) { lone(s) },
+	"local-gone": func(s *pageData) {
 		lone(s)
 		s.View.Nodes[0].State, s.View.Nodes[0].Error, s.View.Unflushed, s.Oldest = nil, "no answer in time", nil, nil
 	},
-	"local-lost-disk": func(s *sight) { lone(s); emptied(s, 0) },
-	"all-disks-lost":  func(s *sight) { emptied(s, 0, 1, 2) },
-	"certificates-expiring": func(s *sight) {
+	"local-lost-disk": func(s *pageData) { lone(s); emptied(s, 0) },
+	"all-disks-lost":  func(s *pageData) { emptied(s, 0, 1, 2) },
+	"certificates-expiring": func(s *pageData) {
 		s.View.Certificates = []clusterview.Certificate{
 			certificate(clusterview.OfCA, "", 13*day), certificate(clusterview.OfElector, "e-1", 3*day),
 			certificate(clusterview.OfNode, "node-1", 14*day), certificate(clusterview.OfNode, "node-2", 14*day+time.Second),
 		}
 	},
-	"certificates-expired": func(s *sight) {
+	"certificates-expired": func(s *pageData) {
 		cutOff(s, 0, 1)
 		s.View.Certificates = []clusterview.Certificate{certificate(clusterview.OfNode, "node-1", -time.Hour), certificate(clusterview.OfNode, "node-2", -day)}
 	},
-	"own-certificate-expired": func(s *sight) {
+	"own-certificate-expired": func(s *pageData) {
 		cutOff(s, 0, 1, 2)
 		s.View.Certificates = []clusterview.Certificate{{Kind: clusterview.OfNode, Name: "node-1", Expires: t0.Add(-time.Hour), Own: true}}
 	},
-	"ca-expired": func(s *sight) {
+	"ca-expired": func(s *pageData) {
 		cutOff(s, 0, 1, 2)
 		s.View.Certificates = []clusterview.Certificate{certificate(clusterview.OfCA, "", -time.Hour), certificate(clusterview.OfNode, "node-1", -time.Hour)}
 	},
-	"loss-accepted": func(s *sight) {
+	"loss-accepted": func(s *pageData) {
 		s.View.Loss = &clusterview.Loss{NodeID: "node-1", After: 48210, Until: 58210, At: t0.Add(-3 * time.Hour)}
 	},
-	"no-primary": func(s *sight) {
+	"no-primary": func(s *pageData) {
 		s.View.Primary, s.View.Unflushed, s.Oldest = nil, nil, nil
 		s.View.Nodes[1].Primary, s.View.Nodes[1].State.PrimaryState = false, "replica"
 	},
-	"too-few-voters": func(s *sight) {
+	"too-few-voters": func(s *pageData) {
 		s.View.Primary, s.View.Unflushed, s.Oldest = nil, nil, nil
 		s.View.Nodes[1].Primary, s.View.Nodes[1].State, s.View.Nodes[1].Error = false, nil, "connection refused: nothing listens at its address"
 		s.View.Nodes[2].State.Health, s.View.Nodes[2].State.Reason = "degraded", "the disk is full"
 	},
-	"primary-gone": func(s *sight) {
+	"primary-gone": func(s *pageData) {
 		s.View.Nodes[1].State, s.View.Nodes[1].Error, s.View.Unflushed = nil, "no answer in time", nil
 	},
-	"primary-gone-too-few-voters": func(s *sight) {
+	"primary-gone-too-few-voters": func(s *pageData) {
 		for i := range 2 {
 			s.View.Nodes[i].State, s.View.Nodes[i].Error, s.View.Unflushed = nil, "no answer in time", nil
 		}
 	},
-	"primary-starting": func(s *sight) { s.View.Nodes[1].State.PrimaryState = "starting" },
-	"primary-draining": func(s *sight) {
+	"primary-starting": func(s *pageData) { s.View.Nodes[1].State.PrimaryState = "starting" },
+	"primary-draining": func(s *pageData) {
 		s.View.Nodes[1].State.PrimaryState, s.View.Nodes[1].State.Leaving = "draining", true
 	},
-	"primary-is-none": func(s *sight) { s.View.Nodes[1].State.PrimaryState = "replica" },
-	"primary-unknown": func(s *sight) { s.View.Nodes = s.View.Nodes[:1] },
-	"replica-loading": func(s *sight) {
+	"primary-is-none": func(s *pageData) { s.View.Nodes[1].State.PrimaryState = "replica" },
+	"primary-unknown": func(s *pageData) { s.View.Nodes = s.View.Nodes[:1] },
+	"replica-loading": func(s *pageData) {
 		s.View.Nodes[0].State.Health, s.View.Nodes[0].State.Reason = "loading", "reading snapshot 4000"
 	},
-	"writes-wait": func(s *sight) {
+	"writes-wait": func(s *pageData) {
 		for i := range s.View.Nodes {
 			s.View.Nodes[i].State.ReadyCode, s.View.Nodes[i].State.ReadyReason = "storage_away", "on the Primary, node-2, writes wait: object storage takes no writes"
 		}
 		s.View.Nodes[1].State.ReadyReason = "writes wait: object storage takes no writes since 11:59:30 UTC: the bucket is full"
 	},
-	"quota-near": func(s *sight) { s.View.Quota = &clusterview.Quota{InUse: 7 << 30, Limit: 8 << 30, Near: true} },
-	"quota-reached": func(s *sight) {
+	"quota-near": func(s *pageData) { s.View.Quota = &clusterview.Quota{InUse: 7 << 30, Limit: 8 << 30, Near: true} },
+	"quota-reached": func(s *pageData) {
 		s.View.Quota = &clusterview.Quota{InUse: 8 << 30, Limit: 8 << 30, Near: true, Reached: true}
 		for i := range s.View.Nodes {
 			s.View.Nodes[i].State.ReadyCode, s.View.Nodes[i].State.WarningCode, s.View.Nodes[i].State.Warning = "ok", "quota", "puts are refused"
 		}
 	},
-	"not-ready": func(s *sight) {
+	"not-ready": func(s *pageData) {
 		s.View.Nodes[0].State.ReadyCode, s.View.Nodes[0].State.ReadyReason = "connecting", "node-2 is the Primary, and this node doesn't follow it yet"
 		s.View.Nodes[1].State.ReadyCode, s.View.Nodes[1].State.Warning = "ok", "no elector has been heard for 8s: nobody would replace a Primary that fails"
 	},
-	"replica-gone":     func(s *sight) { s.View.Nodes[0].State, s.View.Nodes[0].Error = nil, "it does not answer" },
-	"replica-behind":   func(s *sight) { s.View.Nodes[0].State.Lag = 25_000 },
-	"voter-lost":       func(s *sight) { s.View.Nodes[0].Registered, s.View.Nodes[0].State = false, nil },
-	"elector-none":     func(s *sight) { s.View.Elector = nil },
-	"elector-silent":   func(s *sight) { s.Renewed = s.Office.Add(-time.Minute) },
-	"unflushed-old":    func(s *sight) { d := 10 * time.Minute; s.Oldest = &d },
-	"no-snapshot":      func(s *sight) { s.View.Snapshot, s.View.ObjectLog.Revision = nil, 123_456 },
-	"document-damaged": func(s *sight) { s.View.Problems = []string{"registry: nodes/node-9.json: unexpected end"} },
-	"storage-away": func(s *sight) {
-		s.Trouble, s.Office = objectstore.Errorf(objectstore.ErrUnavailable, "get", "cluster.json", "at https://secret"), t0.Add(-3*time.Minute)
+	"replica-gone":     func(s *pageData) { s.View.Nodes[0].State, s.View.Nodes[0].Error = nil, "it does not answer" },
+	"replica-behind":   func(s *pageData) { s.View.Nodes[0].State.Lag = 25_000 },
+	"voter-lost":       func(s *pageData) { s.View.Nodes[0].Registered, s.View.Nodes[0].State = false, nil },
+	"elector-none":     func(s *pageData) { s.View.Elector = nil },
+	"elector-silent":   func(s *pageData) { s.Renewed = s.Leadership.Add(-time.Minute) },
+	"unflushed-old":    func(s *pageData) { d := 10 * time.Minute; s.Oldest = &d },
+	"no-snapshot":      func(s *pageData) { s.View.Snapshot, s.View.ObjectLog.Revision = nil, 123_456 },
+	"document-damaged": func(s *pageData) { s.View.Problems = []string{"registry: nodes/node-9.json: unexpected end"} },
+	"storage-away": func(s *pageData) {
+		s.Trouble, s.Leadership = objectstore.Errorf(objectstore.ErrUnavailable, "get", "cluster.json", "at https://secret"), t0.Add(-3*time.Minute)
 	},
-	"storage-away-storage-mode": func(s *sight) {
+	"storage-away-storage-mode": func(s *pageData) {
 		s.Trouble = objectstore.Errorf(objectstore.ErrUnavailable, "get", "cluster.json", "x")
 		s.View.Durability.Mode = registry.ModeObjectStorage
 	},
-	"storage-refuses":  func(s *sight) { s.Trouble = objectstore.Errorf(objectstore.ErrPermanent, "get", "cluster.json", "x") },
-	"document-unknown": func(s *sight) { s.Trouble = &registry.DamagedError{Key: "cluster.json", Err: os.ErrInvalid} },
-	"not-begun":        func(s *sight) { *s = *nothing(); s.Trouble = registry.ErrNotFound; s.Asked = t0 },
-	"nothing-known":    func(s *sight) { *s = *nothing() },
-	"nothing-known-storage-away": func(s *sight) {
+	"storage-refuses": func(s *pageData) {
+		s.Trouble = objectstore.Errorf(objectstore.ErrPermanent, "get", "cluster.json", "x")
+	},
+	"document-unknown": func(s *pageData) { s.Trouble = &registry.DamagedError{Key: "cluster.json", Err: os.ErrInvalid} },
+	"not-begun":        func(s *pageData) { *s = *nothing(); s.Trouble = registry.ErrNotFound; s.Asked = t0 },
+	"nothing-known":    func(s *pageData) { *s = *nothing() },
+	"nothing-known-storage-away": func(s *pageData) {
 		*s = *nothing()
 		s.Trouble = objectstore.Errorf(objectstore.ErrUnavailable, "get", "cluster.json", "x")
 	},
-	"remembered": func(s *sight) {
-		s.Remembered, s.Office, s.Registered, s.End, s.Snapshots = true, time.Time{}, time.Time{}, time.Time{}, time.Time{}
+	"remembered": func(s *pageData) {
+		s.Remembered, s.Leadership, s.Registered, s.End, s.Snapshots = true, time.Time{}, time.Time{}, time.Time{}, time.Time{}
 		s.View.ObjectLog, s.View.Snapshot, s.View.Elector = nil, nil, nil
 	},
-	"no-nodes": func(s *sight) { s.View.Nodes, s.View.Primary = nil, nil },
-	"many-nodes": func(s *sight) {
+	"no-nodes": func(s *pageData) { s.View.Nodes, s.View.Primary = nil, nil },
+	"many-nodes": func(s *pageData) {
 		for i := range 120 {
 			s.View.Nodes = append(s.View.Nodes, clusterview.Node{NodeID: fmt.Sprint("n", i), Registered: true, State: state("healthy", "replica", 1)})
 		}
 	},
-	"hostile": func(s *sight) {
+	"hostile": func(s *pageData) {
 		v := s.View
 		v.ClusterID, v.Primary.NodeID, v.Elector.LeaderID, v.Problems = hostile, hostile, hostile, []string{hostile}
 		for i := range v.Nodes {
@@ -210,7 +212,7 @@ var states = map[string]func(*sight){
 	},
 }
 
-func render(t *testing.T, name string, s *sight) string {
+func render(t *testing.T, name string, s *pageData) string {
 	t.Helper()
 	var b bytes.Buffer
 	o := Options{Role: "netsy-node", Name: "node-1"}
@@ -284,15 +286,15 @@ func TestOneCauseOneFinding(t *testing.T) {
 func TestFindingsAgree(t *testing.T) {
 	for name, change := range states {
 		for other, c := range map[string]struct {
-			change func(*sight)
+			change func(*pageData)
 			never  string
 		}{
 			"elector-none": {states["elector-none"], "a few seconds"},
 			"storage-away": {states["storage-away"], "a few seconds"},
-			"expired": {func(s *sight) {
+			"expired": {func(s *pageData) {
 				s.View.Certificates = []clusterview.Certificate{certificate(clusterview.OfNode, "node-3", -day)}
 			}, "cluster recover"},
-			"not asked": {func(s *sight) {
+			"not asked": {func(s *pageData) {
 				for i := range s.View.Nodes {
 					s.View.Nodes[i].State, s.View.Nodes[i].Error = nil, ""
 				}

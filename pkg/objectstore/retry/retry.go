@@ -20,8 +20,8 @@ import (
 const (
 	// Attempts bounds how often a read is tried, and patience for how long where answers
 	// don't come. Then whoever asked decides, and may ask again.
-	Attempts = 10
-	patience = 10 * time.Second
+	Attempts     = 10
+	retryTimeout = 10 * time.Second
 )
 
 // Pause waits before attempt n+1 (n counts from 1), up to two seconds. It returns the context's
@@ -35,7 +35,7 @@ func Do(ctx context.Context, attempts int, again func(attempt int, err error), f
 	began := time.Now()
 	for n := 1; ; n++ {
 		err := fn()
-		if err == nil || !objectstore.Retryable(err) || n == attempts || attempts > 0 && time.Since(began) > patience || ctx.Err() != nil {
+		if err == nil || !objectstore.Retryable(err) || n == attempts || attempts > 0 && time.Since(began) > retryTimeout || ctx.Err() != nil {
 			return err
 		}
 		again(n, err)

@@ -59,7 +59,7 @@ func TestPatience(t *testing.T) {
 		calls := 0
 		err := Do(t.Context(), Attempts, func(int, error) {}, func() error {
 			calls++
-			time.Sleep(patience / 2)
+			time.Sleep(retryTimeout / 2)
 			return unavailable()
 		})
 		if calls != 2 || !errors.Is(err, objectstore.ErrUnavailable) {

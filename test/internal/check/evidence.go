@@ -78,7 +78,7 @@ func (v *verdict) add(format string, args ...any) {
 // leaves keys behind or comes back, that watches are complete and in order, and that there is one history.
 func (e Evidence) Faults() []string {
 	v := &verdict{}
-	v.reigns(e.Chunks)
+	v.terms(e.Chunks)
 	log := v.chain(e.Chunks, e.End)
 	v.versions(log)
 	for _, key := range e.Counters {

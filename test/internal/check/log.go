@@ -8,8 +8,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// reigns: epochs never go back, each is one node's and begins with its one seal.
-func (v *verdict) reigns(chunks []objectlog.Chunk) {
+// terms: epochs never go back, each is one node's and begins with its one seal.
+func (v *verdict) terms(chunks []objectlog.Chunk) {
 	leader, uploader := map[record.Epoch]string{}, map[record.Epoch]string{}
 	var last, lastHeader record.Epoch
 	for _, c := range chunks {

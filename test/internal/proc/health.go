@@ -21,8 +21,8 @@ type Health struct {
 	Epoch        int64  `json:"epoch"`
 	HasLeader    bool   `json:"has_leader"`
 	Revision     int64  `json:"revision"`
-	InOffice     bool   `json:"in_office"`
-	Reign        struct {
+	IsLeader     bool   `json:"in_office"`
+	Term         struct {
 		Durability string `json:"durability"`
 	} `json:"reign"`
 

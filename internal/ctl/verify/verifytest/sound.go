@@ -11,13 +11,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/file"
 )
 
-// patience bounds reading a test's bucket. Most take milliseconds, that of an hour's storm takes minutes.
-const patience = 15 * time.Minute
+// readTimeout bounds reading a test's bucket. Most take milliseconds, that of an hour's storm takes minutes.
+const readTimeout = 15 * time.Minute
 
 // Faults returns what is wrong with the bucket: errors and warnings, or why it couldn't be
 // read. Nothing should be writing to it any more.
 func Faults(st objectstore.Store) (faults []string) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), readTimeout)
 	defer cancel()
 	r, err := verify.Run(ctx, verify.Options{Store: st})
 	if err != nil {

@@ -1,0 +1,92 @@
+package statuspage
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// viewerTimeout is how long a viewer waits for what is being read, half of it for the bucket: one
+// that hangs must not keep back what the nodes say.
+const viewerTimeout = 2 * time.Second
+
+// pageData is what is known at one moment, and how old it is. It is the viewer's own.
+type pageData struct {
+	View  *clusterview.View
+	Now   time.Time
+	Asked time.Time // when the nodes were asked; zero: never
+	seen
+	// Oldest is how long the oldest record waits for object storage; 0: none does; nil: the Primary didn't say.
+	Oldest *time.Duration
+}
+
+// termKnown reports whether anything says who is Primary, or that nobody is.
+func (s *pageData) termKnown() bool { return !s.Leadership.IsZero() || s.Remembered }
+
+// look waits for what is too old to be read again, as long as is reasonable, and returns what is known then.
+func (p *Page) look(ctx context.Context) pageData {
+	ctx, cancel := context.WithTimeout(ctx, viewerTimeout)
+	defer cancel()
+	half, cancel := context.WithTimeout(ctx, viewerTimeout/2)
+	defer cancel()
+	p.bucket.look(half) // first: it says whom to ask
+	a := p.answers.look(ctx)
+	b := p.known()
+	b.parts.Asked = a.asked
+	for _, x := range a.asked {
+		for i := range b.parts.Registered.Nodes {
+			if n := &b.parts.Registered.Nodes[i]; n.Incarnation == "" && x.Answer != nil && x.Answer.Node.NodeID == n.NodeID {
+				n.Incarnation = x.Answer.Node.Incarnation // known by name alone, it is whoever answers
+			}
+		}
+	}
+	v := b.parts.View(p.o.ClusterID, p.o.Store.String())
+	v.Certificates = a.certificates
+	s := pageData{View: v, Now: time.Now(), Asked: a.at, Oldest: oldest(v), seen: b.seen}
+	if s.Oldest == nil {
+		v.Unflushed = nil // what follows from the log's end is as old as that
+	}
+	public(v)
+	return s
+}
+
+// known is what was read of the bucket, with what an elector has told this process beyond that: a
+// later reign, and nodes that were not registered then. Its nodes are the caller's own.
+func (p *Page) known() bucket {
+	b, told := p.bucket.known(), p.o.Known()
+	var leadership clusterview.Leadership
+	if b.parts.Leadership != nil {
+		leadership = *b.parts.Leadership
+	}
+	if c := &leadership.Cluster; told.GetSeq() > c.Seq {
+		c.Seq, c.Epoch, c.CompactionRevision = told.Seq, record.Epoch(told.Epoch), max(c.CompactionRevision, record.Revision(told.CompactionRevision))
+		c.Primary = registry.NodeRef{NodeID: told.GetPrimary().GetNodeId(), Incarnation: told.GetPrimary().GetIncarnation()}
+		b.parts.Leadership, b.seen.Remembered = &leadership, true
+	}
+	var registered clusterview.Registered
+	if b.parts.Registered != nil {
+		registered = *b.parts.Registered
+	}
+	nodes := slices.Clone(registered.Nodes)
+	for _, m := range told.GetMembers() {
+		if len(m.PeerUrls) > 0 && !slices.ContainsFunc(nodes, func(n registry.Node) bool { return n.NodeID == m.NodeId }) {
+			nodes = append(nodes, registry.Node{ClusterID: p.o.ClusterID, NodeID: m.NodeId, ClientURLs: m.ClientUrls, PeerURLs: m.PeerUrls})
+		}
+	}
+	registered.Nodes = nodes
+	b.parts.Registered = &registered
+	return b
+}
+
+// oldest is how long the oldest record waits for object storage, by the Primary's word; nil: it didn't say.
+func oldest(v *clusterview.View) *time.Duration {
+	if v.OldestUnflushedSeconds == nil {
+		return nil
+	}
+	d := time.Duration(*v.OldestUnflushedSeconds * float64(time.Second))
+	return &d
+}

@@ -1,0 +1,141 @@
+package node
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/internal/replica/primary"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+func TestWhatATermEndsFor(t *testing.T) {
+	for _, c := range []struct {
+		err                error
+		storage, reachable bool
+	}{
+		{primary.ErrStorageUnavailable, true, false},
+		{objectstore.ErrUnavailable, true, false},
+		{objectstore.ErrPermanent, true, false},
+		{objectlog.ErrOutcomeUnknown, true, false},
+		{&objectlog.ChainError{Kind: objectlog.ErrGap, Err: errors.New("x")}, true, true},
+		{primary.ErrDeposed, false, true},
+		{&primary.HigherEpochError{}, false, true},
+		{fmt.Errorf("%w: %w", primary.ErrDeposed, objectstore.ErrUnavailable), false, false},
+		{primary.ErrStopped, false, true},
+		{objectlog.ErrSlotFreed, false, true},
+		{&mvcc.PromisedError{}, false, true},
+		{&mvcc.ServedError{}, false, true},
+		{mvcc.ErrDisk, false, true},
+		{mvcc.ErrPoisoned, false, true},
+		{mvcc.ErrCorrupt, false, true},
+	} {
+		err := fmt.Errorf("wrapped: %w", c.err)
+		if blamesStorage(err) != c.storage || unreachable(err) == c.reachable {
+			t.Errorf("%v: blames storage: %v, unreachable: %v", err, blamesStorage(err), unreachable(err))
+		}
+	}
+}
+
+func TestDegradationAndRecovery(t *testing.T) {
+	s := newState()
+	defer s.close()
+	is := func(h pb.Health, reason string, serves bool) {
+		t.Helper()
+		if health, why, _, _ := s.view(); health != h || why != reason || s.serves() != serves {
+			t.Fatalf("%v %q, serves: %v", health, why, s.serves())
+		}
+	}
+	is(pb.Health_HEALTH_LOADING, "starting", false)
+	s.setHealth(pb.Health_HEALTH_HEALTHY, "")
+	is(pb.Health_HEALTH_HEALTHY, "", true)
+
+	s.degrade(degradation{storage, "bucket"})
+	is(pb.Health_HEALTH_DEGRADED, "bucket", true)
+	old := s.currentDegradation()
+	s.degrade(degradation{storage, "bucket again"})
+	if s.recovered(old) {
+		t.Fatal("mended by a look at what was before")
+	}
+	is(pb.Health_HEALTH_DEGRADED, "bucket again", true)
+	s.degrade(degradation{disk, "full"})
+	s.degrade(degradation{storage, "bucket"})
+	is(pb.Health_HEALTH_DEGRADED, "full", false)
+	if !s.recovered(s.currentDegradation()) {
+		t.Fatal("not mended")
+	}
+	is(pb.Health_HEALTH_HEALTHY, "", true)
+
+	s.degrade(degradation{storage, "bucket"})
+	last := s.currentDegradation()
+	s.stop()
+	if s.recovered(last) || s.currentDegradation() != nil {
+		t.Fatal("healthy while stopping")
+	}
+	s.degrade(degradation{storage, "bucket"})
+	is(pb.Health_HEALTH_DEGRADED, "the node is stopping", false)
+}
+
+// TestDegradationGrows: what began as trouble with the disk turns out, while the node waits for its end, to be the
+// end of the store.
+func TestDegradationGrows(t *testing.T) {
+	dir := t.TempDir()
+	st, err := mvcc.Open(t.Context(), mvcc.Options{Dir: dir, ClusterID: "c", NodeID: "n"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := &Node{mvcc: st, state: newState(), log: hclog.NewNullLogger(), failedCh: make(chan struct{})}
+	defer n.state.close()
+	n.state.setHealth(pb.Health_HEALTH_HEALTHY, "")
+	n.state.degrade(degradation{disk, "unreadable"})
+	db, err := sql.Open("sqlite3", filepath.Join(dir, "netsy.db"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	if _, err := db.ExecContext(t.Context(), "UPDATE meta SET compact_revision = compact_revision + 1"); err != nil { // by another process
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var recovering sync.WaitGroup
+	recovering.Go(func() { _ = n.recoverLoop(ctx) })
+	select {
+	case <-n.failedCh:
+	case <-ctx.Done():
+		t.Error("it waits on")
+	}
+	cancel()
+	recovering.Wait()
+	if err := n.closeStore(n.fatal()); !errors.Is(err, mvcc.ErrPoisoned) {
+		t.Error(err)
+	}
+}
+
+func TestWhatIsDamage(t *testing.T) {
+	for _, c := range []struct {
+		err  error
+		want bool
+	}{
+		{nil, false},
+		{mvcc.ErrDisk, false},
+		{mvcc.ErrPoisoned, false},
+		{mvcc.ErrCorrupt, true},
+		{fmt.Errorf("node: %w", mvcc.ErrCorrupt), true},
+		{errors.Join(mvcc.ErrCorrupt, mvcc.ErrDisk), false},
+	} {
+		if damaged(c.err) != c.want {
+			t.Errorf("%v: %t", c.err, !c.want)
+		}
+	}
+}
