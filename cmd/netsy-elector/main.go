@@ -1,5 +1,5 @@
 // Command netsy-elector watches the data nodes of a cluster and picks the Primary.
-// Any number may run; one is in office at a time.
+// Any number may run; one leads at a time.
 package main
 
 import (

@@ -124,7 +124,7 @@ func (l *loss) table(w io.Writer) {
 	row(w, "At risk: "+l.risk())
 }
 
-// risk is the window at risk: what was acknowledged by receipts and is not in the log.
+// risk is the window at risk: what was committed by acks and is not in the log.
 func (l *loss) risk() string {
 	what := "what was acknowledged after that and is on nodes alone that don't answer. "
 	if w := l.Durability.Local; w != nil {

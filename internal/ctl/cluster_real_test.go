@@ -21,7 +21,7 @@ import (
 // realTimeout bounds what takes some seconds on an idle machine.
 const realTimeout = time.Minute
 
-// Two of three real nodes are lost, with their disks and with writes that receipts
+// Two of three real nodes are lost, with their disks and with writes that acks
 // acknowledged. The third can't be elected; recover says what is at risk, and
 // afterwards it is Primary with what it held.
 func TestRecoverRealCluster(t *testing.T) {
@@ -99,7 +99,7 @@ func TestRecoverRealCluster(t *testing.T) {
 		t.Fatalf("a node alone became Primary, or failed: %v", s.err)
 	default:
 	}
-	eventually(t, ctx, "recovered", func() error { // the elector may take office meanwhile
+	eventually(t, ctx, "recovered", func() error { // the elector may become leader meanwhile
 		out, err := cluster("recover", "--accept-data-loss", "--yes")
 		if err == nil && !strings.Contains(out, "Done: epoch ") || err != nil && !strings.Contains(err.Error(), "somebody else changed it") {
 			t.Fatalf("%v\n%s", err, out)

@@ -26,7 +26,7 @@ type slotRow struct {
 	Last    record.Revision `json:"last,omitempty"` // left out: not known
 	Records int64           `json:"records"`
 	Size    int64           `json:"size"`
-	Epoch   record.Epoch    `json:"epoch"` // of the reign that uploaded it
+	Epoch   record.Epoch    `json:"epoch"` // of the Primary's term that uploaded it
 	Leader  string          `json:"leader_id,omitempty"`
 	ChunkID string          `json:"chunk_id,omitempty"`
 	Created *time.Time      `json:"created_at,omitempty"` // by the uploader's clock

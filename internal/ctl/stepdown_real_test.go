@@ -44,7 +44,7 @@ func TestStepDownRealCluster(t *testing.T) {
 		flags := []string{"cluster", command, "--config", config, "--tls-ca", filepath.Join(certs, "ca.crt"), "--tls-cert", filepath.Join(certs, "admin.crt"), "--tls-key", filepath.Join(certs, "admin.key")}
 		return split(t, append(flags, args...)...)
 	}
-	// A node that has just begun to follow, or whose receipts are late, is refused as successor, and
+	// A node that has just begun to follow, or whose acks are late, is refused as successor, and
 	// the Primary goes on.
 	askUntilFit := func(command string, args ...string) (out string, err error) {
 		eventually(t, ctx, "somebody can take over", func() error {

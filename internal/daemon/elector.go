@@ -104,7 +104,7 @@ func (d *process) electorHealth(e *elector.Elector) http.Handler {
 	}
 	// A restart mends nothing that an elector could suffer from.
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, true, d.electorReadiness(e)) })
-	// One that waits for office is as ready as it can be.
+	// One that stands by is as ready as it can be.
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		r := d.electorReadiness(e)
 		answer(w, r.OK, r)

@@ -61,7 +61,7 @@ func TestElectorReadiness(t *testing.T) {
 	})
 }
 
-// TestElectorInWaitingAsks: an elector in waiting asks the one in office whether it is there. One that
+// TestElectorInWaitingAsks: an elector in waiting asks the leading one whether it is there. One that
 // looks at the lock instead costs 24 requests to object storage a minute.
 func TestElectorInWaitingAsks(t *testing.T) {
 	t.Parallel()

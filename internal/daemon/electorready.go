@@ -14,7 +14,7 @@ type ElectorCode string
 
 const (
 	ElectorInOffice      ElectorCode = "in_office"      // ready
-	ElectorStandingBy    ElectorCode = "standing_by"    // ready: another is in office, or about to be
+	ElectorStandingBy    ElectorCode = "standing_by"    // ready: another leads, or is about to
 	ElectorOriginRefused ElectorCode = "origin_refused" // the cluster can't begin because of what is in the bucket
 	ElectorStorageAway   ElectorCode = "storage_away"   // object storage doesn't answer, or takes no writes
 	ElectorHeldUp        ElectorCode = "held_up"        // somebody has to see to it: a damaged document, a missing permission

@@ -14,7 +14,7 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// electorClient asks the elector in office. It finds it through the lock object,
+// electorClient asks the leading elector. It finds it through the lock object,
 // and again whenever the one it knows doesn't answer.
 type electorClient struct {
 	d *process

@@ -28,7 +28,7 @@ const (
 )
 
 // TestMetricsPage compares docs/metrics.md with what two running nodes, one of them Primary
-// with an elector in office within it, and a compactor have registered.
+// with a leading elector within it, and a compactor have registered.
 func TestMetricsPage(t *testing.T) {
 	w := newWorld(t)
 	var compactor *prometheus.Registry

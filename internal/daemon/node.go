@@ -73,7 +73,7 @@ func RunNode(ctx context.Context, p *config.Process, withElector bool, log hclog
 	var electorState func() any // nil: none here
 	if withElector {
 		// The data directory is locked, so no other process lives under this name:
-		// after a crash the office needn't be waited for.
+		// after a crash the elector's lock needn't be waited for.
 		if e, err = d.newElector("node-"+p.NodeID+"/"+n.Incarnation(), true); err != nil {
 			g.Go(func() error { return err }) // which ends the node in order
 		} else {

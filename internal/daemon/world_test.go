@@ -42,7 +42,7 @@ func newWorld(t *testing.T) *world {
 	w := &world{dir: t.TempDir(), cluster: c}
 	c.ClusterID, c.Storage.Provider, c.Storage.BucketName = "metrics", "file", filepath.Join(w.dir, "objects")
 	c.EtcdAPI = config.APIEtcd // plain puts
-	c.Replication.Quorum = 0   // a Primary that loses object storage loses its reign
+	c.Replication.Quorum = 0   // a Primary that loses object storage loses its term
 	if err := os.Mkdir(c.Storage.BucketName, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +112,7 @@ func (w *world) run(t *testing.T, i int) *running {
 	return r
 }
 
-// runningNodes runs two nodes with an elector each. The first is Primary and in office, the
+// runningNodes runs two nodes with an elector each. The first is Primary and its elector leads, the
 // second follows it.
 func (w *world) runningNodes(t *testing.T) (first, second *running) {
 	t.Helper()

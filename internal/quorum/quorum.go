@@ -26,7 +26,7 @@ func acksNeeded(d registry.Durability) (r int, ok bool) {
 }
 
 // Committed returns the newest revision that is on the disks of R voters and of the Primary
-// itself; receipts has what each node acknowledged. A Primary that is no voter, in this incarnation,
+// itself; acks has what each node acknowledged. A Primary that is no voter, in this incarnation,
 // needs one acknowledgement more. Nodes and incarnations that are no voters don't count.
 func Committed(d registry.Durability, self registry.NodeRef, own record.Revision, acks map[registry.NodeRef]record.Revision) record.Revision {
 	need, ok := acksNeeded(d)

@@ -88,7 +88,7 @@ func definedAsCommitted(d registry.Durability, self registry.NodeRef, own record
 }
 
 // What the whole protocol hangs on: whoever is enough for an election includes one of
-// those who are enough for a commit, and one of those who are enough to prove a reign.
+// those who are enough for a commit, and one of those who are enough to prove a term.
 func TestElectionsMeetCommitsAndRounds(t *testing.T) {
 	durabilities(5, func(d registry.Durability) {
 		n := len(d.Voters)
@@ -107,7 +107,7 @@ func TestElectionsMeetCommitsAndRounds(t *testing.T) {
 					acks[v] = 1
 				}
 				if self == ref(0) && n > 0 && promised&1 != 0 {
-					continue // the Primary itself has promised: its reign is over
+					continue // the Primary itself has promised: its term is over
 				}
 				if Committed(d, self, 1, acks) > 0 {
 					t.Fatalf("rule %+v: %v could commit behind the back of promises by %v", d, self, p)

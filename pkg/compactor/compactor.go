@@ -59,7 +59,7 @@ type Compactor struct {
 	// any more is forgotten.
 	known map[record.Revision]knowledge
 	// tombs are the tombstones met so far, so that they aren't read in each pass. There
-	// is at most one for each reign, 40 bytes each.
+	// is at most one for each term, 40 bytes each.
 	tombs map[record.Revision]objectstore.Version
 
 	mu   sync.Mutex

@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// build makes a world from a script: R begins a reign, w writes one revision, W a chunk of
+// build makes a world from a script: R begins a term, w writes one revision, W a chunk of
 // two, S a snapshot. All of it is old in the end.
 func build(t testing.TB, script string) *world {
 	t.Helper()

@@ -72,7 +72,7 @@ type Step struct {
 
 func (s Step) String() string { return fmt.Sprintf("%s %s", s.Action, s.Key) }
 
-// freeChunk gives the step that frees a slot, if one is due. A chunk in which a reign
+// freeChunk gives the step that frees a slot, if one is due. A chunk in which a term
 // begins is never deleted.
 func (l *limits) freeChunk(s slot, f facts) (Step, bool) {
 	switch {
@@ -115,10 +115,10 @@ func (l *limits) freeSnapshots(list []classified) (steps []Step) {
 	return steps
 }
 
-// startsTerm says, from a chunk alone, whether a reign may begin in it. It is pure.
+// startsTerm says, from a chunk alone, whether a term may begin in it. It is pure.
 //
-// A reign's first chunk holds either records of an earlier epoch, which a starting Primary
-// found only in its own copy, or the reign's first own record, the epoch start. Of
+// A term's first chunk holds either records of an earlier epoch, which a starting Primary
+// found only in its own copy, or the term's first own record, the epoch start. Of
 // several chunks of earlier records all count as beginnings; that costs a tombstone, no
 // more. What is never missed is a true beginning.
 func startsTerm(h *datafile.Header, first *record.Record) bool {

@@ -74,7 +74,7 @@ func (w *world) pass(d time.Duration) { w.clock = w.clock.Add(d) }
 
 func (w *world) end() record.Revision { return record.Revision(len(w.history)) }
 
-// term begins a reign with a chunk that is its seal.
+// term begins a term with a chunk that is its seal.
 func (w *world) term() {
 	w.t.Helper()
 	w.epoch++

@@ -211,7 +211,7 @@ func (l *loaded) keys() map[string]record.KeyState {
 	return keys
 }
 
-// extend appends until something ends it, and says whether to adopt and go on. A reign's
+// extend appends until something ends it, and says whether to adopt and go on. A term's
 // first record is its seal.
 func (r *race) extend(ctx context.Context, epoch record.Epoch, l loaded, w *objectlog.Writer) (adopt bool) {
 	keys := l.keys()

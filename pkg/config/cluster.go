@@ -50,7 +50,7 @@ type Elector struct {
 
 // Replication holds the rules of the quorum path.
 type Replication struct {
-	Quorum           int // QuorumMajority, 0 (object storage only), or receipts needed
+	Quorum           int // QuorumMajority, 0 (object storage only), or acks needed
 	DegradationCount int
 	QuorumTimeout    time.Duration
 	ChunkBuffer      ChunkBuffer
@@ -91,7 +91,7 @@ const (
 	APIKubernetes = "kubernetes"
 	APIEtcd       = "etcd"
 
-	// QuorumMajority: floor(V/2) receipts of V voters beside the Primary's own commit.
+	// QuorumMajority: floor(V/2) acks of V voters beside the Primary's own commit.
 	QuorumMajority = -1
 )
 

@@ -3,7 +3,7 @@ package config
 import "time"
 
 // The ordering of times on which reads by lease rest. A lease runs from when the
-// Primary sent the heartbeat, by the Primary's clock; a new reign begins no sooner
+// Primary sent the heartbeat, by the Primary's clock; a new term begins no sooner
 // than primary_prior_timeout after the elector granted the last one, by the
 // elector's. The grant is later than the sending, so the lease is over in time if it
 // is shorter and the two clocks run at nearly the same rate. leaseMargin is how much

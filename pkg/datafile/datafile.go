@@ -104,7 +104,7 @@ type Header struct {
 	LeaderID     string    // node id of the Primary that wrote the file; "" for other writers
 	CreatedAt    time.Time // by the writer's clock, for people only; zero = not set
 
-	// Epoch is, in a chunk, that of the reign that uploaded it, never below its
+	// Epoch is, in a chunk, that of the Primary's term that uploaded it, never below its
 	// records' own; in a snapshot, that of its last record.
 	Epoch   record.Epoch
 	ChunkID ChunkID
@@ -127,7 +127,7 @@ func (h *Header) ReducedTo(last record.Revision) record.Revision {
 }
 
 // Tombstone says whether the file is a header alone: the mark that keeps the slot
-// of a reign's first chunk taken once a snapshot has its records.
+// of a term's first chunk taken once a snapshot has its records.
 func (h *Header) Tombstone() bool { return h.Kind == Chunk && h.RecordsCount == 0 }
 
 // Footer ends every file but a tombstone.

@@ -115,7 +115,7 @@ func servesRestored(t *testing.T, from string, rev record.Revision, want []*mvcc
 			}
 		}
 	}
-	if next := put(t, conn, "more", "1", 0); next != int64(rev)+2 { // the reign's start is one
+	if next := put(t, conn, "more", "1", 0); next != int64(rev)+2 { // the term's start is one
 		t.Errorf("restored to %d: the first write has revision %d", rev, next)
 	}
 	cluster, err := registry.New(c.Store(), "dev-cluster").Cluster(ctx)

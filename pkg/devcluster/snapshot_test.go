@@ -80,7 +80,7 @@ func churn(t *testing.T, kv clientpb.KVClient, n int) (last int64) {
 	return last
 }
 
-// awaitFreed waits until the log's first chunk, in which the first reign began, is a tombstone.
+// awaitFreed waits until the log's first chunk, in which the first term began, is a tombstone.
 func awaitFreed(t *testing.T, c *devcluster.Cluster) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -51,7 +51,7 @@ func stepDown(t *testing.T, c *devcluster.Cluster, to string) (from, then *node.
 	}
 }
 
-// nobodyYet: no node that may take over follows as yet, or its receipts are late.
+// nobodyYet: no node that may take over follows as yet, or its acks are late.
 func nobodyYet(err error) bool {
 	r, ok := peer.Refusal(err)
 	return ok && (r.Reason == pb.StepDownRefusal_REASON_UNFIT || r.Reason == pb.StepDownRefusal_REASON_ALONE)
@@ -165,7 +165,7 @@ func askToStepDown(t *testing.T, n *node.Node, epoch int64) <-chan error {
 	}
 }
 
-// A hand-over that fails leaves the Primary ready all along, active, and without a wish.
+// A hand-over that fails leaves the Primary ready all along, active, and without a transfer hint.
 func TestStepDownThatFails(t *testing.T) {
 	c, all, i, epoch := away(t)
 	n := c.Node(i)
@@ -176,7 +176,7 @@ func TestStepDownThatFails(t *testing.T) {
 	if err != nil || s.PrimaryState != pb.PrimaryState_PRIMARY_STATE_ACTIVE || s.Resigned != nil || n.Readiness() != (node.Readiness{Code: node.CodeOK}) {
 		t.Errorf("%v, %v, %s", s, err, n.Readiness().Line())
 	}
-	write(t, c, i, "k2") // by receipts, with object storage away still
+	write(t, c, i, "k2") // by acks, with object storage away still
 	all.Heal()
 	stepDown(t, c, "")
 }

@@ -108,7 +108,7 @@ func TestPrimaryCutOffFromStorage(t *testing.T) {
 	c := start(t, devcluster.Options{Dir: t.TempDir(), Nodes: 3, WrapNode: r.wrap})
 	awaitMode(t, c, registry.ModeQuorum, 3)
 	first, before := primaryOf(t, c)
-	// Another one leaves, and a second, which leaves the Primary without receipts; when
+	// Another one leaves, and a second, which leaves the Primary without acks; when
 	// the first is back, the Primary can't bring it in.
 	a, b := (first+1)%3, (first+2)%3
 	for _, i := range []int{a, b} {

@@ -134,7 +134,7 @@ func (n *modelNode) register() error {
 
 func (n *modelNode) stop() { n.set(func() { n.up = false }) }
 
-// kill ends the process: reign and lease with it. stop only cuts it off.
+// kill ends the process: term and lease with it. stop only cuts it off.
 func (n *modelNode) kill() {
 	n.set(func() {
 		n.up, n.primary, n.leaseEnd = false, peerpb.PrimaryState_PRIMARY_STATE_REPLICA, time.Time{}
@@ -404,7 +404,7 @@ func (b *bed) elector(id string, change ...func(*Options)) *process {
 	return p
 }
 
-// askElector asks the elector at an address whether it is in office.
+// askElector asks the elector at an address whether it leads.
 func (b *bed) askElector(ctx context.Context, h leaderlock.Holder, q leaderlock.Probe) (leaderlock.Answer, error) {
 	b.mu.Lock()
 	p := b.procs[h.Address]

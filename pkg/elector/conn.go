@@ -33,7 +33,7 @@ type conn struct {
 
 	expired atomic.Bool // the last session failed because a certificate has expired
 
-	// Guarded by office.mu.
+	// Guarded by leader.mu.
 	reg         registry.Node
 	client      peerpb.PeerClient    // nil while there is none
 	state       *peerpb.NodeState    // as of the last heartbeat; nil while none is heard

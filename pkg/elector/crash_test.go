@@ -139,7 +139,7 @@ func (n *modelNode) servedNow() int64 {
 	return n.served
 }
 
-// Each write of an election, with each fate; late ones land while a reign is on.
+// Each write of an election, with each fate; late ones land while a term is on.
 func TestUnknownOutcomes(t *testing.T) {
 	for _, what := range fates {
 		for at := 1; at <= 6; at++ {
@@ -174,7 +174,7 @@ func TestUnknownOutcomes(t *testing.T) {
 }
 
 // An elector that is paused (its requests and the heartbeats it has received wait)
-// and wakes after another took office changes nothing and grants nothing.
+// and wakes after another became leader changes nothing and grants nothing.
 func TestPausedElectorWakes(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		b.add("node-1")

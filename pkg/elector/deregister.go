@@ -17,7 +17,7 @@ import (
 type NodeStatus struct {
 	Node registry.Node
 
-	// LastContact is when the last heartbeat came in this office, or when this registration
+	// LastContact is when the last heartbeat came in this elector's term, or when this registration
 	// was first seen in it, whichever is later, by the elector's monotonic clock.
 	LastContact time.Time
 	Answers     registry.NodeRef // who sends heartbeats from its address now; zero: nobody
@@ -95,7 +95,7 @@ func Forgettable(gone []registry.Node, c *registry.Cluster, now time.Time) (out 
 }
 
 // removalTimeout bounds one request to remove a voter: the Primary flushes what only
-// receipts have acknowledged, up to a chunk of some megabytes, and swaps cluster.json
+// acks have committed, up to a chunk of some megabytes, and swaps cluster.json
 // up to three times.
 const removalTimeout = 30 * time.Second
 
@@ -147,7 +147,7 @@ func (l *leader) nodeStatuses() []NodeStatus {
 }
 
 // takeOff deregisters a node that is gone, if its registration is still the one that was read, and
-// this elector still in office.
+// this elector still leads.
 func (l *leader) takeOff(ctx context.Context, n registry.Node) error {
 	if !l.e.lock.MayAct() {
 		return nil

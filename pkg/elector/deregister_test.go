@@ -54,7 +54,7 @@ func TestDeregistrationExhaustively(t *testing.T) {
 	}
 }
 
-// Every document of a node that was deregistered, at every age, whoever votes and reigns.
+// Every document of a node that was deregistered, at every age, whoever votes or is Primary.
 func TestForgettable(t *testing.T) {
 	now := time.Unix(1e6, 0)
 	for _, age := range []time.Duration{-time.Hour, 0, registry.RememberGone - 1, registry.RememberGone, 100 * registry.RememberGone} {

@@ -37,7 +37,7 @@ type outcome string
 
 const (
 	elected  outcome = "elected"
-	deferred outcome = "deferred" // the previous Primary reigns, or is about to
+	deferred outcome = "deferred" // the previous Primary is active, or is about to
 	waiting  outcome = "waiting"  // for read leases to run out
 	failed   outcome = "failed"
 )
@@ -213,8 +213,8 @@ func (l *leader) tellPrior(ctx context.Context) error {
 }
 
 // survey is the first half of step 2: see that enough nodes answer to finish an
-// election, before anything is changed. It returns those that may be chosen. Who is
-// wished for is waited for, and a wish that only the answers tell of replaces w. Every answer is added to said.
+// election, before anything is changed. It returns those that may be chosen. The hinted
+// node is waited for, and a hint that only the answers tell of replaces w. Every answer is added to said.
 func (l *leader) survey(ctx context.Context, w *TransferHint, said *testimony) ([]*conn, error) {
 	c := l.clusterNow()
 	next := c.Epoch + 1

@@ -101,7 +101,7 @@ func TestUnknownTermIsSettled(t *testing.T) {
 				b.mu.Lock()
 				survey := old != nil && !old.up && strings.HasPrefix(call, "state") && !strings.HasSuffix(call, old.id)
 				b.mu.Unlock()
-				if survey { // leases are over: the reign is about to begin
+				if survey { // leases are over: the term is about to begin
 					old.set(func() { old.up = true })
 					time.Sleep(1500 * time.Millisecond) // it is heard again
 					close(back)
@@ -140,8 +140,8 @@ func TestUnknownTermIsSettled(t *testing.T) {
 	})
 }
 
-// Before an elector's choice is written another one takes office and begins an epoch:
-// the choice must not land in it, and the first one leaves office.
+// Before an elector's choice is written another one becomes leader and begins an epoch:
+// the choice must not land in it, and the first one stops leading.
 func TestSupersededBeforeTheChoice(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n := b.add("node-1")
@@ -151,7 +151,7 @@ func TestSupersededBeforeTheChoice(t *testing.T) {
 			if op != "put" || key != registry.ClusterKey {
 				return pass
 			}
-			if puts++; puts == 3 { // created, office, choice
+			if puts++; puts == 3 { // created, leadership, choice
 				_, err := b.reg.UpdateCluster(context.Background(), func(c *registry.Cluster) error {
 					c.ElectorTerm, c.Epoch, c.Primary = c.ElectorTerm+1, c.Epoch+1, registry.NodeRef{}
 					return nil
@@ -200,7 +200,7 @@ func TestPromisesAreCounted(t *testing.T) {
 	})
 }
 
-// The service answers in office only, and else says whom to ask.
+// The service answers only while it leads, and else says whom to ask.
 func TestListMembersWhenNotLeader(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		b.add("node-1")

@@ -1,6 +1,6 @@
 // Package elector picks the Primary (tier two of Netsy's elections). Electors
-// compete for a lock (package leaderlock); the one that has it takes office with a
-// compare-and-swap on cluster.json, then watches the nodes and begins a new reign
+// compete for a lock (package leaderlock); the one that has it becomes leader with a
+// compare-and-swap on cluster.json, then watches the nodes and begins a new term
 // whenever there is no Primary. DESIGN.md tells why it is safe.
 package elector
 
@@ -25,10 +25,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// errSuperseded: another elector took office.
+// errSuperseded: another elector became leader.
 var errSuperseded = errors.New("elector: another elector took office")
 
-// Elector competes for office and, in office, elects. All it knows is in object
+// Elector competes for leadership and, as leader, elects. All it knows is in object
 // storage or asked of the nodes again: it can be killed at any point.
 type Elector struct {
 	opt     Options
@@ -37,9 +37,9 @@ type Elector struct {
 	lock    *leaderlock.Lock
 	origin  *bootstrap.Settler     // of whoever leads
 	asker   *asker                 // used by the lock alone; nil: no elector is asked
-	leader  atomic.Pointer[leader] // nil: not in office
+	leader  atomic.Pointer[leader] // nil: not leading
 	blocked atomic.Pointer[error]  // see Held; nil: nothing
-	served  atomic.Bool            // was in office
+	served  atomic.Bool            // has led
 }
 
 // New makes an Elector; Run does the work.
@@ -75,7 +75,7 @@ func (e *Elector) Register(s grpc.ServiceRegistrar) {
 	peerpb.RegisterElectionServer(s, &electionService{e: e})
 }
 
-// IsLeader reports whether this elector is the one in office, as far as it knows.
+// IsLeader reports whether this elector is the leader, as far as it knows.
 func (e *Elector) IsLeader() bool { return e.leader.Load() != nil && e.lock.Leads() }
 
 // Status is how this elector stands, for people.
@@ -86,7 +86,7 @@ func (e *Elector) Status() string {
 	return "standing by"
 }
 
-// Run competes for office and elects until ctx ends, and then returns nil, with the
+// Run competes for leadership and elects until ctx ends, and then returns nil, with the
 // lock released and everything stopped. It returns an error only at its start, and only for
 // what time can't mend: a damaged document, another cluster's bucket, missing permissions.
 // Later the same makes it wait until somebody has seen to it: a node that it shares its
@@ -144,7 +144,7 @@ func (e *Elector) checkStrangers(ctx context.Context) error {
 	}
 }
 
-// compete is one attempt to take office, and the term in it.
+// compete is one attempt to become leader, and the term that follows.
 func (e *Elector) compete(ctx context.Context) error {
 	if e.Blocked() != nil {
 		forget := time.AfterFunc(heldFor, func() { e.hold(nil) })
@@ -153,13 +153,13 @@ func (e *Elector) compete(ctx context.Context) error {
 	return e.lock.Run(ctx, e.lead)
 }
 
-// established: this elector was in office, or knew one who was, so its settings are right.
+// established: this elector has led, or knew one who had, so its settings are right.
 func (e *Elector) established() bool {
 	id := e.lock.Holder().LeaderID
 	return e.served.Load() || id != "" && id != e.opt.LeaderID
 }
 
-// lead is one term in office, begun while the lock is held.
+// lead is one term as the leading elector, begun while the lock is held.
 func (e *Elector) lead(ctx context.Context) error {
 	c, err := e.becomeLeader(ctx)
 	if err != nil {
@@ -290,10 +290,10 @@ func heldUp(err error) string {
 const refusedPause = 5 * time.Second
 
 // heldFor is how long what held this elector up still shows while it tries again: if
-// nothing is wrong any more, it waits for office without another word.
+// nothing is wrong any more, it stands by without another word.
 const heldFor = 2 * refusedPause
 
-// ClusterState is what this elector tells the nodes while it is in office; nil: it isn't.
+// ClusterState is what this elector tells the nodes while it leads; nil: it doesn't.
 // Nobody may change it.
 func (e *Elector) ClusterState() *peerpb.ClusterState {
 	l := e.leader.Load()
@@ -310,7 +310,7 @@ func (e *Elector) ClusterState() *peerpb.ClusterState {
 const seeOutTimeout = 3 * time.Second
 
 // SeeOut waits until the node with the given id, which has stopped on purpose, is
-// deregistered, if this elector is in office and there are others, but not for long.
+// deregistered, if this elector leads and there are others, but not for long.
 // An elector that ends with the node would leave it to a successor that doesn't know that
 // the node won't come back.
 func (e *Elector) SeeOut(ctx context.Context, nodeID string) {

@@ -61,7 +61,7 @@ func TestRefusedAtTheStart(t *testing.T) {
 }
 
 // One that was at work stays when object storage refuses it, says so, asks seldom, and
-// goes on once it may: in office, and in waiting.
+// goes on once it may: as leader, and as standby.
 func TestRefusedAtWork(t *testing.T) {
 	for _, isLeader := range []bool{true, false} {
 		inBubble(t, func(t *testing.T, b *bed) {
@@ -104,7 +104,7 @@ func TestRefusedAtWork(t *testing.T) {
 	}
 }
 
-// A node that stops with the elector in office is deregistered before the elector ends.
+// A node that stops with the leading elector is deregistered before the elector ends.
 func TestSeeOut(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
@@ -139,7 +139,7 @@ func TestSeeOut(t *testing.T) {
 			t.Errorf("waited %v for nobody", took)
 		}
 		e.stop(t)
-		e.SeeOut(t.Context(), n1.id) // not in office
+		e.SeeOut(t.Context(), n1.id) // not leading
 		if took := time.Since(begun); took > time.Second {
 			t.Errorf("waited %v out of office", took)
 		}

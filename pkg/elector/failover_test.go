@@ -21,7 +21,7 @@ func (b *bed) three() (n1, n2, n3 *modelNode) {
 	return n1, n2, n3
 }
 
-// The time from the death of a Primary to the next reign is that of the last lease,
+// The time from the death of a Primary to the next term is that of the last lease,
 // and the election adds nothing but requests, which take no time here.
 func TestFailoverTime(t *testing.T) {
 	const atOnce = 2 * changePause
@@ -81,8 +81,8 @@ func TestFailoverTime(t *testing.T) {
 	}
 }
 
-// The elector in office may die together with the Primary: its standby knows within half a second since when no lease has
-// been granted, and takes office while the last one runs out.
+// The leading elector may die together with the Primary: its standby knows within half a second since when no lease has
+// been granted, and becomes leader while the last one runs out.
 func TestFailoverTimeWithElector(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
@@ -114,7 +114,7 @@ func TestFailoverTimeWithElector(t *testing.T) {
 	})
 }
 
-// A Primary that writes cluster.json while the next reign begins costs no pause.
+// A Primary that writes cluster.json while the next term begins costs no pause.
 func TestConflictCostsNoPause(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, _ := b.three()

@@ -126,7 +126,7 @@ func TestOverGRPC(t *testing.T) {
 	})
 }
 
-// The elector in office, asked over gRPC, says so; one out of office, or gone, doesn't.
+// The leading elector, asked over gRPC, says so; one that doesn't lead, or is gone, doesn't.
 func TestAskerOverGRPC(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		b.add("node-1")

@@ -18,7 +18,7 @@ func (n *modelNode) stepDown(to string) {
 	})
 }
 
-// Whoever is wished for is chosen; without a name, anybody but the one who resigned, though
+// The hinted node is chosen; without a name, anybody but the one who resigned, though
 // it would win the tie otherwise. All of it takes no time: no lease is waited for.
 func TestSteppedDownPrimary(t *testing.T) {
 	for _, to := range []string{"", "node-2", "node-3"} {
@@ -41,7 +41,7 @@ func TestSteppedDownPrimary(t *testing.T) {
 			if c := b.cluster(); c.Primary.NodeID != got.id {
 				t.Errorf("then chose %v", c.Primary)
 			}
-			// A wish is over with the reign that follows: this one dies, its history known to all.
+			// A hint is over with the term that follows: this one dies, its history known to all.
 			b.mu.Lock()
 			for _, n := range b.nodes {
 				n.tail = got.tail
@@ -95,7 +95,7 @@ func TestHintedIsSlow(t *testing.T) {
 	}
 }
 
-// A wish for somebody who lacks something is none.
+// A hint for somebody who lacks something is none.
 func TestHintForOneBehind(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3, e := b.inStorageMode()
@@ -108,7 +108,7 @@ func TestHintForOneBehind(t *testing.T) {
 	})
 }
 
-// One who is alone is Primary again at once, whatever it wished.
+// One who is alone is Primary again at once, whatever its hint was.
 func TestSteppedDownAndAlone(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3, e := b.inStorageMode()
@@ -127,7 +127,7 @@ func TestSteppedDownAndAlone(t *testing.T) {
 	})
 }
 
-// One who is wished for, promises and never begins is chosen no more than so many times.
+// A hinted node that promises and never begins is chosen no more than so many times.
 func TestHintedNeverBegins(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3, e := b.inStorageMode()

@@ -19,7 +19,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// leader is one term of an elector in office. Its loop (run) is the only one that
+// leader is one term of the leading elector. Its loop (run) is the only one that
 // reads and writes object storage and elects; each node has a connection with
 // goroutines of its own, which report here. mu guards what they share.
 type leader struct {
@@ -32,7 +32,7 @@ type leader struct {
 	list          *registry.NodeList
 	lastPoll      time.Time     // last look at nodes/, and at cluster.json if that was due
 	read          time.Time     // last successful read of cluster.json
-	pollInterval  time.Duration // until the next one while a Primary reigns
+	pollInterval  time.Duration // until the next one while a Primary is active
 	conflicts     int           // in a row
 	unsettled     bool          // a write to cluster.json has an unknown outcome
 	announced     announcement
@@ -336,8 +336,8 @@ func (l *leader) hasPrimary() bool {
 	return n != nil && isPrimary(n.state, &l.cluster) && !l.promisedNext()
 }
 
-// readCluster reads cluster.json again. errSuperseded if another elector took
-// office: whatever this one has under way can't land any more.
+// readCluster reads cluster.json again. errSuperseded if another elector became
+// leader: whatever this one has under way can't land any more.
 func (l *leader) readCluster(ctx context.Context) error {
 	c, err := l.e.reg.Cluster(ctx)
 	if err != nil {
@@ -422,7 +422,7 @@ func (l *leader) rebuild() {
 	}
 }
 
-// clusterState is what nodes need to know: the reign, and who is a member. Members
+// clusterState is what nodes need to know: the term, and who is a member. Members
 // are the registered nodes that have a member id, by node id.
 func clusterState(clusterID string, c *registry.Cluster, m *registry.Members, nodes map[string]*conn) *peerpb.ClusterState {
 	s := &peerpb.ClusterState{

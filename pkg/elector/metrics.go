@@ -8,10 +8,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Metrics of an elector. Those of netsy_elector_ are shown only while it is in office.
+// Metrics of an elector. Those of netsy_elector_ are shown only while it leads.
 type Metrics struct {
 	isLeader *rolemetrics.Role
-	held     prometheus.Gauge // the office, by this process
+	held     prometheus.Gauge // 1 while this process's elector leads
 	refused  prometheus.Gauge
 
 	epoch     prometheus.Gauge

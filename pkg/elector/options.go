@@ -75,7 +75,7 @@ type Options struct {
 	Dialer Dialer
 
 	// ElectorCredentials are for asking the elector that has the lock whether it is
-	// in office, while waiting for its place as standby. nil: it isn't asked, and the lock
+	// leading, while waiting for its place as standby. nil: it isn't asked, and the lock
 	// looked at instead, which costs each waiting elector 24 requests a minute instead of one in two minutes.
 	ElectorCredentials credentials.TransportCredentials
 	ask                func(context.Context, leaderlock.Holder, leaderlock.Probe) (leaderlock.Answer, error) // instead, for tests

@@ -42,7 +42,7 @@ func history(t *testing.T) []byte {
 	return b.Bytes()
 }
 
-// holding puts an object into the bucket, and sees to it that no elector takes office
+// holding puts an object into the bucket, and sees to it that no elector becomes leader
 // before the history that cluster.json names is in place.
 func (b *bed) holding(key string, body []byte) {
 	b.t.Helper()

@@ -174,7 +174,7 @@ func TestLeavingNodeIsNotChosen(t *testing.T) {
 }
 
 // The node that is to be chosen dies after it promised, just before the choice is
-// written: it is named, doesn't begin, and another reign does.
+// written: it is named, doesn't begin, and another term does.
 func TestCandidateDiesAfterItsPromise(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
@@ -265,7 +265,7 @@ func TestPromiseWithoutAPrimary(t *testing.T) {
 	})
 }
 
-// Electors that start together on an empty bucket make one reign.
+// Electors that start together on an empty bucket make one term.
 func TestElectorsStartTogether(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		b.add("node-1")

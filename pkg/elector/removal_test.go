@@ -100,7 +100,7 @@ func (b *bed) orderly(f *faulty) {
 	}
 }
 
-// A voter goes over the bridge first, one at a time, and only while a Primary reigns.
+// A voter goes over the bridge first, one at a time, and only while a Primary is active.
 func TestGoneVoterGoesOverTheBridge(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3, n4 := b.add("node-1"), b.add("node-2"), b.add("node-3"), b.add("node-4")
@@ -249,7 +249,7 @@ func TestWhoIsNeverDeregistered(t *testing.T) {
 }
 
 // A voter without its disk, or without a registration, is no voter any more as soon
-// as a Primary reigns; a registration that can't be read proves nothing.
+// as a Primary is active; a registration that can't be read proves nothing.
 func TestVotersWithoutANode(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3, n4 := b.add("node-1"), b.add("node-2"), b.add("node-3"), b.add("node-4")

@@ -32,18 +32,18 @@ const (
 	Wait  Step = iota // until read leases must have run out
 	Defer             // there is a Primary, or one about to be
 	Tell              // it doesn't seem to know that it was chosen: tell it, then defer
-	Go                // begin a new reign
+	Go                // begin a new term
 )
 
 func (s Step) String() string {
 	return [...]string{"wait", "defer", "tell", "go"}[s]
 }
 
-// Judge is the first step of an election: may a new reign begin? It matters for
+// Judge is the first step of an election: may a new term begin? It matters for
 // read leases, so for linearizable reads, not for writes.
 func Judge(p Prior) Step {
 	if p.Epoch == 0 {
-		return Go // nobody ever reigned
+		return Go // nobody was ever Primary
 	}
 	if p.Primary.IsZero() || !answered(p) {
 		return byLeases(p)
@@ -84,8 +84,8 @@ func answered(p Prior) bool {
 	return a != nil && refOf(a) == p.Primary && a.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_UNSPECIFIED
 }
 
-// steppedDown: the Primary says itself that its reign is over: it drained, gave up or
-// restarted. Its lease went with its reign, and it never begins the same epoch
+// steppedDown: the Primary says itself that its term is over: it drained, gave up or
+// restarted. Its lease went with its term, and it never begins the same epoch
 // again, so this is true for ever, however long ago it was said.
 func steppedDown(p Prior) bool {
 	return answered(p) && record.Epoch(p.Answer.ServedEpoch) == p.Epoch && p.Answer.PrimaryState == peerpb.PrimaryState_PRIMARY_STATE_REPLICA
@@ -123,7 +123,7 @@ func leaseTimeout(recorded, own time.Duration, over bool) time.Duration {
 // leaseBook knows when no read lease can be valid any more. The owner guards it
 // with a mutex; it reads no clock itself.
 type leaseBook struct {
-	own       time.Duration // primary_prior_timeout: longer than any lease of this office
+	own       time.Duration // primary_prior_timeout: longer than any lease of this elector's term
 	earlier   time.Duration // cluster.json's LeaseTimeout: longer than any lease granted before it; 0: all are over
 	vacant    time.Time     // since when no earlier elector has granted one
 	lastGrant time.Time     // zero: none since all were over
@@ -170,7 +170,7 @@ type Candidate struct {
 
 // Choose picks the candidate with the longest history: the highest epoch of its
 // last record, then the highest revision (never the revision alone: a higher one of
-// an older epoch may be of a history that was given up). Among equals it goes by the wish,
+// an older epoch may be of a history that was given up). Among equals it goes by the hint,
 // then by the latest start, then by the higher id, so that the choice doesn't depend on the
 // order of answers.
 func Choose(cs []Candidate, w TransferHint) (best Candidate, ok bool) {
@@ -199,21 +199,21 @@ func better(a, b Candidate, w TransferHint) bool {
 
 // TransferHint is what a Primary that stepped down on request asks of the next elections. It
 // breaks ties between candidates with equal histories and does nothing else, so it
-// matters for nobody's safety, and a node that is alone is chosen whatever it wished.
+// matters for nobody's safety, and a node that is alone is chosen whatever its hint was.
 type TransferHint struct {
-	Epoch       record.Epoch // the one resigned; 0: there is no wish
+	Epoch       record.Epoch // the one given up; 0: there is no hint
 	SteppedDown string       // node id of who should not be Primary
 	Successor   string       // node id of who should; empty: anybody else
 }
 
-// hintEpochs is how many epochs after the one resigned may be begun with the wish: an
+// hintEpochs is how many epochs after the one given up may be begun with the hint: an
 // election that fails is held again, but a node that is chosen and never begins must not be
-// chosen for ever. A wish is over in any case once a later Primary has begun: its histories
+// chosen for ever. A hint is over in any case once a later Primary has begun: its histories
 // end in a later epoch, and when it dies nobody is worth waiting for.
 const hintEpochs = 3
 
-// HintFor returns the wish among what nodes say of themselves that holds in the election
-// of epoch next: the newest one, unless one of them has begun a later reign.
+// HintFor returns the hint among what nodes say of themselves that holds in the election
+// of epoch next: the newest one, unless one of them has begun a later term.
 func HintFor(states []*peerpb.NodeState, next record.Epoch) TransferHint {
 	var w TransferHint
 	var wasPrimary record.Epoch // the last epoch in which somebody is known to have begun, by word or by record
@@ -231,12 +231,12 @@ func HintFor(states []*peerpb.NodeState, next record.Epoch) TransferHint {
 	return w
 }
 
-// rank is where the wish puts a candidate among those whose histories equal its own: the
+// rank is where the hint puts a candidate among those whose histories equal its own: the
 // higher, the better.
 func (w TransferHint) rank(c Candidate) int {
 	switch {
 	case w.Epoch == 0 || c.Tail.Epoch != w.Epoch:
-		return 0 // no wish, or it was about an earlier reign
+		return 0 // no hint, or it was about an earlier term
 	case c.Node.NodeID == w.SteppedDown:
 		return -1
 	case c.Node.NodeID == w.Successor:
@@ -245,7 +245,7 @@ func (w TransferHint) rank(c Candidate) int {
 	return 0
 }
 
-// met says whether there is nobody among those who haven't answered yet for whom the wish
+// met says whether there is nobody among those who haven't answered yet for whom the hint
 // is worth waiting, as for a late answer.
 func (w TransferHint) met(answers []*peerpb.NodeState) bool {
 	if w.Epoch == 0 {
@@ -259,7 +259,7 @@ func (w TransferHint) met(answers []*peerpb.NodeState) bool {
 	return false
 }
 
-// granted says whether the wish was met by the choice of node id.
+// granted says whether the hint was met by the choice of node id.
 func (w TransferHint) granted(id string) bool {
 	return id == w.Successor || w.Successor == "" && id != w.SteppedDown
 }

@@ -24,8 +24,8 @@ func refs(mask uint) (rs []registry.NodeRef) {
 	return rs
 }
 
-// Every pair and triple of candidates over a small domain, with every wish: the choice is
-// the greatest, whatever the order of the answers, and the wish never outweighs a history.
+// Every pair and triple of candidates over a small domain, with every hint: the choice is
+// the greatest, whatever the order of the answers, and the hint never outweighs a history.
 func TestChooseExhaustively(t *testing.T) {
 	var all []Candidate
 	for e := range 3 {
@@ -72,7 +72,7 @@ func TestChooseExhaustively(t *testing.T) {
 		if _, ok := Choose(nil, w); ok {
 			t.Error("chose from nobody")
 		}
-		for _, a := range all { // who is alone is chosen, whatever was wished
+		for _, a := range all { // who is alone is chosen, whatever the hint
 			if got, ok := Choose([]Candidate{a}, w); !ok || got != a {
 				t.Errorf("%v alone: chose %v by %+v", a, got, w)
 			}
@@ -184,7 +184,7 @@ func TestMayGrantExhaustively(t *testing.T) {
 	}
 }
 
-// Whatever order office, grants and looks come in, leases are never said to be over
+// Whatever order changes of leader, grants and polls come in, leases are never said to be over
 // while one may be valid, nor a second longer than that.
 func TestLeaseBookExhaustively(t *testing.T) {
 	const own = 3 // seconds; a lease lasts 2 from when it was granted at the latest
@@ -193,7 +193,7 @@ func TestLeaseBookExhaustively(t *testing.T) {
 	for _, earlier := range []int{own, 5, 9} {
 		for grants := uint(0); grants < 1<<8; grants++ { // granted in second i, for each set of seconds
 			b := leaseBook{own: own * time.Second, earlier: time.Duration(earlier) * time.Second, vacant: at(0)}
-			end := earlier - 1 // an earlier elector's lease, granted just before this one took office
+			end := earlier - 1 // an earlier elector's lease, granted just before this one became leader
 			for s := range 16 {
 				if s < 8 && grants>>s&1 != 0 {
 					b.granted(at(s))
@@ -218,8 +218,8 @@ func TestLeaseBookExhaustively(t *testing.T) {
 	}
 }
 
-// world is what the rules of leases are about: cluster.json's record, the elector in
-// office, and the lease that ends last. Times are in seconds.
+// world is what the rules of leases are about: cluster.json's record, the leading
+// elector, and the lease that ends last. Times are in seconds.
 type world struct {
 	now, end int // end: from here on no lease is valid
 	recorded time.Duration
@@ -230,7 +230,7 @@ type world struct {
 
 func (w world) time() time.Time { return time.Unix(int64(1000+w.now), 0) }
 
-// Electors with timeouts of their own take office from each other, at any moment,
+// Electors with timeouts of their own take over from each other, at any moment,
 // grant and look, in every order: none finds leases over while one is valid,
 // and what is recorded is always enough for whoever comes next.
 func TestLeaseTimeoutExhaustively(t *testing.T) {
@@ -255,7 +255,7 @@ func TestLeaseTimeoutExhaustively(t *testing.T) {
 		}
 	}
 	acts := map[string]func(world) (world, bool){
-		"1": takes(1), "2": takes(2), "4": takes(4), // office, with this timeout
+		"1": takes(1), "2": takes(2), "4": takes(4), // becomes leader, with this timeout
 		"g": func(w world) (world, bool) { // grants
 			w.book.granted(w.time())
 			w.end = max(w.end, w.now+int(w.book.own/time.Second))
@@ -267,7 +267,7 @@ func TestLeaseTimeoutExhaustively(t *testing.T) {
 			w.end = w.now
 			return w, w.isLeader
 		},
-		"r": term(true), "x": term(false), // a reign begins, or its write never lands
+		"r": term(true), "x": term(false), // a term begins, or its write never lands
 	}
 	states := 0
 	var explore func(w world, depth int)
@@ -298,7 +298,7 @@ func TestLeaseTimeoutExhaustively(t *testing.T) {
 	}
 }
 
-// What was recorded for a longer timeout is forgotten with the first reign, and not
+// What was recorded for a longer timeout is forgotten with the first term, and not
 // before.
 func TestLeaseTimeout(t *testing.T) {
 	for _, c := range []struct {
@@ -317,8 +317,8 @@ func TestLeaseTimeout(t *testing.T) {
 	}
 }
 
-// Every pair of resignations, every epoch and every reign begun: the newest that is recent
-// enough holds, until somebody reigns in a later epoch.
+// Every pair of resignations, every epoch and every term begun: the newest that is recent
+// enough holds, until somebody is Primary in a later epoch.
 func TestHintForExhaustively(t *testing.T) {
 	said := func(id string, epoch int64) *peerpb.NodeState {
 		s := &peerpb.NodeState{NodeId: id}

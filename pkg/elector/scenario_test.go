@@ -18,7 +18,7 @@ const (
 	draining = peerpb.PrimaryState_PRIMARY_STATE_DRAINING
 )
 
-// A Primary that restarts says itself that its reign is over: nothing to wait for.
+// A Primary that restarts says itself that its term is over: nothing to wait for.
 func TestRestartedPrimary(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n := b.add("node-1")
@@ -349,7 +349,7 @@ func TestIdleRequests(t *testing.T) {
 	})
 }
 
-// Nodes that start together are all found within seconds, though one of them reigns
+// Nodes that start together are all found within seconds, though one of them is Primary
 // before the others have registered, and one that comes after another is, too.
 func TestNodesThatStartTogether(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {

@@ -17,14 +17,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// electionService answers for the elector in office.
+// electionService answers for the leading elector.
 type electionService struct {
 	peerpb.UnimplementedElectionServer
 	e *Elector
 }
 
 // ListMembers returns the members as every node is told. FAILED_PRECONDITION, with
-// the elector in office as far as known, if it is not this one.
+// the leading elector as far as known, if it is not this one.
 func (s *electionService) ListMembers(_ context.Context, r *peerpb.ListMembersRequest) (*peerpb.ListMembersResponse, error) {
 	l := s.e.leader.Load()
 	if l == nil || !s.e.lock.Leads() {
@@ -43,7 +43,7 @@ func (s *electionService) ListMembers(_ context.Context, r *peerpb.ListMembersRe
 	return &peerpb.ListMembersResponse{Members: l.state.Members, Seq: l.state.Seq, LockWriteId: a.Renewal, AnswerId: a.ID}, nil
 }
 
-// asker asks the elector that holds the lock whether it is in office, over a
+// asker asks the elector that holds the lock whether it leads, over a
 // connection that it keeps. Not for concurrent use.
 type asker struct {
 	creds credentials.TransportCredentials
@@ -52,7 +52,7 @@ type asker struct {
 	conn  *grpc.ClientConn // to addr; nil: none
 }
 
-// ask returns the elector's answer if it says that it is in office.
+// ask returns the elector's answer if it says that it leads.
 func (a *asker) ask(ctx context.Context, h leaderlock.Holder, q leaderlock.Probe) (leaderlock.Answer, error) {
 	if a.conn == nil || a.addr != h.Address {
 		if err := a.connect(h.Address); err != nil {

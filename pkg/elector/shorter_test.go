@@ -116,7 +116,7 @@ func TestTimeoutRaisedAndLowered(t *testing.T) {
 		time.Sleep(time.Minute)
 		b.lowered()
 		short.stop(t)
-		long := b.elector("long", patient) // no election: only office says so
+		long := b.elector("long", patient) // no election: only the change of leader says so
 		b.await("a long lease", func() bool { return time.Until(n1.leaseEnd) > longTimeout/2 })
 		if c := b.cluster(); c.LeaseTimeout != longTimeout || c.Epoch != 1 {
 			t.Errorf("a lease of up to %v in epoch %d, cluster.json says %v", longTimeout, c.Epoch, c.LeaseTimeout)
@@ -145,8 +145,8 @@ func TestTimeoutLoweredWhileThePrimaryWrites(t *testing.T) {
 }
 
 // An elector with the shorter timeout is killed between any two of its steps while a
-// lease by the longer one is valid, right after it took office and as it begins a
-// reign among them; another with the shorter timeout takes over.
+// lease by the longer one is valid, right after it became leader and as it begins a
+// term among them; another with the shorter timeout takes over.
 func TestTimeoutLoweredAndElectorKilledAnywhere(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a cluster for each step")

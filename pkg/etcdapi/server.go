@@ -20,7 +20,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Primary is where writes and linearizable reads go: the reign of this node.
+// Primary is where writes and linearizable reads go: the term of this node.
 type Primary interface {
 	Txn(context.Context, *pb.TxnRequest) (*pb.TxnResponse, error)
 	Put(context.Context, *pb.PutRequest) (*pb.PutResponse, error)

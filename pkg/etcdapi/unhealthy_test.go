@@ -21,7 +21,7 @@ type sick struct {
 
 func (s *sick) Status() Status { return s.status }
 
-// unproven is a Primary that can't prove that it still reigns.
+// unproven is a Primary that can't prove that it is still Primary.
 type unproven struct{ Primary }
 
 func (unproven) Snapshot(context.Context) (*mvcc.Snapshot, error) {

@@ -7,7 +7,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// What imported records say of their origin. Reigns begin at epoch 2.
+// What imported records say of their origin. Terms begin at epoch 2.
 const (
 	Epoch    record.Epoch = 1
 	LeaderID              = "import"

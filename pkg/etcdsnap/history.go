@@ -12,7 +12,7 @@ const (
 	// Netsy's own records, so that no revision is without a record.
 	epochMark = record.EpochStartKey + "/"
 	// markKey is the key of the records that an import makes of them, which can't be seen
-	// either. They begin no reign.
+	// either. They begin no term.
 	markKey = "_netsy/import"
 )
 

@@ -67,7 +67,7 @@ func (n *Node) closeStore(err error) error {
 	return errors.Join(err, noted, n.mvcc.Close())
 }
 
-// termFailed looks at why a reign ended or didn't begin. Where neither a later reign nor
+// termFailed looks at why a term ended or didn't begin. Where neither a later term nor
 // the disk is the reason, it is object storage, as seen from this node: were it chosen
 // again at once, it would fail again. It returns an error only if the node can't go on.
 func (n *Node) termFailed(err error) error {
@@ -86,8 +86,8 @@ func (n *Node) termFailed(err error) error {
 	return nil
 }
 
-// blamesStorage: err, for which a reign ended or didn't begin, is none of those that say
-// that another reigns, or that the local store failed.
+// blamesStorage: err, for which a term ended or didn't begin, is none of those that say
+// that another is Primary, or that the local store failed.
 func blamesStorage(err error) bool {
 	for _, other := range []error{
 		primary.ErrDeposed, primary.ErrStopped, objectlog.ErrSlotFreed,
@@ -128,7 +128,7 @@ func (w need) recovered() string {
 const (
 	// recoverInterval is how often a degraded node looks whether what it needs works again.
 	recoverInterval = 2 * time.Second
-	// storageTimeout bounds one look at object storage: slower than that, no elector can hold its office.
+	// storageTimeout bounds one look at object storage: slower than that, no elector can hold its leadership.
 	storageTimeout = 5 * time.Second
 )
 

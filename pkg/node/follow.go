@@ -33,7 +33,7 @@ func leadershipOf(cs *pb.ClusterState) leadership {
 	return leadership{record.Epoch(cs.Epoch), registry.NodeRef{NodeID: cs.Primary.GetNodeId(), Incarnation: cs.Primary.GetIncarnation()}}
 }
 
-// toFollow returns whose reign this node should follow; ok is false if there is none
+// toFollow returns whose term this node should follow; ok is false if there is none
 // that it knows of and may follow.
 func (n *Node) toFollow() (l leadership, address string, ok bool) {
 	if n.history.kind() != "" { // following could remove the only copy of what the bucket has lost
@@ -60,7 +60,7 @@ const followRetry = 50 * time.Millisecond
 // makes the Primary read and send what can't be stored.
 const diskRetry = time.Second
 
-// follow follows l's reign until it is over, as far as this node knows, or ctx ends.
+// follow follows l's term until it is over, as far as this node knows, or ctx ends.
 // It returns an error only if the node can't go on.
 func (n *Node) follow(ctx context.Context, l leadership, address string) error {
 	n.meters.replicaRole.Enter()

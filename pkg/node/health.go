@@ -64,11 +64,11 @@ type page struct {
 	Elector      any             `json:"elector,omitempty"`
 }
 
-// termPage is what a Primary says of its reign.
+// termPage is what a Primary says of its term.
 type termPage struct {
 	Durability registry.Mode `json:"durability"`
 	Voters     []string      `json:"voters,omitempty"` // node ids
-	ReadLease  bool          `json:"read_lease"`       // reads need no proof of the reign now
+	ReadLease  bool          `json:"read_lease"`       // reads need no proof of the term now
 }
 
 func (n *Node) page(ok bool) page {

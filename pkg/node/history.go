@@ -138,7 +138,7 @@ func (h *history) Saw(now lineage.Mark) {
 // Contradicted implements registry.Witness.
 func (h *history) Contradicted(mismatch *lineage.Error) { h.setMismatch(mismatch) }
 
-// setMismatch records the outcome of a check, and wakes the governor, which ends what the node may no longer do.
+// setMismatch records the outcome of a check, and wakes runRoles, which ends what the node may no longer do.
 func (h *history) setMismatch(now *lineage.Error) {
 	h.mu.Lock()
 	was := h.mismatch

@@ -49,7 +49,7 @@ type Node struct {
 	others      *registry.NodeList        // of New, then of stayRegistered alone
 	leaving     chan struct{}             // of capacity 1: an elector has heard that this node leaves
 	loading     atomic.Bool               // the local copy catches up
-	ahead       chan struct{}             // closed once loadAhead has ended: the local copy is the governor's
+	ahead       chan struct{}             // closed once loadAhead has ended: the local copy belongs to runRoles
 	forwards    gauge                     // streams of replicas that forward to this node
 	quotaTold   atomic.Pointer[quota.Use] // by the Primary that it follows; nil: nothing yet
 	lastContact atomic.Int64              // when an elector last answered a heartbeat: nanoseconds after started
@@ -243,7 +243,7 @@ func (n *Node) fatal() error {
 var errStopping = errors.New("node: stopping")
 
 // Active waits until this node is the active Primary, or ctx ends. It returns at
-// once when the node is stopping and has no reign.
+// once when the node is stopping and has no term.
 func (n *Node) Active(ctx context.Context) (*primary.Term, error) {
 	return awaitState(ctx, n, n.state.current)
 }

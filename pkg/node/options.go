@@ -1,5 +1,5 @@
 // Package node wires a data node together and runs its state machine: from the
-// elector's word on who is Primary to reigns, and from those to what clients and
+// elector's word on who is Primary to the node's terms as Primary, and from those to what clients and
 // electors are told.
 package node
 
@@ -34,7 +34,7 @@ type Options struct {
 	ValueCache        int64 // see mvcc.Options
 	Store             objectstore.Store
 	// Reach is what requests to Store, and others of this process, say of object storage; nil:
-	// nothing, so that the node notices an outage only by a reign that ends for it.
+	// nothing, so that the node notices an outage only by a term that ends for it.
 	Reach *instrumented.Reach
 
 	// Listeners; Run closes them. Without them nothing is served on the network: who

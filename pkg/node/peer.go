@@ -27,7 +27,7 @@ func (p peerNode) State() *pb.NodeState {
 // Changed wakes the heartbeat stream.
 func (p peerNode) Changed() <-chan struct{} { return p.n.state.Changed() }
 
-// PrepareEpoch promises epoch. A reign of a lower epoch ends at once: the promise
+// PrepareEpoch promises epoch. A term of a lower epoch ends at once: the promise
 // says that it is over.
 func (p peerNode) PrepareEpoch(ctx context.Context, epoch record.Epoch) (*pb.NodeState, error) {
 	if _, mismatch := p.n.history.view(); mismatch != nil && mismatch.Kind.StopsNode() {
@@ -46,14 +46,14 @@ func (p peerNode) PrepareEpoch(ctx context.Context, epoch record.Epoch) (*pb.Nod
 	return p.n.nodeState(es), nil
 }
 
-// ClusterState keeps the newest word and wakes the governor, unless the word is of another history.
+// ClusterState keeps the newest word and wakes runRoles, unless the word is of another history.
 func (p peerNode) ClusterState(cs *pb.ClusterState) {
 	if p.n.history.told(cs) {
 		p.n.learn(cs)
 	}
 }
 
-// ReadLease passes a lease to the reign it is for.
+// ReadLease passes a lease to the term it is for.
 func (p peerNode) ReadLease(epoch record.Epoch, sent time.Time, d time.Duration) {
 	if r, _ := p.n.state.current(); r != nil {
 		r.RenewLease(primary.ReadLease{Epoch: epoch, Sent: sent, Duration: d})
@@ -113,7 +113,7 @@ func (p peerNode) Follow(peer string, stream pb.Peer_FollowServer) error {
 	return r.Feed().Serve(peer, stream)
 }
 
-// Forward serves a replica's requests, each by the reign of its moment.
+// Forward serves a replica's requests, each by the term of its moment.
 func (p peerNode) Forward(stream pb.Peer_ForwardServer) error {
 	p.n.forwards.add(1)
 	defer p.n.forwards.add(-1)
@@ -126,13 +126,13 @@ func (p peerNode) Forward(stream pb.Peer_ForwardServer) error {
 	})
 }
 
-// local is this node's own reign, for other nodes.
+// local is this node's own term, for other nodes.
 type local struct {
 	*primary.Term
 	n *Node
 }
 
-// ReadIndex proves the reign and says how far the committed history has come, and how
+// ReadIndex proves the term and says how far the committed history has come, and how
 // far it is compacted: whoever compacted before a read began finds it on every node.
 func (l local) ReadIndex(ctx context.Context) (forward.ReadIndex, error) {
 	sn, err := l.Snapshot(ctx)
@@ -142,7 +142,7 @@ func (l local) ReadIndex(ctx context.Context) (forward.ReadIndex, error) {
 	return forward.ReadIndex{Revision: sn.Revision(), Compaction: min(l.n.mvcc.CompactRevision(), sn.Revision())}, nil
 }
 
-// RemoveVoter passes an elector's wish on to the reign.
+// RemoveVoter passes an elector's request on to the term.
 func (p peerNode) RemoveVoter(ctx context.Context, ref registry.NodeRef) error {
 	r, _ := p.n.state.current()
 	if r == nil {

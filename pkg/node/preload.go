@@ -9,17 +9,17 @@ import (
 )
 
 // mayLoadAhead reports whether a node that starts may load the object log before it knows who is Primary. Its
-// copy must be empty: then nothing can go that it has acknowledged. And an elector must have been in office: from
+// copy must be empty: then nothing can go that it has acknowledged. And an elector must have led: from
 // then on the history that the cluster begins with is in place.
 func mayLoadAhead(tail record.Pos, c registry.Cluster) bool {
 	return tail == record.Pos{} && c.ElectorTerm > 0
 }
 
 // loadAhead loads the object log into an empty copy while elections wait for an old lock and old read leases. Until
-// it has ended the governor leaves the copy alone; then only what has come since is to be loaded. If it
+// it has ended runRoles leaves the copy alone; then only what has come since is to be loaded. If it
 // fails, that is everything.
 func (n *Node) loadAhead(ctx context.Context) error {
-	defer n.state.update(func(*state) {}) // wakes the governor
+	defer n.state.update(func(*state) {}) // wakes runRoles
 	defer close(n.ahead)
 	if !n.loadsAhead {
 		return nil

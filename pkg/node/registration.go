@@ -189,7 +189,7 @@ const (
 
 // classifyTwin is the rule by which one of two processes with the same id stays: the one that answers
 // at the node's address. But one whose data directory was copied and started elsewhere ends in any
-// case: the copy may have given promises and receipts in its name. Its next start makes it a new
+// case: the copy may have given promises and acks in its name. Its next start makes it a new
 // incarnation.
 func classifyTwin(copied bool, at occupant) verdict {
 	switch {

@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// remote is the Primary as this node reaches it while it follows its reign: writes
+// remote is the Primary as this node reaches it while it follows its term: writes
 // are forwarded, and reads answered locally once this node has what they must show.
 type remote struct {
 	*forward.Client

@@ -47,10 +47,10 @@ func (n *Node) named(cs *pb.ClusterState) record.Epoch {
 	return 0
 }
 
-// runRoles is the state machine: it begins a reign when this node is named Primary
+// runRoles is the state machine: it begins a term when this node is named Primary
 // of an epoch that it hasn't served, and ends one when its epoch is over; it follows
-// another's reign when that one is named. One goroutine runs it, so at most one of
-// these goes on. It reigns until ctx ends, and follows until late does.
+// another's term when that one is named. One goroutine runs it, so at most one of
+// these goes on. It acts as Primary until ctx ends, and follows until late does.
 func (n *Node) runRoles(ctx, late context.Context) error {
 	for {
 		changed := n.state.Changed()
@@ -168,7 +168,7 @@ func (n *Node) untilOver(ctx context.Context, epoch record.Epoch) {
 	}
 }
 
-// await returns when the reign is over; it drains it when the node is to stop and
+// await returns when the term is over; it drains it when the node is to stop and
 // ends it when its epoch is over.
 func (n *Node) await(ctx context.Context, r *primary.Term) {
 	watch, stop := context.WithCancel(ctx)
@@ -198,8 +198,8 @@ func (n *Node) await(ctx context.Context, r *primary.Term) {
 	<-watched
 }
 
-// endTermBelow stops an active reign whose epoch the promise has ended. It does
-// not wait: the governor does.
+// endTermBelow stops an active term whose epoch the promise has ended. It does
+// not wait: runRoles does.
 func (n *Node) endTermBelow(epoch record.Epoch) {
 	n.state.update(func(*state) {}) // untilOver looks at the promise
 	if r, _ := n.state.current(); r != nil && r.Epoch() < epoch {
@@ -207,7 +207,7 @@ func (n *Node) endTermBelow(epoch record.Epoch) {
 	}
 }
 
-// clusterRecord is the reign's hold on cluster.json.
+// clusterRecord is the term's hold on cluster.json.
 type clusterRecord struct {
 	n     *Node
 	epoch record.Epoch
@@ -227,7 +227,7 @@ func (o clusterRecord) SetCompaction(ctx context.Context, rev record.Revision) e
 	return asDeposed(o.n.setCompaction(ctx, o.epoch, rev))
 }
 
-// StartState reads what a reign takes over.
+// StartState reads what a term takes over.
 func (o clusterRecord) StartState(ctx context.Context) (primary.StartState, error) {
 	c, err := o.n.witnessed.Cluster(ctx)
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 )
 
 // Run serves until ctx ends or the node can't go on, and closes everything, in
-// the reverse order of need: first the reign is handed over, so that what was taken is
+// the reverse order of need: first the term is handed over, so that what was taken is
 // answered; then clients are let go, while the node goes on following, so that what
 // they still wait for is done by the next Primary; electors and replicas are told last.
 func (n *Node) Run(ctx context.Context) error {
@@ -32,7 +32,7 @@ func (n *Node) Run(ctx context.Context) error {
 
 	stop, stopped := context.WithCancel(ctx)
 	defer stopped()
-	late, end := context.WithCancel(context.Background()) // following ends later than reigning
+	late, end := context.WithCancel(context.Background()) // following ends later than acting as Primary
 	defer end()
 	var g errgroup.Group
 	serve := func(s *grpc.Server, l net.Listener) {
@@ -91,7 +91,7 @@ func (n *Node) Run(ctx context.Context) error {
 		return nil
 	})
 	err := g.Wait()
-	if f := n.fatal(); f != nil && !errors.Is(err, f) { // the governor returns it as well
+	if f := n.fatal(); f != nil && !errors.Is(err, f) { // runRoles returns it as well
 		err = errors.Join(err, f)
 	}
 	n.state.close()
@@ -148,8 +148,8 @@ func (n *Node) peerServer() *grpc.Server {
 	return s
 }
 
-// shutdown waits for the reign to end (the governor hands it over), lets clients go,
-// ends what follows another's reign, and stops the servers.
+// shutdown waits for the term to end (runRoles hands it over), lets clients go,
+// ends what follows another's term, and stops the servers.
 func (n *Node) shutdown(letClientsGo func(), peer *grpc.Server, endFollowing func()) {
 	n.log.Info("stopping", "event", logevent.NodeStopping)
 	n.api.EndContenders()

@@ -15,7 +15,7 @@ import (
 // snapshotGauges show the newest snapshot as the Primary last saw it. A compactor that runs
 // now and then can't be scraped, and one that doesn't run says nothing: this is how it is noticed.
 type snapshotGauges struct {
-	known               *rolemetrics.Role // something was listed in this reign
+	known               *rolemetrics.Role // something was listed in this term
 	revision, at, bytes prometheus.Gauge
 }
 

@@ -20,7 +20,7 @@ type state struct {
 	degradation *degradation // why it is degraded and what will mend it; nil if it isn't, or for good
 	role        pb.PrimaryState
 	term        *primary.Term // not nil only while role is active or draining
-	remote      *remote       // not nil only while this node follows another's reign
+	remote      *remote       // not nil only while this node follows another's term
 	waits       string        // why writes wait there; empty: they don't
 	cluster     *pb.ClusterState
 
@@ -222,7 +222,7 @@ func (s *state) close() {
 	s.lostTimer.Stop()
 }
 
-// current returns the active reign, or nil and a channel that is closed at the next change.
+// current returns the active term, or nil and a channel that is closed at the next change.
 func (s *state) current() (*primary.Term, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -232,7 +232,7 @@ func (s *state) current() (*primary.Term, <-chan struct{}) {
 	return nil, s.changed
 }
 
-// leader returns the Primary that requests go to: the reign of this node, or the
+// leader returns the Primary that requests go to: the term of this node, or the
 // Primary that it follows; or nil and a channel that is closed at the next change.
 func (s *state) leader() (etcdapi.Primary, <-chan struct{}) {
 	s.mu.Lock()

@@ -20,12 +20,12 @@ import (
 )
 
 // handOverTimeout bounds a hand-over on request, during which clients' writes wait: half of
-// what they wait for a Primary, so that they are still there if the reign goes on.
+// what they wait for a Primary, so that they are still there if the term goes on.
 const handOverTimeout = 5 * time.Second
 
-// StepDown ends this node's reign of epoch on request: like a stop, but the node stays, and
-// lets electors know whom it wishes in its place. What it refuses is a
-// *peer.StepDownRefused: the reign goes on.
+// StepDown ends this node's term of epoch on request: like a stop, but the node stays, and
+// lets electors know which successor it prefers. What it refuses is a
+// *peer.StepDownRefused: the term goes on.
 func (p peerNode) StepDown(ctx context.Context, successor string, epoch record.Epoch) (*pb.StepDownResponse, error) {
 	n := p.n
 	r, _ := n.state.current()
@@ -113,8 +113,8 @@ func (n *Node) mayStepDown(successor string) error {
 	return nil
 }
 
-// handOverFailed is what a failed hand-over of a reign is to whoever asked for it: a refusal
-// unless it isn't known whether the reign goes on.
+// handOverFailed is what a failed hand-over of a term is to whoever asked for it: a refusal
+// unless it isn't known whether the term goes on.
 func (n *Node) handOverFailed(epoch record.Epoch, err error, now afterHandOver) error {
 	switch {
 	case errors.Is(err, primary.ErrMayEnd):
@@ -163,7 +163,7 @@ func (n *Node) untilStopping(f func()) (end func()) {
 	return func() { close(done); <-ended }
 }
 
-// beginHandOver says that r drains and, before it is over, whom it wishes in its place.
+// beginHandOver says that r drains and, before it is over, which successor it prefers.
 func (s *state) beginHandOver(r *primary.Term, hint *pb.Resignation) (ok bool) {
 	s.update(func(s *state) {
 		if ok = s.term == r && s.role == pb.PrimaryState_PRIMARY_STATE_ACTIVE && !s.isStopping(); ok {
@@ -173,7 +173,7 @@ func (s *state) beginHandOver(r *primary.Term, hint *pb.Resignation) (ok bool) {
 	return ok
 }
 
-// afterHandOver is what has become of a reign whose hand-over failed.
+// afterHandOver is what has become of a term whose hand-over failed.
 type afterHandOver string
 
 const (
@@ -205,7 +205,7 @@ func (s *state) ending() (stopping, handsOver bool) {
 	return s.stops(), s.handing && !s.stops()
 }
 
-// stops, with the lock held: the node is told to, even if not all know yet: the governor
+// stops, with the lock held: the node is told to, even if not all know yet: runRoles
 // may be the first to.
 func (s *state) stops() bool {
 	return s.isStopping() || s.role == pb.PrimaryState_PRIMARY_STATE_DRAINING && !s.handing

@@ -11,8 +11,8 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// Whatever a hand-over fails with, and whatever has become of the reign: only what isn't
-// known is left open, and only a reign that goes on is said to.
+// Whatever a hand-over fails with, and whatever has become of the term: only what isn't
+// known is left open, and only a term that goes on is said to.
 func TestHandOverFailed(t *testing.T) {
 	reasons := map[error]pb.StepDownRefusal_Reason{
 		primary.ErrBusy: pb.StepDownRefusal_REASON_BUSY, primary.ErrNoSuccessor: pb.StepDownRefusal_REASON_ALONE,

@@ -25,7 +25,7 @@ const (
 	AuthKey    = "_netsy/auth"
 	AuthPrefix = AuthKey + "/"
 
-	// EpochStartKey is the key of the record that begins a reign (it seals the
+	// EpochStartKey is the key of the record that begins a term (it seals the
 	// object log against every older Primary).
 	EpochStartKey = "_netsy/epoch"
 )

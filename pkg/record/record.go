@@ -29,7 +29,7 @@ func ParseRevisionKey(s string) (Revision, error) {
 	return Revision(n), nil
 }
 
-// Epoch numbers the reigns of Primaries. Each reign has its own; it only grows.
+// Epoch numbers the terms of Primaries. Each term has its own; it only grows.
 type Epoch int64
 
 // Pos identifies a record, and with it everything before it: two copies of the
@@ -73,7 +73,7 @@ func (p Place) String() string { return fmt.Sprintf("%d/%d", p.Revision, p.Sub) 
 type Record struct {
 	Revision Revision
 	Sub      int32 // order within one revision, from 0
-	Epoch    Epoch // the reign in which the revision was assigned
+	Epoch    Epoch // the term in which the revision was assigned
 
 	Key   []byte
 	Value []byte

@@ -473,7 +473,7 @@ func await(t *testing.T, url string, status int) {
 // TestStop: Kubernetes waits for longer than a node's own stop may take.
 func TestStop(t *testing.T) {
 	drain, leave := seconds(t, "options.go", "drainTimeout"), seconds(t, "leave.go", "leaveTimeout")
-	bound := 3*drain + leave // pkg/node, shutdown: twice drainTimeout for the reign, once for calls, then its leave
+	bound := 3*drain + leave // pkg/node, shutdown: twice drainTimeout for the term, once for calls, then its leave
 	forExamples(t, func(t *testing.T, _ map[string]any, objs objects) {
 		s := objs.pods()["node"].Spec
 		var sleep int64

@@ -381,7 +381,7 @@ func (c *cluster) awaitNoVoter(id string) {
 	})
 }
 
-// awaitVoters waits until commits are made by receipts of all nodes, with the disks
+// awaitVoters waits until commits are made by acks of all nodes, with the disks
 // that they have now.
 func (c *cluster) awaitVoters() {
 	c.t.Helper()
@@ -406,7 +406,7 @@ func (c *cluster) awaitVoters() {
 	})
 }
 
-// isLeader waits until exactly one of the running electors is in office.
+// isLeader waits until exactly one of the running electors leads.
 func (c *cluster) leadingElector() (id string) {
 	c.t.Helper()
 	proc.Until(c.t, c.ctx, "one elector is in office", func(ctx context.Context) error {

@@ -84,7 +84,7 @@ func TestFailover(t *testing.T) {
 	}
 }
 
-// awaitStandby waits until the elector in office has named another that may take over at once.
+// awaitStandby waits until the leading elector has named another that may take over at once.
 func (c *cluster) awaitStandby() {
 	c.t.Helper()
 	proc.Until(c.t, c.ctx, "the lock names a standby", func(context.Context) error {

@@ -29,7 +29,7 @@ func TestOneNode(t *testing.T) {
 		t.Logf("the bucket is %s", m)
 		c.members["node-1"].store.is(m)
 		if m == unreachable || m == late {
-			<-time.After(3 * time.Second) // longer than a reign without proof
+			<-time.After(3 * time.Second) // longer than a term without proof
 		} else {
 			u.more(5)
 		}

@@ -224,7 +224,7 @@ func (s *storm) twin() (ill, bool) {
 	}}, true
 }
 
-// wipe deletes a disk if the other voters have theirs: receipts are on a majority, so
+// wipe deletes a disk if the other voters have theirs: acks are on a majority, so
 // more than that is beyond what Netsy promises to survive.
 func (s *storm) wipe() (ill, bool) {
 	id, ok := s.member(s.nodes())

@@ -79,7 +79,7 @@ func TestKills(t *testing.T) {
 	u.conclude()
 }
 
-// TestAllKilled kills everything at once, in the midst of writes by receipts.
+// TestAllKilled kills everything at once, in the midst of writes by acks.
 func TestAllKilled(t *testing.T) {
 	c, u := three(t)
 	for range 2 {
@@ -96,7 +96,7 @@ func TestAllKilled(t *testing.T) {
 	u.conclude()
 }
 
-// TestElectorGone kills the elector in office, and then every elector, while clients
+// TestElectorGone kills the leading elector, and then every elector, while clients
 // write and read everywhere: nothing fails.
 func TestElectorGone(t *testing.T) {
 	c, u := three(t)
@@ -156,7 +156,7 @@ func TestRollingRestart(t *testing.T) {
 	u.conclude()
 }
 
-// TestPaused pauses the Primary until another reigns, and lets it go on.
+// TestPaused pauses the Primary until another is Primary, and lets it go on.
 func TestPaused(t *testing.T) {
 	c, u := three(t)
 	for range 3 {
@@ -229,7 +229,7 @@ func oneWay(a string, others []string, reversed ...bool) (links []link) {
 }
 
 // TestMoods: the bucket fails all members in one way after the other. Writes by
-// receipts go on while it can be done without.
+// acks go on while it can be done without.
 func TestMoods(t *testing.T) {
 	c, u := three(t)
 	for _, m := range []mood{refusing, losing, slow, unreachable, late} {
@@ -238,7 +238,7 @@ func TestMoods(t *testing.T) {
 			c.members[id].store.is(m)
 		}
 		u.more(50)
-		<-time.After(2 * priorTimeout) // longer than a reign that can't be proved
+		<-time.After(2 * priorTimeout) // longer than a term that can't be proved
 		for _, id := range c.names(nil) {
 			c.members[id].store.is(well)
 		}

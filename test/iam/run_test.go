@@ -60,7 +60,7 @@ func (l *lifetime) live() {
 	l.begin("node-1", "node-2")
 	l.primary(l.ctx, l.nodes)
 	l.begin("node-3") // a member more
-	for range 4 {     // reigns, each with chunks of its own and a snapshot behind it
+	for range 4 {     // terms, each with chunks of its own and a snapshot behind it
 		primary := l.primary(l.ctx, l.nodes)
 		l.write(primary, 8)
 		l.end(primary)
@@ -174,7 +174,7 @@ func (l *lifetime) loss(electors []*proc.Proc) {
 		}
 		return nil
 	})
-	for _, e := range electors { // the office changes hands, and then there is none
+	for _, e := range electors { // the leadership changes hands, and then there is none
 		l.stop(e)
 	}
 	l.nodes[id].Kill() // first: it would fall back to object storage when the others are gone

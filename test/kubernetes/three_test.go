@@ -113,7 +113,7 @@ func (c *cluster) killEverything(t *testing.T, w *witness) {
 	c.recovers(t, w, "a kill of everything")
 }
 
-// killElector kills the elector in office, which is nothing that a client notices.
+// killElector kills the leading elector, which is nothing that a client notices.
 func (c *cluster) killElector(t *testing.T, w *witness) {
 	t.Helper()
 	if len(c.store.Electors) == 0 {

@@ -28,7 +28,7 @@ func TestExport(t *testing.T) {
 	}
 	states[last] = stateAt(t, n.Client, last)
 	n.stop(t)
-	n = p.start(t) // a reign that writes nothing
+	n = p.start(t) // a term that writes nothing
 	present, seen := stateAt(t, n.Client, 0), revision(t, n.Client)
 	if seen <= last {
 		t.Fatalf("revision %d after %d", seen, last)

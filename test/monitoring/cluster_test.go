@@ -143,7 +143,7 @@ func (c *cluster) primary() (id string) {
 	return id
 }
 
-// awaitVoters waits until receipts of all nodes count.
+// awaitVoters waits until acks of all nodes count.
 func (c *cluster) awaitVoters() {
 	c.t.Helper()
 	proc.Until(c.t, c.t.Context(), "all nodes are voters, in mode quorum", func(context.Context) error {

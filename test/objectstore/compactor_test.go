@@ -28,7 +28,7 @@ func TestCompactorOnGCS(t *testing.T) {
 	g.reached(t, compactor.LockKey)
 }
 
-// compactorOn writes a log and lets a compactor work between its reigns, with next to no
+// compactorOn writes a log and lets a compactor work between its terms, with next to no
 // retention: conditions, versions and times are the server's.
 func compactorOn(t *testing.T, s objectstore.Store) {
 	ctx := t.Context()

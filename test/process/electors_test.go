@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// TestTwoElectors kills the elector in office: the other takes over, in an office of
+// TestTwoElectors kills the leading elector: the other takes over, in an elector term of
 // its own, and finds the Primary at work. When that one dies too, it is replaced.
 func TestTwoElectors(t *testing.T) {
 	t.Parallel()
@@ -54,7 +54,7 @@ func TestTwoElectors(t *testing.T) {
 	c.conclude(ctx, h, w, cl)
 }
 
-// whoLeads waits until exactly one elector says that it is in office.
+// whoLeads waits until exactly one elector says that it leads.
 func (c *cluster) whoLeads(ctx context.Context, electors map[string]*proc.Proc) (id string) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(ctx, proc.EventTimeout)

@@ -82,6 +82,6 @@ func (c *cluster) readSnapshot(ctx context.Context, store objectstore.Store, rev
 		}
 		c.must(err)
 		ch.Records = append(ch.Records, rec)
-		ch.Header.LeaderID = rec.LeaderID // of whom the reign is that the snapshot ends in
+		ch.Header.LeaderID = rec.LeaderID // of whom the term is that the snapshot ends in
 	}
 }

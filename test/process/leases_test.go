@@ -222,7 +222,7 @@ func (c *cluster) checkList(ctx context.Context, all []*keeper) {
 	}
 }
 
-// elected are the files that an elector writes to stay in office, and those of the directory's store that every write touches.
+// elected are the files that an elector writes to stay leader, and those of the directory's store that every write touches.
 var elected = regexp.MustCompile(`/objects/(leader/|~)`)
 
 // written says of each file of the nodes and of object storage when it was written last, but for those elected.

@@ -37,7 +37,7 @@ func (c *cluster) readClusterJSON() (j clusterJSON, err error) {
 }
 
 // follower looks at cluster.json all the time and holds what it sees against the
-// rules: seq, office and epoch never go back, one Primary an epoch.
+// rules: seq, the elector's term and epoch never go back, one Primary an epoch.
 type follower struct { // of its goroutine alone until that has ended
 	faults []string
 	seen   int
@@ -96,7 +96,7 @@ func (f *follower) run(ctx context.Context, c *cluster) {
 	}
 }
 
-// awaitElectorTerm waits until an office beyond old is taken and returns its number.
+// awaitElectorTerm waits until an elector term beyond old has begun and returns its number.
 func (c *cluster) awaitElectorTerm(t testing.TB, ctx context.Context, old int64) int64 {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(ctx, proc.EventTimeout)

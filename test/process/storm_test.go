@@ -34,7 +34,7 @@ func TestStorm(t *testing.T) {
 	t.Parallel()
 	s := &storm{cluster: newCluster(t), rnd: random(t), procs: map[string]*proc.Proc{}, paused: map[string]bool{}, h: check.NewHistory()}
 	// All in object storage: any disk may be deleted at any moment. test/faults does this
-	// to clusters that acknowledge by receipts.
+	// to clusters that commit by acks.
 	s.writeConfig(func(cfg map[string]any) {
 		cfg["replication"] = map[string]any{"quorum": 0}
 		etcdAPI(cfg)

@@ -15,5 +15,5 @@
 //
 // world: the cluster and its end. swarm: what a seed chooses. network, bucket, machine:
 // what is simulated. faults: what befalls it. clients, together, leases, watchers: what is asked of it.
-// reigns, and test/internal/check: what must hold.
+// terms, and test/internal/check: what must hold.
 package simulation

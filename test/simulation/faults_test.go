@@ -249,7 +249,7 @@ func (n *nemesis) corner(ctx context.Context) {
 	}
 }
 
-// failTwice cuts a Primary off until another one reigns, and ends that one the moment
+// failTwice cuts a Primary off until another one is Primary, and ends that one the moment
 // the first is back with whatever it had begun: the copies that are left differ most.
 func (n *nemesis) failTwice(ctx context.Context) {
 	p := n.w.primary()
@@ -328,7 +328,7 @@ func (n *nemesis) deafen(ctx context.Context) {
 	set(p, false, deaf)
 }
 
-// ghost stops the Primary for so long that another reigns, and what the old one wanted to
+// ghost stops the Primary for so long that another is Primary, and what the old one wanted to
 // write next may have been merged and freed; then lets it go on, with nobody to tell it, but
 // with clients and the bucket at hand.
 func (n *nemesis) ghost(ctx context.Context) {
@@ -367,7 +367,7 @@ func (n *nemesis) down(m *machine, how func(*machine)) {
 }
 
 // wipe takes a node's disk away, if what is acknowledged survives it by the rules:
-// where receipts acknowledge, R of V voters may be lost and no more. What is decided
+// where acks commit, R of V voters may be lost and no more. What is decided
 // here must stay true while the voters are being changed, so disks go one at a time.
 func (n *nemesis) wipe(m *machine) {
 	if !m.up() || !m.member.Load() || time.Since(n.wiped) < wipeEvery || !n.w.spares(m) {

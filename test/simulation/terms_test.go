@@ -22,7 +22,7 @@ type clusterDoc struct {
 }
 
 // terms: cluster.json has one history, moves forward only, and names one Primary an
-// epoch. Receipts may acknowledge (mode quorum) only where there are voters.
+// epoch. Acks may commit (mode quorum) only where there are voters.
 func terms(cs []clusterDoc) (faults []string) {
 	cs = slices.SortedFunc(slices.Values(cs), func(a, b clusterDoc) int { return cmp.Compare(a.Seq, b.Seq) })
 	named := map[int64]registry.NodeRef{}

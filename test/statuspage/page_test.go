@@ -186,7 +186,7 @@ func legible(t *testing.T, page context.Context) {
 	}
 }
 
-// seesStandby: an elector that isn't in office shows the same.
+// seesStandby: an elector that doesn't lead shows the same.
 func seesStandby(t *testing.T, page context.Context, primary string) {
 	t.Helper()
 	text := eval[string](t, page, `document.body.innerText`)

@@ -4,7 +4,7 @@
 //
 // Counters and histograms keep their values while they are hidden: nothing counts them
 // meanwhile, so a series goes on from where it stopped, and rate() and increase() add up
-// what happened in the role, over any number of reigns. Gauges are set anew by who begins
+// what happened in the role, over any number of terms. Gauges are set anew by who begins
 // in the role. A restart begins at 0, as any counter does.
 package rolemetrics
 

@@ -26,7 +26,7 @@ func refuse(kind error, key, format string, args ...any) error {
 var (
 	// ErrClusterLost: there is no cluster.json, but what only a cluster leaves behind.
 	ErrClusterLost = errors.New("cluster.json is missing, but there was a cluster")
-	// ErrClusterOld: cluster.json says that no elector was ever in office, but there is what
+	// ErrClusterOld: cluster.json says that no elector has ever led, but there is what
 	// only a cluster leaves behind.
 	ErrClusterOld = errors.New("cluster.json is older than the rest of the bucket")
 	// ErrChunks: there is a bootstrap.netsy beside chunks.

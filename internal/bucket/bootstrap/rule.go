@@ -58,7 +58,7 @@ func lost(witness string) error {
 		"or rebuild it from running nodes, with netsyctl cluster recover; or make a new cluster of this history, in an empty prefix, with netsyctl restore", registry.ClusterKey)
 }
 
-// Resume is the rule for a cluster.json in which no elector has taken office yet: its
+// Resume is the rule for a cluster.json in which no elector has become leader yet: its
 // creator may have died before the history was in place. Begun from bootstrap.netsy, the
 // history may be at its place already.
 func Resume(origin record.Revision, h Holds) (Source, error) {

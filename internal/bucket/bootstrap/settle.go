@@ -53,7 +53,7 @@ func New(o Options) *Settler {
 }
 
 // Settle returns cluster.json, which it creates if there is none, with the history that it
-// names in place: only then may an elector take office. An *Error needs somebody to
+// names in place: only then may an elector become leader. An *Error needs somebody to
 // change the bucket; registry.ErrUnknownOutcome, objectstore.ErrUnknownOutcome and
 // objectstore.ErrUnavailable mean that trying again settles it. Whoever dies in here has
 // done no harm: the next Settle, anybody's, goes on.
@@ -71,7 +71,7 @@ func (s *Settler) Settle(ctx context.Context) (registry.Cluster, error) {
 			return c, err
 		}
 		// What stands in the way may be the work of a cluster that has begun meanwhile. Each
-		// further round needs another's write to cluster.json, and the first office ends them.
+		// further round needs another's write to cluster.json, and the first elector to lead ends them.
 		now, readErr := s.o.Registry.Cluster(ctx)
 		if readErr != nil && !errors.Is(readErr, registry.ErrNotFound) {
 			return registry.Cluster{}, readErr

@@ -88,7 +88,7 @@ func TestSettle(t *testing.T) {
 	}
 }
 
-// What may have happened to the bucket between cluster.json and the first office.
+// What may have happened to the bucket between cluster.json and the first leading elector.
 func TestResumed(t *testing.T) {
 	whole := file(t, history(record.Pos{Epoch: lastEpoch, Revision: last}))
 	twin := file(t, history(record.Pos{Epoch: lastEpoch, Revision: last}), func(h *datafile.Header) { h.LeaderID = "another" })
@@ -151,7 +151,7 @@ func TestResumed(t *testing.T) {
 	}
 }
 
-// Once an elector was in office, nothing is looked at but cluster.json, and whatever an
+// Once an elector has led, nothing is looked at but cluster.json, and whatever an
 // operator puts beside it changes nothing.
 func TestSettledForGood(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
@@ -281,7 +281,7 @@ func TestRace(t *testing.T) {
 }
 
 // race: the first elector does a requests, the second b, then the operator acts, then the
-// first goes on to its end and takes office, then the second.
+// first goes on to its end and becomes leader, then the second.
 func race(t *testing.T, w *world, a, b int, act func(*world), histories [][]byte) (doneA, doneB bool) {
 	tu := &turns{waiting: map[int]chan struct{}{}}
 	type outcome struct {

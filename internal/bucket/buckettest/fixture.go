@@ -46,7 +46,7 @@ func (b *Fixture) Add(r record.Record) {
 	b.Recs, b.keys[string(r.Key)] = append(b.Recs, r), r
 }
 
-// Seal begins a reign.
+// Seal begins a term.
 func (b *Fixture) Seal(epoch record.Epoch) {
 	b.Flush()
 	b.epoch = epoch
@@ -145,7 +145,7 @@ func (b *Fixture) Encode(purged record.Revision, recs []record.Record) []byte {
 	return buf.Bytes()
 }
 
-// Tombstone does what the compactor does to a chunk in which a reign begins.
+// Tombstone does what the compactor does to a chunk in which a term begins.
 func (b *Fixture) Tombstone(first record.Revision) {
 	b.t.Helper()
 	h, err := datafile.DecodeHeader(b.Get(objectlog.ChunkKey(first)))
@@ -167,8 +167,8 @@ func (b *Fixture) Documents(clusterID string, epoch record.Epoch, compaction rec
 	b.Put("leader/elector.json", fmt.Appendf(nil, `{"cluster_id": %q, "leader_id": "e", "address": "", "updated_at": "2026-01-01T00:00:00Z", "session": "s", "seq": 2, "write_id": "w"}`, clusterID))
 }
 
-// Long is a cluster that has lived: three reigns and two snapshots; slots up to the
-// first of them are freed, with a tombstone where a reign began.
+// Long is a cluster that has lived: three terms and two snapshots; slots up to the
+// first of them are freed, with a tombstone where a term began.
 //
 //	revision   1    2-4     5-7      8    9-11     12    13-15   16-17
 //	chunk      seal a b c   a -b d   seal a c e    seal  b d -e  f a

@@ -94,7 +94,7 @@ type Lock struct {
 	o Options
 
 	// session names this Lock's own writes. One found while competing is left over
-	// from a reign of ours that has ended, or landed late: nobody acts under it.
+	// from an earlier hold of ours that has ended, or landed late: nobody acts under it.
 	session string
 
 	mu       sync.Mutex

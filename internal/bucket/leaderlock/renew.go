@@ -15,7 +15,7 @@ import (
 // can't renew has only the rest of the timeout.
 const retryAfter = 500 * time.Millisecond
 
-// renewal keeps the lock for one reign. Its loop is the only user of held and
+// renewal keeps the lock for one term of its holder. Its loop is the only user of held and
 // pending until it has ended.
 type renewal struct {
 	l       *Lock
@@ -23,10 +23,10 @@ type renewal struct {
 	pending map[string]time.Time // writes on top of held whose fate is unknown, by write id, with when they were sent
 	cancel  context.CancelCauseFunc
 	expiry  *time.Timer
-	over    bool // guarded by Lock.mu: the reign has ended, nothing revives it
+	over    bool // guarded by Lock.mu: the term has ended, nothing revives it
 }
 
-// renewed records that held was written, sent when its request was, and lets the reign last
+// renewed records that held was written, sent when its request was, and lets the term last
 // until then plus the limit.
 func (r *renewal) renewed(sent time.Time) {
 	r.pending = map[string]time.Time{}

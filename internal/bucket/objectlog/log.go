@@ -74,7 +74,7 @@ type ChunkInfo struct {
 	Key       string
 	First     record.Revision
 	Last      record.Pos   // of its last record
-	Epoch     record.Epoch // the header's: of the reign that uploaded it
+	Epoch     record.Epoch // the header's: of the Primary's term that uploaded it
 	LeaderID  string
 	ID        datafile.ChunkID
 	Records   int

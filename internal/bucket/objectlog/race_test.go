@@ -92,7 +92,7 @@ func (r *race) count(what string) {
 
 func (r *race) idle(atMost time.Duration) { time.Sleep(time.Duration(r.intn(int(atMost)))) }
 
-// run starts one reign after the other without waiting for the older ones to end.
+// run starts one term after the other without waiting for the older ones to end.
 func (r *race) run() {
 	ctx, cancel := context.WithCancel(r.t.Context())
 	var terms, others sync.WaitGroup
@@ -207,7 +207,7 @@ func (r *race) newestSnapshot() record.Revision {
 }
 
 // compact does what the compactor will do: a snapshot at the chain's end, then the
-// chunks behind the second newest deleted, the first of each reign overwritten.
+// chunks behind the second newest deleted, the first of each term overwritten.
 func (r *race) compact(ctx context.Context) {
 	before := r.newestSnapshot()
 	var grown []record.Pos

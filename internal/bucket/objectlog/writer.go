@@ -15,18 +15,18 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Writer extends the chain in one reign, one slot at a time. It is not safe for
+// Writer extends the chain in one term, one slot at a time. It is not safe for
 // concurrent use. Its first error is its last: every later call returns it again.
 type Writer struct {
 	log      *Log
 	epoch    record.Epoch
 	leaderID string
 	next     record.Revision
-	verified bool // the first slot won in this reign was not a freed one
+	verified bool // the first slot won in this term was not a freed one
 	err      error
 }
 
-// NewWriter makes the writer of leaderID's reign in epoch; next is the slot behind
+// NewWriter makes the writer of leaderID's term in epoch; next is the slot behind
 // the end of the chain that was read. A starting Primary that adopts another's chunk
 // makes a new one.
 func (l *Log) NewWriter(epoch record.Epoch, leaderID string, next record.Revision) *Writer {
@@ -85,7 +85,7 @@ func (w *Writer) append(ctx context.Context, recs []record.Record) (ChunkInfo, e
 	return info, nil
 }
 
-// verifyFirst looks, after the first slot won in a reign and before anything else is
+// verifyFirst looks, after the first slot won in a term and before anything else is
 // sent, whether that slot had been used and freed while this writer was paused.
 func (w *Writer) verifyFirst(ctx context.Context) error {
 	above, _, err := w.log.listPage(ctx, SnapshotPrefix, w.next-1, 1, 0)

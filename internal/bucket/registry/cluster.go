@@ -45,7 +45,7 @@ func (r NodeRef) String() string {
 // which elections count.
 type Durability struct {
 	Mode   Mode      `json:"mode"`
-	Quorum int       `json:"quorum"` // receipts a commit needs; -1: a majority of the voters
+	Quorum int       `json:"quorum"` // acks a commit needs; -1: a majority of the voters
 	Voters []NodeRef `json:"voters"`
 	Local  *Local    `json:"local,omitempty"` // nil: nobody acknowledges from its own disk
 }
@@ -99,7 +99,7 @@ type Cluster struct {
 	WriteID     string // random, new with each write
 	ElectorTerm int64  // terms of electors
 	Epoch       record.Epoch
-	Primary     NodeRef // zero while a reign is being prepared
+	Primary     NodeRef // zero while a term is being prepared
 
 	// LeaseTimeout is longer than any read lease that may still be valid lasts,
 	// whichever elector granted it; 0 if no elector has said so yet.

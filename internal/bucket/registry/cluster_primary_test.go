@@ -48,7 +48,7 @@ func TestUpdateAsPrimary(t *testing.T) {
 	}
 }
 
-// A reign that begins between the Primary's read and its write refuses the write.
+// A term that begins between the Primary's read and its write refuses the write.
 func TestDeposedBetweenReadAndWrite(t *testing.T) {
 	r, f, ctx := setup(t)
 	mustCluster(t, r)

@@ -10,7 +10,7 @@ import (
 )
 
 // maxConflicts bounds the rounds of a read-modify-write. Writers are few (one
-// elector in office, one Primary): more conflicts in a row mean that something
+// leading elector, one Primary): more conflicts in a row mean that something
 // else is wrong.
 const maxConflicts = 16
 
@@ -34,14 +34,14 @@ func readError(key string, err error) error {
 type Beginning struct {
 	Quorum int // of Durability; -1: a majority
 
-	// The history that is there before the first reign; zero: none.
+	// The history that is there before the first term; zero: none.
 	Origin             record.Revision // its last revision
-	Epoch              record.Epoch    // of that revision: the first reign's is above it
+	Epoch              record.Epoch    // of that revision: the first term's is above it
 	CompactionRevision record.Revision // what is below it is reduced
 }
 
-// CreateCluster creates cluster.json: in object-storage mode without voters, no elector
-// in office. What it begins with is fixed from then on. Of several that create it at once
+// CreateCluster creates cluster.json: in object-storage mode without voters, with no
+// leading elector. What it begins with is fixed from then on. Of several that create it at once
 // one wins, and all return the winner's: it may begin otherwise.
 func (r *Registry) CreateCluster(ctx context.Context, b Beginning) (Cluster, error) {
 	c := Cluster{

@@ -19,7 +19,7 @@ const RememberGone = time.Hour
 // has registered again. After ErrUnknownOutcome and objectstore.ErrUnavailable calling it again
 // with the same n is right.
 //
-// The elector in office calls it, for a node that cluster.json names neither as Primary nor as
+// The leading elector calls it, for a node that cluster.json names neither as Primary nor as
 // voter, and an operator for a node that moves. The member id stays in members.json.
 func (r *Registry) Deregister(ctx context.Context, n Node) error {
 	if n.version == "" {

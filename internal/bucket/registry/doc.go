@@ -1,5 +1,5 @@
 // Package registry keeps the three kinds of documents through which Netsy's
-// processes find each other in object storage: cluster.json (who reigns, by which
+// processes find each other in object storage: cluster.json (who is Primary, by which
 // durability rule, and what history the cluster began with: package origin decides
 // that), members.json (member ids, stable for ever) and nodes/{node_id}.json (where
 // each node is).

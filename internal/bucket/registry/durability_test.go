@@ -74,7 +74,7 @@ func TestVotersAreNotShared(t *testing.T) {
 	}
 }
 
-// A Primary changes the durability rule while an elector begins a new reign: over
+// A Primary changes the durability rule while an elector begins a new term: over
 // every way in which the Primary's write can go wrong, at every moment at which
 // the elector's can fall, with late writes landing or not.
 func TestDurabilityAgainstANewTerm(t *testing.T) {

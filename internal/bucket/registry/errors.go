@@ -75,7 +75,7 @@ func (e *ClusterMismatchError) Error() string {
 		e.Key, e.Found, e.Want)
 }
 
-// DeposedError says who reigns instead of the writer; it is an ErrDeposed.
+// DeposedError says who is Primary instead of the writer; it is an ErrDeposed.
 type DeposedError struct {
 	Epoch, NowEpoch record.Epoch
 	Self, Primary   NodeRef

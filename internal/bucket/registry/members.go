@@ -103,8 +103,8 @@ func (r *Registry) Members(ctx context.Context) (Members, error) {
 }
 
 // AssignMembers gives a member id to each of the nodes that has none and returns
-// the document. It writes only if there is something to assign; only the elector
-// in office calls it. An unknown outcome is returned: calling it again settles it.
+// the document. It writes only if there is something to assign; only the leading
+// elector calls it. An unknown outcome is returned: calling it again settles it.
 func (r *Registry) AssignMembers(ctx context.Context, nodeIDs []string) (Members, error) {
 	for range maxConflicts {
 		m, err := r.Members(ctx)

@@ -22,7 +22,7 @@ type world struct {
 	chunks []object
 }
 
-// allWorlds calls fn with every history up to n revisions: reigns with even epochs, each
+// allWorlds calls fn with every history up to n revisions: terms with even epochs, each
 // with a seal of its own, and chunks of one or two puts.
 func allWorlds(n int, fn func(world)) {
 	var grow func(ops []int)
@@ -71,7 +71,7 @@ func (w world) leftovers(l record.Revision) (out []object) {
 	for _, r := range w.recs[:l] {
 		p.recs, p.keys[string(r.Key)], epoch = append(p.recs, r), r, r.Epoch
 	}
-	for e := epoch + 1; e <= 9; e += 2 { // odd: never a reign in the log
+	for e := epoch + 1; e <= 9; e += 2 { // odd: never a term in the log
 		s := *p
 		s.recs, s.keys = slices.Clone(p.recs), map[string]record.Record{}
 		for k, v := range p.keys {

@@ -145,7 +145,7 @@ func TestBestTail(t *testing.T) {
 	}
 }
 
-// Heirs are who is healthy and a voter, or holds the most.
+// Successors are who is healthy and a voter, or holds the most.
 func TestSuccessors(t *testing.T) {
 	d := registry.Durability{Mode: registry.ModeQuorum, Quorum: -1, Voters: []registry.NodeRef{ref(1, "1"), ref(2, "1"), ref(3, "1"), ref(4, "1"), ref(5, "1")}}
 	answer := func(n int, incarnation string, rev record.Revision, h peerpb.Health) clusterview.Answer {

@@ -15,9 +15,9 @@ var ErrNotNeeded = errors.New("recovery: not needed")
 
 // Recover gives up what only nodes that don't answer hold. It makes one
 // compare-and-swap from exactly the cluster.json that was looked at: as voters the
-// heirs, with a rule by which an election needs them all (quorum 0: no receipts ever
+// successors, with a rule by which an election needs them all (quorum 0: no acks ever
 // commit under it, so no voter is too many to ask); and the next epoch without a Primary,
-// so that the lost reign can't swap anything any more. Without heirs there is only the
+// so that the lost term can't swap anything any more. Without successors there is only the
 // object log, and any node may be elected. The elector does the rest, and the next
 // Primary jumps over the revisions that may be lost (registry.Loss) and records its own rule.
 //

@@ -103,7 +103,7 @@ func TestRecover(t *testing.T) {
 	if l := now.Loss; l.Node != ref(1, "1") || l.After != 7 || l.Until != 7+registry.MostAheadByQuorum || l.Epoch != 5 {
 		t.Errorf("the next Primary isn't told to jump: %+v", l)
 	}
-	// The lost reign can't swap anything any more.
+	// The lost term can't swap anything any more.
 	if _, err := b.reg.UpdateAsPrimary(t.Context(), 4, ref(1, "1"), func(*registry.Cluster) error { return nil }); !errors.Is(err, registry.ErrDeposed) {
 		t.Errorf("the lost Primary: %v", err)
 	}
@@ -229,7 +229,7 @@ func TestDamagedRegistration(t *testing.T) {
 	}
 }
 
-// The election after a recovery needs every heir: the first to answer is not enough.
+// The election after a recovery needs every successor: the first to answer is not enough.
 func TestElectionAfterRecoveryAsksEverySuccessor(t *testing.T) {
 	for n := 1; n <= 4; n++ {
 		var successors []registry.NodeRef

@@ -58,14 +58,14 @@ type Result struct {
 	Before       Term            `json:"before"`
 	Wished       string          `json:"wished"` // node id; empty: any other
 	SteppedDown  bool            `json:"stepped_down"`
-	Revision     record.Revision `json:"revision"`      // the last one of the reign before; 0: not known
+	Revision     record.Revision `json:"revision"`      // the last one of the term before; 0: not known
 	DrainSeconds float64         `json:"drain_seconds"` // until it had stepped down
 	After        *Term           `json:"after"`         // null: nobody was active in time
 	AsWished     bool            `json:"as_wished"`
 	Seconds      float64         `json:"seconds"` // from the question until the next one was seen to be active
 }
 
-// Run asks the Primary to step down and waits until another reign is active, or ctx ends.
+// Run asks the Primary to step down and waits until another term is active, or ctx ends.
 // The result tells how far it came; it is nil if nothing was changed.
 func Run(ctx context.Context, req Request) (*Result, error) {
 	if req.Cluster.Primary.IsZero() {

@@ -198,7 +198,7 @@ func checkPresence(r *Report, d *documents, c *bucket.Contents) {
 	}
 }
 
-// checkEpochs: each reign begins in cluster.json.
+// checkEpochs: each term begins in cluster.json.
 func checkEpochs(r *Report, c *registry.Cluster, highest record.Epoch) {
 	if highest > c.Epoch {
 		r.add(Finding{Error, KindEpochs, registry.ClusterKey, fmt.Sprintf("says epoch %d, but there are files of epoch %d", c.Epoch, highest),

@@ -22,7 +22,7 @@ type point struct {
 func (p point) rev() record.Revision { return p.pos.Revision }
 
 // pass is one look at all chunks and snapshots. The slots are gone through once, in order;
-// between each two points lies a stretch.
+// between each two points lies a segment.
 type pass struct {
 	v        *verifier
 	contents bucket.Contents
@@ -33,7 +33,7 @@ type pass struct {
 	freed  record.Revision // slots at or below it may have been freed
 	points []point         // sound snapshots, ascending
 	chain  *chain
-	at     int // the stretch before points[at]
+	at     int // the segment before points[at]
 	now    *segment
 
 	held     []span       // of the chunks that were read, in order

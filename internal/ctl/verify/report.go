@@ -28,7 +28,7 @@ const (
 	KindOverlap   Kind = "overlap"   // chunks overlap
 	KindTombstone Kind = "tombstone" // where no snapshot allows one
 	KindEpochs    Kind = "epochs"    // epochs go back, or beyond cluster.json's
-	KindReign     Kind = "reign"     // a reign doesn't begin with its epoch start
+	KindReign     Kind = "reign"     // a term doesn't begin with its epoch start
 	KindRecord    Kind = "record"    // a record contradicts its key's record before it
 	KindLacks     Kind = "lacks"     // a snapshot lacks what the history has
 	KindExtra     Kind = "extra"     // a snapshot has what the history lacks

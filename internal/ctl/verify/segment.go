@@ -41,21 +41,21 @@ type segment struct {
 	fresh []record.Revision // of those that the base can't have
 }
 
-// mostRecords bounds the contradictory records that are told of each stretch.
+// mostRecords bounds the contradictory records that are told of each segment.
 const mostRecords = 10
 
-// begin begins the first stretch.
+// begin begins the first segment.
 func (p *pass) begin(ctx context.Context) error {
 	return p.enter(ctx, point{}, p.origin <= 0, nil)
 }
 
-// advance goes on behind the target of the stretch that has ended.
+// advance goes on behind the target of the segment that has ended.
 func (p *pass) advance(ctx context.Context) error {
 	p.at++
 	return p.enter(ctx, *p.now.target, true, p.now.carry)
 }
 
-// enter begins the stretch from base on. carry is a chunk that began before and goes
+// enter begins the segment from base on. carry is a chunk that began before and goes
 // beyond base.
 func (p *pass) enter(ctx context.Context, base point, known bool, carry *bucket.Chunk) error {
 	p.now.close()
@@ -229,7 +229,7 @@ func (s *segment) feed(r *record.Record, fromBase bool) error {
 	return nil
 }
 
-// finish ends the stretch before its target, or at the end of the log.
+// finish ends the segment before its target, or at the end of the log.
 func (s *segment) finish(ctx context.Context) error {
 	if s.carry != nil && !s.joined {
 		if err := s.add(s.carry); err != nil {

@@ -58,7 +58,7 @@ func (n *Notifier) Status(line string) error {
 	return nil
 }
 
-// send gives up after patience.
+// send gives up after writeTimeout.
 func (n *Notifier) send(state string) error {
 	if n.socket == "" {
 		return nil

@@ -5,7 +5,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-// Metrics of the leases of a reign.
+// Metrics of the leases of a term.
 type Metrics struct {
 	granted    prometheus.Counter
 	leases     prometheus.Gauge

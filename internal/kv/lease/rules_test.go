@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// A lease is followed through reigns, each with its own clock: granted in one, then
+// A lease is followed through terms, each with its own clock: granted in one, then
 // known to those after it only by its id. It must never end before grant + TTL of
-// real time, and in the reign that granted it, it must end exactly then.
+// real time, and in the term that granted it, it must end exactly then.
 func TestNoChangeOfPrimaryShortensALease(t *testing.T) {
 	const n = 6
 	for granted := time.Duration(0); granted < n; granted++ {
 		for ttl := time.Duration(1); ttl < n; ttl++ {
 			for term := time.Duration(0); term < n; term++ { // real time of its start
 				here := term <= granted
-				at := granted - term // on the reign's clock
+				at := granted - term // on the term's clock
 				if !here {
 					at = 0 // unknown
 				}

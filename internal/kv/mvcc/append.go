@@ -12,7 +12,7 @@ import (
 )
 
 // Append stores records that continue the history, in one transaction with one
-// fsync. It is for records of the present reign: those of an epoch below the promise,
+// fsync. It is for records of the present term: those of an epoch below the promise,
 // as it is in that same transaction, are refused with a *PromisedError. Records that
 // don't follow the tail are an *OrderError. recs must hold whole revisions.
 func (s *Store) Append(ctx context.Context, recs []record.Record) error {
@@ -102,7 +102,7 @@ func follows(prev record.Pos, sub int32, first bool, r *record.Record) string {
 	return ""
 }
 
-// Follow begins to follow the reign of epoch e from agreed on, the newest position
+// Follow begins to follow the term of epoch e from agreed on, the newest position
 // that this copy and the Primary's have in common (zero: none): in one transaction
 // it raises the promise to e and removes every record beyond agreed, after setting it aside.
 //

@@ -166,7 +166,7 @@ func TestAppendFollowed(t *testing.T) {
 	if es := s.ElectionState(); es != (ElectionState{Promised: 2, Tail: record.Pos{Epoch: 2, Revision: 4}}) {
 		t.Fatalf("%+v", es)
 	}
-	// Records of an older reign may come from a later one's Primary; not from an older one.
+	// Records of an older term may come from a later one's Primary; not from an older one.
 	if err := s.AppendFollowed(ctx, 4, recs[2:3]); err != nil {
 		t.Fatal(err)
 	}

@@ -205,8 +205,8 @@ func TestFileLimit(t *testing.T) {
 const followCrashEnv = "NETSY_MVCC_FOLLOW_CRASH_DIR"
 
 // TestFollowCrashChild is not a test: it is the process that TestKilledWhileFollowing
-// kills. Each round it stores ten records of the reign it follows, and then follows the
-// next reign from the third of them.
+// kills. Each round it stores ten records of the term it follows, and then follows the
+// next term from the third of them.
 func TestFollowCrashChild(t *testing.T) {
 	dir := os.Getenv(followCrashEnv)
 	if dir == "" {
@@ -235,7 +235,7 @@ func TestFollowCrashChild(t *testing.T) {
 }
 
 // TestKilledWhileFollowing kills a follower at arbitrary moments: a copy either has all
-// ten of the old reign and has not promised the next, or has promised it and the seven
+// ten of the old term and has not promised the next, or has promised it and the seven
 // are gone. Nothing between exists.
 func TestKilledWhileFollowing(t *testing.T) {
 	dir := t.TempDir()
@@ -254,7 +254,7 @@ func TestKilledWhileFollowing(t *testing.T) {
 		s := openDir(t, dir)
 		es := s.ElectionState()
 		all := revisions(t, s)
-		own := 0 // records of the newest reign that has any
+		own := 0 // records of the newest term that has any
 		for _, p := range all {
 			if p.Epoch == es.Tail.Epoch {
 				own++
@@ -268,7 +268,7 @@ func TestKilledWhileFollowing(t *testing.T) {
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if between { // goes on as if it had been told so: another reign from here
+		if between { // goes on as if it had been told so: another term from here
 			t.Logf("round %d: killed between following and storing", round)
 		}
 	}

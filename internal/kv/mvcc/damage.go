@@ -21,7 +21,7 @@ import (
 // back is not the file's: it is the disk's, or a fault of ours, for which no file would be good enough.
 var ErrSetAsideBefore = errors.New("mvcc: files were set aside before, and damage has come back")
 
-// A file is distrusted at the earliest so long after the last was set aside, and only while fewer
+// A file is marked corrupt at the earliest so long after the last was set aside, and only while fewer
 // than so many are there, which takes somebody to look at them and remove them.
 const (
 	markCorruptPause = time.Hour
@@ -76,7 +76,7 @@ func belongs(name string) bool {
 	return slices.ContainsFunc(beside, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
 }
 
-// checkTrusted says ErrCorrupt of a file that was distrusted. A note about another file, in whose
+// checkTrusted says ErrCorrupt of a file that was marked corrupt. A note about another file, in whose
 // place this one was put, is removed.
 func checkTrusted(path, incarnation string) error {
 	note, err := os.ReadFile(path + markedCorrupt)

@@ -13,7 +13,7 @@ import (
 )
 
 // TestMarkCorrupt: a file that was found damaged in use is refused from then on, and goes aside with
-// the reason. The one after it isn't distrusted so soon.
+// the reason. The one after it isn't marked corrupt so soon.
 func TestMarkCorrupt(t *testing.T) {
 	dir := t.TempDir()
 	s := openDir(t, dir)

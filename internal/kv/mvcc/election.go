@@ -28,7 +28,7 @@ func (s *Store) Promise(ctx context.Context, e record.Epoch) (ElectionState, err
 }
 
 // Serve durably marks e as served by this node, and promised: it happens before
-// anything is done as Primary, so that a restart loses the reign. A *ServedError
+// anything is done as Primary, so that a restart loses the term. A *ServedError
 // says that e or a later epoch was served already, a *PromisedError that a later one is promised.
 func (s *Store) Serve(ctx context.Context, e record.Epoch) (ElectionState, error) {
 	return s.elect(ctx, "serve", func(d *durable) error { return serve(d, e) })
@@ -73,9 +73,9 @@ func serve(d *durable, e record.Epoch) error {
 	return nil
 }
 
-// mayStore is the promise as it binds storing: records of a reign older than the
+// mayStore is the promise as it binds storing: records of a term older than the
 // promised one are refused. Records read from the object log are exempt: they are
-// the history whoever reigns.
+// the history whoever is Primary.
 func mayStore(d *durable, recs []record.Record) error {
 	for i := range recs {
 		if recs[i].Epoch < d.promised {

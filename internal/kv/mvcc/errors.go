@@ -73,7 +73,7 @@ func (e *PromisedError) Error() string {
 }
 
 // ServedError: the node has already been Primary of this or a later epoch; a
-// Primary that restarts has lost its reign.
+// Primary that restarts has lost its term.
 type ServedError struct{ Served, Epoch record.Epoch }
 
 func (e *ServedError) Error() string {

@@ -50,7 +50,7 @@ func reopen(t *testing.T, s *Store, dir string) *Store {
 	return openDir(t, dir)
 }
 
-// begun is a store with its first reign begun: revision 1, epoch 1, published.
+// begun is a store with its first term begun: revision 1, epoch 1, published.
 type begun struct {
 	*Store
 	w     *Working
@@ -164,7 +164,7 @@ var everyKey = etcdserverpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}
 
 func (b *begun) reads(t testing.TB) float64 { t.Helper(); return metricValue(t, b.metrics.valueReads) }
 
-// copyOf makes a store that holds epochs' runs of records: reign(e, from, to) each.
+// copyOf makes a store that holds epochs' runs of records: term(e, from, to) each.
 func copyOf(t testing.TB, terms ...[]record.Record) *Store {
 	t.Helper()
 	s := openDir(t, t.TempDir())

@@ -211,7 +211,7 @@ func (s *Store) PosAt(ctx context.Context, rev record.Revision) (record.Pos, err
 }
 
 // EpochStarts lists the positions of the stored epoch-start records in order: where
-// each reign's records begin. Those below the compaction revision may be missing.
+// each term's records begin. Those below the compaction revision may be missing.
 func (s *Store) EpochStarts(ctx context.Context) ([]record.Pos, error) {
 	rows, err := s.readDB.QueryContext(ctx, "SELECT pos, epoch FROM records WHERE "+isEpochStart+" ORDER BY pos")
 	if err != nil {

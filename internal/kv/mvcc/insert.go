@@ -104,7 +104,7 @@ func (in *inserter) run(s *insertion, recs []record.Record) (err error) {
 	return run(s.stmt, args)
 }
 
-// areUsual reports whether recs are of one reign, and have nothing in the fields that only other writers' files set.
+// areUsual reports whether recs are of one term, and have nothing in the fields that only other writers' files set.
 func areUsual(recs []record.Record) bool {
 	for i := range recs {
 		r := &recs[i]

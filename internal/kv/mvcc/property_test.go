@@ -108,7 +108,7 @@ func (m *machine) fill(t *rapid.T) {
 	m.commit(t)
 }
 
-// begin starts a reign on what is stored, and publishes it.
+// begin starts a term on what is stored, and publishes it.
 func (m *machine) begin(t *rapid.T) {
 	m.epoch++
 	_, err := m.s.Serve(ctx, m.epoch)

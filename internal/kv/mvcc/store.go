@@ -295,7 +295,7 @@ func syncDir(dir string) error {
 
 // identify checks whose file this is, or makes it this node's, and counts the start. A new
 // incarnation keeps its records and promises: it is a replica that lags behind, but no longer the
-// voter whose later promises and receipts it may have forgotten.
+// voter whose later promises and acks it may have forgotten.
 func (s *Store) identify(ctx context.Context, c *sql.Conn, o Options) error {
 	tx, err := c.BeginTx(ctx, nil)
 	if err != nil {

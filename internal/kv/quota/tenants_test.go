@@ -205,7 +205,7 @@ func TestTenantsRefuse(t *testing.T) {
 		if got := write("fast", 1000+maxWaiting/2+7); got != fmt.Sprintf("%d, 7 refused, after 102.4ms", 1000+maxWaiting/2) {
 			t.Error(got)
 		}
-		// A wait ends with its request, and with the reign.
+		// A wait ends with its request, and with the term.
 		write("slow", 1)
 		ctx, cancel := context.WithCancel(t.Context())
 		over := make(chan struct{})

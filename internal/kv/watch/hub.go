@@ -97,7 +97,7 @@ func (h *Hub) Publish(rev record.Revision, events []*mvccpb.Event) {
 }
 
 // SkipTo makes rev the hub's revision without giving the events up to there: the
-// watches on them read them from the history. A reign begins with it, as the log
+// watches on them read them from the history. A term begins with it, as the log
 // may have brought more than was published so far. It counts as a Publish: both
 // have the same one caller.
 func (h *Hub) SkipTo(rev record.Revision) {

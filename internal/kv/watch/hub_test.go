@@ -282,7 +282,7 @@ func TestCompactionOutrunsCatchUp(t *testing.T) {
 	})
 }
 
-// A hub that was fed up to 3 goes on after 12, as at the start of a reign.
+// A hub that was fed up to 3 goes on after 12, as at the start of a term.
 func TestSkipTo(t *testing.T) {
 	for _, compact := range []record.Revision{0, 3, 4, 5, 10} {
 		inBubble(t, Options{}, func(r *rig) {

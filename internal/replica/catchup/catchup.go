@@ -31,7 +31,7 @@ type Config struct {
 	Snapshots *snapshot.Store
 
 	// Limit is the highest epoch that may be met: a Primary that is starting must not
-	// adopt anything of a later reign. Beyond it: *HigherEpochError.
+	// adopt anything of a later term. Beyond it: *HigherEpochError.
 	Limit record.Epoch
 
 	Logger  hclog.Logger

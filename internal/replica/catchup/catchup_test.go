@@ -207,7 +207,7 @@ func TestDamagedSnapshots(t *testing.T) {
 
 // TestALeftoverRemovesNothing: a reader is paused before it reads a slot; meanwhile two
 // snapshots are made, the slot is freed, and a deposed writer fills it. What
-// the copy has there, which it may have given receipts for, must not go for that.
+// the copy has there, which it may have given acks for, must not go for that.
 func TestALeftoverRemovesNothing(t *testing.T) {
 	w := newWorld(t)
 	w.write(1, 3)

@@ -51,7 +51,7 @@ type placement struct {
 //   - It ends before the snapshot, or has another record there: what it has
 //     beyond the snapshot's history was never committed, and the snapshot replaces it.
 //   - It goes beyond the snapshot, and doesn't know what it had there. Not knowing is no
-//     proof: records that this node gave receipts for would be lost. ErrUnplaced.
+//     proof: records that this node gave acks for would be lost. ErrUnplaced.
 func place(f facts) (placement, error) {
 	if f.held && !freeable(f.logged.Revision, f.listed) {
 		return placement{after: f.logged.Revision}, nil

@@ -81,7 +81,7 @@ func run(recs []record.Record, epoch record.Epoch, n int) []record.Record {
 	return recs
 }
 
-// chunk puts records into their slot, under a reign.
+// chunk puts records into their slot, under a term.
 func (w *world) chunk(header record.Epoch, recs []record.Record) {
 	w.t.Helper()
 	b, err := datafile.EncodeChunk(datafile.Header{LeaderID: "p", Epoch: header, ChunkID: "id"}, recs)

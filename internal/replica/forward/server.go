@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Primary is who does what is asked: the active reign of this node.
+// Primary is who does what is asked: the active term of this node.
 type Primary interface {
 	Txn(context.Context, *etcdpb.TxnRequest) (*etcdpb.TxnResponse, error)
 	Put(context.Context, *etcdpb.PutRequest) (*etcdpb.PutResponse, error)
@@ -32,7 +32,7 @@ type Primary interface {
 	ReadIndex(context.Context) (ReadIndex, error)
 }
 
-// PrimaryFunc returns the active reign of this very node, or primary.ErrNotPrimary: a
+// PrimaryFunc returns the active term of this very node, or primary.ErrNotPrimary: a
 // request is never forwarded a second time.
 type PrimaryFunc func(context.Context) (Primary, error)
 

@@ -51,7 +51,7 @@ type Node interface {
 	Forward(stream pb.Peer_ForwardServer) error
 	// RemoveVoter returns once cluster.json says that the node is no voter.
 	RemoveVoter(ctx context.Context, node registry.NodeRef) error
-	// StepDown ends the reign of epoch, in favour of the node named, if one is, and
+	// StepDown ends the term of epoch, in favour of the node named, if one is, and
 	// returns once it is over. A *peer.StepDownRefused: nothing has changed. Another error: it
 	// may be over, or not.
 	StepDown(ctx context.Context, successor string, epoch record.Epoch) (*pb.StepDownResponse, error)

@@ -66,7 +66,7 @@ func TestPrepareEpochErrors(t *testing.T) {
 	}
 }
 
-// A newer stream takes over: an elector that lost its office must not keep the node.
+// A newer stream takes over: an elector that lost its leadership must not keep the node.
 func TestNewestStreamIsServed(t *testing.T) {
 	c := serve(t, newFakeNode())
 	open := func() grpc.BidiStreamingClient[pb.HeartbeatReply, pb.Heartbeat] {

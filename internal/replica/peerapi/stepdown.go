@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// StepDown asks the node to hand its reign over.
+// StepDown asks the node to hand its term over.
 func (s *Server) StepDown(ctx context.Context, req *pb.StepDownRequest) (*pb.StepDownResponse, error) {
 	if req.Epoch <= 0 {
 		return nil, status.Errorf(codes.InvalidArgument, "peerapi: stepping down needs the epoch that is meant to end, got %d", req.Epoch)

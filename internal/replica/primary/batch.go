@@ -26,7 +26,7 @@ const (
 	largeEnoughRecords = 256
 )
 
-// proposal is one client's wish, evaluated by the sequencer in its turn.
+// proposal is one client's request, evaluated by the sequencer in its turn.
 type proposal struct {
 	ctx    context.Context
 	eval   evaluator

@@ -16,12 +16,12 @@ import (
 
 // Bounds of what is under way.
 const (
-	// maxInFlight bounds the batches that wait for receipts at once. Each is at most
+	// maxInFlight bounds the batches that wait for acks at once. Each is at most
 	// one fsync's worth of writes: beyond a few, more only wait longer.
 	maxInFlight = 32
 	// maxInFlightBytes bounds what they hold.
 	maxInFlightBytes = 16 << 20
-	// maxUnproven is how many batches without writes may wait for the next proof of reign
+	// maxUnproven is how many batches without writes may wait for the next proof of term
 	// before no more are taken.
 	maxUnproven = 8
 )
@@ -43,7 +43,7 @@ type committer struct {
 	chunk     objectlog.ChunkInfo
 	loggedAt  time.Time // when the object log last took something
 	toLog     []request // of kind logUpTo, not answered yet
-	unproven  []*batch  // released but for proof that the reign goes on; without writes
+	unproven  []*batch  // released but for proof that the term goes on; without writes
 
 	durability
 	own                       ownDisk
@@ -66,7 +66,7 @@ func newCommitter(t *Term, log *objectlog.Writer, feed replicas, d registry.Dura
 	}
 }
 
-// run is the committer's goroutine. It returns why the reign must end. A batch that
+// run is the committer's goroutine. It returns why the term must end. A batch that
 // can't be committed is never undone and tried again in the same epoch: no (epoch,
 // revision) is assigned twice.
 func (c *committer) run(ctx context.Context) error {
@@ -79,7 +79,7 @@ func (c *committer) run(ctx context.Context) error {
 	return err
 }
 
-// lostTo is what the proposals of a batch hear whose reign ended for err.
+// lostTo is what the proposals of a batch hear whose term ended for err.
 func lostTo(b *batch, err error) error {
 	if len(b.records) == 0 {
 		return fmt.Errorf("%w: %w", ErrNotPrimary, err)
@@ -88,7 +88,7 @@ func lostTo(b *batch, err error) error {
 }
 
 // job runs work in a goroutine of its own. What it returns is run by the committer's
-// goroutine, unless the reign has ended.
+// goroutine, unless the term has ended.
 func (c *committer) job(work func(context.Context) (apply func() error)) {
 	c.r.goFunc(func(ctx context.Context) {
 		apply := work(ctx)
@@ -129,7 +129,7 @@ func (c *committer) loop(ctx context.Context) error {
 
 // canTake says whether the sequencer may hand over its batch, if that is worth it. On the
 // object-storage path one batch is under way at a time, and the next gathers meanwhile. With
-// receipts, batches follow one another as fast as the local disk takes them.
+// acks, batches follow one another as fast as the local disk takes them.
 func (c *committer) canTake() bool {
 	if len(c.unproven) >= maxUnproven {
 		return false
@@ -244,7 +244,7 @@ func (c *committer) publish(bs []*batch) error {
 }
 
 // proveNext answers the batches that change nothing: failed compares, reads. All that they
-// saw is committed by now, but like any read they need proof that the reign goes on. One
+// saw is committed by now, but like any read they need proof that the term goes on. One
 // question serves all that wait; those that come later wait for the next one.
 func (c *committer) proveNext() {
 	waiting := c.unproven
@@ -262,7 +262,7 @@ func (c *committer) proveNext() {
 	}
 }
 
-// answerProven answers batches without writes, given what came of proving the reign.
+// answerProven answers batches without writes, given what came of proving the term.
 func answerProven(bs []*batch, err error) {
 	for _, b := range bs {
 		if err != nil {
@@ -302,7 +302,7 @@ func (c *committer) stored(recs []record.Record, err error) error {
 	return nil
 }
 
-// collectAcks takes in their receipts.
+// collectAcks takes in their acks.
 func (c *committer) collectAcks() {
 	c.followers = c.feed.Followers()
 	for _, f := range c.followers {

@@ -46,10 +46,10 @@ type request struct {
 type requestKind int
 
 const (
-	leave        requestKind = iota // end the reign once everything is in the object log; the node is no voter then
+	leave        requestKind = iota // end the term once everything is in the object log; the node is no voter then
 	removeVoter                     // answered once cluster.json says so
 	askSuccessor                    // could somebody take over now?
-	handOver                        // leave, but as a voter, and only once an heir holds everything
+	handOver                        // leave, but as a voter, and only once a successor holds everything
 	withdraw                        // forget handOver, if it was asked for; answered with what it waited for, never nil
 	logUpTo                         // answered once the object log has rev, which is committed, and all before it
 )
@@ -96,7 +96,7 @@ func (c *committer) wanted() registry.Durability {
 	return s.wanted()
 }
 
-// fallbackReason is why receipts can't go on acknowledging.
+// fallbackReason is why acks can't go on committing.
 type fallbackReason string
 
 const (
@@ -134,7 +134,7 @@ func (c *committer) ruleInputs() ruleInputs {
 	}
 }
 
-// mustFallBack says why receipts can't go on acknowledging, or nothing.
+// mustFallBack says why acks can't go on committing, or nothing.
 func (c *committer) mustFallBack(w registry.Durability, now time.Time) fallbackReason {
 	switch {
 	case c.leaving != nil:
@@ -166,7 +166,7 @@ func (c *committer) settled(w registry.Durability, now time.Time) bool {
 	return !adds || now.Sub(c.since) >= settle
 }
 
-// acksDue is when the oldest batch under way will have waited too long for receipts.
+// acksDue is when the oldest batch under way will have waited too long for acks.
 func (c *committer) acksDue() (time.Time, bool) {
 	if c.mode != byVoters || c.lossWindow() > 0 {
 		return time.Time{}, false
@@ -193,7 +193,7 @@ func (c *committer) fallBack(w fallbackReason) {
 }
 
 // stay takes the fall-back back, if it has only begun: cluster.json's rule stands, and
-// receipts have counted all along, see swap. decide falls back again if there is another
+// acks have counted all along, see swap. decide falls back again if there is another
 // reason to.
 func (c *committer) stay() {
 	if c.mode == falling {
@@ -207,7 +207,7 @@ func (c *committer) namesRemoved() bool {
 }
 
 // swap records d in cluster.json. From the moment that object-storage mode is sent
-// receipts acknowledge nothing, and prove nothing, until a later swap to quorum is
+// acks commit nothing, and prove nothing, until a later swap to quorum is
 // known to have succeeded.
 func (c *committer) swap(d registry.Durability) {
 	c.mode = c.mode.after(swap)
@@ -253,14 +253,14 @@ func (c *committer) swapped(d registry.Durability, err error) error {
 	return nil
 }
 
-// request takes a wish from outside.
+// request takes a request from outside.
 func (c *committer) request(q request) {
 	switch q.kind {
 	case leave, handOver:
 		c.leaving = &q
 		return
 	case askSuccessor:
-		c.collectAcks() // who has just gone is no heir
+		c.collectAcks() // who has just gone is no successor
 		q.done <- c.noSuccessor(q.successor)
 		return
 	case withdraw:
@@ -294,7 +294,7 @@ func (c *committer) answerRemovals() {
 	}
 }
 
-// failRequests answers those who still wait when the reign ends for err.
+// failRequests answers those who still wait when the term ends for err.
 func (c *committer) failRequests(err error) {
 	for _, q := range slices.Concat(c.asked, c.toLog) {
 		q.done <- ErrNotPrimary
@@ -308,7 +308,7 @@ func (c *committer) failRequests(err error) {
 	}
 }
 
-// finishLeaving ends the reign of a Primary that leaves, once everything is in the
+// finishLeaving ends the term of a Primary that leaves, once everything is in the
 // object log and cluster.json says so.
 func (c *committer) finishLeaving() error {
 	if c.leaving == nil || len(c.inFlight) > 0 || len(c.unlogged) > 0 || c.logging || c.mode != byLog ||

@@ -20,7 +20,7 @@ const maxAttempts = 4
 // Compact makes rev the compaction revision at once: watches that need less are
 // cancelled as compacted, as in etcd. First the nodes are told, as far as they answer
 // within a heartbeat interval; then it is recorded in cluster.json, where it outlives
-// this reign, then in the local copy, and followers hear of it. Errors are
+// this term, then in the local copy, and followers hear of it. Errors are
 // mvcc.ErrCompacted and mvcc.ErrFutureRev as etcd's.
 func (t *Term) Compact(ctx context.Context, rev record.Revision) error {
 	// The node that forwarded the request may not have heard yet that a permission was taken away.
@@ -113,7 +113,7 @@ func (t *Term) question(ctx context.Context, rev record.Revision, force bool) []
 // compactByItself compacts on the configured interval.
 func (t *Term) compactByItself(ctx context.Context) {
 	defer t.cfg.Metrics.compactionBlocked.Set(0)
-	// A reign knows only of its own time how old a revision is.
+	// A term knows only of its own time how old a revision is.
 	marks := []mark{{time.Now(), t.cfg.Store.Snapshot().Revision()}}
 	tick := time.NewTicker(t.cfg.CompactionInterval)
 	defer tick.Stop()

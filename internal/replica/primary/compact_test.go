@@ -34,7 +34,7 @@ func startCompacting(t *testing.T) *compacting {
 	m.quorum = 0
 	m.tune = func(c *Config) { c.CompactionInterval, c.CompactionWindow = time.Minute, time.Minute }
 	m.mustStart()
-	synctest.Wait() // the reign has looked what is current
+	synctest.Wait() // the term has looked what is current
 	return &compacting{t: t, m: m, began: time.Now(), revs: []record.Revision{m.st.Snapshot().Revision()}}
 }
 
@@ -70,7 +70,7 @@ func (c *compacting) forced() float64 {
 }
 
 // TestCompactsByItself: what was current a window ago is the compaction revision. A new
-// reign knows the age of nothing.
+// term knows the age of nothing.
 func TestCompactsByItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCompacting(t)

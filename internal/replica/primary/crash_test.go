@@ -136,7 +136,7 @@ func checkHistory(t *testing.T, w *world, m *machine, acked map[string]record.Re
 }
 
 // A PUT that times out, and lands after everybody gave it up, must not enter the
-// history of a later reign.
+// history of a later term.
 func TestLatePutAfterTheSeal(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.machine("a"), w.machine("b")

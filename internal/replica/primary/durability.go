@@ -12,9 +12,9 @@ import (
 // ruleInputs is what the choice of a durability rule depends on.
 type ruleInputs struct {
 	self      registry.NodeRef
-	quorum    int                // as configured; -1: majority; 0: never by receipts
+	quorum    int                // as configured; -1: majority; 0: never by acks
 	voters    []registry.NodeRef // of cluster.json
-	followers []Follower         // of this reign
+	followers []Follower         // of this term
 	caught    map[registry.NodeRef]bool
 	removed   []registry.NodeRef // to be voters no longer
 	local     *registry.Local    // the loss window that a lone node may use; nil: none, or there are others
@@ -23,13 +23,13 @@ type ruleInputs struct {
 	handingOver bool // the Primary steps down, and stays a voter
 }
 
-// wanted is the rule that cluster.json should say: who votes, and whether receipts
+// wanted is the rule that cluster.json should say: who votes, and whether acks
 // may acknowledge. A voter stays one, even if it isn't heard, until its removal is asked
 // for; another incarnation of its node replaces it, since its disk is gone. A follower
 // becomes one once it has caught up.
 //
 // All of this is safe in any combination, because the rule changes only while
-// receipts acknowledge nothing and everything acknowledged is in the object log.
+// acks commit nothing and everything acknowledged is in the object log.
 func (s *ruleInputs) wanted() registry.Durability {
 	d := registry.Durability{Mode: registry.ModeObjectStorage, Quorum: s.quorum, Voters: s.nextVoters()}
 	switch {
@@ -71,10 +71,10 @@ func (s *ruleInputs) gone(v registry.NodeRef) bool {
 		slices.ContainsFunc(s.followers, func(f Follower) bool { return f.Connected && f.Ref.NodeID == v.NodeID && f.Ref != v })
 }
 
-// sound: f can be relied on to send receipts.
+// sound: f can be relied on to send acks.
 func (s *ruleInputs) sound(f Follower) bool { return f.Connected && f.Healthy && s.caught[f.Ref] }
 
-// mayInherit: f could be the next Primary and hold everything soon. Where receipts may have
+// mayInherit: f could be the next Primary and hold everything soon. Where acks may have
 // acknowledged, by the rule that is recorded, it is a voter.
 func (s *ruleInputs) mayInherit(f Follower, recorded registry.Durability) bool {
 	return s.sound(f) && (recorded.Mode != registry.ModeQuorum || votes(recorded, f.Ref))
@@ -82,7 +82,7 @@ func (s *ruleInputs) mayInherit(f Follower, recorded registry.Durability) bool {
 
 func votes(d registry.Durability, ref registry.NodeRef) bool { return slices.Contains(d.Voters, ref) }
 
-// canCommit says whether receipts would commit under d as things are.
+// canCommit says whether acks would commit under d as things are.
 func (s *ruleInputs) canCommit(d registry.Durability) bool {
 	acks := map[registry.NodeRef]record.Revision{}
 	for _, f := range s.followers {

@@ -9,9 +9,9 @@ import (
 
 // What a proposal can end with besides its result.
 var (
-	// ErrNotPrimary: there is no active reign here; the proposal was certainly not applied.
+	// ErrNotPrimary: there is no active term here; the proposal was certainly not applied.
 	ErrNotPrimary = errors.New("primary: not the active Primary")
-	// ErrUnknownOutcome: the reign ended while the proposal was being committed; it
+	// ErrUnknownOutcome: the term ended while the proposal was being committed; it
 	// may have been applied, or may be by the next Primary.
 	ErrUnknownOutcome = errors.New("primary: the outcome of the write is unknown")
 	// ErrDraining: the Primary is handing over; the proposal was certainly not applied.
@@ -40,18 +40,18 @@ type refusal struct {
 func (e *refusal) Error() string { return "primary: " + e.text }
 func (e *refusal) Unwrap() error { return e.is }
 
-// Why a reign ended or could not begin.
+// Why a term ended or could not begin.
 var (
 	// ErrDeposed: a higher epoch exists, or cluster.json no longer names this Primary.
 	ErrDeposed = errors.New("primary: deposed")
-	// ErrStopped: the node asked the reign to end.
+	// ErrStopped: the node asked the term to end.
 	ErrStopped = errors.New("primary: stopped")
 	// ErrStorageUnavailable: object storage hasn't taken what waits for it for too long, as seen
 	// from here.
 	ErrStorageUnavailable = errors.New("primary: object storage can't be reached")
 )
 
-// BeyondOriginError: no reign of this cluster has begun, and the local copy has more than
+// BeyondOriginError: no term of this cluster has begun, and the local copy has more than
 // the snapshot that the cluster begins with.
 type BeyondOriginError struct{ Origin, Tail record.Pos }
 
@@ -59,7 +59,7 @@ func (e *BeyondOriginError) Error() string {
 	return fmt.Sprintf("primary: the cluster begins at %v, and the local copy goes on to %v: it is of the cluster that this one was restored from; remove the data directory", e.Origin, e.Tail)
 }
 
-// HigherEpochError says where a starting or active Primary met a later reign.
+// HigherEpochError says where a starting or active Primary met a later term.
 type HigherEpochError struct {
 	Own, Seen record.Epoch
 	Where     string

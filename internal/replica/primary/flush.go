@@ -16,7 +16,7 @@ import (
 
 // logNext sends the next chunk to the object log, if one is due. On the
 // object-storage path everything is due at once, and winning the slot is what
-// commits it; with receipts only what is committed goes, once it is enough or old enough. A lone node's goes
+// commits it; with acks only what is committed goes, once it is enough or old enough. A lone node's goes
 // then, committed or not.
 func (c *committer) logNext(now time.Time) {
 	if c.logging || len(c.unlogged) == 0 || !c.mode.flushesImmediately() && !c.flushDue(now) {
@@ -124,7 +124,7 @@ func (c *committer) noteLogged() {
 	}
 }
 
-// slotError turns a lost slot into what it means here: a later reign has begun.
+// slotError turns a lost slot into what it means here: a later term has begun.
 func (c *committer) slotError(err error) error {
 	var lost *objectlog.SlotLostError
 	if errors.As(err, &lost) {

@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Why a Primary that was asked to hand over reigns on.
+// Why a Primary that was asked to hand over remains Primary.
 var (
 	// ErrBusy: it hands over already.
 	ErrBusy = errors.New("primary: handing over already")
@@ -23,14 +23,14 @@ var (
 	ErrNotFlushed = errors.New("primary: object storage did not take everything in time")
 )
 
-// ErrMayEnd: the reign was to be handed over, and whether it goes on is not known: it may
+// ErrMayEnd: the term was to be handed over, and whether it goes on is not known: it may
 // end, now or later.
 var ErrMayEnd = errors.New("primary: handing over, with unknown outcome")
 
 // HandOver is Drain for a Primary that stays: it keeps its place among the voters, and
-// ends the reign only once the node named heir, or if heir is empty any that could take
+// ends the term only once the node named successor, or if successor is empty any that could take
 // over, holds everything durably, so that it can be chosen rather than this one. If that
-// can't be, or not before ctx ends, the reign goes on and takes writes again: those that
+// can't be, or not before ctx ends, the term goes on and takes writes again: those that
 // came meanwhile were refused with ErrDraining. Any error but ErrNotPrimary and ErrMayEnd
 // says so.
 func (t *Term) HandOver(ctx context.Context, successor string) error {
@@ -57,7 +57,7 @@ func (t *Term) HandOver(ctx context.Context, successor string) error {
 	return t.cancelHandOver(successor, err)
 }
 
-// handedOver: the reign is over, which is a hand-over only if nothing else ended it.
+// handedOver: the term is over, which is a hand-over only if nothing else ended it.
 func (t *Term) handedOver() error {
 	if err := t.Err(); !errors.Is(err, ErrStopped) {
 		return fmt.Errorf("%w: %w", ErrNotPrimary, err)
@@ -68,7 +68,7 @@ func (t *Term) handedOver() error {
 // withdrawTimeout bounds a question to the committer, which never waits for anything.
 const withdrawTimeout = 10 * time.Second
 
-// cancelHandOver takes the hand-over to heir back, which failed for cause, unless it has succeeded
+// cancelHandOver takes the hand-over to successor back, which failed for cause, unless it has succeeded
 // by now.
 func (t *Term) cancelHandOver(successor string, cause error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), withdrawTimeout)
@@ -88,7 +88,7 @@ func (t *Term) cancelHandOver(successor string, cause error) error {
 // handing is the part of the committer that hands over.
 
 // successors lists the followers that could take over now; only the one named, if one is. Where
-// receipts may have acknowledged they are voters: others may lack what is acknowledged.
+// acks may have committed writes, they are voters: others may lack what is acknowledged.
 func (c *committer) successors(named string) []Follower {
 	s := c.ruleInputs()
 	var out []Follower
@@ -128,7 +128,7 @@ func (c *committer) inherited(named string) bool {
 	return false
 }
 
-// withdrawHandOver forgets that this reign was to end, if it was told so far, and says what
+// withdrawHandOver forgets that this term was to end, if it was told so far, and says what
 // a hand-over to the one named waited for.
 func (c *committer) withdrawHandOver(named string) error {
 	if q := c.leaving; q != nil && q.kind == handOver {

@@ -22,7 +22,7 @@ func handOverWithin(t *testing.T, m *machine, successor string, d time.Duration)
 	return m.term.HandOver(ctx, successor)
 }
 
-// The heir and the log hold everything, the mode lets anybody be chosen, and the Primary
+// The successor and the log hold everything, the mode lets anybody be chosen, and the Primary
 // stays a voter.
 func TestHandOver(t *testing.T) {
 	for _, successor := range []string{"", ref(1).NodeID, ref(2).NodeID} {
@@ -61,7 +61,7 @@ func TestHandOver(t *testing.T) {
 	}
 }
 
-// Without receipts there need not be voters: whoever follows and has caught up may inherit.
+// Without acks there need not be voters: whoever follows and has caught up may inherit.
 func TestHandOverWithoutQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -79,8 +79,8 @@ func TestHandOverWithoutQuorum(t *testing.T) {
 	})
 }
 
-// An heir that lacks something isn't waited for beyond ctx; the reign goes on, and so do
-// receipts.
+// A successor that lacks something isn't waited for beyond ctx; the term goes on, and so do
+// acks.
 func TestHandOverToOneBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, a, _ := inQuorum(t)
@@ -109,7 +109,7 @@ func TestHandOverRefused(t *testing.T) {
 				t.Errorf("%s: %v", successor, err)
 			}
 		}
-		// A follower that isn't a voter yet may lack what receipts acknowledged.
+		// A follower that isn't a voter yet may lack what acks committed.
 		c := m.follow(ref(3))
 		synctest.Wait()
 		if err := handOverWithin(t, m, c.ref.NodeID, time.Second); !errors.Is(err, ErrSuccessorUnhealthy) {
@@ -132,7 +132,7 @@ func TestHandOverRefused(t *testing.T) {
 	})
 }
 
-// Object storage that takes nothing ends the attempt, not the reign.
+// Object storage that takes nothing ends the attempt, not the term.
 func TestHandOverWithStorageUnavailable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, _, _ := inQuorum(t)
@@ -148,7 +148,7 @@ func TestHandOverWithStorageUnavailable(t *testing.T) {
 }
 
 // A write that waits for object storage keeps the hand-over from beginning: that is said,
-// too, and the reign goes on.
+// too, and the term goes on.
 func TestHandOverBehindAWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -186,7 +186,7 @@ func TestHandOverWithoutClusterJSON(t *testing.T) {
 	})
 }
 
-// A reign that nobody can confirm hands over what is all in the object log; one that is
+// A term that nobody can confirm hands over what is all in the object log; one that is
 // denied has nothing to hand over.
 func TestHandOverUnconfirmed(t *testing.T) {
 	for denial, want := range map[error]error{objectstore.ErrUnavailable: nil, ErrDeposed: ErrNotPrimary} {
@@ -205,7 +205,7 @@ func TestHandOverUnconfirmed(t *testing.T) {
 	}
 }
 
-// A hand-over taken back leaves the reign as it was: receipts acknowledge, and one batch
+// A hand-over taken back leaves the term as it was: acks commit, and one batch
 // follows another without the log, even if object storage stays away.
 func TestAcksGoOnAfterHandOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -240,7 +240,7 @@ func TestAcksGoOnAfterHandOver(t *testing.T) {
 	})
 }
 
-// A reign that ends otherwise has handed nothing over.
+// A term that ends otherwise has handed nothing over.
 func TestHandOverOfDeposed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, m, _, _ := inQuorum(t)

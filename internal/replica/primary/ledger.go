@@ -17,7 +17,7 @@ type ledger struct {
 	acks     map[registry.NodeRef]record.Revision
 
 	// rule is the one that cluster.json is known to have, with mode quorum, and under
-	// which receipts acknowledge; nil while they acknowledge nothing and prove
+	// which acks commit; nil while they acknowledge nothing and prove
 	// nothing. See countAcks and ignoreAcks.
 	rule *registry.Durability
 
@@ -40,7 +40,7 @@ func (l *ledger) countAcks(d registry.Durability) { l.rule = &d }
 func (l *ledger) ignoreAcks() { l.rule = nil }
 
 // mayLeaveQuorum says whether mode object-storage may be recorded: everything that
-// receipts acknowledged is in the object log.
+// acks committed is in the object log.
 func (l *ledger) mayLeaveQuorum() bool { return l.acknowledged <= l.logged }
 
 // commit returns the newest revision that is committed, and remembers it. The

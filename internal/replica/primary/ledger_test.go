@@ -7,7 +7,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// What a lone node's disk commits ends with the rule, as receipts do.
+// What a lone node's disk commits ends with the rule, as acks do.
 func TestLedgerOfALoneNode(t *testing.T) {
 	l := ledger{self: ref(0), assigned: 9, stored: 9, logged: 3, proven: 7, acks: map[registry.NodeRef]record.Revision{}}
 	if got := l.commit(); got != 3 {
@@ -26,7 +26,7 @@ func TestLedgerOfALoneNode(t *testing.T) {
 	}
 }
 
-// Receipts acknowledge only between a swap to quorum that is known to have succeeded
+// Acks commit only between a swap to quorum that is known to have succeeded
 // and the sending of one to object-storage; what is committed never goes back; and
 // quorum mode is not left while something acknowledged is missing in the log.
 func TestLedgerExhaustively(t *testing.T) {

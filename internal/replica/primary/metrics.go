@@ -128,11 +128,11 @@ func (m *Metrics) showLabels() {
 	m.compactions.WithLabelValues(compactionFailed)
 }
 
-// begin makes the gauges those of a reign that begins.
+// begin makes the gauges those of a term that begins.
 func (m *Metrics) begin(epoch record.Epoch, d registry.Durability, quota int64) {
 	m.epoch.Set(float64(epoch))
 	m.quota.Set(float64(quota))
-	m.quorum.Set(0) // receipts count once this reign has recorded so
+	m.quorum.Set(0) // acks count once this term has recorded so
 	m.lossWindow.Set(0)
 	m.voters.Set(float64(votersOf(d)))
 	m.noteUnlogged(0, time.Time{})

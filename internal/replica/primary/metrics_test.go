@@ -37,7 +37,7 @@ func values(t *testing.T, reg *prometheus.Registry) map[string]float64 {
 	return out
 }
 
-// A reign that begins shows nothing of the one before.
+// A term that begins shows nothing of the one before.
 func TestGaugesBeginAnew(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	m := NewMetrics(reg)

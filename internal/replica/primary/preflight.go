@@ -136,11 +136,11 @@ func (p *preflight) dropOversized(ctx context.Context, rev record.Revision, caus
 }
 
 // mayUpload refuses a copy that goes beyond the history that the cluster began with, before
-// any reign: nothing of this cluster can. It is of one that was restored to an earlier
+// any term: nothing of this cluster can. It is of one that was restored to an earlier
 // point, under the same name, and what it has was to go.
 func (p *preflight) mayUpload(end objectlog.End) error {
 	if end.Chunk.Key != "" {
-		return nil // a reign has sealed the log
+		return nil // a term has sealed the log
 	}
 	t, err := p.startState()
 	if err == nil && t.Origin > 0 && end.Last.Revision == t.Origin {

@@ -33,7 +33,7 @@ func refs(n int) (out []registry.NodeRef) {
 	return out
 }
 
-// puppet is a follower on strings: it agrees to everything, and sends receipts for
+// puppet is a follower on strings: it agrees to everything, and sends acks for
 // what it gets, and answers rounds, unless it is muted.
 type puppet struct {
 	grpc.ServerStream
@@ -52,13 +52,13 @@ type puppet struct {
 	answered bool
 
 	needs   record.Revision // of history, as it answers; 0: nothing
-	reports record.Revision // of that, as its receipts say
+	reports record.Revision // of that, as its acks say
 	deaf    bool            // it doesn't answer questions about compaction
 	said    *peerpb.CompactionAnswer
 	asked   []record.Revision // what for
 }
 
-// follow makes a follower of the machine's reign.
+// follow makes a follower of the machine's term.
 func (m *machine) follow(ref registry.NodeRef) *puppet {
 	p := &puppet{ref: ref, epoch: m.term.Epoch(), say: make(chan *peerpb.FollowRequest, 1000), ended: make(chan struct{})}
 	p.ctx, p.leave = context.WithCancel(context.Background())
@@ -154,7 +154,7 @@ func (p *puppet) mute(on bool) {
 	p.ack()
 }
 
-// inQuorum is a machine whose reign has two followers and commits by receipts.
+// inQuorum is a machine whose term has two followers and commits by acks.
 func inQuorum(t *testing.T) (w *world, m *machine, a, b *puppet) {
 	w = newWorld(t)
 	m = w.machine("p")
@@ -190,7 +190,7 @@ func TestAcksCommitWithoutObjectStorage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, _, b := inQuorum(t)
 		m.net.Inject(chunkPuts)
-		b.mute(true) // one receipt is enough
+		b.mute(true) // one ack is enough
 		before := len(w.logged())
 		m.mustCreate("k", "v")
 		if n := len(w.logged()); n != before {
@@ -242,7 +242,7 @@ func TestNothingIsAcknowledgedByNobody(t *testing.T) {
 			t.Fatalf("answered: %v", err)
 		default:
 		}
-		a.mute(false) // no swap to object-storage was sent: receipts still count
+		a.mute(false) // no swap to object-storage was sent: acks still count
 		if err := <-done; err != nil {
 			t.Fatal(err)
 		}
@@ -250,7 +250,7 @@ func TestNothingIsAcknowledgedByNobody(t *testing.T) {
 	})
 }
 
-// From the sending of the swap to object-storage on, whatever becomes of it, receipts
+// From the sending of the swap to object-storage on, whatever becomes of it, acks
 // acknowledge nothing.
 func TestAcksCountForNothingOnceTheSwapIsSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -298,7 +298,7 @@ func TestAcksCountForNothingOnceTheSwapIsSent(t *testing.T) {
 	})
 }
 
-// Nothing is acknowledged by receipts before the swap to quorum is known to have
+// Nothing is committed by acks before the swap to quorum is known to have
 // succeeded.
 func TestAcksCountOnlyOnceTheSwapIsKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -344,7 +344,7 @@ func TestAcksCountOnlyOnceTheSwapIsKnown(t *testing.T) {
 	})
 }
 
-// A round that began while receipts counted proves nothing if they don't when it is answered.
+// A round that began while acks counted proves nothing if they don't when it is answered.
 func TestRoundThatOutlivesTheRuleProvesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, a, b := inQuorum(t)
@@ -354,7 +354,7 @@ func TestRoundThatOutlivesTheRuleProvesNothing(t *testing.T) {
 		})
 		a.mute(true)
 		b.mute(true)
-		go create(t.Context(), m.term, "k", "v") // its receipts will be late
+		go create(t.Context(), m.term, "k", "v") // its acks will be late
 		time.Sleep(500 * time.Millisecond)
 		m.deny(objectstore.ErrUnavailable)
 		read := make(chan error, 1)
@@ -497,7 +497,7 @@ func TestHandOverLeavesEverythingInTheLog(t *testing.T) {
 	})
 }
 
-// The age threshold brings what receipts committed into the log.
+// The age threshold brings what acks committed into the log.
 func TestCommittedRecordsAreFlushedByAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, _, _ := inQuorum(t)
@@ -529,7 +529,7 @@ func (w *world) set(f func()) {
 	f()
 }
 
-// checkBridges: voters change only while no rule with receipts is in force, and then
+// checkBridges: voters change only while no rule with acks is in force, and then
 // everything acknowledged was in the log.
 func (w *world) checkBridges() {
 	w.t.Helper()
@@ -544,7 +544,7 @@ func (w *world) checkBridges() {
 	}
 }
 
-// A reign ends, and everybody is answered, however many batches without a write wait for
+// A term ends, and everybody is answered, however many batches without a write wait for
 // proof that it goes on. Here they are all released at once, by the write before them.
 func TestEndWhileManyWaitForProof(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 // Follower is a replica as the Primary sees it.
 type Follower = replication.Follower
 
-// replicas are the nodes that follow this reign; *replication.Feed in life. Nothing
+// replicas are the nodes that follow this term; *replication.Feed in life. Nothing
 // here waits for a follower, except Round.
 type replicas interface {
 	Send([]record.Record)

@@ -19,7 +19,7 @@ const uploadTimeoutFactor = 6
 
 // slotDue is when the oldest batch will have waited too long for the object log: since
 // it was taken, or since the log last took something, as there may be much before it.
-// ok is false if nothing waits for the log: what receipts have committed is answered,
+// ok is false if nothing waits for the log: what acks have committed is answered,
 // however long it takes to get it into the log.
 func (c *committer) slotDue() (at time.Time, ok bool) {
 	for _, b := range c.inFlight {
@@ -27,7 +27,7 @@ func (c *committer) slotDue() (at time.Time, ok bool) {
 			continue
 		}
 		if !c.mode.flushesImmediately() || b.last <= c.ledger.logged {
-			return time.Time{}, false // receipts are waited for, or the local disk
+			return time.Time{}, false // acks are waited for, or the local disk
 		}
 		at = b.taken
 		if c.loggedAt.After(at) {
@@ -38,7 +38,7 @@ func (c *committer) slotDue() (at time.Time, ok bool) {
 	return time.Time{}, false
 }
 
-// storageUnavailable ends a reign that can't commit anything where another node may be able to:
+// storageUnavailable ends a term that can't commit anything where another node may be able to:
 // only this node may be cut off from object storage. Should it be away for all, nobody is
 // elected until it is back. A node that is alone goes on trying.
 func (c *committer) storageUnavailable(now time.Time) error {

@@ -33,7 +33,7 @@ func pending(t *testing.T, done <-chan error) {
 	}
 }
 
-// givesUp checks that the reign ends for storage, with the write's outcome unknown, and when.
+// givesUp checks that the term ends for storage, with the write's outcome unknown, and when.
 func givesUp(t *testing.T, m *machine, done <-chan error) {
 	t.Helper()
 	time.Sleep(defaultSlotTimeout - time.Second)
@@ -99,7 +99,7 @@ func TestTermOfANodeAloneGoesOnTrying(t *testing.T) {
 	})
 }
 
-// What receipts commit waits for no flush; once they don't come, it does.
+// What acks commit waits for no flush; once they don't come, it does.
 func TestFlushesEndNoTerm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, m, a, b := inQuorum(t)

@@ -1,4 +1,4 @@
-// Package primary is the Primary's work during one reign: taking over the object
+// Package primary is the Primary's work during one term: taking over the object
 // log (preflight and seal), sequencing writes, committing them, proving that
 // reads are current, compacting. DESIGN.md explains why it is shaped like this.
 package primary
@@ -29,14 +29,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// ClusterRecord is what a reign asks of and writes to cluster.json.
+// ClusterRecord is what a term asks of and writes to cluster.json.
 type ClusterRecord interface {
 	// StillPrimary reads cluster.json anew and returns nil if it names this node,
 	// this incarnation and this epoch; an error wrapping ErrDeposed if it doesn't.
 	StillPrimary(ctx context.Context) error
 	// SetCompaction records rev as the compaction revision, on the same condition.
 	SetCompaction(ctx context.Context, rev record.Revision) error
-	// StartState reads on what terms the reign begins, on the same condition.
+	// StartState reads the state with which the term begins, on the same condition.
 	StartState(ctx context.Context) (StartState, error)
 	// SetDurability records d, on the same condition. An error wrapping
 	// registry.ErrUnknownOutcome says that it may be recorded, now or later.
@@ -45,7 +45,7 @@ type ClusterRecord interface {
 	NoteLoss(ctx context.Context, l registry.Loss) error
 }
 
-// StartState are what a reign takes over from cluster.json.
+// StartState is what a term takes over from cluster.json.
 type StartState struct {
 	Durability registry.Durability
 	Compaction record.Revision // the compaction revision
@@ -53,7 +53,7 @@ type StartState struct {
 	Loss       registry.Loss   // the last that was accepted
 }
 
-// Config is what a reign needs. Fields with a default have it in complete.
+// Config is what a term needs. Fields with a default have it in complete.
 type Config struct {
 	Store         *mvcc.Store
 	Log           *objectlog.Log
@@ -68,10 +68,10 @@ type Config struct {
 	// as served before: electors wait for who has done that.
 	Loaded <-chan struct{}
 
-	// Quorum is how many receipts a commit needs beside the Primary's own copy; -1: a
+	// Quorum is how many acks a commit needs beside the Primary's own copy; -1: a
 	// majority of the voters; 0: none ever, all commits go through object storage.
 	Quorum        int
-	QuorumTimeout time.Duration // how long a batch waits for receipts before it goes to the object log
+	QuorumTimeout time.Duration // how long a batch waits for acks before it goes to the object log
 	// CommitInterval is the least time between two batches with records, unless the second is full.
 	CommitInterval time.Duration
 
@@ -90,9 +90,9 @@ type Config struct {
 	KnowUsers func(context.Context) error
 
 	// SlotTimeout is how long a write, or the start, waits for an object log that takes
-	// nothing before the reign ends with ErrStorageUnavailable: another node may do better.
+	// nothing before the term ends with ErrStorageUnavailable: another node may do better.
 	SlotTimeout time.Duration
-	// Alone says whether no other node could take over; then the reign goes on. nil: never.
+	// Alone says whether no other node could take over; then the term goes on. nil: never.
 	Alone func() bool
 
 	// Followers are expected to be heard every HeartbeatInterval, and count as
@@ -164,7 +164,7 @@ type Term struct {
 	unstored         atomic.Int64 // bytes of the records that have a revision and are not on the disk yet
 	tenants          quota.Tenants
 	flushImmediately atomic.Bool                         // everything goes to the object log at once
-	rule             atomic.Pointer[registry.Durability] // under which receipts prove the reign; nil while they don't
+	rule             atomic.Pointer[registry.Durability] // under which acks prove the term; nil while they don't
 	compacting       chan struct{}                       // of capacity 1: full while a compaction is at work
 	handing          chan struct{}                       // of capacity 1: full while Drain or HandOver is at work
 	unflushed        atomic.Pointer[unflushed]
@@ -175,9 +175,9 @@ type Term struct {
 	over   chan struct{} // closed when every goroutine has ended
 }
 
-// Start takes office for cfg.Epoch: it durably notes the epoch as served, brings
+// Start begins the term for cfg.Epoch: it durably notes the epoch as served, brings
 // the local copy and the object log into agreement, seals the log against every
-// older Primary, and only then returns an active reign. ctx bounds the start
+// older Primary, and only then returns an active term. ctx bounds the start
 // only. A failed start leaves nothing running, and the epoch is used up.
 func Start(ctx context.Context, cfg Config) (*Term, error) {
 	cfg.complete()
@@ -303,7 +303,7 @@ func (t *Term) open(ctx context.Context, w *mvcc.Working, compacted record.Revis
 	return nil
 }
 
-// run starts the reign's goroutines and the one that waits for them all.
+// run starts the term's goroutines and the one that waits for them all.
 func (t *Term) run(working *mvcc.Working, c *committer) {
 	t.countTenants(working)
 	t.goFunc(func(ctx context.Context) { t.sequence(ctx, working) })
@@ -313,7 +313,7 @@ func (t *Term) run(working *mvcc.Working, c *committer) {
 	if t.cfg.CompactionInterval > 0 {
 		t.goFunc(t.compactByItself)
 	}
-	go func() { // ends when the others have: the last act of the reign
+	go func() { // ends when the others have: the last act of the term
 		<-t.ctx.Done()
 		t.feed.Close(ErrNotPrimary)
 		t.wg.Wait()
@@ -321,7 +321,7 @@ func (t *Term) run(working *mvcc.Working, c *committer) {
 	}()
 }
 
-// goFunc runs f in a goroutine that the reign waits for.
+// goFunc runs f in a goroutine that the term waits for.
 func (t *Term) goFunc(f func(context.Context)) {
 	t.wg.Add(1)
 	go func() {
@@ -330,10 +330,10 @@ func (t *Term) goFunc(f func(context.Context)) {
 	}()
 }
 
-// Epoch returns the reign's epoch.
+// Epoch returns the term's epoch.
 func (t *Term) Epoch() record.Epoch { return t.cfg.Epoch }
 
-// Status says how commits are made durable, who the voters are while receipts may
+// Status says how commits are made durable, who the voters are while acks may
 // acknowledge, and whether the read lease holds.
 func (t *Term) Status() (mode registry.Mode, voters []registry.NodeRef, lease bool) {
 	lease = t.lease.holds(t.cfg.Epoch, time.Now())
@@ -350,13 +350,13 @@ func (t *Term) Full() bool { return t.full.Load() }
 // because too few voters acknowledge, or because the loss window has passed.
 func (t *Term) FlushesImmediately() bool { return t.flushImmediately.Load() }
 
-// Over is closed when the reign has ended and nothing of it runs any more.
+// Over is closed when the term has ended and nothing of it runs any more.
 func (t *Term) Over() <-chan struct{} { return t.over }
 
-// Err says why the reign ended; nil while it goes on.
+// Err says why the term ended; nil while it goes on.
 func (t *Term) Err() error { return context.Cause(t.ctx) }
 
-// Stop ends the reign at once and waits for its goroutines. Proposals that are
+// Stop ends the term at once and waits for its goroutines. Proposals that are
 // being committed get ErrUnknownOutcome. cause is what Err will say.
 func (t *Term) Stop(cause error) {
 	t.End(cause)
@@ -401,7 +401,7 @@ func (t *Term) RemoveVoter(ctx context.Context, ref registry.NodeRef) error {
 	return err
 }
 
-// request hands the committer a request and waits for its answer. over: the reign ended first.
+// request hands the committer a request and waits for its answer. over: the term ended first.
 func (t *Term) request(ctx context.Context, q request) (over bool, err error) {
 	q.done = make(chan error, 1)
 	select {
@@ -421,7 +421,7 @@ func (t *Term) request(ctx context.Context, q request) (over bool, err error) {
 	}
 }
 
-// Feed is where replicas follow the reign.
+// Feed is where replicas follow the term.
 func (t *Term) Feed() *replication.Feed { return t.feed }
 
 // answerAll waits until every proposal that was taken is answered.
@@ -452,9 +452,9 @@ func (t *Term) RenewLease(l ReadLease) {
 	}
 }
 
-// Confirm proves that the reign goes on, as of some moment after the call: by the
+// Confirm proves that the term goes on, as of some moment after the call: by the
 // lease, or by a fresh read of cluster.json. Everything published before that
-// moment is current. A denial ends the reign.
+// moment is current. A denial ends the term.
 func (t *Term) Confirm(ctx context.Context) error {
 	if t.ctx.Err() == nil && t.lease.holds(t.cfg.Epoch, time.Now()) {
 		return nil
@@ -466,8 +466,8 @@ func (t *Term) Confirm(ctx context.Context) error {
 	return err
 }
 
-// confirmTerm proves the reign by a round of the voters while receipts may acknowledge,
-// else by reading cluster.json anew. A denial ends the reign; not reaching object
+// confirmTerm proves the term by a round of the voters while acks may commit,
+// else by reading cluster.json anew. A denial ends the term; not reaching object
 // storage doesn't: it proves nothing either way.
 func (t *Term) confirmTerm(ctx context.Context) error {
 	if t.provenByVoters(ctx) {

@@ -136,7 +136,7 @@ func TestReadsNeedProofOfTerm(t *testing.T) {
 	a := w.machine("a")
 	a.mustStart()
 	a.mustCreate("k", "v")
-	w.set(func() { w.epoch++ }) // another reign has begun elsewhere
+	w.set(func() { w.epoch++ }) // another term has begun elsewhere
 	if _, err := create(t.Context(), a.term, "k", "x"); err == nil || errors.Is(err, errExists) {
 		t.Fatalf("a failed compare was answered without proof of reign: %v", err)
 	}
@@ -170,7 +170,7 @@ func TestLeaseSparesTheQuestion(t *testing.T) {
 }
 
 // Records that a crashed Primary had stored but not logged are uploaded by the next
-// reign with their own epochs; those that lost their slot to a chunk are removed.
+// term with their own epochs; those that lost their slot to a chunk are removed.
 func TestTentativeRecordsAfterACrash(t *testing.T) {
 	w := newWorld(t)
 	a := w.machine("a")

@@ -112,7 +112,7 @@ func TestLoneNodeNeedsProof(t *testing.T) {
 	})
 }
 
-// TestLateUploadStopsALoneNode: once the oldest write is a window old, the others wait. The reign goes on.
+// TestLateUploadStopsALoneNode: once the oldest write is a window old, the others wait. The term goes on.
 func TestLateUploadStopsALoneNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newWorld(t).lone("p")

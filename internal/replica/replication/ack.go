@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// streamState are what the receipts of one stream are judged by.
+// streamState are what the acks of one stream are judged by.
 type streamState struct {
 	ref    registry.NodeRef // of the hello
 	epoch  record.Epoch
@@ -18,8 +18,8 @@ type streamState struct {
 	round uint64          // the newest round sent
 	asked uint64          // the newest question sent
 
-	ack      record.Revision // the last receipt's, or 0
-	answered uint64          // the round that the last receipt named
+	ack      record.Revision // the last ack's, or 0
+	answered uint64          // the round that the last ack named
 	answer   answer          // to the last question answered
 }
 
@@ -41,7 +41,7 @@ func (a answer) message() *peerpb.CompactionAnswer {
 	return &peerpb.CompactionAnswer{Number: a.number, Agreed: a.agreed, NeededRevision: int64(a.needed)}
 }
 
-// accept takes the next receipt of the stream, or says why it can't be one: it must name
+// accept takes the next ack of the stream, or says why it can't be one: it must name
 // the incarnation, epoch and agreement, never go back, and claim nothing that wasn't sent.
 func (t *streamState) accept(r *peerpb.Receipt) error {
 	a := answerOf(r.Compaction)

@@ -7,9 +7,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// history is the outline of the Primary's copy: where each reign's records begin,
+// history is the outline of the Primary's copy: where each term's records begin,
 // ascending, the last being its own; and the last assigned position. The starts of
-// the oldest reigns may be missing: compaction supersedes all but the newest that it
+// the oldest terms may be missing: compaction supersedes all but the newest that it
 // covers, so what is left has no holes.
 type history struct {
 	starts []record.Pos
@@ -57,7 +57,7 @@ func (h history) termBelow(ok func(record.Pos) bool) int {
 	return sort.Search(len(h.starts), func(i int) bool { return !ok(h.starts[i]) }) - 1
 }
 
-// last is the last revision of reign i.
+// last is the last revision of term i.
 func (h history) last(i int) record.Revision {
 	if i+1 < len(h.starts) {
 		return h.starts[i+1].Revision - 1

@@ -103,7 +103,7 @@ func dialogue(t *testing.T, h history, replica []record.Pos) (agreed record.Pos,
 }
 
 // TestAgreement: for every two histories of a few epochs, the dialogue ends at exactly
-// their longest common prefix. When the starts of old reigns are missing on the
+// their longest common prefix. When the starts of old terms are missing on the
 // Primary, it does so too, or says that the answer lies below what is left.
 func TestAgreement(t *testing.T) {
 	u := universe{parent: map[record.Epoch]record.Pos{}, length: map[record.Epoch]int{}}

@@ -20,7 +20,7 @@ const pendingBytes = 64 << 20
 
 // Applier publishes on a replica what is stored and known to be committed: to readers,
 // then to watches. A node keeps one. It may be used by one stream at a time, and not
-// while a reign publishes; between the two it finds its way by itself.
+// while a term publishes; between the two it finds its way by itself.
 //
 // It publishes a revision only if Agreed or Stored has said that the history being
 // followed is stored up to there, and Committed that the Primary has committed it.

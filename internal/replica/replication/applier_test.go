@@ -147,8 +147,8 @@ func TestReplacedBetween(t *testing.T) {
 	sameCopy(t, p, r)
 }
 
-// TestTermBetween: the node reigns between two streams; the Applier goes on from what
-// the reign has published.
+// TestTermBetween: the node is Primary between two streams; the Applier goes on from what
+// the term has published.
 func TestTermBetween(t *testing.T) {
 	a, b := newNode(t, "a"), newNode(t, "b")
 	for e := record.Epoch(1); e < 7; e += 2 {

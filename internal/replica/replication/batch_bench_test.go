@@ -79,7 +79,7 @@ func appendMessage(b *testing.B, recs []record.Record) []byte {
 }
 
 // BenchmarkMicroReplicate is one batch of so many records of 1 KiB on its way: sent by the
-// Primary, stored by a follower in its SQLite file with an fsync, receipted, committed,
+// Primary, stored by a follower in its SQLite file with an fsync, acknowledged, committed,
 // and published there. The stream between them is in memory. The Primary's own copy is
 // not part of it.
 func BenchmarkMicroReplicate(b *testing.B) {
@@ -116,7 +116,7 @@ func benchReplicate(b *testing.B, n int) {
 	}
 }
 
-// BenchmarkMicroFollowDeletion is one deletion of 100,000 keys on a follower: the processor time until it is receipted, for which the
+// BenchmarkMicroFollowDeletion is one deletion of 100,000 keys on a follower: the processor time until it is acknowledged, for which the
 // writes behind it wait everywhere, and until it is published, for which those wait whose clients are connected there.
 func BenchmarkMicroFollowDeletion(b *testing.B) {
 	const keys = 100_000

@@ -11,7 +11,7 @@ var (
 	// history away. Load the object log, then follow again.
 	ErrPurged = errors.New("replication: compaction has removed what would have to be compared with the Primary; the object log has to be loaded first")
 	// ErrConflict: the Primary doesn't have what this copy has published, compacted or
-	// stored in this very reign. It can't be: nothing was removed, and somebody has to
+	// stored in this very term. It can't be: nothing was removed, and somebody has to
 	// look at it.
 	ErrConflict = errors.New("replication: this copy holds what the Primary doesn't have and must not remove it")
 	// ErrProtocol: the other side sent what the contract doesn't allow.

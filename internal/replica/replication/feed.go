@@ -73,7 +73,7 @@ func (c *FeedConfig) setDefaults() {
 	}
 }
 
-// Feed streams one reign's history to its followers and gathers their receipts. All
+// Feed streams one term's history to its followers and gathers their acks. All
 // methods are safe for concurrent use, Send by one caller at a time. None of those
 // that feed it waits for a follower.
 type Feed struct {
@@ -123,7 +123,7 @@ type Follower struct {
 	Needed    record.Revision // the lowest revision its watches need of the history; 0: none
 }
 
-// NewFeed makes the feed of a reign whose seal is stored. ctx bounds the reading of
+// NewFeed makes the feed of a term whose seal is stored. ctx bounds the reading of
 // the history's outline only.
 func NewFeed(ctx context.Context, cfg FeedConfig) (*Feed, error) {
 	cfg.setDefaults()
@@ -167,7 +167,7 @@ func (f *Feed) Send(recs []record.Record) {
 }
 
 // trimLocked forgets the batches that no follower who is here needs. One that comes back
-// goes on from what it has, by its receipt or later; what it lacks is in the store, too.
+// goes on from what it has, by its ack or later; what it lacks is in the store, too.
 func (f *Feed) trimLocked() {
 	received := f.stored
 	for _, c := range f.copies {
@@ -226,7 +226,7 @@ func (f *Feed) wakeLocked() {
 	}
 }
 
-// Changed is sent to (capacity 1) when a receipt came, or a follower came, went, or
+// Changed is sent to (capacity 1) when an ack came, or a follower came, went, or
 // fell silent.
 func (f *Feed) Changed() <-chan struct{} { return f.changed }
 
@@ -238,7 +238,7 @@ func notify(c chan struct{}) {
 	}
 }
 
-// Followers lists what is known of every replica that has followed this reign, by id.
+// Followers lists what is known of every replica that has followed this term, by id.
 func (f *Feed) Followers() []Follower {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -290,5 +290,5 @@ func (f *Feed) Close(cause error) {
 	f.mu.Unlock()
 	f.cancel(cause)
 	f.wg.Wait()
-	f.cfg.Metrics.feed.CompareAndSwap(f, nil) // it must not outlive the reign
+	f.cfg.Metrics.feed.CompareAndSwap(f, nil) // it must not outlive the term
 }

@@ -126,7 +126,7 @@ func TestReceivedIsForgotten(t *testing.T) {
 	}
 	r.awaitAck(f, revs[3])
 	expect("one has nothing", 4)
-	for got := 0; got < 20; { // a receipt is for what was sent
+	for got := 0; got < 20; { // an ack is for what was sent
 		got += len(slow.next().Records)
 	}
 	slow.sendAck(slow.ack(revs[1], 0))
@@ -306,7 +306,7 @@ func TestDialogueRefused(t *testing.T) {
 	}
 }
 
-// TestAckRule: of all small receipts exactly those are taken that keep the terms.
+// TestAckRule: of all small acks exactly those are taken that keep the terms.
 func TestAckRule(t *testing.T) {
 	start := streamState{ref: registry.NodeRef{NodeID: "r", Incarnation: "i"}, epoch: 2, stream: 7, sent: 3, round: 3, ack: 1, answered: 1}
 	for _, incarnation := range []string{"i", "j", ""} {
@@ -360,7 +360,7 @@ func TestAnswerRule(t *testing.T) {
 	}
 }
 
-// TestAcksRefused: one wrong receipt ends the stream and doesn't count.
+// TestAcksRefused: one wrong ack ends the stream and doesn't count.
 func TestAcksRefused(t *testing.T) {
 	p := newNode(t, "p")
 	f := p.term(2)
@@ -394,7 +394,7 @@ func TestAcksRefused(t *testing.T) {
 }
 
 // TestNewestStreamCounts: a second stream of the same node ends the first, whose
-// receipts count no more. What was receipted stays.
+// acks count no more. What was acknowledged stays.
 func TestNewestStreamCounts(t *testing.T) {
 	p := newNode(t, "p")
 	f := p.term(1)
@@ -410,7 +410,7 @@ func TestNewestStreamCounts(t *testing.T) {
 	if _, err := old.end(); status.Code(err) != codes.Aborted {
 		t.Errorf("the old stream: %v", err)
 	}
-	// Its handler may be gone; a receipt that was under way goes through the feed itself.
+	// Its handler may be gone; an ack that was under way goes through the feed itself.
 	if err := f.handleAck(&stream{feed: f, state: streamState{ref: registry.NodeRef{NodeID: "r", Incarnation: "r-1"}, epoch: 1, stream: old.stream, sent: rev}}, old.ack(rev, 0)); !errors.Is(err, errReplaced) {
 		t.Errorf("a receipt of the old stream: %v", err)
 	}

@@ -32,7 +32,7 @@ const (
 	queuedAppends = 32
 
 	// maxMerged bounds the records of one transaction: beyond a few MiB its fixed cost
-	// no longer shows, and a larger one would delay the next receipt.
+	// no longer shows, and a larger one would delay the next ack.
 	maxMerged = 4 << 20
 )
 
@@ -41,7 +41,7 @@ const (
 type FollowConfig struct {
 	Store   *mvcc.Store
 	Self    registry.NodeRef
-	Epoch   record.Epoch // the reign to follow
+	Epoch   record.Epoch // the term to follow
 	Primary peerpb.PeerClient
 	Applier *Applier
 
@@ -85,12 +85,12 @@ func (c *FollowConfig) setDefaults() {
 	}
 }
 
-// Follow follows the Primary of one reign over one stream until that ends, and returns
-// why: never nil. Nothing of it runs afterwards, so that another stream or a reign
+// Follow follows the Primary of one term over one stream until that ends, and returns
+// why: never nil. Nothing of it runs afterwards, so that another stream or a term
 // may take over the store and the Applier. Among the errors: ErrBehind and ErrPurged
 // (load the object log first), *mvcc.PromisedError (a later epoch was promised),
 // ErrConflict (somebody must look), ErrSilent, a gRPC status from the Primary
-// (FailedPrecondition: it isn't the Primary of that reign), errors of the store.
+// (FailedPrecondition: it isn't the Primary of that term), errors of the store.
 func Follow(ctx context.Context, cfg FollowConfig) error {
 	cfg.setDefaults()
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -158,9 +158,9 @@ func (r *replica) follow(ctx context.Context) error {
 	return r.run(ctx)
 }
 
-// begin takes the store to the agreement point and says so: the first receipt.
+// begin takes the store to the agreement point and says so: the first ack.
 func (r *replica) begin(ctx context.Context, agreed record.Pos) error {
-	r.alive.Stop() // nothing is sent before the first receipt
+	r.alive.Stop() // nothing is sent before the first ack
 	defer func() { r.alive.Reset(r.silenceTimeout()) }()
 	tail := r.cfg.Store.Tail()
 	err := r.cfg.Store.Follow(ctx, r.cfg.Epoch, agreed)
@@ -295,7 +295,7 @@ func (r *replica) note(a *peerpb.Append) {
 }
 
 // store makes records durable, everything that waits in one transaction, and then has
-// a receipt sent.
+// an ack sent.
 func (r *replica) store(ctx context.Context) error {
 	for {
 		select {
@@ -349,7 +349,7 @@ func (r *replica) apply(ctx context.Context) error {
 		committed, compaction, logged, stored, q := r.committed, r.compaction, r.logged, r.stored, r.query
 		r.mu.Unlock()
 		if pos := position(logged.GetPos()); pos.Revision > 0 && pos.Revision <= stored {
-			r.cfg.Store.SetLogged(record.Revision(logged.First), pos) // what a reign of this node would begin from
+			r.cfg.Store.SetLogged(record.Revision(logged.First), pos) // what a term of this node would begin from
 		}
 		if err := r.cfg.Applier.Committed(ctx, committed, compaction); err != nil {
 			return err
@@ -365,7 +365,7 @@ func (r *replica) apply(ctx context.Context) error {
 	}
 }
 
-// sendAcks sends a receipt when there is something new to say, and at least every
+// sendAcks sends an ack when there is something new to say, and at least every
 // heartbeat interval.
 func (r *replica) sendAcks(ctx context.Context) error {
 	beat := time.NewTimer(r.cfg.HeartbeatInterval)

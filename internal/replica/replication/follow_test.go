@@ -36,7 +36,7 @@ func TestDivergence(t *testing.T) {
 	b.term(2) // b alone has this and loses it
 	b.write(3)
 	b.abdicate()
-	c.term(3) // c knows nothing of reign 2
+	c.term(3) // c knows nothing of term 2
 	c.write(1)
 	c.commit()
 	c.abdicate()
@@ -50,7 +50,7 @@ func TestDivergence(t *testing.T) {
 	if got := b.records(); len(got) != len(before) || b.st.ElectionState().Promised != 2 {
 		t.Fatalf("%d of %d records are left, promised %d", len(got), len(before), b.st.ElectionState().Promised)
 	}
-	// a has an unfinished batch of reign 1.
+	// a has an unfinished batch of term 1.
 	a.w, _ = a.st.NewWorking(t.Context())
 	a.store(a.make(4, "lost"))
 	a.follow(4, newLink(t, f, "a"))
@@ -60,11 +60,11 @@ func TestDivergence(t *testing.T) {
 	sameCopy(t, a, c)
 }
 
-// TestDeepDivergence: unpublished reigns above the common part, several questions deep.
+// TestDeepDivergence: unpublished terms above the common part, several questions deep.
 func TestDeepDivergence(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	ctx := t.Context()
-	// p: 1 2 3 of epoch 1, then 4 5 of epoch 3, then its reign 6.
+	// p: 1 2 3 of epoch 1, then 4 5 of epoch 3, then its term 6.
 	// r: 1 2 3 of epoch 1, then 4 of epoch 2, 5 6 of epoch 4, 7 of epoch 5.
 	shared := run(1, 1, 3)
 	for _, n := range []*node{p, r} {
@@ -99,7 +99,7 @@ func TestDeepDivergence(t *testing.T) {
 	sameCopy(t, p, r)
 }
 
-// run makes the records of an epoch's revisions, the first of which begins the reign.
+// run makes the records of an epoch's revisions, the first of which begins the term.
 func run(e record.Epoch, from, to record.Revision) (recs []record.Record) {
 	for rev := from; rev <= to; rev++ {
 		if rev == from {
@@ -205,7 +205,7 @@ func appendOf(committed record.Revision, round uint64, recs ...record.Record) *p
 }
 
 // TestRefusedRecords: records with a gap, of a later epoch, or damaged are neither stored
-// nor receipted, and end the stream.
+// nor acknowledged, and end the stream.
 func TestRefusedRecords(t *testing.T) {
 	recs := run(1, 1, 9)
 	later := recs[3]
@@ -297,7 +297,7 @@ func TestBadAgreements(t *testing.T) {
 	}
 }
 
-// TestAcksFollowStoring: whatever a receipt says is in the file when it is sent.
+// TestAcksFollowStoring: whatever an ack says is in the file when it is sent.
 func TestAcksFollowStoring(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	f := p.term(1)
@@ -320,7 +320,7 @@ func TestAcksFollowStoring(t *testing.T) {
 }
 
 // TestPromiseEndsAcks: once a replica has promised a later epoch, nothing that the
-// old Primary does afterwards gets an answer from it: no record is receipted, no round
+// old Primary does afterwards gets an answer from it: no record is acknowledged, no round
 // is answered. Again and again, at whatever moment it happens.
 func TestPromiseEndsAcks(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
@@ -332,7 +332,7 @@ func TestPromiseEndsAcks(t *testing.T) {
 		var writing atomic.Bool
 		writing.Store(true)
 		stopped := make(chan struct{})
-		go func() { // rounds keep the receipts coming
+		go func() { // rounds keep the acks coming
 			defer close(stopped)
 			for writing.Load() {
 				ctx, cancel := context.WithTimeout(context.Background(), time.Millisecond)
@@ -374,7 +374,7 @@ func TestPromiseEndsAcks(t *testing.T) {
 	}
 }
 
-// TestPromiseIsReadLast: a receipt that may name a new round looks at the promise after
+// TestPromiseIsReadLast: an ack that may name a new round looks at the promise after
 // it has read the round.
 func TestPromiseIsReadLast(t *testing.T) {
 	n := newNode(t, "r")
@@ -487,7 +487,7 @@ func TestSilentPrimary(t *testing.T) {
 }
 
 // TestRefusedAtTheFirstAck: what the Primary says as it ends the stream comes through
-// even if the first receipt finds it ended.
+// even if the first ack finds it ended.
 func TestRefusedAtTheFirstAck(t *testing.T) {
 	r := newNode(t, "r")
 	l := &link{t: t, window: 16}

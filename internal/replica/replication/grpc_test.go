@@ -52,7 +52,7 @@ func serveGRPC(t testing.TB, f *Feed) peerpb.PeerClient {
 }
 
 // TestOverGRPC: the same over real connections: catching up, one record larger than
-// gRPC takes by default, commits, a round, the end of the reign.
+// gRPC takes by default, commits, a round, the end of the term.
 func TestOverGRPC(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	f := p.term(1)
@@ -147,7 +147,7 @@ func benchmarkSend(b *testing.B, followers int) {
 	wg.Wait()
 }
 
-// drain follows without storing anything: its receipts are for what it read.
+// drain follows without storing anything: its acks are for what it read.
 func drain(f *Feed, id string) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	s := &drained{ctx: ctx, id: id, agreed: make(chan uint64, 1), heard: make(chan record.Revision, 1)}

@@ -18,7 +18,7 @@ import (
 // Metrics of both sides of the follow stream. They are meant to be seen while the node has
 // the side's role: see package rolemetrics.
 type Metrics struct {
-	feed atomic.Pointer[Feed] // of the reign; nil: none
+	feed atomic.Pointer[Feed] // of the term; nil: none
 
 	followers     prometheus.Gauge
 	streamsServed prometheus.Counter

@@ -17,8 +17,8 @@ import (
 )
 
 // cluster is three voters, an object log reduced to what it holds, and an oracle of what
-// is committed. A commit needs the Primary's own copy and one receipt; a new reign the
-// promises of two nodes, of which the one with the higher tail reigns.
+// is committed. A commit needs the Primary's own copy and one ack; a new term the
+// promises of two nodes, of which the one with the higher tail is Primary.
 type cluster struct {
 	t     *testing.T
 	rng   *rand.Rand
@@ -53,7 +53,7 @@ func (c *cluster) checkShown() {
 	}
 }
 
-// election ends the present reign and begins the next.
+// election ends the present term and begins the next.
 func (c *cluster) election() {
 	c.t.Helper()
 	c.epoch++
@@ -114,7 +114,7 @@ func (c *cluster) learn(n int) {
 	c.committed = recs
 }
 
-// commit commits what a receipt allows.
+// commit commits what an ack allows.
 func (c *cluster) commit() {
 	c.t.Helper()
 	best := record.Revision(0)

@@ -7,7 +7,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// Round asks every follower, in a new round, whether it still follows this reign, and
+// Round asks every follower, in a new round, whether it still follows this term, and
 // returns nil once enough says so of those that have answered it, or a later one. An
 // answer was made after its round had begun, by a replica that had then promised no
 // later epoch. enough is called without locks, at first with nobody. Errors are ctx's

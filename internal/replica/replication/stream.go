@@ -91,7 +91,7 @@ func (f *Feed) hush(s *stream, now time.Time) (giveUp bool) {
 	return now.Sub(s.lastContact) > f.silence()
 }
 
-// leave forgets the stream, not the receipts.
+// leave forgets the stream, not the acks.
 func (f *Feed) leave(s *stream) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -135,7 +135,7 @@ func (s *stream) status(err error) error {
 	return status.Error(codes.Unavailable, err.Error())
 }
 
-// receive takes what the replica says: its hello, the dialogue, then receipts.
+// receive takes what the replica says: its hello, the dialogue, then acks.
 func (s *stream) receive() error {
 	hello, err := s.recv()
 	if err != nil {
@@ -198,7 +198,7 @@ func (s *stream) greet(h *peerpb.Hello) (tail record.Pos, err error) {
 }
 
 // enter makes s the node's stream in place of an older one. Another incarnation's copy
-// is gone for ever, and with it what its receipts said. A stream that has been given up
+// is gone for ever, and with it what its acks said. A stream that has been given up
 // meanwhile replaces none.
 func (f *Feed) enter(s *stream, ref registry.NodeRef) error {
 	f.mu.Lock()
@@ -222,7 +222,7 @@ func (f *Feed) enter(s *stream, ref registry.NodeRef) error {
 	return nil
 }
 
-// agree proposes agreement points until the replica holds one: its first receipt says
+// agree proposes agreement points until the replica holds one: its first ack says
 // so. From then on records are sent.
 func (s *stream) agree(held record.Pos) error {
 	for first, last := true, (record.Pos{}); ; first = false {
@@ -262,7 +262,7 @@ func (f *Feed) common(held record.Pos) (record.Pos, bool, error) {
 	return h.commonWith(held)
 }
 
-// begin starts sending after pos, on which the first receipt agrees.
+// begin starts sending after pos, on which the first ack agrees.
 func (s *stream) begin(pos record.Pos, first *peerpb.Receipt) error {
 	f := s.feed
 	f.mu.Lock()
@@ -281,7 +281,7 @@ func (s *stream) begin(pos record.Pos, first *peerpb.Receipt) error {
 	return nil
 }
 
-// handleAck takes a receipt of s, which counts only while s is the node's newest stream.
+// handleAck takes an ack of s, which counts only while s is the node's newest stream.
 func (f *Feed) handleAck(s *stream, r *peerpb.Receipt) error {
 	if r == nil {
 		return fmt.Errorf("%w: anything but receipts after the agreement", ErrProtocol)

@@ -32,7 +32,7 @@ type node struct {
 	hub     *watch.Hub
 	applier *Applier
 
-	// While it reigns.
+	// While it is Primary.
 	feed  *Feed
 	w     *mvcc.Working
 	stamp mvcc.Stamp
@@ -220,7 +220,7 @@ func await(t testing.TB, f *Feed, what string, ok func([]Follower) bool) {
 	}
 }
 
-// awaitAck waits until n has receipted rev.
+// awaitAck waits until n has acknowledged rev.
 func (n *node) awaitAck(f *Feed, rev record.Revision) {
 	n.t.Helper()
 	await(n.t, f, fmt.Sprintf("receipt of %d by %s", rev, n.id), func(fs []Follower) bool {

@@ -18,7 +18,7 @@ func electorFinding(s *pageData) (f Finding, ok bool) {
 	)
 	e := s.View.Elector
 	switch silent := s.Leadership.Sub(s.Renewed); {
-	case s.Leadership.IsZero(), held(s.View) != nil: // none can hold its office without object storage
+	case s.Leadership.IsZero(), held(s.View) != nil: // none can hold its leadership without object storage
 	case e == nil:
 		return Finding{Attention, "No elector is in office" + effect, next}, true
 	case silent >= lapsed && s.Trouble == nil:

@@ -34,13 +34,13 @@ type Options struct {
 	Known func() *peerpb.ClusterState
 
 	Role, Name string        // of the process, for people: netsy-node, node-1
-	Status     func() string // how it stands, for people: in office, say; nil: nothing to add
+	Status     func() string // how it stands, for people: leading, say; nil: nothing to add
 
 	Logger hclog.Logger // nil: none
 }
 
 // maxViewers bounds the requests at once; more are told to come back. Each holds a goroutine
-// and a page of some 20 kB for patience at most.
+// and a page of some 20 kB for viewerTimeout at most.
 const maxViewers = 256
 
 // writeTimeout bounds a viewer who reads slowly.

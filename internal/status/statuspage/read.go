@@ -65,7 +65,7 @@ type seen struct {
 	Renewed time.Time
 	// Trouble is why the bucket could not be read; nil: it could.
 	Trouble error
-	// Remembered: the reign is what an elector told this process, newer than cluster.json as it was read.
+	// Remembered: the term is what an elector told this process, newer than cluster.json as it was read.
 	Remembered bool
 }
 

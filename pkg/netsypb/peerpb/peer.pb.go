@@ -139,7 +139,7 @@ const (
 	StepDownRefusal_REASON_BUSY         StepDownRefusal_Reason = 2 // it is stepping down or stopping already
 	StepDownRefusal_REASON_SELF         StepDownRefusal_Reason = 3 // the successor is the Primary itself
 	StepDownRefusal_REASON_UNKNOWN_NODE StepDownRefusal_Reason = 4 // the successor is no member
-	StepDownRefusal_REASON_UNFIT        StepDownRefusal_Reason = 5 // the successor doesn't follow, its receipts are late, or it is no voter
+	StepDownRefusal_REASON_UNFIT        StepDownRefusal_Reason = 5 // the successor doesn't follow, its acks are late, or it is no voter
 	StepDownRefusal_REASON_BEHIND       StepDownRefusal_Reason = 6 // nobody who may take over came to hold all in time
 	StepDownRefusal_REASON_ALONE        StepDownRefusal_Reason = 7 // no other node could take over
 	StepDownRefusal_REASON_NO_ELECTOR   StepDownRefusal_Reason = 8 // no elector has been heard lately: nobody would be elected
@@ -1393,7 +1393,7 @@ type ClusterState struct {
 	ClusterId          string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	Seq                int64                  `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"` // of cluster.json; older states than the last are ignored
 	Epoch              int64                  `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	Primary            *NodeRef               `protobuf:"bytes,4,opt,name=primary,proto3" json:"primary,omitempty"` // absent while a reign is being prepared
+	Primary            *NodeRef               `protobuf:"bytes,4,opt,name=primary,proto3" json:"primary,omitempty"` // absent while a term is being prepared
 	CompactionRevision int64                  `protobuf:"varint,5,opt,name=compaction_revision,json=compactionRevision,proto3" json:"compaction_revision,omitempty"`
 	Members            []*Member              `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
 	HistoryId          string                 `protobuf:"bytes,10,opt,name=history_id,json=historyId,proto3" json:"history_id,omitempty"` // empty: cluster.json has none, or the elector is too old to tell
@@ -1646,7 +1646,7 @@ func (x *Member) GetStartId() string {
 
 type ListMembersRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of an elector that waits for office and may be named as the next one.
+	// Of an elector that stands by and may be named as the next one.
 	Standby       string `protobuf:"bytes,1,opt,name=standby,proto3" json:"standby,omitempty"` // the name under which it waits
 	Answer        string `protobuf:"bytes,2,opt,name=answer,proto3" json:"answer,omitempty"`   // answer_id of the last response that it got under this name; empty: none yet
 	unknownFields protoimpl.UnknownFields
@@ -1848,7 +1848,7 @@ func (*RemoveVoterResponse) Descriptor() ([]byte, []int) {
 type StepDownRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Successor     string                 `protobuf:"bytes,1,opt,name=successor,proto3" json:"successor,omitempty"` // node id of who should be Primary instead; empty: any other
-	Epoch         int64                  `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`        // the reign that is meant to end
+	Epoch         int64                  `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`        // the Primary's term that is meant to end
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1899,7 +1899,7 @@ func (x *StepDownRequest) GetEpoch() int64 {
 
 type StepDownResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Epoch         int64                  `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"` // the reign that ended
+	Epoch         int64                  `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"` // the Primary's term that ended
 	Tail          *Pos                   `protobuf:"bytes,2,opt,name=tail,proto3" json:"tail,omitempty"`    // with this record, which is in the object log
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2103,7 +2103,7 @@ func (*FollowRequest_Receipt) isFollowRequest_Message() {}
 type Hello struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          *NodeRef               `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	Epoch         int64                  `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`         // the reign to follow
+	Epoch         int64                  `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`         // the term to follow
 	Tail          *Pos                   `protobuf:"bytes,3,opt,name=tail,proto3" json:"tail,omitempty"`            // the replica's last durable record
 	Deletions     bool                   `protobuf:"varint,4,opt,name=deletions,proto3" json:"deletions,omitempty"` // it takes large deletions whole: see Append
 	unknownFields protoimpl.UnknownFields
@@ -2169,7 +2169,7 @@ func (x *Hello) GetDeletions() bool {
 }
 
 // Receipt says that everything up to revision is durable on the replica, and that
-// it has promised no epoch above the one named, as of one transaction. Receipts are
+// it has promised no epoch above the one named, as of one transaction. Acks are
 // cumulative, cover whole revisions, and are sent at least every heartbeat interval.
 type Receipt struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
@@ -2494,7 +2494,7 @@ type Append struct {
 	Records            [][]byte            `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
 	CommittedRevision  int64               `protobuf:"varint,2,opt,name=committed_revision,json=committedRevision,proto3" json:"committed_revision,omitempty"`
 	CompactionRevision int64               `protobuf:"varint,3,opt,name=compaction_revision,json=compactionRevision,proto3" json:"compaction_revision,omitempty"`
-	Round              uint64              `protobuf:"varint,4,opt,name=round,proto3" json:"round,omitempty"`                                                    // to be named in a receipt sent after it
+	Round              uint64              `protobuf:"varint,4,opt,name=round,proto3" json:"round,omitempty"`                                                    // to be named in an ack sent after it
 	Logged             *Logged             `protobuf:"bytes,5,opt,name=logged,proto3" json:"logged,omitempty"`                                                   // how far the object log has come
 	CompactionQuestion *CompactionQuestion `protobuf:"bytes,6,opt,name=compaction_question,json=compactionQuestion,proto3" json:"compaction_question,omitempty"` // the one that is open
 	WritesWait         string              `protobuf:"bytes,7,opt,name=writes_wait,json=writesWait,proto3" json:"writes_wait,omitempty"`                         // why clients' writes wait for object storage, or are refused, for people; empty: they don't
@@ -2654,7 +2654,7 @@ func (x *QuotaUse) GetWanted() int64 {
 // then is published.
 type CompactionQuestion struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`     // grows by one with each question of a reign
+	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`     // grows by one with each question of a term
 	Revision      int64                  `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"` // that history is to be compacted at
 	Force         bool                   `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"`       // watches that need less are to be cancelled
 	unknownFields protoimpl.UnknownFields

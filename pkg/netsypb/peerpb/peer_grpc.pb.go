@@ -45,7 +45,7 @@ type PeerClient interface {
 	// sends a Heartbeat at once and then every heartbeat_interval; the elector
 	// answers each one it hears. A node serves the newest stream only.
 	Heartbeats(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[HeartbeatReply, Heartbeat], error)
-	// PrepareEpoch makes the node promise, durably, never again to receipt for,
+	// PrepareEpoch makes the node promise, durably, never again to ack for,
 	// follow or serve as Primary of a lower epoch, and reports its tail as of the
 	// same transaction. FAILED_PRECONDITION if it already promised a higher epoch.
 	PrepareEpoch(ctx context.Context, in *PrepareEpochRequest, opts ...grpc.CallOption) (*PrepareEpochResponse, error)
@@ -58,8 +58,8 @@ type PeerClient interface {
 	// active Primary.
 	RemoveVoter(ctx context.Context, in *RemoveVoterRequest, opts ...grpc.CallOption) (*RemoveVoterResponse, error)
 	// StepDown asks the active Primary to hand over: to stop taking writes, bring
-	// everything into the object log and to a replica, and end its reign, while it goes on
-	// as a replica. Role: admin. It returns once the reign is over. FAILED_PRECONDITION
+	// everything into the object log and to a replica, and end its term, while it goes on
+	// as a replica. Role: admin. It returns once the term is over. FAILED_PRECONDITION
 	// with a StepDownRefusal in its details: nothing has changed. Any other error: it
 	// may step down, now or later.
 	StepDown(ctx context.Context, in *StepDownRequest, opts ...grpc.CallOption) (*StepDownResponse, error)
@@ -72,7 +72,7 @@ type PeerClient interface {
 	// Follow streams the history of the active Primary to a replica, from where the
 	// two agree. The replica says Hello; the Primary answers with agreement points
 	// until the replica finds one that it holds, which its first Receipt says; then
-	// batches and receipts flow. FAILED_PRECONDITION if this node is not the active
+	// batches and acks flow. FAILED_PRECONDITION if this node is not the active
 	// Primary of the epoch in the Hello.
 	Follow(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[FollowRequest, FollowResponse], error)
 	// Forward carries a replica's writes and questions to the active Primary. Answers
@@ -218,7 +218,7 @@ type PeerServer interface {
 	// sends a Heartbeat at once and then every heartbeat_interval; the elector
 	// answers each one it hears. A node serves the newest stream only.
 	Heartbeats(grpc.BidiStreamingServer[HeartbeatReply, Heartbeat]) error
-	// PrepareEpoch makes the node promise, durably, never again to receipt for,
+	// PrepareEpoch makes the node promise, durably, never again to ack for,
 	// follow or serve as Primary of a lower epoch, and reports its tail as of the
 	// same transaction. FAILED_PRECONDITION if it already promised a higher epoch.
 	PrepareEpoch(context.Context, *PrepareEpochRequest) (*PrepareEpochResponse, error)
@@ -231,8 +231,8 @@ type PeerServer interface {
 	// active Primary.
 	RemoveVoter(context.Context, *RemoveVoterRequest) (*RemoveVoterResponse, error)
 	// StepDown asks the active Primary to hand over: to stop taking writes, bring
-	// everything into the object log and to a replica, and end its reign, while it goes on
-	// as a replica. Role: admin. It returns once the reign is over. FAILED_PRECONDITION
+	// everything into the object log and to a replica, and end its term, while it goes on
+	// as a replica. Role: admin. It returns once the term is over. FAILED_PRECONDITION
 	// with a StepDownRefusal in its details: nothing has changed. Any other error: it
 	// may step down, now or later.
 	StepDown(context.Context, *StepDownRequest) (*StepDownResponse, error)
@@ -245,7 +245,7 @@ type PeerServer interface {
 	// Follow streams the history of the active Primary to a replica, from where the
 	// two agree. The replica says Hello; the Primary answers with agreement points
 	// until the replica finds one that it holds, which its first Receipt says; then
-	// batches and receipts flow. FAILED_PRECONDITION if this node is not the active
+	// batches and acks flow. FAILED_PRECONDITION if this node is not the active
 	// Primary of the epoch in the Hello.
 	Follow(grpc.BidiStreamingServer[FollowRequest, FollowResponse]) error
 	// Forward carries a replica's writes and questions to the active Primary. Answers
@@ -523,8 +523,8 @@ const (
 //
 // Election is served by every elector on its election port. Role: peer, elector, admin.
 type ElectionClient interface {
-	// ListMembers is answered by the elector in office; others answer
-	// FAILED_PRECONDITION and name the one in office as far as they know.
+	// ListMembers is answered by the leading elector; others answer
+	// FAILED_PRECONDITION and name the leading one as far as they know.
 	ListMembers(ctx context.Context, in *ListMembersRequest, opts ...grpc.CallOption) (*ListMembersResponse, error)
 }
 
@@ -552,8 +552,8 @@ func (c *electionClient) ListMembers(ctx context.Context, in *ListMembersRequest
 //
 // Election is served by every elector on its election port. Role: peer, elector, admin.
 type ElectionServer interface {
-	// ListMembers is answered by the elector in office; others answer
-	// FAILED_PRECONDITION and name the one in office as far as they know.
+	// ListMembers is answered by the leading elector; others answer
+	// FAILED_PRECONDITION and name the leading one as far as they know.
 	ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error)
 	mustEmbedUnimplementedElectionServer()
 }

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// Attempts bounds how often a read is tried, and patience for how long where answers
+	// Attempts bounds how often a read is tried, and retryTimeout for how long where answers
 	// don't come. Then whoever asked decides, and may ask again.
 	Attempts     = 10
 	retryTimeout = 10 * time.Second

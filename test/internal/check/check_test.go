@@ -14,7 +14,7 @@ import (
 
 const count = "count"
 
-// sound is a small history in which nothing is wrong: two reigns, a counter, a key
+// sound is a small history in which nothing is wrong: two terms, a counter, a key
 // that comes and goes, writes in doubt of which one happened, reads of all kinds.
 func sound() Evidence {
 	put := func(rev record.Revision, epoch record.Epoch, leader, key, value string, create record.Revision, version int64) record.Record {

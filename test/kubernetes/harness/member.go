@@ -14,7 +14,7 @@ import (
 type Member struct {
 	*Process
 	health string // base URL of /readyz and /metrics
-	leads  string // text of /metrics if it is the Primary, the leader, or the elector in office
+	leads  string // text of /metrics if it is the Primary, the leader, or the leading elector
 
 	dataDir string // of a node of Netsy
 }

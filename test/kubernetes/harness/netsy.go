@@ -113,7 +113,7 @@ func (n *netsy) elector(id string) (*Member, error) {
 	}
 	election, health := ports[0], ports[1]
 	p := n.process(id, n.Elector, "elector-"+id, "NETSY_BIND_ELECTION="+election, "NETSY_ADVERTISE_ELECTION="+election, "NETSY_BIND_HEALTH="+health)
-	// The metric is there only while the elector is in office.
+	// The metric is there only while the elector leads.
 	return &Member{Process: p, health: "http://" + health, leads: "\nnetsy_elector_epoch "}, nil
 }
 

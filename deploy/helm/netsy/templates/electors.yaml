@@ -11,7 +11,7 @@ metadata:
 spec:
   replicas: {{ .Values.electors.replicas }}
   revisionHistoryLimit: 5
-  # The new one waits for office before the old one gives it back.
+  # The new one stands by before the old one gives up leadership.
   strategy: {type: RollingUpdate, rollingUpdate: {maxUnavailable: 0, maxSurge: 1}}
   selector:
     matchLabels:
@@ -23,7 +23,7 @@ spec:
       annotations: {{- include "netsy.podAnnotations" $args | nindent 8 }}
     spec:
       {{- include "netsy.podSpec" $args | nindent 6 }}
-      # It gives its office back: one write, and half a minute for an object store that is slow.
+      # It gives up leadership: one write, and half a minute for an object store that is slow.
       terminationGracePeriodSeconds: 30
       containers:
         - name: elector
@@ -39,7 +39,7 @@ spec:
               value: ":8443"
             - name: NETSY_BIND_HEALTH
               value: ":8080"
-            # Not a name: who connects knows it by its certificate's URI. It lasts as long as the office.
+            # Not a name: who connects knows it by its certificate's URI. It lasts as long as the elector leads.
             - name: NETSY_ADVERTISE_ELECTION
               value: {{ ternary "[$(POD_IP)]:8443" "$(POD_IP):8443" (eq .Values.ipFamily "IPv6") | quote }}
             - name: NETSY_TLS_CA

@@ -41,7 +41,7 @@ spec:
       annotations: {{- include "netsy.podAnnotations" $args | nindent 8 }}
     spec:
       {{- include "netsy.podSpec" $args | nindent 6 }}
-      # A node's own stop: up to 10 s for a reign to be handed over, 5 s for calls to end, 3 s for
+      # A node's own stop: up to 10 s for a term to be handed over, 5 s for calls to end, 3 s for
       # others to take note, and the elector's leave. What is cut off is safe, only less polite.
       terminationGracePeriodSeconds: {{ add 30 .Values.nodes.preStopSleepSeconds }}
       containers:
