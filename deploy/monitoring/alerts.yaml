@@ -51,8 +51,8 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: Netsy has no elector in office
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): no elector has been in office for 2 minutes. The Primary goes on, but nobody would replace it.'
+          summary: Netsy has no leading elector
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): no elector has led for 2 minutes. The Primary goes on, but nobody would replace it.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoelector
       - alert: NetsyBucketLostHistory
         expr: sum by (cluster, namespace, job) (netsy_node_history_mismatch) > 0
@@ -83,7 +83,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The elector of Netsy doesn't hear a node
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value }} of the registered nodes can''t be heard by the elector in office. After elector.deregistration_timeout they stop counting as voters.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value }} of the registered nodes can''t be heard by the leading elector. After elector.deregistration_timeout they stop counting as voters.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunreachable
       - alert: NetsyNodeDisplaced
         expr: increase(netsy_node_displaced_total[15m]) > 0
@@ -157,14 +157,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Writes to Netsy wait for object storage although a quorum is configured
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): for 10 minutes every write has waited for object storage, though receipts of nodes were enough within the last 3 days. Too few voters follow. Writes are slower; nothing is at risk. (After a change to replication.quorum 0 it is meant so.)'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): for 10 minutes every write has waited for object storage, though acknowledgements of nodes were enough within the last 3 days. Too few voters follow. Writes are slower; nothing is at risk. (After a change to replication.quorum 0 it is meant so.)'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsydurabilitydegraded
       - alert: NetsyQuorumFallbacks
         expr: sum by (cluster, namespace, job) (increase(netsy_primary_quorum_fallbacks_total{reason="receipts_late"}[30m])) > 5
         labels: {severity: warning}
         annotations:
-          summary: Receipts come too late for Netsy's writes again and again
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | printf "%.0f" }} times in 30 minutes receipts didn''t come within replication.quorum_timeout, and writes went to object storage. A follower''s disk or the network to it is slow.'
+          summary: Acknowledgements come too late for Netsy's writes again and again
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | printf "%.0f" }} times in 30 minutes acknowledgements didn''t come within replication.quorum_timeout, and writes went to object storage. A follower''s disk or the network to it is slow.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyquorumfallbacks
       - alert: NetsyObjectLogBehind
         expr: max by (cluster, namespace, job) (netsy_primary_unlogged_oldest_age_seconds) > 300
@@ -208,8 +208,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Receipts of a follower of Netsy come late
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): in the mean of 5 minutes {{ $value | humanizeDuration }} pass between receipts of the slowest follower. Above replication.quorum_timeout writes wait for object storage. (With a heartbeat_interval above 1 s, raise this limit.)'
+          summary: Acknowledgements of a follower of Netsy come late
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): in the mean of 5 minutes {{ $value | humanizeDuration }} pass between acknowledgements of the slowest follower. Above replication.quorum_timeout writes wait for object storage. (With a heartbeat_interval above 1 s, raise this limit.)'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyreceiptsold
   - name: netsy-elections
     rules:

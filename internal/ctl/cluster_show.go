@@ -57,7 +57,7 @@ func damagedDocuments(v *clusterview.View) error {
 
 func clusterTable(w io.Writer, v *clusterview.View) {
 	row(w, "cluster", v.ClusterID+" in "+v.Store)
-	row(w, "epoch", fmt.Sprintf("%d (office %d)", v.Epoch, v.ElectorTerm))
+	row(w, "epoch", fmt.Sprintf("%d (elector term %d)", v.Epoch, v.ElectorTerm))
 	row(w, "primary", v.Primary.String())
 	row(w, "durability", v.Durability.String())
 	row(w, "compacted to", fmt.Sprintf("revision %d", v.CompactionRevision))

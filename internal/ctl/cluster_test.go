@@ -190,7 +190,7 @@ func TestClusterShow(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, err := l.run("", "show")
-	l.wants(out, err, "", "4 (office 0)", "n1/i-n1", "2 of the 3 voters", "e1 at h:8443", "revision 1 of epoch 4", "primary,voter", "https://n2:2378", "chunks/0000000000000000001.netsy")
+	l.wants(out, err, "", "4 (elector term 0)", "n1/i-n1", "2 of the 3 voters", "e1 at h:8443", "revision 1 of epoch 4", "primary,voter", "https://n2:2378", "chunks/0000000000000000001.netsy")
 
 	out, err = l.run("", "show", "-o", "json")
 	l.must(err)

@@ -164,7 +164,7 @@ func every(ctx context.Context, pause time.Duration, fn func(context.Context) er
 func statusTable(w io.Writer, s *statusOutput) {
 	v := s.View
 	row(w, "cluster", v.ClusterID+" in "+v.Store)
-	row(w, "elector", fmt.Sprintf("%s (office %d)", v.Elector, v.ElectorTerm))
+	row(w, "elector", fmt.Sprintf("%s (elector term %d)", v.Elector, v.ElectorTerm))
 	row(w, "primary", fmt.Sprintf("%s, epoch %d", v.Primary, v.Epoch))
 	row(w, "durability", v.Durability.String())
 	row(w, "object log", v.ObjectLog.String())

@@ -47,7 +47,7 @@ func (c *electorClient) connect(ctx context.Context) (*grpc.ClientConn, error) {
 		return nil, fmt.Errorf("looking for the elector: %w", err)
 	}
 	if h.Address == "" {
-		return nil, errors.New("no elector is in office")
+		return nil, errors.New("no elector leads")
 	}
 	creds := c.d.source.ClientCredentials(identity.ExpectElector(c.d.Cluster.ClusterID))
 	c.conn, err = identity.Dial(h.Address, creds)

@@ -32,7 +32,7 @@ const (
 func TestMetricsPage(t *testing.T) {
 	w := newWorld(t)
 	var compactor *prometheus.Registry
-	if !t.Run("an earlier reign, and a snapshot of it", func(t *testing.T) {
+	if !t.Run("an earlier term, and a snapshot of it", func(t *testing.T) {
 		r := w.run(t, 0)
 		r.await(t, "netsy_primary_epoch")
 		compactor = ranCompactor(t, r.d.Process)

@@ -113,7 +113,7 @@ func TestElectionsMeetCommitsAndRounds(t *testing.T) {
 					t.Fatalf("rule %+v: %v could commit behind the back of promises by %v", d, self, p)
 				}
 				if Proven(d, self, subset(d.Voters, outside)) {
-					t.Fatalf("rule %+v: %v could prove its reign behind the back of promises by %v", d, self, p)
+					t.Fatalf("rule %+v: %v could prove its term behind the back of promises by %v", d, self, p)
 				}
 			}
 		}
@@ -205,7 +205,7 @@ func TestCommittedAloneExhaustively(t *testing.T) {
 							}
 						}
 						if Proven(d, ref(0), nil) {
-							t.Fatalf("%+v: a round of nobody proves a reign", d)
+							t.Fatalf("%+v: a round of nobody proves a term", d)
 						}
 					}
 				}

@@ -134,7 +134,7 @@ func (c *Compactor) read(ctx context.Context, page []slot, l *limits) (known map
 			case err == nil:
 				known[s.first] = f
 			case errors.As(err, &damaged):
-				bad = append(bad, fmt.Errorf("a superseded chunk was left in place, since it can't be told whether a reign begins in it: %w", err))
+				bad = append(bad, fmt.Errorf("a superseded chunk was left in place, since it can't be told whether a term begins in it: %w", err))
 			case !errors.Is(err, objectstore.ErrNotFound): // freed since
 				return err
 			}

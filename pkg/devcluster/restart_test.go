@@ -128,7 +128,7 @@ func TestHistorySurvivesRestarts(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(got.Kvs) != 60 || got.Count != 60 || got.Header.Revision != 64 {
-		t.Fatalf("%d keys at revision %d, want 60 at 64 (60 writes, 4 reigns)", len(got.Kvs), got.Header.Revision)
+		t.Fatalf("%d keys at revision %d, want 60 at 64 (60 writes, 4 terms)", len(got.Kvs), got.Header.Revision)
 	}
 	for _, kv := range got.Kvs {
 		if revs[string(kv.Key)] != kv.ModRevision || kv.Version != 1 {

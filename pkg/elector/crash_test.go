@@ -210,7 +210,7 @@ func TestPausedElectorWakes(t *testing.T) {
 		}()
 		close(thaw)
 		if err := <-swapped; !errors.Is(err, registry.ErrConflict) {
-			t.Errorf("a paused elector's reign: %v", err)
+			t.Errorf("a term begun by a paused elector: %v", err)
 		}
 		time.Sleep(time.Minute)
 		if after := b.cluster(); after.Seq != before.Seq || after.Epoch != 1 {

@@ -123,7 +123,7 @@ func TestUnknownTermIsSettled(t *testing.T) {
 			leader.mu.Lock()
 			defer leader.mu.Unlock()
 			if !leader.leases.closed {
-				t.Error("leases are open while a new reign may still begin")
+				t.Error("leases are open while a new term may still begin")
 			}
 			return pass
 		}
@@ -167,7 +167,7 @@ func TestSupersededBeforeTheChoice(t *testing.T) {
 			t.Errorf("active in epoch %d, expected 2: epoch 1 is the other's", got)
 		}
 		if c := b.cluster(); c.ElectorTerm != 3 {
-			t.Errorf("office %d, expected 3: the elector took office again", c.ElectorTerm)
+			t.Errorf("elector term %d, expected 3: the elector became leader again", c.ElectorTerm)
 		}
 		e.stop(t)
 	})

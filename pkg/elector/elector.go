@@ -26,7 +26,7 @@ import (
 )
 
 // errSuperseded: another elector became leader.
-var errSuperseded = errors.New("elector: another elector took office")
+var errSuperseded = errors.New("elector: another elector became leader")
 
 // Elector competes for leadership and, as leader, elects. All it knows is in object
 // storage or asked of the nodes again: it can be killed at any point.
@@ -81,7 +81,7 @@ func (e *Elector) IsLeader() bool { return e.leader.Load() != nil && e.lock.Lead
 // Status is how this elector stands, for people.
 func (e *Elector) Status() string {
 	if e.IsLeader() {
-		return "in office"
+		return "leading"
 	}
 	return "standing by"
 }
@@ -110,7 +110,7 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 		case ctx.Err() != nil:
 			return nil
 		case errors.Is(err, errSuperseded), contradicted(err): // becomeLeader waits until the bucket is mended
-			e.opt.Logger.Warn("left office", "event", logevent.ElectorLeftOffice, "reason", err)
+			e.opt.Logger.Warn("lost leadership", "event", logevent.ElectorLeftOffice, "reason", err)
 		case !e.established():
 			return fmt.Errorf("elector: %w", err)
 		default:
@@ -175,12 +175,12 @@ func (e *Elector) lead(ctx context.Context) error {
 	e.served.Store(true)
 	e.leader.Store(l)
 	e.opt.Metrics.enter(c.Epoch)
-	e.opt.Logger.Info("took office", "event", logevent.ElectorTookOffice, "office", c.ElectorTerm, "epoch", c.Epoch, "primary", c.Primary)
+	e.opt.Logger.Info("became leader", "event", logevent.ElectorTookOffice, "office", c.ElectorTerm, "epoch", c.Epoch, "primary", c.Primary)
 	defer func() {
 		e.leader.Store(nil)
 		e.hold(nil)
 		e.opt.Metrics.leave()
-		e.opt.Logger.Info("office ended", "event", logevent.ElectorOfficeEnded, "office", c.ElectorTerm)
+		e.opt.Logger.Info("leadership ended", "event", logevent.ElectorOfficeEnded, "office", c.ElectorTerm)
 	}()
 	return l.run(ctx)
 }
@@ -236,7 +236,7 @@ func (e *Elector) becomeLeader(ctx context.Context) (registry.Cluster, error) {
 			conflicts++
 			continue
 		default:
-			e.opt.Logger.Warn("taking office failed, trying again", "event", logevent.ElectorOfficeFailed, "error", err)
+			e.opt.Logger.Warn("could not become leader, trying again", "event", logevent.ElectorOfficeFailed, "error", err)
 		}
 		if err := sleep.For(ctx, retry); err != nil {
 			return registry.Cluster{}, err

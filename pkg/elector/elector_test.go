@@ -84,7 +84,7 @@ func TestRefusedAtWork(t *testing.T) {
 			refuse.Store(true)
 			time.Sleep(3 * time.Minute) // it looks seldom at peace
 			if err := e.Blocked(); !errors.Is(err, objectstore.ErrPermanent) || e.IsLeader() {
-				t.Errorf("in office: %t, held: %v", e.IsLeader(), err)
+				t.Errorf("leading: %t, held: %v", e.IsLeader(), err)
 			}
 			before := requests.Load()
 			time.Sleep(time.Minute)
@@ -94,7 +94,7 @@ func TestRefusedAtWork(t *testing.T) {
 			refuse.Store(false)
 			time.Sleep(time.Minute)
 			if err := e.Blocked(); err != nil || e.IsLeader() != isLeader {
-				t.Errorf("afterwards: in office: %t, held: %v", e.IsLeader(), err)
+				t.Errorf("afterwards: leading: %t, held: %v", e.IsLeader(), err)
 			}
 			e.stop(t)
 			if other != nil {
@@ -141,7 +141,7 @@ func TestSeeOut(t *testing.T) {
 		e.stop(t)
 		e.SeeOut(t.Context(), n1.id) // not leading
 		if took := time.Since(begun); took > time.Second {
-			t.Errorf("waited %v out of office", took)
+			t.Errorf("waited %v without leading", took)
 		}
 	})
 }

@@ -67,9 +67,9 @@ func TestFailoverTime(t *testing.T) {
 					b.mu.Unlock()
 					epoch, begun := p.servedNow(), time.Now()
 					c.die(p)
-					b.await("the next reign", func() bool { return n1.served > epoch || n2.served > epoch || n3.served > epoch })
+					b.await("the next term", func() bool { return n1.served > epoch || n2.served > epoch || n3.served > epoch })
 					if d := time.Since(begun); d > c.most {
-						t.Errorf("the next reign began after %v, expected %v at most", d, c.most)
+						t.Errorf("the next term began after %v, expected %v at most", d, c.most)
 					}
 					p.set(func() { p.stuck, p.leaving, p.leaseEnd = false, false, time.Time{}; p.primary = replica })
 					p.kill()
@@ -96,16 +96,16 @@ func TestFailoverTimeWithElector(t *testing.T) {
 			next, nextF := start(i + 1)
 			time.Sleep(time.Minute + time.Duration(i)*77*time.Millisecond)
 			if !e.IsLeader() {
-				t.Fatal("office has changed hands in peace")
+				t.Fatal("the leadership has changed hands in peace")
 			}
 			p := map[string]*modelNode{"node-1": n1, "node-2": n2, "node-3": n3}[b.cluster().Primary.NodeID]
 			epoch, begun := p.servedNow(), time.Now()
 			p.kill()
 			f.die()
 			e.stop(t)
-			b.await("the next reign", func() bool { return n1.served > epoch || n2.served > epoch || n3.served > epoch })
+			b.await("the next term", func() bool { return n1.served > epoch || n2.served > epoch || n3.served > epoch })
 			if d, most := time.Since(begun), defaultPrimaryPriorTimeout+time.Second/2+2*changePause; d > most {
-				t.Errorf("the next reign began after %v, expected %v at most", d, most)
+				t.Errorf("the next term began after %v, expected %v at most", d, most)
 			}
 			p.start()
 			e, f = next, nextF
@@ -137,9 +137,9 @@ func TestConflictCostsNoPause(t *testing.T) {
 		f.mu.Unlock()
 		begun := time.Now()
 		n1.set(func() { n1.primary, n1.leaseEnd = replica, time.Time{} })
-		b.await("the next reign", func() bool { return n1.served > 2 || n2.served > 2 })
+		b.await("the next term", func() bool { return n1.served > 2 || n2.served > 2 })
 		if d := time.Since(begun); d >= defaultRetryEvery || conflicts != 0 {
-			t.Errorf("the next reign began after %v, %d conflicts left", d, conflicts)
+			t.Errorf("the next term began after %v, %d conflicts left", d, conflicts)
 		}
 		if c := b.cluster(); c.Epoch != 3 || c.CompactionRevision != 2 {
 			t.Errorf("%+v", c)
@@ -243,9 +243,9 @@ func TestHangsBeforeThePromise(t *testing.T) {
 		time.Sleep(time.Minute)
 		n1.set(func() { n1.primary, n1.leaseEnd = replica, time.Time{} })
 		begun := time.Now()
-		b.await("the next reign", func() bool { return n1.served > 2 || n2.served > 2 })
+		b.await("the next term", func() bool { return n1.served > 2 || n2.served > 2 })
 		if d := time.Since(begun); d > lateGrace+2*changePause {
-			t.Errorf("the next reign began after %v", d)
+			t.Errorf("the next term began after %v", d)
 		}
 		n3.set(func() { n3.stuck = false })
 		e.stop(t)
@@ -333,9 +333,9 @@ func TestFailoverOnSlowStorage(t *testing.T) {
 				time.Sleep(time.Millisecond)
 				p.stop()
 			}
-			b.await("the next reign", func() bool { return n1.served > epoch || n2.served > epoch || n3.served > epoch })
+			b.await("the next term", func() bool { return n1.served > epoch || n2.served > epoch || n3.served > epoch })
 			if d := time.Since(begun); d > most {
-				t.Errorf("the next reign began after %v, expected %v at most", d, most)
+				t.Errorf("the next term began after %v, expected %v at most", d, most)
 			}
 			p.set(func() { p.leaving = false })
 			p.start()

@@ -113,7 +113,7 @@ func TestOverGRPC(t *testing.T) {
 		first.kill()
 		second := b.awaitActiveAbove(1)
 		if second == first {
-			t.Errorf("%s reigns without a server", first.id)
+			t.Errorf("%s is Primary without a server", first.id)
 		}
 		stops[first] = w.serve(first)
 		first.start()
@@ -162,7 +162,7 @@ func TestAskerOverGRPC(t *testing.T) {
 		for addr, want := range map[string]bool{"e1:8443": true, "e2:8443": false, "e3:8443": false} {
 			answer, err := a.ask(t.Context(), leaderlock.Holder{LeaderID: "e", Address: addr}, leaderlock.Probe{Standby: "s"})
 			if (err == nil) != want || (answer.Renewal != "") != want || (answer.ID != "") != want {
-				t.Errorf("%s: %+v, %v, in office: %v", addr, answer, err, want)
+				t.Errorf("%s: %+v, %v, leading: %v", addr, answer, err, want)
 			}
 		}
 		// One that doesn't answer in time is dialled anew: its name may stand for another host by then.

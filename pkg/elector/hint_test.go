@@ -121,7 +121,7 @@ func TestSteppedDownAndAlone(t *testing.T) {
 			t.Errorf("chose %s", got.id)
 		}
 		if d := time.Since(began); d > time.Second {
-			t.Errorf("nobody reigned for %v", d)
+			t.Errorf("nobody was Primary for %v", d)
 		}
 		e.stop(t)
 	})

@@ -344,7 +344,7 @@ func (l *leader) readCluster(ctx context.Context) error {
 		return err
 	}
 	if c.ElectorTerm != l.number {
-		return fmt.Errorf("%w: this one's office is %d, %s says %d", errSuperseded, l.number, registry.ClusterKey, c.ElectorTerm)
+		return fmt.Errorf("%w: this one's term is %d, %s says %d", errSuperseded, l.number, registry.ClusterKey, c.ElectorTerm)
 	}
 	l.setCluster(c)
 	return nil

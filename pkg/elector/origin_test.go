@@ -57,7 +57,7 @@ func (b *bed) holding(key string, body []byte) {
 		}
 		got, _, err := objectstore.ReadAll(context.Background(), inner, objectlog.SnapshotKey(record.Revision(doc.Origin)), 1<<20)
 		if err != nil || !bytes.Equal(got, body) {
-			b.t.Errorf("office %d is taken while the history is not in place: %d bytes, %v", doc.Office, len(got), err)
+			b.t.Errorf("elector term %d begins while the history is not in place: %d bytes, %v", doc.Office, len(got), err)
 		}
 	}))
 	b.reg = registry.New(b.store, testCluster)
@@ -168,7 +168,7 @@ func TestClusterThatCantBegin(t *testing.T) {
 		e := b.elector("e1", out.logger, func(o *Options) { o.Store = f })
 		time.Sleep(10 * time.Minute)
 		if c := b.cluster(); c.Seq != 0 || e.IsLeader() || !errors.Is(e.Blocked(), bootstrap.ErrClusterLost) {
-			t.Errorf("cluster.json %+v, in office %v, held by %v", c, e.IsLeader(), e.Blocked())
+			t.Errorf("cluster.json %+v, leading %v, held by %v", c, e.IsLeader(), e.Blocked())
 		}
 		if got := strings.Count(out.String(), "elector_origin_refused"); got != 1 {
 			t.Errorf("said %d times: %s", got, out.String())

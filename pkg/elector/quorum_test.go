@@ -112,9 +112,9 @@ func TestPausedPrimary(t *testing.T) {
 		granted := n1.leaseEnd.Add(-testLease)
 		b.mu.Unlock()
 		n1.set(func() { n1.stuck = true })
-		b.await("the next reign", func() bool { return n2.served > 2 || n3.served > 2 })
+		b.await("the next term", func() bool { return n2.served > 2 || n3.served > 2 })
 		if d := time.Since(granted); d < defaultPrimaryPriorTimeout {
-			t.Errorf("a new reign %v after the last lease was granted", d)
+			t.Errorf("a new term %v after the last lease was granted", d)
 		}
 		n1.set(func() { n1.stuck = false })
 		b.await("node-1 deposed", func() bool { return n1.primary == replica })
@@ -283,7 +283,7 @@ func TestElectorsStartTogether(t *testing.T) {
 			}
 		}
 		if c := b.cluster(); in != 1 || c.Epoch != 1 || c.ElectorTerm != 1 {
-			t.Errorf("%d in office, %+v", in, c)
+			t.Errorf("%d lead, %+v", in, c)
 		}
 		for _, e := range es {
 			e.stop(t)
@@ -317,7 +317,7 @@ func TestRuleOfClusterDocument(t *testing.T) {
 		n4.stop()
 		time.Sleep(time.Minute)
 		if c := b.cluster(); c.Epoch != 1 {
-			t.Errorf("three of five voters made a reign, but one receipt is enough to commit: epoch %d", c.Epoch)
+			t.Errorf("three of five voters made a term, but one receipt is enough to commit: epoch %d", c.Epoch)
 		}
 		n4.set(func() { n4.up, armed = true, true })
 		time.Sleep(time.Minute)

@@ -219,7 +219,7 @@ func TestDeregistrationsThatGoWrong(t *testing.T) {
 				f.land()
 				time.Sleep(time.Minute)
 				if !b.registered("node-2") || !e.IsLeader() || b.cluster().Epoch != 1 {
-					t.Error("a late write took the new registration, or the office")
+					t.Error("a late write took the new registration, or the leadership")
 				}
 				e.stop(t)
 			})
@@ -357,7 +357,7 @@ func TestRemovalThatFails(t *testing.T) {
 		n1.start()
 		b.awaitActiveAbove(2)
 		if d := time.Since(died); d > 2*defaultPrimaryPriorTimeout {
-			t.Errorf("the next reign took %v", d)
+			t.Errorf("the next term took %v", d)
 		}
 		time.Sleep(time.Minute)
 		if b.registered("node-3") || slices.Contains(b.cluster().Durability.Voters, n3.ref()) {
@@ -405,9 +405,9 @@ func TestSlowRemoval(t *testing.T) {
 		b.mu.Unlock()
 		begun := time.Now()
 		n1.set(func() { n1.primary, n1.leaseEnd = replica, time.Time{} })
-		b.await("the next reign", func() bool { return n1.served > 2 || n2.served > 2 })
+		b.await("the next term", func() bool { return n1.served > 2 || n2.served > 2 })
 		if d := time.Since(begun); d > lateGrace+2*changePause {
-			t.Errorf("the next reign began after %v", d)
+			t.Errorf("the next term began after %v", d)
 		}
 		time.Sleep(2 * time.Minute)
 		if b.registered("node-3") {

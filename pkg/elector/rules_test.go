@@ -118,7 +118,7 @@ func TestJudgeExhaustively(t *testing.T) {
 		}
 	}
 	if Judge(Prior{}) != Go {
-		t.Error("the first reign waits for something")
+		t.Error("the first term waits for something")
 	}
 }
 
@@ -151,7 +151,7 @@ func checkVerdict(t *testing.T, p Prior, got Step) {
 		t.Errorf("%+v: %v, expected %v", p, got, want)
 	}
 	if got == Go && !p.LeasesOver && !steppedDown {
-		t.Errorf("%+v: a new reign while a lease may be valid", p)
+		t.Errorf("%+v: a new term while a lease may be valid", p)
 	}
 }
 
@@ -280,7 +280,7 @@ func TestLeaseTimeoutExhaustively(t *testing.T) {
 			t.Fatalf("%s: a lease is valid for %v, recorded are %v", w.done, left, w.recorded)
 		}
 		if w.isLeader && w.recorded < w.book.own {
-			t.Fatalf("%s: recorded are %v, leases of the one in office may last %v", w.done, w.recorded, w.book.own)
+			t.Fatalf("%s: recorded are %v, leases of the leading one may last %v", w.done, w.recorded, w.book.own)
 		}
 		if depth == 0 {
 			return
@@ -345,7 +345,7 @@ func TestHintForExhaustively(t *testing.T) {
 				heard := &peerpb.NodeState{NodeId: "n4", Tail: &peerpb.Pos{Epoch: served}} // followed it, and it is gone
 				for _, states := range [][]*peerpb.NodeState{{nil, said("n1", a), said("n2", b), term}, {heard, said("n2", b), nil, said("n1", a)}} {
 					if got := HintFor(states, record.Epoch(next)); got != want && a != b {
-						t.Errorf("resigned %d and %d, reigned in %d, election of %d: %+v, want %+v", a, b, served, next, got, want)
+						t.Errorf("resigned %d and %d, was Primary in %d, election of %d: %+v, want %+v", a, b, served, next, got, want)
 					}
 				}
 			}

@@ -30,7 +30,7 @@ func TestRestartedPrimary(t *testing.T) {
 		n.start()
 		b.awaitActiveAbove(1)
 		if d := time.Since(begun); d >= defaultPrimaryPriorTimeout {
-			t.Errorf("the new reign took %v: it waited for a lease that was over", d)
+			t.Errorf("the new term took %v: it waited for a lease that was over", d)
 		}
 		if c := b.cluster(); c.Epoch != 2 {
 			t.Errorf("epoch %d, expected 2", c.Epoch)
@@ -52,9 +52,9 @@ func TestWipedPrimary(t *testing.T) {
 		n.kill()
 		n.wipe()
 		n.start()
-		b.await("a new reign", func() bool { return n.served == 2 })
+		b.await("a new term", func() bool { return n.served == 2 })
 		if d := time.Since(granted); d < defaultPrimaryPriorTimeout {
-			t.Errorf("new reign %v after the last lease was granted", d)
+			t.Errorf("new term %v after the last lease was granted", d)
 		}
 		e.stop(t)
 	})
@@ -103,7 +103,7 @@ func TestDegradedPrimary(t *testing.T) {
 		n1.set(func() { n1.health = peerpb.Health_HEALTH_DEGRADED })
 		time.Sleep(10 * time.Minute)
 		if c := b.cluster(); c.Epoch != 1 {
-			t.Errorf("began a reign that nobody can have: epoch %d", c.Epoch)
+			t.Errorf("began a term that nobody can have: epoch %d", c.Epoch)
 		}
 		n2 := b.add("node-2")
 		b.awaitPrimary(n2)
@@ -118,7 +118,7 @@ func TestLoadingNodeIsNotChosen(t *testing.T) {
 		e := b.elector("e1")
 		time.Sleep(time.Minute)
 		if c := b.cluster(); c.Epoch != 0 {
-			t.Errorf("began a reign without a healthy node: epoch %d", c.Epoch)
+			t.Errorf("began a term without a healthy node: epoch %d", c.Epoch)
 		}
 		n.set(func() { n.health = peerpb.Health_HEALTH_HEALTHY })
 		if got := b.awaitPrimary(n); got != 1 {
@@ -155,7 +155,7 @@ func TestQuorumMode(t *testing.T) {
 		e := b.elector("e1")
 		time.Sleep(10 * time.Minute)
 		if c := b.cluster(); c.Epoch != 1 {
-			t.Fatalf("one voter and a stranger made a reign: epoch %d", c.Epoch)
+			t.Fatalf("one voter and a stranger made a term: epoch %d", c.Epoch)
 		}
 		n2.set(func() { n2.up = true })
 		b.awaitActiveAbove(1)
@@ -194,13 +194,13 @@ func TestHandOver(t *testing.T) {
 		e2 := b.elector("e2")
 		time.Sleep(time.Minute)
 		if !e1.IsLeader() || e2.IsLeader() {
-			t.Fatal("two electors, and not the first one in office")
+			t.Fatal("two electors, and the first one doesn't lead")
 		}
 		e1.stop(t)
 		b.awaitLeadership(e2)
 		time.Sleep(time.Minute)
 		if c := b.cluster(); c.Epoch != 1 || c.ElectorTerm != 2 {
-			t.Errorf("a new elector made epoch %d, office %d; expected 1 and 2", c.Epoch, c.ElectorTerm)
+			t.Errorf("a new elector made epoch %d, elector term %d; expected 1 and 2", c.Epoch, c.ElectorTerm)
 		}
 		e2.stop(t)
 	})
@@ -214,7 +214,7 @@ func (b *bed) awaitLeadership(e *process) {
 		}
 		time.Sleep(time.Second)
 	}
-	b.t.Fatal("never in office")
+	b.t.Fatal("never became leader")
 }
 
 // Chosen, but never told: the next elector tells it, and makes no new epoch.
@@ -259,7 +259,7 @@ func TestClusterRestoredFromOldCopy(t *testing.T) {
 		e := b.elector("e1")
 		time.Sleep(10 * time.Minute)
 		if c := b.cluster(); c.Epoch != 0 {
-			t.Errorf("epoch %d: began a reign below what the node promised", c.Epoch)
+			t.Errorf("epoch %d: began a term below what the node promised", c.Epoch)
 		}
 		e.stop(t)
 	})

@@ -30,14 +30,14 @@ func (s *electionService) ListMembers(_ context.Context, r *peerpb.ListMembersRe
 	if l == nil || !s.e.lock.Leads() {
 		h := s.e.lock.Holder()
 		if h.LeaderID == "" || h.LeaderID == s.e.opt.LeaderID {
-			return nil, status.Error(codes.FailedPrecondition, "elector: not in office, and no other elector is known to be: try again")
+			return nil, status.Error(codes.FailedPrecondition, "elector: not the leader, and no leader is known: try again")
 		}
-		return nil, status.Errorf(codes.FailedPrecondition, "elector: not in office: ask %s at %q", h.LeaderID, h.Address)
+		return nil, status.Errorf(codes.FailedPrecondition, "elector: not the leader: ask %s at %q", h.LeaderID, h.Address)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.members.Seq == 0 {
-		return nil, status.Error(codes.Unavailable, "elector: in office, but the members are not known yet: try again")
+		return nil, status.Error(codes.Unavailable, "elector: leading, but the members are not known yet: try again")
 	}
 	a := s.e.lock.Answer(leaderlock.Probe{Standby: r.GetStandby(), Shown: r.GetAnswer()})
 	return &peerpb.ListMembersResponse{Members: l.state.Members, Seq: l.state.Seq, LockWriteId: a.Renewal, AnswerId: a.ID}, nil

@@ -46,7 +46,7 @@ func (b *bed) lowered() {
 // the longer timeout are waited out, also by the elector after the next.
 func TestTimeoutLowered(t *testing.T) {
 	for electorTerms := 1; electorTerms <= 3; electorTerms++ {
-		t.Run(fmt.Sprintf("%d offices", electorTerms), func(t *testing.T) {
+		t.Run(fmt.Sprintf("%d elector terms", electorTerms), func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b *bed) {
 				n1, n2, end := b.longLease()
 				for i := 1; i < electorTerms; i++ {
@@ -91,7 +91,7 @@ func TestTimeoutLoweredAndPrimaryRestarted(t *testing.T) {
 		}
 		n1.kill()
 		n1.start()
-		b.await("the next reign", func() bool { return n1.primary == active && n1.served == 2 })
+		b.await("the next term", func() bool { return n1.primary == active && n1.served == 2 })
 		b.lowered()
 		n2.set(func() { n2.up = true })
 		time.Sleep(2 * time.Second)

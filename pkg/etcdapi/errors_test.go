@@ -29,7 +29,7 @@ func TestToStatus(t *testing.T) {
 		{"unknown outcome because of a deadline", fmt.Errorf("%w: %w", primary.ErrUnknownOutcome, context.DeadlineExceeded), rpctypes.ErrGRPCTimeout},
 		{"a deadline of ours", context.DeadlineExceeded, rpctypes.ErrGRPCTimeout},
 		{"a cancelation of ours", context.Canceled, rpctypes.ErrGRPCTimeout},
-		{"no proof of the reign", fmt.Errorf("%w: %w", primary.ErrNotPrimary, unavailable), rpctypes.ErrGRPCNoLeader},
+		{"no proof of the term", fmt.Errorf("%w: %w", primary.ErrNotPrimary, unavailable), rpctypes.ErrGRPCNoLeader},
 		{"object storage is away", unavailable, rpctypes.ErrGRPCTimeout},
 		{"compaction may have been recorded", registry.ErrUnknownOutcome, rpctypes.ErrGRPCTimeout},
 		{"a status stays", status.Error(codes.InvalidArgument, "no"), status.Error(codes.InvalidArgument, "no")},

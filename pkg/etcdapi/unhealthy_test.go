@@ -35,7 +35,7 @@ func TestUnhealthy(t *testing.T) {
 	}{
 		"loading":    {&sick{status: Status{LeaderID: 1, Corrupt: true}}, "ALARM CORRUPT"},
 		"no Primary": {&sick{}, "RAFT NO LEADER"},
-		"no proof of reign": {&sick{status: Status{LeaderID: 1}, fakeBackend: fakeBackend{primaries: []Primary{&unproven{}}}},
+		"no proof of term": {&sick{status: Status{LeaderID: 1}, fakeBackend: fakeBackend{primaries: []Primary{&unproven{}}}},
 			"RANGE ERROR:"},
 		"a Primary that can't be found": {&sick{status: Status{LeaderID: 1}}, "RANGE ERROR:"},
 	} {

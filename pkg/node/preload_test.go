@@ -20,7 +20,7 @@ func TestMayLoadAhead(t *testing.T) {
 		{record.Pos{Revision: 1}, 1, false},           // of another writer, without an epoch
 	} {
 		if got := mayLoadAhead(c.tail, registry.Cluster{ElectorTerm: c.clusterRecord}); got != c.want {
-			t.Errorf("tail %v, office %d: %v", c.tail, c.clusterRecord, got)
+			t.Errorf("tail %v, elector term %d: %v", c.tail, c.clusterRecord, got)
 		}
 	}
 }

@@ -186,7 +186,7 @@ func readinessOf(s situation) Readiness {
 	case s.primary != "" && !s.named:
 		return not(CodeFollowing, "%s is the Primary, and this node doesn't follow it yet", s.primary)
 	case s.sinceContact > s.contactTimeout:
-		return not(CodeNoElector, "no Primary is known, and no elector has been heard for %v; is one in office, and can it reach this node?", s.sinceContact.Truncate(time.Second))
+		return not(CodeNoElector, "no Primary is known, and no elector has been heard for %v; is an elector leading, and can it reach this node?", s.sinceContact.Truncate(time.Second))
 	}
 	return not(CodeNoPrimary, "no Primary is known; an elector is at work, see its log or /readyz for what it waits for")
 }

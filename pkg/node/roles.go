@@ -112,10 +112,10 @@ func (n *Node) term(ctx context.Context, epoch record.Epoch) error {
 	polling.Wait()
 	err = r.Err()
 	if errors.Is(err, primary.ErrStopped) {
-		log.Info("reign ended", "event", logevent.PrimaryEnded, "reason", err)
+		log.Info("the Primary's term ended", "event", logevent.PrimaryEnded, "reason", err)
 		return nil
 	}
-	log.Warn("reign ended", "event", logevent.PrimaryEnded, "reason", err)
+	log.Warn("the Primary's term ended", "event", logevent.PrimaryEnded, "reason", err)
 	return n.termFailed(err)
 }
 

@@ -409,7 +409,7 @@ func (c *cluster) awaitVoters() {
 // isLeader waits until exactly one of the running electors leads.
 func (c *cluster) leadingElector() (id string) {
 	c.t.Helper()
-	proc.Until(c.t, c.ctx, "one elector is in office", func(ctx context.Context) error {
+	proc.Until(c.t, c.ctx, "one elector leads", func(ctx context.Context) error {
 		var in []string
 		for _, e := range c.electors() {
 			m := c.members[e]
@@ -425,7 +425,7 @@ func (c *cluster) leadingElector() (id string) {
 			}
 		}
 		if len(in) != 1 {
-			return fmt.Errorf("in office: %v", in)
+			return fmt.Errorf("leading: %v", in)
 		}
 		id = in[0]
 		return nil

@@ -166,7 +166,7 @@ func (u *use) report(e check.Evidence) {
 	for _, ch := range e.Chunks {
 		epochs[ch.Header.Epoch] = true
 	}
-	u.c.t.Logf("%d writes done, %d refused, %d in doubt; %d reads; %d calls about leases; %d revisions in %d chunks of %d reigns; %d keys at the end",
+	u.c.t.Logf("%d writes done, %d refused, %d in doubt; %d reads; %d calls about leases; %d revisions in %d chunks of %d terms; %d keys at the end",
 		count[check.Done], count[check.Refused], count[check.Unknown], reads, len(e.Leases), e.End, len(e.Chunks), len(epochs), len(e.State))
 }
 

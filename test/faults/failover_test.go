@@ -29,7 +29,7 @@ func failovers() []failover {
 	ways := []failover{
 		{"kill -9 of the Primary", usual, ended((*cluster).kill)},
 		{"SIGTERM of the Primary", usual, ended((*cluster).stop)},
-		{"kill -9 of the Primary and the elector in office", usual, ended(func(c *cluster, primary string) {
+		{"kill -9 of the Primary and the leading elector", usual, ended(func(c *cluster, primary string) {
 			c.kill(c.leadingElector())
 			c.kill(primary)
 		})},

@@ -25,7 +25,7 @@ func TestS3Denied(t *testing.T) {
 		{"write the probe", "elector", "s3:PutObject on arn:aws:s3:::netsy/prod/probe/*", []string{"put of netsy/prod/probe/", "takes s3:PutObject;"}, false},
 		{"delete the probe", "node", "s3:DeleteObject on arn:aws:s3:::netsy/prod/probe/*", []string{"delete_refused", "delete of netsy/prod/probe/", "takes s3:DeleteObject"}, true},
 		{"read the rules", "node", "s3:GetObject on arn:aws:s3:::netsy/prod/cluster.json", []string{"get of netsy/prod/cluster.json", "takes s3:GetObject, and s3:ListBucket"}, false},
-		{"take office", "elector", "s3:PutObject on arn:aws:s3:::netsy/prod/leader/elector.json", []string{"put of netsy/prod/leader/elector.json", "takes s3:PutObject"}, false},
+		{"become leader", "elector", "s3:PutObject on arn:aws:s3:::netsy/prod/leader/elector.json", []string{"put of netsy/prod/leader/elector.json", "takes s3:PutObject"}, false},
 		{"register", "node", "s3:PutObject on arn:aws:s3:::netsy/prod/nodes/*", []string{"put of netsy/prod/nodes/node-1.json", "takes s3:PutObject"}, false},
 		{"encrypt", "elector", "kms:GenerateDataKey", []string{"put of netsy/prod/probe/", "takes kms:GenerateDataKey of the bucket's KMS key"}, false},
 		{"write the log", "node+elector", "s3:PutObject on arn:aws:s3:::netsy/prod/chunks/*", []string{"put of netsy/prod/chunks/0000000000000000001.netsy", "takes s3:PutObject"}, true},

@@ -122,11 +122,11 @@ func (c *cluster) killElector(t *testing.T, w *witness) {
 	elector, err := harness.Leader(t.Context(), c.store.Electors)
 	check(t, err)
 	check(t, elector.Kill())
-	c.recovers(t, w, "a kill of the elector in office")
+	c.recovers(t, w, "a kill of the leading elector")
 	_, err = harness.Leader(t.Context(), c.store.Electors) // the other one
 	check(t, err)
 	check(t, elector.Start())
-	c.recovers(t, w, "the other elector's taking office")
+	c.recovers(t, w, "the other elector's takeover")
 }
 
 // sameEverywhere compares what kube-apiserver's watch cache holds with what each node does.

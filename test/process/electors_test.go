@@ -41,13 +41,13 @@ func TestTwoElectors(t *testing.T) {
 	node.Kill()
 	node = c.startNode("node-1")
 	if after := c.awaitActive(ctx, node, "node-1"); after.Epoch <= before.Epoch {
-		t.Errorf("the new reign has epoch %d, the one before had %d", after.Epoch, before.Epoch)
+		t.Errorf("the new term has epoch %d, the one before had %d", after.Epoch, before.Epoch)
 	}
 	if got := c.whoLeads(ctx, electors); got != other {
-		t.Errorf("%s is in office, but %s was and is alive", got, other)
+		t.Errorf("%s leads, but %s did and is alive", got, other)
 	}
 	if j, err := c.readClusterJSON(); err != nil || j.Office != electorTerm {
-		t.Errorf("office %d, want %d still (%v)", j.Office, electorTerm, err)
+		t.Errorf("elector term %d, want %d still (%v)", j.Office, electorTerm, err)
 	}
 	l.More(t, ctx, 50)
 	l.Stop()
@@ -59,7 +59,7 @@ func (c *cluster) whoLeads(ctx context.Context, electors map[string]*proc.Proc) 
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(ctx, proc.EventTimeout)
 	defer cancel()
-	proc.Until(c.t, ctx, "one elector is in office", func(ctx context.Context) error {
+	proc.Until(c.t, ctx, "one elector leads", func(ctx context.Context) error {
 		var in []string
 		for e, p := range electors {
 			if !p.Running() {
@@ -74,7 +74,7 @@ func (c *cluster) whoLeads(ctx context.Context, electors map[string]*proc.Proc) 
 			}
 		}
 		if len(in) != 1 {
-			return fmt.Errorf("in office: %v", in)
+			return fmt.Errorf("leading: %v", in)
 		}
 		id = in[0]
 		return nil

@@ -23,7 +23,7 @@ func (c *cluster) awaitActive(ctx context.Context, p *proc.Proc, id string) proc
 
 func (c *cluster) awaitIsLeader(ctx context.Context, p *proc.Proc, id string) {
 	c.t.Helper()
-	c.awaitHealth(ctx, p, id, "/healthz", "is in office", func(h proc.Health) bool { return h.IsLeader })
+	c.awaitHealth(ctx, p, id, "/healthz", "leads", func(h proc.Health) bool { return h.IsLeader })
 }
 
 var leaseGranted = regexp.MustCompile(`(?m)^netsy_elector_leases_total [1-9]`)

@@ -78,7 +78,7 @@ func (p *pauses) pause(ctx context.Context, active string) (successor string) {
 	p.freeze(p.t, ctx, node)
 	began := time.Now()
 	if got := p.awaitActive(ctx, p.procs[successor], successor).Epoch; got <= epoch {
-		p.t.Errorf("%s reigns in epoch %d, %s did in %d", successor, got, active, epoch)
+		p.t.Errorf("%s is Primary in epoch %d, %s was in %d", successor, got, active, epoch)
 	}
 	p.t.Logf("%s is active %v after %s was paused", successor, time.Since(began).Round(time.Millisecond), active)
 	next := load.Start(p.t, p.h, p.clients[successor], name("next"))

@@ -102,9 +102,9 @@ func (c *cluster) awaitElectorTerm(t testing.TB, ctx context.Context, old int64)
 	ctx, cancel := context.WithTimeout(ctx, proc.EventTimeout)
 	defer cancel()
 	var j clusterJSON
-	proc.Until(t, ctx, fmt.Sprintf("an office beyond %d is taken", old), func(context.Context) (err error) {
+	proc.Until(t, ctx, fmt.Sprintf("an elector term beyond %d has begun", old), func(context.Context) (err error) {
 		if j, err = c.readClusterJSON(); err == nil && j.Office <= old {
-			err = fmt.Errorf("the office is %d", j.Office)
+			err = fmt.Errorf("the elector term is %d", j.Office)
 		}
 		return err
 	})

@@ -49,6 +49,6 @@ func notChosenWhileStopping(t testing.TB, p *proc.Proc) {
 		t.Errorf("%s does not say that it is stopping", p.Name)
 	}
 	if strings.Contains(after, "event=primary_starting") {
-		t.Errorf("%s began a reign after it had begun to stop", p.Name)
+		t.Errorf("%s began a term after it had begun to stop", p.Name)
 	}
 }

@@ -127,7 +127,7 @@ func TestStranger(t *testing.T) {
 		}
 		time.Sleep(30 * time.Second)
 		if c := d.cluster(); c.ElectorTerm != 1 || c.Primary.NodeID != "node-1" {
-			_ = d.fail("a stranger has taken over: office %d, Primary %s", c.ElectorTerm, c.Primary)
+			_ = d.fail("a stranger has taken over: elector term %d, Primary %s", c.ElectorTerm, c.Primary)
 		}
 		if _, err := registry.New(d.bucket.mem, clusterID).Node(context.Background(), "stranger-node"); err == nil {
 			_ = d.fail("a stranger has registered")

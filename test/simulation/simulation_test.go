@@ -173,7 +173,7 @@ func (r result) String() string {
 			c = d
 		}
 	}
-	return fmt.Sprintf("%d operations (%v), %d revisions, %d chunks (%d freed), newest snapshot %d, epoch %d, office %d, %d versions of cluster.json, %d of them in mode quorum", len(r.evidence.Ops), count,
+	return fmt.Sprintf("%d operations (%v), %d revisions, %d chunks (%d freed), newest snapshot %d, epoch %d, elector term %d, %d versions of cluster.json, %d of them in mode quorum", len(r.evidence.Ops), count,
 		r.evidence.End, len(r.evidence.Chunks), r.freed, r.snapshot, c.Epoch, c.Office, len(r.clusters), quorum)
 }
 

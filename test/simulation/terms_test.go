@@ -67,7 +67,7 @@ func TestTerms(t *testing.T) {
 		"one more version of one seq":  {func(cs []clusterDoc) { cs[3].Seq = 3 }, "went from"},
 		"an epoch goes back":           {func(cs []clusterDoc) { cs[5].Epoch = 1 }, "went from"},
 		"an epoch is left out":         {func(cs []clusterDoc) { cs[4].Epoch, cs[5].Epoch = 3, 3 }, "went from"},
-		"an office goes back":          {func(cs []clusterDoc) { cs[5].Office = 1 }, "went from"},
+		"an elector term goes back":    {func(cs []clusterDoc) { cs[5].Office = 1 }, "went from"},
 		"compaction goes back":         {func(cs []clusterDoc) { cs[5].Compaction = 3 }, "went from"},
 		"written twice":                {func(cs []clusterDoc) { cs[5].WriteID = "e" }, "went from"},
 		"another Primary in the epoch": {func(cs []clusterDoc) { cs[3].Primary = n2 }, "had the Primaries"},

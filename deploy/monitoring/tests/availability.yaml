@@ -77,8 +77,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
-              summary: 'Netsy has no elector in office'
-              description: 'Netsy prod (storage/prod-netsy): no elector has been in office for 2 minutes. The Primary goes on, but nobody would replace it.'
+              summary: 'Netsy has no leading elector'
+              description: 'Netsy prod (storage/prod-netsy): no elector has led for 2 minutes. The Primary goes on, but nobody would replace it.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoelector'
   - name: 'one Primary'
     interval: 1m
@@ -105,7 +105,7 @@ tests:
               summary: 'Two nodes of Netsy take themselves for the Primary'
               description: 'Netsy prod (storage/prod-netsy): 2 nodes say that they are the active Primary, for longer than a change takes. Only one can acknowledge writes; the other is cut off from the rest.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytwoprimaries'
-  - name: 'the elector in office goes, and nobody follows for a while'
+  - name: 'the leading elector goes, and nobody follows for a while'
     interval: 1m
     input_series:
       - {series: 'up{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '1x20'}
@@ -119,8 +119,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
-              summary: 'Netsy has no elector in office'
-              description: 'Netsy prod (storage/prod-netsy): no elector has been in office for 2 minutes. The Primary goes on, but nobody would replace it.'
+              summary: 'Netsy has no leading elector'
+              description: 'Netsy prod (storage/prod-netsy): no elector has led for 2 minutes. The Primary goes on, but nobody would replace it.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoelector'
       - {eval_time: 12m, alertname: NetsyNoElector, exp_alerts: []}
   - name: 'one elector refuses, then the bucket is mended'
@@ -185,7 +185,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
               summary: 'The elector of Netsy doesn''t hear a node'
-              description: 'Netsy prod (storage/prod-netsy): 1 of the registered nodes can''t be heard by the elector in office. After elector.deregistration_timeout they stop counting as voters.'
+              description: 'Netsy prod (storage/prod-netsy): 1 of the registered nodes can''t be heard by the leading elector. After elector.deregistration_timeout they stop counting as voters.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunreachable'
       - {eval_time: 12m, alertname: NetsyNodeUnreachable, exp_alerts: []}
   - name: 'a second process registers as node-1'

@@ -54,6 +54,6 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'Receipts of a follower of Netsy come late'
-              description: 'Netsy prod (storage/prod-netsy): in the mean of 5 minutes 1.4s pass between receipts of the slowest follower. Above replication.quorum_timeout writes wait for object storage. (With a heartbeat_interval above 1 s, raise this limit.)'
+              summary: 'Acknowledgements of a follower of Netsy come late'
+              description: 'Netsy prod (storage/prod-netsy): in the mean of 5 minutes 1.4s pass between acknowledgements of the slowest follower. Above replication.quorum_timeout writes wait for object storage. (With a heartbeat_interval above 1 s, raise this limit.)'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyreceiptsold'

@@ -116,7 +116,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
               summary: 'Writes to Netsy wait for object storage although a quorum is configured'
-              description: 'Netsy prod (storage/prod-netsy): for 10 minutes every write has waited for object storage, though receipts of nodes were enough within the last 3 days. Too few voters follow. Writes are slower; nothing is at risk. (After a change to replication.quorum 0 it is meant so.)'
+              description: 'Netsy prod (storage/prod-netsy): for 10 minutes every write has waited for object storage, though acknowledgements of nodes were enough within the last 3 days. Too few voters follow. Writes are slower; nothing is at risk. (After a change to replication.quorum 0 it is meant so.)'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsydurabilitydegraded'
   - name: 'quorum is lost with its Primary: another begins, by object storage'
     interval: 1m
@@ -132,7 +132,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
               summary: 'Writes to Netsy wait for object storage although a quorum is configured'
-              description: 'Netsy prod (storage/prod-netsy): for 10 minutes every write has waited for object storage, though receipts of nodes were enough within the last 3 days. Too few voters follow. Writes are slower; nothing is at risk. (After a change to replication.quorum 0 it is meant so.)'
+              description: 'Netsy prod (storage/prod-netsy): for 10 minutes every write has waited for object storage, though acknowledgements of nodes were enough within the last 3 days. Too few voters follow. Writes are slower; nothing is at risk. (After a change to replication.quorum 0 it is meant so.)'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsydurabilitydegraded'
   - name: 'quorum 0 is configured'
     interval: 1m
@@ -148,7 +148,7 @@ tests:
       - {series: 'netsy_node_members{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '3x5 1x30'}
     alert_rule_test:
       - {eval_time: 20m, alertname: NetsyDurabilityDegraded, exp_alerts: []}
-  - name: 'receipts are late again and again'
+  - name: 'acknowledgements are late again and again'
     interval: 1m
     input_series:
       - {series: 'netsy_primary_quorum_fallbacks_total{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", reason="receipts_late"}', values: '0x10 0+1x20'}
@@ -159,8 +159,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'Receipts come too late for Netsy''s writes again and again'
-              description: 'Netsy prod (storage/prod-netsy): 14 times in 30 minutes receipts didn''t come within replication.quorum_timeout, and writes went to object storage. A follower''s disk or the network to it is slow.'
+              summary: 'Acknowledgements come too late for Netsy''s writes again and again'
+              description: 'Netsy prod (storage/prod-netsy): 14 times in 30 minutes acknowledgements didn''t come within replication.quorum_timeout, and writes went to object storage. A follower''s disk or the network to it is slow.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyquorumfallbacks'
   - name: 'nodes come and go'
     interval: 1m

@@ -31,7 +31,7 @@ func (w *whole) add(r *record.Record) error {
 	case !r.Place().Follows(last):
 		return refuse(ErrGap, BootstrapKey, "%v follows %v; use a file that leaves nothing out", r.Place(), last)
 	case r.Revision == 1 && !r.Internal():
-		return refuse(ErrFirst, BootstrapKey, "its key is %q; the history of a cluster begins with the start of a reign, so that its first write has revision 2", clip(r.Key))
+		return refuse(ErrFirst, BootstrapKey, "its key is %q; the history of a cluster begins with the start of a term, so that its first write has revision 2", clip(r.Key))
 	}
 	w.last, w.sub = r.Pos(), r.Sub
 	return nil

@@ -53,7 +53,7 @@ func Begin(h Holds) (Source, error) {
 }
 
 func lost(witness string) error {
-	return refuse(ErrClusterLost, witness, "%s was deleted or is not restored yet. It says which epoch is the newest and who must be heard before anybody reigns, "+
+	return refuse(ErrClusterLost, witness, "%s was deleted or is not restored yet. It says which epoch is the newest and who must be heard before anybody is Primary, "+
 		"so it can't be made anew: put back its newest version, from the bucket's versions or a backup; "+
 		"or rebuild it from running nodes, with netsyctl cluster recover; or make a new cluster of this history, in an empty prefix, with netsyctl restore", registry.ClusterKey)
 }
@@ -68,7 +68,7 @@ func Resume(origin record.Revision, h Holds) (Source, error) {
 	case h.Chunk != "":
 		return 0, older(h.Chunk)
 	case origin == 0 && len(h.Snapshots) > 0:
-		return 0, refuse(ErrSnapshotLate, objectlog.SnapshotKey(h.Snapshots[0]), "nobody has reigned yet: stop the electors and remove %s, "+
+		return 0, refuse(ErrSnapshotLate, objectlog.SnapshotKey(h.Snapshots[0]), "nobody has been Primary yet: stop the electors and remove %s, "+
 			"and the cluster begins with the snapshot; or remove the snapshot, and it begins empty", registry.ClusterKey)
 	case origin == 0:
 		return Nothing, nil
@@ -78,14 +78,14 @@ func Resume(origin record.Revision, h Holds) (Source, error) {
 		return Bootstrap, nil
 	case len(h.Snapshots) == 0:
 		return 0, refuse(ErrGone, objectlog.SnapshotKey(origin), "%s says that the cluster begins with revision %d: put %s back; "+
-			"or, since nobody has reigned yet, stop the electors and remove %s to begin otherwise", registry.ClusterKey, origin, BootstrapKey, registry.ClusterKey)
+			"or, since nobody has been Primary yet, stop the electors and remove %s to begin otherwise", registry.ClusterKey, origin, BootstrapKey, registry.ClusterKey)
 	default:
 		return Snapshot, nil
 	}
 }
 
 func older(witness string) error {
-	return refuse(ErrClusterOld, witness, "%s says that no elector was ever in office: put back its newest version, from the bucket's versions or a backup", registry.ClusterKey)
+	return refuse(ErrClusterOld, witness, "%s says that no elector has ever led: put back its newest version, from the bucket's versions or a backup", registry.ClusterKey)
 }
 
 func another(snapshots []record.Revision, origin record.Revision) record.Revision {

@@ -56,11 +56,11 @@ func TestCompareOfOthersAndUnknowns(t *testing.T) {
 		now  Mark
 		want Kind
 	}{
-		"another id, though later":       {Mark{ID: "y", Epoch: 9}, Other},
-		"another id, and earlier":        {Mark{ID: "y", Epoch: 1}, Other},
-		"the epoch has another Primary":  {Mark{ID: "x", Epoch: 3, Primary: "b", ElectorTerm: 3, Seq: 12}, Other},
-		"an earlier version lost the id": {Mark{Epoch: 3, Primary: "a", ElectorTerm: 2, Seq: 9}, ""},
-		"an old elector tells no office": {Mark{Epoch: 3, Primary: "a", Seq: 1}, ""},
+		"another id, though later":             {Mark{ID: "y", Epoch: 9}, Other},
+		"another id, and earlier":              {Mark{ID: "y", Epoch: 1}, Other},
+		"the epoch has another Primary":        {Mark{ID: "x", Epoch: 3, Primary: "b", ElectorTerm: 3, Seq: 12}, Other},
+		"an earlier version lost the id":       {Mark{Epoch: 3, Primary: "a", ElectorTerm: 2, Seq: 9}, ""},
+		"an old elector tells no elector term": {Mark{Epoch: 3, Primary: "a", Seq: 1}, ""},
 	} {
 		if got := kindOf(Compare(seen, c.now)); got != c.want || seen.Advance(c.now) != seen {
 			t.Errorf("%s: %q, and then %+v", name, got, seen.Advance(c.now))

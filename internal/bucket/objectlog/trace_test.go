@@ -28,8 +28,8 @@ func TestTraces(t *testing.T) {
 		faults []fault.Fault
 		do     func(ctx context.Context, l *Log) error
 	}{
-		{name: "append, the first of a reign", do: appendChunks(3, 1, 1)},
-		{name: "append, three in a reign", do: appendChunks(3, 1, 3)},
+		{name: "append, the first of a term", do: appendChunks(3, 1, 1)},
+		{name: "append, three in a term", do: appendChunks(3, 1, 3)},
 		{name: "append, its reply lost", do: appendChunks(3, 1, 1), faults: []fault.Fault{fault.Once(fault.Puts(ChunkPrefix), fault.LostReply())}},
 		{name: "append, refused by the echo of its own success", do: appendChunks(3, 1, 1), faults: []fault.Fault{fault.Once(fault.Puts(ChunkPrefix), fault.EchoedRetry())}},
 		{name: "append, lost on its way", do: appendChunks(3, 1, 1), faults: []fault.Fault{fault.Once(fault.Puts(ChunkPrefix), fault.Fail(objectstore.ErrUnknownOutcome))}},

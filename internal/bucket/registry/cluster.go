@@ -181,7 +181,7 @@ func (c *Cluster) validate() error {
 	case (c.Primary.NodeID == "") != (c.Primary.Incarnation == ""):
 		return bad("primary", "names only one of node_id and incarnation")
 	case c.Epoch == 0 && !c.Primary.IsZero():
-		return bad("primary", "is %s in epoch 0, before the first reign", c.Primary)
+		return bad("primary", "is %s in epoch 0, before the first term", c.Primary)
 	}
 	if err := c.Durability.validate(); err != nil {
 		return bad("durability", "%w", err)

@@ -32,7 +32,7 @@ func TestUpdateAsPrimary(t *testing.T) {
 		}
 	}
 	for name, change := range map[string]func(){
-		"new reign":           func() { term(2, NodeRef{}) },
+		"new term":            func() { term(2, NodeRef{}) },
 		"another Primary":     func() { term(2, NodeRef{"n2", "i1"}) },
 		"another incarnation": func() { term(2, NodeRef{"n1", "i2"}) },
 	} {

@@ -123,7 +123,7 @@ func TestSwapIsFromOneVersionOnly(t *testing.T) {
 	}
 	for name, fn := range map[string]func(*Cluster){
 		"cluster_id": func(c *Cluster) { c.ClusterID = "x" }, "origin": func(c *Cluster) { c.Origin = 5 },
-		"office back": func(c *Cluster) { c.ElectorTerm-- }, "mode": func(c *Cluster) { c.Durability.Mode = "x" },
+		"elector term back": func(c *Cluster) { c.ElectorTerm-- }, "mode": func(c *Cluster) { c.Durability.Mode = "x" },
 		"quorum without voters": func(c *Cluster) { c.Durability.Mode = ModeQuorum },
 		"half a primary":        func(c *Cluster) { c.Epoch, c.Primary.NodeID = 1, "n" },
 	} {

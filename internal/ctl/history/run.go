@@ -17,7 +17,7 @@ var (
 	// ErrEpochBack: a record is of an older epoch than the one before it.
 	ErrEpochBack = errors.New("epochs go back along the chain")
 	// ErrTerm: an epoch begins without its epoch start, or one comes within an epoch.
-	ErrTerm = errors.New("a reign doesn't begin with its epoch start")
+	ErrTerm = errors.New("a term doesn't begin with its epoch start")
 	// ErrEpochStart: an epoch start doesn't follow the one before it.
 	ErrEpochStart = errors.New("an epoch start doesn't follow the last one")
 	// ErrOther: the record at a snapshot's revision is of another epoch than the snapshot.

@@ -245,11 +245,11 @@ func TestElectionAfterRecoveryAsksEverySuccessor(t *testing.T) {
 				}
 			}
 			if got, want := quorum.EnoughPromises(rule, who), len(who) == n; got != want {
-				t.Errorf("%d heirs, %v promised: %v", n, who, got)
+				t.Errorf("%d successors, %v promised: %v", n, who, got)
 			}
 		}
 	}
 	if !quorum.EnoughPromises(registry.Durability{}.WithoutDisk(nil), []registry.NodeRef{ref(1, "1")}) {
-		t.Error("without heirs any node will do")
+		t.Error("without successors any node will do")
 	}
 }

@@ -210,7 +210,7 @@ func TestLeftoversAreNotTrusted(t *testing.T) {
 					}
 					lie[0].Key = []byte(record.EpochStartKey)
 					b.Chunk(epoch, lie)
-					at := fmt.Sprintf("slot %d, epoch %d, %d records, chunks where reigns begin stay %v", first, epoch, n, stays)
+					at := fmt.Sprintf("slot %d, epoch %d, %d records, chunks where terms begin stay %v", first, epoch, n, stays)
 					for _, rev := range []record.Revision{first - 1, first, first + n, 12, 17, 20} {
 						recs, h, _, err := restored(t, b.Store, Target{Revision: rev})
 						if errors.Is(err, ErrUnreachable) && (rev < 13 || rev > 21) {

@@ -57,7 +57,7 @@ func TestSoundBeginnings(t *testing.T) {
 			b.Put("bootstrap.netsy", b.Encode(0, b.Recs))
 			b.Remove(chunkKey(1))
 		},
-		"first reign": func(b *bed) { b.Seal(1); b.Documents("demo", 1, 0) },
+		"first term":  func(b *bed) { b.Seal(1); b.Documents("demo", 1, 0) },
 		"no snapshot": func(b *bed) { b.Seal(1); b.Write("a", "b"); b.Flush(); b.Documents("demo", 1, 0) },
 		"one snapshot": func(b *bed) {
 			b.Seal(1)
@@ -187,13 +187,13 @@ var damages = []damage{
 		b.Chunk(5, b.Recs[12:15])
 		b.Put("cluster.json", bytes.Replace(b.Get("cluster.json"), []byte(`"epoch": 4`), []byte(`"epoch": 5`), 1))
 	}, KindEpochs, chunkKey(16), nil},
-	{"reign without its start", func(b *bed) {
+	{"term without its start", func(b *bed) {
 		recs := slices.Clone(b.Recs[15:17])
 		recs[0].Epoch, recs[1].Epoch = 5, 5
 		b.Chunk(5, recs)
 		b.Put("cluster.json", bytes.Replace(b.Get("cluster.json"), []byte(`"epoch": 4`), []byte(`"epoch": 5`), 1))
 	}, KindReign, chunkKey(16), []Kind{KindState}},
-	{"start within a reign", func(b *bed) {
+	{"start within a term", func(b *bed) {
 		recs := slices.Clone(b.Recs[15:17])
 		recs[0].Key = []byte(record.EpochStartKey)
 		recs[0].Created, recs[0].CreateRevision, recs[0].PrevRevision, recs[0].Version = false, 1, 12, 4

@@ -20,13 +20,13 @@ func TestNoChangeOfPrimaryShortensALease(t *testing.T) {
 				}
 				end := term + endsAt(here, at, ttl) // real time
 				if end < granted+ttl {
-					t.Errorf("granted %d for %d, reign from %d: ends at %d", granted, ttl, term, end)
+					t.Errorf("granted %d for %d, term from %d: ends at %d", granted, ttl, term, end)
 				}
 				if here && end != granted+ttl {
-					t.Errorf("granted %d for %d in the reign from %d: ends at %d", granted, ttl, term, end)
+					t.Errorf("granted %d for %d in the term from %d: ends at %d", granted, ttl, term, end)
 				}
 				if !here && end != term+ttl {
-					t.Errorf("granted %d for %d before the reign from %d: ends at %d", granted, ttl, term, end)
+					t.Errorf("granted %d for %d before the term from %d: ends at %d", granted, ttl, term, end)
 				}
 			}
 		}

@@ -263,7 +263,7 @@ func TestKilledWhileFollowing(t *testing.T) {
 		whole := es.Promised == es.Tail.Epoch && own == 10
 		between := es.Promised == es.Tail.Epoch+1 && own == 3
 		if es.Promised < followed || !whole && !between || all[len(all)-1] != es.Tail {
-			t.Fatalf("%d was followed: %+v, %d records of the last reign", followed, es, own)
+			t.Fatalf("%d was followed: %+v, %d records of the last term", followed, es, own)
 		}
 		if err := s.Close(); err != nil {
 			t.Fatal(err)

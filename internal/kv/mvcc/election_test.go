@@ -70,7 +70,7 @@ func TestElectionStateSurvives(t *testing.T) {
 	}
 	old := []record.Record{{Revision: 2, Epoch: 3, Key: []byte("k")}}
 	if err := s.Append(t.Context(), old); !errors.As(err, &promised) {
-		t.Fatalf("append in a deposed reign: %v", err)
+		t.Fatalf("append in a deposed term: %v", err)
 	}
 	if s.ElectionState() != want {
 		t.Fatalf("%+v after refusals", s.ElectionState())

@@ -87,7 +87,7 @@ func TestNothingReplacedIsKept(t *testing.T) {
 	check("written", b.w)
 	check("loaded", b.loadAnew(t, 10))
 	b.term(t, 2)
-	check("loaded for the next reign", b.w)
+	check("loaded for the next term", b.w)
 }
 
 // TestUnpublishedValuesStay: what isn't known to be stored can't be read back.

@@ -88,7 +88,7 @@ func TestCompactsByItself(t *testing.T) {
 		time.Sleep(59 * time.Second)
 		synctest.Wait()
 		if got := c.m.st.CompactRevision(); got != was {
-			t.Errorf("a reign of less than a window has compacted at %d", got)
+			t.Errorf("a term of less than a window has compacted at %d", got)
 		}
 		time.Sleep(2 * time.Second)
 		synctest.Wait()

@@ -65,7 +65,7 @@ func (p *preflight) run(ctx context.Context) (*objectlog.Writer, error) {
 		if lost.Winner.Epoch > p.cfg.Epoch {
 			return nil, &HigherEpochError{Own: p.cfg.Epoch, Seen: lost.Winner.Epoch, Where: lost.Key}
 		}
-		p.log.Info("adopting a chunk of an older reign", "event", logevent.PreflightAdopt, "key", lost.Key, "epoch", lost.Winner.Epoch)
+		p.log.Info("adopting a chunk of an older term", "event", logevent.PreflightAdopt, "key", lost.Key, "epoch", lost.Winner.Epoch)
 	}
 }
 

@@ -287,7 +287,7 @@ func TestAcksCountForNothingOnceTheSwapIsSent(t *testing.T) {
 		default:
 		}
 		if _, err := provedByRound(t, m); err == nil {
-			t.Fatal("a round proved the reign while the mode is unknown")
+			t.Fatal("a round proved the term while the mode is unknown")
 		}
 		m.net.Heal()
 		w.set(func() { w.onSwap = nil })
@@ -330,7 +330,7 @@ func TestAcksCountOnlyOnceTheSwapIsKnown(t *testing.T) {
 			default:
 			}
 			if ok, _ := provedByRound(t, m); ok {
-				t.Fatal("a round proved the reign")
+				t.Fatal("a round proved the term")
 			}
 			answer <- result
 			<-sent // it tries again

@@ -110,7 +110,7 @@ func TestDeposedPrimaryAcknowledgesNothing(t *testing.T) {
 	}
 	<-a.term.Over()
 	if err := a.term.Err(); !errors.Is(err, ErrDeposed) {
-		t.Fatalf("the reign ended with %v", err)
+		t.Fatalf("the term ended with %v", err)
 	}
 	if _, _, _, err := a.read(t.Context(), "k"); err == nil {
 		t.Fatal("a deposed Primary answered a linearizable read")
@@ -138,10 +138,10 @@ func TestReadsNeedProofOfTerm(t *testing.T) {
 	a.mustCreate("k", "v")
 	w.set(func() { w.epoch++ }) // another term has begun elsewhere
 	if _, err := create(t.Context(), a.term, "k", "x"); err == nil || errors.Is(err, errExists) {
-		t.Fatalf("a failed compare was answered without proof of reign: %v", err)
+		t.Fatalf("a failed compare was answered without proof of term: %v", err)
 	}
 	if _, _, _, err := a.read(t.Context(), "k"); err == nil {
-		t.Fatal("a read was answered without proof of reign")
+		t.Fatal("a read was answered without proof of term")
 	}
 	<-a.term.Over()
 	if err := a.term.Err(); !errors.Is(err, ErrDeposed) {
@@ -279,7 +279,7 @@ func TestDrainIsCutShort(t *testing.T) {
 // TestBeyondTheOrigin: a copy that is older than the cluster's own beginning has nothing to
 // add to it, though it agrees as far as that goes.
 func TestBeyondTheOrigin(t *testing.T) {
-	for name, sealed := range map[string]bool{"no reign has begun": false, "a reign has sealed the log": true} {
+	for name, sealed := range map[string]bool{"no term has begun": false, "a term has sealed the log": true} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			old := w.machine("old")

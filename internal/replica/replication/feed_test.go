@@ -440,8 +440,8 @@ func TestClose(t *testing.T) {
 	following := r.follow(1, newLink(t, f, "r"))
 	following.mustAgree()
 	silent := dialRaw(t, f, "silent") // says nothing, and is not read from
-	f.Close(errors.New("the reign is over"))
-	if err := following.ended(); status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), "the reign is over") {
+	f.Close(errors.New("the term is over"))
+	if err := following.ended(); status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), "the term is over") {
 		t.Error(err)
 	}
 	if _, err := silent.end(); status.Code(err) != codes.FailedPrecondition {

@@ -114,7 +114,7 @@ func TestLookAtSleeper(t *testing.T) {
 		}
 		for _, n := range v.Nodes {
 			if n.Asleep != (c.asleep && n.NodeID == "sleeper") {
-				t.Errorf("%s is asleep: %v, with an elector in office: %v", n.NodeID, n.Asleep, c.elector)
+				t.Errorf("%s is asleep: %v, with a leading elector: %v", n.NodeID, n.Asleep, c.elector)
 			}
 		}
 	}

@@ -14,15 +14,15 @@ import (
 func electorFinding(s *pageData) (f Finding, ok bool) {
 	const (
 		effect = ": no Primary can be elected when one is needed."
-		next   = "Start one (`netsy-elector`, or `netsy-node --with-elector`), or see in its log why it isn't in office."
+		next   = "Start one (`netsy-elector`, or `netsy-node --with-elector`), or see in its log why it doesn't lead."
 	)
 	e := s.View.Elector
 	switch silent := s.Leadership.Sub(s.Renewed); {
 	case s.Leadership.IsZero(), held(s.View) != nil: // none can hold its leadership without object storage
 	case e == nil:
-		return Finding{Attention, "No elector is in office" + effect, next}, true
+		return Finding{Attention, "No elector leads" + effect, next}, true
 	case silent >= lapsed && s.Trouble == nil:
-		return Finding{Attention, fmt.Sprintf("The elector %s has not renewed its office for %s%s", electorName(e), age(silent), effect), next}, true
+		return Finding{Attention, fmt.Sprintf("The elector %s has not renewed its leadership for %s%s", electorName(e), age(silent), effect), next}, true
 	}
 	return f, false
 }

@@ -291,7 +291,7 @@ func TestElectorThatStopsRenewing(t *testing.T) {
 			body = get(p, "GET", "/status?fragment").Body.String()
 			time.Sleep(2 * time.Second)
 		}
-		if !strings.Contains(body, "The elector e has not renewed its office for ") {
+		if !strings.Contains(body, "The elector e has not renewed its leadership for ") {
 			t.Error(body)
 		}
 	})

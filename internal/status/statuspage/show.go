@@ -204,10 +204,10 @@ func electorFact(s *pageData) fact {
 	case s.Leadership.IsZero():
 		return f
 	case e == nil:
-		f.Value, f.Level = "none in office", Attention
+		f.Value, f.Level = "none leads", Attention
 		return f
 	}
-	f.Value, f.Detail = electorName(e), fmt.Sprintf("office %d", s.View.ElectorTerm)
+	f.Value, f.Detail = electorName(e), fmt.Sprintf("elector term %d", s.View.ElectorTerm)
 	if strings.Contains(e.LeaderID, "/") {
 		f.Detail += ", within the node"
 	}
