@@ -1,6 +1,6 @@
-// Package devcluster runs a whole cluster, nodes and an elector, within one
-// process on loopback: for `netsyctl dev` and for tests. Everything is real: TLS
-// with certificates of its own, gRPC between the parts, the file object store.
+// Package devcluster runs a whole cluster, nodes and an elector, in one process on the loopback interface. It serves
+// `netsyctl dev` and tests. Nothing is mocked: the parts talk gRPC over TLS, with certificates that the package
+// creates, and keep their data in the file object store.
 package devcluster
 
 import (
@@ -26,56 +26,55 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/file"
 )
 
-// Options describe the cluster. Dir is required; the rest has defaults.
+// Options describe the cluster. Only Dir is required.
 type Options struct {
-	Dir       string // holds everything: objects/, certs/, one data directory a node, cluster.jsonc
+	Dir       string // holds objects/, certs/, cluster.jsonc, and a data directory for each node
 	ClusterID string // default "dev-cluster"
 	Nodes     int    // default 1
-	MaxNodes  int    // how many nodes there may ever be; default Nodes
+	MaxNodes  int    // the most nodes that the cluster will ever have; default Nodes
 	Profile   etcdapi.Profile
 
-	// LikeEtcd has all certificates count for nothing once etcd's Auth is on, so that clients need a user and a password, as with an
-	// etcd without certificates.
+	// LikeEtcd makes client certificates, even an admin's, grant no rights once etcd's authentication is enabled.
+	// Clients then need a user name and a password, as with an etcd that has no client certificates.
 	LikeEtcd bool
-	// ClientPort and PeerPort are the first node's ports, the next node has the
-	// next ones; 0 means any free ones, kept in Dir for the next start.
+	// ClientPort and PeerPort are the first node's ports, and each further node uses the next higher ones. 0 means any
+	// free ports, which are saved in Dir for the next start.
 	ClientPort, PeerPort int
-	// HealthPort is the first node's port for health, metrics and the status page, the next
-	// node has the next one; any other port if that is taken. 0: none.
+	// HealthPort is the first node's port for health checks, metrics and the status page. Each further node uses the
+	// next higher one. A node whose port is taken uses any free port. 0 means no health ports.
 	HealthPort int
 
-	// ValueCache bounds the memory for values of each node, in bytes; 0 is a node's default.
+	// ValueCache limits each node's memory for cached values, in bytes. 0 means the node's default.
 	ValueCache int64
 
-	// Quota bounds the Primary's data, in bytes; 0 is none.
+	// Quota limits the size of the Primary's data, in bytes. 0 means no limit.
 	Quota int64
 
-	// ProgressNotifyInterval is that of watches; 0 is etcd's.
+	// ProgressNotifyInterval is the time between a watch's progress notifications. 0 means etcd's default.
 	ProgressNotifyInterval time.Duration
-	CompactionInterval     time.Duration // 0: never by itself
+	CompactionInterval     time.Duration // 0 means no automatic compaction
 	CompactionWindow       time.Duration
 
-	// Compactor, if set, makes snapshots and frees what they supersede. Store, ClusterID,
-	// ID and Logger are filled in; Interval is between its passes.
+	// Compactor, if set, runs a compactor, which writes snapshots and frees the chunks that they replace. Start fills
+	// in its Store, ClusterID, ID and Logger.
 	Compactor *Compactor
 
-	// Wrap, if set, stands between the processes and the object store; tests put
-	// faults there.
+	// Wrap, if set, wraps the object store for all parts of the cluster. Tests use it to inject faults.
 	Wrap func(objectstore.Store) objectstore.Store
-	// WrapNode, if set, stands between the i-th node (from 0) alone and the object store.
+	// WrapNode, if set, wraps the object store for node i alone. Nodes count from 0.
 	WrapNode func(i int, s objectstore.Store) objectstore.Store
 
 	Logger   hclog.Logger
-	Progress func(string) // told what is being done, for people
+	Progress func(string) // receives a short message for people at each step of Start
 }
 
-// Compactor says how a cluster's compactor works.
+// Compactor configures a cluster's compactor. Interval is the time between its passes.
 type Compactor struct {
 	compactor.Options
 	Interval time.Duration
 }
 
-// DefaultCompactor is one as the cluster file has it by default.
+// DefaultCompactor returns a Compactor with the cluster file's default settings.
 func DefaultCompactor() *Compactor {
 	s := config.Defaults().Snapshot
 	return &Compactor{
@@ -102,8 +101,8 @@ type Cluster struct {
 	err   error
 }
 
-// Start starts the cluster and returns once it has an active Primary. ctx bounds
-// the start only; Close ends the cluster.
+// Start starts the cluster, and returns once it has an active Primary. ctx limits only the start. Call Close to stop
+// the cluster.
 func Start(ctx context.Context, o Options) (_ *Cluster, err error) {
 	o.setDefaults()
 	c := &Cluster{o: o}
@@ -163,7 +162,7 @@ func (o *Options) setDefaults() {
 	}
 }
 
-// writeConfig writes the cluster file, with which netsyctl finds the cluster.
+// writeConfig writes the cluster file, which netsyctl needs to find the cluster.
 func (c *Cluster) writeConfig() error {
 	b, err := json.MarshalIndent(map[string]any{
 		"cluster_id": c.o.ClusterID, "etcd_api": c.o.Profile,
@@ -175,7 +174,7 @@ func (c *Cluster) writeConfig() error {
 	return os.WriteFile(c.ConfigFile(), append([]byte("// Written at each start of this local cluster.\n"), append(b, '\n')...), 0o644)
 }
 
-// ConfigFile is the cluster file.
+// ConfigFile returns the path of the cluster file.
 func (c *Cluster) ConfigFile() string { return filepath.Join(c.o.Dir, "cluster.jsonc") }
 
 func (c *Cluster) objects() string { return filepath.Join(c.o.Dir, "objects") }
@@ -205,7 +204,7 @@ func (c *Cluster) awaitActive(ctx context.Context) error {
 	return nil
 }
 
-// StopNode stops the i-th node (from 0) gracefully and waits for it.
+// StopNode stops node i gracefully, and waits until it has stopped. Nodes count from 0.
 func (c *Cluster) StopNode(i int) error {
 	m := c.members()[i]
 	m.end()
@@ -213,7 +212,7 @@ func (c *Cluster) StopNode(i int) error {
 	return c.Err()
 }
 
-// StartNode starts the i-th node again after StopNode, or the next new one.
+// StartNode restarts node i after StopNode. If i is the number of nodes, it adds a new node.
 func (c *Cluster) StartNode(ctx context.Context, i int) error {
 	m, err := c.startNode(ctx, i)
 	if err != nil {
@@ -223,7 +222,7 @@ func (c *Cluster) StartNode(ctx context.Context, i int) error {
 	return nil
 }
 
-// place makes m the i-th node.
+// place stores m as node i.
 func (c *Cluster) place(i int, m *member) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -239,7 +238,8 @@ func (c *Cluster) members() []*member {
 	return slices.Clone(c.nodes)
 }
 
-// goRun runs f until the cluster ends; its failing ends the cluster.
+// goRun runs f in a goroutine, with the cluster's context. If f returns before that context has ended or stopped is
+// closed, goRun records the error and ends the cluster.
 func (c *Cluster) goRun(what string, f func(context.Context) error, stopped <-chan struct{}) {
 	c.wg.Go(func() {
 		err := f(c.ctx)
@@ -266,18 +266,18 @@ func (c *Cluster) note(err error) {
 	c.err = errors.Join(c.err, err)
 }
 
-// Done is closed when the cluster has ended or is ending.
+// Done returns a channel that is closed when the cluster begins to stop.
 func (c *Cluster) Done() <-chan struct{} { return c.ctx.Done() }
 
-// Err says what has gone wrong with any part.
+// Err returns the errors of all parts of the cluster so far, or nil.
 func (c *Cluster) Err() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.err
 }
 
-// Close stops every part gracefully and waits for it: the nodes first, which take leave
-// of the elector.
+// Close stops every part gracefully, and waits for all of them. It stops the nodes first, so that they can tell the
+// elector that they are leaving.
 func (c *Cluster) Close() error {
 	for _, m := range c.members() {
 		m.end()
@@ -290,7 +290,7 @@ func (c *Cluster) Close() error {
 	return c.Err()
 }
 
-// Endpoints are the client URLs, one a node.
+// Endpoints returns each node's client URL.
 func (c *Cluster) Endpoints() []string {
 	var out []string
 	for _, m := range c.members() {
@@ -299,7 +299,7 @@ func (c *Cluster) Endpoints() []string {
 	return out
 }
 
-// StatusPages are the addresses of the nodes' status pages, one a node, if there is a health port.
+// StatusPages returns the URL of each node's status page. It returns nil if there are no health ports.
 func (c *Cluster) StatusPages() []string {
 	var out []string
 	for _, m := range c.members() {
@@ -310,22 +310,22 @@ func (c *Cluster) StatusPages() []string {
 	return out
 }
 
-// Node returns the i-th node, from 0.
+// Node returns node i. Nodes count from 0.
 func (c *Cluster) Node(i int) *node.Node { return c.members()[i].node }
 
-// Store is the object store that the cluster lives in.
+// Store returns the cluster's object store.
 func (c *Cluster) Store() objectstore.Store { return c.store }
 
-// CertFiles names the CA and the client certificate and key of a user.
+// CertFiles returns the paths of the CA certificate, and of a client's certificate and key.
 func (c *Cluster) CertFiles() (ca, cert, key string) {
 	f := c.certs.files("client")
 	return f.CA, f.Cert, f.Key
 }
 
-// AdminFiles are the CA and the certificate and key of an admin, for netsyctl.
+// AdminFiles returns the paths of the CA certificate, and of an admin's certificate and key, for netsyctl.
 func (c *Cluster) AdminFiles() identity.Files { return c.certs.files("admin") }
 
-// ClientTLS is the configuration of an etcd client.
+// ClientTLS returns the TLS configuration for an etcd client of this cluster.
 func (c *Cluster) ClientTLS() (*tls.Config, error) {
 	src, err := identity.Open(identity.Options{Files: c.certs.files("client")})
 	if err != nil {

@@ -17,8 +17,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// elect is one attempt at an election, from a cluster.json just read. Anything that
-// goes wrong ends the attempt; the next one starts from the beginning.
+// elect makes one attempt at an election, and records its outcome in the metrics. The caller has just read
+// cluster.json. Any failure ends the attempt, and the next attempt starts from the beginning.
 func (l *leader) elect(ctx context.Context) error {
 	begun := time.Now()
 	result, err := l.attempt(ctx)
@@ -32,26 +32,27 @@ func (l *leader) elect(ctx context.Context) error {
 	return err
 }
 
-// outcome of an attempt, as the metrics have it.
+// outcome is the result of an attempt, and a label value of the election metrics.
 type outcome string
 
 const (
 	elected  outcome = "elected"
-	deferred outcome = "deferred" // the previous Primary is active, or is about to
-	waiting  outcome = "waiting"  // for read leases to run out
+	deferred outcome = "deferred" // the previous Primary is serving its term, or is about to
+	waiting  outcome = "waiting"  // read leases have yet to expire
 	failed   outcome = "failed"
 )
 
+// attempt runs the four steps of an election, which DESIGN.md describes.
 func (l *leader) attempt(ctx context.Context) (outcome, error) {
-	defer l.openLeases() // also of what an earlier attempt left uncertain, once it is settled
+	defer l.openLeases() // also if an earlier attempt had to leave them closed
 	if err := l.settle(ctx); err != nil {
 		return failed, err
 	}
 	l.closeLeases()
 	step := l.askPrior(ctx)
 	for left := l.leasesLeft(); step == Wait && left <= l.e.opt.RetryEvery; left = l.leasesLeft() {
-		// Not worth a look at everything again: the moment leases are over it goes on,
-		// and the moment the Primary is back it is asked.
+		// The leases expire soon, so wait here instead of reading the bucket again. Continue as soon as they have
+		// expired, and ask the previous Primary as soon as it is back.
 		if err := l.awaitChange(ctx, left); err != nil {
 			return waiting, err
 		}
@@ -78,7 +79,7 @@ func (l *leader) attempt(ctx context.Context) (outcome, error) {
 	if promised := said.promised(); promised > max(c.Epoch, l.asked) {
 		return failed, l.skipTo(ctx, promised)
 	}
-	if c.Epoch == 0 { // the last moment to say so before there is a history
+	if c.Epoch == 0 { // the last chance to report a late bootstrap.netsy before the history begins
 		if err := l.e.reportLate(ctx, &c); err != nil {
 			return failed, err
 		}
@@ -87,11 +88,11 @@ func (l *leader) attempt(ctx context.Context) (outcome, error) {
 	if err != nil {
 		return failed, err
 	}
-	best, _ := Choose(candidates, hint) // there is at least one: the promises were enough
+	best, _ := Choose(candidates, hint) // there is a candidate, because the promises were enough
 	return elected, l.crown(ctx, best, hint)
 }
 
-// hint is that of the last Primary to step down on request, as far as heartbeats have told.
+// hint returns the transfer hint that applies to the next election, according to the nodes' last heartbeats.
 func (l *leader) hint() TransferHint {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -102,8 +103,8 @@ func (l *leader) hint() TransferHint {
 	return HintFor(said, l.cluster.Epoch+1)
 }
 
-// settle ends an uncertainty left by an earlier write: once a later one has
-// succeeded on the version that is there now, the earlier one can't land any more.
+// settle resolves an earlier write to cluster.json whose outcome is unknown, by rewriting the current version. Once
+// that succeeds, the earlier write can no longer take effect.
 func (l *leader) settle(ctx context.Context) error {
 	if !l.unsettled {
 		return nil
@@ -116,22 +117,23 @@ func (l *leader) settle(ctx context.Context) error {
 	return nil
 }
 
-// closeLeases begins an election: from here on no heartbeat is answered with a lease.
+// closeLeases stops the granting of read leases at the start of an election.
 func (l *leader) closeLeases() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.leases.closed = true
 }
 
-// openLeases ends it. While a write of ours may still land, it isn't ended.
+// openLeases resumes the granting of read leases after an attempt. It doesn't while a write to cluster.json may still
+// take effect, or while a node has promised the next epoch.
 func (l *leader) openLeases() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.leases.closed = l.unsettled || l.promisedNext()
 }
 
-// promisedNext reports whether a node has promised the next epoch, to an attempt that went no further: it can't follow
-// the Primary any more, so an election is due even if that is at work. mu is held.
+// promisedNext reports whether a node has promised the next epoch in an attempt that did not finish. That node can no
+// longer follow the Primary, so an election is due even if the Primary is working. The caller holds mu.
 func (l *leader) promisedNext() bool {
 	for _, n := range l.nodes {
 		if n.state != nil && record.Epoch(n.state.PromisedEpoch) == l.cluster.Epoch+1 {
@@ -141,7 +143,7 @@ func (l *leader) promisedNext() bool {
 	return false
 }
 
-// askPrior is step 1: ask the previous Primary first.
+// askPrior is step 1 of an election. It asks the previous Primary for its state, and returns how to proceed.
 func (l *leader) askPrior(ctx context.Context) Step {
 	l.mu.Lock()
 	p := Prior{Epoch: l.cluster.Epoch, Primary: l.cluster.Primary}
@@ -163,10 +165,11 @@ func (l *leader) askPrior(ctx context.Context) Step {
 	return step
 }
 
-// priorAnswer asks the previous Primary; nil if it gives no answer. One that said
-// in its last heartbeat that it stepped down need not be asked: it may be gone by
-// now, and what it said stays true. One that isn't heard is asked all the same,
-// but no longer than until leases are over: what it would be waited for.
+// priorAnswer returns the previous Primary's state, or nil if that node doesn't answer.
+//
+// If its last heartbeat said that it has stepped down, priorAnswer returns that heartbeat: the statement stays true,
+// and the node may be gone by now. A node that sends no heartbeats is still asked, but only until the read leases have
+// expired, because the election can then proceed without its answer.
 func (l *leader) priorAnswer(ctx context.Context, c *conn) *peerpb.NodeState {
 	l.mu.Lock()
 	word, heard := c.word, c.state != nil
@@ -188,22 +191,22 @@ func (l *leader) priorAnswer(ctx context.Context, c *conn) *peerpb.NodeState {
 	return answer
 }
 
-// leasesLeft is how long read leases may still be valid.
+// leasesLeft returns how long a read lease may still be valid.
 func (l *leader) leasesLeft() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.leases.left(time.Now())
 }
 
-// tellPrior tells a Primary that was chosen, perhaps by an elector that then died,
-// and hasn't begun.
+// tellPrior announces the election to a Primary that has been chosen but has not started its term. The elector that
+// chose it may have died before telling it.
 func (l *leader) tellPrior(ctx context.Context) error {
 	l.mu.Lock()
 	s, c := l.state, l.nodes[l.cluster.Primary.NodeID]
 	seq := l.cluster.Seq
 	l.mu.Unlock()
 	if c == nil {
-		return nil // it was asked a moment ago, and has moved since
+		return nil // the node's connection was dropped after askPrior used it
 	}
 	if err := c.tell(ctx, s); err != nil {
 		return transientError{err}
@@ -212,9 +215,9 @@ func (l *leader) tellPrior(ctx context.Context) error {
 	return nil
 }
 
-// survey is the first half of step 2: see that enough nodes answer to finish an
-// election, before anything is changed. It returns those that may be chosen. The hinted
-// node is waited for, and a hint that only the answers tell of replaces w. Every answer is added to said.
+// survey is step 2 of an election. It checks that enough nodes answer to finish the election, before anything is
+// changed, and returns the nodes that may be chosen. It also waits for the successor that the transfer hint prefers,
+// and replaces the hint if the answers carry a newer one. It adds every answer to said.
 func (l *leader) survey(ctx context.Context, w *TransferHint, said *testimony) ([]*conn, error) {
 	c := l.clusterNow()
 	next := c.Epoch + 1
@@ -245,7 +248,7 @@ func (l *leader) survey(ctx context.Context, w *TransferHint, said *testimony) (
 	return willing, nil
 }
 
-// notEnough says which nodes an election needs.
+// notEnough returns the error for an election with too few answers. The error says which nodes are needed.
 func notEnough(what string, d registry.Durability, answers []*peerpb.NodeState, silent []error) error {
 	if ids := awaited(answers); len(ids) > 0 {
 		return transientError{lineage.Errorf(lineage.Short, "the object log has lost its end, which may be on %s", strings.Join(ids, ", "))}
@@ -257,8 +260,9 @@ func notEnough(what string, d registry.Durability, answers []*peerpb.NodeState, 
 	return transientError{errors.Join(append([]error{err}, silent...)...)}
 }
 
-// collect is step 3: promises of the next epoch, by the durability rule of the version of cluster.json that crown
-// replaces. Heartbeats and earlier answers are not used.
+// collect is step 3 of an election. It asks the nodes to promise the next epoch, and returns those that did. It counts
+// the promises by the durability rule in the version of cluster.json that step 4 replaces. It uses neither heartbeats
+// nor earlier answers.
 func (l *leader) collect(ctx context.Context, willing []*conn, w TransferHint) ([]Candidate, error) {
 	c := l.clusterNow()
 	next := c.Epoch + 1
@@ -281,16 +285,18 @@ func (l *leader) collect(ctx context.Context, willing []*conn, w TransferHint) (
 	return cs, nil
 }
 
-// both is what askAll goes by when it has enough only if there is nobody to wait for, either.
+// both returns a test for askAll that passes when the answers are enough and the transfer hint is met.
 func both(enough, met func([]*peerpb.NodeState) bool) func([]*peerpb.NodeState) bool {
 	return func(answers []*peerpb.NodeState) bool { return enough(answers) && met(answers) }
 }
 
-// crown is step 4: the next epoch with its Primary, in one write that is conditional on the version by whose rule the
-// promises were counted; mode and voters are carried over. The Primary is told first, then the others. That it can't be
-// told now is no failure: its connection goes on trying.
+// crown is step 4 of an election. It writes the next epoch and its Primary to cluster.json, and leaves the mode and
+// the voters as they are. The write is conditional on the version by whose rule step 3 counted the promises.
+//
+// crown tells the new Primary first, and then the other nodes. A failure to reach the Primary is not an error, because
+// the connection to that node keeps retrying.
 func (l *leader) crown(ctx context.Context, best Candidate, w TransferHint) error {
-	over := l.leasesLeft() == 0 // also those of earlier electors, which may have been longer
+	over := l.leasesLeft() == 0 // includes the leases of earlier leaders, which may be longer
 	c, err := l.swap(ctx, func(c *registry.Cluster) {
 		c.Epoch++
 		c.Primary = best.Node
@@ -324,21 +330,21 @@ func (l *leader) clusterNow() registry.Cluster {
 	return l.cluster
 }
 
-// transientError marks what another attempt can mend.
+// transientError marks an error that another attempt may resolve.
 type transientError struct{ error }
 
 func (t transientError) Unwrap() error { return t.error }
 
-// lateGrace is how long those are waited for who haven't answered when enough have:
-// more answers improve the choice, and a node that is up answers within one fsync
-// and a round trip, but a host that is gone answers nothing until the request times out.
+// lateGrace is how long an election waits for the remaining nodes once it has enough answers. More answers improve the
+// choice, and a running node answers within one fsync and a round trip. But a request to a host that is gone would
+// block until its timeout.
 const lateGrace = 250 * time.Millisecond
 
 var errLate = errors.New("no answer, and enough others gave one")
 
-// askAll asks several nodes at once and returns the answers of those that may be
-// chosen (healthy, not leaving), in the order of conns, and a reason for each of the
-// others. Once enough of them have answered it waits for the rest no longer than lateGrace.
+// askAll asks the nodes in parallel. It returns the answers of the nodes that may be chosen (healthy and not leaving),
+// in the order of conns, and an error for each other node. Once the answers are enough, it waits at most lateGrace for
+// the rest.
 func (l *leader) askAll(ctx context.Context, conns []*conn, enough func([]*peerpb.NodeState) bool,
 	ask func(context.Context, *conn) (*peerpb.NodeState, error)) (answers []*peerpb.NodeState, silent []error) {
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -346,7 +352,7 @@ func (l *leader) askAll(ctx context.Context, conns []*conn, enough func([]*peerp
 	states, errs := make([]*peerpb.NodeState, len(conns)), make([]error, len(conns))
 	done := make(chan int, len(conns))
 	for i, c := range conns {
-		go func() { // the loop below waits for each
+		go func() { // the loop below waits for every goroutine
 			if states[i], errs[i] = ask(ctx, c); errs[i] == nil {
 				errs[i] = unfit(states[i])
 			}
@@ -375,8 +381,8 @@ func (l *leader) askAll(ctx context.Context, conns []*conn, enough func([]*peerp
 	return answers, silent
 }
 
-// unfit says why a node can't be chosen. Its answer then doesn't count either: a
-// promise must be of a node whose history can be taken.
+// unfit returns the reason why a node can't be chosen, or nil. Such a node's promise doesn't count either: if it had
+// the longest history, the election would have to choose it.
 func unfit(s *peerpb.NodeState) error {
 	switch {
 	case s.Health != peerpb.Health_HEALTH_HEALTHY:
@@ -387,7 +393,7 @@ func unfit(s *peerpb.NodeState) error {
 	return nil
 }
 
-// all returns the connections by node id.
+// all returns the connections to all nodes, sorted by node id.
 func (l *leader) all() []*conn {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -14,8 +14,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// learn takes what cluster.json says, from the elector or from a read of our own.
-// Older words than the last are ignored.
+// learn records the contents of cluster.json, which come from the elector or from the node's own read. It ignores a
+// state that is older than the one it has.
 func (n *Node) learn(cs *pb.ClusterState) {
 	if cs.ClusterId != n.o.ClusterID {
 		n.log.Error("ignoring the state of another cluster", "event", logevent.ClusterStateRefused, "cluster_id", cs.ClusterId)
@@ -28,15 +28,15 @@ func (n *Node) learn(cs *pb.ClusterState) {
 	})
 }
 
-// supersedes reports whether an elector's word replaces the last one. Seq alone decides only within one epoch of one
-// history: in a bucket that was rebuilt it may begin anew.
+// supersedes reports whether the cluster state cs replaces last. Seq decides only within one epoch of one history,
+// because it may start again in a bucket that was rebuilt.
 func supersedes(cs, last *pb.ClusterState) bool {
 	otherHistory := cs.HistoryId != "" && last.HistoryId != "" && cs.HistoryId != last.HistoryId
 	return otherHistory || cs.Epoch > last.Epoch || cs.Epoch == last.Epoch && cs.Seq >= last.Seq
 }
 
-// named returns the epoch for which this node, in this incarnation, is Primary; 0 if none. A node whose history the
-// bucket contradicts is Primary of none.
+// named returns the epoch for which cs names this incarnation of the node as Primary, or 0 if it doesn't. It also
+// returns 0 while the bucket contradicts the node's history.
 func (n *Node) named(cs *pb.ClusterState) record.Epoch {
 	if n.history.kind().StopsNode() {
 		return 0
@@ -47,10 +47,10 @@ func (n *Node) named(cs *pb.ClusterState) record.Epoch {
 	return 0
 }
 
-// runRoles is the state machine: it begins a term when this node is named Primary
-// of an epoch that it hasn't served, and ends one when its epoch is over; it follows
-// another's term when that one is named. One goroutine runs it, so at most one of
-// these goes on. It acts as Primary until ctx ends, and follows until late does.
+// runRoles is the node's state machine. When the node is named Primary of an epoch that it has not served, runRoles
+// serves that term until the epoch is over. When another node is named, runRoles follows that node. It runs in one
+// goroutine, so the node never has two roles at once. Serving as Primary stops when ctx ends, and following stops when
+// late ends.
 func (n *Node) runRoles(ctx, late context.Context) error {
 	for {
 		changed := n.state.Changed()
@@ -60,8 +60,8 @@ func (n *Node) runRoles(ctx, late context.Context) error {
 		if n.fatal() != nil {
 			return n.fatal()
 		}
-		// A start that failed before it used its epoch up is tried again once the node is
-		// healthy, which is a change of the state too.
+		// If a start failed before it marked the epoch as served, the node tries again once it is healthy. Becoming
+		// healthy changes the state, and so wakes this loop.
 		if ctx.Err() == nil && epoch > es.Served && epoch >= es.Promised && health == pb.Health_HEALTH_HEALTHY {
 			if err := n.term(ctx, epoch); err != nil {
 				return err
@@ -84,8 +84,8 @@ func (n *Node) runRoles(ctx, late context.Context) error {
 	}
 }
 
-// term serves one epoch from start to end. It returns an error only if the node
-// can't go on.
+// term serves as Primary of one epoch, from the preflight to the end of the term. It returns an error only if the node
+// can't continue.
 func (n *Node) term(ctx context.Context, epoch record.Epoch) error {
 	log := n.log.With("epoch", epoch)
 	log.Info("named Primary", "event", logevent.PrimaryStarting)
@@ -119,7 +119,7 @@ func (n *Node) term(ctx context.Context, epoch record.Epoch) error {
 	return n.termFailed(err)
 }
 
-// startTerm runs the preflight; it is cut short when the epoch is over before it began.
+// startTerm runs the preflight and returns the active term. It cancels the preflight if the epoch ends first.
 func (n *Node) startTerm(ctx context.Context, epoch record.Epoch) (*primary.Term, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -144,15 +144,14 @@ func (n *Node) startTerm(ctx context.Context, epoch record.Epoch) (*primary.Term
 	}
 	r, err := primary.Start(ctx, cfg)
 	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
-		err = fmt.Errorf("%w: %w", cause, err) // requests that were cut off don't say why
+		err = fmt.Errorf("%w: %w", cause, err) // the errors of cancelled requests don't name the cause
 	}
 	cancel(nil)
 	<-watched
 	return r, err
 }
 
-// untilOver returns when a later epoch than this is known or promised, or another
-// node is named, or ctx ends.
+// untilOver blocks until the node is no longer named Primary of epoch, or has promised a later epoch, or ctx ends.
 func (n *Node) untilOver(ctx context.Context, epoch record.Epoch) {
 	for {
 		changed := n.state.Changed()
@@ -168,8 +167,8 @@ func (n *Node) untilOver(ctx context.Context, epoch record.Epoch) {
 	}
 }
 
-// await returns when the term is over; it drains it when the node is to stop and
-// ends it when its epoch is over.
+// await blocks until the term is over. It drains the term when ctx ends, and stops it at once when the node is
+// deposed.
 func (n *Node) await(ctx context.Context, r *primary.Term) {
 	watch, stop := context.WithCancel(ctx)
 	defer stop()
@@ -186,7 +185,7 @@ func (n *Node) await(ctx context.Context, r *primary.Term) {
 	case <-deposed:
 		r.Stop(primary.ErrDeposed)
 	case <-ctx.Done():
-		n.api.EndContenders() // a lone node can't delete their keys any later
+		n.api.EndContenders() // after the term, a lone node could no longer delete their keys
 		n.state.setRole(pb.PrimaryState_PRIMARY_STATE_DRAINING, r)
 		dctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 		if err := r.Drain(dctx); err != nil {
@@ -198,22 +197,23 @@ func (n *Node) await(ctx context.Context, r *primary.Term) {
 	<-watched
 }
 
-// endTermBelow stops an active term whose epoch the promise has ended. It does
-// not wait: runRoles does.
+// endTermBelow ends the active term if its epoch is below epoch, which the node has just promised. It doesn't wait for
+// the term to finish: runRoles does.
 func (n *Node) endTermBelow(epoch record.Epoch) {
-	n.state.update(func(*state) {}) // untilOver looks at the promise
+	n.state.update(func(*state) {}) // wakes untilOver, which checks the promise
 	if r, _ := n.state.current(); r != nil && r.Epoch() < epoch {
 		r.End(primary.ErrDeposed)
 	}
 }
 
-// clusterRecord is the term's hold on cluster.json.
+// clusterRecord gives a term its access to cluster.json. Its methods return primary.ErrDeposed once that document no
+// longer names this node as Primary of the epoch.
 type clusterRecord struct {
 	n     *Node
 	epoch record.Epoch
 }
 
-// StillPrimary reads cluster.json anew.
+// StillPrimary reads cluster.json, and returns nil if it still names this node as Primary of the epoch.
 func (o clusterRecord) StillPrimary(ctx context.Context) error {
 	c, err := o.n.witnessed.Cluster(ctx)
 	if err != nil {
@@ -227,7 +227,7 @@ func (o clusterRecord) SetCompaction(ctx context.Context, rev record.Revision) e
 	return asDeposed(o.n.setCompaction(ctx, o.epoch, rev))
 }
 
-// StartState reads what a term takes over.
+// StartState returns the state that a new term takes over from cluster.json.
 func (o clusterRecord) StartState(ctx context.Context) (primary.StartState, error) {
 	c, err := o.n.witnessed.Cluster(ctx)
 	if err != nil {
@@ -236,7 +236,7 @@ func (o clusterRecord) StartState(ctx context.Context) (primary.StartState, erro
 	return primary.StartState{Durability: c.Durability, Compaction: c.CompactionRevision, Origin: c.Origin, Loss: c.Loss}, asDeposed(c.CheckPrimary(o.epoch, o.n.ref()))
 }
 
-// SetDurability records the durability rule.
+// SetDurability records the durability rule in cluster.json.
 func (o clusterRecord) SetDurability(ctx context.Context, d registry.Durability) error {
 	_, err := o.n.witnessed.UpdateAsPrimary(ctx, o.epoch, o.n.ref(), func(c *registry.Cluster) error {
 		c.Durability = d.Clone()
@@ -245,7 +245,7 @@ func (o clusterRecord) SetDurability(ctx context.Context, d registry.Durability)
 	return asDeposed(err)
 }
 
-// NoteLoss records what is lost with the disk that nobody waits for any more.
+// NoteLoss records an accepted loss in cluster.json, and removes the entry of the lone node's disk.
 func (o clusterRecord) NoteLoss(ctx context.Context, l registry.Loss) error {
 	_, err := o.n.witnessed.UpdateAsPrimary(ctx, o.epoch, o.n.ref(), func(c *registry.Cluster) error {
 		c.Loss, c.Durability.Local = l, nil

@@ -35,7 +35,7 @@ func (l logger) With(args ...any) hclog.Logger       { return logger{l.Logger.Wi
 func (l logger) Named(name string) hclog.Logger      { return logger{l.Logger.Named(name)} }
 func (l logger) ResetNamed(name string) hclog.Logger { return logger{l.Logger.ResetNamed(name)} }
 
-// plain returns a copy of args, keys and values alike, of which both formats make the same.
+// plain returns a copy of args, with keys and values converted so that text and JSON logs show them alike.
 func plain(args []any) []any {
 	out := make([]any, len(args))
 	for i, v := range args {

@@ -12,8 +12,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// acquire waits until this process has the lock. sent is when the write that took
-// it was sent, vacant since when no other has acted as leader.
+// acquire waits until this process holds the lock. It returns the version that it wrote, the time at which it sent
+// that write, and the time since which no other process can have acted as leader.
 func (l *Lock) acquire(ctx context.Context) (s seen, sent, vacant time.Time, err error) {
 	var w watch
 	w.retire()

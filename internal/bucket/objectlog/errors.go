@@ -65,8 +65,7 @@ func (e *ChainError) Error() string {
 // Unwrap lets errors.Is and errors.As reach kind and cause.
 func (e *ChainError) Unwrap() []error { return []error{e.Kind, e.Err} }
 
-// Damaged says whether an object is there, and isn't what it should be or nothing that this version
-// can read.
+// Damaged reports whether err means that an object exists but is corrupt, misplaced, or in an unsupported format.
 func Damaged(err error) bool {
 	return errors.Is(err, datafile.ErrCorrupt) || errors.Is(err, datafile.ErrUnsupported) || errors.Is(err, ErrMisplaced)
 }

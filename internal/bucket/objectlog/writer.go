@@ -15,20 +15,19 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Writer extends the chain in one term, one slot at a time. It is not safe for
-// concurrent use. Its first error is its last: every later call returns it again.
+// Writer extends the chain during one term, one slot at a time. It is not safe for concurrent use. After its first
+// error, every later call returns that error.
 type Writer struct {
 	log      *Log
 	epoch    record.Epoch
 	leaderID string
 	next     record.Revision
-	verified bool // the first slot won in this term was not a freed one
+	verified bool // verifyFirst has passed
 	err      error
 }
 
-// NewWriter makes the writer of leaderID's term in epoch; next is the slot behind
-// the end of the chain that was read. A starting Primary that adopts another's chunk
-// makes a new one.
+// NewWriter returns the writer for the term that leaderID serves in epoch. next is the first slot after the end of the
+// chain that the caller has read. A starting Primary needs a new Writer after it has adopted another writer's chunk.
 func (l *Log) NewWriter(epoch record.Epoch, leaderID string, next record.Revision) *Writer {
 	return &Writer{log: l, epoch: epoch, leaderID: leaderID, next: next}
 }
@@ -36,12 +35,11 @@ func (l *Log) NewWriter(epoch record.Epoch, leaderID string, next record.Revisio
 // Next returns the revision that the next chunk must begin with.
 func (w *Writer) Next() record.Revision { return w.next }
 
-// Append wins the next slot with recs as one chunk; they begin at Next and hold whole
-// revisions. When it returns nil the chunk is part of the log for ever.
+// Append writes recs as one chunk into the next slot. recs must begin at Next and hold whole revisions. If Append
+// returns no error, the chunk is part of the log for ever.
 //
-// It goes on until the slot's fate is known or ctx ends. Errors: *SlotLostError,
-// ErrSlotFreed, ErrOutcomeUnknown, ErrUsage, or else the chunk is certainly not in
-// the log, now or later.
+// Append retries until it knows who won the slot, or until ctx ends. It may return *SlotLostError, ErrSlotFreed,
+// ErrOutcomeUnknown or ErrUsage. Any other error means that the chunk is not in the log and never will be.
 func (w *Writer) Append(ctx context.Context, recs []record.Record) (ChunkInfo, error) {
 	if w.err != nil {
 		return ChunkInfo{}, w.err
@@ -85,8 +83,8 @@ func (w *Writer) append(ctx context.Context, recs []record.Record) (ChunkInfo, e
 	return info, nil
 }
 
-// verifyFirst looks, after the first slot won in a term and before anything else is
-// sent, whether that slot had been used and freed while this writer was paused.
+// verifyFirst checks that the first slot won in this term is not one that another Primary filled, and the compactor
+// freed, while this writer was paused. It must run before the writer sends another chunk.
 func (w *Writer) verifyFirst(ctx context.Context) error {
 	above, _, err := w.log.listPage(ctx, SnapshotPrefix, w.next-1, 1, 0)
 	if err != nil {
@@ -105,28 +103,28 @@ func randomID() datafile.ChunkID {
 	return datafile.ChunkID(b[:])
 }
 
-// attempt is the struggle for one slot.
+// attempt is the state of writing one chunk to one slot, across retries.
 type attempt struct {
 	log    *Log
 	key    string
 	body   []byte
 	header datafile.Header
-	loose  bool // a write of body may have landed, or may still
+	loose  bool // a PUT of body may have taken effect, or may still do so
 }
 
-// win sends the chunk until it is known whose slot it is.
+// win sends the chunk until it knows who won the slot. It returns nil if this chunk did.
 func (a *attempt) win(ctx context.Context) error {
 	for n := 1; ; n++ {
 		_, err := a.log.store.Put(ctx, a.key, a.body, objectstore.IfAbsent())
 		switch {
 		case err == nil:
 			return nil
-		case objectstore.Retryable(err): // it had no effect
+		case objectstore.Retryable(err): // the PUT had no effect
 		case errors.Is(err, objectstore.ErrPermanent):
 			return a.giveUp(err)
 		default:
-			// Unknown, or refused, which may be the echo of our own success. Only the
-			// slot can tell.
+			// The outcome is unknown, or the PUT was refused. A refusal may answer a client library's retry of our own
+			// successful PUT, so only the slot's contents can tell who won.
 			a.loose = true
 			if decided, err := a.readBack(ctx); decided || err != nil {
 				return err
@@ -140,8 +138,8 @@ func (a *attempt) win(ctx context.Context) error {
 	}
 }
 
-// readBack looks whose chunk is in the slot. An empty slot decides nothing: what was
-// sent may still be on its way.
+// readBack reads the slot's header, and reports whether the slot has a winner. If the winner is this chunk, the error
+// is nil. An empty slot decides nothing, because an earlier PUT may still be in flight.
 func (a *attempt) readBack(ctx context.Context) (decided bool, err error) {
 	a.log.metrics.readBacks.Inc()
 	found, err := a.log.header(ctx, a.key, 0)
@@ -162,7 +160,8 @@ func (a *attempt) readBack(ctx context.Context) (decided bool, err error) {
 	}
 }
 
-// giveUp says what is known of the slot when nothing more can be done.
+// giveUp returns the error for an attempt that can't continue. It wraps ErrOutcomeUnknown if the chunk may have been
+// written, or may still be.
 func (a *attempt) giveUp(err error) error {
 	if a.loose {
 		return fmt.Errorf("objectlog: %w: %q: %w", ErrOutcomeUnknown, a.key, err)
@@ -170,33 +169,33 @@ func (a *attempt) giveUp(err error) error {
 	return fmt.Errorf("objectlog: %q was not written: %w", a.key, err)
 }
 
-// ChunkThreshold is the size of keys and values at which a longer run of records is
-// cut into chunks: large enough that a request's cost is lost in it, small enough to
-// be downloaded in parallel and held in memory by the dozen.
+// ChunkThreshold is the size of keys and values at which a long run of records is cut into chunks. It is large enough
+// to make the cost of a request negligible, and small enough that a reader can download a dozen chunks in parallel and
+// hold them in memory.
 const ChunkThreshold = 4 << 20
 
-// ChunkRecords is how many records have that effect, too: however small they are, a chunk and one more
-// revision stay below what a reader takes.
+// ChunkRecords is the number of records at which a run is cut, however small the records are. It keeps a chunk, with
+// one more revision, below the number of records that a reader accepts.
 const ChunkRecords = 1 << 16
 
-// Cutter gathers records, as they come, into runs of about a threshold of bytes of keys
-// and values, never splitting a revision: a run is longer only by its last revision. A revision that would
-// take the run beyond limit.Chunk begins a new one.
+// Cutter divides a stream of records into runs, one for each chunk, and never splits a revision. A run ends with the
+// revision that takes it to the threshold (in bytes of keys and values) or to ChunkRecords. A revision that would take
+// a run beyond limit.Chunk begins a new run instead.
 type Cutter struct {
 	threshold int
 	emit      func([]record.Record) error
 	recs      []record.Record
 	size      int
-	encoded   int64 // upper bound of what recs take in a chunk
+	encoded   int64 // upper bound of the size of recs in a chunk
 }
 
-// NewCutter makes a Cutter that hands its runs to emit, which may keep them. After an
-// error of emit, which Add and Close return, it must not be used any more.
+// NewCutter returns a Cutter that passes each run to emit, which may keep the slice. Add and Close return emit's
+// errors. After an error the Cutter must not be used.
 func NewCutter(threshold int, emit func([]record.Record) error) *Cutter {
 	return &Cutter{threshold: threshold, emit: emit}
 }
 
-// Add takes the next record.
+// Add appends r to the current run. It emits the earlier revisions if r's revision has to begin a new run.
 func (c *Cutter) Add(r record.Record) error {
 	if n := len(c.recs); n > 0 && (c.size >= c.threshold || n >= ChunkRecords) && c.recs[n-1].Revision != r.Revision {
 		if err := c.Close(); err != nil {
@@ -223,7 +222,7 @@ func (c *Cutter) push(r record.Record) {
 	c.recs, c.size, c.encoded = append(c.recs, r), c.size+r.Size(), c.encoded+limit.RecordSize(&r)
 }
 
-// Close hands over what is left.
+// Close emits the records that have not been emitted yet.
 func (c *Cutter) Close() error {
 	recs := c.recs
 	c.recs, c.size, c.encoded = nil, 0, 0

@@ -59,7 +59,8 @@ func (r *replica) compare(ctx context.Context, tail, last record.Pos) (point, he
 	return point, held, nil
 }
 
-// say sends a message. When the stream has ended, the reason is what comes from it.
+// say sends msg to the Primary. If the stream has ended, gRPC's Send returns only io.EOF, so say then receives from
+// the stream to get the real error.
 func (r *replica) say(msg *peerpb.FollowRequest) error {
 	err := r.rpc.Send(msg)
 	if !errors.Is(err, io.EOF) {
