@@ -1,6 +1,6 @@
-// Package quorum holds the arithmetic that safety rests on: when a write is committed, when a
-// Primary has proven that its epoch goes on, and when an election may choose. Any two of
-// them that could contradict each other share a voter.
+// Package quorum holds the arithmetic that safety rests on. It decides when a write is committed, when a Primary has
+// proven that its term goes on, and when an election may choose a Primary. Any two such decisions that could contradict
+// each other need at least one voter in common.
 package quorum
 
 import (
@@ -10,9 +10,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// acksNeeded returns R: how many voters beside the Primary must acknowledge a record before
-// it is committed, if the Primary is a voter itself. ok is false where acknowledgements can't
-// commit at all: they are switched off, or there are fewer than two voters.
+// acksNeeded returns R, the number of other voters that must acknowledge a record before it is committed, if the
+// Primary is itself a voter. ok is false if acks can't commit at all: the quorum is switched off, or there are too few
+// voters.
 func acksNeeded(d registry.Durability) (r int, ok bool) {
 	v := len(d.Voters)
 	switch {
@@ -25,9 +25,9 @@ func acksNeeded(d registry.Durability) (r int, ok bool) {
 	}
 }
 
-// Committed returns the newest revision that is on the disks of R voters and of the Primary
-// itself; acks has what each node acknowledged. A Primary that is no voter, in this incarnation,
-// needs one acknowledgement more. Nodes and incarnations that are no voters don't count.
+// Committed returns the newest revision that is durable on the Primary and on R other voters. own is the Primary's
+// durable revision, and acks holds the revision that each node has acknowledged. If the Primary's incarnation is not a
+// voter, it needs one more ack. Acks from nodes or incarnations that are not voters don't count.
 func Committed(d registry.Durability, self registry.NodeRef, own record.Revision, acks map[registry.NodeRef]record.Revision) record.Revision {
 	need, ok := acksNeeded(d)
 	if !ok {
@@ -49,16 +49,16 @@ func Committed(d registry.Durability, self registry.NodeRef, own record.Revision
 	return min(own, others[need-1])
 }
 
-// Own is what a node knows of its own copy when it may acknowledge from its disk alone.
+// Own describes the copy of a lone node that may acknowledge writes from its own disk.
 type Own struct {
-	Proven record.Revision // durable here before it was shown that the epoch goes on
-	Logged record.Revision // in the object log
-	Late   bool            // something that was taken a whole window ago isn't in the object log
+	Proven record.Revision // the last revision that was durable before the latest proof of the term
+	Logged record.Revision // the last revision in the object log
+	Late   bool            // a write that is a whole loss window old is not in the object log yet
 }
 
-// CommittedAlone returns the newest revision that a lone node has committed by its own disk; 0 if it may not, or must
-// wait for the object log. No other node's promise stands behind such a commit, hence the proof, which
-// must be newer than the copy on the disk.
+// CommittedAlone returns the newest revision that a lone node has committed on its own disk. It returns 0 if the rule
+// doesn't allow such commits, or if the node must wait for the object log. No other node's promise protects such a
+// commit. So the node must prove that its term goes on, after the record has become durable.
 func CommittedAlone(d registry.Durability, self registry.NodeRef, own Own) record.Revision {
 	if l := d.Alone(); l == nil || l.Node != self || own.Late {
 		return 0
@@ -66,9 +66,9 @@ func CommittedAlone(d registry.Durability, self registry.NodeRef, own Own) recor
 	return min(own.Proven, own.Logged+registry.MostAhead)
 }
 
-// Proven reports whether those who answered a round prove, together with the Primary, that no later
-// Primary had acknowledged anything by then. None of them had promised a later epoch, and an election
-// needs the promise of at least one of them.
+// Proven reports whether the answers to a round prove that no later Primary had acknowledged a write when the round
+// began. The Primary and the nodes that answered had promised no later epoch. If they are enough to commit a write,
+// every election needs a promise from at least one of them.
 func Proven(d registry.Durability, self registry.NodeRef, answered []registry.NodeRef) bool {
 	acks := make(map[registry.NodeRef]record.Revision, len(answered))
 	for _, a := range answered {
@@ -77,10 +77,12 @@ func Proven(d registry.Durability, self registry.NodeRef, answered []registry.No
 	return Committed(d, self, 1, acks) == 1
 }
 
-// NeededPromises returns how many of the V voters must promise an epoch before an election may choose:
-// V-R, and at least one. A commit is on R+1 voters, so V-R promises always include one of them, and
-// leave too few for an older Primary to commit again. In object-storage mode every acknowledged write
-// is in the object log, so the promise of the node that is chosen is enough.
+// NeededPromises returns how many of the V voters must promise an epoch before an election may choose a Primary.
+//
+// In quorum mode that is V-R, and at least one. A committed write is on R+1 voters, so any V-R voters include one that
+// has it. The remaining R voters are too few for an older Primary to commit again.
+//
+// In object-storage mode every acknowledged write is in the object log, so the chosen node's own promise is enough.
 func NeededPromises(d registry.Durability) int {
 	if d.Mode != registry.ModeQuorum {
 		return 1
@@ -92,9 +94,9 @@ func NeededPromises(d registry.Durability) int {
 	return max(v-r, 1)
 }
 
-// EnoughPromises reports whether those who promised are enough under the rule in cluster.json. In quorum
-// mode only voters count, each in the incarnation that is a voter: one that lost its disk has lost
-// what it acknowledged.
+// EnoughPromises reports whether the promises of these nodes allow an election under rule d. In quorum mode only voters
+// count, and only in the incarnation that d lists: a node that has lost its disk has also lost the writes that it
+// acknowledged.
 func EnoughPromises(d registry.Durability, promised []registry.NodeRef) bool {
 	if d.Mode != registry.ModeQuorum {
 		return len(promised) >= NeededPromises(d)
@@ -102,7 +104,7 @@ func EnoughPromises(d registry.Durability, promised []registry.NodeRef) bool {
 	return len(d.Voters)-len(Missing(d, promised)) >= NeededPromises(d)
 }
 
-// Missing returns the voters that did not answer.
+// Missing returns the voters that are not in answered.
 func Missing(d registry.Durability, answered []registry.NodeRef) []registry.NodeRef {
 	have := make(map[registry.NodeRef]bool, len(answered))
 	for _, a := range answered {

@@ -11,23 +11,22 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Append stores records that continue the history, in one transaction with one
-// fsync. It is for records of the present term: those of an epoch below the promise,
-// as it is in that same transaction, are refused with a *PromisedError. Records that
-// don't follow the tail are an *OrderError. recs must hold whole revisions.
+// Append stores records of the current term, in one transaction with one fsync. recs must hold whole revisions. Append
+// returns a *PromisedError if a record's epoch is below the promised epoch, which it checks in the same transaction. It
+// returns an *OrderError if the records don't follow the tail.
 func (s *Store) Append(ctx context.Context, recs []record.Record) error {
 	return s.append(ctx, recs, mayStore)
 }
 
-// AppendLogged is Append for records read from the object log: those are the
-// history, whatever this node has promised since they were written.
+// AppendLogged is like Append, but for records from the object log. It ignores the promised epoch, because those
+// records are the history whatever this node has promised since they were written.
 func (s *Store) AppendLogged(ctx context.Context, recs []record.Record) error {
 	return s.append(ctx, recs, func(*durable, []record.Record) error { return nil })
 }
 
-// AppendFollowed stores records received from the Primary of epoch e, in one
-// transaction with one fsync that also checks and raises the promise: a *PromisedError
-// if a later epoch is promised, an *OrderError if they don't follow the tail.
+// AppendFollowed stores records that came from the Primary of epoch e, in one transaction with one fsync. The same
+// transaction checks the promised epoch and raises it to e. AppendFollowed returns a *PromisedError if a later epoch is
+// promised, and an *OrderError if the records don't follow the tail.
 func (s *Store) AppendFollowed(ctx context.Context, e record.Epoch, recs []record.Record) error {
 	return s.append(ctx, recs, func(next *durable, recs []record.Record) error {
 		if last := recs[len(recs)-1].Epoch; last > e {
@@ -63,9 +62,9 @@ func (s *Store) append(ctx context.Context, recs []record.Record, allowed func(*
 	return err
 }
 
-// checkOrder is the contiguity rule: records continue the history after tail without
-// a gap, revision by revision, sub by sub; a revision has one epoch; epochs never go
-// back. A batch holds whole revisions: its first record begins a new one.
+// checkOrder returns an error unless recs continue the history after tail. The first record must begin a new revision.
+// Revisions, and the subs within a revision, must have no gaps. All records of a revision must have the same epoch, and
+// epochs must never decrease.
 func checkOrder(tail record.Pos, recs []record.Record) error {
 	prev, sub := tail, int32(0)
 	for i := range recs {
@@ -85,7 +84,8 @@ func checkOrder(tail record.Pos, recs []record.Record) error {
 	return nil
 }
 
-// follows says why r can't come after (prev, sub), or nothing. first: it begins a batch.
+// follows returns the reason why r can't come after the record at (prev, sub), or "" if it can. first says whether r is
+// the first record of a batch.
 func follows(prev record.Pos, sub int32, first bool, r *record.Record) string {
 	switch {
 	case r.Epoch < 1:
@@ -102,18 +102,20 @@ func follows(prev record.Pos, sub int32, first bool, r *record.Record) string {
 	return ""
 }
 
-// Follow begins to follow the term of epoch e from agreed on, the newest position
-// that this copy and the Primary's have in common (zero: none): in one transaction
-// it raises the promise to e and removes every record beyond agreed, after setting it aside.
+// Follow prepares the store to follow the Primary of epoch e. agreed is the newest position that this copy shares with
+// the Primary's, or zero if they share none. In one transaction, Follow raises the promised epoch to e, and sets aside
+// and removes every record beyond agreed.
 //
-// Errors, after which nothing has changed: *PromisedError (a later epoch is
-// promised), *DivergedError (agreed is not in this copy), *TruncateError (what would
-// go was published or compacted, or is of epoch e itself: such records never go).
+// After these errors the store is unchanged:
+//   - *PromisedError: a later epoch is promised.
+//   - *DivergedError: this copy doesn't have the position agreed.
+//   - *TruncateError: a record beyond agreed is published, is compacted, or belongs to epoch e. The store never
+//     removes such records.
 func (s *Store) Follow(ctx context.Context, e record.Epoch, agreed record.Pos) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	s.publishMu.Lock() // nothing is published meanwhile
+	s.publishMu.Lock() // no revision may be published during the truncation
 	defer s.publishMu.Unlock()
 	return s.write("follow", func(w *writer, next *durable) error {
 		if err := promise(next, e); err != nil {
@@ -136,7 +138,7 @@ func (s *Store) Follow(ctx context.Context, e record.Epoch, agreed record.Pos) e
 	})
 }
 
-// posAt is PosAt as the transaction sees it.
+// posAt is like Store.PosAt, but reads within the writer's transaction.
 func (w *writer) posAt(rev record.Revision) (record.Pos, error) {
 	var e record.Epoch
 	err := w.conn.QueryRowContext(context.Background(), "SELECT epoch FROM records WHERE pos BETWEEN ? AND ? LIMIT 1",
@@ -150,14 +152,13 @@ func (w *writer) posAt(rev record.Revision) (record.Pos, error) {
 	return record.Pos{Epoch: e, Revision: rev}, nil
 }
 
-// TruncateAfter removes the records beyond rev, after setting them aside. It
-// refuses (*TruncateError) to go below the published or the compaction revision.
-// A Working made before is of no use afterwards.
+// TruncateAfter sets aside and removes the records beyond rev. It returns a *TruncateError if rev is below the
+// published revision or the compaction revision. A Working that was made earlier must not be used afterwards.
 func (s *Store) TruncateAfter(ctx context.Context, rev record.Revision) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	s.publishMu.Lock() // nothing is published meanwhile
+	s.publishMu.Lock() // no revision may be published during the truncation
 	defer s.publishMu.Unlock()
 	return s.write("truncate", func(w *writer, next *durable) error {
 		if rev >= next.tail.Revision {
@@ -167,7 +168,7 @@ func (s *Store) TruncateAfter(ctx context.Context, rev record.Revision) error {
 	})
 }
 
-// truncate sets aside and removes the records beyond rev, within a transaction and with publishMu held.
+// truncate sets aside and removes the records beyond rev. The caller holds publishMu and has begun a transaction.
 func (s *Store) truncate(w *writer, next *durable, rev record.Revision) error {
 	if err := mayTruncate(next, s.Snapshot().Revision(), rev); err != nil {
 		return err
@@ -187,7 +188,8 @@ func (s *Store) truncate(w *writer, next *durable, rev record.Revision) error {
 	return nil
 }
 
-// mayTruncate: what readers have seen and what compaction has relied on stays.
+// mayTruncate returns a *TruncateError if a truncation after rev would remove records that readers have seen, or that
+// compaction has relied on.
 func mayTruncate(d *durable, published, rev record.Revision) error {
 	if rev < published {
 		return &TruncateError{Revision: rev, Floor: published, What: "published"}
@@ -198,8 +200,8 @@ func mayTruncate(d *durable, published, rev record.Revision) error {
 	return nil
 }
 
-// forgetLogged drops a remembered position that the truncation removed. Should the
-// transaction fail after all, having forgotten it only costs time.
+// forgetLogged clears the logged position if the truncation removed its record. If the transaction then fails, the
+// position stays cleared, which only makes the next catch-up slower.
 func (s *Store) forgetLogged(next *durable) {
 	if next.logged.pos.Revision > next.tail.Revision {
 		next.logged = loggedPos{}

@@ -1,6 +1,5 @@
-// Package watch hands the committed changes of a store to any number of watches,
-// to the letter of etcd's watch protocol: in order, complete, without duplicates,
-// from any revision that the history still holds. See DESIGN.md.
+// Package watch delivers the committed changes of a store to any number of watches. It follows etcd's watch protocol:
+// events arrive in order, without gaps or duplicates, from any revision that the history still holds. See DESIGN.md.
 package watch
 
 import (
@@ -14,40 +13,39 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
-// ErrClosed ends streams whose hub was closed without a better reason, or that
-// were closed themselves.
+// ErrClosed is the error of a stream that was closed, or whose hub was closed without another error.
 var ErrClosed = errors.New("watch: closed")
 
-// Hub is the fan-out of one store. All methods may be called concurrently, except
-// that Publish and SkipTo have one caller.
+// Hub distributes the events of one store to its watches. All methods are safe for concurrent use, except that only one
+// goroutine at a time may call Publish, SkipTo and SkipBetween.
 type Hub struct {
 	history History
 	opts    Options
-	queued  load // limit of what waits on one watch
+	queued  load // the most that may be queued for one watch
 
-	ctx    context.Context // ends with Close; bounds reads of history
+	ctx    context.Context // for reads of the history; Close cancels it
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // the catch-up workers
 	work   workQueue
 
-	// mu comes before Stream.mu. It is never held over I/O or anything that waits.
+	// mu is locked before Stream.mu. It is never held during I/O or while waiting.
 	mu        sync.Mutex
-	rev       record.Revision // everything up to here was published
-	compacted record.Revision // history below it is gone
-	floor     record.Revision // no watch below it is admitted; at least compacted
+	rev       record.Revision // the last published revision
+	compacted record.Revision // the history below this revision is gone
+	floor     record.Revision // no watch may start below this revision; at least compacted
 	ring      ring
 	index     index // the synced watches
 	lagging   map[*watcher]struct{}
 	streams   map[*Stream]struct{}
 	watchers  int
-	shares    *share.Pool // of the watches
-	keyShares *share.Pool // of the bytes of their keys
-	touched   []*watcher  // scratch of Publish
+	shares    *share.Pool // counts each holder's watches
+	keyShares *share.Pool // counts the bytes of each holder's watched keys
+	touched   []*watcher  // the watches that the current Publish has events for
 	err       error       // set by Close
 }
 
-// NewHub makes a hub for a store whose committed revision is start, and starts its
-// workers. history must hold everything up to there that isn't compacted.
+// NewHub returns a hub for a store whose committed revision is start, and starts the hub's workers. history must hold
+// every revision up to start that is not compacted.
 func NewHub(history History, start record.Revision, opts Options) *Hub {
 	opts = opts.withDefaults()
 	h := &Hub{
@@ -67,15 +65,16 @@ func NewHub(history History, start record.Revision, opts Options) *Hub {
 	return h
 }
 
-// Publish makes rev the hub's revision and hands events to the watches on them.
-// events are all changes that clients may see since the last call, in order, of
-// whole revisions; there may be none. An event that lacks its PrevKv makes those who want it read
-// the history. They are shared from now on and
-// must not change. It has one caller, the committer, and never waits for a watch.
-// Calls that go back or repeat a revision are a bug of the caller, and panic: no
-// watch could be trusted after them.
+// Publish advances the hub to rev and queues events for the matching watches. It never waits for a watch.
+//
+// events must be all changes since the last call that clients may see, in order and in whole revisions. It may be
+// empty. The hub shares the events with its watches, so the caller must not change them afterwards. If an event lacks
+// its PrevKv, the watches that want previous values read the event from the history.
+//
+// Publish panics if rev goes backwards, or if an event is out of order or repeats a published revision. That is a bug
+// in the caller, and no watch could be trusted after it.
 func (h *Hub) Publish(rev record.Revision, events []*mvccpb.Event) {
-	revs := byRevision(h.rev, rev, events) // h.rev is written by this caller alone, so it may be read without the lock
+	revs := byRevision(h.rev, rev, events) // only this caller writes h.rev, so reading it needs no lock
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.err != nil {
@@ -96,22 +95,23 @@ func (h *Hub) Publish(rev record.Revision, events []*mvccpb.Event) {
 	h.touched = h.touched[:0]
 }
 
-// SkipTo makes rev the hub's revision without giving the events up to there: the
-// watches on them read them from the history. A term begins with it, as the log
-// may have brought more than was published so far. It counts as a Publish: both
-// have the same one caller.
+// SkipTo advances the hub to rev without the events up to rev. The watches read those events from the history. A new
+// term begins with SkipTo, because the object log may have had more revisions than the node had published. SkipTo must
+// not run concurrently with Publish.
 func (h *Hub) SkipTo(rev record.Revision) {
 	h.skip(rev, func(span) bool { return true })
 }
 
-// SkipBetween is SkipTo for a revision, right after the last, that is too large for its events to be made for all. It
-// changed keys from low to high, so only the watches on some of these have something to read.
+// SkipBetween is like SkipTo, for a single revision that is too large to make events for. rev must directly follow the
+// hub's revision, and must have changed only keys from low to high. Only the watches that overlap those keys read from
+// the history.
 func (h *Hub) SkipBetween(rev record.Revision, low, high []byte) {
 	first, last := string(low), string(high)
 	h.skip(rev, func(s span) bool { return s.lo <= last && s.below(first) })
 }
 
-// skip makes rev the hub's revision, and has the watches on some spans read what they missed.
+// skip advances the hub to rev. Each watch for whose span changed returns true reads the skipped events from the
+// history.
 func (h *Hub) skip(rev record.Revision, changed func(span) bool) {
 	known := h.history.CompactRevision()
 	h.mu.Lock()
@@ -130,7 +130,7 @@ func (h *Hub) skip(rev record.Revision, changed func(span) bool) {
 	}
 }
 
-// missed returns the synced watches on changed spans that want some revision from from to to.
+// missed returns the synced watches that want a revision in [from, to], and for whose span changed returns true.
 func (s *Stream) missed(from, to record.Revision, changed func(span) bool) (ws []*watcher) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -142,7 +142,7 @@ func (s *Stream) missed(from, to record.Revision, changed func(span) bool) (ws [
 	return ws
 }
 
-// skipLocked makes the synced w read from next on, or cancels it if that is gone.
+// skipLocked makes the synced watch w catch up from revision next. It cancels w if next is compacted.
 func (h *Hub) skipLocked(w *watcher, next record.Revision) {
 	if isCompacted(next, h.floor) {
 		h.cancelCompactedLocked(w)
@@ -155,14 +155,14 @@ func (h *Hub) skipLocked(w *watcher, next record.Revision) {
 	h.work.add(w)
 }
 
-// Revision returns the revision that was published last.
+// Revision returns the last published revision.
 func (h *Hub) Revision() record.Revision {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.rev
 }
 
-// byRevision parts the events of (prev, rev] by revision, leaving out Netsy's own keys.
+// byRevision groups the events of (prev, rev] by revision. It leaves out the events of Netsy's own keys.
 func byRevision(prev, rev record.Revision, evs []*mvccpb.Event) []revision {
 	if rev < prev {
 		panic(fmt.Sprintf("watch: published revision %d after %d", rev, prev))
@@ -186,7 +186,7 @@ func byRevision(prev, rev record.Revision, evs []*mvccpb.Event) []revision {
 	return revs
 }
 
-// countOf is the number of events at the beginning of evs that are of r.
+// countOf returns how many events at the start of evs belong to revision r.
 func countOf(r record.Revision, evs []*mvccpb.Event) int {
 	n := 0
 	for n < len(evs) && evs[n].Kv.ModRevision == int64(r) {
@@ -201,7 +201,7 @@ func (r *revision) add(e event) {
 	r.lacking = r.lacking || e.lacking
 }
 
-// matchLocked collects the events of r in the batches of the synced watches.
+// matchLocked adds each event of r to the batch of every synced watch that wants it.
 func (h *Hub) matchLocked(r *revision) {
 	for _, e := range r.events {
 		h.index.match(string(e.full.Kv.Key), func(w *watcher) {
@@ -216,7 +216,8 @@ func (h *Hub) matchLocked(r *revision) {
 	}
 }
 
-// deliverLocked queues w's batch, or lets w fall back if its client is too slow.
+// deliverLocked moves w's batch to its stream's queue. It makes w a lagging watch instead if the batch lacks previous
+// values that w wants, or if w's client is too slow.
 func (h *Hub) deliverLocked(w *watcher) {
 	b := w.batch
 	w.batch = batch{}
@@ -236,8 +237,8 @@ func (h *Hub) deliverLocked(w *watcher) {
 	}
 }
 
-// fallBackLocked makes w read for itself, from next on, once its client has read
-// what is queued. Both locks are held.
+// fallBackLocked makes w a lagging watch and parks it. When its client has drained the queue, w catches up from
+// revision next. The caller holds Hub.mu and Stream.mu.
 func (h *Hub) fallBackLocked(w *watcher, next record.Revision) {
 	h.index.remove(w)
 	h.lagLocked(w, next)
@@ -251,8 +252,8 @@ func (h *Hub) lagLocked(w *watcher, next record.Revision) {
 	h.opts.Metrics.lagging.Set(float64(len(h.lagging)))
 }
 
-// joinLocked lets w, which has everything up to the hub's revision, take part in
-// the fan-out. Both locks are held.
+// joinLocked makes w a synced watch, which gets its events from Publish. w must have all events up to the hub's
+// revision. The caller holds Hub.mu and Stream.mu.
 func (h *Hub) joinLocked(w *watcher) {
 	h.unlagLocked(w)
 	w.state = synced
@@ -264,7 +265,7 @@ func (h *Hub) unlagLocked(w *watcher) {
 	h.opts.Metrics.lagging.Set(float64(len(h.lagging)))
 }
 
-// removeLocked ends w. Both locks are held. What is queued for it stays queued.
+// removeLocked ends the watch w. Its queued events stay in the queue. The caller holds Hub.mu and Stream.mu.
 func (h *Hub) removeLocked(w *watcher) {
 	switch w.state {
 	case synced:
@@ -279,7 +280,7 @@ func (h *Hub) removeLocked(w *watcher) {
 	h.countLocked(w, -1)
 }
 
-// countLocked counts w as one of the hub's watches if n is 1, and no longer if n is -1.
+// countLocked adds w to the hub's counts and its holder's shares if n is 1, and subtracts it if n is -1.
 func (h *Hub) countLocked(w *watcher, n int) {
 	h.watchers += n
 	h.shares.Add(w.holder, n)
@@ -287,11 +288,10 @@ func (h *Hub) countLocked(w *watcher, n int) {
 	h.opts.Metrics.watchers.Set(float64(h.watchers))
 }
 
-// Done is closed when the hub is.
+// Done returns a channel that is closed when the hub is closed.
 func (h *Hub) Done() <-chan struct{} { return h.ctx.Done() }
 
-// Close ends every stream with err (ErrClosed if nil), stops the workers and waits
-// for them.
+// Close ends every stream with err, or with ErrClosed if err is nil. It stops the workers and waits for them.
 func (h *Hub) Close(err error) {
 	if err == nil {
 		err = ErrClosed

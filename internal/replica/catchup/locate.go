@@ -11,47 +11,47 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// ErrUnplaced: the local copy holds history of which neither the log nor a snapshot can
-// tell whether it is the cluster's: the object log isn't the one it was made from.
-// Nothing was changed. Its data directory has to go, or the bucket is the wrong one.
+// ErrUnplaced means that neither the object log nor a snapshot can show whether the local copy belongs to the cluster's
+// history. The copy was made from another log: either the bucket is the wrong one, or the data directory must be
+// removed. The copy is unchanged.
 var ErrUnplaced = errors.New("the local copy can't be found in the object log")
 
-// facts are what placing a local copy rests on.
+// facts are the inputs of place.
 type facts struct {
-	tail   record.Pos      // of the last local record; zero: none
-	purged record.Revision // local records at or below it may be gone
+	tail   record.Pos      // the position of the last local record; zero if there is none
+	purged record.Revision // local records at or below this revision may have been purged
 
-	logged record.Pos // the newest local position that was seen in the log; zero: none
-	held   bool       // the log still says so: its chunk is there and ends at it
+	logged record.Pos // the newest local position that the node has seen in the log; zero if there is none
+	held   bool       // the bucket still has a chunk or a snapshot that ends at logged
 
-	// snapshots are the one or two newest that can be read, newest first: all that may
-	// be relied upon.
+	// snapshots are the readable ones among the two newest snapshots, newest first. Older snapshots are of no use,
+	// because the chunks after them may be gone.
 	snapshots []mark
-	listed    []record.Revision // all snapshots, ascending
+	listed    []record.Revision // the revisions of all snapshots, ascending
 }
 
-// mark is a snapshot's last position, and what the local copy has at that revision.
+// mark holds a snapshot's last position, and the position of the local record at the same revision.
 type mark struct {
 	pos   record.Pos
-	local record.Pos // zero: nothing is stored there
+	local record.Pos // zero if the copy has no record at that revision
 }
 
-// placement says from where the log is to be read.
+// placement says where to start reading the object log.
 type placement struct {
-	after record.Revision // up to here the local copy agrees, once load is done
-	load  bool            // the snapshot at after has to replace the local copy first
+	after record.Revision // the copy agrees with the log up to this revision, after the load if there is one
+	load  bool            // the snapshot that ends at after must first replace the local copy
 }
 
-// place decides where reading of the log begins. It is pure. Positions identify all
-// that comes before them (log matching), which gives four cases:
+// place returns where to start reading the object log. It is a pure function. Two histories that share a position are
+// equal up to that position (log matching), which gives these cases:
 //
-//   - The position remembered as logged is still in the log, in a slot that can't have
-//     been freed: the copies agree up to it.
-//   - The copy has the snapshot's last record: they agree up to there.
-//   - It ends before the snapshot, or has another record there: what it has
-//     beyond the snapshot's history was never committed, and the snapshot replaces it.
-//   - It goes beyond the snapshot, and doesn't know what it had there. Not knowing is no
-//     proof: records that this node gave acks for would be lost. ErrUnplaced.
+//   - The log still has the logged position, and the slots after it can't have been freed. Read on from there.
+//   - There is no snapshot, and the copy has purged nothing. Read the log from its beginning.
+//   - The copy has the snapshot's last record, and has purged nothing after it. Read on from the snapshot's end.
+//   - The copy ends before the snapshot does, or has another record at its last revision. Local records that the
+//     snapshot lacks were never committed, or their loss was accepted. Load the snapshot.
+//   - Otherwise the copy has purged the records that could tell. Replacing it without proof could lose records that
+//     this node has acknowledged, so place returns ErrUnplaced.
 func place(f facts) (placement, error) {
 	if f.held && !freeable(f.logged.Revision, f.listed) {
 		return placement{after: f.logged.Revision}, nil
@@ -72,19 +72,20 @@ func place(f facts) (placement, error) {
 	return placement{}, fmt.Errorf("%w: it ends at %v, history up to revision %d is reduced, and the newest snapshot ends at %v", ErrUnplaced, f.tail, f.purged, s.pos)
 }
 
-// freeable says whether slots right behind rev may have been freed.
+// freeable reports whether the compactor may have freed the slots right after rev. It frees only slots that two
+// snapshots cover.
 func freeable(rev record.Revision, listed []record.Revision) bool {
 	n := len(listed)
 	return n >= 2 && listed[n-2] > rev
 }
 
-// Why to look again.
+// These errors make CatchUp start another attempt.
 var (
 	errSnapshotGone    = errors.New("a snapshot was deleted while it was being looked at")
 	errSnapshotDamaged = errors.New("a snapshot is damaged")
 )
 
-// place gathers the facts and decides.
+// place gathers the facts about the copy and the bucket, and returns where to start reading the object log.
 func (l *loader) place(ctx context.Context) (placement, error) {
 	f := facts{tail: l.Store.Tail(), purged: l.Store.Purged()}
 	listed, err := l.Snapshots.List(ctx)
@@ -107,7 +108,7 @@ func (l *loader) place(ctx context.Context) (placement, error) {
 	return p, err
 }
 
-// marks looks at the newest snapshots, two at most: chunks behind older ones may be gone.
+// marks fills f.snapshots from the two newest snapshots, and skips a damaged one.
 func (l *loader) marks(ctx context.Context, f *facts) error {
 	n := len(f.listed)
 	for i := n - 1; i >= 0 && i >= n-2; i-- {
@@ -134,20 +135,20 @@ func (l *loader) marks(ctx context.Context, f *facts) error {
 	return nil
 }
 
-// held finds out whether the position remembered as logged is still in the log, and here.
+// held sets f.logged and f.held if both the local copy and the bucket still have the logged position.
 func (l *loader) held(ctx context.Context, f *facts) (err error) {
 	first, pos, ok := l.Store.Logged()
 	if !ok || l.metGap && len(f.snapshots) > 0 && f.snapshots[0].pos.Revision > pos.Revision || freeable(pos.Revision, f.listed) {
 		return nil
 	}
-	// A record at or below the purged revision may be gone; that this copy had it was
-	// known when it was remembered.
+	// The record may be missing if it is at or below the purged revision. The copy did have it when the store saved the
+	// position.
 	if local, err := l.Store.PosAt(ctx, pos.Revision); err != nil || local != pos && (pos.Revision > f.purged || local != record.Pos{}) {
 		return err
 	}
 	f.logged = pos
 	for _, s := range f.snapshots {
-		if s.pos == pos { // it came from a snapshot, or has become one
+		if s.pos == pos { // the position came from this snapshot, or the snapshot was made there later
 			f.held = true
 			return nil
 		}
@@ -158,7 +159,7 @@ func (l *loader) held(ctx context.Context, f *facts) (err error) {
 	return err
 }
 
-// isDamaged: a snapshot that can't be read is passed over. Somebody has to look at it.
+// isDamaged marks the snapshot at rev as unreadable, so that the loader skips it, and reports it to the operator.
 func (l *loader) isDamaged(rev record.Revision, err error) {
 	l.damaged[rev] = true
 	l.Metrics.damaged.Inc()

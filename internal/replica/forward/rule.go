@@ -6,10 +6,12 @@ import (
 	"github.com/netsy-io/netsy/internal/replica/primary"
 )
 
-// unanswered is the rule for a request that will get no answer, because of cause:
-// what may have been sent may have been done. A write that was handed to the stream
-// has an unknown outcome, even if handing it over failed. All else was certainly not
-// done, or does no harm when it is done again, and is asked of the next Primary.
+// unanswered returns the error for a request that will get no answer because of cause. handed says whether the request
+// was handed to the stream.
+//
+// A write that was handed to the stream may have been applied, even if Send failed, so its outcome is unknown. Any
+// other request was certainly not applied, or is safe to repeat. It gets ErrNotPrimary, and the caller tries the next
+// Primary.
 func unanswered(write, handed bool, cause error) error {
 	if write && handed {
 		return fmt.Errorf("%w: forward: no answer from the Primary: %w", primary.ErrUnknownOutcome, cause)

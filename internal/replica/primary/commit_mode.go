@@ -13,56 +13,56 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// durability is the part of the committer that chooses how writes commit (mode) and keeps cluster.json's word on it true.
+// durability is the part of the committer that chooses how writes commit, and keeps the rule in cluster.json in step
+// with that choice. A swap is a compare-and-swap of that rule.
 type durability struct {
-	recorded  registry.Durability // last known to be in cluster.json
-	known     bool                // recorded is there; false after an unknown outcome
+	recorded  registry.Durability // the rule that cluster.json was last known to hold
+	known     bool                // cluster.json still holds recorded; false after a swap with an unknown outcome
 	mode      mode
-	pause     time.Time // not before this is a swap tried, or the quorum path gone back to
+	pause     time.Time // no swap is tried before this time, except to finish a fallback
 	followers []Follower
-	caught    map[registry.NodeRef]bool // followers that held all that the object log did; see collectAcks
+	caught    map[registry.NodeRef]bool // followers that have caught up with the object log; see collectAcks
 
-	candidate registry.Durability // what was wanted when last looked at
-	since     time.Time           // since when
+	candidate registry.Durability // the rule that decide last wanted
+	since     time.Time           // when the wanted rule became candidate
 
-	removed []registry.NodeRef
-	asked   []request // removals whose answer is due
-	leaving *request
+	removed []registry.NodeRef // voters that are to be removed
+	asked   []request          // removeVoter requests that are not answered yet
+	leaving *request           // the leave or handOver request in progress, or nil
 }
 
 func newDurability(d registry.Durability) durability {
 	return durability{recorded: d, known: true, caught: map[registry.NodeRef]bool{}}
 }
 
-// request is what the committer is asked for from outside.
+// request is a message to the committer from another goroutine.
 type request struct {
 	kind      requestKind
-	remove    registry.NodeRef // of removeVoter
-	successor string           // of askSuccessor, handOver and withdraw: node id; empty: any
-	rev       record.Revision  // of logUpTo
-	done      chan error       // of capacity 1; buffered by whoever makes it
+	remove    registry.NodeRef // for removeVoter
+	successor string           // for askSuccessor, handOver and withdraw: a node id, or empty for any node
+	rev       record.Revision  // for logUpTo
+	done      chan error       // receives the answer; the sender must give it capacity 1
 }
 
 type requestKind int
 
 const (
-	leave        requestKind = iota // end the term once everything is in the object log; the node is no voter then
-	removeVoter                     // answered once cluster.json says so
-	askSuccessor                    // could somebody take over now?
-	handOver                        // leave, but as a voter, and only once a successor holds everything
-	withdraw                        // forget handOver, if it was asked for; answered with what it waited for, never nil
-	logUpTo                         // answered once the object log has rev, which is committed, and all before it
+	leave        requestKind = iota // upload everything, remove this node from the voters, and end the term
+	removeVoter                     // remove a voter; answered when cluster.json no longer lists it
+	askSuccessor                    // check that a successor could take over now
+	handOver                        // like leave, but stay a voter, and wait until a successor has every record
+	withdraw                        // cancel any handOver; always answered with an error that says what delayed it
+	logUpTo                         // answered when the object log has reached rev, which must be committed
 )
 
-// settle is how long a new set of voters must have been the same before it is
-// recorded: nodes that start together become voters together.
+// settle is how long a set of voters with new members must stay the same before the Primary records it. So nodes that
+// start together become voters together.
 const settle = time.Second
 
-// swapRetry is the pause after a swap that failed.
+// swapRetry is the pause after a failed swap.
 const swapRetry = 500 * time.Millisecond
 
-// decide compares what cluster.json says with what it should say, and takes the next
-// step towards that.
+// decide compares the rule in cluster.json with the wanted rule, and takes the next step towards the wanted rule.
 func (c *committer) decide(now time.Time) {
 	w := c.wanted()
 	if !w.Equal(c.candidate) {
@@ -73,7 +73,7 @@ func (c *committer) decide(now time.Time) {
 			c.fallBack(why)
 		}
 	}
-	if now.Before(c.pause) && c.mode != falling { // the way back to the log waits for no pause
+	if now.Before(c.pause) && c.mode != falling { // a fallback to the object log ignores the pause
 		return
 	}
 	switch {
@@ -96,7 +96,7 @@ func (c *committer) wanted() registry.Durability {
 	return s.wanted()
 }
 
-// fallbackReason is why acks can't go on committing.
+// fallbackReason says why the Primary stops committing by acks and falls back to the object log.
 type fallbackReason string
 
 const (
@@ -104,13 +104,13 @@ const (
 	tooFew       fallbackReason = "too few voters are healthy"
 	votersChange fallbackReason = "the voters change"
 	acksLate     fallbackReason = "receipts are late"
-	nodeJoins    fallbackReason = "another node joins" // one that acknowledged from its own disk
+	nodeJoins    fallbackReason = "another node joins" // a lone node may no longer commit on its own disk
 )
 
-// fallbacks are all of them.
+// fallbacks lists every fallbackReason.
 var fallbacks = []fallbackReason{leaving, tooFew, votersChange, acksLate, nodeJoins}
 
-// reason is w as metrics have it.
+// reason returns the label that metrics use for w.
 func (w fallbackReason) reason() string {
 	switch w {
 	case leaving:
@@ -134,7 +134,7 @@ func (c *committer) ruleInputs() ruleInputs {
 	}
 }
 
-// mustFallBack says why acks can't go on committing, or nothing.
+// mustFallBack returns the reason why acks can't go on committing writes, or "" if they can. w is the wanted rule.
 func (c *committer) mustFallBack(w registry.Durability, now time.Time) fallbackReason {
 	switch {
 	case c.leaving != nil:
@@ -145,7 +145,7 @@ func (c *committer) mustFallBack(w registry.Durability, now time.Time) fallbackR
 		}
 		return ""
 	case w.Mode != registry.ModeQuorum:
-		c.pause = now.Add(2 * c.r.cfg.QuorumTimeout) // one that comes and goes must not swap cluster.json each time
+		c.pause = now.Add(2 * c.r.cfg.QuorumTimeout) // a flapping voter must not cause a swap each time
 		return tooFew
 	case !w.Equal(*c.ledger.rule):
 		if c.settled(w, now) {
@@ -153,20 +153,21 @@ func (c *committer) mustFallBack(w registry.Durability, now time.Time) fallbackR
 		}
 	}
 	if at, ok := c.acksDue(); ok && !now.Before(at) {
-		c.pause = now.Add(2 * c.r.cfg.QuorumTimeout) // who was late will be late again
+		c.pause = now.Add(2 * c.r.cfg.QuorumTimeout) // a voter that was late will probably be late again
 		clear(c.caught)
 		return acksLate
 	}
 	return ""
 }
 
-// settled: w has been wanted long enough, or adds nobody.
+// settled reports whether w may be recorded now: it adds no voter, or it has been wanted for long enough.
 func (c *committer) settled(w registry.Durability, now time.Time) bool {
 	adds := slices.ContainsFunc(w.Voters, func(v registry.NodeRef) bool { return !slices.Contains(c.recorded.Voters, v) })
 	return !adds || now.Sub(c.since) >= settle
 }
 
-// acksDue is when the oldest batch under way will have waited too long for acks.
+// acksDue returns the time at which the oldest batch in flight will have waited too long for acks. It returns false if
+// no batch depends on acks.
 func (c *committer) acksDue() (time.Time, bool) {
 	if c.mode != byVoters || c.lossWindow() > 0 {
 		return time.Time{}, false
@@ -179,22 +180,21 @@ func (c *committer) acksDue() (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// fallBack begins the way back to the object-storage path.
+// fallBack starts the switch from committing by acks to committing in the object log.
 func (c *committer) fallBack(w fallbackReason) {
 	c.mode = c.mode.after(fellBack)
 	c.r.cfg.Metrics.switches.WithLabelValues(pathStorage).Inc()
 	c.r.cfg.Metrics.fallbacks.WithLabelValues(w.reason()).Inc()
 	level := hclog.Warn
-	if w == leaving || w == votersChange || w == nodeJoins { // nothing is wrong
+	if w == leaving || w == votersChange || w == nodeJoins { // these reasons are routine
 		level = hclog.Info
 	}
 	c.r.cfg.Logger.Log(level, "falling back to object storage", "event", logevent.PathSwitch, "path", pathStorage, "reason", string(w),
 		"unlogged_bytes", c.unloggedB, "in_flight", len(c.inFlight))
 }
 
-// stay takes the fall-back back, if it has only begun: cluster.json's rule stands, and
-// acks have counted all along, see swap. decide falls back again if there is another
-// reason to.
+// stay cancels a fallback that has not sent its swap yet. That is safe because the rule in cluster.json is unchanged
+// and acks have counted all along (see swap). If there is another reason to fall back, decide does so again.
 func (c *committer) stay() {
 	if c.mode == falling {
 		c.mode = c.mode.after(stayed)
@@ -202,13 +202,13 @@ func (c *committer) stay() {
 	}
 }
 
+// namesRemoved reports whether cluster.json still lists a voter that is to be removed.
 func (c *committer) namesRemoved() bool {
 	return slices.ContainsFunc(c.recorded.Voters, func(v registry.NodeRef) bool { return slices.Contains(c.removed, v) })
 }
 
-// swap records d in cluster.json. From the moment that object-storage mode is sent
-// acks commit nothing, and prove nothing, until a later swap to quorum is
-// known to have succeeded.
+// swap starts a job that records d in cluster.json. From now on acks neither commit writes nor prove the term, until a
+// swap to mode quorum is known to have succeeded.
 func (c *committer) swap(d registry.Durability) {
 	c.mode = c.mode.after(swap)
 	c.ledger.ignoreAcks()
@@ -219,6 +219,7 @@ func (c *committer) swap(d registry.Durability) {
 	})
 }
 
+// swapped handles the result of the swap to d. It returns an error only if the term must end.
 func (c *committer) swapped(d registry.Durability, err error) error {
 	now := time.Now()
 	if err == nil && d.Mode == registry.ModeQuorum {
@@ -253,14 +254,14 @@ func (c *committer) swapped(d registry.Durability, err error) error {
 	return nil
 }
 
-// request takes a request from outside.
+// request handles a request from another goroutine.
 func (c *committer) request(q request) {
 	switch q.kind {
 	case leave, handOver:
 		c.leaving = &q
 		return
 	case askSuccessor:
-		c.collectAcks() // who has just gone is no successor
+		c.collectAcks() // a follower that has just left can't be the successor
 		q.done <- c.noSuccessor(q.successor)
 		return
 	case withdraw:
@@ -270,7 +271,7 @@ func (c *committer) request(q request) {
 		c.toLog = append(c.toLog, q)
 		c.answerLogged()
 		return
-	case removeVoter: // below
+	case removeVoter: // handled below
 	}
 	if !slices.Contains(c.removed, q.remove) {
 		c.removed = append(c.removed, q.remove)
@@ -279,7 +280,7 @@ func (c *committer) request(q request) {
 	c.answerRemovals()
 }
 
-// answerRemovals answers those who asked for removals that cluster.json now shows.
+// answerRemovals answers the removeVoter requests whose voter cluster.json no longer lists.
 func (c *committer) answerRemovals() {
 	c.asked = slices.DeleteFunc(c.asked, func(q request) bool {
 		if !c.known || slices.Contains(c.recorded.Voters, q.remove) {
@@ -288,13 +289,13 @@ func (c *committer) answerRemovals() {
 		q.done <- nil
 		return true
 	})
-	// Done with: should the same node come back, it may become a voter again.
+	// Forget the completed removals, so that a node that comes back may become a voter again.
 	if c.known {
 		c.removed = slices.DeleteFunc(c.removed, func(v registry.NodeRef) bool { return !slices.Contains(c.recorded.Voters, v) })
 	}
 }
 
-// failRequests answers those who still wait when the term ends for err.
+// failRequests answers the requests that are still waiting when the term ends with err.
 func (c *committer) failRequests(err error) {
 	for _, q := range slices.Concat(c.asked, c.toLog) {
 		q.done <- ErrNotPrimary
@@ -308,8 +309,8 @@ func (c *committer) failRequests(err error) {
 	}
 }
 
-// finishLeaving ends the term of a Primary that leaves, once everything is in the
-// object log and cluster.json says so.
+// finishLeaving returns ErrStopped when a leaving Primary may end its term: every write is in the object log,
+// cluster.json says mode object-storage, and in a hand-over a successor has every record. Otherwise it returns nil.
 func (c *committer) finishLeaving() error {
 	if c.leaving == nil || len(c.inFlight) > 0 || len(c.unlogged) > 0 || c.logging || c.mode != byLog ||
 		!c.known || c.recorded.Mode != registry.ModeObjectStorage {
@@ -321,7 +322,7 @@ func (c *committer) finishLeaving() error {
 	return ErrStopped
 }
 
-// nextDue is when the timer should fire: the next deadline, or a look around in any case.
+// nextDue returns when the committer's timer should fire: at the next deadline, and at the latest after settle.
 func (c *committer) nextDue(now time.Time) time.Time {
 	due := now.Add(settle)
 	for _, f := range []func() (time.Time, bool){c.acksDue, c.flushedAt} {

@@ -6,45 +6,46 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// ledger knows how far each copy of the history has come and what that commits. It
-// is the whole of the decision to acknowledge: plain values, no clock, no I/O. The
-// committer's goroutine owns it.
+// ledger tracks how far each copy of the history has come, and computes from that which revisions are committed. It
+// alone decides whether a write may be acknowledged, and it uses no clock and no I/O. The committer's goroutine owns
+// it.
 type ledger struct {
 	self     registry.NodeRef
-	assigned record.Revision // given out by the sequencer
-	stored   record.Revision // durable here
-	logged   record.Revision // in the object log
+	assigned record.Revision // the last revision that the committer took from the sequencer
+	stored   record.Revision // the last revision that is durable on this node
+	logged   record.Revision // the last revision in the object log
 	acks     map[registry.NodeRef]record.Revision
 
-	// rule is the one that cluster.json is known to have, with mode quorum, and under
-	// which acks commit; nil while they acknowledge nothing and prove
-	// nothing. See countAcks and ignoreAcks.
+	// rule is the quorum rule that cluster.json is known to hold. Acks commit writes under this rule. While it is nil,
+	// acks neither commit writes nor prove the term. See countAcks and ignoreAcks.
 	rule *registry.Durability
 
-	// For a lone node, see quorum.CommittedAlone.
+	// proven and late matter only for a lone node with a loss window. See quorum.Own.
 	proven record.Revision
 	late   bool
 
 	acknowledged record.Revision // the newest revision that was committed
 }
 
-// jumpMargin keeps acknowledged revisions this far below the end of the jump that would follow their loss. A watch
-// resumes at the revision after the last that it saw, and only a revision below the jump's end counts as compacted.
+// jumpMargin is how far acknowledged revisions stay below the end of the jump that would follow their loss. A watch
+// resumes at the revision after the last one that it saw. That revision must still be below the jump's end, or the
+// watch would not be cancelled as compacted.
 const jumpMargin = 2
 
-// countAcks: a compare-and-swap to mode quorum with this rule is known to have succeeded.
+// countAcks makes acks commit writes under rule d. Call it only when a compare-and-swap of cluster.json to mode quorum
+// with d is known to have succeeded.
 func (l *ledger) countAcks(d registry.Durability) { l.rule = &d }
 
-// ignoreAcks: a compare-and-swap to mode object-storage is about to be sent. What
-// becomes of it is not known from then on, whatever is read back.
+// ignoreAcks stops acks from committing writes. Call it before sending a compare-and-swap that changes the rule. Once
+// the request is sent, it may take effect at any time, even if a later read still shows the old rule.
 func (l *ledger) ignoreAcks() { l.rule = nil }
 
-// mayLeaveQuorum says whether mode object-storage may be recorded: everything that
-// acks committed is in the object log.
+// mayLeaveQuorum reports whether every acknowledged write is in the object log. Only then may the Primary record mode
+// object-storage.
 func (l *ledger) mayLeaveQuorum() bool { return l.acknowledged <= l.logged }
 
-// commit returns the newest revision that is committed, and remembers it. The
-// Primary's own copy is always waited for: reads of history need it.
+// commit returns the newest committed revision, and remembers it. The result never exceeds the Primary's own durable
+// copy, because reads of the history need that copy.
 func (l *ledger) commit() record.Revision {
 	c := l.logged
 	if l.rule != nil {

@@ -16,18 +16,17 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// preflight is a Primary's way from being named to being active (design:
-// "Preflight"). It may go round several times: each time another writer's chunk
-// is found where ours was to go, it is adopted first.
+// preflight takes a node from being named Primary to being active. See "Starting" in DESIGN.md. It may need several
+// passes: whenever an older Primary wins a slot first, the preflight adopts that chunk and starts again.
 type preflight struct {
 	cfg        Config
 	log        hclog.Logger
-	startState func() (StartState, error) // waits until they are read
-	loss       registry.Loss              // the last accepted one, as of the seal
-	noted      bool                       // this start has recorded loss in cluster.json
+	startState func() (StartState, error) // blocks until cluster.json has been read
+	loss       registry.Loss              // the last accepted loss, as of the seal
+	noted      bool                       // this preflight has recorded loss in cluster.json
 }
 
-// run returns the writer that holds the sealed end of the object log.
+// run performs the preflight. It returns a writer that appends to the object log after the seal and any jump.
 func (p *preflight) run(ctx context.Context) (*objectlog.Writer, error) {
 	if _, err := p.cfg.Store.Serve(ctx, p.cfg.Epoch); err != nil {
 		return nil, err
@@ -69,7 +68,7 @@ func (p *preflight) run(ctx context.Context) (*objectlog.Writer, error) {
 	}
 }
 
-// catchUp lays the object log over the local copy: the log wins.
+// catchUp brings the local copy to the end of the object log, and returns that end. Where the two differ, the log wins.
 func (p *preflight) catchUp(ctx context.Context) (objectlog.End, error) {
 	end, err := catchup.CatchUp(ctx, catchup.Config{
 		Store: p.cfg.Store, Log: p.cfg.Log, Snapshots: p.cfg.Snapshots, Limit: p.cfg.Epoch, Logger: p.log, Metrics: p.cfg.LoadMetrics,
@@ -81,9 +80,9 @@ func (p *preflight) catchUp(ctx context.Context) (objectlog.End, error) {
 	return end, err
 }
 
-// uploadAndSeal sends the local records that the log lacks, with their own epochs,
-// and then wins the slot that no older Primary can pass. The epoch start enters
-// SQLite only once its slot is won.
+// uploadAndSeal uploads the local records that the log lacks, with their original epochs. It then wins the next slot
+// with an epoch-start record, the seal, after which no older Primary can extend the log. The seal enters SQLite only
+// after it has won its slot.
 func (p *preflight) uploadAndSeal(ctx context.Context, w *objectlog.Writer, end objectlog.End) error {
 	st := p.cfg.Store
 	if tail := st.Tail(); tail.Revision > end.Last.Revision {
@@ -118,8 +117,8 @@ func (p *preflight) uploadAndSeal(ctx context.Context, w *objectlog.Writer, end 
 }
 
 // dropOversized sets aside the local records from rev on, because no chunk can hold that revision. Earlier versions
-// accepted such writes. No replica could receive one either, so neither it nor anything after it was committed, unless
-// the node acknowledged from its own disk. In that case an operator must accept the loss.
+// accepted such writes. No replica could receive one either, so neither rev nor any later revision was committed,
+// unless the node acknowledged writes from its own disk. In that case an operator must accept the loss.
 func (p *preflight) dropOversized(ctx context.Context, rev record.Revision, cause error) error {
 	t, err := p.startState()
 	if err != nil {
@@ -135,12 +134,12 @@ func (p *preflight) dropOversized(ctx context.Context, rev record.Revision, caus
 	return p.cfg.Store.TruncateAfter(ctx, rev-1)
 }
 
-// mayUpload refuses a copy that goes beyond the history that the cluster began with, before
-// any term: nothing of this cluster can. It is of one that was restored to an earlier
-// point, under the same name, and what it has was to go.
+// mayUpload returns an error if the local records beyond end can't belong to this cluster. That is the case when the
+// log still ends with the snapshot that the cluster began with: no Primary has written anything yet. The records then
+// come from before a restore to an earlier point under the same cluster name, and the restore was meant to drop them.
 func (p *preflight) mayUpload(end objectlog.End) error {
 	if end.Chunk.Key != "" {
-		return nil // a term has sealed the log
+		return nil // a Primary has sealed the log
 	}
 	t, err := p.startState()
 	if err == nil && t.Origin > 0 && end.Last.Revision == t.Origin {
@@ -149,6 +148,7 @@ func (p *preflight) mayUpload(end objectlog.End) error {
 	return err
 }
 
+// upload appends the local records from the writer's next slot up to revision to, in chunks.
 func (p *preflight) upload(ctx context.Context, w *objectlog.Writer, to record.Revision) error {
 	chunks := objectlog.NewCutter(objectlog.ChunkThreshold, func(recs []record.Record) error {
 		chunk, err := appendWithin(ctx, uploadTimeoutFactor*p.cfg.SlotTimeout, w, recs)

@@ -9,14 +9,14 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 )
 
-// queueSize bounds the proposals that wait for the sequencer. One that finds it
-// full is refused: with so many in front of it, it would time out anyway.
+// queueSize bounds the proposals that wait for the sequencer. When the queue is full, a new proposal is refused: behind
+// so many others it would time out anyway.
 const queueSize = 10000
 
-// propose queues what eval does, which writes keys, and waits for its outcome. values is the
-// request if it may store any, or nil.
+// propose queues a proposal for the sequencer and returns its outcome. eval applies the proposal, and keys are the keys
+// that it writes. values is the request if it may store values, and nil otherwise.
 func (t *Term) propose(ctx context.Context, values storing, keys iter.Seq[[]byte], eval evaluator) (any, error) {
-	if err := t.admitTenant(ctx, values); err != nil { // which may take a while
+	if err := t.admitTenant(ctx, values); err != nil { // may wait for the tenant's write rate
 		return nil, t.cfg.Metrics.refuse(err)
 	}
 	if t.draining.Load() {
@@ -27,7 +27,7 @@ func (t *Term) propose(ctx context.Context, values storing, keys iter.Seq[[]byte
 			return nil, t.cfg.Metrics.refuse(err)
 		}
 	}
-	t.cfg.Store.Warm(ctx, keys) // here many can wait for the disk; in the sequencer all would
+	t.cfg.Store.Warm(ctx, keys) // read here, in parallel, so that the sequencer needn't wait for the disk
 	p := &proposal{ctx: ctx, eval: eval, values: values, done: make(chan outcome, 1)}
 	select {
 	case t.queue <- p:
@@ -40,8 +40,8 @@ func (t *Term) propose(ctx context.Context, values storing, keys iter.Seq[[]byte
 	case o := <-p.done:
 		return o.result, o.err
 	case <-ctx.Done():
-		return nil, ctx.Err() // the proposal goes on; nobody will hear of it
-	case <-t.over: // after the queue was emptied: p was answered, or came too late
+		return nil, ctx.Err() // the proposal may still be committed
+	case <-t.over: // the sequencer has emptied the queue: p has its answer, or was queued too late
 		select {
 		case o := <-p.done:
 			return o.result, o.err
@@ -51,27 +51,28 @@ func (t *Term) propose(ctx context.Context, values storing, keys iter.Seq[[]byte
 	}
 }
 
-// shouldSubmit says whether a batch of so many proposals should be begun while others
-// are being committed. Each batch costs every node a sync and some messages, however
-// small. So one must be as large as all that are under way together: of n writers' there
-// are about log n, and each is begun at once while nothing is under way. Below amortized
-// proposals the bar rises faster: two writers still don't wait for each other, but many share their batches.
+// shouldSubmit reports whether a batch of gathered proposals should go to the committer while underWay other proposals
+// are being committed.
+//
+// Every batch costs each node an fsync and some messages, however small it is. So a batch must be as large as all
+// batches in flight together. Then n writers have about log n batches in flight, and a batch goes at once when none is
+// in flight. Up to amortized proposals, the threshold is the square of underWay: two writers still don't wait for each
+// other, but many writers share their batches.
 func shouldSubmit(gathered, underWay int) bool {
 	return gathered >= max(underWay, min(underWay*underWay, amortized))
 }
 
-// amortized is the size from which a larger batch saves no more processor time: with 64 clients that update,
-// three nodes take 3 % less than without this bound, and no less with 64.
+// amortized is the batch size beyond which a larger batch saves no more processor time. With 64 clients that update
+// keys, three nodes use 3 % less processor time than without this threshold. A threshold of 64 saves no more.
 const amortized = 32
 
-// sequence is the sequencer: the one goroutine that evaluates proposals, against
-// the tentative state, and assigns revisions. It gathers a batch for as long as
-// the committer is busy with those before: load makes batches large, and an
+// sequence runs the sequencer, the only goroutine that evaluates proposals against the tentative state and assigns
+// revisions. It gathers a batch while the committer is busy with earlier batches. So batches grow under load, and an
 // idle store commits at once.
 func (t *Term) sequence(ctx context.Context, w *mvcc.Working) {
 	b := &batch{}
 	defer func() {
-		b.fail(ErrNotPrimary) // never handed to the committer: certainly not applied
+		b.fail(ErrNotPrimary) // the committer never got b, so it is certainly not applied
 		for {
 			select {
 			case p := <-t.queue:
@@ -81,7 +82,7 @@ func (t *Term) sequence(ctx context.Context, w *mvcc.Working) {
 			}
 		}
 	}()
-	var pause <-chan time.Time // until the commit interval has passed; nil after that
+	var pause <-chan time.Time // fires when the commit interval has passed; nil afterwards
 	for {
 		t.drain(b, w)
 		in, ready := t.queue, t.ready
@@ -107,14 +108,15 @@ func (t *Term) sequence(ctx context.Context, w *mvcc.Working) {
 			}
 			b.snapshot = w.Snapshot()
 			t.underWay.Add(int64(len(b.proposals)))
-			next := b.next() // while b is still this goroutine's
+			next := b.next() // before the committer owns b
 			t.batches <- b
 			b = next
 		}
 	}
 }
 
-// drain takes what already waits, so that a ready committer gets all of it, or an ample batch.
+// drain evaluates the queued proposals into b, until the queue is empty or b is large enough. So a ready committer gets
+// them in one batch.
 func (t *Term) drain(b *batch, w *mvcc.Working) {
 	for !b.largeEnough() {
 		select {
@@ -126,9 +128,10 @@ func (t *Term) drain(b *batch, w *mvcc.Working) {
 	}
 }
 
+// evaluate applies p to the tentative state, and adds its records and its outcome to b.
 func (t *Term) evaluate(b *batch, p *proposal, w *mvcc.Working) {
 	if err := p.ctx.Err(); err != nil {
-		p.done <- outcome{err: err} // its client has gone, and nothing has happened yet
+		p.done <- outcome{err: err} // the client has gone, and nothing has been applied yet
 		return
 	}
 	now := time.Now()
@@ -150,8 +153,7 @@ func (t *Term) evaluate(b *batch, p *proposal, w *mvcc.Working) {
 			w.Grown(t.tenants.Grown)
 		}
 	}
-	// Errors wait for the commit as results do: they too tell what the tentative
-	// state looked like.
+	// An error waits for the commit just as a result does, because it also reveals the tentative state.
 	before := b.bytes
 	b.add(p, outcome{result: result, err: err}, change)
 	t.unstored.Add(int64(b.bytes - before))

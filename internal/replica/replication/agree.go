@@ -7,27 +7,29 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// history is the outline of the Primary's copy: where each term's records begin,
-// ascending, the last being its own; and the last assigned position. The starts of
-// the oldest terms may be missing: compaction supersedes all but the newest that it
-// covers, so what is left has no holes.
+// history is an outline of the Primary's copy. starts holds the first position of each term, ascending, and ends with
+// the Primary's own term. end is the last assigned position.
+//
+// The oldest starts may be missing, because compaction keeps only the newest start that it covers. The remaining starts
+// have no gaps.
 type history struct {
 	starts []record.Pos
 	end    record.Pos
 }
 
-// commonWith is the rule by which two copies find where they agree: the newest position
-// that a copy holding held can share with this history; zero when they share nothing.
+// commonWith returns the newest position that this history can share with a copy that has the position held. It returns
+// the zero position if the two share nothing.
 //
-// Two copies that hold the same (epoch, revision) are equal up to there, as each
-// revision is assigned once in an epoch by one Primary. So if this history has held's
-// epoch, then the answer is sure: the earlier of held and the epoch's end. If it
-// hasn't, the two parted below held and within lower epochs, and the newest such
-// position is the best guess; a replica that holds something else there asks again
-// with that, whose revision is lower. At most one question for each epoch.
+// One Primary assigns each revision of an epoch, and only once. So two copies that hold the same (epoch, revision) are
+// equal up to there. There are two cases:
 //
-// known is false when the answer lies below the starts that are left. An error means
-// that held can't be a position of a copy of this history at all.
+//   - This history has held's epoch. The answer is certain: held or the end of that epoch, whichever is earlier.
+//   - It doesn't. The copies then diverged below held, in a lower epoch, and the newest such position is the best
+//     guess. A replica that has another record there asks again with that record's position, whose revision is lower
+//     than held's. It asks at most once for each epoch.
+//
+// known is false if the answer lies below the oldest remaining start. An error means that no copy of this history can
+// have the position held.
 func (h history) commonWith(held record.Pos) (pos record.Pos, known bool, err error) {
 	i := h.termBelow(func(start record.Pos) bool { return start.Epoch <= held.Epoch })
 	if i < 0 {
@@ -43,7 +45,7 @@ func (h history) commonWith(held record.Pos) (pos record.Pos, known bool, err er
 	return h.at(min(last, held.Revision-1))
 }
 
-// at returns the position at a revision of this history.
+// at returns the position that this history has at rev. known is as for commonWith.
 func (h history) at(rev record.Revision) (pos record.Pos, known bool, err error) {
 	i := h.termBelow(func(start record.Pos) bool { return start.Revision <= rev })
 	if i < 0 {
@@ -52,12 +54,13 @@ func (h history) at(rev record.Revision) (pos record.Pos, known bool, err error)
 	return record.Pos{Epoch: h.starts[i].Epoch, Revision: rev}, true, nil
 }
 
-// termBelow returns the last start for which ok holds (it holds up to there), or -1.
+// termBelow returns the index of the last start for which ok is true, or -1. ok must be true for all starts before that
+// one.
 func (h history) termBelow(ok func(record.Pos) bool) int {
 	return sort.Search(len(h.starts), func(i int) bool { return !ok(h.starts[i]) }) - 1
 }
 
-// last is the last revision of term i.
+// last returns the last revision of term i.
 func (h history) last(i int) record.Revision {
 	if i+1 < len(h.starts) {
 		return h.starts[i+1].Revision - 1
@@ -65,11 +68,11 @@ func (h history) last(i int) record.Revision {
 	return h.end.Revision
 }
 
-// whole: the starts go back to the first record of all, so below them is nothing.
+// whole reports whether the starts go back to revision 1, so that no record lies below them.
 func (h history) whole() bool { return len(h.starts) > 0 && h.starts[0].Revision == 1 }
 
-// descends says whether the next agreement point may follow the last one: the dialogue
-// only goes down, which bounds it.
+// descends reports whether next may follow last as the proposed point of agreement. Each point must be lower than the
+// one before it, so the handshake always ends.
 func descends(last, next record.Pos) bool {
 	return next.Revision < last.Revision && next.Epoch <= last.Epoch
 }
