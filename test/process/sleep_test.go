@@ -155,7 +155,7 @@ func TestSleepRefused(t *testing.T) {
 	}
 	refused("NETSY_WITH_ELECTOR=true")
 	refused("must be a duration", "--with-elector", "--sleep-after=soon")
-	refused("netsy-node.socket the same port", "--with-elector", "--bind-client=127.0.0.1:1")
+	refused("netsy-node.socket the same address and port", "--with-elector", "--bind-client=127.0.0.1:1")
 	s.node.socket = nil
 	refused("systemctl enable --now netsy-node.socket", "--with-elector")
 }
