@@ -20,7 +20,7 @@ func (f *File) Same(ctx context.Context, plan Plan, o Options, src Source) error
 	if got := src.Header().Purged; got != plan.Purged {
 		return fmt.Errorf("%w: reduced to revision %d, not %d", ErrDiffers, got, plan.Purged)
 	}
-	c := comparison{src: src, live: f.live, ids: map[int64]int64{}, back: map[int64]int64{}}
+	c := comparison{src: src, live: f.live != nil, ids: map[int64]int64{}, back: map[int64]int64{}}
 	if _, err := f.Convert(ctx, plan, o, c.next); err != nil {
 		return err
 	}

@@ -57,7 +57,7 @@ func Fetch(ctx context.Context, conn *grpc.ClientConn, o FetchOptions) (_ *File,
 	if err != nil {
 		return nil, err
 	}
-	file.live, file.leftOut = true, f.leftOut
+	file.live = &liveServer{leftOut: f.leftOut}
 	return file, nil
 }
 

@@ -23,9 +23,14 @@ const lockTimeout = time.Second
 // use. It must not be changed meanwhile.
 type File struct {
 	db      *bolt.DB
-	live    bool        // of a running server, whose leases have less left at each reading
-	leftOut []string    // see LeftOut
+	live    *liveServer // nil unless Fetch made the file
 	faulted atomic.Bool // bbolt was left in the midst of something, with its locks held
+}
+
+// liveServer is what a File knows of the running server that it was read from. Such a server's leases have less time
+// left at each reading.
+type liveServer struct {
+	leftOut []string // see LeftOut
 }
 
 // OpenOptions say how careful to be.
@@ -74,7 +79,12 @@ func openUnpacked(ctx context.Context, path string, o OpenOptions) (*File, error
 }
 
 // LeftOut says, in sentences for people, what a running server has that Fetch could not take.
-func (f *File) LeftOut() []string { return f.leftOut }
+func (f *File) LeftOut() []string {
+	if f.live == nil {
+		return nil
+	}
+	return f.live.leftOut
+}
 
 // Close closes the file; after a fault that is left to the end of the process.
 func (f *File) Close() error {

@@ -12,7 +12,7 @@ for commit in b69de550db27ec7cf02a6f0b4e511f59b40d9d74 49a52301ee3efa53ec93f74d6
     echo "This clone doesn't have commit $commit, an earlier version. Fetch it: git fetch --unshallow" >&2
     exit 1
   fi
-  work=$(mktemp -d "$dir.XXXXXX")
+  work=$(mktemp -d "$PWD/bin/.build.XXXXXX") # go ignores a name with a dot, so ./... never meets half a tree
   trap 'rm -rf "$work"' EXIT
   mkdir "$work/source" "$work/programs"
   git archive "$commit" | tar -x -C "$work/source"
