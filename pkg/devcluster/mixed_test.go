@@ -1,3 +1,8 @@
+// The race detector makes a revision of 20 MiB on three nodes so slow that a busy machine misses the 10 s that a
+// request may take.
+
+//go:build !race
+
 package devcluster_test
 
 import (
