@@ -36,6 +36,7 @@ func (r *resolver) checkAddresses() {
 			r.advertise(p.bind, p.advertise, port)
 		}
 	}
+	r.checkListeners(bound)
 }
 
 // clash returns the flag whose listener would be in the way of one more.

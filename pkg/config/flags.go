@@ -14,6 +14,10 @@ func Flags(program Program) []cli.Flag {
 		if s.programs&program == 0 {
 			continue
 		}
+		if s.isSwitch {
+			flags = append(flags, &cli.BoolFlag{Name: s.flag, EnvVars: []string{s.env}, Usage: s.doc, Value: s.def == "true"})
+			continue
+		}
 		// Defaults are Resolve's, so that an empty variable has them too.
 		text := s.def
 		if text == "" && s.required&program == 0 {
@@ -28,5 +32,11 @@ func Flags(program Program) []cli.Flag {
 
 // FromFlags is Resolve for a command that has Flags. It also looks for variables that are none.
 func FromFlags(program Program, c *cli.Context) (*Process, error) {
-	return resolve(program, c.String, os.Environ())
+	get := func(flag string) string {
+		if !c.IsSet(flag) && settingOf(flag).isSwitch {
+			return "" // a switch has a value also when it wasn't given
+		}
+		return c.String(flag)
+	}
+	return resolve(program, get, os.Environ())
 }

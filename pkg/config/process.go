@@ -31,6 +31,8 @@ type Process struct {
 	BindHealth                      string
 	StatusPage                      string // "true" or "false"; empty for a compactor, which has none
 
+	Listeners Listeners // a node's, beside its client port
+
 	TLS                 identity.Files
 	LogLevel, LogFormat string
 

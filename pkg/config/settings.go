@@ -2,6 +2,7 @@ package config
 
 import (
 	"net"
+	"slices"
 	"strconv"
 
 	"github.com/netsy-io/netsy/internal/base/input"
@@ -41,6 +42,7 @@ type setting struct {
 	required Program // who can't do without it
 	cure     string  // what to do when a required one is missing
 	programs Program
+	isSwitch bool // its flag needs no value
 	at       func(*Process) *string
 
 	// canonical returns the one spelling of a value that has several. It leaves a wrong value for the checks to refuse.
@@ -69,7 +71,9 @@ func (s *setting) label() string { return s.env + " (--" + s.flag + ")" }
 const DefaultValueCacheMB = 12
 
 // settings lists them all, in the order of the reference.
-var settings = []setting{
+var settings = slices.Concat(processSettings, listenerSettings)
+
+var processSettings = []setting{
 	{flag: "config", env: "NETSY_CONFIG", required: allPrograms, cure: "set it to your cluster file (template: netsyctl config sample)", programs: allPrograms, at: func(p *Process) *string { return &p.ConfigFile },
 		doc: "The cluster file, the same for every process of a cluster."},
 	{flag: "node-id", env: "NETSY_NODE_ID", required: overTLS, cure: "set it to this process's name, the one in its certificate, such as node-1", defText: "host name", programs: allPrograms, at: func(p *Process) *string { return &p.NodeID },

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -31,6 +30,9 @@ var (
 	errHTTPFull    = fmt.Errorf("identity: %d HTTP connections are open already", httpConnections)
 	errHTTPStopped = errors.New("identity: HTTP isn't served any more")
 )
+
+// sharedProtocols are those of a port that serves HTTP beside gRPC, the preferred one first.
+var sharedProtocols = []string{"h2", "http/1.1"}
 
 // HTTP is what isn't gRPC on a gRPC server's port: the connections of clients that, in
 // the TLS handshake (ALPN), don't ask for HTTP/2, and HTTP/2 requests that aren't gRPC's (http2Conn).
@@ -58,7 +60,7 @@ func (s *Source) SharedPort(port Port, p Policy, log hclog.Logger, m *Metrics) (
 	h := &HTTP{auth: auth, conns: make(chan net.Conn, httpConnections), slots: make(chan struct{}, httpConnections), drain: httpDrain, stopped: make(chan struct{})}
 	shared := &sharedCredentials{
 		TransportCredentials: s.ServerCredentials(port), http: h, refused: newRefusals(s.log, s.metrics),
-		tls: s.serverTLS(port, slices.Concat(alpn, []string{"http/1.1"})),
+		tls: s.serverTLS(port, sharedProtocols),
 	}
 	return grpc.Creds(shared), h, nil
 }

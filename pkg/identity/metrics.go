@@ -12,6 +12,8 @@ type Metrics struct {
 	notAfter prometheus.Gauge
 	caEnds   prometheus.Gauge
 	refusals *prometheus.CounterVec
+
+	listenerNotAfter, listenerBroken *prometheus.GaugeVec
 }
 
 // NewMetrics makes the metrics, and registers them if reg isn't nil.
@@ -38,6 +40,14 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Name: "netsy_identity_refusals_total",
 			Help: "Connections and calls refused for who the other end is, by reason.",
 		}, []string{"side", "reason"}),
+		listenerNotAfter: f.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "netsy_tls_listener_certificate_not_after_timestamp_seconds",
+			Help: "When the certificate of the client listeners expires.",
+		}, []string{"file"}),
+		listenerBroken: f.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "netsy_tls_listener_file_unusable",
+			Help: "1 while a TLS file of the client listeners can't be used and its last good content is.",
+		}, []string{"file"}),
 	}
 }
 

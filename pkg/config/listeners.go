@@ -1,0 +1,398 @@
+package config
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/netsy-io/netsy/pkg/identity"
+)
+
+// Listeners are a node's settings for its client listeners and metrics listeners, which it has in addition to its
+// client port. Names and values are etcd's: lists have commas, and switches are "true" or "false".
+// The methods are for settings that Resolve has checked.
+type Listeners struct {
+	ClientURLs, HTTPURLs, MetricsURLs, AdvertiseURLs string
+
+	CertFile, KeyFile, AutoTLS                               string
+	TrustedCAFile, ClientCertAuth, CRLFile, AllowedHostnames string
+	CipherSuites, MinVersion, MaxVersion                     string
+
+	Gateway, CORS, HostWhitelist string
+}
+
+var listenerSettings = []setting{
+	listenerSetting("listen-client-urls", "", "none", func(l *Listeners) *string { return &l.ClientURLs },
+		"Client listeners with etcd's access rules: URLs with http://, https://, unix:// or unixs://, separated by commas, or none."),
+	listenerSetting("listen-client-http-urls", "", "none", func(l *Listeners) *string { return &l.HTTPURLs },
+		"Client listeners for HTTP only. If there are any, those of NETSY_LISTEN_CLIENT_URLS serve gRPC only."),
+	listenerSetting("advertise-client-urls", "", "from NETSY_LISTEN_CLIENT_URLS", func(l *Listeners) *string { return &l.AdvertiseURLs },
+		"The URLs of this node in the list of members that callers on client listeners get."),
+	listenerSetting("listen-metrics-urls", "", "none", func(l *Listeners) *string { return &l.MetricsURLs },
+		"Listeners for /metrics, /livez, /readyz and /health, which answer as etcd's do."),
+	listenerSetting("cert-file", "", "none", func(l *Listeners) *string { return &l.CertFile },
+		"File of the certificate of listeners with https:// or unixs://, from any CA."),
+	listenerSetting("key-file", "", "none", func(l *Listeners) *string { return &l.KeyFile },
+		"File of that certificate's key, not encrypted."),
+	listenerSwitch("auto-tls", "false", func(l *Listeners) *string { return &l.AutoTLS },
+		"Without NETSY_CERT_FILE, make a self-signed certificate at each start. Clients can't verify it."),
+	listenerSetting("trusted-ca-file", "", "none", func(l *Listeners) *string { return &l.TrustedCAFile },
+		"File of CAs. If it is given, listeners with TLS admit only clients with a certificate from one of them."),
+	listenerSwitch("client-cert-auth", "false", func(l *Listeners) *string { return &l.ClientCertAuth },
+		"While etcd's Auth is on, the common name of a client's certificate is its user name. Needs NETSY_TRUSTED_CA_FILE."),
+	listenerSetting("client-crl-file", "", "none", func(l *Listeners) *string { return &l.CRLFile },
+		"File of the client certificates that are revoked (a CRL), PEM or DER."),
+	listenerSetting("client-cert-allowed-hostname", "", "any", func(l *Listeners) *string { return &l.AllowedHostnames },
+		"Host names, separated by commas. A client's certificate must be valid for one of them."),
+	listenerSetting("cipher-suites", "", "Go's", func(l *Listeners) *string { return &l.CipherSuites },
+		"The cipher suites of TLS 1.2 that clients may use, separated by commas; also on NETSY_BIND_CLIENT."),
+	listenerSetting("tls-min-version", "TLS1.2", "", func(l *Listeners) *string { return &l.MinVersion },
+		"The oldest TLS that clients may use, TLS1.2 or TLS1.3; also on NETSY_BIND_CLIENT."),
+	listenerSetting("tls-max-version", "TLS1.3", "", func(l *Listeners) *string { return &l.MaxVersion },
+		"The latest TLS that listeners speak, TLS1.2 or TLS1.3."),
+	listenerSwitch("enable-grpc-gateway", "true", func(l *Listeners) *string { return &l.Gateway },
+		"Whether client listeners serve the JSON gateway."),
+	listenerSetting("cors", "", "none", func(l *Listeners) *string { return &l.CORS },
+		"The origins whose web pages may call client listeners, separated by commas, or * for all."),
+	listenerSetting("host-whitelist", "*", "", func(l *Listeners) *string { return &l.HostWhitelist },
+		"The host names that HTTP requests without TLS may ask for, separated by commas, or * for all."),
+}
+
+func listenerSetting(flag, def, defText string, at func(*Listeners) *string, doc string) setting {
+	return setting{
+		flag: flag, env: "NETSY_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_")), def: def, defText: defText, doc: doc,
+		programs: NodeProgram, at: func(p *Process) *string { return at(&p.Listeners) },
+	}
+}
+
+func listenerSwitch(flag, def string, at func(*Listeners) *string, doc string) setting {
+	s := listenerSetting(flag, def, "", at, doc)
+	s.isSwitch, s.canonical = true, canonicalBool
+	return s
+}
+
+// List splits the value of a setting that is a list.
+func List(value string) []string {
+	var items []string
+	for item := range strings.SplitSeq(value, ",") {
+		if item = strings.TrimSpace(item); item != "" {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+// Endpoint is one socket that a node listens on.
+type Endpoint struct {
+	Flag             string // of the setting that names it
+	Network, Address string // as net.Listen takes them
+	Plain, TLS       bool   // both, if the setting names the address with both schemes
+}
+
+// Variable returns the environment variable of the setting that names the endpoint.
+func (e Endpoint) Variable() string { return settingOf(e.Flag).env }
+
+// Endpoints returns the sockets of all three kinds of listeners.
+func (l *Listeners) Endpoints() []Endpoint {
+	var all []Endpoint
+	for _, flag := range listenFlags {
+		list, _ := parseEndpoints(flag, *settingOf(flag).at(&Process{Listeners: *l}))
+		all = append(all, list...)
+	}
+	return all
+}
+
+// The settings that name endpoints.
+const (
+	ListenClientFlag  = "listen-client-urls"
+	ListenHTTPFlag    = "listen-client-http-urls"
+	ListenMetricsFlag = "listen-metrics-urls"
+)
+
+var listenFlags = []string{ListenClientFlag, ListenHTTPFlag, ListenMetricsFlag}
+
+// Exposed returns the URLs of the client listeners on which plain text leaves this machine.
+func (l *Listeners) Exposed() []string {
+	var urls []string
+	for _, e := range l.Endpoints() {
+		if e.Plain && e.Flag != ListenMetricsFlag && !e.local() {
+			urls = append(urls, "http://"+e.Address)
+		}
+	}
+	return urls
+}
+
+// local reports whether only this machine can connect to the endpoint.
+func (e Endpoint) local() bool {
+	host, _, _ := net.SplitHostPort(e.Address)
+	return e.Network == "unix" || strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
+}
+
+// url returns the endpoint's URL, with TLS if it has TLS.
+func (e Endpoint) url() string {
+	scheme := "http"
+	if e.Network == "unix" {
+		scheme = "unix"
+	}
+	if e.TLS {
+		scheme += "s"
+	}
+	return scheme + "://" + e.Address
+}
+
+// parseEndpoints reads a list of URLs, and makes one Endpoint of those that have the same address.
+func parseEndpoints(flag, value string) ([]Endpoint, error) {
+	if strings.EqualFold(value, "none") {
+		return nil, nil
+	}
+	var list []Endpoint
+	for _, text := range List(value) {
+		e, err := parseEndpoint(text)
+		if err != nil {
+			return nil, err
+		}
+		e.Flag = flag
+		i := slices.IndexFunc(list, func(o Endpoint) bool { return o.Network == e.Network && o.Address == e.Address })
+		if i < 0 {
+			list = append(list, e)
+			continue
+		}
+		list[i].Plain, list[i].TLS = list[i].Plain || e.Plain, list[i].TLS || e.TLS
+	}
+	return list, nil
+}
+
+// maxSocketPath is the longest name that a Unix socket can have on Linux.
+const maxSocketPath = 107
+
+func parseEndpoint(text string) (Endpoint, error) {
+	scheme, address, _ := strings.Cut(text, "://")
+	scheme = strings.ToLower(scheme)
+	e := Endpoint{TLS: scheme == "https" || scheme == "unixs"}
+	e.Plain = !e.TLS
+	switch scheme {
+	case "http", "https":
+		e.Network, e.Address = "tcp", canonicalAddress(strings.TrimSuffix(address, "/"))
+		if host, _, err := splitBind(e.Address); err != nil || strings.ContainsAny(host, "/ \t@?#") {
+			return Endpoint{}, fmt.Errorf("must have URLs with a host, a port and no path, such as %s://127.0.0.1:2379 (got %q)", scheme, text)
+		}
+	case "unix", "unixs":
+		e.Network, e.Address = "unix", address
+		if address == "" || len(address) > maxSocketPath {
+			return Endpoint{}, fmt.Errorf("must name a socket by a path of 1 to %d bytes, such as %s:///run/netsy/client.sock (got %q)",
+				maxSocketPath, scheme, text)
+		}
+	default:
+		return Endpoint{}, fmt.Errorf("must have URLs that begin with http://, https://, unix:// or unixs:// (got %q)", text)
+	}
+	return e, nil
+}
+
+// TLS returns the options of the listeners that have TLS. ok is false if there is no such listener.
+func (l *Listeners) TLS() (o identity.ListenerTLSOptions, ok bool) {
+	o = identity.ListenerTLSOptions{
+		CertFile: l.CertFile, KeyFile: l.KeyFile, SelfSigned: append(l.tlsHosts(), "localhost"),
+		CAFile: l.TrustedCAFile, CRLFile: l.CRLFile, AllowedHosts: List(l.AllowedHostnames), CommonNames: l.ClientCertAuth == "true",
+		Ciphers: l.Ciphers(), MaxVersion: tlsVersions[strings.ToUpper(l.MaxVersion)],
+	}
+	return o, slices.ContainsFunc(l.Endpoints(), func(e Endpoint) bool { return e.TLS })
+}
+
+// tlsHosts returns the hosts of the advertised URLs with https.
+func (l *Listeners) tlsHosts() []string {
+	var hosts []string
+	for _, text := range List(l.AdvertiseURLs) {
+		if u, err := url.Parse(text); err == nil && u.Scheme == "https" {
+			hosts = append(hosts, u.Hostname())
+		}
+	}
+	return hosts
+}
+
+// Ciphers returns the restrictions on TLS that hold for all clients, also on the client port.
+func (l *Listeners) Ciphers() identity.Ciphers {
+	suites, _ := parseCipherSuites(l.CipherSuites)
+	return identity.Ciphers{MinVersion: tlsVersions[strings.ToUpper(l.MinVersion)], Suites: suites}
+}
+
+var tlsVersions = map[string]uint16{"TLS1.2": tls.VersionTLS12, "TLS1.3": tls.VersionTLS13}
+
+func parseCipherSuites(value string) ([]uint16, error) {
+	known := slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites())
+	var ids []uint16
+	for _, name := range List(value) {
+		upper := strings.ToUpper(name)
+		if strings.HasSuffix(upper, "_CHACHA20_POLY1305") { // Go's former names, which etcd accepts
+			upper += "_SHA256"
+		}
+		i := slices.IndexFunc(known, func(s *tls.CipherSuite) bool { return s.Name == upper })
+		if i < 0 {
+			return nil, fmt.Errorf("must have cipher suites by their IANA names, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256 (got %q)", name)
+		}
+		ids = append(ids, known[i].ID)
+	}
+	return ids, nil
+}
+
+// checkListeners checks the settings of Listeners. bound has the flag of each host:port that is taken already.
+func (r *resolver) checkListeners(bound map[string]string) {
+	if r.program&NodeProgram == 0 {
+		return
+	}
+	before := len(r.problems)
+	for _, flag := range listenFlags {
+		r.checkEndpoints(flag, bound)
+	}
+	for i := range listenerSettings {
+		if s := &listenerSettings[i]; s.isSwitch && !slices.Contains(switches, *s.at(r.process)) {
+			r.add(s.flag, "must be one of %v (got %q)", switches, *s.at(r.process))
+		}
+	}
+	r.checkCiphers()
+	if len(r.problems) > before {
+		return // the checks below would only repeat these problems in other words
+	}
+	r.advertiseListeners()
+	r.checkListenerTLS()
+	l := &r.process.Listeners
+	if urls := l.Exposed(); len(urls) > 0 {
+		r.warn(settingOf(ListenClientFlag).label(), "%s is plain text beyond this machine: the network can read keys, values and "+
+			"passwords, and while etcd's Auth is off, everybody who can connect may do everything", strings.Join(urls, ", "))
+	}
+	if len(r.clientEndpoints()) > 0 && r.process.Sleep() > 0 {
+		r.add("sleep-after", "can't be used with client listeners, whose clients would not wake the node: set --%s to none", ListenClientFlag)
+	}
+}
+
+// clientEndpoints returns the endpoints of client listeners.
+func (r *resolver) clientEndpoints() []Endpoint {
+	return slices.DeleteFunc(r.process.Listeners.Endpoints(), func(e Endpoint) bool { return e.Flag == ListenMetricsFlag })
+}
+
+func (r *resolver) checkEndpoints(flag string, bound map[string]string) {
+	list, err := parseEndpoints(flag, *settingOf(flag).at(r.process))
+	if err != nil {
+		r.add(flag, "%v", err)
+	}
+	for _, e := range list {
+		key := e.Address
+		if e.Network == "unix" {
+			key = "[unix]" + key // no host:port has this form
+		}
+		other := bound[key]
+		if host, port, _ := net.SplitHostPort(e.Address); e.Network == "tcp" {
+			other = clash(bound, host, port)
+		}
+		if other != "" {
+			r.add(flag, "%s overlaps with an address of %s: give one of them another port", e.url(), settingOf(other).label())
+		}
+		bound[key] = flag
+	}
+}
+
+func (r *resolver) checkCiphers() {
+	l := &r.process.Listeners
+	lowest, highest := tlsVersions[strings.ToUpper(l.MinVersion)], tlsVersions[strings.ToUpper(l.MaxVersion)]
+	if lowest == 0 {
+		r.add("tls-min-version", "must be TLS1.2 or TLS1.3 (got %q)", l.MinVersion)
+	}
+	if highest == 0 {
+		r.add("tls-max-version", "must be TLS1.2 or TLS1.3 (got %q)", l.MaxVersion)
+	} else if highest < lowest {
+		r.add("tls-max-version", "must not be below --tls-min-version, which is %s (got %q)", l.MinVersion, l.MaxVersion)
+	}
+	if suites, err := parseCipherSuites(l.CipherSuites); err != nil {
+		r.add("cipher-suites", "%v", err)
+	} else if len(suites) > 0 && lowest == tls.VersionTLS13 {
+		r.add("cipher-suites", "can't be chosen for TLS 1.3, and --tls-min-version allows no other: leave one of the two out")
+	}
+}
+
+// advertiseListeners checks the advertised URLs. By default they are those of the client listeners that other
+// machines can reach, or all of them if there is no such listener.
+func (r *resolver) advertiseListeners() {
+	const flag = "advertise-client-urls"
+	l := &r.process.Listeners
+	listening := r.clientEndpoints()
+	if l.AdvertiseURLs != "" && len(listening) == 0 {
+		r.add(flag, "names client listeners, but the node has none: set --%s too (the client port has --advertise-client)", ListenClientFlag)
+	}
+	for _, text := range List(l.AdvertiseURLs) {
+		if _, err := parseEndpoint(text); err != nil {
+			r.add(flag, "%v", err)
+		}
+	}
+	if l.AdvertiseURLs != "" {
+		return
+	}
+	listening = slices.DeleteFunc(listening, func(e Endpoint) bool { return e.Flag != ListenClientFlag })
+	if reachable := slices.DeleteFunc(slices.Clone(listening), Endpoint.local); len(reachable) > 0 {
+		listening = reachable
+	}
+	var urls []string
+	for _, e := range listening {
+		if host, port, _ := net.SplitHostPort(e.Address); e.Network == "tcp" && port == "0" {
+			r.add(flag, "must be given, because %s has port 0", settingOf(e.Flag).label())
+		} else if e.Network == "tcp" && wildcard(host) {
+			name, err := r.hostname()
+			if err != nil || name == "" {
+				r.add(flag, "must be given, because this machine's host name can't be found: %v", err)
+			}
+			e.Address = net.JoinHostPort(name, port)
+		}
+		urls = append(urls, e.url())
+	}
+	l.AdvertiseURLs = strings.Join(urls, ",")
+}
+
+// checkListenerTLS refuses a setting that would protect nothing, and reads the files.
+func (r *resolver) checkListenerTLS() {
+	l := &r.process.Listeners
+	o, secure := l.TLS()
+	isSet := func(flag string) bool { v := *settingOf(flag).at(r.process); return v != "" && v != "false" }
+	before := len(r.problems)
+	for _, flag := range []string{"cert-file", "key-file", "auto-tls", "trusted-ca-file", "client-cert-auth", "client-crl-file", "client-cert-allowed-hostname"} {
+		if isSet(flag) && !secure {
+			r.add(flag, "would protect nothing, because no listener has TLS: name one with https:// in --%s, or leave this out", ListenClientFlag)
+		}
+	}
+	if !secure {
+		return
+	}
+	for _, flag := range []string{"client-cert-auth", "client-crl-file", "client-cert-allowed-hostname"} {
+		if isSet(flag) && l.TrustedCAFile == "" {
+			r.add(flag, "needs --trusted-ca-file, the CAs whose client certificates count")
+		}
+	}
+	switch {
+	case l.CertFile == "" && (l.KeyFile != "" || l.AutoTLS != "true"):
+		r.add("cert-file", "is required for a listener with https:// or unixs://: set it to the server's certificate, and --key-file to its key")
+	case l.CertFile != "" && l.KeyFile == "":
+		r.add("key-file", "is required with --cert-file: set it to that certificate's key")
+	}
+	if len(r.problems) > before {
+		return
+	}
+	for _, e := range r.clientEndpoints() {
+		if e.Plain && l.TrustedCAFile != "" {
+			r.warn(settingOf(e.Flag).label(), "%s takes plain text, so clients need no certificate there", e.Address)
+		}
+	}
+	t, err := identity.OpenListenerTLS(o)
+	if file := new(identity.FileError); errors.As(err, &file) {
+		r.problems = append(r.problems, Problem{Path: labelOf(file.Variable), Message: file.Message(), Delivered: true})
+		return
+	} else if err != nil {
+		r.add("auto-tls", "%v", err)
+		return
+	}
+	for _, host := range l.tlsHosts() {
+		if err := t.CheckHost(host); err != nil {
+			r.warn(settingOf("cert-file").label(), "clients that connect to %s, which this node advertises, will refuse %s: %v", host, l.CertFile, err)
+		}
+	}
+}
