@@ -24,6 +24,7 @@ func App() *cli.App {
 		Description: `Start here:
 
   netsyctl dev                                   run a local cluster and try it
+  netsyctl --bucket s3://name/prefix status      see how a cluster is
   netsyctl config sample > cluster.jsonc         write a cluster file, then edit it
   netsyctl config validate cluster.jsonc         find every mistake in it
   netsyctl cert ca --cluster-id dev-cluster      make a certificate authority in ./certs
@@ -51,6 +52,7 @@ Each command's --help has examples. Flags go before arguments.`,
 			completionCommand(),
 			versionCommand(),
 		},
+		Flags:                []cli.Flag{&cli.StringFlag{Name: "bucket", Usage: "the cluster's bucket; it may also follow the command"}},
 		Version:              version.Get().String(),
 		HideHelpCommand:      true,
 		Suggest:              true,
@@ -73,7 +75,7 @@ func prepare(commands []*cli.Command) {
 		}
 		c.Action = refusingKeys(c.Action)
 		if slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return f.Names()[0] == "config" }) {
-			c.Flags = append(c.Flags, contextFlag())
+			c.Flags = append(c.Flags, bucketFlag(), contextFlag())
 		}
 		c.Flags = input.Flags(c.Flags)
 		prepare(c.Subcommands)

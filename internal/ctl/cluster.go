@@ -55,14 +55,10 @@ type bucket struct {
 	reg       *registry.Registry
 }
 
-// openBucket opens what --config names. It doesn't probe the store: looking must work
+// openBucket opens the chosen cluster. It doesn't probe the store: looking must work
 // with read permission alone, and whoever writes here has looked before.
 func openBucket(c *cli.Context) (*bucket, error) {
-	path, err := clusterFile(c)
-	if err != nil {
-		return nil, err
-	}
-	return openFile(c, path, openExisting)
+	return openChosen(c, openExisting)
 }
 
 // asker makes the questions to nodes, with the certificate that the flags name.

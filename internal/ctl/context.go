@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -30,9 +32,16 @@ type contextFile struct {
 // directory.
 type contextOfFiles struct {
 	Config  string `json:"config"`
+	Bucket  string `json:"bucket,omitempty"`
 	TLSCA   string `json:"tls_ca,omitempty"`
 	TLSCert string `json:"tls_cert,omitempty"`
 	TLSKey  string `json:"tls_key,omitempty"`
+}
+
+func (x contextOfFiles) namesCluster() bool { return x.Config != "" || x.Bucket != "" }
+
+func (x contextOfFiles) namesCertificate() bool {
+	return x.TLSCA != "" || x.TLSCert != "" || x.TLSKey != ""
 }
 
 // contextsPath is where the contexts are: $NETSY_CONTEXTS, or in the user's configuration.
@@ -82,8 +91,11 @@ func (f *contextFile) get(name string) (contextOfFiles, error) {
 	switch {
 	case !ok:
 		return x, wrongUse("%s has no context %q (see netsyctl context list)", f.path, name)
-	case x.Config == "":
-		return x, wrongUse("%s: context %q names no cluster file: set its config", f.path, name)
+	case !x.namesCluster():
+		return x, wrongUse("%s: context %q names no cluster file: set its config, or its bucket", f.path, name)
+	}
+	if x.Bucket != "" && !strings.Contains(x.Bucket, ":") && !strings.HasPrefix(x.Bucket, "~/") && !filepath.IsAbs(x.Bucket) {
+		x.Bucket = filepath.Join(filepath.Dir(f.path), x.Bucket)
 	}
 	for _, p := range []*string{&x.Config, &x.TLSCA, &x.TLSCert, &x.TLSKey} {
 		if *p != "" && !filepath.IsAbs(*p) {
@@ -114,26 +126,27 @@ func (f *contextFile) write() error {
 	return err
 }
 
-// chosen is the cluster that a command is about: of --context or --config, else of
-// NETSY_CONTEXT, else of NETSY_CONFIG, else of the current context. Files of --tls-* go before the context's. It is empty if nothing names one.
+// chosen returns the cluster that a command is about: that of --context, or of --bucket and --config, else of
+// NETSY_CONTEXT, else of NETSY_BUCKET and NETSY_CONFIG, else of the current context. Files of --tls-* go before the
+// context's. It is empty if nothing names one.
 func chosen(c *cli.Context) (contextOfFiles, error) {
-	name, config := c.String("context"), c.String("config")
-	if name != "" && config != "" && config != os.Getenv("NETSY_CONFIG") {
-		if name != os.Getenv("NETSY_CONTEXT") {
-			return contextOfFiles{}, wrongUse("--config and --context both name a cluster: give one")
-		}
-		name = "" // a flag goes before a variable
+	name := typed(c, "context", "NETSY_CONTEXT")
+	x := contextOfFiles{Bucket: typed(c, "bucket", "NETSY_BUCKET"), Config: typed(c, "config", "NETSY_CONFIG")}
+	switch {
+	case name != "" && x.Config != "":
+		return x, wrongUse("--config and --context both name a cluster: give one")
+	case name != "" && x.Bucket != "":
+		return x, wrongUse("--bucket and --context both name a cluster: give one")
+	case !x.namesCluster():
+		name = c.String("context")
+		x = contextOfFiles{Bucket: c.String("bucket"), Config: c.String("config")}
 	}
-	x := contextOfFiles{Config: config}
-	if name != "" || config == "" {
+	if name != "" || !x.namesCluster() {
 		f, err := readContexts()
 		if err != nil {
 			return x, err
 		}
-		if name == "" {
-			name = f.Current
-		}
-		if name != "" {
+		if name = cmp.Or(name, f.Current); name != "" {
 			if x, err = f.get(name); err != nil {
 				return x, err
 			}
@@ -147,13 +160,19 @@ func chosen(c *cli.Context) (contextOfFiles, error) {
 	return x, nil
 }
 
-// clusterFile is the cluster file of a command that needs one.
-func clusterFile(c *cli.Context) (string, error) {
-	x, err := chosen(c)
-	if err == nil && x.Config == "" {
-		err = wrongUse("which cluster? name its cluster file with --config or NETSY_CONFIG, or a context with --context (see %s --help)", c.Command.HelpName)
+// typed returns the value that the command line gives a flag, after the command's name or before it. It returns "" if
+// the value comes from the flag's variable.
+func typed(c *cli.Context, flag, variable string) string {
+	for _, at := range c.Lineage() {
+		if v := at.String(flag); v != "" && v != os.Getenv(variable) {
+			return v
+		}
 	}
-	return x.Config, err
+	return ""
+}
+
+func bucketFlag() cli.Flag {
+	return &cli.StringFlag{Name: "bucket", EnvVars: []string{"NETSY_BUCKET"}, Usage: "instead of --config: the cluster's bucket, as netsy-node --bucket takes it"}
 }
 
 func contextFlag() cli.Flag {
@@ -164,17 +183,19 @@ func contextCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "context",
 		Usage: "name clusters, and choose one",
-		Description: `A context is a cluster file and, for commands that ask nodes, an admin's certificate. Write them to
+		Description: `A context is a bucket or a cluster file and, if the cluster has a CA, an admin's certificate. Write them to
 ~/.config/netsy/contexts.json, or where NETSY_CONTEXTS says; paths are relative to that file:
 
   {
     "current": "prod",
     "contexts": {
+      "test": {"bucket": "s3://my-bucket/test"},
       "prod": {"config": "prod.jsonc", "tls_ca": "ca.crt", "tls_cert": "alice.crt", "tls_key": "alice.key"}
     }
   }
 
-Commands use --context or --config, else NETSY_CONTEXT, else NETSY_CONFIG, else the current context.
+Commands use --context, --bucket or --config, else NETSY_CONTEXT, else NETSY_BUCKET or NETSY_CONFIG, else
+the current context.
 
   netsyctl context use prod`,
 		Subcommands: []*cli.Command{contextListCommand(), contextUseCommand()},
@@ -212,7 +233,7 @@ func contextListCommand() *cli.Command {
 					if x.Current {
 						mark = "*"
 					}
-					row(w, mark, x.Name, x.Config, orDash(x.TLSCert))
+					row(w, mark, x.Name, cmp.Or(x.Config, x.Bucket), orDash(x.TLSCert))
 				}
 			})
 		},

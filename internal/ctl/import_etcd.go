@@ -51,11 +51,7 @@ docs/migration.md has all steps, and what is kept.
 			if err != nil {
 				return err
 			}
-			path, err := clusterFile(c)
-			if err != nil {
-				return err
-			}
-			b, err := openFile(c, path, openTarget)
+			b, err := openChosen(c, openTarget)
 			if err != nil {
 				return err
 			}

@@ -2,10 +2,8 @@ package ctl
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -29,9 +27,11 @@ func sourceFlags() []cli.Flag {
 // openSource opens what sourceFlags name. clusterID is empty for a directory.
 func openSource(c *cli.Context) (st objectstore.Store, clusterID string, err error) {
 	if dir := c.String("dir"); dir != "" {
-		given := func(flag, env string) bool { v := c.String(flag); return v != "" && v != os.Getenv(env) }
-		if given("config", "NETSY_CONFIG") || given("context", "NETSY_CONTEXT") {
+		if typed(c, "config", "NETSY_CONFIG") != "" || typed(c, "context", "NETSY_CONTEXT") != "" {
 			return nil, "", wrongUse("--dir names a bucket, and so do --config and --context: give one")
+		}
+		if typed(c, "bucket", "NETSY_BUCKET") != "" {
+			return nil, "", wrongUse("--dir and --bucket both name a bucket: give one")
 		}
 		st, err = openDir(c.Context, dir)
 		return st, "", err
@@ -40,10 +40,10 @@ func openSource(c *cli.Context) (st objectstore.Store, clusterID string, err err
 	if err != nil {
 		return nil, "", err
 	}
-	if x.Config == "" {
-		return nil, "", wrongUse("which bucket? --config names its cluster file, --context one of contexts.json, --dir a directory (see %s --help)", c.Command.HelpName)
+	if !x.namesCluster() {
+		return nil, "", wrongUse("which bucket? --bucket names its URL, --config its cluster file, --context one of contexts.json, --dir a directory (see %s --help)", c.Command.HelpName)
 	}
-	b, err := openFile(c, x.Config, openExisting)
+	b, err := openChosen(c, openExisting)
 	if err != nil {
 		return nil, "", err
 	}
@@ -53,20 +53,11 @@ func openSource(c *cli.Context) (st objectstore.Store, clusterID string, err err
 // sourceCluster reads a source's cluster.json, which says itself whose it is if clusterID is empty.
 func sourceCluster(ctx context.Context, st objectstore.Store, clusterID string) (registry.Cluster, error) {
 	if clusterID == "" {
-		var doc struct {
-			ClusterID string `json:"cluster_id"`
-		}
-		b, _, err := objectstore.ReadAll(ctx, st, registry.ClusterKey, 1<<20)
-		if errors.Is(err, objectstore.ErrNotFound) {
-			err = fmt.Errorf("%w: %w", registry.ErrNotFound, err)
-		}
-		if err == nil {
-			err = json.Unmarshal(b, &doc)
-		}
+		head, err := registry.ReadHead(ctx, st)
 		if err != nil {
-			return registry.Cluster{}, fmt.Errorf("reading %s: %w", registry.ClusterKey, err)
+			return registry.Cluster{}, err
 		}
-		clusterID = doc.ClusterID
+		clusterID = head.ClusterID
 	}
 	return registry.New(st, clusterID).Cluster(ctx)
 }
@@ -85,8 +76,55 @@ func onNodesOnly(c registry.Cluster, again string) (warnings []string) {
 		"and is left out; if nodes are running, stop them all and " + again + " again"}
 }
 
-// openFile opens the bucket of a cluster file, by openExisting or by openTarget.
-func openFile(c *cli.Context, path string, by func(*cli.Context, open.Config) (objectstore.Store, error)) (*bucket, error) {
+// storeOpener is openExisting or openTarget.
+type storeOpener func(*cli.Context, open.Config) (objectstore.Store, error)
+
+// openChosen opens the bucket of the chosen cluster.
+func openChosen(c *cli.Context, by storeOpener) (*bucket, error) {
+	x, err := chosen(c)
+	switch {
+	case err != nil:
+		return nil, err
+	case x.Bucket != "":
+		return openURLWith(c, x.Bucket, x.Config, by)
+	case x.Config != "":
+		return openFile(c, x.Config, by)
+	}
+	return nil, wrongUse("which cluster? name its bucket with --bucket or NETSY_BUCKET, its cluster file with --config or NETSY_CONFIG, "+
+		"or a context with --context (see %s --help)", c.Command.HelpName)
+}
+
+// openURL opens a bucket by its URL. The cluster's id is the one in the bucket, or the default if there is none yet.
+func openURL(c *cli.Context, bucketURL string, by storeOpener) (*bucket, error) {
+	return openURLWith(c, bucketURL, "", by)
+}
+
+// openURLWith is openURL with a cluster file that overrides the defaults, if path isn't empty.
+func openURLWith(c *cli.Context, bucketURL, path string, by storeOpener) (*bucket, error) {
+	if _, err := config.ParseBucket(bucketURL); err != nil {
+		return nil, wrongUse("the bucket's URL: %w", err)
+	}
+	file, err := config.ForBucket(bucketURL, path)
+	if err != nil {
+		return nil, err
+	}
+	st, err := by(c, file.Storage.Open())
+	if err != nil {
+		return nil, err
+	}
+	if file.ClusterID == config.DefaultClusterID {
+		// A cluster.json that is missing or damaged is reported by the commands that need it.
+		if head, err := registry.ReadHead(c.Context, st); err == nil {
+			file.ClusterID = head.ClusterID
+		} else if errors.Is(err, objectstore.ErrUnavailable) {
+			return nil, err
+		}
+	}
+	return &bucket{clusterID: file.ClusterID, etcdAPI: file.EtcdAPI, store: st, reg: registry.New(st, file.ClusterID)}, nil
+}
+
+// openFile opens the bucket of a cluster file.
+func openFile(c *cli.Context, path string, by storeOpener) (*bucket, error) {
 	file, err := config.Load(path)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w (see netsyctl config validate)", path, err)
@@ -103,7 +141,7 @@ var errNoDirectory = errors.New("the bucket's directory doesn't exist")
 // openExisting opens a bucket to look at. If it made a directory, a node would begin a new cluster there without its warning.
 func openExisting(c *cli.Context, cfg open.Config) (objectstore.Store, error) {
 	if cfg.MissingDir() {
-		return nil, fmt.Errorf("%s: %w: check storage.bucket_name in the cluster file, mount its disk, or start the cluster", cfg.Bucket, errNoDirectory)
+		return nil, fmt.Errorf("%s: %w: check --bucket or storage.bucket_name in the cluster file, mount its disk, or start the cluster", cfg.Bucket, errNoDirectory)
 	}
 	return open.Open(c.Context, cfg)
 }

@@ -70,7 +70,7 @@ func endpoint(s string) error {
 }
 
 // bucketSchemes are those of buckets' URLs, as the providers' own tools write them.
-var bucketSchemes = map[string]string{"s3": ProviderS3, "gs": ProviderGCS, "file": ProviderFile}
+var bucketSchemes = map[string]string{"s3": ProviderS3, "gs": ProviderGCS, "azblob": ProviderAzure, "file": ProviderFile}
 
 // takeBucketURL takes apart a bucket that is written as a URL, s3://bucket/prefix.
 func (s *Storage) takeBucketURL() error {

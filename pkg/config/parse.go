@@ -23,17 +23,22 @@ import (
 const maxFileSize = 64 << 10
 
 // Load reads a cluster file. An error is Problems, also if the file can't be read.
-func Load(name string) (*Cluster, error) {
+func Load(name string) (*Cluster, error) { return load(name, nil) }
+
+// load reads a cluster file that overrides base. With a nil base the file stands alone, and must have the required fields.
+func load(name string, base *Cluster) (*Cluster, error) {
 	b, err := os.ReadFile(name)
 	if err != nil {
 		return nil, Problems{{File: name, Message: "can't be read: " + err.Error(), Delivered: true}}.redacted()
 	}
-	return Parse(name, b)
+	return parse(name, b, base)
 }
 
 // Parse reads the content of a cluster file; name is for messages. An error is
 // Problems: every mistake in the file, by path, line and column.
-func Parse(name string, b []byte) (*Cluster, error) {
+func Parse(name string, b []byte) (*Cluster, error) { return parse(name, b, nil) }
+
+func parse(name string, b []byte, base *Cluster) (*Cluster, error) {
 	if len(b) > maxFileSize {
 		return nil, Problems{{File: name, Message: fmt.Sprintf("has %d bytes; a cluster file has at most %d", len(b), maxFileSize)}}
 	}
@@ -44,9 +49,11 @@ func Parse(name string, b []byte) (*Cluster, error) {
 		p.Delivered = cutShort(b, err)
 		return nil, Problems{p}.redacted()
 	}
-	p := &parser{name: name, src: b, cluster: Defaults(), at: map[string]int{}, bad: map[string]bool{}}
+	p := &parser{name: name, src: b, cluster: cmp.Or(base, Defaults()), at: map[string]int{}, bad: map[string]bool{}}
 	p.value("", v)
-	p.checkRequired()
+	if base == nil {
+		p.checkRequired()
+	}
 	p.checkTogether()
 	slices.SortStableFunc(p.problems, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
@@ -173,7 +180,11 @@ func known(section, name string) bool { return slices.Contains(namesIn(section),
 // and many people read.
 var credentialForm = regexp.MustCompile(`(?i)secret|password|token|credential|access_?key|service_?account`)
 
-const credentialsElsewhere = "credentials don't belong into this file: give them to each process by its environment, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or GOOGLE_APPLICATION_CREDENTIALS"
+const (
+	credentialsElsewhere     = "credentials don't belong into this file: give them " + byEnvironment
+	credentialsByEnvironment = "give credentials " + byEnvironment
+	byEnvironment            = "to each process by its environment, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or GOOGLE_APPLICATION_CREDENTIALS"
+)
 
 // suggest looks among the section's own names, then for the same name elsewhere.
 func (p *parser) suggest(section, name string) string {

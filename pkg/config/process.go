@@ -21,6 +21,7 @@ import (
 // Process is everything one process is told. Addresses are host:port. What its
 // program doesn't use is empty.
 type Process struct {
+	Bucket                      string // a URL, see ParseBucket; empty: ConfigFile names the bucket
 	ConfigFile, NodeID, DataDir string
 	ValueCacheMB                string // see ValueCache
 

@@ -1,6 +1,8 @@
 package identity
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"strings"
 	"unicode"
@@ -57,4 +59,20 @@ func validateUser(s string) error {
 		return fmt.Errorf("must be printable text that doesn't begin or end with a space (got %q)", s)
 	}
 	return nil
+}
+
+// NameFrom makes a valid name of any text, such as a host name. Text that is a valid name already, apart from its case,
+// stays the same. Other characters become hyphens. A name that would be too long is cut, and ends in a hash of the
+// whole text, so that hosts that differ only at their ends get different names.
+func NameFrom(text string) string {
+	text = strings.ToLower(text)
+	name := strings.Join(strings.FieldsFunc(text, func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') }), "-")
+	ascii := !strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxASCII })
+	if name != "" && len(name) <= MaxNameLen && ascii {
+		return name
+	}
+	sum := sha256.Sum256([]byte(text))
+	hash := hex.EncodeToString(sum[:4])
+	name = strings.TrimSuffix(name[:min(len(name), MaxNameLen-len(hash)-1)], "-")
+	return strings.TrimPrefix(name+"-"+hash, "-")
 }

@@ -95,6 +95,7 @@ func (d Durability) validate() error {
 type Cluster struct {
 	ClusterID   string
 	HistoryID   string // random, made with the document; empty in one that only earlier versions have written
+	Trust       Trust
 	Seq         int64  // grows by one with each write
 	WriteID     string // random, new with each write
 	ElectorTerm int64  // terms of electors
@@ -128,6 +129,7 @@ func parseCluster(b []byte, v objectstore.Version, clusterID string) (Cluster, e
 		return Cluster{}, &ClusterMismatchError{Key: ClusterKey, Want: clusterID, Found: c.ClusterID}
 	}
 	f.optional("history_id", &c.HistoryID)
+	f.optional("trust", &c.Trust)
 	f.get("seq", &c.Seq)
 	f.get("write_id", &c.WriteID)
 	f.get("office", &c.ElectorTerm)
@@ -198,6 +200,11 @@ func (c *Cluster) encode() []byte {
 	o.set("cluster_id", c.ClusterID)
 	if c.HistoryID != "" {
 		o.set("history_id", c.HistoryID)
+	}
+	if c.Trust == TrustCA {
+		delete(o, "trust")
+	} else {
+		o.set("trust", c.Trust)
 	}
 	o.set("seq", c.Seq)
 	o.set("write_id", c.WriteID)

@@ -33,6 +33,7 @@ func readError(key string, err error) error {
 // Beginning is what a cluster begins with.
 type Beginning struct {
 	Quorum int // of Durability; -1: a majority
+	Trust  Trust
 
 	// The history that is there before the first term; zero: none.
 	Origin             record.Revision // its last revision
@@ -45,7 +46,7 @@ type Beginning struct {
 // one wins, and all return the winner's: it may begin otherwise.
 func (r *Registry) CreateCluster(ctx context.Context, b Beginning) (Cluster, error) {
 	c := Cluster{
-		ClusterID: r.clusterID, HistoryID: NewHistoryID(), Origin: b.Origin, Epoch: b.Epoch, CompactionRevision: b.CompactionRevision,
+		ClusterID: r.clusterID, HistoryID: NewHistoryID(), Trust: b.Trust, Origin: b.Origin, Epoch: b.Epoch, CompactionRevision: b.CompactionRevision,
 		Durability: Durability{Mode: ModeObjectStorage, Quorum: b.Quorum, Voters: []NodeRef{}},
 	}
 	if b.Origin == 0 && (b.Epoch != 0 || b.CompactionRevision != 0) || b.CompactionRevision > b.Origin {

@@ -1,0 +1,200 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tailscale/hujson"
+
+	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/redact"
+	"github.com/netsy-io/netsy/internal/base/suggest"
+)
+
+// DefaultClusterID is the cluster_id of a new cluster that is named by its bucket alone.
+const DefaultClusterID = "netsy"
+
+const bucketForms = "s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, azblob://CONTAINER/PREFIX or a directory"
+
+// bucketOptions are the fields of the section "storage" that a bucket's URL may have in its query.
+var bucketOptions = []string{"endpoint", "region", "path_style", "class", "encryption", "kms_key_id"}
+
+// schemeForm matches a URL's scheme, also where the slashes after it were mistyped.
+var schemeForm = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+]*)(:/*|//)`)
+
+// ParseBucket returns the storage settings that a bucket's URL stands for: s3://bucket/prefix, gs://bucket/prefix,
+// azblob://container/prefix, file:///directory, or the path of a directory. The query may set endpoint, region,
+// path_style, class, encryption and kms_key_id, as in the cluster file.
+//
+// Without an endpoint in the query, S3's comes from AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL. With an endpoint that
+// isn't Amazon's, path_style is true unless the query says otherwise, because most compatible servers need it.
+//
+// An error reads well after the name of the flag that gave the URL.
+func ParseBucket(bucketURL string) (Storage, error) {
+	c := Defaults()
+	err := c.setBucket(input.Clean(bucketURL))
+	if err == nil {
+		if found := c.contradictions(); len(found) > 0 {
+			err = fmt.Errorf("%s %s", strings.TrimPrefix(found[0].path, "storage."), found[0].message)
+		}
+	}
+	if err != nil {
+		return Storage{}, errors.New(redact.Text(err.Error()))
+	}
+	return c.Storage, nil
+}
+
+// ForBucket returns the cluster that a bucket's URL stands for: the defaults, with DefaultClusterID and the profile
+// APIEtcd. If file isn't empty, it names a cluster file that overrides them. That file needs no field, and must not name
+// another bucket. An error is Problems.
+func ForBucket(bucketURL, file string) (*Cluster, error) {
+	storage, err := ParseBucket(bucketURL)
+	if err != nil {
+		return nil, Problems{{Path: settingOf("bucket").label(), Message: err.Error()}}
+	}
+	c := Defaults()
+	c.ClusterID, c.Storage, c.EtcdAPI = DefaultClusterID, storage, APIEtcd
+	if file == "" {
+		return c, nil
+	}
+	if c, err = load(file, c); err != nil {
+		return nil, err
+	}
+	if c.Storage.URL() != storage.URL() {
+		return nil, Problems{{File: file, Path: "storage", Message: fmt.Sprintf("names the bucket %s, but %s names %s: keep one of them",
+			c.Storage.URL(), settingOf("bucket").label(), storage.URL())}}.redacted()
+	}
+	return c, nil
+}
+
+// URL returns the provider, the bucket and the key prefix as a URL, without the options.
+func (s Storage) URL() string {
+	if s.Provider == ProviderFile {
+		return "file://" + filepath.Join(s.BucketName, s.KeyPrefix)
+	}
+	scheme := map[string]string{ProviderS3: "s3", ProviderGCS: "gs", ProviderAzure: "azblob"}[s.Provider]
+	return strings.TrimSuffix(scheme+"://"+s.BucketName+"/"+s.KeyPrefix, "/")
+}
+
+func (c *Cluster) setBucket(text string) error {
+	if text == "" {
+		return errors.New("is empty: write " + bucketForms)
+	}
+	m := schemeForm.FindStringSubmatch(text)
+	if m == nil {
+		return c.Storage.setDirectory(text)
+	}
+	scheme, rest := strings.ToLower(m[1]), strings.TrimPrefix(text[len(m[1]):], "://")
+	provider := bucketSchemes[scheme]
+	switch {
+	case scheme == "http" || scheme == "https":
+		return errors.New("is a server's address: write the bucket first, as in s3://BUCKET/PREFIX?endpoint=https://s3.example.com")
+	case provider == "" || !strings.HasPrefix(m[2], "://"):
+		return fmt.Errorf("must be %s (it begins with %q)", bucketForms, m[0])
+	case provider == ProviderFile && !filepath.IsAbs(rest):
+		return fmt.Errorf("must have an absolute path after file://, as in file:///var/lib/bucket (got %q)", rest)
+	case provider == ProviderFile:
+		return c.Storage.setDirectory(rest)
+	}
+	path, query, _ := strings.Cut(rest, "?")
+	if strings.Contains(path, "@") {
+		return errors.New("must have no user or password: " + credentialsByEnvironment)
+	}
+	name, prefix, _ := strings.Cut(path, "/")
+	if strings.HasSuffix(name, ":accesspoint") { // the ARN of an access point has a slash of its own
+		point, after, _ := strings.Cut(prefix, "/")
+		name, prefix = name+"/"+point, after
+	}
+	if err := keyPrefix(prefix); err != nil {
+		return fmt.Errorf("has a key prefix that %w", err)
+	}
+	c.Storage.Provider, c.Storage.BucketName, c.Storage.KeyPrefix = provider, name, strings.TrimSuffix(prefix, "/")
+	return c.setBucketOptions(query)
+}
+
+func (s *Storage) setDirectory(path string) error {
+	if rest, ok := strings.CutPrefix(path, "~/"); ok { // a shell leaves --bucket=~/dir as it is
+		home, err := os.UserHomeDir()
+		if err != nil {
+			return fmt.Errorf("begins with ~, but %w", err)
+		}
+		path = filepath.Join(home, rest)
+	}
+	dir, err := filepath.Abs(path)
+	s.Provider, s.BucketName = ProviderFile, dir
+	return err
+}
+
+func (c *Cluster) setBucketOptions(query string) error {
+	options, err := url.ParseQuery(query)
+	if err != nil {
+		return fmt.Errorf("must have options of the form ?name=value&name=value: %w", err)
+	}
+	for _, name := range slices.Sorted(maps.Keys(options)) {
+		if err := c.setBucketOption(name, options[name]); err != nil {
+			return err
+		}
+	}
+	s := &c.Storage
+	if s.Provider != ProviderS3 {
+		return nil
+	}
+	if !options.Has("endpoint") {
+		if s.Endpoint, err = endpointFromEnvironment(); err != nil {
+			return err
+		}
+	}
+	if u, err := url.Parse(s.Endpoint); err == nil && s.Endpoint != "" && !options.Has("path_style") {
+		s.PathStyle = !strings.Contains(u.Hostname(), ".amazonaws.com")
+	}
+	return nil
+}
+
+func (c *Cluster) setBucketOption(name string, values []string) error {
+	switch {
+	case credentialForm.MatchString(name) || name == "sig":
+		return fmt.Errorf("must have no option %q: %s", name, credentialsByEnvironment)
+	case !slices.Contains(bucketOptions, name):
+		return fmt.Errorf("has no option %q%s", name, cmp.Or(suggest.Hint(name, bucketOptions), ": there are "+strings.Join(bucketOptions, ", ")))
+	case len(values) > 1:
+		return fmt.Errorf("has the option %s twice", name)
+	}
+	value := hujson.String(values[0])
+	if name == "path_style" {
+		b, err := input.Bool(values[0])
+		if err != nil {
+			return fmt.Errorf("%s %w (got %q)", name, err, values[0])
+		}
+		value = hujson.Bool(b)
+	}
+	if err := findField("storage."+name).set(c, value); err != nil {
+		return fmt.Errorf("%s %w", name, err)
+	}
+	return nil
+}
+
+// endpointFromEnvironment returns the endpoint that the AWS SDK would take from its variables. The store has to know it
+// too, because a compatible server needs no region, and other requests than Amazon's.
+func endpointFromEnvironment() (string, error) {
+	if ignore, _ := strconv.ParseBool(os.Getenv("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS")); ignore {
+		return "", nil
+	}
+	for _, name := range []string{"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"} {
+		if v := input.Clean(os.Getenv(name)); v != "" {
+			if err := endpoint(v); err != nil {
+				return "", fmt.Errorf("takes its endpoint from %s, which %w", name, err)
+			}
+			return v, nil
+		}
+	}
+	return "", nil
+}
