@@ -105,7 +105,7 @@ func TestStatusByContext(t *testing.T) {
 	l := newLab(t)
 	l.start("n1", 1, nil)
 	b, err := json.Marshal(contextFile{Current: "lab", Contexts: map[string]contextOfFiles{
-		"lab": {l.path("cluster.jsonc"), l.path("ca.crt"), l.path("admin-alice.crt"), l.path("admin-alice.key")}}})
+		"lab": {Config: l.path("cluster.jsonc"), TLSCA: l.path("ca.crt"), TLSCert: l.path("admin-alice.crt"), TLSKey: l.path("admin-alice.key")}}})
 	l.must(err)
 	withContexts(t, string(b))
 	if out, err := split(t, "status"); ExitStatus(err) != exitTrouble || !strings.Contains(out, "1 of 3 answer") {
