@@ -53,6 +53,10 @@ func check(ctx context.Context, p *config.Process, program config.Program, withE
 		ls, err := listen(l)
 		c.note("port "+l.addr, errors.Join(err, closeAll(ls)))
 	}
+	for _, e := range p.Listeners.Endpoints() {
+		ls, err := listenAt([]config.Endpoint{e})
+		c.note("listener "+e.Address, errors.Join(err, closeAll(ls)))
+	}
 	if store := c.bucket(ctx); store != nil && program != config.CompactorProgram {
 		if err := c.others(ctx, store); err != nil {
 			return err

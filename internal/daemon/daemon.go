@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"runtime"
+	"sync"
 	"time"
 
 	grpcprom "github.com/grpc-ecosystem/go-grpc-middleware/providers/prometheus"
@@ -40,7 +41,8 @@ type process struct {
 	reach   *instrumented.Reach // by all that this process asks of object storage
 	client  net.Listener        // a node's client port, if the service manager has opened it; else nil
 
-	electorReach *instrumented.Reach // by what its elector asks
+	listenerTLS  *identity.ListenerTLS // of a node's listeners; nil: none has TLS
+	electorReach *instrumented.Reach   // by what its elector asks
 }
 
 func newProcess(ctx context.Context, p *config.Process, log hclog.Logger) (*process, error) {
@@ -52,6 +54,9 @@ func newProcess(ctx context.Context, p *config.Process, log hclog.Logger) (*proc
 	d.rpcs = grpcprom.NewServerMetrics(grpcprom.WithServerHandlingTimeHistogram())
 	d.metrics.MustRegister(d.rpcs)
 	if d.source, err = identity.Open(identity.Options{Files: p.TLS, Host: p.ClientHost(), Logger: log.Named("identity"), Metrics: d.tls}); err != nil {
+		return nil, fmt.Errorf("reading certificates: %w", err)
+	}
+	if err := d.openListenerTLS(); err != nil {
 		return nil, fmt.Errorf("reading certificates: %w", err)
 	}
 	return d, nil
@@ -99,11 +104,14 @@ func (d *process) sayStart() {
 // serverOptions protect and measure a gRPC server.
 func (d *process) serverOptions(port identity.Port, policy identity.Policy) ([]grpc.ServerOption, error) {
 	opts, err := d.source.ServerOptions(port, policy, d.log, d.tls)
-	measure := []grpc.ServerOption{
+	return append(d.measureCalls(), opts...), err // refused calls count too
+}
+
+func (d *process) measureCalls() []grpc.ServerOption {
+	return []grpc.ServerOption{
 		grpc.ChainUnaryInterceptor(d.rpcs.UnaryServerInterceptor()),
 		grpc.ChainStreamInterceptor(d.rpcs.StreamServerInterceptor()),
 	}
-	return append(measure, opts...), err // refused calls count too
 }
 
 // certificatesEvery is how often the certificates' files are looked at while no
@@ -112,6 +120,11 @@ const certificatesEvery = 30 * time.Second
 
 // watchCertificates does that until ctx ends.
 func (d *process) watchCertificates(ctx context.Context) error {
+	var listeners sync.WaitGroup
+	defer listeners.Wait()
+	if d.listenerTLS != nil {
+		listeners.Go(func() { d.listenerTLS.Watch(ctx, certificatesEvery) })
+	}
 	d.source.Watch(ctx, certificatesEvery)
 	return nil
 }

@@ -57,14 +57,18 @@ func (p *healthPort) close() error {
 // codeStarting is what every process says until it is at work.
 const codeStarting = "starting"
 
+// startingReason says why a process that starts isn't ready.
+func (d *process) startingReason() string {
+	if unavailable := d.reach.Away(); unavailable.Err != nil {
+		return unavailable.Describe()
+	}
+	return "the process is starting"
+}
+
 func (d *process) startingHealth() http.Handler {
 	mux := http.NewServeMux()
 	answer := func(w http.ResponseWriter, ok bool) {
-		reason := "the process is starting"
-		if unavailable := d.reach.Away(); unavailable.Err != nil {
-			reason = unavailable.Describe()
-		}
-		writeHealth(w, ok, map[string]any{"ok": ok, "code": codeStarting, "reason": reason, "node_id": d.NodeID})
+		writeHealth(w, ok, map[string]any{"ok": ok, "code": codeStarting, "reason": d.startingReason(), "node_id": d.NodeID})
 	}
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, true) })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { answer(w, false) })

@@ -60,6 +60,11 @@ func RunNode(ctx context.Context, p *config.Process, withElector bool, log hclog
 	d.client = client
 	electors := &electorClient{d: d}
 	defer func() { err = errors.Join(err, electors.close()) }()
+	probes, err := d.openMetricsListeners()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, probes.close()) }()
 	health, err := d.openHealth()
 	if err != nil {
 		return err
@@ -68,6 +73,7 @@ func RunNode(ctx context.Context, p *config.Process, withElector bool, log hclog
 	if n, err = d.newNode(ctx, electors.members); err != nil {
 		return errors.Join(unlessGivenUp(ctx, log, err), health.close())
 	}
+	probes.use(n.API())
 	g, ctx := errgroup.WithContext(ctx)
 	var e *elector.Elector      // nil: none here
 	var electorState func() any // nil: none here
@@ -139,7 +145,7 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 	if err != nil {
 		return nil, err
 	}
-	shared, clientHTTP, err := d.source.SharedPort(identity.ClientPort, policy, d.log, d.tls)
+	shared, clientHTTP, err := d.source.SharedPortWith(d.Listeners.Ciphers(), identity.ClientPort, policy, d.log, d.tls)
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +156,7 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 	interval, retention := compaction(d.Cluster)
 	return node.New(ctx, node.Options{
 		ClusterID: d.Cluster.ClusterID, NodeID: d.NodeID, Version: version.String(), DataDir: d.DataDir, ValueCache: d.ValueCache(), Store: d.store, Reach: d.reach,
-		Listen: d.openPorts, Sleeps: d.Sleep() > 0,
+		Listen: d.openPorts, Listeners: d.clientListeners(), Sleeps: d.Sleep() > 0,
 		AdvertiseClient: []string{"https://" + d.AdvertiseClient}, AdvertisePeer: []string{"https://" + d.AdvertisePeer},
 		ClientServer: append(clientOpts, shared), ClientHTTP: clientHTTP.Serve, PeerServer: peerOpts,
 		Peers:   peer.Dialer{Source: d.source, ClusterID: d.Cluster.ClusterID},

@@ -438,7 +438,9 @@ func clusterState(clusterID string, c *registry.Cluster, m *registry.Members, no
 			continue
 		}
 		n := nodes[id].reg
-		s.Members = append(s.Members, &peerpb.Member{NodeId: id, MemberId: member, ClientUrls: n.ClientURLs, PeerUrls: n.PeerURLs, StartId: n.StartID})
+		s.Members = append(s.Members, &peerpb.Member{
+			NodeId: id, MemberId: member, ClientUrls: n.ClientURLs, ListenerUrls: n.ListenerURLs, PeerUrls: n.PeerURLs, StartId: n.StartID,
+		})
 	}
 	return s
 }

@@ -35,9 +35,13 @@ func (s *Server) admit(ctx context.Context, who rule) (context.Context, error) {
 	return ctx, nil
 }
 
-// caller is who calls, or nil if he may do everything. Only in profile etcd is there anything that not everybody may do who is let in.
+// caller returns who calls, or nil for a caller who may do everything. Every request of every listener, by gRPC or by
+// the gateway, gets its caller here. On the client port, profile kubernetes leaves all decisions to the Policy.
 func (s *Server) caller(ctx context.Context) *auth.Caller {
 	id, ok := identity.FromContext(ctx)
+	if id.Role == identity.RoleGuest {
+		return &auth.Caller{Token: tokenIn(ctx), Name: id.Name, Right: auth.UntilEnabled}
+	}
 	if !ok || s.o.Profile != ProfileEtcd {
 		return nil // without an Authorizer, whoever embeds the server decides
 	}

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
@@ -24,9 +23,7 @@ func (s *Server) HTTP(calls http.Handler) http.Handler {
 		mux.Handle("POST /v3/", gateway)
 		mux.Handle("POST /v3beta/", gateway)
 	}
-	mux.HandleFunc("GET /version", s.beforeLogin(func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusOK, versions{Server: reportedVersion, Cluster: reportedCluster, Storage: reportedCluster})
-	}))
+	mux.HandleFunc("GET /version", s.beforeLogin(serveVersion))
 	mux.HandleFunc("GET /health", s.beforeLogin(s.health))
 	return mux
 }
@@ -55,6 +52,10 @@ type versions struct {
 	Storage string `json:"storage"`
 }
 
+func serveVersion(w http.ResponseWriter, _ *http.Request) {
+	answer(w, http.StatusOK, versions{Server: reportedVersion, Cluster: reportedCluster, Storage: reportedCluster})
+}
+
 // health is 200 if there is no alarm, but those of ?exclude=, and a read is answered: one that is proven
 // current, or with ?serializable=true one of this node alone.
 func (s *Server) health(w http.ResponseWriter, r *http.Request) {
@@ -66,17 +67,21 @@ func (s *Server) health(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	var body struct {
-		Health string `json:"health"` // a string in etcd, too
-		Reason string `json:"reason"`
+	body, code := healthOf(s.unhealthy(r, serializable))
+	answer(w, code, body)
+}
+
+type health struct {
+	Health string `json:"health"` // a string in etcd, too
+	Reason string `json:"reason"`
+}
+
+// healthOf returns the answer to /health, given what is wrong.
+func healthOf(reason string) (body health, code int) {
+	if reason != "" {
+		return health{"false", reason}, http.StatusServiceUnavailable
 	}
-	if body.Reason = s.unhealthy(r, serializable); body.Reason != "" {
-		body.Health = "false"
-		answer(w, http.StatusServiceUnavailable, body)
-		return
-	}
-	body.Health = "true"
-	answer(w, http.StatusOK, body)
+	return health{Health: "true"}, http.StatusOK
 }
 
 // unhealthy says what is wrong; nothing is if it is empty.
@@ -90,7 +95,7 @@ func (s *Server) unhealthy(r *http.Request, serializable bool) string {
 	if st.LeaderID == 0 && !serializable {
 		return "RAFT NO LEADER"
 	}
-	if _, err := s.KV().Range(r.Context(), &pb.RangeRequest{Key: []byte("health"), KeysOnly: true, Limit: 1, Serializable: serializable}); err != nil {
+	if _, err := s.KV().Range(r.Context(), probeRange(serializable)); err != nil {
 		return fmt.Sprintf("RANGE ERROR:%v", err)
 	}
 	return ""

@@ -17,6 +17,9 @@ func Policy(profile Profile) identity.Policy {
 	} {
 		p["/"+service+"/*"] = served
 	}
+	if profile != ProfileEtcd { // which has no users, so that services.go has nothing to say
+		p["/etcdserverpb.Maintenance/Snapshot"] = []identity.Role{identity.RoleAdmin}
+	}
 	for _, service := range []string{"grpc.health.v1.Health", "grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection"} {
 		p["/"+service+"/*"] = holders
 	}

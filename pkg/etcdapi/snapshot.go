@@ -21,9 +21,6 @@ import (
 
 // Snapshot sends the node's committed state as a file that etcd can restore, and its SHA-256.
 func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
-	if err := s.only(ProfileEtcd, "Snapshot"); err != nil {
-		return err
-	}
 	ctx := stream.Context()
 	return toStatus(ctx, s.whileServing(ctx, func(ctx context.Context) error {
 		f, size, header, err := s.spool(ctx)

@@ -36,7 +36,7 @@ type reporting struct {
 func (r *reporting) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := r.TransportCredentials.ServerHandshake(c)
 	if err != nil {
-		r.refused.report("server", err, "peer", c.RemoteAddr().String())
+		r.refused.report("server", withCure(err), "peer", c.RemoteAddr().String())
 	}
 	return conn, info, err
 }

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"strings"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials"
 )
 
 // Bounds of HTTP on a gRPC port. The first two end with the first request that is admitted.
@@ -31,17 +29,16 @@ var (
 	errHTTPStopped = errors.New("identity: HTTP isn't served any more")
 )
 
-// sharedProtocols are those of a port that serves HTTP beside gRPC, the preferred one first.
-var sharedProtocols = []string{"h2", "http/1.1"}
-
 // HTTP is what isn't gRPC on a gRPC server's port: the connections of clients that, in
 // the TLS handshake (ALPN), don't ask for HTTP/2, and HTTP/2 requests that aren't gRPC's (http2Conn).
 // etcd has both on one port, and so some clients expect. gRPC's own connections are not served by
 // net/http, which would slow its streams down.
 type HTTP struct {
-	auth  *Authorizer
-	conns chan net.Conn // of capacity httpConnections, so that a handshake never waits
-	slots chan struct{}
+	decide  func(state tls.ConnectionState, method string) (Identity, error)
+	refused *refusals
+
+	conns chan net.Conn // with room for each slot, so that a handshake never waits
+	slots chan struct{} // nil on a client listener, where every connection is admitted and so has no bounds
 	drain time.Duration // httpDrain, but for tests
 
 	stop    sync.Once
@@ -53,14 +50,30 @@ type HTTP struct {
 // by the same certificates: the option goes behind those of ServerOptions and replaces
 // their credentials. The policy knows an HTTP request as "/http/" and the first part of its path.
 func (s *Source) SharedPort(port Port, p Policy, log hclog.Logger, m *Metrics) (grpc.ServerOption, *HTTP, error) {
+	return s.SharedPortWith(Ciphers{}, port, p, log, m)
+}
+
+// SharedPortWith is SharedPort for a port that allows only the given versions and cipher suites of TLS.
+func (s *Source) SharedPortWith(ciphers Ciphers, port Port, p Policy, log hclog.Logger, m *Metrics) (grpc.ServerOption, *HTTP, error) {
 	auth, err := NewAuthorizer(s.Identity().ClusterID, p, log, m)
 	if err != nil {
 		return nil, nil, err
 	}
-	h := &HTTP{auth: auth, conns: make(chan net.Conn, httpConnections), slots: make(chan struct{}, httpConnections), drain: httpDrain, stopped: make(chan struct{})}
+	h := &HTTP{
+		decide: auth.decideTLS, refused: auth.refused, drain: httpDrain, stopped: make(chan struct{}),
+		conns: make(chan net.Conn, httpConnections), slots: make(chan struct{}, httpConnections),
+	}
 	shared := &sharedCredentials{
 		TransportCredentials: s.ServerCredentials(port), http: h, refused: newRefusals(s.log, s.metrics),
 		tls: s.serverTLS(port, sharedProtocols),
+	}
+	unrestricted := shared.tls.GetConfigForClient
+	shared.tls.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		config, err := unrestricted(hello)
+		if err == nil {
+			ciphers.restrict(config)
+		}
+		return config, err
 	}
 	return grpc.Creds(shared), h, nil
 }
@@ -78,7 +91,7 @@ func (h *HTTP) Serve(ctx context.Context, handler http.Handler) error {
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(context.WithValue(ctx, connKey{}, c), tlsStateKey{}, c.(*httpConn).state)
 		},
-		ErrorLog: h.auth.refused.log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
+		ErrorLog: h.refused.log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
 	}
 	srv.Protocols.SetHTTP1(true)
 	srv.Protocols.SetUnencryptedHTTP2(true) // as net/http sees it: TLS ends before
@@ -115,9 +128,9 @@ func (h *HTTP) admitted(next http.Handler) http.Handler {
 		state, _ := r.Context().Value(tlsStateKey{}).(tls.ConnectionState)
 		first, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 		method := "/http/" + first
-		id, err := h.auth.decideTLS(state, method)
+		id, err := h.decide(state, method)
 		if err != nil {
-			h.auth.refused.report("server", err, "method", method, "peer", r.RemoteAddr)
+			h.refused.report("server", err, "method", method, "peer", r.RemoteAddr)
 			http.Error(w, fmt.Sprintf("netsy: %s: %v", r.URL.Path, err), http.StatusForbidden)
 			return
 		}
@@ -133,13 +146,23 @@ func (h *HTTP) admitted(next http.Handler) http.Handler {
 			c.admit()
 		}
 		r = r.WithContext(context.WithValue(r.Context(), contextKey{}, id))
-		r.TLS = &state
+		if state.HandshakeComplete {
+			r.TLS = &state
+		}
 		next.ServeHTTP(w, r)
 	})
 }
 
 // give hands a connection over, which then is not the caller's any more.
 func (h *HTTP) give(c net.Conn, state tls.ConnectionState) error {
+	if h.slots == nil {
+		select {
+		case h.conns <- &httpConn{Conn: c, state: state}:
+			return nil
+		case <-h.stopped:
+			return errHTTPStopped
+		}
+	}
 	select {
 	case <-h.stopped:
 		return errHTTPStopped
@@ -223,52 +246,4 @@ func (c *httpConn) admit() {
 		c.done()
 		c.done = nil
 	}
-}
-
-// sharedCredentials do the TLS handshake of a shared port and tell who speaks what.
-type sharedCredentials struct {
-	credentials.TransportCredentials
-	tls     *tls.Config
-	http    *HTTP
-	refused *refusals
-}
-
-// ServerHandshake takes the connections that aren't HTTP/2 away from gRPC, in the way
-// that gRPC provides for: by ErrConnDispatched.
-func (c *sharedCredentials) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	conn := tls.Server(raw, c.tls)
-	if err := conn.Handshake(); err != nil {
-		answerPlain(err)
-		c.refused.report("server", err, "peer", raw.RemoteAddr().String())
-		return nil, nil, err // gRPC closes it
-	}
-	state := conn.ConnectionState()
-	if state.NegotiatedProtocol != "h2" {
-		if err := c.http.give(conn, state); err != nil { // not for who the other end is: no refusal
-			c.refused.log.Debug("a connection for HTTP isn't taken", "peer", raw.RemoteAddr().String(), "error", err)
-			return nil, nil, err
-		}
-		return nil, nil, credentials.ErrConnDispatched
-	}
-	info := credentials.TLSInfo{State: state, CommonAuthInfo: credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity}}
-	return newHTTP2Conn(conn, state, c.http), info, nil
-}
-
-// answerPlain tells whoever speaks HTTP without TLS, such as a client of http://, what is wrong:
-// it would only see the connection end. err is of the handshake.
-func answerPlain(err error) {
-	var plain tls.RecordHeaderError
-	if !errors.As(err, &plain) || plain.Conn == nil {
-		return
-	}
-	for _, begins := range []string{"GET /", "HEAD ", "POST ", "PUT /", "OPTIO", "PRI *"} { // the last is HTTP/2's
-		if string(plain.RecordHeader[:]) == begins {
-			// If it can't be told, it sees the connection end.
-			_, _ = io.WriteString(plain.Conn, "HTTP/1.0 400 Bad Request\r\nContent-Type: text/plain\r\n\r\nthis port needs TLS: use https:// and a client's certificate\n")
-		}
-	}
-}
-
-func (c *sharedCredentials) Clone() credentials.TransportCredentials {
-	return &sharedCredentials{c.TransportCredentials.Clone(), c.tls.Clone(), c.http, c.refused}
 }

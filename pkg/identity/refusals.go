@@ -47,16 +47,30 @@ func (r *refusals) report(side string, err error, fields ...any) {
 		r.log.Debug("the other end went away during the handshake", append(fields, "error", err)...)
 		return
 	}
+	if fields, ok := r.count(side, err, fields); ok {
+		r.log.Warn("refused for who the other end is", append([]any{"event", logevent.IdentityRefused}, fields...)...)
+	}
+}
+
+// wrongScheme counts and logs a client that speaks TLS to a port without TLS, or the reverse. err says what to change.
+func (r *refusals) wrongScheme(conn net.Conn, err error) {
+	if fields, ok := r.count("server", err, []any{"address", conn.LocalAddr().String(), "peer", conn.RemoteAddr().String()}); ok {
+		r.log.Warn("a client uses the wrong scheme", append([]any{"event", logevent.WrongScheme}, fields...)...)
+	}
+}
+
+// count counts a refusal. If the limit allows another line in the log, it returns that line's fields.
+func (r *refusals) count(side string, err error, fields []any) (_ []any, log bool) {
 	r.metrics.refusals.WithLabelValues(side, reasonOf(err)).Inc()
 	if !r.limit.Allow() {
 		r.skipped.Add(1)
-		return
+		return nil, false
 	}
 	fields = append(fields, "error", err)
 	if n := r.skipped.Swap(0); n > 0 {
 		fields = append(fields, "not_logged_before", n)
 	}
-	r.log.Warn("refused for who the other end is", append([]any{"event", logevent.IdentityRefused}, fields...)...)
+	return fields, true
 }
 
 // wentAway: the connection ended, or nothing came. A refusal by the other end is an alert,

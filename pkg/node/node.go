@@ -46,6 +46,7 @@ type Node struct {
 	witnessed   *registry.Registry // for the Primary: it refuses a cluster.json that contradicts the history
 	api         *etcdapi.Server
 	peers       pb.PeerServer
+	listeners   []Listener
 	others      *registry.NodeList        // of New, then of stayRegistered alone
 	leaving     chan struct{}             // of capacity 1: an elector has heard that this node leaves
 	loading     atomic.Bool               // the local copy catches up
@@ -103,21 +104,30 @@ func New(ctx context.Context, o Options) (*Node, error) {
 // listen opens the ports, if it is this package's to do. Before that it sees that nobody answers at
 // the node's address: once its own port is open, that one would.
 func (n *Node) listen(ctx context.Context) (err error) {
-	if n.o.Listen == nil {
-		return nil
+	if n.o.Listen != nil {
+		if err := n.claimed(ctx); err != nil {
+			return err
+		}
+		if n.o.Client, n.o.Peer, err = n.o.Listen(); err != nil {
+			return err
+		}
 	}
-	if err := n.claimed(ctx); err != nil {
-		return err
+	if open := n.o.Listeners.Open; open != nil {
+		if n.listeners, err = open(); err != nil {
+			return errors.Join(err, n.closeListeners())
+		}
 	}
-	n.o.Client, n.o.Peer, err = n.o.Listen()
-	return err
+	return nil
 }
 
-func (n *Node) closeListeners() error {
-	if n.o.Listen == nil {
-		return nil
+func (n *Node) closeListeners() (err error) {
+	for _, l := range n.listeners {
+		err = errors.Join(err, l.Close())
 	}
-	return errors.Join(n.o.Client.Close(), n.o.Peer.Close())
+	if n.o.Listen == nil {
+		return err
+	}
+	return errors.Join(err, n.o.Client.Close(), n.o.Peer.Close())
 }
 
 // open opens the data directory, registers the node and learns what is known.
@@ -357,7 +367,7 @@ func (b backend) Members(ctx context.Context) ([]*etcdpb.Member, error) {
 	}
 	out := make([]*etcdpb.Member, 0, len(members))
 	for _, m := range members {
-		out = append(out, &etcdpb.Member{ID: m.MemberId, Name: m.NodeId, ClientURLs: m.ClientUrls, PeerURLs: m.PeerUrls})
+		out = append(out, &etcdpb.Member{ID: m.MemberId, Name: m.NodeId, ClientURLs: b.n.clientURLs(ctx, m), PeerURLs: m.PeerUrls})
 	}
 	return out, nil
 }

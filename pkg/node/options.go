@@ -51,6 +51,8 @@ type Options struct {
 	// the port speaks gRPC only.
 	ClientHTTP func(ctx context.Context, h http.Handler) error
 
+	Listeners Listeners // beside Client
+
 	// Peers connects to other nodes.
 	Peers Dialer
 

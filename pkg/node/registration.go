@@ -38,6 +38,7 @@ func (n *Node) registration(st *mvcc.Store) registry.Node {
 		ClusterID: n.o.ClusterID, NodeID: n.o.NodeID, Version: n.o.Version,
 		Incarnation: st.Incarnation(), StartCount: st.StartCount(),
 		ClientURLs: n.o.AdvertiseClient, PeerURLs: n.o.AdvertisePeer, KnowsLeases: true, KnowsUsers: true, Sleeps: n.o.Sleeps,
+		ListenerURLs: n.o.Listeners.Advertise, PlainText: n.o.Listeners.PlainText,
 	}
 }
 

@@ -9,8 +9,6 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health"
-	healthpb "google.golang.org/grpc/health/grpc_health_v1"
-	"google.golang.org/grpc/reflection"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/kv/watch"
@@ -25,7 +23,7 @@ import (
 // they still wait for is done by the next Primary; electors and replicas are told last.
 func (n *Node) Run(ctx context.Context) error {
 	clientHealth := health.NewServer()
-	client, peer := n.clientServer(clientHealth), n.peerServer()
+	peer := n.peerServer()
 	n.state.setHealth(pb.Health_HEALTH_HEALTHY, "")
 	n.log.Info("serving", "event", logevent.NodeServing, "client", addrOf(n.o.Client), "peer", addrOf(n.o.Peer),
 		"store", n.o.Store.String(), "incarnation", n.mvcc.Incarnation(), "tail", n.mvcc.Tail().String())
@@ -35,39 +33,13 @@ func (n *Node) Run(ctx context.Context) error {
 	late, end := context.WithCancel(context.Background()) // following ends later than acting as Primary
 	defer end()
 	var g errgroup.Group
-	serve := func(s *grpc.Server, l net.Listener) {
-		if l == nil {
-			return
-		}
+	if n.o.Peer != nil {
 		g.Go(func() error {
 			defer stopped() // one that falls takes the others along
-			return ignoreStopped(s.Serve(l))
+			return ignoreStopped(peer.Serve(n.o.Peer))
 		})
 	}
-	serve(peer, n.o.Peer)
-	if n.o.Client != nil {
-		g.Go(func() error {
-			defer stopped()
-			n.awaitUse(stop)
-			return ignoreStopped(client.Serve(n.o.Client))
-		})
-	}
-	web, endWeb := context.WithCancel(context.Background())
-	defer endWeb()
-	answered := make(chan struct{})
-	g.Go(func() error {
-		defer close(answered)
-		if n.o.ClientHTTP == nil {
-			return nil
-		}
-		defer stopped()
-		return n.o.ClientHTTP(web, n.api.HTTP(client))
-	})
-	letClientsGo := func() { // gRPC's server can't wait for what came by HTTP
-		endWeb()
-		<-answered
-		gracefully(client)
-	}
+	letClientsGo := n.serveClients(stop, &g, clientHealth, stopped)
 	g.Go(func() error { return n.recoverLoop(stop) })
 	g.Go(func() error { return n.watchStorage(stop) })
 	g.Go(func() error { return n.tellHealth(stop, clientHealth) })
@@ -133,14 +105,6 @@ func (n *Node) API() *etcdapi.Server { return n.api }
 
 // PeerServer is this node as electors and other nodes call it, for who embeds it.
 func (n *Node) PeerServer() pb.PeerServer { return n.peers }
-
-func (n *Node) clientServer(hs *health.Server) *grpc.Server {
-	s := grpc.NewServer(append(etcdapi.GRPCOptions(), n.o.ClientServer...)...)
-	n.api.Register(s)
-	healthpb.RegisterHealthServer(s, hs)
-	reflection.Register(s)
-	return s
-}
 
 func (n *Node) peerServer() *grpc.Server {
 	s := grpc.NewServer(append(peer.ServerOptions(), n.o.PeerServer...)...)

@@ -7,6 +7,8 @@ package logevent
 const (
 	// NodeServing: The node's ports are served.
 	NodeServing = "node_serving"
+	// ListenerOpen: A client listener or a metrics listener was opened.
+	ListenerOpen = "listener_open"
 	// NodeStopping: The node stops, and hands over.
 	NodeStopping = "node_stopping"
 	// NodeAsleep: Nobody was connected for NETSY_SLEEP_AFTER: the node stops, and the next client starts it.
@@ -255,6 +257,8 @@ const (
 	TLSHostMissing = "tls_host_missing"
 	// IdentityRefused: A certificate was refused, or may not do this.
 	IdentityRefused = "identity_refused"
+	// WrongScheme: A client speaks TLS to a listener without TLS, or plain text to one with TLS.
+	WrongScheme = "wrong_scheme"
 )
 
 // The status page.

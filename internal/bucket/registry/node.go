@@ -21,6 +21,11 @@ type Node struct {
 	ClientURLs  []string
 	PeerURLs    []string
 
+	// ListenerURLs are those that the node advertises for its client listeners. Unlike the addresses above, they may
+	// change from one start to the next.
+	ListenerURLs []string
+	PlainText    bool // a client listener takes plain text from other machines
+
 	KnowsLeases bool // as records, which a Primary must know that takes over
 	KnowsUsers  bool // and roles
 	Sleeps      bool // it stops while no client is connected, and the next one starts it
@@ -45,6 +50,14 @@ type Node struct {
 type start struct {
 	Incarnation string `json:"incarnation"`
 	Count       int64  `json:"start_counter"`
+}
+
+// listeners is what a document says of client listeners. It counts only in the version Seq of the document, because
+// software that doesn't know the field keeps it.
+type listeners struct {
+	Seq       int64    `json:"seq"`
+	URLs      []string `json:"urls"`
+	PlainText bool     `json:"plain_text"`
 }
 
 // mostEarlier bounds what a document remembers. A disk is lost or replaced a few times in years.
@@ -100,6 +113,10 @@ func parseNode(b []byte, info objectstore.Info, clusterID, key string) (Node, er
 	f.optional("sleeps_seq", &sleepsSeq)
 	f.optional("lost_at_epoch", &n.lostAt)
 	f.optional("earlier", &n.earlier)
+	var l listeners
+	if f.optional("listeners", &l); l.Seq == n.seq {
+		n.ListenerURLs, n.PlainText = l.URLs, l.PlainText
+	}
 	if f.err != nil {
 		return Node{}, f.err
 	}
@@ -149,6 +166,11 @@ func (n *Node) encode() []byte {
 		o.set("earlier", n.earlier)
 	} else {
 		delete(o, "earlier")
+	}
+	if len(n.ListenerURLs) > 0 || n.PlainText {
+		o.set("listeners", listeners{n.seq, n.ListenerURLs, n.PlainText})
+	} else {
+		delete(o, "listeners")
 	}
 	if n.Gone {
 		o.set("gone_seq", n.seq) // it ends with the next registration, also by a version that doesn't know the field

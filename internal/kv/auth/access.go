@@ -19,7 +19,7 @@ const (
 	Nothing      Right = 0
 	Keys         Right = 1 // and all else that isn't kept for Root
 	Everything   Right = 2
-	UntilEnabled Right = 3 // Everything while users aren't in force, then Nothing: as in an etcd without client certificates
+	UntilEnabled Right = 3 // Everything while users aren't in force, then Nothing: etcd's own rule
 	firstUnknown Right = 4
 )
 
@@ -56,6 +56,8 @@ type Access struct {
 	user  *authpb.User // nil: right counts
 	right Right
 	err   error // of every request
+
+	unknown bool // user is only the common name of a certificate: there is no such user
 }
 
 // Access returns what c may do at a time.
@@ -84,10 +86,12 @@ func (s *State) Access(c *Caller, now time.Time) Access {
 	case a.right != Nothing:
 	case c.Name == "":
 		a.err = rpctypes.ErrGRPCUserEmpty
+	case s.users[c.Name] != nil:
+		a.user = s.users[c.Name]
+	case c.Right == UntilEnabled: // etcd treats a common name that is no user's as a user without roles
+		a.user, a.unknown = &authpb.User{Name: []byte(c.Name)}, true
 	default:
-		if a.user = s.users[c.Name]; a.user == nil {
-			a.err = rpctypes.ErrGRPCPermissionDenied
-		}
+		a.err = rpctypes.ErrGRPCPermissionDenied
 	}
 	return a
 }
@@ -104,6 +108,8 @@ func (a Access) Root() error {
 		return nil
 	case a.user == nil:
 		return ErrForRoot
+	case a.unknown:
+		return rpctypes.ErrGRPCUserNotFound
 	}
 	return rpctypes.ErrGRPCPermissionDenied
 }

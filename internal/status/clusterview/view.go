@@ -157,6 +157,9 @@ type Node struct {
 	PeerURLs    []string `json:"peer_urls"`
 	Asleep      bool     `json:"asleep"` // nobody was connected, and the next client starts it
 
+	ListenerURLs []string `json:"listener_urls,omitempty"` // that it advertises for its client listeners
+	PlainText    bool     `json:"plain_text,omitempty"`    // a client listener takes plain text from other machines
+
 	State *State `json:"state"`           // null: it wasn't asked, or didn't answer
 	Error string `json:"error,omitempty"` // why it didn't answer
 

@@ -21,7 +21,7 @@ func public(v *clusterview.View) {
 	v.Elector, v.Compactor = nameOnly(v.Elector), nameOnly(v.Compactor)
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
-		n.ClientURLs, n.PeerURLs = []string{}, []string{}
+		n.ClientURLs, n.PeerURLs, n.ListenerURLs = []string{}, []string{}, nil
 		n.Asleep = false // this process runs; it only knows little yet
 		if n.Error != "" {
 			n.Error = unreachable(n.Error)

@@ -1574,7 +1574,8 @@ type Member struct {
 	MemberId      uint64                 `protobuf:"varint,2,opt,name=member_id,json=memberId,proto3" json:"member_id,omitempty"`
 	ClientUrls    []string               `protobuf:"bytes,3,rep,name=client_urls,json=clientUrls,proto3" json:"client_urls,omitempty"`
 	PeerUrls      []string               `protobuf:"bytes,4,rep,name=peer_urls,json=peerUrls,proto3" json:"peer_urls,omitempty"`
-	StartId       string                 `protobuf:"bytes,5,opt,name=start_id,json=startId,proto3" json:"start_id,omitempty"` // of the process that is registered: a node that finds another's was displaced
+	StartId       string                 `protobuf:"bytes,5,opt,name=start_id,json=startId,proto3" json:"start_id,omitempty"`                 // of the process that is registered: a node that finds another's was displaced
+	ListenerUrls  []string               `protobuf:"bytes,15,rep,name=listener_urls,json=listenerUrls,proto3" json:"listener_urls,omitempty"` // of its client listeners; client_urls are those of its client port
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1642,6 +1643,13 @@ func (x *Member) GetStartId() string {
 		return x.StartId
 	}
 	return ""
+}
+
+func (x *Member) GetListenerUrls() []string {
+	if x != nil {
+		return x.ListenerUrls
+	}
+	return nil
 }
 
 type ListMembersRequest struct {
@@ -3595,14 +3603,15 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x06office\x18\v \x01(\x03R\x06office\x12\x1c\n" +
 	"\tobjection\x18\f \x01(\tR\tobjection\"\x1a\n" +
 	"\x18PushClusterStateResponse\"\x15\n" +
-	"\x13GetNodeStateRequest\"\x97\x01\n" +
+	"\x13GetNodeStateRequest\"\xbc\x01\n" +
 	"\x06Member\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x1b\n" +
 	"\tmember_id\x18\x02 \x01(\x04R\bmemberId\x12\x1f\n" +
 	"\vclient_urls\x18\x03 \x03(\tR\n" +
 	"clientUrls\x12\x1b\n" +
 	"\tpeer_urls\x18\x04 \x03(\tR\bpeerUrls\x12\x19\n" +
-	"\bstart_id\x18\x05 \x01(\tR\astartId\"F\n" +
+	"\bstart_id\x18\x05 \x01(\tR\astartId\x12#\n" +
+	"\rlistener_urls\x18\x0f \x03(\tR\flistenerUrls\"F\n" +
 	"\x12ListMembersRequest\x12\x18\n" +
 	"\astandby\x18\x01 \x01(\tR\astandby\x12\x16\n" +
 	"\x06answer\x18\x02 \x01(\tR\x06answer\"\x99\x01\n" +

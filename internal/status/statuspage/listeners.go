@@ -1,0 +1,24 @@
+package statuspage
+
+import (
+	"fmt"
+	"strings"
+)
+
+// listenerFindings names the nodes that take plain text from other machines. It names no address, because the status
+// page shows none.
+func listenerFindings(s *pageData) []Finding {
+	var nodes []string
+	for i := range s.View.Nodes {
+		if n := &s.View.Nodes[i]; n.PlainText {
+			nodes = append(nodes, n.NodeID)
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	return []Finding{{Note,
+		fmt.Sprintf("Clients on other machines can use plain text at %s: the network sees keys, values and passwords, "+
+			"and while etcd's Auth is off, everybody who can connect may do everything.", strings.Join(nodes, ", ")),
+		"If that isn't meant, use `https://` in `--listen-client-urls`, or a loopback address."}}
+}

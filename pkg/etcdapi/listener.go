@@ -1,0 +1,86 @@
+package etcdapi
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/netsy-io/netsy/pkg/identity"
+)
+
+// ListenerOptions are etcd's settings for HTTP on client listeners.
+type ListenerOptions struct {
+	NoGateway bool
+	// Origins are those whose web pages may send requests; "*" stands for all.
+	Origins []string
+	// Hosts are the host names that a request without TLS may ask for. "*", or an empty list, stands for all.
+	Hosts []string
+}
+
+// ListenerHTTP answers the HTTP requests of a client listener: those of Probes, /version, and in both profiles the
+// JSON gateway to calls, which is the listener's gRPC server. As in etcd, only the gateway needs a login.
+func (s *Server) ListenerHTTP(calls, metrics http.Handler, o ListenerOptions) http.Handler {
+	mux := s.probes(metrics)
+	mux.HandleFunc("GET /version", serveVersion)
+	if !o.NoGateway {
+		gateway := s.withoutCommonNames(newGateway(calls))
+		mux.Handle("POST /v3/", gateway)
+		mux.Handle("POST /v3beta/", gateway)
+	}
+	return o.guard(mux)
+}
+
+// withoutCommonNames refuses what etcd refuses: while Auth is on, a request to the gateway from a client whose
+// certificate names a user. The gateway has no identity to lend here, but an operator who knows etcd counts on this rule.
+func (s *Server) withoutCommonNames(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		id, _ := identity.FromContext(r.Context())
+		if id.Name != "" && s.users(r.Context(), false).Enabled() && s.users(r.Context(), true).Enabled() {
+			const text = "CommonName of client sending a request against gateway will be ignored and not used as expected" // etcd's
+			http.Error(w, text, http.StatusBadRequest)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// guard keeps web pages out, unless the options allow them. Without it, any page in a browser on the node's machine
+// could write to a listener on the loopback address: a browser sends a POST without asking the server first.
+func (o ListenerOptions) guard(next http.Handler) http.Handler {
+	anyHost, anyOrigin := len(o.Hosts) == 0 || slices.Contains(o.Hosts, "*"), slices.Contains(o.Origins, "*")
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		host, origin := hostOf(r), r.Header.Get("Origin")
+		switch {
+		case r.TLS == nil && !anyHost && !containsFold(o.Hosts, host):
+			text := fmt.Sprintf("netsy: the host name %q is not in --host-whitelist: add it there, or use TLS", host)
+			http.Error(w, text, http.StatusMisdirectedRequest)
+			return
+		case anyOrigin:
+			origin = "*"
+		case origin != "" && !containsFold(o.Origins, origin):
+			http.Error(w, fmt.Sprintf("netsy: web pages of %q may not call this node: add that origin to --cors", origin), http.StatusForbidden)
+			return
+		}
+		if origin != "" {
+			w.Header().Set("Access-Control-Allow-Origin", origin)
+			w.Header().Set("Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE")
+			w.Header().Set("Access-Control-Allow-Headers", "accept, content-type, authorization")
+		}
+		if r.Method != http.MethodOptions {
+			next.ServeHTTP(w, r)
+		}
+	})
+}
+
+func hostOf(r *http.Request) string {
+	if host, _, err := net.SplitHostPort(r.Host); err == nil {
+		return host
+	}
+	return r.Host
+}
+
+func containsFold(list []string, s string) bool {
+	return slices.ContainsFunc(list, func(item string) bool { return strings.EqualFold(item, s) })
+}

@@ -1,0 +1,147 @@
+package etcdapi
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+)
+
+// Probes answers /livez, /readyz and /health as etcd does (server/etcdserver/api/etcdhttp/health.go), and /metrics by
+// the given handler. None of them needs a login.
+func (s *Server) Probes(metrics http.Handler) http.Handler { return s.probes(metrics) }
+
+func (s *Server) probes(metrics http.Handler) *http.ServeMux {
+	return probes{
+		alive: s.readOwnCopy, sound: s.checkCorruption,
+		serializable: s.readCheck(true), linearizable: s.readCheck(false),
+		unhealthy: s.unhealthy,
+	}.mux(metrics)
+}
+
+// StartingProbes is Probes for a node that has no Server yet. It is alive, but neither ready nor healthy, for the
+// reason that why returns.
+func StartingProbes(metrics http.Handler, why func() string) http.Handler {
+	starting := func(context.Context) error { return errors.New(why()) }
+	return probes{
+		alive: passes, sound: passes, serializable: starting, linearizable: starting,
+		unhealthy: func(*http.Request, bool) string { return why() },
+	}.mux(metrics)
+}
+
+// check is one of the checks of /livez or /readyz.
+type check func(context.Context) error
+
+func passes(context.Context) error { return nil }
+
+type namedCheck struct {
+	name string
+	run  check
+}
+
+type probes struct {
+	alive, sound, serializable, linearizable check
+	unhealthy                                func(r *http.Request, serializable bool) (reason string)
+}
+
+func (p probes) mux(metrics http.Handler) *http.ServeMux {
+	mux := http.NewServeMux()
+	mux.Handle("/metrics", metrics)
+	mux.HandleFunc("GET /health", p.health)
+	handleChecks(mux, "/livez", namedCheck{"serializable_read", p.alive})
+	handleChecks(mux, "/readyz",
+		namedCheck{"data_corruption", p.sound},
+		namedCheck{"serializable_read", p.serializable},
+		namedCheck{"linearizable_read", p.linearizable},
+		namedCheck{"non_learner", passes}, // a node serves all requests also while it doesn't vote
+	)
+	return mux
+}
+
+func (p probes) health(w http.ResponseWriter, r *http.Request) {
+	body, code := healthOf(p.unhealthy(r, r.URL.Query().Get("serializable") == "true"))
+	text, _ := json.Marshal(body) // of two strings
+	if code != http.StatusOK {
+		http.Error(w, string(text), code)
+		return
+	}
+	_, _ = w.Write(text) // without a line end, as scripts that compare it with etcd's expect
+}
+
+// handleChecks serves all checks at path, except those of ?exclude=, and each one by itself below path.
+func handleChecks(mux *http.ServeMux, path string, checks ...namedCheck) {
+	mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
+		excluded := func(c namedCheck) bool { return slices.Contains(r.URL.Query()["exclude"], c.name) }
+		runChecks(w, r, slices.DeleteFunc(slices.Clone(checks), excluded)...)
+	})
+	for _, c := range checks {
+		mux.HandleFunc("GET "+path+"/"+c.name, func(w http.ResponseWriter, r *http.Request) { runChecks(w, r, c) })
+	}
+}
+
+// runChecks answers "ok", or 503. It lists the checks if one fails, or if ?verbose asks for it.
+func runChecks(w http.ResponseWriter, r *http.Request, checks ...namedCheck) {
+	var report strings.Builder
+	failed := false
+	for _, c := range checks {
+		if err := c.run(r.Context()); err != nil {
+			fmt.Fprintf(&report, "[-]%s failed: %v\n", c.name, err)
+			failed = true
+		} else {
+			fmt.Fprintf(&report, "[+]%s ok\n", c.name)
+		}
+	}
+	if failed {
+		http.Error(w, report.String(), http.StatusServiceUnavailable)
+		return
+	}
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	if r.URL.Query().Has("verbose") {
+		fmt.Fprint(w, report.String())
+	}
+	fmt.Fprintln(w, "ok")
+}
+
+func probeRange(serializable bool) *pb.RangeRequest {
+	return &pb.RangeRequest{Key: []byte("health"), KeysOnly: true, Limit: 1, Serializable: serializable}
+}
+
+// readOwnCopy reads from the node's own copy of the data. It passes while the copy is empty or being loaded: a restart,
+// which is what follows when /livez fails, would only begin that again.
+func (s *Server) readOwnCopy(ctx context.Context) error {
+	store := s.o.Backend.Store()
+	sn := store.Snapshot()
+	if sn.Revision() == 0 {
+		return nil
+	}
+	if _, err := store.Range(ctx, sn, probeRange(true)); errors.Is(toStatus(ctx, err), rpctypes.ErrGRPCUnhealthy) {
+		return err
+	}
+	return nil
+}
+
+// readCheck returns a check that reads a key. Where the read would wait for a Primary, the check fails at once.
+func (s *Server) readCheck(serializable bool) check {
+	return func(ctx context.Context) error {
+		needsPrimary := !serializable || s.o.Backend.Store().Snapshot().Revision() == 0
+		if needsPrimary && s.o.Backend.Status().LeaderID == 0 {
+			return rpctypes.ErrNoLeader
+		}
+		_, err := s.KV().Range(ctx, probeRange(serializable))
+		return rpctypes.Error(err)
+	}
+}
+
+func (s *Server) checkCorruption(context.Context) error {
+	if st := s.o.Backend.Status(); st.Corrupt {
+		return errors.New(strings.Join(append([]string{"alarm activated: CORRUPT"}, st.Errors...), ": "))
+	}
+	return nil
+}

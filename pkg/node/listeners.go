@@ -1,0 +1,110 @@
+package node
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/reflection"
+
+	"github.com/netsy-io/netsy/pkg/etcdapi"
+	"github.com/netsy-io/netsy/pkg/identity"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// Listeners are a node's client listeners, which it has in addition to its client port. etcd's access rules hold there.
+type Listeners struct {
+	// Open opens them, at the time of Options.Listen. Run closes them.
+	Open func() ([]Listener, error)
+	// Advertise has the URLs of this node in the list of members that callers on client listeners get.
+	Advertise []string
+	// PlainText tells netsyctl status that one of them takes plain text from other machines.
+	PlainText bool
+	HTTP      etcdapi.ListenerOptions
+}
+
+// Listener is one client listener. identity.Listener makes its Server and its ServeHTTP.
+type Listener struct {
+	net.Listener
+	Server    []grpc.ServerOption
+	ServeHTTP func(ctx context.Context, h http.Handler) error
+}
+
+// clientServer serves one socket of etcd's clients: the client port, or a client listener.
+type clientServer struct {
+	Listener // without a socket if the node is embedded, and without ServeHTTP if it speaks gRPC only
+	grpc     *grpc.Server
+	handler  http.Handler
+}
+
+func (n *Node) clientServers(hs *health.Server) []clientServer {
+	server := func(l Listener) clientServer {
+		s := grpc.NewServer(append(etcdapi.GRPCOptions(), l.Server...)...)
+		n.api.Register(s)
+		healthpb.RegisterHealthServer(s, hs)
+		reflection.Register(s)
+		return clientServer{Listener: l, grpc: s}
+	}
+	port := server(Listener{n.o.Client, n.o.ClientServer, n.o.ClientHTTP})
+	port.handler = n.api.HTTP(port.grpc)
+	all := []clientServer{port}
+	for _, l := range n.listeners {
+		s := server(l)
+		s.handler = n.api.ListenerHTTP(s.grpc, promhttp.HandlerFor(n.o.Metrics, promhttp.HandlerOpts{}), n.o.Listeners.HTTP)
+		all = append(all, s)
+	}
+	return all
+}
+
+// serveClients starts the servers of all clients in g, and calls failed when one of them ends. It returns the
+// function that stops them.
+func (n *Node) serveClients(ctx context.Context, g *errgroup.Group, hs *health.Server, failed func()) (letClientsGo func()) {
+	web, endWeb := context.WithCancel(context.Background())
+	servers := n.clientServers(hs)
+	var answering sync.WaitGroup
+	for _, s := range servers {
+		if s.Listener.Listener != nil {
+			g.Go(func() error {
+				defer failed()
+				n.awaitUse(ctx)
+				return ignoreStopped(s.grpc.Serve(s.Listener.Listener))
+			})
+		}
+		if s.ServeHTTP != nil {
+			answering.Add(1)
+			g.Go(func() error {
+				defer answering.Done()
+				defer failed()
+				return s.ServeHTTP(web, s.handler)
+			})
+		}
+	}
+	return func() {
+		endWeb()
+		answering.Wait() // gRPC's server can't wait for the calls that came by HTTP
+		var stopping sync.WaitGroup
+		for _, s := range servers {
+			stopping.Go(func() { gracefully(s.grpc) })
+		}
+		stopping.Wait()
+	}
+}
+
+// clientURLs returns the URLs of a member that the caller of ctx can use: those of the same kind of socket as the one
+// that it has called. Clients replace their endpoints with these, so this node's own are never missing, even if the
+// elector is too old to know of client listeners.
+func (n *Node) clientURLs(ctx context.Context, m *pb.Member) []string {
+	switch {
+	case !identity.IsGuest(ctx):
+		return m.ClientUrls
+	case m.NodeId == n.o.NodeID:
+		return n.o.Listeners.Advertise
+	}
+	return m.ListenerUrls
+}
