@@ -63,7 +63,7 @@ func nobodyYet(err error) bool {
 // ceases to be a voter.
 func TestStepDown(t *testing.T) {
 	if testing.Short() {
-		t.Skip("test/process has the same with processes")
+		t.Skip("test/e2e/process has the same with processes")
 	}
 	c := start(t, devcluster.Options{Dir: t.TempDir(), Nodes: 3})
 	awaitMode(t, c, registry.ModeQuorum, 3)

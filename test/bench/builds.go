@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,10 +10,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // builds is the programs that the targets are, and what they share.
@@ -89,21 +89,18 @@ func (b *builds) netsy(ctx context.Context, source, program string) (string, err
 	return path, uncache(path)
 }
 
-// tool has a pinned tool of a module built, once, into go's own cache, and returns its path.
-func (b *builds) tool(ctx context.Context, module, name string) (string, error) {
+// tool returns the path of another project's program, which is built once.
+func (b *builds) tool(name string) (string, error) {
 	if path := b.tools[name]; path != "" {
 		return path, nil
 	}
 	say("building %s", name)
-	cmd := exec.CommandContext(ctx, "go", "tool", "-n", name)
-	var stderr bytes.Buffer
-	cmd.Dir, cmd.Stderr = module, &stderr
-	out, err := cmd.Output()
+	path, err := tools.Find(name)
 	if err != nil {
-		return "", fmt.Errorf("go tool %s in %s: %w\n%s", name, module, err, stderr.Bytes())
+		return "", err
 	}
-	b.tools[name] = strings.TrimSpace(string(out))
-	return b.tools[name], uncache(b.tools[name])
+	b.tools[name] = path
+	return path, uncache(path)
 }
 
 func (b *builds) close() {
@@ -133,7 +130,7 @@ func (b *builds) s3(ctx context.Context) (*gateway, error) {
 	if b.gateway != nil {
 		return b.gateway, nil
 	}
-	bin, err := b.tool(ctx, "../objectstore", "versitygw")
+	bin, err := b.tool("versitygw")
 	if err != nil {
 		return nil, err
 	}

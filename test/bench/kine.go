@@ -13,7 +13,7 @@ const kineName = "kine"
 
 // kine starts the pinned kine, as its own command with its own defaults, on SQLite.
 func kine(ctx context.Context, b *builds, k kind, dir string) (*target, error) {
-	bin, err := b.tool(ctx, "kine", "kine")
+	bin, err := b.tool("kine")
 	if err != nil {
 		return nil, err
 	}

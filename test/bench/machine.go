@@ -48,9 +48,9 @@ func machineOf(ctx context.Context, dir string) (m machine, err error) {
 		Date: time.Now().UTC().Truncate(time.Second), CPU: string(model), Cores: runtime.NumCPU(), Memory: kilobytes(memory, "MemTotal:"),
 		Kernel: strings.TrimSpace(string(kernel)), LoadAvg: strings.TrimSpace(string(average)), Dir: dir, Go: runtime.Version(),
 		Netsy: output(ctx, "", "git", "describe", "--tags", "--always", "--dirty"), Etcd: moduleVersion("go.etcd.io/etcd/server/v3"),
-		Kine:      output(ctx, "kine", "go", "list", "-m", "-f", "{{.Version}}", "github.com/k3s-io/kine"),
-		T4:        output(ctx, "t4", "go", "list", "-m", "-f", "{{.Version}}", "github.com/t4db/t4"),
-		Versitygw: output(ctx, "../objectstore", "go", "list", "-m", "-f", "{{.Version}}", "github.com/versity/versitygw"),
+		Kine:      output(ctx, "../kubernetes", "go", "list", "-m", "-f", "{{.Version}}", "github.com/k3s-io/kine"),
+		T4:        output(ctx, "../tools/t4", "go", "list", "-m", "-f", "{{.Version}}", "github.com/t4db/t4"),
+		Versitygw: output(ctx, "", "go", "list", "-m", "-f", "{{.Version}}", "github.com/versity/versitygw"),
 	}
 	var fs unix.Statfs_t
 	if err := unix.Statfs(dir, &fs); err != nil {

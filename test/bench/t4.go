@@ -16,7 +16,7 @@ import (
 // the S3 server has a write, or of several nodes a quorum. Connections between nodes have TLS, too.
 func t4(n int) func(context.Context, *builds, kind, string) (*target, error) {
 	return func(ctx context.Context, b *builds, k kind, dir string) (*target, error) {
-		bin, err := b.tool(ctx, "t4", "t4")
+		bin, err := b.tool("t4")
 		if err != nil {
 			return nil, err
 		}

@@ -1,8 +1,8 @@
 // Package kubernetes_test runs an unmodified kube-apiserver on Netsy and uses it as people do:
 // everything through Kubernetes' own clients, while its processes are stopped and killed.
 //
-// With NETSY_TEST_TARGET=etcd it runs on etcd, which checks the tests. Each release of Kubernetes is a
-// directory here, and NETSY_TEST_KUBERNETES=1.37 chooses one.
+// With NETSY_TEST_TARGET=etcd it runs on etcd, which checks the tests. NETSY_TEST_KUBERNETES=1.34 chooses
+// the older release of Kubernetes.
 package kubernetes_test
 
 import (
@@ -19,7 +19,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
-	"github.com/netsy-io/netsy/test/internal/upstream"
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
@@ -40,7 +39,7 @@ var (
 
 var (
 	target   = cmp.Or(os.Getenv("NETSY_TEST_TARGET"), harness.TargetNetsy)
-	release  = cmp.Or(os.Getenv("NETSY_TEST_KUBERNETES"), upstream.DefaultKubernetes)
+	release  = os.Getenv("NETSY_TEST_KUBERNETES")
 	binaries harness.Binaries
 )
 

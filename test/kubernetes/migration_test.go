@@ -21,6 +21,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/test/internal/tools"
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
@@ -98,8 +100,9 @@ func TestMigration(t *testing.T) {
 // TestMigrationFromKine moves a Kubernetes whose data is in SQLite, as k3s keeps it. Netsy reads it from the running kine.
 func TestMigrationFromKine(t *testing.T) { testLiveMigration(t, harness.TargetKine) }
 
-// TestMigrationFromOthers is part of make test-migration, which installs the database servers.
+// TestMigrationFromOthers imports from older releases of etcd, and from kine on each of its databases.
 func TestMigrationFromOthers(t *testing.T) {
+	effort.Long(t)
 	for _, from := range []string{harness.TargetEtcd35, harness.TargetEtcd36, harness.TargetKinePostgreSQL, harness.TargetKineMariaDB} {
 		t.Run(from, func(t *testing.T) { testLiveMigration(t, from) })
 	}
@@ -168,7 +171,7 @@ func prepareOn(t *testing.T, b harness.Binaries, target string) *onStore {
 	shape := harness.Shape{Nodes: 1, Electors: 1}
 	store, err := harness.NewStore(t.Context(), b, target, c.dir, "etcd", shape)
 	if errors.Is(err, exec.ErrNotFound) && os.Getenv("CI") == "" {
-		t.Skipf("%v: make test-migration installs it on Debian", err)
+		tools.Unable(t, "%v", err)
 	}
 	check(t, err)
 	api, err := harness.NewAPIServer(b, c.dir, store, harness.Options{EventTTL: eventTTL, CompactionInterval: 0})

@@ -7,7 +7,7 @@
 // what they saw against the object log and every node's copy.
 //
 //	make simulate                        # seeds from 1 on, for ten minutes
-//	go test ./test/simulation -run TestSwarm -seed 7 -v
+//	go -C test test ./simulation -run TestSwarm -seed 7 -v
 //
 // A seed fixes every choice of the simulation: the swarm's options, faults and their
 // times, requests. It doesn't fix the order in which Go runs goroutines that are ready

@@ -27,7 +27,7 @@ var mutations = flag.String("mutations", "", "run the mutations whose names matc
 // It is applied to a copy of the tree, so the product has no hooks for it.
 func TestMutations(t *testing.T) {
 	if *mutations == "" {
-		t.Skip("takes minutes; make simulate-mutations runs it")
+		t.Skip("takes minutes; make simulate MUTATIONS=. runs it")
 	}
 	wanted := regexp.MustCompile(*mutations)
 	patches, err := filepath.Glob("testdata/mutations/*.patch")
@@ -48,7 +48,7 @@ func TestMutations(t *testing.T) {
 			command(t, tree, "git", "apply", patch)
 			defer command(t, tree, "git", "apply", "-R", patch)
 			bin := filepath.Join(t.TempDir(), "mutant.test")
-			command(t, tree, "go", "test", "-c", "-o", bin, "./test/simulation")
+			command(t, tree, "go", "-C", "test", "test", "-c", "-o", bin, "./simulation")
 			began := time.Now()
 			fault := mutant(t, bin, runFlags(t, patch))
 			if fault == "" {
@@ -117,14 +117,15 @@ func mutant(t *testing.T, bin string, flags []string) string {
 const mutantTimeout = 30 * time.Minute
 
 func moduleRoot(t *testing.T) string {
-	return strings.TrimSpace(command(t, ".", "go", "list", "-m", "-f", "{{.Dir}}"))
+	return strings.TrimSpace(command(t, ".", "go", "list", "-m", "-f", "{{.Dir}}", "github.com/netsy-io/netsy"))
 }
 
 // copyTree copies the module as it is in the working tree.
 func copyTree(t *testing.T) string {
 	root := moduleRoot(t)
 	tree := t.TempDir()
-	files := command(t, root, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", "go.mod", "go.sum", "internal", "pkg", "test/simulation", "test/internal")
+	files := command(t, root, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", "go.mod", "go.sum", "internal", "pkg",
+		"test/go.mod", "test/go.sum", "test/simulation", "test/internal")
 	for _, name := range strings.Split(strings.TrimRight(files, "\x00"), "\x00") {
 		if err := copyFile(filepath.Join(root, name), filepath.Join(tree, name)); err != nil {
 			t.Fatal(err)

@@ -179,7 +179,7 @@ func (r result) String() string {
 
 // again is the command that lives through a world again.
 func again(seed uint64) string {
-	c := fmt.Sprintf("go test ./test/simulation -run TestSwarm -v -seed %d -seeds 1 -duration %v", seed, *duration)
+	c := fmt.Sprintf("go -C test test ./simulation -run TestSwarm -v -seed %d -seeds 1 -duration %v", seed, *duration)
 	for name, v := range map[string]string{"kinds": *kinds, "quorum": *quorum, "api": *api} {
 		if v != "" {
 			c += fmt.Sprintf(" -%s %q", name, v)

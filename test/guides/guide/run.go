@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // Options say which page to run, and in what world.
@@ -54,6 +56,9 @@ const mark = "#guide:3f1c9a#"
 // was printed, for further checks.
 func Run(t *testing.T, o Options) string {
 	t.Helper()
+	for _, name := range []string{"ip", "curl", "jq", "openssl", "pgrep"} { // what pages take for granted
+		tools.Path(t, name)
+	}
 	blocks, err := load(o)
 	if err != nil {
 		t.Fatal(err)

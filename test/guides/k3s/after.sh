@@ -2,13 +2,13 @@
 # kube-apiserver runs with the flags that k3s gives it for the datastore.
 trap 'echo "failed: $BASH_COMMAND"' ERR
 config=/etc/rancher/k3s/config.yaml
-datastore $config > flags-1 2> said-1 & one=$!
-datastore $config > flags-2 2> said-2 & two=$!
+k3s-datastore $config > flags-1 2> said-1 & one=$!
+k3s-datastore $config > flags-2 2> said-2 & two=$!
 wait $one || { cat said-1; exit 1; }
 wait $two || { cat said-2; exit 1; }
 cmp flags-1 flags-2
 sort said-1 said-2 | tr '\n' ',' | grep -x 'bootstrap data is there already,bootstrap data was saved,'
-datastore $config 2>&1 > /dev/null | grep -x 'bootstrap data is there already'
+k3s-datastore $config 2>&1 > /dev/null | grep -x 'bootstrap data is there already'
 cat flags-1
 
 start_apiserver $(cat flags-1)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/test/guides/guide"
-	"github.com/netsy-io/netsy/test/internal/upstream"
 )
 
 const root = "../../.."
@@ -22,10 +21,8 @@ func TestK3s(t *testing.T) {
 }
 
 func TestMove(t *testing.T) {
-	kine := t.TempDir()
-	guide.Tool(t, kine, "kine", root+"/test/bench/kine", "github.com/k3s-io/kine")
 	guide.Run(t, guide.Options{
-		Page: root + "/docs/guides/move-k3s.md", Path: append(programs(t), kine), Hosts: hosts, Own: []string{"/var", "/run"},
+		Page: root + "/docs/guides/move-k3s.md", Path: programs(t, "kine"), Hosts: hosts, Own: []string{"/var", "/run"},
 		Before: guide.ThreeStoppedNodes + guide.Script(t, "apiserver.sh") + guide.Script(t, "move-before.sh"),
 		After:  "kubectl get secret moved -o yaml | cmp - moved.yaml\nkubectl delete secret moved", Timeout: 10 * time.Minute,
 	})
@@ -33,11 +30,6 @@ func TestMove(t *testing.T) {
 
 var hosts = guide.NetsyHosts("server-1.example.com=10.0.0.21")
 
-func programs(t *testing.T) []string {
-	t.Helper()
-	kubernetes, err := upstream.Kubernetes(t.Context(), root+"/test/kubernetes", upstream.DefaultKubernetes, "kubectl", "kube-apiserver")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return []string{guide.Netsy(t, root), guide.Tools(t, "./datastore"), kubernetes}
+func programs(t *testing.T, more ...string) []string {
+	return guide.Programs(t, append(more, "k3s-datastore", "kube-apiserver", "kubectl@1.34")...)
 }

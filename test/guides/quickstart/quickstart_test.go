@@ -12,10 +12,8 @@ import (
 const root = "../../.."
 
 func TestQuickStart(t *testing.T) {
-	tools := guide.Tools(t, "github.com/versity/versitygw/cmd/versitygw")
-	guide.Tool(t, tools, "etcdctl", ".", "go.etcd.io/etcd/etcdctl/v3")
 	guide.Run(t, guide.Options{
 		Page: root + "/docs/guides/quick-start.md",
-		Path: []string{guide.Netsy(t, root), tools},
+		Path: guide.Programs(t, "versitygw", "etcdctl"),
 	})
 }

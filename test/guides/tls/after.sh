@@ -2,7 +2,7 @@
 trap 'echo "failed: $BASH_COMMAND"' ERR
 kill %1
 wait %1
-issue mounted cert-manager/ca.yaml cert-manager/client.yaml cert-manager/node.yaml
+cert-manager-issue mounted cert-manager/ca.yaml cert-manager/client.yaml cert-manager/node.yaml
 netsyctl cert inspect --ca mounted/netsy-ca/ca.crt mounted/node-1/tls.crt
 export NETSY_TLS_CA=mounted/node-1/ca.crt NETSY_TLS_CERT=mounted/node-1/tls.crt NETSY_TLS_KEY=mounted/node-1/tls.key
 netsy-node --validate
@@ -16,7 +16,7 @@ grep 'PermissionDenied' denied.log
 
 # Renewed by cert-manager: another key and certificate in the same place.
 cp -r mounted renewed
-issue renewed cert-manager/ca.yaml cert-manager/client.yaml cert-manager/node.yaml
+cert-manager-issue renewed cert-manager/ca.yaml cert-manager/client.yaml cert-manager/node.yaml
 cat mounted/node-1/ca.crt renewed/node-1/ca.crt > both.crt && cp both.crt mounted/node-1/ca.crt
 cp renewed/node-1/tls.crt renewed/node-1/tls.key mounted/node-1/
 export ETCDCTL_CACERT=renewed/node-1/ca.crt

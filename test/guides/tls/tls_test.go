@@ -14,10 +14,8 @@ import (
 const root = "../../.."
 
 func TestTLS(t *testing.T) {
-	tools := guide.Tools(t, "./issue")
-	guide.Tool(t, tools, "etcdctl", ".", "go.etcd.io/etcd/etcdctl/v3")
 	guide.Run(t, guide.Options{
-		Page: root + "/docs/guides/tls.md", Path: []string{guide.Netsy(t, root), tools},
+		Page: root + "/docs/guides/tls.md", Path: guide.Programs(t, "cert-manager-issue", "etcdctl"),
 		Hidden: "hidden.md", Before: guide.Script(t, "before.sh"), After: guide.Script(t, "after.sh"),
 	})
 }

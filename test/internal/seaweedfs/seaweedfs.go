@@ -7,7 +7,6 @@ import (
 	"context"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
 	"github.com/netsy-io/netsy/test/internal/proc"
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // Options describe the server's one user and one bucket.
@@ -28,18 +28,10 @@ type Options struct {
 	Versioned            bool
 }
 
-// Start runs the weed that is on PATH until the test ends, and returns the address of its S3 port once the
-// bucket takes writes. Without weed it skips the test, or fails it if CI is true.
+// Start runs SeaweedFS until the test ends, and returns the address of its S3 port once the bucket takes writes.
 func Start(t testing.TB, o Options) (addr string) {
 	t.Helper()
-	weed, err := exec.LookPath("weed")
-	if err != nil {
-		const missing = "weed (SeaweedFS 4.18 or later) is not on PATH; conda-forge has it as seaweedfs"
-		if os.Getenv("CI") == "true" {
-			t.Fatal(missing)
-		}
-		t.Skip(missing)
-	}
+	weed := tools.Path(t, "weed")
 	dir := t.TempDir()
 	args := []string{
 		"server", "-dir=" + dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", "-master.peers=none",
@@ -76,7 +68,7 @@ func Start(t testing.TB, o Options) (addr string) {
 			return err
 		})
 	}
-	_, err = c.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: &o.Bucket, Key: key})
+	_, err := c.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: &o.Bucket, Key: key})
 	if err == nil && o.Versioned {
 		_, err = c.PutBucketVersioning(t.Context(), &s3.PutBucketVersioningInput{
 			Bucket: &o.Bucket, VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled},

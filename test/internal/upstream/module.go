@@ -62,14 +62,18 @@ func download(ctx context.Context, name string) (module, error) {
 	return m, nil
 }
 
-// writeModfile writes into dir a copy of the current directory's go.mod, and of its go.sum, in which
+// writeModfile writes into dir a copy of the current module's go.mod, and of its go.sum, in which
 // the named module is the one at tree. It returns the file's path.
 func writeModfile(ctx context.Context, name, tree, dir string) (string, error) {
 	path := filepath.Join(dir, "go.mod")
+	original, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
+	if err != nil {
+		return "", fmt.Errorf("go env GOMOD: %w", err)
+	}
 	for _, file := range []string{"go.mod", "go.sum"} {
-		text, err := os.ReadFile(file)
+		text, err := os.ReadFile(filepath.Join(filepath.Dir(string(original)), file))
 		if err != nil {
-			return "", fmt.Errorf("run this in the directory of its module: %w", err)
+			return "", fmt.Errorf("run this in the directory of its suite: %w", err)
 		}
 		if err := os.WriteFile(filepath.Join(dir, file), text, 0o600); err != nil {
 			return "", err
@@ -107,15 +111,4 @@ func GoFiles(dir string) ([]string, error) {
 		return nil, fmt.Errorf("no Go files in %s: has the package moved?", dir)
 	}
 	return files, nil
-}
-
-// Build compiles a server's command, the package pkg as seen from dir, to the file out.
-func Build(ctx context.Context, dir, pkg, out string) error {
-	cmd := exec.CommandContext(ctx, "go", "build", "-o", out, pkg)
-	cmd.Dir = dir
-	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("build %s: %w", pkg, err)
-	}
-	return nil
 }

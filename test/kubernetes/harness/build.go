@@ -3,66 +3,37 @@
 package harness
 
 import (
-	"context"
-	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
-
-	"github.com/netsy-io/netsy/test/internal/upstream"
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // Binaries are the paths of the commands.
 type Binaries struct{ APIServer, Etcd, Etcdctl, Kine, Node, Elector, Ctl string }
 
-// Build compiles the commands for a target, with the kube-apiserver of a release of Kubernetes, into
-// the user's cache directory, where an unchanged one is found again.
-func Build(target, release string) (Binaries, error) {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return Binaries{}, err
-	}
-	dir := filepath.Join(cache, "netsy-kubernetes", target)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return Binaries{}, err
-	}
-	kubernetes, err := upstream.Kubernetes(context.Background(), ".", release, "kube-apiserver")
-	if err != nil {
-		return Binaries{}, err
-	}
-	b := Binaries{APIServer: filepath.Join(kubernetes, "kube-apiserver")}
-	builds := []command{{&b.Node, "../..", "./cmd/netsy-node"}, {&b.Elector, "../..", "./cmd/netsy-elector"}, {&b.Ctl, "../..", "./cmd/netsyctl"},
-		{&b.Etcdctl, "../bench", "go.etcd.io/etcd/etcdctl/v3"}}
+// Build finds the commands for a target, and the kube-apiserver of a release of Kubernetes; "" is the latest.
+func Build(target, release string) (b Binaries, err error) {
+	names := map[*string]string{&b.Node: "netsy-node", &b.Elector: "netsy-elector", &b.Ctl: "netsyctl", &b.Etcdctl: "etcdctl"}
 	switch target {
 	case TargetEtcd:
-		builds = []command{{&b.Etcd, ".", "go.etcd.io/etcd/server/v3"}}
+		names = map[*string]string{&b.Etcd: "etcd@3.7"}
 	case TargetEtcd35:
-		builds = []command{{&b.Etcd, "../migration/testdata/etcd-3.5", "go.etcd.io/etcd/server/v3"}}
+		names = map[*string]string{&b.Etcd: "etcd@3.5"}
 	case TargetEtcd36:
-		builds = []command{{&b.Etcd, "../migration", "go.etcd.io/etcd/server/v3"}}
-	case TargetKine, TargetKinePostgreSQL, TargetKineMariaDB:
-		builds = []command{{&b.Kine, "../bench/kine", "github.com/k3s-io/kine"}}
+		names = map[*string]string{&b.Etcd: "etcd"}
+	case TargetKine:
+		names = map[*string]string{&b.Kine: "kine"}
+	case TargetKinePostgreSQL:
+		names = map[*string]string{&b.Kine: "kine", new(string): "psql"}
+	case TargetKineMariaDB:
+		names = map[*string]string{&b.Kine: "kine", new(string): "mariadbd"}
 	}
-	for _, c := range builds {
-		if err := c.build(dir); err != nil {
+	names[&b.APIServer] = "kube-apiserver"
+	if release != "" {
+		names[&b.APIServer] += "@" + release
+	}
+	for path, name := range names {
+		if *path, err = tools.Find(name); err != nil {
 			return Binaries{}, err
 		}
 	}
 	return b, nil
-}
-
-// command is one to build: where its path goes, and what go build needs.
-type command struct {
-	path     *string
-	dir, pkg string
-}
-
-func (c command) build(into string) error {
-	*c.path = filepath.Join(into, filepath.Base(filepath.Dir(c.pkg))+"-"+filepath.Base(c.pkg))
-	cmd := exec.Command("go", "build", "-p", "2", "-o", *c.path, c.pkg)
-	cmd.Dir = c.dir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("build %s: %w\n%s", c.pkg, err, out)
-	}
-	return nil
 }

@@ -1,7 +1,10 @@
-// Package effort lets tests do less under go test -short.
+// Package effort lets tests do less under go test -short, and keeps the longest ones out of the gate.
 package effort
 
-import "testing"
+import (
+	"os"
+	"testing"
+)
 
 // Of returns how many rounds, seeds or simulated minutes a test takes: n, or with -short a fifth of it, rounded up.
 func Of[T ~int | ~int64 | ~uint64](n T) T {
@@ -9,4 +12,12 @@ func Of[T ~int | ~int64 | ~uint64](n T) T {
 		return (n + 4) / 5
 	}
 	return n
+}
+
+// Long skips a test that takes too long for the gate, unless NETSY_TEST_ALL is true, as in ".ci/run all".
+func Long(t testing.TB) {
+	t.Helper()
+	if os.Getenv("NETSY_TEST_ALL") != "true" {
+		t.Skip("a long test: set NETSY_TEST_ALL=true to run it")
+	}
 }

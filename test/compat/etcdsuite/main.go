@@ -1,0 +1,80 @@
+// Command etcdsuite runs etcd's own tests against Netsy.
+//
+// They are those of go.etcd.io/etcd/tests/v3 at the version in go.mod that speak to a server as its
+// clients do. What starts an etcd for them is replaced, at compile time, by the functions in seam/.
+// Tests that can't run against any other server are named in leftout.go, tests that are known to fail
+// in exceptions.go; the command fails on any other failure, on an exception that passes, and when
+// fewer tests ran than there are known to be.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"strings"
+
+	"github.com/netsy-io/netsy/test/internal/tools"
+	"github.com/netsy-io/netsy/test/internal/upstream"
+)
+
+const upstreamModule = "go.etcd.io/etcd/tests/v3"
+
+// The packages whose tests run, below upstreamModule, those that take longest first.
+const suites = `integration integration/clientv3/lease integration/clientv3 common integration/clientv3/connectivity integration/clientv3/experimental/recipes
+	integration/clientv3/concurrency integration/clientv3/examples integration/clientv3/naming`
+
+// leastTests is how many tests, subtests apart, the suites have: fewer means that some were lost on
+// the way, which would pass unnoticed otherwise.
+const leastTests = 390
+
+// suiteTimeout bounds one package's tests.
+const suiteTimeout = "20m"
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	if err := run(ctx, os.Args[1:]); err != nil {
+		fmt.Fprintln(os.Stderr, "etcdsuite:", err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, args []string) error {
+	flags := flag.NewFlagSet("etcdsuite", flag.ContinueOnError)
+	only := flags.String("suites", suites, "packages whose tests run; with fewer than all, nothing is said of those that didn't run")
+	pattern := flags.String("run", "", "run only the tests that match, as in go test -run; the same holds")
+	count := flags.Int("count", 1, "run everything this many times")
+	parallel := flags.Int("p", 3, "test packages that run at once; they wait much")
+	verbose := flags.Bool("v", false, "print the output of passing tests too")
+	if err := flags.Parse(args); err != nil {
+		return err
+	}
+	work, err := os.MkdirTemp("", "netsy-etcdsuite-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(work)
+	server, err := tools.Find("devserver")
+	if err != nil {
+		return err
+	}
+	var packages []string
+	for _, s := range strings.Fields(*only) {
+		packages = append(packages, upstreamModule+"/"+s)
+	}
+	least := leastTests
+	if *only != suites {
+		least = 0
+	}
+	verdict, err := upstream.Run(ctx, work, upstream.Options{
+		Module: upstreamModule, Overlay: writeOverlay, Packages: packages, Prefix: upstreamModule + "/", Pattern: *pattern, Count: *count, Parallel: *parallel,
+		Timeout: suiteTimeout, Flags: []string{"-tags", "integration"}, Env: []string{"NETSY_TEST_SERVER=" + server}, Exceptions: exceptions(), Least: least, Verbose: *verbose,
+	})
+	if err != nil {
+		return err
+	}
+	fmt.Println(verdict.Summary)
+	return verdict.Err
+}

@@ -1,0 +1,131 @@
+package migration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+
+	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/pkg/etcdsnap"
+	"github.com/netsy-io/netsy/test/internal/proc"
+	"github.com/netsy-io/netsy/test/internal/tools"
+)
+
+// TestLive takes over what a running etcd has now, as its user root.
+func TestLive(t *testing.T) {
+	t.Run("3.5", func(t *testing.T) { live(t, "3.5.", startEtcd35(t)) })
+	t.Run("3.6", func(t *testing.T) { live(t, "3.6.", startEtcd(t, t.TempDir()).Client) })
+}
+
+// startEtcd35 runs an etcd 3.5 as a process: it doesn't fit into one program with etcd 3.6.
+func startEtcd35(t *testing.T) *clientv3.Client {
+	t.Helper()
+	dir := t.TempDir()
+	client, peer := "http://"+freeport.Addr(t), "http://"+freeport.Addr(t)
+	return serve(t, client, tools.Path(t, "etcd@3.5"), "--data-dir", filepath.Join(dir, "data"), "--unsafe-no-fsync", "--listen-client-urls", client, "--advertise-client-urls", client,
+		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer)
+}
+
+// serve runs a server until the test ends, and returns a client once it answers.
+func serve(t *testing.T, endpoint, path string, args ...string) *clientv3.Client {
+	t.Helper()
+	proc.Start(t, proc.Config{Name: filepath.Base(path), Binary: path, Args: args, LogFile: filepath.Join(t.TempDir(), "log")})
+	c, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, DialTimeout: patience, Logger: zap.NewNop()})
+	check(t, err)
+	t.Cleanup(func() { c.Close() })
+	revision(t, c)
+	return c
+}
+
+func live(t *testing.T, version string, e *clientv3.Client) {
+	from := e.Endpoints()[0]
+	if st, err := e.Status(within(t), from); err != nil || !strings.HasPrefix(st.Version, version) {
+		t.Fatalf("this is etcd %+v, %v, want %s", st, err, version)
+	}
+	newWorkload(t, e, false).run(300)
+	present, last := stateAt(t, e, 0), revision(t, e)
+	_, err := e.UserAdd(within(t), "root", "secret")
+	check(t, err)
+	_, err = e.UserGrantRole(within(t), "root", "root")
+	check(t, err)
+	_, err = e.AuthEnable(within(t))
+	check(t, err)
+
+	p := newPlace(t)
+	if _, err := p.ctl(t, "import", "etcd", "--from", from); err == nil || !strings.Contains(err.Error(), "user name is empty") {
+		t.Errorf("without a user: %v", err)
+	}
+	done := p.mustCtl(t, "import", "etcd", "--from", from, "--user", "root:secret")
+	if done["result"] != "imported" || done["etcd_revision"] != float64(last) || done["start_revision"] != float64(last+1) {
+		t.Errorf("%v", done)
+	}
+	if said := fmt.Sprint(done["warnings"]); !strings.Contains(said, "1 users and 0 roles are not taken over") {
+		t.Errorf("of the users it says %s", said)
+	}
+	if again := p.mustCtl(t, "import", "etcd", "--from", from, "--user", "root:secret"); again["result"] != "already imported" {
+		t.Errorf("a second import: %v", again)
+	}
+	p.verify(t)
+	n := p.start(t)
+	equal(t, "keys", stateAt(t, n.Client, 0), present)
+	watch := n.Watch(within(t), "/", clientv3.WithPrefix(), clientv3.WithRev(last+1))
+	put, err := n.Put(within(t), "/registry/new", "")
+	check(t, err)
+	if got := <-watch; len(got.Events) != 1 || got.Events[0].Kv.ModRevision != put.Header.Revision {
+		t.Errorf("a watch from the import on: %+v", got)
+	}
+}
+
+// TestLiveChanges: a stopped Kubernetes' events go on expiring, which must not fail an import as a client's write does.
+func TestLiveChanges(t *testing.T) {
+	for name, c := range map[string]*clientv3.Client{"etcd": startEtcd(t, t.TempDir()).Client, "kine": startKine(t)} {
+		t.Run(name, func(t *testing.T) {
+			// write returns the revision. kine knows only transactions of this form.
+			write := func(op clientv3.Op, modified int64) int64 {
+				key := string(op.KeyBytes())
+				resp, err := c.Txn(within(t)).If(clientv3.Compare(clientv3.ModRevision(key), "=", modified)).Then(op).Else(clientv3.OpGet(key)).Commit()
+				check(t, err)
+				return resp.Header.Revision
+			}
+			leased := func(key string, seconds int64) int64 {
+				lease, err := c.Grant(within(t), seconds)
+				check(t, err)
+				return write(clientv3.OpPut(key, "1", clientv3.WithLease(lease.ID)), 0)
+			}
+			fetch := func(what string, want error, meanwhile func()) {
+				once := sync.OnceFunc(meanwhile)
+				f, err := etcdsnap.Fetch(within(t), c.ActiveConnection(), etcdsnap.FetchOptions{Dir: t.TempDir(), Progress: func(_, _ int64) { once() }})
+				if err == nil {
+					err = f.Close()
+				}
+				if !errors.Is(err, want) {
+					t.Errorf("%s: %v, want %v", what, err, want)
+				}
+			}
+
+			var created int64
+			fetch("a put", etcdsnap.ErrWentOn, func() { created = write(clientv3.OpPut("/registry/pod", "1"), 0) })
+			fetch("a delete", etcdsnap.ErrWentOn, func() { write(clientv3.OpDelete("/registry/pod"), created) })
+			if name == "etcd" {
+				created = leased("/registry/lock", 3600)
+				fetch("a delete while the lease lasts", etcdsnap.ErrWentOn, func() { write(clientv3.OpDelete("/registry/lock"), created) })
+			}
+			created = leased("/registry/event", 3)
+			fetch("an expiry", nil, func() {
+				proc.Until(t, t.Context(), "the event expires", func(context.Context) error {
+					if revision(t, c) == created {
+						return errors.New("it is still there")
+					}
+					return nil
+				})
+			})
+		})
+	}
+}

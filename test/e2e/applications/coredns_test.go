@@ -1,0 +1,50 @@
+package applications
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/test/internal/proc"
+	"github.com/netsy-io/netsy/test/internal/tools"
+)
+
+// TestCoreDNS: names that are written to Netsy can be resolved, also those from before the Primary
+// was lost. CoreDNS keeps none, but reads Netsy for each answer.
+func TestCoreDNS(t *testing.T) {
+	coredns := tools.Path(t, "coredns")
+	c := startCluster(t)
+	addr := freeport.Addr(t)
+	_, port, err := net.SplitHostPort(addr)
+	must(t, err)
+	must(t, os.WriteFile(c.path("Corefile"), fmt.Appendf(nil, `example.org:%s {
+	bind 127.0.0.1
+	errors
+	etcd {
+		path /skydns
+		endpoint %s
+		tls %s %s %s
+	}
+}
+`, port, strings.Join(c.urls(), " "), c.certFile, c.keyFile, c.caFile), 0o600))
+	dns := proc.Start(t, proc.Config{Name: "CoreDNS", Binary: coredns, Args: []string{"-conf", c.path("Corefile")}, LogFile: c.path("coredns.log")})
+	resolver := &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "udp", addr)
+	}}
+
+	address := func(i int) string { return fmt.Sprintf("192.0.2.%d", i) }
+	c.use(dns, 10, func(ctx context.Context, i int) error {
+		_, err := c.etcd.Put(ctx, fmt.Sprintf("/skydns/org/example/host%d", i), fmt.Sprintf(`{"host": %q}`, address(i)))
+		return err
+	}, func(ctx context.Context, i int) error {
+		got, err := resolver.LookupHost(ctx, fmt.Sprintf("host%d.example.org.", i))
+		if want := address(i); err == nil && (len(got) != 1 || got[0] != want) {
+			err = fmt.Errorf("resolved to %v, want %s", got, want)
+		}
+		return err
+	})
+}

@@ -1,0 +1,207 @@
+package applications
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/test/internal/proc"
+	"github.com/netsy-io/netsy/test/internal/tools"
+)
+
+// TestPatroni: by way of Netsy's JSON gateway, Patroni decides which of two PostgreSQL servers is
+// the leader. Rows are written while Netsy's Primary is killed; then the leader is, and the other
+// takes its place and has every row.
+func TestPatroni(t *testing.T) {
+	t.Parallel() // with the other test that waits for a lease to end
+	patroni, psql := tools.Path(t, "patroni"), tools.Path(t, "psql")
+	bin := postgresPrograms(t)
+	c := startCluster(t)
+	owner := postgresUser(t, c)
+	first := startPostgres(t, c, owner, patroni, bin, 1)
+	await(t, first.Proc, "leads", first.is("leader"))
+	second := startPostgres(t, c, owner, patroni, bin, 2)
+	await(t, second.Proc, "has what the leader has", second.is("synchronous"))
+
+	query := func(ctx context.Context, sql string) (string, error) {
+		out, err := exec.CommandContext(ctx, psql, "-XAtq", "-v", "ON_ERROR_STOP=1", "-c", sql, fmt.Sprintf(
+			"host=127.0.0.1,127.0.0.1 port=%s,%s user=postgres dbname=postgres connect_timeout=5 target_session_attrs=read-write",
+			first.port, second.port)).CombinedOutput()
+		if err != nil {
+			err = fmt.Errorf("%w: %s", err, out)
+		}
+		return strings.TrimSpace(string(out)), err
+	}
+	_, err := query(t.Context(), "CREATE TABLE rows (id int PRIMARY KEY)")
+	must(t, err)
+	const rows = 20
+	c.use(first.Proc, rows, func(ctx context.Context, i int) error {
+		_, err := query(ctx, fmt.Sprintf("INSERT INTO rows VALUES (%d) ON CONFLICT DO NOTHING", i))
+		return err
+	}, func(ctx context.Context, i int) error {
+		got, err := query(ctx, fmt.Sprintf("SELECT id FROM rows WHERE id = %d", i))
+		if err == nil && got != strconv.Itoa(i) {
+			err = fmt.Errorf("selected %q", got)
+		}
+		return err
+	})
+
+	leader, other := first, second
+	await(t, first.Proc, "or the other leads", func(ctx context.Context) error {
+		err := first.is("leader")(ctx)
+		if err != nil && second.is("leader")(ctx) == nil { // Netsy was away for longer than Patroni waits
+			leader, other, err = second, first, nil
+		}
+		return err
+	})
+	await(t, other.Proc, "has what the leader has", other.is("synchronous"))
+	leader.crash()
+	var got string
+	await(t, other.Proc, "leads", func(ctx context.Context) (err error) {
+		got, err = query(ctx, "SELECT count(*) FROM rows")
+		return err
+	})
+	if got != strconv.Itoa(rows) {
+		t.Errorf("%s rows, want %d", got, rows)
+	}
+}
+
+// postgres is a Patroni and the PostgreSQL server that it started.
+type postgres struct {
+	t          *testing.T
+	port, rest string
+	data       string
+	*proc.Proc
+}
+
+func startPostgres(t *testing.T, c *cluster, owner *syscall.Credential, patroni, bin string, i int) *postgres {
+	t.Helper()
+	name := fmt.Sprintf("postgres-%d", i)
+	p := &postgres{t: t, rest: freeport.Addr(t), data: c.path(name + "/data")}
+	listen := freeport.Addr(t)
+	_, port, err := net.SplitHostPort(listen)
+	must(t, err)
+	p.port = port
+	must(t, os.Mkdir(c.path(name), 0o700))
+	must(t, os.Chown(c.path(name), int(owner.Uid), int(owner.Gid)))
+	config := c.path(name + ".yaml")
+	must(t, os.WriteFile(config, fmt.Appendf(nil, `
+scope: example
+name: %s
+restapi: {listen: %s, connect_address: %s}
+etcd3:
+  hosts: %s
+  protocol: https
+  cacert: %s
+  cert: %s
+  key: %s
+bootstrap:
+  dcs:
+    ttl: 20
+    loop_wait: 2
+    retry_timeout: 9
+    synchronous_mode: true
+  initdb: [encoding: UTF8, no-sync]
+postgresql:
+  listen: %s
+  connect_address: %s
+  data_dir: %s
+  bin_dir: %s
+  pgpass: %s/pgpass
+  authentication:
+    superuser: {username: postgres}
+    replication: {username: replicator}
+  pg_hba: [host all all 127.0.0.1/32 trust, host replication all 127.0.0.1/32 trust]
+  parameters: {unix_socket_directories: '', shared_buffers: 16MB}
+`, name, p.rest, p.rest, strings.Join(c.addresses(), ","), c.caFile, c.certFile, c.keyFile,
+		listen, listen, p.data, bin, c.path(name)), 0o644))
+	p.Proc = proc.Start(t, proc.Config{
+		Name: name, Binary: patroni, Args: []string{config}, LogFile: c.path(name + ".log"),
+		Env: []string{"PATH=" + os.Getenv("PATH"), "LC_ALL=C.UTF-8"}, Attr: &syscall.SysProcAttr{Credential: owner},
+	})
+	t.Cleanup(p.crash)
+	return p
+}
+
+// is reports by an error whether Patroni says that the server is a "leader" or a "synchronous" one.
+func (p *postgres) is(role string) func(context.Context) error {
+	return func(ctx context.Context) error {
+		status, body, err := proc.Page(ctx, p.rest, "/"+role)
+		if err == nil && status != http.StatusOK {
+			err = fmt.Errorf("it is no %s: %s", role, body)
+		}
+		return err
+	}
+}
+
+// crash ends both processes without a shutdown. PostgreSQL outlives Patroni, and keeps its output
+// open, so that only then Patroni counts as done.
+func (p *postgres) crash() {
+	p.Signal(syscall.SIGKILL)
+	p.killPostgres()
+	<-p.Done
+}
+
+func (p *postgres) killPostgres() {
+	file, err := os.ReadFile(filepath.Join(p.data, "postmaster.pid"))
+	if err != nil {
+		return // it never ran, or was shut down
+	}
+	line, _, _ := strings.Cut(string(file), "\n")
+	pid, err := strconv.Atoi(line)
+	must(p.t, err)
+	running := func() bool { // its own process, not another one that has got the id since
+		dir, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid))
+		return err == nil && dir == p.data
+	}
+	if !running() {
+		return
+	}
+	must(p.t, syscall.Kill(pid, syscall.SIGQUIT)) // PostgreSQL's immediate shutdown, to recover from as from a crash
+	proc.Until(p.t, context.Background(), "PostgreSQL has ended", func(context.Context) error {
+		if running() {
+			return fmt.Errorf("process %d runs", pid)
+		}
+		return nil
+	})
+}
+
+// postgresPrograms returns the directory of PostgreSQL's server programs, which Debian keeps off the PATH.
+func postgresPrograms(t *testing.T) string {
+	t.Helper()
+	found, err := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
+	must(t, err)
+	if len(found) == 0 {
+		return filepath.Dir(tools.Path(t, "psql"))
+	}
+	return filepath.Dir(found[len(found)-1])
+}
+
+// postgresUser returns who is to run PostgreSQL, which refuses to run as root, and lets that user
+// read the client's certificate.
+func postgresUser(t *testing.T, c *cluster) *syscall.Credential {
+	t.Helper()
+	who := &syscall.Credential{Uid: uint32(os.Getuid()), Gid: uint32(os.Getgid()), NoSetGroups: true}
+	if who.Uid != 0 {
+		return who
+	}
+	u, err := user.Lookup("postgres") // of Debian's package
+	must(t, err)
+	uid, err := strconv.ParseUint(u.Uid, 10, 32)
+	must(t, err)
+	gid, err := strconv.ParseUint(u.Gid, 10, 32)
+	must(t, err)
+	must(t, os.Chmod(c.dir, 0o711))
+	must(t, os.Chown(c.keyFile, int(uid), int(gid)))
+	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
+}

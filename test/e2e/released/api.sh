@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# Checks that Go programs written against a released commit still compile and run. apidiff compares the promised
+# packages with each released commit, and testdata/importer uses them from a module of its own.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
+module=github.com/netsy-io/netsy
+released=(b69de550db27ec7cf02a6f0b4e511f59b40d9d74 a438b3d654adee0abe5c4779582fa66624e6b160)
+# These packages are promised whole, with their subpackages. Of the others, testdata/importer names what is promised.
+promised='config|datafile|devcluster|etcdsnap|identity|netsypb|objectstore|record'
+# What apidiff reports, and is accepted: a generated gRPC client gains methods with its service, and a438b3d itself gave
+# config.Process a field that can't be compared.
+accepted='/internal/|peerpb\.\w+Client\.\w+: added$|config\.Process: old is comparable'
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+apidiff=$(go tool -modfile=tools/go.mod -n apidiff)
+
+"$apidiff" -m -w "$work/today.api" $module
+for commit in "${released[@]}"; do
+  if ! git cat-file -e "$commit^{commit}" 2> /dev/null; then
+    echo "This clone doesn't have the released commit $commit. Fetch it: git fetch --unshallow" >&2
+    exit 1
+  fi
+  mkdir "$work/$commit"
+  git archive "$commit" -- . ':!test' | tar -x -C "$work/$commit"
+  (cd "$work/$commit" && "$apidiff" -m -w released.api $module)
+  "$apidiff" -m -incompatible -allow-internal "$work/$commit/released.api" "$work/today.api" > "$work/changes"
+  if grep -E "^- (\./|package $module/)pkg/($promised)\b" "$work/changes" | grep -vE "$accepted"; then
+    echo "The changes above break programs written against ${commit::7}." >&2
+    exit 1
+  fi
+  echo "ok: the promised packages are compatible with ${commit::7}"
+done
+
+# A module of its own can't import Netsy's internal packages. It requires what Netsy requires, so nothing is downloaded.
+cp -r test/e2e/released/testdata/importer "$work"
+cp go.mod go.sum "$work/importer"
+go -C "$work/importer" mod edit -module example.com/importer -require $module@v0.0.0 -replace "$module=$PWD"
+go -C "$work/importer" run .

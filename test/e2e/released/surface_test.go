@@ -1,0 +1,196 @@
+//go:build linux
+
+package released
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/ctl"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/test/internal/proc"
+)
+
+var update = flag.Bool("update", false, "add what is there today to testdata/surface.txt: it is released")
+
+// TestSurface: each name that users of a release rely on is there today. The list only grows.
+func TestSurface(t *testing.T) {
+	t.Parallel()
+	const file = "testdata/surface.txt"
+	b, err := os.ReadFile(file)
+	must(t, err)
+	released, today := strings.Split(strings.TrimSpace(string(b)), "\n"), surface(t)
+	for _, name := range released {
+		if !today[name] {
+			t.Errorf("released, and gone: %s", name)
+		}
+	}
+	if *update {
+		for name := range today {
+			released = append(released, name)
+		}
+		slices.Sort(released)
+		must(t, os.WriteFile(file, []byte(strings.Join(slices.Compact(released), "\n")+"\n"), 0o644))
+	}
+}
+
+type names map[string]bool
+
+func surface(t *testing.T) names {
+	n := names{}
+	for _, program := range []string{"netsy-node", "netsy-elector", "netsy-compactor"} {
+		p := proc.Start(t, proc.Config{Name: program, Binary: program, Args: []string{"--help"}, LogFile: t.TempDir() + "/help"})
+		if code := p.Exit(time.Minute); code != 0 {
+			t.Errorf("%s --help: exit status %d", program, code)
+		}
+		n.addHelp(program, p.Out.String())
+	}
+	n.addCommands(t, "netsyctl", ctl.App().Commands)
+	n.addClusterFile(t)
+	// Tests of internal/daemon and internal/base/logevent see to it that these pages are complete.
+	n.addLists(t, "metric", "../../../docs/metrics.md")
+	n.addLists(t, "event", "../../../docs/logs.md")
+	n.addAnswers(t, open(t, latest, true))
+	return n
+}
+
+var (
+	flagsInHelp = regexp.MustCompile(`(?m)^ +(--[a-z0-9-]+)(?:, (-[a-z]))?`)
+	varsInHelp  = regexp.MustCompile(`\$NETSY_[A-Z_]+`)
+)
+
+func (n names) addHelp(command, help string) {
+	n[command] = true
+	for _, m := range flagsInHelp.FindAllStringSubmatch(help, -1) {
+		n[command+" "+m[1]] = true
+		if m[2] != "" {
+			n[command+" "+m[2]] = true
+		}
+	}
+	for _, v := range varsInHelp.FindAllString(help, -1) {
+		n[command+" "+v] = true
+	}
+}
+
+func (n names) addCommands(t *testing.T, path string, commands []*cli.Command) {
+	n.addHelp(path, string(run(t, path+" --help")))
+	for _, c := range commands {
+		n.addCommands(t, path+" "+c.Name, c.Subcommands)
+	}
+}
+
+// run runs a netsyctl command and returns its output.
+func run(t *testing.T, command string) []byte {
+	t.Helper()
+	var out bytes.Buffer
+	app := ctl.App()
+	app.Writer, app.ErrWriter = &out, &bytes.Buffer{}
+	if err := app.RunContext(t.Context(), strings.Fields(command)); err != nil {
+		t.Errorf("%s: %v", command, err)
+	}
+	return out.Bytes()
+}
+
+func (n names) addClusterFile(t *testing.T) {
+	b, err := config.Schema()
+	must(t, err)
+	type schema struct {
+		Properties map[string]schema
+		Enum       []any
+	}
+	var root schema
+	must(t, json.Unmarshal(b, &root))
+	var walk func(path string, s schema)
+	walk = func(path string, s schema) {
+		for name, p := range s.Properties {
+			n["cluster file "+path+name] = true
+			for _, v := range p.Enum {
+				n[fmt.Sprintf("cluster file %s%s = %v", path, name, v)] = true
+			}
+			walk(path+name+".", p)
+		}
+	}
+	walk("", root)
+}
+
+var listItem = regexp.MustCompile("(?m)^- `([a-z_]+)(?:\\{([a-z_,]+)\\})?`( \\(histogram\\))?:")
+
+// addLists adds the names in a page's lists: events, and metrics with type and labels.
+func (n names) addLists(t *testing.T, kind, page string) {
+	b, err := os.ReadFile(page)
+	must(t, err)
+	for _, m := range listItem.FindAllStringSubmatch(string(b), -1) {
+		name := kind + " " + m[1]
+		switch {
+		case kind != "metric":
+			n[name] = true
+		case m[3] != "":
+			n[name+" histogram"] = true
+		case strings.HasSuffix(m[1], "_total"):
+			n[name+" counter"] = true
+		default:
+			n[name+" gauge"] = true
+		}
+		for _, label := range strings.Split(m[2], ",") {
+			if label != "" {
+				n[name+"{"+label+"}"] = true
+			}
+		}
+	}
+}
+
+// addAnswers adds the routes of a node, and the fields of what programs read.
+func (n names) addAnswers(t *testing.T, c *cluster) {
+	for _, route := range []string{"/", "/healthz", "/readyz", "/metrics", "/status", "/status.json"} {
+		status, body, err := proc.Page(t.Context(), c.health, route)
+		if err != nil || status != 200 {
+			continue
+		}
+		n["route "+route] = true
+		if json.Valid(body) {
+			n.addFields(t, "GET "+route, body)
+		}
+	}
+	admin := c.certificate(t, identity.RoleAdmin, "admin")
+	asking := fmt.Sprintf(" --tls-ca %s --tls-cert %s --tls-key %s", admin.CA, admin.Cert, admin.Key)
+	for _, command := range [][2]string{
+		{"members"}, {"nodes", asking}, {"cluster show"}, {"status", asking}, {"log"}, {"verify"}, {"snapshot list"},
+	} {
+		name := "netsyctl " + command[0] + " -o json"
+		n.addFields(t, name, run(t, name+" --config "+c.config+command[1]))
+	}
+}
+
+// addFields adds the fields of a JSON document that have a value.
+func (n names) addFields(t *testing.T, document string, body []byte) {
+	var root any
+	must(t, json.Unmarshal(body, &root))
+	var walk func(path string, v any)
+	walk = func(path string, v any) {
+		switch v := v.(type) {
+		case map[string]any:
+			for name, x := range v {
+				walk(path+"."+name, x)
+			}
+		case []any:
+			for _, x := range v {
+				walk(path+"[]", x)
+			}
+		case nil:
+		default:
+			n[fmt.Sprintf("%s: %s %T", document, strings.TrimPrefix(path, "."), v)] = true
+		}
+	}
+	walk("", root)
+}

@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# Builds the programs of earlier versions into bin/COMMIT, once: a commit doesn't change.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
+mkdir -p bin
+# The first release, the last version that knows no users and roles, and the latest release.
+for commit in b69de550db27ec7cf02a6f0b4e511f59b40d9d74 49a52301ee3efa53ec93f74d61ed7fd48e9da207 \
+  a438b3d654adee0abe5c4779582fa66624e6b160; do
+  dir=$PWD/bin/${commit::7}
+  [ ! -d "$dir" ] || continue
+  if ! git cat-file -e "$commit^{commit}" 2> /dev/null; then
+    echo "This clone doesn't have commit $commit, an earlier version. Fetch it: git fetch --unshallow" >&2
+    exit 1
+  fi
+  work=$(mktemp -d "$PWD/bin/.build.XXXXXX") # go ignores a name with a dot, so ./... never meets half a tree
+  trap 'rm -rf "$work"' EXIT
+  mkdir "$work/source" "$work/programs"
+  git archive "$commit" | tar -x -C "$work/source"
+  # The tag is the Makefile's, so that the versions share what they have in common in Go's build cache.
+  (cd "$work/source" && go build -tags disable_grpc_modules -ldflags='-s -w' -o "$work/programs/" ./cmd/netsy-node ./cmd/netsy-elector ./cmd/netsy-compactor)
+  mv "$work/programs" "$dir"
+  rm -rf "$work"
+done

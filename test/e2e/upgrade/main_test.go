@@ -1,0 +1,68 @@
+//go:build linux
+
+package upgrade
+
+import (
+	"flag"
+	"log"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	// What the binaries are made of, for go test's cache.
+	_ "github.com/netsy-io/netsy/internal/daemon"
+	"github.com/netsy-io/netsy/test/internal/proc"
+)
+
+// version is whose binaries a process runs.
+type version string
+
+const (
+	first       version = "b69de55" // the first release
+	latest      version = "a438b3d" // the latest release
+	beforeUsers version = "49a5230" // the last one that knows no users and roles
+	now         version = "this version"
+)
+
+// programs is where build.sh leaves the binaries of earlier versions.
+const programs = "../../../bin/"
+
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if skip() != "" { // nothing need be built
+		os.Exit(m.Run())
+	}
+	if out, err := exec.Command("./build.sh").CombinedOutput(); err != nil {
+		log.Fatalf("build.sh: %v\n%s", err, out)
+	}
+	os.Exit(proc.Main(m, "../../../cmd/netsy-node", "../../../cmd/netsy-elector", "../../../cmd/netsy-compactor"))
+}
+
+// fromEachRelease runs a test once for each release that a cluster may be upgraded from.
+func fromEachRelease(t *testing.T, test func(t *testing.T, old version)) {
+	for _, old := range []version{latest, first} {
+		t.Run(string(old), func(t *testing.T) { test(t, old) })
+	}
+}
+
+// skip says why there is no test; empty: there are tests.
+func skip() string {
+	if testing.Short() {
+		return "-short has no upgrade"
+	}
+	return ""
+}
+
+// binary is what to start for a program of the version.
+func (v version) binary(t testing.TB, program string) string {
+	t.Helper()
+	if v == now {
+		return program
+	}
+	path, err := filepath.Abs(filepath.Join(programs, string(v), program))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}

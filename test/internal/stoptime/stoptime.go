@@ -1,0 +1,40 @@
+// Package stoptime tells how long a node may take to stop. It reads the timeouts from pkg/node's source, so that they
+// can't change without the units, the chart and the compose file.
+package stoptime
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/test/internal/tools"
+)
+
+// Node returns the longest time that a node's own shutdown takes: twice drainTimeout for its term to end, once more for
+// open calls, and then leaveTimeout.
+func Node(t testing.TB) time.Duration {
+	t.Helper()
+	return 3*constant(t, "options.go", "drainTimeout") + constant(t, "leave.go", "leaveTimeout")
+}
+
+// constant reads a constant of the form n * time.Second.
+func constant(t testing.TB, file, name string) time.Duration {
+	t.Helper()
+	root, err := tools.Root()
+	if err != nil {
+		t.Fatal(err)
+	}
+	source, err := os.ReadFile(filepath.Join(root, "pkg/node", file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	match := regexp.MustCompile(`\b` + name + ` += (\d+) \* time\.Second`).FindSubmatch(source)
+	if match == nil {
+		t.Fatalf("pkg/node/%s has no %s in seconds", file, name)
+	}
+	n, _ := strconv.Atoi(string(match[1]))
+	return time.Duration(n) * time.Second
+}

@@ -1,0 +1,72 @@
+package tools
+
+// Kubernetes 1.34 comes from conda-forge. Only kube-apiserver is also compiled, in the latest release.
+const (
+	kubernetesServer conda = "kubernetes-server=1.34.3"
+	kubernetesNode   conda = "kubernetes-node=1.34.3"
+	kubernetesClient conda = "kubernetes-client=1.34.3"
+)
+
+// programs says where each program comes from. Compiling is the last resort, for versions that no registry has.
+var programs = map[string]source{
+	"netsy-node":      netsy{".", "./cmd/netsy-node"},
+	"netsy-elector":   netsy{".", "./cmd/netsy-elector"},
+	"netsy-compactor": netsy{".", "./cmd/netsy-compactor"},
+	"netsyctl":        netsy{".", "./cmd/netsyctl"},
+	"devserver":       netsy{"test", "./devserver"},
+	"fill":            netsy{"test", "./internal/fill"},
+
+	"etcd":           compiled{"test", "go.etcd.io/etcd/server/v3"}, // 3.6, as the product's API
+	"etcd@3.5":       compiled{"test/tools/etcd-3.5", "go.etcd.io/etcd/server/v3"},
+	"etcd@3.7":       compiled{"test/kubernetes", "go.etcd.io/etcd/server/v3"},
+	"etcdctl":        compiled{"test", "go.etcd.io/etcd/etcdctl/v3"},
+	"etcd-devserver": compiled{"test/kubernetes", "./conformance/etcdserver"},
+	"kine":           compiled{"test/kubernetes", "github.com/k3s-io/kine"},
+	"t4":             compiled{"test/tools/t4", "github.com/t4db/t4/cmd/t4"},
+
+	"kube-apiserver":               compiled{"test/kubernetes", "k8s.io/kubernetes/cmd/kube-apiserver"},
+	"kube-apiserver@1.34":          kubernetesServer,
+	"kube-controller-manager@1.34": kubernetesServer,
+	"kube-scheduler@1.34":          kubernetesServer,
+	"kubeadm@1.34":                 kubernetesNode,
+	"kubelet@1.34":                 kubernetesNode,
+	"kubectl@1.34":                 kubernetesClient,
+	"k3s-datastore":                compiled{"test/kubernetes", "./standin/k3s"},
+	"cert-manager-issue":           compiled{"test/kubernetes", "./standin/certmanager"},
+
+	"versitygw":    compiled{"test", "github.com/versity/versitygw/cmd/versitygw"},
+	"weed":         conda("seaweedfs=4.18"),
+	"minio":        conda("minio-server=2025.01.20.14.49.07"),
+	"azurite-blob": npm("azurite@3.37.0"),
+
+	"coredns": compiled{"test/tools/coredns", "."},
+	"traefik": conda("traefik=3.7.1"),
+	"vault":   conda("vault=2.0.1"),
+	"patroni": debian("patroni"),
+
+	"psql":     debian("postgresql"),
+	"mariadbd": debian("mariadb-server-core mariadb-client-core"),
+
+	"prometheus": debian("prometheus"),
+	"promtool":   debian("prometheus"),
+	"chromium":   debian("chromium fonts-dejavu-core"),
+
+	"buf":             conda("buf=1.66.0"),
+	"helm":            conda("kubernetes-helm=4.2.0"),
+	"docker-compose":  conda("docker-compose=5.5.1"),
+	"buildah":         debian("buildah"),
+	"podman":          debian("podman"),
+	"runc":            debian("runc"),
+	"containerd":      debian("containerd"),
+	"mmdebstrap":      debian("mmdebstrap"),
+	"systemd-analyze": debian("systemd"),
+	"systemd-nspawn":  debian("systemd-container"),
+
+	"curl":     debian("curl"),
+	"envsubst": debian("gettext-base"),
+	"ip":       debian("iproute2"),
+	"jq":       debian("jq"),
+	"npm":      debian("npm"),
+	"openssl":  debian("openssl"),
+	"pgrep":    debian("procps"),
+}

@@ -1,0 +1,10 @@
+package main
+
+import "testing"
+
+// TestUpstream runs kube-apiserver's storage suites as the command does without flags.
+func TestUpstream(t *testing.T) {
+	if err := run(t.Context(), nil); err != nil {
+		t.Fatal(err)
+	}
+}

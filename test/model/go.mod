@@ -1,3 +1,0 @@
-module github.com/netsy-io/netsy/test/model
-
-go 1.26.0
