@@ -39,7 +39,7 @@ type member struct{ client, peer, election, health string }
 
 func newCluster(t *testing.T, env []string, storage func(role, prefix string) map[string]any) *cluster {
 	t.Helper()
-	c := &cluster{t: t, dir: proc.Dir(t, ""), env: env, storage: storage, members: map[string]*member{}}
+	c := &cluster{t: t, dir: proc.Dir(t), env: env, storage: storage, members: map[string]*member{}}
 	var err error
 	c.ca, err = identity.NewCA(clusterID, time.Hour)
 	must(t, err)

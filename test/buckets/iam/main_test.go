@@ -9,10 +9,6 @@ import (
 
 	"go.opencensus.io/stats/view"
 
-	// What the binaries are made of: go test must not take a result from its cache
-	// that was of other binaries.
-	_ "github.com/netsy-io/netsy/internal/ctl"
-	_ "github.com/netsy-io/netsy/internal/daemon"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -21,7 +17,7 @@ var update = flag.Bool("update", false, "write the tables of deploy/iam/README.m
 func TestMain(m *testing.M) {
 	flag.Parse()
 	view.Stop() // a goroutine that a library of fake-gcs-server starts with the program
-	os.Exit(proc.Main(m, "../../../cmd/netsy-node", "../../../cmd/netsy-elector", "../../../cmd/netsy-compactor", "../../../cmd/netsyctl"))
+	os.Exit(proc.Main(m))
 }
 
 func must(t testing.TB, err error) {

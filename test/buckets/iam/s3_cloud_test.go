@@ -86,7 +86,7 @@ func startS3(t *testing.T) (*gate, *s3Cloud) {
 	must(t, err)
 	t.Cleanup(func() { os.RemoveAll(short) })
 	socket := filepath.Join(short, "s")
-	c := &s3Cloud{root: proc.Dir(t, ""), encrypted: map[string]string{}, uploads: map[string]string{}}
+	c := &s3Cloud{root: proc.Dir(t), encrypted: map[string]string{}, uploads: map[string]string{}}
 	must(t, os.MkdirAll(filepath.Join(c.root, bucketName), 0o755))
 	p := proc.Start(t, proc.Config{
 		Name: "versitygw", Binary: bin, LogFile: filepath.Join(short, "versitygw.log"),

@@ -48,7 +48,7 @@ type member struct {
 // cluster file; pause is the compactor's between two passes.
 func startCluster(t testing.TB, pause string, settings map[string]any) *cluster {
 	t.Helper()
-	c := &cluster{t: t, dir: proc.Dir(t, ""), pause: pause, all: map[string]*member{}}
+	c := &cluster{t: t, dir: proc.Dir(t), pause: pause, all: map[string]*member{}}
 	var err error
 	c.ca, err = identity.NewCA(clusterID, 365*24*time.Hour)
 	must(t, err)

@@ -5,9 +5,6 @@ import (
 	"os"
 	"testing"
 
-	// What the binaries are made of: go test must not take a result from its cache
-	// that was of other binaries.
-	_ "github.com/netsy-io/netsy/internal/daemon"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -27,7 +24,7 @@ var (
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	code := proc.Main(m, "../../../cmd/netsy-node", "../../../cmd/netsy-elector", "../../../cmd/netsy-compactor")
+	code := proc.Main(m)
 	if err := os.RemoveAll(promtoolDir); err != nil { // "" if it wasn't needed, which is nothing
 		code = 1
 	}

@@ -39,7 +39,7 @@ type member struct {
 
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
-	c := &cluster{t: t, dir: proc.Dir(t, ""), node: map[string]*member{}}
+	c := &cluster{t: t, dir: proc.Dir(t), node: map[string]*member{}}
 	var err error
 	if c.ca, err = identity.NewCA(clusterID, 365*24*time.Hour); err != nil {
 		t.Fatal(err)

@@ -42,7 +42,7 @@ type node struct {
 // startCluster returns once writes are acknowledged by a majority of the three.
 func startCluster(t testing.TB) *cluster {
 	t.Helper()
-	c := &cluster{t: t, dir: proc.Dir(t, "")}
+	c := &cluster{t: t, dir: proc.Dir(t)}
 	c.caFile, c.certFile, c.keyFile = c.path("ca.crt"), c.path("client.crt"), c.path("client.key")
 	var err error
 	c.ca, err = identity.NewCA(clusterID, 2*time.Hour)

@@ -10,7 +10,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	os.Exit(proc.Main(m, "../../../cmd/netsy-node", "../../../cmd/netsy-elector"))
+	os.Exit(proc.Main(m))
 }
 
 func must(t testing.TB, err error) {

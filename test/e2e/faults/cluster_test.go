@@ -81,7 +81,7 @@ func newCluster(t testing.TB, change func(map[string]any), members ...string) *c
 // newClusterOn is newCluster with another S3 server.
 func newClusterOn(t testing.TB, newBucket func(t testing.TB, dir string) *bucket, change func(map[string]any), members ...string) *cluster {
 	t.Helper()
-	dir := proc.Dir(t, *keep)
+	dir := proc.Dir(t)
 	c := &cluster{t: t, ctx: t.Context(), dir: dir, net: newNetwork(t), bucket: newBucket(t, dir), change: change, members: map[string]*member{}, lost: map[ref]bool{}}
 	var err error
 	c.ca, err = identity.NewCA(clusterID, 48*time.Hour)

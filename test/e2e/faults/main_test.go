@@ -9,9 +9,6 @@ import (
 	"testing"
 	"time"
 
-	// What the binaries are made of: go test must not take a result from its cache
-	// that was of other binaries.
-	_ "github.com/netsy-io/netsy/internal/daemon"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -26,7 +23,7 @@ var (
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	os.Exit(proc.Main(m, "../../../cmd/netsy-node", "../../../cmd/netsy-elector", "../../../cmd/netsy-compactor"))
+	os.Exit(proc.Main(m))
 }
 
 // random returns the source of a test's choices. What the processes do meanwhile is

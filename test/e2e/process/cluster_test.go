@@ -61,7 +61,7 @@ func newCluster(t testing.TB) *cluster {
 	if testing.Short() && t.Name() != wholeCluster && t.Name() != manyLeases {
 		t.Skip("-short has only " + wholeCluster + " and " + manyLeases)
 	}
-	c := &cluster{t: t, dir: proc.Dir(t, os.Getenv("NETSY_PROCESS_KEEP")), nodes: map[string]*nodeSpec{}}
+	c := &cluster{t: t, dir: proc.Dir(t), nodes: map[string]*nodeSpec{}}
 	c.objects, c.config = filepath.Join(c.dir, "objects"), filepath.Join(c.dir, "cluster.jsonc")
 	var err error
 	if c.ca, err = identity.NewCA(clusterID, time.Hour); err != nil {

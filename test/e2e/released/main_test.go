@@ -9,11 +9,9 @@ import (
 	"os"
 	"testing"
 
-	// What the binaries are made of, for go test's cache.
-	_ "github.com/netsy-io/netsy/internal/daemon"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
 func TestMain(m *testing.M) {
-	os.Exit(proc.Main(m, "../../../cmd/netsy-node", "../../../cmd/netsy-elector", "../../../cmd/netsy-compactor"))
+	os.Exit(proc.Main(m))
 }

@@ -49,7 +49,7 @@ const (
 // open starts today's node on the stored cluster. The settings are those of the release.
 func open(t *testing.T, release string, withDataDir bool) *cluster {
 	t.Helper()
-	dir := proc.Dir(t, "")
+	dir := proc.Dir(t)
 	if out, err := exec.Command("tar", "-xzf", "testdata/"+release+".tar.gz", "-C", dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

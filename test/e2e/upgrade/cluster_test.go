@@ -58,7 +58,7 @@ func newCluster(t testing.TB, settings map[string]any, members ...string) *clust
 	if why := skip(); why != "" {
 		t.Skip(why)
 	}
-	dir := proc.Dir(t, "")
+	dir := proc.Dir(t)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	c := &cluster{t: t, ctx: ctx, dir: dir, objects: filepath.Join(dir, "objects"), members: map[string]*member{}}

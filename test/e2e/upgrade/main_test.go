@@ -10,8 +10,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	// What the binaries are made of, for go test's cache.
-	_ "github.com/netsy-io/netsy/internal/daemon"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -36,7 +34,7 @@ func TestMain(m *testing.M) {
 	if out, err := exec.Command("./build.sh").CombinedOutput(); err != nil {
 		log.Fatalf("build.sh: %v\n%s", err, out)
 	}
-	os.Exit(proc.Main(m, "../../../cmd/netsy-node", "../../../cmd/netsy-elector", "../../../cmd/netsy-compactor"))
+	os.Exit(proc.Main(m))
 }
 
 // fromEachRelease runs a test once for each release that a cluster may be upgraded from.

@@ -19,6 +19,7 @@ type Client struct {
 	Watch       pb.WatchClient
 	Lease       pb.LeaseClient
 	Maintenance pb.MaintenanceClient
+	Conn        *grpc.ClientConn // for the other services
 }
 
 // Dial returns a client of one node, which lasts as long as the test.
@@ -39,7 +40,10 @@ func Dial(t testing.TB, node, addr string, creds credentials.TransportCredential
 			t.Error(err)
 		}
 	})
-	return &Client{Node: node, KV: pb.NewKVClient(conn), Watch: pb.NewWatchClient(conn), Lease: pb.NewLeaseClient(conn), Maintenance: pb.NewMaintenanceClient(conn)}
+	return &Client{
+		Node: node, Conn: conn, KV: pb.NewKVClient(conn), Watch: pb.NewWatchClient(conn),
+		Lease: pb.NewLeaseClient(conn), Maintenance: pb.NewMaintenanceClient(conn),
+	}
 }
 
 // Get reads one key, linearizably.

@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/netsy-io/netsy/test/internal/check"
+	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
 // Etcd are the jobs that need etcd_api etcd.
@@ -89,7 +90,7 @@ func (c *Client) keepAlive(ctx context.Context, id int64) (int64, error) {
 // EndLeases revokes every lease that there is, so that nothing changes any more.
 func EndLeases(t testing.TB, ctx context.Context, h *check.History, c *Client) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, eventTimeout)
+	ctx, cancel := proc.WithTimeout(ctx, proc.EventTimeout)
 	defer cancel()
 	r := Recorded{Client: c, H: h, Name: "ender of leases"}
 	for len(h.Leases()) > 0 {

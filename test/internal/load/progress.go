@@ -8,23 +8,20 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/test/internal/check"
+	"github.com/netsy-io/netsy/test/internal/proc"
 )
-
-// eventTimeout bounds the wait for writes: several times what an election can take on
-// a busy machine.
-const eventTimeout = 60 * time.Second
 
 // More waits until n more writes are acknowledged, by whichever load.
 func More(t testing.TB, ctx context.Context, h *check.History, n int64) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, eventTimeout)
+	ctx, cancel := proc.WithTimeout(ctx, proc.EventTimeout)
 	defer cancel()
 	got, next := h.Writes()
 	for want := got + n; got < want; got, next = h.Writes() {
 		select {
 		case <-next:
 		case <-ctx.Done():
-			t.Fatalf("%d of %d more writes acknowledged within %v", got-(want-n), n, eventTimeout)
+			t.Fatalf("%d of %d more writes acknowledged within %v", got-(want-n), n, proc.EventTimeout)
 		}
 	}
 }
@@ -39,7 +36,7 @@ func (l *Load) More(t testing.TB, ctx context.Context, n int64) {
 // whatever was in doubt before has been decided by then.
 func Sentinel(t testing.TB, ctx context.Context, h *check.History, c *Client) int64 {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, eventTimeout)
+	ctx, cancel := proc.WithTimeout(ctx, proc.EventTimeout)
 	defer cancel()
 	r := Recorded{Client: c, H: h, Name: "sentinel"}
 	acked, _ := h.Writes()
@@ -66,7 +63,7 @@ func (r Recorded) attempt(ctx context.Context, o check.Op) check.Op {
 // ReadAll reads everything, linearizably.
 func ReadAll(t testing.TB, ctx context.Context, h *check.History, c *Client) []check.Event {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, eventTimeout)
+	ctx, cancel := proc.WithTimeout(ctx, proc.EventTimeout)
 	defer cancel()
 	r := Recorded{Client: c, H: h, Name: "reader of all"}
 	var first error // the last one is the deadline's, as a rule

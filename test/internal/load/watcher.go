@@ -11,6 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/netsy-io/netsy/test/internal/check"
+	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
 // askProgress is how often a watch asks how far it has come.
@@ -143,9 +144,7 @@ func (w *Watcher) take(r *pb.WatchResponse, from int64) error {
 // as long as events come.
 func (w *Watcher) Through(t testing.TB, ctx context.Context, rev int64) check.Watch {
 	t.Helper()
-	silence := time.NewTimer(eventTimeout)
-	defer silence.Stop()
-	for before := 0; ; {
+	for {
 		w.mu.Lock()
 		n, wake, faults := len(w.events), w.wake, w.faults
 		reached := n > 0 && w.events[n-1].Rev >= rev
@@ -156,18 +155,27 @@ func (w *Watcher) Through(t testing.TB, ctx context.Context, rev int64) check.Wa
 		if reached {
 			return w.Seen(rev)
 		}
-		if n > before {
-			before = n
-			silence.Reset(eventTimeout)
+		if err := w.awaitMore(ctx, n, wake); err != nil {
+			t.Fatalf("%s has %d events and never gets that of revision %d: %v", w.name, n, rev, err)
 		}
+	}
+}
+
+// awaitMore waits until there are more than n events, or a fault. Progress notifications alone don't end the wait.
+func (w *Watcher) awaitMore(ctx context.Context, n int, wake <-chan struct{}) error {
+	ctx, cancel := proc.WithTimeout(ctx, proc.EventTimeout)
+	defer cancel()
+	for more := false; !more; {
 		select {
 		case <-wake:
 		case <-ctx.Done():
-			t.Fatal(ctx.Err())
-		case <-silence.C:
-			t.Fatalf("%s has %d events and never gets that of revision %d", w.name, n, rev)
+			return context.Cause(ctx)
 		}
+		w.mu.Lock()
+		more, wake = len(w.events) > n || len(w.faults) > 0, w.wake
+		w.mu.Unlock()
 	}
+	return nil
 }
 
 // Seen returns what was seen up to rev; 0: up to the last event that came.

@@ -12,9 +12,10 @@ import (
 
 // Dir makes a directory for one test: in memory where possible, for a kill -9 leaves
 // the kernel's caches as they are, so a disk would prove nothing more and cost much
-// time. It is removed at the end of the test, unless keep names a directory to put it in.
-func Dir(t testing.TB, keep string) string {
+// time. It is removed at the end of the test, unless NETSY_TEST_KEEP names a directory to put it in.
+func Dir(t testing.TB) string {
 	t.Helper()
+	keep := os.Getenv("NETSY_TEST_KEEP")
 	parent := keep
 	if parent == "" {
 		parent = memoryDir()

@@ -63,13 +63,7 @@ func AskHealth(ctx context.Context, addr, path string) (h Health, err error) {
 // AwaitHealth waits until path says what cond wants, or the process ends.
 func (p *Proc) AwaitHealth(ctx context.Context, addr, path, what string, cond func(Health) bool) (h Health) {
 	p.t.Helper()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	Until(p.t, ctx, p.Name+" "+what, func(ctx context.Context) (err error) {
-		if !p.Running() {
-			cancel()
-			return fmt.Errorf("%s ended: %v", p.Name, p.State())
-		}
+	p.Await(ctx, what, func(ctx context.Context) (err error) {
 		if h, err = AskHealth(ctx, addr, path); err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 	"sync"
 )
 
@@ -62,9 +63,12 @@ func (o *Output) Await(ctx context.Context, s string, ended <-chan struct{}) err
 		select {
 		case <-changed:
 		case <-ended:
+			if strings.Contains(o.String(), s) { // it may have come just before the end
+				return nil
+			}
 			return fmt.Errorf("the process ended without writing %q", s)
 		case <-ctx.Done():
-			return fmt.Errorf("waiting for the output %q: %w", s, ctx.Err())
+			return fmt.Errorf("waiting for the output %q: %w", s, context.Cause(ctx))
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +14,10 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // raceExit is the exit status of a binary in which the race detector found something.
@@ -32,12 +37,13 @@ type Proc struct {
 // Config says what to start.
 type Config struct {
 	Name    string // for messages
-	Binary  string // base name of one of the commands given to Main, or a path
+	Binary  string // an absolute path, or a name that package tools knows
 	Args    []string
 	Env     []string // all of it
 	LogFile string   // also names the working directory
 	Attr    *syscall.SysProcAttr
-	Socket  *os.File // handed over as by a service manager; nil: none
+	Socket  *os.File  // handed over as by a service manager; nil: none
+	Stdout  io.Writer // takes standard output, so that Out has only standard error; nil: Out has both
 }
 
 // Start starts a process. It is killed at the end of the test at the latest; its
@@ -50,7 +56,7 @@ func Start(t testing.TB, c Config) *Proc {
 	}
 	path := c.Binary
 	if !filepath.IsAbs(path) {
-		path = filepath.Join(binaries, path)
+		path = tools.Path(t, path)
 	}
 	cmd := exec.Command(path, c.Args...)
 	if c.Socket != nil { // only the process itself knows its id
@@ -60,6 +66,9 @@ func Start(t testing.TB, c Config) *Proc {
 	cmd.Env = append([]string{fmt.Sprintf("GORACE=halt_on_error=1 exitcode=%d", raceExit)}, c.Env...)
 	cmd.Dir, cmd.SysProcAttr = filepath.Dir(c.LogFile), c.Attr
 	cmd.Stdout, cmd.Stderr = out, out // the same: one pipe, one copier, which Wait waits for
+	if c.Stdout != nil {
+		cmd.Stdout = c.Stdout
+	}
 	p := &Proc{t: t, Name: c.Name, cmd: cmd, Out: out, Done: make(chan struct{})}
 	if err := start(cmd); err != nil {
 		t.Fatalf("starting %s: %v", c.Name, err)
@@ -123,6 +132,19 @@ func (p *Proc) Kill() {
 	<-p.Done
 }
 
+// Pause sends SIGSTOP, and waits until all threads of the process have stopped.
+func (p *Proc) Pause() {
+	p.t.Helper()
+	p.Signal(syscall.SIGSTOP)
+	var err error = unix.EINTR
+	for errors.Is(err, unix.EINTR) {
+		err = unix.Waitid(unix.P_PID, p.Pid(), new(unix.Siginfo), unix.WSTOPPED|unix.WNOWAIT, nil)
+	}
+	if err != nil && !errors.Is(err, unix.ECHILD) { // ECHILD: it has ended
+		p.t.Fatalf("pausing %s: %v", p.Name, err)
+	}
+}
+
 // stopTimeout bounds a graceful stop: three times the drain timeout of a node, and
 // room for a busy machine.
 const stopTimeout = 30 * time.Second
@@ -131,16 +153,19 @@ const stopTimeout = 30 * time.Second
 func (p *Proc) Stop() int {
 	p.t.Helper()
 	p.Signal(syscall.SIGTERM)
+	p.Signal(syscall.SIGCONT) // it may be paused
 	return p.Exit(stopTimeout)
 }
 
 // Exit waits for the process to end by itself and returns its exit status.
 func (p *Proc) Exit(within time.Duration) int {
 	p.t.Helper()
+	ctx, cancel := WithTimeout(context.Background(), within) // cleanups call it, too
+	defer cancel()
 	select {
 	case <-p.Done:
 		return p.State().ExitCode()
-	case <-time.After(within):
+	case <-ctx.Done():
 		p.Signal(syscall.SIGQUIT) // shows what it is doing
 		<-p.Done
 		p.t.Fatalf("%s did not end within %v", p.Name, within)
@@ -151,6 +176,8 @@ func (p *Proc) Exit(within time.Duration) int {
 // AwaitOutput waits until the process has written s.
 func (p *Proc) AwaitOutput(ctx context.Context, s string) {
 	p.t.Helper()
+	ctx, cancel := WithTimeout(ctx, EventTimeout)
+	defer cancel()
 	if err := p.Out.Await(ctx, s, p.Done); err != nil {
 		p.t.Fatalf("%s: %v", p.Name, err)
 	}

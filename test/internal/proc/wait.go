@@ -9,21 +9,28 @@ import (
 	"time"
 )
 
-// EventTimeout bounds every wait for something that must happen: several times
-// what it can take (the elector's lock goes stale after 10 s) on a busy machine.
-const EventTimeout = 60 * time.Second
-
 // PollEvery is the pace of polling where there is nothing to be woken by.
 const PollEvery = 20 * time.Millisecond
 
 // Until polls cond until it returns nil. what says what is waited for.
 func Until(t testing.TB, ctx context.Context, what string, cond func(context.Context) error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, EventTimeout)
+	ctx, cancel := WithTimeout(ctx, EventTimeout)
 	defer cancel()
 	if err := Poll(ctx, cond); err != nil {
 		t.Fatalf("waiting until %s: %v", what, err)
 	}
+}
+
+// Await is Until for something that the process must do. It fails at once if the process ends.
+func (p *Proc) Await(ctx context.Context, what string, cond func(context.Context) error) {
+	p.t.Helper()
+	Until(p.t, ctx, p.Name+" "+what, func(ctx context.Context) error {
+		if !p.Running() {
+			p.t.Fatalf("waiting until %s %s: it has ended: %v", p.Name, what, p.State())
+		}
+		return cond(ctx)
+	})
 }
 
 // Poll is Until without its bound, and with the failure as an error.
@@ -37,7 +44,7 @@ func Poll(ctx context.Context, cond func(context.Context) error) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%w; last: %w", ctx.Err(), err)
+			return fmt.Errorf("%w; last: %w", context.Cause(ctx), err)
 		case <-tick.C:
 		}
 	}

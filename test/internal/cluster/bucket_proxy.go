@@ -1,0 +1,129 @@
+//go:build linux
+
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"sync"
+	"time"
+
+	"github.com/netsy-io/netsy/test/internal/proc"
+)
+
+// A Fault is a way in which object storage fails.
+type Fault string
+
+const (
+	NoFault     Fault = "no fault"
+	Down        Fault = "down"         // every connection is closed without an answer
+	Throttling  Fault = "throttling"   // half of the requests get 503 SlowDown
+	LostReplies Fault = "lost replies" // a third of the requests are carried out, but not answered
+	Slow        Fault = "slow"         // each request takes up to a second
+	Hanging     Fault = "hanging"      // requests wait until the fault ends; those that were given up are dropped
+	Late        Fault = "late"         // like Hanging, but requests that were given up are carried out all the same
+)
+
+// bucketProxy is one client's way to an S3 server.
+type bucketProxy struct {
+	url    string
+	bucket *Bucket
+	next   *httputil.ReverseProxy
+
+	mu      sync.Mutex
+	fault   Fault
+	changed chan struct{} // closed and replaced when fault is set
+}
+
+func newBucketProxy(b *Bucket) *bucketProxy {
+	p := &bucketProxy{bucket: b, fault: NoFault, changed: make(chan struct{})}
+	p.next = &httputil.ReverseProxy{
+		Transport: b.Server.Transport,
+		Rewrite: func(r *httputil.ProxyRequest) {
+			// The Host header stays, because it is part of the request's signature.
+			r.Out.URL.Scheme, r.Out.URL.Host, r.Out.Host = "http", b.Server.Addr, r.In.Host
+		},
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { hangUp(w) },
+	}
+	server := httptest.NewServer(p)
+	p.url = server.URL
+	b.t.Cleanup(func() {
+		p.set(NoFault)
+		server.CloseClientConnections()
+		server.Close()
+	})
+	return p
+}
+
+func (p *bucketProxy) set(f Fault) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.fault = f
+	close(p.changed)
+	p.changed = make(chan struct{})
+}
+
+func (p *bucketProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	// The server may refuse a request before it has read the body. Reading the body first keeps that answer from
+	// being lost here.
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		hangUp(w)
+		return
+	}
+	r.Body = io.NopCloser(bytes.NewReader(body))
+
+	p.mu.Lock()
+	fault, changed := p.fault, p.changed
+	p.mu.Unlock()
+	switch {
+	case fault == Down:
+		hangUp(w)
+		return
+	case fault == Throttling && rand.IntN(2) == 0:
+		w.Header().Set("Content-Type", "application/xml")
+		w.WriteHeader(http.StatusServiceUnavailable)
+		_, _ = io.WriteString(w, "<Error><Code>SlowDown</Code><Message>Please reduce your request rate.</Message></Error>")
+		return
+	case fault == LostReplies && rand.IntN(3) == 0:
+		p.forward(httptest.NewRecorder(), r)
+		hangUp(w)
+		return
+	case fault == Slow:
+		proc.Rest(r.Context(), rand.N(time.Second))
+	case fault == Hanging:
+		select {
+		case <-changed:
+		case <-r.Context().Done():
+			return
+		}
+	case fault == Late:
+		<-changed // at the latest when the test ends
+		r = r.WithContext(context.WithoutCancel(r.Context()))
+	}
+	p.forward(w, r)
+}
+
+func (p *bucketProxy) forward(w http.ResponseWriter, r *http.Request) {
+	switch writes := &p.bucket.writes; {
+	case r.Method == http.MethodDelete && r.Header.Get("If-Match") != "":
+		writes.Lock()
+		defer writes.Unlock()
+	case r.Method == http.MethodPut, r.Method == http.MethodPost, r.Method == http.MethodDelete:
+		writes.RLock()
+		defer writes.RUnlock()
+	}
+	p.next.ServeHTTP(w, r)
+}
+
+// hangUp closes the connection without an answer.
+func hangUp(w http.ResponseWriter) {
+	if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+		conn.Close()
+	}
+}

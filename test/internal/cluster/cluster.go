@@ -1,0 +1,247 @@
+//go:build linux
+
+package cluster
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/ctl/verify/verifytest"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/test/internal/proc"
+)
+
+// DefaultID is the id of a cluster that isn't [Named].
+const DefaultID = "test-cluster"
+
+// Certificates last so long that no status warns of their expiry.
+const (
+	caValidity   = 365 * 24 * time.Hour
+	certValidity = 90 * 24 * time.Hour
+)
+
+// Cluster is some members, and everything that they need to run.
+type Cluster struct {
+	ID      string
+	Dir     string // holds the certificates, cluster files, logs and data directories
+	Bucket  *Bucket
+	Network *Network // nil without [Proxies]
+
+	CA                      *identity.CA
+	ClientCerts, AdminCerts identity.Files
+
+	// CtlEnv adds to netsyctl's variables, or replaces them.
+	CtlEnv map[string]string
+
+	t       testing.TB
+	opts    options
+	config  map[string]any
+	members map[string]*Member
+	lost    map[Disk]bool // by [Member.Wipe]
+	files   int           // numbers the logs and cluster files
+}
+
+// Start starts a new cluster. It returns when all members are ready and, if there are several nodes, all are voters.
+func Start(t testing.TB, opts ...Option) *Cluster {
+	t.Helper()
+	c := New(t, opts...)
+	c.StartAll()
+	c.AwaitReady()
+	if len(c.Nodes()) > 1 {
+		c.AwaitVoters()
+	}
+	return c
+}
+
+// New prepares a cluster and starts nothing, so that the test can first change its members.
+func New(t testing.TB, opts ...Option) *Cluster {
+	t.Helper()
+	o := options{id: DefaultID, env: map[string]string{}}
+	for _, opt := range opts {
+		opt(&o)
+	}
+	c := &Cluster{
+		ID: o.id, Dir: proc.Dir(t), Bucket: o.bucket, CtlEnv: map[string]string{},
+		t: t, opts: o, members: map[string]*Member{}, lost: map[Disk]bool{},
+	}
+	if c.Bucket == nil {
+		c.Bucket = directoryAt(t, c.Path("objects"))
+	}
+	if !o.unverified {
+		// Cleanups run in reverse order, so the processes have ended by then.
+		t.Cleanup(func() { verifytest.Sound(t, c.Bucket.Open()) })
+	}
+	if o.proxies {
+		c.Network = newNetwork(t)
+	}
+
+	var err error
+	c.CA, err = identity.NewCA(c.ID, caValidity)
+	must(t, err)
+	must(t, c.CA.WriteFiles(c.Path("ca.crt"), c.Path("ca.key"), false))
+	c.ClientCerts, c.AdminCerts = c.Issue(identity.RoleClient, "client"), c.Issue(identity.RoleAdmin, "admin")
+
+	c.config = map[string]any{"cluster_id": c.ID, "storage": c.Bucket.Storage()}
+	for _, s := range o.settings {
+		c.Set(s.name, s.value)
+	}
+	c.writeConfig(c.ConfigFile(), c.config)
+
+	for i := range o.nodes {
+		c.Node(fmt.Sprint("node-", i+1))
+	}
+	for i := range o.electors {
+		c.Elector(fmt.Sprint("elector-", i+1))
+	}
+	for i := range o.compactors {
+		c.Compactor(fmt.Sprint("compactor-", i+1)).Args = []string{"--interval", "1s"}
+	}
+	return c
+}
+
+// Path returns the path of a file in the cluster's directory.
+func (c *Cluster) Path(name string) string { return filepath.Join(c.Dir, name) }
+
+// Issue makes a certificate for 127.0.0.1, and writes it to NAME.crt and NAME.key in the cluster's directory.
+func (c *Cluster) Issue(role identity.Role, name string) identity.Files {
+	c.t.Helper()
+	pair, err := c.CA.Issue(identity.IssueRequest{
+		Role: role, Name: name, IPs: []net.IP{net.IPv4(127, 0, 0, 1)}, Validity: certValidity,
+	})
+	must(c.t, err)
+	files := identity.Files{CA: c.Path("ca.crt"), Cert: c.Path(name + ".crt"), Key: c.Path(name + ".key")}
+	must(c.t, pair.WriteFiles(files.Cert, files.Key, true))
+	return files
+}
+
+// Set changes a setting of the cluster file, such as "snapshot.keep", for the processes that start from now on.
+// The value nil restores the default.
+func (c *Cluster) Set(name string, value any) {
+	c.t.Helper()
+	section, path := c.config, strings.Split(name, ".")
+	for _, part := range path[:len(path)-1] {
+		if section[part] == nil {
+			section[part] = map[string]any{}
+		}
+		section = section[part].(map[string]any)
+	}
+	if last := path[len(path)-1]; value == nil {
+		delete(section, last)
+	} else {
+		section[last] = value
+	}
+	c.writeConfig(c.ConfigFile(), c.config)
+}
+
+// ConfigFile returns the path of the cluster file.
+func (c *Cluster) ConfigFile() string { return c.Path("cluster.jsonc") }
+
+// ConfigFileWith writes a copy of the cluster file with another "storage" section, and returns its path. With the
+// [Bucket.Storage] of a second bucket, that is the target of a restore or a copy.
+func (c *Cluster) ConfigFileWith(storage map[string]any) string {
+	c.t.Helper()
+	config := maps.Clone(c.config)
+	config["storage"] = storage
+	path := c.numbered("cluster.jsonc")
+	c.writeConfig(path, config)
+	return path
+}
+
+func (c *Cluster) writeConfig(path string, config map[string]any) {
+	c.t.Helper()
+	text, err := json.MarshalIndent(config, "", "  ")
+	must(c.t, err)
+	// A process that is just starting must not read half a file.
+	must(c.t, os.WriteFile(path+".new", append([]byte("// Written by a test.\n"), text...), 0o644))
+	must(c.t, os.Rename(path+".new", path))
+}
+
+// numbered returns a new path in the cluster's directory. The paths sort in the order in which they were made.
+func (c *Cluster) numbered(name string) string {
+	c.files++
+	return c.Path(fmt.Sprintf("%03d-%s", c.files, name))
+}
+
+// Members returns all members, sorted by id.
+func (c *Cluster) Members() []*Member {
+	return slices.SortedFunc(maps.Values(c.members), func(a, b *Member) int { return strings.Compare(a.ID, b.ID) })
+}
+
+// Nodes returns all nodes, sorted by id.
+func (c *Cluster) Nodes() []*Member { return c.ofProgram(nodeProgram) }
+
+// Electors returns all electors that are processes of their own, sorted by id.
+func (c *Cluster) Electors() []*Member { return c.ofProgram(electorProgram) }
+
+func (c *Cluster) ofProgram(program string) []*Member {
+	return slices.DeleteFunc(c.Members(), func(m *Member) bool { return m.Program != program })
+}
+
+// Except returns the members that are in all but not in some.
+func Except(all []*Member, some ...*Member) []*Member {
+	return slices.DeleteFunc(slices.Clone(all), func(m *Member) bool { return slices.Contains(some, m) })
+}
+
+// Up returns the members that the test has started, and has not stopped or killed since.
+func Up(members []*Member) []*Member {
+	return slices.DeleteFunc(slices.Clone(members), func(m *Member) bool { return !m.up })
+}
+
+// Remove forgets a member that has left the cluster for good.
+func (c *Cluster) Remove(m *Member) { delete(c.members, m.ID) }
+
+// StartAll starts every member that isn't running. It doesn't wait for them.
+func (c *Cluster) StartAll() {
+	c.t.Helper()
+	for _, m := range c.Members() {
+		if !m.Running() {
+			m.Start()
+		}
+	}
+}
+
+// KillAll kills every member that is running. The Primary is the first: if it outlived its followers, it would
+// upload the writes that are only on the disks.
+func (c *Cluster) KillAll() {
+	c.t.Helper()
+	for _, m := range slices.Concat(c.primaryIfAny(), c.Members()) {
+		if m.Running() {
+			m.Kill()
+		}
+	}
+}
+
+// StopAll stops the cluster so that all its writes end up in the bucket: first the electors, so that nobody else is
+// elected, then the Primary, which uploads what it has, and then the other members.
+func (c *Cluster) StopAll() {
+	c.t.Helper()
+	for _, m := range slices.Concat(c.Electors(), c.primaryIfAny(), c.Members()) {
+		if m.up {
+			m.Stop()
+		}
+	}
+}
+
+// merge returns a new map with the entries of all the maps. Later entries win.
+func merge[V any](all ...map[string]V) map[string]V {
+	merged := map[string]V{}
+	for _, m := range all {
+		maps.Copy(merged, m)
+	}
+	return merged
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

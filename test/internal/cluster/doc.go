@@ -1,0 +1,13 @@
+// Package cluster runs clusters of real Netsy processes for tests: on loopback, with their own certificates,
+// ports, data directories and bucket. Linux only.
+//
+//	c := cluster.Start(t, cluster.Nodes(3), cluster.Electors(2), cluster.Store(cluster.S3(t)))
+//	old := c.AwaitPrimary()
+//	old.Kill()
+//	c.AwaitNewPrimary(old)
+//	out := c.Ctl("status")
+//
+// A method that can't do its job fails the test, so call the methods from the test's own goroutine. When the test
+// ends, all processes are killed, the bucket is verified, and all files are removed. A test that has failed shows the
+// end of each log; NETSY_TEST_KEEP=DIR keeps the whole logs and all other files below DIR.
+package cluster

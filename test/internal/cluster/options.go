@@ -1,0 +1,80 @@
+//go:build linux
+
+package cluster
+
+import "time"
+
+// An Option describes a cluster to [New] or [Start].
+type Option func(*options)
+
+type options struct {
+	id                          string
+	nodes, electors, compactors int
+	bucket                      *Bucket
+	settings                    []setting
+	nodeArgs                    []string
+	env                         map[string]string
+	proxies                     bool
+	bucketOnly                  bool
+	unverified                  bool
+}
+
+type setting struct {
+	name  string
+	value any
+}
+
+// Nodes adds node-1 to node-n. They need [Electors], or NodeArgs("--with-elector"), or [BucketOnly].
+func Nodes(n int) Option { return func(o *options) { o.nodes = n } }
+
+// Electors adds elector-1 to elector-n.
+func Electors(n int) Option { return func(o *options) { o.electors = n } }
+
+// Compactors adds compactor-1 to compactor-n, which make a pass every second.
+func Compactors(n int) Option { return func(o *options) { o.compactors = n } }
+
+// Store puts the cluster into b. The default is a directory of its own.
+func Store(b *Bucket) Option { return func(o *options) { o.bucket = b } }
+
+// Proxies makes the members reach each other through [Cluster.Network], which can cut and delay each link.
+func Proxies() Option { return func(o *options) { o.proxies = true } }
+
+// Named sets the cluster's id. The default is [DefaultID].
+func Named(id string) Option { return func(o *options) { o.id = id } }
+
+// Set changes a setting of the cluster file, as [Cluster.Set] does.
+func Set(name string, value any) Option {
+	return func(o *options) { o.settings = append(o.settings, setting{name, value}) }
+}
+
+// EtcdAPI lets clients use the parts of etcd's API that kube-apiserver doesn't need.
+func EtcdAPI() Option { return Set("etcd_api", "etcd") }
+
+// The timings that [FastFailover] sets. They leave room for a busy machine before a member counts as dead.
+const (
+	FastHeartbeat    = 200 * time.Millisecond
+	FastPriorTimeout = 1500 * time.Millisecond
+)
+
+// FastFailover makes the cluster notice a failure sooner than it does by default.
+func FastFailover() Option {
+	return func(o *options) {
+		Set("heartbeat_interval", FastHeartbeat.String())(o)
+		Set("elector.primary_prior_timeout", FastPriorTimeout.String())(o)
+	}
+}
+
+// NodeArgs gives flags to every node. For a single member, see [Member.Args].
+func NodeArgs(args ...string) Option {
+	return func(o *options) { o.nodeArgs = append(o.nodeArgs, args...) }
+}
+
+// Env gives a variable to every member. For a single member, see [Member.Env].
+func Env(name, value string) Option { return func(o *options) { o.env[name] = value } }
+
+// BucketOnly runs members and netsyctl with the bucket's URL instead of a cluster file and certificates. Because the
+// members share a machine, each is still told its id, ports and data directory. Clients connect in plain text.
+func BucketOnly() Option { return func(o *options) { o.bucketOnly = true } }
+
+// Unverified is for tests that damage or remove the bucket: it need not be sound when the test ends.
+func Unverified() Option { return func(o *options) { o.unverified = true } }

@@ -1,0 +1,69 @@
+//go:build linux
+
+package cluster
+
+import (
+	"fmt"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+)
+
+// State is the part of cluster.json that tests look at. It is decoded here, and not by the product's own code, so
+// that tests notice if a stored field changes.
+type State struct {
+	Seq         int64  `json:"seq"`
+	WriteID     string `json:"write_id"`
+	ElectorTerm int64  `json:"office"`
+	Epoch       int64  `json:"epoch"`
+	Primary     Disk   `json:"primary"`
+	Durability  struct {
+		Mode   string `json:"mode"`
+		Voters []Disk `json:"voters"`
+	} `json:"durability"`
+}
+
+// Disk names a node together with one of the data directories that it has had.
+type Disk struct {
+	NodeID      string `json:"node_id"`
+	Incarnation string `json:"incarnation"`
+}
+
+// State reads cluster.json. Any goroutine may call it.
+func (c *Cluster) State() (s State, err error) {
+	err = c.Bucket.ReadJSON("cluster.json", &s)
+	return s, err
+}
+
+// primaryIfAny returns the member that cluster.json names as the Primary, or none.
+func (c *Cluster) primaryIfAny() []*Member {
+	if s, err := c.State(); err == nil && c.members[s.Primary.NodeID] != nil {
+		return []*Member{c.members[s.Primary.NodeID]}
+	}
+	return nil
+}
+
+// Disk returns the disk that the node has registered. It fails if that disk has been wiped since.
+func (m *Member) Disk() (d Disk, err error) {
+	err = m.c.Bucket.ReadJSON("nodes/"+m.ID+".json", &d)
+	if err == nil && m.c.Lost(d) {
+		err = fmt.Errorf("%s has not registered since it was wiped", m)
+	}
+	return d, err
+}
+
+// Lost reports whether [Member.Wipe] has deleted the disk.
+func (c *Cluster) Lost(d Disk) bool { return c.lost[d] }
+
+// Chunks reads all chunks of the object log.
+func (c *Cluster) Chunks() (chunks []objectlog.Chunk) {
+	c.t.Helper()
+	ctx, store := c.t.Context(), c.Bucket.Open()
+	contents, err := bucket.List(ctx, store)
+	must(c.t, err)
+	must(c.t, bucket.ReadChunks(ctx, store, contents.Chunks, func(ch *bucket.Chunk) error {
+		chunks = append(chunks, objectlog.Chunk{Header: ch.Header, Records: ch.Records})
+		return ch.Err
+	}))
+	return chunks
+}
