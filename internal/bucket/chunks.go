@@ -18,6 +18,9 @@ const (
 	// downloads bounds the requests in flight: enough to fill a link at object storage's
 	// latency, few enough not to be throttled.
 	downloads = 16
+	// decoders bounds the chunks that are decoded, or being decoded, at once: each may take
+	// datafile.MaxChunkSize of memory.
+	decoders = 4
 	// ahead bounds the bytes that are held beyond the chunk being passed on.
 	ahead = 32 << 20
 	// maxObject bounds the object of one chunk: nothing compresses to more than its own
@@ -41,63 +44,108 @@ func (c *Chunk) Last() record.Pos { return c.Records[len(c.Records)-1].Pos() }
 
 // download is a chunk on its way.
 type download struct {
-	file   File
-	weight int64
-	done   chan struct{} // closed when body and err are set
-	body   []byte
-	err    error
+	chunk   Chunk
+	weight  int64
+	body    []byte
+	fetched chan struct{} // closed when body or chunk.Err is set
+	decoded chan struct{} // closed when chunk is complete
+	decoder *datafile.ChunkDecoder
 }
 
 // ReadChunks passes the chunks to fn, in order, from the caller's goroutine, and stops at
-// its first error, which it returns. Other errors are object storage's. Goroutines: one
-// starts downloads, up to sixteen download; all end before it returns.
+// its first error, which it returns. Other errors are object storage's. It downloads and
+// decodes several chunks at once; all its goroutines end before it returns.
 func ReadChunks(ctx context.Context, st objectstore.Store, files []File, fn func(*Chunk) error) error {
+	return readChunks(ctx, st, files, false, fn)
+}
+
+// ScanChunks is ReadChunks without an allocation for each record: a chunk's records, with
+// their keys and values, are valid only until fn returns.
+func ScanChunks(ctx context.Context, st objectstore.Store, files []File, fn func(*Chunk) error) error {
+	return readChunks(ctx, st, files, true, fn)
+}
+
+func readChunks(ctx context.Context, st objectstore.Store, files []File, reuse bool, fn func(*Chunk) error) error {
 	ctx, cancel := context.WithCancel(ctx)
-	queue := make(chan *download, downloads)
-	bytes := semaphore.NewWeighted(ahead)
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		defer close(queue)
-		for _, f := range files {
-			d := &download{file: f, weight: min(f.Size, ahead), done: make(chan struct{})}
-			if bytes.Acquire(ctx, d.weight) != nil {
-				return
-			}
-			wg.Go(func() {
-				defer close(d.done)
-				d.body, d.err = get(ctx, st, d.file)
-			})
-			select {
-			case queue <- d:
-			case <-ctx.Done():
-				return
-			}
+	p := &pipeline{
+		store: st, bytes: semaphore.NewWeighted(ahead), idle: make(chan *datafile.ChunkDecoder, decoders),
+		fetching: make(chan *download, downloads), decoding: make(chan *download, decoders),
+	}
+	for range decoders {
+		if reuse {
+			p.idle <- new(datafile.ChunkDecoder)
+		} else {
+			p.idle <- nil
 		}
-	})
-	err := consume(queue, bytes, fn)
+	}
+	p.wg.Go(func() { p.fetch(ctx, files) })
+	p.wg.Go(func() { p.decode(ctx) })
+	err := p.consume(fn)
 	if err == nil {
-		err = context.Cause(ctx) // the starter gave up
+		err = context.Cause(ctx) // the stages gave up
 	}
 	cancel()
-	for range queue { // unblock the starter; its downloads end by ctx
-	}
-	wg.Wait()
+	p.wg.Wait()
 	return err
 }
 
-func consume(queue <-chan *download, bytes *semaphore.Weighted, fn func(*Chunk) error) error {
-	for d := range queue {
-		<-d.done
-		c := Chunk{File: d.file, Err: d.err}
-		if d.err == nil {
-			c.decode(d.body)
-		} else if !Gone(d.err) && !objectlog.Damaged(d.err) {
-			return d.err
+// pipeline takes chunks through its stages in order: fetch, decode, consume.
+type pipeline struct {
+	store              objectstore.Store
+	wg                 sync.WaitGroup
+	bytes              *semaphore.Weighted
+	idle               chan *datafile.ChunkDecoder // a nil decoder stands for datafile.DecodeChunk
+	fetching, decoding chan *download
+}
+
+func (p *pipeline) fetch(ctx context.Context, files []File) {
+	defer close(p.fetching)
+	for _, f := range files {
+		d := &download{chunk: Chunk{File: f}, weight: min(f.Size, ahead), fetched: make(chan struct{}), decoded: make(chan struct{})}
+		if p.bytes.Acquire(ctx, d.weight) != nil {
+			return
 		}
-		if err := fn(&c); err != nil {
+		p.wg.Go(func() {
+			defer close(d.fetched)
+			d.body, d.chunk.Err = get(ctx, p.store, f)
+		})
+		select {
+		case p.fetching <- d:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (p *pipeline) decode(ctx context.Context) {
+	defer close(p.decoding)
+	for d := range p.fetching {
+		select {
+		case d.decoder = <-p.idle:
+		case <-ctx.Done():
+			return
+		}
+		p.wg.Go(func() {
+			defer close(d.decoded)
+			if <-d.fetched; d.chunk.Err == nil {
+				d.chunk.decode(d.decoder, d.body)
+			}
+		})
+		p.decoding <- d // it has room for as many chunks as there are decoders
+	}
+}
+
+func (p *pipeline) consume(fn func(*Chunk) error) error {
+	for d := range p.decoding {
+		<-d.decoded
+		if err := d.chunk.Err; err != nil && !Gone(err) && !objectlog.Damaged(err) {
 			return err
 		}
-		bytes.Release(d.weight)
+		if err := fn(&d.chunk); err != nil {
+			return err
+		}
+		p.bytes.Release(d.weight)
+		p.idle <- d.decoder
 	}
 	return nil
 }
@@ -113,8 +161,12 @@ func get(ctx context.Context, st objectstore.Store, f File) (body []byte, err er
 	return body, err
 }
 
-func (c *Chunk) decode(body []byte) {
-	h, recs, err := datafile.DecodeChunk(body)
+func (c *Chunk) decode(d *datafile.ChunkDecoder, body []byte) {
+	decode := datafile.DecodeChunk
+	if d != nil {
+		decode = d.Decode
+	}
+	h, recs, err := decode(body)
 	switch {
 	case err != nil:
 		c.Err = fmt.Errorf("bucket: %q: %w", c.Key, err)

@@ -67,6 +67,19 @@ func Snapshots(ctx context.Context, st objectstore.Store) ([]File, error) {
 	return listSnapshots(ctx, st, &Contents{})
 }
 
+// ChunksAfter lists the chunks that begin after a revision, ascending.
+func ChunksAfter(ctx context.Context, st objectstore.Store, rev record.Revision) ([]File, error) {
+	var found Contents
+	err := retry.Do(ctx, retry.Attempts, quietly, func() error {
+		found = Contents{}
+		return objectstore.ListAll(ctx, st, objectlog.ChunkPrefix, objectlog.ChunkKey(rev), func(o objectstore.Info) error {
+			found.add(o)
+			return nil
+		})
+	})
+	return found.Chunks, err
+}
+
 func listSnapshots(ctx context.Context, st objectstore.Store, c *Contents) ([]File, error) {
 	var found Contents
 	err := retry.Do(ctx, retry.Attempts, quietly, func() error {

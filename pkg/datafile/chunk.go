@@ -75,17 +75,42 @@ func contentSize(recs []record.Record) int {
 
 // DecodeChunk decodes and verifies a whole chunk; of a tombstone it returns no
 // records. The records don't alias b.
-func DecodeChunk(b []byte) (Header, []record.Record, error) {
+func DecodeChunk(b []byte) (Header, []record.Record, error) { return decodeChunk(b, nil, nil) }
+
+// A ChunkDecoder decodes one chunk after the other in the same memory, for programs that
+// read much and keep little. The zero value is ready. It is not safe for concurrent use.
+type ChunkDecoder struct {
+	arena arena
+	recs  []record.Record
+}
+
+// Decode is DecodeChunk, but the records, with their keys and values, are valid only until
+// the next call.
+func (d *ChunkDecoder) Decode(b []byte) (Header, []record.Record, error) {
+	d.arena.reset()
+	h, recs, err := decodeChunk(b, &d.arena, d.recs[:0])
+	if err != nil {
+		return DecodeChunk(b) // it checks each record by itself, and so names the damage precisely
+	}
+	d.recs = recs
+	return h, recs, nil
+}
+
+// decodeChunk appends the records to recs. Without an arena, each has memory of its own.
+func decodeChunk(b []byte, a *arena, recs []record.Record) (Header, []record.Record, error) {
 	r, err := newReader(bytes.NewReader(b), min(len(b), bufferSize))
 	if err != nil {
 		return Header{}, nil, err
 	}
 	if r.header.Kind != Chunk {
+		r.Close()
 		return r.header, nil, at("header", corrupt(ErrKind, "a %v where a chunk belongs", r.header.Kind))
 	}
-	r.budget = MaxChunkSize
-	// A record takes at least a length, a crc, a revision and a key: more can't fit.
-	recs := make([]record.Record, 0, min(r.header.RecordsCount, int64(len(b))/8, 4096))
+	r.budget, r.arena = MaxChunkSize, a
+	if recs == nil {
+		// A record takes at least a length, a crc, a revision and a key: more can't fit.
+		recs = make([]record.Record, 0, min(r.header.RecordsCount, int64(len(b))/8, 4096))
+	}
 	for {
 		rec, err := r.Next()
 		switch {
@@ -96,4 +121,32 @@ func DecodeChunk(b []byte) (Header, []record.Record, error) {
 		}
 		recs = append(recs, rec)
 	}
+}
+
+// arena hands out memory from blocks that it keeps for the next chunk.
+type arena struct {
+	blocks [][]byte
+	used   int // blocks
+	free   []byte
+}
+
+const (
+	arenaBlock = 1 << 20
+	// maxArenaItem bounds what is lost at the end of a block. Larger messages are few, and get memory of their own.
+	maxArenaItem = arenaBlock / 16
+)
+
+func (a *arena) reset() { a.used, a.free = 0, nil }
+
+func (a *arena) take(n int) []byte {
+	if n > len(a.free) {
+		if a.used == len(a.blocks) {
+			a.blocks = append(a.blocks, make([]byte, arenaBlock))
+		}
+		a.free = a.blocks[a.used]
+		a.used++
+	}
+	b := a.free[:n:n]
+	a.free = a.free[n:]
+	return b
 }

@@ -27,6 +27,7 @@ type Reader struct {
 	zstd   *zstd.Decoder // nil = not compressed, or given back
 	pooled bool          // zstd is one of decoders
 	frame  *frameReader
+	arena  *arena // of a ChunkDecoder; nil = each message has memory of its own
 	count  int64
 	crc    uint64
 	budget int64 // bytes of records that may still come
@@ -117,7 +118,12 @@ func (r *Reader) decodeRecord() (record.Record, error) {
 	if err != nil {
 		return record.Record{}, err
 	}
-	body, err := checkedRecord(msg)
+	crc, body, err := cutChecksum(msg)
+	// A ChunkDecoder returns nothing before the footer's checksum over all records and the frame's checksum over all
+	// bytes have matched. A third checksum would find nothing more, and takes a quarter of its time (BenchmarkHistory).
+	if err == nil && (r.arena == nil || r.frame == nil || !r.frame.checksum) {
+		err = verifyChecksum(crc, body)
+	}
 	if err != nil {
 		if _, footerErr := parseFooter(msg); footerErr == nil {
 			err = corrupt(ErrRecordMissing, "the footer comes where this record belongs")
@@ -208,7 +214,7 @@ func (r *Reader) atEnd() error {
 	return nil
 }
 
-// message reads one length-delimited message into memory of its own.
+// message reads one length-delimited message into memory of its own, or of the arena.
 func (r *Reader) message(limit uint64) ([]byte, error) {
 	size, err := readLength(r.body)
 	if err == io.EOF {
@@ -223,7 +229,13 @@ func (r *Reader) message(limit uint64) ([]byte, error) {
 	if r.budget -= int64(size); r.budget < 0 {
 		return nil, corrupt(ErrTooLarge, "the chunk's records have more than %d bytes", MaxChunkSize)
 	}
-	msg, err := readExactly(r.body, int(size))
+	var msg []byte
+	if r.arena != nil && size <= maxArenaItem {
+		msg = r.arena.take(int(size))
+		_, err = io.ReadFull(r.body, msg)
+	} else {
+		msg, err = readExactly(r.body, int(size))
+	}
 	if err != nil {
 		return nil, r.readError(err)
 	}

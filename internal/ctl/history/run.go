@@ -74,6 +74,9 @@ func (r *Run) Last() record.Pos { return r.last }
 // Proven is the revision up to which the run is known to be in the history.
 func (r *Run) Proven() record.Revision { return r.proven }
 
+// Witnessed is the revision up to which a snapshot has proven the run. That proof holds whichever slots are freed.
+func (r *Run) Witnessed() record.Revision { return min(r.passed, r.proven) }
+
 // Err is what broke the run, a *RunError.
 func (r *Run) Err() error { return r.err }
 

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/ctl/replay"
 	"github.com/netsy-io/netsy/internal/ctl/verify/verifytest"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -85,7 +87,7 @@ func TestEveryRevision(t *testing.T) {
 			for rev := record.Revision(1); rev <= 19; rev++ {
 				recs, h, res, err := restored(t, b.Store, Target{Revision: rev})
 				if !c.reached(rev) {
-					var e *UnreachableError
+					var e *replay.UnreachableError
 					if !errors.As(err, &e) {
 						t.Errorf("revision %d: %v", rev, err)
 						continue
@@ -134,7 +136,7 @@ func TestEveryTime(t *testing.T) {
 			recs, h, res, err := restored(t, b.Store, Target{Time: moment})
 			want := min(rev, 17)
 			if want < 5 {
-				var e *UnreachableError
+				var e *replay.UnreachableError
 				if !errors.As(err, &e) || e.Below != nil || e.Above == nil || e.Above.Revision != 5 {
 					t.Errorf("%v: %v", moment, err)
 				}
@@ -164,7 +166,7 @@ func TestClocksThatGoBack(t *testing.T) {
 	for s, want := range map[int64]record.Revision{5: 0, 10: 1, 25: 2, 30: 2, 49: 2, 50: 5, 55: 5, 60: 6, 99: 6} {
 		_, _, res, err := restored(t, b.Store, Target{Time: time.Unix(s, 0)})
 		if want == 0 {
-			if !errors.Is(err, ErrUnreachable) {
+			if !errors.Is(err, replay.ErrUnreachable) {
 				t.Errorf("%d: %v", s, err)
 			}
 			continue
@@ -176,7 +178,7 @@ func TestClocksThatGoBack(t *testing.T) {
 	// A snapshot that keeps the record with the wrong stamp can't be used for a time before it.
 	b.Snapshot(5, 6)
 	b.Remove(objectlog.ChunkKey(2))
-	if _, _, _, err := restored(t, b.Store, Target{Time: time.Unix(45, 0)}); !errors.Is(err, ErrUnreachable) {
+	if _, _, _, err := restored(t, b.Store, Target{Time: time.Unix(45, 0)}); !errors.Is(err, replay.ErrUnreachable) {
 		t.Error(err)
 	}
 }
@@ -213,7 +215,7 @@ func TestLeftoversAreNotTrusted(t *testing.T) {
 					at := fmt.Sprintf("slot %d, epoch %d, %d records, chunks where terms begin stay %v", first, epoch, n, stays)
 					for _, rev := range []record.Revision{first - 1, first, first + n, 12, 17, 20} {
 						recs, h, _, err := restored(t, b.Store, Target{Revision: rev})
-						if errors.Is(err, ErrUnreachable) && (rev < 13 || rev > 21) {
+						if errors.Is(err, replay.ErrUnreachable) && (rev < 13 || rev > 21) {
 							continue
 						}
 						if err != nil {
@@ -247,47 +249,57 @@ func TestTimeOfALeftover(t *testing.T) {
 	seal.CreatedAt = seal.CreatedAt.Add(time.Hour)
 	b.Remove(objectlog.ChunkKey(4))
 	b.Chunk(2, []record.Record{seal})
-	if _, _, res, err := restored(t, b.Store, Target{Time: b.Recs[3].CreatedAt}); !errors.Is(err, ErrUnreachable) {
+	if _, _, res, err := restored(t, b.Store, Target{Time: b.Recs[3].CreatedAt}); !errors.Is(err, replay.ErrUnreachable) {
 		t.Errorf("%+v, %v", res, err)
 	}
 }
 
-// Slots that are freed while they are read may be taken again: all is read anew.
+// Slots that are freed while they are read may be taken again: all is read anew, unless a snapshot has proven them.
 func TestCompactorMeanwhile(t *testing.T) {
-	for _, often := range []int{1, 3, 100} {
+	end := Target{Time: time.Now()}
+	for _, c := range []struct {
+		target       Target
+		often, reads int
+	}{{end, 1, 2}, {end, 3, 4}, {end, 100, 4}, {Target{Revision: 14}, 100, 2}} {
 		b := buckettest.Long(t)
-		merges := 0
+		reads := 0
 		st := fault.New(b.Store, func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
+			if r.Op != "list" || r.Key != objectlog.ChunkPrefix {
+				return next(ctx, r)
+			}
+			b.Write("x") // a slot that only being new can prove
+			b.Flush()
 			resp, err := next(ctx, r)
-			if r.Op == "list" && r.Key == "" && merges < often { // between the listing and the reading
-				merges++
-				b.Write("x")
-				b.Flush()
-				end := record.Revision(len(b.Recs))
-				b.Snapshot(9, end)
+			if reads++; reads <= c.often { // between the listing and the reading
+				for range 2 {
+					b.Write("x")
+					b.Flush()
+					b.Snapshot(15, record.Revision(len(b.Recs)))
+				}
 			}
 			return resp, err
 		})
-		recs, h, _, err := restored(t, st, Target{Revision: 14})
-		if often == 100 {
-			if !errors.Is(err, ErrMoving) {
+		recs, h, _, err := restored(t, st, c.target)
+		if c.often == 100 && c.target == end {
+			if !errors.Is(err, replay.ErrMoving) {
 				t.Errorf("always: %v", err)
 			}
 			continue
 		}
-		if err != nil || !reflect.DeepEqual(recs, b.At(h.Purged, 14)) || merges != often {
-			t.Errorf("%d times: %v, %d merges", often, err, merges)
+		last := cmp.Or(c.target.Revision, record.Revision(len(b.Recs)))
+		if err != nil || !reflect.DeepEqual(recs, b.At(h.Purged, last)) || reads != c.reads {
+			t.Errorf("%+v: %v, %d reads", c, err, reads)
 		}
 	}
 }
 
 func TestTargets(t *testing.T) {
 	for _, target := range []Target{{}, {Revision: -1}, {Revision: 1, Time: time.Now()}} {
-		if _, _, err := Make(t.Context(), Options{Source: memstore.New(nil), Target: target}); err == nil || errors.Is(err, ErrUnreachable) {
+		if _, _, err := Make(t.Context(), Options{Source: memstore.New(nil), Target: target}); err == nil || errors.Is(err, replay.ErrUnreachable) {
 			t.Errorf("%+v: %v", target, err)
 		}
 	}
-	if _, _, err := Make(t.Context(), Options{Source: memstore.New(nil), Target: Target{Revision: 1}}); !errors.Is(err, ErrUnreachable) {
+	if _, _, err := Make(t.Context(), Options{Source: memstore.New(nil), Target: Target{Revision: 1}}); !errors.Is(err, replay.ErrUnreachable) {
 		t.Errorf("an empty bucket: %v", err)
 	}
 }

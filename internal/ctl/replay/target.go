@@ -1,13 +1,14 @@
-package restore
+package replay
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Target is the point of the history to restore to: exactly one of its fields is set.
+// Target is a moment of the history. At most one of its fields is set; the zero Target is the end of the history.
 type Target struct {
 	// Revision is the last one that is kept.
 	Revision record.Revision
@@ -16,8 +17,14 @@ type Target struct {
 	Time time.Time
 }
 
+// IsZero reports whether t is the end of the history.
+func (t Target) IsZero() bool { return t.Revision == 0 && t.Time.IsZero() }
+
 func (t Target) String() string {
-	if t.Revision > 0 {
+	switch {
+	case t.IsZero():
+		return "the end of the history"
+	case t.Revision > 0:
 		return fmt.Sprintf("revision %d", t.Revision)
 	}
 	return showTime(t.Time)
@@ -25,10 +32,10 @@ func (t Target) String() string {
 
 func (t Target) validate() error {
 	switch {
-	case (t.Revision == 0) == t.Time.IsZero():
-		return fmt.Errorf("restore: a revision or a time is needed, and not both")
+	case t.Revision != 0 && !t.Time.IsZero():
+		return errors.New("a target is a revision or a time, and not both")
 	case t.Revision < 0:
-		return fmt.Errorf("restore: there is no revision %d", t.Revision)
+		return fmt.Errorf("there is no revision %d", t.Revision)
 	}
 	return nil
 }
@@ -38,7 +45,7 @@ func (t Target) beyond(r *record.Record, times *storeTimes) bool {
 	if t.Revision > 0 {
 		return r.Revision > t.Revision
 	}
-	return times.writtenAt(r).After(t.Time)
+	return !t.Time.IsZero() && r.CreatedAt.After(t.Time) && times.writtenAt(r).After(t.Time)
 }
 
 // Point is a revision with the time of its record.

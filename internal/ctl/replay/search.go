@@ -1,0 +1,196 @@
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+const (
+	// attempts bounds how often a read starts over because slots were freed meanwhile.
+	attempts = 4
+	// headersAtOnce bounds the requests for the headers of snapshots, of which a day may leave hundreds.
+	headersAtOnce = 16
+)
+
+// search is one attempt to read, based on one listing of the snapshots.
+type search struct {
+	src       Source
+	snapshots *snapshot.Store
+	contents  bucket.Contents
+	listed    record.Revision // contents has the chunks after this revision
+	points    []point         // the snapshots whose headers are intact, ascending
+	freed     record.Revision // slots at or below it may have been freed
+	times     *storeTimes
+	tried     []string
+	tailErr   error
+
+	// unfreed is the lowest slot on which the result depends only because that slot could not have been freed.
+	unfreed record.Revision
+}
+
+// point is where a replay can begin: a snapshot, or (zero) the beginning of the history.
+type point struct {
+	pos    record.Pos
+	purged record.Revision
+	made   time.Time // the snapshot existed by then
+}
+
+func (p point) base() Base { return Base{Revision: p.pos.Revision, Purged: p.purged} }
+
+func (p point) String() string {
+	if p.pos.Revision == 0 {
+		return "the first chunk on"
+	}
+	return fmt.Sprintf("the snapshot at revision %d on", p.pos.Revision)
+}
+
+// settled runs read until the compactor has not interfered with it.
+func settled[T any](ctx context.Context, src Source, read func(*search) (T, error)) (none T, _ error) {
+	if src.Progress == nil {
+		src.Progress = func(Progress) {}
+	}
+	var tailErr error
+	for range attempts {
+		s, err := look(ctx, src)
+		if err != nil {
+			return none, err
+		}
+		s.tailErr = tailErr
+		result, err := read(s)
+		if errors.Is(err, errTailBroke) {
+			src.Tail, tailErr = nil, s.tailErr
+			continue
+		}
+		var unreachable *UnreachableError
+		if err != nil && !errors.As(err, &unreachable) {
+			return none, err
+		}
+		freed, listErr := s.freedNow(ctx)
+		switch {
+		case listErr != nil:
+			return none, listErr
+		case freed != s.freed && (err != nil || freed >= s.unfreed):
+			continue
+		case err != nil:
+			return none, errors.Join(err, s.nearest(ctx, unreachable))
+		}
+		return result, nil
+	}
+	return none, ErrMoving
+}
+
+func look(ctx context.Context, src Source) (*search, error) {
+	s := &search{src: src, snapshots: snapshot.New(src.Store, snapshot.Options{}), listed: math.MaxInt64, unfreed: math.MaxInt64}
+	files, err := bucket.Snapshots(ctx, src.Store)
+	if err != nil {
+		return nil, fmt.Errorf("listing snapshots: %w", err)
+	}
+	s.contents.Snapshots, s.freed = files, mayBeFreed(files)
+
+	headers, errs := make([]datafile.Header, len(files)), make([]error, len(files))
+	var g errgroup.Group
+	g.SetLimit(headersAtOnce)
+	for i, f := range files {
+		g.Go(func() error {
+			headers[i], errs[i] = s.snapshots.Header(ctx, f.Revision)
+			if objectlog.Damaged(errs[i]) || bucket.Gone(errs[i]) {
+				return nil
+			}
+			return errs[i]
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return nil, err
+	}
+	for i, f := range files {
+		if errs[i] != nil {
+			s.tried = append(s.tried, errs[i].Error())
+			continue
+		}
+		h, made := &headers[i], f.Modified
+		if !h.CreatedAt.IsZero() && h.CreatedAt.Before(made) { // in a copy, the store's time is that of the copying
+			made = h.CreatedAt
+		}
+		s.points = append(s.points, point{record.Pos{Epoch: h.Epoch, Revision: f.Revision}, h.Purged, made})
+	}
+	return s, nil
+}
+
+// mayBeFreed returns the revision up to which the compactor may have freed slots: that of the second-newest snapshot.
+func mayBeFreed(snapshots []bucket.File) record.Revision {
+	if n := len(snapshots); n >= 2 {
+		return snapshots[n-2].Revision
+	}
+	return 0
+}
+
+func (s *search) freedNow(ctx context.Context) (record.Revision, error) {
+	files, err := bucket.Snapshots(ctx, s.src.Store)
+	if err != nil {
+		return 0, fmt.Errorf("listing snapshots: %w", err)
+	}
+	return mayBeFreed(files), nil
+}
+
+// relyOn notes that the result depends on what w has read up to a revision. Unless a snapshot has proven that revision,
+// the proof holds only if w's last slot is still not freed when the read ends.
+func (s *search) relyOn(w *replay, rev record.Revision) {
+	if min(rev, w.run.Last().Revision) > max(w.run.Witnessed(), w.base.pos.Revision) {
+		s.unfreed = min(s.unfreed, w.lastSlot)
+	}
+}
+
+// listChunks lists the chunks that a replay from p needs, unless they have been listed already. A day of history may be
+// millions of chunks, so older ones are not listed.
+func (s *search) listChunks(ctx context.Context, p point) error {
+	if err := s.listAfter(ctx, p.purged); err != nil {
+		return err
+	}
+	if chunks := s.contents.Chunks; len(chunks) == 0 || chunks[0].Revision > p.pos.Revision+1 {
+		return s.listAfter(ctx, 0) // the snapshot may end inside a chunk that begins earlier
+	}
+	return nil
+}
+
+func (s *search) listAfter(ctx context.Context, rev record.Revision) (err error) {
+	if rev >= s.listed {
+		return nil
+	}
+	if s.contents.Chunks, err = bucket.ChunksAfter(ctx, s.src.Store, rev); err != nil {
+		return fmt.Errorf("listing chunks: %w", err)
+	}
+	s.listed, s.times = rev, newStoreTimes(s.contents, s.freed)
+	return nil
+}
+
+// bases returns the points from which a replay may reach t, the cheapest first. DESIGN.md has the table.
+func (s *search) bases(t Target) []point {
+	var before, after []point // snapshots that end before t, and those that may contain it
+	for _, p := range s.points {
+		switch {
+		case t.Revision > 0 && p.purged >= t.Revision:
+		case t.Revision > 0 && p.pos.Revision >= t.Revision, !t.Time.IsZero() && p.made.After(t.Time):
+			after = append(after, p)
+		default:
+			before = append(before, p)
+		}
+	}
+	slices.Reverse(before)
+	if t.Revision == 0 && len(before) > 0 {
+		// Only reading a snapshot shows whether it contains a time, so the one that surely begins before t comes first.
+		return slices.Concat(before[:1], after, before[1:], []point{{}})
+	}
+	return slices.Concat(after, before, []point{{}})
+}

@@ -1,0 +1,166 @@
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Segment is a part of the history of which every change is there.
+type Segment struct {
+	First Point `json:"first"`
+	Last  Point `json:"last"`
+}
+
+// Coverage describes what Walk has read.
+type Coverage struct {
+	Segments []Segment // ascending, with a gap between each two
+	Damage   []string  // the damaged objects that the reader had to go around
+	FromNode bool      // see Result
+	TailErr  error
+}
+
+// Walk passes everything that the bucket still has to v, oldest first. Where changes are missing, it calls v.Gap and
+// goes on with the next snapshot. What v has received counts only if Walk returns no error.
+func Walk(ctx context.Context, src Source, v Visitor) (Coverage, error) {
+	return settled(ctx, src, func(s *search) (Coverage, error) {
+		return s.walk(ctx, v, func(*replay) bool { return false })
+	})
+}
+
+// walk reads from the oldest base on, until enough returns true. If a base leads to records that can't be proven, v has
+// received them already. Then walk starts over, and this time leaves that base before it reaches those records.
+func (s *search) walk(ctx context.Context, v Visitor, enough func(*replay) bool) (Coverage, error) {
+	if err := s.listAfter(ctx, 0); err != nil {
+		return Coverage{}, err
+	}
+	k := &walker{s: s, v: v, enough: enough, limits: map[record.Revision]record.Revision{}}
+	for {
+		if err := k.pass(ctx); !errors.Is(err, errUnproven) {
+			k.covered.TailErr = s.tailErr
+			return k.covered, err
+		}
+	}
+}
+
+var errUnproven = errors.New("records were passed on that are not proven")
+
+type walker struct {
+	s       *search
+	v       Visitor
+	enough  func(*replay) bool
+	limits  map[record.Revision]record.Revision // for the revision of a base: how far it can be followed
+	covered Coverage
+}
+
+// end returns the last revision that was passed on.
+func (k *walker) end() record.Revision {
+	if n := len(k.covered.Segments); n > 0 {
+		return k.covered.Segments[n-1].Last.Revision
+	}
+	return 0
+}
+
+func (k *walker) pass(ctx context.Context) error {
+	k.covered.Segments = nil
+	if err := k.v.Reset(Base{}); err != nil {
+		return err
+	}
+	for _, p := range slices.Concat([]point{{}}, k.s.points) {
+		limit, limited := k.limits[p.pos.Revision]
+		if p.pos.Revision > 0 && p.pos.Revision <= k.end() || limited && limit <= k.end() {
+			continue
+		}
+		w := &replay{s: k.s, base: p}
+		if err := k.follow(ctx, w); err != nil || k.enough(w) {
+			return err
+		}
+	}
+	return nil
+}
+
+// follow passes on what one replay adds to the history so far.
+func (k *walker) follow(ctx context.Context, w *replay) error {
+	limit, limited := k.limits[w.base.pos.Revision]
+	end, begun := k.end(), false
+	gap := func() bool { return w.base.purged > end }
+	err := w.follow(ctx, func(r *record.Record) error {
+		if limited && r.Revision > limit || !gap() && r.Revision <= end {
+			return nil
+		}
+		if !begun && gap() && k.v.Gap != nil {
+			k.v.Gap(end, w.base.purged)
+		}
+		begun = true
+		return k.v.Record(r)
+	}, func(proven record.Revision) bool { return limited && proven >= limit || k.enough(w) })
+
+	var failed *replayError
+	switch {
+	case errors.As(err, &failed):
+		k.damaged(err)
+	case err != nil:
+		return err
+	case objectlog.Damaged(w.broken):
+		k.damaged(w.broken)
+	case w.stopped() != nil && w.proven.Revision >= k.s.newest():
+		k.damaged(fmt.Errorf("the history after revision %d can't be read: %w", w.proven.Revision, w.stopped()))
+	}
+	switch {
+	case !begun:
+		return nil
+	case failed != nil || !limited && w.proven != w.last:
+		k.limits[w.base.pos.Revision] = w.proven.Revision
+		return errUnproven
+	case w.proven.Revision < limit: // the bucket has changed since the last pass
+		k.limits[w.base.pos.Revision] = w.proven.Revision
+		return errUnproven
+	}
+	k.s.relyOn(w, w.proven.Revision)
+	k.covered.FromNode = w.fromNode
+	if n := len(k.covered.Segments); n > 0 && !gap() {
+		k.covered.Segments[n-1].Last = w.proven
+	} else {
+		k.covered.Segments = append(k.covered.Segments, Segment{w.first, w.proven})
+	}
+	return nil
+}
+
+func (k *walker) damaged(err error) {
+	if !slices.Contains(k.covered.Damage, err.Error()) {
+		k.covered.Damage = append(k.covered.Damage, err.Error())
+	}
+}
+
+// newest returns the revision of the newest snapshot, or 0.
+func (s *search) newest() record.Revision {
+	if n := len(s.points); n > 0 {
+		return s.points[n-1].pos.Revision
+	}
+	return 0
+}
+
+// nearest fills in the reachable revisions on both sides of e's target. It reads no further than the first one above.
+func (s *search) nearest(ctx context.Context, e *UnreachableError) error {
+	beyond := func(p Point) bool {
+		return p.Revision > 0 && e.Target.beyond(&record.Record{Revision: p.Revision, CreatedAt: p.Time}, s.times)
+	}
+	nobody := Visitor{Reset: func(Base) error { return nil }, Record: func(*record.Record) error { return nil }}
+	s.src.Check = false
+	covered, err := s.walk(ctx, nobody, func(w *replay) bool { return w.proven.Revision > 0 && beyond(w.first) })
+	for _, segment := range covered.Segments {
+		if beyond(segment.First) {
+			e.Above = &segment.First
+			break
+		}
+		e.Below = &segment.Last
+	}
+	if errors.Is(err, errTailBroke) {
+		return nil // the nearest revisions are only a hint
+	}
+	return err
+}
