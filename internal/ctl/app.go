@@ -34,6 +34,7 @@ Each command's --help has examples. Flags go before arguments.`,
 		Commands: []*cli.Command{
 			devCommand(),
 			statusCommand(),
+			topCommand(),
 			nodesCommand(),
 			membersCommand(),
 			logCommand(),

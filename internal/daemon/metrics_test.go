@@ -31,6 +31,7 @@ const (
 // with a leading elector within it, and a compactor have registered.
 func TestMetricsPage(t *testing.T) {
 	w := newWorld(t)
+	w.cluster.QuotaMB = 1024
 	var compactor *prometheus.Registry
 	if !t.Run("an earlier term, and a snapshot of it", func(t *testing.T) {
 		r := w.run(t, 0)
@@ -50,7 +51,7 @@ func TestMetricsPage(t *testing.T) {
 	if err := r.SetQuota(t.Context(), "tenant", auth.Quota{Bytes: 1}); err != nil {
 		t.Fatal(err)
 	}
-	a.await(t, "netsy_primary_snapshot_revision", "netsy_primary_tenant_quota_bytes")
+	a.await(t, "netsy_primary_snapshot_revision", "netsy_primary_tenant_quota_bytes", "etcd_network_peer_round_trip_time_seconds")
 	want := lists(t, a.d.metrics, b.d.metrics, compactor)
 	page, err := os.ReadFile(metricsPage)
 	if err != nil {
@@ -155,6 +156,9 @@ func item(t *testing.T, name, kind, labels, help string) string {
 	t.Helper()
 	if kind == "" && !strings.HasSuffix(name, "_total") { // else it has labels, and nothing has happened yet
 		t.Errorf("%s has no value by which to know its type: make something happen that gives it one", name)
+	}
+	if kind == "gauge" && strings.HasPrefix(name, "etcd_") && strings.HasSuffix(name, "_total") { // as it is in etcd
+		return fmt.Sprintf("- `%s` (gauge): %s", name, help)
 	}
 	if kind != "" && (kind == "counter") != strings.HasSuffix(name, "_total") {
 		t.Errorf("%s is a %s: names in _total are those of counters", name, kind)

@@ -21,4 +21,7 @@ var Policy = identity.Policy{
 	pb.Peer_CopyRecords_FullMethodName:      {identity.RoleAdmin},
 	pb.Peer_Follow_FullMethodName:           {identity.RolePeer},
 	pb.Peer_Forward_FullMethodName:          {identity.RolePeer},
+
+	pb.Usage_Top_FullMethodName:         {identity.RoleAdmin},
+	pb.Usage_GetOverview_FullMethodName: {identity.RoleElector, identity.RolePeer, identity.RoleAdmin},
 }

@@ -42,7 +42,16 @@ type Dialer struct {
 
 // Dial makes a client for the node at address. It doesn't wait for the connection.
 func (d Dialer) Dial(_ context.Context, n registry.NodeRef, address string) (pb.PeerClient, io.Closer, error) {
-	conn, err := identity.Dial(address, d.Source.ClientCredentials(identity.ExpectNode(d.ClusterID, n.NodeID)),
+	conn, err := d.Connect(n.NodeID, address)
+	if err != nil {
+		return nil, nil, err
+	}
+	return pb.NewPeerClient(conn), conn, nil
+}
+
+// Connect is Dial for the other services of the peer port.
+func (d Dialer) Connect(nodeID, address string) (*grpc.ClientConn, error) {
+	return identity.Dial(address, d.Source.ClientCredentials(identity.ExpectNode(d.ClusterID, nodeID)),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveEvery, Timeout: keepaliveEvery / 2}),
 		grpc.WithInitialWindowSize(streamWindow), grpc.WithInitialConnWindowSize(connectionWindow),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessageBytes)),
@@ -51,10 +60,6 @@ func (d Dialer) Dial(_ context.Context, n registry.NodeRef, address string) (pb.
 			Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: 2 * time.Second,
 		}))
-	if err != nil {
-		return nil, nil, err
-	}
-	return pb.NewPeerClient(conn), conn, nil
 }
 
 // Probe finds out whether a process lives at address, even if it has another CA.

@@ -102,12 +102,15 @@ func (s *Server) enter(ctx context.Context, c *contender) error {
 		if err := cmp.Or(checkSize(req), checkTxn(req, s.o.Profile)); err != nil {
 			return err
 		}
-		resp, err := onPrimary(ctx, s, func(_ context.Context, p Primary) (*pb.TxnResponse, error) {
+		resp, err := propose(ctx, s, func(_ context.Context, p Primary) (*pb.TxnResponse, error) {
 			sent = true
 			return p.Txn(settle, req)
 		})
 		switch err = toStatus(settle, err); {
 		case err == nil && resp.Succeeded:
+			if s.o.Meter.Active() {
+				s.o.Meter.Txn(s.clientOf(ctx), req, resp)
+			}
 			c.entered(resp)
 			s.fill(c.header)
 			return nil

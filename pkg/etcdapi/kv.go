@@ -99,9 +99,12 @@ func (s *kvServer) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse
 	if mvcc.ReadOnly(req) {
 		return s.readOnlyTxn(ctx, req)
 	}
-	resp, err := onPrimary(ctx, s.Server, func(ctx context.Context, p Primary) (*pb.TxnResponse, error) { return p.Txn(ctx, req) })
+	resp, err := propose(ctx, s.Server, func(ctx context.Context, p Primary) (*pb.TxnResponse, error) { return p.Txn(ctx, req) })
 	if err != nil {
 		return nil, toStatus(ctx, err)
+	}
+	if s.o.Meter.Active() {
+		s.o.Meter.Txn(s.clientOf(ctx), req, resp)
 	}
 	s.fill(resp.Header)
 	return resp, nil
@@ -143,9 +146,12 @@ func (s *kvServer) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse
 	if err := checkPut(req); err != nil {
 		return nil, err
 	}
-	resp, err := onPrimary(ctx, s.Server, func(ctx context.Context, p Primary) (*pb.PutResponse, error) { return p.Put(ctx, req) })
+	resp, err := propose(ctx, s.Server, func(ctx context.Context, p Primary) (*pb.PutResponse, error) { return p.Put(ctx, req) })
 	if err != nil {
 		return nil, toStatus(ctx, err)
+	}
+	if s.o.Meter.Active() {
+		s.o.Meter.Put(s.clientOf(ctx), req)
 	}
 	s.fill(resp.Header)
 	return resp, nil
@@ -159,9 +165,12 @@ func (s *kvServer) DeleteRange(ctx context.Context, req *pb.DeleteRangeRequest) 
 	if err := checkDelete(req); err != nil {
 		return nil, err
 	}
-	resp, err := onPrimary(ctx, s.Server, func(ctx context.Context, p Primary) (*pb.DeleteRangeResponse, error) { return p.DeleteRange(ctx, req) })
+	resp, err := propose(ctx, s.Server, func(ctx context.Context, p Primary) (*pb.DeleteRangeResponse, error) { return p.DeleteRange(ctx, req) })
 	if err != nil {
 		return nil, toStatus(ctx, err)
+	}
+	if s.o.Meter.Active() {
+		s.o.Meter.Delete(s.clientOf(ctx), req, resp)
 	}
 	s.fill(resp.Header)
 	return resp, nil

@@ -107,7 +107,11 @@ func onLeases[Req any, Resp interface{ GetHeader() *pb.ResponseHeader }](ctx con
 	if err := s.only(ProfileEtcd, rpc); err != nil {
 		return none, err
 	}
-	resp, err := onPrimary(ctx, s.Server, func(ctx context.Context, p Primary) (Resp, error) { return do(p, ctx, req) })
+	send := onPrimary[Resp]
+	if rpc == "LeaseGrant" || rpc == "LeaseRevoke" {
+		send = propose[Resp]
+	}
+	resp, err := send(ctx, s.Server, func(ctx context.Context, p Primary) (Resp, error) { return do(p, ctx, req) })
 	if err != nil {
 		return none, toStatus(ctx, err)
 	}

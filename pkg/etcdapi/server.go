@@ -10,12 +10,14 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/watch"
+	"github.com/netsy-io/netsy/internal/status/usage"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -95,6 +97,8 @@ type Options struct {
 	Profile   Profile
 	ClusterID uint64
 	Logger    hclog.Logger
+	Metrics   prometheus.Registerer // nil: none are exported
+	Meter     *usage.Meter          // counts writes for netsyctl top; nil: nothing does
 
 	// LikeEtcd has an admin's certificate count for nothing once users are in force, as in an etcd that asks for no certificates.
 	LikeEtcd bool
@@ -108,6 +112,7 @@ type Options struct {
 // Server implements etcd's services.
 type Server struct {
 	o        Options
+	metrics  *metrics
 	watch    *WatchServer
 	spooling chan struct{} // of capacity 1: full while a snapshot is being written
 
@@ -126,7 +131,7 @@ func New(o Options) *Server {
 	if o.Profile == "" {
 		o.Profile = ProfileKubernetes
 	}
-	s := &Server{o: o, spooling: make(chan struct{}, 1)}
+	s := &Server{o: o, metrics: newMetrics(o.Metrics), spooling: make(chan struct{}, 1)}
 	s.contenders = newContenders()
 	s.watch = NewWatchServer(WatchOptions{Hub: o.Backend.Hub, Leader: o.Backend.Leader(), Users: s.users, Logger: o.Logger})
 	return s

@@ -27,7 +27,7 @@ func (s *authServer) change(ctx context.Context, rpc string, r *pb.InternalRaftR
 	if err := checkSize(r); err != nil {
 		return nil, err
 	}
-	rev, err := onPrimary(ctx, s.Server, func(ctx context.Context, p Primary) (record.Revision, error) { return p.Administer(ctx, r) })
+	rev, err := propose(ctx, s.Server, func(ctx context.Context, p Primary) (record.Revision, error) { return p.Administer(ctx, r) })
 	if err != nil {
 		return nil, toStatus(ctx, err)
 	}

@@ -105,6 +105,7 @@ type meters struct {
 
 	snapshots snapshotGauges
 	displaced prometheus.Counter
+	peers     peerMetrics
 
 	primaryRole, replicaRole *rolemetrics.Role
 }
@@ -115,6 +116,7 @@ func newMeters(reg prometheus.Registerer) meters {
 		displaced: promauto.With(reg).NewCounter(prometheus.CounterOpts{
 			Name: "netsy_node_displaced_total", Help: "Times that another process had registered under this node's id.",
 		}),
+		peers:       newPeerMetrics(terms),
 		primaryRole: terms, replicaRole: follows, snapshots: newSnapshotGauges(terms),
 		mvcc: mvcc.NewMetrics(reg), watch: watch.NewMetrics(reg),
 		objectLog: objectlog.NewMetrics(reg), snapshot: snapshot.NewMetrics(reg), loading: catchup.NewMetrics(reg),

@@ -23,6 +23,7 @@ import (
 	"github.com/netsy-io/netsy/internal/replica/peerapi"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	"github.com/netsy-io/netsy/internal/replica/replication"
+	"github.com/netsy-io/netsy/internal/status/usage"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
@@ -46,6 +47,7 @@ type Node struct {
 	witnessed   *registry.Registry // for the Primary: it refuses a cluster.json that contradicts the history
 	api         *etcdapi.Server
 	peers       pb.PeerServer
+	usage       *usage.Server
 	listeners   []Listener
 	others      *registry.NodeList        // of New, then of stayRegistered alone
 	leaving     chan struct{}             // of capacity 1: an elector has heard that this node leaves
@@ -53,6 +55,7 @@ type Node struct {
 	ahead       chan struct{}             // closed once loadAhead has ended: the local copy belongs to runRoles
 	forwards    gauge                     // streams of replicas that forward to this node
 	quotaTold   atomic.Pointer[quota.Use] // by the Primary that it follows; nil: nothing yet
+	termsSeen   atomic.Int64              // of any Primary
 	lastContact atomic.Int64              // when an elector last answered a heartbeat: nanoseconds after started
 
 	unregistered chan struct{} // of capacity 1: the registration may be gone
@@ -93,11 +96,15 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	if err := n.open(ctx); err != nil {
 		return nil, errors.Join(err, n.closeListeners())
 	}
+	meter := &usage.Meter{}
+	n.usage = usage.NewServer(meter, usageSource{n})
 	n.api = etcdapi.New(etcdapi.Options{
+		Metrics: n.o.Metrics, Meter: meter,
 		Backend: backend{n}, Profile: o.Profile, LikeEtcd: o.LikeEtcd, ClusterID: numericClusterID(o.ClusterID), Logger: n.log.Named("etcdapi"),
 	})
 	n.peers = peerapi.New(peerNode{n}, n.o.HeartbeatInterval)
 	n.registerMetrics()
+	n.registerEtcdMetrics()
 	return n, nil
 }
 

@@ -23,6 +23,9 @@ func (n *Node) learn(cs *pb.ClusterState) {
 	}
 	n.state.update(func(s *state) {
 		if supersedes(cs, s.cluster) {
+			if isNewTerm(cs, s.cluster) {
+				n.termsSeen.Add(1)
+			}
 			s.cluster = cs
 		}
 	})
@@ -107,6 +110,7 @@ func (n *Node) term(ctx context.Context, epoch record.Epoch) error {
 	poll, stop := context.WithCancel(ctx)
 	var polling sync.WaitGroup
 	polling.Go(func() { n.watchSnapshots(poll) })
+	polling.Go(func() { n.pingMembers(poll, r) })
 	n.await(ctx, r)
 	stop()
 	polling.Wait()

@@ -48,6 +48,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.history.watch(stop) })
 	g.Go(func() error { return n.history.keepSaved(late) })
 	g.Go(func() error { return n.loadAhead(stop) })
+	g.Go(func() error { n.usage.Run(stop); return nil })
 	g.Go(func() error {
 		defer stopped()
 		return n.runRoles(stop, late)
@@ -109,6 +110,7 @@ func (n *Node) PeerServer() pb.PeerServer { return n.peers }
 func (n *Node) peerServer() *grpc.Server {
 	s := grpc.NewServer(append(peer.ServerOptions(), n.o.PeerServer...)...)
 	pb.RegisterPeerServer(s, n.peers)
+	pb.RegisterUsageServer(s, n.usage)
 	return s
 }
 

@@ -11,6 +11,8 @@ import (
 // Metrics of the local store.
 type Metrics struct {
 	appendSeconds   prometheus.Histogram
+	fsyncSeconds    prometheus.Histogram
+	commitSeconds   prometheus.Histogram
 	appendRecords   prometheus.Histogram
 	appendErrors    prometheus.Counter
 	oldRangeSeconds prometheus.Histogram
@@ -41,8 +43,13 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	histogram := func(name, help string, buckets []float64) prometheus.Histogram {
 		return prometheus.NewHistogram(prometheus.HistogramOpts{Name: "netsy_mvcc_" + name, Help: help, Buckets: buckets})
 	}
-	seconds := prometheus.ExponentialBuckets(0.0001, 2.5, 12) // 0.1 ms to 2.4 s
+	seconds := prometheus.ExponentialBuckets(0.0001, 2.5, 12)  // 0.1 ms to 2.4 s
+	etcdDisk := func(name, help string) prometheus.Histogram { // with etcd's buckets
+		return prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: prometheus.ExponentialBuckets(0.001, 2, 14)})
+	}
 	m := &Metrics{
+		fsyncSeconds:    etcdDisk("etcd_disk_wal_fsync_duration_seconds", "Time to write a batch to SQLite's WAL and sync it."),
+		commitSeconds:   etcdDisk("etcd_disk_backend_commit_duration_seconds", "Time of the whole SQLite transaction that stores a batch."),
 		appendSeconds:   histogram("append_duration_seconds", "Time to store a batch durably in SQLite.", seconds),
 		appendRecords:   histogram("append_records", "Records in a stored batch.", prometheus.ExponentialBuckets(1, 4, 7)),
 		appendErrors:    counter("append_errors_total", "Batches that were not stored."),
@@ -63,7 +70,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		stateSeconds:    gauge("state_load_duration_seconds", "Duration of the last load from SQLite into memory."),
 	}
 	if r != nil {
-		r.MustRegister(m.appendSeconds, m.appendRecords, m.appendErrors, m.oldRangeSeconds, m.tailRevision, m.published,
+		r.MustRegister(m.fsyncSeconds, m.commitSeconds, m.appendSeconds, m.appendRecords, m.appendErrors, m.oldRangeSeconds, m.tailRevision, m.published,
 			m.keys, m.valueBytes, m.valueReads, m.valueEvictions, m.compacted, m.purgedRecords, m.purgeErrors, m.vacuumed, m.loadedRecords, m.loads, m.loadSeconds, m.stateSeconds)
 	}
 	return m
@@ -85,6 +92,7 @@ func (m *Metrics) observeAppend(recs []record.Record, took time.Duration, err er
 		return
 	}
 	m.appendSeconds.Observe(took.Seconds())
+	m.commitSeconds.Observe(took.Seconds())
 	m.appendRecords.Observe(float64(len(recs)))
 }
 

@@ -3,6 +3,7 @@ package mvcc
 import (
 	"context"
 	"fmt"
+	"iter"
 	"sort"
 
 	"github.com/tidwall/btree"
@@ -37,6 +38,16 @@ func (sn *Snapshot) Size(r auth.Range) (bytes int64) {
 	})
 	return bytes
 }
+
+// Sizes yields each key, in byte order, with the bytes that it and its value take. It reads no value.
+func (sn *Snapshot) Sizes() iter.Seq2[string, int64] {
+	return func(yield func(string, int64) bool) {
+		sn.tree.Scan(func(it *item) bool { return yield(it.name, it.size()) })
+	}
+}
+
+// Has reports whether key exists.
+func (sn *Snapshot) Has(key string) bool { return find(sn.tree, []byte(key)) != nil }
 
 // EachLeased calls fn for each key that has a lease, in byte order. The key must not
 // be changed.

@@ -69,9 +69,13 @@ func (s *Store) write(op string, fn func(w *writer, next *durable) error) error 
 	if err != nil {
 		return s.rollback(op, err)
 	}
+	committing := time.Now()
 	if err := execute(w.commit); err != nil {
 		s.measured = time.Time{} // the size that was noted isn't the file's
 		return s.commitFailed(op, err)
+	}
+	if op == opAppend {
+		s.metrics.fsyncSeconds.Observe(time.Since(committing).Seconds())
 	}
 	s.install(next)
 	return nil

@@ -3,6 +3,7 @@ package watch
 import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+	dto "github.com/prometheus/client_model/go"
 )
 
 // Metrics of the watches of a node.
@@ -42,5 +43,17 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	for _, source := range []string{"ring", "history"} {
 		m.steps.WithLabelValues(source) // there from the beginning: a rate begins at the first
 	}
+	alias(f, "etcd_debugging_mvcc_watch_stream_total", "Open watch streams.", m.streams)
+	alias(f, "etcd_debugging_mvcc_watcher_total", "Open watches.", m.watchers)
+	alias(f, "etcd_debugging_mvcc_slow_watcher_total", "Watches that are catching up.", m.lagging)
 	return m
+}
+
+// alias exports g under etcd's name for it, too.
+func alias(f promauto.Factory, name, help string, g prometheus.Gauge) {
+	f.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
+		var m dto.Metric
+		_ = g.Write(&m) // a gauge's never fails
+		return m.GetGauge().GetValue()
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"sync"
+	"sync/atomic"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
@@ -28,6 +29,8 @@ type Applier struct {
 	store *mvcc.Store
 	hub   *watch.Hub
 	part  int // publishBytes
+
+	committed atomic.Int64 // the revision that Committed was last told
 
 	publishing sync.Mutex    // comes before mu
 	working    *mvcc.Working // the state as last published by this applier; nil: to be made
@@ -65,6 +68,7 @@ func (a *Applier) Stored(_ context.Context, recs []record.Record) {
 // Committed says that everything up to rev is committed, stored here or not, and
 // compacted up to compaction. It publishes what is both, and compacts as far as that.
 func (a *Applier) Committed(ctx context.Context, rev, compaction record.Revision) error {
+	a.committed.Store(int64(rev))
 	a.publishing.Lock()
 	defer a.publishing.Unlock()
 	a.hub.CompactedAhead(compaction)
@@ -74,6 +78,9 @@ func (a *Applier) Committed(ctx context.Context, rev, compaction record.Revision
 	}
 	return a.compact(ctx, compaction)
 }
+
+// NewestCommitted returns the revision that a Primary last said is committed. It may not be published yet.
+func (a *Applier) NewestCommitted() record.Revision { return record.Revision(a.committed.Load()) }
 
 func (a *Applier) publish(ctx context.Context, rev record.Revision) error {
 	published := a.store.Snapshot().Revision()

@@ -22,6 +22,7 @@ type pageData struct {
 	seen
 	// Oldest is how long the oldest record waits for object storage; 0: none does; nil: the Primary didn't say.
 	Oldest *time.Duration
+	Usage  *usage // nil: no node has told
 }
 
 // termKnown reports whether anything says who is Primary, or that nobody is.
@@ -46,7 +47,7 @@ func (p *Page) look(ctx context.Context) pageData {
 	}
 	v := b.parts.View(p.o.ClusterID, p.o.Store.String())
 	v.Certificates = a.certificates
-	s := pageData{View: v, Now: time.Now(), Asked: a.at, Oldest: oldest(v), seen: b.seen}
+	s := pageData{View: v, Now: time.Now(), Asked: a.at, Oldest: oldest(v), Usage: a.usage, seen: b.seen}
 	if s.Oldest == nil {
 		v.Unflushed = nil // what follows from the log's end is as old as that
 	}

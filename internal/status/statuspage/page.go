@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -28,6 +29,9 @@ type Options struct {
 	Store     objectstore.Store
 	Ask       clusterview.Ask
 	Source    *identity.Source // the process's certificate; nil: the page says nothing about certificates
+
+	// Overview asks a node for its size and writes over time. Nil: the page has no charts.
+	Overview func(context.Context, registry.Node) (*peerpb.Overview, error)
 
 	// Known is the newest word of an elector that the process has, from memory. Nil, or one
 	// that returns nil: it has none.
@@ -149,6 +153,7 @@ type about struct {
 	LogRead        *time.Time `json:"object_log_read_at"`
 	SnapshotRead   *time.Time `json:"snapshots_read_at"`
 	Findings       []Finding  `json:"findings"`
+	Usage          *usage     `json:"usage"` // null: no node tells
 }
 
 func (p *Page) serveJSON(w http.ResponseWriter, r *http.Request) {
@@ -156,6 +161,7 @@ func (p *Page) serveJSON(w http.ResponseWriter, r *http.Request) {
 	d := document{s.View, about{
 		Process: p.o.Role + " " + p.o.Name, At: s.Now.UTC(), NodesAsked: moment(s.Asked), LeadershipRead: moment(s.Leadership),
 		NodesRead: moment(s.Registered), LogRead: moment(s.End), SnapshotRead: moment(s.Snapshots), Findings: append([]Finding{}, findings(&s)...),
+		Usage: s.Usage,
 	}}
 	for i, f := range d.StatusPage.Findings {
 		d.StatusPage.Findings[i].What, d.StatusPage.Findings[i].Next = plain(f.What), f.Next

@@ -25,6 +25,8 @@ const (
 	// askTimeout bounds the questions to the nodes: longer than one that works needs, shorter
 	// than a viewer waits.
 	askTimeout = 1500 * time.Millisecond
+	// usageTimeout bounds the question for the charts, which follows those.
+	usageTimeout = time.Second
 	// readTimeout bounds one read of the bucket, retries included.
 	readTimeout = 10 * time.Second
 )
@@ -33,20 +35,23 @@ const (
 type answers struct {
 	asked        []clusterview.Asked
 	certificates []clusterview.Certificate
+	usage        *usage    // nil: no node has told
 	at           time.Time // when they were asked; zero: never
 }
 
 // ask asks all nodes that are known.
-func (p *Page) ask(ctx context.Context, _ answers, keep func(answers)) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+func (p *Page) ask(ctx context.Context, last answers, keep func(answers)) {
+	bounded, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	a, parts := answers{at: time.Now()}, p.known().parts
+	a, parts := answers{at: time.Now(), usage: last.usage}, p.known().parts
 	var wg sync.WaitGroup
 	if p.o.Source != nil {
-		wg.Go(func() { a.certificates = clusterview.Certificates(ctx, p.o.Source, parts.View(p.o.ClusterID, "")) })
+		wg.Go(func() { a.certificates = clusterview.Certificates(bounded, p.o.Source, parts.View(p.o.ClusterID, "")) })
 	}
-	a.asked = clusterview.AskAll(ctx, parts.Registered.Nodes, p.o.Ask)
+	a.asked = clusterview.AskAll(bounded, parts.Registered.Nodes, p.o.Ask)
 	wg.Wait()
+	keep(a) // with the last usage, for the viewers who can't wait for the next
+	a.usage = p.askUsage(ctx, a.asked)
 	keep(a)
 }
 

@@ -26,6 +26,7 @@ type page struct {
 	Summary   string
 	Findings  []findingRow
 	Facts     []fact
+	Usage     *usageSection // nil: no node has told
 	Nodes     []nodeRow
 	More      int // nodes that are not shown
 	Ages      string
@@ -64,7 +65,7 @@ func (o *Options) show(s *pageData) *page {
 	p := &page{
 		Cluster: v.ClusterID, Process: o.Role + " " + o.Name, Refresh: 5,
 		Taken: s.Now.UTC().Format(time.RFC3339), TakenTime: s.Now.UTC().Format("15:04:05 UTC"),
-		Facts: facts(s), Ages: ages(s),
+		Facts: facts(s), Usage: showUsage(s.Usage), Ages: ages(s),
 	}
 	if o.Status != nil {
 		p.Process += ", " + o.Status()

@@ -250,7 +250,7 @@ func TestFindings(t *testing.T) {
 		s := well()
 		change(s)
 		found := findings(s)
-		if (len(found) == 0) != fine[name] {
+		if (len(found) == 0) != (fine[name] || strings.HasPrefix(name, "usage")) {
 			t.Errorf("%s: %+v", name, found)
 		}
 		for i, f := range found {

@@ -1,0 +1,352 @@
+package ctl
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/urfave/cli/v2"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/status/usage"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+func topCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "top",
+		Usage: "show who writes what right now, by prefix and by client",
+		Description: `Every node counts the writes of its clients for one --interval, and top shows the sum. It needs an admin.
+Kubernetes' keys are grouped by kind. A client is named by its user, or else by its certificate.
+
+In a terminal the table refreshes until Ctrl-C. In a pipe, and with -o json, top counts once.
+
+  netsyctl top --context prod
+  netsyctl top --context prod --prefix /registry/configmaps/     one kind, by namespace
+  netsyctl top --context prod --interval 1m --sort bytes -o json`,
+		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag(),
+			&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, DefaultText: "2s", Usage: "how long to count for one table"},
+			&cli.IntFlag{Name: "count", DefaultText: "0 in a terminal, else 1", Usage: "how many tables to show; 0: until Ctrl-C"},
+			&cli.StringFlag{Name: "prefix", Usage: "count only the keys that begin with this"},
+			&cli.IntFlag{Name: "depth", Value: 2, Usage: "how many segments of a key, after --prefix, name its row"},
+			input.AnyCase(&cli.StringFlag{Name: "sort", Value: "writes", Usage: "writes or bytes"}),
+			&cli.IntFlag{Name: "limit", Value: 10, Usage: "rows to show before the rest is summed; 0: all"}),
+		Action: runTop,
+	}
+}
+
+func checkTopFlags(c *cli.Context) error {
+	switch interval, depth := c.Duration("interval"), c.Int("depth"); {
+	case interval < usage.MinDuration || interval > usage.MaxDuration:
+		return wrongUse("--interval must be from %s to %s (got %s)", usage.MinDuration, usage.MaxDuration, interval)
+	case depth < 1 || depth > usage.MaxDepth:
+		return wrongUse("--depth must be from 1 to %d (got %d)", usage.MaxDepth, depth)
+	case len(c.String("prefix")) > usage.MaxPrefix:
+		return wrongUse("--prefix may have at most %d bytes", usage.MaxPrefix)
+	case c.Int("count") < 0 || c.Int("limit") < 0:
+		return wrongUse("--count and --limit can't be negative")
+	case c.String("sort") != "writes" && c.String("sort") != "bytes":
+		return wrongUse("--sort must be writes or bytes (got %q)", c.String("sort"))
+	}
+	return noArgs(c)
+}
+
+func runTop(c *cli.Context) error {
+	if err := checkTopFlags(c); err != nil {
+		return err
+	}
+	b, err := openBucket(c)
+	if err != nil {
+		return err
+	}
+	d, err := dialer(c, b.clusterID)
+	if err != nil {
+		return err
+	}
+	t := &top{
+		ask: usage.Remote{Dialer: d}.Top, list: b.reg.NewNodeList(), byBytes: c.String("sort") == "bytes", limit: c.Int("limit"),
+		interval: c.Duration("interval"), prefix: c.String("prefix"), depth: c.Int("depth"),
+	}
+	live, count := forPeople(c) && showsOnTerminal(c.App.Writer), c.Int("count")
+	if !live && !c.IsSet("count") {
+		count = 1
+	}
+	if showsOnTerminal(c.App.Writer) {
+		fmt.Fprintf(c.App.ErrWriter, "counting writes for %s\n", t.interval)
+	}
+	for i := 0; count == 0 || i < count; i++ {
+		next := time.Now().Add(t.interval)
+		report, err := t.measure(c.Context)
+		switch {
+		case c.Context.Err() != nil && count == 0:
+			return nil
+		case err != nil:
+			return err
+		case report.Nodes == 0 && i == 0: // later it is an outage to sit through
+			return fmt.Errorf("no node counts (see netsyctl status): %s", strings.Join(report.Problems, "; "))
+		}
+		if err := showTop(c, report, live, i == 0); err != nil {
+			return err
+		}
+		_ = sleep.For(c.Context, time.Until(next)) // nodes that are down fail at once
+	}
+	return nil
+}
+
+func showsOnTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice != 0
+}
+
+// showTop writes a report in one piece, so that a terminal doesn't flicker.
+func showTop(c *cli.Context, r *topReport, live, first bool) error {
+	out := c.App.Writer
+	defer func() { c.App.Writer = out }()
+	var b bytes.Buffer
+	switch c.App.Writer = &b; {
+	case live:
+		b.WriteString(toTop)
+	case first:
+	case forPeople(c):
+		b.WriteString("\n")
+	case c.String("output") == formatYAML:
+		b.WriteString("---\n")
+	}
+	if err := show(c, r, r.table); err != nil {
+		return err
+	}
+	_, err := out.Write(b.Bytes())
+	return err
+}
+
+const (
+	// topListInterval is how often top looks in the bucket for nodes that have joined or left.
+	topListInterval = 30 * time.Second
+	// topGrace is how long after the interval a node's counts are waited for.
+	topGrace = 3 * time.Second
+)
+
+// top gathers the counts of all nodes.
+type top struct {
+	ask          func(context.Context, registry.Node, *peerpb.TopRequest) (*peerpb.TopResponse, error)
+	list         *registry.NodeList
+	interval     time.Duration
+	prefix       string
+	depth, limit int
+	byBytes      bool
+
+	nodes  []registry.Node
+	listed time.Time
+}
+
+// listNodes refreshes t.nodes when that is due. While the bucket is unavailable, the last list serves.
+func (t *top) listNodes(ctx context.Context) error {
+	if time.Since(t.listed) < topListInterval {
+		return nil
+	}
+	if t.nodes != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, topGrace)
+		defer cancel()
+	}
+	nodes, _, err := t.list.Refresh(ctx)
+	t.listed = time.Now()
+	switch {
+	case len(nodes) > 0:
+		t.nodes = nodes
+	case t.nodes == nil && err != nil:
+		return fmt.Errorf("looking for the nodes: %w", err)
+	case t.nodes == nil:
+		return errors.New("no node is registered in this bucket: check that it is the cluster's, with netsyctl status")
+	}
+	return nil
+}
+
+func (t *top) measure(ctx context.Context) (*topReport, error) {
+	if err := t.listNodes(ctx); err != nil {
+		return nil, err
+	}
+	bounded, cancel := context.WithTimeout(ctx, t.interval+topGrace)
+	defer cancel()
+	req := &peerpb.TopRequest{DurationNanos: int64(t.interval), Prefix: []byte(t.prefix), Depth: int32(t.depth)}
+	answers, errs := make([]*peerpb.TopResponse, len(t.nodes)), make([]error, len(t.nodes))
+	var wg sync.WaitGroup
+	for i, n := range t.nodes {
+		wg.Go(func() { answers[i], errs[i] = t.ask(bounded, n, req) })
+	}
+	wg.Wait()
+
+	r := &topReport{At: time.Now().UTC(), Seconds: t.interval.Seconds(), Problems: []string{}}
+	prefixes, clients := topSums{}, topSums{}
+	for i, answer := range answers {
+		switch s, id := status.Convert(errs[i]), t.nodes[i].NodeID; s.Code() {
+		case codes.OK:
+			r.Nodes++
+			prefixes.add(answer.Prefixes, time.Duration(answer.DurationNanos))
+			clients.add(answer.Clients, time.Duration(answer.DurationNanos))
+		case codes.PermissionDenied:
+			return nil, errors.New("permission denied: use an admin certificate (netsyctl cert admin NAME)")
+		case codes.Unimplemented:
+			r.Problems = append(r.Problems, id+" is not counted: it runs a version without top, and needs an upgrade")
+		default:
+			r.Problems = append(r.Problems, id+" is not counted: "+escapeTopText(s.Message()))
+		}
+	}
+	r.Prefixes, r.Clients = []topPrefix{}, []topClient{}
+	for _, row := range prefixes.sorted(t.byBytes, t.limit) {
+		r.Total.add(row.topRates)
+		r.Prefixes = append(r.Prefixes, topPrefix{row.name, row.detail, row.name == "", row.topRates})
+	}
+	for _, row := range clients.sorted(t.byBytes, t.limit) {
+		r.Clients = append(r.Clients, topClient{row.name, row.detail, row.name == "", row.topRates})
+	}
+	return r, ctx.Err()
+}
+
+// topReport is the writes of one interval. Names are escaped as in Go's strings, so that any key can be printed.
+type topReport struct {
+	At       time.Time   `json:"at"`
+	Seconds  float64     `json:"interval_seconds"`
+	Nodes    int         `json:"nodes"` // that have counted
+	Total    topRates    `json:"total"`
+	Prefixes []topPrefix `json:"prefixes"`
+	Clients  []topClient `json:"clients"`
+	Problems []string    `json:"problems"`
+}
+
+type topPrefix struct {
+	Prefix string `json:"prefix"`
+	Kind   string `json:"kind,omitempty"`
+	Rest   bool   `json:"rest,omitempty"` // the sum of the rows that are not listed
+	topRates
+}
+
+type topClient struct {
+	Client  string `json:"client"`
+	Address string `json:"address,omitempty"`
+	Rest    bool   `json:"rest,omitempty"`
+	topRates
+}
+
+type topRates struct {
+	Writes  float64 `json:"writes_per_second"` // puts and deletes
+	Puts    float64 `json:"puts_per_second"`
+	Deletes float64 `json:"deletes_per_second"`
+	Bytes   float64 `json:"bytes_per_second"`
+}
+
+func (r *topRates) add(x topRates) {
+	r.Writes += x.Writes
+	r.Puts += x.Puts
+	r.Deletes += x.Deletes
+	r.Bytes += x.Bytes
+}
+
+type topID struct{ name, detail string }
+
+type topRow struct {
+	topID
+	topRates
+}
+
+// topSums adds up the rows of several nodes.
+type topSums map[topID]topRates
+
+func (s topSums) add(rows []*peerpb.TopRow, d time.Duration) {
+	seconds := max(d, usage.MinDuration).Seconds()
+	for _, row := range rows {
+		id := topID{escapeTopText(string(row.Name)), escapeTopText(row.Detail)}
+		puts, deletes, sum := float64(row.Puts)/seconds, float64(row.Deletes)/seconds, s[id]
+		sum.add(topRates{puts + deletes, puts, deletes, float64(row.Bytes) / seconds})
+		s[id] = sum
+	}
+}
+
+// sorted returns at most limit rows, the heaviest first, and then one row without a name for the rest, if there is any.
+func (s topSums) sorted(byBytes bool, limit int) (rows []topRow) {
+	for id, rates := range s {
+		if id.name != "" {
+			rows = append(rows, topRow{id, rates})
+		}
+	}
+	slices.SortFunc(rows, func(a, b topRow) int {
+		first, second := cmp.Compare(b.Writes, a.Writes), cmp.Compare(b.Bytes, a.Bytes)
+		if byBytes {
+			first, second = second, first
+		}
+		return cmp.Or(first, second, cmp.Compare(a.name, b.name), cmp.Compare(a.detail, b.detail))
+	})
+	rest := s[topID{}]
+	if limit > 0 && len(rows) > limit {
+		for _, row := range rows[limit:] {
+			rest.add(row.topRates)
+		}
+		rows = rows[:limit]
+	}
+	if rest.Writes > 0 {
+		rows = append(rows, topRow{topRates: rest})
+	}
+	return rows
+}
+
+// escapeTopText keeps a user's text from steering the terminal or breaking the table.
+func escapeTopText(s string) string {
+	quoted := strconv.Quote(s)
+	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`)
+}
+
+func (r *topReport) table(w io.Writer) {
+	fmt.Fprintf(w, "%s, over %gs, on %d of %d nodes: %s writes/s, %s/s\n",
+		showTime(r.At), r.Seconds, r.Nodes, r.Nodes+len(r.Problems), topRate(r.Total.Writes), topBytes(r.Total.Bytes))
+	line := func(name, detail string, x topRates) {
+		row(w, topRate(x.Writes), topRate(x.Deletes), topBytes(x.Bytes), orDash(detail), cmp.Or(name, "(all others)"))
+	}
+	if len(r.Prefixes) > 0 {
+		fmt.Fprintln(w, "\nWRITES/S\tDELETES/S\tBYTES/S\tKIND\tPREFIX")
+		for _, p := range r.Prefixes {
+			line(p.Prefix, p.Kind, p.topRates)
+		}
+		fmt.Fprintln(w, "\nWRITES/S\tDELETES/S\tBYTES/S\tADDRESS\tCLIENT")
+		for _, c := range r.Clients {
+			line(c.Client, c.Address, c.topRates)
+		}
+	}
+	for _, p := range r.Problems {
+		fmt.Fprintf(w, "\n%s\n", p)
+	}
+}
+
+func topRate(n float64) string {
+	if n == 0 || n >= 10 {
+		return fmt.Sprintf("%.0f", n)
+	}
+	return fmt.Sprintf("%.2g", n)
+}
+
+func topBytes(n float64) string {
+	switch n = math.Round(n); {
+	case n < 1e3:
+		return fmt.Sprintf("%.0f B", n)
+	case n < 1e6:
+		return fmt.Sprintf("%.1f kB", n/1e3)
+	}
+	return fmt.Sprintf("%.1f MB", n/1e6)
+}

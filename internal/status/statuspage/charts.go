@@ -1,0 +1,146 @@
+package statuspage
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"time"
+)
+
+// usageSection is a usage as the template shows it.
+type usageSection struct {
+	Charts  []chart // none until the timeline has a period
+	Groups  []groupRow
+	Total   string // of the groups; empty: not measured yet
+	Unnamed bool   // some groups are prefixes without a name
+	Node    string
+}
+
+// chart is drawn in a square of 100 by 100, which the style sheet stretches.
+type chart struct {
+	Class, Name   string
+	Value, Detail string
+	Top, Middle   string // labels of the vertical axis, which begins at 0
+	From          string // label of the horizontal axis, which ends now
+	Line, Area    string // SVG paths
+}
+
+type groupRow struct {
+	Name, Size, Keys string
+	Named            bool
+	Width            string // in percent of the largest row
+}
+
+func showUsage(u *usage) *usageSection {
+	if u == nil {
+		return nil
+	}
+	s := &usageSection{Node: u.Node}
+	if len(u.Timeline) > 0 {
+		s.Charts = []chart{sizeChart(u.Timeline), writesChart(u.Timeline)}
+	}
+	if u.Rest == nil {
+		return s
+	}
+	total, widest := *u.Rest, max(u.Rest.Bytes, 1)
+	for _, g := range u.Largest {
+		total.Keys, total.Bytes, widest = total.Keys+g.Keys, total.Bytes+g.Bytes, max(widest, g.Bytes)
+	}
+	s.Total = size(total.Bytes) + " in " + plural(total.Keys, "key")
+	add := func(name string, g keyGroup) {
+		width := fmt.Sprintf("%.1f%%", max(100*float64(g.Bytes)/float64(widest), 0.5))
+		s.Groups = append(s.Groups, groupRow{name, size(g.Bytes), plural(g.Keys, "key"), g.Kind != "", width})
+	}
+	letter := 'A'
+	for _, g := range u.Largest {
+		if g.Kind != "" {
+			add(g.Kind, g)
+			continue
+		}
+		add(fmt.Sprintf("prefix %c", letter), g)
+		letter++
+		s.Unnamed = true
+	}
+	if u.Rest.Keys > 0 {
+		add("other keys", *u.Rest)
+	}
+	return s
+}
+
+func sizeChart(periods []period) chart {
+	first, last := periods[0].InUse, periods[len(periods)-1].InUse
+	c := draw(periods, func(p period) float64 { return float64(p.InUse) }, func(n float64) string {
+		return strings.Replace(size(int64(n)), ".0 ", " ", 1)
+	})
+	c.Class, c.Name, c.Value = "size", "Size, with history", size(last)
+	switch span := age(covered(periods)); {
+	case last > first:
+		c.Detail = "up by " + size(last-first) + " in " + span
+	case last < first:
+		c.Detail = "down by " + size(first-last) + " in " + span
+	default:
+		c.Detail = "the same as " + span + " ago"
+	}
+	return c
+}
+
+func writesChart(periods []period) chart {
+	perSecond := func(p period) float64 { return float64(p.Revisions) / p.Seconds }
+	var total int64
+	for _, p := range periods {
+		total += p.Revisions
+	}
+	c := draw(periods, perSecond, rate)
+	c.Class, c.Name, c.Value = "writes", "Writes", rate(perSecond(periods[len(periods)-1]))+" a second"
+	c.Detail = plural(total, "revision") + " in " + age(covered(periods))
+	return c
+}
+
+func covered(periods []period) time.Duration {
+	var seconds float64
+	for _, p := range periods {
+		seconds += p.Seconds
+	}
+	return time.Duration(math.Round(seconds)) * time.Second
+}
+
+// draw returns the axes and the paths of a chart. Each value lies in the middle of its period.
+func draw(periods []period, value func(period) float64, label func(float64) string) chart {
+	var most, width float64
+	for _, p := range periods {
+		most, width = max(most, value(p)), width+p.Seconds
+	}
+	top := roundUp(most)
+	y := func(p period) float64 { return 100 - 100*value(p)/top }
+	var line strings.Builder
+	fmt.Fprintf(&line, "M0 %.1f", y(periods[0]))
+	x := 0.0
+	for _, p := range periods {
+		fmt.Fprintf(&line, "L%.1f %.1f", 100*(x+p.Seconds/2)/width, y(p))
+		x += p.Seconds
+	}
+	line.WriteString("H100")
+	return chart{
+		Top: label(top), Middle: label(top / 2), From: age(covered(periods)) + " ago",
+		Line: line.String(), Area: line.String() + "V100H0Z",
+	}
+}
+
+// roundUp returns a number above n that is round, and whose half is round, too. It is at least 1.
+func roundUp(n float64) float64 {
+	for unit := 1.0; ; unit *= 10 {
+		for _, step := range []float64{1, 2, 3, 4, 6, 8} {
+			if step*unit > n {
+				return step * unit
+			}
+		}
+	}
+}
+
+// rate formats a number of events a second.
+func rate(n float64) string {
+	if n == 0 || n >= 10 {
+		return grouped(int64(math.Round(n)))
+	}
+	return fmt.Sprintf("%.2g", n)
+}

@@ -1,0 +1,47 @@
+package usage
+
+import (
+	"context"
+	"net/url"
+
+	"google.golang.org/grpc"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/peer"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// Remote asks nodes over their peer ports.
+type Remote struct{ Dialer peer.Dialer }
+
+// Top has node n count the writes that go through it.
+func (r Remote) Top(ctx context.Context, n registry.Node, req *pb.TopRequest) (*pb.TopResponse, error) {
+	conn, err := r.connect(n)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	stream, err := pb.NewUsageClient(conn).Top(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	return stream.Recv()
+}
+
+// Overview returns the overview of node n.
+func (r Remote) Overview(ctx context.Context, n registry.Node) (*pb.Overview, error) {
+	conn, err := r.connect(n)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	return pb.NewUsageClient(conn).GetOverview(ctx, &pb.GetOverviewRequest{})
+}
+
+func (r Remote) connect(n registry.Node) (*grpc.ClientConn, error) {
+	u, err := url.Parse(n.PeerURLs[0])
+	if err != nil {
+		return nil, err
+	}
+	return r.Dialer.Connect(n.NodeID, u.Host)
+}

@@ -1,0 +1,107 @@
+package usage
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/kv/kube"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// maxGroups is how many groups of keys are reported.
+const maxGroups = 8
+
+// Keys are the live keys at one revision.
+type Keys interface {
+	// Sizes yields each key, in order, with the bytes that it and its value take.
+	Sizes() iter.Seq2[string, int64]
+	Has(key string) bool
+}
+
+// customResources stands for the kinds whose names are not public.
+const customResources = "custom resources"
+
+// largest returns the largest groups of keys, and the sum of all other keys. A group is a kind of Kubernetes' objects,
+// or else the keys with the same first segment. That segment may be the name of a tenant or an application, so it is
+// left out.
+func largest(keys Keys) (groups []*pb.KeyGroup, rest *pb.KeyGroup) {
+	rest = &pb.KeyGroup{}
+	offer := func(g *pb.KeyGroup) {
+		groups = append(groups, g)
+		slices.SortStableFunc(groups, func(a, b *pb.KeyGroup) int {
+			return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Kind, b.Kind))
+		})
+		if len(groups) > maxGroups {
+			rest.Keys += groups[maxGroups].Keys
+			rest.Bytes += groups[maxGroups].Bytes
+			groups = groups[:maxGroups]
+		}
+	}
+	var (
+		kinds   = publicKinds{keys: keys}
+		byKind  = map[string]*pb.KeyGroup{}
+		segment string       // the keys are in order, so only one prefix is open at a time
+		open    *pb.KeyGroup // of segment
+	)
+	for key, bytes := range keys.Sizes() {
+		g := rest
+		if kind := kinds.of(key); kind != "" {
+			if byKind[kind] == nil {
+				byKind[kind] = &pb.KeyGroup{Kind: kind}
+			}
+			g = byKind[kind]
+		} else if first := (grouping{depth: 1}).cut(key); strings.HasSuffix(first, "/") {
+			if first != segment {
+				if open != nil {
+					offer(open)
+				}
+				segment, open = first, &pb.KeyGroup{}
+			}
+			g = open
+		}
+		g.Keys++
+		g.Bytes += bytes
+	}
+	if open != nil {
+		offer(open)
+	}
+	for _, g := range byKind {
+		offer(g)
+	}
+	return groups, rest
+}
+
+// publicKinds finds the kind of a key, as far as everybody may know it.
+type publicKinds struct {
+	keys   Keys
+	parser kube.Parser
+
+	last     kube.Key // without namespace and name
+	lastKind string
+}
+
+// of returns "" if key isn't Kubernetes'. It names a custom resource only in the cluster under the default prefix, and
+// only if its definition is there. The kinds of other clusters could identify their tenants, and a key without a
+// definition is any text that happens to look like a kind.
+func (p *publicKinds) of(key string) string {
+	k, ok := p.parser.Parse(key)
+	if !ok || !p.parser.Knows(k.Prefix) {
+		return ""
+	}
+	if k.Namespace, k.Name = "", ""; k == p.last {
+		return p.lastKind
+	}
+	p.last, p.lastKind = k, ""
+	switch {
+	case k.BuiltIn():
+		p.lastKind = k.Resource
+	case !p.keys.Has(k.DefinitionKey()):
+	case k.Prefix == kube.DefaultPrefix:
+		p.lastKind = strings.ToValidUTF8(truncate(k.Kind()), "\uFFFD")
+	default:
+		p.lastKind = customResources
+	}
+	return p.lastKind
+}

@@ -1,0 +1,164 @@
+package usage
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// maxSessions bounds the requests that count at the same time. Each has two tables, and adds to the cost of a write.
+const maxSessions = 8
+
+// maxKeyBytes is how much of a key is looked at. Kubernetes' keys are shorter.
+const maxKeyBytes = 1024
+
+// Meter counts the writes of clients while somebody asks for them. The zero Meter is ready, and safe for concurrent use.
+type Meter struct {
+	active atomic.Bool // there are sessions
+
+	mu       sync.Mutex
+	sessions map[*session]struct{}
+	parser   kube.Parser // outlives the sessions, so that it needn't learn the prefixes again
+}
+
+// Client is the sender of a write.
+type Client struct {
+	Name    string // of the user, or else of the certificate
+	Address string // without the port
+}
+
+// session holds the counts for one request.
+type session struct {
+	grouping
+	prefixes, clients table
+}
+
+// Active reports whether anybody counts now. Callers check it before they work out who the client is. m may be nil.
+func (m *Meter) Active() bool { return m != nil && m.active.Load() }
+
+// Put counts a put that has succeeded.
+func (m *Meter) Put(c Client, req *etcdpb.PutRequest) {
+	m.add(c, req.Key, counts{puts: 1, bytes: int64(len(req.Key) + len(req.Value))})
+}
+
+// Delete counts the keys that a request has deleted. All keys of a range count for the prefix of the range's start.
+func (m *Meter) Delete(c Client, req *etcdpb.DeleteRangeRequest, resp *etcdpb.DeleteRangeResponse) {
+	if n := resp.GetDeleted(); n > 0 {
+		m.add(c, req.Key, counts{deletes: n})
+	}
+}
+
+// Txn counts the writes in the branch that a transaction has taken.
+func (m *Meter) Txn(c Client, req *etcdpb.TxnRequest, resp *etcdpb.TxnResponse) {
+	ops := req.Failure
+	if resp.GetSucceeded() {
+		ops = req.Success
+	}
+	results := resp.GetResponses()
+	for i, op := range ops[:min(len(ops), len(results))] {
+		switch op := op.Request.(type) {
+		case *etcdpb.RequestOp_RequestPut:
+			m.Put(c, op.RequestPut)
+		case *etcdpb.RequestOp_RequestDeleteRange:
+			m.Delete(c, op.RequestDeleteRange, results[i].GetResponseDeleteRange())
+		case *etcdpb.RequestOp_RequestTxn:
+			m.Txn(c, op.RequestTxn, results[i].GetResponseTxn())
+		}
+	}
+}
+
+func (m *Meter) add(c Client, rawKey []byte, n counts) {
+	key := string(rawKey[:min(len(rawKey), maxKeyBytes)])
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for s := range m.sessions {
+		if strings.HasPrefix(key, s.prefix) {
+			s.prefixes.add(s.rowOf(&m.parser, key), n)
+			s.clients.add(rowID{c.Name, c.Address}, n)
+		}
+	}
+}
+
+// count counts the writes for a duration. Its errors are gRPC statuses.
+func (m *Meter) count(ctx context.Context, duration time.Duration, g grouping) (*pb.TopResponse, error) {
+	s, start := &session{grouping: g}, time.Now()
+	if !m.begin(s) {
+		return nil, status.Errorf(codes.ResourceExhausted, "netsyctl top is running %d times already: end one of them", maxSessions)
+	}
+	err := sleep.For(ctx, duration)
+	m.end(s)
+	if err != nil {
+		return nil, status.FromContextError(ctx.Err()).Err()
+	}
+	return &pb.TopResponse{
+		DurationNanos: int64(time.Since(start)), Prefixes: s.prefixes.messages(), Clients: s.clients.messages(),
+	}, nil
+}
+
+func (m *Meter) begin(s *session) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(m.sessions) == maxSessions {
+		return false
+	}
+	if m.sessions == nil {
+		m.sessions = map[*session]struct{}{}
+	}
+	m.sessions[s] = struct{}{}
+	m.active.Store(true)
+	return true
+}
+
+func (m *Meter) end(s *session) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.sessions, s)
+	m.active.Store(len(m.sessions) > 0)
+}
+
+// grouping says which keys are counted, and which of them share a row.
+type grouping struct {
+	prefix string
+	depth  int
+}
+
+// rowOf returns the row of a key that begins with g.prefix. Kubernetes' keys are grouped by kind, unless g.prefix has
+// chosen one kind already.
+func (g grouping) rowOf(parser *kube.Parser, key string) rowID {
+	k, ok := parser.Parse(key)
+	if !ok || !parser.Knows(k.Prefix) {
+		return rowID{name: g.cut(key)}
+	}
+	end := len(key) - len(k.Name)
+	if k.Namespace != "" {
+		end -= len(k.Namespace) + 1
+	}
+	if end <= len(g.prefix) {
+		return rowID{g.cut(key), k.Kind()}
+	}
+	return rowID{key[:end], k.Kind()}
+}
+
+// cut returns key up to the end of at most g.depth segments after g.prefix. It leaves out the key's last segment,
+// unless there is no other.
+func (g grouping) cut(key string) string {
+	start := len(key) - len(strings.TrimPrefix(key[len(g.prefix):], "/"))
+	end := start
+	for range g.depth {
+		end += strings.IndexByte(key[end:], '/') + 1
+	}
+	if end == start {
+		return key
+	}
+	return key[:end]
+}

@@ -1,0 +1,30 @@
+package etcdapi
+
+import (
+	"cmp"
+	"context"
+	"net"
+
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/peer"
+
+	"github.com/netsy-io/netsy/internal/kv/auth"
+	"github.com/netsy-io/netsy/internal/status/usage"
+	"github.com/netsy-io/netsy/pkg/identity"
+)
+
+// clientOf describes the sender of a request for netsyctl top: by its user's name, or else by its certificate's.
+func (s *Server) clientOf(ctx context.Context) usage.Client {
+	id, _ := identity.FromContext(ctx)
+	user := accessTo(s.o.Backend.Store().Snapshot(), auth.CallerOf(ctx)).User()
+	var commonName, address string
+	if p, ok := peer.FromContext(ctx); ok {
+		if info, ok := p.AuthInfo.(credentials.TLSInfo); ok && len(info.State.VerifiedChains) > 0 {
+			commonName = info.State.VerifiedChains[0][0].Subject.CommonName
+		}
+		if p.Addr != nil {
+			address, _, _ = net.SplitHostPort(p.Addr.String()) // a Unix socket's client has none
+		}
+	}
+	return usage.Client{Name: cmp.Or(user, id.Name, commonName, "(anonymous)"), Address: address}
+}

@@ -1,0 +1,76 @@
+package etcdapi
+
+import (
+	"context"
+	"errors"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/mem"
+	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/replica/primary"
+)
+
+// metrics are those of etcd's that describe the requests of clients.
+type metrics struct {
+	pending        prometheus.Gauge
+	failed         prometheus.Counter
+	sent, received prometheus.Counter
+}
+
+func newMetrics(reg prometheus.Registerer) *metrics {
+	f := promauto.With(reg)
+	counter := func(name, help string) prometheus.Counter {
+		return f.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
+	}
+	return &metrics{
+		pending: f.NewGauge(prometheus.GaugeOpts{
+			Name: "etcd_server_proposals_pending", Help: "Writes of this node's clients that wait for their commit.",
+		}),
+		failed: counter("etcd_server_proposals_failed_total",
+			"Writes of this node's clients that got no commit: there was no Primary, it was overloaded, or time ran out."),
+		sent:     counter("etcd_network_client_grpc_sent_bytes_total", "Bytes of the gRPC messages sent to clients."),
+		received: counter("etcd_network_client_grpc_received_bytes_total", "Bytes of the gRPC messages received from clients."),
+	}
+}
+
+// propose is onPrimary for a write, which etcd's metrics call a proposal.
+func propose[T any](ctx context.Context, s *Server, f func(context.Context, Primary) (T, error)) (T, error) {
+	s.metrics.pending.Inc()
+	defer s.metrics.pending.Dec()
+	v, err := onPrimary(ctx, s, f)
+	if err != nil && proposalFailed(err) {
+		s.metrics.failed.Inc()
+	}
+	return v, err
+}
+
+// proposalFailed reports whether err means that the cluster could not commit a write. As in etcd, a write that was
+// refused for its content, its sender or a quota is no failed proposal.
+func proposalFailed(err error) bool {
+	return errors.Is(err, primary.ErrQueueFull) || status.Code(toStatus(context.Background(), err)) == codes.Unavailable
+}
+
+// CountBytes makes the messages of a gRPC server count in the metrics of s. It must come after GRPCOptions.
+func (s *Server) CountBytes() grpc.ServerOption {
+	return grpc.ForceServerCodecV2(countingCodec{newCodec(), s.metrics})
+}
+
+type countingCodec struct {
+	codec
+	metrics *metrics
+}
+
+func (c countingCodec) Marshal(v any) (mem.BufferSlice, error) {
+	data, err := c.codec.Marshal(v)
+	c.metrics.sent.Add(float64(data.Len()))
+	return data, err
+}
+
+func (c countingCodec) Unmarshal(data mem.BufferSlice, v any) error {
+	c.metrics.received.Add(float64(data.Len()))
+	return c.codec.Unmarshal(data, v)
+}

@@ -1,0 +1,19 @@
+package node
+
+import "github.com/netsy-io/netsy/internal/status/usage"
+
+// usageSource is the node as package usage measures it.
+type usageSource struct{ n *Node }
+
+func (u usageSource) Keys() usage.Keys { return u.n.mvcc.Snapshot() }
+
+func (u usageSource) Sample() (s usage.Sample) {
+	// The epoch is read after the revision, so that a jump is never counted for the term before it.
+	hasLeader := u.n.state.HasLeader()
+	s.Revision = u.n.mvcc.Snapshot().Revision()
+	if hasLeader {
+		s.Epoch = u.n.mvcc.Tail().Epoch
+	}
+	_, s.InUse = u.n.mvcc.Size()
+	return s
+}
