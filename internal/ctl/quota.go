@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -104,13 +103,9 @@ func (b *bucket) setQuota(c *cli.Context, primary *clusterview.Node, q clustervi
 	if err != nil {
 		return err
 	}
-	u, err := url.Parse(primary.PeerURLs[0])
-	if err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeout(c.Context, clusterview.AskTimeout)
 	defer cancel()
-	client, conn, err := d.Dial(ctx, registry.NodeRef{NodeID: primary.NodeID, Incarnation: primary.Incarnation}, u.Host)
+	client, conn, err := d.Dial(ctx, registry.NodeRef{NodeID: primary.NodeID, Incarnation: primary.Incarnation}, registry.Address(primary.PeerURLs[0]))
 	if err != nil {
 		return fmt.Errorf("connecting to %s: %w", primary.NodeID, err)
 	}

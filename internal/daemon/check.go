@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"os"
 	"time"
 
@@ -120,8 +119,8 @@ func (c *checks) others(ctx context.Context, store objectstore.Store) error {
 		}
 	}
 	for _, n := range nodes {
-		if u, err := url.Parse(n.PeerURLs[0]); err == nil && n.NodeID != c.NodeID {
-			dial("node "+n.NodeID, u.Host, identity.ExpectNode(c.Cluster.ClusterID, n.NodeID))
+		if n.NodeID != c.NodeID {
+			dial("node "+n.NodeID, n.PeerAddress(), identity.ExpectNode(c.Cluster.ClusterID, n.NodeID))
 		}
 	}
 	holder, err := leaderlock.Read(ctx, store, elector.LockKey, c.Cluster.ClusterID)

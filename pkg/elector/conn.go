@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -117,10 +116,7 @@ func (c *conn) session(ctx context.Context) error {
 	defer cancel(nil)
 	defer c.try.Do(func() { close(c.tried) })
 	reg := c.registration()
-	addr, err := peerAddress(reg)
-	if err != nil {
-		return err
-	}
+	addr := reg.PeerAddress()
 	client, closer, err := c.o.e.opt.Dialer.Dial(ctx, reg.Ref(), addr)
 	if err != nil {
 		return fmt.Errorf("elector: connecting to %s: %w", addr, err)
@@ -210,15 +206,6 @@ func (c *conn) hear(s *peerpb.NodeState) (lease *peerpb.ReadLease, first bool, e
 	l.leases.granted(now)
 	l.e.opt.Metrics.leases.Inc()
 	return &peerpb.ReadLease{Epoch: int64(l.cluster.Epoch), DurationNanos: int64(l.e.opt.LeaseDuration)}, old == nil, nil
-}
-
-// peerAddress is the host:port of a node's first peer URL.
-func peerAddress(n registry.Node) (string, error) {
-	u, err := url.Parse(n.PeerURLs[0])
-	if err != nil || u.Host == "" {
-		return "", fmt.Errorf("elector: %s: peer url %q has no host:port", registry.NodeKey(n.NodeID), n.PeerURLs[0])
-	}
-	return u.Host, nil
 }
 
 // push tells the node the state of the cluster whenever it changed and whenever a

@@ -119,11 +119,7 @@ func (e *Elector) askRegistered(ctx context.Context) ([]lineage.Report, error) {
 
 // askOnce returns a node's state, or nil if it doesn't answer.
 func (e *Elector) askOnce(ctx context.Context, n registry.Node) *peerpb.NodeState {
-	addr, err := peerAddress(n)
-	if err != nil {
-		return nil
-	}
-	client, closer, err := e.opt.Dialer.Dial(ctx, n.Ref(), addr)
+	client, closer, err := e.opt.Dialer.Dial(ctx, n.Ref(), n.PeerAddress())
 	if err != nil {
 		return nil
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"sync"
 	"time"
@@ -218,7 +217,7 @@ func (n *Node) whoIsAt(ctx context.Context, r registry.Node) occupant {
 func (n *Node) answer(ctx context.Context, r registry.Node) *pb.NodeState {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	client, conn, err := n.o.Peers.Dial(ctx, r.Ref(), hostOf(r.PeerURLs[0]))
+	client, conn, err := n.o.Peers.Dial(ctx, r.Ref(), r.PeerAddress())
 	if err != nil {
 		return nil
 	}
@@ -273,20 +272,12 @@ func (n *Node) claimed(ctx context.Context) error {
 // reach several nodes at one address, other nodes may not.
 func claimOf(r registry.Node, id string, peerURLs []string) *ClaimedError {
 	if r.NodeID == id {
-		return &ClaimedError{By: r.Ref(), Address: hostOf(r.PeerURLs[0]), SameID: true}
+		return &ClaimedError{By: r.Ref(), Address: r.PeerAddress(), SameID: true}
 	}
 	for _, mine := range peerURLs {
 		if slices.Contains(r.PeerURLs, mine) {
-			return &ClaimedError{By: r.Ref(), Address: hostOf(mine)}
+			return &ClaimedError{By: r.Ref(), Address: registry.Address(mine)}
 		}
 	}
 	return nil
-}
-
-// hostOf is the host:port of a URL; what is none stays as it is, and can't be reached.
-func hostOf(address string) string {
-	if u, err := url.Parse(address); err == nil && u.Host != "" {
-		return u.Host
-	}
-	return address
 }

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -85,6 +86,18 @@ func (n *Node) lastStart(incarnation string) int64 {
 
 // Ref names the node's present life.
 func (n *Node) Ref() NodeRef { return NodeRef{NodeID: n.NodeID, Incarnation: n.Incarnation} }
+
+// PeerAddress returns the host:port at which the node's peer port is dialed.
+func (n Node) PeerAddress() string { return Address(n.PeerURLs[0]) }
+
+// Address returns the host:port of a peer URL. A URL without a host is returned as it is, so that the error of
+// dialing it names it.
+func Address(peerURL string) string {
+	if u, err := url.Parse(peerURL); err == nil && u.Host != "" {
+		return u.Host
+	}
+	return peerURL
+}
 
 func parseNode(b []byte, info objectstore.Info, clusterID, key string) (Node, error) {
 	n := Node{version: info.Version, Modified: info.Modified}

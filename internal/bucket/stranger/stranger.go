@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket"
@@ -90,9 +89,7 @@ func listMembers(ctx context.Context, store objectstore.Store, clusterID string)
 		return nil, err
 	}
 	for _, n := range nodes {
-		if u, err := url.Parse(n.PeerURLs[0]); err == nil {
-			members = append(members, member{name: "node " + n.NodeID, address: u.Host, want: identity.ExpectNode(clusterID, n.NodeID)})
-		}
+		members = append(members, member{name: "node " + n.NodeID, address: n.PeerAddress(), want: identity.ExpectNode(clusterID, n.NodeID)})
 	}
 	holder, err := leaderlock.Read(ctx, store, bucket.ElectorLockKey, clusterID)
 	if errors.Is(err, objectstore.ErrUnavailable) {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -164,11 +163,7 @@ type nodeConn struct {
 func connect(ctx context.Context, req Request) (map[string]*nodeConn, error) {
 	peers := map[string]*nodeConn{}
 	for _, n := range req.Nodes {
-		u, err := url.Parse(n.PeerURLs[0])
-		if err != nil || u.Host == "" {
-			return peers, fmt.Errorf("%s: peer url %q has no host:port", n.NodeID, n.PeerURLs[0])
-		}
-		client, conn, err := req.Dialer.Dial(ctx, n.Ref(), u.Host)
+		client, conn, err := req.Dialer.Dial(ctx, n.Ref(), n.PeerAddress())
 		if err != nil {
 			return peers, fmt.Errorf("connecting to %s: %w", n.NodeID, err)
 		}

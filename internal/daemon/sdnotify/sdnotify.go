@@ -1,5 +1,6 @@
 // Package sdnotify tells a service manager how a service is, by the protocol of
-// sd_notify(3): datagrams of assignments to the socket that NOTIFY_SOCKET names.
+// sd_notify(3): datagrams of assignments to the socket that NOTIFY_SOCKET names. Unlike go-systemd's
+// SdNotify it has a timeout, so a manager that doesn't read can't hold up a node.
 package sdnotify
 
 import (

@@ -6,6 +6,9 @@ import "math/rand/v2"
 // O(log n + found) expected: a treap ordered by span, where each node knows the
 // furthest end below it (Cormen et al., Introduction to Algorithms, "Interval
 // trees"; Seidel and Aragon, Randomized search trees, 1996).
+//
+// etcd's adt package can't take its place: it finds and deletes a span by visiting all that overlap it, so a client
+// with many overlapping watches would cost quadratic time.
 type intervals struct {
 	root *node
 }

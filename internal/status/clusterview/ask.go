@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -44,7 +43,7 @@ func AskBy(d peer.Dialer) Ask {
 		if status.Code(err) != codes.Unavailable {
 			return s, err
 		}
-		switch d.Probe(ctx, peerAddress(n), identity.ExpectNode(d.ClusterID, n.NodeID)) {
+		switch d.Probe(ctx, n.PeerAddress(), identity.ExpectNode(d.ClusterID, n.NodeID)) {
 		case identity.Stranger, identity.Refused:
 			err = fmt.Errorf("%w: %s", ErrLives, status.Convert(err).Message())
 		}
@@ -59,19 +58,7 @@ type Dialer interface {
 
 // Dial connects to a registered node. The caller closes the Closer.
 func Dial(ctx context.Context, d Dialer, n registry.Node) (peerpb.PeerClient, io.Closer, error) {
-	address := peerAddress(n)
-	if address == "" {
-		return nil, nil, fmt.Errorf("peer url %q has no host:port", n.PeerURLs[0])
-	}
-	return d.Dial(ctx, n.Ref(), address)
-}
-
-// peerAddress returns the host:port of a node's first peer URL, or "".
-func peerAddress(n registry.Node) string {
-	if u, err := url.Parse(n.PeerURLs[0]); err == nil {
-		return u.Host
-	}
-	return ""
+	return d.Dial(ctx, n.Ref(), n.PeerAddress())
 }
 
 // Asked is a registered node, with its answer or why there is none.

@@ -3,12 +3,12 @@ package clusterview
 import (
 	"cmp"
 	"context"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
@@ -65,9 +65,7 @@ func Certificates(ctx context.Context, src *identity.Source, v *View) []Certific
 		if len(n.PeerURLs) == 0 || n.Error != "" && !identity.SaysExpired(n.Error) { // it wouldn't answer now either
 			continue
 		}
-		if u, err := url.Parse(n.PeerURLs[0]); err == nil {
-			ask(u.Host, identity.ExpectNode(v.ClusterID, n.NodeID))
-		}
+		ask(registry.Address(n.PeerURLs[0]), identity.ExpectNode(v.ClusterID, n.NodeID))
 	}
 	// An elector within a node has the node's certificate, and a slash in its id.
 	if e := v.Elector; e != nil && e.Address != "" && !strings.Contains(e.LeaderID, "/") {
