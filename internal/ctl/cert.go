@@ -22,7 +22,11 @@ a URI SAN, works as well.
 
   netsyctl cert ca --cluster-id prod
   netsyctl cert node --dns node-1.example.com --ip 10.0.0.1 node-1
-  netsyctl cert client kube-apiserver`,
+  netsyctl cert client kube-apiserver
+
+They also sign with a CA that you have, such as kubeadm's or cfssl's:
+
+  netsyctl cert admin --ca-dir /etc/kubernetes/pki/etcd --cluster-id prod alice`,
 		Subcommands: []*cli.Command{
 			certCACommand(),
 			certNodeCommand(),

@@ -1,10 +1,12 @@
 package ctl
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
 	"net/url"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -41,7 +43,8 @@ func certAdminCommand() *cli.Command {
 
 func certUserCommand() *cli.Command {
 	return issueCommand("user", identity.RoleUser, "NAME", "issue the certificate of a user of etcd's Auth", `For who may use only some keys, such as a tenant. The certificate names no role of Netsy, but the user,
-as its common name: it may do what that user's roles permit, and nothing while Auth is off.
+as its common name: it may do what that user's roles permit. While Auth is off, it may do nothing on the
+client port, and everything on a client listener that trusts the CA.
 
   netsyctl cert user tenant-a
   etcdctl user add tenant-a --no-password`)
@@ -51,9 +54,14 @@ as its common name: it may do what that user's roles permit, and nothing while A
 // addresses besides.
 func issueCommand(name string, role identity.Role, arg, usage, description string) *cli.Command {
 	flags := []cli.Flag{
-		&cli.StringFlag{Name: "ca-dir", Usage: "directory of ca.crt and ca.key", DefaultText: "that of --dir"},
-		validityFlag(365 * 24 * time.Hour), dirFlag(), forceFlag(), outputFlag(),
+		&cli.StringFlag{Name: "ca-dir", Usage: "directory of ca.crt and ca.key, or of cfssl's ca.pem and ca-key.pem", DefaultText: "that of --dir"},
+		&cli.StringFlag{Name: "ca-cert", Usage: "file of the CA's certificate, if it has another name"},
+		&cli.StringFlag{Name: "ca-key", Usage: "file of the CA's key, if it has another name"},
 	}
+	if role != identity.RoleUser {
+		flags = append(flags, &cli.StringFlag{Name: "cluster-id", Usage: "the cluster_id of the cluster file", DefaultText: "the OU of the CA's subject"})
+	}
+	flags = append(flags, validityFlag(365*24*time.Hour), dirFlag(), forceFlag(), outputFlag())
 	if role.Serves() {
 		flags = append([]cli.Flag{
 			&cli.StringSliceFlag{Name: "dns", Usage: "host name of the server; may be repeated"},
@@ -71,13 +79,9 @@ func issue(c *cli.Context, role identity.Role, arg string) error {
 	if err != nil {
 		return err
 	}
-	dir := c.String("ca-dir")
-	if dir == "" {
-		dir = c.String("dir")
-	}
-	ca, err := identity.ReadCA(filepath.Join(dir, caBase+".crt"), filepath.Join(dir, caBase+".key"))
+	ca, err := readCA(c, role)
 	if err != nil {
-		return fmt.Errorf("%w (make one with netsyctl cert ca, or name its directory with --ca-dir)", err)
+		return err
 	}
 	pair, err := ca.Issue(req)
 	if err != nil {
@@ -88,6 +92,34 @@ func issue(c *cli.Context, role identity.Role, arg string) error {
 		id = identity.Identity{ClusterID: ca.ClusterID, Role: role, Name: req.Name}.String()
 	}
 	return store(c, pair, c.String("dir"), fileBase(role, req.Name), id)
+}
+
+// readCA reads the CA that the flags name, and finds out for which cluster it is to issue a certificate of the role.
+func readCA(c *cli.Context, role identity.Role) (*identity.CA, error) {
+	cert, key := caFiles(cmp.Or(c.String("ca-dir"), c.String("dir")))
+	ca, err := identity.ReadCA(cmp.Or(c.String("ca-cert"), cert), cmp.Or(c.String("ca-key"), key))
+	if err != nil {
+		return nil, fmt.Errorf("%w (make one with netsyctl cert ca, or name its directory with --ca-dir, or its files with --ca-cert and --ca-key)", err)
+	}
+	if role == identity.RoleUser {
+		return ca, nil // a user's certificate names no cluster
+	}
+	if ca.ClusterID = cmp.Or(c.String("cluster-id"), ca.ClusterID); ca.ClusterID == "" {
+		return nil, wrongUse("the CA %q names no cluster: give the cluster_id of the cluster file with --cluster-id", ca.Certificate.Subject)
+	}
+	return ca, nil
+}
+
+// caFiles returns the names of a CA's files in dir: those that netsyctl and kubeadm give them, or else cfssl's.
+func caFiles(dir string) (cert, key string) {
+	exists := func(name string) bool {
+		_, err := os.Stat(filepath.Join(dir, name))
+		return err == nil
+	}
+	if !exists(caBase+".crt") && exists(caBase+".pem") {
+		return filepath.Join(dir, caBase+".pem"), filepath.Join(dir, caBase+"-key.pem")
+	}
+	return filepath.Join(dir, caBase+".crt"), filepath.Join(dir, caBase+".key")
 }
 
 func issueRequest(c *cli.Context, role identity.Role, arg string) (r identity.IssueRequest, err error) {

@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -12,6 +13,7 @@ import (
 	"math/big"
 	"net"
 	"net/url"
+	"slices"
 	"time"
 )
 
@@ -27,7 +29,7 @@ type KeyPair struct {
 
 // CA issues certificates for one cluster.
 type CA struct {
-	ClusterID string
+	ClusterID string // of a CA from elsewhere it may be empty; set it before issuing other certificates than users'
 	KeyPair
 	key crypto.Signer
 }
@@ -51,7 +53,8 @@ func NewCA(clusterID string, validity time.Duration) (*CA, error) {
 	return &CA{ClusterID: clusterID, KeyPair: *pair, key: key}, nil
 }
 
-// ReadCA reads the files of a CA that NewCA made and WriteFiles stored.
+// ReadCA reads the files of a CA: one that NewCA made, or any other, such as kubeadm's or cfssl's. The cluster is the
+// organizational unit of the CA's subject, if that is a valid name.
 func ReadCA(certFile, keyFile string) (*CA, error) {
 	certPEM, err := readFile(certFile)
 	if err != nil {
@@ -73,26 +76,15 @@ func ReadCA(certFile, keyFile string) (*CA, error) {
 	if err != nil {
 		return nil, fmt.Errorf("identity: CA's key %s: %w than %s", keyFile, err, certFile)
 	}
+	subject := pair.Leaf.Subject
+	if !pair.Leaf.IsCA {
+		return nil, fmt.Errorf("identity: %s: %s is not a CA certificate", certFile, subject)
+	}
 	ca := &CA{KeyPair: KeyPair{Certificate: pair.Leaf, CertPEM: certPEM, KeyPEM: keyPEM}, key: key}
-	if err := ca.adopt(); err != nil {
-		return nil, fmt.Errorf("identity: %s: %w", certFile, err)
+	if ou := subject.OrganizationalUnit; len(ou) == 1 && ValidateName(ou[0]) == nil {
+		ca.ClusterID = ou[0]
 	}
 	return ca, nil
-}
-
-// adopt checks that a certificate read from a file is a CA of ours: its subject
-// names the cluster it is for.
-func (ca *CA) adopt() error {
-	subject := ca.Certificate.Subject
-	if !ca.Certificate.IsCA {
-		return fmt.Errorf("%s is not a CA certificate", subject)
-	}
-	ou := subject.OrganizationalUnit
-	if len(ou) != 1 || ValidateName(ou[0]) != nil {
-		return fmt.Errorf("the subject %s names no cluster (as OU)", subject)
-	}
-	ca.ClusterID = ou[0]
-	return nil
 }
 
 // IssueRequest describes a certificate to issue. DNS and IPs are the addresses by
@@ -135,7 +127,40 @@ func (ca *CA) Issue(r IssueRequest) (*KeyPair, error) {
 			id, ca.Certificate.NotAfter.Format(time.RFC3339))
 	}
 	pair, _, err := sign(tmpl, ca.Certificate, ca.key)
-	return pair, err
+	if err != nil {
+		return nil, err
+	}
+	if err := ca.checkIssued(pair.Certificate); err != nil {
+		return nil, fmt.Errorf("identity: the CA %q may not issue this certificate: %w", ca.Certificate.Subject, err)
+	}
+	pair.CertPEM = append(pair.CertPEM, ca.intermediates()...)
+	return pair, nil
+}
+
+// checkIssued verifies a new certificate as its peers will. A CA from elsewhere may be restricted to some names or uses.
+func (ca *CA) checkIssued(leaf *x509.Certificate) error {
+	pool := x509.NewCertPool()
+	pool.AddCert(ca.Certificate)
+	for _, use := range leaf.ExtKeyUsage {
+		if _, err := verifiedPaths([]*x509.Certificate{leaf}, pool, use, leaf.NotAfter); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// intermediates returns, as PEM, the certificates that lead from the CA up to its root. A peer that trusts only the root
+// needs them beside each certificate that the CA issues. For a CA that is a root itself there are none.
+func (ca *CA) intermediates() []byte {
+	certs, _ := parseCertificates("", ca.CertPEM) // ReadCA has parsed them before
+	var chain []byte
+	for _, c := range inOrder(certs, slices.IndexFunc(certs, ca.Certificate.Equal)) {
+		if bytes.Equal(c.RawSubject, c.RawIssuer) {
+			break
+		}
+		chain = append(chain, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
+	}
+	return chain
 }
 
 // template holds what all our certificates share.
