@@ -73,7 +73,11 @@ func tokenIn(ctx context.Context) string {
 
 // allowed asks what c may do. Nobody is refused by a state that is out of date.
 func (s *Server) allowed(ctx context.Context, c *auth.Caller, may func(auth.Access) error) error {
-	err := may(accessTo(s.o.Backend.Store().Snapshot(), c))
+	local := s.o.Backend.Store().Snapshot()
+	err := may(accessTo(local, c))
+	if err == nil && c.Right == auth.UntilEnabled && !local.Auth().Enabled() && may(auth.Roleless()) != nil {
+		return s.allowedByLatest(ctx, c, may)
+	}
 	if err == nil {
 		return nil
 	}
@@ -88,6 +92,25 @@ func (s *Server) allowed(ctx context.Context, c *auth.Caller, may func(auth.Acce
 		return fmt.Errorf("%w: this takes role admin, or a user with the role root", identity.ErrWrongRole)
 	}
 	return err
+}
+
+// latestTimeout is how long allowedByLatest waits for the Primary.
+const latestTimeout = 2 * time.Second
+
+// allowedByLatest is for a call that takes the role root, from a caller who may do everything only because Auth is off
+// in this node's copy. That copy may be empty, or older than the change that turned Auth on, so the Primary is asked.
+// Without a Primary a copy that isn't empty decides: operators need a snapshot most when the cluster is down.
+func (s *Server) allowedByLatest(ctx context.Context, c *auth.Caller, may func(auth.Access) error) error {
+	brief, cancel := context.WithTimeout(ctx, latestTimeout)
+	defer cancel()
+	sn, err := s.snapshot(brief, false)
+	if err != nil {
+		sn, err = s.snapshot(ctx, true)
+	}
+	if err != nil {
+		return toStatus(ctx, err)
+	}
+	return may(accessTo(sn, c))
 }
 
 func accessTo(sn *mvcc.Snapshot, c *auth.Caller) auth.Access { return sn.Auth().Access(c, time.Now()) }

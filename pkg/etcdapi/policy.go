@@ -17,7 +17,7 @@ func Policy(profile Profile) identity.Policy {
 	} {
 		p["/"+service+"/*"] = served
 	}
-	if profile != ProfileEtcd { // which has no users, so that services.go has nothing to say
+	if profile != ProfileEtcd { // there the rules of services.go don't apply to the client port
 		p["/etcdserverpb.Maintenance/Snapshot"] = []identity.Role{identity.RoleAdmin}
 	}
 	for _, service := range []string{"grpc.health.v1.Health", "grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection"} {

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
@@ -28,6 +29,10 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenanc
 			return err
 		}
 		defer f.Close()
+		// The file may be of a later state than the one by which the call was admitted.
+		if err := accessTo(s.o.Backend.Store().Snapshot(), auth.CallerOf(ctx)).Root(); err != nil {
+			return err
+		}
 		return sendFile(ctx, stream, f, size, header)
 	}))
 }

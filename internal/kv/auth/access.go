@@ -96,6 +96,9 @@ func (s *State) Access(c *Caller, now time.Time) Access {
 	return a
 }
 
+// Roleless returns the access of a user who has no roles.
+func Roleless() Access { return Access{user: &authpb.User{}} }
+
 // Some returns nil if the caller is a user, or may do something without being one.
 func (a Access) Some() error { return a.err }
 

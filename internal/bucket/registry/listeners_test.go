@@ -1,0 +1,42 @@
+package registry
+
+import (
+	"slices"
+	"testing"
+)
+
+// TestListenersMayChange: unlike a node's addresses, its listeners can differ from one start to the next.
+func TestListenersMayChange(t *testing.T) {
+	r, _, ctx := setup(t)
+	n := testNode()
+	for _, urls := range [][]string{nil, {"http://a:2379"}, {"https://a:2379", "unix://b"}, nil} {
+		n.ListenerURLs, n.PlainText = urls, len(urls) == 1
+		if err := r.RegisterNode(ctx, n); err != nil {
+			t.Fatal(err)
+		}
+		got, err := r.Node(ctx, n.NodeID)
+		if err != nil || !slices.Equal(got.ListenerURLs, urls) || got.PlainText != n.PlainText {
+			t.Errorf("registered %q, read %q, plain text %v, %v", urls, got.ListenerURLs, got.PlainText, err)
+		}
+		n.StartCount++
+	}
+}
+
+// TestListenersOfALaterVersionEnd: a node that goes back to a version without listeners keeps the field in its document.
+func TestListenersOfALaterVersionEnd(t *testing.T) {
+	r, store, ctx := setup(t)
+	n := testNode()
+	n.ListenerURLs, n.PlainText = []string{"http://a:2379"}, true
+	if err := r.RegisterNode(ctx, n); err != nil {
+		t.Fatal(err)
+	}
+	have, err := r.Node(ctx, n.NodeID)
+	if err != nil {
+		t.Fatal(err)
+	}
+	have.raw.set("seq", have.seq+1)
+	overwrite(t, store, NodeKey(n.NodeID), string(have.raw.bytes()))
+	if got, err := r.Node(ctx, n.NodeID); err != nil || got.ListenerURLs != nil || got.PlainText {
+		t.Errorf("read %q, plain text %v, %v", got.ListenerURLs, got.PlainText, err)
+	}
+}
