@@ -43,13 +43,11 @@ func rows(t *testing.T, page string) (out [][]string) {
 const (
 	scenarios = "failure-scenarios.md"
 
-	quorumColumns   = 6
-	scenarioColumns = 4
-	timesColumns    = 3 // measured, by the tests named above them
+	quorumColumns = 6
 )
 
-// Every scenario names tests, and every test named is there, in the directory named.
-func TestScenariosNameTests(t *testing.T) {
+// Every scenario and every guarantee names tests, and every test named is there, in the directory named.
+func TestRowsNameTests(t *testing.T) {
 	have := map[string]bool{} // dir/TestName
 	decl := regexp.MustCompile(`(?m)^func (Test\w+)\(`)
 	err := filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
@@ -69,16 +67,12 @@ func TestScenariosNameTests(t *testing.T) {
 		t.Fatal(err)
 	}
 	name := regexp.MustCompile("`(Test\\w+)`")
-	for _, row := range rows(t, scenarios) {
-		if len(row) == quorumColumns || len(row) == timesColumns {
-			continue
-		}
-		if len(row) != scenarioColumns {
-			t.Errorf("%d columns, want %d: %v", len(row), scenarioColumns, row)
+	for _, row := range append(rows(t, scenarios), rows(t, "guarantees.md")...) {
+		if len(row) == quorumColumns {
 			continue
 		}
 		named := 0
-		for part := range strings.SplitSeq(row[3], ";") {
+		for part := range strings.SplitSeq(row[len(row)-1], ";") {
 			dir, names, _ := strings.Cut(strings.TrimSpace(part), ": ")
 			for _, m := range name.FindAllStringSubmatch(names, -1) {
 				if named++; !have["../"+dir+"/"+m[1]] {
