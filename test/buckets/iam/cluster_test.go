@@ -3,180 +3,81 @@
 package iam
 
 import (
+	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
-	"maps"
-	"net"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
-	"time"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
-	"github.com/netsy-io/netsy/pkg/identity"
-	"github.com/netsy-io/netsy/test/internal/load"
-	"github.com/netsy-io/netsy/test/internal/proc"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-const clusterID = "iam-test"
-
-// cluster is a directory with everything that the processes need. Each role has a
-// cluster file of its own: they differ in the endpoint, which stands for credentials.
-type cluster struct {
+// site is a cluster behind a gate. Each role has a cluster file of its own: the files differ in the endpoint, which
+// stands for the role's credentials.
+type site struct {
+	*cluster.Cluster
 	t       *testing.T
-	dir     string
 	storage func(role, prefix string) map[string]any
-	env     []string
-	ca      *identity.CA
-	members map[string]*member
-	started int
 }
 
-type member struct{ client, peer, election, health string }
-
-func newCluster(t *testing.T, env []string, storage func(role, prefix string) map[string]any) *cluster {
+func newSite(t *testing.T, storage func(role, prefix string) map[string]any) *site {
 	t.Helper()
-	c := &cluster{t: t, dir: proc.Dir(t), env: env, storage: storage, members: map[string]*member{}}
-	var err error
-	c.ca, err = identity.NewCA(clusterID, time.Hour)
-	must(t, err)
-	must(t, c.ca.WriteFiles(c.path("ca.crt"), c.path("ca.key"), false))
-	c.issue("client", identity.RoleClient)
-	c.issue("admin", identity.RoleAdmin)
-	return c
-}
-
-func (c *cluster) path(name string) string { return filepath.Join(c.dir, name) }
-
-func (c *cluster) issue(name string, role identity.Role) {
-	c.t.Helper()
-	pair, err := c.ca.Issue(identity.IssueRequest{Role: role, Name: name, IPs: []net.IP{net.IPv4(127, 0, 0, 1)}, Validity: 30 * time.Minute})
-	must(c.t, err)
-	must(c.t, pair.WriteFiles(c.path(name+".crt"), c.path(name+".key"), true))
+	return &site{t: t, storage: storage, Cluster: cluster.New(t,
+		cluster.FastFailover(), cluster.EtcdAPI(),
+		cluster.Set("compaction_interval", "1s"),
+		cluster.Set("elector.deregistration_timeout", "2s"),
+		cluster.Set("replication.chunk_buffer.threshold_size_mb", 1),
+		cluster.Set("snapshot", map[string]any{"threshold_records": 2, "retention": "10m", "keep": 2}),
+	)}
 }
 
 // config writes the cluster file of a role, for a cluster under a key prefix.
-func (c *cluster) config(role, prefix string) string {
-	c.t.Helper()
-	b, err := json.MarshalIndent(map[string]any{
-		"cluster_id": clusterID, "storage": c.storage(role, prefix), "heartbeat_interval": "200ms",
-		"elector":     map[string]any{"primary_prior_timeout": "1500ms", "deregistration_timeout": "2s"},
-		"replication": map[string]any{"chunk_buffer": map[string]any{"threshold_size_mb": 1}},
-		"snapshot":    map[string]any{"threshold_records": 2, "retention": "10m", "keep": 2},
-		"etcd_api":    "etcd", "compaction_interval": "1s",
-	}, "", "  ")
-	must(c.t, err)
-	file := c.path(role + "-" + strings.Trim(prefix, "/") + ".json")
-	must(c.t, os.WriteFile(file, b, 0o644))
-	return file
+func (c *site) config(role, prefix string) string { return c.ConfigFileWith(c.storage(role, prefix)) }
+
+// as gives a member the credentials of a role, for a cluster under a key prefix.
+func (c *site) as(role, prefix string, m *cluster.Member) *cluster.Member {
+	m.Storage = c.storage(role, prefix)
+	return m
 }
 
-func (c *cluster) member(id string, role identity.Role) *member {
-	if c.members[id] == nil {
-		c.issue(id, role)
-		c.members[id] = &member{freeport.Addr(c.t), freeport.Addr(c.t), freeport.Addr(c.t), freeport.Addr(c.t)}
+func (c *site) startNode(id, prefix string) *cluster.Member {
+	return c.as("node", prefix, c.Node(id)).Start()
+}
+
+func (c *site) startElector(id, prefix string) *cluster.Member {
+	return c.as("elector", prefix, c.Elector(id)).Start()
+}
+
+// compact runs a compactor to its end.
+func (c *site) compact(args ...string) string {
+	c.t.Helper()
+	m := c.as("compactor", keyPrefix, c.Compactor("compactor-1"))
+	if code := m.Run(args...); code != 0 {
+		c.t.Errorf("netsy-compactor %v: exit status %d\n%s", args, code, m.Out)
 	}
-	return c.members[id]
+	return m.Out.String()
 }
 
-func (c *cluster) startNode(id, prefix string) *proc.Proc { return c.startNodeAs("node", id, prefix) }
-
-func (c *cluster) startNodeAs(role, id, prefix string, args ...string) *proc.Proc {
-	m := c.member(id, identity.RolePeer)
-	return c.start("netsy-node", id, map[string]string{
-		"NETSY_CONFIG": c.config(role, prefix), "NETSY_DATA_DIR": c.path(id), "NETSY_BIND_CLIENT": m.client, "NETSY_ADVERTISE_CLIENT": m.client,
-		"NETSY_BIND_PEER": m.peer, "NETSY_ADVERTISE_PEER": m.peer, "NETSY_BIND_ELECTION": m.election, "NETSY_ADVERTISE_ELECTION": m.election, "NETSY_BIND_HEALTH": m.health,
-	}, args...)
-}
-
-func (c *cluster) startElector(id, prefix string) *proc.Proc {
-	m := c.member(id, identity.RoleElector)
-	return c.start("netsy-elector", id, map[string]string{
-		"NETSY_CONFIG": c.config("elector", prefix), "NETSY_BIND_ELECTION": m.election, "NETSY_ADVERTISE_ELECTION": m.election, "NETSY_BIND_HEALTH": m.health,
-	})
-}
-
-func (c *cluster) start(binary, id string, env map[string]string, args ...string) *proc.Proc {
+// ctl runs netsyctl as a role, expects it to succeed, and returns all its output.
+func (c *site) ctl(role, prefix string, args ...string) string {
 	c.t.Helper()
-	c.started++
-	all := map[string]string{"NETSY_NODE_ID": id, "NETSY_TLS_CA": c.path("ca.crt"), "NETSY_TLS_CERT": c.path(id + ".crt"), "NETSY_TLS_KEY": c.path(id + ".key")}
-	maps.Copy(all, env)
-	list := slices.Clone(c.env)
-	for k, v := range all {
-		list = append(list, k+"="+v)
+	c.CtlEnv["NETSY_CONFIG"] = c.config(role, prefix)
+	r := c.TryCtl(args...)
+	if r.Status != 0 {
+		c.t.Errorf("netsyctl %v as %s: exit status %d\n%s%s", args, role, r.Status, r.Stdout, r.Stderr)
 	}
-	return proc.Start(c.t, proc.Config{Name: id, Binary: binary, Args: args, Env: list, LogFile: c.path(fmt.Sprintf("%03d-%s.log", c.started, id))})
+	return r.Stdout + r.Stderr
 }
 
-// run runs a program to its end and returns its exit status and output.
-func (c *cluster) run(binary string, env map[string]string, args ...string) (int, string) {
+// write puts n large values through a node. Four of them fill a chunk.
+func (c *site) write(m *cluster.Member, n int) {
 	c.t.Helper()
-	p := c.start(binary, "tool", env, args...)
-	code := p.Exit(2 * time.Minute)
-	return code, p.Out.String()
-}
-
-// compact runs a compactor once.
-func (c *cluster) compact(args ...string) string {
-	c.t.Helper()
-	code, out := c.run("netsy-compactor", map[string]string{"NETSY_CONFIG": c.config("compactor", keyPrefix), "NETSY_BIND_HEALTH": "127.0.0.1:0"}, args...)
-	if code != 0 {
-		c.t.Errorf("netsy-compactor %v: exit status %d\n%s", args, code, out)
-	}
-	return out
-}
-
-// ctl runs netsyctl as a role, and expects it to succeed.
-func (c *cluster) ctl(role, prefix string, args ...string) string {
-	c.t.Helper()
-	code, out := c.run("netsyctl", map[string]string{"NETSY_CONFIG": c.config(role, prefix), "NETSY_TLS_CA": c.path("ca.crt"), "NETSY_TLS_CERT": c.path("admin.crt"), "NETSY_TLS_KEY": c.path("admin.key")}, args...)
-	if code != 0 {
-		c.t.Errorf("netsyctl %v as %s: exit status %d\n%s", args, role, code, out)
-	}
-	return out
-}
-
-func (c *cluster) client(id string) *load.Client {
-	c.t.Helper()
-	src, err := identity.Open(identity.Options{Files: identity.Files{CA: c.path("ca.crt"), Cert: c.path("client.crt"), Key: c.path("client.key")}})
-	must(c.t, err)
-	return load.Dial(c.t, id, c.members[id].client, src.ClientCredentials(identity.ExpectNode(clusterID, id)))
-}
-
-// primary waits until one of the nodes is the active Primary and all are ready.
-func (c *cluster) primary(ctx context.Context, nodes map[string]*proc.Proc) (id string) {
-	c.t.Helper()
-	proc.Until(c.t, ctx, "there is a Primary and all nodes are ready", func(ctx context.Context) error {
-		id = ""
-		for n, p := range nodes {
-			if !p.Running() {
-				c.t.Fatalf("%s ended: %v", n, p.State())
-			}
-			h, err := proc.AskHealth(ctx, c.members[n].health, "/readyz")
-			if err != nil {
-				return err
-			}
-			if h.Status != 200 {
-				return fmt.Errorf("%s: %+v", n, h)
-			}
-			if h.Active() {
-				id = n
-			}
-		}
-		if id == "" {
-			return fmt.Errorf("no node is the Primary")
-		}
-		return nil
-	})
-	return id
-}
-
-func (c *cluster) stop(p *proc.Proc) {
-	c.t.Helper()
-	if code := p.Stop(); code != 0 {
-		c.t.Errorf("%s: exit status %d", p.Name, code)
+	kv, value := m.Client().KV, bytes.Repeat([]byte("v"), 300<<10)
+	for i := range n {
+		m.Await(c.t.Context(), "takes a write", func(ctx context.Context) error { // the Primary may change meanwhile
+			_, err := kv.Put(ctx, &pb.PutRequest{Key: fmt.Appendf(nil, "k%d", i), Value: value})
+			return err
+		})
 	}
 }

@@ -20,6 +20,7 @@ type denial struct {
 // TestS3Denied: a program whose policy lacks something says which operation on which
 // object was refused, and what to grant.
 func TestS3Denied(t *testing.T) {
+	t.Parallel()
 	for _, d := range []denial{
 		{"list", "elector", "List:", []string{"s3:ListBucket"}, false},
 		{"write the probe", "elector", "s3:PutObject on arn:aws:s3:::netsy/prod/probe/*", []string{"put of netsy/prod/probe/", "takes s3:PutObject;"}, false},
@@ -32,14 +33,16 @@ func TestS3Denied(t *testing.T) {
 		{"look", "operator-readonly", "Read:", []string{"netsy/prod/", "takes s3:GetObject, and s3:ListBucket"}, false},
 	} {
 		t.Run(d.name, func(t *testing.T) {
+			t.Parallel()
 			g, _ := startS3(t)
-			d.check(t, newCluster(t, s3Env, s3Storage(t, g, d.without)))
+			d.check(t, newSite(t, s3Storage(t, g, d.without)))
 		})
 	}
 }
 
 // TestGCSDenied is TestS3Denied for Google Cloud.
 func TestGCSDenied(t *testing.T) {
+	t.Parallel()
 	for _, d := range []denial{
 		{"list", "elector", "netsyList", []string{"list of netsy/prod/probe/", "takes storage.objects.list on the bucket"}, false},
 		{"write the probe", "node", "storage.objects.create where resource.name.startsWith('projects/_/buckets/netsy/objects/prod/probe/')", []string{"put of netsy/prod/probe/", "takes storage.objects.create"}, false},
@@ -47,29 +50,32 @@ func TestGCSDenied(t *testing.T) {
 		{"write the log", "node+elector", "netsyCreate: storage.objects.create where resource.name.startsWith('projects/_/buckets/netsy/objects/prod/chunks/')", []string{"put of netsy/prod/chunks/0000000000000000001.netsy", "takes storage.objects.create"}, true},
 	} {
 		t.Run(d.name, func(t *testing.T) {
+			t.Parallel()
 			g, _ := startGCS(t)
-			d.check(t, newCluster(t, nil, gcsStorage(t, g, d.without)))
+			d.check(t, newSite(t, gcsStorage(t, g, d.without)))
 		})
 	}
 }
 
-func (d denial) check(t *testing.T, c *cluster) {
+func (d denial) check(t *testing.T, c *site) {
 	var p *proc.Proc
 	switch d.role {
 	case "node":
-		p = c.startNode("node-1", keyPrefix)
+		p = c.startNode("node-1", keyPrefix).Proc
 	case "node+elector":
-		p = c.startNodeAs(d.role, "node-1", keyPrefix, "--with-elector")
+		p = c.as(d.role, keyPrefix, c.Node("node-1")).Start("--with-elector").Proc
 	case "elector":
-		p = c.startElector("elector-1", keyPrefix)
+		p = c.startElector("elector-1", keyPrefix).Proc
 	case "compactor":
-		p = c.start("netsy-compactor", "tool", map[string]string{"NETSY_CONFIG": c.config(d.role, keyPrefix), "NETSY_BIND_HEALTH": "127.0.0.1:0"}, "--once")
+		p = c.as(d.role, keyPrefix, c.Compactor("compactor-1")).Start("--once").Proc
 	default:
-		p = c.start("netsyctl", "tool", map[string]string{"NETSY_CONFIG": c.config(d.role, keyPrefix)}, "cluster", "show")
+		p = c.StartCtl("cluster", "show", "--config", c.config(d.role, keyPrefix))
 	}
 	if d.runs {
 		p.AwaitOutput(t.Context(), d.says[0])
-		c.stop(p)
+		if code := p.Stop(); code != 0 {
+			t.Errorf("exit status %d", code)
+		}
 	} else if code := p.Exit(time.Minute); code == 0 {
 		t.Error("it ended as if all were well")
 	}
@@ -84,17 +90,17 @@ func (d denial) check(t *testing.T, c *cluster) {
 
 // TestWithoutStatusPage: the statement is for the status page alone, which shows what it may.
 func TestWithoutStatusPage(t *testing.T) {
+	t.Parallel()
 	g, _ := startS3(t)
-	c := newCluster(t, s3Env, s3Storage(t, g, "StatusPage:"))
+	c := newSite(t, s3Storage(t, g, "StatusPage:"))
 	e := c.startElector("elector-1", keyPrefix)
-	nodes := map[string]*proc.Proc{"node-1": c.startNode("node-1", keyPrefix)}
-	l := &lifetime{cluster: c, ctx: t.Context()}
-	l.write(c.primary(t.Context(), nodes), 2)
-	for _, m := range c.members {
-		if status, _, err := proc.Page(t.Context(), m.health, "/"); err != nil || status != 200 {
+	node := c.startNode("node-1", keyPrefix)
+	c.write(c.AwaitReady(), 2)
+	for _, m := range c.Members() {
+		if status, _, err := proc.Page(t.Context(), m.HealthAddr, "/"); err != nil || status != 200 {
 			t.Errorf("status %d, %v", status, err)
 		}
 	}
-	c.stop(nodes["node-1"])
-	c.stop(e)
+	node.Stop()
+	e.Stop()
 }

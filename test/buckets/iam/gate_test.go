@@ -190,8 +190,3 @@ func normal(n Need, prefix string) Need {
 	}
 	return Need{Action: n.Action, Resource: swap(n.Resource), Context: c}
 }
-
-// dialUnix returns a transport over a Unix socket.
-func dialUnix(socket string) *http.Transport {
-	return &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64, DialContext: unixDialer(socket)}
-}

@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"github.com/fsouza/fake-gcs-server/fakestorage"
-
-	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
 // gcsCloud is fake-gcs-server, with what it doesn't know of Cloud Storage: IAM, and
@@ -97,8 +95,9 @@ func gcsStorage(t *testing.T, g *gate, without ...string) func(role, prefix stri
 
 // TestGCS is TestS3 for Google Cloud.
 func TestGCS(t *testing.T) {
+	t.Parallel()
 	g, c := startGCS(t)
-	l := &lifetime{gate: g, cluster: newCluster(t, nil, gcsStorage(t, g)), ctx: t.Context(), nodes: map[string]*proc.Proc{},
+	l := &lifetime{gate: g, site: newSite(t, gcsStorage(t, g)),
 		growOld: func() { c.growOld(t) },
 		get: func(key string) ([]byte, bool) {
 			o, err := c.server.GetObject(bucketName, key)

@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/netsy-io/netsy/test/internal/s3server"
 )
 
 // TestS3Operations is the documentation's table, as far as Netsy goes.
@@ -41,12 +43,12 @@ func TestS3Operations(t *testing.T) {
 		for i := 0; i < len(c.headers); i += 2 {
 			r.Header.Set(c.headers[i], c.headers[i+1])
 		}
-		op, err := S3(r, s3Region, S3Object{KMSKey: c.stored})
+		op, err := S3(r, s3server.Region, S3Object{KMSKey: c.stored})
 		if err != nil || op.Name != c.name || op.Key != "prod/chunks/1" || said(op.Needs) != strings.Join(c.needs, "\n") || said(op.IfMissing) != c.ifMissing {
 			t.Errorf("%s %s %v: %+v, %v", c.method, c.query, c.headers, op, err)
 		}
 	}
-	op, err := S3(httptest.NewRequest("GET", "/netsy?list-type=2&prefix=prod%2Fchunks%2F&max-keys=2", nil), s3Region, S3Object{})
+	op, err := S3(httptest.NewRequest("GET", "/netsy?list-type=2&prefix=prod%2Fchunks%2F&max-keys=2", nil), s3server.Region, S3Object{})
 	if err != nil || op.Name != "ListObjectsV2" || said(op.Needs) != "s3:ListBucket on "+b+` s3:prefix="prod/chunks/"` || op.IfMissing != nil {
 		t.Errorf("%+v, %v", op, err)
 	}
@@ -72,7 +74,7 @@ func TestS3Unknown(t *testing.T) {
 		if c.header != "" {
 			r.Header.Set(c.header, "x")
 		}
-		if op, err := S3(r, s3Region, S3Object{}); err == nil {
+		if op, err := S3(r, s3server.Region, S3Object{}); err == nil {
 			t.Errorf("%s %s %s: %+v", c.method, c.target, c.header, op)
 		}
 	}

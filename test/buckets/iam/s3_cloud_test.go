@@ -3,11 +3,9 @@
 package iam
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -17,18 +15,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/test/internal/proc"
-	"github.com/netsy-io/netsy/test/internal/tools"
+	"github.com/netsy-io/netsy/test/internal/s3server"
 )
 
-const (
-	s3Access, s3Secret, s3Region = "netsy-test", "netsy-test-secret", "us-east-1"
-	kmsKey                       = "arn:aws:kms:us-east-1:111122223333:key/1234abcd-12ab-34cd-56ef-1234567890ab"
-)
+const kmsKey = "arn:aws:kms:us-east-1:111122223333:key/1234abcd-12ab-34cd-56ef-1234567890ab"
 
 // s3Cloud is versitygw, with what it doesn't know of S3: policies, and KMS.
 type s3Cloud struct {
-	root string
+	dir string // of the bucket
 
 	mu        sync.Mutex
 	encrypted map[string]string // key → KMS key that it was written with
@@ -40,7 +34,7 @@ func (c *s3Cloud) classify(r *http.Request) (string, string, []Need, []Need, err
 	c.mu.Lock()
 	object := S3Object{KMSKey: c.encrypted[key]}
 	c.mu.Unlock()
-	op, err := S3(r, s3Region, object)
+	op, err := S3(r, s3server.Region, object)
 	return op.Name, op.Key, op.Needs, op.IfMissing, err
 }
 
@@ -70,41 +64,12 @@ func (c *s3Cloud) answered(r *http.Request, status int) {
 	}
 }
 
-func unixDialer(socket string) func(context.Context, string, string) (net.Conn, error) {
-	return func(ctx context.Context, _, _ string) (net.Conn, error) {
-		var d net.Dialer
-		return d.DialContext(ctx, "unix", socket)
-	}
-}
-
-// startS3 runs versitygw on a Unix socket, behind a gate.
+// startS3 runs versitygw behind a gate.
 func startS3(t *testing.T) (*gate, *s3Cloud) {
 	t.Helper()
-	bin, err := tools.Find("versitygw")
-	must(t, err)
-	short, err := os.MkdirTemp("", "vgw") // a socket's path has at most 108 bytes
-	must(t, err)
-	t.Cleanup(func() { os.RemoveAll(short) })
-	socket := filepath.Join(short, "s")
-	c := &s3Cloud{root: proc.Dir(t), encrypted: map[string]string{}, uploads: map[string]string{}}
-	must(t, os.MkdirAll(filepath.Join(c.root, bucketName), 0o755))
-	p := proc.Start(t, proc.Config{
-		Name: "versitygw", Binary: bin, LogFile: filepath.Join(short, "versitygw.log"),
-		Args: []string{"--quiet", "--port", socket, "--access", s3Access, "--secret", s3Secret, "--region", s3Region, "posix", c.root},
-	})
-	transport := dialUnix(socket)
-	t.Cleanup(transport.CloseIdleConnections)
-	proc.Until(t, t.Context(), "versitygw listens", func(ctx context.Context) error {
-		if !p.Running() {
-			t.Fatalf("versitygw ended: %v\n%s", p.State(), p.Out.String())
-		}
-		conn, err := transport.DialContext(ctx, "", "")
-		if err == nil {
-			conn.Close()
-		}
-		return err
-	})
-	return &gate{t: t, cloud: c, target: &url.URL{Scheme: "http", Host: "versitygw"}, transport: transport}, c
+	server := s3server.Versitygw(t)
+	c := &s3Cloud{dir: server.Dir, encrypted: map[string]string{}, uploads: map[string]string{}}
+	return &gate{t: t, cloud: c, target: &url.URL{Scheme: "http", Host: server.Addr}, transport: server.Transport}, c
 }
 
 // growOld makes what is in the log, and what stands for it, two hours older.
@@ -112,7 +77,7 @@ func (c *s3Cloud) growOld(t *testing.T) {
 	t.Helper()
 	old := time.Now().Add(-2 * time.Hour)
 	for _, kind := range []string{"*/*.netsy", "nodes/*.json"} {
-		names, err := filepath.Glob(filepath.Join(c.root, bucketName, keyPrefix, kind))
+		names, err := filepath.Glob(filepath.Join(c.dir, keyPrefix, kind))
 		must(t, err)
 		for _, name := range names {
 			if err := os.Chtimes(name, old, old); !errors.Is(err, fs.ErrNotExist) { // deleted since

@@ -12,14 +12,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/aws/aws-sdk-go-v2/credentials"
-
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/s3"
-	"github.com/netsy-io/netsy/test/internal/proc"
+	"github.com/netsy-io/netsy/test/internal/s3server"
 )
-
-var s3Env = []string{"AWS_ACCESS_KEY_ID=" + s3Access, "AWS_SECRET_ACCESS_KEY=" + s3Secret, "AWS_EC2_METADATA_DISABLED=true"}
 
 // s3Storage returns what a cluster file says of storage; each role and prefix has a front.
 func s3Storage(t *testing.T, g *gate, without ...string) func(role, prefix string) map[string]any {
@@ -28,7 +24,7 @@ func s3Storage(t *testing.T, g *gate, without ...string) func(role, prefix strin
 		if fronts[role+prefix] == "" {
 			fronts[role+prefix] = g.front(role, prefix, grantsOf(role, func(r string) []Grant { return except(s3Grants(t, r, prefix), without) }))
 		}
-		return map[string]any{"provider": "s3", "bucket_name": bucketName, "key_prefix": strings.TrimSuffix(prefix, "/"), "endpoint": fronts[role+prefix], "region": s3Region, "path_style": true,
+		return map[string]any{"provider": "s3", "bucket_name": bucketName, "key_prefix": strings.TrimSuffix(prefix, "/"), "endpoint": fronts[role+prefix], "region": s3server.Region, "path_style": true,
 			"encryption": "kms", "kms_key_id": kmsKey, "class": "STANDARD"}
 	}
 }
@@ -51,11 +47,12 @@ func except(grants []Grant, without []string) []Grant {
 // TestS3: a cluster's whole life under the policies. Nothing is denied, and nothing that
 // the policies grant could be left out.
 func TestS3(t *testing.T) {
+	t.Parallel()
 	g, c := startS3(t)
-	l := &lifetime{gate: g, cluster: newCluster(t, s3Env, s3Storage(t, g)), ctx: t.Context(), nodes: map[string]*proc.Proc{},
+	l := &lifetime{gate: g, site: newSite(t, s3Storage(t, g)),
 		growOld: func() { c.growOld(t) },
 		get: func(key string) ([]byte, bool) {
-			b, err := os.ReadFile(filepath.Join(c.root, bucketName, key))
+			b, err := os.ReadFile(filepath.Join(c.dir, key))
 			return b, err == nil
 		},
 		put: func(key string, body []byte) {
@@ -65,13 +62,13 @@ func TestS3(t *testing.T) {
 			must(t, err)
 		}}
 	l.live()
-	inParts(t, g, l.cluster)
+	inParts(t, g, l.site)
 	judgeAll(t, g, func(role string) []Grant { return s3Grants(t, role, keyPrefix) })
 }
 
 // inParts sends again, in parts, what each role was seen to send as a stream: a body above
 // 256 MiB would have been. Then a part fails, and the upload is aborted.
-func inParts(t *testing.T, g *gate, c *cluster) {
+func inParts(t *testing.T, g *gate, c *site) {
 	for _, role := range roles {
 		var streamed []string
 		for _, r := range g.of(role) {
@@ -105,21 +102,21 @@ func inParts(t *testing.T, g *gate, c *cluster) {
 // openS3 opens the bucket by a front.
 func openS3(t *testing.T, endpoint, prefix string, part int64) *s3.Store {
 	t.Helper()
-	s, err := s3.Open(t.Context(), s3.Config{Bucket: bucketName, Prefix: prefix, Endpoint: endpoint, Region: s3Region, PathStyle: true, KMS: true, KMSKeyID: kmsKey,
-		Credentials: credentials.NewStaticCredentialsProvider(s3Access, s3Secret, ""), PartSize: part})
+	cfg := s3server.Config(endpoint)
+	cfg.Prefix, cfg.KMS, cfg.KMSKeyID, cfg.PartSize = prefix, true, kmsKey, part
+	s, err := s3.Open(t.Context(), cfg)
 	must(t, err)
 	return s
 }
 
 // TestS3EmbeddedElector: a node with an elector in it has both policies.
 func TestS3EmbeddedElector(t *testing.T) {
+	t.Parallel()
 	g, _ := startS3(t)
-	c := newCluster(t, s3Env, s3Storage(t, g))
-	p := c.startNodeAs("node+elector", "node-1", keyPrefix, "--with-elector")
-	l := &lifetime{cluster: c, ctx: t.Context()}
-	c.primary(l.ctx, map[string]*proc.Proc{"node-1": p})
-	l.write("node-1", 2)
-	c.stop(p)
+	c := newSite(t, s3Storage(t, g))
+	node := c.as("node+elector", keyPrefix, c.Node("node-1")).Start("--with-elector")
+	c.write(c.AwaitReady(), 2)
+	node.Stop()
 	noneDenied(t, g)
 }
 

@@ -1,13 +1,13 @@
 package objectstoretest
 
 import (
-	"bytes"
+	"context"
 	"fmt"
 	"net"
-	"os/exec"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/azure"
 	"github.com/netsy-io/netsy/pkg/objectstore/storetest"
+	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
@@ -33,37 +34,22 @@ type azurite struct{ *proxy }
 func startAzurite(t *testing.T) *azurite {
 	t.Helper()
 	bin := tools.Path(t, "azurite-blob")
-	port := freePort(t)
-	var log bytes.Buffer
-	cmd := exec.Command(bin, "--blobHost", "127.0.0.1", "--blobPort", port, "--inMemoryPersistence", "--silent",
-		"--disableTelemetry", "--skipApiVersionCheck")
-	cmd.Stdout, cmd.Stderr = &log, &log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	exited := make(chan error, 1)
-	go func() { exited <- cmd.Wait() }()
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		<-exited
+	addr := freeport.Addr(t)
+	host, port, _ := strings.Cut(addr, ":")
+	server := proc.Start(t, proc.Config{
+		Name: "azurite", Binary: bin, Env: []string{"PATH=" + os.Getenv("PATH")}, LogFile: filepath.Join(t.TempDir(), "azurite.log"),
+		Args: []string{
+			"--blobHost", host, "--blobPort", port, "--inMemoryPersistence", "--silent", "--disableTelemetry", "--skipApiVersionCheck",
+		},
 	})
-	for {
-		c, err := net.Dial("tcp", "127.0.0.1:"+port)
+	server.Await(t.Context(), "listens", func(context.Context) error {
+		c, err := net.Dial("tcp", addr)
 		if err == nil {
 			c.Close()
-			break
 		}
-		select {
-		case err := <-exited:
-			exited <- err
-			t.Fatalf("azurite ended: %v\n%s", err, log.String())
-		case <-t.Context().Done():
-			t.Fatal("azurite does not listen")
-		default:
-		}
-	}
-	a := &azurite{newProxy(t, "http://127.0.0.1:"+port, "")}
+		return err
+	})
+	a := &azurite{newProxy(t, "http://"+addr)}
 	cred, err := container.NewSharedKeyCredential(azuriteAccount, azuriteKey)
 	if err != nil {
 		t.Fatal(err)
@@ -77,12 +63,6 @@ func startAzurite(t *testing.T) *azurite {
 	}
 	t.Setenv("AZURE_STORAGE_KEY", azuriteKey)
 	return a
-}
-
-func freePort(t *testing.T) string {
-	t.Helper()
-	_, port, _ := strings.Cut(freeport.Addr(t), ":")
-	return port
 }
 
 func (a *azurite) config() azure.Config {

@@ -32,7 +32,7 @@ func startFakeGCS(t *testing.T) *gcsServer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &gcsServer{proxy: newProxy(t, u.Scheme+"://"+u.Host, ""), server: server}
+	g := &gcsServer{proxy: newProxy(t, u.Scheme+"://"+u.Host), server: server}
 	g.refuse = g.refuseStaleDelete
 	return g
 }

@@ -46,7 +46,7 @@ func holdsBody(t *testing.T, s *s3.Store, key string, want []byte, v objectstore
 // noUploads checks that no parts were left behind in the server's directory.
 func (g *gateway) noUploads(t *testing.T) {
 	t.Helper()
-	err := filepath.WalkDir(filepath.Join(g.root, s3Bucket, ".sgwtmp", "multipart"), func(path string, d os.DirEntry, err error) error {
+	err := filepath.WalkDir(filepath.Join(g.server.Dir, ".sgwtmp", "multipart"), func(path string, d os.DirEntry, err error) error {
 		if err == nil && !d.IsDir() {
 			t.Errorf("left behind: %s", path)
 		}

@@ -3,13 +3,14 @@ package objectstoretest
 import (
 	"context"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"sync"
 	"testing"
+
+	"github.com/netsy-io/netsy/test/internal/s3server"
 )
 
 // proxy stands between a store and a real server. It records what passes and
@@ -33,8 +34,15 @@ type proxy struct {
 	servers  []string        // the Server header of each answer
 }
 
-// newProxy forwards to target; with a socket, through that Unix socket.
-func newProxy(t *testing.T, target, socket string) *proxy {
+// newProxy forwards to target.
+func newProxy(t *testing.T, target string) *proxy {
+	t.Helper()
+	transport := &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}
+	t.Cleanup(transport.CloseIdleConnections)
+	return newProxyVia(t, target, s3server.ResendOnReset(transport))
+}
+
+func newProxyVia(t *testing.T, target string, transport http.RoundTripper) *proxy {
 	t.Helper()
 	u, err := url.Parse(target)
 	if err != nil {
@@ -42,15 +50,8 @@ func newProxy(t *testing.T, target, socket string) *proxy {
 	}
 	p := &proxy{}
 	p.over, p.end = context.WithCancel(context.Background())
-	transport := &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}
-	if socket != "" {
-		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-			var d net.Dialer
-			return d.DialContext(ctx, "unix", socket)
-		}
-	}
 	reverse := &httputil.ReverseProxy{
-		Transport: patient{transport},
+		Transport: transport,
 		// The Host header stays: it is part of a request's signature.
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host, r.Out.Host = u.Scheme, u.Host, r.In.Host
@@ -93,7 +94,6 @@ func newProxy(t *testing.T, target, socket string) *proxy {
 		p.misbehave(nil)
 		server.CloseClientConnections()
 		server.Close()
-		transport.CloseIdleConnections()
 	})
 	p.URL = server.URL
 	return p

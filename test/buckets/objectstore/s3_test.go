@@ -17,7 +17,7 @@ func TestS3(t *testing.T) {
 	o := storetest.Options{
 		ContentVersions:  true, // ETags are MD5 sums of the content
 		RacingDeletesWin: true, // S3's answer to If-Match on a missing object is 204
-		DeletesAlways:    g.server == minio,
+		DeletesAlways:    g.server.Name == "minio",
 		Rounds:           20,
 	}
 	storetest.RunWith(t, o, func(t *testing.T) objectstore.Store {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/storetest"
-	"github.com/netsy-io/netsy/test/internal/seaweedfs"
+	"github.com/netsy-io/netsy/test/internal/s3server"
 )
 
 // TestSeaweedFS runs the conformance suite, a node and a compactor against SeaweedFS, with and without versioning.
@@ -18,8 +18,7 @@ func TestSeaweedFS(t *testing.T) {
 	for name, versioned := range map[string]bool{"plain": false, "versioned": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			addr := seaweedfs.Start(t, seaweedfs.Options{AccessKey: s3Access, SecretKey: s3Secret, Bucket: s3Bucket, Versioned: versioned})
-			g := &gateway{proxy: newProxy(t, "http://"+addr, "")}
+			g := proxyTo(t, s3server.SeaweedFS(t, versioned))
 			var n atomic.Int64
 			newStore := func(t *testing.T) objectstore.Store {
 				cfg := g.config()

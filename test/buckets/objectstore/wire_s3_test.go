@@ -15,6 +15,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/s3"
+	"github.com/netsy-io/netsy/test/internal/s3server"
 )
 
 func s3Error(status int, code string) func(http.ResponseWriter, *http.Request, http.HandlerFunc) {
@@ -71,8 +72,8 @@ func TestS3WrongCredentials(t *testing.T) {
 	t.Parallel()
 	g := startS3(t)
 	for name, c := range map[string]aws.CredentialsProvider{
-		"unknown key":  credentials.NewStaticCredentialsProvider("nobody", s3Secret, ""),
-		"wrong secret": credentials.NewStaticCredentialsProvider(s3Access, "wrong", ""),
+		"unknown key":  credentials.NewStaticCredentialsProvider("nobody", s3server.SecretKey, ""),
+		"wrong secret": credentials.NewStaticCredentialsProvider(s3server.AccessKey, "wrong", ""),
 	} {
 		cfg := g.config()
 		cfg.Credentials = c
@@ -91,7 +92,7 @@ func TestS3NoCredentials(t *testing.T) {
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	t.Setenv("AWS_CONFIG_FILE", "/dev/null")
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", "/dev/null")
-	_, err := s3.Open(t.Context(), s3.Config{Bucket: s3Bucket, Region: s3Region, Endpoint: "http://127.0.0.1:1"})
+	_, err := s3.Open(t.Context(), s3.Config{Bucket: s3server.Bucket, Region: s3server.Region, Endpoint: "http://127.0.0.1:1"})
 	mustBe(t, err, objectstore.ErrPermanent)
 }
 
@@ -152,7 +153,7 @@ func TestS3WithoutConditions(t *testing.T) {
 // sign signs a request anew after a header was dropped: all of them are signed.
 func sign(t *testing.T, r *http.Request) {
 	t.Helper()
-	c, err := s3Credentials.Retrieve(context.Background())
+	c, err := s3server.Config("").Credentials.Retrieve(context.Background())
 	if err != nil {
 		t.Error(err)
 		return
@@ -163,7 +164,7 @@ func sign(t *testing.T, r *http.Request) {
 	out := r.Clone(r.Context())
 	out.URL = &u
 	err = v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true }).
-		SignHTTP(r.Context(), c, out, r.Header.Get("X-Amz-Content-Sha256"), "s3", s3Region, time.Now())
+		SignHTTP(r.Context(), c, out, r.Header.Get("X-Amz-Content-Sha256"), "s3", s3server.Region, time.Now())
 	if err != nil {
 		t.Error(err)
 	}
@@ -188,7 +189,7 @@ func TestS3Wire(t *testing.T) {
 		{"KMSKey", func(c *s3.Config) { c.KMS, c.KMSKeyID = true, "alias/netsy" }, map[string]string{"X-Amz-Server-Side-Encryption": "aws:kms", "X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id": "alias/netsy"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			p := newProxy(t, "http://127.0.0.1:1", "")
+			p := newProxy(t, "http://127.0.0.1:1")
 			p.misbehave(ok)
 			cfg := (&gateway{proxy: p}).config()
 			cfg.Prefix = "clusters/prod/"

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/chromedp/cdproto/cdp"
@@ -16,7 +15,6 @@ import (
 	cdpruntime "github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 
-	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -25,22 +23,19 @@ var ids = []string{"node-1", "node-2", "node-3"}
 // TestPage is the life of a page: all is well, then the Primary dies, then the process that
 // serves the page.
 func TestPage(t *testing.T) {
-	ctx := t.Context()
-	c := newCluster(t)
-	for _, id := range ids {
-		c.start(id, "netsy-node", identity.RolePeer, "--with-elector")
-	}
-	standby := c.start("elector-9", "netsy-elector", identity.RoleElector)
-	v := c.await(ctx, c.node["node-1"], "all three vote and nothing is wrong", func(v view) bool {
+	c := newCluster(t, len(ids))
+	c.StartAll()
+	standby := c.Elector("elector-9").Start()
+	v := await(t, c.Node("node-1"), "all three vote and nothing is wrong", func(v view) bool {
 		return v.Primary != nil && v.Durability.Mode == "quorum" && len(v.Durability.Voters) == 3 && len(v.Page.Findings) == 0
 	})
-	c.write(ctx, c.node[v.Primary.NodeID], 1234)
+	write(t, c.Node(v.Primary.NodeID), 1234)
 	first := v.Primary.NodeID
 	others := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return id == first })
-	server := c.node[others[0]] // shows the page: it isn't the one that is killed first
+	server := c.Node(others[0]) // shows the page: it isn't the one that is killed first
 
 	b := browser(t)
-	url := "http://" + server.health + "/"
+	url := "http://" + server.HealthAddr + "/"
 	live := tab(t, b, phone, url)
 	for _, s := range []screen{phone, phone.dark(), desk, desk.dark()} {
 		page := tab(t, b, s, url)
@@ -49,12 +44,12 @@ func TestPage(t *testing.T) {
 		legible(t, page)
 		shoot(t, page, "well-"+s.name)
 	}
-	seesStandby(t, tab(t, b, desk, "http://"+standby.health+"/status"), first)
+	seesStandby(t, tab(t, b, desk, "http://"+standby.HealthAddr+"/status"), first)
 	worksWithoutScript(t, b, url, first)
 
 	// The Primary dies: the page that is open says so by itself.
 	eval[int](t, live, `window.same = 1`)
-	c.node[first].proc.Signal(syscall.SIGKILL)
+	c.Node(first).Kill()
 	awaitText(t, live, "the page notices", func(text string) bool {
 		return strings.Contains(text, first) && strings.Contains(text, "unreachable") && !strings.Contains(text, first+" is Primary")
 	})
@@ -83,7 +78,7 @@ func TestPage(t *testing.T) {
 
 	// The other one dies. If it was Primary, nobody can be elected, and the page says who is
 	// needed; if the server is, it goes on alone by way of object storage.
-	c.node[others[1]].proc.Signal(syscall.SIGKILL)
+	c.Node(others[1]).Kill()
 	awaitText(t, live, "it is said what is left", func(text string) bool {
 		if second == others[0] {
 			return strings.Contains(text, second+" is Primary; 1 of 3 nodes is healthy.") && strings.Contains(text, others[1]+" doesn't answer")
@@ -98,7 +93,7 @@ func TestPage(t *testing.T) {
 	}
 
 	// The process that serves it dies: what is shown is old, and says so.
-	server.proc.Signal(syscall.SIGKILL)
+	server.Kill()
 	awaitText(t, live, "it is said that nobody answers", func(text string) bool { return strings.Contains(text, "doesn't answer: what is below is") })
 	legible(t, live)
 	shoot(t, live, "lost-phone")
@@ -243,9 +238,8 @@ func awaitText(t *testing.T, page context.Context, what string, cond func(string
 
 // TestNothingElseIsAskedFor: the page is one document; a browser has no complaint about it.
 func TestNothingElseIsAskedFor(t *testing.T) {
-	c := newCluster(t)
-	m := c.start("node-1", "netsy-node", identity.RolePeer, "--with-elector")
-	c.await(t.Context(), m, "there is a Primary", func(v view) bool { return v.Primary != nil && len(v.Page.Findings) == 0 })
+	m := newCluster(t, 1).Node("node-1").Start()
+	await(t, m, "there is a Primary", func(v view) bool { return v.Primary != nil && len(v.Page.Findings) == 0 })
 	page, cancel := chromedp.NewContext(browser(t))
 	defer cancel()
 	seen := make(chan string, 100)
@@ -266,7 +260,7 @@ func TestNothingElseIsAskedFor(t *testing.T) {
 			}
 		}
 	})
-	url := "http://" + m.health + "/status"
+	url := "http://" + m.HealthAddr + "/status"
 	call(t, page, network.Enable, network.EnableParams{})
 	call(t, page, cdpruntime.Enable, cdp.Empty{})
 	run(t, page, chromedp.Navigate(url))

@@ -21,7 +21,7 @@ func TestCoreDNS(t *testing.T) {
 	addr := freeport.Addr(t)
 	_, port, err := net.SplitHostPort(addr)
 	must(t, err)
-	must(t, os.WriteFile(c.path("Corefile"), fmt.Appendf(nil, `example.org:%s {
+	must(t, os.WriteFile(c.Path("Corefile"), fmt.Appendf(nil, `example.org:%s {
 	bind 127.0.0.1
 	errors
 	etcd {
@@ -30,8 +30,8 @@ func TestCoreDNS(t *testing.T) {
 		tls %s %s %s
 	}
 }
-`, port, strings.Join(c.urls(), " "), c.certFile, c.keyFile, c.caFile), 0o600))
-	dns := proc.Start(t, proc.Config{Name: "CoreDNS", Binary: coredns, Args: []string{"-conf", c.path("Corefile")}, LogFile: c.path("coredns.log")})
+`, port, strings.Join(c.Endpoints(), " "), c.ClientCerts.Cert, c.ClientCerts.Key, c.ClientCerts.CA), 0o600))
+	dns := proc.Start(t, proc.Config{Name: "CoreDNS", Binary: coredns, Args: []string{"-conf", c.Path("Corefile")}, LogFile: c.Path("coredns.log")})
 	resolver := &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "udp", addr)
 	}}

@@ -29,9 +29,9 @@ func TestPatroni(t *testing.T) {
 	c := startCluster(t)
 	owner := postgresUser(t, c)
 	first := startPostgres(t, c, owner, patroni, bin, 1)
-	await(t, first.Proc, "leads", first.is("leader"))
+	first.Await(t.Context(), "leads", first.is("leader"))
 	second := startPostgres(t, c, owner, patroni, bin, 2)
-	await(t, second.Proc, "has what the leader has", second.is("synchronous"))
+	second.Await(t.Context(), "has what the leader has", second.is("synchronous"))
 
 	query := func(ctx context.Context, sql string) (string, error) {
 		out, err := exec.CommandContext(ctx, psql, "-XAtq", "-v", "ON_ERROR_STOP=1", "-c", sql, fmt.Sprintf(
@@ -57,17 +57,17 @@ func TestPatroni(t *testing.T) {
 	})
 
 	leader, other := first, second
-	await(t, first.Proc, "or the other leads", func(ctx context.Context) error {
+	first.Await(t.Context(), "or the other leads", func(ctx context.Context) error {
 		err := first.is("leader")(ctx)
 		if err != nil && second.is("leader")(ctx) == nil { // Netsy was away for longer than Patroni waits
 			leader, other, err = second, first, nil
 		}
 		return err
 	})
-	await(t, other.Proc, "has what the leader has", other.is("synchronous"))
+	other.Await(t.Context(), "has what the leader has", other.is("synchronous"))
 	leader.crash()
 	var got string
-	await(t, other.Proc, "leads", func(ctx context.Context) (err error) {
+	other.Await(t.Context(), "leads", func(ctx context.Context) (err error) {
 		got, err = query(ctx, "SELECT count(*) FROM rows")
 		return err
 	})
@@ -84,17 +84,17 @@ type postgres struct {
 	*proc.Proc
 }
 
-func startPostgres(t *testing.T, c *cluster, owner *syscall.Credential, patroni, bin string, i int) *postgres {
+func startPostgres(t *testing.T, c *netsy, owner *syscall.Credential, patroni, bin string, i int) *postgres {
 	t.Helper()
 	name := fmt.Sprintf("postgres-%d", i)
-	p := &postgres{t: t, rest: freeport.Addr(t), data: c.path(name + "/data")}
+	p := &postgres{t: t, rest: freeport.Addr(t), data: c.Path(name + "/data")}
 	listen := freeport.Addr(t)
 	_, port, err := net.SplitHostPort(listen)
 	must(t, err)
 	p.port = port
-	must(t, os.Mkdir(c.path(name), 0o700))
-	must(t, os.Chown(c.path(name), int(owner.Uid), int(owner.Gid)))
-	config := c.path(name + ".yaml")
+	must(t, os.Mkdir(c.Path(name), 0o700))
+	must(t, os.Chown(c.Path(name), int(owner.Uid), int(owner.Gid)))
+	config := c.Path(name + ".yaml")
 	must(t, os.WriteFile(config, fmt.Appendf(nil, `
 scope: example
 name: %s
@@ -123,10 +123,10 @@ postgresql:
     replication: {username: replicator}
   pg_hba: [host all all 127.0.0.1/32 trust, host replication all 127.0.0.1/32 trust]
   parameters: {unix_socket_directories: '', shared_buffers: 16MB}
-`, name, p.rest, p.rest, strings.Join(c.addresses(), ","), c.caFile, c.certFile, c.keyFile,
-		listen, listen, p.data, bin, c.path(name)), 0o644))
+`, name, p.rest, p.rest, strings.Join(c.addresses(), ","), c.ClientCerts.CA, c.ClientCerts.Cert, c.ClientCerts.Key,
+		listen, listen, p.data, bin, c.Path(name)), 0o644))
 	p.Proc = proc.Start(t, proc.Config{
-		Name: name, Binary: patroni, Args: []string{config}, LogFile: c.path(name + ".log"),
+		Name: name, Binary: patroni, Args: []string{config}, LogFile: c.Path(name + ".log"),
 		Env: []string{"PATH=" + os.Getenv("PATH"), "LC_ALL=C.UTF-8"}, Attr: &syscall.SysProcAttr{Credential: owner},
 	})
 	t.Cleanup(p.crash)
@@ -189,7 +189,7 @@ func postgresPrograms(t *testing.T) string {
 
 // postgresUser returns who is to run PostgreSQL, which refuses to run as root, and lets that user
 // read the client's certificate.
-func postgresUser(t *testing.T, c *cluster) *syscall.Credential {
+func postgresUser(t *testing.T, c *netsy) *syscall.Credential {
 	t.Helper()
 	who := &syscall.Credential{Uid: uint32(os.Getuid()), Gid: uint32(os.Getgid()), NoSetGroups: true}
 	if who.Uid != 0 {
@@ -201,7 +201,7 @@ func postgresUser(t *testing.T, c *cluster) *syscall.Credential {
 	must(t, err)
 	gid, err := strconv.ParseUint(u.Gid, 10, 32)
 	must(t, err)
-	must(t, os.Chmod(c.dir, 0o711))
-	must(t, os.Chown(c.keyFile, int(uid), int(gid)))
+	must(t, os.Chmod(c.Dir, 0o711))
+	must(t, os.Chown(c.ClientCerts.Key, int(uid), int(gid)))
 	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
 }

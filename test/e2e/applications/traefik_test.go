@@ -24,7 +24,7 @@ func TestTraefik(t *testing.T) {
 	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.URL.Path) }))
 	t.Cleanup(backend.Close)
 	addr := freeport.Addr(t)
-	config := c.path("traefik.yaml")
+	config := c.Path("traefik.yaml")
 	must(t, os.WriteFile(config, fmt.Appendf(nil, `
 global: {checkNewVersion: false, sendAnonymousUsage: false}
 entryPoints: {web: {address: %q}}
@@ -34,8 +34,8 @@ providers:
     endpoints: ["%s"]
     rootKey: traefik
     tls: {ca: %q, cert: %q, key: %q}
-`, addr, strings.Join(c.addresses(), `", "`), c.caFile, c.certFile, c.keyFile), 0o600))
-	proxy := proc.Start(t, proc.Config{Name: "Traefik", Binary: traefik, Args: []string{"--configFile=" + config}, LogFile: c.path("traefik.log")})
+`, addr, strings.Join(c.addresses(), `", "`), c.ClientCerts.CA, c.ClientCerts.Cert, c.ClientCerts.Key), 0o600))
+	proxy := proc.Start(t, proc.Config{Name: "Traefik", Binary: traefik, Args: []string{"--configFile=" + config}, LogFile: c.Path("traefik.log")})
 	_, err := c.etcd.Put(t.Context(), "traefik/http/services/backend/loadbalancer/servers/0/url", backend.URL)
 	must(t, err)
 

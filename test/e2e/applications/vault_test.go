@@ -29,16 +29,16 @@ func TestVault(t *testing.T) {
 		Keys  []string `json:"keys"`
 		Token string   `json:"root_token"`
 	}
-	await(t, first.Proc, "is initialized", func(ctx context.Context) error {
+	first.Await(t.Context(), "is initialized", func(ctx context.Context) error {
 		return first.call(ctx, "PUT", "sys/init", map[string]any{"secret_shares": 1, "secret_threshold": 1}, &keys)
 	})
 	for _, v := range []*vault{first, second} {
 		v.token = keys.Token
-		await(t, v.Proc, "is unsealed", func(ctx context.Context) error {
+		v.Await(t.Context(), "is unsealed", func(ctx context.Context) error {
 			return v.call(ctx, "PUT", "sys/unseal", map[string]any{"key": keys.Keys[0]}, nil)
 		})
 		if v == first { // so that it is the active one
-			await(t, v.Proc, "is active", v.active)
+			v.Await(t.Context(), "is active", v.active)
 		}
 	}
 	must(t, first.call(t.Context(), "POST", "sys/mounts/secret", map[string]any{"type": "kv"}, nil))
@@ -58,7 +58,7 @@ func TestVault(t *testing.T) {
 		return first.call(ctx, "PUT", fmt.Sprintf("secret/%d", i), map[string]any{"value": i}, nil)
 	}, has(first))
 	first.Kill()
-	await(t, second.Proc, "is active", second.active)
+	second.Await(t.Context(), "is active", second.active)
 	for i := range secrets {
 		if err := has(second)(t.Context(), i); err != nil {
 			t.Errorf("secret %d after the takeover: %v", i, err)
@@ -71,10 +71,10 @@ type vault struct {
 	*proc.Proc
 }
 
-func startVault(t *testing.T, c *cluster, binary string, i int) *vault {
+func startVault(t *testing.T, c *netsy, binary string, i int) *vault {
 	t.Helper()
 	v := &vault{addr: freeport.Addr(t)}
-	config := c.path(fmt.Sprintf("vault-%d.hcl", i))
+	config := c.Path(fmt.Sprintf("vault-%d.hcl", i))
 	must(t, os.WriteFile(config, fmt.Appendf(nil, `
 storage "etcd" {
   address       = %q
@@ -91,9 +91,9 @@ listener "tcp" {
 api_addr      = "http://%s"
 cluster_addr  = "https://%s"
 disable_mlock = true
-`, strings.Join(c.urls(), ","), c.caFile, c.certFile, c.keyFile, v.addr, v.addr, freeport.Addr(t)), 0o600))
+`, strings.Join(c.Endpoints(), ","), c.ClientCerts.CA, c.ClientCerts.Cert, c.ClientCerts.Key, v.addr, v.addr, freeport.Addr(t)), 0o600))
 	name := fmt.Sprintf("vault-%d", i)
-	v.Proc = proc.Start(t, proc.Config{Name: name, Binary: binary, Args: []string{"server", "-config=" + config}, LogFile: c.path(name + ".log")})
+	v.Proc = proc.Start(t, proc.Config{Name: name, Binary: binary, Args: []string{"server", "-config=" + config}, LogFile: c.Path(name + ".log")})
 	return v
 }
 

@@ -6,33 +6,25 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
-	"github.com/netsy-io/netsy/internal/ctl/verify/verifytest"
-	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/load"
-	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// cluster is a stored cluster of one node, as a released version left it. Its archive holds the
-// bucket, the data directory, and what etcdctl -w json answered then.
-type cluster struct {
-	dir, config string
-	ca          *identity.CA
-	node        *proc.Proc
-	health      string
-	client      *load.Client
-	address     string // of the client port
+// stored is a cluster of one node, as a released version left it. Its archive holds the bucket, the data directory,
+// and what etcdctl -w json answered then.
+type stored struct {
+	*cluster.Cluster
+	node   *cluster.Member
+	client *load.Client
 }
 
 const (
@@ -47,65 +39,29 @@ const (
 )
 
 // open starts today's node on the stored cluster. The settings are those of the release.
-func open(t *testing.T, release string, withDataDir bool) *cluster {
+func open(t *testing.T, release string, withDataDir bool) *stored {
 	t.Helper()
-	dir := proc.Dir(t)
-	if out, err := exec.Command("tar", "-xzf", "testdata/"+release+".tar.gz", "-C", dir).CombinedOutput(); err != nil {
+	c := &stored{Cluster: cluster.New(t, cluster.Named(clusterID), cluster.EtcdAPI())}
+	if out, err := exec.Command("tar", "-xzf", "testdata/"+release+".tar.gz", "-C", c.Dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	c := &cluster{dir: dir, config: filepath.Join(dir, "cluster.jsonc"), health: freeport.Addr(t)}
+	c.node = c.Node(nodeID)
+	c.node.DataDir = c.Path("data-1")
 	if !withDataDir {
-		must(t, os.RemoveAll(c.path("data-1")))
+		must(t, os.RemoveAll(c.node.DataDir))
 	}
-	must(t, os.WriteFile(c.config, fmt.Appendf(nil, `{"cluster_id": %q, "etcd_api": "etcd", "storage": {"provider": "file", "bucket_name": %q}}`, clusterID, c.path("objects")), 0o600))
-	client, peer := freeport.Addr(t), freeport.Addr(t)
-	c.address = client
-	c.register(t, client, peer)
 
-	var err error
-	c.ca, err = identity.NewCA(clusterID, 2*time.Hour)
+	// A node must keep its addresses, so the stored registration gets the ones that are free here.
+	registration := filepath.Join(c.Bucket.Dir, "nodes", nodeID+".json")
+	b, err := os.ReadFile(registration)
 	must(t, err)
-	must(t, c.ca.WriteFiles(c.path("ca.crt"), c.path("ca.key"), false))
-	certs := c.certificate(t, identity.RolePeer, nodeID)
-	election := freeport.Addr(t)
-	c.node = proc.Start(t, proc.Config{
-		Name: nodeID, Binary: "netsy-node", Args: []string{"--with-elector"}, LogFile: c.path("node.log"),
-		Env: []string{
-			"NETSY_CONFIG=" + c.config, "NETSY_NODE_ID=" + nodeID, "NETSY_DATA_DIR=" + c.path("data-1"),
-			"NETSY_TLS_CA=" + certs.CA, "NETSY_TLS_CERT=" + certs.Cert, "NETSY_TLS_KEY=" + certs.Key,
-			"NETSY_BIND_CLIENT=" + client, "NETSY_ADVERTISE_CLIENT=" + client, "NETSY_BIND_PEER=" + peer, "NETSY_ADVERTISE_PEER=" + peer,
-			"NETSY_BIND_ELECTION=" + election, "NETSY_ADVERTISE_ELECTION=" + election, "NETSY_BIND_HEALTH=" + c.health,
-		},
-	})
-	t.Cleanup(func() { verifytest.SoundDir(t, c.path("objects")) })
-	c.node.AwaitHealth(t.Context(), c.health, "/readyz", "is the active Primary", proc.Health.Active)
+	b = bytes.ReplaceAll(b, []byte("127.0.0.1:25510"), []byte(c.node.ClientAddr))
+	b = bytes.ReplaceAll(b, []byte("127.0.0.1:25511"), []byte(c.node.PeerAddr))
+	must(t, os.WriteFile(registration, b, 0o600))
 
-	src, err := identity.Open(identity.Options{Files: c.certificate(t, identity.RoleClient, "tester")})
-	must(t, err)
-	c.client = load.Dial(t, nodeID, client, src.ClientCredentials(identity.ExpectNode(clusterID, nodeID)))
+	c.node.Start("--with-elector").AwaitActive()
+	c.client = c.node.Client()
 	return c
-}
-
-// register gives the stored registration addresses that are free here: a node keeps its own.
-func (c *cluster) register(t *testing.T, client, peer string) {
-	t.Helper()
-	file := c.path("objects/nodes/" + nodeID + ".json")
-	b, err := os.ReadFile(file)
-	must(t, err)
-	b = bytes.ReplaceAll(b, []byte("127.0.0.1:25510"), []byte(client))
-	b = bytes.ReplaceAll(b, []byte("127.0.0.1:25511"), []byte(peer))
-	must(t, os.WriteFile(file, b, 0o600))
-}
-
-func (c *cluster) path(name string) string { return filepath.Join(c.dir, name) }
-
-func (c *cluster) certificate(t *testing.T, role identity.Role, name string) identity.Files {
-	t.Helper()
-	f := identity.Files{CA: c.path("ca.crt"), Cert: c.path(name + ".crt"), Key: c.path(name + ".key")}
-	pair, err := c.ca.Issue(identity.IssueRequest{Role: role, Name: name, IPs: []net.IP{net.IPv4(127, 0, 0, 1)}, Validity: time.Hour})
-	must(t, err)
-	must(t, pair.WriteFiles(f.Cert, f.Key, false))
-	return f
 }
 
 // TestStoredCluster: the cluster answers as it did, from its data directory and from the bucket alone,
@@ -129,9 +85,7 @@ func TestStoredCluster(t *testing.T) {
 			if got, err := c.client.Get(t.Context(), "new"); err != nil || got.Count != 1 || got.Kvs[0].ModRevision != put.Header.Revision {
 				t.Errorf("a new key, written at %d: %v, %v", put.Header.Revision, got, err)
 			}
-			if code := c.node.Stop(); code != 0 {
-				t.Errorf("exit status %d", code)
-			}
+			c.node.Stop()
 		})
 	}
 }
@@ -139,7 +93,7 @@ func TestStoredCluster(t *testing.T) {
 // everything is the range of all keys.
 var everything = []byte{0}
 
-func (c *cluster) checkRange(t *testing.T, file string, revision int64) {
+func (c *stored) checkRange(t *testing.T, file string, revision int64) {
 	t.Helper()
 	var want pb.RangeResponse
 	c.read(t, file, &want)
@@ -151,9 +105,9 @@ func (c *cluster) checkRange(t *testing.T, file string, revision int64) {
 	same(t, file, got.Kvs, want.Kvs)
 }
 
-func (c *cluster) checkWatch(t *testing.T, file string, from int64) {
+func (c *stored) checkWatch(t *testing.T, file string, from int64) {
 	t.Helper()
-	b, err := os.ReadFile(c.path(file))
+	b, err := os.ReadFile(c.Path(file))
 	must(t, err)
 	var want []*mvccpb.Event
 	for d := json.NewDecoder(bytes.NewReader(b)); d.More(); { // one document for each response
@@ -179,13 +133,9 @@ func (c *cluster) checkWatch(t *testing.T, file string, from int64) {
 }
 
 // checkUsersAndLeases compares user u, role t and the list of leases with what etcdctl printed of them.
-func (c *cluster) checkUsersAndLeases(t *testing.T, file string) {
+func (c *stored) checkUsersAndLeases(t *testing.T, file string) {
 	t.Helper()
-	src, err := identity.Open(identity.Options{Files: c.certificate(t, identity.RoleAdmin, "operator")})
-	must(t, err)
-	conn, err := identity.Dial(c.address, src.ClientCredentials(identity.ExpectNode(clusterID, nodeID)))
-	must(t, err)
-	defer conn.Close()
+	conn := c.node.ClientAs(c.AdminCerts).Conn
 	user, err := pb.NewAuthClient(conn).UserGet(t.Context(), &pb.AuthUserGetRequest{Name: "u"})
 	must(t, err)
 	role, err := pb.NewAuthClient(conn).RoleGet(t.Context(), &pb.AuthRoleGetRequest{Role: "t"})
@@ -206,16 +156,16 @@ func (c *cluster) checkUsersAndLeases(t *testing.T, file string) {
 	for _, l := range leases.Leases {
 		got += fmt.Sprintf("%016x\n", l.ID)
 	}
-	want, err := os.ReadFile(c.path(file))
+	want, err := os.ReadFile(c.Path(file))
 	must(t, err)
 	if got != string(want) {
 		t.Errorf("%s:\ngot  %q\nwant %q", file, got, want)
 	}
 }
 
-func (c *cluster) read(t *testing.T, file string, answer any) {
+func (c *stored) read(t *testing.T, file string, answer any) {
 	t.Helper()
-	b, err := os.ReadFile(c.path(file))
+	b, err := os.ReadFile(c.Path(file))
 	must(t, err)
 	must(t, json.Unmarshal(b, answer))
 }

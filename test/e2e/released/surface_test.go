@@ -18,7 +18,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/ctl"
 	"github.com/netsy-io/netsy/pkg/config"
-	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -151,9 +150,9 @@ func (n names) addLists(t *testing.T, kind, page string) {
 }
 
 // addAnswers adds the routes of a node, and the fields of what programs read.
-func (n names) addAnswers(t *testing.T, c *cluster) {
+func (n names) addAnswers(t *testing.T, c *stored) {
 	for _, route := range []string{"/", "/healthz", "/readyz", "/metrics", "/status", "/status.json"} {
-		status, body, err := proc.Page(t.Context(), c.health, route)
+		status, body, err := proc.Page(t.Context(), c.node.HealthAddr, route)
 		if err != nil || status != 200 {
 			continue
 		}
@@ -162,13 +161,13 @@ func (n names) addAnswers(t *testing.T, c *cluster) {
 			n.addFields(t, "GET "+route, body)
 		}
 	}
-	admin := c.certificate(t, identity.RoleAdmin, "admin")
+	admin := c.AdminCerts
 	asking := fmt.Sprintf(" --tls-ca %s --tls-cert %s --tls-key %s", admin.CA, admin.Cert, admin.Key)
 	for _, command := range [][2]string{
 		{"members"}, {"nodes", asking}, {"cluster show"}, {"status", asking}, {"log"}, {"verify"}, {"snapshot list"},
 	} {
 		name := "netsyctl " + command[0] + " -o json"
-		n.addFields(t, name, run(t, name+" --config "+c.config+command[1]))
+		n.addFields(t, name, run(t, name+" --config "+c.ConfigFile()+command[1]))
 	}
 }
 
