@@ -19,9 +19,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
-const description = `A compactor needs nothing but the bucket that the cluster file names, and some local
+const description = `A compactor needs nothing but the bucket (--bucket, or the cluster file's), and some local
 disk for the snapshot in the making. It can be killed at any time.
 
+   netsy-compactor --bucket s3://my-bucket/prod                     # no cluster file
    NETSY_CONFIG=/etc/netsy/cluster.jsonc netsy-compactor            # a service
    NETSY_CONFIG=/etc/netsy/cluster.jsonc netsy-compactor --once     # for timers and CronJobs
    NETSY_CONFIG=/etc/netsy/cluster.jsonc netsy-compactor --dry-run  # look, change nothing

@@ -11,8 +11,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
-const description = `Electors need nothing but the bucket that the cluster file names and a way to the
+const description = `Electors need nothing but the bucket (--bucket, or the cluster file's) and a way to the
 nodes' peer ports. They keep nothing: any of them can be killed at any time.
+
+   netsy-elector --bucket s3://my-bucket/prod
 
    NETSY_CONFIG=/etc/netsy/cluster.jsonc NETSY_NODE_ID=elector-1 \
    NETSY_TLS_CA=certs/ca.crt NETSY_TLS_CERT=certs/elector-elector-1.crt \

@@ -11,8 +11,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
-const description = `A node registers itself in the bucket that the cluster file names and waits for an
-elector to make one of the nodes the Primary. Certificates: netsyctl cert --help.
+const description = `With --bucket this is a whole installation: a node, an elector and a compactor, with
+etcd's API at http://127.0.0.1:2379. The same command on more machines makes a cluster,
+whose processes find each other, and each other's certificates, in the bucket.
+
+   netsy-node --bucket s3://my-bucket/prod
+   netsy-node --bucket 's3://my-bucket/prod?endpoint=https://s3.example.com'
+   netsy-node --bucket ./bucket
+
+With a cluster file and a CA (netsyctl cert --help), each role runs only where it is asked for:
 
    NETSY_CONFIG=/etc/netsy/cluster.jsonc NETSY_NODE_ID=node-1 \
    NETSY_TLS_CA=certs/ca.crt NETSY_TLS_CERT=certs/node-1.crt \
@@ -28,10 +35,13 @@ func main() {
 		Description: description,
 		Flags: []cli.Flag{&cli.BoolFlag{
 			Name: "with-elector", EnvVars: []string{"NETSY_WITH_ELECTOR"},
-			Usage: "run an elector in this process too, for small deployments",
+			Usage: "run an elector in this process too, for small deployments", DefaultText: "true with --bucket",
+		}, &cli.BoolFlag{
+			Name: "with-compactor", EnvVars: []string{"NETSY_WITH_COMPACTOR"},
+			Usage: "run a compactor in this process too, for small deployments", DefaultText: "true with --bucket",
 		}},
 		Run: func(c *cli.Context, p *config.Process) error {
-			return daemon.RunNode(c.Context, p, c.Bool("with-elector"), p.NewLogger("netsy-node", os.Stderr))
+			return daemon.RunNode(c.Context, p, p.WithElector, p.NewLogger("netsy-node", os.Stderr))
 		},
 	}))
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -111,7 +112,7 @@ func (c *Contents) add(o objectstore.Info) {
 		c.Nodes = append(c.Nodes, o)
 		return
 	case o.Key == registry.ClusterKey, o.Key == registry.MembersKey, o.Key == ElectorLockKey, o.Key == CompactorLockKey,
-		o.Key == BootstrapKey, strings.HasPrefix(o.Key, probePrefix):
+		o.Key == BootstrapKey, strings.HasPrefix(o.Key, probePrefix), strings.HasPrefix(o.Key, trust.Prefix):
 		c.Documents = append(c.Documents, o)
 		return
 	}

@@ -74,7 +74,7 @@ func prepare(commands []*cli.Command) {
 		if len(c.Subcommands) > 0 && c.Action == nil {
 			c.Action = noCommand
 		}
-		c.Action = refusingKeys(c.Action)
+		c.Action = refusingKeys(withAdminKey(c.Action))
 		if slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return f.Names()[0] == "config" }) {
 			c.Flags = append(c.Flags, bucketFlag(), contextFlag())
 		}

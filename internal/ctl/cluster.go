@@ -30,6 +30,7 @@ func clusterCommand() *cli.Command {
 			clusterTransferCommand(),
 			clusterForgetCommand(),
 			clusterRecoverCommand(),
+			clusterTrustCommand(),
 		},
 	}
 }
@@ -70,14 +71,19 @@ func asker(c *cli.Context, clusterID string) (clusterview.Ask, error) {
 	return clusterview.AskBy(d), nil
 }
 
-// dialer connects to nodes with that certificate.
+// dialer connects to nodes with that certificate, or with the command's own key if the cluster has no CA.
 func dialer(c *cli.Context, clusterID string) (peer.Dialer, error) {
 	x, err := chosen(c)
 	if err != nil {
 		return peer.Dialer{}, err
 	}
+	if !x.namesCertificate() {
+		if src, err := adminSource(c); !errors.Is(err, errNeedsCertificate) {
+			return peer.Dialer{Source: src, ClusterID: clusterID}, err
+		}
+	}
 	if x.TLSCA == "" || x.TLSCert == "" || x.TLSKey == "" {
-		return peer.Dialer{}, wrongUse("nodes answer to an admin's certificate: name its files with --tls-ca, --tls-cert and --tls-key, or in a context (see netsyctl cert admin --help)")
+		return peer.Dialer{}, wrongUse("%w", errNeedsCertificate)
 	}
 	src, err := identity.Open(identity.Options{Files: identity.Files{CA: x.TLSCA, Cert: x.TLSCert, Key: x.TLSKey}})
 	if err != nil {
@@ -99,7 +105,7 @@ func (b *bucket) readCluster(ctx context.Context) (registry.Cluster, error) {
 
 func (b *bucket) inWords(err error) error {
 	if errors.Is(err, registry.ErrNotFound) {
-		return fmt.Errorf("%w: cluster.json: no elector has begun work on %s: check storage in the cluster file, or start the cluster; "+
+		return fmt.Errorf("%w: cluster.json: no elector has begun work on %s: check storage in the cluster file or --bucket, or start the cluster; "+
 			"if the bucket was emptied, start the nodes with their data directories and run netsyctl cluster recover", registry.ErrNotFound, b.store)
 	}
 	return err

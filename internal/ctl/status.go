@@ -23,12 +23,13 @@ func statusCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "status",
 		Usage: "show the Primary, the nodes, the log's end, and what is wrong",
-		Description: `With an admin's certificate it asks every registered node, without one it reads only the bucket. What
-is wrong comes last, with the next step.
+		Description: `It asks every registered node if it can: with an admin's certificate, or in a cluster without a CA with
+the right to write to the bucket. Otherwise it only reads the bucket. What is wrong comes last, with the next step.
 
 Exit status: 0 requests are served, 1 it failed, or a document can't be understood, 2 wrong use,
 3 requests fail or wait.
 
+  netsyctl status --bucket s3://name/prefix
   netsyctl status --config cluster.jsonc --tls-ca certs/ca.crt \
     --tls-cert certs/admin-alice.crt --tls-key certs/admin-alice.key
   netsyctl status --context prod --watch`,
@@ -75,6 +76,9 @@ func openStatus(c *cli.Context) (look func(context.Context) error, err error) {
 		return nil, err
 	}
 	return func(ctx context.Context) error {
+		if ask == nil && c.Bool("watch") { // a cluster without a CA may have begun by now
+			ask, source, _ = mayAsk(c, b.clusterID)
+		}
 		v, err := b.view(ctx, ask)
 		if err != nil {
 			return err
@@ -106,13 +110,17 @@ func (s *statusOutput) trouble() error {
 	return nil
 }
 
-// mayAsk returns the questions to nodes and the certificate that they are asked with, or nil if nothing names one.
+// mayAsk returns the questions to nodes and the certificate that they are asked with, or nil if
+// there is none: no flag names one, and no key can be published in the bucket.
 func mayAsk(c *cli.Context, clusterID string) (clusterview.Ask, *identity.Source, error) {
 	x, err := chosen(c)
-	if err != nil || x.TLSCA == "" && x.TLSCert == "" && x.TLSKey == "" {
+	if err != nil {
 		return nil, nil, err
 	}
 	d, err := dialer(c, clusterID)
+	if err != nil && !x.namesCertificate() { // the caller reads the bucket next, and reports what is wrong with it
+		return nil, nil, nil
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -225,7 +233,7 @@ func answers(v *clusterview.View) string {
 		}
 	}
 	if !v.Asked {
-		return fmt.Sprintf("%d registered; not asked: an admin's certificate is needed (--tls-ca, --tls-cert, --tls-key)", registered)
+		return fmt.Sprintf("%d registered; not asked: an admin's certificate is needed (--tls-ca, --tls-cert, --tls-key), or without a CA the right to write trust/admin/", registered)
 	}
 	return fmt.Sprintf("%d of %d answer", answer, registered)
 }

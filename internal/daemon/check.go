@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/stranger"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -99,14 +101,27 @@ func (c *checks) bucket(ctx context.Context) objectstore.Store {
 
 // others connects to the cluster's other processes, as far as the bucket names any.
 func (c *checks) others(ctx context.Context, store objectstore.Store) error {
-	source, err := identity.Open(identity.Options{Files: c.TLS})
-	if err != nil {
-		return err
+	// Without a CA only the network can be tried, because nobody accepts a key that isn't in the bucket.
+	connect := func(ctx context.Context, addr string, _ identity.Expect) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}
+	if !c.TrustsBucket() {
+		source, err := identity.Open(identity.Options{Files: c.TLS})
+		if err != nil {
+			return err
+		}
+		connect = func(ctx context.Context, addr string, want identity.Expect) (net.Conn, error) {
+			return (&tls.Dialer{Config: source.ClientTLS(want)}).DialContext(ctx, "tcp", addr)
+		}
+	} else if head, err := learnCluster(ctx, c.Process, store); err != nil {
+		c.note(registry.ClusterKey, err)
+	} else if head != nil {
+		c.note("trust through the bucket", stranger.CheckTrust(head.Trust, registry.TrustBucket))
 	}
 	dial := func(what, addr string, want identity.Expect) {
 		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 		defer cancel()
-		conn, err := (&tls.Dialer{Config: source.ClientTLS(want)}).DialContext(ctx, "tcp", addr)
+		conn, err := connect(ctx, addr, want)
 		if err == nil {
 			err = conn.Close()
 		}

@@ -32,6 +32,9 @@ func RunCompactor(ctx context.Context, p *config.Process, interval time.Duration
 	if err := retry.Prove(ctx, d.store, log); err != nil {
 		return errors.Join(unlessGivenUp(ctx, log, err), health.close())
 	}
+	if err := d.awaitStorage(ctx, func() error { return d.learnClusterID(ctx) }); err != nil {
+		return errors.Join(unlessGivenUp(ctx, log, err), health.close())
+	}
 	c := d.newCompactor(dir)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return c.Run(ctx, interval) })
@@ -49,6 +52,9 @@ func CompactOnce(ctx context.Context, p *config.Process, dir string, log hclog.L
 	if err := retry.Probe(ctx, d.store, log); err != nil {
 		return compactor.Report{}, err
 	}
+	if err := d.learnClusterID(ctx); err != nil {
+		return compactor.Report{}, err
+	}
 	return d.newCompactor(dir).Once(ctx)
 }
 
@@ -58,19 +64,36 @@ func PlanCompaction(ctx context.Context, p *config.Process, log hclog.Logger) (c
 	if err != nil {
 		return compactor.Plan{}, err
 	}
+	if err := d.learnClusterID(ctx); err != nil {
+		return compactor.Plan{}, err
+	}
 	return d.newCompactor("").Plan(ctx)
 }
 
+// compactBesideNode runs a compactor in a node's process until ctx ends. The node goes on if the compactor can't.
+func (d *process) compactBesideNode(ctx context.Context) error {
+	o := d.compactorOptions(d.DataDir) // the node has the metrics of snapshots and of the log
+	o.Logger = d.log.Named("compactor")
+	_ = compactor.New(o).Run(ctx, compactor.DefaultInterval) // it has logged the pass that failed
+	return nil
+}
+
 func (d *process) newCompactor(dir string) *compactor.Compactor {
+	o := d.compactorOptions(dir)
+	o.SnapshotMetrics, o.LogMetrics = snapshot.NewMetrics(d.metrics), objectlog.NewMetrics(d.metrics)
+	return compactor.New(o)
+}
+
+func (d *process) compactorOptions(dir string) compactor.Options {
 	s := d.Cluster.Snapshot
-	return compactor.New(compactor.Options{
+	return compactor.Options{
 		Store: d.store, ClusterID: d.Cluster.ClusterID, ID: d.compactorID(),
 		Thresholds: compactor.Thresholds{
 			Records: int64(s.ThresholdRecords), Size: int64(s.ThresholdSizeMB) << 20, Age: time.Duration(s.ThresholdAgeMinutes) * time.Minute,
 		},
 		Retention: s.Retention, Keep: s.Keep, Dir: dir, Logger: d.log,
-		Metrics: compactor.NewMetrics(d.metrics), SnapshotMetrics: snapshot.NewMetrics(d.metrics), LogMetrics: objectlog.NewMetrics(d.metrics),
-	})
+		Metrics: compactor.NewMetrics(d.metrics),
+	}
 }
 
 // compactorID names the process to people; nothing depends on it.

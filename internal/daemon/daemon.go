@@ -20,9 +20,11 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/internal/daemon/sdnotify"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/identity"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
@@ -35,6 +37,7 @@ type process struct {
 	metrics *prometheus.Registry
 	store   objectstore.Store
 	source  *identity.Source
+	member  *trust.Member // nil: the cluster has a CA
 	tls     *identity.Metrics
 	rpcs    *grpcprom.ServerMetrics
 	manager *sdnotify.Notifier  // the service manager
@@ -53,6 +56,9 @@ func newProcess(ctx context.Context, p *config.Process, log hclog.Logger) (*proc
 	d.tls = identity.NewMetrics(d.metrics)
 	d.rpcs = grpcprom.NewServerMetrics(grpcprom.WithServerHandlingTimeHistogram())
 	d.metrics.MustRegister(d.rpcs)
+	if p.TrustsBucket() {
+		return d, nil // join makes the source, once the health port answers
+	}
 	if d.source, err = identity.Open(identity.Options{Files: p.TLS, Host: p.ClientHost(), Logger: log.Named("identity"), Metrics: d.tls}); err != nil {
 		return nil, fmt.Errorf("reading certificates: %w", err)
 	}
@@ -81,7 +87,7 @@ func newStoreProcess(ctx context.Context, p *config.Process, log hclog.Logger) (
 		return nil, err
 	}
 	if missing {
-		log.Warn("the bucket's directory did not exist and was created: a NEW, EMPTY cluster begins in it. If yours is elsewhere, stop, and correct storage.bucket_name",
+		log.Warn("the bucket's directory did not exist and was created: a NEW, EMPTY cluster begins in it. If yours is elsewhere, stop, and correct --bucket or storage.bucket_name",
 			"event", logevent.BucketCreated, "directory", p.Cluster.Storage.BucketName)
 	}
 	measures := instrumented.NewMetrics(d.metrics)
@@ -118,8 +124,11 @@ func (d *process) measureCalls() []grpc.ServerOption {
 // connection makes anybody look: for the metrics, and to report faults early.
 const certificatesEvery = 30 * time.Second
 
-// watchCertificates does that until ctx ends.
-func (d *process) watchCertificates(ctx context.Context) error {
+// watchCertificates does that until ctx ends, or follows the certificates in the bucket. known returns the elector's word.
+func (d *process) watchCertificates(ctx context.Context, known func() *pb.ClusterState) error {
+	if d.member != nil {
+		return d.followTrust(ctx, known)
+	}
 	var listeners sync.WaitGroup
 	defer listeners.Wait()
 	if d.listenerTLS != nil {

@@ -34,6 +34,10 @@ func RunElector(ctx context.Context, p *config.Process, log hclog.Logger) error 
 	if err != nil {
 		return err
 	}
+	defer d.leave(ctx)
+	if err := d.join(ctx, identity.RoleElector); err != nil {
+		return errors.Join(unlessGivenUp(ctx, log, err), port.close())
+	}
 	if err := retry.Prove(ctx, d.store, log); err != nil {
 		return errors.Join(unlessGivenUp(ctx, log, err), port.close())
 	}
@@ -43,7 +47,7 @@ func RunElector(ctx context.Context, p *config.Process, log hclog.Logger) error 
 		return errors.Join(err, port.close())
 	}
 	g.Go(func() error { return d.serveElector(ctx, e) })
-	g.Go(func() error { return d.watchCertificates(ctx) })
+	g.Go(func() error { return d.watchCertificates(ctx, e.ClusterState) })
 	g.Go(func() error {
 		return d.tellManager(ctx, func() (bool, string) { r := d.electorReadiness(e); return r.OK, r.Line() })
 	})

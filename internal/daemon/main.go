@@ -111,6 +111,11 @@ func (p Program) app(begins func()) *cli.App {
 			}
 			begins()
 			proc, err := config.FromFlags(p.Settings, c)
+			for flag, with := range map[string]*bool{"with-elector": &proc.WithElector, "with-compactor": &proc.WithCompactor} {
+				if c.IsSet(flag) {
+					*with = c.Bool(flag)
+				}
+			}
 			if c.Bool("validate") || c.Bool("check") {
 				return p.examine(c, proc, err)
 			}
@@ -150,7 +155,7 @@ func (p Program) examine(c *cli.Context, proc *config.Process, err error) error 
 	}
 	fmt.Fprintln(c.App.Writer, "the settings are valid")
 	if c.Bool("check") {
-		return check(c.Context, proc, p.Settings, c.Bool("with-elector"), redact.Writer(c.App.Writer))
+		return check(c.Context, proc, p.Settings, proc.WithElector, redact.Writer(c.App.Writer))
 	}
 	return nil
 }

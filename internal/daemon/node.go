@@ -69,6 +69,10 @@ func RunNode(ctx context.Context, p *config.Process, withElector bool, log hclog
 	if err != nil {
 		return err
 	}
+	defer d.leave(ctx)
+	if err := d.join(ctx, identity.RolePeer); err != nil {
+		return errors.Join(unlessGivenUp(ctx, log, err), health.close())
+	}
 	d.tellStatus("opening the data directory and registering the node")
 	if n, err = d.newNode(ctx, electors.members); err != nil {
 		return errors.Join(unlessGivenUp(ctx, log, err), health.close())
@@ -103,7 +107,10 @@ func RunNode(ctx context.Context, p *config.Process, withElector bool, log hclog
 	pages, closePage := d.withStatusPage(n.HealthHandler(electorState), config.NodeProgram, n.ClusterState, nil)
 	defer closePage()
 	g.Go(func() error { return health.serve(electing, pages) }) // it says so while the node hands over
-	g.Go(func() error { return d.watchCertificates(ctx) })
+	g.Go(func() error { return d.watchCertificates(ctx, n.ClusterState) })
+	if p.WithCompactor {
+		g.Go(func() error { return d.compactBesideNode(ctx) })
+	}
 	g.Go(func() error {
 		return d.tellManager(ctx, func() (bool, string) { r := n.Readiness(); return r.OK(), r.Line() })
 	})

@@ -67,6 +67,14 @@ func (d Dialer) Probe(ctx context.Context, address string, want identity.Expect)
 	return d.Source.Probe(ctx, address, want)
 }
 
+// Trust returns how the dialer knows whom it has reached.
+func (d Dialer) Trust() registry.Trust {
+	if d.Source != nil && d.Source.IsSelfSigned() {
+		return registry.TrustBucket
+	}
+	return registry.TrustCA
+}
+
 // ServerOptions are the peer port's side of what Dialer does.
 func ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{

@@ -11,6 +11,7 @@ import (
 // of variables may serve all programs.
 var otherVariables = map[string]Program{
 	"NETSY_WITH_ELECTOR":       NodeProgram,
+	"NETSY_WITH_COMPACTOR":     NodeProgram,
 	"NETSY_COMPACTOR_INTERVAL": CompactorProgram,
 	"NETSY_COMPACTOR_DIR":      CompactorProgram,
 	"NETSY_CONTEXT":            0,

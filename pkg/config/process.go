@@ -37,7 +37,10 @@ type Process struct {
 	TLS                 identity.Files
 	LogLevel, LogFormat string
 
-	Cluster *Cluster // the content of ConfigFile
+	// Which other roles a node's process takes. Resolve sets both if there is a Bucket.
+	WithElector, WithCompactor bool
+
+	Cluster *Cluster // the content of ConfigFile, over the defaults of Bucket
 
 	Warnings Problems // what is probably not meant, or not safe, and keeps no process from starting
 }
@@ -80,6 +83,9 @@ func Resolve(program Program, get func(flag string) string) (*Process, error) {
 func resolve(program Program, get func(flag string) string, environ []string) (*Process, error) {
 	r := &resolver{program: program, process: &Process{}, bad: map[string]bool{}, given: map[string]bool{}, hostname: os.Hostname}
 	r.take(get)
+	if r.process.Bucket != "" {
+		r.takeBucketDefaults()
+	}
 	r.cluster()
 	r.checkNames()
 	r.checkAddresses()
@@ -127,7 +133,7 @@ func (r *resolver) take(get func(string) string) {
 		if v == "" {
 			v = s.def
 		}
-		if v == "" && s.required&r.program != 0 {
+		if v == "" && s.required&r.program != 0 && r.process.Bucket == "" { // the bucket is the first setting
 			r.add(s.flag, "is required: %s", s.cure)
 		}
 		*s.at(r.process) = v
@@ -138,7 +144,11 @@ func (r *resolver) cluster() {
 	if r.bad["config"] {
 		return
 	}
-	c, err := Load(r.process.ConfigFile)
+	read := Load
+	if bucket := r.process.Bucket; bucket != "" {
+		read = func(file string) (*Cluster, error) { return ForBucket(bucket, file) }
+	}
+	c, err := read(r.process.ConfigFile)
 	if ps, ok := err.(Problems); ok { //nolint:errorlint // Load returns nothing else
 		r.problems = append(r.problems, ps...)
 	}
@@ -172,7 +182,7 @@ func (r *resolver) checkNames() {
 // checkIdentity finds out at start, rather than by refused connections later,
 // that the certificate is another process's, or lacks the address that clients are told.
 func (r *resolver) checkIdentity() {
-	if r.program&overTLS == 0 || r.bad["tls-ca"] || r.bad["tls-cert"] || r.bad["tls-key"] {
+	if r.program&overTLS == 0 || r.process.TrustsBucket() || r.bad["tls-ca"] || r.bad["tls-cert"] || r.bad["tls-key"] {
 		return
 	}
 	p := r.process
@@ -194,6 +204,12 @@ func (r *resolver) checkIdentity() {
 	}
 	if r.bad["node-id"] || p.Cluster == nil {
 		return
+	}
+	if p.Bucket != "" && p.Cluster.ClusterID == DefaultClusterID { // the certificate knows better than a default
+		p.Cluster.ClusterID = src.Identity().ClusterID
+	}
+	if !r.given["node-id"] {
+		p.NodeID = src.Identity().Name
 	}
 	want := identity.Identity{ClusterID: p.Cluster.ClusterID, Role: r.role(), Name: p.NodeID}
 	if got := src.Identity(); got != want {

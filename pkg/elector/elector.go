@@ -64,7 +64,7 @@ func New(opt Options) (*Elector, error) {
 	}
 	e.lock = lock
 	e.origin = bootstrap.New(bootstrap.Options{
-		Store: opt.Store, Registry: e.reg, Quorum: opt.Quorum, MayCreate: e.mayCreate, Logger: opt.Logger,
+		Store: opt.Store, Registry: e.reg, Quorum: opt.Quorum, Trust: stranger.TrustOf(opt.Dialer), MayCreate: e.mayCreate, Logger: opt.Logger,
 		Snapshots: snapshot.New(opt.Store, snapshot.Options{Logger: opt.Logger}),
 	})
 	return e, nil
@@ -193,6 +193,9 @@ func (e *Elector) becomeLeader(ctx context.Context) (registry.Cluster, error) {
 	defer e.hold(nil)
 	for conflicts, lastLoggedErr := 0, ""; ; {
 		c, err := e.origin.Settle(ctx)
+		if err == nil { // an elector of the other kind may have begun the cluster since checkStrangers
+			err = stranger.CheckTrust(c.Trust, stranger.TrustOf(e.opt.Dialer))
+		}
 		if err == nil {
 			err = e.reportLate(ctx, &c)
 		}

@@ -60,7 +60,12 @@ func (s *Source) Expiry() Expiry { return s.current().expiry }
 func (s *Source) ServerExpiry(ctx context.Context, address string, want Expect) (id Identity, expiry Expiry, err error) {
 	config := s.ClientTLS(want)
 	config.VerifyConnection = func(st tls.ConnectionState) (err error) {
-		if expiry, err = expiryOf(st.PeerCertificates, s.current().pool, time.Now()); err != nil {
+		if !s.IsSelfSigned() {
+			expiry, err = expiryOf(st.PeerCertificates, s.current().pool, time.Now())
+		} else if _, err = s.admit(st.PeerCertificates); err == nil {
+			expiry = Expiry{Certificate: st.PeerCertificates[0].NotAfter, CA: st.PeerCertificates[0].NotAfter}
+		}
+		if err != nil {
 			return err
 		}
 		if id, err = FromCertificate(st.PeerCertificates[0]); err != nil {

@@ -29,6 +29,7 @@ type sharedCredentials struct {
 	tls       *tls.Config // nil: the port takes no TLS
 	plain     bool        // the port takes plain text
 	anonymous bool        // TLS clients need no certificate
+	source    *Source     // of tls; nil on a client listener
 	http      *HTTP
 	refused   *refusals
 }
@@ -42,6 +43,7 @@ func (c *sharedCredentials) Clone() credentials.TransportCredentials {
 // ServerHandshake takes the connections that aren't HTTP/2 away from gRPC, in the way that gRPC provides for: by
 // ErrConnDispatched. After any other error gRPC closes the connection.
 func (c *sharedCredentials) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	raw = c.source.revocable(raw)
 	conn, speaks, err := sniff(raw)
 	if err != nil {
 		c.report(raw, err)
@@ -65,6 +67,10 @@ func (c *sharedCredentials) ServerHandshake(raw net.Conn) (net.Conn, credentials
 		return nil, nil, err
 	}
 	state := secure.ConnectionState()
+	if err := c.source.bind(raw, &state); err != nil {
+		c.report(raw, err)
+		return nil, nil, err
+	}
 	return c.dispatch(secure, state.NegotiatedProtocol == "h2", &state)
 }
 

@@ -65,7 +65,7 @@ func (s *Source) SharedPortWith(ciphers Ciphers, port Port, p Policy, log hclog.
 	}
 	shared := &sharedCredentials{
 		TransportCredentials: s.ServerCredentials(port), http: h, refused: newRefusals(s.log, s.metrics),
-		tls: s.serverTLS(port, sharedProtocols),
+		tls: s.serverTLS(port, sharedProtocols), source: s,
 	}
 	unrestricted := shared.tls.GetConfigForClient
 	shared.tls.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {

@@ -92,7 +92,7 @@ func reasonOf(err error) string {
 	}{
 		{ErrNoIdentity, "no_identity"}, {ErrWrongCluster, "wrong_cluster"},
 		{ErrWrongRole, "wrong_role"}, {ErrWrongName, "wrong_name"},
-		{errNotInPolicy, "not_in_policy"}, {errNotVerified, "not_verified"},
+		{ErrNotListed, "not_in_bucket"}, {errNotInPolicy, "not_in_policy"}, {errNotVerified, "not_verified"},
 	} {
 		if errors.Is(err, r.err) {
 			return r.label

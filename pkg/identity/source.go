@@ -35,6 +35,8 @@ type Source struct {
 	log     hclog.Logger
 	metrics *Metrics
 
+	directory Directory // in place of files; see SelfSigned
+
 	mu     sync.Mutex
 	cur    *material
 	failed rawFiles // the contents last found bad, so that each is reported once
@@ -119,6 +121,9 @@ func (s *Source) current() *material {
 func (s *Source) refresh() (*material, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.IsSelfSigned() {
+		return s.cur, nil
+	}
 	raw, err := s.files.read()
 	if err != nil {
 		s.reject(rawFiles{}, err)

@@ -46,6 +46,9 @@ func (s *Source) serverTLS(port Port, protocols []string) *tls.Config {
 		m, c := s.current(), base.Clone()
 		c.Certificates = []tls.Certificate{m.pair}
 		c.ClientAuth, c.ClientCAs = tls.RequireAndVerifyClientCert, m.pool
+		if s.IsSelfSigned() {
+			s.requireListed(c)
+		}
 		return c, nil
 	}
 	return cfg
@@ -72,7 +75,13 @@ func (s *Source) ClientTLS(want Expect) *tls.Config {
 }
 
 func (s *Source) verifyServer(chain []*x509.Certificate, want Expect) error {
-	if err := verifyChain(chain, s.current().pool, x509.ExtKeyUsageServerAuth, time.Now()); err != nil {
+	var err error
+	if s.IsSelfSigned() {
+		_, err = s.admit(chain)
+	} else {
+		err = verifyChain(chain, s.current().pool, x509.ExtKeyUsageServerAuth, time.Now())
+	}
+	if err != nil {
 		return fmt.Errorf("identity: the server's certificate: %w", err)
 	}
 	id, err := FromCertificate(chain[0])

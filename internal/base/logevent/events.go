@@ -31,6 +31,8 @@ const (
 	HistoryAgrees = "history_agrees"
 	// NodeDisplaced: Another process has this node's id; one of the two ends.
 	NodeDisplaced = "node_displaced"
+	// NodeMoved: A node without a CA starts at other addresses than it was registered at.
+	NodeMoved = "node_moved"
 	// NoElector: No elector reaches this node, and writes aren't served.
 	NoElector = "no_elector"
 	// StoreDegraded: The local disk can't be written or read.
@@ -255,6 +257,10 @@ const (
 	TLSReloadRecovered = "tls_reload_recovered"
 	// TLSHostMissing: A new certificate lacks the node's advertised host: etcd clients refuse it.
 	TLSHostMissing = "tls_host_missing"
+	// TrustPublished: This process wrote its certificate to the bucket's trust/.
+	TrustPublished = "trust_published"
+	// TrustIgnored: An object in trust/ is not the certificate that its key names, and admits nobody.
+	TrustIgnored = "trust_ignored"
 	// IdentityRefused: A certificate was refused, or may not do this.
 	IdentityRefused = "identity_refused"
 	// WrongScheme: A client speaks TLS to a listener without TLS, or plain text to one with TLS.

@@ -21,8 +21,9 @@ type Options struct {
 	Store     objectstore.Store
 	Registry  *registry.Registry
 	Snapshots *snapshot.Store
-	Quorum    int          // for cluster.json, when it is created
-	Logger    hclog.Logger // nil: none
+	Quorum    int            // for cluster.json, when it is created
+	Trust     registry.Trust // the same
+	Logger    hclog.Logger   // nil: none
 
 	// MayCreate is called right before cluster.json is created. Settle returns its error. nil: it always may be.
 	MayCreate func(context.Context) error
@@ -101,7 +102,7 @@ func (s *Settler) create(ctx context.Context) (registry.Cluster, error) {
 			return registry.Cluster{}, err
 		}
 	}
-	b.Quorum = s.o.Quorum
+	b.Quorum, b.Trust = s.o.Quorum, s.o.Trust
 	c, err := s.o.Registry.CreateCluster(ctx, b)
 	if err == nil {
 		s.o.Logger.Info("the cluster's first history is fixed", "event", logevent.ClusterOrigin, "source", from, "origin", c.Origin, "epoch", c.Epoch, "compaction_revision", c.CompactionRevision)

@@ -34,5 +34,8 @@ func ReadHead(ctx context.Context, store objectstore.Store) (Head, error) {
 	f := &fields{key: ClusterKey, obj: o}
 	f.get("cluster_id", &h.ClusterID)
 	f.optional("trust", &h.Trust)
-	return h, f.err
+	if f.err != nil {
+		return Head{}, f.err
+	}
+	return h, nil
 }

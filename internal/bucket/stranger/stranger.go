@@ -36,28 +36,30 @@ const probeTimeout = 2 * time.Second
 // Check returns an *Error if a member that the bucket names lives and has another CA, unless another live member
 // shares ours: then that one is the stranger, and must not keep a cluster's own processes from restarting. With no
 // live member any CA will do, because people lose CAs. A dialer that is no Prober meets no strangers.
+// Before all that, it returns the error of CheckTrust.
 func Check(ctx context.Context, store objectstore.Store, clusterID string, dialer any) error {
 	prober, ok := dialer.(Prober)
 	if !ok {
 		return nil
 	}
 	var members []member
+	var head registry.Head // zero: there is no cluster.json, or it is left to the code that needs it
 	err := retry.Do(ctx, retry.Attempts, func(int, error) {}, func() (err error) {
+		if head, err = registry.ReadHead(ctx, store); errors.Is(err, objectstore.ErrUnavailable) {
+			return err
+		}
 		members, err = listMembers(ctx, store, clusterID)
 		return err
 	})
 	if err != nil {
 		return fmt.Errorf("looking who else uses the bucket: %w", err)
 	}
+	if err := CheckTrust(head.Trust, TrustOf(dialer)); err != nil && head.ClusterID == clusterID {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	probed := make(chan member, len(members))
-	for _, m := range members {
-		go func() { // the loop below waits for each
-			m.presence = prober.Probe(ctx, m.address, m.want)
-			probed <- m
-		}()
-	}
+	probed := probeAll(ctx, prober, members)
 	var found error
 	trusted := false
 	for range members {
@@ -73,6 +75,35 @@ func Check(ctx context.Context, store objectstore.Store, clusterID string, diale
 		return nil
 	}
 	return found
+}
+
+// FindLive returns the name and the address of a member that answers, whatever its certificate; "" if none does.
+func FindLive(ctx context.Context, store objectstore.Store, clusterID string, prober Prober) (name, address string, err error) {
+	members, err := listMembers(ctx, store, clusterID)
+	if err != nil {
+		return "", "", fmt.Errorf("looking who uses the bucket: %w", err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	probed := probeAll(ctx, prober, members)
+	for range members {
+		if m := <-probed; m.presence != identity.Absent {
+			name, address = m.name, m.address
+		}
+	}
+	return name, address, nil
+}
+
+// probeAll probes all members at once. The caller receives each of them from the channel.
+func probeAll(ctx context.Context, prober Prober, members []member) <-chan member {
+	probed := make(chan member, len(members))
+	for _, m := range members {
+		go func() {
+			m.presence = prober.Probe(ctx, m.address, m.want)
+			probed <- m
+		}()
+	}
+	return probed
 }
 
 type member struct {

@@ -14,6 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/bucket/stranger"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -67,6 +68,7 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *RebuildPlan) (registry.Clust
 	if log.purged > 0 {
 		c.CompactionRevision = max(c.CompactionRevision, log.purged+1)
 	}
+	c.Trust = stranger.TrustOf(r.Dialer) // the nodes have accepted it
 	c.HistoryID = cmp.Or(p.seen.ID, c.HistoryID, registry.NewHistoryID())
 	c.Epoch, c.ElectorTerm, c.Seq = max(p.seen.Epoch, log.end.Epoch)+epochGap, p.seen.ElectorTerm+1, p.seen.Seq
 	c.Primary, c.Durability = registry.NodeRef{}, registry.Durability{}.WithoutDisk(p.Holders)

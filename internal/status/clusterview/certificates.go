@@ -37,6 +37,9 @@ const handshakeTimeout = 2 * time.Second
 // an elector's, and their CAs. It reads them in TLS handshakes, which works with every version of Netsy and also after
 // they have expired. A process that can't be reached is left out.
 func Certificates(ctx context.Context, src *identity.Source, v *View) []Certificate {
+	if src.IsSelfSigned() { // nobody has to renew anything
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	var (

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 )
 
 // dirs creates directories and remembers which of them this process has made
@@ -38,6 +39,7 @@ func (d *dirs) ensure(dir string) error {
 		if err := makeDir(path); err != nil {
 			return err
 		}
+		inheritOwner(path, func(uid, gid int) error { return os.Lchown(path, uid, gid) })
 		if err := d.sys.syncDir(parent); err != nil {
 			return err
 		}
@@ -64,6 +66,19 @@ func makeDir(path string) error {
 		err = fmt.Errorf("%w: %s is an object, no key can be below it", errUnsuitable, path)
 	}
 	return err
+}
+
+// inheritOwner gives what root creates in another user's store to that user. Otherwise a netsyctl under sudo would
+// leave objects that the node can't read. Where that isn't possible, the node's error names the file.
+func inheritOwner(path string, chown func(uid, gid int) error) {
+	if os.Geteuid() != 0 {
+		return
+	}
+	if parent, err := os.Stat(filepath.Dir(path)); err == nil {
+		if st := parent.Sys().(*syscall.Stat_t); st.Uid != 0 {
+			_ = chown(int(st.Uid), int(st.Gid))
+		}
+	}
 }
 
 // createAll is os.MkdirAll that makes what it creates durable. The last parent is

@@ -52,6 +52,7 @@ func (s *Store) createTemp() (*temp, error) {
 		if err != nil {
 			return nil, err
 		}
+		inheritOwner(path, f.Chown)
 		t := &temp{path: path, f: f}
 		if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
 			return nil, errors.Join(fmt.Errorf("lock %s: %w", path, err), t.discard())

@@ -1,0 +1,254 @@
+// Package trust makes the bucket the root of trust between a cluster's processes, so that they need no CA. Each process
+// makes a key in memory and writes its self-signed certificate to trust/{role}/{name}. The others accept the keys that
+// they find there. DESIGN.md explains why that is enough.
+package trust
+
+import (
+	"bytes"
+	"context"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// Prefix begins the keys of all certificates.
+const Prefix = "trust/"
+
+// Key returns the key of id's certificate.
+func Key(id identity.Identity) string { return Prefix + string(id.Role) + "/" + id.Name }
+
+const (
+	// refreshPause is the least time between two listings, however many unknown certificates are presented.
+	refreshPause = time.Second
+
+	// requestTimeout bounds a refresh, and with it the wait of a handshake for a bucket that doesn't answer.
+	requestTimeout = 5 * time.Second
+
+	// maxStats is how many objects are looked at one by one. Providers charge about as much for one listing.
+	maxStats = 12
+
+	parallelReads  = 16
+	maxCertificate = 16 << 10 // ours have about 700 bytes
+)
+
+// entry is one object below Prefix. It is never changed, only replaced.
+type entry struct {
+	objectstore.Info
+	cert *x509.Certificate // nil: the object is no certificate of the identity that its key names
+
+	// listed ends when the object no longer has cert's public key, or cert expires.
+	listed context.Context
+	revoke context.CancelFunc
+}
+
+func (e *entry) hasKeyOf(cert *x509.Certificate) bool {
+	return e != nil && e.cert != nil && cert != nil && bytes.Equal(e.cert.RawSubjectPublicKeyInfo, cert.RawSubjectPublicKeyInfo)
+}
+
+// admits is the rule of who is trusted. NotBefore plays no part, so that a clock that is behind locks nobody out.
+func (e *entry) admits(cert *x509.Certificate, now time.Time) bool {
+	return e.hasKeyOf(cert) && !now.After(e.cert.NotAfter) && e.listed.Err() == nil
+}
+
+// directory is a process's copy of the objects below Prefix. It implements identity.Directory.
+type directory struct {
+	store     objectstore.Store
+	clusterID string
+	log       hclog.Logger
+
+	// turn is held during each request that changes entries, so that an old answer never replaces a newer one. It is a
+	// channel because its holder sleeps, and it guards lastRefresh and lastErr.
+	turn        chan struct{}
+	refreshes   atomic.Int64 // how many have begun
+	lastRefresh time.Time    // when the last one began
+	lastErr     error
+
+	mu      sync.Mutex
+	entries map[string]*entry // by key
+}
+
+func newDirectory(store objectstore.Store, clusterID string, log hclog.Logger) *directory {
+	return &directory{store: store, clusterID: clusterID, log: log, turn: make(chan struct{}, 1), entries: map[string]*entry{}}
+}
+
+// Admit implements identity.Directory. A known certificate costs no request, so it works while the bucket doesn't.
+func (d *directory) Admit(id identity.Identity, cert *x509.Certificate) (context.Context, error) {
+	key := Key(id)
+	if e := d.entry(key); e.admits(cert, time.Now()) {
+		return e.listed, nil
+	}
+	err := d.refresh(context.Background()) // crypto/tls has no context to give; requestTimeout bounds the wait
+	switch e := d.entry(key); {
+	case e.admits(cert, time.Now()):
+		return e.listed, nil
+	case err != nil:
+		return nil, fmt.Errorf("the certificate of %s is new to this process, and %s can't be read: %w", id, Prefix, err)
+	case e.hasKeyOf(cert):
+		return nil, fmt.Errorf("%w: %s expired at %s: check the clocks of both machines", identity.ErrNotListed, key, e.cert.NotAfter.UTC().Format(time.RFC3339))
+	case e != nil:
+		return nil, fmt.Errorf("%w: %s in %s has another key: the process was replaced, or uses another bucket", identity.ErrNotListed, key, d.store)
+	}
+	return nil, fmt.Errorf("%w: there is no %s in %s: the process was revoked, or uses another bucket", identity.ErrNotListed, key, d.store)
+}
+
+func (d *directory) entry(key string) *entry {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.entries[key]
+}
+
+func (d *directory) all() map[string]*entry {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return maps.Clone(d.entries)
+}
+
+// refresh returns when a listing that began after the call has ended. Callers that wait at the same time share one.
+func (d *directory) refresh(ctx context.Context) error {
+	before := d.refreshes.Load()
+	d.turn <- struct{}{}
+	defer func() { <-d.turn }()
+	if d.refreshes.Load() > before {
+		return d.lastErr
+	}
+	time.Sleep(time.Until(d.lastRefresh.Add(refreshPause)))
+	d.refreshes.Add(1)
+	d.lastRefresh = time.Now()
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	d.lastErr = d.load(ctx)
+	return d.lastErr
+}
+
+// load lists the directory and reads the objects that have changed. Reading the one object that a caller names would be
+// cheaper, but then callers with invented names could use up the reads that a restarted peer needs.
+func (d *directory) load(ctx context.Context) error {
+	found := map[string]objectstore.Info{}
+	err := objectstore.ListAll(ctx, d.store, Prefix, "", func(o objectstore.Info) error {
+		found[o.Key] = o
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	known := d.all()
+	for key := range known {
+		if _, ok := found[key]; !ok {
+			d.set(key, nil)
+		}
+	}
+	var g errgroup.Group
+	g.SetLimit(parallelReads)
+	for key, o := range found {
+		if e := known[key]; e == nil || e.Version != o.Version {
+			g.Go(func() error { return d.read(ctx, o) })
+		}
+	}
+	return g.Wait()
+}
+
+func (d *directory) read(ctx context.Context, o objectstore.Info) error {
+	if o.Size > maxCertificate {
+		d.set(o.Key, &entry{Info: o})
+		return nil
+	}
+	b, info, err := objectstore.ReadAll(ctx, d.store, o.Key, maxCertificate)
+	if errors.Is(err, objectstore.ErrNotFound) {
+		d.set(o.Key, nil)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	cert, err := parseEntry(d.clusterID, o.Key, b)
+	if err != nil {
+		d.log.Warn("an object in the bucket's trust/ is ignored", "event", logevent.TrustIgnored, "key", o.Key, "error", err)
+	}
+	d.set(o.Key, &entry{Info: info, cert: cert})
+	return nil
+}
+
+// parseEntry returns the certificate in an object. Permissions are given by the object's key, so the certificate must
+// name the role and the name that the key does.
+func parseEntry(clusterID, key string, b []byte) (*x509.Certificate, error) {
+	block, _ := pem.Decode(b)
+	if block == nil || block.Type != "CERTIFICATE" {
+		return nil, errors.New("it is not a certificate in PEM")
+	}
+	cert, err := x509.ParseCertificate(block.Bytes)
+	if err != nil {
+		return nil, err
+	}
+	id, err := identity.FromCertificate(cert)
+	if err != nil {
+		return nil, err
+	}
+	if id.ClusterID != clusterID || Key(id) != key {
+		return nil, fmt.Errorf("it is the certificate of %s, not of %s in cluster %q", id, strings.TrimPrefix(key, Prefix), clusterID)
+	}
+	return cert, nil
+}
+
+// set replaces the entry of a key, or removes it if next is nil. Connections stay open only if the public key stays.
+func (d *directory) set(key string, next *entry) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	old := d.entries[key]
+	if next != nil && old.hasKeyOf(next.cert) && old.listed.Err() == nil {
+		next.listed, next.revoke = old.listed, old.revoke
+		d.entries[key] = next
+		return
+	}
+	if old != nil {
+		old.revoke()
+	}
+	if next == nil {
+		delete(d.entries, key)
+		return
+	}
+	next.listed, next.revoke = context.WithCancel(context.Background())
+	d.entries[key] = next
+}
+
+// poll notices deleted, replaced and expired certificates. It leaves new ones until somebody presents them.
+func (d *directory) poll(ctx context.Context) {
+	if d.changed(ctx) {
+		_ = d.refresh(ctx) // the known certificates stay valid, and the next poll tries again
+	}
+	for _, e := range d.all() {
+		if e.cert != nil && time.Now().After(e.cert.NotAfter) {
+			e.revoke()
+		}
+	}
+}
+
+// changed reports whether a listing is needed to keep the certificates that are trusted now up to date.
+func (d *directory) changed(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	trusted := d.all()
+	maps.DeleteFunc(trusted, func(_ string, e *entry) bool { return e.cert == nil || e.listed.Err() != nil })
+	if len(trusted) > maxStats {
+		return true
+	}
+	for key, e := range trusted {
+		info, err := d.store.Stat(ctx, key)
+		if errors.Is(err, objectstore.ErrNotFound) || err == nil && info.Version != e.Version {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,193 @@
+package trust
+
+import (
+	"bytes"
+	"context"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+const (
+	// PollInterval is how long it may take until a process notices that a certificate was deleted.
+	PollInterval = 10 * time.Second
+
+	// AdminValidity is how long an admin's certificate lasts unless it is renewed. Object stores refuse signed requests
+	// from a clock that is further off than this.
+	AdminValidity = 15 * time.Minute
+
+	// serverValidity is longer than any process runs. A server's key ends with its process.
+	serverValidity = 100 * 365 * 24 * time.Hour
+
+	// leaveTimeout keeps a bucket that doesn't answer from holding up a process that stops.
+	leaveTimeout = 2 * time.Second
+)
+
+// Errors of Run.
+var (
+	ErrRevoked  = errors.New("this process was revoked")
+	ErrReplaced = errors.New("another process has taken this one's name")
+)
+
+// Member is one process's part in trust through the bucket: its key, its certificate in the bucket, and its copy of the
+// others' certificates. Its methods must not be called concurrently; its Source may be used from anywhere.
+type Member struct {
+	Source *identity.Source
+
+	dir *directory
+	key string
+}
+
+// New makes a key for id. It sends no request: the Source recognises others at once, and they accept it after Publish.
+func New(store objectstore.Store, id identity.Identity, o identity.Options) (*Member, error) {
+	if o.Logger == nil {
+		o.Logger = hclog.NewNullLogger()
+	}
+	validity := AdminValidity
+	if id.Role.Serves() {
+		validity = serverValidity
+	}
+	dir := newDirectory(store, id.ClusterID, o.Logger)
+	source, err := identity.SelfSigned(id, validity, dir, o)
+	if err != nil {
+		return nil, err
+	}
+	return &Member{Source: source, dir: dir, key: Key(id)}, nil
+}
+
+// Publish writes the certificate into the bucket, in the place of any earlier one with the same name. It may be called
+// again after any error.
+func (m *Member) Publish(ctx context.Context) error {
+	m.dir.turn <- struct{}{}
+	defer func() { <-m.dir.turn }()
+	cert := m.Source.Certificate()
+	body := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw})
+	version, err := m.dir.store.Put(ctx, m.key, body, objectstore.Always())
+	if err != nil {
+		return fmt.Errorf("publishing this process's certificate: %w", err)
+	}
+	m.dir.set(m.key, &entry{Info: objectstore.Info{Key: m.key, Version: version}, cert: cert})
+	return nil
+}
+
+// Leave deletes the certificate from the bucket, unless another has replaced it. If that fails, the certificate stays
+// behind and does no harm, because its key ends with the process.
+func (m *Member) Leave(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
+	defer cancel()
+	own := m.dir.entry(m.key)
+	if !own.hasKeyOf(m.Source.Certificate()) {
+		return
+	}
+	info, err := m.dir.store.Stat(ctx, m.key) // some stores ignore the condition of a delete
+	if err == nil && info.Version == own.Version {
+		err = m.dir.store.Delete(ctx, m.key, objectstore.IfMatch(own.Version))
+	}
+	if err != nil {
+		m.dir.log.Debug("this process's certificate stays in the bucket", "key", m.key, "error", err)
+	}
+}
+
+// Tidy deletes the certificates that admins left behind when they were killed. It is called after Publish, because the
+// time of this process's own object tells the store's clock.
+func (m *Member) Tidy(ctx context.Context) error {
+	prefix := Key(identity.Identity{Role: identity.RoleAdmin})
+	page, err := m.dir.store.List(ctx, prefix, "", 0) // what lies beyond one page is left to the next admin
+	if err != nil {
+		return err
+	}
+	var now time.Time
+	for _, o := range page.Objects {
+		if o.Modified.After(now) {
+			now = o.Modified
+		}
+	}
+	for _, o := range page.Objects {
+		if now.Sub(o.Modified) > AdminValidity && !strings.Contains(strings.TrimPrefix(o.Key, prefix), "/") {
+			if err := m.dir.store.Delete(ctx, o.Key, objectstore.Always()); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Run follows the bucket's certificates until ctx ends, and then returns nil. It is called after Publish. It returns
+// ErrRevoked or ErrReplaced when the others no longer accept this process. epoch returns the latest epoch that the process
+// knows of, or 0.
+func (m *Member) Run(ctx context.Context, epoch func() record.Epoch) error {
+	for sleep.For(ctx, PollInterval) == nil {
+		m.dir.poll(ctx)
+		err := m.keepPublished(ctx, epoch())
+		if errors.Is(err, ErrRevoked) || errors.Is(err, ErrReplaced) {
+			return err
+		}
+		if err != nil {
+			m.dir.log.Debug("this process's certificate can't be checked or written now", "key", m.key, "error", err)
+		}
+	}
+	return nil
+}
+
+// keepPublished acts on what the last poll found under this process's own key.
+func (m *Member) keepPublished(ctx context.Context, epoch record.Epoch) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	own, found := m.Source.Certificate(), m.dir.entry(m.key)
+	switch {
+	case found.hasKeyOf(own) && time.Until(found.cert.NotAfter) > AdminValidity*2/3:
+		return nil
+	case found.hasKeyOf(own):
+		if err := m.Source.Renew(AdminValidity); err != nil {
+			return err
+		}
+		return m.Publish(ctx)
+	case found == nil:
+		lost, err := m.bucketLostData(ctx, epoch)
+		if err != nil {
+			return err
+		}
+		if !lost {
+			return fmt.Errorf("%w: %s was deleted from %s. To let it in again, start it again; to keep it out, take away its access to the bucket",
+				ErrRevoked, m.key, m.dir.store)
+		}
+	case found.cert != nil && later(found.cert, own):
+		return fmt.Errorf("%w: %s has a newer certificate. Stop one of the two, or give it another NETSY_NODE_ID", ErrReplaced, m.key)
+	}
+	if err := m.Publish(ctx); err != nil {
+		return err
+	}
+	m.dir.log.Warn("the bucket had lost this process's certificate, so it was written again", "event", logevent.TrustPublished, "key", m.key)
+	return nil
+}
+
+// bucketLostData reports whether the bucket was emptied or rolled back. A certificate that vanished with the rest was not
+// revoked, and netsyctl needs it to rebuild the bucket from the nodes.
+func (m *Member) bucketLostData(ctx context.Context, epoch record.Epoch) (bool, error) {
+	c, err := registry.New(m.dir.store, m.dir.clusterID).Cluster(ctx)
+	if errors.Is(err, registry.ErrNotFound) {
+		return true, nil
+	}
+	return c.Epoch < epoch, err
+}
+
+// later orders two certificates by when they were made. Two live processes with one name agree on the order, so exactly
+// one of them gives way.
+func later(a, b *x509.Certificate) bool {
+	if !a.NotBefore.Equal(b.NotBefore) {
+		return a.NotBefore.After(b.NotBefore)
+	}
+	return bytes.Compare(a.RawSubjectPublicKeyInfo, b.RawSubjectPublicKeyInfo) > 0
+}

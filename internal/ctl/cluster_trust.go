@@ -1,0 +1,72 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/stranger"
+	"github.com/netsy-io/netsy/internal/bucket/trust"
+	"github.com/netsy-io/netsy/internal/peer"
+	"github.com/netsy-io/netsy/pkg/identity"
+)
+
+func clusterTrustCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "trust",
+		Usage:     "change a stopped cluster from a CA to trust through the bucket, or back",
+		ArgsUsage: "ca|bucket",
+		Description: `A cluster's processes know each other either by a CA's certificates or by those in its bucket. Stop all
+nodes and electors, run this, and start them with NETSY_TLS_* (ca), or with --bucket and without them (bucket).
+
+  netsyctl cluster trust --bucket s3://name/prefix ca`,
+		Flags: []cli.Flag{clusterFileFlag(), outputFlag()},
+		Action: func(c *cli.Context) error {
+			word, err := oneArg(c, "ca|bucket")
+			if err != nil {
+				return err
+			}
+			word = input.Word(word)
+			kind, ok := map[string]registry.Trust{"ca": registry.TrustCA, "bucket": registry.TrustBucket}[word]
+			if !ok {
+				return wrongUse("the kind of trust is ca or bucket (got %q)", word)
+			}
+			b, err := openBucket(c)
+			if err != nil {
+				return err
+			}
+			if err := b.changeTrust(c.Context, kind); err != nil {
+				return err
+			}
+			return show(c, map[string]string{"trust": word}, func(w io.Writer) { row(w, "trust", word) })
+		},
+	}
+}
+
+func (b *bucket) changeTrust(ctx context.Context, kind registry.Trust) error {
+	c, err := b.readCluster(ctx)
+	if err != nil || c.Trust == kind {
+		return err
+	}
+	// A handshake shows that a process lives even if it is refused, so this key need not be published.
+	member, err := trust.New(b.store, identity.Identity{ClusterID: b.clusterID, Role: identity.RoleAdmin, Name: adminName()}, identity.Options{})
+	if err != nil {
+		return err
+	}
+	name, address, err := stranger.FindLive(ctx, b.store, b.clusterID, peer.Dialer{Source: member.Source, ClusterID: b.clusterID})
+	if err != nil {
+		return err
+	}
+	if name != "" {
+		return fmt.Errorf("nothing was done: %s answers at %s: stop all nodes and electors first", name, address)
+	}
+	_, err = b.reg.SwapCluster(ctx, c, func(c *registry.Cluster) error {
+		c.Trust = kind
+		return nil
+	})
+	return err
+}

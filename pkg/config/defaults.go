@@ -1,0 +1,110 @@
+package config
+
+import (
+	"errors"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/netsy-io/netsy/pkg/identity"
+)
+
+// With --bucket, every other setting has a default that fits the machine.
+
+// defaultListener is where etcdctl connects without any flag.
+const defaultListener = "http://127.0.0.1:2379"
+
+// unitFiles is where the systemd units look for the cluster file and the certificates. They name these files whether or
+// not anybody has made them.
+var unitFiles = []string{
+	"/etc/netsy/cluster.jsonc", "/etc/netsy/tls/ca.crt",
+	"/etc/netsy/tls/node.crt", "/etc/netsy/tls/node.key", "/etc/netsy/tls/elector.crt", "/etc/netsy/tls/elector.key",
+}
+
+// TrustsBucket reports whether the process has no certificate of a CA, and uses trust through the bucket instead.
+func (p *Process) TrustsBucket() bool { return p.Bucket != "" && p.TLS == identity.Files{} }
+
+// takeBucketDefaults fills in the settings that --bucket makes optional.
+func (r *resolver) takeBucketDefaults() {
+	p := r.process
+	if onlyUnitDefaults(p.ConfigFile) {
+		p.ConfigFile = ""
+	}
+	if onlyUnitDefaults(p.TLS.CA, p.TLS.Cert, p.TLS.Key) {
+		p.TLS = identity.Files{}
+	}
+	for _, flag := range []string{"tls-ca", "tls-cert", "tls-key"} {
+		if s := settingOf(flag); !p.TrustsBucket() && *s.at(p) == "" {
+			r.add(flag, "is required with the other NETSY_TLS_ settings: %s, or leave out all three", s.cure)
+		}
+	}
+	r.hostname = r.reachableHost
+	if p.NodeID == "" && r.program&overTLS != 0 {
+		name, err := os.Hostname()
+		if err != nil || name == "" {
+			r.add("node-id", "must be given, because this machine's host name can't be found: %v", err)
+		}
+		p.NodeID = identity.NameFrom(name)
+	}
+	if r.program != NodeProgram {
+		return
+	}
+	p.WithElector, p.WithCompactor = true, true
+	if !r.given["data-dir"] {
+		p.DataDir = usableDataDir(p.DataDir)
+	}
+	if !r.given[ListenClientFlag] && p.Sleep() == 0 { // only the client port can wake a node
+		p.Listeners.ClientURLs = defaultListener
+	}
+}
+
+// onlyUnitDefaults reports whether each of the files is one that a systemd unit names, and none of them exists.
+func onlyUnitDefaults(files ...string) bool {
+	return !slices.ContainsFunc(files, func(file string) bool {
+		_, err := os.Lstat(file)
+		return !slices.Contains(unitFiles, file) || !errors.Is(err, fs.ErrNotExist)
+	})
+}
+
+// usableDataDir returns system if this user may write or create that directory, else one in the user's home.
+func usableDataDir(system string) string {
+	err := unix.Access(system, unix.W_OK)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = unix.Access(filepath.Dir(system), unix.W_OK)
+	}
+	if err == nil {
+		return system
+	}
+	if state := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(state) {
+		return filepath.Join(state, "netsy")
+	}
+	if home, err := os.UserHomeDir(); err == nil {
+		return filepath.Join(home, ".local", "state", "netsy")
+	}
+	return system // the node will say why it can't use it
+}
+
+// reachableHost returns the host that the process tells others where no setting names one. A host name often resolves
+// only on its own machine, so it is an IP address, unless the operator has chosen a host for the peer port.
+func (r *resolver) reachableHost() (string, error) {
+	p := r.process
+	for _, chosen := range []string{p.AdvertisePeer, p.BindPeer} {
+		if host, _, err := net.SplitHostPort(chosen); err == nil && !wildcard(host) && !strings.Contains(host, "/") {
+			return host, nil
+		}
+	}
+	addresses, err := machineAddresses()
+	if err != nil {
+		return "", err
+	}
+	endpoint := ""
+	if p.Cluster != nil {
+		endpoint = p.Cluster.Storage.Endpoint
+	}
+	return chooseAddress(addresses, endpoint).String(), nil
+}

@@ -1,0 +1,84 @@
+package config
+
+import (
+	"cmp"
+	"math"
+	"net"
+	"net/netip"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// machineAddress is an address of a network interface that is up.
+type machineAddress struct {
+	netip.Prefix
+	device       string
+	defaultRoute bool // the default route leaves by this device
+}
+
+func machineAddresses() ([]machineAddress, error) {
+	devices, err := net.Interfaces()
+	if err != nil {
+		return nil, err
+	}
+	routes, _ := os.ReadFile("/proc/net/route") // without it, the other criteria decide
+	routed := defaultRouteDevice(string(routes))
+	var all []machineAddress
+	for _, d := range devices {
+		addresses, err := d.Addrs()
+		if err != nil || d.Flags&net.FlagUp == 0 {
+			continue
+		}
+		for _, a := range addresses {
+			if prefix, err := netip.ParsePrefix(a.String()); err == nil {
+				all = append(all, machineAddress{prefix, d.Name, d.Name == routed})
+			}
+		}
+	}
+	return all, nil
+}
+
+// defaultRouteDevice returns the device of the default route with the lowest metric in the text of /proc/net/route.
+func defaultRouteDevice(routes string) (device string) {
+	lowest := math.MaxInt
+	for line := range strings.Lines(routes) {
+		f := strings.Fields(line) // Iface Destination Gateway Flags RefCnt Use Metric Mask ...
+		if len(f) < 8 || f[1] != "00000000" || f[7] != "00000000" {
+			continue
+		}
+		if metric, err := strconv.Atoi(f[6]); err == nil && metric < lowest {
+			device, lowest = f[0], metric
+		}
+	}
+	return device
+}
+
+// containerDevices begin the names of devices whose addresses mean something only on this machine or to its containers.
+var containerDevices = []string{"docker", "br-", "virbr", "podman", "lxcbr", "lxdbr", "cni", "flannel", "cali", "cilium", "kube-"}
+
+// chooseAddress returns the address at which other machines most likely reach this one. It prefers, in this order, an
+// address outside container networks, on the network of the bucket's endpoint, on the default route's device, and
+// IPv4. A machine without a network gets the loopback address.
+func chooseAddress(addresses []machineAddress, endpoint string) netip.Addr {
+	var server netip.Addr
+	if u, err := url.Parse(endpoint); err == nil {
+		server, _ = netip.ParseAddr(u.Hostname()) // a name says nothing here
+	}
+	rank := func(a machineAddress) (n int) {
+		forContainers := !a.defaultRoute && slices.ContainsFunc(containerDevices, func(p string) bool { return strings.HasPrefix(a.device, p) })
+		for _, good := range []bool{!forContainers, a.Contains(server), a.defaultRoute, a.Addr().Is4()} {
+			if n *= 2; good {
+				n++
+			}
+		}
+		return n
+	}
+	usable := slices.DeleteFunc(slices.Clone(addresses), func(a machineAddress) bool { return !a.Addr().IsGlobalUnicast() })
+	if len(usable) == 0 {
+		return netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	}
+	return slices.MaxFunc(usable, func(a, b machineAddress) int { return cmp.Compare(rank(a), rank(b)) }).Addr()
+}

@@ -1,0 +1,157 @@
+package identity
+
+import (
+	"bytes"
+	"context"
+	"crypto"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+)
+
+// Directory takes the place of a CA: it lists the certificates of a cluster's processes.
+type Directory interface {
+	// Admit returns an error unless the directory lists cert's public key under id. Otherwise it returns a context that
+	// ends when the directory no longer does. It may wait for a read of the directory.
+	Admit(id Identity, cert *x509.Certificate) (listed context.Context, err error)
+}
+
+// ErrNotListed is wrapped by a Directory's refusal.
+var ErrNotListed = errors.New("the certificate is not in the cluster's bucket")
+
+// SelfSigned returns a Source whose key exists only in this process's memory, with a self-signed certificate for id.
+// It accepts those who are listed in dir, and closes their gRPC connections when they no longer are. Others accept it
+// once the caller has put its Certificate into their directory. Of o, only Logger and Metrics count.
+func SelfSigned(id Identity, validity time.Duration, dir Directory, o Options) (*Source, error) {
+	if err := id.Validate(); err != nil {
+		return nil, err
+	}
+	if o.Logger == nil {
+		o.Logger = hclog.NewNullLogger()
+	}
+	if o.Metrics == nil {
+		o.Metrics = NewMetrics(nil)
+	}
+	tmpl, err := template(id.Name, validity, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	tmpl.Subject.OrganizationalUnit = []string{string(id.Role)}
+	tmpl.URIs = []*url.URL{id.URL()}
+	tmpl.KeyUsage = x509.KeyUsageDigitalSignature
+	tmpl.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth}
+	pair, key, err := sign(tmpl, nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	s := &Source{directory: dir, log: o.Logger, metrics: o.Metrics, cur: selfSignedMaterial(id, pair.Certificate, key)}
+	s.metrics.loaded(s.cur)
+	return s, nil
+}
+
+func selfSignedMaterial(id Identity, cert *x509.Certificate, key crypto.Signer) *material {
+	return &material{
+		pair:  tls.Certificate{Certificate: [][]byte{cert.Raw}, Leaf: cert, PrivateKey: key},
+		owner: id, trustEnds: cert.NotAfter, expiry: Expiry{Certificate: cert.NotAfter, CA: cert.NotAfter},
+	}
+}
+
+// IsSelfSigned reports whether the Source trusts a Directory rather than a CA.
+func (s *Source) IsSelfSigned() bool { return s.directory != nil }
+
+// Certificate returns the certificate that this process presents.
+func (s *Source) Certificate() *x509.Certificate { return s.current().pair.Leaf }
+
+// Renew makes a self-signed certificate valid from now on for the given time. The key stays, and so do open connections.
+func (s *Source) Renew(validity time.Duration) error {
+	if !s.IsSelfSigned() {
+		return errors.New("identity: only its CA can renew a certificate")
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	tmpl, key := *s.cur.pair.Leaf, s.cur.pair.PrivateKey.(crypto.Signer)
+	tmpl.SerialNumber, tmpl.NotAfter = nil, time.Now().Add(validity) // x509 makes a new serial number
+	der, err := x509.CreateCertificate(rand.Reader, &tmpl, &tmpl, key.Public(), key)
+	if err != nil {
+		return fmt.Errorf("identity: signing: %w", err)
+	}
+	cert, err := x509.ParseCertificate(der)
+	if err != nil {
+		return fmt.Errorf("identity: reading back the certificate: %w", err)
+	}
+	s.cur = selfSignedMaterial(s.cur.owner, cert, key)
+	return nil
+}
+
+// admit asks the directory about the other end of a connection. What can be refused without it costs no read.
+func (s *Source) admit(chain []*x509.Certificate) (listed context.Context, err error) {
+	if len(chain) == 0 {
+		return nil, errNoCertificate
+	}
+	cert := chain[0]
+	if !bytes.Equal(cert.RawIssuer, cert.RawSubject) {
+		return nil, fmt.Errorf("this cluster has no CA, and trusts only the certificates in its bucket: %w", x509.UnknownAuthorityError{Cert: cert})
+	}
+	id, err := FromCertificate(cert)
+	if err != nil {
+		return nil, err
+	}
+	if err := (Expect{ClusterID: s.Identity().ClusterID, Roles: Roles()}).Check(id); err != nil {
+		return nil, err
+	}
+	return s.directory.Admit(id, cert)
+}
+
+// requireListed makes a server ask the directory about its callers, in place of a CA.
+func (s *Source) requireListed(c *tls.Config) {
+	c.ClientAuth, c.ClientCAs = tls.RequireAnyClientCert, nil
+	c.VerifyConnection = func(st tls.ConnectionState) error {
+		_, err := s.admit(st.PeerCertificates)
+		return err
+	}
+}
+
+// revocable prepares a connection for bind. With a CA, or without a Source, there is nothing to prepare.
+func (s *Source) revocable(c net.Conn) net.Conn {
+	if s == nil || !s.IsSelfSigned() {
+		return c
+	}
+	r := &revocableConn{Conn: c}
+	r.open, r.closed = context.WithCancel(context.Background())
+	return r
+}
+
+// bind is called after a successful handshake on a connection from revocable. It has the connection closed when the
+// other end is no longer listed. It also records the verified certificate in state, which crypto/tls does only for a CA.
+func (s *Source) bind(c net.Conn, state *tls.ConnectionState) error {
+	r, ok := c.(*revocableConn)
+	if !ok {
+		return nil
+	}
+	listed, err := s.admit(state.PeerCertificates)
+	if err != nil {
+		return errors.Join(err, r.Close())
+	}
+	state.VerifiedChains = [][]*x509.Certificate{state.PeerCertificates[:1]}
+	stop := context.AfterFunc(listed, func() { r.Close() })
+	context.AfterFunc(r.open, func() { stop() })
+	return nil
+}
+
+type revocableConn struct {
+	net.Conn
+	open   context.Context // ends with Close
+	closed context.CancelFunc
+}
+
+func (c *revocableConn) Close() error {
+	c.closed()
+	return c.Conn.Close()
+}
