@@ -115,7 +115,7 @@ func (d *process) succeedPredecessor(ctx context.Context) error {
 		return nil
 	}
 	d.log.Info("this node was registered at other addresses, where nobody answers: it moves", "event", logevent.NodeMoved,
-		"from", old.PeerURLs[0], "to", d.AdvertisePeer)
+		"registered", old.PeerURLs[0], "address", d.AdvertisePeer)
 	return reg.Deregister(ctx, old)
 }
 
