@@ -8,17 +8,16 @@ package kubernetes_test
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
-	"strings"
+	"slices"
 	"testing"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
@@ -37,61 +36,48 @@ var (
 	threeNodes = harness.Shape{Nodes: 3, Electors: 2}
 )
 
-var (
-	target   = cmp.Or(os.Getenv("NETSY_TEST_TARGET"), harness.TargetNetsy)
-	release  = os.Getenv("NETSY_TEST_KUBERNETES")
-	binaries harness.Binaries
-)
+var target = cmp.Or(os.Getenv("NETSY_TEST_TARGET"), harness.TargetNetsy)
 
-func TestMain(m *testing.M) {
-	var err error
-	if binaries, err = harness.Build(target, release); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	os.Exit(m.Run())
-}
-
-// cluster is a kube-apiserver and the store under it.
-type cluster struct {
+// controlPlane is a kube-apiserver and the store under it.
+type controlPlane struct {
 	store  *harness.Store
 	api    *harness.APIServer
 	client kubernetes.Interface
 }
 
-// startCluster starts both, and stops them when the test ends. Then kube-apiserver's log must hold
-// no errors but those that explained, or the list of all tests, explains. The logs are kept in
-// NETSY_TEST_LOGS if that is set.
-func startCluster(t *testing.T, shape harness.Shape, etcdAPI string, o harness.Options, explained ...harness.Explained) *cluster {
+// startCluster starts both, as [prepare] describes.
+func startCluster(t *testing.T, shape harness.Shape, etcdAPI string, o harness.Options, explained ...harness.Explained) *controlPlane {
 	t.Helper()
-	dir := t.TempDir()
-	store, err := harness.NewStore(t.Context(), binaries, target, dir, etcdAPI, shape)
-	check(t, err)
-	api, err := harness.NewAPIServer(binaries, dir, store, o)
-	check(t, err)
-	c := &cluster{store: store, api: api}
-	t.Cleanup(func() { c.finish(t, dir, append(explained, explainedAlways...)) })
-	check(t, store.Start())
-	check(t, api.Start(t.Context()))
-	c.client, err = kubernetes.NewForConfig(api.Config)
-	check(t, err)
+	c := prepare(t, harness.NewStore(harness.CleanUpLast(t), target, etcdAPI, shape), o, explained...)
+	c.store.Start()
+	c.startAPI(t)
 	return c
 }
 
-func (c *cluster) finish(t *testing.T, dir string, explained []harness.Explained) {
-	if err := c.api.Stop(); err != nil {
-		t.Error(err)
-	}
-	if err := c.store.Stop(); err != nil {
-		t.Error(err)
-	}
-	c.judgeLog(t, explained)
-	keepLogs(t, dir)
+// prepare puts a kube-apiserver on a store that was made with [harness.CleanUpLast], and stops both when the test
+// ends. Then kube-apiserver's log must hold no errors but those that explained, or the list of all tests, explains.
+func prepare(t *testing.T, store *harness.Store, o harness.Options, explained ...harness.Explained) *controlPlane {
+	t.Helper()
+	c := &controlPlane{store: store, api: harness.NewAPIServer(store, o)}
+	t.Cleanup(func() {
+		c.api.Stop()
+		c.store.Stop()
+		c.judgeLog(t, slices.Concat(explained, explainedAlways))
+	})
+	return c
+}
+
+func (c *controlPlane) startAPI(t *testing.T) {
+	t.Helper()
+	c.api.Start()
+	var err error
+	c.client, err = kubernetes.NewForConfig(c.api.Config)
+	check(t, err)
 }
 
 // judgeLog reports the errors that kube-apiserver logged and nothing explains.
-func (c *cluster) judgeLog(t *testing.T, explained []harness.Explained) {
-	unexplained, all, err := harness.LogProblems(c.api.LogPath, explained)
+func (c *controlPlane) judgeLog(t *testing.T, explained []harness.Explained) {
+	unexplained, all, err := harness.LogProblems(c.api.LogFile, explained)
 	if err != nil {
 		t.Error(err)
 	}
@@ -103,31 +89,11 @@ func (c *cluster) judgeLog(t *testing.T, explained []harness.Explained) {
 		}
 		t.Errorf("kube-apiserver: %s", line)
 	}
-	anew, err := harness.Count(c.api.LogPath, "Terminating all watchers from cacher")
+	anew, err := harness.Count(c.api.LogFile, "Terminating all watchers from cacher")
 	if err != nil {
 		t.Error(err)
 	}
 	t.Logf("kube-apiserver began %d of its watch caches anew", anew)
-}
-
-// keepLogs copies the logs to where NETSY_TEST_LOGS says.
-func keepLogs(t *testing.T, from string) {
-	keep := os.Getenv("NETSY_TEST_LOGS")
-	if keep == "" {
-		if t.Failed() {
-			t.Log("set NETSY_TEST_LOGS to a directory to keep the logs")
-		}
-		return
-	}
-	to := filepath.Join(keep, strings.ReplaceAll(t.Name(), "/", "_"))
-	logs, err := filepath.Glob(filepath.Join(from, "*.log"))
-	check(t, err)
-	check(t, os.MkdirAll(to, 0o755))
-	for _, log := range logs {
-		text, err := os.ReadFile(log)
-		check(t, err)
-		check(t, os.WriteFile(filepath.Join(to, filepath.Base(log)), text, 0o644))
-	}
 }
 
 // explainedAlways are errors that kube-apiserver logs on etcd too.
@@ -170,7 +136,7 @@ func check(t testing.TB, err error) {
 // await polls until done says so, at most for patience. An error of done's is final.
 func await(t testing.TB, what string, done func(context.Context) (bool, error)) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := proc.WithTimeout(t.Context(), patience)
 	defer cancel()
 	for {
 		ok, err := done(ctx)
@@ -189,7 +155,7 @@ func await(t testing.TB, what string, done func(context.Context) (bool, error)) 
 }
 
 // namespace creates a namespace for one test.
-func (c *cluster) namespace(t *testing.T, name string) string {
+func (c *controlPlane) namespace(t *testing.T, name string) string {
 	t.Helper()
 	_, err := c.client.CoreV1().Namespaces().Create(t.Context(), namespaceNamed(name), metav1.CreateOptions{})
 	check(t, err)

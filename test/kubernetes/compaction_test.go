@@ -26,8 +26,10 @@ func onlyOnNetsy(t *testing.T) {
 // TestDefaultFlags: kube-apiserver's cache hears of the compactions that Netsy makes by itself.
 func TestDefaultFlags(t *testing.T) {
 	onlyOnNetsy(t)
+	t.Parallel() // it mostly waits for a compaction
 	for _, profile := range []string{"kubernetes", "etcd"} {
 		t.Run(profile, func(t *testing.T) {
+			t.Parallel()
 			c := startCluster(t, selfCompacting, profile, harness.Options{EventTTL: eventTTL, CompactionInterval: harness.DefaultInterval})
 			c.testCachedListExpires(t)
 		})
@@ -36,7 +38,7 @@ func TestDefaultFlags(t *testing.T) {
 
 // testCachedListExpires asks for the second page of a list until its revision is compacted. It changes no object of
 // that kind meanwhile, so the cache has no reason of its own to forget the revision.
-func (c *cluster) testCachedListExpires(t *testing.T) {
+func (c *controlPlane) testCachedListExpires(t *testing.T) {
 	maps := c.client.CoreV1().ConfigMaps(c.namespace(t, "cached"))
 	for i := range 2 {
 		_, err := maps.Create(t.Context(), configMap(strconv.Itoa(i), ""), metav1.CreateOptions{})
@@ -54,6 +56,7 @@ func (c *cluster) testCachedListExpires(t *testing.T) {
 // was compacted, on any store, so only the lists that it doesn't answer from its cache expire with a compaction.
 func TestCompactionLeftToNetsy(t *testing.T) {
 	onlyOnNetsy(t)
+	t.Parallel() // it mostly waits for a compaction
 	c := startCluster(t, selfCompacting, "kubernetes", harness.Options{EventTTL: eventTTL})
 	uncached := c.client.AppsV1().ControllerRevisions(c.namespace(t, "uncached"))
 	for i := range 2 {

@@ -15,7 +15,7 @@ import (
 )
 
 // testCustomResources defines a resource, which opens more clients of the store, and uses it.
-func (c *cluster) testCustomResources(t *testing.T) {
+func (c *controlPlane) testCustomResources(t *testing.T) {
 	definitions, err := apiextensions.NewForConfig(c.api.Config)
 	check(t, err)
 	objects, err := dynamic.NewForConfig(c.api.Config)

@@ -10,6 +10,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
@@ -34,8 +35,8 @@ func TestAcceptedLoss(t *testing.T) {
 	create("kept")
 	// A Primary that stops uploads everything. The next one then uploads nothing for a minute.
 	leader := c.leader(t)
-	check(t, leader.Stop())
-	check(t, leader.Start())
+	leader.Stop()
+	leader.Start()
 	await(t, "three voters acknowledge writes", func(ctx context.Context) (bool, error) {
 		metrics, err := c.leader(t).Metrics(ctx)
 		return strings.Contains(metrics, "\nnetsy_primary_voters 3\n"), err
@@ -61,21 +62,20 @@ func TestAcceptedLoss(t *testing.T) {
 	}
 	cached(21)
 
-	check(t, c.leader(t).Kill()) // first, or it would upload what it has
-	for _, m := range c.store.Nodes {
-		if m.Running() {
-			check(t, m.Kill())
-		}
+	netsy := c.store.Netsy
+	c.leader(t).Kill() // first, or it would upload what it has
+	for _, m := range cluster.Up(netsy.Nodes()) {
+		m.Kill()
 	}
-	for _, m := range c.store.Nodes {
-		check(t, m.LoseDisk())
-		check(t, m.Start())
+	for _, m := range netsy.Nodes() {
+		m.Wipe()
+		m.Start()
 	}
-	check(t, c.store.AcceptDataLoss(t.Context()))
+	netsy.Ctl("cluster", "recover", "--accept-data-loss", "--yes")
 	for _, m := range c.store.Nodes {
-		check(t, m.Ready(t.Context()))
+		m.AwaitReady()
 	}
-	check(t, c.api.Ready(t.Context()))
+	c.api.AwaitReady()
 
 	if rev := create("new"); rev <= seen {
 		t.Errorf("a new object has revision %d, and a lost one had %d", rev, seen)

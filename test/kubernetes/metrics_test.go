@@ -11,7 +11,7 @@ import (
 
 // testConsistentReads checks that kube-apiserver serves consistent lists from its watch cache,
 // which needs prompt progress of watches, and that it found nothing wrong in it.
-func (c *cluster) testConsistentReads(t *testing.T) {
+func (c *controlPlane) testConsistentReads(t *testing.T) {
 	maps := c.client.CoreV1().ConfigMaps(c.namespace(t, "consistent"))
 	const reads = 20
 	before := c.metrics(t)
@@ -37,7 +37,7 @@ func (c *cluster) testConsistentReads(t *testing.T) {
 
 // checkedItself checks that kube-apiserver found no difference between its watch caches and the
 // store, which it looks for every five minutes or so.
-func (c *cluster) checkedItself(t *testing.T) {
+func (c *controlPlane) checkedItself(t *testing.T) {
 	t.Helper()
 	text := c.metrics(t)
 	if n := sum(text, consistencyChecks, `status="failure"`); n != 0 {
@@ -52,7 +52,7 @@ const (
 )
 
 // metrics returns kube-apiserver's /metrics.
-func (c *cluster) metrics(t *testing.T) string {
+func (c *controlPlane) metrics(t *testing.T) string {
 	t.Helper()
 	text, err := c.client.CoreV1().RESTClient().Get().AbsPath("/metrics").DoRaw(t.Context())
 	check(t, err)

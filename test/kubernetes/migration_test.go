@@ -3,11 +3,9 @@ package kubernetes_test
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -19,10 +17,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes"
 
 	"github.com/netsy-io/netsy/internal/base/testutil/effort"
-	"github.com/netsy-io/netsy/test/internal/tools"
+	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
@@ -32,18 +29,15 @@ func TestMigration(t *testing.T) {
 	if target != harness.TargetNetsy {
 		t.Skip("it moves to Netsy")
 	}
-	both, err := harness.Build(harness.TargetEtcd, release)
-	check(t, err)
-	both.Node, both.Elector, both.Ctl = binaries.Node, binaries.Elector, binaries.Ctl
 
-	old := startOn(t, both, harness.TargetEtcd)
+	old := startOn(t, harness.TargetEtcd)
 	ns := old.namespace(t, "moved")
 	maps := old.client.CoreV1().ConfigMaps(ns)
 	for i := range 30 {
 		_, err := maps.Create(t.Context(), configMap(fmt.Sprintf("map-%02d", i), "first"), metav1.CreateOptions{})
 		check(t, err)
 	}
-	_, err = old.client.CoreV1().Events(ns).Create(t.Context(), event("short", ns), metav1.CreateOptions{})
+	_, err := old.client.CoreV1().Events(ns).Create(t.Context(), event("short", ns), metav1.CreateOptions{})
 	check(t, err)
 	before, err := maps.List(t.Context(), metav1.ListOptions{})
 	check(t, err)
@@ -56,15 +50,15 @@ func TestMigration(t *testing.T) {
 	}
 	last, err := maps.List(t.Context(), metav1.ListOptions{})
 	check(t, err)
-	check(t, old.api.Stop())
+	old.api.Stop()
 	keys, revision := everyKey(t, old.store)
 	file := save(t, old.store)
-	check(t, old.store.Stop())
+	old.store.Stop()
 
-	moved := prepareOn(t, both, harness.TargetNetsy)
-	importEtcd(t, both, moved.dir, "--snapshot", file)
-	check(t, moved.store.Start())
-	check(t, moved.store.Nodes[0].Ready(t.Context()))
+	moved := prepareOn(t, harness.TargetNetsy)
+	moved.store.Netsy.Ctl("import", "etcd", "--snapshot", file)
+	moved.store.Start()
+	moved.store.Nodes[0].AwaitReady()
 	got, now := everyKey(t, moved.store)
 	if !reflect.DeepEqual(got, keys) || now <= revision {
 		t.Errorf("%d keys at revision %d became %d keys at %d, or they differ", len(keys), revision, len(got), now)
@@ -112,10 +106,7 @@ func testLiveMigration(t *testing.T, from string) {
 	if target != harness.TargetNetsy {
 		t.Skip("it moves to Netsy")
 	}
-	both, err := harness.Build(from, release)
-	check(t, err)
-	both.Node, both.Elector, both.Ctl = binaries.Node, binaries.Elector, binaries.Ctl
-	old := startOn(t, both, from)
+	old := startOn(t, from)
 	ns := old.namespace(t, "moved")
 	maps := old.client.CoreV1().ConfigMaps(ns)
 	for i := range 30 {
@@ -131,15 +122,15 @@ func testLiveMigration(t *testing.T, from string) {
 	}
 	last, err := maps.List(t.Context(), metav1.ListOptions{})
 	check(t, err)
-	check(t, old.api.Stop())
+	old.api.Stop()
 	putLeased(t, old.store, "/registry/lasting", 3600)
 	keys, revision := everyKey(t, old.store)
 
-	moved := prepareOn(t, both, harness.TargetNetsy)
-	importEtcd(t, both, moved.dir, "--from", old.store.Endpoints[0])
-	check(t, old.store.Stop())
-	check(t, moved.store.Start())
-	check(t, moved.store.Nodes[0].Ready(t.Context()))
+	moved := prepareOn(t, harness.TargetNetsy)
+	moved.store.Netsy.Ctl("import", "etcd", "--from", old.store.Endpoints[0])
+	old.store.Stop()
+	moved.store.Start()
+	moved.store.Nodes[0].AwaitReady()
 	got, next := everyKey(t, moved.store)
 	if next <= revision || len(got) > len(keys) || !got["/registry/lasting"].leased {
 		t.Errorf("%d keys at revision %d became %d keys at %d, the one with a long lease %+v", len(keys), revision, len(got), next, got["/registry/lasting"])
@@ -159,25 +150,17 @@ func testLiveMigration(t *testing.T, from string) {
 	t.Run("writes", func(t *testing.T) { moved.testWritesGoOn(t, ns, before, last) })
 }
 
-// onStore is a cluster in a directory of its own.
-type onStore struct {
-	*cluster
-	dir string
+func prepareOn(t *testing.T, target string) *controlPlane {
+	t.Helper()
+	store := harness.NewStore(harness.CleanUpLast(t), target, "etcd", oneNode)
+	return prepare(t, store, harness.Options{EventTTL: eventTTL}, slices.Concat(explainedShortLife, explainedAPIRestart)...)
 }
 
-func prepareOn(t *testing.T, b harness.Binaries, target string) *onStore {
+func startOn(t *testing.T, target string) *controlPlane {
 	t.Helper()
-	c := &onStore{dir: t.TempDir()}
-	shape := harness.Shape{Nodes: 1, Electors: 1}
-	store, err := harness.NewStore(t.Context(), b, target, c.dir, "etcd", shape)
-	if errors.Is(err, exec.ErrNotFound) && os.Getenv("CI") == "" {
-		tools.Unable(t, "%v", err)
-	}
-	check(t, err)
-	api, err := harness.NewAPIServer(b, c.dir, store, harness.Options{EventTTL: eventTTL, CompactionInterval: 0})
-	check(t, err)
-	c.cluster = &cluster{store: store, api: api}
-	t.Cleanup(func() { c.finish(t, c.dir, slices.Concat(explainedShortLife, explainedAPIRestart, explainedAlways)) })
+	c := prepareOn(t, target)
+	c.store.Start()
+	c.startAPI(t)
 	return c
 }
 
@@ -187,37 +170,11 @@ var explainedShortLife = []harness.Explained{
 		Reason: "it announces itself some five seconds after its start, and takes that back when it stops"},
 }
 
-func (c *onStore) startAPI(t *testing.T) {
-	t.Helper()
-	check(t, c.api.Start(t.Context()))
-	var err error
-	c.client, err = kubernetes.NewForConfig(c.api.Config)
-	check(t, err)
-}
-
-func startOn(t *testing.T, b harness.Binaries, target string) *onStore {
-	t.Helper()
-	c := prepareOn(t, b, target)
-	check(t, c.store.Start())
-	c.startAPI(t)
-	return c
-}
-
 func event(name, namespace string) *corev1.Event {
 	return &corev1.Event{
 		ObjectMeta:     metav1.ObjectMeta{Name: name},
 		InvolvedObject: corev1.ObjectReference{Kind: "Namespace", Name: namespace, Namespace: namespace},
 	}
-}
-
-func storeClient(t *testing.T, s *harness.Store) *clientv3.Client {
-	t.Helper()
-	tls, err := s.ClientTLS()
-	check(t, err)
-	c, err := clientv3.New(clientv3.Config{Endpoints: s.Endpoints, TLS: tls, DialTimeout: patience})
-	check(t, err)
-	t.Cleanup(func() { c.Close() })
-	return c
 }
 
 // stored is a key's value but for its lease, whose id changes.
@@ -229,9 +186,9 @@ type stored struct {
 
 func everyKey(t *testing.T, s *harness.Store) (map[string]stored, int64) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := proc.WithTimeout(t.Context(), patience)
 	defer cancel()
-	resp, err := storeClient(t, s).Get(ctx, "/registry/", clientv3.WithPrefix())
+	resp, err := s.Client(s.Endpoints...).Get(ctx, "/registry/", clientv3.WithPrefix())
 	check(t, err)
 	keys := map[string]stored{}
 	for _, kv := range resp.Kvs {
@@ -243,7 +200,7 @@ func everyKey(t *testing.T, s *harness.Store) (map[string]stored, int64) {
 // putLeased creates a key as kube-apiserver does an event, the only way that kine knows.
 func putLeased(t *testing.T, s *harness.Store, key string, seconds int64) {
 	t.Helper()
-	c := storeClient(t, s)
+	c := s.Client(s.Endpoints...)
 	lease, err := c.Grant(t.Context(), seconds)
 	check(t, err)
 	_, err = c.Txn(t.Context()).If(clientv3.Compare(clientv3.ModRevision(key), "=", 0)).Then(clientv3.OpPut(key, "1", clientv3.WithLease(lease.ID))).Commit()
@@ -253,7 +210,7 @@ func putLeased(t *testing.T, s *harness.Store, key string, seconds int64) {
 // save does what `etcdctl snapshot save` does; the server sends the hash.
 func save(t *testing.T, s *harness.Store) string {
 	t.Helper()
-	r, err := storeClient(t, s).Snapshot(t.Context())
+	r, err := s.Client(s.Endpoints...).Snapshot(t.Context())
 	check(t, err)
 	defer r.Close()
 	b, err := io.ReadAll(r)
@@ -261,13 +218,6 @@ func save(t *testing.T, s *harness.Store) string {
 	path := filepath.Join(t.TempDir(), "etcd.db")
 	check(t, os.WriteFile(path, b, 0o600))
 	return path
-}
-
-func importEtcd(t *testing.T, b harness.Binaries, dir, flag, from string) {
-	t.Helper()
-	out, err := exec.CommandContext(t.Context(), b.Ctl, "import", "etcd", flag, from, "--config", filepath.Join(dir, "cluster.jsonc")).CombinedOutput()
-	t.Logf("netsyctl import etcd:\n%s", out)
-	check(t, err)
 }
 
 // sameMaps compares down to the resourceVersions.
@@ -287,8 +237,8 @@ func sameMaps(t *testing.T, got, want []corev1.ConfigMap) {
 // testWatchGoesOn watches from resourceVersions given out by the old kube-apiserver. The new
 // one knows no events from before its start, on whatever store, and may say so; then its
 // client lists and watches from there.
-func (c *onStore) testWatchGoesOn(t *testing.T, ns, before string, last *corev1.ConfigMapList) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+func (c *controlPlane) testWatchGoesOn(t *testing.T, ns, before string, last *corev1.ConfigMapList) {
+	ctx, cancel := proc.WithTimeout(t.Context(), patience)
 	defer cancel()
 	maps := c.client.CoreV1().ConfigMaps(ns)
 	for _, rv := range []string{before, last.ResourceVersion} {
@@ -326,7 +276,7 @@ func (c *onStore) testWatchGoesOn(t *testing.T, ns, before string, last *corev1.
 }
 
 // testWritesGoOn updates objects as they were read from the old kube-apiserver.
-func (c *onStore) testWritesGoOn(t *testing.T, ns string, before, last *corev1.ConfigMapList) {
+func (c *controlPlane) testWritesGoOn(t *testing.T, ns string, before, last *corev1.ConfigMapList) {
 	maps := c.client.CoreV1().ConfigMaps(ns)
 	if _, err := maps.Update(t.Context(), &before.Items[0], metav1.UpdateOptions{}); !apierrors.IsConflict(err) {
 		t.Errorf("an update of an old version: %v", err)

@@ -18,7 +18,7 @@ const (
 
 // testPages lists in pages while every object is changed, and others come and go: all pages must
 // be of one moment, that of the first.
-func (c *cluster) testPages(t *testing.T) {
+func (c *controlPlane) testPages(t *testing.T) {
 	maps := c.client.CoreV1().ConfigMaps(c.namespace(t, "pages"))
 	for i := range pagedObjects {
 		_, err := maps.Create(t.Context(), configMap(fmt.Sprintf("object-%03d", i), "before"), metav1.CreateOptions{})
@@ -51,7 +51,7 @@ func (c *cluster) testPages(t *testing.T) {
 }
 
 // listAt reads the whole list again as it was.
-func (c *cluster) listAt(t *testing.T, maps typedcorev1.ConfigMapInterface, revision string) {
+func (c *controlPlane) listAt(t *testing.T, maps typedcorev1.ConfigMapInterface, revision string) {
 	then, err := maps.List(t.Context(), metav1.ListOptions{ResourceVersion: revision, ResourceVersionMatch: metav1.ResourceVersionMatchExact})
 	if apierrors.IsResourceExpired(err) {
 		return // compacted meanwhile, which testCompaction is about
@@ -87,7 +87,7 @@ func changeEverything(t *testing.T, maps typedcorev1.ConfigMapInterface, listed 
 
 // testCompaction waits until an old revision is gone, and that a paged list begun before it can
 // only be begun again.
-func (c *cluster) testCompaction(t *testing.T) {
+func (c *controlPlane) testCompaction(t *testing.T) {
 	maps := c.client.CoreV1().ConfigMaps(c.namespace(t, "compaction"))
 	for i := range 3 {
 		_, err := maps.Create(t.Context(), configMap(strconv.Itoa(i), ""), metav1.CreateOptions{})

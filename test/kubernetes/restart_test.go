@@ -13,24 +13,24 @@ func TestStoreRestarts(t *testing.T) {
 	w := newWitness(t, c.client, c.namespace(t, "witness"), 1)
 	w.goesOn(t, "the start")
 	for _, p := range c.store.Members() {
-		check(t, p.Stop())
-		check(t, p.Start())
+		p.Stop()
+		p.Start()
 		w.goesOn(t, "a stop of "+p.Name)
-		check(t, p.Kill())
-		check(t, p.Start())
+		p.Kill()
+		p.Start()
 		w.goesOn(t, "a kill of "+p.Name)
 	}
 	for range 3 {
-		check(t, c.store.Nodes[0].Kill())
-		check(t, c.store.Nodes[0].Start())
+		c.store.Nodes[0].Kill()
+		c.store.Nodes[0].Start()
 		w.goesOn(t, "another kill of "+c.store.Nodes[0].Name)
 	}
 	for _, p := range c.store.Members() {
-		check(t, p.Kill())
+		p.Kill()
 	}
-	check(t, c.store.Start())
+	c.store.Start()
 	w.goesOn(t, "a kill of everything")
-	check(t, c.api.Ready(t.Context()))
+	c.api.AwaitReady()
 	w.finish(t, 0)
 }
 
@@ -40,11 +40,11 @@ func TestAPIServerRestarts(t *testing.T) {
 	c := startCluster(t, oneNode, "etcd", harness.Options{EventTTL: eventTTL, CompactionInterval: compactionInterval}, explainedAPIRestart...)
 	w := newWitness(t, c.client, c.namespace(t, "witness"), 1)
 	w.goesOn(t, "the start")
-	check(t, c.api.Stop())
-	check(t, c.api.Start(t.Context()))
+	c.api.Stop()
+	c.api.Start()
 	w.goesOn(t, "a stop of kube-apiserver")
-	check(t, c.api.Kill())
-	check(t, c.api.Start(t.Context()))
+	c.api.Kill()
+	c.api.Start()
 	w.goesOn(t, "a kill of kube-apiserver")
 	w.finish(t, 2)
 	t.Run("own endpoints", c.testOwnEndpoints)

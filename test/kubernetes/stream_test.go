@@ -7,12 +7,14 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
 // testStreamedLists lists objects of which kube-apiserver has no watch cache, in pages and at once. Since
 // 1.37 it has the store send them in a stream (KV.RangeStream). If it can't, it uses KV.Range without
 // a word, so that the store must tell.
-func (c *cluster) testStreamedLists(t *testing.T) {
+func (c *controlPlane) testStreamedLists(t *testing.T) {
 	revisions := c.client.AppsV1().ControllerRevisions(c.namespace(t, "streamed"))
 	for i := range 5 {
 		_, err := revisions.Create(t.Context(), &appsv1.ControllerRevision{
@@ -36,13 +38,13 @@ func (c *cluster) testStreamedLists(t *testing.T) {
 		}
 	}
 	streamed := int(c.streams(t) - before) // and perhaps some of kube-apiserver's own
-	if release == "1.34" && streamed != 0 || release != "1.34" && streamed < lists {
+	if harness.Release == "1.34" && streamed != 0 || harness.Release != "1.34" && streamed < lists {
 		t.Errorf("%d lists were streamed, of %d", streamed, lists)
 	}
 }
 
 // streams returns how many lists the store has sent in streams.
-func (c *cluster) streams(t *testing.T) (n float64) {
+func (c *controlPlane) streams(t *testing.T) (n float64) {
 	t.Helper()
 	for _, m := range c.store.Nodes {
 		text, err := m.Metrics(t.Context())

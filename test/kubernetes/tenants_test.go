@@ -1,12 +1,9 @@
 package kubernetes_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -14,9 +11,11 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/netsy-io/netsy/test/internal/cluster"
+	"github.com/netsy-io/netsy/test/internal/proc"
+	"github.com/netsy-io/netsy/test/internal/tools"
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
@@ -30,18 +29,17 @@ func TestTenants(t *testing.T) {
 	s := shareStore(t, "tenant-a", "tenant-b")
 	s.apart(t, "the start")
 
-	leader, err := harness.Leader(t.Context(), s.store.Nodes)
-	check(t, err)
-	check(t, leader.Kill())
+	leader := s.store.Leader(s.store.Nodes)
+	leader.Kill()
 	s.goOn(t, "a kill of the Primary")
-	check(t, leader.Start())
-	check(t, leader.Ready(t.Context()))
+	leader.Start()
+	leader.AwaitReady()
 	s.apart(t, "a kill of the Primary")
 
 	for _, m := range s.store.Members() {
-		check(t, m.Kill())
+		m.Kill()
 	}
-	check(t, s.store.Start())
+	s.store.Start()
 	s.apart(t, "a kill of everything")
 
 	s.restore(t)
@@ -57,51 +55,40 @@ func TestTenants(t *testing.T) {
 
 // shared is a store and the two kube-apiservers that share it.
 type shared struct {
-	dir     string
+	last    testing.TB     // see [harness.CleanUpLast]
 	store   *harness.Store // with a certificate for all keys
 	tenants []*tenant
 }
 
 // tenant is a kube-apiserver, and its store with the tenant's certificate.
 type tenant struct {
-	*cluster
+	*controlPlane
 	*witness
 }
 
 func shareStore(t *testing.T, names ...string) *shared {
 	t.Helper()
-	s := &shared{dir: t.TempDir()}
-	var err error
-	s.store, err = harness.NewStore(t.Context(), binaries, target, s.dir, "etcd", threeNodes)
-	check(t, err)
+	s := &shared{last: harness.CleanUpLast(t)}
+	s.store = harness.NewStore(s.last, target, "etcd", threeNodes)
 	t.Cleanup(func() { s.finish(t) })
-	check(t, s.store.Start())
-	for _, m := range s.store.Nodes {
-		check(t, m.Ready(t.Context()))
-	}
+	s.store.Start()
+	s.store.Netsy.AwaitReady()
 	s.setUp(t, names)
 	for _, name := range names {
-		own := *s.store
-		own.Cert, own.Key = s.certificate("user-" + name)
-		dir := filepath.Join(s.dir, name)
-		check(t, os.Mkdir(dir, 0o700))
-		api, err := harness.NewAPIServer(binaries, dir, &own, harness.Options{EventTTL: eventTTL, Prefix: "/" + name})
-		check(t, err)
-		api.Name, api.LogPath = name, filepath.Join(s.dir, name+".log")
-		s.tenants = append(s.tenants, &tenant{cluster: &cluster{store: &own, api: api}})
+		own, pair := *s.store, s.store.Netsy.Path("user-"+name)
+		own.Certs.Cert, own.Certs.Key = pair+".crt", pair+".key"
+		api := harness.NewAPIServer(&own, harness.Options{EventTTL: eventTTL, Prefix: "/" + name})
+		api.Name = name
+		s.tenants = append(s.tenants, &tenant{controlPlane: &controlPlane{store: &own, api: api}})
 	}
 	s.startAPIs(t)
 	for _, c := range s.tenants {
+		var err error
 		c.client, err = kubernetes.NewForConfig(c.api.Config)
 		check(t, err)
 		c.witness = newWitness(t, c.client, c.namespace(t, "witness"), 1)
 	}
 	return s
-}
-
-func (s *shared) certificate(name string) (cert, key string) {
-	base := filepath.Join(s.dir, "certs", name)
-	return base + ".crt", base + ".key"
 }
 
 // setUp runs the commands of docs/users.md: its first ones once, and for each tenant those that follow the empty line.
@@ -119,64 +106,52 @@ func (s *shared) setUp(t *testing.T, names []string) {
 	for _, name := range names {
 		script += "\n" + strings.ReplaceAll(each, "tenant-a", name)
 	}
-	s.run(t, binaries.Ctl, "cert", "admin", "alice")
-	s.run(t, "bash", "-euxc", `etcdctl() { "$ETCDCTL" "$@"; }; netsyctl() { "$NETSYCTL" "$@"; }`+"\n"+script)
+	netsy := s.store.Netsy
+	check(t, os.Symlink(".", netsy.Path("certs"))) // where netsyctl cert looks for the CA
+	cmd := exec.CommandContext(t.Context(), "bash", "-euxc", script)
+	cmd.Dir = netsy.Dir
+	cmd.Env = []string{
+		"PATH=" + tools.Dir(t, "etcdctl", "netsyctl"), "ETCDCTL_ENDPOINTS=" + strings.Join(s.store.Endpoints, ","),
+		"ETCDCTL_CACERT=" + netsy.AdminCerts.CA, "ETCDCTL_CERT=" + netsy.AdminCerts.Cert, "ETCDCTL_KEY=" + netsy.AdminCerts.Key,
+	}
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("the commands of docs/users.md: %v\n%s", err, out)
+	}
 }
 
-// run runs a command of an operator.
-func (s *shared) run(t *testing.T, name string, args ...string) {
-	t.Helper()
-	cert, key := s.certificate("admin-alice")
-	cmd := exec.CommandContext(t.Context(), name, args...)
-	cmd.Dir = s.dir
-	cmd.Env = append(os.Environ(), "ETCDCTL="+binaries.Etcdctl, "NETSYCTL="+binaries.Ctl,
-		"ETCDCTL_ENDPOINTS="+strings.Join(s.store.Endpoints, ","), "ETCDCTL_CACERT="+s.store.CA, "ETCDCTL_CERT="+cert, "ETCDCTL_KEY="+key)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
+// stop stops both kube-apiservers at once, and then the store.
+func (s *shared) stop() {
+	var apis []*harness.Process
+	for _, c := range s.tenants {
+		apis = append(apis, c.api.Process)
 	}
+	harness.StopTogether(apis...)
+	s.store.Stop()
 }
 
 // startAPIs starts both at once.
 func (s *shared) startAPIs(t *testing.T) {
 	t.Helper()
 	for _, c := range s.tenants {
-		check(t, c.api.Process.Start())
+		c.api.Process.Start()
 	}
 	for _, c := range s.tenants {
-		check(t, c.api.Ready(t.Context()))
+		c.api.AwaitReady()
 	}
-}
-
-// stopAPIs stops both at once.
-func (s *shared) stopAPIs() error {
-	ended := make(chan error)
-	for _, c := range s.tenants {
-		go func() { ended <- c.api.Stop() }()
-	}
-	var errs []error
-	for range s.tenants {
-		errs = append(errs, <-ended)
-	}
-	return errors.Join(errs...)
 }
 
 // restore begins a new cluster, as docs/guides/backup-restore.md does: an empty bucket and empty data directories.
 func (s *shared) restore(t *testing.T) {
 	t.Helper()
-	check(t, s.stopAPIs())
-	check(t, s.store.Stop())
-	config, restored := filepath.Join(s.dir, "cluster.jsonc"), filepath.Join(s.dir, "restored.jsonc")
-	text, err := os.ReadFile(config)
-	check(t, err)
-	bucket := filepath.Join(s.dir, "objects")
-	check(t, os.Mkdir(bucket+"-restored", 0o700))
-	check(t, os.WriteFile(restored, []byte(strings.ReplaceAll(string(text), bucket, bucket+"-restored")), 0o600))
-	s.run(t, binaries.Ctl, "restore", "--config", config, "--to-time", time.Now().Format(time.RFC3339Nano), "--into-config", restored)
-	check(t, os.Rename(restored, config))
-	for _, m := range s.store.Nodes {
-		check(t, os.RemoveAll(filepath.Join(s.dir, m.Name)))
+	s.stop()
+	netsy := s.store.Netsy
+	restored := cluster.Directory(s.last)
+	netsy.Ctl("restore", "--to-time", time.Now().Format(time.RFC3339Nano), "--into-config", netsy.ConfigFileWith(restored.Storage()))
+	netsy.UseBucket(restored)
+	for _, m := range netsy.Nodes() {
+		check(t, os.RemoveAll(m.DataDir))
 	}
-	check(t, s.store.Start())
+	s.store.Start()
 	s.startAPIs(t)
 }
 
@@ -184,7 +159,7 @@ func (s *shared) goOn(t *testing.T, after string) {
 	t.Helper()
 	for _, c := range s.tenants {
 		c.goesOn(t, after)
-		check(t, c.api.Ready(t.Context()))
+		c.api.AwaitReady()
 	}
 }
 
@@ -200,13 +175,10 @@ func (s *shared) apart(t *testing.T, after string) {
 // keptFrom asks every node, with the tenant's certificate, for what it mustn't give.
 func (c *tenant) keptFrom(t *testing.T, prefix, after string) {
 	t.Helper()
-	tls, err := c.store.ClientTLS()
-	check(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := proc.WithTimeout(t.Context(), patience)
 	defer cancel()
 	for i, m := range c.store.Nodes {
-		client, err := clientv3.New(clientv3.Config{Endpoints: c.store.Endpoints[i : i+1], TLS: tls, Logger: zap.NewNop()}) // each refusal would be logged
-		check(t, err)
+		client := c.store.Client(c.store.Endpoints[i])
 		_, list := client.Get(ctx, prefix, clientv3.WithPrefix())
 		_, count := client.Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
 		_, put := client.Put(ctx, prefix+"x", "")
@@ -217,7 +189,6 @@ func (c *tenant) keptFrom(t *testing.T, prefix, after string) {
 				t.Errorf("after %s, %s at %s of %s by %s: %v", after, what, m.Name, prefix, c.api.Name, err)
 			}
 		}
-		check(t, client.Close())
 	}
 }
 
@@ -234,15 +205,12 @@ func (c *tenant) sawNothingOf(t *testing.T, other *tenant) {
 }
 
 func (s *shared) finish(t *testing.T) {
-	if err := errors.Join(s.stopAPIs(), s.store.Stop()); err != nil {
-		t.Error(err)
-	}
+	s.stop()
 	for _, c := range s.tenants {
 		c.judgeLog(t, slices.Concat(explainedOutage, explainedAPIRestart, explainedShortLife, explainedAlways))
-		denied, err := harness.Count(c.api.LogPath, "permission denied")
+		denied, err := harness.Count(c.api.LogFile, "permission denied")
 		if err != nil || denied > 0 {
 			t.Errorf("%s was refused %d times (%v)", c.api.Name, denied, err)
 		}
 	}
-	keepLogs(t, s.dir)
 }

@@ -2,7 +2,6 @@ package kubernetes_test
 
 import (
 	"cmp"
-	"context"
 	"os"
 	"strconv"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
@@ -49,88 +49,83 @@ func rounds(t *testing.T) int {
 }
 
 // recovers waits until everything works again.
-func (c *cluster) recovers(t *testing.T, w *witness, after string) {
+func (c *controlPlane) recovers(t *testing.T, w *witness, after string) {
 	t.Helper()
 	w.goesOn(t, after)
-	check(t, c.api.Ready(t.Context()))
+	c.api.AwaitReady()
 }
 
-func (c *cluster) leader(t *testing.T) *harness.Member {
+func (c *controlPlane) leader(t *testing.T) *harness.Member {
 	t.Helper()
-	leader, err := harness.Leader(t.Context(), c.store.Nodes)
-	check(t, err)
-	return leader
+	return c.store.Leader(c.store.Nodes)
 }
 
-func (c *cluster) killLeader(t *testing.T, w *witness) {
+func (c *controlPlane) killLeader(t *testing.T, w *witness) {
 	t.Helper()
 	leader := c.leader(t)
-	check(t, leader.Kill())
+	leader.Kill()
 	c.recovers(t, w, "a kill of the Primary")
-	check(t, leader.Start())
-	check(t, leader.Ready(t.Context()))
+	leader.Start()
+	leader.AwaitReady()
 	c.recovers(t, w, "its return")
 }
 
 // pauseLeader stops the Primary where it is: its connections stay, but nothing comes from them.
-func (c *cluster) pauseLeader(t *testing.T, w *witness) {
+func (c *controlPlane) pauseLeader(t *testing.T, w *witness) {
 	t.Helper()
 	leader, began := c.leader(t), time.Now()
-	check(t, c.store.Pause(t.Context(), leader))
+	leader.Pause()
 	var others []*harness.Member
 	for _, m := range c.store.Nodes {
 		if m != leader {
 			others = append(others, m)
 		}
 	}
-	_, err := harness.Leader(t.Context(), others)
-	check(t, err)
+	c.store.Leader(others)
 	t.Logf("another Primary after %s", time.Since(began).Round(time.Millisecond))
 	time.Sleep(time.Until(began.Add(pausedFor))) // that it lasts is what is tested
-	check(t, c.store.Resume(leader))
+	leader.Resume()
 	c.recovers(t, w, "a pause of the Primary")
-	check(t, leader.Ready(t.Context()))
+	leader.AwaitReady()
 }
 
 // restartEach restarts the nodes as an upgrade does: the next one when the last one is ready.
-func (c *cluster) restartEach(t *testing.T, w *witness) {
+func (c *controlPlane) restartEach(t *testing.T, w *witness) {
 	t.Helper()
 	for _, m := range c.store.Nodes {
-		check(t, m.Stop())
-		check(t, m.Start())
-		check(t, m.Ready(t.Context()))
+		m.Stop()
+		m.Start()
+		m.AwaitReady()
 		c.recovers(t, w, "a restart of "+m.Name)
 	}
 }
 
 // killEverything kills the whole store: what was acknowledged by a majority alone is on its disks.
-func (c *cluster) killEverything(t *testing.T, w *witness) {
+func (c *controlPlane) killEverything(t *testing.T, w *witness) {
 	t.Helper()
 	for _, m := range c.store.Members() {
-		check(t, m.Kill())
+		m.Kill()
 	}
-	check(t, c.store.Start())
+	c.store.Start()
 	c.recovers(t, w, "a kill of everything")
 }
 
 // killElector kills the leading elector, which is nothing that a client notices.
-func (c *cluster) killElector(t *testing.T, w *witness) {
+func (c *controlPlane) killElector(t *testing.T, w *witness) {
 	t.Helper()
 	if len(c.store.Electors) == 0 {
 		return
 	}
-	elector, err := harness.Leader(t.Context(), c.store.Electors)
-	check(t, err)
-	check(t, elector.Kill())
+	elector := c.store.Leader(c.store.Electors)
+	elector.Kill()
 	c.recovers(t, w, "a kill of the leading elector")
-	_, err = harness.Leader(t.Context(), c.store.Electors) // the other one
-	check(t, err)
-	check(t, elector.Start())
+	c.store.Leader(c.store.Electors) // the other one
+	elector.Start()
 	c.recovers(t, w, "the other elector's takeover")
 }
 
 // sameEverywhere compares what kube-apiserver's watch cache holds with what each node does.
-func (c *cluster) sameEverywhere(t *testing.T) {
+func (c *controlPlane) sameEverywhere(t *testing.T) {
 	t.Helper()
 	list, err := c.client.CoreV1().ConfigMaps(metav1.NamespaceAll).List(t.Context(), metav1.ListOptions{})
 	check(t, err)
@@ -157,14 +152,10 @@ func (c *cluster) sameEverywhere(t *testing.T) {
 }
 
 // keysOf reads from one node, at a revision, the keys of all config maps and when each was written.
-func (c *cluster) keysOf(t *testing.T, endpoint string, revision int64) map[string]uint64 {
+func (c *controlPlane) keysOf(t *testing.T, endpoint string, revision int64) map[string]uint64 {
 	t.Helper()
-	tls, err := c.store.ClientTLS()
-	check(t, err)
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, TLS: tls})
-	check(t, err)
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	client := c.store.Client(endpoint)
+	ctx, cancel := proc.WithTimeout(t.Context(), patience)
 	defer cancel()
 	resp, err := client.Get(ctx, c.api.Prefix+"/configmaps/", clientv3.WithPrefix(), clientv3.WithRev(revision), clientv3.WithKeysOnly())
 	check(t, err)

@@ -46,7 +46,7 @@ func configMap(name, value string) *corev1.ConfigMap {
 	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name}, Data: map[string]string{"value": value}}
 }
 
-func (c *cluster) testObjects(t *testing.T) {
+func (c *controlPlane) testObjects(t *testing.T) {
 	ctx, maps := t.Context(), c.client.CoreV1().ConfigMaps(c.namespace(t, "objects"))
 	first, err := maps.Create(ctx, configMap("one", "1"), metav1.CreateOptions{})
 	check(t, err)
@@ -79,7 +79,7 @@ func (c *cluster) testObjects(t *testing.T) {
 }
 
 // testNamespaceDeletion does the namespace controller's part, which doesn't run here.
-func (c *cluster) testNamespaceDeletion(t *testing.T) {
+func (c *controlPlane) testNamespaceDeletion(t *testing.T) {
 	ctx, namespaces := t.Context(), c.client.CoreV1().Namespaces()
 	name := c.namespace(t, "going")
 	_, err := c.client.CoreV1().ConfigMaps(name).Create(ctx, configMap("inside", ""), metav1.CreateOptions{})
@@ -104,7 +104,7 @@ func (c *cluster) testNamespaceDeletion(t *testing.T) {
 }
 
 // testOwnEndpoints sees the address that kube-apiserver keeps under a lease.
-func (c *cluster) testOwnEndpoints(t *testing.T) {
+func (c *controlPlane) testOwnEndpoints(t *testing.T) {
 	await(t, "kube-apiserver is an endpoint of its own service", func(ctx context.Context) (bool, error) {
 		slices, err := c.client.DiscoveryV1().EndpointSlices(metav1.NamespaceDefault).List(ctx, metav1.ListOptions{})
 		if err != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 // testWatch watches from a revision, again from one in the middle, and until a bookmark.
-func (c *cluster) testWatch(t *testing.T) {
+func (c *controlPlane) testWatch(t *testing.T) {
 	maps := c.client.CoreV1().ConfigMaps(c.namespace(t, "watch"))
 	start, err := maps.List(t.Context(), metav1.ListOptions{})
 	check(t, err)
@@ -80,7 +80,7 @@ func collect(t *testing.T, maps v1.ConfigMapInterface, from string, n int) []obs
 
 // awaitBookmark uses that a watch gets a bookmark shortly before its time is over, if something
 // was written since its start that it doesn't see.
-func (c *cluster) awaitBookmark(t *testing.T, maps v1.ConfigMapInterface, from string) {
+func (c *controlPlane) awaitBookmark(t *testing.T, maps v1.ConfigMapInterface, from string) {
 	t.Helper()
 	seconds := int64(5)
 	w, err := maps.Watch(t.Context(), metav1.ListOptions{ResourceVersion: from, AllowWatchBookmarks: true, TimeoutSeconds: &seconds})
@@ -103,7 +103,7 @@ func (c *cluster) awaitBookmark(t *testing.T, maps v1.ConfigMapInterface, from s
 }
 
 // testEventsExpire sees an event go by itself.
-func (c *cluster) testEventsExpire(t *testing.T) {
+func (c *controlPlane) testEventsExpire(t *testing.T) {
 	events := c.client.CoreV1().Events(c.namespace(t, "events"))
 	made, err := events.Create(t.Context(), &corev1.Event{
 		ObjectMeta:     metav1.ObjectMeta{Name: "expires"},

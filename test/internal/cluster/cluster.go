@@ -75,10 +75,7 @@ func New(t testing.TB, opts ...Option) *Cluster {
 	if c.Bucket == nil {
 		c.Bucket = directoryAt(t, c.Path("objects"))
 	}
-	if !o.unverified {
-		// Cleanups run in reverse order, so the processes have ended by then.
-		t.Cleanup(func() { verifytest.Sound(t, c.Bucket.Open()) })
-	}
+	c.verifyAtEnd(c.Bucket)
 	if o.proxies {
 		c.Network = newNetwork(t)
 	}
@@ -105,6 +102,24 @@ func New(t testing.TB, opts ...Option) *Cluster {
 		c.Compactor(fmt.Sprint("compactor-", i+1)).Args = []string{"--interval", "1s"}
 	}
 	return c
+}
+
+// verifyAtEnd checks the bucket after the processes that start from now on have been killed.
+func (c *Cluster) verifyAtEnd(b *Bucket) {
+	if !c.opts.unverified {
+		c.t.Cleanup(func() { verifytest.Sound(c.t, b.Open()) })
+	}
+}
+
+// UseBucket points the stopped cluster at another bucket, as after a restore or a move.
+func (c *Cluster) UseBucket(b *Bucket) {
+	c.t.Helper()
+	c.Bucket = b
+	c.verifyAtEnd(b)
+	c.Set("storage", b.Storage())
+	for _, m := range c.members {
+		m.bucketProxy = b.newProxy()
+	}
 }
 
 // Path returns the path of a file in the cluster's directory.

@@ -47,6 +47,8 @@ var programs = map[string]source{
 	"psql":     debian("postgresql"),
 	"mariadbd": debian("mariadb-server-core mariadb-client-core"),
 
+	"mariadb-install-db": debian("mariadb-server-core mariadb-client-core"),
+
 	"prometheus": debian("prometheus"),
 	"promtool":   debian("prometheus"),
 	"chromium":   debian("chromium fonts-dejavu-core"),

@@ -7,8 +7,6 @@ import (
 	"crypto/rsa"
 	"crypto/x509"
 	"encoding/pem"
-	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,6 +14,10 @@ import (
 
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
+
+	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/test/internal/proc"
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 const (
@@ -35,6 +37,7 @@ type Options struct {
 	EventTTL           time.Duration
 	CompactionInterval time.Duration // 0: the store compacts by itself; DefaultInterval: the flag is left out
 	Prefix             string        // of its keys; "": /registry
+	Release            string        // of Kubernetes; "": [Release]
 }
 
 // APIServer is an unmodified kube-apiserver and its clients' configuration.
@@ -44,23 +47,18 @@ type APIServer struct {
 	Prefix string       // of its keys
 }
 
-// NewAPIServer prepares a kube-apiserver, with what it needs in dir.
-func NewAPIServer(b Binaries, dir string, store *Store, o Options) (*APIServer, error) {
+// Release is the release of Kubernetes that NETSY_TEST_KUBERNETES chooses, such as 1.34. Empty is the latest.
+var Release = os.Getenv("NETSY_TEST_KUBERNETES")
+
+// NewAPIServer prepares a kube-apiserver on the store.
+func NewAPIServer(store *Store, o Options) *APIServer {
+	t := store.t
+	t.Helper()
+	dir, addr := proc.Dir(t), freeport.Addr(t)
 	keyFile, tokenFile, certDir := filepath.Join(dir, "service-accounts.key"), filepath.Join(dir, "tokens.csv"), filepath.Join(dir, "apiserver")
-	if err := writeServiceAccountKey(keyFile); err != nil {
-		return nil, err
-	}
-	if err := os.WriteFile(tokenFile, []byte(adminToken+`,admin,admin,"system:masters"`+"\n"), 0o600); err != nil {
-		return nil, err
-	}
-	ports, err := freePorts(1)
-	if err != nil {
-		return nil, err
-	}
-	_, port, err := net.SplitHostPort(ports[0])
-	if err != nil {
-		return nil, err
-	}
+	must(t, writeServiceAccountKey(keyFile))
+	must(t, os.WriteFile(tokenFile, []byte(adminToken+`,admin,admin,"system:masters"`+"\n"), 0o600))
+	_, port, _ := strings.Cut(addr, ":")
 	prefix := cmp.Or(o.Prefix, "/registry")
 	args := []string{
 		"--etcd-prefix=" + prefix,
@@ -77,49 +75,43 @@ func NewAPIServer(b Binaries, dir string, store *Store, o Options) (*APIServer, 
 	if o.CompactionInterval != DefaultInterval {
 		args = append(args, "--etcd-compaction-interval="+o.CompactionInterval.String())
 	}
-	if store.CA != "" {
-		args = append(args, "--etcd-cafile="+store.CA, "--etcd-certfile="+store.Cert, "--etcd-keyfile="+store.Key)
+	if certs := store.Certs; certs.CA != "" {
+		args = append(args, "--etcd-cafile="+certs.CA, "--etcd-certfile="+certs.Cert, "--etcd-keyfile="+certs.Key)
 	}
-	return &APIServer{
-		Process: &Process{
-			Name: "kube-apiserver", Path: b.APIServer, Args: args, LogPath: filepath.Join(dir, "kube-apiserver.log"),
-			// Panics if what the watch cache holds differs from the store.
-			Env: []string{"KUBE_WATCHCACHE_CONSISTENCY_CHECKER=true"},
-		},
-		Config: &rest.Config{
-			Host: "https://" + ports[0], BearerToken: adminToken,
-			TLSClientConfig: rest.TLSClientConfig{CAFile: filepath.Join(certDir, "apiserver.crt"), ServerName: "kubernetes.default.svc"},
-			QPS:             -1, // no limit of the client's own
-		},
-		Prefix: prefix,
-	}, nil
+	program := "kube-apiserver"
+	if release := cmp.Or(o.Release, Release); release != "" {
+		program += "@" + release
+	}
+	p := NewProcess(t, "kube-apiserver", tools.Path(t, program), dir, args...)
+	p.Env = append(p.Env, "KUBE_WATCHCACHE_CONSISTENCY_CHECKER=true") // it panics if its watch cache differs from the store
+	return &APIServer{Process: p, Prefix: prefix, Config: &rest.Config{
+		Host: "https://" + addr, BearerToken: adminToken,
+		TLSClientConfig: rest.TLSClientConfig{CAFile: filepath.Join(certDir, "apiserver.crt"), ServerName: "kubernetes.default.svc"},
+		QPS:             -1, // no limit of the client's own
+	}}
 }
 
 // Start starts kube-apiserver and waits until it is ready.
-func (a *APIServer) Start(ctx context.Context) error {
-	if err := a.Process.Start(); err != nil {
-		return err
-	}
-	return a.Ready(ctx)
+func (a *APIServer) Start() {
+	a.t.Helper()
+	a.Process.Start()
+	a.AwaitReady()
 }
 
-// Ready waits until /readyz says so.
-func (a *APIServer) Ready(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+// AwaitReady waits until /readyz says so.
+func (a *APIServer) AwaitReady() {
+	a.t.Helper()
+	ctx, cancel := proc.WithTimeout(a.t.Context(), readyTimeout)
 	defer cancel()
-	var last error
 	for {
-		if last = a.readyz(ctx); last == nil {
-			return nil
+		err := a.readyz(ctx)
+		if err == nil {
+			return
 		}
-		if !a.Running() {
-			return fmt.Errorf("kube-apiserver ended, see %s: %w", a.LogPath, last)
+		if !a.Running() || ctx.Err() != nil {
+			a.t.Fatalf("%s has ended, or isn't ready after %s: %v", a.Name, readyTimeout, err)
 		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("kube-apiserver isn't ready after %s, see %s: %w", readyTimeout, a.LogPath, last)
-		case <-time.After(100 * time.Millisecond):
-		}
+		proc.Rest(ctx, 100*time.Millisecond)
 	}
 }
 

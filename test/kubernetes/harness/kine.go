@@ -3,124 +3,101 @@ package harness
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net"
 	"os"
 	"os/user"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
-	"time"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/test/internal/proc"
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// newKine returns a kine on the database that a target names. That of a server is running already.
-func newKine(ctx context.Context, b Binaries, target, dir string) (_ *Store, err error) {
+// newKine prepares a kine on the database that a target names. If that is a server, newKine starts it.
+func newKine(t testing.TB, target string) *Store {
+	t.Helper()
+	dir := proc.Dir(t)
 	socket := "unix://" + filepath.Join(dir, "kine.sock")
-	s := &Store{Endpoints: []string{socket}}
+	s := &Store{t: t, Endpoints: []string{socket}}
 	endpoint := "sqlite://" + filepath.Join(dir, "state.db")
 	if target != TargetKine {
-		if s.database, err = startDatabase(ctx, target, filepath.Join(dir, "database.log")); err != nil {
-			return nil, err
-		}
-		endpoint = s.database.endpoint
+		s.database, endpoint = startDatabase(t, target)
 	}
-	s.Nodes = []*Member{{Process: &Process{
-		Name: "kine", Path: b.Kine, DiesOfSignal: true, LogPath: filepath.Join(dir, "kine.log"),
-		Args: []string{"--listen-address", socket, "--metrics-bind-address", "0", "--endpoint", endpoint},
-	}}}
-	return s, nil
+	p := NewProcess(t, "kine", "kine", dir, "--listen-address", socket, "--metrics-bind-address", "0", "--endpoint", endpoint)
+	p.DiesOfSignal = true
+	s.Nodes = []*Member{{process: p, Name: p.Name, t: t}}
+	return s
 }
 
-// database is a PostgreSQL or a MariaDB. It asks for no password: it listens on loopback, for seconds.
-type database struct {
-	Process
-	endpoint string // as kine names it
-}
+// startDatabase starts a PostgreSQL or a MariaDB, and returns its endpoint as kine names it. It asks for no password:
+// it listens on loopback, for seconds.
+func startDatabase(t testing.TB, target string) (server *Process, endpoint string) {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "netsy-db-") // with a short name, for the sockets in it
+	must(t, err)
+	t.Cleanup(func() { must(t, os.RemoveAll(dir)) })
+	addr, data := freeport.Addr(t), filepath.Join(dir, "data")
+	host, port, _ := strings.Cut(addr, ":")
 
-func startDatabase(ctx context.Context, target, log string) (_ *database, err error) {
-	addresses, err := freePorts(1)
-	if err != nil {
-		return nil, err
-	}
-	address := addresses[0]
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return nil, err
-	}
-	d := &database{Process: Process{Name: target, LogPath: log, Env: []string{"HOME=/", "LC_ALL=C"}}}
-	if d.Dir, err = os.MkdirTemp("", "netsy-db-"); err != nil { // with a short name, for the sockets in it
-		return nil, err
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, d.remove())
-		}
-	}()
-	if d.User, err = unprivileged(d.Dir); err != nil {
-		return nil, err
-	}
-	data, install := filepath.Join(d.Dir, "data"), d.Process
+	var install *Process
 	if target == TargetKinePostgreSQL {
-		install.Path, install.Args = postgresProgram("initdb"), []string{"--username=kine", "--auth=trust", "--no-sync", "--pgdata=" + data}
-		d.Path, d.Args = postgresProgram("postgres"), []string{"-D", data, "-k", d.Dir, "-h", host, "-p", port}
-		d.endpoint = "postgres://kine@" + address + "/kine?sslmode=disable"
+		bin := postgresPrograms(t)
+		install = NewProcess(t, "initdb", filepath.Join(bin, "initdb"), dir, "--username=kine", "--auth=trust", "--no-sync", "--pgdata="+data)
+		server = NewProcess(t, target, filepath.Join(bin, "postgres"), dir, "-D", data, "-k", dir, "-h", host, "-p", port)
+		endpoint = "postgres://kine@" + addr + "/kine?sslmode=disable"
 	} else {
-		install.Path, install.Args = "mariadb-install-db", []string{"--no-defaults", "--auth-root-authentication-method=normal", "--skip-test-db", "--datadir=" + data}
-		d.Path, d.Args = "mariadbd", []string{"--no-defaults", "--datadir=" + data, "--socket=" + d.Dir + "/s", "--bind-address=" + host, "--port=" + port}
-		d.endpoint = "mysql://root@tcp(" + address + ")/kine"
+		server = NewProcess(t, target, tools.Path(t, "mariadbd"), dir,
+			"--no-defaults", "--datadir="+data, "--socket="+dir+"/s", "--bind-address="+host, "--port="+port)
+		install = NewProcess(t, "mariadb-install-db", "mariadb-install-db", dir,
+			"--no-defaults", "--auth-root-authentication-method=normal", "--skip-test-db", "--datadir="+data)
+		endpoint = "mysql://root@tcp(" + addr + ")/kine"
 	}
-	if out, err := install.command().CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("%s: %w\n%s", install.Path, err, out)
+	owner := unprivileged(t, dir)
+	for _, p := range []*Process{install, server} {
+		p.Env, p.Attr = append(p.Env, "HOME=/", "LC_ALL=C"), &syscall.SysProcAttr{Credential: owner}
 	}
-	if err := d.Start(); err != nil {
-		return nil, err
+	if code := proc.Start(t, install.Config).Exit(readyTimeout); code != 0 {
+		t.Fatalf("%s: exit status %d", install.Name, code)
 	}
-	return d, d.awaitReady(ctx)
-}
-
-// awaitReady reads the log, because PostgreSQL listens before it lets anybody in.
-func (d *database) awaitReady(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
-	defer cancel()
-	for {
-		log, err := os.ReadFile(d.LogPath)
-		if err != nil || databaseReady.Match(log) {
-			return err
+	server.Start()
+	// PostgreSQL listens before it lets anybody in, so only the log tells.
+	server.current.Await(t.Context(), "is ready", func(context.Context) error {
+		if !databaseReady.MatchString(server.current.Out.String()) {
+			return errors.New("its log doesn't say so")
 		}
-		if ctx.Err() != nil || !d.Running() {
-			return fmt.Errorf("%s doesn't get ready:\n%s", d.Name, log)
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+		return nil
+	})
+	return server, endpoint
 }
 
 var databaseReady = regexp.MustCompile(`ready (for|to accept) connections`)
 
-func (d *database) remove() error { return errors.Join(d.Stop(), os.RemoveAll(d.Dir)) }
-
 // unprivileged gives dir to the user nobody if this is root, as whom both servers refuse to run.
-func unprivileged(dir string) (*syscall.Credential, error) {
+func unprivileged(t testing.TB, dir string) *syscall.Credential {
+	t.Helper()
 	if os.Geteuid() != 0 {
-		return nil, nil
+		return nil
 	}
 	nobody, err := user.Lookup("nobody")
-	if err != nil {
-		return nil, err
-	}
+	must(t, err)
 	uid, uidErr := strconv.Atoi(nobody.Uid)
 	gid, gidErr := strconv.Atoi(nobody.Gid)
-	if err := errors.Join(uidErr, gidErr); err != nil {
-		return nil, err
-	}
-	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, os.Chown(dir, uid, gid)
+	must(t, errors.Join(uidErr, gidErr))
+	must(t, os.Chown(dir, uid, gid))
+	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
 }
 
-// postgresProgram also looks where Debian keeps them, outside of PATH.
-func postgresProgram(name string) string {
-	if found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + name); len(found) > 0 {
-		return slices.Max(found)
+// postgresPrograms returns the directory of PostgreSQL's server programs, which Debian keeps outside of PATH.
+func postgresPrograms(t testing.TB) string {
+	t.Helper()
+	psql := tools.Path(t, "psql")
+	if found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb"); len(found) > 0 {
+		return filepath.Dir(slices.Max(found))
 	}
-	return name
+	return filepath.Dir(psql)
 }

@@ -1,106 +1,107 @@
+// Package harness runs kube-apiserver on a store. The store is a Netsy from test/internal/cluster, or else etcd or
+// kine, which check the tests themselves and are migrated from.
 package harness
 
 import (
-	"errors"
-	"fmt"
 	"os"
-	"os/exec"
+	"path/filepath"
+	"slices"
 	"syscall"
+	"testing"
 	"time"
+
+	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// stopTimeout bounds a graceful stop. kube-apiserver drains requests for up to a minute, and waits
-// for its watches.
+// stopTimeout bounds a graceful stop. kube-apiserver drains requests for up to a minute, and waits for its watches.
 const stopTimeout = 90 * time.Second
 
-// Process is a command that can be stopped, killed, and started again with the same arguments. It
-// isn't safe for concurrent use. Its log is appended to LogPath over all its lives.
+// Process is another project's program, which can be stopped, killed, and started again with the same arguments.
+// Each start appends to the same log file.
 type Process struct {
-	Name, Path, LogPath string
-	Args, Env           []string
-	Dir                 string              // "": the test's
-	User                *syscall.Credential // nil: the test's
-	// DiesOfSignal is for a process that ends a graceful stop by the signal itself, as etcd does.
-	DiesOfSignal bool
+	proc.Config
+	DiesOfSignal bool // it ends a graceful stop by the signal itself, as etcd does
 
-	cmd   *exec.Cmd
-	ended chan error // holds the result of Wait once the process has ended
+	t       testing.TB
+	current *proc.Proc // nil while it is off
 }
 
-// Start starts the process.
-func (p *Process) Start() error {
-	log, err := os.OpenFile(p.LogPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+// NewProcess prepares a program, given by a path or a name of package tools, with its log in dir.
+func NewProcess(t testing.TB, name, program, dir string, args ...string) *Process {
+	return &Process{t: t, Config: proc.Config{
+		Name: name, Binary: program, Args: args, Env: append(os.Environ(), "TMPDIR="+dir), LogFile: filepath.Join(dir, name+".log"),
+	}}
+}
+
+// Start starts the process, and doesn't wait for it.
+func (p *Process) Start() {
+	p.t.Helper()
+	p.current = proc.Start(p.t, p.Config)
+}
+
+// Running reports whether the process is there.
+func (p *Process) Running() bool { return p.current != nil && p.current.Running() }
+
+// Stop asks the process to end, and waits. It fails the test if the process ends with an error.
+func (p *Process) Stop() {
+	p.t.Helper()
+	StopTogether(p)
+}
+
+// StopTogether is [Process.Stop] for several processes at the same time.
+func StopTogether(all ...*Process) {
+	all = slices.DeleteFunc(slices.Clone(all), func(p *Process) bool { return p.current == nil })
+	for _, p := range all {
+		p.current.Signal(syscall.SIGTERM)
+		p.Resume()
+	}
+	for _, p := range all {
+		p.t.Helper()
+		code := p.current.Exit(stopTimeout)
+		status := p.current.State().Sys().(syscall.WaitStatus)
+		if code != 0 && !(p.DiesOfSignal && status.Signal() == syscall.SIGTERM) {
+			p.t.Errorf("%s ended badly: %v", p.Name, p.current.State())
+		}
+		p.current = nil
+	}
+}
+
+// Kill is kill -9.
+func (p *Process) Kill() {
+	p.t.Helper()
+	p.current.Kill()
+	p.current = nil
+}
+
+// Pause freezes the process until [Process.Resume].
+func (p *Process) Pause() { p.current.Pause() }
+
+// Resume lets a paused process go on.
+func (p *Process) Resume() { p.current.Signal(syscall.SIGCONT) }
+
+// CleanUpLast returns a t whose cleanups run after all those that the test registers from now on. Every start of a
+// process registers its kill as a cleanup. Processes that are started with this t are still there for a cleanup that
+// stops them in order.
+func CleanUpLast(t testing.TB) testing.TB {
+	last := &lastCleanups{TB: t}
+	t.Cleanup(func() {
+		for _, f := range last.cleanups {
+			defer f() // in reverse order, and also after one that calls Fatal
+		}
+	})
+	return last
+}
+
+type lastCleanups struct {
+	testing.TB
+	cleanups []func()
+}
+
+func (l *lastCleanups) Cleanup(f func()) { l.cleanups = append(l.cleanups, f) }
+
+func must(t testing.TB, err error) {
+	t.Helper()
 	if err != nil {
-		return err
+		t.Fatal(err)
 	}
-	defer log.Close()
-	p.cmd = p.command()
-	p.cmd.Stdout, p.cmd.Stderr = log, log
-	if err := p.cmd.Start(); err != nil {
-		p.cmd = nil
-		return fmt.Errorf("start %s: %w", p.Name, err)
-	}
-	p.ended = make(chan error, 1)
-	go func(cmd *exec.Cmd, ended chan<- error) { ended <- cmd.Wait() }(p.cmd, p.ended)
-	return nil
-}
-
-func (p *Process) command() *exec.Cmd {
-	cmd := exec.Command(p.Path, p.Args...)
-	cmd.Dir, cmd.Env = p.Dir, append(os.Environ(), p.Env...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: p.User}
-	return cmd
-}
-
-// Running tells whether the process is there.
-func (p *Process) Running() bool { return p.cmd != nil && len(p.ended) == 0 }
-
-// Stop asks the process to end, and waits. That it ends with an error, or doesn't, is an error.
-func (p *Process) Stop() error {
-	if p.cmd == nil {
-		return nil
-	}
-	for _, signal := range []os.Signal{syscall.SIGTERM, syscall.SIGCONT} { // it may be paused
-		if err := p.cmd.Process.Signal(signal); err != nil && !errors.Is(err, os.ErrProcessDone) {
-			return err
-		}
-	}
-	timeout := time.NewTimer(stopTimeout)
-	defer timeout.Stop()
-	select {
-	case err := <-p.ended:
-		p.cmd = nil
-		if err != nil && !(p.DiesOfSignal && terminated(err)) {
-			return fmt.Errorf("%s ended badly, see %s: %w", p.Name, p.LogPath, err)
-		}
-		return nil
-	case <-timeout.C:
-		return errors.Join(fmt.Errorf("%s didn't stop within %s", p.Name, stopTimeout), p.Kill())
-	}
-}
-
-// Kill ends the process at once, as `kill -9` does.
-func (p *Process) Kill() error {
-	if p.cmd == nil {
-		return nil
-	}
-	if err := p.cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		return err
-	}
-	<-p.ended // always "signal: killed"
-	p.cmd = nil
-	return nil
-}
-
-// Signal sends a signal to the process, which must be running.
-func (p *Process) Signal(signal os.Signal) error { return p.cmd.Process.Signal(signal) }
-
-// terminated tells whether a process ended by SIGTERM.
-func terminated(err error) bool {
-	var exit *exec.ExitError
-	if !errors.As(err, &exit) {
-		return false
-	}
-	status, ok := exit.Sys().(syscall.WaitStatus)
-	return ok && status.Signaled() && status.Signal() == syscall.SIGTERM
 }

@@ -1,13 +1,22 @@
 package harness
 
 import (
+	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
 	"time"
 
-	"go.etcd.io/etcd/client/pkg/v3/transport"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/test/internal/cluster"
+	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
 // Targets of the tests: NETSY_TEST_TARGET, Netsy by default.
@@ -33,76 +42,139 @@ type Shape struct {
 
 // Store is what kube-apiserver keeps its objects in.
 type Store struct {
-	Endpoints       []string // one a node
-	CA, Cert, Key   string   // files; CA is empty for plain text
+	Endpoints       []string       // one a node
+	Certs           identity.Files // of a client; zero for plain text
 	Nodes, Electors []*Member
+	Netsy           *cluster.Cluster // nil for the other targets
 
-	ctl      []string  // netsyctl, and its flags for this cluster; nil if the store isn't Netsy
-	lock     string    // of the directory that stands for object storage; "" if there is none
-	database *database // under a kine; nil if there is none
+	t        testing.TB
+	database *Process // under a kine; nil if there is none
 }
 
-// NewStore returns a store in dir. etcdAPI is Netsy's setting of that name.
-func NewStore(ctx context.Context, b Binaries, target, dir, etcdAPI string, shape Shape) (*Store, error) {
+// NewStore prepares a store. etcdAPI is Netsy's setting of that name.
+func NewStore(t testing.TB, target, etcdAPI string, shape Shape) *Store {
+	t.Helper()
 	switch target {
 	case TargetEtcd, TargetEtcd35, TargetEtcd36:
-		return newEtcd(b, target, dir, shape.Nodes)
+		return newEtcd(t, target, shape.Nodes)
 	case TargetKine, TargetKinePostgreSQL, TargetKineMariaDB:
-		return newKine(ctx, b, target, dir)
+		return newKine(t, target)
 	}
-	return newNetsy(ctx, b, dir, etcdAPI, shape)
+	return On(t, cluster.New(t, cluster.Nodes(shape.Nodes), cluster.Electors(shape.Electors), cluster.Set("etcd_api", etcdAPI),
+		cluster.Set("compaction_interval", cmp.Or(shape.Compaction, 5*time.Minute).String()),
+		cluster.Set("compaction_retention", shape.Compaction.String())))
 }
 
-// Members are all processes, in the order in which they start.
-func (s *Store) Members() []*Member {
-	return append(append([]*Member{}, s.Nodes...), s.Electors...)
+// On returns a Netsy cluster as a store.
+func On(t testing.TB, c *cluster.Cluster) *Store {
+	s := &Store{t: t, Netsy: c, Endpoints: c.Endpoints(), Certs: c.ClientCerts}
+	member := func(m *cluster.Member, leads string) *Member {
+		return &Member{process: netsyProcess{m}, Name: m.ID, t: t, health: m.HealthAddr, leads: leads}
+	}
+	for _, m := range c.Nodes() {
+		s.Nodes = append(s.Nodes, member(m, "\nnetsy_node_primary 1\n"))
+	}
+	for _, m := range c.Electors() {
+		s.Electors = append(s.Electors, member(m, "\nnetsy_elector_epoch ")) // only the leader has this metric
+	}
+	return s
 }
 
-// Start starts all processes. It doesn't wait until they serve: kube-apiserver does.
-func (s *Store) Start() error {
+// Members returns the nodes and the electors.
+func (s *Store) Members() []*Member { return slices.Concat(s.Nodes, s.Electors) }
+
+// Start starts all members. It doesn't wait until they serve: kube-apiserver does.
+func (s *Store) Start() {
+	s.t.Helper()
 	for _, m := range s.Members() {
-		if err := m.Start(); err != nil {
-			return err
-		}
+		m.Start()
 	}
-	return nil
 }
 
-// Stop stops all processes, in reverse.
-func (s *Store) Stop() error {
-	var errs []error
-	members := s.Members()
-	for i := len(members) - 1; i >= 0; i-- {
-		errs = append(errs, members[i].Stop())
+// Stop stops all processes that the test has left running.
+func (s *Store) Stop() {
+	s.t.Helper()
+	if s.Netsy != nil {
+		s.Netsy.StopAll()
+		return
+	}
+	for _, m := range s.Nodes {
+		m.Stop()
 	}
 	if s.database != nil {
-		errs = append(errs, s.database.remove())
+		s.database.Stop()
 	}
-	return errors.Join(errs...)
 }
 
-// ClientTLS is the configuration of an etcd client, nil for plain text.
-func (s *Store) ClientTLS() (*tls.Config, error) {
-	if s.CA == "" {
-		return nil, nil
+// Client returns an etcd client of some of the store's endpoints, which lasts until the test ends.
+func (s *Store) Client(endpoints ...string) *clientv3.Client {
+	s.t.Helper()
+	if s.Netsy != nil {
+		return s.Netsy.EtcdAs(s.Certs, endpoints...)
 	}
-	return transport.TLSInfo{TrustedCAFile: s.CA, CertFile: s.Cert, KeyFile: s.Key}.ClientConfig()
+	client, err := clientv3.New(clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop()})
+	must(s.t, err)
+	s.t.Cleanup(func() { client.Close() })
+	return client
 }
 
-// Leader waits until one of the members leads, and returns it.
-func Leader(ctx context.Context, members []*Member) (*Member, error) {
-	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
-	defer cancel()
-	for {
-		for _, m := range members {
-			if m.Leads(ctx) {
-				return m, nil
+// Leader waits until one of the members says that it leads, and returns it.
+func (s *Store) Leader(members []*Member) (leader *Member) {
+	s.t.Helper()
+	proc.Until(s.t, s.t.Context(), "a member of the store leads", func(ctx context.Context) error {
+		for _, leader = range members {
+			if text, err := leader.Metrics(ctx); err == nil && strings.Contains(text, leader.leads) {
+				return nil
 			}
 		}
-		select {
-		case <-ctx.Done():
-			return nil, fmt.Errorf("none of %d members of the store leads: %w", len(members), ctx.Err())
-		case <-time.After(50 * time.Millisecond):
+		return errors.New("none says so")
+	})
+	return leader
+}
+
+// Member is a process of the store.
+type Member struct {
+	process
+	Name string
+
+	t      testing.TB
+	health string // address of /readyz and /metrics
+	leads  string // text in /metrics while it is the Primary, etcd's leader, or the leading elector
+}
+
+// process is what the tests do to a member, whichever project it is of.
+type process interface {
+	Start()
+	Stop()
+	Kill()
+	Pause()
+	Resume()
+	Running() bool
+}
+
+type netsyProcess struct{ *cluster.Member }
+
+func (p netsyProcess) Start() { p.Member.Start() }
+
+// Metrics returns the member's /metrics.
+func (m *Member) Metrics(ctx context.Context) (string, error) { return m.page(ctx, "/metrics") }
+
+// AwaitReady waits until the member says that it can serve.
+func (m *Member) AwaitReady() {
+	m.t.Helper()
+	proc.Until(m.t, m.t.Context(), m.Name+" is ready", func(ctx context.Context) error {
+		if !m.Running() {
+			m.t.Fatalf("%s has ended", m.Name)
 		}
+		_, err := m.page(ctx, "/readyz")
+		return err
+	})
+}
+
+func (m *Member) page(ctx context.Context, path string) (string, error) {
+	status, body, err := proc.Page(ctx, m.health, path)
+	if err == nil && status != http.StatusOK {
+		err = fmt.Errorf("%s of %s: status %d: %s", path, m.Name, status, body)
 	}
+	return string(body), err
 }
