@@ -1,5 +1,6 @@
-// Package monitoring checks what deploy/monitoring holds, the dashboard and the alerts, by Prometheus'
-// own code: a real cluster is scraped into its database, and every query has to name metrics, labels
-// and values of labels that are there, and be answered by its engine; the rules pass its rule tests.
-// The picture of the dashboard in docs/images is drawn here, too: see picture_test.go.
+// Package monitoring checks the dashboard and the alerts of deploy/monitoring, and etcd's stock alerts, with the
+// programs prometheus and promtool. Prometheus scrapes a real cluster. Every query must name only metrics, labels and
+// label values that exist, and must get an answer. The rules must pass their rule tests.
+//
+// picture_test.go draws the picture of the dashboard in docs/images.
 package monitoring

@@ -1,3 +1,5 @@
+//go:build linux
+
 package monitoring
 
 import (
@@ -9,12 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/prometheus/model/rulefmt"
-	"github.com/prometheus/prometheus/promql"
-	"github.com/prometheus/prometheus/rules"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
 
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/load"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
@@ -55,33 +55,30 @@ func past(ctx context.Context, r load.Recorded, _ int) {
 // TestLive runs a cluster, has its Primary killed, and asks Prometheus everything that the dashboard
 // and the alerts ask.
 func TestLive(t *testing.T) {
-	c := startCluster(t, "1s", map[string]any{
-		"heartbeat_interval":  "200ms",
-		"elector":             map[string]any{"degradation_count": 2, "primary_prior_timeout": "1500ms"},
-		"compaction_interval": "1s",
-		"snapshot":            map[string]any{"threshold_records": 100},
-		"replication":         map[string]any{"chunk_buffer": map[string]any{"threshold_size_mb": 1}},
-	})
+	c := startCluster(t, cluster.FastFailover(), cluster.Set("elector.degradation_count", 2),
+		cluster.Set("compaction_interval", "1s"), cluster.Set("snapshot.threshold_records", 100))
 	p := scrapeEvery(t, 500*time.Millisecond, c)
-	c.use(20*time.Millisecond, load.Create, load.CreateAndDelete, load.Increment, load.ReadOne, large, past)
+	use(t, c, 20*time.Millisecond, load.Create, load.CreateAndDelete, load.Increment, load.ReadOne, large, past)
 	d, _, err := readDashboard(dashFile)
 	must(t, err)
 	qs := append(d.queries(), ruleQueries(t, alertsFile)...)
 
 	p.await("there is a snapshot", "netsy_compactor_snapshot_revision > 0")
-	p.await("every process is scraped", fmt.Sprintf("count(up == 1) == %d", len(members)))
+	p.await("every process is scraped", fmt.Sprintf("count(up == 1) == %d", len(c.Members())))
 	t.Run("quiet when all is well", func(t *testing.T) { p.quiet(t) })
-	killed := c.primary()
-	c.all[killed].Kill()
+	t.Run("etcd's alerts are quiet, too", p.etcdAlertsAreQuiet)
+	killed := c.AwaitPrimary()
+	killed.Kill()
 	p.awaitAlert("NetsyTargetDown")
-	c.start(killed)
-	c.awaitVoters()
-	for _, id := range []string{"elector-1", "elector-2"} {
-		c.all[id].Kill()
+	p.await("etcd's metrics show a new leader, which misses a member",
+		"etcd_server_is_leader == 1 and etcd_server_leader_changes_seen_total > 1 and on (instance) etcd_network_peer_sent_failures_total > 0")
+	killed.Start()
+	c.AwaitVoters()
+	for _, e := range c.Electors() {
+		e.Kill()
 	}
 	p.awaitAlert("NetsyNoElector")
-	c.start("elector-1")
-	c.start("elector-2")
+	c.StartAll()
 	proc.Until(t, t.Context(), "every metric in use was scraped", func(context.Context) error { return p.missing(t, qs) })
 
 	known := p.known(t)
@@ -91,15 +88,14 @@ func TestLive(t *testing.T) {
 		}
 	}
 	t.Run("answers", func(t *testing.T) { p.answers(t, d.queries()) })
-	t.Run("rules evaluate", func(t *testing.T) { p.rulesEvaluate(t) })
+	t.Run("rules evaluate", func(t *testing.T) { p.rulesEvaluate(t, alertsFile) })
 	t.Run("mutations", func(t *testing.T) { mutations(t, known, qs) })
 }
 
 // known is what was scraped, and beside it what docs/metrics.md and the libraries say.
 func (p *prom) known(t testing.TB) catalog {
 	t.Helper()
-	c, err := p.catalog()
-	must(t, err)
+	c := p.catalog()
 	c["ALERTS"] = prometheusOwn["ALERTS"]
 	for name, ls := range page(t) {
 		if c[name] == nil {
@@ -141,9 +137,9 @@ func (p *prom) missing(t testing.TB, qs []query) error {
 }
 
 // evaluate asks for an expression now, as an alert would at this moment.
-func (p *prom) evaluate(t testing.TB, expr string) promql.Vector {
+func (p *prom) evaluate(t testing.TB, expr string) []series {
 	t.Helper()
-	v, err := p.instant(expr, time.Now())
+	v, err := p.instant(expr)
 	if err != nil {
 		t.Errorf("%s: %v", expr, err)
 	}
@@ -174,7 +170,7 @@ func (p *prom) await(what, expr string) {
 func (p *prom) awaitAlert(name string) {
 	p.t.Helper()
 	all := readRules(p.t, alertsFile)
-	i := slices.IndexFunc(all, func(r rulefmt.Rule) bool { return r.Alert == name })
+	i := slices.IndexFunc(all, func(r rule) bool { return r.Alert == name })
 	if i < 0 {
 		p.t.Fatalf("there is no alert %s", name)
 	}
@@ -194,7 +190,7 @@ func (p *prom) answers(t *testing.T, qs []query) {
 		}
 		for _, s := range m {
 			for _, l := range legendLabels(q.legend) {
-				if !s.Metric.Has(l) {
+				if s.Metric[l] == "" {
 					t.Errorf("%s: the legend shows %s, but the answer has only %s", q.where, l, s.Metric)
 				}
 			}
@@ -202,29 +198,14 @@ func (p *prom) answers(t *testing.T, qs []query) {
 	}
 }
 
-// rulesEvaluate: Prometheus' own rule manager, which has evaluated every rule all the while, met no
-// error, in templates neither.
-func (p *prom) rulesEvaluate(t *testing.T) {
-	n := 0
-	for _, r := range p.rules.Rules() {
-		n++
-		if r.LastError() != nil || r.Health() != rules.HealthGood {
-			t.Errorf("%s: %s, %v", r.Name(), r.Health(), r.LastError())
-		}
-	}
-	if want := len(readRules(t, alertsFile)); n != want {
-		t.Errorf("%d rules were evaluated, want %d", n, want)
-	}
-}
-
 // mutations: whatever is misnamed in any query is found.
 func mutations(t *testing.T, known catalog, qs []query) {
 	made := 0
 	for _, q := range qs {
-		for what, expr := range misnamed(t, q.expr) {
+		for _, expr := range misnamed(q.expr) {
 			made++
 			if len(known.problems(query{where: q.where, expr: expr})) == 0 {
-				t.Errorf("%s: %s was not found in %s", q.where, what, expr)
+				t.Errorf("%s: the wrong name in %s was not found", q.where, expr)
 			}
 		}
 	}

@@ -1,3 +1,5 @@
+//go:build linux
+
 package monitoring
 
 import (
@@ -23,12 +25,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	code := proc.Main(m)
-	if err := os.RemoveAll(promtoolDir); err != nil { // "" if it wasn't needed, which is nothing
-		code = 1
-	}
-	os.Exit(code)
+	os.Exit(proc.Main(m))
 }
 
 func must(t testing.TB, err error) {

@@ -1,3 +1,5 @@
+//go:build linux
+
 package monitoring
 
 import (
@@ -15,10 +17,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/prometheus/promql"
-
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/load"
 	"github.com/netsy-io/netsy/test/internal/proc"
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // uplot draws the lines: the library that Grafana draws them with, too.
@@ -35,21 +37,17 @@ func TestPicture(t *testing.T) {
 	if *picture == "" {
 		t.Skip("nothing is drawn without -picture")
 	}
-	c := startCluster(t, "20s", map[string]any{
-		"compaction_interval": "30s",
-		"snapshot":            map[string]any{"threshold_records": 2000},
-		"replication":         map[string]any{"chunk_buffer": map[string]any{"threshold_size_mb": 1}},
-	})
+	c := startCluster(t, cluster.Set("compaction_interval", "30s"), cluster.Set("snapshot.threshold_records", 2000))
 	const every = 2 * time.Second
 	p := scrapeEvery(t, every, c)
-	c.use(25*time.Millisecond, load.Create, load.CreateAndDelete, load.Increment, load.ReadOne, load.ReadRace, past)
-	c.use(400*time.Millisecond, large)
+	use(t, c, 25*time.Millisecond, load.Create, load.CreateAndDelete, load.Increment, load.ReadOne, load.ReadRace, past)
+	use(t, c, 400*time.Millisecond, large)
 	begun := time.Now()
 	proc.Rest(t.Context(), 100*time.Second)
-	killed := c.primary()
-	c.all[killed].Kill()
+	killed := c.AwaitPrimary()
+	killed.Kill()
 	proc.Rest(t.Context(), 25*time.Second)
-	c.start(killed)
+	killed.Start()
 	proc.Rest(t.Context(), 75*time.Second)
 	_, whole, err := readDashboard(dashFile)
 	must(t, err)
@@ -102,7 +100,7 @@ func (d *drawn) page(t *testing.T, dashboard []byte) string {
 	data, err := json.Marshal(map[string]any{"times": times, "panels": whole.Panels})
 	must(t, err)
 	dir := t.TempDir()
-	install := exec.Command("npm", "install", "--no-audit", "--no-fund", "--prefix", dir, uplot)
+	install := exec.Command(tools.Path(t, "npm"), "install", "--no-audit", "--no-fund", "--prefix", dir, uplot)
 	if out, err := install.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v\n%s", install.Args, err, out)
 	}
@@ -126,9 +124,9 @@ func (d *drawn) lines(t *testing.T, expr, legend string) (out []line) {
 	n := int(d.end.Sub(d.begin)/d.step) + 1
 	for _, s := range m {
 		l := line{Legend: legendOf(legend, s), Values: make([]*float64, n)}
-		for _, pt := range s.Floats {
-			if i := int((pt.T - d.begin.UnixMilli()) / d.step.Milliseconds()); !math.IsNaN(pt.F) && !math.IsInf(pt.F, 0) {
-				l.Values[i] = &pt.F
+		for _, pt := range s.Values {
+			if i := int(pt.at.Sub(d.begin) / d.step); !math.IsNaN(pt.value) && !math.IsInf(pt.value, 0) {
+				l.Values[i] = &pt.value
 			}
 		}
 		out = append(out, l)
@@ -136,16 +134,16 @@ func (d *drawn) lines(t *testing.T, expr, legend string) (out []line) {
 	return out
 }
 
-func legendOf(legend string, s promql.Series) string {
+func legendOf(legend string, s series) string {
 	return placeholder.ReplaceAllStringFunc(legend, func(m string) string {
-		return s.Metric.Get(placeholder.FindStringSubmatch(m)[1])
+		return s.Metric[placeholder.FindStringSubmatch(m)[1]]
 	})
 }
 
 func screenshot(t *testing.T, page string, height int, into string) {
 	t.Helper()
 	raw := filepath.Join(t.TempDir(), "raw.png")
-	cmd := exec.Command("chromium", "--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--virtual-time-budget=10000",
+	cmd := exec.Command(tools.Path(t, "chromium"), "--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--virtual-time-budget=10000",
 		fmt.Sprintf("--window-size=1500,%d", height+6), "--user-data-dir="+t.TempDir(), "--screenshot="+raw, "file://"+page)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v\n%s", cmd.Args, err, out)

@@ -1,184 +1,186 @@
+//go:build linux
+
 package monitoring
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
-	"sort"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/common/model"
-	"github.com/prometheus/common/promslog"
-	"github.com/prometheus/prometheus/config"
-	"github.com/prometheus/prometheus/discovery/targetgroup"
-	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/promql"
-	"github.com/prometheus/prometheus/promql/parser"
-	"github.com/prometheus/prometheus/rules"
-	"github.com/prometheus/prometheus/scrape"
-	"github.com/prometheus/prometheus/tsdb"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/test/internal/cluster"
+	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-var promqlParser = parser.NewParser(parser.Options{})
-
-// prom is Prometheus as far as it matters here: what scrapes, stores and answers.
+// prom is a running Prometheus.
 type prom struct {
-	t      testing.TB
-	db     *tsdb.DB
-	engine *promql.Engine
-	rules  *rules.Manager
+	t    testing.TB
+	addr string
 }
 
-// scrapeEvery begins to scrape the cluster's processes, by the configuration of deploy/monitoring
-// but for the targets and the pace, and stops with the test.
-func scrapeEvery(t testing.TB, interval time.Duration, c *cluster) *prom {
+// startPrometheus runs Prometheus with one scrape configuration and one rule file until the test ends.
+func startPrometheus(t testing.TB, interval time.Duration, scrape map[string]any, rules string) *prom {
 	t.Helper()
-	opts := tsdb.DefaultOptions()
-	opts.MinBlockDuration = (24 * time.Hour).Milliseconds() // all of it stays in the head
-	opts.MaxBlockDuration = opts.MinBlockDuration
-	db, err := tsdb.Open(t.TempDir(), nil, nil, opts, tsdb.NewDBStats())
+	rules, err := filepath.Abs(rules)
 	must(t, err)
-	t.Cleanup(func() { must(t, db.Close()) })
-	p := &prom{t: t, db: db}
-	p.engine = promql.NewEngine(promql.EngineOpts{
-		MaxSamples: 50e6, Timeout: time.Minute, LookbackDelta: 5 * time.Minute, EnableAtModifier: true, EnableNegativeOffset: true, Parser: promqlParser,
-		NoStepSubqueryIntervalFn: func(int64) int64 { return time.Second.Milliseconds() },
+	dir, every := proc.Dir(t), fmt.Sprintf("%dms", interval.Milliseconds())
+	config := filepath.Join(dir, "prometheus.yml")
+	write(t, config, map[string]any{
+		"global":     map[string]any{"scrape_interval": every, "scrape_timeout": every, "evaluation_interval": every},
+		"rule_files": []string{rules}, "scrape_configs": []any{scrape},
 	})
-	t.Cleanup(func() { must(t, p.engine.Close()) })
-	p.scrape(interval, c)
-	p.runRules(interval)
+	p := &prom{t: t, addr: freeport.Addr(t)}
+	proc.Start(t, proc.Config{
+		Name: "prometheus", Binary: "prometheus", LogFile: filepath.Join(dir, "prometheus.log"),
+		Args: []string{"--config.file", config, "--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", p.addr},
+	})
+	proc.Until(t, t.Context(), "Prometheus answers", func(context.Context) error {
+		_, err := p.instant("1 * vector(1)")
+		return err
+	})
 	return p
 }
 
-func (p *prom) scrape(interval time.Duration, c *cluster) {
+// scrapeEvery scrapes the cluster's processes with the configuration and the alerts of deploy/monitoring. Only the
+// targets and the pace differ.
+func scrapeEvery(t testing.TB, interval time.Duration, c *cluster.Cluster) *prom {
+	t.Helper()
+	b, err := os.ReadFile(promFile)
+	must(t, err)
+	var config struct {
+		Scrapes []map[string]any `yaml:"scrape_configs"`
+	}
+	must(t, yaml.Unmarshal(b, &config))
+	if len(config.Scrapes) != 1 {
+		t.Fatalf("%s has %d scrape configurations, want one", promFile, len(config.Scrapes))
+	}
+	var targets []any
+	for _, m := range c.Members() { // named, as relabelling does on Kubernetes
+		labels := map[string]string{"instance": m.ID, "cluster": clusterID, "namespace": "storage"}
+		targets = append(targets, map[string]any{"targets": []string{m.HealthAddr}, "labels": labels})
+	}
+	config.Scrapes[0]["static_configs"] = targets
+	return startPrometheus(t, interval, config.Scrapes[0], alertsFile)
+}
+
+// call calls Prometheus' HTTP API, and decodes the data of its answer into result.
+func (p *prom) call(path string, params url.Values, result any) error {
+	client := http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
+	resp, err := client.Get("http://" + p.addr + "/api/v1/" + path + "?" + params.Encode())
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	answer := struct {
+		Status, Error string
+		Data          any
+	}{Data: result}
+	if err := json.NewDecoder(resp.Body).Decode(&answer); err != nil {
+		return fmt.Errorf("%s: %w", resp.Status, err)
+	}
+	if answer.Status != "success" {
+		return fmt.Errorf("%s: %s", resp.Status, answer.Error)
+	}
+	return nil
+}
+
+// series is one series of an answer.
+type series struct {
+	Metric map[string]string
+	Value  point   // of an instant query
+	Values []point // of a range query
+}
+
+type point struct {
+	at    time.Time
+	value float64
+}
+
+func (p point) String() string { return fmt.Sprint(p.value) }
+
+// UnmarshalJSON reads [seconds, "value"].
+func (p *point) UnmarshalJSON(b []byte) (err error) {
+	var seconds float64
+	var value string
+	if err := json.Unmarshal(b, &[]any{&seconds, &value}); err != nil {
+		return err
+	}
+	p.at = time.UnixMilli(int64(seconds*1000 + 0.5))
+	p.value, err = strconv.ParseFloat(value, 64)
+	return err
+}
+
+// instant returns the present value of an expression.
+func (p *prom) instant(expr string) ([]series, error) {
+	var data struct{ Result []series }
+	err := p.call("query", url.Values{"query": {expr}}, &data)
+	return data.Result, err
+}
+
+// ranged returns the values of an expression from begin to end.
+func (p *prom) ranged(expr string, begin, end time.Time, step time.Duration) ([]series, error) {
+	var data struct{ Result []series }
+	err := p.call("query_range", url.Values{
+		"query": {expr}, "start": {begin.Format(time.RFC3339Nano)}, "end": {end.Format(time.RFC3339Nano)},
+		"step": {fmt.Sprint(step.Seconds())},
+	}, &data)
+	return data.Result, err
+}
+
+// everSeen returns the labels of all series that have ever matched a selector.
+func (p *prom) everSeen(selector string) (all []map[string]string) {
 	p.t.Helper()
-	cfg, err := config.LoadFile(promFile, false, promslog.NewNopLogger())
-	must(p.t, err)
-	if len(cfg.ScrapeConfigs) != 1 {
-		p.t.Fatalf("%s has %d scrape configurations, want one", promFile, len(cfg.ScrapeConfigs))
-	}
-	sc := cfg.ScrapeConfigs[0]
-	sc.ScrapeInterval, sc.ScrapeTimeout = model.Duration(interval), model.Duration(interval)
-	m, err := scrape.NewManager(&scrape.Options{DiscoveryReloadInterval: model.Duration(10 * time.Millisecond)}, nil, nil, p.db, nil, prometheus.NewRegistry())
-	must(p.t, err)
-	must(p.t, m.ApplyConfig(cfg))
-	ended := make(chan error, 1)
-	targets := make(chan map[string][]*targetgroup.Group)
-	go func() { ended <- m.Run(targets) }() // ends with Stop
-	p.t.Cleanup(func() {
-		m.Stop()
-		must(p.t, <-ended)
-	})
-	targets <- map[string][]*targetgroup.Group{sc.JobName: c.targets()}
-}
-
-// targets are the cluster's processes, with the labels that a real Prometheus would add. Their
-// addresses are replaced by names, as relabelling does on Kubernetes.
-func (c *cluster) targets() (groups []*targetgroup.Group) {
-	for _, id := range members {
-		groups = append(groups, &targetgroup.Group{
-			Source:  id,
-			Targets: []model.LabelSet{{model.AddressLabel: model.LabelValue(c.all[id].health), model.InstanceLabel: model.LabelValue(id)}},
-			Labels:  model.LabelSet{"cluster": clusterID, "namespace": "storage"},
-		})
-	}
-	return groups
-}
-
-// runRules evaluates the alerts as Prometheus does, until the test ends.
-func (p *prom) runRules(every time.Duration) {
-	p.t.Helper()
-	p.rules = rules.NewManager(&rules.ManagerOptions{
-		QueryFunc: rules.EngineQueryFunc(p.engine, p.db), NotifyFunc: func(context.Context, string, ...*rules.Alert) {},
-		Context: p.t.Context(), Appendable: p.db, Queryable: p.db, Parser: promqlParser, Registerer: prometheus.NewRegistry(),
-	})
-	must(p.t, p.rules.Update(every, []string{alertsFile}, labels.EmptyLabels(), "", nil))
-	ended := make(chan struct{})
-	go func() { // ends with Stop
-		defer close(ended)
-		p.rules.Run()
-	}()
-	p.t.Cleanup(func() {
-		p.rules.Stop()
-		<-ended
-	})
-}
-
-// instant asks for the value now.
-func (p *prom) instant(expr string, at time.Time) (promql.Vector, error) {
-	q, err := p.engine.NewInstantQuery(p.t.Context(), p.db, nil, expr, at)
-	if err != nil {
-		return nil, err
-	}
-	defer q.Close()
-	r := q.Exec(p.t.Context())
-	if r.Err != nil {
-		return nil, r.Err
-	}
-	v, err := r.Vector()
-	if err != nil {
-		if s, serr := r.Scalar(); serr == nil {
-			return promql.Vector{{T: s.T, F: s.V}}, nil
-		}
-		return nil, err
-	}
-	return append(promql.Vector(nil), v...), nil // Close takes it back
-}
-
-// ranged asks for values from begin to end.
-func (p *prom) ranged(expr string, begin, end time.Time, step time.Duration) (promql.Matrix, error) {
-	q, err := p.engine.NewRangeQuery(p.t.Context(), p.db, nil, expr, begin, end, step)
-	if err != nil {
-		return nil, err
-	}
-	defer q.Close()
-	r := q.Exec(p.t.Context())
-	if r.Err != nil {
-		return nil, r.Err
-	}
-	m, err := r.Matrix()
-	if err != nil {
-		return nil, err
-	}
-	var out promql.Matrix
-	for _, s := range m {
-		s.Floats = append([]promql.FPoint(nil), s.Floats...) // Close takes them back
-		out = append(out, s)
-	}
-	sort.Sort(out)
-	return out, nil
+	must(p.t, p.call("series", url.Values{"match[]": {selector}}, &all))
+	return all
 }
 
 // catalog is what was ever scraped: for each metric its labels, and for each label its values.
 type catalog map[string]map[string]map[string]bool
 
-func (p *prom) catalog() (catalog, error) {
-	q, err := p.db.Querier(0, time.Now().Add(time.Hour).UnixMilli())
-	if err != nil {
-		return nil, err
-	}
-	defer q.Close()
+func (p *prom) catalog() catalog {
 	c := catalog{}
-	set := q.Select(p.t.Context(), false, nil, labels.MustNewMatcher(labels.MatchRegexp, model.MetricNameLabel, ".+"))
-	for set.Next() {
-		c.add(set.At().Labels())
+	for _, labels := range p.everSeen(`{__name__=~".+"}`) {
+		name := labels["__name__"]
+		if c[name] == nil {
+			c[name] = map[string]map[string]bool{}
+		}
+		for label, value := range labels {
+			if c[name][label] == nil {
+				c[name][label] = map[string]bool{}
+			}
+			c[name][label][value] = true
+		}
 	}
-	if set.Err() != nil {
-		return nil, fmt.Errorf("listing series: %w", set.Err())
-	}
-	return c, nil
+	return c
 }
 
-func (c catalog) add(series labels.Labels) {
-	name := series.Get(model.MetricNameLabel)
-	if c[name] == nil {
-		c[name] = map[string]map[string]bool{}
-	}
-	series.Range(func(l labels.Label) {
-		if c[name][l.Name] == nil {
-			c[name][l.Name] = map[string]bool{}
+// rulesEvaluate checks that Prometheus has evaluated every rule of its file without an error.
+func (p *prom) rulesEvaluate(t *testing.T, file string) {
+	var data struct {
+		Groups []struct {
+			Rules []struct{ Name, Health, LastError string }
 		}
-		c[name][l.Name][l.Value] = true
-	})
+	}
+	must(t, p.call("rules", nil, &data))
+	n := 0
+	for _, g := range data.Groups {
+		for _, r := range g.Rules {
+			if n++; r.Health != "ok" || strings.TrimSpace(r.LastError) != "" {
+				t.Errorf("%s: %s, %s", r.Name, r.Health, r.LastError)
+			}
+		}
+	}
+	if want := len(readRules(t, file)); n != want {
+		t.Errorf("%d rules were evaluated, want %d", n, want)
+	}
 }

@@ -1,6 +1,9 @@
+//go:build linux
+
 package monitoring
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"os"
@@ -9,11 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/prometheus/common/model"
-	"github.com/prometheus/common/promslog"
-	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/model/rulefmt"
-	"github.com/prometheus/prometheus/promql/parser"
+	"go.yaml.in/yaml/v3"
 )
 
 // query is one of the dashboard's or of the rules.
@@ -38,18 +37,33 @@ func ruleQueries(t testing.TB, file string) (qs []query) {
 	return qs
 }
 
-func readRules(t testing.TB, file string) (rs []rulefmt.Rule) {
+// ruleFile is a file of Prometheus' rules. TestRuleFiles has promtool check Netsy's.
+type ruleFile struct{ Groups []ruleGroup }
+
+type ruleGroup struct {
+	Name     string
+	Interval string `yaml:",omitempty"`
+	Rules    []rule
+}
+
+type rule struct {
+	Record      string `yaml:",omitempty"`
+	Alert       string `yaml:",omitempty"`
+	Expr        string
+	For         string            `yaml:",omitempty"`
+	Labels      map[string]string `yaml:",omitempty"`
+	Annotations map[string]string `yaml:",omitempty"`
+}
+
+func readRules(t testing.TB, file string) (rs []rule) {
 	t.Helper()
 	b, err := os.ReadFile(file)
 	must(t, err)
-	groups, errs := rulefmt.Parse(b, false, model.UTF8Validation, promqlParser, promslog.NewNopLogger())
-	for _, err := range errs {
-		t.Errorf("%s: %v", file, err)
-	}
-	if len(errs) > 0 {
-		t.FailNow()
-	}
-	for _, g := range groups.Groups {
+	var f ruleFile
+	d := yaml.NewDecoder(bytes.NewReader(b))
+	d.KnownFields(true) // tests write changed rules back, and must lose no field
+	must(t, d.Decode(&f))
+	for _, g := range f.Groups {
 		rs = append(rs, g.Rules...)
 	}
 	return rs
@@ -62,78 +76,34 @@ var prometheusOwn = catalog{"ALERTS": {
 
 // problems says what a query names that isn't there: metrics, labels, values of labels.
 func (c catalog) problems(q query) (ps []string) {
-	expr, err := promqlParser.ParseExpr(q.expr)
-	if err != nil {
-		return []string{fmt.Sprintf("%s: %v", q.where, err)}
-	}
 	say := func(format string, args ...any) { ps = append(ps, q.where+": "+fmt.Sprintf(format, args...)) }
-	parser.Inspect(expr, func(n parser.Node, _ []parser.Node) error {
-		switch n := n.(type) {
-		case *parser.VectorSelector:
-			c.checkSelector(n, say)
-		case *parser.AggregateExpr:
-			if !n.Without {
-				c.checkLabels(n.Expr, n.Grouping, say)
+	selectors, lists := namesIn(q.expr)
+	for _, s := range selectors {
+		labels := c[s.name.text]
+		if labels == nil {
+			say("there is no metric %q", s.name.text)
+			continue
+		}
+		for _, m := range s.matchers {
+			values, there := labels[m.label.text]
+			if !there {
+				say("%s has no label %s", s.name.text, m.label.text)
 			}
-		case *parser.BinaryExpr:
-			if m := n.VectorMatching; m != nil && m.On {
-				c.checkLabels(n.LHS, m.MatchingLabels, say)
-				c.checkLabels(n.RHS, m.MatchingLabels, say)
+			for _, v := range m.values() {
+				if values != nil && !values[v] {
+					say("%s has no %s=%q, but %s", s.name.text, m.label.text, v, strings.Join(slices.Sorted(maps.Keys(values)), ", "))
+				}
 			}
 		}
-		return nil
-	})
+		for _, l := range lists {
+			for _, label := range l.labels {
+				if _, there := labels[label.text]; !there && l.appliesTo(s) {
+					say("%s has no label %s to group or match by", s.name.text, label.text)
+				}
+			}
+		}
+	}
 	return ps
-}
-
-func (c catalog) checkSelector(s *parser.VectorSelector, say func(string, ...any)) {
-	ls := c[s.Name]
-	if s.Name == "" {
-		say("a selector without a metric's name: %s", s)
-		return
-	} else if ls == nil {
-		say("there is no metric %s", s.Name)
-		return
-	}
-	for _, m := range s.LabelMatchers {
-		values, there := ls[m.Name]
-		if m.Name == model.MetricNameLabel || values == nil && there {
-			continue
-		}
-		if !there {
-			say("%s has no label %s", s.Name, m.Name)
-			continue
-		}
-		for _, v := range named(m) {
-			if !values[v] {
-				say("%s has no %s=%q, but %s", s.Name, m.Name, v, strings.Join(slices.Sorted(maps.Keys(values)), ", "))
-			}
-		}
-	}
-}
-
-// named are the values that a matcher spells out.
-func named(m *labels.Matcher) []string {
-	if m.Type == labels.MatchEqual || m.Type == labels.MatchNotEqual {
-		return []string{m.Value}
-	}
-	return m.SetMatches() // none if it is a pattern
-}
-
-// checkLabels: each label is one of every selector below.
-func (c catalog) checkLabels(e parser.Expr, names []string, say func(string, ...any)) {
-	parser.Inspect(e, func(n parser.Node, _ []parser.Node) error {
-		s, ok := n.(*parser.VectorSelector)
-		if !ok || c[s.Name] == nil {
-			return nil
-		}
-		for _, name := range names {
-			if _, there := c[s.Name][name]; !there {
-				say("%s has no label %s to group or match by", s.Name, name)
-			}
-		}
-		return nil
-	})
 }
 
 var placeholder = regexp.MustCompile(`\{\{\s*([a-zA-Z0-9_]+)\s*\}\}`)

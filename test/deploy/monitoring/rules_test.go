@@ -1,44 +1,24 @@
+//go:build linux
+
 package monitoring
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
-	"github.com/prometheus/prometheus/model/rulefmt"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
-
-// promtoolDir is removed by TestMain.
-var promtoolDir string
-
-// promtool builds Prometheus' own tool, of the version in go.mod, without the clouds that it could ask
-// for targets, and returns its path.
-var promtool = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "promtool")
-	if err != nil {
-		return "", err
-	}
-	promtoolDir = dir
-	path := filepath.Join(dir, "promtool")
-	cmd := exec.Command("go", "build", "-tags", "remove_all_sd", "-o", path, "github.com/prometheus/prometheus/cmd/promtool")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%v: %w\n%s", cmd.Args, err, out)
-	}
-	return path, nil
-})
 
 func runPromtool(t testing.TB, args ...string) (string, error) {
 	t.Helper()
-	path, err := promtool()
-	must(t, err)
-	out, err := exec.Command(path, args...).CombinedOutput()
+	out, err := exec.Command(tools.Path(t, "promtool"), args...).CombinedOutput()
 	return string(out), err
 }
 
@@ -71,10 +51,10 @@ func ruleTestFiles(t testing.TB) []string {
 // alertKey is an alert of a severity: the same name may be there for two.
 type alertKey struct{ name, severity string }
 
-func keyOf(r rulefmt.Rule) alertKey { return alertKey{r.Alert, r.Labels["severity"]} }
+func keyOf(r rule) alertKey { return alertKey{r.Alert, r.Labels["severity"]} }
 
 // covered says for each alert how often the tests see it fire, and how often not.
-func covered(t testing.TB, alerts []rulefmt.Rule) (fires, doesnt map[alertKey]int) {
+func covered(t testing.TB, alerts []rule) (fires, doesnt map[alertKey]int) {
 	t.Helper()
 	fires, doesnt = map[alertKey]int{}, map[alertKey]int{}
 	for _, file := range ruleTestFiles(t) {
@@ -190,7 +170,7 @@ func TestRuleMutations(t *testing.T) {
 				t.Errorf("%s (%s), %s: its tests pass with %s", r.Alert, r.Labels["severity"], what, expr)
 			}
 		}
-		if r.For > 0 && testsPassWithout(t, whole, i) {
+		if r.For != "" && testsPassWithout(t, whole, i) {
 			t.Errorf("%s (%s): its tests pass without for", r.Alert, r.Labels["severity"])
 		}
 	}
@@ -198,19 +178,19 @@ func TestRuleMutations(t *testing.T) {
 
 // testsPass reports whether the rule tests pass when the i-th rule has another expression.
 func testsPass(t testing.TB, whole []byte, i int, expr string) bool {
-	return testsPassAfter(t, whole, i, func(r *rulefmt.Rule) { r.Expr = expr })
+	return testsPassAfter(t, whole, i, func(r *rule) { r.Expr = expr })
 }
 
 func testsPassWithout(t testing.TB, whole []byte, i int) bool {
-	return testsPassAfter(t, whole, i, func(r *rulefmt.Rule) { r.For = 0 })
+	return testsPassAfter(t, whole, i, func(r *rule) { r.For = "" })
 }
 
 // testsPassAfter runs those tests alone that ask for the alert, with its rules alone.
-func testsPassAfter(t testing.TB, whole []byte, i int, change func(*rulefmt.Rule)) bool {
+func testsPassAfter(t testing.TB, whole []byte, i int, change func(*rule)) bool {
 	t.Helper()
-	var groups rulefmt.RuleGroups
+	var groups ruleFile
 	must(t, yaml.Unmarshal(whole, &groups))
-	var all []*rulefmt.Rule
+	var all []*rule
 	for g := range groups.Groups {
 		for r := range groups.Groups[g].Rules {
 			all = append(all, &groups.Groups[g].Rules[r])
@@ -219,7 +199,7 @@ func testsPassAfter(t testing.TB, whole []byte, i int, change func(*rulefmt.Rule
 	change(all[i])
 	name := all[i].Alert
 	for g := range groups.Groups {
-		groups.Groups[g].Rules = slices.DeleteFunc(groups.Groups[g].Rules, func(r rulefmt.Rule) bool { return r.Alert != name })
+		groups.Groups[g].Rules = slices.DeleteFunc(groups.Groups[g].Rules, func(r rule) bool { return r.Alert != name })
 	}
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "alerts.yaml"), groups)
