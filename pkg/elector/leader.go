@@ -46,9 +46,10 @@ type leader struct {
 	nodes     map[string]*conn     // by node id
 	state     *peerpb.ClusterState // what every node should know; replaced, never changed
 	leases    leaseBook
-	objection string // see object
-	pollNow   bool   // something asks for a look that needn't wait
-	asking    bool   // a Primary is being asked to remove a voter
+	objection string    // see object
+	pollNow   bool      // something asks for a look that needn't wait
+	lookedFor time.Time // see lookFor
+	asking    bool      // a Primary is being asked to remove a voter
 }
 
 // announcement remembers which Primary was told of its election, and when.
@@ -170,6 +171,18 @@ func (l *leader) allHeard() bool {
 	return !slices.ContainsFunc(l.cluster.Durability.Voters, func(v registry.NodeRef) bool { return !heard[v] })
 }
 
+// lookForEvery bounds the looks that a node causes which calls the elector, but cannot be reached by it.
+const lookForEvery = 2 * time.Second
+
+// lookFor brings the next look forward if a node that has called is not heard: it has probably just registered, and
+// would otherwise wait for up to DiscoverEvery. A node's own elector calls as soon as it starts. mu is held.
+func (l *leader) lookFor(nodeID string) {
+	if n := l.nodes[nodeID]; (n == nil || n.state == nil) && time.Since(l.lookedFor) >= lookForEvery {
+		l.lookedFor, l.pollNow = time.Now(), true
+		l.nudge()
+	}
+}
+
 func (l *leader) pollDue() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -192,7 +205,7 @@ func (l *leader) discover(ctx context.Context) (found discovery, err error) {
 	for i, n := range nodes {
 		ids[i] = n.NodeID
 	}
-	members, err := l.ensureMembers(ctx, ids)
+	members, err := l.ensureMembers(ctx, ids, l.memberStarted(nodes))
 	if err != nil {
 		return found, err
 	}
@@ -209,14 +222,25 @@ type discovery struct {
 // ensureMembers assigns member ids at first sight. Only members.json names them, so
 // an elector that has lost the lock and doesn't know it yet does no harm here: ids
 // once given stay.
-func (l *leader) ensureMembers(ctx context.Context, ids []string) (registry.Members, error) {
+// With reread it reads members.json even if every node has an id.
+func (l *leader) ensureMembers(ctx context.Context, ids []string, reread bool) (registry.Members, error) {
 	l.mu.Lock()
 	have := l.members
 	l.mu.Unlock()
-	if !slices.ContainsFunc(ids, func(id string) bool { return have.IDs[id] == 0 }) || !l.e.lock.MayAct() {
+	if !reread && !slices.ContainsFunc(ids, func(id string) bool { return have.IDs[id] == 0 }) || !l.e.lock.MayAct() {
 		return have, nil
 	}
 	return l.e.reg.AssignMembers(ctx, ids)
+}
+
+// memberStarted reports whether a node has started since the last look that may have taken the id of a MemberAdd.
+func (l *leader) memberStarted(nodes []registry.Node) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(nodes, func(n registry.Node) bool {
+		known := l.nodes[n.NodeID]
+		return n.Member != nil && (known == nil || known.reg.StartID != n.StartID)
+	})
 }
 
 // follow makes the set of connections that of the registered nodes, and says

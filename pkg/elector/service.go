@@ -25,7 +25,7 @@ type electionService struct {
 
 // ListMembers returns the members as every node is told. FAILED_PRECONDITION, with
 // the leading elector as far as known, if it is not this one.
-func (s *electionService) ListMembers(_ context.Context, r *peerpb.ListMembersRequest) (*peerpb.ListMembersResponse, error) {
+func (s *electionService) ListMembers(ctx context.Context, r *peerpb.ListMembersRequest) (*peerpb.ListMembersResponse, error) {
 	l := s.e.leader.Load()
 	if l == nil || !s.e.lock.Leads() {
 		h := s.e.lock.Holder()
@@ -36,6 +36,9 @@ func (s *electionService) ListMembers(_ context.Context, r *peerpb.ListMembersRe
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if caller, ok := identity.FromContext(ctx); ok && caller.Role == identity.RolePeer {
+		l.lookFor(caller.Name)
+	}
 	if l.members.Seq == 0 {
 		return nil, status.Error(codes.Unavailable, "elector: leading, but the members are not known yet: try again")
 	}

@@ -144,7 +144,7 @@ func sameEncoding(t testing.TB, got mem.BufferSlice, err error, want []byte) {
 
 func TestCodecEncodesAsGRPC(t *testing.T) {
 	r := sample{rand.New(rand.NewPCG(1, 2))}
-	c, large := newCodec(), 0
+	c, large := newCodec(Limits{}), 0
 	for range effort.Of(2000) {
 		m := r.message()
 		want := encoded(t, m)
@@ -206,7 +206,7 @@ func decodesAlike(t testing.TB, like message, b []byte) {
 		t.Fatal(err)
 	}
 	data := mem.BufferSlice{mem.SliceBuffer(bytes.Clone(b[:len(b)/2])), mem.SliceBuffer(bytes.Clone(b[len(b)/2:]))}
-	err := newCodec().Unmarshal(data, got)
+	err := newCodec(Limits{}).Unmarshal(data, got)
 	for _, d := range data { // nothing is kept of it
 		clear(d.ReadOnlyData())
 	}
@@ -220,7 +220,7 @@ func decodesAlike(t testing.TB, like message, b []byte) {
 }
 
 func TestCodecLeavesOthersToGRPC(t *testing.T) {
-	c, m := newCodec(), &healthpb.HealthCheckResponse{Status: healthpb.HealthCheckResponse_SERVING}
+	c, m := newCodec(Limits{}), &healthpb.HealthCheckResponse{Status: healthpb.HealthCheckResponse_SERVING}
 	got, err := c.Marshal(m)
 	sameEncoding(t, got, err, encoded(t, m))
 	var back healthpb.HealthCheckResponse
@@ -247,7 +247,7 @@ func FuzzCodec(f *testing.F) {
 			return
 		}
 		decodesAlike(t, m, b)
-		got, err := newCodec().Marshal(m)
+		got, err := newCodec(Limits{}).Marshal(m)
 		sameEncoding(t, got, err, encoded(t, m))
 		inAnyPieces(t, m)
 	})
@@ -260,7 +260,7 @@ func BenchmarkCodecList500(b *testing.B) {
 			Key: make([]byte, 40), Value: bytes.Repeat([]byte{byte(i)}, 1024), CreateRevision: 1000, ModRevision: 2000, Version: 3,
 		})
 	}
-	for name, c := range map[string]encoding.CodecV2{"own": newCodec(), "grpc": encoding.GetCodecV2(proto.Name)} {
+	for name, c := range map[string]encoding.CodecV2{"own": newCodec(Limits{}), "grpc": encoding.GetCodecV2(proto.Name)} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {

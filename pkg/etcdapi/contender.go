@@ -99,7 +99,7 @@ func (s *Server) enter(ctx context.Context, c *contender) error {
 	var modified int64 // the key's mod revision as last seen; 0: it isn't there
 	for inDoubt := false; ctx.Err() == nil; {
 		req, sent := c.entry(modified), false
-		if err := cmp.Or(checkSize(req), checkTxn(req, s.o.Profile)); err != nil {
+		if err := cmp.Or(s.o.Limits.checkSize(req), s.o.Limits.checkTxn(req, s.o.Profile)); err != nil {
 			return err
 		}
 		resp, err := propose(ctx, s, func(_ context.Context, p Primary) (*pb.TxnResponse, error) {

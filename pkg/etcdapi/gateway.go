@@ -31,6 +31,7 @@ import (
 // So roles, limits and metrics are the same, and no RPC needs code here.
 type gateway struct {
 	calls  http.Handler // the gRPC server
+	limits Limits
 	routes map[string]route
 }
 
@@ -42,8 +43,8 @@ type route struct {
 	serverStreams bool
 }
 
-func newGateway(calls http.Handler) *gateway {
-	g := &gateway{calls: calls, routes: map[string]route{}}
+func newGateway(calls http.Handler, limits Limits) *gateway {
+	g := &gateway{calls: calls, limits: limits, routes: map[string]route{}}
 	protoregistry.GlobalFiles.RangeFiles(func(f protoreflect.FileDescriptor) bool {
 		switch f.Package() {
 		case "etcdserverpb", "v3lockpb", "v3electionpb":
@@ -100,9 +101,9 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	frames, in := io.Pipe()
 	decoded := make(chan error, 1)
 	go func() {
-		err := rt.decode(r.Body, in)
-		in.CloseWithError(err)                            // nil: the client has said everything
-		_, _ = io.CopyN(io.Discard, r.Body, maxJSONBytes) // only at its end does net/http notice a client that goes away
+		err := rt.decode(r.Body, in, g.limits)
+		in.CloseWithError(err)                                    // nil: the client has said everything
+		_, _ = io.CopyN(io.Discard, r.Body, g.limits.jsonBytes()) // only at its end does net/http notice a client that goes away
 		decoded <- err
 	}()
 	g.calls.ServeHTTP(a, (&http.Request{
@@ -126,15 +127,15 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// maxJSONBytes is enough for a message of any size that gRPC takes, in base64.
-const maxJSONBytes = 2 * (maxRequestBytes + grpcOverheadBytes)
+// jsonBytes is enough for a message of any size that gRPC takes, in base64.
+func (l Limits) jsonBytes() int64 { return 2 * int64(l.messageBytes()) }
 
 // decode reads messages and writes them as gRPC frames them. Its error is a status if the client has to correct something.
-func (rt *route) decode(from io.Reader, to io.Writer) error {
+func (rt *route) decode(from io.Reader, to io.Writer, limits Limits) error {
 	body := &io.LimitedReader{R: from}
 	in := json.NewDecoder(body)
 	for first := true; ; first = false {
-		body.N = maxJSONBytes
+		body.N = limits.jsonBytes()
 		var text json.RawMessage
 		err := in.Decode(&text)
 		switch {
@@ -147,7 +148,7 @@ func (rt *route) decode(from io.Reader, to io.Writer) error {
 		case err != nil:
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
-		if tooManyObjects(text) {
+		if limits.tooManyObjects(text) {
 			return rpctypes.ErrGRPCTooManyOps
 		}
 		m := rt.request.New().Interface()

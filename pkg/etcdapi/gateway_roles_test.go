@@ -22,7 +22,7 @@ import (
 func TestGatewayAsksThePolicy(t *testing.T) {
 	roles := identity.Roles()
 	policy, i := identity.Policy{}, 0
-	for _, r := range newGateway(nil).routes {
+	for _, r := range newGateway(nil, Limits{}).routes {
 		if policy[r.method] == nil {
 			policy[r.method] = []identity.Role{roles[i%len(roles)]}
 			i++
@@ -40,7 +40,7 @@ func TestGatewayAsksThePolicy(t *testing.T) {
 	pb.RegisterAuthServer(srv, &pb.UnimplementedAuthServer{})
 	v3lockpb.RegisterLockServer(srv, &v3lockpb.UnimplementedLockServer{})
 	v3electionpb.RegisterElectionServer(srv, &v3electionpb.UnimplementedElectionServer{})
-	g := newGateway(srv)
+	g := newGateway(srv, Limits{})
 	if len(g.routes) < 50 { // etcd 3.6 has 51
 		t.Errorf("only %d routes", len(g.routes))
 	}

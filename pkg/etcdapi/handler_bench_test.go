@@ -172,7 +172,7 @@ func BenchmarkMicroCodec(b *testing.B) {
 }
 
 // grpcCodec is the one that the server has gRPC use.
-var grpcCodec = newCodec()
+var grpcCodec = newCodec(Limits{})
 
 // encode makes the bytes that gRPC would send, lets go of them as it does, and says how
 // many they were.

@@ -19,7 +19,7 @@ import (
 func (s *Server) HTTP(calls http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	if s.o.Profile == ProfileEtcd {
-		gateway := newGateway(calls)
+		gateway := newGateway(calls, s.o.Limits)
 		mux.Handle("POST /v3/", gateway)
 		mux.Handle("POST /v3beta/", gateway)
 	}

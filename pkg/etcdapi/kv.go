@@ -90,10 +90,10 @@ const primaryRetry = 10 * time.Millisecond
 
 // Txn evaluates a transaction.
 func (s *kvServer) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
-	if err := checkSize(req); err != nil {
+	if err := s.o.Limits.checkSize(req); err != nil {
 		return nil, err
 	}
-	if err := checkTxn(req, s.o.Profile); err != nil {
+	if err := s.o.Limits.checkTxn(req, s.o.Profile); err != nil {
 		return nil, err
 	}
 	if mvcc.ReadOnly(req) {
@@ -140,7 +140,7 @@ func (s *kvServer) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse
 	if err := s.only(ProfileEtcd, "Put"); err != nil {
 		return nil, err
 	}
-	if err := checkSize(req); err != nil {
+	if err := s.o.Limits.checkSize(req); err != nil {
 		return nil, err
 	}
 	if err := checkPut(req); err != nil {

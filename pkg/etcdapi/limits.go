@@ -1,6 +1,8 @@
 package etcdapi
 
 import (
+	"cmp"
+
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
@@ -21,8 +23,22 @@ const (
 	maxKeyBytes = 64 * 1024
 )
 
-func checkSize(req interface{ Size() int }) error {
-	if req.Size() > maxRequestBytes {
+// Limits bound one request, as etcd's --max-request-bytes and --max-txn-ops do. Zero means etcd's default. They must not
+// be above limit.MaxRequestBytes and limit.MaxTxnOps.
+type Limits struct {
+	RequestBytes int
+	TxnOps       int
+}
+
+func (l Limits) requestBytes() int { return cmp.Or(l.RequestBytes, maxRequestBytes) }
+func (l Limits) txnOps() int       { return cmp.Or(l.TxnOps, maxTxnOps) }
+
+// messageBytes is the size of the largest message that gRPC accepts. It is above the limit, so that a request that is a
+// little too large gets etcd's error.
+func (l Limits) messageBytes() int { return l.requestBytes() + grpcOverheadBytes }
+
+func (l Limits) checkSize(req interface{ Size() int }) error {
+	if req.Size() > l.requestBytes() {
 		return rpctypes.ErrGRPCRequestTooLarge
 	}
 	return nil
@@ -79,8 +95,8 @@ func checkDelete(r *pb.DeleteRangeRequest) error {
 }
 
 // checkTxn refuses what etcd refuses and, in profile kubernetes, what kube-apiserver doesn't ask for.
-func checkTxn(r *pb.TxnRequest, p Profile) error {
-	if err := checkOperations(r, maxTxnOps); err != nil {
+func (l Limits) checkTxn(r *pb.TxnRequest, p Profile) error {
+	if err := checkOperations(r, l.txnOps()); err != nil {
 		return err
 	}
 	if p != ProfileEtcd && !(writesOne(r.Success) && writesOne(r.Failure)) {

@@ -23,6 +23,9 @@ import (
 // on request only of 3.4.31 and up, or 3.5.13 and up.
 const reportedVersion = "3.6.11"
 
+// EtcdVersion is the version of etcd that a node reports.
+const EtcdVersion = reportedVersion
+
 type maintenanceServer struct {
 	pb.UnimplementedMaintenanceServer
 	*Server

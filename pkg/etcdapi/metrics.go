@@ -56,7 +56,7 @@ func proposalFailed(err error) bool {
 
 // CountBytes makes the messages of a gRPC server count in the metrics of s. It must come after GRPCOptions.
 func (s *Server) CountBytes() grpc.ServerOption {
-	return grpc.ForceServerCodecV2(countingCodec{newCodec(), s.metrics})
+	return grpc.ForceServerCodecV2(countingCodec{newCodec(s.o.Limits), s.metrics})
 }
 
 type countingCodec struct {

@@ -19,17 +19,21 @@ const (
 	maxJSONDepth = 2*maxTxnOps + 8
 )
 
+// txnTotal is maxTxnTotal, or more if a transaction without nested ones may have more.
+func (l Limits) txnTotal() int { return max(maxTxnTotal, 3*l.txnOps()) }
+
 var errTxnTooLarge = errors.New("too many operations")
 
 // unmarshalTxn decodes a transaction unless it nests too deeply or has too many operations. gRPC reports any error of
 // a codec as Internal, so in that case txn becomes a stand-in that checkTxn refuses with etcd's error.
-func unmarshalTxn(encoded []byte, txn *pb.TxnRequest) error {
-	left := maxTxnTotal
+func (l Limits) unmarshalTxn(encoded []byte, txn *pb.TxnRequest) error {
+	left := l.txnTotal()
 	switch err := measureTxn(encoded, 0, &left); {
 	case errors.Is(err, errTxnTooLarge):
-		txn.Compare = make([]*pb.Compare, maxTxnOps+1)
+		txn.Compare = make([]*pb.Compare, l.txnOps()+1)
+		empty := &pb.Compare{}
 		for i := range txn.Compare {
-			txn.Compare[i] = &pb.Compare{}
+			txn.Compare[i] = empty
 		}
 		return nil
 	case err != nil:
@@ -46,7 +50,7 @@ const (
 
 // measureTxn takes the compares and operations of an encoded TxnRequest off left.
 func measureTxn(txn []byte, depth int, left *int) error {
-	if depth > maxTxnOps { // each level takes at least one of maxTxnOps
+	if depth > maxTxnOps { // each level takes at least one operation; a higher limit allows no deeper nesting
 		return errTxnTooLarge
 	}
 	return eachMessage(txn, func(field protowire.Number, op []byte) error {
@@ -92,4 +96,6 @@ func eachMessage(b []byte, fn func(protowire.Number, []byte) error) error {
 
 // tooManyObjects reports whether a JSON text has more objects than the largest transaction, in which an operation takes
 // two. Keys and values are base64, which has no braces.
-func tooManyObjects(text []byte) bool { return bytes.Count(text, []byte("{")) > 2*maxTxnTotal+1 }
+func (l Limits) tooManyObjects(text []byte) bool {
+	return bytes.Count(text, []byte("{")) > 2*l.txnTotal()+1
+}

@@ -40,10 +40,10 @@ func TestTransactionsAreMeasuredBeforeDecoding(t *testing.T) {
 		"empty compares": {slices.Repeat([]byte{txnCompare<<3 | 2, 0}, 100_000), rpctypes.ErrGRPCTooManyOps},
 	} {
 		var txn pb.TxnRequest
-		if err := newCodec().Unmarshal(mem.BufferSlice{mem.SliceBuffer(c.encoded)}, &txn); err != nil {
+		if err := newCodec(Limits{}).Unmarshal(mem.BufferSlice{mem.SliceBuffer(c.encoded)}, &txn); err != nil {
 			t.Fatal(err)
 		}
-		if err := checkTxn(&txn, ProfileEtcd); !errors.Is(err, c.want) || (txn.Size() == len(c.encoded)) != (c.want == nil) {
+		if err := (Limits{}).checkTxn(&txn, ProfileEtcd); !errors.Is(err, c.want) || (txn.Size() == len(c.encoded)) != (c.want == nil) {
 			t.Errorf("%s: %d of %d bytes were decoded: %v", name, txn.Size(), len(c.encoded), err)
 		}
 	}
@@ -54,7 +54,7 @@ func FuzzUnmarshalTxn(f *testing.F) {
 	f.Add(tree(f, slices.Repeat([]int{1}, maxTxnOps+1)...))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var got, want pb.TxnRequest
-		if unmarshalTxn(b, &got) != nil || errors.Is(checkTxn(&got, ProfileEtcd), rpctypes.ErrGRPCTooManyOps) {
+		if (Limits{}).unmarshalTxn(b, &got) != nil || errors.Is((Limits{}).checkTxn(&got, ProfileEtcd), rpctypes.ErrGRPCTooManyOps) {
 			return
 		}
 		if err := want.Unmarshal(b); err != nil || got.String() != want.String() {
@@ -65,7 +65,7 @@ func FuzzUnmarshalTxn(f *testing.F) {
 
 func TestLargestTransactionInJSON(t *testing.T) {
 	largest := `{"success":[` + strings.Repeat(`{"request_txn":{}},`, maxTxnTotal)
-	if tooManyObjects([]byte(largest)) || !tooManyObjects([]byte(largest+"{}")) {
+	if (Limits{}).tooManyObjects([]byte(largest)) || !(Limits{}).tooManyObjects([]byte(largest+"{}")) {
 		t.Error("the bound on objects is not that of the largest transaction")
 	}
 }

@@ -103,6 +103,12 @@ type Options struct {
 	// LikeEtcd has an admin's certificate count for nothing once users are in force, as in an etcd that asks for no certificates.
 	LikeEtcd bool
 
+	Limits Limits
+	Logins Logins
+
+	// Membership serves the calls that change the members. nil: they are not served.
+	Membership Membership
+
 	// RequestTimeout bounds how long a write or a linearizable read may wait for a
 	// Primary and for its commit. 0 means 10 s: beyond etcd's 7 s, below the
 	// minute after which kube-apiserver's own callers give up.
@@ -167,15 +173,18 @@ const (
 
 // GRPCOptions are the transport limits that clients of etcd count on
 // (etcd: server/etcdserver/api/v3rpc/grpc.go, server/embed/config.go).
-func GRPCOptions() []grpc.ServerOption {
+func GRPCOptions() []grpc.ServerOption { return Limits{}.GRPCOptions() }
+
+// GRPCOptions are those of the function GRPCOptions, for a Server that has these limits.
+func (l Limits) GRPCOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
-		grpc.ForceServerCodecV2(newCodec()),
+		grpc.ForceServerCodecV2(newCodec(l)),
 		grpc.NumStreamWorkers(streamWorkers),
 		grpc.ReadBufferSize(readBuffer),
 		// Any request fits, and several. Of a fixed size, they spare the pings by which gRPC
 		// measures for which size the network is good, one under way at almost any time.
 		grpc.InitialWindowSize(identity.StreamWindow), grpc.InitialConnWindowSize(identity.ConnectionWindow),
-		grpc.MaxRecvMsgSize(maxRequestBytes + grpcOverheadBytes),
+		grpc.MaxRecvMsgSize(l.messageBytes()),
 		grpc.MaxSendMsgSize(math.MaxInt32), // unpaged lists can be huge
 		grpc.MaxConcurrentStreams(math.MaxUint32),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second}), // kube-apiserver pings every 30 s

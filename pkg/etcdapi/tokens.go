@@ -16,8 +16,6 @@ const (
 	// renewalPause is how long a user's tokens are left alone after a renewal has failed, so that the user's other
 	// calls don't wait in vain: a serializable read needs no Primary.
 	renewalPause = 30 * time.Second
-	// renewalInterval is how often a call that stays open looks whether its token is due.
-	renewalInterval = auth.RenewAfter / 2
 )
 
 // useToken keeps the token of the caller of ctx alive, if there is one. That takes a write every auth.RenewAfter. If
@@ -47,13 +45,15 @@ func (s *Server) useToken(ctx context.Context) {
 // keepToken keeps the caller's token alive until stop is called. It is for calls that stay open, which have no way to
 // bring a new one.
 func (s *Server) keepToken(ctx context.Context) (stop func()) {
-	if c := auth.CallerOf(ctx); c == nil || c.Token == "" {
+	c := auth.CallerOf(ctx)
+	if c == nil || c.Token == "" {
 		return func() {}
 	}
+	interval := auth.RenewalInterval(c.Token) / 2
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		for sleep.For(ctx, renewalInterval) == nil {
+		for sleep.For(ctx, interval) == nil {
 			s.useToken(ctx)
 		}
 	})

@@ -1,6 +1,7 @@
 package etcdapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"time"
@@ -17,6 +18,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
+// Logins are the settings of passwords and tokens, as etcd's --bcrypt-cost and --auth-token-ttl. Zero means the default.
+type Logins struct {
+	BcryptCost int
+	TokenTTL   time.Duration // how long after its last use a token ends; whole seconds
+}
+
+func (l Logins) tokenTTL() time.Duration { return cmp.Or(l.TokenTTL, auth.TokenTTL) }
+
 // authServer serves etcd's Auth, in profile etcd. What is read comes from a current state, what changes is the Primary's.
 type authServer struct{ *Server }
 
@@ -24,7 +33,7 @@ func (s *authServer) change(ctx context.Context, rpc string, r *pb.InternalRaftR
 	if err := s.only(ProfileEtcd, rpc); err != nil {
 		return nil, err
 	}
-	if err := checkSize(r); err != nil {
+	if err := s.o.Limits.checkSize(r); err != nil {
 		return nil, err
 	}
 	rev, err := propose(ctx, s.Server, func(ctx context.Context, p Primary) (record.Revision, error) { return p.Administer(ctx, r) })
@@ -89,7 +98,7 @@ func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 		}
 		return s.Authenticate(ctx, r)
 	}
-	return &pb.AuthenticateResponse{Header: h, Token: sn.Auth().Token(r.Name, time.Now())}, nil
+	return &pb.AuthenticateResponse{Header: h, Token: sn.Auth().TokenFor(r.Name, time.Now(), s.o.Logins.tokenTTL())}, nil
 }
 
 // UserAdd makes a user. The password goes no further than to this node.
@@ -97,7 +106,7 @@ func (s *authServer) UserAdd(ctx context.Context, r *pb.AuthUserAddRequest) (*pb
 	hashed := &pb.AuthUserAddRequest{Name: r.Name, Options: r.Options}
 	if !auth.NoPassword(r.Options) {
 		var err error
-		if hashed.HashedPassword, err = hash(r.Password); err != nil {
+		if hashed.HashedPassword, err = s.o.Logins.hash(r.Password); err != nil {
 			return nil, toStatus(ctx, err)
 		}
 	}
@@ -110,7 +119,7 @@ func (s *authServer) UserChangePassword(ctx context.Context, r *pb.AuthUserChang
 	hashed := &pb.AuthUserChangePasswordRequest{Name: r.Name, HashedPassword: r.HashedPassword}
 	if r.Password != "" {
 		var err error
-		if hashed.HashedPassword, err = hash(r.Password); err != nil {
+		if hashed.HashedPassword, err = s.o.Logins.hash(r.Password); err != nil {
 			return nil, toStatus(ctx, err)
 		}
 	}
@@ -118,9 +127,9 @@ func (s *authServer) UserChangePassword(ctx context.Context, r *pb.AuthUserChang
 	return answered(&pb.AuthUserChangePasswordResponse{Header: h}, err)
 }
 
-// hash is as etcd's: bcrypt, with its default cost, in base64.
-func hash(password string) (string, error) {
-	b, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.DefaultCost)
+// hash is as etcd's: bcrypt, in base64.
+func (l Logins) hash(password string) (string, error) {
+	b, err := bcrypt.GenerateFromPassword([]byte(password), cmp.Or(l.BcryptCost, bcrypt.DefaultCost))
 	return base64.StdEncoding.EncodeToString(b), err
 }
 

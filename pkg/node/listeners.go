@@ -45,7 +45,7 @@ type clientServer struct {
 
 func (n *Node) clientServers(hs *health.Server) []clientServer {
 	server := func(l Listener) clientServer {
-		s := grpc.NewServer(append(append(etcdapi.GRPCOptions(), n.api.CountBytes()), l.Server...)...)
+		s := grpc.NewServer(append(append(n.o.Limits.GRPCOptions(), n.api.CountBytes()), l.Server...)...)
 		n.api.Register(s)
 		healthpb.RegisterHealthServer(s, hs)
 		reflection.Register(s)

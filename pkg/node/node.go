@@ -62,6 +62,8 @@ type Node struct {
 
 	loadsAhead bool // see mayLoadAhead
 
+	members *members // nil: etcd's member calls are not served
+
 	meters meters
 
 	failed   sync.Once
@@ -81,6 +83,7 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	n.unregistered = make(chan struct{}, 1)
 	n.witnessed = n.registry.WithWitness(&n.history)
 	n.others = n.registry.NewNodeList()
+	n.members = newMembers(n)
 	n.meters = newMeters(o.Metrics)
 	n.objectLog = objectlog.New(o.Store, objectlog.Options{Logger: n.log.Named("objectlog"), Metrics: n.meters.objectLog, Won: n.history.appended})
 	n.snapshots = snapshot.New(o.Store, snapshot.Options{Logger: n.log.Named("snapshot"), Metrics: n.meters.snapshot})
@@ -101,6 +104,7 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	n.api = etcdapi.New(etcdapi.Options{
 		Metrics: n.o.Metrics, Meter: meter,
 		Backend: backend{n}, Profile: o.Profile, LikeEtcd: o.LikeEtcd, ClusterID: numericClusterID(o.ClusterID), Logger: n.log.Named("etcdapi"),
+		Limits: o.Limits, Logins: o.Logins, Membership: n.memberChanges(),
 	})
 	n.peers = peerapi.New(peerNode{n}, n.o.HeartbeatInterval)
 	n.registerMetrics()
@@ -134,7 +138,10 @@ func (n *Node) closeListeners() (err error) {
 	if n.o.Listen == nil {
 		return err
 	}
-	return errors.Join(err, n.o.Client.Close(), n.o.Peer.Close())
+	if n.o.Client != nil {
+		err = errors.Join(err, n.o.Client.Close())
+	}
+	return errors.Join(err, n.o.Peer.Close())
 }
 
 // open opens the data directory, registers the node and learns what is known.
@@ -364,6 +371,11 @@ type MembersFunc func(context.Context) ([]*pb.Member, error)
 const membersTimeout = time.Second
 
 func (b backend) Members(ctx context.Context) ([]*etcdpb.Member, error) {
+	if b.n.members != nil {
+		if list := b.n.members.list(ctx); len(list) > 0 {
+			return list, nil
+		}
+	}
 	members := b.n.askForMembers(ctx)
 	if len(members) == 0 {
 		cs, err := awaitState(ctx, b.n, b.n.state.withMembers)

@@ -53,6 +53,9 @@ type Options struct {
 
 	Listeners Listeners // beside Client
 
+	// PeerServices, if not nil, adds services to the peer port. Run calls it.
+	PeerServices func(*grpc.Server, *etcdapi.Server)
+
 	// Peers connects to other nodes.
 	Peers Dialer
 
@@ -70,6 +73,13 @@ type Options struct {
 	CompactionInterval time.Duration // 0: never by itself
 	CompactionWindow   time.Duration
 	ProgressInterval   time.Duration // of watch progress notifications; 0: etcd's 10 min
+
+	CompactionRevisions int64 // how many revisions compaction keeps, in the place of CompactionWindow; 0: by the window
+	Limits              etcdapi.Limits
+	Logins              etcdapi.Logins
+
+	// Membership lets clients add, promote and remove members. nil: those calls are not served.
+	Membership *Membership
 
 	// Members asks the elector for the member list; nil or an error: the last
 	// pushed view is used.

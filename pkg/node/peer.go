@@ -142,8 +142,15 @@ func (l local) ReadIndex(ctx context.Context) (forward.ReadIndex, error) {
 	return forward.ReadIndex{Revision: sn.Revision(), Compaction: min(l.n.mvcc.CompactRevision(), sn.Revision())}, nil
 }
 
-// RemoveVoter passes an elector's request on to the term.
+// RemoveVoter passes an elector's request on to the term. A node that is asked to remove itself leaves, if members.json
+// says that it was removed.
 func (p peerNode) RemoveVoter(ctx context.Context, ref registry.NodeRef) error {
+	if p.n.members != nil && ref == p.n.ref() {
+		if err := p.n.members.checkRemoved(ctx); !errors.Is(err, ErrRemoved) {
+			return err
+		}
+		return nil
+	}
 	r, _ := p.n.state.current()
 	if r == nil {
 		return primary.ErrNotPrimary

@@ -33,9 +33,13 @@ const (
 )
 
 func (n *Node) registration(st *mvcc.Store) registry.Node {
+	var member *registry.Member
+	if m := n.o.Membership; m != nil {
+		member = &registry.Member{Name: m.Name, PeerURLs: m.PeerURLs}
+	}
 	return registry.Node{
 		ClusterID: n.o.ClusterID, NodeID: n.o.NodeID, Version: n.o.Version,
-		Incarnation: st.Incarnation(), StartCount: st.StartCount(),
+		Incarnation: st.Incarnation(), StartCount: st.StartCount(), Member: member,
 		ClientURLs: n.o.AdvertiseClient, PeerURLs: n.o.AdvertisePeer, KnowsLeases: true, KnowsUsers: true, Sleeps: n.o.Sleeps,
 		ListenerURLs: n.o.Listeners.Advertise, PlainText: n.o.Listeners.PlainText,
 	}
@@ -70,8 +74,12 @@ func (n *Node) allNodes(ctx context.Context, what string, know func(*registry.No
 
 // register registers a node that starts.
 func (n *Node) register(ctx context.Context, st *mvcc.Store) error {
+	register := n.registry.RegisterNode
+	if n.members != nil {
+		register = n.members.register
+	}
 	for {
-		err := n.registry.RegisterNode(ctx, n.registration(st))
+		err := register(ctx, n.registration(st))
 		if !errors.Is(err, registry.ErrUnknownOutcome) && !objectstore.Retryable(err) {
 			return err
 		}
@@ -128,6 +136,9 @@ func (n *Node) registered() string {
 // checkRegistration makes sure that this process is registered, or ends the node if another one is
 // the node now. An error means that it is to be done again soon.
 func (n *Node) checkRegistration(ctx context.Context) error {
+	if n.members != nil && errors.Is(n.members.checkRemoved(ctx), ErrRemoved) {
+		return nil
+	}
 	self := n.registration(n.mvcc)
 	err := n.registry.KeepNode(ctx, self)
 	var displaced *registry.DisplacedError

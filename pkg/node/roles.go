@@ -139,7 +139,7 @@ func (n *Node) startTerm(ctx context.Context, epoch record.Epoch) (*primary.Term
 		Quorum: n.o.Quorum, QuorumTimeout: n.o.QuorumTimeout, FlushBytes: n.o.FlushBytes, FlushAge: n.o.FlushAge, Quota: n.o.Quota, Window: n.o.Window, CommitInterval: n.o.CommitInterval,
 		Alone:             n.alone,
 		HeartbeatInterval: n.o.HeartbeatInterval, DegradationCount: n.o.DegradationCount,
-		CompactionInterval: n.o.CompactionInterval, CompactionWindow: n.o.CompactionWindow,
+		CompactionInterval: n.o.CompactionInterval, CompactionWindow: n.o.CompactionWindow, CompactionRevisions: n.o.CompactionRevisions,
 		Logger: n.log.Named("primary"), Metrics: n.meters.primary, FeedMetrics: n.meters.replication,
 		LoadMetrics: n.meters.loading,
 	}

@@ -49,6 +49,12 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.history.keepSaved(late) })
 	g.Go(func() error { return n.loadAhead(stop) })
 	g.Go(func() error { n.usage.Run(stop); return nil })
+	if n.members != nil {
+		g.Go(func() error {
+			defer stopped()
+			return n.members.awaitRemoval(stop)
+		})
+	}
 	g.Go(func() error {
 		defer stopped()
 		return n.runRoles(stop, late)
@@ -111,6 +117,9 @@ func (n *Node) peerServer() *grpc.Server {
 	s := grpc.NewServer(append(peer.ServerOptions(), n.o.PeerServer...)...)
 	pb.RegisterPeerServer(s, n.peers)
 	pb.RegisterUsageServer(s, n.usage)
+	if n.o.PeerServices != nil {
+		n.o.PeerServices(s, n.api)
+	}
 	return s
 }
 

@@ -53,6 +53,10 @@ const (
 	QuotaRoom = "quota_room"
 	// UsersChanged: A user or a role was changed through this node, or whether they are in force.
 	UsersChanged = "users_changed"
+	// MembersChanged: A member was added, updated, promoted or removed through this node.
+	MembersChanged = "members_changed"
+	// MemberRemoved: This node was removed from the cluster, and stops.
+	MemberRemoved = "member_removed"
 	// RoleQuotaChanged: A role got another quota, or none.
 	RoleQuotaChanged = "role_quota_changed"
 	// StoreClosedToWrites: The local database takes no more writes: what is on disk is unknown.
@@ -283,6 +287,10 @@ const (
 	StorageAwaited = "storage_awaited"
 	// DeleteRefused: Object storage refuses to delete what each start writes below probe/.
 	DeleteRefused = "delete_refused"
+	// SettingIgnored: A setting of etcd has no meaning in Netsy.
+	SettingIgnored = "setting_ignored"
+	// SettingReplaced: Netsy meets the purpose of one of etcd's security settings in another way.
+	SettingReplaced = "setting_replaced"
 	// SettingDoubtful: A setting is probably wrong, or not safe.
 	SettingDoubtful = "setting_doubtful"
 	// BucketCreated: The bucket's directory was missing: an empty cluster begins there.

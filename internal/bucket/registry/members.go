@@ -7,20 +7,31 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
+	"slices"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 // Members is members.json as of one version: the member id of every node that
-// was ever seen. Ids are stable for ever and never used again for another node.
+// was ever seen. A node keeps its id, unless etcd's member calls give it another: see package membership.
 type Members struct {
 	ClusterID string
 	Seq       int64
 	WriteID   string
 	IDs       map[string]uint64 // by node id
+	Expected  []Expected
+	Removed   []uint64 // member ids, of nodes that must not come back
 
 	version objectstore.Version
 	raw     object
+}
+
+// Expected is a member that a client has added or updated. Its node has not started since, or it is a learner.
+type Expected struct {
+	ID       uint64   `json:"id"`
+	PeerURLs []string `json:"peer_urls"`
+	Learner  bool     `json:"learner"`
 }
 
 func parseMembers(b []byte, v objectstore.Version, clusterID string) (Members, error) {
@@ -35,6 +46,8 @@ func parseMembers(b []byte, v objectstore.Version, clusterID string) (Members, e
 	}
 	f.get("seq", &m.Seq)
 	f.get("write_id", &m.WriteID)
+	f.optional("expected", &m.Expected)
+	f.optional("removed", &m.Removed)
 	ids := f.child("members")
 	m.IDs = make(map[string]uint64, len(ids.obj))
 	owner := map[uint64]string{}
@@ -60,16 +73,21 @@ func (m *Members) encode() []byte {
 	o.set("seq", m.Seq)
 	o.set("write_id", m.WriteID)
 	o.set("members", m.IDs)
+	delete(o, "expected")
+	if len(m.Expected) > 0 {
+		o.set("expected", m.Expected)
+	}
+	delete(o, "removed")
+	if len(m.Removed) > 0 {
+		o.set("removed", m.Removed)
+	}
 	m.raw = o
 	return o.bytes()
 }
 
 // add gives each node that has none a new member id, and says whether it did.
 func (m *Members) add(nodeIDs []string) bool {
-	used := make(map[uint64]bool, len(m.IDs))
-	for _, id := range m.IDs {
-		used[id] = true
-	}
+	used := m.used()
 	added := false
 	for _, n := range nodeIDs {
 		if m.IDs[n] != 0 {
@@ -80,6 +98,20 @@ func (m *Members) add(nodeIDs []string) bool {
 	}
 	return added
 }
+
+func (m *Members) used() map[uint64]bool {
+	used := make(map[uint64]bool, len(m.IDs))
+	for _, id := range m.IDs {
+		used[id] = true
+	}
+	for _, e := range m.Expected {
+		used[e.ID] = true
+	}
+	return used
+}
+
+// NewID returns a member id that m doesn't have.
+func (m *Members) NewID() uint64 { return newMemberID(m.used()) }
 
 // newMemberID draws a random id: not zero (etcd's "no member") and not used. Ids
 // of nodes that are gone stay in the document, so none comes back.
@@ -117,12 +149,7 @@ func (r *Registry) AssignMembers(ctx context.Context, nodeIDs []string) (Members
 		if !m.add(nodeIDs) {
 			return m, nil
 		}
-		body := m.encode()
-		m.version, err = r.cas(ctx, MembersKey, body, m.WriteID, cond, func(ctx context.Context) (document, error) {
-			now, err := r.Members(ctx)
-			return document{now.WriteID, now.version}, err
-		})
-		if err == nil {
+		if err = r.putMembers(ctx, &m, cond); err == nil {
 			return m, nil
 		}
 		if !errors.Is(err, ErrConflict) {
@@ -132,8 +159,36 @@ func (r *Registry) AssignMembers(ctx context.Context, nodeIDs []string) (Members
 	return Members{}, fmt.Errorf("%w: %s", ErrBusy, MembersKey)
 }
 
-// Clone returns a copy whose map may be changed.
+// UpdateMembers applies change to the newest members.json, and stores the result if it differs. It calls change again
+// after a conflict. It never creates the document: that is ErrNotFound.
+func (r *Registry) UpdateMembers(ctx context.Context, change func(*Members) error) (Members, error) {
+	for range maxConflicts {
+		was, err := r.Members(ctx)
+		if err != nil {
+			return Members{}, err
+		}
+		m := was.Clone()
+		if err := change(&m); err != nil || reflect.DeepEqual(m, was) {
+			return was, err
+		}
+		if err := r.putMembers(ctx, &m, objectstore.IfMatch(was.version)); !errors.Is(err, ErrConflict) {
+			return m, err
+		}
+	}
+	return Members{}, fmt.Errorf("%w: %s", ErrBusy, MembersKey)
+}
+
+func (r *Registry) putMembers(ctx context.Context, m *Members, cond objectstore.Condition) (err error) {
+	body := m.encode()
+	m.version, err = r.cas(ctx, MembersKey, body, m.WriteID, cond, func(ctx context.Context) (document, error) {
+		now, err := r.Members(ctx)
+		return document{now.WriteID, now.version}, err
+	})
+	return err
+}
+
+// Clone returns a copy whose map and lists may be changed.
 func (m Members) Clone() Members {
-	m.IDs = maps.Clone(m.IDs)
+	m.IDs, m.Expected, m.Removed = maps.Clone(m.IDs), slices.Clone(m.Expected), slices.Clone(m.Removed)
 	return m
 }

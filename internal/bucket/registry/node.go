@@ -27,6 +27,8 @@ type Node struct {
 	ListenerURLs []string
 	PlainText    bool // a client listener takes plain text from other machines
 
+	Member *Member // nil: the node doesn't serve etcd's member calls
+
 	KnowsLeases bool // as records, which a Primary must know that takes over
 	KnowsUsers  bool // and roles
 	Sleeps      bool // it stops while no client is connected, and the next one starts it
@@ -45,6 +47,12 @@ type Node struct {
 	earlier []start // of other incarnations, the last one first
 	version objectstore.Version
 	raw     object
+}
+
+// Member is how a node appears in etcd's member list.
+type Member struct {
+	Name     string   `json:"name"`
+	PeerURLs []string `json:"peer_urls"`
 }
 
 // start is how often an incarnation was started when it was last registered.
@@ -130,6 +138,7 @@ func parseNode(b []byte, info objectstore.Info, clusterID, key string) (Node, er
 	if f.optional("listeners", &l); l.Seq == n.seq {
 		n.ListenerURLs, n.PlainText = l.URLs, l.PlainText
 	}
+	f.optional("member", &n.Member)
 	if f.err != nil {
 		return Node{}, f.err
 	}
@@ -184,6 +193,10 @@ func (n *Node) encode() []byte {
 		o.set("listeners", listeners{n.seq, n.ListenerURLs, n.PlainText})
 	} else {
 		delete(o, "listeners")
+	}
+	delete(o, "member")
+	if n.Member != nil {
+		o.set("member", n.Member)
 	}
 	if n.Gone {
 		o.set("gone_seq", n.seq) // it ends with the next registration, also by a version that doesn't know the field

@@ -37,15 +37,26 @@ var errTooManyTokens = status.Errorf(codes.ResourceExhausted, "netsy: the user h
 // isn't good, or was made or renewed less than RenewAfter ago.
 func (s *State) Renewal(token string, now time.Time) (r *pb.InternalRaftRequest, user string) {
 	t, ok := parseToken(token)
-	if !ok || !renewalDue(s.end(t), now) || !s.head.Enabled || s.owner(token, now) == nil {
+	if !ok || !t.renewalDue(s.end(t), now) || !s.head.Enabled || s.owner(token, now) == nil {
 		return nil, ""
 	}
 	return &pb.InternalRaftRequest{Authenticate: &pb.InternalAuthenticateRequest{SimpleToken: token}}, t.user
 }
 
-func renewalDue(end int64, now time.Time) bool { return end <= now.Add(TokenTTL-RenewAfter).Unix() }
+func (t token) renewalDue(end int64, now time.Time) bool {
+	return end <= now.Add(t.ttl-t.renewAfter()).Unix()
+}
 
-// Renew returns the records that make a token good for TokenTTL from now on, and that delete those of tokens that have
+// renewAfter is RenewAfter, in proportion to the token's own lifetime. It is at least the second in which ends are counted.
+func (t token) renewAfter() time.Duration { return max(t.ttl/(TokenTTL/RenewAfter), time.Second) }
+
+// RenewalInterval returns how long after it was made or renewed a token is renewed by its next use.
+func RenewalInterval(token string) time.Duration {
+	t, _ := parseToken(token)
+	return t.renewAfter()
+}
+
+// Renew returns the records that make a token good for its lifetime from now on, and that delete those of tokens that have
 // ended. There are none if Renewal has no request for it: another node may have asked first.
 func (s *State) Renew(token string, now time.Time) ([]record.Record, error) {
 	if r, _ := s.Renewal(token, now); r == nil {
@@ -67,7 +78,7 @@ func (s *State) Renew(token string, now time.Time) ([]record.Record, error) {
 		return nil, errTooManyTokens
 	}
 	c := &change{State: s}
-	c.put(tokensPrefix+t.id, fmt.Append(nil, now.Add(TokenTTL).Unix()))
+	c.put(tokensPrefix+t.id, fmt.Append(nil, now.Add(t.ttl).Unix()))
 	slices.Sort(ended)
 	for _, id := range ended[:min(len(ended), maxPruned)] {
 		c.delete(tokensPrefix + id)

@@ -30,7 +30,7 @@ func use(t *testing.T, s *State, token string, at time.Time) int {
 		t.Fatal(err)
 	}
 	for i := range recs {
-		if signature := token[strings.LastIndex(token, ".")+1:]; strings.Contains(string(recs[i].Key), signature) {
+		if signature := strings.Split(token, ".")[2]; strings.Contains(string(recs[i].Key), signature) {
 			t.Errorf("the key %s holds the token", recs[i].Key)
 		}
 		if err := s.Apply(&recs[i]); err != nil {
@@ -84,5 +84,24 @@ func TestRenewedTokensAreBounded(t *testing.T) {
 	}
 	if n := use(t, s, s.Token("root", now), at); n != 1 {
 		t.Errorf("one of another user: %d records", n)
+	}
+}
+
+func TestTokenKeepsItsOwnLifetime(t *testing.T) {
+	const ttl = time.Minute
+	s, at := withJoe(t), now
+	token := s.TokenFor("joe", now, ttl)
+	for range 100 {
+		if at = at.Add(RenewalInterval(token)); s.owner(token, at) == nil || use(t, s, token, at) != 1 {
+			t.Fatalf("the token in use has ended, or wasn't renewed, after %v", at.Sub(now))
+		}
+	}
+	if s.owner(token, at.Add(ttl-time.Second)) == nil || s.owner(token, at.Add(ttl)) != nil {
+		t.Error("the token doesn't end one lifetime after its last use")
+	}
+	for _, longer := range []string{token + "0", strings.TrimSuffix(token, ".60"), s.Token("joe", now) + ".7200"} {
+		if s.owner(longer, now) != nil {
+			t.Errorf("a client has changed the lifetime: %s", longer)
+		}
 	}
 }

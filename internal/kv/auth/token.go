@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// TokenTTL is how long a token is good for after it was made or renewed.
+// TokenTTL is how long a token is good for after it was made or renewed, unless it says otherwise.
 const TokenTTL = time.Hour
 
 // SecretBytes is the length of the secret that signs tokens.
@@ -49,29 +49,45 @@ func (s *State) CheckPassword(user, password string) error {
 
 // Token makes a token for a user who has a password. It is the user's name, when it ends, and a signature, which also
 // depends on the user's password: so it ends with that, and with the user.
-func (s *State) Token(user string, now time.Time) string {
-	until := now.Add(TokenTTL).Unix()
-	return encode([]byte(user)) + "." + strconv.FormatInt(until, 10) + "." + encode(s.sign(s.users[user], until))
+func (s *State) Token(user string, now time.Time) string { return s.TokenFor(user, now, TokenTTL) }
+
+// TokenFor makes a token with a lifetime of ttl, which is whole seconds. A lifetime other than TokenTTL is a fourth,
+// signed part of the token, so that every node renews the token alike, whatever its own settings are.
+func (s *State) TokenFor(user string, now time.Time, ttl time.Duration) string {
+	until := now.Add(ttl).Unix()
+	text := encode([]byte(user)) + "." + strconv.FormatInt(until, 10) + "." + encode(s.sign(s.users[user], until, ttl))
+	if ttl != TokenTTL {
+		text += "." + strconv.FormatInt(int64(ttl/time.Second), 10)
+	}
+	return text
 }
 
 // token is what Token encodes.
 type token struct {
 	user      string
 	until     int64
+	ttl       time.Duration
 	signature []byte
 	id        string // the text before the signature, which is no secret
 }
 
 func parseToken(text string) (t token, ok bool) {
 	parts := strings.SplitN(text, ".", 4)
-	if len(parts) != 3 {
+	if len(parts) < 3 {
 		return token{}, false
+	}
+	ttl := TokenTTL
+	if len(parts) == 4 {
+		seconds, err := strconv.ParseUint(parts[3], 10, 32)
+		if ttl = time.Duration(seconds) * time.Second; err != nil || ttl == 0 {
+			return token{}, false
+		}
 	}
 	name, err1 := decode(parts[0])
 	until, err2 := strconv.ParseInt(parts[1], 10, 64)
 	signature, err3 := decode(parts[2])
 	id := encode(name) + "." + strconv.FormatInt(until, 10) // however the client has spelled it
-	return token{string(name), until, signature, id}, err1 == nil && err2 == nil && err3 == nil
+	return token{string(name), until, ttl, signature, id}, err1 == nil && err2 == nil && err3 == nil
 }
 
 // owner returns whose token it is, or nil if it isn't good.
@@ -81,13 +97,13 @@ func (s *State) owner(text string, now time.Time) *authpb.User {
 		return nil
 	}
 	u := s.users[t.user]
-	if u == nil || len(u.Password) == 0 || !s.CanSign() || !hmac.Equal(t.signature, s.sign(u, t.until)) {
+	if u == nil || len(u.Password) == 0 || !s.CanSign() || !hmac.Equal(t.signature, s.sign(u, t.until, t.ttl)) {
 		return nil
 	}
 	return u
 }
 
-func (s *State) sign(u *authpb.User, until int64) []byte {
+func (s *State) sign(u *authpb.User, until int64, ttl time.Duration) []byte {
 	h := hmac.New(sha256.New, s.head.Secret)
 	var n [8]byte
 	for _, part := range [][]byte{u.Name, u.Password} {
@@ -97,6 +113,10 @@ func (s *State) sign(u *authpb.User, until int64) []byte {
 	}
 	binary.BigEndian.PutUint64(n[:], uint64(until))
 	h.Write(n[:])
+	if ttl != TokenTTL {
+		binary.BigEndian.PutUint64(n[:], uint64(ttl))
+		h.Write(n[:])
+	}
 	return h.Sum(nil)
 }
 

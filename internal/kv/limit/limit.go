@@ -22,8 +22,16 @@ const (
 	Chunk = 32 << 20
 )
 
-// Request is more than any request may have.
+// Request is more than any request may have, unless the operator has raised the limit.
 const Request = 2 << 20
+
+// The highest limits that an operator may set.
+const (
+	// MaxRequestBytes is the most that etcd recommends. A value of this size fits into a record of a data file.
+	MaxRequestBytes = 10 << 20
+	// MaxTxnOps keeps the records of a transaction, with their overhead, within a Revision.
+	MaxTxnOps = 65536
+)
 
 // Reading is how much one request may read.
 type Reading struct {

@@ -102,6 +102,12 @@ const (
 	asideTime = "20060102T150405"
 )
 
+// Exists reports whether dir holds a store.
+func Exists(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, dbName))
+	return err == nil
+}
+
 // SetAside moves the SQLite file of a data directory that no process has open out
 // of the way, for the operator to look at, and returns its new path. The next Open
 // makes a new file: a new incarnation. The database goes first: what it leaves behind,

@@ -1,9 +1,11 @@
 package forward
 
+import "github.com/netsy-io/netsy/internal/kv/limit"
+
 const (
-	// MaxRequestBytes bounds one request: what etcd's API takes (1.5 MiB) and as much
+	// MaxRequestBytes bounds one request: the most that etcd's API can be set to take, and as much
 	// room for gRPC's and our own framing as etcd leaves.
-	MaxRequestBytes = 2 << 20
+	MaxRequestBytes = limit.MaxRequestBytes + 512<<10
 
 	// framing bounds what a message has besides the etcd message in it.
 	framing = 64

@@ -125,7 +125,12 @@ func (t *Term) compactByItself(ctx context.Context) {
 		}
 		var h horizon
 		now := time.Now()
-		h, marks = horizonOf(append(marks, mark{now, t.cfg.Store.Snapshot().Revision()}), now, t.cfg.CompactionWindow)
+		marks = append(marks, mark{now, t.cfg.Store.Snapshot().Revision()})
+		if keep := record.Revision(t.cfg.CompactionRevisions); keep > 0 {
+			h, marks = horizonByCount(marks, keep)
+		} else {
+			h, marks = horizonOf(marks, now, t.cfg.CompactionWindow)
+		}
 		before := t.cfg.Store.CompactRevision()
 		by, err := t.compactUpTo(ctx, h)
 		if t.cfg.Store.CompactRevision() > before {
@@ -152,8 +157,12 @@ func (t *Term) tellBlocked(now time.Time, h horizon, by []replication.Compaction
 		return
 	}
 	t.cfg.Metrics.compactionBlocked.Set(float64(now.Unix()))
+	keptFor := heldWindows * t.cfg.CompactionWindow
+	if t.cfg.CompactionRevisions > 0 {
+		keptFor = t.cfg.CompactionInterval
+	}
 	t.cfg.Logger.Warn("watches that are far behind hold back the compaction of history; they are cancelled when what they need is too old",
-		"event", logevent.CompactionBlocked, "wanted", h.wanted, "nodes", describe(by), "kept_for", heldWindows*t.cfg.CompactionWindow)
+		"event", logevent.CompactionBlocked, "wanted", h.wanted, "nodes", describe(by), "kept_for", keptFor)
 }
 
 // describe names who needs what.

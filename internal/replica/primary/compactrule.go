@@ -39,6 +39,13 @@ func horizonOf(marks []mark, now time.Time, window time.Duration) (horizon, []ma
 	return h, marks[max(forced, 0):]
 }
 
+// horizonByCount is horizonOf for a history of keep revisions. There are at least two marks, one for each interval, and
+// the last is the present. A watch that is behind holds compaction back for one interval.
+func horizonByCount(marks []mark, keep record.Revision) (horizon, []mark) {
+	last := len(marks) - 1
+	return horizon{wanted: max(marks[last].rev-keep, 0), forced: max(marks[last-1].rev-keep, 0)}, marks[last:]
+}
+
 // current is the index of the newest mark that was there at a time; -1: none.
 func current(marks []mark, at time.Time) int {
 	i := -1

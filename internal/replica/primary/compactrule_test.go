@@ -45,6 +45,20 @@ func TestHorizon(t *testing.T) {
 	}
 }
 
+// TestHorizonByCount: exactly keep revisions stay, and watches are cancelled only for what was due an interval ago.
+func TestHorizonByCount(t *testing.T) {
+	for keep := record.Revision(1); keep < 5; keep++ {
+		for before := record.Revision(1); before < 8; before++ {
+			for now := before; now < 8; now++ {
+				h, left := horizonByCount([]mark{{rev: before}, {rev: now}}, keep)
+				if h.wanted != max(now-keep, 0) || h.forced != max(before-keep, 0) || !slices.Equal(left, []mark{{rev: now}}) {
+					t.Errorf("keeping %d, from %d to %d: %+v, marks %v", keep, before, now, h, left)
+				}
+			}
+		}
+	}
+}
+
 // TestTarget goes through all small horizons and needs.
 func TestTarget(t *testing.T) {
 	for wanted := record.Revision(0); wanted < 6; wanted++ {

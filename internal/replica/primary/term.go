@@ -103,6 +103,8 @@ type Config struct {
 	// CompactionInterval is how often, and CompactionWindow how far behind the
 	// present, history is compacted by itself; an interval of 0 means never.
 	CompactionInterval, CompactionWindow time.Duration
+	// CompactionRevisions, if not 0, is how many revisions are kept, in the place of CompactionWindow.
+	CompactionRevisions int64
 
 	Logger      hclog.Logger
 	Metrics     *Metrics

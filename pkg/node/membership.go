@@ -1,0 +1,265 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/membership"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/etcdapi"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// Membership describes a node that serves etcd's member calls. It must be allowed to write members.json.
+// internal/bucket/membership/DESIGN.md explains the calls.
+type Membership struct {
+	// Name and PeerURLs stand in the member list, as the operator gave them.
+	Name     string
+	PeerURLs []string
+	// NoOthers, if not empty, says why no member can be added.
+	NoOthers string
+}
+
+// ErrRemoved is wrapped by the error of New for a node that was removed from its cluster. Run returns it when the node
+// has stopped because of its removal.
+var ErrRemoved = membership.ErrRemoved
+
+// releasePoll is the pause between two reads of the bucket while a removal waits for a hand-over.
+const releasePoll = 200 * time.Millisecond
+
+// members serves the member calls of a node that has a Membership.
+type members struct {
+	n       *Node
+	removed chan struct{}                   // of capacity 1: this node has found itself marked as removed
+	last    atomic.Pointer[membership.View] // of the last read that succeeded; never nil
+
+	turn  chan struct{} // of capacity 1: full while somebody reads the bucket; it guards the fields below
+	nodes *registry.NodeList
+	state *pb.ClusterState // the elector's word at the last read
+}
+
+func newMembers(n *Node) *members {
+	if n.o.Membership == nil {
+		return nil
+	}
+	m := &members{n: n, removed: make(chan struct{}, 1), turn: make(chan struct{}, 1), nodes: n.registry.NewNodeList()}
+	m.last.Store(&membership.View{})
+	return m
+}
+
+// memberChanges returns n.members as the API wants it: a nil interface if there are none.
+func (n *Node) memberChanges() etcdapi.Membership {
+	if n.members == nil {
+		return nil
+	}
+	return n.members
+}
+
+// read reads the view from the bucket. Unless whole is set, it reads only members.json if neither that nor the elector's
+// word has changed, because clients list the members often.
+func (m *members) read(ctx context.Context, whole bool) (membership.View, error) {
+	select {
+	case m.turn <- struct{}{}:
+		defer func() { <-m.turn }()
+	case <-ctx.Done():
+		return membership.View{}, ctx.Err()
+	}
+	_, _, _, state := m.n.state.view()
+	var v membership.View
+	var err error
+	if v.Members, err = m.n.registry.Members(ctx); err != nil {
+		return v, err
+	}
+	if last := m.last.Load(); !whole && state == m.state && v.Members.WriteID == last.Members.WriteID {
+		return *last, nil
+	}
+	var g errgroup.Group
+	g.Go(func() (err error) { v.Nodes, _, err = m.nodes.Refresh(ctx); return err })
+	g.Go(func() (err error) { v.Cluster, err = m.n.registry.Cluster(ctx); return err })
+	if err := g.Wait(); err != nil {
+		return v, err
+	}
+	m.last.Store(&v)
+	m.state = state
+	return v, nil
+}
+
+// list returns the member list, or nil if it is not known.
+func (m *members) list(ctx context.Context) []*etcdpb.Member {
+	ctx, cancel := context.WithTimeout(ctx, membersTimeout)
+	defer cancel()
+	if _, err := m.read(ctx, false); err != nil {
+		m.n.log.Debug("the bucket did not answer; using the last known members", "error", err)
+	}
+	return m.last.Load().List(func(r *registry.Node) []string {
+		return m.n.clientURLs(ctx, &pb.Member{NodeId: r.NodeID, ClientUrls: r.ClientURLs, ListenerUrls: r.ListenerURLs})
+	})
+}
+
+// change applies a rule to v, with the newest members.json in it, and stores the result.
+func (m *members) change(ctx context.Context, v *membership.View, rule func() error) error {
+	var err error
+	v.Members, err = m.n.registry.UpdateMembers(ctx, func(now *registry.Members) error {
+		v.Members = *now
+		err := rule()
+		*now = v.Members
+		return err
+	})
+	return err
+}
+
+// Add implements etcdapi.Membership.
+func (m *members) Add(ctx context.Context, peerURLs []string, learner bool) (id uint64, err error) {
+	if why := m.n.o.Membership.NoOthers; why != "" {
+		return 0, status.Errorf(codes.FailedPrecondition, "netsy: no member can be added: %s", why)
+	}
+	v, err := m.read(ctx, true)
+	if err != nil {
+		return 0, err
+	}
+	if err := m.change(ctx, &v, func() (err error) { id, err = v.Add(peerURLs, learner); return err }); err != nil {
+		return 0, err
+	}
+	m.log("add", id, "peer_urls", peerURLs, "learner", learner)
+	return id, nil
+}
+
+// Update implements etcdapi.Membership.
+func (m *members) Update(ctx context.Context, id uint64, peerURLs []string) error {
+	v, err := m.read(ctx, true)
+	if err != nil {
+		return err
+	}
+	if err := m.change(ctx, &v, func() error { return v.Update(id, peerURLs) }); err != nil {
+		return err
+	}
+	m.log("update", id, "peer_urls", peerURLs)
+	return nil
+}
+
+// Promote implements etcdapi.Membership.
+func (m *members) Promote(ctx context.Context, id uint64) error {
+	v, err := m.read(ctx, true)
+	if err != nil {
+		return err
+	}
+	inSync := func(r *registry.Node) bool {
+		// With another quorum than a majority, there may be no voters at all, or none until more nodes have joined.
+		votes := slices.Contains(v.Cluster.Durability.Voters, r.Ref()) || m.n.o.Quorum != registry.QuorumMajority
+		return votes && serves(m.n.answer(ctx, *r))
+	}
+	if err := m.change(ctx, &v, func() error { return v.Promote(id, inSync) }); err != nil {
+		return err
+	}
+	m.log("promote", id)
+	return nil
+}
+
+// Remove implements etcdapi.Membership.
+func (m *members) Remove(ctx context.Context, id uint64) error {
+	v, err := m.read(ctx, true)
+	if err != nil {
+		return err
+	}
+	nodeID, target := v.NodeID(id), v.Node(id)
+	if target != nil && target.Member == nil && m.n.answer(ctx, *target) != nil {
+		return status.Errorf(codes.FailedPrecondition, "netsy: %s runs neither as etcd nor with --bucket: stop it to remove it", nodeID)
+	}
+	ready := m.ready(ctx, &v, nodeID)
+	if err := m.change(ctx, &v, func() error { return v.Remove(id, ready) }); err != nil {
+		return err
+	}
+	m.log("remove", id, "node", nodeID)
+	if nodeID == "" {
+		return nil
+	}
+	told := make(chan error, 1) // a machine that is gone must not delay its release
+	go func() {
+		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+		defer cancel()
+		if target == nil {
+			told <- nil
+			return
+		}
+		told <- m.removeVoter(ctx, target, target.Ref())
+	}()
+	err = m.release(ctx, nodeID)
+	if <-told == nil || err != nil {
+		return err
+	}
+	if err := m.n.registry.Deregister(ctx, *target); err != nil { // the elector deregisters it later
+		m.n.log.Debug("the removed node stays registered for now", "node", nodeID, "error", err)
+	}
+	return nil
+}
+
+// ready returns the ids of the nodes, other than except, that serve requests. It asks the others only if this node
+// doesn't count, since a node that is gone takes long to ask.
+func (m *members) ready(ctx context.Context, v *membership.View, except string) []string {
+	if self := m.n.o.NodeID; self != except && !v.Removed(self) && m.n.Readiness().OK() {
+		return []string{self}
+	}
+	ids := make([]string, len(v.Nodes))
+	var wg sync.WaitGroup
+	for i, r := range v.Nodes {
+		wg.Go(func() {
+			if r.NodeID != except && serves(m.n.answer(ctx, r)) {
+				ids[i] = r.NodeID
+			}
+		})
+	}
+	wg.Wait()
+	return slices.DeleteFunc(ids, func(id string) bool { return id == "" })
+}
+
+// serves reports whether a node's answer, which may be nil, says that it is ready.
+func serves(s *pb.NodeState) bool { return Code(s.GetReadiness().GetCode()) == CodeOK }
+
+// release returns once the cluster no longer needs the disk of a removed node.
+func (m *members) release(ctx context.Context, nodeID string) error {
+	for {
+		v, err := m.read(ctx, true)
+		if err == nil {
+			voter, votes := v.Voter(nodeID)
+			if primary := v.Registration(v.Cluster.Primary.NodeID); votes && primary != nil && primary.NodeID != nodeID {
+				if err = m.removeVoter(ctx, primary, voter); err == nil {
+					_, err = m.read(ctx, true) // for the list in the answer
+					return err
+				}
+			}
+			if v.Released(nodeID) || !v.Removed(nodeID) { // it may have been added again already
+				return nil
+			}
+		}
+		m.n.log.Debug("the removed node is still a voter", "node", nodeID, "error", err)
+		if err := sleep.For(ctx, releasePoll); err != nil {
+			return err
+		}
+	}
+}
+
+// removeVoter calls RemoveVoter on the node at.
+func (m *members) removeVoter(ctx context.Context, at *registry.Node, voter registry.NodeRef) error {
+	client, conn, err := m.n.o.Peers.Dial(ctx, at.Ref(), at.PeerAddress())
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	_, err = client.RemoveVoter(ctx, &pb.RemoveVoterRequest{Node: &pb.NodeRef{NodeId: voter.NodeID, Incarnation: voter.Incarnation}})
+	return err
+}
+
+func (m *members) log(change string, id uint64, args ...any) {
+	m.n.log.With(args...).Info("the members were changed", "event", logevent.MembersChanged, "change", change, "member_id", fmt.Sprintf("%x", id))
+}

@@ -1,0 +1,81 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+)
+
+// What the member calls mean for the node that they are about: how it joins, and how it leaves.
+
+// register registers a node that starts, under the member id that is expected at its peer URLs, if there is one.
+func (m *members) register(ctx context.Context, self registry.Node) error {
+	reg, o := m.n.registry, m.n.o.Membership
+	v, err := m.read(ctx, true)
+	switch {
+	case errors.Is(err, registry.ErrNotFound): // no elector has seen a node yet
+		return reg.RegisterNode(ctx, self)
+	case err != nil:
+		return err
+	}
+	err = m.change(ctx, &v, func() error { return v.Join(self.NodeID, o.PeerURLs) })
+	if errors.Is(err, ErrRemoved) {
+		return fmt.Errorf("%w: to bring it back, run etcdctl member add %s --peer-urls %s, and start it again", err, o.Name, o.PeerURLs[0])
+	} else if err != nil {
+		return err
+	}
+	if err := reg.RegisterNode(ctx, self); err != nil {
+		return err
+	}
+	if v.Removed(self.NodeID) {
+		m.noteRemoved()
+	}
+	if len(v.Members.Expected) == 0 {
+		return nil
+	}
+	return m.change(ctx, &v, func() error { v.Arrive(self.NodeID); return nil })
+}
+
+// checkRemoved reads the bucket, and makes the node leave if it is marked as removed. It returns ErrRemoved if the node
+// is also released.
+func (m *members) checkRemoved(ctx context.Context) error {
+	v, err := m.read(ctx, true)
+	if err != nil || !v.Removed(m.n.o.NodeID) {
+		return err
+	}
+	m.noteRemoved()
+	if v.Released(m.n.o.NodeID) {
+		return ErrRemoved
+	}
+	return nil
+}
+
+func (m *members) noteRemoved() {
+	select {
+	case m.removed <- struct{}{}:
+	default:
+	}
+}
+
+// awaitRemoval returns ErrRemoved when the node is to stop because it was removed, or nil when ctx ends. A voter stays
+// until there is a Primary, because the election may need its promise.
+func (m *members) awaitRemoval(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-m.removed:
+	}
+	for {
+		if leader, _ := m.n.state.leader(); leader != nil || errors.Is(m.checkRemoved(ctx), ErrRemoved) {
+			m.n.log.Warn("this member has been removed from the cluster, and stops", "event", logevent.MemberRemoved)
+			return ErrRemoved
+		}
+		if sleep.For(ctx, registerRetry) != nil {
+			return nil
+		}
+	}
+}
