@@ -25,10 +25,15 @@ With a cluster file and a CA (netsyctl cert --help), each role runs only where i
    NETSY_TLS_CA=certs/ca.crt NETSY_TLS_CERT=certs/node-1.crt \
    NETSY_TLS_KEY=certs/node-1.key netsy-node --with-elector
 
+Called as etcd, through a link, it takes etcd's flags and variables instead (etcd --help).
+
 It stops on SIGTERM or Ctrl-C, after answering what it has taken. Exit status 0
 after such a stop, 78 if a setting or the cluster file is wrong, 1 after any other failure.`
 
 func main() {
+	if daemon.CalledAsEtcd() {
+		os.Exit(daemon.MainEtcd())
+	}
 	os.Exit(daemon.Main(daemon.Program{
 		Settings:    config.NodeProgram,
 		Usage:       "serve etcd's API from object storage",

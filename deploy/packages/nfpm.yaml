@@ -22,6 +22,8 @@ contents:
   - {src: "${BINARIES}/netsy-elector", dst: /usr/bin/netsy-elector, expand: true, file_info: {mode: 0755}}
   - {src: "${BINARIES}/netsy-compactor", dst: /usr/bin/netsy-compactor, expand: true, file_info: {mode: 0755}}
   - {src: "${BINARIES}/netsyctl", dst: /usr/bin/netsyctl, expand: true, file_info: {mode: 0755}}
+  # Outside PATH, because /usr/bin/etcd belongs to the distribution's etcd.
+  - {src: ../../bin/netsy-node, dst: /usr/lib/netsy/etcd, type: symlink}
 
   - {src: systemd/netsy-node.service, dst: /usr/lib/systemd/system/netsy-node.service, file_info: {mode: 0644}}
   - {src: systemd/netsy-node.socket, dst: /usr/lib/systemd/system/netsy-node.socket, file_info: {mode: 0644}}

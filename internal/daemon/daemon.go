@@ -21,8 +21,10 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/version"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
+	"github.com/netsy-io/netsy/internal/daemon/etcdflags"
 	"github.com/netsy-io/netsy/internal/daemon/sdnotify"
 	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/identity"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -43,6 +45,9 @@ type process struct {
 	manager *sdnotify.Notifier  // the service manager
 	reach   *instrumented.Reach // by all that this process asks of object storage
 	client  net.Listener        // a node's client port, if the service manager has opened it; else nil
+
+	etcd    *etcdflags.Config // nil: the program was not called as etcd
+	elector *elector.Elector  // beside a node; nil: none
 
 	listenerTLS  *identity.ListenerTLS // of a node's listeners; nil: none has TLS
 	electorReach *instrumented.Reach   // by what its elector asks

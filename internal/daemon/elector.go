@@ -73,6 +73,9 @@ func (d *process) newElector(leaderID string, sole bool) (*elector.Elector, erro
 
 // serveElector runs the elector and its election port.
 func (d *process) serveElector(ctx context.Context, e *elector.Elector) error {
+	if d.BindElection == "" { // the node's peer port serves it
+		return e.Run(ctx)
+	}
 	opts, err := d.serverOptions(identity.PeerPort, electionPolicy)
 	if err != nil {
 		return err

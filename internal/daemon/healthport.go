@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,11 +24,15 @@ type healthPort struct {
 
 // openHealth opens the port. Until serve is called it says that the process is starting.
 func (d *process) openHealth() (*healthPort, error) {
+	p := &healthPort{ended: make(chan error, 1)}
+	if d.BindHealth == "" { // a node in etcd's place has none
+		p.end = sync.OnceFunc(func() { p.ended <- nil })
+		return p, nil
+	}
 	ls, err := listen(port{"NETSY_BIND_HEALTH", d.BindHealth})
 	if err != nil {
 		return nil, err
 	}
-	p := &healthPort{ended: make(chan error, 1)}
 	var ctx context.Context
 	ctx, p.end = context.WithCancel(context.Background())
 	p.use(d.startingHealth())

@@ -18,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/suggest"
 	"github.com/netsy-io/netsy/internal/base/version"
 	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/node"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -51,7 +52,7 @@ func statusOf(err error) int {
 	switch {
 	case err == nil:
 		return StatusOK
-	case errors.As(err, new(*Misconfigured)):
+	case errors.As(err, new(*Misconfigured)), errors.Is(err, node.ErrRemoved):
 		return StatusConfig
 	case errors.As(err, &problems) && problems.Lasting():
 		return StatusConfig
@@ -72,15 +73,21 @@ func unlessGivenUp(ctx context.Context, log hclog.Logger, err error) error {
 // Main runs p with the process's arguments until it ends or SIGINT or SIGTERM comes,
 // and returns the exit status. A second signal kills.
 func Main(p Program) int {
-	input.CleanEnvironment()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := begin()
 	defer stop()
-	context.AfterFunc(ctx, stop)
 	err := p.run(ctx, os.Args)
 	if err != nil && !errors.As(err, new(*logged)) {
 		fmt.Fprintf(os.Stderr, "%s: %s\n", p.Settings, redact.Text(objectstore.Message(err)))
 	}
 	return statusOf(err)
+}
+
+// begin prepares the environment, and returns a context that ends with the first SIGINT or SIGTERM.
+func begin() (context.Context, context.CancelFunc) {
+	input.CleanEnvironment()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop)
+	return ctx, stop
 }
 
 // run runs p. An error that comes before its action is one of the flags.

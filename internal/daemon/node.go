@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/internal/daemon/etcdflags"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -39,7 +40,12 @@ const progressInterval = 5 * time.Second
 
 // RunNode runs a data node, and with withElector an elector beside it in the same
 // process, until ctx ends or it can't go on.
-func RunNode(ctx context.Context, p *config.Process, withElector bool, log hclog.Logger) (err error) {
+func RunNode(ctx context.Context, p *config.Process, withElector bool, log hclog.Logger) error {
+	return runNode(ctx, p, withElector, nil, log)
+}
+
+// runNode is RunNode. etcd is nil unless the program was called as etcd.
+func runNode(ctx context.Context, p *config.Process, withElector bool, etcd *etcdflags.Config, log hclog.Logger) (err error) {
 	if err := checkDataDir(p.DataDir, unix.Access); err != nil {
 		return err
 	}
@@ -57,7 +63,7 @@ func RunNode(ctx context.Context, p *config.Process, withElector bool, log hclog
 	if err != nil {
 		return unlessGivenUp(ctx, log, err)
 	}
-	d.client = client
+	d.client, d.etcd = client, etcd
 	electors := &electorClient{d: d}
 	defer func() { err = errors.Join(err, electors.close()) }()
 	probes, err := d.openMetricsListeners()
@@ -68,6 +74,9 @@ func RunNode(ctx context.Context, p *config.Process, withElector bool, log hclog
 	health, err := d.openHealth()
 	if err != nil {
 		return err
+	}
+	if err := d.checkExisting(ctx); err != nil {
+		return errors.Join(unlessGivenUp(ctx, log, err), health.close())
 	}
 	defer d.leave(ctx)
 	if err := d.join(ctx, identity.RolePeer); err != nil {
@@ -87,6 +96,7 @@ func RunNode(ctx context.Context, p *config.Process, withElector bool, log hclog
 		if e, err = d.newElector("node-"+p.NodeID+"/"+n.Incarnation(), true); err != nil {
 			g.Go(func() error { return err }) // which ends the node in order
 		} else {
+			d.elector = e
 			electorState = func() any { return d.electorReadiness(e) }
 		}
 	}
@@ -96,6 +106,10 @@ func RunNode(ctx context.Context, p *config.Process, withElector bool, log hclog
 	g.Go(func() error {
 		defer endElecting()
 		err := n.Run(ctx)
+		if errors.Is(err, node.ErrRemoved) { // the process ends as it does on SIGTERM
+			defer stop(nil)
+			err = nil
+		}
 		if e != nil && err == nil {
 			e.SeeOut(electing, p.NodeID)
 		}
@@ -133,14 +147,14 @@ func keepTemporaryFilesIn(dir string) error {
 // openPorts opens those of a node that the service manager hasn't opened.
 func (d *process) openPorts() (client, peer net.Listener, err error) {
 	ports := []port{{"NETSY_BIND_PEER", d.BindPeer}}
-	if d.client == nil {
+	if d.client == nil && d.BindClient != "" {
 		ports = append(ports, port{"NETSY_BIND_CLIENT", d.BindClient})
 	}
 	ls, err := listen(ports...)
 	if err != nil {
 		return nil, nil, err
 	}
-	if client = d.client; client == nil {
+	if client = d.client; len(ls) > 1 {
 		client = ls[1]
 	}
 	return client, ls[0], nil
@@ -156,12 +170,12 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 	if err != nil {
 		return nil, err
 	}
-	peerOpts, err := d.serverOptions(identity.PeerPort, peer.Policy)
+	peerOpts, err := d.serverOptions(identity.PeerPort, d.peerPolicy())
 	if err != nil {
 		return nil, err
 	}
 	interval, retention := compaction(d.Cluster)
-	return node.New(ctx, node.Options{
+	return node.New(ctx, d.withEtcdSettings(node.Options{
 		ClusterID: d.Cluster.ClusterID, NodeID: d.NodeID, Version: version.String(), DataDir: d.DataDir, ValueCache: d.ValueCache(), Store: d.store, Reach: d.reach,
 		Listen: d.openPorts, Listeners: d.clientListeners(), Sleeps: d.Sleep() > 0,
 		AdvertiseClient: []string{"https://" + d.AdvertiseClient}, AdvertisePeer: []string{"https://" + d.AdvertisePeer},
@@ -178,5 +192,5 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 		CompactionInterval: interval, CompactionWindow: retention, ProgressInterval: progressInterval,
 		Members: members, CheckHost: d.source.CheckHost, CheckExpiry: d.source.CheckExpiry,
 		Logger: d.log, Metrics: d.metrics,
-	})
+	}))
 }

@@ -1,0 +1,51 @@
+package etcdflags
+
+import (
+	"fmt"
+	"io"
+	"runtime"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/pkg/etcdapi"
+)
+
+// WriteVersion answers --version. Scripts read the first line, so it has the version of etcd that the node reports.
+func WriteVersion(w io.Writer) {
+	v := version.Get()
+	fmt.Fprintf(w, "etcd Version: %s\nGit SHA: %s\nGo Version: %s\nGo OS/Arch: %s/%s\nNetsy Version: %s\n",
+		etcdapi.EtcdVersion, v.Commit, runtime.Version(), runtime.GOOS, runtime.GOARCH, v.Version)
+}
+
+const usage = `This is Netsy in etcd's place. It takes the flags, the ETCD_ variables and the --config-file of etcd 3.4 to 3.7.
+
+Usage:
+
+  NETSY_BUCKET=s3://name/prefix etcd [flags]
+  etcd --version
+
+NETSY_BUCKET names the bucket that holds the data: s3://, gs://, azblob:// or a directory. All members of a cluster
+have the same. Without it a directory below --data-dir serves, for one member only. Netsy's other settings are NETSY_
+variables too (see netsy-node --help).
+
+Exit status 0 after SIGTERM or the member's removal, 78 if a setting is wrong, 1 after any other failure.
+`
+
+// headings are those of the treatments, in --help and on the page.
+var headings = [...]string{mapped: "Mapped", ignored: "Ignored", refused: "Refused"}
+
+// WriteHelp answers --help.
+func WriteHelp(w io.Writer) {
+	fmt.Fprint(w, usage)
+	for i := range table {
+		r := &table[i]
+		if i == 0 || r.treatment != table[i-1].treatment {
+			fmt.Fprintf(w, "\n%s:\n", headings[r.treatment])
+		}
+		fmt.Fprintln(w)
+		for _, s := range r.settings() {
+			fmt.Fprintf(w, "  --%s\n", s.name)
+		}
+		fmt.Fprintf(w, "      %s\n", strings.ReplaceAll(r.note, ". ", ".\n      "))
+	}
+}

@@ -1,0 +1,294 @@
+package etcdflags
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/keepalive"
+
+	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/etcdapi"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/node"
+)
+
+// Config is what etcd's settings and the NETSY_ variables say together.
+type Config struct {
+	// Process has no BindClient, BindElection and BindHealth unless a NETSY_ variable sets them, because etcd has no such
+	// ports. The first two are then served on the peer port.
+	Process    *config.Process
+	Membership node.Membership
+	Existing   bool // a new node must not begin a cluster
+
+	Limits              etcdapi.Limits
+	Logins              etcdapi.Logins
+	Quota               int64         // bytes; 0: as the cluster file says
+	CompactionRevisions int64         // 0: as Process.Cluster says
+	ProgressInterval    time.Duration // 0: the default
+
+	// For the client listeners.
+	MaxStreams uint32 // 0: no limit
+	Keepalive  keepalive.ServerParameters
+	MinPing    time.Duration
+
+	LogOutputs []string // "stderr", "stdout" or paths
+	Notes      []Note
+}
+
+// Note is a line for the log about a setting that doesn't do what it does in etcd.
+type Note struct {
+	Setting, Text string
+	Ignored       bool // else Netsy meets its purpose in another way
+}
+
+type translator struct {
+	Config
+	env      map[string]string
+	given    values
+	netsy    map[string]string // values for Netsy's settings, by flag
+	problems config.Problems
+	warnings config.Problems
+}
+
+// Translate reads etcd's command line, without the program's name, and the environment. An error is ErrHelp, ErrVersion
+// or config.Problems.
+func Translate(args, environ []string) (*Config, error) {
+	t := newTranslator(environ)
+	var problems config.Problems
+	if err := t.read(args); errors.Is(err, ErrHelp) || errors.Is(err, ErrVersion) || errors.As(err, &problems) {
+		return nil, err
+	} else if err != nil {
+		return nil, config.Problems{{Message: err.Error()}}
+	}
+	t.applyTable()
+	name := cmp.Or(t.given["name"].text, "default")
+	t.Membership.Name = name
+	t.byDefault("node-id", identity.NameFrom(name))
+	t.byDefault("listen-client-urls", "http://localhost:2379")
+	t.byDefault("cors", "*")
+	t.storage(name)
+	t.peers()
+	retention := t.compaction()
+	withElector, withCompactor := t.isOn("with-elector"), t.isOn("with-compactor")
+	if len(t.problems) > 0 {
+		return nil, t.problems
+	}
+	if err := t.resolve(); err != nil {
+		return nil, err
+	}
+	t.Process.WithElector, t.Process.WithCompactor = withElector, withCompactor
+	if c := t.Process.Cluster; retention > 0 {
+		c.CompactionRetention = retention
+		c.CompactionInterval = min(cmp.Or(c.CompactionInterval, retention), retention)
+	}
+	return &t.Config, nil
+}
+
+func newTranslator(environ []string) *translator {
+	t := &translator{env: map[string]string{}, netsy: map[string]string{}}
+	for _, entry := range environ {
+		name, text, _ := strings.Cut(entry, "=")
+		t.env[name] = input.Clean(text)
+	}
+	t.LogOutputs = []string{"stderr"}
+	t.Keepalive, t.MinPing = keepalive.ServerParameters{Time: 2 * time.Hour, Timeout: 20 * time.Second}, 5*time.Second
+	return t
+}
+
+func (t *translator) applyTable() {
+	for _, s := range settings() {
+		v, ok := t.given[s.name]
+		if !ok {
+			continue
+		}
+		if s.isSwitch {
+			on, err := input.Bool(v.text)
+			if err != nil {
+				t.refuse(v.source, "%v (got %q)", err, v.text)
+				continue
+			}
+			v.text = strconv.FormatBool(on)
+		}
+		switch {
+		case s.treatment == refused && input.Word(v.text) != s.harmless:
+			t.refuse(v.source, "is refused. %s", s.note)
+		case s.treatment == ignored:
+			t.ignore(v.source, s.note)
+		case s.announce:
+			t.Notes = append(t.Notes, Note{Setting: v.source, Text: s.note})
+		case s.apply != nil:
+			if err := s.apply(t, s.name, v.text); err != nil {
+				t.refuse(v.source, "%v", err)
+			}
+		}
+	}
+}
+
+func (t *translator) refuse(source, format string, args ...any) {
+	t.problems = append(t.problems, config.Problem{Path: source, Message: fmt.Sprintf(format, args...)})
+}
+
+func (t *translator) warn(source, format string, args ...any) {
+	t.warnings = append(t.warnings, config.Problem{Path: source, Message: fmt.Sprintf(format, args...)})
+}
+
+func (t *translator) ignore(source, why string) {
+	t.Notes = append(t.Notes, Note{Setting: source, Text: why, Ignored: true})
+}
+
+// get returns the value of one of Netsy's settings: the translated one, or else that of its variable.
+func (t *translator) get(flag string) string {
+	return cmp.Or(t.netsy[flag], t.env[variable("NETSY", flag)])
+}
+
+// isOn reads one of Netsy's switches that is on by default.
+func (t *translator) isOn(flag string) bool {
+	on, err := input.Bool(cmp.Or(t.get(flag), "true"))
+	if err != nil {
+		t.refuse(variable("NETSY", flag), "%v", err)
+	}
+	return on
+}
+
+// byDefault sets one of Netsy's settings unless it has a value, and reports whether it did.
+func (t *translator) byDefault(flag, text string) bool {
+	unset := t.get(flag) == ""
+	if unset {
+		t.netsy[flag] = text
+	}
+	return unset
+}
+
+// storage chooses the data directory and the bucket.
+func (t *translator) storage(name string) {
+	dir, err := filepath.Abs(cmp.Or(t.given["data-dir"].text, t.get("data-dir"), name+".etcd"))
+	if err != nil {
+		t.refuse("--data-dir", "%v", err)
+	}
+	t.netsy["data-dir"] = dir
+	if !t.namesBucket() {
+		t.netsy["bucket"] = filepath.Join(dir, "bucket")
+		t.Membership.NoOthers = "the bucket is a directory below --data-dir; several members need a shared bucket in NETSY_BUCKET"
+		t.warn("NETSY_BUCKET", "is not set, so the directory %s serves as the bucket: the data is on this disk alone, "+
+			"and no other member can join", t.netsy["bucket"])
+		t.checkAlone()
+	}
+	switch state := t.given["initial-cluster-state"]; input.Word(state.text) {
+	case "existing":
+		t.Existing = true
+	case "new", "":
+	default:
+		t.refuse(state.source, "must be new or existing (got %q)", state.text)
+	}
+	t.checkNoEtcdFiles(dir)
+}
+
+// namesBucket reports whether the operator has named a bucket, by its URL or in a cluster file.
+func (t *translator) namesBucket() bool {
+	if t.get("bucket") != "" || t.get("config") == "" {
+		return t.get("bucket") != ""
+	}
+	// A file that names no bucket fits any, and one that is broken is reported later.
+	_, err := config.ForBucket(os.DevNull, t.get("config"))
+	return err != nil
+}
+
+// checkAlone refuses the settings that mean several members. Each of them would be a cluster of its own.
+func (t *translator) checkAlone() {
+	const cure = "set NETSY_BUCKET to a bucket that all members share, such as s3://name/prefix"
+	names := map[string]bool{}
+	for _, member := range config.List(t.given["initial-cluster"].text) {
+		name, _, _ := strings.Cut(member, "=")
+		names[name] = true
+	}
+	if len(names) > 1 {
+		t.refuse(t.given["initial-cluster"].source, "names %d members, but without a bucket there can be only one: %s", len(names), cure)
+	}
+	for _, name := range []string{"discovery", "discovery-srv", "discovery-token", "discovery-endpoints"} {
+		if v, ok := t.given[name]; ok {
+			t.refuse(v.source, "looks for other members, but without a bucket there can be only one: %s", cure)
+		}
+	}
+}
+
+// checkNoEtcdFiles keeps a node from starting empty beside etcd's data.
+func (t *translator) checkNoEtcdFiles(dir string) {
+	member := filepath.Join(dir, "member")
+	if !slices.ContainsFunc([]string{"snap", "wal"}, func(name string) bool {
+		_, err := os.Stat(filepath.Join(member, name))
+		return err == nil || errors.Is(err, os.ErrPermission)
+	}) {
+		return
+	}
+	target := "--bucket " + shellWord(t.get("bucket"))
+	if t.get("bucket") == "" {
+		target = "--config " + shellWord(t.get("config"))
+	}
+	t.refuse(cmp.Or(t.given["data-dir"].source, "--data-dir"), "%s holds etcd's files, which Netsy doesn't read. Stop all of etcd's members "+
+		"in order, and import the data once: netsyctl import etcd --snapshot %s --skip-hash-check %s. Then move %s away on every member",
+		dir, shellWord(filepath.Join(member, "snap", "db")), target, member)
+}
+
+// shellWord quotes text if a shell would not take it as one word.
+func shellWord(text string) string {
+	if !strings.ContainsAny(text, " \t\n'\"\\$&?*;|<>()`#~[]{}!") {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+// resolve has package config check Netsy's settings, with the ports that etcd doesn't have left out.
+func (t *translator) resolve() error {
+	const unused = "127.0.0.1:0" // clashes with no other address
+	noClient, noElection, noHealth := t.byDefault("bind-client", unused), t.byDefault("bind-election", unused), t.byDefault("bind-health", unused)
+	if noClient {
+		t.byDefault("advertise-client", t.get("advertise-peer"))
+	}
+	if noElection {
+		t.byDefault("advertise-election", t.get("advertise-peer"))
+	}
+	p, err := config.Resolve(config.NodeProgram, t.get)
+	if err != nil {
+		return err
+	}
+	if noClient {
+		p.BindClient = ""
+	}
+	if noElection {
+		p.BindElection = ""
+	}
+	if noHealth {
+		p.BindHealth = ""
+	}
+	for _, w := range p.Warnings {
+		t.warn(InEtcdWords(w.Path), "%s", InEtcdWords(w.Message))
+	}
+	p.Warnings, t.Process = t.warnings, p
+	return nil
+}
+
+// InEtcdWords replaces the names of Netsy's settings in a message by the flags of etcd from which they come.
+func InEtcdWords(message string) string {
+	flags := [][2]string{
+		{"bind-peer", "listen-peer-urls"}, {"advertise-peer", "initial-advertise-peer-urls"}, {"node-id", "name"},
+	}
+	for _, s := range settings() {
+		if s.treatment == mapped {
+			flags = append(flags, [2]string{s.name, s.name})
+		}
+	}
+	slices.SortFunc(flags, func(a, b [2]string) int { return len(b[0]) - len(a[0]) }) // one name may begin another
+	var pairs []string
+	for _, f := range flags {
+		pairs = append(pairs, variable("NETSY", f[0])+" (--"+f[0]+")", "--"+f[1], variable("NETSY", f[0]), "--"+f[1])
+	}
+	return strings.NewReplacer(pairs...).Replace(message)
+}
