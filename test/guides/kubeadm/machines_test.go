@@ -16,21 +16,40 @@ import (
 // TestMachines runs kubeadm init on one machine and kubeadm join on another, each with a kubelet and containers. Then
 // machines/after.sh lets both control planes work while a node of Netsy is killed and wiped.
 func TestMachines(t *testing.T) {
+	guide.Run(t, guide.Options{
+		Env:  machines(t, "cp-1", "cp-2"),
+		Page: root + "/docs/guides/kubeadm.md", Path: programs(t, withKubelets...), Own: []string{"/var"},
+		Hosts:  guide.NetsyHosts("k8s.example.com=10.0.0.20", "cp-1=10.0.0.21"),
+		Before: guide.ThreeNodes + guide.Script(t, "machines/before.sh"), After: guide.Script(t, "machines/after.sh"), Timeout: 15 * time.Minute,
+	})
+}
+
+// TestStacked runs Netsy as the stacked etcd of three control planes, on an S3 server. Then stacked/after.sh deletes the
+// Primary's machine with its disk, and resets another.
+func TestStacked(t *testing.T) {
+	guide.Run(t, guide.Options{
+		Env:  append(machines(t, "cp-1", "cp-2", "cp-3"), "OTHERS=2 3", "ETCD_IMAGE=registry.example.com/netsy/etcd:v1.0.0"),
+		Page: root + "/docs/guides/kubeadm-stacked.md", Path: programs(t, append(withKubelets, "etcdctl", "versitygw")...), Own: []string{"/var"},
+		Hosts: []guide.Host{
+			{Name: "s3.example.com", IP: "10.0.0.10"}, {Name: "k8s.example.com", IP: "10.0.0.20"}, {Name: "cp-1", IP: "10.0.0.21"},
+		},
+		Before: "mkdir logs\n" + guide.Script(t, "machines/before.sh") + guide.Script(t, "stacked/before.sh"),
+		After:  guide.Script(t, "stacked/after.sh"), Timeout: 20 * time.Minute,
+	})
+}
+
+var withKubelets = []string{"kubelet@1.34", "kube-controller-manager@1.34", "kube-scheduler@1.34"}
+
+// machines prepares a long test with kubelets on these machines, and returns the variables of machines/before.sh.
+func machines(t *testing.T, names ...string) []string {
 	effort.Long(t)
 	if os.Geteuid() != 0 {
 		tools.Unable(t, "only root can run a kubelet")
 	}
 	tools.Path(t, "containerd")
-	group := controlGroup(t, "cp-1", "cp-2")
-	machines, err := filepath.Abs("machines")
+	scripts, err := filepath.Abs("machines")
 	if err != nil {
 		t.Fatal(err)
 	}
-	guide.Run(t, guide.Options{
-		Page: root + "/docs/guides/kubeadm.md", Path: programs(t, "kubelet@1.34", "kube-controller-manager@1.34", "kube-scheduler@1.34"),
-		Own:    []string{"/var"},
-		Env:    []string{"MACHINES=" + machines, "CGROUP=" + group},
-		Hosts:  guide.NetsyHosts("k8s.example.com=10.0.0.20", "cp-1=10.0.0.21"),
-		Before: guide.ThreeNodes + guide.Script(t, "machines/before.sh"), After: guide.Script(t, "machines/after.sh"), Timeout: 15 * time.Minute,
-	})
+	return []string{"MACHINES=" + scripts, "CGROUP=" + controlGroup(t, names...)}
 }

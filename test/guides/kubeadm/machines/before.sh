@@ -1,19 +1,23 @@
-# The machines of the page: this shell is on cp-1, and cp-2 is beside it.
+# The machines of the page: this shell is on cp-1, and beside it is cp-N for each N in OTHERS, by default cp-2.
 trap 'echo "failed: $BASH_COMMAND"' ERR
 trap '[ $? = 0 ] || tail -n 30 "$work"/logs/*cp-?.log' EXIT
 work=$PWD
 "$MACHINES/image.sh"
-echo 10.0.0.22 cp-2 >> /etc/hosts
 "$MACHINES/services.sh" cp-1
-unshare --net --uts --ipc --mount --pid --fork --kill-child "$MACHINES/second.sh" > logs/cp-2.log 2>&1 &
-until [ -s cp-2.pid ]; do sleep 0.1; done
-ip link add cp-2 type veth peer name eth0 netns "$(cat cp-2.pid)"
-ip link set cp-2 up
-ip route add 10.0.0.22 dev cp-2 src 10.0.0.21
-on_second() { nsenter -t "$(cat cp-2.pid)" --net --uts --ipc --mount --pid -- "$@"; }
-until [ -f cp-2.up ]; do sleep 0.2; done
+on() { nsenter -t "$(cat "$work/$1.pid")" --net --uts --ipc --mount --pid -- "${@:2}"; }
+on_second() { on cp-2 "$@"; }
+for n in ${OTHERS:=2}; do
+  echo "10.0.0.2$n cp-$n" >> /etc/hosts
+  unshare --net --uts --ipc --mount --pid --fork --kill-child "$MACHINES/second.sh" "$n" > "logs/cp-$n.log" 2>&1 &
+  until [ -s "cp-$n.pid" ]; do sleep 0.1; done
+  ip link add "cp-$n" type veth peer name eth0 netns "$(cat "cp-$n.pid")"
+  ip link set "cp-$n" up
+  echo 1 > "/proc/sys/net/ipv4/conf/cp-$n/proxy_arp" # the others reach each other through cp-1
+  ip route add "10.0.0.2$n" dev "cp-$n" src 10.0.0.21
+  until [ -f "cp-$n.up" ]; do sleep 0.2; done
+done
 
-# kubeadm as the page has it, but for two things. join is typed on cp-2, with what init has printed in place of "…". And one
+# kubeadm as the page has it, but for two things. join is typed on each of the others, with what init has printed in place of "…". And one
 # check is ignored: SystemVerification refuses version 1 of control groups, which this machine may have.
 kubeadm() {
   local ignored=SystemVerification args=() a
@@ -24,7 +28,7 @@ kubeadm() {
         [ "$a" != … ] || a=$(grep -m 1 -o -- "${args[-1]} [^ ]*" "$work/init.log" | cut -d' ' -f2)
         args+=("$a")
       done
-      (cd "$work" && on_second kubeadm "${args[@]}" --ignore-preflight-errors=$ignored) ;;
+      for n in $OTHERS; do on "cp-$n" kubeadm "${args[@]}" --ignore-preflight-errors=$ignored; done ;;
     *) command kubeadm "$@" ;;
   esac
 }

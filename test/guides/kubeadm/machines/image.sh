@@ -1,23 +1,24 @@
 #!/usr/bin/env bash
 # image.sh: makes image.tar, one image under all the names that kubeadm asks for, of the programs in PATH.
 # kube-proxy and CoreDNS need a pod network, which the page leaves to its reader: under their names is the program that
-# does nothing, with which a pod begins. There is no etcd.
+# does nothing, with which a pod begins. There is no etcd, unless ETCD_IMAGE is the name under which Netsy stands in for it.
 set -euo pipefail
 dir=$(mktemp -d)
 trap 'rm -r "$dir"' EXIT
 bin=$dir/layer/usr/local/bin
 mkdir -p "$bin"
-for program in kube-apiserver kube-controller-manager kube-scheduler; do
+for program in kube-apiserver kube-controller-manager kube-scheduler ${ETCD_IMAGE:+netsy-node}; do
   path=$(command -v $program)
   cp "$path" "$bin/"
   for lib in $(ldd "$path" | grep -o '/[^ :]*\.so[^ :]*'); do install -D "$lib" "$dir/layer$lib"; done
 done
 echo 'int main(void) { signal(SIGTERM, _exit); for (;;) pause(); }' | cc -x c -include signal.h -include unistd.h -static -o "$bin/pause" -
 ln "$bin/pause" "$bin/kube-proxy"
+[ -z "${ETCD_IMAGE:-}" ] || ln -s netsy-node "$bin/etcd"
 tar -C "$dir/layer" -cf "$dir/layer.tar" .
-names=$(kubeadm config images list --kubernetes-version "$(kubeadm version -o short)" | grep -v /etcd: | sed 's/.*/"&"/' | paste -sd,)
+names=$(kubeadm config images list --kubernetes-version "$(kubeadm version -o short)" | grep -v /etcd: | sed 's/.*/"&"/' | paste -sd,)${ETCD_IMAGE:+,\"$ETCD_IMAGE\"}
 cat > "$dir/config.json" << END
-{"os": "linux", "architecture": "$(go env GOARCH)", "config": {"Env": ["PATH=/usr/local/bin"], "Entrypoint": ["pause"]},
+{"os": "linux", "architecture": "$(go env GOARCH)", "config": {"Env": ["PATH=/usr/local/bin", "AWS_EC2_METADATA_DISABLED=true"], "Entrypoint": ["pause"]},
  "rootfs": {"type": "layers", "diff_ids": ["sha256:$(sha256sum "$dir/layer.tar" | cut -d' ' -f1)"]}}
 END
 echo "[{\"Config\": \"config.json\", \"Layers\": [\"layer.tar\"], \"RepoTags\": [$names]}]" > "$dir/manifest.json"

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# second.sh: the first process of cp-2, in namespaces of its own. What it gets of cp-1 is the current directory.
+# second.sh N: the first process of the machine cp-N, in namespaces of its own. What it gets of cp-1 is the current directory.
 set -euo pipefail
 read -r pid _ < /proc/self/stat # as cp-1 numbers it
 mount -t proc proc /proc
-hostname cp-2
+hostname "cp-$1"
 cp /etc/hosts hosts
 umount -l /etc /var
 own=$(mktemp -d)
@@ -14,10 +14,10 @@ for dir in etc var; do
 done
 cp hosts /etc/hosts
 ip link set lo up
-echo "$pid" > cp-2.pid
+echo "$pid" > "cp-$1.pid"
 until ip link set eth0 up 2> /dev/null; do sleep 0.1; done
-ip addr add 10.0.0.22/24 dev eth0
+ip addr add "10.0.0.2$1/24" dev eth0
 ip route add default via 10.0.0.21
-"$MACHINES/services.sh" cp-2
-touch cp-2.up
+"$MACHINES/services.sh" "cp-$1"
+touch "cp-$1.up"
 while :; do sleep 3600 & wait $!; done # it also waits for processes that have lost their parent
