@@ -28,10 +28,11 @@ disk for the snapshot in the making. It can be killed at any time.
    NETSY_CONFIG=/etc/netsy/cluster.jsonc netsy-compactor --dry-run  # look, change nothing
 
 Each pass writes a snapshot if one of the thresholds in the cluster file's section
-"snapshot" is passed, and frees what two sound snapshots supersede once it is older
-than the retention there. A service makes a pass each --interval; it remembers which
-snapshots it has read, so it reads each one once. With --once that memory is lost:
-two snapshots may be read whole in each pass that has something to free.
+"snapshot" is passed, and frees what two sound snapshots supersede and no restore within
+snapshot.restore_window needs. It also deletes expired pins. A service makes a pass each
+--interval; it remembers which snapshots it has read, so it reads each one once. With
+--once that memory is lost: two snapshots may be read whole in each pass that has
+something to free.
 
 Exit status of --once and --dry-run: 0 if the pass was made, also if there was nothing
 to do or another compactor has or took the lock; 1 after any failure, also if work

@@ -91,8 +91,8 @@ func (d *process) compactorOptions(dir string) compactor.Options {
 		Thresholds: compactor.Thresholds{
 			Records: int64(s.ThresholdRecords), Size: int64(s.ThresholdSizeMB) << 20, Age: time.Duration(s.ThresholdAgeMinutes) * time.Minute,
 		},
-		Retention: s.Retention, Keep: s.Keep, Dir: dir, Logger: d.log,
-		Metrics: compactor.NewMetrics(d.metrics),
+		Retention: s.Retention, Keep: s.Keep, RestoreWindow: s.RestoreWindow, KeepDaily: s.KeepDaily,
+		Dir: dir, Logger: d.log, Metrics: compactor.NewMetrics(d.metrics),
 	}
 }
 

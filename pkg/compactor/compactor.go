@@ -1,6 +1,6 @@
 // Package compactor turns the object log into snapshots and frees what they supersede.
 // Any number of compactors may work at once without harm: DESIGN.md says why. The rules
-// are in threshold.go, verified.go, gc_rules.go and gc_rules.go; they are pure.
+// are in threshold.go, verified.go, gc_rules.go and package retention; they are pure.
 package compactor
 
 import (
@@ -34,6 +34,10 @@ type Options struct {
 	Retention  time.Duration // how old, by the store's clock, what is freed must be
 	Keep       int           // snapshots kept, at least 2
 
+	// What is kept beyond that, for restores. Zero keeps nothing more.
+	RestoreWindow time.Duration // how far back every moment can be restored
+	KeepDaily     int           // for how many days one snapshot a day is written and kept
+
 	Dir    string       // for the local file of the snapshot in the making; "" = os.TempDir()
 	Logger hclog.Logger // nil = none
 
@@ -61,6 +65,8 @@ type Compactor struct {
 	// tombs are the tombstones met so far, so that they aren't read in each pass. There
 	// is at most one for each term, 40 bytes each.
 	tombs map[record.Revision]objectstore.Version
+	// pinsListed is when a pass last looked for expired pins, by the store's clock.
+	pinsListed time.Time
 
 	mu   sync.Mutex
 	last *Result // of the last pass; nil: there was none
@@ -87,6 +93,9 @@ func New(o Options) *Compactor {
 	}
 	if o.Metrics == nil {
 		o.Metrics = NewMetrics(nil)
+	}
+	if o.KeepDaily > 0 {
+		o.Thresholds = o.Thresholds.daily()
 	}
 	return &Compactor{
 		o: o, leaderID: o.ID + "-" + randomSuffix(), logger: o.Logger, metrics: o.Metrics, bucket: bucket{o.Store},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -76,9 +77,9 @@ func (c *Compactor) Plan(ctx context.Context) (Plan, error) {
 }
 
 func (c *Compactor) planFreeing(ctx context.Context, plan *Plan, list []classified) error {
-	l := limits{second: secondSound(assumed(list)), now: plan.Now, retention: c.o.Retention, keep: c.o.Keep}
+	l := c.o.limits(assumed(list), plan.Now)
 	if l.second > 0 {
-		err := c.bucket.slots(ctx, l.second, func(page []slot) error {
+		err := c.bucket.slots(ctx, l.freeUpTo(), func(page []slot) error {
 			known, _, err := c.read(ctx, page, &l)
 			plan.Steps = append(plan.Steps, l.freeChunks(page, known)...)
 			return err
@@ -95,7 +96,9 @@ func (c *Compactor) planFreeing(ctx context.Context, plan *Plan, list []classifi
 			}
 		}
 	}
-	return nil
+	pins, err := pin.List(ctx, c.o.Store)
+	plan.Steps = append(plan.Steps, freePins(pins, plan.Now)...)
+	return err
 }
 
 // now is a time that the store's clock has reached: that of the newest of the objects that

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -41,12 +43,29 @@ func (p *pass) free(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("asking for the time of the store: %w", err)
 	}
-	f := &freeing{pass: p, list: list}
-	f.limits = limits{second: secondSound(assumed(list)), now: now, retention: p.o.Retention, keep: p.o.Keep}
+	f := &freeing{pass: p, list: list, limits: p.o.limits(assumed(list), now)}
 	if err := f.run(ctx); err != nil {
 		return fmt.Errorf("freeing what snapshots supersede: %w", err)
 	}
 	p.complain(f.list)
+	return f.expirePins(ctx)
+}
+
+// pinInterval is how often expired pins are looked for. They do no harm, so that is not worth a listing in each pass.
+const pinInterval = 10 * time.Minute
+
+func (f *freeing) expirePins(ctx context.Context) error {
+	if f.limits.now.Sub(f.pinsListed) < pinInterval {
+		return nil
+	}
+	pins, err := pin.List(ctx, f.o.Store)
+	if err != nil {
+		return err
+	}
+	if err := f.do(ctx, freePins(pins, f.limits.now)); err != nil {
+		return err
+	}
+	f.pinsListed = f.limits.now
 	return nil
 }
 
@@ -54,7 +73,7 @@ func (f *freeing) run(ctx context.Context) error {
 	if f.limits.second == 0 {
 		return nil
 	}
-	if err := f.bucket.slots(ctx, f.limits.second, func(page []slot) error { return f.page(ctx, page) }); err != nil {
+	if err := f.bucket.slots(ctx, f.limits.freeUpTo(), func(page []slot) error { return f.page(ctx, page) }); err != nil {
 		return err
 	}
 	f.metrics.damaged.Set(float64(f.bad))
@@ -110,7 +129,7 @@ func (f *freeing) prove(ctx context.Context) error {
 			break
 		}
 	}
-	f.limits.second, f.proven = secondSound(f.list), true
+	f.limits, f.proven = f.o.limits(f.list, f.limits.now), true
 	return nil
 }
 
@@ -187,6 +206,8 @@ func (f *freeing) count(s Step, what fate) {
 		f.report.Tombstones++
 	case DeleteSnapshot:
 		f.report.DeletedSnapshots++
+	case DeletePin:
+		f.report.DeletedPins++
 	}
 	f.report.FreedBytes += s.Size
 	f.metrics.freed.WithLabelValues(string(s.Action)).Inc()

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/pin"
+	rules "github.com/netsy-io/netsy/internal/bucket/retention"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -21,6 +23,28 @@ type limits struct {
 	now       time.Time       // by the store's clock, or before
 	retention time.Duration
 	keep      int
+	kept      *rules.Kept // what restores need beyond that; nil: nothing
+}
+
+// limits returns the limits for a list of snapshots, at a time that the store's clock has reached.
+func (o *Options) limits(list []classified, now time.Time) limits {
+	var usable []rules.Snapshot
+	for _, s := range list {
+		if s.state != corrupt {
+			usable = append(usable, rules.Snapshot{Revision: s.Revision, Stored: s.Modified})
+		}
+	}
+	kept := rules.Policy{Window: o.RestoreWindow, Days: o.KeepDaily}.Keep(usable, now)
+	return limits{second: secondSound(list), now: now, retention: o.Retention, keep: o.Keep, kept: &kept}
+}
+
+// freeUpTo returns the revision up to which chunks may be freed. A pass lists no slots beyond it, so the chunks that
+// are kept for restores cost it no requests.
+func (l *limits) freeUpTo() record.Revision {
+	if l.kept == nil {
+		return l.second
+	}
+	return min(l.second, l.kept.ChunksAfter)
 }
 
 // slot is a listed object under chunks/.
@@ -38,10 +62,10 @@ type facts struct {
 	startsTerm bool // unless it is a tombstone
 }
 
-// superseded says whether two sound snapshots hold all of the slot's revisions. A chunk
+// superseded says whether two sound snapshots hold all of the slot's revisions, and no restore needs it. A chunk
 // ends before the next slot that is listed: the slots in between, if any, are freed ones.
 // What the last one listed ends with is not known from the listing: it stays.
-func (l *limits) superseded(s slot) bool { return s.next > 0 && s.next-1 <= l.second }
+func (l *limits) superseded(s slot) bool { return s.next > 0 && s.next-1 <= l.freeUpTo() }
 
 // old says whether retention has passed since modified.
 func (l *limits) old(modified time.Time) bool {
@@ -59,6 +83,7 @@ const (
 	DeleteChunk    Action = "delete"    // frees the slot
 	Tombstone      Action = "tombstone" // overwrites the chunk with its header, which keeps the slot taken
 	DeleteSnapshot Action = "delete snapshot"
+	DeletePin      Action = "delete pin"
 )
 
 // Step frees one object.
@@ -98,20 +123,30 @@ func (l *limits) freeChunks(page []slot, known map[record.Revision]facts) (steps
 }
 
 // freeSnapshots gives the steps that delete snapshots: those below the second-newest sound
-// one that are old, and not among the keep newest of which no damage is known. list is
-// ascending.
+// one that are old, not among the keep newest of which no damage is known, and not kept
+// for restores. list is ascending.
 func (l *limits) freeSnapshots(list []classified) (steps []Step) {
 	usable := 0
 	for _, s := range slices.Backward(list) {
 		if s.state != corrupt {
 			usable++
 		}
-		kept := s.state != corrupt && usable <= max(l.keep, 2)
+		kept := s.state != corrupt && usable <= max(l.keep, 2) || l.kept != nil && l.kept.Snapshots[s.Revision]
 		if s.Revision < l.second && !kept && l.old(s.Modified) {
 			steps = append(steps, Step{Action: DeleteSnapshot, Key: objectlog.SnapshotKey(s.Revision), Size: s.Size, Version: s.Version})
 		}
 	}
 	slices.Reverse(steps)
+	return steps
+}
+
+// freePins gives the steps that delete the pins that have expired.
+func freePins(pins []pin.Pin, now time.Time) (steps []Step) {
+	for _, p := range pins {
+		if p.Expired(now) {
+			steps = append(steps, Step{Action: DeletePin, Key: p.Key, Size: p.Size, Version: p.Version})
+		}
+	}
 	return steps
 }
 

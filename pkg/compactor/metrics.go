@@ -43,7 +43,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		beyondBytes: gauge("log_bytes", "Bytes of chunks beyond the newest snapshot."),
 		newest:      gauge("snapshot_revision", "Revision of the newest sound snapshot."),
 		written:     counter("snapshots_written_total", "Snapshots written and verified."),
-		freed:       f.NewCounterVec(prometheus.CounterOpts(name("freed_total", "Objects freed, by how: delete, tombstone, delete snapshot.")), []string{"how"}),
+		freed:       f.NewCounterVec(prometheus.CounterOpts(name("freed_total", "Objects freed, by how: delete, tombstone, delete snapshot, delete pin.")), []string{"how"}),
 		freedBytes:  counter("freed_bytes_total", "Bytes of the objects freed."),
 		corrupt:     gauge("snapshots_corrupt", "Corrupt snapshots that two sound ones don't supersede yet."),
 		damaged:     gauge("chunks_damaged", "Damaged superseded chunks that the last pass left in place."),

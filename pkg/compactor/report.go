@@ -31,6 +31,7 @@ type Report struct {
 	Deleted          int   `json:"deleted"`    // chunks
 	Tombstones       int   `json:"tombstones"` // chunks overwritten
 	DeletedSnapshots int   `json:"deleted_snapshots"`
+	DeletedPins      int   `json:"deleted_pins,omitempty"`
 	FreedBytes       int64 `json:"freed_bytes"`
 
 	Corrupt []record.Revision `json:"corrupt,omitempty"` // corrupt snapshots that two sound ones don't supersede yet
@@ -38,13 +39,16 @@ type Report struct {
 
 // quiet says whether there is nothing to tell.
 func (r *Report) quiet() bool {
-	return r.Outcome != LockLost && r.Written == 0 && r.Deleted+r.Tombstones+r.DeletedSnapshots == 0
+	return r.Outcome != LockLost && r.Written == 0 && r.Deleted+r.Tombstones+r.DeletedSnapshots+r.DeletedPins == 0
 }
 
 func (r *Report) args() []any {
 	args := []any{"newest", r.Newest, "beyond", r.Beyond}
 	if r.Written > 0 {
 		args = append(args, "written", r.Written, "because", r.Because)
+	}
+	if r.DeletedPins > 0 {
+		args = append(args, "deleted_pins", r.DeletedPins)
 	}
 	if r.Holder != "" {
 		args = append(args, "holder", r.Holder)
@@ -69,6 +73,9 @@ func (r Report) String() string {
 	if n := r.Deleted + r.Tombstones + r.DeletedSnapshots; n > 0 {
 		parts = append(parts, fmt.Sprintf("freed %d bytes: deleted %d chunks and %d snapshots, overwrote %d chunks with tombstones",
 			r.FreedBytes, r.Deleted, r.DeletedSnapshots, r.Tombstones))
+	}
+	if r.DeletedPins > 0 {
+		parts = append(parts, fmt.Sprintf("deleted %d expired pins", r.DeletedPins))
 	}
 	if len(parts) == 0 {
 		return fmt.Sprintf("nothing to do: %d revisions beyond snapshot %d", r.Beyond, r.Newest)

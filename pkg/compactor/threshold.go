@@ -3,6 +3,8 @@ package compactor
 import (
 	"fmt"
 	"time"
+
+	rules "github.com/netsy-io/netsy/internal/bucket/retention"
 )
 
 // Thresholds say when a snapshot is due, by what the log holds beyond the newest one. A
@@ -11,6 +13,14 @@ type Thresholds struct {
 	Records int64         // revisions
 	Size    int64         // bytes of chunks
 	Age     time.Duration // of the newest snapshot; of the log, if there is none
+}
+
+// daily returns the thresholds with which a cluster that writes at all gets a snapshot every day.
+func (t Thresholds) daily() Thresholds {
+	if t.Age == 0 || t.Age > rules.Day {
+		t.Age = rules.Day
+	}
+	return t
 }
 
 // Beyond is what the log holds beyond the newest snapshot that isn't known to be corrupt.

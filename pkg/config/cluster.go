@@ -76,6 +76,8 @@ type Snapshot struct {
 	ThresholdAgeMinutes int
 	Retention           time.Duration
 	Keep                int
+	RestoreWindow       time.Duration // 0: none
+	KeepDaily           int           // 0: none
 }
 
 // Values of the fields that choose among a few.

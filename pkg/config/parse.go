@@ -52,6 +52,7 @@ func parse(name string, b []byte, base *Cluster) (*Cluster, error) {
 	p := &parser{name: name, src: b, cluster: cmp.Or(base, Defaults()), at: map[string]int{}, bad: map[string]bool{}}
 	p.value("", v)
 	if base == nil {
+		p.keepChosenRetention()
 		p.checkRequired()
 	}
 	p.checkTogether()
@@ -204,6 +205,21 @@ func (p *parser) suggest(section, name string) string {
 		}
 	}
 	return suggest.Hint(name[strings.LastIndexByte(name, '.')+1:], all)
+}
+
+// keepChosenRetention makes sure that a file which says what the compactor keeps gets no more than it asks for.
+// Somebody may rely on data being gone after snapshot.retention, or on the size of the bucket.
+func (p *parser) keepChosenRetention() {
+	given := func(path string) bool { _, ok := p.at[path]; return ok }
+	if !given("snapshot.retention") && !given("snapshot.keep") {
+		return
+	}
+	if !given("snapshot.restore_window") {
+		p.cluster.Snapshot.RestoreWindow = 0
+	}
+	if !given("snapshot.keep_daily") {
+		p.cluster.Snapshot.KeepDaily = 0
+	}
 }
 
 func (p *parser) checkRequired() {

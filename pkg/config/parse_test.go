@@ -17,7 +17,8 @@ const design = `{
   "elector": {"degradation_count": 2, "deregistration_timeout": "3m", "primary_prior_timeout": "2s"},
   "replication": {"quorum": -1, "degradation_count": 2, "quorum_timeout": "1s",
                   "chunk_buffer": {"threshold_size_mb": 4, "threshold_age_minutes": 1}},
-  "snapshot": {"threshold_records": 10000, "threshold_size_mb": 10000, "threshold_age_minutes": 0, "retention": "1h", "keep": 3},
+  "snapshot": {"threshold_records": 10000, "threshold_size_mb": 10000, "threshold_age_minutes": 0, "retention": "1h", "keep": 3,
+               "restore_window": "24h", "keep_daily": 7},
   "compaction_interval": "5m",
   "etcd_api": "kubernetes"
 }`
@@ -37,6 +38,25 @@ func TestDefaultsAreTheDesigns(t *testing.T) {
 	if a.HeartbeatInterval != 500*time.Millisecond || a.Replication.Quorum != QuorumMajority || a.Snapshot.Keep != 3 ||
 		a.CompactionInterval != 5*time.Minute || a.EtcdAPI != APIKubernetes {
 		t.Errorf("got %+v", *a)
+	}
+}
+
+func TestChosenRetentionKeepsItsMeaning(t *testing.T) {
+	for members, want := range map[string]struct {
+		window time.Duration
+		days   int
+	}{
+		`"threshold_records": 5`:                     {24 * time.Hour, 7},
+		`"keep": 3`:                                  {0, 0},
+		`"retention": "1h"`:                          {0, 0},
+		`"keep": 5, "keep_daily": 2`:                 {0, 2},
+		`"restore_window": "2h", "retention": "30m"`: {2 * time.Hour, 0},
+		`"restore_window": "0"`:                      {0, 7},
+	} {
+		c, err := Parse("f", []byte(with("snapshot", members)))
+		if err != nil || c.Snapshot.RestoreWindow != want.window || c.Snapshot.KeepDaily != want.days {
+			t.Errorf("%s: %+v, %v; want %v", members, c, err, want)
+		}
 	}
 }
 

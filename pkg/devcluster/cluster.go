@@ -80,7 +80,7 @@ func DefaultCompactor() *Compactor {
 	return &Compactor{
 		Options: compactor.Options{
 			Thresholds: compactor.Thresholds{Records: int64(s.ThresholdRecords), Size: int64(s.ThresholdSizeMB) << 20, Age: time.Duration(s.ThresholdAgeMinutes) * time.Minute},
-			Retention:  s.Retention, Keep: s.Keep,
+			Retention:  s.Retention, Keep: s.Keep, RestoreWindow: s.RestoreWindow, KeepDaily: s.KeepDaily,
 		},
 		Interval: compactor.DefaultInterval,
 	}
