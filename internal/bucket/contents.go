@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -31,6 +32,7 @@ type File struct {
 type Contents struct {
 	Snapshots []File
 	Chunks    []File
+	Pins      []pin.Pin
 	Nodes     []objectstore.Info
 	Documents []objectstore.Info // every other key that Netsy makes
 	Foreign   []objectstore.Info // keys that it doesn't make
@@ -55,6 +57,35 @@ func List(ctx context.Context, st objectstore.Store) (c Contents, err error) {
 		c.Foreign = slices.Clone(snapshots.Foreign)
 		return objectstore.ListAll(ctx, st, "", "", func(o objectstore.Info) error {
 			if !strings.HasPrefix(o.Key, objectlog.SnapshotPrefix) {
+				c.add(o)
+			}
+			return nil
+		})
+	})
+	return c, err
+}
+
+// ListRecent is List without what is kept only for restores: the pins, and the snapshots and chunks before the
+// second-newest snapshot. It doesn't list those chunks, of which there may be millions.
+func ListRecent(ctx context.Context, st objectstore.Store) (Contents, error) {
+	snapshots, err := Snapshots(ctx, st)
+	if err != nil {
+		return Contents{}, err
+	}
+	if len(snapshots) < 2 {
+		c, err := List(ctx, st)
+		c.Pins = nil
+		return c, err
+	}
+	second := snapshots[len(snapshots)-2].Revision
+	var c Contents
+	err = retry.Do(ctx, retry.Attempts, quietly, func() error {
+		c = Contents{}
+		for _, f := range snapshots[len(snapshots)-2:] {
+			c.add(f.Info)
+		}
+		return objectstore.ListAll(ctx, st, "", objectlog.ChunkKey(second), func(o objectstore.Info) error {
+			if !strings.HasPrefix(o.Key, objectlog.SnapshotPrefix) && !strings.HasPrefix(o.Key, pin.Prefix) {
 				c.add(o)
 			}
 			return nil
@@ -106,6 +137,11 @@ func (c *Contents) add(o objectstore.Info) {
 	case strings.HasPrefix(o.Key, objectlog.ChunkPrefix):
 		if rev, err := objectlog.ParseChunkKey(o.Key); err == nil {
 			c.Chunks = append(c.Chunks, File{rev, o})
+			return
+		}
+	case strings.HasPrefix(o.Key, pin.Prefix):
+		if p, ok := pin.Parse(o); ok {
+			c.Pins = append(c.Pins, p)
 			return
 		}
 	case strings.HasPrefix(o.Key, registry.NodesPrefix):

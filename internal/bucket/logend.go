@@ -25,15 +25,31 @@ const (
 	suffix    = ".netsy"
 )
 
-// FindEnd finds the end of the object log in some 2 x log2(revisions) listings of
+// FindEnd finds the end of the object log in some 2 x log2(revisions since the newest snapshot) listings of
 // one key, instead of listing them all, and verifies what it ends with.
 func FindEnd(ctx context.Context, store objectstore.Store) (LogEnd, error) {
-	return findEnd(ctx, store, 0)
+	page, err := store.List(ctx, snapshots, "", 0)
+	if err != nil {
+		return LogEnd{}, fmt.Errorf("bucket: listing %s: %w", snapshots, err)
+	}
+	if len(page.Objects) == 0 { // the last chunk is never freed, so a bucket without either is empty
+		if _, found, err := firstBeyond(ctx, store, chunks, 0); err != nil || !found {
+			return LogEnd{}, err
+		}
+	}
+	var newest record.Revision
+	for _, o := range page.Objects {
+		newest = max(newest, keyRevision(o.Key))
+	}
+	return findEnd(ctx, store, newest)
 }
 
 // FindEndAgain is FindEnd for one that knows an end from before: it begins there, with some
 // 2 x log2(revisions since then) listings, and eight requests if nothing was added.
 func FindEndAgain(ctx context.Context, store objectstore.Store, before LogEnd) (LogEnd, error) {
+	if before.Key == "" {
+		return FindEnd(ctx, store)
+	}
 	return findEnd(ctx, store, keyRevision(before.Key))
 }
 

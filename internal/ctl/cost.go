@@ -18,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/redact"
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/base/textfile"
+	inbucket "github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/ctl/cost"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
@@ -34,7 +35,8 @@ func costCommand() *cli.Command {
 		Usage: "estimate a month's cost of object storage",
 		Description: `Watches the metrics of each process for --window, lists what the bucket stores, and estimates a month
 (730 h). Measure an hour of usual load. Nodes, the leading elector and a compactor with a port are
-found; name others with --metrics. Those that don't answer are listed and left out.
+found; name others with --metrics. Those that don't answer are listed and left out. It also says how far
+back the bucket can be restored, and what keeping that costs.
 
 The default prices are S3's in us-east-1, in US dollars. A file of prices is JSON such as
 {"put_per_1000": 0.005, "storage_gb_month": 0.023}. A GB is 2^30 bytes. Old versions and soft-deleted
@@ -69,6 +71,9 @@ type costOutput struct {
 	Prices    cost.Prices  `json:"prices"`
 	Uncounted string       `json:"uncounted,omitempty"` // why old versions and soft-deleted objects aren't in it
 	cost.Estimate
+
+	Reach       *clusterview.Reach `json:"reach"`
+	ForRestores cost.Stored        `json:"for_restores"` // a part of what is stored
 }
 
 type processRow struct {
@@ -109,7 +114,7 @@ func runCost(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	stored, err := cost.List(c.Context, b.store)
+	contents, err := inbucket.List(c.Context, b.store)
 	if err != nil {
 		return err
 	}
@@ -117,7 +122,8 @@ func runCost(c *cli.Context) error {
 	if err != nil {
 		x.Uncounted = err.Error()
 	}
-	x.Estimate = cost.Reckon(did, append(stored, retained...), prices)
+	x.Estimate = cost.Reckon(did, append(cost.ByKind(contents), retained...), prices)
+	x.Reach, x.ForRestores = v.Reach, cost.ForRestores(contents, prices)
 	return show(c, x, x.table)
 }
 
@@ -262,6 +268,8 @@ func scrapeAll(ctx context.Context, urls []string) (map[string]*cost.Sample, map
 
 func (x *costOutput) table(w io.Writer) {
 	row(w, "cluster", x.ClusterID+" in "+x.Store)
+	row(w, "restorable", x.Reach.String())
+	row(w, "keeping that", fmt.Sprintf("%s a month: %s, %d bytes of what is stored", money(x.ForRestores.Cost), plural(x.ForRestores.Objects, "object"), x.ForRestores.Bytes))
 	row(w, "measured", x.howMeasured())
 	for _, p := range x.Processes {
 		switch {

@@ -10,7 +10,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/ctl/restore"
+	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
@@ -26,10 +29,13 @@ func importEtcdCommand() *cli.Command {
 or kine. The bucket must be empty. First stop what writes to the old server. You may repeat the import.
 docs/migration.md has all steps, and what is kept.
 
+If the data holds Kubernetes' keys, the cluster's revisions jump far above the old server's, so that a
+kube-apiserver which has seen later revisions lists again. For other clients, give --bump-revision.
+
   netsyctl import etcd --snapshot backup.db --config cluster.jsonc
   netsyctl import etcd --from https://old:2379 --cacert ca.crt --cert client.crt --key client.key --config cluster.jsonc
   netsyctl import etcd --from unix:///run/kine.sock --config cluster.jsonc`,
-		Flags: []cli.Flag{
+		Flags: append([]cli.Flag{
 			clusterFileFlag(),
 			&cli.StringFlag{Name: "snapshot", Usage: "the file of etcdctl snapshot save; it may be compressed with gzip"},
 			&cli.StringFlag{Name: "from", Usage: "instead of a snapshot: the `URL` of a running server"},
@@ -42,7 +48,7 @@ docs/migration.md has all steps, and what is kept.
 			&cli.BoolFlag{Name: "skip-hash-check", Usage: "take a file without a hash: a stopped member's own member/snap/db"},
 			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"},
 			outputFlag(),
-		},
+		}, jumpFlags()...),
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
 				return err
@@ -51,15 +57,20 @@ docs/migration.md has all steps, and what is kept.
 			if err != nil {
 				return err
 			}
+			jump, err := chosenJump(c)
+			if err != nil {
+				return err
+			}
 			b, err := openChosen(c, openTarget)
 			if err != nil {
 				return err
 			}
-			im := etcdImport{bucket: b, progress: &progress{w: c.App.ErrWriter}, now: time.Now(), dir: c.String("temp-dir"), dryRun: c.Bool("dry-run")}
+			im := etcdImport{bucket: b, progress: &progress{w: c.App.ErrWriter}, now: time.Now(), dir: c.String("temp-dir"), dryRun: c.Bool("dry-run"), jump: jump}
 			result, err := im.run(c.Context, open)
 			if err != nil {
 				return err
 			}
+			jump.warn(c, result.JumpedTo)
 			return show(c, result, result.table)
 		},
 	}
@@ -72,6 +83,9 @@ type etcdImport struct {
 	now    time.Time
 	dir    string
 	dryRun bool
+	jump   jumpChoice
+
+	kubernetes bool // convert has seen a key of Kubernetes
 }
 
 // What became of an import.
@@ -82,13 +96,17 @@ const (
 )
 
 type importResult struct {
-	Result   string   `json:"result"`
-	Store    string   `json:"store"`
-	Key      string   `json:"key,omitempty"`  // of the snapshot
-	Size     int64    `json:"size,omitempty"` // of the snapshot, in bytes
-	Warnings []string `json:"warnings,omitempty"`
+	Result   string          `json:"result"`
+	Store    string          `json:"store"`
+	Key      string          `json:"key,omitempty"`       // of the snapshot
+	Size     int64           `json:"size,omitempty"`      // of the snapshot, in bytes
+	JumpedTo record.Revision `json:"jumped_to,omitempty"` // absent: etcd's revisions go on
+	Warnings []string        `json:"warnings,omitempty"`
 	etcdsnap.Summary
 }
+
+// jumped notes that the cluster starts at rev, with no history before it.
+func (r *importResult) jumped(rev record.Revision) { r.JumpedTo, r.Start, r.Purged = rev, rev, rev-1 }
 
 func (im *etcdImport) run(ctx context.Context, open opener) (result importResult, err error) {
 	there, err := im.soleSnapshot(ctx)
@@ -105,11 +123,12 @@ func (im *etcdImport) run(ctx context.Context, open opener) (result importResult
 		return result, err
 	}
 	switch {
+	case there > plan.Start && im.jump.when != restore.JumpNever:
+		result, err = im.compareJumped(ctx, f, plan, there)
 	case there != 0:
 		result, err = im.compare(ctx, f, plan, there)
 	case im.dryRun:
-		result, err = im.convert(ctx, f, plan, func(*record.Record) error { return nil })
-		result.Result = dryRun
+		result, err = im.rehearse(ctx, f, plan)
 	default:
 		result, err = im.publish(ctx, f, plan)
 	}
@@ -149,32 +168,68 @@ func (im *etcdImport) compare(ctx context.Context, f *etcdsnap.File, plan etcdsn
 
 func (im *etcdImport) convert(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan, emit func(*record.Record) error) (importResult, error) {
 	im.step("converting %d entries", plan.Entries)
-	s, err := f.Convert(ctx, plan, im.options(), emit)
+	s, err := f.Convert(ctx, plan, im.options(), func(r *record.Record) error {
+		im.kubernetes = im.kubernetes || kube.Wrote(r.Key, r.Value)
+		return emit(r)
+	})
 	return importResult{Summary: s}, err
+}
+
+// rehearse converts everything, and writes nothing.
+func (im *etcdImport) rehearse(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan) (importResult, error) {
+	result, err := im.convert(ctx, f, plan, func(*record.Record) error { return nil })
+	if result.Result = dryRun; err != nil || !im.jump.when.Due(im.kubernetes) {
+		return result, err
+	}
+	to, err := im.past(plan).Above(time.Now())
+	result.jumped(to.Revision)
+	return result, err
+}
+
+// past is what is known of the old server. Its terms are not, but they are far below any that follow the clock.
+func (im *etcdImport) past(plan etcdsnap.Plan) restore.Past {
+	return im.jump.past.With(record.Pos{Epoch: etcdsnap.Epoch, Revision: plan.Start})
+}
+
+// draft converts everything into a finished draft, without a jump. The caller closes it.
+func (im *etcdImport) draft(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan) (*snapshot.Draft, importResult, error) {
+	d, err := snapshot.NewDraft(im.dir)
+	if err != nil {
+		return nil, importResult{}, err
+	}
+	result, err := im.convert(ctx, f, plan, d.Write)
+	if err == nil {
+		maker := bootstrap.Maker(etcdsnap.LeaderID, im.past(plan).EpochAbove(im.now))
+		_, err = d.Finish(datafile.Header{LeaderID: maker, CreatedAt: im.now, Purged: plan.Purged})
+	}
+	if err != nil {
+		return nil, result, errors.Join(err, d.Close())
+	}
+	return d, result, nil
 }
 
 func (im *etcdImport) publish(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan) (result importResult, err error) {
 	if err := objectstore.Probe(ctx, im.store); err != nil {
 		return result, err
 	}
-	d, err := snapshot.NewDraft(im.dir)
+	d, result, err := im.draft(ctx, f, plan)
 	if err != nil {
 		return result, err
+	}
+	if im.jump.when.Due(im.kubernetes) {
+		if d, err = restore.Jumped(d, im.past(plan), time.Now(), im.dir); err != nil {
+			return result, err
+		}
+		result.jumped(d.Info().Last.Revision)
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
-	if result, err = im.convert(ctx, f, plan, d.Write); err != nil {
-		return result, err
-	}
-	info, err := d.Finish(datafile.Header{LeaderID: etcdsnap.LeaderID, CreatedAt: im.now, Purged: plan.Purged})
-	if err != nil {
-		return result, err
-	}
+	info := d.Info()
 	if there, err := im.soleSnapshot(ctx); err != nil || there != 0 && there != info.Last.Revision { // converting took its time
 		return result, errors.Join(fmt.Errorf("something else began to write into %s meanwhile: stop it, empty this place, and import again", im.store), err)
 	}
 	im.step("writing %s, %d bytes, and reading it back", info.Key, info.Size)
 	st := snapshot.New(im.store, snapshot.Options{})
-	created, err := st.Publish(ctx, d, func(p snapshot.Progress) { im.at("bytes ("+p.Phase+")", p.Bytes, p.OfBytes) })
+	created, err := st.Publish(ctx, d, im.bytes)
 	if err != nil {
 		return result, err
 	}
@@ -196,7 +251,7 @@ func warnings(s *etcdsnap.Summary) (w []string) {
 	if s.LeasesLeftOut > 0 {
 		w = append(w, fmt.Sprintf("%d leases have no keys and are left out, which does Kubernetes no harm: with etcd_api etcd all leases are kept, with their ids", s.LeasesLeftOut))
 	}
-	if s.Gaps > 0 {
+	if s.Gaps > 0 && s.Start == s.Revision+1 { // after a jump no history is left anyway
 		w = append(w, fmt.Sprintf("the history has gaps (etcdutl snapshot restore --bump-revision makes them): it begins behind the last of them, at revision %d", s.Purged+1))
 	}
 	return w
@@ -220,6 +275,9 @@ func (r *importResult) table(w io.Writer) {
 		{"the cluster starts at revision", int64(r.Start)},
 	} {
 		row(w, line.what+":", strconv.FormatInt(line.n, 10))
+	}
+	if r.JumpedTo > 0 {
+		row(w, "jump:", showJump(r.JumpedTo))
 	}
 	for _, text := range r.Warnings {
 		row(w, "warning:", text)

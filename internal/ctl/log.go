@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sync/errgroup"
 
+	inbucket "github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -66,10 +68,30 @@ replaced are "freed".
 	}
 }
 
-// tailFrom is the revision that the last n chunks begin at.
+// tailFrom is the revision that the last n chunks begin at. It goes back from snapshot to snapshot, so that it doesn't
+// list all the chunks that are kept for restores.
 func tailFrom(ctx context.Context, st objectstore.Store, n int) (record.Revision, error) {
-	var last []record.Revision
-	err := objectstore.ListAll(ctx, st, objectlog.ChunkPrefix, "", func(o objectstore.Info) error {
+	snapshots, err := inbucket.Snapshots(ctx, st)
+	if err != nil {
+		return 1, err
+	}
+	for _, s := range slices.Backward(snapshots) {
+		if last, err := lastSlots(ctx, st, s.Revision, n); err != nil {
+			return 1, err
+		} else if len(last) == n {
+			return last[0], nil
+		}
+	}
+	last, err := lastSlots(ctx, st, 0, n)
+	if err != nil || len(last) == 0 {
+		return 1, err
+	}
+	return last[0], nil
+}
+
+// lastSlots returns the last n slots after a revision, or all of them if there are fewer.
+func lastSlots(ctx context.Context, st objectstore.Store, after record.Revision, n int) (last []record.Revision, err error) {
+	err = objectstore.ListAll(ctx, st, objectlog.ChunkPrefix, objectlog.ChunkKey(after), func(o objectstore.Info) error {
 		if rev, err := objectlog.ParseChunkKey(o.Key); err == nil {
 			if last = append(last, rev); len(last) > n {
 				last = last[1:]
@@ -77,10 +99,7 @@ func tailFrom(ctx context.Context, st objectstore.Store, n int) (record.Revision
 		}
 		return nil
 	})
-	if err != nil || len(last) == 0 {
-		return 1, err
-	}
-	return last[0], nil
+	return last, err
 }
 
 // logOutput is a part of the chain.

@@ -8,12 +8,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/ctl/moment"
 	"github.com/netsy-io/netsy/internal/ctl/restore"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
@@ -32,18 +34,32 @@ clocks, checked against the object store's: where they disagree there is a warni
 in the bucket yet are left out, with a warning. If history no longer reaches the point that you want,
 the message names the nearest ones left.
 
-  netsyctl restore --config cluster.jsonc --to-time 2026-03-01T12:00:00Z --dry-run
-  netsyctl restore --config cluster.jsonc --to-revision 4711 --into-config restored.jsonc`,
-		Flags: append(sourceFlags(),
+If the history holds Kubernetes' keys, the new cluster's revisions jump far above all that clients have
+seen, so that kube-apiserver may keep running. For other clients that watch, give --bump-revision.
+
+  netsyctl restore --config cluster.jsonc --to-time "10m ago" --dry-run
+  netsyctl restore --config cluster.jsonc --to-pin before-upgrade --into-config restored.jsonc
+  netsyctl restore --bucket s3://netsy/prod --to-revision 4711 --into-bucket s3://netsy/prod-2`,
+		Flags: slices.Concat(sourceFlags(), []cli.Flag{
 			&cli.Int64Flag{Name: "to-revision", Usage: "the last revision to keep"},
-			&cli.StringFlag{Name: "to-time", Usage: "keep what is stamped at or before it (RFC 3339)"},
-			&cli.StringFlag{Name: "into-config", Usage: "the cluster file of the new cluster, whose bucket or key prefix is empty"},
-			&cli.StringFlag{Name: "into-dir", Usage: "an empty or new directory, to be a bucket"},
-			&cli.StringFlag{Name: "into-file", Usage: "a new file for the snapshot alone"},
+			&cli.StringFlag{Name: "to-time", Usage: `keep what was written by then: "10m ago", "3d ago", "now", or RFC 3339`},
+			&cli.StringFlag{Name: "to-pin", Usage: "the `NAME` of a pin (see netsyctl pin list)"},
+		}, intoFlags(), jumpFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Usage: "show where the result would end, and write nothing"},
 			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"},
-			outputFlag()),
+			outputFlag(),
+		}),
 		Action: runRestore,
+	}
+}
+
+// intoFlags name the place where a new cluster begins.
+func intoFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "into-config", Usage: "the cluster file of the new cluster, whose bucket or key prefix is empty"},
+		&cli.StringFlag{Name: "into-bucket", Usage: "the `URL` of an empty bucket or prefix"},
+		&cli.StringFlag{Name: "into-dir", Usage: "an empty or new directory, to be a bucket"},
+		&cli.StringFlag{Name: "into-file", Usage: "a new file for the snapshot alone"},
 	}
 }
 
@@ -55,6 +71,7 @@ type restoring struct {
 	target    restore.Target
 	dir       string
 	into      place
+	jump      jumpChoice
 }
 
 // place is where the snapshot goes: into a bucket, into a file, or nowhere.
@@ -77,9 +94,11 @@ type restoreResult struct {
 	Size     int64           `json:"size"`
 	Base     record.Revision `json:"base"` // the snapshot that it was made from; 0 is none
 	Chunks   int             `json:"chunks_read"`
+	JumpedTo record.Revision `json:"jumped_to,omitempty"` // the new cluster goes on from here; absent: from Revision
 	Warnings []string        `json:"warnings,omitempty"`
 
-	file bool // it went into a file
+	file  bool // it went into a file
+	later bool // the source has later revisions, even if Next isn't known
 }
 
 func runRestore(c *cli.Context) error {
@@ -87,8 +106,11 @@ func runRestore(c *cli.Context) error {
 		return err
 	}
 	r := restoring{progress: &progress{w: c.App.ErrWriter}, dir: c.String("temp-dir")}
-	var err error
-	if r.target, err = restoreTarget(c); err != nil {
+	to, err := restoreTarget(c)
+	if err != nil {
+		return err
+	}
+	if r.jump, err = chosenJump(c); err != nil {
 		return err
 	}
 	if r.into, err = restoreInto(c); err != nil {
@@ -97,42 +119,61 @@ func runRestore(c *cli.Context) error {
 	if r.source, r.clusterID, err = openSource(c); err != nil {
 		return err
 	}
+	if r.target, err = targetOf(c.Context, to, r.source); err != nil {
+		return err
+	}
 	result, err := r.run(c.Context)
 	if err != nil {
 		return err
 	}
+	r.jump.warn(c, result.JumpedTo)
 	return show(c, result, result.table)
 }
 
-func restoreTarget(c *cli.Context) (t restore.Target, err error) {
-	if c.IsSet("to-revision") == c.IsSet("to-time") {
-		return t, wrongUse("up to where? give --to-revision or --to-time (see %s --help)", c.Command.HelpName)
-	}
-	if c.IsSet("to-revision") {
-		if t.Revision = record.Revision(c.Int64("to-revision")); t.Revision < 1 {
-			return t, wrongUse("--to-revision must be at least 1 (got %d)", t.Revision)
+func restoreTarget(c *cli.Context) (m moment.Moment, err error) {
+	given := slices.DeleteFunc([]string{"to-revision", "to-time", "to-pin"}, func(name string) bool { return !c.IsSet(name) })
+	switch {
+	case len(given) != 1:
+		return m, wrongUse("up to where? give --to-revision or --to-time, or --to-pin (see %s --help)", c.Command.HelpName)
+	case given[0] == "to-revision":
+		if m.Revision = record.Revision(c.Int64("to-revision")); m.Revision < 1 {
+			return m, wrongUse("--to-revision must be at least 1 (got %d)", m.Revision)
 		}
-		return t, nil
+	case given[0] == "to-pin":
+		m.Pin, err = pinName(c.String("to-pin"))
+	default:
+		if m, err = moment.Parse(c.String("to-time")); err != nil {
+			return m, wrongUse("--to-time: %w", err)
+		}
+		if m.Revision > 0 { // it may be meant as seconds since 1970
+			return m, wrongUse("--to-time must be a time, not a number: for a revision, give --to-revision %d", m.Revision)
+		}
 	}
-	if t.Time, err = time.Parse(time.RFC3339Nano, c.String("to-time")); err != nil {
-		return t, wrongUse("--to-time must be like 2026-03-01T12:00:00Z or 2026-03-01T12:00:00+01:00 (got %q)", c.String("to-time"))
+	return m, err
+}
+
+// targetOf resolves a moment. "now" is the end of the history, even if a Primary's clock is ahead of this machine's.
+func targetOf(ctx context.Context, m moment.Moment, st objectstore.Store) (t restore.Target, err error) {
+	if m == (moment.Moment{}) {
+		return restore.Target{Time: time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC)}, nil
 	}
-	return t, nil
+	t.Revision, t.Time, err = m.Resolve(ctx, st)
+	return t, err
 }
 
 // restoreInto opens the place that the flags name.
 func restoreInto(c *cli.Context) (p place, err error) {
 	n := 0
-	for _, name := range []string{"into-config", "into-dir", "into-file"} {
+	for _, name := range []string{"into-config", "into-bucket", "into-dir", "into-file"} {
 		if c.String(name) != "" {
 			n++
 		}
 	}
 	switch dry := c.Bool("dry-run"); {
 	case n > 1:
-		return p, wrongUse("give one of --into-config, --into-dir and --into-file")
+		return p, wrongUse("give one of --into-config, --into-bucket, --into-dir and --into-file")
 	case n == 0 && !dry:
-		return p, wrongUse("where to? give --into-config, --into-dir or --into-file, or --dry-run to look only")
+		return p, wrongUse("where to? give --into-config, --into-bucket, --into-dir or --into-file, or --dry-run to look only")
 	}
 	switch {
 	case c.String("into-file") != "":
@@ -148,6 +189,10 @@ func restoreInto(c *cli.Context) (p place, err error) {
 			return p, err
 		}
 		p.bucket = &bucket{store: st}
+	case c.String("into-bucket") != "":
+		if p.bucket, err = openURL(c, c.String("into-bucket"), openTarget); err != nil {
+			return p, err
+		}
 	case c.String("into-config") != "":
 		b, err := openFile(c, c.String("into-config"), openTarget)
 		if err != nil {
@@ -182,13 +227,20 @@ func (r *restoring) run(ctx context.Context) (result restoreResult, err error) {
 		unknown = nil // it was imported, and never started
 	}
 	r.step("reading %s", r.source)
-	d, made, err := restore.Make(ctx, restore.Options{Source: r.source, Target: r.target, Dir: r.dir, Progress: func(p restore.Progress) { r.at("records, from "+p.From, p.Records, 0) }})
+	d, made, err := restore.Make(ctx, restore.Options{
+		Source: r.source, Target: r.target, Dir: r.dir,
+		Jump: r.jump.when, Past: r.jump.past.With(record.Pos{Epoch: cluster.Epoch, Revision: cluster.Loss.Until}),
+		Progress: r.records,
+	})
 	if err != nil {
 		return result, err
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
-	result = restoreResult{Result: dryRun, Source: r.source.String(), Revision: made.Last.Revision, Epoch: made.Last.Epoch, Time: made.At.Time, Next: made.Next,
-		file: r.into.file != "", Purged: made.Purged, Records: made.Records, Size: made.Size, Base: made.Base, Chunks: made.Chunks}
+	result = restoreResult{Result: dryRun, Source: r.source.String(), Revision: made.Kept.Revision, Epoch: made.Kept.Epoch, Time: made.At.Time, Next: made.Next,
+		file: r.into.file != "", Purged: made.Purged, Records: made.Records, Size: made.Size, Base: made.Base, Chunks: made.Chunks, later: made.Later}
+	if made.Jumped {
+		result.JumpedTo = made.Last.Revision
+	}
 	switch atEnd := r.target.Revision == 0 && made.Next == nil; { // the log ends before that time
 	case atEnd && unknown != nil:
 		result.Warnings = []string{"it isn't known whether the bucket has all that was acknowledged: " + unknown.Error()}
@@ -196,35 +248,59 @@ func (r *restoring) run(ctx context.Context) (result restoreResult, err error) {
 		result.Warnings = onNodesOnly(cluster, "restore")
 	}
 	result.Warnings = append(result.Warnings, made.Warnings...)
-	switch {
-	case r.into.file != "":
-		r.step("writing %s, %d bytes", r.into.file, made.Size)
-		result.Result, result.Into, result.Key = "restored", r.into.file, made.Key
-		err = writeNew(r.into.file, d)
-	case r.into.bucket != nil:
-		result.Result, result.Into, result.Key = "restored", r.into.bucket.store.String(), made.Key
-		err = r.publish(ctx, d, made.Info)
+	if result.Into = r.into.String(); result.Into != "" {
+		result.Result, result.Key = "restored", made.Key
 	}
-	return result, err
+	return result, r.into.put(ctx, d, r.progress)
 }
 
-func (r *restoring) publish(ctx context.Context, d *snapshot.Draft, info snapshot.Info) error {
-	into := r.into.bucket
+// String returns the name of the place, or "" for nowhere.
+func (p place) String() string {
+	if p.bucket != nil {
+		return p.bucket.store.String()
+	}
+	return p.file
+}
+
+// put writes a finished draft to the place.
+func (p place) put(ctx context.Context, d *snapshot.Draft, progress *progress) error {
+	info, into := d.Info(), p.bucket
+	if p.file != "" {
+		progress.step("writing %s, %d bytes", p.file, info.Size)
+		return writeNew(p.file, d)
+	}
+	if into == nil {
+		return nil
+	}
 	if err := into.probe(ctx); err != nil {
 		return err
 	}
-	if err := r.into.empty(ctx); err != nil { // reading took its time
+	if err := p.empty(ctx); err != nil { // reading took its time
 		return err
 	}
-	r.step("writing %s into %s, %d bytes, and reading it back", info.Key, into.store, info.Size)
-	_, err := snapshot.New(into.store, snapshot.Options{}).Publish(ctx, d, func(p snapshot.Progress) { r.at("bytes ("+p.Phase+")", p.Bytes, p.OfBytes) })
+	progress.step("writing %s into %s, %d bytes, and reading it back", info.Key, into.store, info.Size)
+	_, err := snapshot.New(into.store, snapshot.Options{}).Publish(ctx, d, progress.bytes)
 	if err != nil {
 		return err
 	}
 	if there, err := into.soleSnapshot(ctx); err != nil || there != info.Last.Revision {
-		return errors.Join(fmt.Errorf("something else began to write into %s meanwhile: stop it, empty this place, and restore again", into.store), err)
+		return errors.Join(fmt.Errorf("something else began to write into %s meanwhile: stop it, empty this place, and run the command again", into.store), err)
 	}
 	return nil
+}
+
+// records reports how far the reading of a history is.
+func (p *progress) records(at restore.Progress) { p.at("records, from "+at.From, at.Records, 0) }
+
+// bytes reports how far the upload of a snapshot is.
+func (p *progress) bytes(at snapshot.Progress) { p.at("bytes ("+at.Phase+")", at.Bytes, at.OfBytes) }
+
+// nextStep says how a cluster begins with the snapshot of that key, which went into a file or into a bucket.
+func nextStep(key string, file bool) string {
+	if file {
+		return "to begin a cluster with it, put it alone into an empty bucket or prefix, as " + key
+	}
+	return "start electors and nodes there, with empty data directories"
 }
 
 // probe proves that the bucket can hold a cluster.
@@ -274,17 +350,18 @@ func (r *restoreResult) table(w io.Writer) {
 	row(w, "last revision", fmt.Sprintf("%d of epoch %d, stamped %s", r.Revision, r.Epoch, showTime(r.Time)))
 	if r.Next != nil {
 		row(w, "left out from", fmt.Sprintf("revision %d, stamped %s", r.Next.Revision, showTime(r.Next.Time)))
+	} else if r.later {
+		row(w, "left out from", fmt.Sprintf("revision %d", r.Revision+1))
 	} else if len(r.Warnings) == 0 {
 		row(w, "left out", "nothing")
 	}
+	if r.JumpedTo > 0 {
+		row(w, "jump", showJump(r.JumpedTo))
+	}
 	row(w, "history from", fmt.Sprintf("revision %d", r.Purged+1))
 	row(w, "snapshot", fmt.Sprintf("%d records, %d bytes", r.Records, r.Size))
-	switch {
-	case r.Key == "":
-	case r.file:
-		row(w, "next", "to begin a cluster with it, put it alone into an empty bucket or prefix, as "+r.Key)
-	default:
-		row(w, "next", "start electors and nodes there, with empty data directories")
+	if r.Key != "" {
+		row(w, "next", nextStep(r.Key, r.file))
 	}
 	for _, text := range r.Warnings {
 		row(w, "warning", text)

@@ -178,6 +178,7 @@ func statusTable(w io.Writer, s *statusOutput) {
 	row(w, "object log", v.ObjectLog.String())
 	row(w, "not in it", unflushed(v))
 	row(w, "snapshot", v.Snapshot.String())
+	row(w, "restorable", v.Reach.String())
 	row(w, "compacted", fmt.Sprintf("to revision %d", v.CompactionRevision))
 	row(w, "compactor", v.Compactor.String())
 	if v.Loss != nil {

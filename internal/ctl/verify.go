@@ -15,13 +15,14 @@ func verifyCommand() *cli.Command {
 		Usage: "read a whole bucket and check that it is sound",
 		Description: `Checks that every object is sound, the log has no gap, each snapshot matches the log, and the documents
 agree. It changes nothing, and may run while the cluster works. It downloads everything, snapshots
-twice, which may cost money.
+twice, which may cost money. Most of that is kept only for restores; --recent leaves it out.
 
 Exit status: 0 sound, perhaps with warnings, 1 errors, 2 unreadable.
 
   netsyctl verify --config cluster.jsonc
   netsyctl verify --dir /backup/bucket`,
-		Flags: append(sourceFlags(), outputFlag()),
+		Flags: append(sourceFlags(), outputFlag(),
+			&cli.BoolFlag{Name: "recent", Usage: "check only what the cluster needs to run: the two newest snapshots, and the log from the older one on"}),
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
 				return &unjudgedError{err}
@@ -32,7 +33,7 @@ Exit status: 0 sound, perhaps with warnings, 1 errors, 2 unreadable.
 			}
 			p := &progress{w: c.App.ErrWriter}
 			p.step("reading %s", st)
-			r, err := verify.Run(c.Context, verify.Options{Store: st, ClusterID: clusterID, Progress: func(at verify.Progress) {
+			r, err := verify.Run(c.Context, verify.Options{Store: st, ClusterID: clusterID, Recent: c.Bool("recent"), Progress: func(at verify.Progress) {
 				p.at("bytes", at.Bytes, at.OfBytes)
 			}})
 			if err != nil {

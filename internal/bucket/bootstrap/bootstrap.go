@@ -9,8 +9,9 @@ import (
 // out, so that it is the history itself and not only its outcome. It is told the header,
 // then each record; datafile's own order has been checked before.
 type whole struct {
-	last record.Pos
-	sub  int32
+	last  record.Pos
+	sub   int32
+	maker string // the header's leader id
 }
 
 func (w *whole) header(h datafile.Header) error {
@@ -22,6 +23,7 @@ func (w *whole) header(h datafile.Header) error {
 	case h.Epoch > maxEpoch:
 		return refuse(ErrAbsurd, BootstrapKey, "its header says epoch %d, at most %d is possible; use another file", h.Epoch, maxEpoch)
 	}
+	w.maker = h.LeaderID
 	return nil
 }
 

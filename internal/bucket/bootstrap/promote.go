@@ -22,7 +22,7 @@ func (s *Settler) readBootstrap(ctx context.Context, info objectstore.Info) (reg
 	if err != nil {
 		return registry.Beginning{}, unreadable(info.Key, err)
 	}
-	return beginning(info.Key, f.last, 0)
+	return beginning(info.Key, afterMaker(f.last, f.maker), 0)
 }
 
 // readWhole applies the rule of bootstrap.netsy to a file. Memory doesn't grow with it.

@@ -207,7 +207,7 @@ func (s *Settler) readSnapshot(ctx context.Context, rev record.Revision) (regist
 	if err != nil {
 		return registry.Beginning{}, unreadable(key, err)
 	}
-	return beginning(key, info.Last, reducedTo(info))
+	return beginning(key, afterMaker(info.Last, info.Maker), reducedTo(info))
 }
 
 // reducedTo is the revision up to which a snapshot's history is reduced. Other writers don't

@@ -28,6 +28,8 @@ type Draft struct {
 	finished bool
 }
 
+var errUnfinished = errors.New("snapshot: the draft is not finished")
+
 // draftBuffer saves system calls.
 const draftBuffer = 1 << 20
 
@@ -100,7 +102,7 @@ func (d *Draft) WriteTo(w io.Writer) (int64, error) {
 // reader reads the finished snapshot from its beginning.
 func (d *Draft) reader() (*io.SectionReader, error) {
 	if d.head == nil {
-		return nil, errors.New("snapshot: the draft is not finished")
+		return nil, errUnfinished
 	}
 	return io.NewSectionReader(headed{d.head, d.file}, 0, d.info.Size), nil
 }

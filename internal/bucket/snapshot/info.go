@@ -16,12 +16,13 @@ type Info struct {
 	Records   int64
 	Size      int64 // bytes of the object
 	CreatedAt time.Time
+	Maker     string // the header's leader id
 }
 
 func infoOf(h *datafile.Header, last record.Revision, size int64) Info {
 	return Info{
 		Key: objectlog.SnapshotKey(last), Last: record.Pos{Epoch: h.Epoch, Revision: last}, Purged: h.Purged,
-		Records: h.RecordsCount, Size: size, CreatedAt: h.CreatedAt,
+		Records: h.RecordsCount, Size: size, CreatedAt: h.CreatedAt, Maker: h.LeaderID,
 	}
 }
 

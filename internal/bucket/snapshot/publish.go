@@ -25,23 +25,32 @@ import (
 func (s *Store) Publish(ctx context.Context, d *Draft, progress func(Progress)) (created bool, err error) {
 	began := time.Now()
 	defer func() { s.metrics.took("publish", began, err) }()
-	body, err := d.reader()
-	if err != nil {
-		return false, err
+	if d.head == nil {
+		return false, errUnfinished
 	}
 	if err := s.checkEnd(ctx, d.info); err != nil {
 		return false, err
 	}
-	won, err := s.upload(ctx, d, &uploading{SectionReader: body, progress: progress})
+	return s.PublishAs(ctx, d, d.info.Key, progress)
+}
+
+// PublishAs is Publish under any key. Outside snapshots/ a snapshot may end within a chunk, because no node reads on
+// from there.
+func (s *Store) PublishAs(ctx context.Context, d *Draft, key string, progress func(Progress)) (created bool, err error) {
+	body, err := d.reader()
 	if err != nil {
 		return false, err
 	}
-	info, found, err := s.verify(ctx, d.info.Last.Revision, progress)
+	won, err := s.upload(ctx, key, &uploading{SectionReader: body, progress: progress})
 	if err != nil {
-		return false, fmt.Errorf("snapshot: verifying %q after it was written: %w", d.info.Key, err)
+		return false, err
+	}
+	info, found, err := s.At(key).verify(ctx, d.info.Last.Revision, progress)
+	if err != nil {
+		return false, fmt.Errorf("snapshot: verifying %q after it was written: %w", key, err)
 	}
 	if created, err = checkPublished(won, sum{d.header, d.footer}, found); err != nil {
-		return false, fmt.Errorf("snapshot: %q: %w", d.info.Key, err)
+		return false, fmt.Errorf("snapshot: %q: %w", key, err)
 	}
 	if created {
 		s.metrics.writtenBytes.Add(float64(info.Size))
@@ -65,28 +74,28 @@ func (s *Store) checkEnd(ctx context.Context, info Info) error {
 
 // upload returns without an error once an object is under the draft's key: ours if won, else
 // ours or one that was there before. Sending the same bytes again is harmless: only the first lands.
-func (s *Store) upload(ctx context.Context, d *Draft, body *uploading) (won bool, err error) {
+func (s *Store) upload(ctx context.Context, key string, body *uploading) (won bool, err error) {
 	var doubt error // of an earlier attempt, which may still land
 	for n := 1; ; n++ {
-		_, err := s.store.PutStream(ctx, d.info.Key, body, d.info.Size, objectstore.IfAbsent())
+		_, err := s.store.PutStream(ctx, key, body, body.Size(), objectstore.IfAbsent())
 		if err == nil || errors.Is(err, objectstore.ErrPreconditionFailed) {
 			return err == nil, nil
 		}
 		if errors.Is(err, objectstore.ErrUnknownOutcome) {
 			doubt = err
-			there, statErr := s.isThere(ctx, d.info.Key)
+			there, statErr := s.isThere(ctx, key)
 			if there {
 				return false, nil
 			}
 			err = errors.Join(err, statErr)
 		}
 		if n == retry.Attempts || ctx.Err() != nil || errors.Is(err, objectstore.ErrPermanent) {
-			return false, uploadFailed(d.info.Key, err, doubt)
+			return false, uploadFailed(key, err, doubt)
 		}
 		s.metrics.retries.WithLabelValues("put").Inc()
 		s.logger.Warn("a snapshot could not be written, trying again", "event", logevent.SnapshotRetry, "op", "put", "attempt", n, "error", err)
 		if cause := retry.Pause(ctx, n); cause != nil {
-			return false, uploadFailed(d.info.Key, errors.Join(cause, err), doubt)
+			return false, uploadFailed(key, errors.Join(cause, err), doubt)
 		}
 	}
 }

@@ -49,7 +49,7 @@ type batch struct {
 // Open begins to read the snapshot at rev; its header is verified. ctx is for all of the
 // reading: the Reader's goroutines end when it does, when all is read, and by Close.
 func (s *Store) Open(ctx context.Context, rev record.Revision) (*Reader, error) {
-	r := &Reader{key: objectlog.SnapshotKey(rev), rev: rev, batches: make(chan batch, batchesAhead)}
+	r := &Reader{key: s.key(rev), rev: rev, batches: make(chan batch, batchesAhead)}
 	r.ctx, r.cancel = context.WithCancel(ctx)
 	if err := r.begin(s); err != nil {
 		return nil, errors.Join(err, r.Close())

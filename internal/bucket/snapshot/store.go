@@ -25,6 +25,7 @@ type Store struct {
 	logger  hclog.Logger
 	metrics *Metrics
 	dir     string
+	key     func(record.Revision) string
 
 	rangeSize int64 // of one download; tests make it small
 }
@@ -38,7 +39,7 @@ type Options struct {
 
 // New makes a Store over the objects in st.
 func New(st objectstore.Store, o Options) *Store {
-	s := &Store{store: st, logger: o.Logger, metrics: o.Metrics, dir: o.Dir, rangeSize: rangeSize}
+	s := &Store{store: st, logger: o.Logger, metrics: o.Metrics, dir: o.Dir, key: objectlog.SnapshotKey, rangeSize: rangeSize}
 	if s.logger == nil {
 		s.logger = hclog.NewNullLogger()
 	}
@@ -46,6 +47,14 @@ func New(st objectstore.Store, o Options) *Store {
 		s.metrics = NewMetrics(nil)
 	}
 	return s
+}
+
+// At returns a Store whose Open, Header and Verify read the object under key. It is for a snapshot that lies outside
+// snapshots/, as a pin does.
+func (s *Store) At(key string) *Store {
+	at := *s
+	at.key = func(record.Revision) string { return key }
+	return &at
 }
 
 // Listed is a snapshot as a listing shows it. Nothing says yet that it is sound.
@@ -76,7 +85,7 @@ func (s *Store) List(ctx context.Context) (all []Listed, err error) {
 // Header reads the header of the snapshot at rev with one small range read. The rest may
 // still be damaged.
 func (s *Store) Header(ctx context.Context, rev record.Revision) (h datafile.Header, err error) {
-	key := objectlog.SnapshotKey(rev)
+	key := s.key(rev)
 	err = s.retry(ctx, "get", func() error {
 		h, err = objectlog.ReadHeader(ctx, s.store, key)
 		return err

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
@@ -146,7 +147,8 @@ func TestPrices(t *testing.T) {
 
 func TestList(t *testing.T) {
 	b := buckettest.Long(t)
-	stored, err := List(t.Context(), b.Store)
+	contents, err := bucket.List(t.Context(), b.Store)
+	stored := ByKind(contents)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -193,5 +195,23 @@ func TestRetained(t *testing.T) {
 	}
 	if got, err := Retained(t.Context(), memstore.New(nil)); got != nil || err != nil {
 		t.Error(got, err)
+	}
+}
+
+func TestForRestores(t *testing.T) {
+	b := buckettest.Long(t)
+	kept := func() Stored {
+		contents, err := bucket.List(t.Context(), b.Store)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return ForRestores(contents, Examples)
+	}
+	if got := kept(); got.Objects != 1 { // a tombstone; the cluster needs the rest
+		t.Errorf("%+v", got)
+	}
+	b.Snapshot(12, 17)
+	if got := kept(); got.Objects != 5 || got.Cost <= 0 { // also snapshot 7, and the chunks 8, 9 and 12
+		t.Errorf("with a third snapshot: %+v", got)
 	}
 }

@@ -10,6 +10,9 @@ const monthSeconds = 730 * 3600
 
 const gb = 1 << 30
 
+// stored returns what it costs to store so many bytes for a month.
+func (p Prices) stored(bytes int64) float64 { return float64(bytes) / gb * p.StorageGBMonth }
+
 // Estimate is what was measured and what follows for a month.
 type Estimate struct {
 	Operations   []Operation `json:"operations"`    // empty: no process answered
@@ -67,7 +70,7 @@ func Reckon(did []Measured, stored []Stored, p Prices) Estimate {
 	}
 	for i := range e.Stored {
 		s := &e.Stored[i]
-		s.Cost = float64(s.Bytes) / gb * p.StorageGBMonth
+		s.Cost = p.stored(s.Bytes)
 		e.Storage += s.Cost
 	}
 	e.ReadCost = e.ReadMonth / gb * p.ReadGB

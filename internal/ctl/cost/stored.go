@@ -31,12 +31,30 @@ func Retained(ctx context.Context, st objectstore.Store) ([]Stored, error) {
 	return found, err
 }
 
-// List lists the bucket, by kind of object.
-func List(ctx context.Context, st objectstore.Store) ([]Stored, error) {
-	c, err := bucket.List(ctx, st)
-	if err != nil {
-		return nil, err
+// ForRestores returns the part of a bucket that a cluster doesn't need to run: the pins, the snapshots before the two
+// newest, and the chunks that those two cover. It is what going back in time costs.
+func ForRestores(c bucket.Contents, p Prices) Stored {
+	s := Stored{Kind: "for restores"}
+	add := func(size int64) { s.Objects, s.Bytes = s.Objects+1, s.Bytes+size }
+	for _, pin := range c.Pins {
+		add(pin.Size)
 	}
+	if n := len(c.Snapshots); n >= 2 {
+		for _, f := range c.Snapshots[:n-2] {
+			add(f.Size)
+		}
+		for _, f := range c.Chunks {
+			if f.Revision <= c.Snapshots[n-2].Revision {
+				add(f.Size)
+			}
+		}
+	}
+	s.Cost = p.stored(s.Bytes)
+	return s
+}
+
+// ByKind sums up a bucket by kind of object.
+func ByKind(c bucket.Contents) []Stored {
 	sum := func(kind string, all []objectstore.Info) Stored {
 		s := Stored{Kind: kind, Objects: len(all)}
 		for _, o := range all {
@@ -44,14 +62,23 @@ func List(ctx context.Context, st objectstore.Store) ([]Stored, error) {
 		}
 		return s
 	}
-	infos := func(files []bucket.File) (all []objectstore.Info) {
-		for _, f := range files {
-			all = append(all, f.Info)
+	files := func(kind string, all []bucket.File) Stored {
+		s := Stored{Kind: kind, Objects: len(all)}
+		for _, f := range all {
+			s.Bytes += f.Size
 		}
-		return all
+		return s
 	}
-	return []Stored{
-		sum("chunks", infos(c.Chunks)), sum("snapshots", infos(c.Snapshots)), sum("registrations", c.Nodes),
+	kinds := []Stored{
+		files("chunks", c.Chunks), files("snapshots", c.Snapshots), sum("registrations", c.Nodes),
 		sum("documents", c.Documents), sum("not Netsy's", c.Foreign),
-	}, nil
+	}
+	if len(c.Pins) > 0 {
+		pins := Stored{Kind: "pins", Objects: len(c.Pins)}
+		for _, p := range c.Pins {
+			pins.Bytes += p.Size
+		}
+		kinds = append(kinds, pins)
+	}
+	return kinds
 }

@@ -92,7 +92,15 @@ func (s *search) read(ctx context.Context, since, to Target, v Visitor) (Result,
 	}
 	var tooNew *point // the oldest base that begins after the target
 	unreached := oldest
-	for _, p := range s.bases(oldest) {
+	bases := s.bases(oldest)
+	if since.IsZero() && to.Revision > 0 {
+		pins, err := s.pinned(ctx, to.Revision)
+		if err != nil {
+			return Result{}, err
+		}
+		bases = append(pins, bases...)
+	}
+	for _, p := range bases {
 		if tooNew != nil && p.pos.Revision > 0 && p.purged >= tooNew.purged {
 			continue
 		}

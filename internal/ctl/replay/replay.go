@@ -64,7 +64,7 @@ func (w *replay) follow(ctx context.Context, fn func(*record.Record) error, done
 		witnesses = append(witnesses, p.pos)
 	}
 	w.run, w.proven = history.NewRun(w.base.pos, w.epochStart, w.s.freed, witnesses), w.last
-	if done(w.proven.Revision) {
+	if w.base.pin != "" || done(w.proven.Revision) {
 		return nil
 	}
 	err := bucket.ScanChunks(ctx, w.s.src.Store, w.files(), func(c *bucket.Chunk) error {
@@ -88,7 +88,11 @@ func (w *replay) follow(ctx context.Context, fn func(*record.Record) error, done
 }
 
 func (w *replay) readBase(ctx context.Context, fn func(*record.Record) error) error {
-	r, err := w.s.snapshots.Open(ctx, w.base.pos.Revision)
+	snapshots := w.s.snapshots
+	if w.base.pin != "" {
+		snapshots = snapshots.At(w.base.pin)
+	}
+	r, err := snapshots.Open(ctx, w.base.pos.Revision)
 	if err != nil {
 		return unsound(err)
 	}

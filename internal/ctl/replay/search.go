@@ -12,6 +12,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -45,6 +46,7 @@ type point struct {
 	pos    record.Pos
 	purged record.Revision
 	made   time.Time // the snapshot existed by then
+	pin    string    // the key of a pin's snapshot, after which nothing is read; empty: an ordinary snapshot
 }
 
 func (p point) base() Base { return Base{Revision: p.pos.Revision, Purged: p.purged} }
@@ -52,6 +54,9 @@ func (p point) base() Base { return Base{Revision: p.pos.Revision, Purged: p.pur
 func (p point) String() string {
 	if p.pos.Revision == 0 {
 		return "the first chunk on"
+	}
+	if p.pin != "" {
+		return p.pin
 	}
 	return fmt.Sprintf("the snapshot at revision %d on", p.pos.Revision)
 }
@@ -123,7 +128,7 @@ func look(ctx context.Context, src Source) (*search, error) {
 		if !h.CreatedAt.IsZero() && h.CreatedAt.Before(made) { // in a copy, the store's time is that of the copying
 			made = h.CreatedAt
 		}
-		s.points = append(s.points, point{record.Pos{Epoch: h.Epoch, Revision: f.Revision}, h.Purged, made})
+		s.points = append(s.points, point{pos: record.Pos{Epoch: h.Epoch, Revision: f.Revision}, purged: h.Purged, made: made})
 	}
 	return s, nil
 }
@@ -155,6 +160,9 @@ func (s *search) relyOn(w *replay, rev record.Revision) {
 // listChunks lists the chunks that a replay from p needs, unless they have been listed already. A day of history may be
 // millions of chunks, so older ones are not listed.
 func (s *search) listChunks(ctx context.Context, p point) error {
+	if p.pin != "" {
+		return nil
+	}
 	if err := s.listAfter(ctx, p.purged); err != nil {
 		return err
 	}
@@ -171,8 +179,38 @@ func (s *search) listAfter(ctx context.Context, rev record.Revision) (err error)
 	if s.contents.Chunks, err = bucket.ChunksAfter(ctx, s.src.Store, rev); err != nil {
 		return fmt.Errorf("listing chunks: %w", err)
 	}
-	s.listed, s.times = rev, newStoreTimes(s.contents, s.freed)
+	freed := s.freed
+	if rev < freed { // the times of the chunks that are kept for restores are as exact as those of the newest
+		unbroken, _, err := bucket.UnbrokenSince(ctx, s.src.Store, s.contents.Snapshots, 0)
+		if err != nil {
+			return err
+		}
+		freed = min(freed, unbroken)
+	}
+	s.listed, s.times = rev, newStoreTimes(s.contents, freed)
 	return nil
+}
+
+// pinned returns the pins of a revision as points.
+func (s *search) pinned(ctx context.Context, rev record.Revision) (points []point, _ error) {
+	pins, err := pin.List(ctx, s.src.Store)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range pins {
+		if p.Revision != rev {
+			continue
+		}
+		switch h, err := s.snapshots.At(p.Key).Header(ctx, rev); {
+		case objectlog.Damaged(err) || bucket.Gone(err):
+			s.tried = append(s.tried, err.Error())
+		case err != nil:
+			return nil, err
+		default:
+			points = append(points, point{pos: record.Pos{Epoch: h.Epoch, Revision: rev}, purged: h.Purged, pin: p.Key})
+		}
+	}
+	return points, nil
 }
 
 // bases returns the points from which a replay may reach t, the cheapest first. DESIGN.md has the table.

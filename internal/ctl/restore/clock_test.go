@@ -20,6 +20,7 @@ func TestWrongClocks(t *testing.T) {
 	for name, c := range map[string]struct {
 		wrong   time.Duration
 		freed   bool // only a snapshot of an hour later is left
+		kept    bool // two later snapshots cover the chunks, which are kept for restores
 		target  float64
 		want    record.Revision
 		warning string
@@ -33,6 +34,7 @@ func TestWrongClocks(t *testing.T) {
 		"ahead, and the chunks are gone":  {wrong: 20 * time.Minute, freed: true, target: 8.2, want: 3, warning: "may be left out"},
 		"behind, before the target":       {wrong: -day, target: 8.2, want: 8},
 		"behind, at the target":           {wrong: -day, target: 4.7, want: 6, warning: "--to-revision 4"},
+		"behind, in chunks that are kept": {wrong: -3 * time.Minute, kept: true, target: 3.2, want: 6, warning: "--to-revision 3"},
 		"behind, after the target":        {wrong: -day, target: 2.2, want: 2},
 		"behind, and the chunks are gone": {wrong: -day, freed: true, target: 3.2, want: 6, warning: "--to-revision 3"},
 	} {
@@ -52,6 +54,11 @@ func TestWrongClocks(t *testing.T) {
 				}
 				b.Sent = rev - 1
 				b.Flush()
+			}
+			if c.kept {
+				now = minute(60)
+				b.Snapshot(7, 8)
+				b.Snapshot(8, 9)
 			}
 			if c.freed {
 				now = minute(60)

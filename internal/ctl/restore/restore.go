@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/ctl/replay"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -29,11 +30,17 @@ type Options struct {
 	Target   Target
 	Dir      string // for the draft, of the size of the result; "" = os.TempDir()
 	Progress func(Progress)
+
+	Jump Jump
+	Past Past // what the caller knows of the source's cluster, beyond what its data files show
 }
 
 // Result says what the draft is.
 type Result struct {
 	snapshot.Info
+	Kept     record.Pos // of the last record from the source; without a jump that is Info.Last
+	Later    bool       // the source has revisions after Kept
+	Jumped   bool
 	Base     record.Revision // the snapshot that it begins with; 0: none
 	Chunks   int             // that were read beyond it, of the result or to prove them
 	At       Point           // the last record
@@ -77,12 +84,29 @@ func Make(ctx context.Context, o Options) (_ *snapshot.Draft, _ Result, err erro
 	if err != nil {
 		return nil, Result{}, err
 	}
-	info, err := d.Finish(datafile.Header{LeaderID: leaderID, CreatedAt: time.Now(), Purged: read.Base.Purged})
+	end, now, err := furthest(ctx, o.Source)
 	if err != nil {
 		return nil, Result{}, err
 	}
-	return d, Result{
-		Info: info, Base: read.Base.Revision, Chunks: read.Chunks, At: read.At, Next: read.Next,
-		FromNode: read.FromNode, Warnings: read.Warnings,
-	}, nil
+	past := o.Past.With(end.Pos)
+	kept, err := d.Finish(datafile.Header{LeaderID: bootstrap.Maker(leaderID, past.EpochAbove(now)), CreatedAt: time.Now(), Purged: read.Base.Purged})
+	if err != nil {
+		return nil, Result{}, err
+	}
+	res := Result{
+		Kept: kept.Last, Later: read.Next != nil || end.reached > kept.Last.Revision, Jumped: o.Jump == JumpAlways,
+		Base: read.Base.Revision, Chunks: read.Chunks, At: read.At, Next: read.Next, FromNode: read.FromNode, Warnings: read.Warnings,
+	}
+	if o.Jump == JumpIfKubernetes {
+		if res.Jumped, err = holdsKubernetes(ctx, d, o.Source, res.Later); err != nil {
+			return nil, Result{}, err
+		}
+	}
+	if res.Jumped {
+		if d, err = Jumped(d, past, now, o.Dir); err != nil {
+			return nil, Result{}, err
+		}
+	}
+	res.Info = d.Info()
+	return d, res, nil
 }

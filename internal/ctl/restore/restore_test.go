@@ -267,6 +267,10 @@ func TestCompactorMeanwhile(t *testing.T) {
 			if r.Op != "list" || r.Key != objectlog.ChunkPrefix {
 				return next(ctx, r)
 			}
+			if reads >= c.reads { // the read is over, and the restore looks where the log ends
+				reads++
+				return next(ctx, r)
+			}
 			b.Write("x") // a slot that only being new can prove
 			b.Flush()
 			resp, err := next(ctx, r)
@@ -287,7 +291,7 @@ func TestCompactorMeanwhile(t *testing.T) {
 			continue
 		}
 		last := cmp.Or(c.target.Revision, record.Revision(len(b.Recs)))
-		if err != nil || !reflect.DeepEqual(recs, b.At(h.Purged, last)) || reads != c.reads {
+		if err != nil || !reflect.DeepEqual(recs, b.At(h.Purged, last)) || reads != c.reads+1 {
 			t.Errorf("%+v: %v, %d reads", c, err, reads)
 		}
 	}

@@ -120,6 +120,18 @@ func (p *pass) findPoints(ctx context.Context) error {
 	return nil
 }
 
+// skipDeleted forgets the next snapshots if the compactor has deleted them since they were listed. While a day of chunks
+// is read, a busy cluster's compactor deletes many.
+func (p *pass) skipDeleted(ctx context.Context) error {
+	for p.at < len(p.points) && p.points[p.at].rev() < p.freed {
+		if _, err := p.v.snapshots.Header(ctx, p.points[p.at].rev()); !bucket.Gone(err) {
+			return ctx.Err() // any other error shows when the snapshot is read
+		}
+		p.points = slices.Delete(p.points, p.at, p.at+1)
+	}
+	return nil
+}
+
 func (p *pass) snapshotDamaged(s bucket.File, err error) {
 	p.report.add(Finding{Error, kindOf(err), s.Key, err.Error(),
 		"the cluster uses the snapshot before it, if the chunks since are there; delete this one only once netsyctl snapshot create has made another"})

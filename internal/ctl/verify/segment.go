@@ -61,6 +61,9 @@ func (p *pass) enter(ctx context.Context, base point, known bool, carry *bucket.
 	p.now.close()
 	s := &segment{p: p, base: base, known: known, trusted: base.rev() >= p.freed, carry: carry}
 	p.now = s
+	if err := p.skipDeleted(ctx); err != nil {
+		return err
+	}
 	if p.at < len(p.points) {
 		s.target = &p.points[p.at]
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -24,6 +25,9 @@ type Options struct {
 	ClusterID string         // that the documents must be of; "": what cluster.json says
 	Logger    hclog.Logger   // nil = none
 	Progress  func(Progress) // nil = nobody is told
+
+	// Recent leaves out what is kept only for restores: pins, and all before the second-newest snapshot.
+	Recent bool
 }
 
 // Progress says how far Run is.
@@ -83,7 +87,7 @@ func (v *verifier) try(ctx context.Context) (r Report, moved bool, err error) {
 	if err != nil {
 		return r, false, err
 	}
-	contents, err := bucket.List(ctx, v.o.Store)
+	contents, err := v.list(ctx)
 	if err != nil {
 		return r, false, fmt.Errorf("verify: listing: %w", err)
 	}
@@ -105,9 +109,36 @@ func (v *verifier) try(ctx context.Context) (r Report, moved bool, err error) {
 	r.Totals.Objects, r.Totals.Bytes = contents.Objects, contents.Bytes
 	checkDocuments(&r, docs, later, &contents, h)
 	checkForeign(&r, &contents)
+	if err := v.checkPins(ctx, &r, &contents); err != nil {
+		return r, false, err
+	}
+	if v.o.Recent {
+		now = now[max(len(now)-2, 0):]
+	}
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return a.Severity.rank() - b.Severity.rank() })
 	same := slices.EqualFunc(now, contents.Snapshots, func(a, b bucket.File) bool { return a.Revision == b.Revision && a.Version == b.Version })
 	return r, !same, nil
+}
+
+// list lists what is to be verified.
+func (v *verifier) list(ctx context.Context) (bucket.Contents, error) {
+	if v.o.Recent {
+		return bucket.ListRecent(ctx, v.o.Store)
+	}
+	return bucket.List(ctx, v.o.Store)
+}
+
+// checkPins reads each pin to its end.
+func (v *verifier) checkPins(ctx context.Context, r *Report, c *bucket.Contents) error {
+	for _, p := range c.Pins {
+		switch _, err := v.snapshots.At(p.Key).Verify(ctx, p.Revision, nil); {
+		case objectlog.Damaged(err):
+			r.add(Finding{Error, kindOf(err), p.Key, err.Error(), "the cluster doesn't need it; bring it back from a copy of the bucket, or remove it with netsyctl pin remove"})
+		case err != nil && !bucket.Gone(err):
+			return fmt.Errorf("verify: %w", err)
+		}
+	}
+	return nil
 }
 
 func (s Severity) rank() int { return slices.Index([]Severity{Error, Warning, Note}, s) }

@@ -406,6 +406,27 @@ func TestFreedMeanwhile(t *testing.T) {
 	}
 }
 
+// A busy cluster's compactor deletes snapshots while a day of chunks is read. That is no reason to begin again.
+func TestSnapshotDeletedMeanwhile(t *testing.T) {
+	b := longBed(t)
+	b.Snapshot(7, 8)
+	b.Snapshot(12, 17)
+	listings := 0
+	st := fault.New(b.Store, func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
+		if r.Op == "list" && r.Key == "" {
+			listings++
+		}
+		if r.Op == "get" && r.Key == chunkKey(1) {
+			b.Remove(snapshotKey(8))
+		}
+		return next(ctx, r)
+	})
+	r, err := Run(t.Context(), Options{Store: st})
+	if err != nil || r.Count(Error)+r.Count(Warning) > 0 || listings != 1 {
+		t.Errorf("%v, %v, after %d listings", err, r.Findings, listings)
+	}
+}
+
 func TestDamages(t *testing.T) {
 	for _, d := range damages {
 		t.Run(d.name, func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // Parts are what a View is made of. Who looks once reads them all; who looks again and
@@ -20,6 +21,7 @@ type Parts struct {
 	Registered *Registered
 	End        *bucket.LogEnd
 	Snapshots  *Snapshots
+	Reach      *Reach
 	Asked      []Asked // nil: nobody was asked
 }
 
@@ -51,6 +53,7 @@ type Reader struct {
 	reg       *registry.Registry
 	list      *registry.NodeList
 	end       bucket.LogEnd
+	origin    record.Revision // as cluster.json had it last
 }
 
 // NewReader makes a Reader of clusterID's bucket.
@@ -66,6 +69,7 @@ func (r *Reader) Leadership(ctx context.Context) (*Leadership, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.origin = c.Origin
 	o := &Leadership{Cluster: c}
 	h, version, err := leaderlock.ReadVersion(ctx, r.store, bucket.ElectorLockKey, r.clusterID)
 	o.Elector, o.Renewed, o.Problems = leaderOf(h, err), version, problems(err, objectstore.ErrNotFound)
@@ -160,6 +164,7 @@ func (p *Parts) View(clusterID, store string) *View {
 	if p.Snapshots != nil {
 		v.Snapshot = p.Snapshots.Newest
 	}
+	v.Reach = p.Reach
 	v.measure()
 	return v
 }

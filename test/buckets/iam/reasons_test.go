@@ -37,7 +37,8 @@ var reasons = map[string]map[string]reason{
 		"leader/elector.json":   {"compactor.Plan", "--dry-run: the store's time"},
 		"leader/compactor.json": {"leaderlock.Run", "its lock"},
 		"chunks/*":              {"objectlog.Read, compactor.Once", "merges them, then deletes them or leaves a tombstone"},
-		"snapshots/*":           {"snapshot.Merge, snapshot.Publish, compactor.Once", "writes new ones, and deletes those beyond snapshot.keep"},
+		"snapshots/*":           {"snapshot.Merge, snapshot.Publish, compactor.Once", "writes new ones, and deletes those that are no longer kept"},
+		"pins/*":                {"pin.List, compactor.Once", "deletes those that have expired"},
 		"probe/*":               prober,
 	},
 	"operator-readonly": {
@@ -47,7 +48,8 @@ var reasons = map[string]map[string]reason{
 		"*":            {"clusterview.Look, verify.Run, restore.Make", "as operator-readonly"},
 		"cluster.json": {"recovery.Recover", "netsyctl cluster recover"},
 		"nodes/*":      {"registry.Deregister, registry.DeleteNode", "netsyctl cluster forget"},
-		"snapshots/*":  {"snapshot.Publish", "netsyctl snapshot create, import, restore, and cluster recover --from-nodes"},
+		"pins/*":       {"snapshot.PublishAs, pin.List", "netsyctl pin add and remove"},
+		"snapshots/*":  {"snapshot.Publish", "netsyctl snapshot create, import, restore, rescue, and cluster recover --from-nodes"},
 		"probe/*":      {"objectstore.Probe", "netsyctl import and restore try the store first"},
 	},
 }

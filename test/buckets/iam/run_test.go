@@ -52,6 +52,7 @@ func (l *lifetime) live() {
 	l.ask()
 	l.look()
 	l.ctl("operator-admin", keyPrefix, "snapshot", "create")
+	l.pins()
 
 	// A node that leaves is deregistered, forgotten after an hour, and comes back.
 	gone := "node-1"
@@ -73,6 +74,21 @@ func (l *lifetime) live() {
 
 	l.loss()
 	l.elsewhere()
+}
+
+// pins makes a pin that is removed, and one that expires.
+func (l *lifetime) pins() {
+	l.ctl("operator-admin", keyPrefix, "pin", "add", "removed")
+	l.ctl("operator-readonly", keyPrefix, "restore", "--to-pin", "removed", "--dry-run")
+	l.ctl("operator-admin", keyPrefix, "pin", "remove", "removed")
+	l.ctl("operator-admin", keyPrefix, "pin", "add", "--expires-in", "1s", "expired")
+	l.Await("the pin has expired", func(context.Context) error {
+		l.compact("--once")
+		if out := l.ctl("operator-readonly", keyPrefix, "pin", "list"); strings.Contains(out, "expired") {
+			return errors.New(out)
+		}
+		return nil
+	})
 }
 
 // look runs every command that only reads.

@@ -123,6 +123,9 @@ func TestS3EmbeddedElector(t *testing.T) {
 // classOf is a request's key without what differs from one object to the next.
 func classOf(r request) string {
 	key := strings.Replace(r.Key, r.Prefix, keyPrefix, 1)
+	if strings.HasPrefix(key, keyPrefix+"pins/") {
+		return keyPrefix + "pins/*"
+	}
 	dir, _ := filepath.Split(key)
 	switch strings.TrimPrefix(dir, keyPrefix) {
 	case "chunks/", "snapshots/", "nodes/", "probe/":

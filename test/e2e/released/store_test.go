@@ -41,12 +41,7 @@ const (
 // open starts today's node on the stored cluster. The settings are those of the release.
 func open(t *testing.T, release string, withDataDir bool) *stored {
 	t.Helper()
-	c := &stored{Cluster: cluster.New(t, cluster.Named(clusterID), cluster.EtcdAPI())}
-	if out, err := exec.Command("tar", "-xzf", "testdata/"+release+".tar.gz", "-C", c.Dir).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	c.node = c.Node(nodeID)
-	c.node.DataDir = c.Path("data-1")
+	c := unpack(t, release)
 	if !withDataDir {
 		must(t, os.RemoveAll(c.node.DataDir))
 	}
@@ -61,6 +56,17 @@ func open(t *testing.T, release string, withDataDir bool) *stored {
 
 	c.node.Start("--with-elector").AwaitActive()
 	c.client = c.node.Client()
+	return c
+}
+
+func unpack(t *testing.T, release string) *stored {
+	t.Helper()
+	c := &stored{Cluster: cluster.New(t, cluster.Named(clusterID), cluster.EtcdAPI())}
+	if out, err := exec.Command("tar", "-xzf", "testdata/"+release+".tar.gz", "-C", c.Dir).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	c.node = c.Node(nodeID)
+	c.node.DataDir = c.Path("data-1")
 	return c
 }
 
@@ -86,6 +92,25 @@ func TestStoredCluster(t *testing.T) {
 				t.Errorf("a new key, written at %d: %v, %v", put.Header.Revision, got, err)
 			}
 			c.node.Stop()
+		})
+	}
+}
+
+// TestRescuedCluster: a released version's data directory alone is enough for a new bucket.
+func TestRescuedCluster(t *testing.T) {
+	for _, release := range []string{first, latest} {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			c := unpack(t, release)
+			must(t, os.RemoveAll(c.Bucket.Dir))
+			c.Ctl("rescue", "--from-data-dir", c.node.DataDir, "--into-config", c.ConfigFile())
+			must(t, os.RemoveAll(c.node.DataDir))
+			c.node.Start("--with-elector").AwaitActive()
+			c.client = c.node.Client()
+			c.checkRange(t, "now.json", 0)
+			if release != first {
+				c.checkUsersAndLeases(t, "users-and-leases.txt")
+			}
 		})
 	}
 }

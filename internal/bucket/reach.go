@@ -1,0 +1,70 @@
+package bucket
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// UnbrokenSince returns the revision from which on the bucket has every change, and the time by which that revision
+// was stored. The revision is 0 if the bucket has no history. snapshots ascend, and origin is that of cluster.json.
+//
+// The compactor frees chunks from the oldest on. So if the chunk right after a snapshot is there, all later ones are,
+// and a binary search among the snapshots finds the first such snapshot without listing the chunks.
+func UnbrokenSince(ctx context.Context, st objectstore.Store, snapshots []File, origin record.Revision) (record.Revision, time.Time, error) {
+	var starts []File
+	if origin == 0 {
+		starts = append(starts, File{}) // the beginning of history
+	}
+	for _, s := range snapshots {
+		if s.Revision >= origin { // earlier ones are left over in a bucket that was rebuilt
+			starts = append(starts, s)
+		}
+	}
+	if len(starts) == 0 {
+		return 0, time.Time{}, nil
+	}
+	low, high := 0, max(len(starts)-2, 0) // nothing after the second-newest snapshot is ever freed
+	for low < high {
+		mid := (low + high) / 2
+		switch _, ok, err := chunkAt(ctx, st, starts[mid].Revision+1); {
+		case err != nil:
+			return 0, time.Time{}, err
+		case ok:
+			high = mid
+		default:
+			low = mid + 1
+		}
+	}
+	if s := starts[low]; s.Revision > 0 {
+		return s.Revision, s.Modified, nil
+	}
+	first, ok, err := chunkAt(ctx, st, 1)
+	switch {
+	case ok:
+		return 1, first.Modified, nil
+	case err == nil && len(snapshots) > 0: // a lone snapshot, on which no cluster has begun yet
+		return snapshots[0].Revision, snapshots[0].Modified, nil
+	}
+	return 0, time.Time{}, err
+}
+
+// chunkAt reports whether a slot holds a chunk that still has its records.
+func chunkAt(ctx context.Context, st objectstore.Store, slot record.Revision) (objectstore.Info, bool, error) {
+	key := objectlog.ChunkKey(slot)
+	info, err := st.Stat(ctx, key)
+	if err == nil {
+		h, readErr := objectlog.ReadHeader(ctx, st, key)
+		if err = readErr; err == nil {
+			return info, !h.Tombstone(), nil
+		}
+	}
+	if Gone(err) || objectlog.Damaged(err) {
+		return objectstore.Info{}, false, nil
+	}
+	return objectstore.Info{}, false, fmt.Errorf("bucket: looking how far history reaches: %w", err)
+}

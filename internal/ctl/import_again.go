@@ -1,0 +1,71 @@
+package ctl
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/ctl/restore"
+	"github.com/netsy-io/netsy/pkg/etcdsnap"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// compareJumped finds out whether the snapshot that is there is an import of this very file that has jumped.
+func (im *etcdImport) compareJumped(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan, there record.Revision) (result importResult, err error) {
+	r, err := snapshot.New(im.store, snapshot.Options{}).Open(ctx, there)
+	if err != nil {
+		return result, err
+	}
+	defer r.Close()
+	occupied := notEmpty(im.store, []string{fmt.Sprintf("a snapshot at revision %d", there)})
+	if r.Header().Epoch == etcdsnap.Epoch { // it has not jumped
+		return result, fmt.Errorf("%w (%w: it ends at revision %d, not %d)", occupied, etcdsnap.ErrDiffers, there, plan.Start)
+	}
+	d, result, err := im.draft(ctx, f, plan)
+	if err != nil {
+		return result, err
+	}
+	defer func() { err = errors.Join(err, d.Close()) }()
+	im.step("comparing with the snapshot that is there, at revision %d", there)
+	want, err := restore.JumpTo(d, record.Pos{Epoch: r.Header().Epoch, Revision: there}, im.dir)
+	if err == nil {
+		err = errors.Join(sameImport(want, r), want.Close())
+	}
+	if err != nil {
+		return result, fmt.Errorf("%w (%w)", occupied, err)
+	}
+	result.Result = alreadyImported
+	result.jumped(there)
+	return result, nil
+}
+
+// sameImport compares two imports. Their times differ, and so may their leases: each import draws new ids.
+func sameImport(want *snapshot.Draft, there *snapshot.Reader) error {
+	isLease := func(r *record.Record) bool { return bytes.HasPrefix(r.Key, []byte(record.LeasesKey)) }
+	err := want.Each(func(w *record.Record) error {
+		if isLease(w) {
+			return nil
+		}
+		got, err := there.Next()
+		for err == nil && isLease(&got) {
+			got, err = there.Next()
+		}
+		if err != nil && err != io.EOF {
+			return err
+		}
+		if got.Revision != w.Revision || !bytes.Equal(got.Key, w.Key) || !bytes.Equal(got.Value, w.Value) || (got.Lease == 0) != (w.Lease == 0) {
+			return fmt.Errorf("%w: revision %d, key %q", etcdsnap.ErrDiffers, w.Revision, w.Key)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if _, err := there.Next(); err != io.EOF { // only the end shows that the snapshot is intact
+		return errors.Join(etcdsnap.ErrDiffers, err)
+	}
+	return nil
+}

@@ -1,0 +1,81 @@
+package ctl
+
+import (
+	"errors"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/ctl/verify/verifytest"
+	"github.com/netsy-io/netsy/pkg/etcdsnap"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+const noJumpWarning = "warning: revisions don't jump"
+
+func TestRestoreJumpFlags(t *testing.T) {
+	k := keep(t)
+	for flags, want := range map[string]struct {
+		above record.Revision
+		warns bool
+	}{
+		"":                               {0, true},
+		"--keep-revisions":               {0, false},
+		"--bump-revision":                {100_000, false},
+		"--above-revision 3000000000000": {3e12, false},
+	} {
+		args := append([]string{"restore", "--config", k.config, "--to-revision", "9"}, strings.Fields(flags)...)
+		if out := mustRun(t, append(args, "--dry-run")...); strings.Contains(out, noJumpWarning) != want.warns {
+			t.Errorf("%q:\n%s", flags, out)
+		}
+		var r restoreResult
+		into := filepath.Join(t.TempDir(), "into")
+		err := splitJSON(t, &r, append(args, "--into-bucket", into, "-o", "json")...)
+		if err != nil || r.Revision != 9 || r.Epoch != 3 || r.JumpedTo < want.above || (r.JumpedTo > 0) != (want.above > 0) ||
+			r.Key != objectlog.SnapshotKey(max(r.JumpedTo, 9)) {
+			t.Errorf("%q: %+v, %v", flags, r, err)
+		}
+		verifytest.SoundDir(t, into)
+	}
+	for _, flags := range []string{"--to-revision 9 --keep-revisions --bump-revision", "--to-revision 9 --above-revision -1", "--to-time 1700000000"} {
+		if _, err := run(t, append([]string{"restore", "--config", k.config, "--dry-run"}, strings.Fields(flags)...)...); ExitStatus(err) != exitUnjudged {
+			t.Errorf("%q: %v", flags, err)
+		}
+	}
+	for _, when := range []string{"10m ago", "now"} {
+		var r restoreResult
+		if err := splitJSON(t, &r, "restore", "--config", k.config, "--to-time", when, "--dry-run", "-o", "json"); err != nil || r.Revision != 17 {
+			t.Errorf("%s: %+v, %v", when, r, err)
+		}
+	}
+}
+
+func TestImportJumps(t *testing.T) {
+	kubernetes, other := etcdFile(t, "a", "/registry/pods/default/web"), etcdFile(t, "a", "b")
+	for _, c := range []struct {
+		file, flag   string
+		jumps, warns bool
+	}{
+		{kubernetes, "", true, false},
+		{kubernetes, "--keep-revisions", false, false},
+		{other, "", false, true},
+		{other, "--bump-revision", true, false},
+	} {
+		config, st := emptyPlace(t)
+		args := append([]string{"import", "etcd", "--config", config, "--snapshot", c.file}, strings.Fields(c.flag)...)
+		if out := mustRun(t, append(args, "--dry-run")...); strings.Contains(out, noJumpWarning) != c.warns || strings.Contains(out, "jump:  ") != c.jumps {
+			t.Errorf("%+v:\n%s", c, out)
+		}
+		var first, again importResult
+		err := errors.Join(splitJSON(t, &first, append(args, "-o", "json")...), splitJSON(t, &again, append(args, "-o", "json")...))
+		if err != nil || (first.Start > 100_000) != c.jumps || objects(t, st)[0] != objectlog.SnapshotKey(first.Start) ||
+			again.Result != alreadyImported || again.Start != first.Start {
+			t.Errorf("%+v: %+v, then %+v, %v", c, first, again, err)
+		}
+		third := etcdFile(t, "a", "/registry/pods/default/db")
+		if _, err := run(t, "import", "etcd", "--config", config, "--snapshot", third); !errors.Is(err, errNotEmpty) || !errors.Is(err, etcdsnap.ErrDiffers) {
+			t.Errorf("%+v, then another file: %v", c, err)
+		}
+	}
+}

@@ -1,0 +1,240 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/bucket/pin"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/ctl/moment"
+	"github.com/netsy-io/netsy/internal/ctl/restore"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+func pinCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "pin",
+		Usage: "keep a moment under a name, for longer than other history",
+		Description: `A pin is a snapshot of its own in the bucket. Its name serves wherever a command takes a moment.
+
+  netsyctl pin add --context prod before-upgrade
+  netsyctl restore --context prod --to-pin before-upgrade --dry-run`,
+		Subcommands: []*cli.Command{pinAddCommand(), pinListCommand(), pinRemoveCommand()},
+	}
+}
+
+func pinAddCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "add",
+		Usage:     "pin the present moment, or an earlier one",
+		ArgsUsage: "NAME",
+		Description: `Writes the data as it was at that moment into one object, and reads it back. The compactor deletes the
+pin once it has expired by the object store's clock. The last minute's writes come from a node, if one
+can be asked; otherwise there is a warning.
+
+  netsyctl pin add --context prod before-upgrade
+  netsyctl pin add --context prod --at "2h ago" --expires-in 90d incident-4711`,
+		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag(),
+			&cli.StringFlag{Name: "at", Value: "now", Usage: "the `MOMENT`: " + moment.Forms},
+			&cli.StringFlag{Name: "expires-in", Value: "30d", Usage: "how long the pin is kept, such as 12h or 90d"},
+			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of three times the size of the data (default: the system's)"}),
+		Action: runPinAdd,
+	}
+}
+
+// pinRow is one pin.
+type pinRow struct {
+	Name     string          `json:"name"`
+	Revision record.Revision `json:"revision"`
+	Time     time.Time       `json:"time"`       // of that revision
+	Expires  time.Time       `json:"expires_at"` // by the store's clock
+	Expired  bool            `json:"expired"`    // the compactor will delete it
+	Size     int64           `json:"size"`
+	Key      string          `json:"key"`
+}
+
+type pinsOutput struct {
+	Store    string   `json:"store"`
+	Pins     []pinRow `json:"pins"`
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+func pinsOf(ctx context.Context, st objectstore.Store, pins ...pin.Pin) *pinsOutput {
+	out, now := &pinsOutput{Store: st.String(), Pins: []pinRow{}}, moment.Now(ctx, st)
+	for _, p := range pins {
+		out.Pins = append(out.Pins, pinRow{p.Name, p.Revision, p.Time, p.Expires().UTC(), p.Expired(now), p.Size, p.Key})
+	}
+	return out
+}
+
+func (o *pinsOutput) table(w io.Writer) {
+	row(w, "NAME", "REVISION", "WRITTEN", "EXPIRES", "BYTES")
+	for _, p := range o.Pins {
+		expires := showTime(p.Expires)
+		if p.Expired {
+			expires = "has expired"
+		}
+		row(w, p.Name, strconv.FormatInt(int64(p.Revision), 10), showTime(p.Time), expires, strconv.FormatInt(p.Size, 10))
+	}
+	for _, text := range o.Warnings {
+		row(w, "warning: "+text)
+	}
+}
+
+// pinName returns a name as pins have it. Case doesn't matter.
+func pinName(text string) (string, error) {
+	name := strings.ToLower(text)
+	if err := pin.CheckName(name); err != nil {
+		return "", wrongUse("%w", err)
+	}
+	return name, nil
+}
+
+func pinArg(c *cli.Context) (string, error) {
+	arg, err := oneArg(c, "NAME")
+	if err != nil {
+		return "", err
+	}
+	return pinName(arg)
+}
+
+func runPinAdd(c *cli.Context) error {
+	name, err := pinArg(c)
+	if err != nil {
+		return err
+	}
+	at, err := moment.Parse(c.String("at"))
+	if err != nil {
+		return wrongUse("--at: %w", err)
+	}
+	lifetime, err := moment.ParseDuration(c.String("expires-in"))
+	if err != nil {
+		return wrongUse("--expires-in: %w", err)
+	}
+	if lifetime < time.Second || lifetime > pin.MaxLifetime {
+		return wrongUse("--expires-in must be between 1s and %dd (got %s)", pin.MaxLifetime/(24*time.Hour), c.String("expires-in"))
+	}
+	b, err := openBucket(c)
+	if err != nil {
+		return err
+	}
+	switch old, err := pin.Find(c.Context, b.store, name); {
+	case errors.Is(err, pin.ErrNotFound):
+	case err != nil:
+		return err
+	case !old.Expired(moment.Now(c.Context, b.store)):
+		return fmt.Errorf("there is a pin %s already, of revision %d: choose another name, or remove it with netsyctl pin remove", name, old.Revision)
+	}
+	added, warnings, err := b.addPin(c, name, at, lifetime)
+	if err != nil {
+		return err
+	}
+	out := pinsOf(c.Context, b.store, added)
+	out.Warnings = warnings
+	return show(c, out, out.table)
+}
+
+// addPin makes a pin as a restore makes its snapshot. So the pin holds exactly its moment, or there is an error,
+// whatever the compactor frees meanwhile.
+func (b *bucket) addPin(c *cli.Context, name string, at moment.Moment, lifetime time.Duration) (_ pin.Pin, warnings []string, err error) {
+	ctx, p := c.Context, &progress{w: c.App.ErrWriter}
+	cluster, err := b.readCluster(ctx)
+	if err != nil {
+		return pin.Pin{}, nil, err
+	}
+	o := restore.Options{Source: b.store, Dir: c.String("temp-dir"), Progress: p.records}
+	if o.Target, err = targetOf(ctx, at, b.store); err != nil {
+		return pin.Pin{}, nil, err
+	}
+	p.step("reading %s", b.store)
+	whole, made, err := restore.Make(ctx, o)
+	if err != nil {
+		return pin.Pin{}, nil, err
+	}
+	defer func() { err = errors.Join(err, whole.Close()) }()
+	d, err := whole.Reduced(o.Dir, nil)
+	if err != nil {
+		return pin.Pin{}, nil, err
+	}
+	defer func() { err = errors.Join(err, d.Close()) }()
+	key := pin.NewKey(name, made.Last.Revision, made.At.Time, lifetime)
+	p.step("writing %s, %d bytes, and reading it back", key, d.Info().Size)
+	if _, err := snapshot.New(b.store, snapshot.Options{}).PublishAs(ctx, d, key, p.bytes); err != nil {
+		return pin.Pin{}, nil, err
+	}
+	info, err := b.store.Stat(ctx, key)
+	if err != nil {
+		return pin.Pin{}, nil, err
+	}
+	if o.Target.Revision == 0 && made.Next == nil && !made.FromNode {
+		warnings = onNodesOnly(cluster, "pin")
+	}
+	added, _ := pin.Parse(info)
+	return added, append(warnings, made.Warnings...), nil
+}
+
+func pinListCommand() *cli.Command {
+	return &cli.Command{
+		Name:        "list",
+		Usage:       "list the pins",
+		Description: `  netsyctl pin list --context prod`,
+		Flags:       append(sourceFlags(), outputFlag()),
+		Action: func(c *cli.Context) error {
+			if err := noArgs(c); err != nil {
+				return err
+			}
+			st, _, err := openSource(c)
+			if err != nil {
+				return err
+			}
+			pins, err := pin.List(c.Context, st)
+			if err != nil {
+				return err
+			}
+			out := pinsOf(c.Context, st, pins...)
+			return show(c, out, out.table)
+		},
+	}
+}
+
+func pinRemoveCommand() *cli.Command {
+	return &cli.Command{
+		Name:        "remove",
+		Usage:       "delete a pin before it expires",
+		ArgsUsage:   "NAME",
+		Description: `  netsyctl pin remove --context prod before-upgrade`,
+		Flags:       []cli.Flag{clusterFileFlag(), outputFlag()},
+		Action: func(c *cli.Context) error {
+			name, err := pinArg(c)
+			if err != nil {
+				return err
+			}
+			b, err := openBucket(c)
+			if err != nil {
+				return err
+			}
+			pins, err := pin.List(c.Context, b.store)
+			if err != nil {
+				return err
+			}
+			if pins = slices.DeleteFunc(pins, func(p pin.Pin) bool { return p.Name != name }); len(pins) == 0 {
+				return fmt.Errorf("%w: %q; netsyctl pin list shows the pins of %s", pin.ErrNotFound, name, b.store)
+			}
+			for _, p := range pins {
+				if err := b.store.Delete(c.Context, p.Key, objectstore.Always()); err != nil && !errors.Is(err, objectstore.ErrNotFound) {
+					return err
+				}
+			}
+			return show(c, pinsOf(c.Context, b.store, pins...), func(w io.Writer) { row(w, "removed the pin "+name) })
+		},
+	}
+}

@@ -1,0 +1,88 @@
+package ctl
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/pin"
+	"github.com/netsy-io/netsy/internal/ctl/verify/verifytest"
+)
+
+func TestPins(t *testing.T) {
+	k := keep(t)
+	pins := func(args ...string) []pinRow {
+		t.Helper()
+		var out pinsOutput
+		if err := splitJSON(t, &out, append([]string{"pin", args[0], "--config", k.config, "-o", "json"}, args[1:]...)...); err != nil {
+			t.Fatal(err)
+		}
+		return out.Pins
+	}
+	if p := pins("add", "Before-Upgrade")[0]; p.Name != "before-upgrade" || p.Revision != 17 || !p.Time.Equal(k.bed.Recs[16].CreatedAt) {
+		t.Errorf("the present moment: %+v", p)
+	}
+	early := pins("add", "--at", "10", "--expires-in", "2h", "early")[0] // within a chunk
+	if _, err := run(t, "pin", "add", "--config", k.config, "early"); err == nil || !strings.Contains(err.Error(), "there is a pin early already") {
+		t.Errorf("a name that is taken: %v", err)
+	}
+	verifytest.SoundDir(t, k.dir)
+	if out, _ := run(t, "status", "--config", k.config); !strings.Contains(out, "any moment since") || !strings.Contains(out, "2 pins back to 2023-11-14T22:13:30Z (revision 10)") {
+		t.Errorf("status:\n%s", out)
+	}
+
+	// Whatever a compactor frees, the pin is left.
+	if err := errors.Join(os.RemoveAll(filepath.Join(k.dir, "chunks")), os.RemoveAll(filepath.Join(k.dir, "snapshots"))); err != nil {
+		t.Fatal(err)
+	}
+	var r restoreResult
+	into := filepath.Join(t.TempDir(), "into")
+	err := splitJSON(t, &r, "restore", "--config", k.config, "--to-pin", "early", "--into-dir", into, "-o", "json")
+	if err != nil || r.Revision != 10 || int(r.Records) != len(k.bed.At(9, 10)) {
+		t.Errorf("%+v, %v", r, err)
+	}
+	verifytest.SoundDir(t, into)
+
+	stored := time.Now().Add(-3 * time.Hour)
+	if err := os.Chtimes(filepath.Join(k.dir, early.Key), stored, stored); err != nil {
+		t.Fatal(err)
+	}
+	if list := pins("list"); len(list) != 2 || !list[0].Expired || list[1].Expired {
+		t.Errorf("after three hours: %+v", list)
+	}
+	pins("remove", "early")
+	for _, args := range [][]string{{"pin", "remove", "--config", k.config, "early"}, {"restore", "--config", k.config, "--dry-run", "--to-pin", "early"}} {
+		if _, err := run(t, args...); !errors.Is(err, pin.ErrNotFound) {
+			t.Errorf("%v: %v", args, err)
+		}
+	}
+	for _, bad := range [][]string{{"../x"}, {"4711"}, {"now"}, {"--expires-in", "0s", "a"}, {"--expires-in", "99999d", "a"}, {"--at", "10m", "a"}, {}} {
+		if _, err := run(t, append([]string{"pin", "add", "--config", k.config}, bad...)...); ExitStatus(err) != exitUnjudged {
+			t.Errorf("%v: %v", bad, err)
+		}
+	}
+}
+
+func TestVerifyRecentLeavesOutWhatOnlyRestoresNeed(t *testing.T) {
+	k := keep(t)
+	var out pinsOutput
+	if err := splitJSON(t, &out, "pin", "add", "--config", k.config, "-o", "json", "p"); err != nil {
+		t.Fatal(err)
+	}
+	mustRun(t, "snapshot", "create", "--config", k.config)
+	k.damage(out.Pins[0].Key)
+	k.damage("chunks/0000000000000000009.netsy")
+	if out, err := run(t, "verify", "--config", k.config); err == nil || !strings.Contains(out, "not sound: 2 errors") {
+		t.Errorf("%v:\n%s", err, out)
+	}
+	if out, err := run(t, "verify", "--config", k.config, "--recent"); err != nil || !strings.Contains(out, "sound: 0 errors, 0 warnings") {
+		t.Errorf("%v:\n%s", err, out)
+	}
+	k.damage("chunks/0000000000000000013.netsy")
+	if out, err := run(t, "verify", "--config", k.config, "--recent"); err == nil {
+		t.Errorf("with a recent chunk damaged:\n%s", out)
+	}
+}

@@ -1,0 +1,88 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Disk is everything that one node's disk holds: keys, leases, users and quotas.
+type Disk struct {
+	*snapshot.Draft // finished; the caller closes it
+	NodeID          string
+	Promised        record.Epoch // the highest epoch that the node has heard of
+	Damage          string       // why the node had stopped trusting its file; empty: it had not
+}
+
+// ReadNode copies the disk of a running node, which need not be ready. temp is for the draft.
+func ReadNode(ctx context.Context, client peerpb.PeerClient, temp string) (Disk, error) {
+	state, err := client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
+	if err != nil {
+		return Disk{}, err
+	}
+	if state.GetTail().GetRevision() == 0 {
+		return Disk{}, errNoRecords
+	}
+	disk := Disk{NodeID: state.GetNodeId(), Promised: record.Epoch(state.GetPromisedEpoch())}
+	disk.Draft, err = fill(temp, func(d *snapshot.Draft) (record.Revision, error) { return receive(ctx, client, d) })
+	return disk, err
+}
+
+// ReadDir copies a node's data directory, without changing it. temp is for the draft, and a copy of the directory.
+func ReadDir(ctx context.Context, dir, temp string) (Disk, error) {
+	s, err := mvcc.Salvage(ctx, dir, temp)
+	if err != nil {
+		return Disk{}, err
+	}
+	defer s.Close() // it only removes the private copy
+	if s.Tail().Revision == 0 {
+		return Disk{}, errNoRecords
+	}
+	records, err := s.CopyStored(ctx)
+	if err != nil {
+		return Disk{}, err
+	}
+	defer records.Close()
+	disk := Disk{NodeID: s.NodeID, Promised: s.ElectionState().Promised, Damage: s.Damage}
+	disk.Draft, err = fill(temp, func(d *snapshot.Draft) (record.Revision, error) {
+		for {
+			r, err := records.Next(ctx)
+			if err == io.EOF {
+				return records.Base(), nil
+			}
+			if err == nil {
+				err = d.Write(r)
+			}
+			if err != nil {
+				return 0, err
+			}
+		}
+	})
+	return disk, err
+}
+
+var errNoRecords = errors.New("it holds no record: try another node's disk")
+
+// fill returns a finished draft of the records that write puts into it. write returns up to where they are reduced.
+func fill(temp string, write func(*snapshot.Draft) (record.Revision, error)) (*snapshot.Draft, error) {
+	d, err := snapshot.NewDraft(temp)
+	if err != nil {
+		return nil, err
+	}
+	purged, err := write(d)
+	if err == nil {
+		_, err = d.Finish(datafile.Header{LeaderID: "rescue", CreatedAt: time.Now().UTC(), Purged: purged})
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("copying its records: %w", err), d.Close())
+	}
+	return d, nil
+}

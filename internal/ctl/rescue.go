@@ -1,0 +1,220 @@
+package ctl
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/ctl/recovery"
+	"github.com/netsy-io/netsy/internal/ctl/restore"
+	"github.com/netsy-io/netsy/internal/peer"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// defaultPeerPort is that of NETSY_BIND_PEER.
+const defaultPeerPort = "2381"
+
+func rescueCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "rescue",
+		Usage: "make a new bucket from one node's disk, when the old bucket is gone",
+		Description: `Copies all that one node holds, with leases, users and quotas, into an empty bucket or prefix; a cluster
+that you start there begins with it. It needs nothing of the old bucket, and changes nothing on the node.
+
+Writes that this node had not received are missing. If several disks are left, look at each with
+--dry-run, and take the one with the highest epoch, and among those the highest revision. Revisions
+jump far above all that clients have seen, so kube-apiserver may keep running.
+
+--from-node needs an admin's certificate. --from-data-dir needs only permission to read the directory,
+whose node may be stopped, or running without a bucket. If all nodes still run, netsyctl cluster recover
+rebuilds the old bucket in place, and loses nothing.
+
+  netsyctl rescue --from-data-dir /var/lib/netsy --into-bucket s3://netsy-2/prod
+  netsyctl rescue --context prod --from-node node-2:2381 --into-config new.jsonc`,
+		Flags: slices.Concat([]cli.Flag{
+			&cli.StringFlag{Name: "from-data-dir", Usage: "a node's data `DIRECTORY`, or a copy of it"},
+			&cli.StringFlag{Name: "from-node", Usage: "the peer port of a running node, as `HOST:PORT`"},
+		}, intoFlags(), tlsFlags(), []cli.Flag{
+			contextFlag(),
+			aboveRevisionFlag(),
+			&cli.BoolFlag{Name: "dry-run", Usage: "show what the disk holds, and write nothing"},
+			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of three times the size of the data (default: the system's)"},
+			outputFlag(),
+		}),
+		Action: runRescue,
+	}
+}
+
+type rescueResult struct {
+	Result   string          `json:"result"`
+	NodeID   string          `json:"node_id"`
+	Into     string          `json:"into,omitempty"`
+	Key      string          `json:"key,omitempty"` // of the snapshot; of a file: that it would have in a bucket
+	Revision record.Revision `json:"revision"`      // the last one on the disk
+	Epoch    record.Epoch    `json:"epoch"`
+	Time     time.Time       `json:"time"`
+	JumpedTo record.Revision `json:"jumped_to"`
+	Keys     int             `json:"keys"`
+	Leases   int             `json:"leases"`
+	Users    int             `json:"users"`
+	Quotas   int             `json:"quotas"` // of roles
+	Missing  string          `json:"may_be_missing"`
+	Warnings []string        `json:"warnings,omitempty"`
+
+	file bool // it went into a file
+}
+
+func runRescue(c *cli.Context) (err error) {
+	if err := noArgs(c); err != nil {
+		return err
+	}
+	if (c.String("from-data-dir") == "") == (c.String("from-node") == "") {
+		return wrongUse("from which disk? give one of --from-data-dir and --from-node (see %s --help)", c.Command.HelpName)
+	}
+	jump, err := chosenJump(c)
+	if err != nil {
+		return err
+	}
+	into, err := restoreInto(c)
+	if err != nil {
+		return err
+	}
+	if err := into.empty(c.Context); err != nil {
+		return err
+	}
+	p := &progress{w: c.App.ErrWriter}
+	disk, err := readDisk(c, p)
+	if err != nil {
+		return err
+	}
+	result, err := describeDisk(disk)
+	if err != nil {
+		return errors.Join(err, disk.Close())
+	}
+	p.step("compacting %d records", disk.Info().Records)
+	d, err := restore.Jumped(disk.Draft, jump.past.With(record.Pos{Epoch: disk.Promised}), time.Now(), c.String("temp-dir"))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, d.Close()) }()
+	if err := result.count(d); err != nil {
+		return err
+	}
+	if err := into.put(c.Context, d, p); err != nil {
+		return err
+	}
+	if result.Into = into.String(); result.Into != "" {
+		result.Result, result.Key, result.file = "rescued", d.Info().Key, into.file != ""
+	}
+	return show(c, result, result.table)
+}
+
+// readDisk copies the disk that the flags name.
+func readDisk(c *cli.Context, p *progress) (disk recovery.Disk, err error) {
+	from := c.String("from-data-dir") + c.String("from-node")
+	p.step("reading %s", from)
+	if c.String("from-node") != "" {
+		disk, err = readNode(c, from)
+	} else if err = isDir(from); err == nil {
+		disk, err = recovery.ReadDir(c.Context, from, c.String("temp-dir"))
+	}
+	if err != nil {
+		return disk, fmt.Errorf("%s: %w", from, err)
+	}
+	return disk, nil
+}
+
+// readNode asks whichever node of the certificate's cluster answers at an address. No bucket says who that is.
+func readNode(c *cli.Context, address string) (recovery.Disk, error) {
+	x, err := chosen(c)
+	if err != nil {
+		return recovery.Disk{}, err
+	}
+	if x.TLSCA == "" || x.TLSCert == "" || x.TLSKey == "" {
+		return recovery.Disk{}, wrongUse("without its bucket a node answers only to an admin's certificate (--tls-ca, --tls-cert, --tls-key); " +
+			"if the cluster has no CA, run this on the node's machine with --from-data-dir")
+	}
+	src, err := identity.Open(identity.Options{Files: identity.Files{CA: x.TLSCA, Cert: x.TLSCert, Key: x.TLSKey}})
+	if err != nil {
+		return recovery.Disk{}, fmt.Errorf("reading certificates: %w", err)
+	}
+	address = strings.TrimSuffix(strings.TrimPrefix(address, "https://"), "/")
+	if _, _, err := net.SplitHostPort(address); err != nil {
+		address = net.JoinHostPort(strings.Trim(address, "[]"), defaultPeerPort)
+	}
+	client, conn, err := peer.Dialer{Source: src, ClusterID: src.Identity().ClusterID}.Dial(c.Context, registry.NodeRef{}, address)
+	if err != nil {
+		return recovery.Disk{}, err
+	}
+	defer conn.Close()
+	disk, err := recovery.ReadNode(c.Context, client, c.String("temp-dir"))
+	if err != nil {
+		return disk, fmt.Errorf("%w; check that this is a node's peer port, or run this on its machine with --from-data-dir", err)
+	}
+	return disk, nil
+}
+
+// describeDisk says where a disk's history ends, and what may lie beyond.
+func describeDisk(disk recovery.Disk) (*rescueResult, error) {
+	last := disk.Info().Last
+	r := &rescueResult{Result: dryRun, NodeID: disk.NodeID, Revision: last.Revision, Epoch: last.Epoch}
+	err := disk.Each(func(rec *record.Record) error { r.Time = rec.CreatedAt; return nil })
+	r.Missing = fmt.Sprintf("writes after %s that %s had not received; none if it was the last Primary", showTime(r.Time), disk.NodeID)
+	if disk.Promised > last.Epoch {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%s has heard of epoch %d, and holds nothing of it: another node's disk may have more", disk.NodeID, disk.Promised))
+	}
+	if disk.Damage != "" {
+		r.Warnings = append(r.Warnings, "the node had found this file damaged, so prefer another disk, and check the data: "+disk.Damage)
+	}
+	return r, err
+}
+
+// count counts what the new cluster begins with. d has jumped, so it holds each key once.
+func (r *rescueResult) count(d *snapshot.Draft) error {
+	leases := map[int64]bool{}
+	err := d.Each(func(rec *record.Record) error {
+		switch id, _, isLease := record.ParseLease(rec); {
+		case isLease:
+			leases[id] = true
+		case bytes.HasPrefix(rec.Key, []byte(record.AuthPrefix+"users/")):
+			r.Users++
+		case bytes.HasPrefix(rec.Key, []byte(record.AuthPrefix+"quotas/")):
+			r.Quotas++
+		case !rec.Internal():
+			if r.Keys++; rec.Lease != 0 {
+				leases[rec.Lease] = true
+			}
+		}
+		return nil
+	})
+	r.Leases, r.JumpedTo = len(leases), d.Info().Last.Revision
+	return err
+}
+
+func (r *rescueResult) table(w io.Writer) {
+	row(w, "result", r.Result)
+	row(w, "disk of", r.NodeID)
+	if r.Into != "" {
+		row(w, "into", r.Into)
+	}
+	row(w, "last revision", fmt.Sprintf("%d of epoch %d, stamped %s", r.Revision, r.Epoch, showTime(r.Time)))
+	row(w, "holds", strings.Join([]string{plural(r.Keys, "key"), plural(r.Leases, "lease"), plural(r.Users, "user"), plural(r.Quotas, "quota")}, ", "))
+	row(w, "may be missing", r.Missing)
+	row(w, "jump", showJump(r.JumpedTo))
+	if r.Key != "" {
+		row(w, "next", "stop the old nodes; "+nextStep(r.Key, r.file))
+	}
+	for _, text := range r.Warnings {
+		row(w, "warning", text)
+	}
+}

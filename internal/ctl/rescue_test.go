@@ -1,0 +1,145 @@
+package ctl
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	clientpb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl/verify/verifytest"
+	"github.com/netsy-io/netsy/pkg/devcluster"
+	"github.com/netsy-io/netsy/pkg/etcdapi"
+	"github.com/netsy-io/netsy/pkg/identity"
+)
+
+// startAsAdmin starts a cluster of one node with the profile etcd, and connects to it as its admin.
+func startAsAdmin(t *testing.T, ctx context.Context, dir string) (*devcluster.Cluster, *grpc.ClientConn) {
+	t.Helper()
+	c := orPanic(devcluster.Start(ctx, devcluster.Options{Dir: dir, Profile: etcdapi.ProfileEtcd}))
+	t.Cleanup(func() { _ = c.Close() })
+	tls := orPanic(identity.Open(identity.Options{Files: c.AdminFiles()})).ClientTLS(identity.ExpectAnyNode("dev-cluster"))
+	conn := orPanic(grpc.NewClient("passthrough:///"+strings.TrimPrefix(c.Endpoints()[0], "https://"), grpc.WithTransportCredentials(credentials.NewTLS(tls))))
+	t.Cleanup(func() { conn.Close() })
+	return c, conn
+}
+
+func orPanic[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// filesIn returns the time and the contents of everything in a directory.
+func filesIn(t *testing.T, dir string) map[string]string {
+	files := map[string]string{}
+	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err == nil {
+			b, _ := os.ReadFile(path) // a directory has none
+			files[path] = fmt.Sprint(orPanic(e.Info()).ModTime(), string(b))
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+func TestRescue(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 2*realTimeout)
+	defer cancel()
+	dir := t.TempDir()
+	old, conn := startAsAdmin(t, ctx, dir)
+	keys, auth := clientpb.NewKVClient(conn), clientpb.NewAuthClient(conn)
+	lease := orPanic(clientpb.NewLeaseClient(conn).LeaseGrant(ctx, &clientpb.LeaseGrantRequest{TTL: 3600})).ID
+	orPanic(auth.RoleAdd(ctx, &clientpb.AuthRoleAddRequest{Name: "tenant"}))
+	orPanic(auth.UserAdd(ctx, &clientpb.AuthUserAddRequest{Name: "alice", Password: "secret"}))
+	orPanic(runOn(t, old, old, "quota set", "--writes", "5", "tenant"))
+	// So much is overwritten and compacted at once that the node drops it early.
+	orPanic(keys.Put(ctx, &clientpb.PutRequest{Key: []byte("k"), Value: make([]byte, 1<<20)}))
+	compacted := orPanic(keys.Put(ctx, &clientpb.PutRequest{Key: []byte("k"), Value: []byte("v")})).Header.Revision
+	orPanic(keys.Compact(ctx, &clientpb.CompactionRequest{Revision: compacted, Physical: true}))
+	seen := orPanic(keys.Put(ctx, &clientpb.PutRequest{Key: []byte("leased"), Lease: lease})).Header
+	nodes, _, err := registry.New(old.Store(), "dev-cluster").NewNodeList().Refresh(ctx)
+	if err = errors.Join(err, os.RemoveAll(filepath.Join(dir, "objects"))); err != nil {
+		t.Fatal(err)
+	}
+
+	rescue := func(from ...string) string {
+		t.Helper()
+		into := t.TempDir()
+		var r rescueResult
+		out, err := split(t, append([]string{"rescue", "--into-dir", filepath.Join(into, "objects"), "-o", "json"}, from...)...)
+		if err = errors.Join(err, json.Unmarshal([]byte(out), &r)); err != nil ||
+			int64(r.Revision) != seen.Revision || r.NodeID != "node-1" || r.Keys != 2 || r.Leases != 1 || r.Users != 1 || r.Quotas != 1 || r.Missing == "" {
+			t.Fatalf("%v: %+v, %v", from, r, err)
+		}
+		verifytest.SoundDir(t, filepath.Join(into, "objects"))
+		return into
+	}
+	admin, data := old.AdminFiles(), filepath.Join(dir, "node-1")
+	fromNode := rescue("--from-node", nodes[0].PeerURLs[0], "--tls-ca", admin.CA, "--tls-cert", admin.Cert, "--tls-key", admin.Key)
+	rescue("--from-data-dir", data)
+	conn.Close()
+	_ = old.Close() // it misses its bucket
+	before := filesIn(t, data)
+	fromDir := rescue("--from-data-dir", data)
+	if !maps.Equal(before, filesIn(t, data)) {
+		t.Error("the data directory was changed")
+	}
+
+	for _, dir := range []string{fromNode, fromDir} {
+		c, conn := startAsAdmin(t, ctx, dir)
+		keys := clientpb.NewKVClient(conn)
+		got := orPanic(keys.Range(ctx, &clientpb.RangeRequest{Key: []byte("k")}))
+		if string(got.Kvs[0].Value) != "v" || got.Header.Revision < seen.Revision+registry.MostAheadByQuorum || got.Header.RaftTerm <= seen.RaftTerm {
+			t.Errorf("%v after %v", got, seen)
+		}
+		if _, err := keys.Range(ctx, &clientpb.RangeRequest{Key: []byte("k"), Revision: seen.Revision + 1}); !errors.Is(rpctypes.Error(err), rpctypes.ErrCompacted) {
+			t.Errorf("a revision that another node may have had: %v", err)
+		}
+		if l := orPanic(clientpb.NewLeaseClient(conn).LeaseTimeToLive(ctx, &clientpb.LeaseTimeToLiveRequest{ID: lease, Keys: true})); l.GrantedTTL != 3600 || len(l.Keys) != 1 {
+			t.Errorf("the lease: %v", l)
+		}
+		orPanic(clientpb.NewAuthClient(conn).UserGet(ctx, &clientpb.AuthUserGetRequest{Name: "alice"}))
+		if out := orPanic(runOn(t, c, c, "quota list")); !strings.Contains(out, "tenant") {
+			t.Errorf("the quota:\n%s", out)
+		}
+		orPanic(keys.Put(ctx, &clientpb.PutRequest{Key: []byte("k")}))
+		orPanic(runOn(t, c, c, "status"))
+		mustRun(t, "snapshot", "create", "--config", c.ConfigFile())
+		verifytest.SoundDir(t, filepath.Join(dir, "objects"))
+	}
+}
+
+func TestRescueRefuses(t *testing.T) {
+	garbage := t.TempDir()
+	if err := os.WriteFile(filepath.Join(garbage, "netsy.db"), []byte(strings.Repeat("x", 4096)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for says, args := range map[string][]string{
+		"from which disk":      {"--dry-run"},
+		"where to":             {"--from-data-dir", garbage},
+		"there is no netsy.db": {"--dry-run", "--from-data-dir", t.TempDir()},
+		"not a database":       {"--dry-run", "--from-data-dir", garbage},
+		"with --from-data-dir": {"--dry-run", "--from-node", "127.0.0.1:1"},
+		"something in the":     {"--from-data-dir", garbage, "--into-config", keep(t).config},
+	} {
+		if _, err := run(t, append([]string{"rescue"}, args...)...); err == nil || !strings.Contains(err.Error(), says) {
+			t.Errorf("%v: %v, want %q", args, err, says)
+		}
+	}
+}

@@ -1,0 +1,138 @@
+package restore
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
+	"github.com/netsy-io/netsy/internal/bucket/buckettest"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+func TestAbove(t *testing.T) {
+	times := []time.Time{{}, clockStart, clockStart.Add(time.Second), clockStart.AddDate(1, 0, 0), clockStart.AddDate(50, 0, 0)}
+	for _, rev := range []record.Revision{0, 1, 1e6, 1e11, 3e12} {
+		for _, epoch := range []record.Epoch{0, 7, 1e11} {
+			var before record.Pos
+			for _, now := range times {
+				to, err := Past{rev, epoch}.Above(now)
+				if err != nil || to.Revision < rev+registry.MostAheadByQuorum || to.Epoch <= epoch || to.Revision < before.Revision || to.Epoch < before.Epoch {
+					t.Errorf("above %d@%d at %v: %v after %v, %v", rev, epoch, now, to, before, err)
+				}
+				before = to
+			}
+		}
+	}
+	if to, err := (Past{}).Above(clockStart.AddDate(60, 0, 0)); err == nil {
+		t.Errorf("by a clock that is decades ahead: %v", to)
+	}
+	for _, rev := range []record.Revision{maxJump - 1, 1<<63 - 1} {
+		if to, err := (Past{Revision: rev}).Above(clockStart); err == nil {
+			t.Errorf("above %d: %v", rev, to)
+		}
+	}
+}
+
+// begun restores into a new bucket, and returns that with the cluster.json with which an elector begins there.
+func begun(t *testing.T, o Options) (objectstore.Store, registry.Cluster, Result, []record.Record) {
+	t.Helper()
+	d, res, err := Make(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	var recs []record.Record
+	if err := d.Each(func(r *record.Record) error { recs = append(recs, *r); return nil }); err != nil {
+		t.Fatal(err)
+	}
+	into := memstore.New(nil)
+	snapshots := snapshot.New(into, snapshot.Options{})
+	if _, err := snapshots.Publish(t.Context(), d, nil); err != nil {
+		t.Fatal(err)
+	}
+	c, err := bootstrap.New(bootstrap.Options{Store: into, Registry: registry.New(into, "demo"), Snapshots: snapshots}).Settle(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return into, c, res, recs
+}
+
+// Whichever revision is restored, and whatever the clock says, the state is that revision's, and the cluster begins
+// above all that the source may have acknowledged. A fake clock shows the year 2000, so it adds nothing.
+func TestJumpClearsTheSource(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := buckettest.Long(t)
+		for rev := record.Revision(5); rev <= 17; rev++ {
+			into, c, res, recs := begun(t, Options{Source: b.Store, Target: Target{Revision: rev}, Jump: JumpAlways})
+			if c.Origin < 17+registry.MostAheadByQuorum || c.CompactionRevision != c.Origin || c.Epoch <= 4 || res.Kept.Revision != rev {
+				t.Errorf("to %d: %+v begins %+v", rev, res, c)
+			}
+			internal := func(r record.Record) bool { return r.Internal() }
+			same := func(a, b record.Record) bool {
+				return a.Pos() == b.Pos() && a.Version == b.Version && string(a.Key) == string(b.Key) && string(a.Value) == string(b.Value)
+			}
+			if got, want := slices.DeleteFunc(recs, internal), slices.DeleteFunc(b.At(rev, rev), internal); !slices.EqualFunc(got, want, same) {
+				t.Errorf("to %d: %v, want %v", rev, got, want)
+			}
+			_, again, _, _ := begun(t, Options{Source: into, Target: Target{Revision: c.Origin}, Jump: JumpAlways})
+			if again.Origin < c.Origin+registry.MostAheadByQuorum || again.Epoch <= c.Epoch {
+				t.Errorf("to %d, and again from there: %+v after %+v", rev, again, c)
+			}
+		}
+	})
+}
+
+// A second restore from one source clears what the first one's cluster has shown, though the source knows nothing of it.
+func TestSecondRestoreFromOneSource(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(clockStart.AddDate(1, 0, 0)))
+		for _, jump := range []Jump{JumpAlways, JumpNever} {
+			o := Options{Source: buckettest.Long(t).Store, Target: Target{Revision: 9}, Jump: jump}
+			_, first, _, _ := begun(t, o)
+			time.Sleep(time.Minute)
+			_, second, _, _ := begun(t, o)
+			if second.Epoch < first.Epoch+60 || jump == JumpAlways && second.Origin < first.Origin+60*1000 {
+				t.Errorf("%+v a minute after %+v", second, first)
+			}
+		}
+	})
+}
+
+func TestEpochNeverGoesBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := buckettest.Long(t)
+		b.Remove(objectlog.ChunkKey(13)) // a gap doesn't hide the end
+		for known, above := range map[record.Epoch]record.Epoch{0: 4, 50: 50} {
+			_, c, res, _ := begun(t, Options{Source: b.Store, Target: Target{Revision: 6}, Past: Past{Epoch: known}})
+			if c.Epoch <= above || c.Origin != 6 || res.Jumped || res.Last.Epoch != 1 {
+				t.Errorf("%+v begins %+v, want an epoch above %d", res, c, above)
+			}
+		}
+	})
+}
+
+func TestJumpIfKubernetes(t *testing.T) {
+	b := buckettest.New(t)
+	b.Seal(1)
+	b.Write("a", "/app/secrets/a/b")
+	b.Flush()
+	jumps := func(rev record.Revision) bool {
+		_, _, res, _ := begun(t, Options{Source: b.Store, Target: Target{Revision: rev}, Jump: JumpIfKubernetes})
+		return res.Jumped
+	}
+	if jumps(2) || jumps(3) {
+		t.Error("it jumps without Kubernetes")
+	}
+	b.Write("/registry/pods/default/web")
+	b.Flush()
+	if !jumps(4) || !jumps(2) {
+		t.Errorf("with Kubernetes' keys: %v; to a moment before them: %v", jumps(4), jumps(2))
+	}
+}

@@ -1,0 +1,136 @@
+package mvcc
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"hash/crc64"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// Salvaged is a private copy of a node's data directory, opened as a Store.
+type Salvaged struct {
+	*Store
+	ClusterID, NodeID string
+	Damage            string // why the node had stopped trusting its file; empty: it had not
+}
+
+// Salvage copies the SQLite files of the data directory from into a new directory below temp, and opens the copy. It
+// only reads from, and takes no lock there: opening the original would replay its WAL, and count a start. The node
+// may even run, as long as it doesn't write. Close removes the copy.
+func Salvage(ctx context.Context, from, temp string) (_ *Salvaged, err error) {
+	dir, err := os.MkdirTemp(temp, "netsy-salvage-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, os.RemoveAll(dir))
+		}
+	}()
+	if err := copyDatabase(ctx, from, dir); err != nil {
+		return nil, err
+	}
+	s := &Salvaged{}
+	if s.ClusterID, s.NodeID, err = readIdentity(ctx, dir); err != nil {
+		return nil, err
+	}
+	if s.Store, err = Open(ctx, Options{Dir: dir, ClusterID: s.ClusterID, NodeID: s.NodeID}); err != nil {
+		return nil, err
+	}
+	if note, err := os.ReadFile(filepath.Join(from, dbName+markedCorrupt)); err == nil {
+		if of, why, _ := strings.Cut(string(note), "\n"); of == s.Incarnation() {
+			s.Damage = why
+		}
+	}
+	return s, nil
+}
+
+// Close closes the copy, and removes it.
+func (s *Salvaged) Close() error { return errors.Join(s.Store.Close(), os.RemoveAll(s.Dir())) }
+
+// copyAttempts bounds how often a copy begins again because the node wrote meanwhile.
+const copyAttempts = 3
+
+// copyDatabase copies the database with its WAL or journal. If a second reading finds the same bytes, the copy is
+// what a crash at one moment would have left, and SQLite recovers from that.
+func copyDatabase(ctx context.Context, from, to string) error {
+	if _, err := os.Stat(filepath.Join(from, dbName)); errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("there is no %s in it: name the directory that the node has as --data-dir", dbName)
+	}
+	for range copyAttempts {
+		copied, err := readDatabase(ctx, from, to)
+		if err != nil {
+			return err
+		}
+		if again, err := readDatabase(ctx, from, ""); err != nil || maps.Equal(copied, again) {
+			return err
+		}
+	}
+	return errors.New("its node keeps writing to it: stop the node first")
+}
+
+// readDatabase returns the checksums of the database's files in from. It also copies them into to, unless that is "".
+func readDatabase(ctx context.Context, from, to string) (map[string]uint64, error) {
+	sums := map[string]uint64{}
+	for _, name := range []string{dbName, dbName + "-wal", dbName + "-journal"} {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		sum := crc64.New(crc64.MakeTable(crc64.ECMA))
+		var w io.Writer = sum
+		var copied *os.File
+		if to != "" {
+			var err error
+			if copied, err = os.Create(filepath.Join(to, name)); err != nil { // SQLite ignores an empty WAL or journal
+				return nil, err
+			}
+			w = io.MultiWriter(sum, copied)
+		}
+		err := copyIfThere(w, filepath.Join(from, name))
+		if copied != nil {
+			err = errors.Join(err, copied.Close())
+		}
+		if err != nil {
+			return nil, err
+		}
+		sums[name] = sum.Sum64()
+	}
+	return sums, nil
+}
+
+func copyIfThere(w io.Writer, path string) error {
+	f, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	_, err = io.Copy(w, f)
+	return err
+}
+
+// readIdentity returns whose the database in dir is.
+func readIdentity(ctx context.Context, dir string) (clusterID, nodeID string, err error) {
+	path, err := filepath.Abs(filepath.Join(dir, dbName))
+	if err != nil {
+		return "", "", err
+	}
+	db, err := sql.Open("sqlite3", dsn(path, true))
+	if err == nil {
+		err = db.QueryRowContext(ctx, "SELECT cluster_id, node_id FROM meta").Scan(&clusterID, &nodeID)
+		err = errors.Join(err, db.Close())
+	}
+	if err != nil {
+		return "", "", sqlError("read whose the file is", err)
+	}
+	return clusterID, nodeID, nil
+}

@@ -1,0 +1,101 @@
+package clusterview
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/pin"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Reach is how far back a cluster can be restored.
+type Reach struct {
+	Oldest    *Moment  `json:"oldest"`           // the oldest of all the moments below; null: there is no history yet
+	Since     *Moment  `json:"any_moment_since"` // every moment from this one on; null: there is no history yet
+	Snapshots []Moment `json:"snapshots"`        // the single moments before Since, the oldest first
+	Pins      []Pin    `json:"pins"`
+}
+
+// Moment is a revision that can be restored, and a time by which it had been written.
+type Moment struct {
+	Revision record.Revision `json:"revision"`
+	Time     time.Time       `json:"time"`
+}
+
+func (m Moment) String() string { return fmt.Sprintf("%s (revision %d)", showTime(m.Time), m.Revision) }
+
+// Pin is a named moment.
+type Pin struct {
+	Name string `json:"name"`
+	Moment
+	Expires time.Time `json:"expires_at"` // by the store's clock
+}
+
+// Reach costs two listings, and up to 2 x log2(snapshots) + 2 small reads. It comes after Leadership.
+func (r *Reader) Reach(ctx context.Context) (*Reach, error) {
+	snapshots, err := bucket.Snapshots(ctx, r.store)
+	if err != nil {
+		return nil, err
+	}
+	since, stored, err := bucket.UnbrokenSince(ctx, r.store, snapshots, r.origin)
+	if err != nil {
+		return nil, err
+	}
+	pins, err := pin.List(ctx, r.store)
+	if err != nil {
+		return nil, err
+	}
+	reach := &Reach{Snapshots: []Moment{}, Pins: []Pin{}}
+	for _, s := range snapshots {
+		if s.Revision < since {
+			reach.Snapshots = append(reach.Snapshots, Moment{s.Revision, s.Modified.UTC()})
+		}
+	}
+	all := slices.Clone(reach.Snapshots)
+	if since > 0 {
+		reach.Since = &Moment{since, stored.UTC()}
+		all = append(all, *reach.Since)
+	}
+	for _, p := range pins {
+		m := Moment{p.Revision, p.Time}
+		reach.Pins, all = append(reach.Pins, Pin{p.Name, m, p.Expires().UTC()}), append(all, m)
+	}
+	for i, m := range all {
+		if reach.Oldest == nil || m.Revision < reach.Oldest.Revision {
+			reach.Oldest = &all[i]
+		}
+	}
+	return reach, nil
+}
+
+func (r *Reach) String() string {
+	switch {
+	case r == nil:
+		return "unknown"
+	case r.Oldest == nil:
+		return "nothing yet"
+	}
+	var parts []string
+	if r.Since != nil {
+		parts = append(parts, fmt.Sprintf("any moment since %v", r.Since))
+	}
+	switch n := len(r.Snapshots); {
+	case n == 1:
+		parts = append(parts, fmt.Sprintf("a snapshot of %v", r.Snapshots[0]))
+	case n > 1:
+		parts = append(parts, fmt.Sprintf("%d snapshots back to %v", n, r.Snapshots[0]))
+	}
+	if len(r.Pins) > 0 {
+		oldest := slices.MinFunc(r.Pins, func(a, b Pin) int { return a.Time.Compare(b.Time) })
+		if len(r.Pins) == 1 {
+			parts = append(parts, fmt.Sprintf("the pin %s of %v", oldest.Name, oldest.Moment))
+		} else {
+			parts = append(parts, fmt.Sprintf("%d pins back to %v", len(r.Pins), oldest.Moment))
+		}
+	}
+	return strings.Join(parts, "; ")
+}
