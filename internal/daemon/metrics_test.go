@@ -17,6 +17,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/identity"
 )
 
 var update = flag.Bool("update", false, "rewrite the lists of docs/metrics.md")
@@ -52,6 +53,10 @@ func TestMetricsPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.await(t, "netsy_primary_snapshot_revision", "netsy_primary_tenant_quota_bytes", "etcd_network_peer_round_trip_time_seconds")
+	listener := identity.ListenerTLSOptions{CertFile: a.d.TLS.Cert, KeyFile: a.d.TLS.Key, Metrics: a.d.tls}
+	if _, err := identity.OpenListenerTLS(listener); err != nil {
+		t.Fatal(err)
+	}
 	want := lists(t, a.d.metrics, b.d.metrics, compactor)
 	page, err := os.ReadFile(metricsPage)
 	if err != nil {

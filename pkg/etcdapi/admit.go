@@ -40,6 +40,9 @@ func (s *Server) admit(ctx context.Context, who rule) (context.Context, error) {
 func (s *Server) caller(ctx context.Context) *auth.Caller {
 	id, ok := identity.FromContext(ctx)
 	if id.Role == identity.RoleGuest {
+		if id.Name == identity.Nameless {
+			id.Name = auth.Nameless
+		}
 		return &auth.Caller{Token: tokenIn(ctx), Name: id.Name, Right: auth.UntilEnabled}
 	}
 	if !ok || s.o.Profile != ProfileEtcd {

@@ -23,7 +23,9 @@ func (s *Server) HTTP(calls http.Handler) http.Handler {
 		mux.Handle("POST /v3/", gateway)
 		mux.Handle("POST /v3beta/", gateway)
 	}
-	mux.HandleFunc("GET /version", s.beforeLogin(serveVersion))
+	mux.HandleFunc("GET /version", s.beforeLogin(func(w http.ResponseWriter, _ *http.Request) {
+		answer(w, http.StatusOK, reportedVersions)
+	}))
 	mux.HandleFunc("GET /health", s.beforeLogin(s.health))
 	return mux
 }
@@ -52,9 +54,7 @@ type versions struct {
 	Storage string `json:"storage"`
 }
 
-func serveVersion(w http.ResponseWriter, _ *http.Request) {
-	answer(w, http.StatusOK, versions{Server: reportedVersion, Cluster: reportedCluster, Storage: reportedCluster})
-}
+var reportedVersions = versions{Server: reportedVersion, Cluster: reportedCluster, Storage: reportedCluster}
 
 // health is 200 if there is no alarm, but those of ?exclude=, and a read is answered: one that is proven
 // current, or with ?serializable=true one of this node alone.

@@ -1,6 +1,7 @@
 package etcdapi
 
 import (
+	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
@@ -30,6 +31,12 @@ func (s *Server) ListenerHTTP(calls, metrics http.Handler, o ListenerOptions) ht
 		mux.Handle("POST /v3beta/", gateway)
 	}
 	return o.guard(mux)
+}
+
+func serveVersion(w http.ResponseWriter, _ *http.Request) {
+	text, _ := json.Marshal(reportedVersions) // of three strings
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(text) // without a line end, as etcd's
 }
 
 // withoutCommonNames refuses what etcd refuses: while Auth is on, a request to the gateway from a client whose

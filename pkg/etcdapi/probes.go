@@ -11,6 +11,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/metadata"
 )
 
 // Probes answers /livez, /readyz and /health as etcd does (server/etcdserver/api/etcdhttp/health.go), and /metrics by
@@ -127,15 +128,17 @@ func (s *Server) readOwnCopy(ctx context.Context) error {
 	return nil
 }
 
-// readCheck returns a check that reads a key. Where the read would wait for a Primary, the check fails at once.
+// readCheck returns a check that reads a key. A read that needs a Primary fails as soon as the node has
+// lost it, rather than after the request timeout.
 func (s *Server) readCheck(serializable bool) check {
 	return func(ctx context.Context) error {
-		needsPrimary := !serializable || s.o.Backend.Store().Snapshot().Revision() == 0
-		if needsPrimary && s.o.Backend.Status().LeaderID == 0 {
-			return rpctypes.ErrNoLeader
+		if !serializable || s.o.Backend.Store().Snapshot().Revision() == 0 {
+			ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader))
 		}
-		_, err := s.KV().Range(ctx, probeRange(serializable))
-		return rpctypes.Error(err)
+		return rpctypes.Error(s.whileLeader(ctx, func(ctx context.Context) error {
+			_, err := s.KV().Range(ctx, probeRange(serializable))
+			return err
+		}))
 	}
 }
 

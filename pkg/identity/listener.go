@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -19,6 +20,10 @@ import (
 // for nothing. A guest's name is the common name of its certificate if the listener takes those as user names, and
 // empty otherwise. No certificate can claim this role.
 const RoleGuest Role = "guest"
+
+// Nameless is the name of a guest whose certificate would name it, but has no common name. etcd tells such a caller of
+// gRPC from one without a certificate, and its gRPC proxy, whose certificate must have no common name, relies on that.
+const Nameless = "(no common name)"
 
 // Listener describes a socket that lets clients in as etcd does. It takes plain text, TLS, or both.
 type Listener struct {
@@ -77,21 +82,22 @@ func (l *Listener) admit(ctx context.Context) (context.Context, error) {
 	if p, ok := peer.FromContext(ctx); ok {
 		info, _ = p.AuthInfo.(credentials.TLSInfo)
 	}
-	return context.WithValue(ctx, contextKey{}, l.guest(info.State)), nil
+	return context.WithValue(ctx, contextKey{}, l.guest(info.State, Nameless)), nil
 }
 
 func (l *Listener) decideHTTP(state tls.ConnectionState, _ string) (Identity, error) {
 	if l.NoHTTP != "" {
 		return Identity{}, errors.New(l.NoHTTP)
 	}
-	return l.guest(state), nil
+	return l.guest(state, ""), nil
 }
 
 // guest returns the identity of a caller whose connection has the given state, which is empty for plain text.
-func (l *Listener) guest(state tls.ConnectionState) Identity {
+// nameless stands in for a common name that is empty.
+func (l *Listener) guest(state tls.ConnectionState, nameless string) Identity {
 	id := Identity{Role: RoleGuest}
 	if len(state.VerifiedChains) > 0 && l.TLS.o.CommonNames {
-		id.Name = state.VerifiedChains[0][0].Subject.CommonName
+		id.Name = cmp.Or(state.VerifiedChains[0][0].Subject.CommonName, nameless)
 	}
 	return id
 }

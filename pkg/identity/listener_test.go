@@ -185,6 +185,30 @@ func TestWhoGetsInAndAsWhom(t *testing.T) {
 	}
 }
 
+func TestCiphersOnTheClientPort(t *testing.T) {
+	ca := newTestCA(t, testCluster)
+	src := sourceOf(t, ca, ca.mustIssue(t, RolePeer, "node-1"))
+	tls12 := &tls.Config{InsecureSkipVerify: true, MaxVersion: tls.VersionTLS12, Certificates: []tls.Certificate{src.current().pair}}
+	for least, admitted := range map[uint16]bool{0: true, tls.VersionTLS13: false} {
+		creds, _, err := src.SharedPortWith(Ciphers{MinVersion: least}, ClientPort, Policy{}, nil, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		socket, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		server := grpc.NewServer(creds)
+		var serving sync.WaitGroup
+		serving.Go(func() { _ = server.Serve(socket) })
+		if err := call(t, socket.Addr().String(), credentials.NewTLS(tls12)); (status.Code(err) == codes.Unimplemented) != admitted {
+			t.Errorf("TLS 1.2 where %x is the minimum: %v", least, err)
+		}
+		server.Stop()
+		serving.Wait()
+	}
+}
+
 func TestPlainAndSelfSignedOnOnePort(t *testing.T) {
 	s := listenWith(t, Listener{Plain: true}, &ListenerTLSOptions{SelfSigned: []string{"localhost", "127.0.0.1"}})
 	s.expect(t, nil, "guest:")

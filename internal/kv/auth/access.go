@@ -31,6 +31,9 @@ type Caller struct {
 	Right Right
 }
 
+// Nameless is the Name of a caller whose certificate has no common name.
+const Nameless = "\x00"
+
 type callerKey struct{}
 
 // WithCaller returns a context for requests of c.
@@ -86,7 +89,7 @@ func (s *State) Access(c *Caller, now time.Time) Access {
 	case a.right != Nothing:
 	case c.Name == "":
 		a.err = rpctypes.ErrGRPCUserEmpty
-	case s.users[c.Name] != nil:
+	case s.users[c.Name] != nil && c.Name != Nameless:
 		a.user = s.users[c.Name]
 	case c.Right == UntilEnabled: // etcd treats a common name that is no user's as a user without roles
 		a.user, a.unknown = &authpb.User{Name: []byte(c.Name)}, true
@@ -111,6 +114,8 @@ func (a Access) Root() error {
 		return nil
 	case a.user == nil:
 		return ErrForRoot
+	case a.unknown && a.Is(Nameless):
+		return rpctypes.ErrGRPCUserEmpty
 	case a.unknown:
 		return rpctypes.ErrGRPCUserNotFound
 	}
