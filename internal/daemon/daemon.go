@@ -61,13 +61,13 @@ func newProcess(ctx context.Context, p *config.Process, log hclog.Logger) (*proc
 	d.tls = identity.NewMetrics(d.metrics)
 	d.rpcs = grpcprom.NewServerMetrics(grpcprom.WithServerHandlingTimeHistogram())
 	d.metrics.MustRegister(d.rpcs)
+	if err := d.openListenerTLS(); err != nil {
+		return nil, fmt.Errorf("reading certificates: %w", err)
+	}
 	if p.TrustsBucket() {
 		return d, nil // join makes the source, once the health port answers
 	}
 	if d.source, err = identity.Open(identity.Options{Files: p.TLS, Host: p.ClientHost(), Logger: log.Named("identity"), Metrics: d.tls}); err != nil {
-		return nil, fmt.Errorf("reading certificates: %w", err)
-	}
-	if err := d.openListenerTLS(); err != nil {
 		return nil, fmt.Errorf("reading certificates: %w", err)
 	}
 	return d, nil

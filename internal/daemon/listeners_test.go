@@ -7,7 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/identity"
 )
 
 // TestUnixSocketInTheWay: only the socket of a process that has ended is replaced.
@@ -37,6 +40,21 @@ func TestUnixSocketInTheWay(t *testing.T) {
 		t.Fatal(err)
 	}
 	second.Close()
+}
+
+// TestListenerTLSWithEitherTrust: the listeners' certificate doesn't depend on how the cluster's processes trust each other.
+func TestListenerTLSWithEitherTrust(t *testing.T) {
+	p := newWorld(t).settings(t, 1)
+	p.Listeners = config.Listeners{ClientURLs: "https://127.0.0.1:0", CertFile: p.TLS.Cert, KeyFile: p.TLS.Key}
+	for _, p.TLS = range []identity.Files{p.TLS, {}} {
+		d, err := newProcess(t.Context(), p, hclog.NewNullLogger())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if l := d.listener(p.Listeners.Endpoints()[0]); l.TLS == nil || l.Plain || p.TrustsBucket() != (p.TLS.CA == "") {
+			t.Errorf("with the CA %q: %+v", p.TLS.CA, l)
+		}
+	}
 }
 
 func TestListenersLeaveFilesToTheNode(t *testing.T) {
