@@ -14,21 +14,22 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
 // smallDisk puts a file system of its own, of so many bytes, around the node's data
 // directory. It is false where that is not permitted.
-func (c *cluster) smallDisk(id string, size int) bool {
+func (c *site) smallDisk(m *cluster.Member, size int) bool {
 	c.t.Helper()
-	dir := c.path(id + "-disk")
+	dir := c.Path(m.ID + "-disk")
 	c.must(os.MkdirAll(dir, 0o755))
 	if err := unix.Mount("netsy-faults", dir, "tmpfs", 0, fmt.Sprintf("size=%d", size)); err != nil {
-		c.t.Logf("%s has no file system of its own: mount: %v", id, err)
+		c.t.Logf("%s has no file system of its own: mount: %v", m, err)
 		return false
 	}
 	c.t.Cleanup(func() { c.must(unix.Unmount(dir, unix.MNT_DETACH)) }) // its user is dead, or soon
-	c.members[id].data = filepath.Join(dir, "data")
+	m.DataDir = filepath.Join(dir, "data")
 	return true
 }
 
@@ -54,32 +55,32 @@ func fill(data string) (undo func() error, err error) {
 // TestFullDisks fills the disk of a replica, which the others do without, and then that
 // of the Primary, which another replaces.
 func TestFullDisks(t *testing.T) {
-	c := newCluster(t, nil, usual...)
-	for _, id := range c.nodes() {
-		if !c.smallDisk(id, 64<<20) {
+	c := newCluster(t, threeNodes)
+	for _, m := range c.Nodes() {
+		if !c.smallDisk(m, 64<<20) {
 			t.Skip("disks can't be filled here")
 		}
 	}
 	c.startAll()
-	c.awaitVoters()
+	c.AwaitVoters()
 	u := c.use(t)
 	u.more(50)
 	for _, replica := range []bool{true, false} {
-		victim := c.awaitActive()
+		victim := c.AwaitPrimary()
 		if replica {
-			victim = c.other(victim)
+			victim = c.otherNode(victim)
 		}
-		ballast, err := fill(c.members[victim].data)
+		ballast, err := fill(victim.DataDir)
 		c.must(err)
-		c.members[victim].AwaitHealth(c.ctx, c.members[victim].health, "/readyz", "says that its disk is full", func(h proc.Health) bool {
+		victim.AwaitHealth("/readyz", "says that its disk is full", func(h proc.Health) bool {
 			return h.Status == 503 && strings.Contains(h.Reason, "full")
 		})
 		if !replica {
-			c.deposed(victim)
+			c.AwaitNewPrimary(victim)
 		}
 		u.more(50)
 		c.must(ballast())
-		c.awaitVoters()
+		c.AwaitVoters()
 		u.more(50)
 	}
 	u.conclude()

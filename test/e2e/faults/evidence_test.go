@@ -10,12 +10,10 @@ import (
 	"testing"
 	"time"
 
-	bucketread "github.com/netsy-io/netsy/internal/bucket"
-	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/ctl/verify/verifytest"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/test/internal/check"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/load"
 )
 
@@ -25,47 +23,47 @@ const pace = 20 * time.Millisecond
 // use is the clients of a run: writers and readers at every node and through etcd's own
 // client of them all, and a watch of every node from the beginning.
 type use struct {
-	c       *cluster
+	c       *site
 	h       *check.History
 	loads   []*load.Load
-	watches map[string]*load.Watcher
-	clients map[string]*load.Client
+	watches map[*cluster.Member]*load.Watcher
+	clients map[*cluster.Member]*load.Client
 	gone    []*load.Watcher // of nodes that have left
 	begun   int
 }
 
 // use starts the clients.
-func (c *cluster) use(t testing.TB) *use {
+func (c *site) use(t testing.TB) *use {
 	t.Helper()
 	u := c.watch(t)
-	for _, id := range c.nodes() {
-		u.begin(t, u.clients[id], id)
+	for _, m := range c.Nodes() {
+		u.begin(t, u.clients[m], m.ID)
 	}
 	u.begin(t, c.roamingClient(), "any")
 	return u
 }
 
 // watch starts the watches only: who writes is the caller's choice.
-func (c *cluster) watch(t testing.TB) *use {
+func (c *site) watch(t testing.TB) *use {
 	t.Helper()
-	u := &use{c: c, h: check.NewHistory(), watches: map[string]*load.Watcher{}, clients: map[string]*load.Client{}}
-	for _, id := range c.nodes() {
-		u.see(t, id)
+	u := &use{c: c, h: check.NewHistory(), watches: map[*cluster.Member]*load.Watcher{}, clients: map[*cluster.Member]*load.Client{}}
+	for _, m := range c.Nodes() {
+		u.see(t, m)
 	}
 	return u
 }
 
-func (u *use) see(t testing.TB, id string) {
+func (u *use) see(t testing.TB, m *cluster.Member) {
 	t.Helper()
-	u.clients[id] = u.c.client(id)
-	u.watches[id] = load.Watch(t, u.clients[id], 1)
+	u.clients[m] = m.Client()
+	u.watches[m] = load.Watch(t, u.clients[m], 1)
 }
 
 // at adds the clients of one node.
-func (u *use) at(t testing.TB, id string) {
+func (u *use) at(t testing.TB, m *cluster.Member) {
 	t.Helper()
-	u.see(t, id)
-	u.begin(t, u.clients[id], id)
+	u.see(t, m)
+	u.begin(t, u.clients[m], m.ID)
 }
 
 func (u *use) begin(t testing.TB, cl *load.Client, name string) {
@@ -100,55 +98,40 @@ func (u *use) unanswered() (ops []check.Op) {
 func (u *use) conclude() {
 	t, c := u.c.t, u.c
 	t.Helper()
-	c.awaitActive()
+	c.AwaitPrimary()
 	for _, l := range u.loads {
 		l.Stop()
 	}
-	load.EndLeases(t, c.ctx, u.h, u.clients[c.nodes()[0]])
+	load.EndLeases(t, c.ctx, u.h, u.clients[c.Nodes()[0]])
 	e := check.Evidence{Counters: []string{load.CounterKey}, Patience: time.Minute}
-	for _, id := range c.nodes() { // through each, so each has everything before
-		e.End = load.Sentinel(t, c.ctx, u.h, u.clients[id])
-		load.ReadAll(t, c.ctx, u.h, u.clients[id]) // judged as any read
+	for _, m := range c.Nodes() { // through each, so each has everything before
+		e.End = load.Sentinel(t, c.ctx, u.h, u.clients[m])
+		load.ReadAll(t, c.ctx, u.h, u.clients[m]) // judged as any read
 	}
-	for _, id := range c.nodes() {
-		fresh := load.Watch(t, u.clients[id], max(1, e.End/2))
-		e.Watches = append(e.Watches, u.watches[id].Through(t, c.ctx, e.End), fresh.Through(t, c.ctx, e.End))
+	for _, m := range c.Nodes() {
+		fresh := load.Watch(t, u.clients[m], max(1, e.End/2))
+		e.Watches = append(e.Watches, u.watches[m].Through(t, c.ctx, e.End), fresh.Through(t, c.ctx, e.End))
 		fresh.Stop()
 	}
 	for _, w := range u.gone {
 		e.Watches = append(e.Watches, w.Seen(0))
 	}
-	e.State = load.ReadAll(t, c.ctx, u.h, u.clients[c.nodes()[0]])
-	u.stopAll()
-	e.Chunks = c.readLog()
+	e.State = load.ReadAll(t, c.ctx, u.h, u.clients[c.Nodes()[0]])
+	for _, w := range slices.Concat(slices.Collect(maps.Values(u.watches)), u.gone) {
+		w.Stop()
+		for _, fault := range w.Faults() {
+			t.Error(check.Broken, fault)
+		}
+	}
+	c.AwaitPrimary()
+	c.StopAll()
+	e.Chunks = c.Chunks() // none is old enough to be freed, however many snapshots there are
 	e.Copies = c.readCopies(record.Revision(e.End))
 	e.Ops, e.Leases = u.h.Ops(), u.h.Leases()
 	for _, fault := range e.Faults() {
 		t.Error(check.Broken, fault)
 	}
 	u.report(e)
-}
-
-// stopAll ends every process by itself: electors first, so that nobody is elected any
-// more, then the Primary, which hands what is not yet there to the object log.
-func (u *use) stopAll() {
-	c := u.c
-	for _, w := range slices.Concat(slices.Collect(maps.Values(u.watches)), u.gone) {
-		w.Stop()
-		for _, fault := range w.Faults() {
-			c.t.Error(check.Broken, fault)
-		}
-	}
-	active := c.awaitActive()
-	for _, id := range c.electors() {
-		c.stop(id)
-	}
-	c.stop(active)
-	for _, id := range c.nodes() {
-		if id != active {
-			c.stop(id)
-		}
-	}
 }
 
 func (u *use) report(e check.Evidence) {
@@ -170,35 +153,21 @@ func (u *use) report(e check.Evidence) {
 		count[check.Done], count[check.Refused], count[check.Unknown], reads, len(e.Leases), e.End, len(e.Chunks), len(epochs), len(e.State))
 }
 
-// readLog reads every chunk of the object log straight from the bucket: none is old
-// enough to be freed, however many snapshots there are.
-func (c *cluster) readLog() (chunks []objectlog.Chunk) {
-	c.t.Helper()
-	verifytest.Sound(c.t, c.store)
-	contents, err := bucketread.List(c.ctx, c.store)
-	c.must(err)
-	c.must(bucketread.ReadChunks(c.ctx, c.store, contents.Chunks, func(ch *bucketread.Chunk) error {
-		chunks = append(chunks, objectlog.Chunk{Header: ch.Header, Records: ch.Records})
-		return ch.Err
-	}))
-	return chunks
-}
-
 // readCopies reads what each node, now stopped, has on its disk. Each had shown its
 // clients everything through rev.
-func (c *cluster) readCopies(rev record.Revision) (copies []check.Copy) {
+func (c *site) readCopies(rev record.Revision) (copies []check.Copy) {
 	c.t.Helper()
-	for _, id := range c.nodes() {
-		cp := check.Copy{Name: id, Through: rev}
-		c.must(c.readCopy(id, rev, &cp))
+	for _, m := range c.Nodes() {
+		cp := check.Copy{Name: m.ID, Through: rev}
+		c.must(c.readCopy(m, rev, &cp))
 		copies = append(copies, cp)
 	}
 	return copies
 }
 
-func (c *cluster) readCopy(id string, rev record.Revision, cp *check.Copy) error {
+func (c *site) readCopy(m *cluster.Member, rev record.Revision, cp *check.Copy) error {
 	ctx := context.WithoutCancel(c.ctx)
-	s, err := mvcc.Open(ctx, mvcc.Options{Dir: c.members[id].data, ClusterID: clusterID, NodeID: id})
+	s, err := mvcc.Open(ctx, mvcc.Options{Dir: m.DataDir, ClusterID: c.ID, NodeID: m.ID})
 	if err != nil {
 		return err
 	}
@@ -210,9 +179,9 @@ func (c *cluster) readCopy(id string, rev record.Revision, cp *check.Copy) error
 }
 
 // leave ends the clients of a node that is gone for good. What its watch saw is judged.
-func (u *use) leave(id string) {
-	u.watches[id].Stop()
-	u.gone = append(u.gone, u.watches[id])
-	delete(u.watches, id)
-	delete(u.clients, id)
+func (u *use) leave(m *cluster.Member) {
+	u.watches[m].Stop()
+	u.gone = append(u.gone, u.watches[m])
+	delete(u.watches, m)
+	delete(u.clients, m)
 }

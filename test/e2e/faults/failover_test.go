@@ -11,33 +11,37 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/test/internal/check"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/load"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
 // failover is a way in which the Primary goes.
 type failover struct {
-	name    string
-	members []string
-	end     func(c *cluster, primary string) (back func()) // nil: who has ended is started again
+	name  string
+	shape []cluster.Option
+	end   func(c *site, primary *cluster.Member) (back func())
 }
 
 func failovers() []failover {
-	ended := func(end func(c *cluster, primary string)) func(*cluster, string) func() {
-		return func(c *cluster, primary string) func() { end(c, primary); return nil }
-	}
 	ways := []failover{
-		{"kill -9 of the Primary", usual, ended((*cluster).kill)},
-		{"SIGTERM of the Primary", usual, ended((*cluster).stop)},
-		{"kill -9 of the Primary and the leading elector", usual, ended(func(c *cluster, primary string) {
-			c.kill(c.leadingElector())
-			c.kill(primary)
-		})},
+		{"kill -9 of the Primary", threeNodes, func(c *site, primary *cluster.Member) func() {
+			primary.Kill()
+			return c.StartAll
+		}},
+		{"SIGTERM of the Primary", threeNodes, func(c *site, primary *cluster.Member) func() {
+			primary.Stop()
+			return c.StartAll
+		}},
+		{"kill -9 of the Primary and the leading elector", threeNodes, func(c *site, primary *cluster.Member) func() {
+			c.AwaitLeader().Kill()
+			primary.Kill()
+			return c.StartAll
+		}},
 	}
 	for _, loss := range losses {
-		ways = append(ways, failover{"two machines, the Primary's is " + loss.name, slices.Concat(twoMachines...), func(c *cluster, primary string) func() {
-			i := slices.IndexFunc(twoMachines, func(m []string) bool { return m[0] == primary })
-			return loss.lose(c, twoMachines[i])
+		ways = append(ways, failover{"two machines, the Primary's is " + loss.name, twoNodes, func(c *site, primary *cluster.Member) func() {
+			return loss.lose(c, c.machineOf(primary))
 		}})
 	}
 	return ways
@@ -52,31 +56,21 @@ func TestFailover(t *testing.T) {
 	}
 	for _, way := range failovers() {
 		t.Run(way.name, func(t *testing.T) {
-			c := newCluster(t, func(cfg map[string]any) {
-				delete(cfg, "heartbeat_interval")
-				delete(cfg, "elector")
-			}, way.members...)
+			c := newCluster(t, way.shape, defaultTimings...)
 			c.startAll()
 			u := c.watch(t)
 			m := &meter{c: c, h: u.h}
 			var gaps []time.Duration
 			var failures int
 			for i := range *runs {
-				c.awaitVoters()
+				c.AwaitVoters()
 				c.awaitStandby()
-				active := c.awaitActive()
+				active := c.AwaitPrimary()
 				var back func()
 				gap, failed := m.gap(fmt.Sprintf("%s/%d", way.name, i), active, func() { back = way.end(c, active) })
 				gaps, failures = append(gaps, gap), failures+failed
 				t.Logf("run %d: %v, %d writes failed", i+1, gap.Round(time.Millisecond), failed)
-				if back != nil {
-					back()
-				}
-				for _, id := range c.names(nil) {
-					if !c.members[id].Running() {
-						c.start(id)
-					}
-				}
+				back()
 			}
 			u.conclude()
 			t.Logf("no write acknowledged for, in %d runs\n%8s %8s %8s %8s %8s\n%s", *runs, "min", "median", "p90", "max", "failed", row(gaps, failures))
@@ -85,13 +79,13 @@ func TestFailover(t *testing.T) {
 }
 
 // awaitStandby waits until the leading elector has named another that may take over at once.
-func (c *cluster) awaitStandby() {
+func (c *site) awaitStandby() {
 	c.t.Helper()
 	proc.Until(c.t, c.ctx, "the lock names a standby", func(context.Context) error {
 		var lock struct {
 			Standby string `json:"standby"`
 		}
-		err := c.document("leader/elector.json", &lock)
+		err := c.Bucket.ReadJSON("leader/elector.json", &lock)
 		if err == nil && lock.Standby == "" {
 			err = errors.New("it names none")
 		}
@@ -107,21 +101,18 @@ func row(gaps []time.Duration, failed int) string {
 
 // meter has clients write through every node and finds the time without an answer.
 type meter struct {
-	c *cluster
+	c *site
 	h *check.History
 }
 
 // gap ends the victim while clients write through the other nodes, and returns the
 // longest time from just before that until they are served again in which no write was
 // acknowledged, and how many failed.
-func (m *meter) gap(name, victim string, end func()) (longest time.Duration, failed int) {
+func (m *meter) gap(name string, victim *cluster.Member, end func()) (longest time.Duration, failed int) {
 	m.c.t.Helper()
 	var loads []*load.Load
-	for _, id := range m.c.nodes() {
-		if id == victim {
-			continue
-		}
-		l := load.New(m.h, m.c.client(id), name+"/"+id)
+	for _, node := range cluster.Except(m.c.Nodes(), victim) {
+		l := load.New(m.h, node.Client(), name+"/"+node.ID)
 		l.Limit, l.Pace = 20*time.Second, 10*time.Millisecond
 		l.Work = []load.Job{load.Create, load.Create, load.Create, load.Create}
 		l.Start(m.c.t)
@@ -131,7 +122,7 @@ func (m *meter) gap(name, victim string, end func()) (longest time.Duration, fai
 	l.More(m.c.t, m.c.ctx, 50)
 	before := len(m.h.Ops())
 	end()
-	m.c.deposed(victim)
+	m.c.AwaitNewPrimary(victim)
 	l.More(m.c.t, m.c.ctx, 100)
 	for _, l := range loads {
 		l.Stop()

@@ -18,7 +18,6 @@ var (
 	runs     = flag.Int("runs", 0, "fail-overs of each kind to measure; 0: none")
 	keys     = flag.Int("keys", 0, "keys of a snapshot that starts are measured with; 0: none")
 	beside   = flag.String("beside", "", "directory with the netsy-node and netsy-elector of a release: members whose number is 1 run them, as in a rolling upgrade")
-	keep     = flag.String("keep", "", "directory to keep every cluster's files below")
 )
 
 func TestMain(m *testing.M) {

@@ -5,35 +5,34 @@ package faults
 import (
 	"testing"
 	"time"
+
+	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// TestOneNode: a node and two electors, killed in turn, through an object storage in
-// every mood.
+// TestOneNode: a node and two electors, killed in turn, through an object storage that
+// fails in every way.
 func TestOneNode(t *testing.T) {
-	c := newCluster(t, nil, "node-1", "elector-1", "elector-2")
+	c := newCluster(t, oneNode)
+	node := c.Node("node-1")
 	c.startAll()
 	u := c.use(t)
 	u.more(50)
-	c.kill("node-1")
-	c.start("node-1")
-	c.awaitActive()
+	node.Kill()
+	node.Start()
+	c.AwaitPrimary()
 	u.more(50)
-	c.kill(c.leadingElector())
+	c.AwaitLeader().Kill()
 	u.more(50)
-	for _, id := range c.electors() {
-		if !c.members[id].Running() {
-			c.start(id)
-		}
-	}
-	for _, m := range []mood{refusing, losing, slow, unreachable, late} {
-		t.Logf("the bucket is %s", m)
-		c.members["node-1"].store.is(m)
-		if m == unreachable || m == late {
+	c.StartAll()
+	for _, fault := range bucketFaults {
+		t.Logf("the bucket's fault: %s", fault)
+		node.SetBucketFault(fault)
+		if fault == cluster.Hanging || fault == cluster.Late {
 			<-time.After(3 * time.Second) // longer than a term without proof
 		} else {
 			u.more(5)
 		}
-		c.members["node-1"].store.is(well)
+		node.SetBucketFault(cluster.NoFault)
 		u.more(20)
 	}
 	u.conclude()

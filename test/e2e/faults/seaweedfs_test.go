@@ -5,29 +5,25 @@ package faults
 import (
 	"testing"
 
-	"github.com/netsy-io/netsy/test/internal/load"
-	"github.com/netsy-io/netsy/test/internal/seaweedfs"
+	"github.com/netsy-io/netsy/test/internal/cluster"
+	"github.com/netsy-io/netsy/test/internal/s3server"
 )
 
 // TestSeaweedFS kills the Primary, and then everything, over a SeaweedFS bucket with versioning.
 func TestSeaweedFS(t *testing.T) {
-	addr := seaweedfs.Start(t, seaweedfs.Options{AccessKey: s3Access, SecretKey: s3Secret, Bucket: s3Bucket, Versioned: true})
-	c := newClusterOn(t, func(testing.TB, string) *bucket { return bucketAt(t, addr) },
-		func(cfg map[string]any) { cfg["etcd_api"] = "etcd" }, usual...)
-	c.work = load.Etcd
+	c := newClusterOn(t, cluster.BucketOn(t, s3server.SeaweedFS(t, true)), threeNodes)
+	c.useEtcdAPI()
 	c.startAll()
-	c.awaitVoters()
+	c.AwaitVoters()
 	u := c.use(t)
 	u.more(50)
-	first := c.awaitActive()
-	c.kill(first)
-	c.deposed(first)
+	first := c.AwaitPrimary()
+	first.Kill()
+	c.AwaitNewPrimary(first)
 	u.more(50)
-	c.start(first)
-	c.awaitVoters()
-	for _, id := range c.names(nil) {
-		c.kill(id)
-	}
+	first.Start()
+	c.AwaitVoters()
+	c.KillAll()
 	c.startAll()
 	u.more(50)
 	u.conclude()

@@ -14,23 +14,23 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/test/internal/load"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
 // storm is a cluster to which random things happen, several at a time.
 type storm struct {
-	*cluster
+	*site
 	u       *use
 	rnd     *rand.Rand
 	ills    []ill
-	small   map[string]bool // nodes whose disk can be filled
-	counted map[string]int  // events of each kind
+	small   map[*cluster.Member]bool // nodes whose disk can be filled
+	counted map[string]int           // events of each kind
 }
 
 // ill is something that was done to the cluster and not yet undone.
 type ill struct {
 	what  string
-	whose []string // members that nothing else is done to meanwhile; none: links and moods
+	whose []*cluster.Member // members that nothing else is done to meanwhile; none: links and the bucket
 	mend  func()
 }
 
@@ -41,37 +41,32 @@ const most = 3
 // end all is mended: the cluster works again, and there is one history.
 func TestStorm(t *testing.T) {
 	rnd := random(t)
-	etcd := rnd.IntN(2) == 0
-	c := newCluster(t, func(cfg map[string]any) { // nodes that lost their disk load snapshots
-		cfg["snapshot"] = map[string]any{"threshold_records": 100, "retention": "24h"} // the judge reads the whole log
-		if etcd {                                                                      // transactions over several keys, and leases
-			cfg["etcd_api"] = "etcd"
-		}
-	}, append(usual, "compactor-1", "compactor-2")...)
-	if etcd {
-		c.work = load.Etcd
+	// Nodes that lost their disk load snapshots. The log is kept, because the checks read all of it.
+	c := newCluster(t, threeNodes, cluster.Compactors(2), cluster.Set("snapshot", map[string]any{"threshold_records": 100, "retention": "24h"}))
+	if rnd.IntN(2) == 0 {
+		c.useEtcdAPI()
 	}
-	s := &storm{cluster: c, rnd: rnd, small: map[string]bool{}, counted: map[string]int{}}
-	for _, id := range c.nodes() {
-		s.small[id] = c.smallDisk(id, 512<<20)
+	s := &storm{site: c, rnd: rnd, small: map[*cluster.Member]bool{}, counted: map[string]int{}}
+	for _, m := range c.Nodes() {
+		s.small[m] = c.smallDisk(m, 512<<20)
 	}
 	c.startAll()
-	c.awaitVoters()
+	c.AwaitVoters()
 	s.u = c.use(t)
 	s.u.more(50)
 	for end := time.Now().Add(*duration); time.Now().Before(end); {
 		s.event()
 		// A fault lasts for a random while, from far below to beyond the time in which
 		// another Primary is elected.
-		<-time.After(time.Duration(s.rnd.Int64N(int64(2 * priorTimeout))))
+		<-time.After(time.Duration(s.rnd.Int64N(int64(2 * cluster.FastPriorTimeout))))
 	}
 	for len(s.ills) > 0 {
 		s.mend(0)
 	}
 	s.survivors()
-	c.awaitActive()
+	c.AwaitPrimary()
 	s.u.more(50)
-	c.awaitVoters()
+	c.AwaitVoters()
 	s.u.more(50)
 	t.Log("what happened:", s.counted)
 	s.u.conclude()
@@ -112,62 +107,61 @@ var unproved = regexp.MustCompile(`probing s3:|the probe's scratch object`)
 // survivors starts what has ended by itself. Without a reason that is an error.
 func (s *storm) survivors() {
 	s.t.Helper()
-	for _, id := range s.names(nil) {
-		if m := s.members[id]; !m.Running() && m.State().Exited() && !s.busy(id) {
+	for _, m := range s.Members() {
+		if !m.Running() && m.State().Exited() && !s.busy(m) {
 			if unproved.MatchString(m.Out.Tail(5)) {
 				s.counted["start without a bucket"]++
 			} else {
 				s.t.Errorf("%s ended by itself: %v", m.Name, m.State())
 			}
-			s.net.left(m.Pid())
-			s.cluster.start(id)
+			m.Start()
 		}
 	}
 }
 
-func (s *storm) busy(id string) bool {
-	return slices.ContainsFunc(s.ills, func(i ill) bool { return slices.Contains(i.whose, id) })
+func (s *storm) busy(m *cluster.Member) bool {
+	return slices.ContainsFunc(s.ills, func(i ill) bool { return slices.Contains(i.whose, m) })
 }
 
 // member chooses one to which nothing is being done; half of the time the Primary.
-func (s *storm) member(among []string) (string, bool) {
+func (s *storm) member(among []*cluster.Member) (*cluster.Member, bool) {
 	among = slices.DeleteFunc(slices.Clone(among), s.busy)
-	if p := s.primary(); slices.Contains(among, p) && s.rnd.IntN(2) == 0 {
+	if p := s.Primary(); slices.Contains(among, p) && s.rnd.IntN(2) == 0 {
 		return p, true
 	}
 	if len(among) == 0 {
-		return "", false
+		return nil, false
 	}
 	return among[s.rnd.IntN(len(among))], true
 }
 
 func (s *storm) kill() (ill, bool) {
-	id, ok := s.member(s.names(nil))
+	m, ok := s.member(s.Members())
 	if !ok {
 		return ill{}, false
 	}
-	s.cluster.kill(id)
+	m.Kill()
 	if s.rnd.IntN(2) == 0 {
-		s.start(id)
-		return ill{what: "kill and start: " + id}, true
+		m.Start()
+		return ill{what: "kill and start: " + m.ID}, true
 	}
-	return ill{what: "kill: " + id, whose: []string{id}, mend: func() { s.start(id) }}, true
+	return ill{what: "kill: " + m.ID, whose: []*cluster.Member{m}, mend: func() { m.Start() }}, true
 }
 
 // machine kills the Primary together with an elector, as when a host is lost that had both.
 func (s *storm) machine() (ill, bool) {
-	id := s.primary()
-	electors := slices.DeleteFunc(s.electors(), s.busy)
-	if id == "" || s.busy(id) || len(electors) == 0 {
+	m := s.Primary()
+	electors := slices.DeleteFunc(s.Electors(), s.busy)
+	if m == nil || s.busy(m) || len(electors) == 0 {
 		return ill{}, false
 	}
-	both := []string{id, electors[s.rnd.IntN(len(electors))]}
-	for _, id := range both {
-		s.cluster.kill(id)
+	both := []*cluster.Member{m, electors[s.rnd.IntN(len(electors))]}
+	for _, m := range both {
+		m.Kill()
 	}
 	return ill{what: fmt.Sprintf("machine: %v", both), whose: both, mend: func() {
-		for _, id := range both {
-			s.start(id)
+		for _, m := range both {
+			m.Start()
 		}
 	}}, true
 }
@@ -175,105 +169,106 @@ func (s *storm) machine() (ill, bool) {
 // restart is a SIGTERM, and a kill if the process takes longer than usual: what it
 // waits for may have been cut off.
 func (s *storm) restart() (ill, bool) {
-	id, ok := s.member(s.names(nil))
+	m, ok := s.member(s.Members())
 	if !ok {
 		return ill{}, false
 	}
-	m := s.members[id]
 	m.Signal(syscall.SIGTERM)
-	return ill{what: "stop: " + id, whose: []string{id}, mend: func() {
+	return ill{what: "stop: " + m.ID, whose: []*cluster.Member{m}, mend: func() {
 		select {
 		case <-m.Done:
 			if m.State().ExitCode() > 1 { // 1: it says what it could not do
 				s.t.Errorf("%s: exit status %d", m.Name, m.State().ExitCode())
 			}
-		case <-time.After(priorTimeout):
+		case <-time.After(cluster.FastPriorTimeout):
 			m.Signal(syscall.SIGKILL)
 			<-m.Done
 		}
-		s.net.left(m.Pid())
-		s.start(id)
+		m.Start()
 	}}, true
 }
 
 func (s *storm) pause() (ill, bool) {
-	id, ok := s.member(s.names(nil))
+	m, ok := s.member(s.Members())
 	if !ok {
 		return ill{}, false
 	}
-	s.cluster.pause(id)
-	return ill{what: "pause: " + id, whose: []string{id}, mend: func() { s.goOn(id) }}, true
+	m.Pause()
+	return ill{what: "pause: " + m.ID, whose: []*cluster.Member{m}, mend: func() { m.Resume() }}, true
 }
 
 // twin suspends a node, starts a clone of it and wakes it up again: for some seconds two processes
 // run under one id.
 func (s *storm) twin() (ill, bool) {
-	id, ok := s.member(s.nodes())
-	if !ok || s.members[id].released() { // b69de55 leaves such a node unreachable
+	m, ok := s.member(s.Nodes())
+	if !ok || released(m) { // b69de55 leaves such a node unreachable
 		return ill{}, false
 	}
-	s.cluster.pause(id)
-	clone := s.cluster.startTwin(id)
-	return ill{what: "twin: " + id, whose: []string{id}, mend: func() {
-		s.goOn(id)
+	m.Pause()
+	clone := m.StartTwin()
+	return ill{what: "twin: " + m.ID, whose: []*cluster.Member{m}, mend: func() {
+		m.Resume()
 		<-time.After(time.Duration(s.rnd.Int64N(int64(5 * time.Second))))
 		if clone.Running() { // it may have found out by itself
 			clone.Kill()
 		}
-		s.net.left(clone.Pid())
 	}}, true
 }
 
 // wipe deletes a disk if the other voters have theirs: acks are on a majority, so
 // more than that is beyond what Netsy promises to survive.
 func (s *storm) wipe() (ill, bool) {
-	id, ok := s.member(s.nodes())
-	if !ok || !s.spare(id) {
+	m, ok := s.member(s.Nodes())
+	if !ok || !s.spare(m) {
 		return ill{}, false
 	}
-	s.cluster.wipe(id)
-	return ill{what: "wipe: " + id, whose: []string{id}, mend: func() { s.start(id) }}, true
+	m.Wipe()
+	return ill{what: "wipe: " + m.ID, whose: []*cluster.Member{m}, mend: func() { m.Start() }}, true
 }
 
 // spare reports whether a node's disk can be deleted without losing a majority's.
-func (s *storm) spare(id string) bool {
+func (s *storm) spare(m *cluster.Member) bool {
 	s.t.Helper()
-	j, err := s.clusterJSON()
+	j, err := s.State()
 	s.must(err)
 	gone := 0
 	for _, v := range j.Durability.Voters {
-		if v.NodeID == id || s.lost[v] {
+		if v.NodeID == m.ID || s.Lost(v) {
 			gone++
 		}
 	}
-	_, err = s.registered(id)
+	_, err = m.Disk()
 	return err == nil && gone <= len(j.Durability.Voters)/2 && (gone > 0 || j.Durability.Mode != "quorum")
 }
 
 // cutOff cuts one member off from some others, in one direction or both, and perhaps
 // from the bucket.
 func (s *storm) cutOff() (ill, bool) {
-	id, ok := s.member(s.names(nil))
+	m, ok := s.member(s.Members())
 	if !ok {
 		return ill{}, false
 	}
-	from, what := s.others(id), "all"
+	from, what := s.Members(), "all"
 	switch s.rnd.IntN(3) {
 	case 0:
-		from, what = s.electors(), "electors"
+		from, what = s.Electors(), "electors"
 	case 1:
-		from, what = s.nodes(), "nodes"
+		from, what = s.Nodes(), "nodes"
 	}
-	links, way := between([]string{id}, from), ""
-	if n := s.rnd.IntN(4); n < 2 {
-		links, way = oneWay(id, from, n == 1), [...]string{", sending", ", receiving"}[n]
+	one := []*cluster.Member{m}
+	links, way := cluster.Between(one, from), ""
+	switch s.rnd.IntN(4) {
+	case 0:
+		links, way = cluster.Links(one, from), ", sending"
+	case 1:
+		links, way = cluster.Links(from, one), ", receiving"
 	}
-	i := s.cutting(fmt.Sprintf("cut off: %s from %s%s", id, what, way), links)
+	i := s.cutting(fmt.Sprintf("cut off: %s from %s%s", m, what, way), links)
 	if s.rnd.IntN(3) == 0 {
-		undo, store := i.mend, s.members[id].store
-		store.is(unreachable)
+		undo := i.mend
+		m.SetBucketFault(cluster.Hanging)
 		i.what += " and the bucket"
-		i.mend = func() { undo(); store.is(well) }
+		i.mend = func() { undo(); m.SetBucketFault(cluster.NoFault) }
 	}
 	return i, true
 }
@@ -281,15 +276,15 @@ func (s *storm) cutOff() (ill, bool) {
 // crowd cuts the Primary off from everything, while many clients ask it for what only a Primary can answer: its term has
 // to end all the same.
 func (s *storm) crowd() (ill, bool) {
-	id := s.primary()
-	if id == "" || s.busy(id) {
+	m := s.Primary()
+	if m == nil || s.busy(m) {
 		return ill{}, false
 	}
-	links, store := between([]string{id}, s.others(id)), s.members[id].store
-	s.net.split(true, links...)
-	store.is(unreachable)
+	links := s.isolating(m)
+	s.Network.Cut(links...)
+	m.SetBucketFault(cluster.Hanging)
 	ctx, cancel := context.WithCancel(s.ctx)
-	client := s.client(id)
+	client := m.Client()
 	var asking sync.WaitGroup
 	for range 50 {
 		asking.Go(func() {
@@ -299,81 +294,69 @@ func (s *storm) crowd() (ill, bool) {
 			}
 		})
 	}
-	return ill{what: "crowd: at " + id, mend: func() {
+	return ill{what: "crowd: at " + m.ID, mend: func() {
 		cancel()
 		asking.Wait()
-		s.net.split(false, links...)
-		store.is(well)
+		s.Network.Heal(links...)
+		m.SetBucketFault(cluster.NoFault)
 	}}, true
 }
 
 // split parts the members in two.
 func (s *storm) split() (ill, bool) {
-	var a, b []string
-	for _, id := range s.names(nil) {
+	var a, b []*cluster.Member
+	for _, m := range s.Members() {
 		if s.rnd.IntN(2) == 0 {
-			a = append(a, id)
+			a = append(a, m)
 		} else {
-			b = append(b, id)
+			b = append(b, m)
 		}
 	}
-	return s.cutting(fmt.Sprintf("split: %v from %v", a, b), between(a, b)), len(a) > 0 && len(b) > 0
+	return s.cutting(fmt.Sprintf("split: %v from %v", a, b), cluster.Between(a, b)), len(a) > 0 && len(b) > 0
 }
 
-func (s *storm) cutting(what string, links []link) ill {
-	s.net.split(true, links...)
-	return ill{what: what, mend: func() { s.net.split(false, links...) }}
+func (s *storm) cutting(what string, links []cluster.Link) ill {
+	s.Network.Cut(links...)
+	return ill{what: what, mend: func() { s.Network.Heal(links...) }}
 }
 
 // badBucket has the bucket fail one member or all.
 func (s *storm) badBucket() (ill, bool) {
-	moods := []mood{refusing, losing, slow, unreachable, late}
-	m := moods[s.rnd.IntN(len(moods))]
-	ids := s.names(nil)
-	if id, ok := s.member(ids); ok && s.rnd.IntN(3) > 0 {
-		ids = []string{id}
+	fault := bucketFaults[s.rnd.IntN(len(bucketFaults))]
+	members := s.Members()
+	if m, ok := s.member(members); ok && s.rnd.IntN(3) > 0 {
+		members = []*cluster.Member{m}
 	}
-	for _, id := range ids {
-		s.members[id].store.is(m)
+	for _, m := range members {
+		m.SetBucketFault(fault)
 	}
-	return ill{what: fmt.Sprintf("bucket: %s for %v", m, ids), mend: func() {
-		for _, id := range ids {
-			s.members[id].store.is(well)
+	return ill{what: fmt.Sprintf("bucket: %s for %v", fault, members), mend: func() {
+		for _, m := range members {
+			m.SetBucketFault(cluster.NoFault)
 		}
 	}}, true
 }
 
 func (s *storm) slowLinks() (ill, bool) {
-	links := between(s.names(nil), s.names(nil))
+	links := cluster.Links(s.Members(), s.Members())
 	for _, l := range links {
-		s.net.slow(time.Duration(s.rnd.Int64N(int64(heartbeat/2))), l)
+		s.Network.Delay(time.Duration(s.rnd.Int64N(int64(cluster.FastHeartbeat/2))), l)
 	}
-	return ill{what: "slow links: all", mend: func() { s.net.slow(0, links...) }}, true
+	return ill{what: "slow links: all", mend: func() { s.Network.Delay(0, links...) }}, true
 }
 
 // fullDisk fills a node's disk. The node may end because of it.
 func (s *storm) fullDisk() (ill, bool) {
-	id, ok := s.member(s.nodes())
-	if !ok || !s.small[id] {
+	m, ok := s.member(s.Nodes())
+	if !ok || !s.small[m] {
 		return ill{}, false
 	}
-	m := s.members[id]
-	ballast, err := fill(m.data)
+	ballast, err := fill(m.DataDir)
 	s.must(err)
-	return ill{what: "full disk: " + id, whose: []string{id}, mend: func() {
+	return ill{what: "full disk: " + m.ID, whose: []*cluster.Member{m}, mend: func() {
 		s.must(ballast())
 		if !m.Running() {
-			s.net.left(m.Pid())
-			s.start(id)
+			m.Start()
 		}
 	}}, true
-}
-
-// start starts a member that is down.
-func (s *storm) start(id string) {
-	s.t.Helper()
-	if p := s.members[id].Proc; p.Running() {
-		s.t.Fatalf("%s runs already", p.Name)
-	}
-	s.cluster.start(id)
 }

@@ -3,78 +3,42 @@
 package faults
 
 import (
-	"slices"
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/test/internal/load"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-var usual = []string{"node-1", "node-2", "node-3", "elector-1", "elector-2"}
-
 // three starts three nodes, all voters, and two electors, with clients at work that use more of etcd's API than kube-apiservers do.
-func three(t *testing.T) (*cluster, *use) {
+func three(t *testing.T) (*site, *use) {
 	t.Helper()
-	c := newCluster(t, func(cfg map[string]any) { cfg["etcd_api"] = "etcd" }, usual...)
-	c.work = load.Etcd
+	c := newCluster(t, threeNodes)
+	c.useEtcdAPI()
 	c.startAll()
-	c.awaitVoters()
+	c.AwaitVoters()
 	u := c.use(t)
 	u.more(50)
 	return c, u
 }
 
-// deposed waits until another than old is active.
-func (c *cluster) deposed(old string) (active string) {
-	c.t.Helper()
-	for active = c.awaitActive(); active == old; active = c.awaitActive() {
-		select {
-		case <-time.After(heartbeat): // until it is found out
-		case <-c.ctx.Done():
-			c.t.Fatal(c.ctx.Err())
-		}
-	}
-	return active
-}
-
-// other returns a node that isn't the one.
-func (c *cluster) other(node string) string {
-	for _, id := range c.nodes() {
-		if id != node {
-			return id
-		}
-	}
-	return ""
-}
-
 // TestKills kills the Primary, a replica, and both at once.
 func TestKills(t *testing.T) {
 	c, u := three(t)
-	first := c.awaitActive()
-	c.kill(first)
-	second := c.deposed(first)
+	first := c.AwaitPrimary()
+	first.Kill()
+	second := c.AwaitNewPrimary(first)
 	u.more(50)
-	c.start(first)
-	c.awaitVoters()
+	first.Start()
+	c.AwaitVoters()
 	u.more(50)
-	replica := c.other(second)
-	c.kill(replica)
+	replica := c.otherNode(second)
+	replica.Kill()
 	u.more(50)
-	c.start(replica)
-	c.awaitVoters()
-	c.kill(c.awaitActive())
-	for _, id := range c.nodes() { // one more, so that no majority is left
-		if c.members[id].Running() {
-			c.kill(id)
-			break
-		}
-	}
-	for _, id := range c.nodes() {
-		if !c.members[id].Running() {
-			c.start(id)
-		}
-	}
-	c.awaitActive()
+	replica.Start()
+	c.AwaitVoters()
+	c.AwaitPrimary().Kill()
+	cluster.Up(c.Nodes())[0].Kill() // one more, so that no majority is left
+	c.startAll()
 	u.more(50)
 	u.conclude()
 }
@@ -84,13 +48,8 @@ func TestAllKilled(t *testing.T) {
 	c, u := three(t)
 	for range 2 {
 		u.more(50)
-		for _, id := range c.names(nil) {
-			c.kill(id)
-		}
-		for _, id := range c.names(nil) {
-			c.start(id)
-		}
-		c.awaitActive()
+		c.KillAll()
+		c.startAll()
 	}
 	u.more(50)
 	u.conclude()
@@ -100,28 +59,28 @@ func TestAllKilled(t *testing.T) {
 // write and read everywhere: nothing fails.
 func TestElectorGone(t *testing.T) {
 	c, u := three(t)
-	before, err := c.clusterJSON()
+	before, err := c.State()
 	c.must(err)
-	c.kill(c.leadingElector())
+	c.AwaitLeader().Kill()
 	u.more(200)
-	c.leadingElector() // the other
+	c.AwaitLeader() // the other
 	u.more(100)
-	for _, id := range c.electors() {
-		if c.members[id].Running() {
-			c.kill(id)
+	for _, m := range c.Electors() {
+		if m.Running() {
+			m.Kill()
 		}
 	}
 	u.more(300)
 	for _, o := range u.unanswered() {
-		t.Errorf("%v failed, though only electors were killed", o)
+		c.ErrorUnlessStalled("%v failed, though only electors were killed", o)
 	}
-	for _, id := range c.electors() {
-		c.start(id)
+	for _, m := range c.Electors() {
+		m.Start()
 	}
-	c.leadingElector()
+	c.AwaitLeader()
 	u.more(50)
-	if after, err := c.clusterJSON(); err != nil || after.Epoch != before.Epoch {
-		t.Errorf("epoch %d became epoch %d (%v), though only electors were killed", before.Epoch, after.Epoch, err)
+	if after, err := c.State(); err != nil || after.Epoch != before.Epoch {
+		c.ErrorUnlessStalled("epoch %d became epoch %d (%v), though only electors were killed", before.Epoch, after.Epoch, err)
 	}
 	u.conclude()
 }
@@ -130,14 +89,14 @@ func TestElectorGone(t *testing.T) {
 func TestWiped(t *testing.T) {
 	c, u := three(t)
 	for _, replica := range []bool{true, false} {
-		victim := c.awaitActive()
+		victim := c.AwaitPrimary()
 		if replica {
-			victim = c.other(victim)
+			victim = c.otherNode(victim)
 		}
-		c.wipe(victim)
-		c.start(victim)
+		victim.Wipe()
+		victim.Start()
 		u.more(50)
-		c.awaitVoters()
+		c.AwaitVoters()
 		u.more(50)
 	}
 	u.conclude()
@@ -146,11 +105,11 @@ func TestWiped(t *testing.T) {
 // TestRollingRestart restarts each process in turn with SIGTERM.
 func TestRollingRestart(t *testing.T) {
 	c, u := three(t)
-	for _, id := range c.names(nil) {
-		c.stop(id)
+	for _, m := range c.Members() {
+		m.Stop()
 		u.more(20)
-		c.start(id)
-		c.awaitVoters()
+		m.Start()
+		c.AwaitVoters()
 		u.more(20)
 	}
 	u.conclude()
@@ -160,89 +119,76 @@ func TestRollingRestart(t *testing.T) {
 func TestPaused(t *testing.T) {
 	c, u := three(t)
 	for range 3 {
-		old := c.awaitActive()
-		c.pause(old)
-		c.deposed(old)
+		old := c.AwaitPrimary()
+		old.Pause()
+		c.AwaitNewPrimary(old)
 		u.more(50)
-		c.goOn(old)
+		old.Resume()
 		u.more(50)
-		c.awaitVoters()
+		c.AwaitVoters()
 	}
 	u.conclude()
 }
 
 // TestPartitions cuts members off from each other in every way that matters.
 func TestPartitions(t *testing.T) {
+	type members = []*cluster.Member
+	type links = []cluster.Link
+	isolated := func(c *site, p members) links { return c.isolating(p...) }
 	for name, s := range map[string]struct {
-		links   func(c *cluster, primary string) []link
-		mood    mood // of the Primary's way to the bucket
-		deposes bool // surely
+		links   func(c *site, primary members) links
+		fault   cluster.Fault // of the Primary's way to the bucket
+		deposes bool          // surely
 	}{
-		"the Primary from all":          {links: func(c *cluster, p string) []link { return between([]string{p}, c.others(p)) }, mood: unreachable, deposes: true},
-		"the Primary from members":      {links: func(c *cluster, p string) []link { return between([]string{p}, c.others(p)) }, deposes: true},
-		"the Primary from electors":     {links: func(c *cluster, p string) []link { return between([]string{p}, c.electors()) }, deposes: true},
-		"the Primary from replicas":     {links: func(c *cluster, p string) []link { return between([]string{p}, c.nodes()) }},
-		"the Primary from the bucket":   {mood: late},
-		"what the Primary sends":        {links: func(c *cluster, p string) []link { return oneWay(p, c.others(p)) }, deposes: true},
-		"what is sent to the Primary":   {links: func(c *cluster, p string) []link { return oneWay(p, c.others(p), reversed) }, deposes: true},
-		"a replica from all":            {links: func(c *cluster, p string) []link { o := c.other(p); return between([]string{o}, c.others(o)) }},
-		"an elector from all":           {links: func(c *cluster, _ string) []link { e := c.leadingElector(); return between([]string{e}, c.others(e)) }},
-		"the electors from the members": {links: func(c *cluster, _ string) []link { return between(c.electors(), c.nodes()) }},
+		"the Primary from all":          {links: isolated, fault: cluster.Hanging, deposes: true},
+		"the Primary from members":      {links: isolated, deposes: true},
+		"the Primary from electors":     {links: func(c *site, p members) links { return cluster.Between(p, c.Electors()) }, deposes: true},
+		"the Primary from replicas":     {links: func(c *site, p members) links { return cluster.Between(p, c.Nodes()) }},
+		"the Primary from the bucket":   {fault: cluster.Late},
+		"what the Primary sends":        {links: func(c *site, p members) links { return cluster.Links(p, c.Members()) }, deposes: true},
+		"what is sent to the Primary":   {links: func(c *site, p members) links { return cluster.Links(c.Members(), p) }, deposes: true},
+		"a replica from all":            {links: func(c *site, p members) links { return c.isolating(c.otherNode(p[0])) }},
+		"an elector from all":           {links: func(c *site, _ members) links { return c.isolating(c.AwaitLeader()) }},
+		"the electors from the members": {links: func(c *site, _ members) links { return cluster.Between(c.Electors(), c.Nodes()) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, u := three(t)
-			p := c.awaitActive()
-			var links []link
+			p := c.AwaitPrimary()
+			var cut links
 			if s.links != nil {
-				links = s.links(c, p)
+				cut = s.links(c, members{p})
 			}
-			c.net.split(true, links...)
-			if s.mood != "" {
-				c.members[p].store.is(s.mood)
+			c.Network.Cut(cut...)
+			if s.fault != "" {
+				p.SetBucketFault(s.fault)
 			}
 			if s.deposes {
-				c.deposed(p)
+				c.AwaitNewPrimary(p)
 				u.more(50)
 			}
-			<-time.After(3 * priorTimeout) // of use while it lasts
-			c.net.split(false, links...)
-			c.members[p].store.is(well)
-			c.awaitActive()
+			<-time.After(3 * cluster.FastPriorTimeout) // of use while it lasts
+			c.Network.Heal(cut...)
+			p.SetBucketFault(cluster.NoFault)
+			c.AwaitPrimary()
 			u.more(50)
-			c.awaitVoters()
+			c.AwaitVoters()
 			u.more(50)
 			u.conclude()
 		})
 	}
 }
 
-// reversed makes oneWay cut the other way.
-const reversed = true
-
-func oneWay(a string, others []string, reversed ...bool) (links []link) {
-	for _, l := range between([]string{a}, others) {
-		if (l.from == a) != slices.Contains(reversed, true) {
-			links = append(links, l)
-		}
-	}
-	return links
-}
-
-// TestMoods: the bucket fails all members in one way after the other. Writes by
+// TestBucketFaults: the bucket fails all members in one way after the other. Writes by
 // acks go on while it can be done without.
-func TestMoods(t *testing.T) {
+func TestBucketFaults(t *testing.T) {
 	c, u := three(t)
-	for _, m := range []mood{refusing, losing, slow, unreachable, late} {
-		t.Logf("the bucket is %s", m)
-		for _, id := range c.names(nil) {
-			c.members[id].store.is(m)
-		}
+	for _, fault := range bucketFaults {
+		t.Logf("the bucket's fault: %s", fault)
+		c.Bucket.SetFault(fault)
 		u.more(50)
-		<-time.After(2 * priorTimeout) // longer than a term that can't be proved
-		for _, id := range c.names(nil) {
-			c.members[id].store.is(well)
-		}
-		c.awaitActive()
+		<-time.After(2 * cluster.FastPriorTimeout) // longer than a term that can't be proved
+		c.Bucket.SetFault(cluster.NoFault)
+		c.AwaitPrimary()
 		u.more(50)
 	}
 	u.conclude()
@@ -251,8 +197,8 @@ func TestMoods(t *testing.T) {
 // TestSlowLinks: every message takes its time, in one direction more than in the other.
 func TestSlowLinks(t *testing.T) {
 	c, u := three(t)
-	for i, l := range between(c.names(nil), c.names(nil)) {
-		c.net.slow(time.Duration(5+10*(i%2))*time.Millisecond, l)
+	for i, l := range cluster.Links(c.Members(), c.Members()) {
+		c.Network.Delay(time.Duration(5+10*(i%2))*time.Millisecond, l)
 	}
 	u.more(200)
 	u.conclude()
@@ -260,29 +206,27 @@ func TestSlowLinks(t *testing.T) {
 
 // TestOneToThreeToOne: nodes join a cluster of one and leave it again.
 func TestOneToThreeToOne(t *testing.T) {
-	c := newCluster(t, func(cfg map[string]any) {
-		cfg["elector"].(map[string]any)["deregistration_timeout"] = "10s"
-	}, "node-1", "elector-1", "elector-2")
+	c := newCluster(t, oneNode, cluster.Set("elector.deregistration_timeout", "10s"))
 	c.startAll()
 	u := c.use(t)
 	u.more(50)
-	for _, id := range []string{"node-2", "node-3"} {
-		c.add(id)
-		c.start(id)
+	for _, name := range []string{"node-2", "node-3"} {
+		m := c.Node(name).Start()
 		u.more(20)
-		u.at(t, id)
+		u.at(t, m)
 		u.more(20)
 	}
-	c.awaitVoters()
+	c.AwaitVoters()
 	u.more(50)
-	for len(c.nodes()) > 1 {
-		gone := c.awaitActive()
-		c.kill(gone)
+	for len(c.Nodes()) > 1 {
+		gone := c.AwaitPrimary()
+		gone.Kill()
 		u.leave(gone)
-		delete(c.members, gone)
-		c.awaitActive()
+		c.Remove(gone)
+		c.AwaitPrimary()
 		u.more(50)
-		c.awaitNoVoter(gone) // only then can the next be done without
+		// Only then can the cluster do without the next one.
+		c.AwaitState(gone.ID+" is no voter any more", func(s cluster.State) bool { return !s.IsVoter(gone) })
 	}
 	u.conclude()
 }

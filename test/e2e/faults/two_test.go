@@ -6,39 +6,40 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/netsy-io/netsy/test/internal/load"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// twoMachines are a node and an elector each.
-var twoMachines = [][]string{{"node-1", "elector-1"}, {"node-2", "elector-2"}}
+// machine is a node and an elector that fail together.
+type machine struct{ node, elector *cluster.Member }
 
-// losses are the ways in which one of them is lost. back brings it back.
+// machineOf returns the machine that a node runs on.
+func (c *site) machineOf(node *cluster.Member) machine {
+	return machine{node, c.Electors()[slices.Index(c.Nodes(), node)]}
+}
+
+// losses are the ways in which one of two machines is lost. back brings it back.
 var losses = []struct {
 	name string
-	lose func(c *cluster, machine []string) (back func())
+	lose func(c *site, m machine) (back func())
 }{
-	{"killed", func(c *cluster, machine []string) func() {
-		for _, id := range machine {
-			c.kill(id)
-		}
-		return func() { c.start(machine[0]); c.start(machine[1]) }
+	{"killed", func(c *site, m machine) func() {
+		m.node.Kill()
+		m.elector.Kill()
+		return c.StartAll
 	}},
-	{"wiped", func(c *cluster, machine []string) func() {
-		c.kill(machine[1])
-		c.wipe(machine[0])
-		return func() { c.start(machine[0]); c.start(machine[1]) }
+	{"wiped", func(c *site, m machine) func() {
+		m.elector.Kill()
+		m.node.Wipe()
+		return c.StartAll
 	}},
-	{"cut off", func(c *cluster, machine []string) func() {
-		links := between(machine, c.others(machine...))
-		c.net.split(true, links...)
-		for _, id := range machine {
-			c.members[id].store.is(unreachable)
-		}
+	{"cut off", func(c *site, m machine) func() {
+		links := c.isolating(m.node, m.elector)
+		c.Network.Cut(links...)
+		m.node.SetBucketFault(cluster.Hanging)
+		m.elector.SetBucketFault(cluster.Hanging)
 		return func() {
-			c.net.split(false, links...)
-			for _, id := range machine {
-				c.members[id].store.is(well)
-			}
+			c.Network.Heal(links...)
+			c.Bucket.SetFault(cluster.NoFault)
 		}
 	}},
 }
@@ -47,18 +48,18 @@ var losses = []struct {
 func TestTwo(t *testing.T) {
 	for _, loss := range losses {
 		t.Run(loss.name, func(t *testing.T) {
-			c := newCluster(t, func(cfg map[string]any) { cfg["etcd_api"] = "etcd" }, slices.Concat(twoMachines...)...)
-			c.work = load.Etcd
+			c := newCluster(t, twoNodes)
+			c.useEtcdAPI()
 			c.startAll()
-			c.awaitVoters()
+			c.AwaitVoters()
 			u := c.use(t)
 			u.more(50)
 			for range max(1, *runs) {
-				for _, machine := range twoMachines {
-					back := loss.lose(c, machine)
+				for _, node := range c.Nodes() {
+					back := loss.lose(c, c.machineOf(node))
 					u.more(50)
 					back()
-					c.awaitVoters()
+					c.AwaitVoters()
 				}
 			}
 			u.conclude()

@@ -6,6 +6,7 @@ import (
 	"context"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -15,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
 	"github.com/netsy-io/netsy/internal/daemon"
 	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -28,7 +30,7 @@ type badStart struct {
 	elector bool
 	// spoil changes what the process is told or finds. The cluster has a node-1, which
 	// has run, if ran is set, and is running if running is.
-	spoil   func(t *testing.T, c *cluster, n *nodeSpec)
+	spoil   func(t *testing.T, c *site, n *cluster.Member)
 	ran     bool
 	running bool
 	say     []string // what the message must contain
@@ -37,105 +39,109 @@ type badStart struct {
 }
 
 var badStarts = []badStart{
-	{name: "no cluster file", say: []string{"none.jsonc", "can't be read", "no such file"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) { n.env["NETSY_CONFIG"] = c.path("none.jsonc") }},
-	{name: "cluster file cut short", say: []string{"cluster.jsonc", "unexpected EOF"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		n.env["NETSY_CONFIG"] = c.path("cut-cluster.jsonc")
-		c.must(os.WriteFile(n.env["NETSY_CONFIG"], []byte(`{"cluster_id": "process-te`), 0o644))
+	{name: "no cluster file", say: []string{"none.jsonc", "can't be read", "no such file"}, spoil: func(t *testing.T, c *site, n *cluster.Member) { n.Env["NETSY_CONFIG"] = c.Path("none.jsonc") }},
+	{name: "cluster file cut short", say: []string{"cluster.jsonc", "unexpected EOF"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		n.Env["NETSY_CONFIG"] = c.Path("cut-cluster.jsonc")
+		c.must(os.WriteFile(n.Env["NETSY_CONFIG"], []byte(`{"cluster_id": "test-clu`), 0o644))
 	}},
-	{name: "no settings", config: true, say: []string{"NETSY_CONFIG (--config)", "NETSY_NODE_ID (--node-id)", "NETSY_TLS_CERT (--tls-cert)", "is required"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		n.env["NETSY_CONFIG"], n.env["NETSY_NODE_ID"], n.env["NETSY_TLS_CERT"] = "", "", ""
+	{name: "no settings", config: true, say: []string{"NETSY_CONFIG (--config)", "NETSY_NODE_ID (--node-id)", "NETSY_TLS_CERT (--tls-cert)", "is required"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		n.Env["NETSY_CONFIG"], n.Env["NETSY_NODE_ID"], n.Env["NETSY_TLS_CERT"] = "", "", ""
 	}},
-	{name: "bad cluster file", config: true, say: []string{"heartbeat_interval", "storage.provider", "typo"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		c.writeConfig(func(m map[string]any) {
-			m["heartbeat_interval"], m["storage"].(map[string]any)["provider"], m["typo"] = "never", "tape", 1
-		})
+	{name: "bad cluster file", config: true, say: []string{"heartbeat_interval", "storage.provider", "typo"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		c.Set("heartbeat_interval", "never")
+		c.Set("storage.provider", "tape")
+		c.Set("typo", 1)
 	}},
-	{name: "stray arguments", config: true, args: []string{"start", "--config", "other.jsonc"}, say: []string{`unexpected argument "start"`}, spoil: func(*testing.T, *cluster, *nodeSpec) {}},
-	{name: "mistyped variable", config: true, say: []string{"NETSY_VALUE_CACHEMB: is not", "NETSY_VALUE_CACHE_MB"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) { n.env["NETSY_VALUE_CACHEMB"] = "9" }},
-	{name: "no such flag", config: true, args: []string{"--typo"}, say: []string{"-typo"}, spoil: func(*testing.T, *cluster, *nodeSpec) {}},
-	{name: "bad cluster file, and a certificate yet to come", config: true, say: []string{"heartbeat_interval", "no such file"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		c.writeConfig(func(m map[string]any) { m["heartbeat_interval"] = "never" })
-		c.must(os.Remove(c.path("node-1.crt")))
+	{name: "stray arguments", config: true, args: []string{"start", "--config", "other.jsonc"}, say: []string{`unexpected argument "start"`}, spoil: func(*testing.T, *site, *cluster.Member) {}},
+	{name: "mistyped variable", config: true, say: []string{"NETSY_VALUE_CACHEMB: is not", "NETSY_VALUE_CACHE_MB"}, spoil: func(t *testing.T, c *site, n *cluster.Member) { n.Env["NETSY_VALUE_CACHEMB"] = "9" }},
+	{name: "no such flag", config: true, args: []string{"--typo"}, say: []string{"-typo"}, spoil: func(*testing.T, *site, *cluster.Member) {}},
+	{name: "bad cluster file, and a certificate yet to come", config: true, say: []string{"heartbeat_interval", "no such file"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		c.Set("heartbeat_interval", "never")
+		c.must(os.Remove(c.Path("node-1.crt")))
 	}},
-	{name: "elector with a bad cluster file", elector: true, config: true, say: []string{"typo"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		c.writeConfig(func(m map[string]any) { m["typo"] = 1 })
+	{name: "elector with a bad cluster file", elector: true, config: true, say: []string{"typo"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		c.Set("typo", 1)
 	}},
-	{name: "elector without cluster file", elector: true, say: []string{"none.jsonc", "can't be read", "no such file"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) { n.env["NETSY_CONFIG"] = c.path("none.jsonc") }},
-	{name: "no certificate", say: []string{"NETSY_TLS_CERT", "node-1.crt", "no such file"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		c.must(os.Remove(c.path("node-1.crt")))
+	{name: "elector without cluster file", elector: true, say: []string{"none.jsonc", "can't be read", "no such file"}, spoil: func(t *testing.T, c *site, n *cluster.Member) { n.Env["NETSY_CONFIG"] = c.Path("none.jsonc") }},
+	{name: "no certificate", say: []string{"NETSY_TLS_CERT", "node-1.crt", "no such file"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		c.must(os.Remove(c.Path("node-1.crt")))
 	}},
-	{name: "another node's certificate", say: []string{"NETSY_TLS_CERT", "netsy://process-test/peer/node-2", "netsy://process-test/peer/node-1"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		c.issue("node-1", identity.RolePeer, "node-2")
+	{name: "another node's certificate", say: []string{"NETSY_TLS_CERT", "netsy://test-cluster/peer/node-2", "netsy://test-cluster/peer/node-1"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		n.Certs = c.Issue(identity.RolePeer, "node-2")
 	}},
-	{name: "a client's certificate", say: []string{"NETSY_TLS_CERT", "netsy://process-test/client/node-1"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		c.issue("node-1", identity.RoleClient, "node-1")
+	{name: "a client's certificate", say: []string{"NETSY_TLS_CERT", "netsy://test-cluster/client/node-1"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		c.Issue(identity.RoleClient, "node-1")
 	}},
-	{name: "another CA's certificate", say: []string{"NETSY_TLS_CERT", "node-1.crt", "ca.crt"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		other, err := identity.NewCA(clusterID, time.Hour)
+	{name: "another CA's certificate", say: []string{"NETSY_TLS_CERT", "node-1.crt", "ca.crt"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		other, err := identity.NewCA(c.ID, time.Hour)
 		c.must(err)
-		c.must(other.WriteFiles(c.path("ca.crt"), c.path("ca.key"), true))
+		c.must(other.WriteFiles(c.Path("ca.crt"), c.Path("ca.key"), true))
 	}},
-	{name: "a node's certificate for the elector", elector: true, say: []string{"NETSY_TLS_CERT", "netsy://process-test/peer/elector-1", "netsy://process-test/elector/elector-1"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		c.issue("elector-1", identity.RolePeer, "elector-1")
+	{name: "a node's certificate for the elector", elector: true, say: []string{"NETSY_TLS_CERT", "netsy://test-cluster/peer/elector-1", "netsy://test-cluster/elector/elector-1"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		c.Issue(identity.RolePeer, "elector-1")
 	}},
-	{name: "another node's data directory", ran: true, say: []string{"data directory", "node_id", `"node-1"`, `"node-2"`, "its own data directory"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		data := n.data
-		*n = *c.node("node-2")
-		n.data = data
+	{name: "another node's data directory", ran: true, say: []string{"data directory", "node_id", `"node-1"`, `"node-2"`, "its own data directory"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		data := n.DataDir
+		*n = *c.Node("node-2")
+		n.DataDir = data
 	}},
-	{name: "data directory in use", running: true, say: []string{"data directory", "in use by another process", "netsy.lock"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		data := n.data
-		*n = *c.node("node-2")
-		n.data = data
+	{name: "data directory in use", running: true, say: []string{"data directory", "in use by another process", "netsy.lock"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		data := n.DataDir
+		*n = *c.Node("node-2")
+		n.DataDir = data
 	}},
-	{name: "node id of another address", ran: true, say: []string{`"node-1" is registered at`, "netsyctl cluster forget node-1", "id of its own"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		n.client, n.peer, n.data = freeport.Addr(t), freeport.Addr(t), c.path("elsewhere")
+	{name: "node id of another address", ran: true, say: []string{`"node-1" is registered at`, "netsyctl cluster forget node-1", "id of its own"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		n.ClientAddr, n.PeerAddr, n.DataDir = freeport.Addr(t), freeport.Addr(t), c.Path("elsewhere")
 	}},
-	{name: "a second process with the same id", running: true, say: []string{"node-1 runs already, and answers at", "NETSY_NODE_ID"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		n.env["NETSY_ADVERTISE_PEER"], n.env["NETSY_ADVERTISE_CLIENT"] = n.peer, n.client
-		n.client, n.peer, n.election, n.health, n.data = freeport.Addr(t), freeport.Addr(t), freeport.Addr(t), freeport.Addr(t), c.path("elsewhere")
+	{name: "a second process with the same id", running: true, say: []string{"node-1 runs already, and answers at", "NETSY_NODE_ID"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		n.Env["NETSY_ADVERTISE_PEER"], n.Env["NETSY_ADVERTISE_CLIENT"] = n.PeerAddr, n.ClientAddr
+		n.ClientAddr, n.PeerAddr, n.ElectionAddr, n.HealthAddr, n.DataDir = freeport.Addr(t), freeport.Addr(t), freeport.Addr(t), freeport.Addr(t), c.Path("elsewhere")
 	}},
-	{name: "another node's address", running: true, say: []string{"is registered by node-1, which answers there: set NETSY_ADVERTISE_PEER"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		taken := n.peer
-		*n = *c.node("node-2")
-		n.env = map[string]string{"NETSY_ADVERTISE_PEER": taken}
+	{name: "another node's address", running: true, say: []string{"is registered by node-1, which answers there: set NETSY_ADVERTISE_PEER"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		taken := n.PeerAddr
+		*n = *c.Node("node-2")
+		n.Env = map[string]string{"NETSY_ADVERTISE_PEER": taken}
 	}},
-	{name: "port in use", say: []string{"NETSY_BIND_PEER", "is already in use"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		l, err := net.Listen("tcp", n.peer)
+	{name: "port in use", say: []string{"NETSY_BIND_PEER", "is already in use"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		l, err := net.Listen("tcp", n.PeerAddr)
 		c.must(err)
-		n.peer = l.Addr().String()
+		n.PeerAddr = l.Addr().String()
 		t.Cleanup(func() { l.Close() })
 	}},
-	{name: "object store that may not be written", say: []string{"object storage", "permission denied", "objects"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		c.must(os.MkdirAll(c.objects, 0o755))
-		c.giveTo(t, n, c.objects)
+	{name: "object store that may not be written", say: []string{"object storage", "permission denied", "objects"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		c.giveTo(t, n, c.Bucket.Dir)
 	}},
-	{name: "elector and object store that may not be written", elector: true, say: []string{"object storage", "permission denied", "objects"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		c.must(os.MkdirAll(c.objects, 0o755))
-		c.giveTo(t, n, c.objects)
+	{name: "elector and object store that may not be written", elector: true, say: []string{"object storage", "permission denied", "objects"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		c.giveTo(t, n, c.Bucket.Dir)
 	}},
-	{name: "data directory that may not be written", say: []string{"NETSY_DATA_DIR", "not writable by user", "permission denied", "node-1"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		c.must(os.MkdirAll(c.objects, 0o755))
-		c.must(os.MkdirAll(n.data, 0o755))
-		c.giveTo(t, n, n.data)
+	{name: "data directory that may not be written", say: []string{"NETSY_DATA_DIR", "not writable by user", "permission denied", "node-1"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		c.must(os.MkdirAll(n.DataDir, 0o755))
+		c.giveTo(t, n, n.DataDir)
 	}},
-	{name: "another cluster's object store", ran: true, say: []string{"belongs to", "process-test", "other-test"}, spoil: func(t *testing.T, c *cluster, n *nodeSpec) {
-		c.writeConfig(func(m map[string]any) { m["cluster_id"] = "other-test" })
+	{name: "another cluster's object store", ran: true, say: []string{"belongs to", "test-cluster", "other-test"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+		c.Set("cluster_id", "other-test")
 		ca, err := identity.NewCA("other-test", time.Hour)
 		c.must(err)
-		c.ca = ca
-		c.must(ca.WriteFiles(c.path("ca.crt"), c.path("ca.key"), true))
-		c.issue("node-1", identity.RolePeer, "node-1")
-		n.data = c.path("fresh")
+		c.CA = ca
+		c.must(ca.WriteFiles(c.Path("ca.crt"), c.Path("ca.key"), true))
+		c.Issue(identity.RolePeer, "node-1")
+		n.DataDir = c.Path("fresh")
 	}},
 }
 
 // giveTo makes everything in the cluster's directory readable and writable by the
 // process's user, except that forbidden can't be written.
-func (c *cluster) giveTo(t *testing.T, n *nodeSpec, forbidden string) {
+func (c *site) giveTo(t *testing.T, n *cluster.Member, forbidden string) {
 	if os.Getuid() == 0 {
-		n.attr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
-		c.must(filepath.WalkDir(c.dir, func(path string, _ os.DirEntry, err error) error {
+		n.Attr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
+		// The source tree, in which the program was built, may be closed to that user.
+		bin, err := os.MkdirTemp("", "netsy-bin-")
+		c.must(err)
+		t.Cleanup(func() { c.must(os.RemoveAll(bin)) })
+		c.must(os.Chmod(bin, 0o755))
+		c.must(exec.Command("install", n.Binary, bin).Run())
+		n.Binary = filepath.Join(bin, n.Program)
+		c.must(filepath.WalkDir(c.Dir, func(path string, _ os.DirEntry, err error) error {
 			if err != nil {
 				return err
 			}
@@ -160,26 +166,21 @@ func TestBadStart(t *testing.T) {
 
 func (b badStart) run(t *testing.T) {
 	c := newCluster(t)
-	id, start := "node-1", func(id string) *proc.Proc { return c.startNode(id, b.args...) }
+	m := c.Node("node-1")
 	if b.elector {
-		id, start = "elector-1", c.startElector
-		c.elector(id)
+		m = c.Elector("elector-1")
 	}
 	if b.ran || b.running {
-		p := c.startNode(id, "--with-elector")
-		c.awaitActive(t.Context(), p, id)
-		if b.ran {
-			p.Stop()
-		}
-	} else if !b.elector {
-		c.node(id)
+		m.Start("--with-elector").AwaitActive()
 	}
-	n := *c.nodes[id]
-	n.env = map[string]string{}
-	b.spoil(t, c, &n)
-	c.nodes[n.id] = &n
-	ports := watchPorts(n.client, n.peer, n.election)
-	p := start(n.id)
+	if b.ran {
+		m.Stop()
+	}
+	p := *m // a second process with the same settings
+	p.Proc = nil
+	b.spoil(t, c, &p)
+	ports := watchPorts(p.ClientAddr, p.PeerAddr, p.ElectionAddr)
+	p.Start(b.args...)
 	code := p.Exit(proc.EventTimeout)
 	if open := ports.stop(); len(open) > 0 {
 		t.Errorf("ports were open: %v", open)
@@ -197,7 +198,7 @@ func (b badStart) run(t *testing.T) {
 			t.Errorf("the message does not contain %q", s)
 		}
 	}
-	if name := p.Binary(); !strings.HasPrefix(message, name+": ") {
+	if name := p.Program; !strings.HasPrefix(message, name+": ") {
 		t.Errorf("the message does not begin with %q", name+": ")
 	}
 	if strings.Contains(message, "goroutine ") {
@@ -274,10 +275,9 @@ func (w *portWatch) stop() []string {
 func TestReplacement(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
-	gone := c.startNode("node-1", "--with-elector")
-	c.awaitActive(t.Context(), gone, "node-1")
+	gone, replacement := c.Node("node-1"), c.Node("node-2")
+	gone.Start("--with-elector").AwaitActive()
 	gone.Kill()
-	n := c.node("node-2")
-	n.client, n.peer = c.nodes["node-1"].client, c.nodes["node-1"].peer
-	c.awaitActive(t.Context(), c.startNode("node-2", "--with-elector"), "node-2")
+	replacement.ClientAddr, replacement.PeerAddr = gone.ClientAddr, gone.PeerAddr
+	replacement.Start("--with-elector").AwaitActive()
 }

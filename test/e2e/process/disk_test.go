@@ -23,9 +23,9 @@ import (
 
 // smallDisk puts a file system of its own, of so many bytes, under the node's data
 // directory. That takes the right to mount; without it the test is skipped.
-func (c *cluster) smallDisk(id string, size int, flags uintptr) string {
+func (c *site) smallDisk(id string, size int, flags uintptr) string {
 	c.t.Helper()
-	dir := c.node(id).data
+	dir := c.Node(id).DataDir
 	c.must(os.MkdirAll(dir, 0o755))
 	if err := unix.Mount("netsy-process", dir, "tmpfs", flags, fmt.Sprintf("size=%d", size)); err != nil {
 		c.t.Skipf("no file system of its own for the data directory: mount: %v", err)
@@ -43,16 +43,16 @@ func TestFullDisk(t *testing.T) {
 	c := newCluster(t)
 	ctx := t.Context()
 	dir := c.smallDisk("node-1", 24<<20, 0)
-	c.startElector("elector-1")
-	node := c.startNode("node-1")
-	before := c.awaitActive(ctx, node, "node-1")
-	h, cl := check.NewHistory(), c.client("node-1")
+	c.Elector("elector-1").Start()
+	node := c.Node("node-1").Start()
+	before := node.AwaitActive()
+	h, cl := check.NewHistory(), node.Client()
 	w := load.Watch(t, cl, 1)
 	l := load.Start(t, h, cl, "w")
 	for range 2 {
 		l.More(t, ctx, 50)
 		ballast := fill(t, dir)
-		bad := c.awaitHealth(ctx, node, "node-1", "/readyz", "is degraded", func(h proc.Health) bool { return h.Status == 503 && h.Health == "HEALTH_DEGRADED" })
+		bad := node.AwaitHealth("/readyz", "is degraded", func(h proc.Health) bool { return h.Status == 503 && h.Health == "HEALTH_DEGRADED" })
 		for _, s := range []string{"disk failure", "full"} {
 			if !strings.Contains(bad.Reason, s) {
 				t.Errorf("the reason %q does not contain %q", bad.Reason, s)
@@ -61,7 +61,7 @@ func TestFullDisk(t *testing.T) {
 		c.awaitAlarm(ctx, cl, true)
 		stopsAcknowledging(t, ctx, h)
 		c.must(os.Remove(ballast))
-		after := c.awaitActive(ctx, node, "node-1")
+		after := node.AwaitActive()
 		if after.Epoch <= before.Epoch {
 			t.Errorf("epoch %d after epoch %d", after.Epoch, before.Epoch)
 		}
@@ -93,9 +93,9 @@ func fill(t testing.TB, dir string) (path string) {
 }
 
 // awaitAlarm waits until Status and Alarm tell clients of the node's trouble, or no more.
-func (c *cluster) awaitAlarm(ctx context.Context, cl *load.Client, raised bool) {
+func (c *site) awaitAlarm(ctx context.Context, cl *load.Client, raised bool) {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, proc.EventTimeout)
+	ctx, cancel := proc.WithTimeout(ctx, proc.EventTimeout)
 	defer cancel()
 	proc.Until(c.t, ctx, fmt.Sprintf("the alarm is raised: %v", raised), func(ctx context.Context) error {
 		st, err := cl.Maintenance.Status(ctx, &pb.StatusRequest{})
@@ -117,7 +117,7 @@ func (c *cluster) awaitAlarm(ctx context.Context, cl *load.Client, raised bool) 
 // stopsAcknowledging waits for some ops to fail and checks that none succeeds.
 func stopsAcknowledging(t testing.TB, ctx context.Context, h *check.History) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, proc.EventTimeout)
+	ctx, cancel := proc.WithTimeout(ctx, proc.EventTimeout)
 	defer cancel()
 	// What was acknowledged just before may only now be recorded by its writer: each
 	// of them is through with that once its next op is.
@@ -142,10 +142,10 @@ func TestFileSizeLimit(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	ctx := t.Context()
-	c.startElector("elector-1")
-	node := c.startNode("node-1")
-	c.awaitActive(ctx, node, "node-1")
-	h, cl := check.NewHistory(), c.client("node-1")
+	c.Elector("elector-1").Start()
+	node := c.Node("node-1").Start()
+	node.AwaitActive()
+	h, cl := check.NewHistory(), node.Client()
 	w := load.Watch(t, cl, 1)
 	l := load.Start(t, h, cl, "w")
 	for range 2 {
@@ -165,8 +165,7 @@ func TestFileSizeLimit(t *testing.T) {
 			t.Errorf("the message says the same thing %d times", n)
 		}
 		t.Logf("the message:\n%s", message)
-		node = c.startNode("node-1")
-		c.awaitActive(ctx, node, "node-1")
+		node.Start().AwaitActive()
 	}
 	l.More(t, ctx, 50)
 	l.Stop()
@@ -178,7 +177,7 @@ func TestReadOnlyDisk(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	c.smallDisk("node-1", 1<<20, unix.MS_RDONLY)
-	node := c.startNode("node-1")
+	node := c.Node("node-1").Start()
 	if code := node.Exit(proc.EventTimeout); code != 1 {
 		t.Errorf("exit status %d, want 1", code)
 	}

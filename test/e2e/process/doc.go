@@ -4,6 +4,6 @@
 // compares what clients were told with what watches, reads and the object log say.
 //
 // By default few rounds are run. NETSY_PROCESS_ROUNDS sets the number of kills,
-// NETSY_PROCESS_SEED repeats the random choices of a run, NETSY_PROCESS_KEEP=DIR
+// NETSY_PROCESS_SEED repeats the random choices of a run, NETSY_TEST_KEEP=DIR
 // keeps every cluster's files below DIR. Linux only.
 package process

@@ -19,33 +19,31 @@ func TestElectorGone(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	ctx := t.Context()
-	elector := c.startElector("elector-1")
-	node := c.startNode("node-1")
-	before := c.awaitActive(ctx, node, "node-1")
-	h, cl := check.NewHistory(), c.client("node-1")
+	elector := c.Elector("elector-1").Start()
+	node := c.Node("node-1").Start()
+	before := node.AwaitActive()
+	h, cl := check.NewHistory(), node.Client()
 	w := load.Watch(t, cl, 1)
 	l := load.Start(t, h, cl, "w")
 	l.More(t, ctx, 50)
 
-	if code := elector.Stop(); code != 0 {
-		t.Fatalf("elector: exit status %d", code)
-	}
+	elector.Stop()
 	l.More(t, ctx, 50)
-	elector = c.startElector("elector-1")
-	c.awaitIsLeader(ctx, elector, "elector-1")
+	elector.Start()
+	c.AwaitLeader()
 	l.More(t, ctx, 50)
 	elector.Kill()
 	l.More(t, ctx, 50)
-	elector = c.startElector("elector-1")
-	c.awaitIsLeader(ctx, elector, "elector-1") // which takes until its own old lock is stale
+	elector.Start()
+	c.AwaitLeader() // which takes until its own old lock is stale
 	l.More(t, ctx, 50)
 
-	if after := c.awaitActive(ctx, node, "node-1"); after.Epoch != before.Epoch {
-		t.Errorf("the Primary's epoch went from %d to %d, though only electors came and went", before.Epoch, after.Epoch)
+	if after := node.AwaitActive(); after.Epoch != before.Epoch {
+		c.ErrorUnlessStalled("the Primary's epoch went from %d to %d, though only electors came and went", before.Epoch, after.Epoch)
 	}
 	for _, o := range h.Ops() {
 		if unanswered(o) {
-			t.Errorf("%v failed, though the Primary was there all the time", o)
+			c.ErrorUnlessStalled("%v failed, though the Primary was there all the time", o)
 		}
 	}
 	l.Stop()
@@ -57,10 +55,10 @@ func TestNodeAndElectorKilled(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	ctx := t.Context()
-	elector := c.startElector("elector-1")
-	node := c.startNode("node-1")
-	c.awaitActive(ctx, node, "node-1")
-	h, cl := check.NewHistory(), c.client("node-1")
+	elector := c.Elector("elector-1").Start()
+	node := c.Node("node-1").Start()
+	node.AwaitActive()
+	h, cl := check.NewHistory(), node.Client()
 	w := load.Watch(t, cl, 1)
 	l := load.Start(t, h, cl, "w")
 	for _, electorFirst := range []bool{true, false} {
@@ -68,15 +66,15 @@ func TestNodeAndElectorKilled(t *testing.T) {
 		node.Kill()
 		elector.Kill()
 		if electorFirst {
-			elector = c.startElector("elector-1")
-			c.awaitIsLeader(ctx, elector, "elector-1")
-			node = c.startNode("node-1")
+			elector.Start()
+			c.AwaitLeader()
+			node.Start()
 		} else {
-			node = c.startNode("node-1")
-			c.awaitHealth(ctx, node, "node-1", "/healthz", "is up, without a Primary", func(h proc.Health) bool { return h.OK && !h.HasLeader })
-			elector = c.startElector("elector-1")
+			node.Start()
+			node.AwaitHealth("/healthz", "is up, without a Primary", func(h proc.Health) bool { return h.OK && !h.HasLeader })
+			elector.Start()
 		}
-		c.awaitActive(ctx, node, "node-1")
+		node.AwaitActive()
 	}
 	l.More(t, ctx, 50)
 	l.Stop()

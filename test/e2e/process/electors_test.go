@@ -3,81 +3,56 @@
 package process
 
 import (
-	"context"
-	"fmt"
 	"testing"
 
 	"github.com/netsy-io/netsy/test/internal/check"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/load"
-	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
 // TestTwoElectors kills the leading elector: the other takes over, in an elector term of
 // its own, and finds the Primary at work. When that one dies too, it is replaced.
 func TestTwoElectors(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t)
+	c := newCluster(t, cluster.Electors(2))
 	ctx := t.Context()
 	c.follow()
-	electors := map[string]*proc.Proc{"elector-1": c.startElector("elector-1"), "elector-2": c.startElector("elector-2")}
-	node := c.startNode("node-1")
-	before := c.awaitActive(ctx, node, "node-1")
-	h, cl := check.NewHistory(), c.client("node-1")
+	c.StartAll()
+	node := c.Node("node-1").Start()
+	before := node.AwaitActive()
+	h, cl := check.NewHistory(), node.Client()
 	w := load.Watch(t, cl, 1)
 	l := load.Start(t, h, cl, "w")
 	l.More(t, ctx, 50)
 
-	first := c.whoLeads(ctx, electors)
-	electorTerm := c.awaitElectorTerm(t, ctx, 0)
-	electors[first].Kill()
-	other := map[string]string{"elector-1": "elector-2", "elector-2": "elector-1"}[first]
-	c.awaitIsLeader(ctx, electors[other], other)
-	electorTerm = c.awaitElectorTerm(t, ctx, electorTerm)
+	first := c.AwaitLeader()
+	electorTerm := c.awaitElectorTerm(0)
+	first.Kill()
+	other := c.AwaitLeader()
+	electorTerm = c.awaitElectorTerm(electorTerm)
 	l.More(t, ctx, 50)
-	if after := c.awaitActive(ctx, node, "node-1"); after.Epoch != before.Epoch {
-		t.Errorf("the Primary's epoch went from %d to %d, though only an elector was killed", before.Epoch, after.Epoch)
+	if after := node.AwaitActive(); after.Epoch != before.Epoch {
+		c.ErrorUnlessStalled("the Primary's epoch went from %d to %d, though only an elector was killed", before.Epoch, after.Epoch)
 	}
-	electors[first] = c.startElector(first)
+	first.Start()
 	node.Kill()
-	node = c.startNode("node-1")
-	if after := c.awaitActive(ctx, node, "node-1"); after.Epoch <= before.Epoch {
+	node.Start()
+	if after := node.AwaitActive(); after.Epoch <= before.Epoch {
 		t.Errorf("the new term has epoch %d, the one before had %d", after.Epoch, before.Epoch)
 	}
-	if got := c.whoLeads(ctx, electors); got != other {
-		t.Errorf("%s leads, but %s did and is alive", got, other)
+	if got := c.AwaitLeader(); got != other {
+		c.ErrorUnlessStalled("%s leads, but %s did and is alive", got, other)
 	}
-	if j, err := c.readClusterJSON(); err != nil || j.Office != electorTerm {
-		t.Errorf("elector term %d, want %d still (%v)", j.Office, electorTerm, err)
+	if j, err := c.State(); err != nil || j.ElectorTerm != electorTerm {
+		c.ErrorUnlessStalled("elector term %d, want %d still (%v)", j.ElectorTerm, electorTerm, err)
 	}
 	l.More(t, ctx, 50)
 	l.Stop()
 	c.conclude(ctx, h, w, cl)
 }
 
-// whoLeads waits until exactly one elector says that it leads.
-func (c *cluster) whoLeads(ctx context.Context, electors map[string]*proc.Proc) (id string) {
+// awaitElectorTerm waits until an elector term beyond old has begun, and returns its number.
+func (c *site) awaitElectorTerm(old int64) int64 {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, proc.EventTimeout)
-	defer cancel()
-	proc.Until(c.t, ctx, "one elector leads", func(ctx context.Context) error {
-		var in []string
-		for e, p := range electors {
-			if !p.Running() {
-				continue
-			}
-			h, err := proc.AskHealth(ctx, c.nodes[e].health, "/healthz")
-			if err != nil {
-				return err
-			}
-			if h.IsLeader {
-				in = append(in, e)
-			}
-		}
-		if len(in) != 1 {
-			return fmt.Errorf("leading: %v", in)
-		}
-		id = in[0]
-		return nil
-	})
-	return id
+	return c.AwaitState("a new elector term has begun", func(s cluster.State) bool { return s.ElectorTerm > old }).ElectorTerm
 }

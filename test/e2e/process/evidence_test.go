@@ -10,7 +10,6 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/file"
 	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/test/internal/check"
 	"github.com/netsy-io/netsy/test/internal/load"
@@ -18,7 +17,7 @@ import (
 
 // conclude makes the last write through c, gathers the evidence and has it judged.
 // Writers must have been stopped. live ran all the time; dead ones until their node died.
-func (c *cluster) conclude(ctx context.Context, h *check.History, live *load.Watcher, cl *load.Client, dead ...*load.Watcher) {
+func (c *site) conclude(ctx context.Context, h *check.History, live *load.Watcher, cl *load.Client, dead ...*load.Watcher) {
 	c.t.Helper()
 	load.EndLeases(c.t, ctx, h, cl)
 	e := check.Evidence{End: load.Sentinel(c.t, ctx, h, cl), Counters: []string{load.CounterKey}, Patience: time.Minute}
@@ -31,10 +30,8 @@ func (c *cluster) conclude(ctx context.Context, h *check.History, live *load.Wat
 		e.Watches = append(e.Watches, w.Seen(0))
 	}
 	e.State = load.ReadAll(c.t, ctx, h, cl)
-	for _, p := range c.running {
-		if code := p.Stop(); code != 0 {
-			c.t.Errorf("%s: exit status %d", p.Name, code)
-		}
+	if c.byQuorum {
+		c.StopAll()
 	}
 	e.Chunks = c.readLog(ctx)
 	e.Ops, e.Leases = h.Ops(), h.Leases()
@@ -50,10 +47,9 @@ func (c *cluster) conclude(ctx context.Context, h *check.History, live *load.Wat
 
 // readLog reads the object log straight from the bucket. What compactors have put into a
 // snapshot counts as one chunk: nothing is reduced here, since revisions aren't compacted.
-func (c *cluster) readLog(ctx context.Context) (chunks []objectlog.Chunk) {
+func (c *site) readLog(ctx context.Context) (chunks []objectlog.Chunk) {
 	c.t.Helper()
-	store, err := file.Open(ctx, file.Config{Dir: c.objects})
-	c.must(err)
+	store := c.Bucket.Open()
 	list, err := snapshot.New(store, snapshot.Options{}).List(ctx)
 	c.must(err)
 	after := record.Revision(0)
@@ -69,7 +65,7 @@ func (c *cluster) readLog(ctx context.Context) (chunks []objectlog.Chunk) {
 	return chunks
 }
 
-func (c *cluster) readSnapshot(ctx context.Context, store objectstore.Store, rev record.Revision) (ch objectlog.Chunk) {
+func (c *site) readSnapshot(ctx context.Context, store objectstore.Store, rev record.Revision) (ch objectlog.Chunk) {
 	c.t.Helper()
 	r, err := snapshot.New(store, snapshot.Options{}).Open(ctx, rev)
 	c.must(err)

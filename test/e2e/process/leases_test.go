@@ -19,7 +19,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/load"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
@@ -50,25 +50,21 @@ type keeper struct {
 // TestManyLeases: ten thousand leases that clients of three nodes keep alive cost no write, neither to a disk nor to object
 // storage. None is lost, shortened or revived when the Primary is killed or hands over.
 func TestManyLeases(t *testing.T) {
-	c := newCluster(t)
-	c.writeConfig(etcdAPI)
-	c.issue("admin", identity.RoleAdmin, "tester")
+	c := newCluster(t, cluster.Nodes(3), cluster.Electors(1), cluster.EtcdAPI())
 	ctx := t.Context()
 	count := 10_000
 	if testing.Short() {
 		count = 600
 	}
-	c.startElector("elector-1")
-	nodes := map[string]*proc.Proc{}
+	c.StartAll()
+	nodes := c.Nodes()
 	var all []*keeper
-	for i := range 3 {
-		id := fmt.Sprintf("node-%d", i+1)
-		nodes[id] = c.startNode(id)
+	for _, node := range nodes {
 		for range keepers {
-			all = append(all, &keeper{cl: c.client(id)})
+			all = append(all, &keeper{cl: node.Client()})
 		}
 	}
-	c.awaitAnyActive(ctx)
+	c.AwaitPrimary()
 	c.handOver(ctx, "") // once it may, nodes follow
 	idle := usage(t, nodes)
 	each(t, all, func(k *keeper) error { return k.grant(ctx, count/len(all)) })
@@ -88,9 +84,9 @@ func TestManyLeases(t *testing.T) {
 	for i := range 4 {
 		each(t, all, func(k *keeper) error { return k.renew(ctx) })
 		if i%2 == 0 {
-			id := c.awaitAnyActive(ctx)
-			nodes[id].Kill()
-			nodes[id] = c.startNode(id)
+			primary := c.AwaitPrimary()
+			primary.Kill()
+			primary.Start()
 		} else {
 			c.handOver(ctx, "")
 		}
@@ -198,7 +194,7 @@ func (k *keeper) check(ctx context.Context) error {
 }
 
 // checkList sees that there are no other leases, nor keys.
-func (c *cluster) checkList(ctx context.Context, all []*keeper) {
+func (c *site) checkList(ctx context.Context, all []*keeper) {
 	c.t.Helper()
 	want := map[int64]bool{}
 	for _, k := range all {
@@ -226,11 +222,11 @@ func (c *cluster) checkList(ctx context.Context, all []*keeper) {
 var elected = regexp.MustCompile(`/objects/(leader/|~)`)
 
 // written says of each file of the nodes and of object storage when it was written last, but for those elected.
-func (c *cluster) written() map[string]string {
+func (c *site) written() map[string]string {
 	c.t.Helper()
 	out := map[string]string{}
 	for _, dir := range []string{"objects", "node-1", "node-2", "node-3"} {
-		c.must(filepath.WalkDir(c.path(dir), func(path string, d fs.DirEntry, err error) error {
+		c.must(filepath.WalkDir(c.Path(dir), func(path string, d fs.DirEntry, err error) error {
 			if errors.Is(err, fs.ErrNotExist) || err == nil && d.IsDir() {
 				return nil
 			}
@@ -274,7 +270,7 @@ func (s spent) since(before spent) string {
 	return fmt.Sprintf("%v of processor time and %+d MB of memory on all nodes", s.cpu-before.cpu, (s.memory-before.memory)>>20)
 }
 
-func usage(t testing.TB, nodes map[string]*proc.Proc) (sum spent) {
+func usage(t testing.TB, nodes []*cluster.Member) (sum spent) {
 	t.Helper()
 	for _, p := range nodes {
 		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.Pid()))

@@ -3,7 +3,6 @@
 package process
 
 import (
-	"context"
 	"net"
 	"slices"
 	"strings"
@@ -20,9 +19,9 @@ type manager struct {
 	path string
 }
 
-func newManager(c *cluster, name string) *manager {
+func newManager(c *site, name string) *manager {
 	c.t.Helper()
-	m := &manager{t: c.t, path: c.path(name)}
+	m := &manager{t: c.t, path: c.Path(name)}
 	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: m.path, Net: "unixgram"})
 	c.must(err)
 	c.t.Cleanup(func() { conn.Close() })
@@ -56,21 +55,21 @@ func TestServiceManager(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	nodes, electors := newManager(c, "node.sock"), newManager(c, "elector.sock")
-	c.node("node-1").env = map[string]string{"NOTIFY_SOCKET": nodes.path}
-	n := c.startNode("node-1")
+	c.Node("node-1").Env["NOTIFY_SOCKET"] = nodes.path
+	n := c.Node("node-1").Start()
 	for _, s := range nodes.until("STATUS=not ready (no_elector)") {
 		if strings.HasPrefix(s, "READY") {
 			t.Errorf("ready without a Primary")
 		}
 	}
-	c.elector("elector-1").env = map[string]string{"NOTIFY_SOCKET": electors.path}
-	e := c.startElector("elector-1")
+	c.Elector("elector-1").Env["NOTIFY_SOCKET"] = electors.path
+	e := c.Elector("elector-1").Start()
 	isLeader := func(s string) bool { return strings.HasPrefix(s, "STATUS=ready, in_office") }
 	before := electors.until("READY=1")
 	nodes.until("READY=1")
-	ctx, cancel := context.WithTimeout(t.Context(), proc.EventTimeout)
+	ctx, cancel := proc.WithTimeout(t.Context(), proc.EventTimeout)
 	defer cancel()
-	if h, err := proc.AskHealth(ctx, c.nodes["node-1"].health, "/readyz"); err != nil || h.Status != 200 {
+	if h, err := proc.AskHealth(ctx, n.HealthAddr, "/readyz"); err != nil || h.Status != 200 {
 		t.Errorf("it was called ready, and /readyz says %+v, %v", h, err)
 	}
 	if !slices.ContainsFunc(before, isLeader) { // it may have led already at the first look

@@ -4,12 +4,14 @@ package process
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"syscall"
+	"regexp"
 	"testing"
 	"time"
 
 	"github.com/netsy-io/netsy/test/internal/check"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/load"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
@@ -20,64 +22,59 @@ import (
 // has to take everything from the log.
 func TestPausedPrimary(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t)
+	c := newCluster(t, cluster.Nodes(2))
 	ctx := t.Context()
 	c.follow()
-	p := pauses{cluster: c, h: check.NewHistory(), clients: map[string]*load.Client{}, watchers: map[string]*load.Watcher{}}
-	p.procs = map[string]*proc.Proc{"node-1": c.startNode("node-1"), "node-2": c.startNode("node-2")}
-	for id, n := range p.procs { // known to the elector from the start
-		c.awaitHealth(ctx, n, id, "/healthz", "is up", func(h proc.Health) bool { return h.OK })
-		p.clients[id] = c.client(id)
-		p.watchers[id] = load.Watch(t, p.clients[id], 1)
+	p := pauses{site: c, h: check.NewHistory(), clients: map[*cluster.Member]*load.Client{}}
+	watchers := map[*cluster.Member]*load.Watcher{}
+	c.StartAll()
+	for _, node := range c.Nodes() { // known to the elector from the start
+		awaitUp(node)
+		p.clients[node] = node.Client()
+		watchers[node] = load.Watch(t, p.clients[node], 1)
 	}
-	c.startElector("elector-1")
-	active := c.awaitAnyActive(ctx)
+	c.Elector("elector-1").Start()
+	active := c.AwaitPrimary()
 	for range rounds(t, 4) {
 		active = p.pause(ctx, active)
 	}
 
-	before, seen := c.awaitActive(ctx, p.procs[active], active), p.h.Acked()
-	p.procs[active].Kill()
-	p.watchers[active].Stop()
-	last := other(active)
-	after := c.awaitActive(ctx, p.procs[last], last)
+	before, seen := active.AwaitActive(), p.h.Acked()
+	active.Kill()
+	watchers[active].Stop()
+	last := cluster.Except(c.Nodes(), active)[0]
+	after := last.AwaitActive()
 	if after.Epoch <= before.Epoch || after.Revision < seen {
 		t.Errorf("%s became active in epoch %d at revision %d; before it was epoch %d, and revision %d was known", last, after.Epoch, after.Revision, before.Epoch, seen)
 	}
 	l := load.Start(t, p.h, p.clients[last], "end")
 	l.More(t, ctx, 50)
 	l.Stop()
-	c.conclude(ctx, p.h, p.watchers[last], p.clients[last], p.watchers[active])
+	c.conclude(ctx, p.h, watchers[last], p.clients[last], watchers[active])
 }
 
 // pauses is a cluster of two nodes.
 type pauses struct {
-	*cluster
-	h        *check.History
-	procs    map[string]*proc.Proc
-	clients  map[string]*load.Client
-	watchers map[string]*load.Watcher
-	paused   int
-}
-
-func other(node string) string {
-	return map[string]string{"node-1": "node-2", "node-2": "node-1"}[node]
+	*site
+	h       *check.History
+	clients map[*cluster.Member]*load.Client
+	paused  int
 }
 
 // pause has active deposed while it is paused, and returns its successor.
-func (p *pauses) pause(ctx context.Context, active string) (successor string) {
+func (p *pauses) pause(ctx context.Context, active *cluster.Member) (successor *cluster.Member) {
 	p.t.Helper()
 	p.paused++
 	name := func(s string) string { return fmt.Sprintf("%s%d", s, p.paused) }
-	successor = other(active)
-	node, epoch := p.procs[active], p.awaitActive(ctx, p.procs[active], active).Epoch
+	successor = cluster.Except(p.Nodes(), active)[0]
+	epoch := active.AwaitActive().Epoch
 	under := impatientLoad(p.t, p.h, p.clients[active], name("under-way"))
 	under.More(p.t, ctx, 100)
-	p.awaitLease(ctx, "elector-1") // that the paused node must not use
+	p.awaitLease() // that the paused node must not use
 
-	p.freeze(p.t, ctx, node)
+	active.Pause()
 	began := time.Now()
-	if got := p.awaitActive(ctx, p.procs[successor], successor).Epoch; got <= epoch {
+	if got := successor.AwaitActive().Epoch; got <= epoch {
 		p.t.Errorf("%s is Primary in epoch %d, %s was in %d", successor, got, active, epoch)
 	}
 	p.t.Logf("%s is active %v after %s was paused", successor, time.Since(began).Round(time.Millisecond), active)
@@ -86,13 +83,26 @@ func (p *pauses) pause(ctx context.Context, active string) (successor string) {
 	late := impatientLoad(p.t, p.h, p.clients[active], name("late")) // which comes to a door that is shut
 	next.More(p.t, ctx, 50)
 
-	node.Signal(syscall.SIGCONT)
+	active.Resume()
 	next.More(p.t, ctx, 50)
-	p.awaitHealth(ctx, node, active, "/healthz", "is no longer Primary", func(h proc.Health) bool { return h.PrimaryState == "PRIMARY_STATE_REPLICA" })
+	active.AwaitHealth("/healthz", "is no longer Primary", func(h proc.Health) bool { return h.PrimaryState == "PRIMARY_STATE_REPLICA" })
 	under.Abort()
 	late.Abort()
 	next.Stop()
 	return successor
+}
+
+var leaseGranted = regexp.MustCompile(`(?m)^netsy_elector_leases_total [1-9]`)
+
+// awaitLease waits until the elector has granted read leases.
+func (p *pauses) awaitLease() {
+	p.t.Helper()
+	p.Await("a read lease is granted", func(context.Context) error {
+		if !leaseGranted.MatchString(p.Elector("elector-1").Page("/metrics")) {
+			return errors.New("none is")
+		}
+		return nil
+	})
 }
 
 // impatientLoad starts writers that never rest, so that some of their writes are

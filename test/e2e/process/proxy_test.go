@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -14,23 +15,21 @@ import (
 // for object storage.
 func TestProxy(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t)
+	c := newCluster(t, cluster.Nodes(2))
 	nobody := "http://" + freeport.Addr(t)
-	for _, id := range []string{"node-1", "node-2"} {
-		n := c.node(id)
-		n.env["HTTP_PROXY"], n.env["HTTPS_PROXY"] = nobody, nobody
+	for _, n := range c.Nodes() {
+		n.Env["HTTP_PROXY"], n.Env["HTTPS_PROXY"] = nobody, nobody
 		for name, addr := range map[string]string{
-			"NETSY_ADVERTISE_CLIENT": n.client, "NETSY_ADVERTISE_PEER": n.peer, "NETSY_ADVERTISE_ELECTION": n.election,
+			"NETSY_ADVERTISE_CLIENT": n.ClientAddr, "NETSY_ADVERTISE_PEER": n.PeerAddr, "NETSY_ADVERTISE_ELECTION": n.ElectionAddr,
 		} {
 			_, port, _ := net.SplitHostPort(addr)
-			n.env[name] = net.JoinHostPort("LOCALHOST", port) // Go uses no proxy for localhost and 127.0.0.1
+			n.Env[name] = net.JoinHostPort("LOCALHOST", port) // Go uses no proxy for localhost and 127.0.0.1
 		}
 	}
-	first := c.startNode("node-1", "--with-elector")
-	c.awaitActive(t.Context(), first, "node-1") // an elector reached its node
-	second := c.startNode("node-2")
-	second.AwaitHealth(t.Context(), c.node("node-2").health, "/readyz", "follows the Primary", func(h proc.Health) bool { return h.OK })
-	if _, err := c.client("node-2").Get(t.Context(), "k"); err != nil { // it asks the Primary
+	c.Node("node-1").Start("--with-elector").AwaitActive() // an elector reached its node
+	second := c.Node("node-2").Start()
+	second.AwaitHealth("/readyz", "follows the Primary", func(h proc.Health) bool { return h.OK })
+	if _, err := second.Client().Get(t.Context(), "k"); err != nil { // it asks the Primary
 		t.Error(err)
 	}
 }

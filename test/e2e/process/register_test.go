@@ -4,37 +4,14 @@ package process
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"testing"
+	"reflect"
 	"time"
 
-	"github.com/netsy-io/netsy/test/internal/proc"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 )
-
-// clusterJSON is what these tests look at in cluster.json.
-type clusterJSON struct {
-	Seq     int64  `json:"seq"`
-	WriteID string `json:"write_id"`
-	Office  int64  `json:"office"`
-	Epoch   int64  `json:"epoch"`
-	Primary struct {
-		NodeID      string `json:"node_id"`
-		Incarnation string `json:"incarnation"`
-	} `json:"primary"`
-}
-
-func (c *cluster) readClusterJSON() (j clusterJSON, err error) {
-	b, err := os.ReadFile(filepath.Join(c.objects, "cluster.json"))
-	if err != nil {
-		return j, err
-	}
-	return j, json.Unmarshal(b, &j)
-}
 
 // follower looks at cluster.json all the time and holds what it sees against the
 // rules: seq, the elector's term and epoch never go back, one Primary an epoch.
@@ -43,7 +20,7 @@ type follower struct { // of its goroutine alone until that has ended
 	seen   int
 }
 
-func (c *cluster) follow() {
+func (c *site) follow() {
 	f := &follower{}
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
@@ -61,9 +38,9 @@ func (c *cluster) follow() {
 	})
 }
 
-func (f *follower) run(ctx context.Context, c *cluster) {
-	var last clusterJSON
-	primaries := map[int64]clusterJSON{}
+func (f *follower) run(ctx context.Context, c *site) {
+	var last cluster.State
+	primaries := map[int64]cluster.State{}
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -72,18 +49,18 @@ func (f *follower) run(ctx context.Context, c *cluster) {
 			return
 		case <-tick.C:
 		}
-		now, err := c.readClusterJSON()
+		now, err := c.State()
 		switch {
-		case errors.Is(err, fs.ErrNotExist):
+		case errors.Is(err, objectstore.ErrNotFound):
 			continue
 		case err != nil:
 			f.faults = append(f.faults, fmt.Sprintf("cluster.json: %v", err))
 			return
-		case now == last:
+		case reflect.DeepEqual(now, last):
 			continue
 		}
 		f.seen++
-		if now.Seq <= last.Seq || now.Office < last.Office || now.Epoch < last.Epoch || now.WriteID == last.WriteID {
+		if now.Seq <= last.Seq || now.ElectorTerm < last.ElectorTerm || now.Epoch < last.Epoch || now.WriteID == last.WriteID {
 			f.faults = append(f.faults, fmt.Sprintf("cluster.json went from %+v to %+v", last, now))
 		}
 		if now.Primary.NodeID != "" {
@@ -94,42 +71,4 @@ func (f *follower) run(ctx context.Context, c *cluster) {
 		}
 		last = now
 	}
-}
-
-// awaitElectorTerm waits until an elector term beyond old has begun and returns its number.
-func (c *cluster) awaitElectorTerm(t testing.TB, ctx context.Context, old int64) int64 {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, proc.EventTimeout)
-	defer cancel()
-	var j clusterJSON
-	proc.Until(t, ctx, fmt.Sprintf("an elector term beyond %d has begun", old), func(context.Context) (err error) {
-		if j, err = c.readClusterJSON(); err == nil && j.Office <= old {
-			err = fmt.Errorf("the elector term is %d", j.Office)
-		}
-		return err
-	})
-	return j.Office
-}
-
-// awaitAnyActive waits until a node is the active Primary, and cluster.json names it.
-func (c *cluster) awaitAnyActive(ctx context.Context) (id string) {
-	c.t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, proc.EventTimeout)
-	defer cancel()
-	proc.Until(c.t, ctx, "a node is active", func(ctx context.Context) error {
-		j, err := c.readClusterJSON()
-		if err != nil {
-			return err
-		}
-		if j.Primary.NodeID == "" {
-			return errors.New("cluster.json names no Primary")
-		}
-		id = j.Primary.NodeID
-		h, err := proc.AskHealth(ctx, c.nodes[id].health, "/readyz")
-		if err == nil && !(h.Status == 200 && h.Active() && h.Epoch == j.Epoch) {
-			err = fmt.Errorf("%s says %+v", id, h)
-		}
-		return err
-	})
-	return id
 }

@@ -4,7 +4,6 @@ package process
 
 import (
 	"bytes"
-	"context"
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/x509"
@@ -21,6 +20,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -35,10 +35,10 @@ const (
 )
 
 // newSecrets are all secrets of a cluster: those above, and its private keys.
-func newSecrets(c *cluster) secrets {
+func newSecrets(c *site) secrets {
 	c.t.Helper()
 	s := secrets{"AWS secret access key": accessSecret, "AWS session token": sessionToken, "value of a key": storedValue, "password in an endpoint": userInfo}
-	keys, err := filepath.Glob(c.path("*.key"))
+	keys, err := filepath.Glob(c.Path("*.key"))
 	c.must(err)
 	if len(keys) < 2 {
 		c.t.Fatalf("only %q are there", keys)
@@ -91,20 +91,20 @@ func TestNoSecretIsLogged(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	for id, format := range map[string]string{"node-1": "text", "node-2": "json"} {
-		c.node(id).env = map[string]string{
+		c.Node(id).Env = map[string]string{
 			"NETSY_LOG_LEVEL": "trace", "NETSY_LOG_FORMAT": format,
 			"AWS_ACCESS_KEY_ID": "AKIAEXAMPLE", "AWS_SECRET_ACCESS_KEY": accessSecret, "AWS_SESSION_TOKEN": sessionToken,
 		}
 	}
 	s := newSecrets(c)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*proc.EventTimeout)
+	ctx, cancel := proc.WithTimeout(t.Context(), 2*proc.EventTimeout)
 	defer cancel()
-	first := c.startNode("node-1", "--with-elector")
-	c.awaitActive(ctx, first, "node-1")
-	second := c.startNode("node-2", "--with-elector")
-	c.awaitHealth(ctx, second, "node-2", "/readyz", "follows", func(h proc.Health) bool { return h.Status == 200 })
+	first := c.Node("node-1").Start("--with-elector")
+	first.AwaitActive()
+	second := c.Node("node-2").Start("--with-elector")
+	second.AwaitReady()
 	for _, id := range []string{"node-1", "node-2"} {
-		client := c.client(id)
+		client := c.Node(id).Client()
 		for i := range 3 { // the third finds the key there: a failed compare
 			key := fmt.Sprintf("/registry/secrets/default/%s-%d", id, i%2)
 			if _, err := client.PutIf(ctx, key, storedValue, 0); err != nil {
@@ -117,13 +117,13 @@ func TestNoSecretIsLogged(t *testing.T) {
 	}
 	for _, id := range []string{"node-1", "node-2"} {
 		for _, page := range []string{"/healthz", "/readyz", "/metrics", "/status"} {
-			_, body, err := proc.Page(ctx, c.nodes[id].health, page)
+			_, body, err := proc.Page(ctx, c.Node(id).HealthAddr, page)
 			c.must(err)
 			s.check(t, id+page, body)
 		}
 	}
 	first.Stop() // hands over
-	c.awaitActive(ctx, second, "node-2")
+	second.AwaitActive()
 	second.Stop()
 	s.check(t, "the log of node-1", []byte(first.Out.String()))
 	s.check(t, "the log of node-2", []byte(second.Out.String()))
@@ -163,35 +163,31 @@ func TestNoSecretInStorageErrors(t *testing.T) {
 	aws := map[string]string{
 		"NETSY_LOG_LEVEL": "trace", "AWS_ACCESS_KEY_ID": "AKIAEXAMPLE", "AWS_SECRET_ACCESS_KEY": accessSecret, "AWS_SESSION_TOKEN": sessionToken, "AWS_EC2_METADATA_DISABLED": "true",
 	}
-	storage := func(endpoint string) func(map[string]any) {
-		return func(m map[string]any) {
-			m["storage"] = map[string]any{"provider": "s3", "bucket_name": "bucket", "region": "us-east-1", "endpoint": endpoint, "path_style": true}
-		}
+	storage := func(endpoint string) map[string]any {
+		return map[string]any{"provider": "s3", "bucket_name": "bucket", "region": "us-east-1", "endpoint": endpoint, "path_style": true}
 	}
-	c.node("node-1").env = aws
-	c.elector("elector-1").env = aws
+	node, elector := c.Node("node-1"), c.Elector("elector-1")
+	node.Args, node.Env, elector.Env = []string{"--with-elector"}, aws, aws
 	s := newSecrets(c)
-	run := func(what string, start func() *proc.Proc) {
+	run := func(what string, m *cluster.Member) {
 		t.Helper()
-		p := start()
-		if code := p.Exit(2 * proc.EventTimeout); code == 0 {
+		if m.Run() == 0 {
 			t.Errorf("%s: exit status 0", what)
 		}
-		s.check(t, what, []byte(p.Out.String()))
+		s.check(t, what, []byte(m.Out.String()))
 	}
-	node := func() *proc.Proc { return c.startNode("node-1", "--with-elector") }
-	c.writeConfig(storage(srv.URL))
+	c.Set("storage", storage(srv.URL))
 	for range 5 { // begins at each of the answers
 		run("a node", node)
 	}
-	run("an elector", func() *proc.Proc { return c.startElector("elector-1") })
+	run("an elector", elector)
 	if asked.Load() == 0 {
 		t.Error("the server was never asked")
 	}
-	c.writeConfig(storage(strings.Replace(srv.URL, "://", "://user:"+userInfo+"@", 1)))
+	c.Set("storage", storage(strings.Replace(srv.URL, "://", "://user:"+userInfo+"@", 1)))
 	run("a node with a password in the endpoint", node)
-	c.writeConfig(storage("http://127.0.0.1:1"))
-	waiting := node()
+	c.Set("storage", storage("http://127.0.0.1:1"))
+	waiting := node.Start().Proc
 	waiting.AwaitOutput(t.Context(), "event=storage_awaited")
 	waiting.Stop()
 	s.check(t, "a node whose server is away", []byte(waiting.Out.String()))
@@ -201,15 +197,13 @@ func TestNoSecretInStorageErrors(t *testing.T) {
 		fmt.Fprint(w, `{"error":"invalid_grant","error_description":"Invalid JWT Signature."}`)
 	}))
 	defer token.Close()
-	c.node("node-1").env = map[string]string{"NETSY_LOG_LEVEL": "trace", "GOOGLE_APPLICATION_CREDENTIALS": c.googleKey(s, token.URL)}
-	c.writeConfig(func(m map[string]any) {
-		m["storage"] = map[string]any{"provider": "gcs", "bucket_name": "bucket"}
-	})
+	node.Env = map[string]string{"NETSY_LOG_LEVEL": "trace", "GOOGLE_APPLICATION_CREDENTIALS": c.googleKey(s, token.URL)}
+	c.Set("storage", map[string]any{"provider": "gcs", "bucket_name": "bucket"})
 	run("a node on Google Cloud", node)
 }
 
 // googleKey writes the key of a service account and adds it to the secrets.
-func (c *cluster) googleKey(s secrets, tokenURL string) (file string) {
+func (c *site) googleKey(s secrets, tokenURL string) (file string) {
 	c.t.Helper()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	c.must(err)
@@ -222,7 +216,7 @@ func (c *cluster) googleKey(s secrets, tokenURL string) (file string) {
 		"client_email": "netsy@p.iam.gserviceaccount.com", "client_id": "1", "token_uri": tokenURL,
 	})
 	c.must(err)
-	file = c.path("google.json")
+	file = c.Path("google.json")
 	c.must(os.WriteFile(file, b, 0o600))
 	return file
 }

@@ -33,7 +33,7 @@ const (
 
 // misplaced is a cluster whose secrets are put where they don't belong.
 type misplaced struct {
-	*cluster
+	*site
 	secrets secrets
 	keys    []string // one private key, in the forms that people paste
 }
@@ -41,17 +41,17 @@ type misplaced struct {
 // TestNoSecretInAnySetting puts a private key and a signed URL with a password into every flag, variable,
 // argument and field of all four programs, lets every provider fail, and reads all that the programs say.
 func TestNoSecretInAnySetting(t *testing.T) {
-	m := &misplaced{cluster: newCluster(t)}
-	m.node("node-1")
-	m.secrets = newSecrets(m.cluster)
-	b, err := os.ReadFile(m.path("node-1.key"))
+	m := &misplaced{site: newCluster(t)}
+	m.Node("node-1")
+	m.secrets = newSecrets(m.site)
+	b, err := os.ReadFile(m.Path("node-1.key"))
 	m.must(err)
 	lines := strings.Split(strings.TrimSpace(string(b)), "\n")
 	m.keys = []string{string(b), base64.StdEncoding.EncodeToString(b), strings.Join(lines[1:len(lines)-1], "")}
 	m.secrets["signature"], m.secrets["key in base64"] = sasSignature, m.keys[1][100:140]
 	t.Chdir(t.TempDir())
-	t.Setenv("NETSY_CONTEXTS", m.path("contexts.json"))
-	t.Setenv("NETSY_CONFIG", m.path("cluster.jsonc"))
+	t.Setenv("NETSY_CONTEXTS", m.Path("contexts.json"))
+	t.Setenv("NETSY_CONFIG", m.ConfigFile())
 
 	t.Run("servers", m.servers)
 	t.Run("netsyctl", m.commands)
@@ -61,8 +61,8 @@ func TestNoSecretInAnySetting(t *testing.T) {
 
 func (m *misplaced) start(t *testing.T, binary string, env []string, args ...string) *proc.Proc {
 	return proc.Start(t, proc.Config{Name: binary, Binary: binary, Args: args, LogFile: t.TempDir() + "/log", Env: append([]string{
-		"NETSY_CONFIG=" + m.path("cluster.jsonc"), "NETSY_NODE_ID=node-1", "NETSY_TLS_CA=" + m.path("ca.crt"),
-		"NETSY_TLS_CERT=" + m.path("node-1.crt"), "NETSY_TLS_KEY=" + m.path("node-1.key"), "NETSY_LOG_LEVEL=trace",
+		"NETSY_CONFIG=" + m.ConfigFile(), "NETSY_NODE_ID=node-1", "NETSY_TLS_CA=" + m.Path("ca.crt"),
+		"NETSY_TLS_CERT=" + m.Path("node-1.crt"), "NETSY_TLS_KEY=" + m.Path("node-1.key"), "NETSY_LOG_LEVEL=trace",
 	}, env...)})
 }
 
@@ -175,7 +175,7 @@ func (m *misplaced) files(t *testing.T) {
 		}
 		validate(secret)
 		validate(`{"cluster_id": "` + secret + `"}`)
-		m.must(os.WriteFile(m.path("contexts.json"), fmt.Appendf(nil, `{"contexts": {"a": {"tls_cert": %q}}}`, m.keys[0]), 0o600))
+		m.must(os.WriteFile(m.Path("contexts.json"), fmt.Appendf(nil, `{"contexts": {"a": {"tls_cert": %q}}}`, m.keys[0]), 0o600))
 		_ = m.ctl(t, "context", "list")
 	}
 	validate(`{"storage": {"password": ` + userInfo + `}}`)

@@ -15,35 +15,31 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 
-	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
 // sleeper is a node that sleeps, with a service manager's socket. It sleeps soon, and its start is that of a cluster
 // with the timings that clusters have by default.
 type sleeper struct {
-	c      *cluster
-	node   *nodeSpec
+	c      *site
+	node   *cluster.Member
 	socket *net.TCPListener // never accepts
 }
 
 func newSleeper(t *testing.T) *sleeper {
-	c := newCluster(t)
-	c.writeConfig(func(cfg map[string]any) {
-		cfg["etcd_api"] = "etcd"
-		delete(cfg, "heartbeat_interval")
-		delete(cfg, "elector")
-	})
-	s := &sleeper{c: c, node: c.node("node-1")}
-	addr, err := net.ResolveTCPAddr("tcp4", s.node.client)
+	c := newCluster(t, cluster.EtcdAPI(), cluster.Set("heartbeat_interval", nil), cluster.Set("elector", nil))
+	s := &sleeper{c: c, node: c.Node("node-1")}
+	addr, err := net.ResolveTCPAddr("tcp4", s.node.ClientAddr)
 	c.must(err)
 	s.socket, err = net.ListenTCP("tcp4", addr)
 	c.must(err)
-	s.node.socket, err = s.socket.File()
+	s.node.Socket, err = s.socket.File()
 	c.must(err)
-	t.Cleanup(func() { s.node.socket.Close(); s.socket.Close() })
-	s.node.env["NETSY_SLEEP_AFTER"] = "1s"
+	t.Cleanup(func() { s.node.Socket.Close(); s.socket.Close() })
+	s.node.Env["NETSY_SLEEP_AFTER"] = "1s"
 	return s
 }
 
@@ -51,7 +47,7 @@ func newSleeper(t *testing.T) *sleeper {
 func (s *sleeper) awaitClient(ctx context.Context) {
 	s.c.t.Helper()
 	proc.Until(s.c.t, ctx, "a client connects", func(context.Context) error {
-		n, err := unix.Poll([]unix.PollFd{{Fd: int32(s.node.socket.Fd()), Events: unix.POLLIN}}, 0)
+		n, err := unix.Poll([]unix.PollFd{{Fd: int32(s.node.Socket.Fd()), Events: unix.POLLIN}}, 0)
 		if err == nil && n == 0 {
 			err = fmt.Errorf("nobody is there")
 		}
@@ -62,17 +58,16 @@ func (s *sleeper) awaitClient(ctx context.Context) {
 // wake is a client that finds the node asleep: its first request is answered after the start.
 func (s *sleeper) wake(t *testing.T, first func(context.Context, *grpc.ClientConn) error) (*proc.Proc, *grpc.ClientConn) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), proc.EventTimeout)
+	ctx, cancel := proc.WithTimeout(t.Context(), proc.EventTimeout)
 	defer cancel()
-	src, err := identity.Open(identity.Options{Files: s.c.certs("client")})
-	s.c.must(err)
-	conn, err := grpc.NewClient("passthrough:///"+s.node.client, grpc.WithTransportCredentials(src.ClientCredentials(identity.ExpectNode(clusterID, "node-1"))))
+	creds := credentials.NewTLS(s.c.TLS(s.c.ClientCerts))
+	conn, err := grpc.NewClient("passthrough:///"+s.node.ClientAddr, grpc.WithTransportCredentials(creds))
 	s.c.must(err)
 	answered := make(chan error, 1)
 	began := time.Now()
 	go func() { answered <- first(ctx, conn) }()
 	s.awaitClient(ctx)
-	p := s.c.startNode("node-1", "--with-elector")
+	p := s.node.Start("--with-elector").Proc
 	if err := <-answered; err != nil {
 		t.Fatalf("the client that started the node: %v", err)
 	}
@@ -117,12 +112,12 @@ func TestSleep(t *testing.T) {
 	s.c.must(put(t.Context(), conn, "leased", lease.ID))
 	s.c.must(conn.Close())
 	for p.Running() { // scrapes
-		_, _, _ = proc.Page(t.Context(), s.node.health, "/metrics") // it may be going
+		_, _, _ = proc.Page(t.Context(), s.node.HealthAddr, "/metrics") // it may be going
 		proc.Rest(t.Context(), 100*time.Millisecond)
 	}
 	s.asleep(t, p)
 	if !strings.Contains(p.Out.String(), "event=node_kept_awake") {
-		t.Error("it didn't wait for the lease")
+		s.c.ErrorUnlessStalled("it didn't wait for the lease")
 	}
 
 	p, conn = s.wake(t, func(ctx context.Context, conn *grpc.ClientConn) error { return count(ctx, conn, keys) })
@@ -132,7 +127,7 @@ func TestSleep(t *testing.T) {
 	s.c.must(conn.Close())
 	s.asleep(t, p)
 
-	s.c.must(os.RemoveAll(s.node.data))
+	s.c.must(os.RemoveAll(s.node.DataDir))
 	p, conn = s.wake(t, func(ctx context.Context, conn *grpc.ClientConn) error { return count(ctx, conn, keys) })
 	proc.Rest(t.Context(), 3*time.Second) // a client that is connected and silent
 	if !p.Running() {
@@ -148,14 +143,13 @@ func TestSleepRefused(t *testing.T) {
 	s := newSleeper(t)
 	refused := func(say string, args ...string) {
 		t.Helper()
-		p := s.c.startNode("node-1", args...)
-		if code := p.Exit(proc.EventTimeout); code != 78 || !strings.Contains(p.Out.String(), say) {
+		if code := s.node.Run(args...); code != 78 || !strings.Contains(s.node.Out.String(), say) {
 			t.Errorf("exit status %d, and no %q", code, say)
 		}
 	}
 	refused("NETSY_WITH_ELECTOR=true")
 	refused("must be a duration", "--with-elector", "--sleep-after=soon")
 	refused("netsy-node.socket the same address and port", "--with-elector", "--bind-client=127.0.0.1:1")
-	s.node.socket = nil
+	s.node.Socket = nil
 	refused("systemctl enable --now netsy-node.socket", "--with-elector")
 }

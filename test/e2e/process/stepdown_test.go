@@ -12,9 +12,8 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl"
 	"github.com/netsy-io/netsy/internal/ctl/transfer"
-	"github.com/netsy-io/netsy/pkg/identity"
-	"github.com/netsy-io/netsy/pkg/objectstore/file"
 	"github.com/netsy-io/netsy/test/internal/check"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/load"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
@@ -25,21 +24,16 @@ import (
 // handed over goes on without a new start, and can be Primary again.
 func TestStepDown(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t)
-	c.writeConfig(etcdAPI)
+	c := newCluster(t, cluster.Nodes(3), cluster.Electors(1), cluster.EtcdAPI())
+	c.byQuorum = true
 	ctx := t.Context()
-	c.issue("admin", identity.RoleAdmin, "tester")
-	c.startElector("elector-1")
-	nodes := []string{"node-1", "node-2", "node-3"}
-	for _, id := range nodes {
-		c.running = append(c.running, c.startNode(id))
-	}
+	c.StartAll()
 	h := check.NewHistory()
 	var loads []*load.Load
-	for _, id := range nodes {
-		loads = append(loads, startEtcdLoad(t, h, c.client(id), id))
+	for _, node := range c.Nodes() {
+		loads = append(loads, startEtcdLoad(t, h, node.Client(), node.ID))
 	}
-	cl := c.client("node-1")
+	cl := c.Node("node-1").Client()
 	w := load.Watch(t, cl, 1)
 	load.More(t, ctx, h, 50)
 	worst := 0.0
@@ -61,20 +55,18 @@ func TestStepDown(t *testing.T) {
 }
 
 // handOver has the Primary hand over as soon as it may: while nodes still catch up it refuses.
-func (c *cluster) handOver(ctx context.Context, to string) (r transfer.Result) {
+func (c *site) handOver(ctx context.Context, to string) (r transfer.Result) {
 	c.t.Helper()
-	f := c.certs("admin")
+	f := c.AdminCerts
 	args := []string{"netsyctl", "cluster", "step-down"}
 	if to != "" {
 		args[2] = "transfer"
 	}
-	args = append(args, "--config", c.config, "--tls-ca", f.CA, "--tls-cert", f.Cert, "--tls-key", f.Key, "-o", "json")
+	args = append(args, "--config", c.ConfigFile(), "--tls-ca", f.CA, "--tls-cert", f.Cert, "--tls-key", f.Key, "-o", "json")
 	if to != "" {
 		args = append(args, to)
 	}
-	store, err := file.Open(ctx, file.Config{Dir: c.objects})
-	c.must(err)
-	reg := registry.New(store, clusterID)
+	reg := registry.New(c.Bucket.Open(), c.ID)
 	proc.Until(c.t, ctx, "the Primary hands over", func(ctx context.Context) error {
 		doc, err := reg.Cluster(ctx)
 		if err == nil && doc.Primary.NodeID == to {

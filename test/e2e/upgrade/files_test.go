@@ -5,15 +5,13 @@ package upgrade
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
 // everything is the range of all keys.
@@ -25,9 +23,8 @@ var everything = []byte{0}
 func TestFiles(t *testing.T) { fromEachRelease(t, files) }
 
 func files(t *testing.T, old version) {
-	c := newCluster(t, map[string]any{"etcd_api": "etcd", "snapshot": map[string]any{"threshold_records": 20}}, "node-1")
-	const node = "node-1"
-	c.start(node, old, "--with-elector")
+	c := newCluster(t, cluster.NodeArgs("--with-elector"), cluster.EtcdAPI(), cluster.Set("snapshot.threshold_records", 20))
+	node := c.as(old, c.Node("node-1")).Start()
 	var lease int64
 	for i, step := range []struct{ writer, reader version }{{old, now}, {now, old}} {
 		c.awaitReady()
@@ -36,21 +33,19 @@ func files(t *testing.T, old version) {
 		c.compactor(step.writer, i+1)
 		want := c.answers(node, compacted)
 		for _, from := range []string{"data directory", "bucket"} {
-			c.stop(node)
+			node.Stop()
 			if from == "bucket" {
-				c.must(os.RemoveAll(c.path(node)))
+				node.Wipe()
 			}
-			c.start(node, step.reader, "--with-elector")
+			c.as(step.reader, node).Start()
 			c.awaitReady()
 			if got := c.answers(node, compacted); got != want {
 				t.Errorf("%s answers from the %s of %s\n%s\nwhich answered\n%s", step.reader, from, step.writer, got, want)
 			}
 		}
 	}
-	c.stop(node)
-	c.start(node, now, "--with-elector")
-	c.awaitReady()
-	terms, err := c.client(node).Lease.LeaseTimeToLive(c.ctx, &pb.LeaseTimeToLiveRequest{ID: lease, Keys: true})
+	c.restart(node, now)
+	terms, err := node.Client().Lease.LeaseTimeToLive(c.ctx, &pb.LeaseTimeToLiveRequest{ID: lease, Keys: true})
 	if err != nil || terms.GrantedTTL != leaseTTL || len(terms.Keys) == 0 {
 		t.Errorf("the lease of before is %v (%v)", terms, err)
 	}
@@ -59,9 +54,9 @@ func files(t *testing.T, old version) {
 const leaseTTL = 3600
 
 // fill writes keys with a lease, replaces and deletes some, and compacts a part of that.
-func (c *cluster) fill(node string, v version) (lease, compacted int64) {
+func (c *mixed) fill(node *cluster.Member, v version) (lease, compacted int64) {
 	c.t.Helper()
-	cl := c.client(node)
+	cl := node.Client()
 	granted, err := cl.Lease.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{TTL: leaseTTL})
 	c.must(err)
 	put := func(i int) *pb.PutRequest {
@@ -92,21 +87,21 @@ func (c *cluster) fill(node string, v version) (lease, compacted int64) {
 }
 
 // compactor runs a version's compactor to its end, as a timer does, and expects so many snapshots after it.
-func (c *cluster) compactor(v version, snapshots int) {
+func (c *mixed) compactor(v version, snapshots int) {
 	c.t.Helper()
-	p := c.launch("compactor", v, "netsy-compactor", []string{"NETSY_CONFIG=" + c.path("cluster.jsonc"), "NETSY_BIND_HEALTH=" + freeport.Addr(c.t)}, "--once")
-	if code := p.Exit(time.Minute); code != 0 {
+	p := c.as(v, c.Compactor("compactor-1"))
+	if code := p.Run("--once"); code != 0 {
 		c.t.Fatalf("%s: exit status %d", p.Name, code)
 	}
-	if found, err := filepath.Glob(filepath.Join(c.objects, "snapshots", "*.netsy")); err != nil || len(found) != snapshots {
+	if found, err := filepath.Glob(filepath.Join(c.Bucket.Dir, "snapshots", "*.netsy")); err != nil || len(found) != snapshots {
 		c.t.Fatalf("%d snapshots are wanted, there are %v (%v)", snapshots, found, err)
 	}
 }
 
 // answers is all that a client can read: the present, the oldest state that there is, and every event since.
-func (c *cluster) answers(node string, compacted int64) (text string) {
+func (c *mixed) answers(node *cluster.Member, compacted int64) (text string) {
 	c.t.Helper()
-	cl := c.client(node)
+	cl := node.Client()
 	if _, err := cl.KV.Range(c.ctx, &pb.RangeRequest{Key: everything, RangeEnd: everything, Revision: compacted - 1}); !errors.Is(rpctypes.Error(err), rpctypes.ErrCompacted) {
 		c.t.Errorf("a range before compaction revision %d: %v", compacted, err)
 	}

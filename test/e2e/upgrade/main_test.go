@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/netsy-io/netsy/test/internal/proc"
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // version is whose binaries a process runs.
@@ -39,8 +40,12 @@ func TestMain(m *testing.M) {
 
 // fromEachRelease runs a test once for each release that a cluster may be upgraded from.
 func fromEachRelease(t *testing.T, test func(t *testing.T, old version)) {
+	t.Parallel()
 	for _, old := range []version{latest, first} {
-		t.Run(string(old), func(t *testing.T) { test(t, old) })
+		t.Run(string(old), func(t *testing.T) {
+			t.Parallel()
+			test(t, old)
+		})
 	}
 }
 
@@ -56,7 +61,7 @@ func skip() string {
 func (v version) binary(t testing.TB, program string) string {
 	t.Helper()
 	if v == now {
-		return program
+		return tools.Path(t, program)
 	}
 	path, err := filepath.Abs(filepath.Join(programs, string(v), program))
 	if err != nil {

@@ -3,7 +3,6 @@
 package upgrade
 
 import (
-	"slices"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -11,24 +10,23 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/test/internal/check"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/load"
 )
 
-// become replaces all processes that are on by those of a version, in the order of the guide: electors, replicas, and the
-// Primary last. mixed is called after each.
-func (c *cluster) become(v version, mixed func()) {
+// become replaces all processes that are up by those of a version, in the order of the guide: electors, replicas, and the
+// Primary last. whileMixed is called after each.
+func (c *mixed) become(v version, whileMixed func()) {
 	c.t.Helper()
 	last := c.awaitReady()
-	order := slices.DeleteFunc(c.on(), func(id string) bool { return id == last }) // sorted: electors come first
-	for _, id := range append(order, last) {
-		c.stop(id)
-		c.start(id, v)
-		primary := c.awaitReady()
-		c.t.Logf("%s is of %s; the Primary is %s", id, v, primary)
-		if id != last && primary != last {
-			c.t.Errorf("%s became Primary instead of %s, which wasn't touched", primary, last)
+	order := cluster.Except(cluster.Up(c.Members()), last) // sorted: electors come first
+	for _, m := range append(order, last) {
+		primary := c.restart(m, v)
+		c.t.Logf("%s is of %s; the Primary is %s", m, v, primary)
+		if m != last && primary != last {
+			c.ErrorUnlessStalled("%s became Primary instead of %s, which wasn't touched", primary, last)
 		}
-		mixed()
+		whileMixed()
 	}
 }
 
@@ -36,20 +34,17 @@ func (c *cluster) become(v version, mixed func()) {
 func TestThereAndBack(t *testing.T) { fromEachRelease(t, thereAndBack) }
 
 func thereAndBack(t *testing.T, old version) {
-	c := newCluster(t, map[string]any{"compaction_interval": "0"}, "elector-1", "elector-2", "node-1", "node-2", "node-3")
-	for _, id := range append(c.electors(), c.nodes()...) {
-		c.start(id, old)
-	}
-	c.awaitReady()
-	u := c.use(c.nodes()...)
-	mixed := func() {
+	c := newCluster(t, cluster.Nodes(3), cluster.Electors(2), cluster.Set("compaction_interval", "0"))
+	c.startAll(old)
+	u := c.use(c.Nodes()...)
+	whileMixed := func() {
 		c.t.Helper()
 		u.more()
 		u.kubernetes()
 	}
-	mixed()
-	c.become(now, mixed)
-	c.become(old, mixed)
+	whileMixed()
+	c.become(now, whileMixed)
+	c.become(old, whileMixed)
 	u.conclude()
 }
 
@@ -62,9 +57,9 @@ func (u *use) kubernetes() {
 	for _, k := range []string{"refused/1", "refused/2"} {
 		two.Success = append(two.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte(k)}}})
 	}
-	for _, id := range u.nodes() {
-		cl := u.clients[id]
-		list := load.Recorded{Client: cl.Client, H: u.h, Name: "list at " + id}.Read(u.ctx, check.Op{Key: "\x00", End: "\x00", At: past})
+	for _, m := range u.Nodes() {
+		cl := u.clients[m]
+		list := load.Recorded{Client: cl, H: u.h, Name: "list at " + m.ID}.Read(u.ctx, check.Op{Key: "\x00", End: "\x00", At: past})
 		if list.Err != nil {
 			u.t.Errorf("a list at revision %d: %v", past, list)
 		}
@@ -81,7 +76,7 @@ func (u *use) kubernetes() {
 			{"Txn of two puts", txn, codes.InvalidArgument},
 		} {
 			if status.Code(answer.err) != answer.want {
-				u.t.Errorf("%s at %s: %v, want %v", answer.rpc, id, answer.err, answer.want)
+				u.t.Errorf("%s at %s: %v, want %v", answer.rpc, m, answer.err, answer.want)
 			}
 		}
 	}

@@ -10,22 +10,20 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	bucketread "github.com/netsy-io/netsy/internal/bucket"
-	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
-	"github.com/netsy-io/netsy/pkg/objectstore/file"
 	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/test/internal/check"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/load"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
 // use is clients at every node, which write, read and watch all the while.
 type use struct {
-	*cluster
+	*mixed
 	h       *check.History
-	clients map[string]*client
-	watches map[string]*load.Watcher
+	clients map[*cluster.Member]*load.Client
+	watches map[*cluster.Member]*load.Watcher
 	loads   []*load.Load
 	retried atomic.Int64
 
@@ -33,24 +31,24 @@ type use struct {
 }
 
 // use starts clients at the nodes.
-func (c *cluster) use(nodes ...string) *use {
+func (c *mixed) use(nodes ...*cluster.Member) *use {
 	c.t.Helper()
-	u := &use{cluster: c, h: check.NewHistory(), clients: map[string]*client{}, watches: map[string]*load.Watcher{}}
-	for _, id := range c.nodes() {
-		u.clients[id] = c.client(id)
+	u := &use{mixed: c, h: check.NewHistory(), clients: map[*cluster.Member]*load.Client{}, watches: map[*cluster.Member]*load.Watcher{}}
+	for _, m := range c.Nodes() {
+		u.clients[m] = m.Client()
 	}
-	for _, id := range nodes {
-		u.at(id)
+	for _, m := range nodes {
+		u.at(m)
 	}
 	u.more()
 	return u
 }
 
 // at starts the clients of one node.
-func (u *use) at(id string) {
+func (u *use) at(m *cluster.Member) {
 	u.t.Helper()
-	u.watches[id] = load.Watch(u.t, u.clients[id].Client, u.compacted+1)
-	l := load.New(u.h, u.clients[id].Client, id)
+	u.watches[m] = load.Watch(u.t, u.clients[m], u.compacted+1)
+	l := load.New(u.h, u.clients[m], m.ID)
 	l.Work = []load.Job{u.tryAgain, u.lease, load.CreateAndDelete, load.Race, load.Increment, load.ReadRace}
 	l.Limit, l.Pace = proc.EventTimeout, 20*time.Millisecond // calls last as long as a restart
 	l.Start(u.t)
@@ -64,14 +62,14 @@ func (u *use) more() {
 }
 
 // compact drops, through a node, what every watch has been sent.
-func (u *use) compact(id string) {
+func (u *use) compact(m *cluster.Member) {
 	u.t.Helper()
 	revision := u.h.Acked()
 	for _, w := range u.watches {
 		revision = min(revision, w.Seen(0).To)
 	}
-	if _, err := u.clients[id].KV.Compact(u.ctx, &pb.CompactionRequest{Revision: revision}); err != nil {
-		u.t.Errorf("compacting revision %d through %s: %v", revision, id, err)
+	if _, err := u.clients[m].KV.Compact(u.ctx, &pb.CompactionRequest{Revision: revision}); err != nil {
+		u.t.Errorf("compacting revision %d through %s: %v", revision, m, err)
 	}
 	u.compacted = revision
 }
@@ -85,8 +83,8 @@ func (u *use) tryAgain(ctx context.Context, r load.Recorded, n int) {
 		return
 	}
 	u.retried.Add(1)
-	if second := r.Write(ctx, check.Op{Key: key, Value: "second"}); second.Err != nil {
-		u.complain("a write failed, and when it was tried again: %v; %v", first, second)
+	if second := r.Write(ctx, check.Op{Key: key, Value: "second"}); second.Err != nil && u.ctx.Err() == nil {
+		u.ErrorUnlessStalled("a write failed, and when it was tried again: %v; %v", first, second)
 	}
 }
 
@@ -123,7 +121,7 @@ func (u *use) lease(ctx context.Context, r load.Recorded, n int) {
 // grant makes a lease; 0: nobody knows whether there is one.
 func (u *use) grant(ctx context.Context, r load.Recorded, ttl time.Duration) int64 {
 	return r.H.DoLease(check.LeaseOp{Client: r.Name, Node: r.Node, Kind: check.Grant}, func(o *check.LeaseOp) {
-		resp, err := u.clients[r.Node].Lease.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64(ttl.Seconds())})
+		resp, err := r.Lease.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64(ttl.Seconds())})
 		if o.Err = err; err == nil {
 			o.ID, o.TTL, o.Rev, o.Outcome = resp.ID, ttl, resp.Header.Revision, check.Done
 		}
@@ -157,20 +155,21 @@ func (u *use) conclude() {
 		l.Stop()
 	}
 	e := check.Evidence{Counters: []string{load.CounterKey}, Patience: time.Minute}
-	for _, id := range u.nodes() {
-		e.End = load.Sentinel(u.t, u.ctx, u.h, u.clients[id].Client)
-		e.State = load.ReadAll(u.t, u.ctx, u.h, u.clients[id].Client)
+	for _, m := range u.Nodes() {
+		e.End = load.Sentinel(u.t, u.ctx, u.h, u.clients[m])
+		e.State = load.ReadAll(u.t, u.ctx, u.h, u.clients[m])
 	}
-	for _, id := range u.nodes() {
-		fresh := load.Watch(u.t, u.clients[id].Client, u.compacted+1)
-		e.Watches = append(e.Watches, u.watches[id].Through(u.t, u.ctx, e.End), fresh.Through(u.t, u.ctx, e.End))
+	for _, m := range u.Nodes() {
+		fresh := load.Watch(u.t, u.clients[m], u.compacted+1)
+		e.Watches = append(e.Watches, u.watches[m].Through(u.t, u.ctx, e.End), fresh.Through(u.t, u.ctx, e.End))
 		fresh.Stop()
-		u.watches[id].Stop()
+		u.watches[m].Stop()
 	}
-	u.stopAll()
-	e.Chunks, e.Ops, e.Leases = u.readLog(), u.h.Ops(), u.h.Leases()
-	for _, id := range u.nodes() {
-		e.Copies = append(e.Copies, u.readCopy(id, record.Revision(e.End)))
+	u.awaitReady()
+	u.StopAll()
+	e.Chunks, e.Ops, e.Leases = u.Chunks(), u.h.Ops(), u.h.Leases()
+	for _, m := range u.Nodes() {
+		e.Copies = append(e.Copies, u.readCopy(m, record.Revision(e.End)))
 	}
 	for _, fault := range e.Faults() {
 		u.t.Error(check.Broken, fault)
@@ -179,41 +178,13 @@ func (u *use) conclude() {
 		u.h.Count(func(o check.Op) bool { return o.Value == "first" }))
 }
 
-// stopAll ends electors first, so that nobody is elected any more, and the Primary before the others, so that it
-// hands what is not yet there to the object log.
-func (c *cluster) stopAll() {
-	c.t.Helper()
-	primary := c.awaitReady()
-	for _, id := range append(c.electors(), primary) {
-		c.stop(id)
-	}
-	for _, id := range c.nodes() {
-		if id != primary {
-			c.stop(id)
-		}
-	}
-}
-
-func (c *cluster) readLog() (chunks []objectlog.Chunk) {
-	c.t.Helper()
-	store, err := file.Open(c.ctx, file.Config{Dir: c.objects})
-	c.must(err)
-	contents, err := bucketread.List(c.ctx, store)
-	c.must(err)
-	c.must(bucketread.ReadChunks(c.ctx, store, contents.Chunks, func(ch *bucketread.Chunk) error {
-		chunks = append(chunks, objectlog.Chunk{Header: ch.Header, Records: ch.Records})
-		return ch.Err
-	}))
-	return chunks
-}
-
 // readCopy reads what a node, now stopped, has on its disk.
-func (c *cluster) readCopy(id string, through record.Revision) check.Copy {
+func (c *mixed) readCopy(m *cluster.Member, through record.Revision) check.Copy {
 	c.t.Helper()
-	s, err := mvcc.Open(c.ctx, mvcc.Options{Dir: c.path(id), ClusterID: clusterID, NodeID: id})
+	s, err := mvcc.Open(c.ctx, mvcc.Options{Dir: m.DataDir, ClusterID: c.ID, NodeID: m.ID})
 	c.must(err)
 	defer s.Close()
-	cp := check.Copy{Name: id, Through: through, Compacted: s.CompactRevision()}
+	cp := check.Copy{Name: m.ID, Through: through, Compacted: s.CompactRevision()}
 	c.must(s.Records(c.ctx, 1, through, func(r *record.Record) error {
 		cp.Records = append(cp.Records, *r)
 		return nil

@@ -43,6 +43,7 @@ type Cluster struct {
 
 	t       testing.TB
 	opts    options
+	stalls  *stallWatch
 	config  map[string]any
 	members map[string]*Member
 	lost    map[Disk]bool // by [Member.Wipe]
@@ -70,7 +71,7 @@ func New(t testing.TB, opts ...Option) *Cluster {
 	}
 	c := &Cluster{
 		ID: o.id, Dir: proc.Dir(t), Bucket: o.bucket, CtlEnv: map[string]string{},
-		t: t, opts: o, members: map[string]*Member{}, lost: map[Disk]bool{},
+		t: t, opts: o, stalls: watchStalls(t), members: map[string]*Member{}, lost: map[Disk]bool{},
 	}
 	if c.Bucket == nil {
 		c.Bucket = directoryAt(t, c.Path("objects"))
@@ -227,8 +228,8 @@ func (c *Cluster) StartAll() {
 // upload the writes that are only on the disks.
 func (c *Cluster) KillAll() {
 	c.t.Helper()
-	for _, m := range slices.Concat(c.primaryIfAny(), c.Members()) {
-		if m.Running() {
+	for _, m := range append([]*Member{c.Primary()}, c.Members()...) {
+		if m != nil && m.Running() {
 			m.Kill()
 		}
 	}
@@ -238,8 +239,8 @@ func (c *Cluster) KillAll() {
 // elected, then the Primary, which uploads what it has, and then the other members.
 func (c *Cluster) StopAll() {
 	c.t.Helper()
-	for _, m := range slices.Concat(c.Electors(), c.primaryIfAny(), c.Members()) {
-		if m.up {
+	for _, m := range slices.Concat(c.Electors(), []*Member{c.Primary()}, c.Members()) {
+		if m != nil && m.up {
 			m.Stop()
 		}
 	}

@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
@@ -23,6 +24,11 @@ type State struct {
 	} `json:"durability"`
 }
 
+// IsVoter reports whether the node is a voter, with any disk.
+func (s State) IsVoter(m *Member) bool {
+	return slices.ContainsFunc(s.Durability.Voters, func(d Disk) bool { return d.NodeID == m.ID })
+}
+
 // Disk names a node together with one of the data directories that it has had.
 type Disk struct {
 	NodeID      string `json:"node_id"`
@@ -35,12 +41,10 @@ func (c *Cluster) State() (s State, err error) {
 	return s, err
 }
 
-// primaryIfAny returns the member that cluster.json names as the Primary, or none.
-func (c *Cluster) primaryIfAny() []*Member {
-	if s, err := c.State(); err == nil && c.members[s.Primary.NodeID] != nil {
-		return []*Member{c.members[s.Primary.NodeID]}
-	}
-	return nil
+// Primary returns the node that cluster.json names as the Primary right now, or nil. That node may be dead.
+func (c *Cluster) Primary() *Member {
+	s, _ := c.State() // without cluster.json there is no Primary
+	return c.members[s.Primary.NodeID]
 }
 
 // Disk returns the disk that the node has registered. It fails if that disk has been wiped since.
