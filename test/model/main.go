@@ -267,7 +267,7 @@ func walk(c *Cfg, limit time.Duration, depth int, seed int64) result {
 				for k := range wt {
 					wt[k] = 1
 				}
-				for _, k := range []kind{kReign, kWait, kOffice, kCrash, kWipe, kSnapDel, kCasGiveUp, kRollback, kCasOS, kCasQ, kLoad, kShare, kFast, kNaSnap, kNaAfter, kNaLoad, kNaFail, kPurge, kBehind, kInPlace} {
+				for _, k := range []kind{kTerm, kWait, kLeader, kCrash, kWipe, kSnapDel, kCasGiveUp, kRollback, kCasOS, kCasQ, kLoad, kShare, kFast, kNaSnap, kNaAfter, kNaLoad, kNaFail, kPurge, kBehind, kInPlace} {
 					wt[k] = []float64{0.02, 0.1, 0.4, 1}[r.Intn(4)]
 				}
 				for _, k := range []kind{kLand, kResolve, kAppend, kFsync, kOSPut, kFlush, kRead, kSeal, kUpload, kStart, kHandshake, kNaGet, kNaDel, kNaTomb, kNaList1, kNaAccept, kNaPage} {

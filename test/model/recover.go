@@ -2,12 +2,12 @@ package main
 
 import "fmt"
 
-// An accepted loss in quorum mode (netsyctl cluster recover). Receipts acknowledge at most Ahead revisions beyond the
+// An accepted loss in quorum mode (netsyctl cluster recover). Acks acknowledge at most Ahead revisions beyond the
 // log. The operator's swap records up to which revision none may be used again, and its own epoch. The first Primary
 // to seal the log in that epoch or later jumps there, and further if the log has grown since the operator looked: the
 // nodes that were given up may be only cut off, and go on acknowledging and uploading.
 
-// tooFarAhead reports whether receipts must wait for the log before they acknowledge revision r.
+// tooFarAhead reports whether acks must wait for the log before they acknowledge revision r.
 func (c *Cfg) tooFarAhead(nd *Node, r uint8) bool {
 	return c.Recover && r > nd.Tip+c.Ahead && !c.h.farahead
 }

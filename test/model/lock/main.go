@@ -31,8 +31,8 @@ const (
 
 type elector struct {
 	leads  bool // its term has not ended, as far as it knows
-	office bool // it has taken office, and was sure of the lock afterwards
-	behind bool // the other has named another Primary since it took office
+	inTerm bool // it has begun its term in cluster.json, and was sure of the lock afterwards
+	behind bool // the other has named another Primary since its term began
 
 	sent    uint8    // since it sent the newest version of its own that it knows to have landed
 	writes  [2]write // sent on top of that one, their fate unknown
@@ -41,9 +41,9 @@ type elector struct {
 	granted uint8    // since its last read lease
 	vacant  uint8    // since when it knows that nobody else acts
 
-	answer [3]uint8 // since the newest answer was given that it shows when it asks, under each name
-	heard  uint8    // since it got its last answer
-	seen   uint8    // how long it has known the present version of the lock; never: it knows an older one
+	answer       [3]uint8 // since the newest answer was given that it shows when it asks, under each name
+	sinceContact uint8    // since it got its last answer
+	seen         uint8    // how long it has known the present version of the lock; never: it knows an older one
 }
 
 type write struct {
@@ -61,10 +61,10 @@ const (
 )
 
 type state struct {
-	e       [2]elector
-	leader  uint8 // in the lock; released: nobody
-	standby uint8 // in the lock
-	office  uint8 // who took office last, in cluster.json
+	e        [2]elector
+	leader   uint8 // in the lock; released: nobody
+	standby  uint8 // in the lock
+	recorded uint8 // the elector that cluster.json names as the last leader
 }
 
 const released = 2
@@ -88,8 +88,8 @@ var breakages = []struct{ name, what string }{
 	{"identity", "two processes stand by under one name"},
 	{"again", "a standby that has tried to take the lock asks on under the same name"},
 	{"version", "a standby takes the lock though the newest version doesn't name it"},
-	{"patience", "a standby takes the lock as soon as an answer is missing"},
-	{"sure", "an elector that took office doesn't look whether it is still sure of the lock"},
+	{"contactTimeout", "a standby takes the lock as soon as an answer is missing"},
+	{"sure", "an elector that began its term doesn't look whether it is still sure of the lock"},
 }
 
 // mayAct: the lock was renewed in time, and whoever may be its standby has asked lately.
@@ -126,8 +126,8 @@ func tick(s state) state {
 		if !e.leads && e.seen != never {
 			e.seen = min(e.seen+1, timeout)
 		}
-		if e.heard != never {
-			e.heard = min(e.heard+1, touch+lease)
+		if e.sinceContact != never {
+			e.sinceContact = min(e.sinceContact+1, touch+lease)
 		}
 		older(&e.sent, timeout)
 		older(&e.vacant, lease)
@@ -186,14 +186,14 @@ func (r rules) leading(w world, s *state, i int, emit emit) {
 	if !w.leases {
 		return
 	}
-	if !e.office {
+	if !e.inTerm {
 		t := *s
 		te := &t.e[i]
-		t.office, te.behind = uint8(i), false
-		if te.office = te.mayAct() || r["sure"]; !te.office {
+		t.recorded, te.behind = uint8(i), false
+		if te.inTerm = te.mayAct() || r["sure"]; !te.inTerm {
 			te.end()
 		}
-		emit(t, nm(i)+" takes office", "")
+		emit(t, nm(i)+" begins its term", "")
 		return
 	}
 	if e.mayAct() && e.granted != 0 {
@@ -204,7 +204,7 @@ func (r rules) leading(w world, s *state, i int, emit emit) {
 		}
 		emit(t, nm(i)+" grants a lease", wrong)
 	}
-	if s.office == uint8(i) && e.vacant >= lease && e.granted >= lease {
+	if s.recorded == uint8(i) && e.vacant >= lease && e.granted >= lease {
 		t, wrong := *s, ""
 		t.e[1-i].behind = true
 		if o.granted < lease {
@@ -219,9 +219,9 @@ func (r rules) waiting(w world, s *state, i int, emit emit) {
 	e := &s.e[i]
 	if s.e[1-i].leads {
 		for ago := range uint8(touch) {
-			if ago < e.answer[other] || e.heard > 0 {
+			if ago < e.answer[other] || e.sinceContact > 0 {
 				t := *s
-				t.e[i].answer[other], t.e[i].heard = min(ago, e.answer[other]), 0
+				t.e[i].answer[other], t.e[i].sinceContact = min(ago, e.answer[other]), 0
 				emit(t, fmt.Sprintf("%s gets an answer of %d ago", nm(i), ago), "")
 			}
 		}
@@ -247,17 +247,17 @@ func (r rules) waiting(w world, s *state, i int, emit emit) {
 		t.e[i].writes[k] = write{state: flying, standby: nobody, vacant: vacant}
 		emit(t, nm(i)+" sends a write that takes the lock: "+why, "")
 	}
-	patience := uint8(touch)
-	if r["patience"] {
-		patience = 1
+	contactTimeout := uint8(touch)
+	if r["contactTimeout"] {
+		contactTimeout = 1
 	}
 	switch {
 	case s.leader == released:
 		take(0, "it is free")
 	case e.seen >= timeout:
 		take(0, "it is stale")
-	case s.leader != uint8(i) && (s.standby == other || r["version"]) && e.heard >= patience && e.heard != never:
-		take(e.heard-min(touch, e.heard), "it stands by, and hears nothing")
+	case s.leader != uint8(i) && (s.standby == other || r["version"]) && e.sinceContact >= contactTimeout && e.sinceContact != never:
+		take(e.sinceContact-min(touch, e.sinceContact), "it stands by, and hears nothing")
 	}
 }
 
@@ -275,7 +275,7 @@ func (r rules) fates(s *state, i int, emit emit) {
 			if !te.leads {
 				te.end()
 				te.leads, te.vacant = true, w.vacant
-				te.answer, te.heard = [3]uint8{never, never, never}, never
+				te.answer, te.sinceContact = [3]uint8{never, never, never}, never
 			}
 			te.sent, te.writes, te.named = w.sent, [2]write{}, [3]bool{}
 			te.named[w.standby] = true
@@ -327,7 +327,7 @@ func (s *state) rename(i int) {
 }
 
 func (e *elector) end() {
-	e.leads, e.office, e.behind, e.named, e.writes = false, false, false, [3]bool{}, [2]write{}
+	e.leads, e.inTerm, e.behind, e.named, e.writes = false, false, false, [3]bool{}, [2]write{}
 	e.sent, e.vacant, e.shown = never, never, [3]uint8{never, never, never}
 }
 
@@ -343,15 +343,15 @@ func (e *elector) free(most int) int {
 
 func nm(i int) string { return string(rune('A' + i)) }
 
-// initial: A leads and is in office, B has just come.
+// initial: A leads and has begun its term, B has just come.
 func initial() (s state) {
 	for i := range s.e {
 		e := &s.e[i]
 		e.end()
-		e.heard, e.seen, e.granted, e.answer = never, never, never, e.shown
+		e.sinceContact, e.seen, e.granted, e.answer = never, never, never, e.shown
 	}
 	a := &s.e[0]
-	a.leads, a.office, a.sent, a.seen = true, true, 0, 0
+	a.leads, a.inTerm, a.sent, a.seen = true, true, 0, 0
 	return s
 }
 
