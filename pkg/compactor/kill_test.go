@@ -66,7 +66,7 @@ func TestKilled(t *testing.T) {
 // killOne runs a compactor and kills it once it has said so many things.
 func killOne(t *testing.T, dir string, lines int) {
 	cmd := exec.Command(os.Args[0], "-test.run=^TestKilledChild$")
-	cmd.Env = append(os.Environ(), childBucket+"="+dir)
+	cmd.Env = append(os.Environ(), childBucket+"="+dir, "TMPDIR="+t.TempDir()) // a killed child removes nothing
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()

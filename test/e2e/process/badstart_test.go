@@ -120,7 +120,7 @@ var badStarts = []badStart{
 	}},
 	{name: "another cluster's object store", ran: true, say: []string{"belongs to", "test-cluster", "other-test"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
 		c.Set("cluster_id", "other-test")
-		ca, err := identity.NewCA("other-test", time.Hour)
+		ca, err := identity.NewCA("other-test", 365*24*time.Hour)
 		c.must(err)
 		c.CA = ca
 		c.must(ca.WriteFiles(c.Path("ca.crt"), c.Path("ca.key"), true))

@@ -224,12 +224,12 @@ func (c *Cluster) StartAll() {
 	}
 }
 
-// KillAll kills every member that is running. The Primary is the first: if it outlived its followers, it would
+// KillAll kills every member that is [Up]. The Primary is the first: if it outlived its followers, it would
 // upload the writes that are only on the disks.
 func (c *Cluster) KillAll() {
 	c.t.Helper()
 	for _, m := range append([]*Member{c.Primary()}, c.Members()...) {
-		if m != nil && m.Running() {
+		if m != nil && m.up {
 			m.Kill()
 		}
 	}
