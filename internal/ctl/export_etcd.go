@@ -10,9 +10,9 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/ctl/replay"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -26,13 +26,12 @@ func exportEtcdCommand() *cli.Command {
 their last writes when they stop. docs/migration.md has all steps.
 
   netsyctl export etcd --out backup.db --config cluster.jsonc`,
-		Flags: []cli.Flag{
+		Flags: append(tlsFlags(),
 			clusterFileFlag(),
 			&cli.StringFlag{Name: "out", Required: true, Usage: "the file to write; it must not exist"},
 			&cli.Int64Flag{Name: "to-revision", Usage: "the last revision to write (default: the newest)"},
 			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"},
-			outputFlag(),
-		},
+			outputFlag()),
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
 				return err
@@ -45,7 +44,7 @@ their last writes when they stop. docs/migration.md has all steps.
 			if err != nil {
 				return err
 			}
-			ex := etcdExport{bucket: b, progress: &progress{w: c.App.ErrWriter}, dir: c.String("temp-dir")}
+			ex := etcdExport{bucket: b, past: pastOf(c, b.store, b.clusterID), dir: c.String("temp-dir")}
 			result, err := ex.run(c.Context, c.String("out"), to)
 			if err != nil {
 				return err
@@ -58,7 +57,7 @@ their last writes when they stop. docs/migration.md has all steps.
 // etcdExport is one export.
 type etcdExport struct {
 	*bucket
-	*progress
+	*past
 	dir string
 }
 
@@ -75,17 +74,21 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 	if err != nil && !errors.Is(err, registry.ErrNotFound) { // a cluster that was imported and never started has none
 		return result, err
 	}
-	d, base, err := ex.merge(ctx, to, cluster.CompactionRevision)
+	merged, read, err := ex.merge(ctx, to, cluster.CompactionRevision)
 	if err != nil {
 		return result, err
 	}
-	defer func() { err = errors.Join(err, d.Close()) }()
+	defer func() { err = errors.Join(err, merged.Close()) }()
+	d, err := merged.Finish()
+	if err != nil {
+		return result, err
+	}
 	ex.step("writing %s", out)
-	result = exportResult{File: out, Store: ex.store.String(), Base: base}
+	result = exportResult{File: out, Store: ex.store.String(), Base: read.Base.Revision}
 	if result.ExportSummary, err = ex.write(ctx, out, d); err != nil {
 		return result, err
 	}
-	if to == 0 {
+	if to == 0 && !read.FromNode {
 		result.Warnings = onNodesOnly(cluster, "export")
 	}
 	if n := result.Unreadable; n > 0 {
@@ -97,42 +100,28 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 	return result, nil
 }
 
-// merge makes one snapshot of what is in the bucket, up to the revision to.
-func (ex *etcdExport) merge(ctx context.Context, to, compaction record.Revision) (*snapshot.Draft, record.Revision, error) {
-	st := snapshot.New(ex.store, snapshot.Options{Dir: ex.dir})
-	base, err := ex.base(ctx, st, to)
-	if err != nil {
-		return nil, 0, err
-	}
-	ex.step("reading %s from snapshot %d on", ex.store, base)
-	d, _, err := st.Merge(ctx, objectlog.New(ex.store, objectlog.Options{}), snapshot.MergeOptions{
-		Base: base, To: to, Compaction: compaction, LeaderID: "export",
+// merge reads the history up to the revision to, and drops what the cluster has compacted.
+func (ex *etcdExport) merge(ctx context.Context, to, compaction record.Revision) (*snapshot.Reduction, replay.Result, error) {
+	o := snapshot.MergeOptions{
+		To: to, Compaction: compaction, LeaderID: "export",
 		Progress: func(p snapshot.Progress) { ex.at("records ("+p.Phase+")", p.Records, p.OfRecords) },
+	}
+	var r *snapshot.Reduction
+	read, err := replay.Read(ctx, ex.src, replay.Target{Revision: to}, replay.Visitor{
+		Reset: func(base replay.Base) (err error) {
+			ex.step("reading %s from snapshot %d on", ex.store, base.Revision)
+			if err = r.Close(); err == nil {
+				o.Base = base.Revision
+				r, err = snapshot.NewReduction(ex.dir, base.Purged, o)
+			}
+			return err
+		},
+		Record: func(rec *record.Record) error { return r.Write(rec) },
 	})
-	return d, base, err
-}
-
-// base is the newest sound snapshot; with a revision asked for, the newest that isn't
-// reduced beyond it.
-func (ex *etcdExport) base(ctx context.Context, st *snapshot.Store, to record.Revision) (record.Revision, error) {
-	if to == 0 {
-		found, _, _, err := st.NewestSound(ctx)
-		return found.Revision, err
-	}
-	all, err := st.List(ctx)
 	if err != nil {
-		return 0, err
+		return nil, read, errors.Join(err, r.Close())
 	}
-	for i := len(all) - 1; i >= 0; i-- {
-		h, err := st.Header(ctx, all[i].Revision)
-		if err == nil && h.Purged < to {
-			return all[i].Revision, nil
-		}
-		if err != nil && !errors.Is(err, datafile.ErrCorrupt) {
-			return 0, err
-		}
-	}
-	return 0, nil
+	return r, read, nil
 }
 
 // write passes the draft on as a stream of records.

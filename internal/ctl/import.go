@@ -5,9 +5,9 @@ import "github.com/urfave/cli/v2"
 func importCommand() *cli.Command {
 	return &cli.Command{
 		Name:        "import",
-		Usage:       "begin a cluster with data from elsewhere",
+		Usage:       "begin a cluster with data from elsewhere, or add exported keys to one",
 		Description: `  netsyctl import etcd --snapshot backup.db --config cluster.jsonc`,
-		Subcommands: []*cli.Command{importEtcdCommand()},
+		Subcommands: []*cli.Command{importEtcdCommand(), importKeysCommand()},
 	}
 }
 
@@ -16,6 +16,6 @@ func exportCommand() *cli.Command {
 		Name:        "export",
 		Usage:       "write a cluster's data for others",
 		Description: `  netsyctl export etcd --out backup.db --config cluster.jsonc`,
-		Subcommands: []*cli.Command{exportEtcdCommand()},
+		Subcommands: []*cli.Command{exportEtcdCommand(), exportKeysCommand()},
 	}
 }

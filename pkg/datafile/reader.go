@@ -120,7 +120,7 @@ func (r *Reader) decodeRecord() (record.Record, error) {
 	}
 	crc, body, err := cutChecksum(msg)
 	// A ChunkDecoder returns nothing before the footer's checksum over all records and the frame's checksum over all
-	// bytes have matched. A third checksum would find nothing more, and takes a quarter of its time (BenchmarkHistory).
+	// bytes have matched. A third checksum would find nothing more, and is the largest cost after decompression.
 	if err == nil && (r.arena == nil || r.frame == nil || !r.frame.checksum) {
 		err = verifyChecksum(crc, body)
 	}

@@ -10,6 +10,8 @@ var (
 	// ErrUnreachable: the target isn't in what the bucket still holds. The error is an
 	// *UnreachableError.
 	ErrUnreachable = errors.New("the target can't be reached")
+	// ErrGap: the beginning of a span can be reached, but not all changes from there to its end.
+	ErrGap = errors.New("the bucket doesn't have every change")
 	// ErrMoving: the compactor freed what was being read each time it was tried.
 	ErrMoving = errors.New("snapshots keep changing while they are read: try again, or while no compactor runs")
 )
@@ -41,6 +43,7 @@ func (e *UnreachableError) Unwrap() error { return ErrUnreachable }
 type replayError struct {
 	err        error
 	tooNew     bool // the base begins after the target, and so does every later base
+	deadEnd    bool // the chunks after the base end too early, as they would after every earlier base
 	afterSince bool // the replay has reached the beginning of its span, but not the end
 }
 

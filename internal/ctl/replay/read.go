@@ -76,7 +76,7 @@ func Read(ctx context.Context, src Source, to Target, v Visitor) (Result, error)
 }
 
 // ReadSpan is Read from a base that is old enough to show the state at since, and every change after it. If since is
-// zero, any base will do.
+// zero, any base will do. It also returns ErrGap.
 func ReadSpan(ctx context.Context, src Source, since, to Target, v Visitor) (Result, error) {
 	if err := errors.Join(since.validate(), to.validate()); err != nil {
 		return Result{}, err
@@ -90,18 +90,24 @@ func (s *search) read(ctx context.Context, since, to Target, v Visitor) (Result,
 	if !since.IsZero() {
 		oldest = since
 	}
-	var tooNew *point // the oldest base that begins after the target
-	unreached := oldest
-	bases := s.bases(oldest)
-	if since.IsZero() && to.Revision > 0 {
-		pins, err := s.pinned(ctx, to.Revision)
-		if err != nil {
+	var (
+		tooNew, deadEnd *point
+		gap             error
+		bases           = s.bases(oldest)
+	)
+	if oldest.Revision > 0 {
+		pins, err := s.pinned(ctx, oldest.Revision)
+		switch {
+		case err != nil:
 			return Result{}, err
+		case since.IsZero():
+			bases = append(pins, bases...)
+		case len(pins) > 0:
+			gap = errors.New("only its pin has that revision") // unless one of the bases has it, too
 		}
-		bases = append(pins, bases...)
 	}
 	for _, p := range bases {
-		if tooNew != nil && p.pos.Revision > 0 && p.purged >= tooNew.purged {
+		if tooNew != nil && p.pos.Revision > 0 && p.purged >= tooNew.purged || deadEnd != nil && p.pos.Revision < deadEnd.pos.Revision {
 			continue
 		}
 		res, err := s.try(ctx, p, since, to, v)
@@ -112,12 +118,18 @@ func (s *search) read(ctx context.Context, since, to Target, v Visitor) (Result,
 		if failed.tooNew {
 			tooNew = &p
 		}
+		if failed.deadEnd {
+			deadEnd = &p
+		}
 		if failed.afterSince {
-			unreached = to
+			gap = err
 		}
 		s.tried = append(s.tried, fmt.Sprintf("from %v: %v", p, err))
 	}
-	return Result{}, &UnreachableError{Target: unreached, Tried: s.tried}
+	if gap != nil {
+		return Result{}, fmt.Errorf("%w between %v and %v, so choose a later moment: %w", ErrGap, since, to, gap)
+	}
+	return Result{}, &UnreachableError{Target: oldest, Tried: s.tried}
 }
 
 // try reads from one base on. A *replayError means that another base may do better.
@@ -151,11 +163,12 @@ func (s *search) try(ctx context.Context, p point, since, to Target, v Visitor) 
 	}
 	if !since.IsZero() {
 		if err := start.check(); err != nil {
+			err.deadEnd = true
 			return Result{}, err
 		}
 	}
 	if err := end.check(); err != nil {
-		err.afterSince = true
+		err.deadEnd, err.afterSince = true, !since.IsZero()
 		return Result{}, err
 	}
 	if start.last.Revision > end.last.Revision {

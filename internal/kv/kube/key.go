@@ -162,8 +162,3 @@ func Wrote(key, value []byte) bool {
 	k, ok := ParseKey(string(key))
 	return ok && (k.Prefix == DefaultPrefix || k.provesPrefix())
 }
-
-var (
-	protobufMagic  = []byte("k8s\x00")
-	encryptedMagic = []byte("k8s:enc:")
-)

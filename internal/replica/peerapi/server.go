@@ -40,6 +40,8 @@ type Node interface {
 	Answered(leaving bool)
 	// CopyRecords sends everything that the node's disk holds.
 	CopyRecords(stream pb.Peer_CopyRecordsServer) error
+	// CopyRecordsAfter sends the committed records after a position.
+	CopyRecordsAfter(after record.Pos, stream pb.Peer_CopyRecordsServer) error
 
 	// The rest is the active Primary's; another node returns primary.ErrNotPrimary.
 
@@ -83,8 +85,12 @@ func (s *Server) PushClusterState(_ context.Context, st *pb.ClusterState) (*pb.P
 	return &pb.PushClusterStateResponse{}, nil
 }
 
-// CopyRecords sends everything that the node's disk holds.
-func (s *Server) CopyRecords(_ *pb.CopyRecordsRequest, stream pb.Peer_CopyRecordsServer) error {
+// CopyRecords sends everything that the node's disk holds, or its committed records after a position.
+func (s *Server) CopyRecords(req *pb.CopyRecordsRequest, stream pb.Peer_CopyRecordsServer) error {
+	if after := req.GetAfter(); after != nil {
+		pos := record.Pos{Epoch: record.Epoch(after.Epoch), Revision: record.Revision(after.Revision)}
+		return toStatus(s.node.CopyRecordsAfter(pos, stream))
+	}
 	return toStatus(s.node.CopyRecords(stream))
 }
 

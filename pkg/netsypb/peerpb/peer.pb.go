@@ -600,7 +600,10 @@ func (x *History) GetDetail() string {
 }
 
 type CopyRecordsRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// If set, the node sends only its committed records after this position: the writes that
+	// may not be in the bucket yet. Older nodes ignore the field, and send everything.
+	After         *Pos `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -633,6 +636,13 @@ func (x *CopyRecordsRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use CopyRecordsRequest.ProtoReflect.Descriptor instead.
 func (*CopyRecordsRequest) Descriptor() ([]byte, []int) {
 	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *CopyRecordsRequest) GetAfter() *Pos {
+	if x != nil {
+		return x.After
+	}
+	return nil
 }
 
 type CopyRecordsResponse struct {
@@ -3543,8 +3553,9 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x03seq\x18\x04 \x01(\x03R\x03seq\x12\x18\n" +
 	"\amembers\x18\x05 \x03(\tR\amembers\x12\x1a\n" +
 	"\bmismatch\x18\x06 \x01(\tR\bmismatch\x12\x16\n" +
-	"\x06detail\x18\a \x01(\tR\x06detail\"\x14\n" +
-	"\x12CopyRecordsRequest\"X\n" +
+	"\x06detail\x18\a \x01(\tR\x06detail\">\n" +
+	"\x12CopyRecordsRequest\x12(\n" +
+	"\x05after\x18\x01 \x01(\v2\x12.netsy.peer.v1.PosR\x05after\"X\n" +
 	"\x13CopyRecordsResponse\x12'\n" +
 	"\x0fpurged_revision\x18\x01 \x01(\x03R\x0epurgedRevision\x12\x18\n" +
 	"\arecords\x18\x02 \x03(\fR\arecords\"\x7f\n" +
@@ -3863,68 +3874,69 @@ var file_netsy_peer_v1_peer_proto_depIdxs = []int32{
 	40, // 6: netsy.peer.v1.NodeState.quota:type_name -> netsy.peer.v1.QuotaUse
 	9,  // 7: netsy.peer.v1.NodeState.users:type_name -> netsy.peer.v1.Users
 	6,  // 8: netsy.peer.v1.NodeState.history:type_name -> netsy.peer.v1.History
-	10, // 9: netsy.peer.v1.Users.quotas:type_name -> netsy.peer.v1.RoleQuota
-	10, // 10: netsy.peer.v1.SetQuotaRequest.quota:type_name -> netsy.peer.v1.RoleQuota
-	5,  // 11: netsy.peer.v1.Heartbeat.state:type_name -> netsy.peer.v1.NodeState
-	18, // 12: netsy.peer.v1.HeartbeatReply.lease:type_name -> netsy.peer.v1.ReadLease
-	5,  // 13: netsy.peer.v1.PrepareEpochResponse.state:type_name -> netsy.peer.v1.NodeState
-	21, // 14: netsy.peer.v1.ClusterState.primary:type_name -> netsy.peer.v1.NodeRef
-	25, // 15: netsy.peer.v1.ClusterState.members:type_name -> netsy.peer.v1.Member
-	25, // 16: netsy.peer.v1.ListMembersResponse.members:type_name -> netsy.peer.v1.Member
-	21, // 17: netsy.peer.v1.RemoveVoterRequest.node:type_name -> netsy.peer.v1.NodeRef
-	4,  // 18: netsy.peer.v1.StepDownResponse.tail:type_name -> netsy.peer.v1.Pos
-	2,  // 19: netsy.peer.v1.StepDownRefusal.reason:type_name -> netsy.peer.v1.StepDownRefusal.Reason
-	21, // 20: netsy.peer.v1.StepDownRefusal.primary:type_name -> netsy.peer.v1.NodeRef
-	34, // 21: netsy.peer.v1.FollowRequest.hello:type_name -> netsy.peer.v1.Hello
-	4,  // 22: netsy.peer.v1.FollowRequest.held:type_name -> netsy.peer.v1.Pos
-	35, // 23: netsy.peer.v1.FollowRequest.receipt:type_name -> netsy.peer.v1.Receipt
-	21, // 24: netsy.peer.v1.Hello.node:type_name -> netsy.peer.v1.NodeRef
-	4,  // 25: netsy.peer.v1.Hello.tail:type_name -> netsy.peer.v1.Pos
-	36, // 26: netsy.peer.v1.Receipt.compaction:type_name -> netsy.peer.v1.CompactionAnswer
-	38, // 27: netsy.peer.v1.FollowResponse.agreement:type_name -> netsy.peer.v1.Agreement
-	39, // 28: netsy.peer.v1.FollowResponse.append:type_name -> netsy.peer.v1.Append
-	43, // 29: netsy.peer.v1.FollowResponse.behind:type_name -> netsy.peer.v1.Behind
-	4,  // 30: netsy.peer.v1.Agreement.pos:type_name -> netsy.peer.v1.Pos
-	42, // 31: netsy.peer.v1.Append.logged:type_name -> netsy.peer.v1.Logged
-	41, // 32: netsy.peer.v1.Append.compaction_question:type_name -> netsy.peer.v1.CompactionQuestion
-	40, // 33: netsy.peer.v1.Append.quota:type_name -> netsy.peer.v1.QuotaUse
-	4,  // 34: netsy.peer.v1.Logged.pos:type_name -> netsy.peer.v1.Pos
-	46, // 35: netsy.peer.v1.ForwardRequest.read_index:type_name -> netsy.peer.v1.ReadIndexRequest
-	45, // 36: netsy.peer.v1.ForwardRequest.of_caller:type_name -> netsy.peer.v1.CallerRequest
-	44, // 37: netsy.peer.v1.ForwardRequest.more:type_name -> netsy.peer.v1.ForwardRequest
-	44, // 38: netsy.peer.v1.CallerRequest.request:type_name -> netsy.peer.v1.ForwardRequest
-	49, // 39: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
-	50, // 40: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
-	48, // 41: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
-	47, // 42: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
-	3,  // 43: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
-	17, // 44: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
-	19, // 45: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
-	22, // 46: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
-	24, // 47: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
-	28, // 48: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
-	30, // 49: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
-	11, // 50: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
-	7,  // 51: netsy.peer.v1.Peer.CopyRecords:input_type -> netsy.peer.v1.CopyRecordsRequest
-	33, // 52: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
-	44, // 53: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
-	26, // 54: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
-	16, // 55: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
-	20, // 56: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
-	23, // 57: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
-	5,  // 58: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
-	29, // 59: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
-	31, // 60: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
-	12, // 61: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
-	8,  // 62: netsy.peer.v1.Peer.CopyRecords:output_type -> netsy.peer.v1.CopyRecordsResponse
-	37, // 63: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
-	47, // 64: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
-	27, // 65: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
-	55, // [55:66] is the sub-list for method output_type
-	44, // [44:55] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	4,  // 9: netsy.peer.v1.CopyRecordsRequest.after:type_name -> netsy.peer.v1.Pos
+	10, // 10: netsy.peer.v1.Users.quotas:type_name -> netsy.peer.v1.RoleQuota
+	10, // 11: netsy.peer.v1.SetQuotaRequest.quota:type_name -> netsy.peer.v1.RoleQuota
+	5,  // 12: netsy.peer.v1.Heartbeat.state:type_name -> netsy.peer.v1.NodeState
+	18, // 13: netsy.peer.v1.HeartbeatReply.lease:type_name -> netsy.peer.v1.ReadLease
+	5,  // 14: netsy.peer.v1.PrepareEpochResponse.state:type_name -> netsy.peer.v1.NodeState
+	21, // 15: netsy.peer.v1.ClusterState.primary:type_name -> netsy.peer.v1.NodeRef
+	25, // 16: netsy.peer.v1.ClusterState.members:type_name -> netsy.peer.v1.Member
+	25, // 17: netsy.peer.v1.ListMembersResponse.members:type_name -> netsy.peer.v1.Member
+	21, // 18: netsy.peer.v1.RemoveVoterRequest.node:type_name -> netsy.peer.v1.NodeRef
+	4,  // 19: netsy.peer.v1.StepDownResponse.tail:type_name -> netsy.peer.v1.Pos
+	2,  // 20: netsy.peer.v1.StepDownRefusal.reason:type_name -> netsy.peer.v1.StepDownRefusal.Reason
+	21, // 21: netsy.peer.v1.StepDownRefusal.primary:type_name -> netsy.peer.v1.NodeRef
+	34, // 22: netsy.peer.v1.FollowRequest.hello:type_name -> netsy.peer.v1.Hello
+	4,  // 23: netsy.peer.v1.FollowRequest.held:type_name -> netsy.peer.v1.Pos
+	35, // 24: netsy.peer.v1.FollowRequest.receipt:type_name -> netsy.peer.v1.Receipt
+	21, // 25: netsy.peer.v1.Hello.node:type_name -> netsy.peer.v1.NodeRef
+	4,  // 26: netsy.peer.v1.Hello.tail:type_name -> netsy.peer.v1.Pos
+	36, // 27: netsy.peer.v1.Receipt.compaction:type_name -> netsy.peer.v1.CompactionAnswer
+	38, // 28: netsy.peer.v1.FollowResponse.agreement:type_name -> netsy.peer.v1.Agreement
+	39, // 29: netsy.peer.v1.FollowResponse.append:type_name -> netsy.peer.v1.Append
+	43, // 30: netsy.peer.v1.FollowResponse.behind:type_name -> netsy.peer.v1.Behind
+	4,  // 31: netsy.peer.v1.Agreement.pos:type_name -> netsy.peer.v1.Pos
+	42, // 32: netsy.peer.v1.Append.logged:type_name -> netsy.peer.v1.Logged
+	41, // 33: netsy.peer.v1.Append.compaction_question:type_name -> netsy.peer.v1.CompactionQuestion
+	40, // 34: netsy.peer.v1.Append.quota:type_name -> netsy.peer.v1.QuotaUse
+	4,  // 35: netsy.peer.v1.Logged.pos:type_name -> netsy.peer.v1.Pos
+	46, // 36: netsy.peer.v1.ForwardRequest.read_index:type_name -> netsy.peer.v1.ReadIndexRequest
+	45, // 37: netsy.peer.v1.ForwardRequest.of_caller:type_name -> netsy.peer.v1.CallerRequest
+	44, // 38: netsy.peer.v1.ForwardRequest.more:type_name -> netsy.peer.v1.ForwardRequest
+	44, // 39: netsy.peer.v1.CallerRequest.request:type_name -> netsy.peer.v1.ForwardRequest
+	49, // 40: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
+	50, // 41: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
+	48, // 42: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
+	47, // 43: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
+	3,  // 44: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
+	17, // 45: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
+	19, // 46: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
+	22, // 47: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
+	24, // 48: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
+	28, // 49: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
+	30, // 50: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
+	11, // 51: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
+	7,  // 52: netsy.peer.v1.Peer.CopyRecords:input_type -> netsy.peer.v1.CopyRecordsRequest
+	33, // 53: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
+	44, // 54: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
+	26, // 55: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
+	16, // 56: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
+	20, // 57: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
+	23, // 58: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
+	5,  // 59: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
+	29, // 60: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
+	31, // 61: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
+	12, // 62: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
+	8,  // 63: netsy.peer.v1.Peer.CopyRecords:output_type -> netsy.peer.v1.CopyRecordsResponse
+	37, // 64: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
+	47, // 65: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
+	27, // 66: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
+	56, // [56:67] is the sub-list for method output_type
+	45, // [45:56] is the sub-list for method input_type
+	45, // [45:45] is the sub-list for extension type_name
+	45, // [45:45] is the sub-list for extension extendee
+	0,  // [0:45] is the sub-list for field type_name
 }
 
 func init() { file_netsy_peer_v1_peer_proto_init() }

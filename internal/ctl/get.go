@@ -1,0 +1,124 @@
+package ctl
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/ctl/lookback"
+	"github.com/netsy-io/netsy/internal/ctl/moment"
+	"github.com/netsy-io/netsy/internal/ctl/replay"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+)
+
+func getCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "get",
+		Usage:     "show a key as it was at some moment",
+		ArgsUsage: "KEY",
+		Description: `Reads the bucket, so it also works when all nodes are down, and after a compaction. Of a Kubernetes
+object that is stored as protobuf it shows the metadata, and the data of a ConfigMap or Secret; --raw
+prints the stored bytes. It fails if the key did not exist at that moment.
+
+  netsyctl get --config cluster.jsonc --at "10m ago" /registry/configmaps/shop/settings
+  netsyctl get --config cluster.jsonc --at 4711 --raw /app/config > config.old`,
+		Flags: pastFlags(
+			&cli.StringFlag{Name: "at", Usage: "the moment: " + moment.Forms + " (default: now)"},
+			&cli.BoolFlag{Name: "raw", Usage: "print only the value, byte for byte"},
+			showSecretsFlag()),
+		Action: runGet,
+	}
+}
+
+type getOutput struct {
+	lookback.Name
+	versionRow
+	Object   json.RawMessage `json:"object,omitempty"` // a Kubernetes object that is stored as JSON or CBOR
+	At       replay.Point    `json:"at"`
+	Warnings []string        `json:"warnings,omitempty"`
+}
+
+func runGet(c *cli.Context) error {
+	key, err := keyArg(c)
+	if err != nil {
+		return err
+	}
+	if c.Bool("raw") && !forPeople(c) {
+		return wrongUse("--raw and --output don't go together: give one")
+	}
+	p, err := openPast(c)
+	if err != nil {
+		return err
+	}
+	at, err := p.moment("at")
+	if err != nil {
+		return err
+	}
+	name, v, read, err := lookback.Get(c.Context, p.src, key, at)
+	defer warnPeople(c, readWarnings(read))
+	if err != nil {
+		return err
+	}
+	out := getOutput{Name: name, versionRow: versionRowOf(v, c.Bool("show-secrets")), At: read.At, Warnings: readWarnings(read)}
+	if c.Bool("raw") {
+		if out.Hidden {
+			return fmt.Errorf("%q is a Secret: add --show-secrets to print it", key)
+		}
+		_, err := c.App.Writer.Write(out.Value)
+		return err
+	}
+	out.Object = kube.AsJSON(out.Value)
+	return show(c, out, out.table)
+}
+
+func (o *getOutput) table(w io.Writer) {
+	row(w, "key:", userText(o.Key))
+	if o.Kind != "" {
+		row(w, "object:", objectText(o.Name))
+	}
+	row(w, "as of:", pointText(o.At))
+	row(w, "written in:", pointText(replay.Point{Revision: o.Revision, Time: o.Time}))
+	if o.Writer != "" {
+		row(w, "written by:", userText(o.Writer))
+	}
+	if o.UID != "" {
+		row(w, "uid:", userText(o.UID))
+	}
+	if o.Deleting {
+		row(w, "state:", "its deletion has begun")
+	}
+	if o.Lease != 0 {
+		row(w, "lease:", fmt.Sprintf("%x", o.Lease))
+	}
+	row(w, "size:", sizeText(o.Size))
+	switch {
+	case o.Hidden || o.Encoding == kube.Encrypted:
+		row(w, "value:", o.preview())
+	case len(o.Data) > 0:
+		for _, name := range slices.Sorted(maps.Keys(o.Data)) {
+			valueRows(w, "data "+userText(name)+":", o.Data[name])
+		}
+	case o.Encoding == kube.Protobuf:
+		row(w, "value:", "(protobuf; --raw prints it)")
+	case o.Object != nil:
+		var indented bytes.Buffer
+		_ = json.Indent(&indented, o.Object, "", "  ") // AsJSON returns valid JSON
+		valueRows(w, "value:", indented.String())
+	default:
+		valueRows(w, "value:", string(o.Value))
+	}
+}
+
+// valueRows writes a value in the second column, so that none of its lines can pass for a row of the table.
+func valueRows(w io.Writer, label, value string) {
+	for line := range strings.SplitSeq(strings.TrimSuffix(value, "\n"), "\n") {
+		row(w, label, userText(line))
+		label = ""
+	}
+}

@@ -1,0 +1,147 @@
+package ctl
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/ctl/lookback"
+	"github.com/netsy-io/netsy/internal/ctl/replay"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+)
+
+func historyCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "history",
+		Usage:     "list the changes of a key, as far back as the bucket has them",
+		ArgsUsage: "KEY",
+		Description: `Reads the bucket, so it also works when all nodes are down, and after a compaction. For a Kubernetes
+object it shows who wrote each version: the field manager, such as kubectl-edit. Values of up to 1 KiB
+are listed; netsyctl get --at REVISION prints any version.
+
+  netsyctl history --config cluster.jsonc /registry/configmaps/shop/settings`,
+		Flags: pastFlags(&cli.IntFlag{Name: "limit", Value: 10_000, Usage: "list only so many of the newest changes; 0 lists all"}, showSecretsFlag()),
+		Action: func(c *cli.Context) error {
+			key, err := keyArg(c)
+			if err := cmp.Or(err, notNegative(c, "limit")); err != nil {
+				return err
+			}
+			p, err := openPast(c)
+			if err != nil {
+				return err
+			}
+			h, covered, err := lookback.History(c.Context, p.src, key, c.Int("limit"))
+			if err != nil {
+				return err
+			}
+			if len(covered.Segments) == 0 {
+				return fmt.Errorf("%s has no history that can be read: check the bucket's name, and see netsyctl verify", p.src.Store)
+			}
+			out := historyOutput{Name: h.Name, Changes: []versionRow{}, Omitted: h.Omitted, Covered: covered.Segments}
+			for _, v := range h.Versions {
+				out.Changes = append(out.Changes, versionRowOf(v, c.Bool("show-secrets")))
+			}
+			for _, damage := range covered.Damage {
+				out.Warnings = append(out.Warnings, damage+" (see netsyctl verify)")
+			}
+			out.Warnings = append(out.Warnings, tailWarnings(covered.TailErr)...)
+			defer warnPeople(c, out.Warnings)
+			return show(c, out, out.table)
+		},
+	}
+}
+
+type historyOutput struct {
+	lookback.Name
+	Changes  []versionRow     `json:"changes"` // oldest first
+	Omitted  int              `json:"omitted"` // older changes, beyond --limit
+	Covered  []replay.Segment `json:"covered"` // the parts of the history of which the bucket has every change
+	Warnings []string         `json:"warnings,omitempty"`
+}
+
+// versionRow is a version with as much of its value as may be shown.
+type versionRow struct {
+	lookback.Version
+	Text   *string           `json:"value,omitempty"`
+	Bytes  []byte            `json:"value_base64,omitempty"`
+	Hidden bool              `json:"value_hidden,omitempty"`
+	Data   map[string]string `json:"data,omitempty"` // of a ConfigMap or Secret that is stored as protobuf
+}
+
+func versionRowOf(v lookback.Version, showSecrets bool) versionRow {
+	r := versionRow{Version: v, Hidden: v.Secret && !showSecrets}
+	if r.Hidden {
+		r.Value = nil
+	} else if v.Value != nil {
+		r.Text, r.Bytes = textOrBytes(v.Value)
+	}
+	if data := kube.Data(r.Value); len(data) > 0 {
+		r.Data = map[string]string{}
+		for name, value := range data {
+			r.Data[name] = string(value)
+		}
+	}
+	return r
+}
+
+// previewLength is the number of characters of a value that a table shows.
+const previewLength = 60
+
+func (r *versionRow) preview() string {
+	text := string(r.Value)
+	switch {
+	case r.Change == lookback.Deleted:
+		return "-"
+	case r.Encoding == kube.Encrypted:
+		return "(encrypted)"
+	case r.Hidden:
+		return "(hidden; see --show-secrets)"
+	case r.Value == nil:
+		return "(too large to list)"
+	case r.Data != nil:
+		text = strings.TrimPrefix(fmt.Sprint(r.Data), "map")
+	case r.Encoding == kube.Protobuf:
+		return "(protobuf)"
+	case r.Encoding == kube.CBOR:
+		text = string(kube.AsJSON(r.Value))
+	}
+	if runes := []rune(userText(text)); len(runes) > previewLength {
+		return string(runes[:previewLength]) + "..."
+	}
+	return userText(text)
+}
+
+func (o *historyOutput) table(w io.Writer) {
+	if o.Kind != "" {
+		fmt.Fprintf(w, "%s\n\n", objectText(o.Name))
+	}
+	if len(o.Changes) == 0 {
+		fmt.Fprintf(w, "The bucket has no trace of the key %s. netsyctl diff lists the keys that have changed.\n", userText(o.Key))
+	} else {
+		row(w, "REVISION", "TIME", "CHANGE", "SIZE", "WRITTEN BY", "VALUE")
+	}
+	for _, r := range o.Changes {
+		revision, change, size := strconv.FormatInt(int64(r.Revision), 10), string(r.Change), sizeText(r.Size)
+		if r.After > 0 {
+			revision = fmt.Sprintf("%d to %s", r.After+1, revision)
+		}
+		if r.Deleting {
+			change = "deleting"
+		}
+		if r.Change == lookback.Deleted {
+			size = "-"
+		}
+		row(w, revision, timeText(r.Time), change, size, orDash(userText(r.Writer)), r.preview())
+	}
+	fmt.Fprintln(w)
+	if o.Omitted > 0 {
+		fmt.Fprintf(w, "Not listed: %s (see --limit).\n", plural(o.Omitted, "older change"))
+	}
+	for _, s := range o.Covered {
+		fmt.Fprintf(w, "The bucket has every change from %s to %s.\n", pointText(s.First), pointText(s.Last))
+	}
+}

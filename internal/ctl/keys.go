@@ -1,0 +1,142 @@
+package ctl
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/ctl/lookback"
+	"github.com/netsy-io/netsy/internal/ctl/moment"
+	"github.com/netsy-io/netsy/internal/ctl/replay"
+	"github.com/netsy-io/netsy/internal/ctl/undo"
+)
+
+func exportKeysCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "keys",
+		Usage: "write the keys of one prefix or namespace to a file, such as those of one tenant",
+		Description: `The file has each key's value at one moment, Secrets too, and is for netsyctl import keys. It has no
+users, roles or quotas. netsyctl datafile cat reads it. Works when all nodes are down.
+
+  netsyctl export keys --context prod --prefix /tenant-a/ --out tenant-a.netsy
+  netsyctl export keys --context prod --namespace shop --at "1h ago" --out shop.netsy`,
+		Flags: pastFlags(append(selectionFlags(),
+			&cli.StringFlag{Name: "out", Required: true, Usage: "the file to write; it must not exist"},
+			&cli.StringFlag{Name: "at", Usage: "the moment: " + moment.Forms + " (default: now)"},
+			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"})...),
+		Action: runExportKeys,
+	}
+}
+
+type exportedKeys struct {
+	File     string       `json:"file"`
+	At       replay.Point `json:"at"`
+	Keys     int          `json:"keys"`
+	Size     int64        `json:"size"`
+	Warnings []string     `json:"warnings,omitempty"`
+}
+
+func runExportKeys(c *cli.Context) (err error) {
+	sel, err := selectionOf(c)
+	if err := cmp.Or(noArgs(c), err); err != nil {
+		return err
+	}
+	path, dir := c.String("out"), c.String("temp-dir")
+	if _, err := os.Lstat(path); err == nil {
+		return fmt.Errorf("%s is there already: name a new file", path)
+	}
+	if err := isDir(filepath.Dir(path)); err != nil {
+		return fmt.Errorf("--out: %w", err)
+	}
+	p, err := openPast(c)
+	if err != nil {
+		return err
+	}
+	at, err := p.moment("at")
+	if err != nil {
+		return err
+	}
+	state, err := undo.ReadState(c.Context, p.src, sel, at, dir)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, state.Close()) }()
+	out := exportedKeys{File: path, At: state.Read.At, Keys: state.Len(), Warnings: append(state.Warnings, readWarnings(state.Read)...)}
+	defer warnPeople(c, out.Warnings)
+	if out.Keys == 0 {
+		return fmt.Errorf("%v has no keys at %s: netsyctl du shows which prefixes and namespaces there are", sel, pointText(out.At))
+	}
+	p.step("writing %s to %s", plural(out.Keys, "key"), path)
+	d, err := state.Export(c.Context, dir)
+	if err != nil {
+		return err
+	}
+	out.Size = d.Info().Size
+	if err := errors.Join(writeNew(path, d), d.Close()); err != nil {
+		return err
+	}
+	return show(c, out, func(w io.Writer) {
+		row(w, "exported:", fmt.Sprintf("%v to %s", sel, userText(path)))
+		row(w, "as of:", pointText(out.At))
+		row(w, "keys:", strconv.Itoa(out.Keys))
+		row(w, "size:", sizeText(out.Size))
+	})
+}
+
+func importKeysCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "keys",
+		Usage:     "write the keys of an exported file into a running cluster",
+		ArgsUsage: "FILE",
+		Description: `FILE comes from netsyctl export keys. The import shows a plan and asks, as netsyctl undo does. By default
+it only creates the keys that are missing. Keys keep their names, because Kubernetes binds encrypted
+values to them. Keys with a lease are left out. If it is interrupted, run it again.
+
+  netsyctl import keys --context staging tenant-a.netsy
+  netsyctl import keys --context staging --prefix /tenant-a/ --overwrite --delete-new tenant-a.netsy`,
+		Flags:  slices.Concat(selectionFlags(), planFlags()),
+		Action: runImportKeys,
+	}
+}
+
+func runImportKeys(c *cli.Context) (err error) {
+	path, argErr := oneArg(c, "FILE")
+	sel, err := selectionOf(c)
+	if err := cmp.Or(argErr, err, notNegative(c, "limit")); err != nil {
+		return err
+	}
+	if c.Bool("delete-new") && sel == (lookback.Selection{}) {
+		return wrongUse("--delete-new would delete every key of the cluster that the file lacks: limit it with --prefix or --namespace")
+	}
+	b, err := openBucket(c)
+	if err != nil {
+		return err
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close() // it is only read
+	fmt.Fprintf(c.App.ErrWriter, "reading %s\n", userText(path))
+	state, err := undo.LoadState(c.Context, file, sel, c.String("temp-dir"))
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	defer func() { err = errors.Join(err, state.Close()) }()
+	if state.Len() == 0 {
+		return fmt.Errorf("%s has no keys of %v: netsyctl datafile cat lists its keys", path, sel)
+	}
+	w, err := connectWriter(c, b)
+	if err != nil {
+		return err
+	}
+	defer w.close()
+	return w.planAndApply(state, planOutput{File: path}, "run the same command again")
+}

@@ -1,0 +1,306 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/urfave/cli/v2"
+	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl/lookback"
+	"github.com/netsy-io/netsy/internal/ctl/moment"
+	"github.com/netsy-io/netsy/internal/ctl/replay"
+	"github.com/netsy-io/netsy/internal/peer"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// What the commands share that read a cluster's past: history, get, diff, du, undo and export.
+
+// pastFlags returns a command's own flags, followed by those that name the bucket and reach the nodes.
+func pastFlags(own ...cli.Flag) []cli.Flag {
+	return slices.Concat(own, sourceFlags(), tlsFlags(), []cli.Flag{outputFlag()})
+}
+
+func selectionFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "prefix", Usage: "only the keys that begin with it"},
+		&cli.StringFlag{Name: "namespace", Aliases: []string{"n"}, Usage: "only the objects of this Kubernetes namespace"},
+	}
+}
+
+func selectionOf(c *cli.Context) (lookback.Selection, error) {
+	sel := lookback.Selection{Prefix: c.String("prefix"), Namespace: c.String("namespace")}
+	switch {
+	case c.IsSet("namespace") && sel.Namespace == "":
+		return sel, wrongUse("--namespace is empty: give a namespace's name")
+	case strings.Contains(sel.Namespace, "/"):
+		return sel, wrongUse("--namespace takes a name such as shop, not %q: for a part of a key use --prefix", sel.Namespace)
+	}
+	return sel, refuseReserved(sel.Prefix)
+}
+
+func refuseReserved(key string) error {
+	if record.IsReserved([]byte(key)) {
+		return wrongUse("%q is where Netsy keeps its own records of leases and users: netsyctl datafile cat shows them", key)
+	}
+	return nil
+}
+
+// keyArg returns the command's only argument, a key.
+func keyArg(c *cli.Context) (string, error) {
+	key, err := oneArg(c, "KEY")
+	if err == nil && key == "" {
+		err = wrongUse("KEY is empty")
+	}
+	return key, errors.Join(err, refuseReserved(key))
+}
+
+func showSecretsFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "show-secrets", Usage: "also show the values of Kubernetes' Secrets"}
+}
+
+// notNegative refuses a negative number in any of the flags.
+func notNegative(c *cli.Context, flags ...string) error {
+	for _, flag := range flags {
+		if n := c.Int(flag); n < 0 {
+			return wrongUse("--%s must not be negative (got %d)", flag, n)
+		}
+	}
+	return nil
+}
+
+// past is a history that a command reads.
+type past struct {
+	*progress
+	c   *cli.Context
+	src replay.Source
+}
+
+// openPast opens the bucket that sourceFlags name.
+func openPast(c *cli.Context) (*past, error) {
+	st, clusterID, err := openSource(c)
+	if err != nil {
+		return nil, err
+	}
+	return pastOf(c, st, clusterID), nil
+}
+
+func pastOf(c *cli.Context, st objectstore.Store, clusterID string) *past {
+	p := &past{progress: &progress{w: c.App.ErrWriter, last: time.Now()}, c: c}
+	p.src = replay.Source{Store: st, Tail: nodesTail(c, st, clusterID), Progress: func(at replay.Progress) {
+		p.at("records, from "+at.From, at.Records, 0)
+	}}
+	return p
+}
+
+// moment resolves the value of a flag. A flag that is not given, like "now", is the end of the history.
+func (p *past) moment(flag string) (t replay.Target, err error) {
+	if !p.c.IsSet(flag) {
+		return t, nil
+	}
+	m, err := moment.Parse(p.c.String(flag))
+	if err != nil {
+		return t, wrongUse("--%s: %w", flag, err)
+	}
+	if m != (moment.Moment{}) {
+		t.Revision, t.Time, err = m.Resolve(p.c.Context, p.src.Store)
+	}
+	return t, err
+}
+
+// nodesTail returns what asks a cluster's nodes for the writes that are not in the bucket yet. It returns nil if there
+// can be none. Call it before the bucket is listed, because it reads how the cluster commits.
+func nodesTail(c *cli.Context, st objectstore.Store, clusterID string) replay.Tail {
+	cluster, err := sourceCluster(c.Context, st, clusterID)
+	if errors.Is(err, registry.ErrNotFound) || err == nil && cluster.Durability.Mode != registry.ModeQuorum {
+		return nil
+	}
+	return func(ctx context.Context, after record.Pos, fn func(*record.Record) error) error {
+		if err != nil {
+			return err
+		}
+		if clusterID == "" {
+			return errors.New("--dir doesn't ask nodes")
+		}
+		d, err := dialer(c, clusterID)
+		if err != nil {
+			return err
+		}
+		nodes, err := primaryFirst(ctx, registry.New(st, clusterID), cluster)
+		received := false
+		for _, n := range nodes {
+			err = recordsAfter(ctx, d, n, after, func(r *record.Record) error {
+				received = true
+				return fn(r)
+			})
+			if err == nil {
+				break
+			}
+			if err = fmt.Errorf("%s: %s", n.NodeID, status.Convert(err).Message()); received {
+				break
+			}
+		}
+		return err
+	}
+}
+
+// primaryFirst returns the registered nodes, of which there is at least one.
+func primaryFirst(ctx context.Context, reg *registry.Registry, cluster registry.Cluster) ([]registry.Node, error) {
+	nodes, _, err := reg.NewNodeList().Refresh(ctx) // netsyctl status reports the registrations that can't be read
+	if err == nil && len(nodes) == 0 {
+		err = errors.New("no node is running")
+	}
+	if i := slices.IndexFunc(nodes, func(n registry.Node) bool { return n.Ref() == cluster.Primary }); i > 0 {
+		nodes[0], nodes[i] = nodes[i], nodes[0]
+	}
+	return nodes, err
+}
+
+// hostOf returns the host and port of the first of a node's URLs.
+func hostOf(urls []string) (string, error) {
+	if len(urls) == 0 {
+		return "", errors.New("its registration has no address")
+	}
+	u, err := url.Parse(urls[0])
+	if err != nil {
+		return "", err
+	}
+	return u.Host, nil
+}
+
+// recordsAfter reads one node's committed records after a position.
+func recordsAfter(ctx context.Context, d peer.Dialer, n registry.Node, after record.Pos, fn func(*record.Record) error) error {
+	host, err := hostOf(n.PeerURLs)
+	if err != nil {
+		return err
+	}
+	client, conn, err := d.Dial(ctx, n.Ref(), host)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	silence := time.AfterFunc(clusterview.AskTimeout, func() { cancel(fmt.Errorf("no answer for %v", clusterview.AskTimeout)) })
+	defer silence.Stop()
+	req := &peerpb.CopyRecordsRequest{After: &peerpb.Pos{Epoch: int64(after.Epoch), Revision: int64(after.Revision)}}
+	stream, err := client.CopyRecords(ctx, req)
+	for err == nil {
+		var msg *peerpb.CopyRecordsResponse
+		msg, err = stream.Recv()
+		silence.Stop()
+		for _, b := range msg.GetRecords() {
+			r, err := datafile.DecodeRecord(b)
+			if err == nil {
+				err = fn(&r)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		silence.Reset(clusterview.AskTimeout)
+	}
+	if err == io.EOF {
+		return nil
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// tailWarnings warns if a read has needed the nodes' last writes, and couldn't get them.
+func tailWarnings(err error) []string {
+	if err == nil {
+		return nil
+	}
+	return []string{"the writes of the last minute may be missing, because they are not in the bucket yet, and no node supplied them: " + err.Error()}
+}
+
+func readWarnings(read replay.Result) []string {
+	return append(read.Warnings, tailWarnings(read.TailErr)...)
+}
+
+// warnPeople writes warnings after a table. JSON and YAML have them in a field.
+func warnPeople(c *cli.Context, warnings []string) {
+	for _, text := range warnings {
+		if forPeople(c) {
+			fmt.Fprintln(c.App.ErrWriter, "warning:", userText(text))
+		}
+	}
+}
+
+// userText makes a key or value fit for one cell of a table: what a terminal would interpret is escaped as in Go.
+func userText(s string) string {
+	var b strings.Builder
+	for len(s) > 0 {
+		r, size := utf8.DecodeRuneInString(s)
+		if strconv.IsPrint(r) && (r != utf8.RuneError || size > 1) {
+			b.WriteRune(r)
+		} else {
+			quoted := strconv.Quote(s[:size])
+			b.WriteString(quoted[1 : len(quoted)-1])
+		}
+		s = s[size:]
+	}
+	return b.String()
+}
+
+// sizeText returns a number of bytes in the largest unit that leaves at least 1.
+func sizeText[T int | int64](n T) string {
+	if n < 1024 {
+		return fmt.Sprintf("%d B", n)
+	}
+	size, unit := float64(n)/1024, 0
+	for ; size >= 1024 && unit < 3; unit++ {
+		size /= 1024
+	}
+	return fmt.Sprintf("%.1f %ciB", size, "KMGT"[unit])
+}
+
+// timeText returns a record's time for a table. Imported records have none.
+func timeText(t time.Time) string {
+	if t.IsZero() {
+		return "-"
+	}
+	return showTime(t)
+}
+
+func pointText(p replay.Point) string {
+	if p.Time.IsZero() {
+		return fmt.Sprintf("revision %d", p.Revision)
+	}
+	return fmt.Sprintf("revision %d (%s)", p.Revision, showTime(p.Time))
+}
+
+// objectText returns a Kubernetes object as kubectl's users name it, and any other key as it is.
+func objectText(n lookback.Name) string {
+	switch {
+	case n.Kind == "":
+		return userText(n.Key)
+	case n.Namespace == "":
+		return userText(n.Kind + " " + n.Name)
+	}
+	return userText(n.Kind + " " + n.Namespace + "/" + n.Name)
+}
+
+// limited returns the first items, and how many it has left off. A limit of 0 means all.
+func limited[T any](items []T, limit int) ([]T, int) {
+	if limit == 0 || len(items) <= limit {
+		return items, 0
+	}
+	return items[:limit], len(items) - limit
+}

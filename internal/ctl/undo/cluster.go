@@ -1,0 +1,139 @@
+package undo
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/base/sleep"
+)
+
+const (
+	// attemptTimeout is longer than a node waits for a Primary.
+	attemptTimeout = 15 * time.Second
+	// retryTimeout outlasts the election of a new Primary.
+	retryTimeout = time.Minute
+	retryPause   = 200 * time.Millisecond
+
+	keysPerPage   = 10_000
+	valuesPerPage = 100
+)
+
+// Cluster is a running cluster, reached through etcd's API on any of its nodes. It is safe for concurrent use.
+type Cluster struct {
+	nodes   []pb.KVClient
+	current atomic.Int64 // the index of the node that is asked first
+}
+
+// NewCluster makes a Cluster of at least one node.
+func NewCluster(nodes ...pb.KVClient) *Cluster { return &Cluster{nodes: nodes} }
+
+// Ping asks each node once, and returns nil as soon as one of them serves a read.
+func (c *Cluster) Ping(ctx context.Context) (err error) {
+	for i, node := range c.nodes {
+		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
+		_, err = node.Range(attempt, &pb.RangeRequest{Key: []byte("/"), CountOnly: true})
+		if cancel(); err == nil {
+			c.current.Store(int64(i))
+			break
+		}
+	}
+	return err
+}
+
+// call sends a request, and sends it to the next node while there is no answer. Every request may be repeated, because
+// every write is guarded.
+func call[T any](ctx context.Context, c *Cluster, send func(context.Context, pb.KVClient) (T, error)) (T, error) {
+	for deadline := time.Now().Add(retryTimeout); ; {
+		i := c.current.Load()
+		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
+		resp, err := send(attempt, c.nodes[i])
+		cancel()
+		switch code := status.Code(err); {
+		case err != nil && ctx.Err() != nil:
+			return resp, ctx.Err()
+		case code != codes.Unavailable && code != codes.DeadlineExceeded:
+			return resp, err
+		case time.Now().After(deadline):
+			return resp, fmt.Errorf("no node has served the request for %v (see netsyctl status): %w", retryTimeout, err)
+		}
+		c.current.CompareAndSwap(i, (i+1)%int64(len(c.nodes)))
+		_ = sleep.For(ctx, retryPause) // the next attempt reports the end of ctx
+	}
+}
+
+func (c *Cluster) rangeOf(ctx context.Context, req *pb.RangeRequest) (*pb.RangeResponse, error) {
+	resp, err := call(ctx, c, func(ctx context.Context, kv pb.KVClient) (*pb.RangeResponse, error) { return kv.Range(ctx, req) })
+	if err != nil {
+		return nil, fmt.Errorf("reading %q from the cluster: %w", req.Key, err)
+	}
+	return resp, nil
+}
+
+// get returns a key, or nil if it doesn't exist.
+func (c *Cluster) get(ctx context.Context, key string) (*mvccpb.KeyValue, error) {
+	resp, err := c.rangeOf(ctx, &pb.RangeRequest{Key: []byte(key)})
+	if err != nil || len(resp.Kvs) == 0 {
+		return nil, err
+	}
+	return resp.Kvs[0], nil
+}
+
+// list calls fn with each key under a prefix, without its value.
+func (c *Cluster) list(ctx context.Context, prefix string, fn func(*mvccpb.KeyValue)) error {
+	return c.pages(ctx, prefix, &pb.RangeRequest{KeysOnly: true, Limit: keysPerPage}, fn)
+}
+
+// read calls fn with each key under a prefix, and its value.
+func (c *Cluster) read(ctx context.Context, prefix string, fn func(*mvccpb.KeyValue)) error {
+	return c.pages(ctx, prefix, &pb.RangeRequest{Limit: valuesPerPage}, fn)
+}
+
+// pages reads each page at the newest revision, so that no compaction can end it. Each key has a guard of its own.
+func (c *Cluster) pages(ctx context.Context, prefix string, req *pb.RangeRequest, fn func(*mvccpb.KeyValue)) error {
+	if req.Key, req.RangeEnd = []byte(prefix), prefixEnd(prefix); prefix == "" {
+		req.Key = []byte{0}
+	}
+	for {
+		resp, err := c.rangeOf(ctx, req)
+		if err != nil {
+			return err
+		}
+		for _, kv := range resp.Kvs {
+			fn(kv)
+		}
+		if !resp.More || len(resp.Kvs) == 0 {
+			return nil
+		}
+		req.Key = []byte(string(resp.Kvs[len(resp.Kvs)-1].Key) + "\x00")
+	}
+}
+
+// prefixEnd returns the range_end that selects all keys with a prefix.
+func prefixEnd(prefix string) []byte {
+	for end := []byte(prefix); len(end) > 0; end = end[:len(end)-1] {
+		if last := &end[len(end)-1]; *last < 0xff {
+			*last++
+			return end
+		}
+	}
+	return []byte{0}
+}
+
+// write carries a step out in the one form of transaction that both profiles accept: one compare and one write.
+func (c *Cluster) write(ctx context.Context, s *Step, value []byte) (*pb.TxnResponse, error) {
+	key := []byte(s.Key)
+	op := &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: key, Value: value}}}
+	if s.Action == Delete {
+		op.Request = &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: key}}
+	}
+	guard := &pb.Compare{Key: key, Target: pb.Compare_MOD, Result: pb.Compare_EQUAL, TargetUnion: &pb.Compare_ModRevision{ModRevision: s.Guard}}
+	req := &pb.TxnRequest{Compare: []*pb.Compare{guard}, Success: []*pb.RequestOp{op}}
+	return call(ctx, c, func(ctx context.Context, kv pb.KVClient) (*pb.TxnResponse, error) { return kv.Txn(ctx, req) })
+}

@@ -1,0 +1,202 @@
+package undo
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/kv/kube"
+)
+
+// The rules that decide which keys are written, and in which order. They do no I/O.
+
+// Action is what a step does to its key.
+type Action string
+
+const (
+	Create    Action = "create"
+	Overwrite Action = "overwrite"
+	Delete    Action = "delete"
+)
+
+// Reasons for which a key that differs is not written.
+const (
+	reasonChanged     = "changed since (--overwrite puts the old value back)"
+	reasonNew         = "created since (--delete-new deletes it)"
+	reasonLease       = "has an etcd lease, and belongs to the lease's holder"
+	reasonEvent       = "an Event"
+	reasonLeaseObject = "a Lease object, which its holder renews"
+	reasonPod         = "a Pod that its controller replaces"
+	reasonAllocation  = "kube-apiserver's own record of the addresses in use"
+	reasonOtherObject = "another object has this name now (delete it first, to get the old one back)"
+	reasonBeingGone   = "is being deleted now (run this again when it is gone)"
+	reasonNoIntact    = "was being deleted already, and the bucket has no version from before"
+)
+
+// facts is what the rules know about one version of a key.
+type facts struct {
+	exists bool
+	leased bool
+	key    kube.Key    // zero unless the key is Kubernetes'
+	object kube.Object // zero unless the value is one of Kubernetes' objects
+}
+
+// transient returns why a key must not be written, or "". An import is verbatim: it also writes the objects that a
+// running Kubernetes cluster maintains by itself, because it may fill a cluster that has none.
+func transient(f facts, verbatim bool) string {
+	switch kind := f.key.Kind(); {
+	case f.leased:
+		return reasonLease
+	case verbatim:
+		return ""
+	case kind == "events":
+		return reasonEvent
+	case kind == "leases" || kind == "leasecandidates":
+		return reasonLeaseObject
+	case kind == "ranges" || kind == "ipaddresses" || kind == "masterleases" || kind == "peerserverleases":
+		return reasonAllocation
+	case kind == "pods" && f.object.HasController():
+		return reasonPod
+	}
+	return ""
+}
+
+// decide returns the action for a key whose old and present versions differ, or the reason why there is none.
+func decide(old, now facts, o Options, verbatim bool) (Action, string) {
+	if reason := cmp.Or(transient(old, verbatim), transient(now, verbatim)); reason != "" {
+		return "", reason
+	}
+	switch {
+	case !now.exists:
+		return Create, ""
+	case !old.exists && o.DeleteNew:
+		return Delete, ""
+	case !old.exists:
+		return "", reasonNew
+	case now.object.Deleting:
+		return "", reasonBeingGone
+	case old.object.UID != now.object.UID && old.object.UID != "" && now.object.UID != "":
+		return "", reasonOtherObject
+	case o.Overwrite:
+		return Overwrite, ""
+	}
+	return "", reasonChanged
+}
+
+// Steps are carried out by ascending level. The distance between two levels leaves room for chains of owners.
+const (
+	levelDefinition = iota * 100
+	levelNamespaceDefault
+	levelNamespace
+	levelPlain // configuration, policies, claims, and all keys that are not Kubernetes'
+	levelCustom
+	levelWorkload
+	levelGenerated
+	levelPod
+	levelOpaque
+)
+
+// levelOf returns the lowest level at which an object may be written. DESIGN.md gives the reasons.
+func levelOf(k kube.Key, encoding kube.Encoding) int {
+	switch kind := k.Kind(); kind {
+	case "customresourcedefinitions.apiextensions.k8s.io":
+		return levelDefinition
+	case "namespaces":
+		return levelNamespace
+	case "deployments", "statefulsets", "daemonsets", "cronjobs", "replicationcontrollers", "services":
+		return levelWorkload
+	case "replicasets", "jobs", "controllerrevisions", "endpointslices":
+		return levelGenerated
+	case "pods":
+		return levelPod
+	case "persistentvolumeclaims", "persistentvolumes":
+		return levelPlain
+	default:
+		switch {
+		case kind == "serviceaccounts" && k.Name == "default", kind == "configmaps" && k.Name == "kube-root-ca.crt":
+			return levelNamespaceDefault
+		case k.Group != "":
+			return levelCustom
+		case encoding == kube.Encrypted:
+			return levelOpaque
+		}
+		return levelPlain
+	}
+}
+
+// ownerIndex finds the steps that write an object's owners.
+type ownerIndex struct {
+	byUID  map[string]*Step
+	opaque map[objectName][]*Step // an encrypted object's UID is unknown
+}
+
+type objectName struct{ prefix, namespace, name string }
+
+func indexOwners(steps []*Step) ownerIndex {
+	x := ownerIndex{map[string]*Step{}, map[objectName][]*Step{}}
+	for _, s := range steps {
+		if s.uid != "" {
+			x.byUID[s.uid] = s
+		} else if s.encrypted {
+			name := objectName{s.kube.Prefix, s.kube.Namespace, s.kube.Name}
+			x.opaque[name] = append(x.opaque[name], s)
+		}
+	}
+	return x
+}
+
+// find returns the step that writes one of a dependent's owners, or nil.
+func (x ownerIndex) find(dependent *Step, owner kube.Owner) *Step {
+	if s := x.byUID[owner.UID]; s != nil {
+		return s
+	}
+	for _, namespace := range []string{dependent.kube.Namespace, ""} {
+		for _, s := range x.opaque[objectName{dependent.kube.Prefix, namespace, owner.Name}] {
+			if isResourceOf(s.kube.Resource, owner.Kind) {
+				return s
+			}
+		}
+	}
+	return nil
+}
+
+// isResourceOf reports whether resource looks like the plural of kind, as "networkpolicies" is of "NetworkPolicy".
+func isResourceOf(resource, kind string) bool {
+	return strings.HasPrefix(resource, strings.TrimSuffix(strings.ToLower(kind), "y"))
+}
+
+// order raises each step above the steps of its owners, and sorts the steps by level and key.
+func order(steps []*Step) {
+	owners := indexOwners(steps)
+	seen := map[*Step]bool{} // also ends a cycle of owners
+	var raise func(*Step)
+	raise = func(s *Step) {
+		if len(s.owners) == 0 || seen[s] {
+			return
+		}
+		seen[s] = true
+		for _, o := range s.owners {
+			if owner := owners.find(s, o); owner != nil {
+				raise(owner)
+				s.level = max(s.level, owner.level+1)
+			}
+		}
+	}
+	for _, s := range steps {
+		raise(s)
+	}
+	slices.SortFunc(steps, func(a, b *Step) int { return cmp.Or(cmp.Compare(a.level, b.level), strings.Compare(a.Key, b.Key)) })
+}
+
+// regenerated reports whether it is normal for a controller to write a step's key before the step does. Claims and
+// Secrets are not among those keys: a new one lacks the data of the old one.
+func regenerated(s *Step) bool {
+	controlled := slices.ContainsFunc(s.owners, func(o kube.Owner) bool { return o.Controller })
+	switch s.kube.Kind() {
+	case "endpoints", "endpointslices", "replicasets", "controllerrevisions":
+		return true
+	case "persistentvolumeclaims", "secrets":
+		return false
+	}
+	return controlled
+}

@@ -1,0 +1,193 @@
+package kube
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Encoding is the form in which kube-apiserver has stored an object.
+type Encoding string
+
+const (
+	Protobuf  Encoding = "protobuf"
+	JSON      Encoding = "json"
+	CBOR      Encoding = "cbor"
+	Encrypted Encoding = "encrypted" // at rest; nothing else is known about the object
+)
+
+var (
+	protobufMagic  = []byte("k8s\x00")
+	encryptedMagic = []byte("k8s:enc:")
+	cborMagic      = []byte{0xd9, 0xd9, 0xf7} // RFC 8949's tag "self-described CBOR"
+)
+
+// EncodingOf returns the encoding of a value that looks like one of Kubernetes' objects, and "" for any other value.
+func EncodingOf(value []byte) Encoding {
+	switch {
+	case bytes.HasPrefix(value, protobufMagic):
+		return Protobuf
+	case bytes.HasPrefix(value, encryptedMagic):
+		return Encrypted
+	case bytes.HasPrefix(value, cborMagic) && bytes.Contains(value, []byte("apiVersion")):
+		return CBOR
+	case bytes.HasPrefix(value, []byte("{")) && bytes.Contains(value, []byte(`"apiVersion"`)):
+		return JSON
+	}
+	return ""
+}
+
+// Recognize parses a key with the help of its value. Unlike ParseKey it recognizes custom resources under any prefix,
+// and it doesn't mistake another application's "/app/events/a/b" for one of Kubernetes' keys.
+func Recognize(key string, value []byte) (Key, bool) {
+	if k, ok := ParseKeyUnder(DefaultPrefix, key); ok {
+		return k, true
+	}
+	encoding := EncodingOf(value)
+	if encoding == "" {
+		return Key{}, false
+	}
+	builtIn, ok := ParseKey(key)
+	if ok && encoding == Protobuf { // custom resources never are
+		return builtIn, true
+	}
+	// A group has a dot, which no resource and no namespace has. It is the third or fourth segment from the end.
+	end := len(key)
+	for n := 1; n <= 4; n++ {
+		if end = strings.LastIndexByte(key[:end], '/'); end < 0 {
+			break
+		}
+		if n < 3 || ok && end < len(builtIn.Prefix) && !namesGroup(value, key[end+1:]) {
+			continue // the dot is in the prefix, as in "/kubernetes.io/secrets/a/b"
+		}
+		if k, found := ParseKeyUnder(key[:end], key); found && k.Group != "" {
+			return k, true
+		}
+	}
+	return builtIn, ok
+}
+
+// namesGroup reports whether the first segment of path is the group of the object in value.
+func namesGroup(value []byte, path string) bool {
+	o, _ := ParseObject(value)
+	group, _, _ := strings.Cut(path, "/")
+	return strings.HasPrefix(o.APIVersion, group+"/")
+}
+
+// Object is the metadata of one of Kubernetes' objects.
+type Object struct {
+	Encoding   Encoding
+	APIVersion string
+	Kind       string
+	UID        string
+	Deleting   bool // it has a deletionTimestamp
+	Owners     []Owner
+
+	managers []manager
+}
+
+// Owner is one of an object's ownerReferences.
+type Owner struct {
+	Kind       string `json:"kind"`
+	Name       string `json:"name"`
+	UID        string `json:"uid"`
+	Controller bool   `json:"controller"`
+}
+
+// manager is one of an object's managedFields.
+type manager struct {
+	name, subresource string
+	time              int64 // in seconds
+}
+
+// ParseObject reads an object's metadata. It returns false if value is not one of Kubernetes' objects.
+func ParseObject(value []byte) (o Object, ok bool) {
+	switch o.Encoding = EncodingOf(value); o.Encoding {
+	case Encrypted:
+		return o, true
+	case Protobuf:
+		o.readProtobuf(value)
+	case JSON, CBOR:
+		o.readJSON(value)
+	}
+	if o.Kind == "" {
+		return Object{}, false
+	}
+	return o, true
+}
+
+// Deleting reports whether value is an object whose deletion has begun. It is faster than ParseObject.
+func Deleting(value []byte) bool {
+	if EncodingOf(value) == Protobuf {
+		return len(body(value).field(fieldMetadata).field(metaDeletionTimestamp)) > 0
+	}
+	if !bytes.Contains(value, []byte("deletionTimestamp")) {
+		return false
+	}
+	o, _ := ParseObject(value)
+	return o.Deleting
+}
+
+// HasController reports whether one of the object's owners is its controller.
+func (o *Object) HasController() bool {
+	return slices.ContainsFunc(o.Owners, func(owner Owner) bool { return owner.Controller })
+}
+
+// Writer returns the field manager that wrote the object last, such as "kubectl-edit", or "" if the object names none.
+// Managers' times are in whole seconds. Among those of the same second, Writer prefers one that previous, the version
+// before this one, doesn't have yet. previous may be nil.
+func (o *Object) Writer(previous *Object) string {
+	isOld := func(m manager) bool { return previous != nil && slices.Contains(previous.managers, m) }
+	var last manager
+	for i, m := range o.managers {
+		if i == 0 || m.time > last.time || m.time == last.time && (isOld(last) || !isOld(m)) {
+			last = m
+		}
+	}
+	return last.name
+}
+
+// AsJSON returns an object that is stored as JSON or CBOR in JSON, and nil for any other value.
+func AsJSON(value []byte) []byte {
+	switch EncodingOf(value) {
+	case JSON:
+		if json.Valid(value) {
+			return value
+		}
+	case CBOR:
+		if v, ok := decodeCBOR(value); ok {
+			b, _ := json.Marshal(v) // nil for a number that JSON lacks, such as NaN
+			return b
+		}
+	}
+	return nil
+}
+
+// decodeJSON fills v from an object that is stored as JSON or CBOR. A field of an unexpected type stays zero.
+func decodeJSON(value []byte, v any) {
+	if EncodingOf(value) == CBOR {
+		value = AsJSON(value)
+	}
+	_ = json.Unmarshal(value, v)
+}
+
+func (o *Object) readJSON(value []byte) {
+	var doc struct {
+		APIVersion, Kind string
+		Metadata         struct {
+			UID, DeletionTimestamp string
+			OwnerReferences        []Owner
+			ManagedFields          []struct{ Manager, Subresource, Time string }
+		}
+	}
+	decodeJSON(value, &doc)
+	meta := &doc.Metadata
+	o.APIVersion, o.Kind, o.UID = doc.APIVersion, doc.Kind, meta.UID
+	o.Deleting, o.Owners = meta.DeletionTimestamp != "", meta.OwnerReferences
+	for _, f := range meta.ManagedFields {
+		t, _ := time.Parse(time.RFC3339, f.Time) // an entry without a time is the oldest
+		o.managers = append(o.managers, manager{f.Manager, f.Subresource, t.Unix()})
+	}
+}

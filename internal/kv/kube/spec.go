@@ -1,0 +1,80 @@
+package kube
+
+import (
+	"fmt"
+	"slices"
+)
+
+// ServiceAddresses returns what a Service has to itself in its cluster, as "address 10.96.0.7" and "node port 30080".
+func ServiceAddresses(value []byte) []string {
+	type port struct{ NodePort int64 }
+	var doc struct {
+		Spec struct {
+			ClusterIP           string
+			ClusterIPs          []string
+			HealthCheckNodePort int64
+			Ports               []port
+		}
+	}
+	spec := &doc.Spec
+	if EncodingOf(value) == Protobuf {
+		m := body(value).field(fieldSpec)
+		spec.ClusterIP, spec.HealthCheckNodePort = m.text(serviceClusterIP), m.number(serviceHealthNodePort)
+		for ip := range m.all(serviceClusterIPs) {
+			spec.ClusterIPs = append(spec.ClusterIPs, string(ip))
+		}
+		for p := range m.all(servicePorts) {
+			spec.Ports = append(spec.Ports, port{p.number(portNodePort)})
+		}
+	} else {
+		decodeJSON(value, &doc)
+	}
+	var all []string
+	for _, ip := range append(spec.ClusterIPs, spec.ClusterIP) {
+		if ip != "" && ip != "None" {
+			all = append(all, "address "+ip)
+		}
+	}
+	for _, p := range append(spec.Ports, port{spec.HealthCheckNodePort}) {
+		if p.NodePort != 0 {
+			all = append(all, fmt.Sprintf("node port %d", p.NodePort))
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// ClaimedVolume returns the name of the PersistentVolume to which a PersistentVolumeClaim is bound, or "".
+func ClaimedVolume(value []byte) string {
+	if EncodingOf(value) == Protobuf {
+		return body(value).field(fieldSpec).text(claimVolumeName)
+	}
+	var doc struct{ Spec struct{ VolumeName string } }
+	decodeJSON(value, &doc)
+	return doc.Spec.VolumeName
+}
+
+// VolumeClaimant returns the UID of the claim for which a PersistentVolume is reserved, or "".
+func VolumeClaimant(value []byte) string {
+	if EncodingOf(value) == Protobuf {
+		return body(value).field(fieldSpec).field(volumeClaimRef).text(referenceUID)
+	}
+	var doc struct {
+		Spec struct{ ClaimRef struct{ UID string } }
+	}
+	decodeJSON(value, &doc)
+	return doc.Spec.ClaimRef.UID
+}
+
+// Data returns the field "data" of a ConfigMap or a Secret that is stored as protobuf, and nil for any other value.
+func Data(value []byte) map[string][]byte {
+	o, _ := ParseObject(value)
+	if o.Encoding != Protobuf || o.APIVersion != "v1" || o.Kind != "ConfigMap" && o.Kind != "Secret" {
+		return nil
+	}
+	data := map[string][]byte{}
+	for entry := range body(value).all(fieldData) {
+		data[entry.text(entryKey)] = entry.field(entryValue)
+	}
+	return data
+}

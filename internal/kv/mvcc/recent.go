@@ -1,0 +1,36 @@
+package mvcc
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// RecordsAfter calls fn with every published record after a position, in order. What fn has received counts only if
+// RecordsAfter returns nil. It returns ErrCompacted if some of those records have been purged.
+func (s *Store) RecordsAfter(ctx context.Context, after record.Pos, fn func(*record.Record) error) error {
+	published := s.Snapshot().rev
+	if published < after.Revision {
+		return fmt.Errorf("this node has only reached revision %d of %d: %w", published, after.Revision, ErrFutureRev)
+	}
+	epoch, stored, err := s.EpochAt(ctx, after.Revision)
+	if err != nil {
+		return err
+	}
+	if stored && epoch != after.Epoch {
+		return fmt.Errorf("this node has another history: its revision %d is of epoch %d, not %d", after.Revision, epoch, after.Epoch)
+	}
+	if err := s.Records(ctx, after.Revision+1, published, fn); err != nil {
+		return err
+	}
+	// The purge only moves forward, so checking it afterwards covers the whole read.
+	return s.read(ctx, "read the purged revision", func(tx *sql.Tx) error {
+		purged, err := purgedAt(ctx, tx)
+		if err == nil && purged > after.Revision {
+			return ErrCompacted
+		}
+		return err
+	})
+}
