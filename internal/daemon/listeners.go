@@ -76,7 +76,7 @@ func (d *process) endpoints(flags ...string) []config.Endpoint {
 // listener describes an endpoint that has been opened, and says so in the log.
 func (d *process) listener(e config.Endpoint) *identity.Listener {
 	d.log.Info("listening", "event", logevent.ListenerOpen, "setting", e.Variable(), "address", e.Address, "plain", e.Plain, "tls", e.TLS)
-	l := &identity.Listener{Plain: e.Plain, Logger: d.log, Metrics: d.tls}
+	l := &identity.Listener{Plain: e.Plain, BothSchemes: d.Listeners.AdvertisesBothSchemes(), Logger: d.log, Metrics: d.tls}
 	if e.TLS {
 		l.TLS = d.listenerTLS
 	}

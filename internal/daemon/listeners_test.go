@@ -45,6 +45,7 @@ func TestUnixSocketInTheWay(t *testing.T) {
 // TestListenerTLSWithEitherTrust: the listeners' certificate doesn't depend on how the cluster's processes trust each other.
 func TestListenerTLSWithEitherTrust(t *testing.T) {
 	p := newWorld(t).settings(t, 1)
+	p.Bucket = p.Cluster.Storage.BucketName
 	p.Listeners = config.Listeners{ClientURLs: "https://127.0.0.1:0", CertFile: p.TLS.Cert, KeyFile: p.TLS.Key}
 	for _, p.TLS = range []identity.Files{p.TLS, {}} {
 		d, err := newProcess(t.Context(), p, hclog.NewNullLogger())

@@ -126,6 +126,12 @@ func (l *Listeners) Exposed() []string {
 	return urls
 }
 
+// AdvertisesBothSchemes reports whether some advertised URLs have TLS and others don't.
+func (l *Listeners) AdvertisesBothSchemes() bool {
+	list, _ := parseEndpoints("", l.AdvertiseURLs)
+	return slices.ContainsFunc(list, func(e Endpoint) bool { return e.Plain }) && slices.ContainsFunc(list, func(e Endpoint) bool { return e.TLS })
+}
+
 // local reports whether only this machine can connect to the endpoint.
 func (e Endpoint) local() bool {
 	host, _, _ := net.SplitHostPort(e.Address)

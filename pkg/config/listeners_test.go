@@ -49,6 +49,14 @@ func TestListenersAreResolved(t *testing.T) {
 	}
 }
 
+func TestAdvertisesBothSchemes(t *testing.T) {
+	for urls, want := range map[string]bool{"": false, "http://a:1,unix://b": false, "https://a:1": false, "http://a:1,https://a:2": true} {
+		if got := (&Listeners{AdvertiseURLs: urls}).AdvertisesBothSchemes(); got != want {
+			t.Errorf("%q: got %v", urls, got)
+		}
+	}
+}
+
 func TestListenersAreRefused(t *testing.T) {
 	ca := foreignca.New(t, "etcd-ca")
 	server := ca.Issue(t, "server")

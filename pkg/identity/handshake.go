@@ -28,6 +28,7 @@ type sharedCredentials struct {
 	credentials.TransportCredentials
 	tls       *tls.Config // nil: the port takes no TLS
 	plain     bool        // the port takes plain text
+	hangUp    bool        // on HTTP/2 without TLS, rather than answer its requests with an error
 	anonymous bool        // TLS clients need no certificate
 	source    *Source     // of tls; nil on a client listener
 	http      *HTTP
@@ -155,7 +156,7 @@ func (c *sniffedConn) Read(p []byte) (int, error) {
 func (c *sharedCredentials) turnAway(conn net.Conn, speaks protocol, cure string) error {
 	err := errors.New(cure)
 	c.refused.wrongScheme(conn, err)
-	if speaks != speaksHTTP2 || !answerHTTP2(conn, "netsy: "+cure) {
+	if speaks != speaksHTTP2 || c.hangUp || !answerHTTP2(conn, "netsy: "+cure) {
 		// A TLS client can't read this either, but most then say that the server speaks HTTP.
 		_, _ = io.WriteString(conn, "HTTP/1.0 400 Bad Request\r\nContent-Type: text/plain\r\n\r\n"+cure+"\n")
 	}

@@ -30,6 +30,10 @@ type Listener struct {
 	Plain bool
 	TLS   *ListenerTLS // nil: it takes no TLS
 
+	// BothSchemes says that the node advertises URLs both with and without TLS. A gRPC client without TLS then dials all
+	// of them, and must not get a connection here: it would send a share of its calls to it.
+	BothSchemes bool
+
 	// NoGRPC or NoHTTP, if not empty, is the answer to every request of that protocol, and says where to send it.
 	NoGRPC, NoHTTP string
 
@@ -42,7 +46,7 @@ type Listener struct {
 func (l *Listener) Server() ([]grpc.ServerOption, *HTTP) {
 	refused := newRefusals(l.Logger, l.Metrics)
 	h := &HTTP{decide: l.decideHTTP, refused: refused, conns: make(chan net.Conn), drain: httpDrain, stopped: make(chan struct{})}
-	creds := &sharedCredentials{TransportCredentials: insecure.NewCredentials(), plain: l.Plain, http: h, refused: refused}
+	creds := &sharedCredentials{TransportCredentials: insecure.NewCredentials(), plain: l.Plain, hangUp: l.BothSchemes, http: h, refused: refused}
 	if l.TLS != nil {
 		creds.tls = &tls.Config{
 			SessionTicketsDisabled: true,

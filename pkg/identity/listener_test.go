@@ -235,6 +235,13 @@ func TestWrongScheme(t *testing.T) {
 	}
 	secure.log.await(t, "this port needs TLS")
 
+	// A client that knows both kinds of URL must find this one unavailable, so that it uses the others.
+	mixed := listenWith(t, Listener{BothSchemes: true}, &ListenerTLSOptions{})
+	if err := call(t, mixed.addr, insecure.NewCredentials()); status.Code(err) != codes.Unavailable {
+		t.Errorf("beside a plain listener: %v", err)
+	}
+	mixed.log.await(t, "this port needs TLS")
+
 	plain := listenWith(t, Listener{Plain: true}, nil)
 	if got := plain.ask(t, &tls.Config{InsecureSkipVerify: true})[1]; !strings.Contains(got, "server gave HTTP response to HTTPS client") {
 		t.Errorf("TLS: %q", got)
