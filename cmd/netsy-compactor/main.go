@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/daemon"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -34,6 +35,9 @@ snapshot.restore_window needs. It also deletes expired pins. A service makes a p
 --once that memory is lost: two snapshots may be read whole in each pass that has
 something to free.
 
+With --backup-bucket, or backup.bucket in the cluster file, it also keeps a copy in that
+second bucket. With --backup-only it does nothing else, and only reads the first.
+
 Exit status of --once and --dry-run: 0 if the pass was made, also if there was nothing
 to do or another compactor has or took the lock; 1 after any failure, also if work
 could go on around it, such as around a corrupt snapshot. A service: 0 after SIGTERM
@@ -48,6 +52,8 @@ func main() {
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "once", Usage: "make one pass and exit"},
 			&cli.DurationFlag{Name: "interval", EnvVars: []string{"NETSY_COMPACTOR_INTERVAL"}, Value: compactor.DefaultInterval, Usage: "time between the passes of a service"},
+			&cli.BoolFlag{Name: "backup-only", EnvVars: []string{"NETSY_BACKUP_ONLY"}, Usage: "only keep the copy in the second bucket; the cluster's bucket is only read"},
+			&cli.BoolFlag{Name: "backup-report", EnvVars: []string{"NETSY_BACKUP_REPORT"}, Usage: "with --backup-only: do write backup.json there, from which status shows the lag"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "print what a pass would do, and change nothing"},
 			input.AnyCase(&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "of --once and --dry-run: table or json"}),
 			&cli.StringFlag{Name: "dir", EnvVars: []string{"NETSY_COMPACTOR_DIR"}, Usage: "directory for the snapshot in the making (default: the system's for temporary files)"},
@@ -62,6 +68,17 @@ func run(c *cli.Context, p *config.Process) error {
 	}
 	log := p.NewLogger("netsy-compactor", os.Stderr)
 	switch {
+	case c.Bool("backup-only") && c.Bool("once"):
+		result, err := daemon.CopyOnce(c.Context, p, c.String("dir"), c.Bool("backup-report"), log)
+		if err != nil {
+			return err
+		}
+		return show(c, result, func(w io.Writer, r backup.Result) error {
+			_, err := fmt.Fprintf(w, "the copy is at revision %d; %d bytes were copied\n", r.Revision, r.Bytes)
+			return err
+		})
+	case c.Bool("backup-only"):
+		return daemon.RunCopier(c.Context, p, c.String("dir"), c.Bool("backup-report"), log)
 	case c.Bool("dry-run"):
 		plan, err := daemon.PlanCompaction(c.Context, p, log)
 		if err != nil {
@@ -86,6 +103,8 @@ func check(c *cli.Context) error {
 	switch out := c.String("output"); {
 	case c.Duration("interval") < time.Second:
 		return fmt.Errorf("--interval must be at least 1s (got %v): each pass asks object storage", c.Duration("interval"))
+	case c.Bool("backup-only") && c.Bool("dry-run"):
+		return errors.New("--backup-only has no --dry-run: netsyctl status --backup-bucket shows what the copy lacks")
 	case out != "table" && out != "json":
 		return fmt.Errorf("--output must be table or json (got %q)", out)
 	}

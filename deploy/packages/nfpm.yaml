@@ -30,6 +30,7 @@ contents:
   - {src: systemd/netsy-elector.service, dst: /usr/lib/systemd/system/netsy-elector.service, file_info: {mode: 0644}}
   - {src: systemd/netsy-compactor.service, dst: /usr/lib/systemd/system/netsy-compactor.service, file_info: {mode: 0644}}
   - {src: systemd/netsy-compactor.timer, dst: /usr/lib/systemd/system/netsy-compactor.timer, file_info: {mode: 0644}}
+  - {src: systemd/netsy-backup.service, dst: /usr/lib/systemd/system/netsy-backup.service, file_info: {mode: 0644}}
   - {src: systemd/netsy.sysusers, dst: /usr/lib/sysusers.d/netsy.conf, file_info: {mode: 0644}}
   - {src: systemd/netsy.tmpfiles, dst: /usr/lib/tmpfiles.d/netsy.conf, file_info: {mode: 0644}}
 
@@ -39,6 +40,7 @@ contents:
   - {src: systemd/node.env, dst: /etc/netsy/node.env, type: config|noreplace, file_info: {mode: 0600}}
   - {src: systemd/elector.env, dst: /etc/netsy/elector.env, type: config|noreplace, file_info: {mode: 0600}}
   - {src: systemd/compactor.env, dst: /etc/netsy/compactor.env, type: config|noreplace, file_info: {mode: 0600}}
+  - {src: systemd/backup.env, dst: /etc/netsy/backup.env, type: config|noreplace, file_info: {mode: 0600}}
 
   - {src: LICENSE, dst: /usr/share/doc/netsy/copyright, file_info: {mode: 0644}}
   # All pages and what they tell people to use: a machine in trouble may not reach the network.

@@ -4,7 +4,7 @@
 # bring. What can be made again goes.
 set -e
 if [ "$1" = purge ]; then
-    rm -rf /var/cache/netsy-compactor
+    rm -rf /var/cache/netsy-compactor /var/cache/netsy-backup
 fi
 if [ -d /run/systemd/system ]; then
     systemctl daemon-reload

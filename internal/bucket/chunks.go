@@ -33,6 +33,7 @@ type Chunk struct {
 	File
 	Header  datafile.Header
 	Records []record.Record // none: a tombstone
+	Body    []byte          // the object as it is stored
 	// Err says why there is neither: the object is gone (objectstore.ErrNotFound), damaged
 	// (datafile.ErrCorrupt), unknown to this version (datafile.ErrUnsupported), or not what
 	// its key says (objectlog.ErrMisplaced).
@@ -173,6 +174,6 @@ func (c *Chunk) decode(d *datafile.ChunkDecoder, body []byte) {
 	case len(recs) > 0 && recs[0].Revision != c.Revision:
 		c.Err = &objectlog.ChainError{Kind: objectlog.ErrMisplaced, Key: c.Key, Err: fmt.Errorf("its first revision is %d", recs[0].Revision)}
 	default:
-		c.Header, c.Records = h, recs
+		c.Header, c.Records, c.Body = h, recs, body
 	}
 }

@@ -62,6 +62,9 @@ func List(ctx context.Context, st objectstore.Store) (c Contents, err error) {
 			return nil
 		})
 	})
+	if err == nil {
+		c.Chunks, err = trim(ctx, st, c.Chunks, c.Snapshots, 0, c.IsCopy())
+	}
 	return c, err
 }
 
@@ -97,19 +100,6 @@ func ListRecent(ctx context.Context, st objectstore.Store) (Contents, error) {
 // Snapshots lists the snapshots alone, ascending; keys that Netsy doesn't make are left out.
 func Snapshots(ctx context.Context, st objectstore.Store) ([]File, error) {
 	return listSnapshots(ctx, st, &Contents{})
-}
-
-// ChunksAfter lists the chunks that begin after a revision, ascending.
-func ChunksAfter(ctx context.Context, st objectstore.Store, rev record.Revision) ([]File, error) {
-	var found Contents
-	err := retry.Do(ctx, retry.Attempts, quietly, func() error {
-		found = Contents{}
-		return objectstore.ListAll(ctx, st, objectlog.ChunkPrefix, objectlog.ChunkKey(rev), func(o objectstore.Info) error {
-			found.add(o)
-			return nil
-		})
-	})
-	return found.Chunks, err
 }
 
 func listSnapshots(ctx context.Context, st objectstore.Store, c *Contents) ([]File, error) {
@@ -148,7 +138,7 @@ func (c *Contents) add(o objectstore.Info) {
 		c.Nodes = append(c.Nodes, o)
 		return
 	case o.Key == registry.ClusterKey, o.Key == registry.MembersKey, o.Key == ElectorLockKey, o.Key == CompactorLockKey,
-		o.Key == BootstrapKey, strings.HasPrefix(o.Key, probePrefix), strings.HasPrefix(o.Key, trust.Prefix):
+		o.Key == BootstrapKey, strings.HasPrefix(o.Key, probePrefix), ofBackup(o.Key), strings.HasPrefix(o.Key, trust.Prefix):
 		c.Documents = append(c.Documents, o)
 		return
 	}

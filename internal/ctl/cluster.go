@@ -19,7 +19,7 @@ import (
 func clusterCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "cluster",
-		Usage: "show what the bucket records, hand over, and recover",
+		Usage: "show what the bucket records, hand over, recover, and move",
 		Description: `All but step-down and transfer work when no node runs.
 
   netsyctl cluster show --config cluster.jsonc
@@ -31,6 +31,7 @@ func clusterCommand() *cli.Command {
 			clusterForgetCommand(),
 			clusterRecoverCommand(),
 			clusterTrustCommand(),
+			clusterMoveCommand(),
 		},
 	}
 }

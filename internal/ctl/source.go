@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -59,7 +60,7 @@ func sourceCluster(ctx context.Context, st objectstore.Store, clusterID string) 
 		}
 		clusterID = head.ClusterID
 	}
-	return registry.New(st, clusterID).Cluster(ctx)
+	return registry.New(st, clusterID).ClusterEvenIfRetired(ctx)
 }
 
 // onNodesOnly warns of writes that a cluster has acknowledged and may not have in its bucket, so
@@ -118,6 +119,8 @@ func openURLWith(c *cli.Context, bucketURL, path string, by storeOpener) (*bucke
 			file.ClusterID = head.ClusterID
 		} else if errors.Is(err, objectstore.ErrUnavailable) {
 			return nil, err
+		} else if marker, _ := backup.ReadMarker(c.Context, st); marker != nil {
+			file.ClusterID = marker.ClusterID
 		}
 	}
 	return &bucket{clusterID: file.ClusterID, etcdAPI: file.EtcdAPI, store: st, reg: registry.New(st, file.ClusterID)}, nil

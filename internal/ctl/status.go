@@ -33,7 +33,7 @@ Exit status: 0 requests are served, 1 it failed, or a document can't be understo
   netsyctl status --config cluster.jsonc --tls-ca certs/ca.crt \
     --tls-cert certs/admin-alice.crt --tls-key certs/admin-alice.key
   netsyctl status --context prod --watch`,
-		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag(),
+		Flags: append(tlsFlags(), clusterFileFlag(), backupBucketFlag(), outputFlag(),
 			&cli.BoolFlag{Name: "watch", Usage: "repeat until Ctrl-C"},
 			&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, DefaultText: "2s", Usage: "how long --watch pauses"}),
 		Action: runStatus,
@@ -88,6 +88,9 @@ func openStatus(c *cli.Context) (look func(context.Context) error, err error) {
 				return fmt.Errorf("netsyctl's own certificate: %w", err)
 			}
 			v.Certificates = clusterview.Certificates(ctx, source, v)
+		}
+		if err := b.inspectBackup(ctx, c, v); err != nil {
+			return err
 		}
 		s := statusOutput{v, append([]statuspage.Finding{}, statuspage.Findings(v, time.Now())...)}
 		if err := show(c, s, func(w io.Writer) { statusTable(w, &s) }); err != nil {
@@ -181,6 +184,9 @@ func statusTable(w io.Writer, s *statusOutput) {
 	row(w, "restorable", v.Reach.String())
 	row(w, "compacted", fmt.Sprintf("to revision %d", v.CompactionRevision))
 	row(w, "compactor", v.Compactor.String())
+	if v.Backup != nil {
+		row(w, "second bucket", v.Backup.String())
+	}
 	if v.Loss != nil {
 		row(w, "lost", v.Loss.String())
 	}

@@ -29,6 +29,9 @@ func RunCompactor(ctx context.Context, p *config.Process, interval time.Duration
 	if err != nil {
 		return err
 	}
+	if err := d.awaitHome(ctx); err != nil {
+		return errors.Join(unlessGivenUp(ctx, log, err), health.close())
+	}
 	if err := retry.Prove(ctx, d.store, log); err != nil {
 		return errors.Join(unlessGivenUp(ctx, log, err), health.close())
 	}
@@ -38,6 +41,7 @@ func RunCompactor(ctx context.Context, p *config.Process, interval time.Duration
 	c := d.newCompactor(dir)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return c.Run(ctx, interval) })
+	g.Go(func() error { return d.keepCopy(ctx, dir) })
 	g.Go(func() error { return d.tellManager(ctx, func() (bool, string) { return true, compactorLine(c) }) })
 	g.Go(func() error { return health.serve(ctx, d.compactorHealth(c)) })
 	return g.Wait()
@@ -55,7 +59,12 @@ func CompactOnce(ctx context.Context, p *config.Process, dir string, log hclog.L
 	if err := d.learnClusterID(ctx); err != nil {
 		return compactor.Report{}, err
 	}
-	return d.newCompactor(dir).Once(ctx)
+	report, err := d.newCompactor(dir).Once(ctx)
+	if report.Outcome == compactor.NoCluster {
+		return report, err
+	}
+	_, copyErr := d.copyOnce(ctx, dir, true)
+	return report, errors.Join(err, copyErr)
 }
 
 // PlanCompaction says what a pass would do. It changes nothing.

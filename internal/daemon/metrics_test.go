@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -95,6 +96,7 @@ func ranCompactor(t *testing.T, settings *config.Process) *prometheus.Registry {
 	if r, err := d.newCompactor(t.TempDir()).Once(t.Context()); err != nil || r.Written == 0 {
 		t.Fatalf("%+v, %v", r, err)
 	}
+	backup.NewMetrics(d.metrics)
 	return d.metrics
 }
 
@@ -103,6 +105,7 @@ var described = regexp.MustCompile(`^Desc\{fqName: "([^"]*)", help: "(.*?)", (?:
 
 // presence says of the parts that belong to a role when they are there; TestRoles proves it.
 var presence = map[string]string{
+	"netsy_backup":  "Only in a process that keeps a second bucket.\n\n",
 	"netsy_elector": "Only while the elector leads.\n\n",
 	"netsy_primary": "Only while the node is the Primary.\n\n",
 	"netsy_replica": "Only while the node follows a Primary, or tries to.\n\n",

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
+	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/version"
 	"github.com/netsy-io/netsy/internal/daemon/etcdflags"
 	"github.com/netsy-io/netsy/internal/peer"
@@ -124,6 +125,10 @@ func runNode(ctx context.Context, p *config.Process, withElector bool, etcd *etc
 	g.Go(func() error { return d.watchCertificates(ctx, n.ClusterState) })
 	if p.WithCompactor {
 		g.Go(func() error { return d.compactBesideNode(ctx) })
+		g.Go(func() error { return d.keepCopy(ctx, p.DataDir) })
+	} else if p.BackupBucket != "" {
+		log.Warn("no compactor runs in this node, so it keeps no copy: add --with-compactor, or give the setting to netsy-compactor",
+			"event", logevent.SettingDoubtful, "setting", "NETSY_BACKUP_BUCKET")
 	}
 	g.Go(func() error {
 		return d.tellManager(ctx, func() (bool, string) { r := n.Readiness(); return r.OK(), r.Line() })

@@ -23,8 +23,8 @@ import (
 // join gives a process without a CA its identity, and publishes it in the bucket. The process calls leave when it has
 // stopped, also after an error.
 func (d *process) join(ctx context.Context, role identity.Role) error {
-	if !d.TrustsBucket() {
-		return nil
+	if err := d.awaitHome(ctx); err != nil || !d.TrustsBucket() {
+		return err
 	}
 	var head *registry.Head
 	err := d.awaitStorage(ctx, func() (err error) {

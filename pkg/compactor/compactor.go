@@ -145,7 +145,7 @@ func (c *Compactor) Run(ctx context.Context, interval time.Duration) error {
 // hopeless reports errors that trying again can't mend.
 func hopeless(err error) bool {
 	var other *registry.ClusterMismatchError
-	return errors.As(err, &other) || errors.Is(err, errOptions)
+	return errors.As(err, &other) || errors.Is(err, errOptions) || registry.Retired(err)
 }
 
 var errOptions = errors.New("unusable options")

@@ -26,14 +26,14 @@ const DefaultClusterID = "netsy"
 const bucketForms = "s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, azblob://CONTAINER/PREFIX or a directory"
 
 // bucketOptions are the fields of the section "storage" that a bucket's URL may have in its query.
-var bucketOptions = []string{"endpoint", "region", "path_style", "class", "encryption", "kms_key_id"}
+var bucketOptions = []string{"endpoint", "region", "path_style", "profile", "class", "encryption", "kms_key_id"}
 
 // schemeForm matches a URL's scheme, also where the slashes after it were mistyped.
 var schemeForm = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+]*)(:/*|//)`)
 
 // ParseBucket returns the storage settings that a bucket's URL stands for: s3://bucket/prefix, gs://bucket/prefix,
 // azblob://container/prefix, file:///directory, or the path of a directory. The query may set endpoint, region,
-// path_style, class, encryption and kms_key_id, as in the cluster file.
+// path_style, profile, class, encryption and kms_key_id, as in the cluster file.
 //
 // Without an endpoint in the query, S3's comes from AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL. With an endpoint that
 // isn't Amazon's, path_style is true unless the query says otherwise, because most compatible servers need it.

@@ -22,6 +22,7 @@ type Cluster struct {
 	Replication         Replication
 	Durability          Durability
 	Snapshot            Snapshot
+	Backup              Backup
 	CompactionInterval  time.Duration // 0: never
 	CompactionRetention time.Duration // 0: as EtcdAPI has it
 	EtcdAPI             string        // APIKubernetes or APIEtcd
@@ -39,6 +40,12 @@ type Storage struct {
 	Region     string
 	Endpoint   string
 	PathStyle  bool
+	Profile    string
+}
+
+// Backup says where a copy of the bucket is kept.
+type Backup struct {
+	Bucket string // a URL, see ParseBucket; empty: nowhere
 }
 
 // Elector holds the rules of elections.

@@ -29,6 +29,7 @@ func (c *Cluster) contradictions() []contradiction {
 	c.checkStorage(add)
 	c.checkSnapshot(add)
 	c.checkDurability(add)
+	c.checkBackup(add)
 	return out
 }
 

@@ -14,6 +14,8 @@ var otherVariables = map[string]Program{
 	"NETSY_WITH_COMPACTOR":     NodeProgram,
 	"NETSY_COMPACTOR_INTERVAL": CompactorProgram,
 	"NETSY_COMPACTOR_DIR":      CompactorProgram,
+	"NETSY_BACKUP_ONLY":        CompactorProgram,
+	"NETSY_BACKUP_REPORT":      CompactorProgram,
 	"NETSY_CONTEXT":            0,
 	"NETSY_CONTEXTS":           0,
 }

@@ -26,6 +26,8 @@ var fields = []field{
 		"Region of the bucket. Empty: from the environment (AWS_REGION, profile), else the instance's."),
 	optional("storage.path_style", func(c *Cluster) *bool { return &c.Storage.PathStyle }, false, boolean(),
 		"Put the bucket into the URL's path, as most S3-compatible servers need."),
+	optional("storage.profile", func(c *Cluster) *string { return &c.Storage.Profile }, "", text("the name of a profile", noSpace),
+		"Take S3's credentials from this profile of AWS's shared files, so that two buckets can have different ones. Empty: from the environment."),
 
 	optional("heartbeat_interval", func(c *Cluster) *time.Duration { return &c.HeartbeatInterval }, 500*time.Millisecond, duration(50*time.Millisecond, 30*time.Second, false),
 		"How often each node reports to the elector, and the Primary to its followers."),
@@ -70,6 +72,9 @@ var fields = []field{
 	optional("snapshot.keep_daily", func(c *Cluster) *int { return &c.Snapshot.KeepDaily }, 7, integer(0, 1000),
 		"For how many days one snapshot a day is written and kept. 0 is none, and is the default in a file that sets snapshot.retention or snapshot.keep."),
 
+	optional("backup.bucket", func(c *Cluster) *string { return &c.Backup.Bucket }, "", text("a bucket's URL, or the absolute path of a directory", backupBucket),
+		"A second bucket, in which the compactor keeps a copy: s3://BUCKET/PREFIX, gs://…, azblob://… or a directory. Options go into the query, as in ?region=eu-west-1&profile=backup. Empty: none."),
+
 	optional("compaction_interval", func(c *Cluster) *time.Duration { return &c.CompactionInterval }, 5*time.Minute, duration(time.Second, 24*time.Hour, true),
 		"How often the Primary compacts history. \"0\": never, for clients that compact themselves."),
 	optional("compaction_retention", func(c *Cluster) *time.Duration { return &c.CompactionRetention }, 0, duration(time.Second, 365*24*time.Hour, true),
@@ -88,4 +93,5 @@ var sections = map[string]string{
 	"replication.chunk_buffer": "When writes that voters acknowledged go to object storage.",
 	"durability":               "How often writes are committed, and what a node that is alone may lose.",
 	"snapshot":                 "When the compactor merges the log into a snapshot, and what it keeps.",
+	"backup":                   "A copy of the bucket, for the day when the bucket is lost.",
 }

@@ -7,6 +7,6 @@ func (s Storage) Open() open.Config {
 	return open.Config{
 		Provider: s.Provider, Bucket: s.BucketName, Prefix: s.KeyPrefix,
 		Class: s.Class, Encryption: s.Encryption, KMSKeyID: s.KMSKeyID,
-		Region: s.Region, Endpoint: s.Endpoint, PathStyle: s.PathStyle,
+		Region: s.Region, Endpoint: s.Endpoint, PathStyle: s.PathStyle, Profile: s.Profile,
 	}
 }

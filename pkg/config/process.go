@@ -22,6 +22,7 @@ import (
 // program doesn't use is empty.
 type Process struct {
 	Bucket                      string // a URL, see ParseBucket; empty: ConfigFile names the bucket
+	BackupBucket                string // a URL; it replaces Cluster.Backup.Bucket
 	ConfigFile, NodeID, DataDir string
 	ValueCacheMB                string // see ValueCache
 
@@ -91,6 +92,7 @@ func resolve(program Program, get func(flag string) string, environ []string) (*
 	r.checkAddresses()
 	r.checkIdentity()
 	r.checkEndpoint()
+	r.checkBackup()
 	r.checkVariables(environ)
 	r.process.Warnings = r.process.Warnings.redacted()
 	return r.process, r.problems.orNil()

@@ -111,7 +111,7 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 			return nil
 		case errors.Is(err, errSuperseded), contradicted(err): // becomeLeader waits until the bucket is mended
 			e.opt.Logger.Warn("lost leadership", "event", logevent.ElectorLeftOffice, "reason", err)
-		case !e.established():
+		case !e.established(), registry.Retired(err):
 			return fmt.Errorf("elector: %w", err)
 		default:
 			e.hold(err)

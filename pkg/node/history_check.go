@@ -40,7 +40,8 @@ func (h *history) watch(ctx context.Context) error {
 		well := !leaderless && h.n.recentContact()
 		doubted = doubted || wasWell && !well || leaderless && time.Since(checked) >= checkLeaderlessEvery
 		wasWell = well
-		if !doubted && (term == nil || time.Since(checked) < checkLeadingEvery-watchEvery/2) {
+		// During a move the Primary looks at every tick, to stop as soon as the cluster is retired.
+		if !doubted && (term == nil || time.Since(checked) < checkLeadingEvery-watchEvery/2 && !h.n.moving.Load()) {
 			continue
 		}
 		m, _ := h.view()
@@ -74,6 +75,7 @@ func (h *history) check(ctx context.Context, withLog bool) (*registry.Cluster, e
 	_, was := h.view()
 	end := h.logEnd()
 	c, err := h.readCluster(ctx)
+	h.n.noteMove(&c, err)
 	var mismatch *lineage.Error
 	switch {
 	case errors.Is(err, registry.ErrNotFound) && known:

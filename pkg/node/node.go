@@ -52,6 +52,7 @@ type Node struct {
 	others      *registry.NodeList        // of New, then of stayRegistered alone
 	leaving     chan struct{}             // of capacity 1: an elector has heard that this node leaves
 	loading     atomic.Bool               // the local copy catches up
+	moving      atomic.Bool               // cluster.json announces a move to another bucket
 	ahead       chan struct{}             // closed once loadAhead has ended: the local copy belongs to runRoles
 	forwards    gauge                     // streams of replicas that forward to this node
 	quotaTold   atomic.Pointer[quota.Use] // by the Primary that it follows; nil: nothing yet
@@ -240,7 +241,7 @@ func (n *Node) setCompaction(ctx context.Context, epoch record.Epoch, rev record
 
 // asDeposed makes the registry's word for it the Primary's.
 func asDeposed(err error) error {
-	if errors.Is(err, registry.ErrDeposed) || errors.As(err, new(*lineage.Error)) {
+	if errors.Is(err, registry.ErrDeposed) || registry.Retired(err) || errors.As(err, new(*lineage.Error)) {
 		return fmt.Errorf("%w: %w", primary.ErrDeposed, err)
 	}
 	return err

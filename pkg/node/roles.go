@@ -137,7 +137,7 @@ func (n *Node) startTerm(ctx context.Context, epoch record.Epoch) (*primary.Term
 		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Hub: n.hub, ClusterRecord: clusterRecord{n, epoch},
 		Epoch: epoch, Self: n.ref(), Loaded: n.ahead,
 		Quorum: n.o.Quorum, QuorumTimeout: n.o.QuorumTimeout, FlushBytes: n.o.FlushBytes, FlushAge: n.o.FlushAge, Quota: n.o.Quota, Window: n.o.Window, CommitInterval: n.o.CommitInterval,
-		Alone:             n.alone,
+		Alone: n.alone, LogOnly: n.moving.Load,
 		HeartbeatInterval: n.o.HeartbeatInterval, DegradationCount: n.o.DegradationCount,
 		CompactionInterval: n.o.CompactionInterval, CompactionWindow: n.o.CompactionWindow, CompactionRevisions: n.o.CompactionRevisions,
 		Logger: n.log.Named("primary"), Metrics: n.meters.primary, FeedMetrics: n.meters.replication,
@@ -234,6 +234,7 @@ func (o clusterRecord) SetCompaction(ctx context.Context, rev record.Revision) e
 // StartState returns the state that a new term takes over from cluster.json.
 func (o clusterRecord) StartState(ctx context.Context) (primary.StartState, error) {
 	c, err := o.n.witnessed.Cluster(ctx)
+	o.n.noteMove(&c, err)
 	if err != nil {
 		return primary.StartState{}, asDeposed(err)
 	}

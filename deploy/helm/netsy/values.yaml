@@ -181,6 +181,28 @@ compactor:
   extraVolumes: []
   extraVolumeMounts: []
 
+# A copy in a second bucket, kept within a minute of the log by one pod.
+backup:
+  # Its URL, such as s3://my-copy/prod?region=eu-west-1 or gs://my-copy/prod. Empty: no copy.
+  bucket: ""
+  serviceAccount: {name: "", annotations: {}} # policies "backup-source" and "backup-copy"
+  # A Secret whose key "credentials" is an AWS credentials file, for ?profile=NAME in the URL.
+  awsCredentialsSecret: ""
+  # Room for two snapshots on their way.
+  workDir: {sizeLimit: 10Gi}
+  resources:
+    requests: {cpu: 50m, memory: 256Mi}
+    limits: {memory: 1Gi}
+  priorityClassName: ""
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  podAnnotations: {}
+  podLabels: {}
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
+
 service:
   # For clients: any ready node. A client that knows several endpoints does better with the pods' names.
   type: ClusterIP # or NodePort, LoadBalancer

@@ -302,3 +302,21 @@ const (
 	// ManagerUntold: The service manager can't be told of readiness.
 	ManagerUntold = "manager_untold"
 )
+
+// A second bucket, and a move.
+const (
+	// BackupStarted: This process keeps a copy in a second bucket.
+	BackupStarted = "backup_started"
+	// BackupFailed: Copying fails, and is tried again; the copy stays sound.
+	BackupFailed = "backup_failed"
+	// BackupResumed: Copying works again.
+	BackupResumed = "backup_resumed"
+	// BackupSkipped: The log can't be followed from the copy's end, so the copy goes on from a snapshot.
+	BackupSkipped = "backup_skipped"
+	// BackupDamaged: An object of the source is damaged, and is not copied.
+	BackupDamaged = "backup_damaged"
+	// MoveAnnounced: The cluster is about to move, so writes are committed through object storage.
+	MoveAnnounced = "move_announced"
+	// MoveAwaited: A process waits for a cluster to finish its move into this bucket.
+	MoveAwaited = "move_awaited"
+)

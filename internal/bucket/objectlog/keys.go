@@ -53,6 +53,12 @@ func (l *Log) listPage(ctx context.Context, prefix string, after record.Revision
 	var page objectstore.Page
 	err = l.retry(ctx, "list", attempts, func() (err error) {
 		page, err = l.store.List(ctx, prefix, prefix+after.Key()+suffix, limit)
+		if n := len(page.Objects); err == nil && n > 0 && !page.More && prefix == ChunkPrefix {
+			var fenced bool
+			if fenced, err = HoldsFence(ctx, l.store, page.Objects[n-1]); fenced { // readers see the log end there
+				page.Objects = page.Objects[:n-1]
+			}
+		}
 		return err
 	})
 	if err != nil {

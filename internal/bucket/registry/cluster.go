@@ -68,7 +68,7 @@ func (d Durability) Equal(o Durability) bool {
 
 func (d Durability) validate() error {
 	switch {
-	case d.Mode != ModeObjectStorage && d.Mode != ModeQuorum:
+	case d.Mode != ModeObjectStorage && d.Mode != ModeQuorum && d.Mode != ModeRetired:
 		return fmt.Errorf("unknown mode %q", d.Mode)
 	case d.Quorum < QuorumMajority:
 		return fmt.Errorf("quorum is %d, expected -1 or more", d.Quorum)
@@ -110,6 +110,7 @@ type Cluster struct {
 	Origin             record.Revision // last revision of the history that the cluster began with; 0: began empty
 	Durability         Durability
 	Loss               Loss // the last one that was accepted; zero: none
+	Move               Move // zero: none
 
 	version objectstore.Version
 	raw     object
@@ -138,6 +139,7 @@ func parseCluster(b []byte, v objectstore.Version, clusterID string) (Cluster, e
 	f.get("compaction_revision", &c.CompactionRevision)
 	f.get("origin", &c.Origin)
 	f.optional("loss", &c.Loss)
+	f.optional("move", &c.Move)
 	p := f.child("primary")
 	p.get("node_id", &c.Primary.NodeID)
 	p.get("incarnation", &c.Primary.Incarnation)
@@ -154,6 +156,9 @@ func parseCluster(b []byte, v objectstore.Version, clusterID string) (Cluster, e
 	}
 	if err := c.validate(); err != nil {
 		return Cluster{}, err
+	}
+	if c.Durability.Mode == ModeRetired {
+		return Cluster{}, &RetiredError{c}
 	}
 	return c, nil
 }
@@ -215,6 +220,9 @@ func (c *Cluster) encode() []byte {
 	o.set("origin", c.Origin)
 	if c.Loss.Until > 0 {
 		o.set("loss", c.Loss)
+	}
+	if delete(o, "move"); !c.Move.IsZero() {
+		o.set("move", c.Move)
 	}
 	setPrimary(o, c.Primary)
 	setDurability(o, c.Durability)

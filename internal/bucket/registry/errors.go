@@ -90,5 +90,5 @@ func (e *DeposedError) Unwrap() error { return ErrDeposed }
 // Permanent reports whether trying again can't help until somebody changes
 // configuration, permissions or the damaged object.
 func Permanent(err error) bool {
-	return isDocumentProblem(err) || errors.Is(err, objectstore.ErrPermanent)
+	return isDocumentProblem(err) || Retired(err) || errors.Is(err, objectstore.ErrPermanent)
 }

@@ -40,7 +40,7 @@ func (v *verifier) readDocuments(ctx context.Context) (*documents, error) {
 	}
 	reg := registry.New(v.o.Store, d.clusterID)
 	err := again(ctx, func() error {
-		c, err := reg.Cluster(ctx)
+		c, err := reg.ClusterEvenIfRetired(ctx)
 		if d.cluster = &c; err != nil {
 			d.cluster = nil
 		}
@@ -154,6 +154,8 @@ func (d *documents) origin(c *bucket.Contents) record.Revision {
 	switch {
 	case d.cluster != nil:
 		return d.cluster.Origin
+	case c.IsCopy():
+		return c.CopyOrigin()
 	case len(c.Chunks) == 0 && len(c.Snapshots) == 1:
 		return c.Snapshots[0].Revision // not begun yet
 	case len(c.Snapshots) == 0:
@@ -186,6 +188,8 @@ func checkPresence(r *Report, d *documents, c *bucket.Contents) {
 	begun := len(c.Chunks) > 0 || len(d.nodes) > 0 || d.members != nil
 	switch {
 	case d.cluster != nil || d.unreadable[registry.ClusterKey]:
+	case c.IsCopy():
+		r.add(Finding{Note, KindBootstrap, bucket.CopyKey, "marks this bucket as a copy: no cluster can run in it", "netsyctl restore begins a cluster from it"})
 	case begun:
 		r.add(Finding{Error, KindDocument, registry.ClusterKey, "is missing, but there was a cluster", "bring it back from an older version of the object; without it no elector goes on"})
 	case len(c.Snapshots) > 0:

@@ -131,13 +131,16 @@ func (c *committer) ruleInputs() ruleInputs {
 		self: c.r.cfg.Self, quorum: c.r.cfg.Quorum, voters: c.recorded.Voters, followers: c.followers, local: c.local(),
 		caught: c.caught, removed: c.removed,
 		leaving: c.leaving != nil && c.leaving.kind == leave, handingOver: c.leaving != nil && c.leaving.kind == handOver,
+		logOnly: c.logOnly(),
 	}
 }
+
+func (c *committer) logOnly() bool { return c.r.cfg.LogOnly != nil && c.r.cfg.LogOnly() }
 
 // mustFallBack returns the reason why acks can't go on committing writes, or "" if they can. w is the wanted rule.
 func (c *committer) mustFallBack(w registry.Durability, now time.Time) fallbackReason {
 	switch {
-	case c.leaving != nil:
+	case c.leaving != nil, c.logOnly():
 		return leaving
 	case c.lossWindow() > 0:
 		if !w.Equal(*c.ledger.rule) {

@@ -21,6 +21,7 @@ type ruleInputs struct {
 	leaving   bool               // the Primary itself steps down for good
 
 	handingOver bool // the Primary steps down, and stays a voter
+	logOnly     bool // the cluster is moving to another bucket
 }
 
 // wanted is the rule that cluster.json should say: who votes, and whether acks
@@ -33,7 +34,7 @@ type ruleInputs struct {
 func (s *ruleInputs) wanted() registry.Durability {
 	d := registry.Durability{Mode: registry.ModeObjectStorage, Quorum: s.quorum, Voters: s.nextVoters()}
 	switch {
-	case s.leaving || s.handingOver:
+	case s.leaving || s.handingOver || s.logOnly:
 	case s.canCommit(d):
 		d.Mode = registry.ModeQuorum
 	case s.local != nil && slices.Equal(d.Voters, []registry.NodeRef{s.self}):

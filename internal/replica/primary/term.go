@@ -94,6 +94,8 @@ type Config struct {
 	SlotTimeout time.Duration
 	// Alone says whether no other node could take over; then the term goes on. nil: never.
 	Alone func() bool
+	// LogOnly reports whether every write is to be committed through the object log, as before a move. nil: never.
+	LogOnly func() bool
 
 	// Followers are expected to be heard every HeartbeatInterval, and count as
 	// unhealthy when DegradationCount are missed.

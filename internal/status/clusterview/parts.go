@@ -22,6 +22,7 @@ type Parts struct {
 	End        *bucket.LogEnd
 	Snapshots  *Snapshots
 	Reach      *Reach
+	Backup     *Backup
 	Asked      []Asked // nil: nobody was asked
 }
 
@@ -148,7 +149,7 @@ func (p *Parts) View(clusterID, store string) *View {
 		c = o.Cluster
 		v.Seq, v.ElectorTerm, v.Epoch, v.Primary, v.Durability = c.Seq, c.ElectorTerm, c.Epoch, refOf(c.Primary), RuleOf(c.Durability)
 		v.CompactionRevision, v.Origin, v.Elector = c.CompactionRevision, c.Origin, o.Elector
-		v.Loss = lossOf(c.Loss)
+		v.Loss, v.MovingTo = lossOf(c.Loss), c.Move.To
 		v.Problems = append(v.Problems, o.Problems...)
 	}
 	if r := p.Registered; r != nil {
@@ -165,6 +166,7 @@ func (p *Parts) View(clusterID, store string) *View {
 		v.Snapshot = p.Snapshots.Newest
 	}
 	v.Reach = p.Reach
+	v.Backup = p.Backup
 	v.measure()
 	return v
 }

@@ -50,6 +50,9 @@ type View struct {
 
 	Certificates []Certificate `json:"certificates,omitempty"` // see Certificates; absent: the nodes were not asked
 
+	Backup   *Backup `json:"backup,omitempty"`    // absent: no copier has reported
+	MovingTo string  `json:"moving_to,omitempty"` // the bucket to which a move has begun
+
 	// Mismatch is how a node has found the bucket to contradict its history, the gravest of them; nil: none has.
 	Mismatch *lineage.Error `json:"-"`
 }

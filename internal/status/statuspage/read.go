@@ -63,7 +63,7 @@ type bucket struct {
 
 // seen says how the bucket was seen: when each part was last read (zero: never), and what follows.
 type seen struct {
-	Leadership, Registered, End, Snapshots time.Time
+	Leadership, Registered, End, Snapshots, Backup time.Time
 
 	// Renewed is since when the elector's lock has been seen as it is. It is older than the lock's
 	// lifetime only if nobody renews it.
@@ -105,6 +105,9 @@ func (p *Page) readParts(ctx context.Context, b *bucket, keep func(bucket)) erro
 	keep(*b) // the first search for the log's end may take seconds
 	if err := part(ctx, &b.parts.End, &b.seen.End, listEvery, r.End); err != nil {
 		return err
+	}
+	if part(ctx, &b.parts.Backup, &b.seen.Backup, listEvery, r.Backup) != nil { // an older IAM policy may not grant that key
+		b.seen.Backup = time.Now()
 	}
 	return part(ctx, &b.parts.Snapshots, &b.seen.Snapshots, listEvery, r.Snapshots)
 }

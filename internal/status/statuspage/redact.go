@@ -18,6 +18,7 @@ import (
 // public leaves in v what everybody may see. v must be the caller's own.
 func public(v *clusterview.View) {
 	v.Store, _, _ = strings.Cut(v.Store, ":") // the provider
+	publicBackup(v)
 	v.Elector, v.Compactor = nameOnly(v.Elector), nameOnly(v.Compactor)
 	for i := range v.Nodes {
 		n := &v.Nodes[i]

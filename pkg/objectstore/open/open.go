@@ -43,6 +43,7 @@ type Config struct {
 	Region    string        // s3: empty for the environment's
 	Endpoint  string        // URL of a compatible server or an emulator; azure: of the storage account
 	PathStyle bool          // s3: the bucket in the path instead of the host name
+	Profile   string        // s3: of AWS's shared files; empty for the environment's credentials
 	Timeout   time.Duration // of each request up to its answer; 0 for the default
 }
 
@@ -68,7 +69,7 @@ func Open(ctx context.Context, cfg Config) (objectstore.Store, error) {
 	switch cfg.Provider {
 	case ProviderS3:
 		return orNil(s3.Open(ctx, s3.Config{
-			Bucket: cfg.Bucket, Prefix: cfg.Prefix, Region: cfg.Region, Endpoint: cfg.Endpoint, PathStyle: cfg.PathStyle,
+			Bucket: cfg.Bucket, Prefix: cfg.Prefix, Region: cfg.Region, Endpoint: cfg.Endpoint, PathStyle: cfg.PathStyle, Profile: cfg.Profile,
 			Class: cfg.Class, KMS: cfg.Encryption == EncryptionKMS, KMSKeyID: cfg.KMSKeyID, Timeout: cfg.Timeout,
 		}))
 	case ProviderGCS:
@@ -143,6 +144,7 @@ func (cfg Config) Contradictions() []Contradiction {
 		"must be a tier whose blobs can be read at once: Hot, Cool or Cold (archived blobs must be restored first)")
 	add(isFile && cfg.Endpoint != "", "storage.endpoint", []string{provider}, "has no meaning for provider %q: leave it out", cfg.Provider)
 	add(!isS3 && cfg.Region != "", "storage.region", []string{provider}, "has no meaning for provider %q: leave it out", cfg.Provider)
+	add(!isS3 && cfg.Profile != "", "storage.profile", []string{provider}, "has no meaning for provider %q: leave it out", cfg.Provider)
 	add(!isS3 && cfg.PathStyle, "storage.path_style", []string{provider}, "has no meaning for provider %q: leave it out", cfg.Provider)
 	return out
 }

@@ -50,6 +50,8 @@ type Config struct {
 	KMS      bool
 	KMSKeyID string
 
+	// Profile names the profile in AWS's shared files whose credentials are used, whatever the environment has.
+	Profile string
 	// Credentials default to the SDK's chain: environment, profile, web identity, instance.
 	Credentials aws.CredentialsProvider
 	// Timeout bounds each attempt up to its answer, uploads get a second more for
@@ -130,6 +132,9 @@ func loadAWS(ctx context.Context, cfg Config) (aws.Config, error) {
 	}
 	if cfg.Region != "" {
 		options = append(options, config.WithRegion(cfg.Region))
+	}
+	if cfg.Profile != "" {
+		options = append(options, config.WithSharedConfigProfile(cfg.Profile))
 	}
 	if cfg.Credentials != nil {
 		options = append(options, config.WithCredentialsProvider(cfg.Credentials))

@@ -37,6 +37,8 @@ var want = map[string]struct {
 	"/etc/netsy/node.env":                             {0o600, true, "systemd/node.env"},
 	"/etc/netsy/elector.env":                          {0o600, true, "systemd/elector.env"},
 	"/etc/netsy/compactor.env":                        {0o600, true, "systemd/compactor.env"},
+	"/etc/netsy/backup.env":                           {0o600, true, "systemd/backup.env"},
+	"/usr/lib/systemd/system/netsy-backup.service":    {0o644, false, "systemd/netsy-backup.service"},
 	"/usr/share/doc/netsy/copyright":                  {0o644, false, "LICENSE"},
 	"/usr/share/doc/netsy/LICENSE":                    {0o644, false, "LICENSE"},
 }
@@ -216,7 +218,7 @@ func TestDpkgUnpacks(t *testing.T) {
 // Packages start nothing and enable nothing, and stop what they remove; an upgrade touches
 // no process. The scripts run as they are, with programs that only take notes.
 func TestScripts(t *testing.T) {
-	const stop = "systemctl disable --now netsy-node.socket netsy-compactor.timer netsy-compactor.service netsy-elector.service netsy-node.service"
+	const stop = "systemctl disable --now netsy-node.socket netsy-backup.service netsy-compactor.timer netsy-compactor.service netsy-elector.service netsy-node.service"
 	prepare := []string{"systemd-sysusers netsy.conf", "systemd-tmpfiles --create netsy.conf", "systemctl daemon-reload"}
 	reload := []string{"systemctl daemon-reload"}
 	all := packages(t)

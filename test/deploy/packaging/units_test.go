@@ -19,7 +19,7 @@ import (
 
 const unitDir = "/usr/lib/systemd/system/"
 
-var services = []string{"netsy-node.service", "netsy-elector.service", "netsy-compactor.service"}
+var services = []string{"netsy-node.service", "netsy-elector.service", "netsy-compactor.service", "netsy-backup.service"}
 
 // exposure is what systemd may call a unit at most (10 is the worst): 1.1 is what they
 // have, for the network that they serve, and the root and the /proc that they keep.

@@ -7,7 +7,7 @@ mkdir -p bin
 for commit in b69de550db27ec7cf02a6f0b4e511f59b40d9d74 49a52301ee3efa53ec93f74d61ed7fd48e9da207 \
   a438b3d654adee0abe5c4779582fa66624e6b160; do
   dir=$PWD/bin/${commit::7}
-  [ ! -d "$dir" ] || continue
+  [ ! -x "$dir/netsyctl" ] || continue
   if ! git cat-file -e "$commit^{commit}" 2> /dev/null; then
     echo "This clone doesn't have commit $commit, an earlier version. Fetch it: git fetch --unshallow" >&2
     exit 1
@@ -17,7 +17,8 @@ for commit in b69de550db27ec7cf02a6f0b4e511f59b40d9d74 49a52301ee3efa53ec93f74d6
   mkdir "$work/source" "$work/programs"
   git archive "$commit" | tar -x -C "$work/source"
   # The tag is the Makefile's, so that the versions share what they have in common in Go's build cache.
-  (cd "$work/source" && go build -tags disable_grpc_modules -ldflags='-s -w' -o "$work/programs/" ./cmd/netsy-node ./cmd/netsy-elector ./cmd/netsy-compactor)
+  (cd "$work/source" && go build -tags disable_grpc_modules -ldflags='-s -w' -o "$work/programs/" ./cmd/netsy-node ./cmd/netsy-elector ./cmd/netsy-compactor ./cmd/netsyctl)
+  rm -rf "$dir"
   mv "$work/programs" "$dir"
   rm -rf "$work"
 done

@@ -287,6 +287,22 @@ groups:
           summary: No new snapshot of Netsy
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): no compactor pass has succeeded for 2 hours, or the newest snapshot is older than a day and a million revisions, or there is none. New nodes load longer and longer, and nothing is freed in the bucket.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsysnapshottooold
+      - alert: NetsyBackupLagging
+        expr: min by (cluster, namespace, job) (netsy_backup_lag_seconds) > 120
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The second bucket of Netsy is behind
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the copy in the second bucket has not been complete for {{ $value | humanizeDuration }}. Writes since then would be lost with the cluster''s bucket and nodes.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybackuplagging
+      - alert: NetsyBackupFailing
+        expr: sum by (cluster, namespace, job, stage) (increase(netsy_backup_failures_total{stage!="log"}[90m])) > 0
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: The second bucket of Netsy is not kept in order
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the copier has failed at the stage "{{ $labels.stage }}" for two hours. The copy stays sound, but lacks snapshots or pins, or grows. The copier''s log names the cause.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybackupfailing
       - alert: NetsyObjectsDamaged
         expr: |-
           max by (cluster, namespace, job) (netsy_compactor_snapshots_corrupt) > 0

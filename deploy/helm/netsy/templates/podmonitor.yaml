@@ -10,7 +10,7 @@ spec:
     matchLabels: {{- include "netsy.selector" . | nindent 6 }}
     matchExpressions:
       # A compactor's job is over before anybody asks.
-      - {key: app.kubernetes.io/component, operator: In, values: [node, elector]}
+      - {key: app.kubernetes.io/component, operator: In, values: [node, elector{{ if .Values.backup.bucket }}, backup{{ end }}]}
   podMetricsEndpoints:
     - port: health
       path: /metrics

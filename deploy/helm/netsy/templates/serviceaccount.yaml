@@ -6,6 +6,9 @@
 {{- if .Values.compactor.enabled -}}
   {{- $workloads = append $workloads (dict "section" "compactor" "component" "compactor") -}}
 {{- end -}}
+{{- if .Values.backup.bucket -}}
+  {{- $workloads = append $workloads (dict "section" "backup" "component" "backup") -}}
+{{- end -}}
 {{- /* name: {annotations, of}. Workloads may share an account, not with different annotations. */ -}}
 {{- $accounts := dict -}}
 {{- range $w := $workloads -}}

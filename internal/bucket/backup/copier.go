@@ -1,0 +1,218 @@
+// Package backup keeps a copy of a cluster's history in a second bucket, and moves a cluster there. The copy is sound
+// at every moment, and the copier may be killed at any point. DESIGN.md has the reasons; the rules are in rules.go.
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Reasons why nothing is copied until a person acts.
+var (
+	ErrNoCluster    = errors.New("the source has no cluster.json")
+	ErrOtherHistory = errors.New("the source doesn't continue the history that the copy holds")
+	ErrOccupied     = errors.New("the destination is neither empty nor a copy")
+)
+
+// Options of a Copier. Source, Copy and ClusterID are required.
+type Options struct {
+	Source    objectstore.Store // the cluster's bucket
+	Copy      objectstore.Store // the second bucket
+	ClusterID string
+
+	// Report makes Run write how far the copy is into the source, for netsyctl status. Without it the source is only read.
+	Report bool
+	// Tidy frees what the retention rules no longer keep in the copy. Run calls it every hour. nil: everything stays.
+	Tidy func(context.Context) error
+
+	Dir      string                            // for one snapshot at a time; "" = os.TempDir()
+	Progress func(what string, done, of int64) // nil = nobody is told
+	Logger   hclog.Logger                      // nil = none
+	Metrics  *Metrics                          // nil = not registered
+}
+
+// Copier copies one bucket into another. Any number of Copiers may work on the same two buckets. What a Copier
+// remembers only saves requests.
+type Copier struct {
+	o        Options
+	registry *registry.Registry
+
+	mu       sync.Mutex
+	end      tip                            // of the copy, as last found
+	damaged  map[string]objectstore.Version // objects of the source that were found damaged, by key
+	result   Result
+	lastFail error // of Run's last pass over the log
+}
+
+// Result says how far the copy is, and what this Copier has done so far.
+type Result struct {
+	Revision  record.Revision `json:"revision"` // the last one in the copy
+	Chunks    int             `json:"chunks_copied"`
+	Snapshots int             `json:"snapshots_copied"` // pins included
+	Bytes     int64           `json:"bytes_copied"`
+	Damaged   []string        `json:"damaged,omitempty"` // keys of the source that were left out
+}
+
+// New makes a Copier.
+func New(o Options) *Copier {
+	if o.Logger == nil {
+		o.Logger = hclog.NewNullLogger()
+	}
+	if o.Metrics == nil {
+		o.Metrics = NewMetrics(nil)
+	}
+	if o.Progress == nil {
+		o.Progress = func(string, int64, int64) {}
+	}
+	return &Copier{o: o, registry: registry.New(o.Source, o.ClusterID), damaged: map[string]objectstore.Version{}}
+}
+
+// Once copies everything that the source holds now and the copy lacks: first the present state, then the older history.
+// It deletes nothing. After an error the copy is sound too, and the result says how far it is.
+func (c *Copier) Once(ctx context.Context) (Result, error) {
+	err := c.pass(ctx, true)
+	return c.Result(), err
+}
+
+// Pass does once what Run does again and again, for a process that a timer starts.
+func (c *Copier) Pass(ctx context.Context) error {
+	err := c.pass(ctx, false)
+	(&reporter{Copier: c}).write(ctx, err)
+	if err != nil || c.o.Tidy == nil {
+		return err
+	}
+	return c.o.Tidy(ctx)
+}
+
+func (c *Copier) pass(ctx context.Context, everything bool) error {
+	_, err := c.follow(ctx)
+	if err == nil || errors.Is(err, errBroken) { // what lies before the break is still worth having
+		err = errors.Join(err, c.archive(ctx, everything))
+	}
+	return err
+}
+
+// Result returns how far the copy is.
+func (c *Copier) Result() Result {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r := c.result
+	r.Revision = c.end.Revision
+	return r
+}
+
+func (c *Copier) lastEnd() tip {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.end
+}
+
+func (c *Copier) setEnd(end tip) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.end = end
+	c.o.Metrics.revision.Set(float64(end.Revision))
+}
+
+// count notes an object that was uploaded.
+func (c *Copier) count(counter *int, size int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	*counter++
+	c.result.Bytes += size
+	c.o.Metrics.bytes.Add(float64(size))
+}
+
+// leaveOut notes that an object of the source is damaged, and logs that once.
+func (c *Copier) leaveOut(o objectstore.Info, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if _, known := c.damaged[o.Key]; !known {
+		c.result.Damaged = append(c.result.Damaged, o.Key)
+		c.o.Logger.Error("a damaged object is not copied", "event", logevent.BackupDamaged, "key", o.Key, "error", err)
+	}
+	c.damaged[o.Key] = o.Version
+}
+
+func (c *Copier) knownDamaged(o objectstore.Info) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	version, known := c.damaged[o.Key]
+	return known && version == o.Version
+}
+
+// create calls put, an if-absent write, until its key exists. created is false if the key existed already, which may be
+// the echo of an earlier attempt.
+func create(ctx context.Context, put func() (objectstore.Version, error)) (created bool, err error) {
+	for n := 1; ; n++ {
+		_, err := put()
+		switch {
+		case err == nil:
+			return true, nil
+		case errors.Is(err, objectstore.ErrPreconditionFailed):
+			return false, nil
+		case errors.Is(err, objectstore.ErrPermanent), n == retry.Attempts, retry.Pause(ctx, n) != nil:
+			return false, err
+		}
+	}
+}
+
+// createObject creates a small object in the copy, unless it exists.
+func (c *Copier) createObject(ctx context.Context, key string, body []byte) (created bool, err error) {
+	created, err = create(ctx, func() (objectstore.Version, error) { return c.o.Copy.Put(ctx, key, body, objectstore.IfAbsent()) })
+	if err != nil {
+		return false, fmt.Errorf("writing %s into %s: %w", key, c.o.Copy, err)
+	}
+	return created, nil
+}
+
+// retrying repeats a request that had no effect.
+func retrying(ctx context.Context, fn func() error) error {
+	return retry.Do(ctx, retry.Attempts, func(int, error) {}, fn)
+}
+
+// maxDocument bounds the JSON documents that are read.
+const maxDocument = 1 << 20
+
+func readDocument(ctx context.Context, st objectstore.Store, key string) (body []byte, err error) {
+	err = retrying(ctx, func() error {
+		body, _, err = objectstore.ReadAll(ctx, st, key, maxDocument)
+		return err
+	})
+	return body, err
+}
+
+func exists(ctx context.Context, st objectstore.Store, key string) (bool, error) {
+	err := retrying(ctx, func() error {
+		_, err := st.Stat(ctx, key)
+		return err
+	})
+	if bucket.Gone(err) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// removeTimeout bounds the deletion of a note, which nothing depends on.
+const removeTimeout = 10 * time.Second
+
+// removeNote deletes a note that is no longer needed. A bucket that refuses deletions keeps it, which does no harm.
+func (c *Copier) removeNote(ctx context.Context, key string) {
+	ctx, cancel := context.WithTimeout(ctx, removeTimeout)
+	defer cancel()
+	if err := c.o.Copy.Delete(ctx, key, objectstore.Always()); err != nil {
+		c.o.Logger.Debug("a note stays in the copy", "key", key, "error", err)
+	}
+}

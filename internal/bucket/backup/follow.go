@@ -1,0 +1,242 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// uploads bounds the chunks that are on their way. A Primary writes one at a time, so this many keep up with it even if
+// the second bucket answers many times more slowly than the first.
+const uploads = 32
+
+// follow brings the copy to where the source's log ends now. fenced reports that the log ends there for good.
+func (c *Copier) follow(ctx context.Context) (fenced bool, err error) {
+	s, err := c.begin(ctx)
+	if err != nil {
+		return false, err
+	}
+	end, err := findEnd(ctx, c.o.Copy, c.lastEnd().slot)
+	if err != nil {
+		return false, err
+	}
+	c.setEnd(end)
+	if end.Revision == 0 {
+		err = s.guard(ctx)
+	} else {
+		err = s.checkEnd(ctx, end)
+	}
+	for err == nil { // each further round follows a snapshot that is newer than the last
+		began := time.Now()
+		if fenced, err = s.copyChain(ctx); err == nil {
+			c.o.Metrics.current(began)
+			return fenced, nil
+		}
+		if errors.Is(err, errBroken) {
+			err = s.skipToSnapshot(ctx, err)
+		}
+	}
+	return false, c.refuse(err)
+}
+
+// findEnd returns where a copy's log ends. slot is that of a chunk up to which the copy was complete before, or 0.
+func findEnd(ctx context.Context, st objectstore.Store, slot record.Revision) (end tip, err error) {
+	snapshots, err := bucket.Snapshots(ctx, st)
+	if err != nil {
+		return tip{}, err
+	}
+	base := newest(snapshots)
+	chunks, err := bucket.ChunksAfter(ctx, st, max(base, slot-1))
+	switch {
+	case err != nil:
+		return tip{}, err
+	case len(chunks) > 0:
+		err = bucket.ReadChunks(ctx, st, chunks[len(chunks)-1:], func(c *bucket.Chunk) error {
+			if len(c.Records) == 0 {
+				return fmt.Errorf("the last chunk in %s, %s, can't be read; delete it, and it is copied again: %w", st, c.Key, c.Err)
+			}
+			end = tipOf(c)
+			return nil
+		})
+		return end, err
+	case slot-1 > base: // somebody has removed that chunk
+		return findEnd(ctx, st, 0)
+	case base == 0:
+		return tip{}, nil
+	}
+	h, err := snapshot.New(st, snapshot.Options{}).Header(ctx, base)
+	return tip{Pos: record.Pos{Epoch: h.Epoch, Revision: base}}, err
+}
+
+// checkEnd returns an error if the source contradicts the copy's last revision.
+func (s *session) checkEnd(ctx context.Context, end tip) error {
+	found, err := objectlog.New(s.o.Source, objectlog.Options{}).Lookup(ctx, end.Revision)
+	switch {
+	case objectlog.Damaged(err): // the copy has the sound version of that chunk
+		return nil
+	case err != nil:
+		return err
+	}
+	return end.foundIn(found)
+}
+
+// copyChain copies the chunks that the source has after the copy's end. It returns errBroken if it can't reach the end
+// of the source's log that way.
+func (s *session) copyChain(ctx context.Context) (fenced bool, err error) {
+	// Listed first, so that the chunks that these snapshots were made of are listed too, unless they are gone.
+	snapshots, err := bucket.Snapshots(ctx, s.o.Source)
+	if err != nil {
+		return false, err
+	}
+	if !s.lastEnd().trusted(snapshots) {
+		return false, errPassed
+	}
+	files, err := bucket.Slots(ctx, s.o.Source, s.lastEnd().Revision)
+	for all := len(files); err == nil && len(files) > 0 && !fenced; {
+		n := batchLen(files)
+		fenced, err = s.copyBatch(ctx, files[:n])
+		files = files[n:]
+		s.o.Progress("chunks", int64(all-len(files)), int64(all))
+	}
+	if end := s.lastEnd(); err == nil && newest(snapshots) > end.Revision {
+		return false, fmt.Errorf("%w: %s is missing", errBroken, objectlog.ChunkKey(end.Revision+1))
+	}
+	return fenced, err
+}
+
+var errPassed = fmt.Errorf("%w: two snapshots are beyond the copy's end, so the chunks before them may have been freed", errBroken)
+
+// copyBatch copies those of the files that continue the copy.
+func (s *session) copyBatch(ctx context.Context, files []bucket.File) (fenced bool, err error) {
+	from := s.lastEnd()
+	end, batch := from, []object(nil)
+	stopped := bucket.ReadChunks(ctx, s.o.Source, files, func(c *bucket.Chunk) error {
+		if fenced = c.Revision == end.Revision+1 && objectlog.IsFence(&c.Header); fenced {
+			return nil
+		}
+		if err := end.next(c); err != nil {
+			if objectlog.Damaged(err) {
+				s.leaveOut(c.Info, err)
+			}
+			return fmt.Errorf("%w: %w", errBroken, err)
+		}
+		end, batch = tipOf(c), append(batch, objectOf(c))
+		return nil
+	})
+	if stopped != nil && !errors.Is(stopped, errBroken) {
+		return false, stopped
+	}
+	snapshots, err := bucket.Snapshots(ctx, s.o.Source)
+	if err != nil {
+		return false, err
+	}
+	if !from.trusted(snapshots) {
+		return false, errPassed
+	}
+	if err := s.checkSource(ctx); err != nil {
+		return false, err
+	}
+	if err := s.appendBatch(ctx, batch); err != nil {
+		return false, err
+	}
+	s.setEnd(end)
+	return fenced, stopped
+}
+
+// object is a verified chunk or tombstone of the source.
+type object struct {
+	bucket.File
+	body       []byte
+	id         string
+	startsTerm bool
+}
+
+func objectOf(c *bucket.Chunk) object {
+	starts := len(c.Records) == 0 || string(c.Records[0].Key) == record.EpochStartKey
+	return object{File: c.File, body: c.Body, id: string(c.Header.ChunkID), startsTerm: starts}
+}
+
+// appendBatch adds chunks to the end of the copy. Parallel uploads arrive in any order, so a note lists their slots
+// first. Readers then know that an empty one is the end of the copy, and not a gap in it.
+func (s *session) appendBatch(ctx context.Context, batch []object) error {
+	if len(batch) < 2 {
+		return s.putChunks(ctx, batch)
+	}
+	slots := make([]record.Revision, len(batch))
+	for i, o := range batch {
+		slots[i] = o.Revision
+	}
+	note := bucket.CopyBatchKey(slots[0], slots[len(slots)-1])
+	if _, err := s.createObject(ctx, note, document(slots)); err != nil {
+		return err
+	}
+	if err := s.putChunks(ctx, batch); err != nil {
+		return err
+	}
+	s.removeNote(ctx, note)
+	return nil
+}
+
+func (s *session) putChunks(ctx context.Context, batch []object) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(uploads)
+	for _, o := range batch {
+		g.Go(func() error { return s.putChunk(ctx, o) })
+	}
+	return g.Wait()
+}
+
+func (s *session) putChunk(ctx context.Context, o object) error {
+	created, err := s.createObject(ctx, o.Key, o.body)
+	if created {
+		s.count(&s.result.Chunks, o.Size)
+	}
+	if created || err != nil {
+		return err
+	}
+	return retrying(ctx, func() error {
+		h, err := objectlog.ReadHeader(ctx, s.o.Copy, o.Key)
+		if err == nil && string(h.ChunkID) != o.id {
+			err = fmt.Errorf("%w: the copy has another chunk under %s", ErrOtherHistory, o.Key)
+		}
+		return err
+	})
+}
+
+// skipToSnapshot goes on from the source's newest sound snapshot beyond the copy's end. If there is none, it returns
+// broken, the reason why the log can't be followed.
+func (s *session) skipToSnapshot(ctx context.Context, broken error) error {
+	snapshots, err := bucket.Snapshots(ctx, s.o.Source)
+	if err != nil {
+		return err
+	}
+	from := s.lastEnd()
+	for _, f := range slices.Backward(snapshots) {
+		if f.Revision <= from.Revision {
+			break
+		}
+		last, err := s.copySnapshot(ctx, f, from.agrees, bucket.CopyOriginKey(f.Revision))
+		if err != nil {
+			return err
+		}
+		if last == (record.Pos{}) {
+			continue
+		}
+		s.setEnd(tip{Pos: last})
+		s.o.Logger.Info("the copy goes on from a snapshot", "event", logevent.BackupSkipped, "after", from.Revision, "revision", f.Revision, "reason", broken)
+		return nil
+	}
+	return fmt.Errorf("%w; the copy is sound up to revision %d, and goes on once the source is repaired or has a newer snapshot: "+
+		"see netsyctl verify", broken, from.Revision)
+}

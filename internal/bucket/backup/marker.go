@@ -1,0 +1,179 @@
+package backup
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// Marker is copy/source.json. It is the first object of a copy, and never changes.
+type Marker struct {
+	ID        string    `json:"id"` // of this copy; random
+	Source    string    `json:"source"`
+	Created   time.Time `json:"created_at"`
+	ClusterID string    `json:"cluster_id"`
+	HistoryID string    `json:"history_id,omitempty"`
+	// FirstChunk identifies a history that has no id, because only earlier versions have written its cluster.json. The
+	// first slot is never freed, and its tombstone keeps the chunk's random id.
+	FirstChunk string `json:"first_chunk,omitempty"`
+}
+
+// ReadMarker returns the marker of a copy, or nil if the bucket is no copy.
+func ReadMarker(ctx context.Context, st objectstore.Store) (*Marker, error) {
+	if home, err := exists(ctx, st, registry.ClusterKey); err != nil || home {
+		return nil, err
+	}
+	body, err := readDocument(ctx, st, bucket.CopyKey)
+	if bucket.Gone(err) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	m := &Marker{}
+	if err := json.Unmarshal(body, m); err != nil {
+		return nil, fmt.Errorf("%s in %s is damaged; restore it from an older version of the object: %w", bucket.CopyKey, st, err)
+	}
+	return m, nil
+}
+
+// session is what a pass knows once it has checked that the two buckets belong together.
+type session struct {
+	*Copier
+	marker *Marker
+}
+
+// begin checks that the destination is a copy of the source's history, and makes an empty destination one.
+func (c *Copier) begin(ctx context.Context) (*session, error) {
+	cluster, err := c.cluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s := &session{Copier: c}
+	if s.marker, err = ReadMarker(ctx, c.o.Copy); err == nil && s.marker == nil {
+		s.marker, err = c.claim(ctx, &cluster)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s, s.matches(ctx, &cluster)
+}
+
+func (c *Copier) cluster(ctx context.Context) (cluster registry.Cluster, err error) {
+	err = retrying(ctx, func() error {
+		cluster, err = c.registry.ClusterEvenIfRetired(ctx)
+		return err
+	})
+	if errors.Is(err, registry.ErrNotFound) {
+		err = fmt.Errorf("%w: no cluster has begun in %s, or the bucket was emptied; the copy stays as it is", ErrNoCluster, c.o.Source)
+	}
+	return cluster, err
+}
+
+// claim writes the marker into an empty destination, and returns the marker that is there then.
+func (c *Copier) claim(ctx context.Context, cluster *registry.Cluster) (*Marker, error) {
+	var page objectstore.Page
+	err := retrying(ctx, func() (err error) {
+		page, err = c.o.Copy.List(ctx, "", "", 1)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if len(page.Objects) == 0 {
+		m := Marker{ID: rand.Text(), Source: c.o.Source.String(), Created: time.Now().UTC(), ClusterID: cluster.ClusterID, HistoryID: cluster.HistoryID}
+		if m.FirstChunk, err = c.firstChunk(ctx); err != nil {
+			return nil, err
+		}
+		if _, err := c.createObject(ctx, bucket.CopyKey, document(m)); err != nil {
+			return nil, err
+		}
+	}
+	m, err := ReadMarker(ctx, c.o.Copy) // another copier may have been first
+	if err == nil && m == nil {
+		err = fmt.Errorf("%w: %s holds a cluster, or other objects; name an empty bucket or prefix", ErrOccupied, c.o.Copy)
+	}
+	return m, err
+}
+
+// checkSource returns an error unless the source still holds the history of the copy. The copier calls it between
+// reading something and writing it.
+func (s *session) checkSource(ctx context.Context) error {
+	cluster, err := s.cluster(ctx)
+	if err != nil {
+		return err
+	}
+	return s.matches(ctx, &cluster)
+}
+
+func (s *session) matches(ctx context.Context, cluster *registry.Cluster) error {
+	m := s.marker
+	same := m.ClusterID == cluster.ClusterID
+	switch {
+	case m.HistoryID != "" && cluster.HistoryID != "":
+		same = same && m.HistoryID == cluster.HistoryID
+	case m.FirstChunk != "":
+		first, err := s.firstChunk(ctx)
+		if err != nil {
+			return err
+		}
+		same = same && first == m.FirstChunk
+	}
+	if !same {
+		return s.refuse(fmt.Errorf("%w: the copy is of cluster %q in %s, as it was on %s", ErrOtherHistory, m.ClusterID, m.Source, m.Created.Format(time.DateOnly)))
+	}
+	return nil
+}
+
+// refuse adds the next step to an ErrOtherHistory.
+func (c *Copier) refuse(err error) error {
+	if !errors.Is(err, ErrOtherHistory) {
+		return err
+	}
+	return fmt.Errorf("%w; %s stays as it is: restore from it, or name an empty prefix for a new copy", err, c.o.Copy)
+}
+
+// firstChunk returns the key and the id of the source's first chunk, or "" if there is no sound one.
+func (c *Copier) firstChunk(ctx context.Context) (id string, err error) {
+	err = retrying(ctx, func() error {
+		page, err := c.o.Source.List(ctx, objectlog.ChunkPrefix, "", 1)
+		if err != nil || len(page.Objects) == 0 {
+			return err
+		}
+		h, err := objectlog.ReadHeader(ctx, c.o.Source, page.Objects[0].Key)
+		if err == nil {
+			id = fmt.Sprintf("%s %v", page.Objects[0].Key, h.ChunkID)
+		}
+		return err
+	})
+	if objectlog.Damaged(err) {
+		return "", nil
+	}
+	return id, err
+}
+
+// guard gives the copy a members.json, before it gets any data. No elector of any version begins a cluster in a bucket
+// that has this document and no cluster.json. Without it, a copy that holds just one snapshot would look like a restore.
+func (s *session) guard(ctx context.Context) error {
+	_, err := s.createObject(ctx, registry.MembersKey, document(map[string]any{
+		"cluster_id": s.marker.ClusterID, "seq": 1, "write_id": s.marker.ID, "members": map[string]int{},
+	}))
+	return err
+}
+
+// document encodes a value that always marshals.
+func document(v any) []byte {
+	b, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		panic(fmt.Sprintf("backup: encoding %T: %v", v, err))
+	}
+	return append(b, '\n')
+}

@@ -1,0 +1,360 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// ErrUnfinished means that the old cluster may be retired, while the new one can't begin yet.
+var ErrUnfinished = errors.New("the move is unfinished, and the cluster may be stopped: run the same command again")
+
+const (
+	// uploadWait covers the 25 s after which a Primary reads cluster.json, and then its upload.
+	uploadWait = time.Minute
+	// fenceWait bounds the race for a slot with a Primary of an earlier version, which stops only once it loses one.
+	fenceWait = time.Minute
+	pollEvery = 250 * time.Millisecond
+)
+
+// Mover moves a cluster from the source to the copy. Each of its methods can be called again after any failure.
+type Mover struct {
+	*Copier
+	Step func(format string, args ...any) // is told of each step, for people
+}
+
+// Moved is the result of a move.
+type Moved struct {
+	Result
+	Already bool          // an earlier attempt had finished the move
+	Paused  time.Duration // from the retirement until the new bucket was ready; 0 if an earlier attempt retired the cluster
+}
+
+// Prepare copies the bulk, and marks the copy as the cluster's next home: processes that are started there now wait for
+// the move. The cluster is not disturbed.
+func (m *Mover) Prepare(ctx context.Context) error {
+	_, err := m.prepare(ctx)
+	return err
+}
+
+func (m *Mover) prepare(ctx context.Context) (registry.Move, error) {
+	cluster, err := m.cluster(ctx)
+	if err != nil {
+		return registry.Move{}, err
+	}
+	if cluster.ElectorTerm == 0 {
+		return registry.Move{}, fmt.Errorf("no elector has led in %s yet: start the cluster first", m.o.Source)
+	}
+	if cluster.Durability.Mode == registry.ModeRetired { // before anything is written into a wrong destination
+		if marker, err := ReadMarker(ctx, m.o.Copy); err != nil {
+			return registry.Move{}, err
+		} else if marker == nil || marker.ID != cluster.Move.CopyID {
+			return registry.Move{}, movedElsewhere(cluster.Move)
+		}
+	}
+	s, err := m.begin(ctx)
+	if err != nil {
+		return registry.Move{}, err
+	}
+	move := registry.Move{To: m.o.Copy.String(), CopyID: s.marker.ID}
+	if cluster.Durability.Mode == registry.ModeRetired {
+		return move, nil
+	}
+	m.Step("testing whether %s can hold a cluster", m.o.Copy)
+	if err := objectstore.Probe(ctx, m.o.Copy); err != nil {
+		return move, err
+	}
+	if err := m.mayRetire(ctx); err != nil {
+		return move, fmt.Errorf("a move must be allowed to write chunks/ and to delete below leader/ in the old bucket: %w", err)
+	}
+	if _, err := m.createObject(ctx, bucket.CopyMoveKey, document(move)); err != nil {
+		return move, err
+	}
+	m.Step("copying %s; the cluster goes on working", m.o.Source)
+	_, err = m.Once(ctx)
+	return move, err
+}
+
+// mayRetire tries the permissions that are needed during the pause, by requests that change nothing.
+func (m *Mover) mayRetire(ctx context.Context) error {
+	return retrying(ctx, func() error {
+		page, err := m.o.Source.List(ctx, objectlog.ChunkPrefix, "", 1)
+		if err == nil && len(page.Objects) > 0 { // the write is refused, or else puts back what was there
+			var body []byte
+			if body, _, err = objectstore.ReadAll(ctx, m.o.Source, page.Objects[0].Key, 2*datafile.MaxChunkSize); err == nil {
+				_, err = m.o.Source.Put(ctx, page.Objects[0].Key, body, objectstore.IfAbsent())
+			}
+		}
+		if err != nil && !errors.Is(err, objectstore.ErrPreconditionFailed) {
+			return err
+		}
+		return m.o.Source.Delete(ctx, absentLock, objectstore.Always())
+	})
+}
+
+// absentLock is a key beside the electors' lock that nothing creates.
+const absentLock = "leader/none.json"
+
+func movedElsewhere(to registry.Move) error {
+	return fmt.Errorf("the cluster was retired in favour of the copy in %s, and can go on only there; "+
+		"if that copy is lost, begin a new cluster from the retired bucket with netsyctl restore", to.To)
+}
+
+// Move retires the cluster, and makes the copy its home. An error that is not ErrUnfinished leaves the cluster running
+// where it was.
+func (m *Mover) Move(ctx context.Context) (Moved, error) {
+	if done, err := m.finished(ctx); err != nil || done != 0 {
+		return Moved{Result: Result{Revision: done}, Already: true}, err
+	}
+	move, err := m.prepare(ctx)
+	if err != nil {
+		return Moved{}, err
+	}
+	cluster, retiredAt, err := m.retire(ctx, move)
+	if err != nil {
+		return Moved{}, m.withdraw(ctx, err)
+	}
+	if err := m.handOver(ctx, cluster); err != nil {
+		return Moved{}, fmt.Errorf("%w: %w", ErrUnfinished, err)
+	}
+	moved := Moved{Result: m.Result()}
+	if !retiredAt.IsZero() {
+		moved.Paused = time.Since(retiredAt)
+	}
+	return moved, nil
+}
+
+// finished returns the revision at which the source ends if the cluster lives in the copy's bucket already, and else 0.
+func (m *Mover) finished(ctx context.Context) (record.Revision, error) {
+	old, err := m.cluster(ctx)
+	if err != nil || old.Durability.Mode != registry.ModeRetired {
+		return 0, err
+	}
+	now, err := registry.New(m.o.Copy, m.o.ClusterID).ClusterEvenIfRetired(ctx)
+	if errors.Is(err, registry.ErrNotFound) {
+		return 0, nil
+	}
+	if err != nil || now.Epoch <= old.Epoch || old.HistoryID != "" && now.HistoryID != old.HistoryID {
+		return 0, err
+	}
+	end, err := bucket.FindEnd(ctx, m.o.Source)
+	return end.Last.Revision, err
+}
+
+// retire has the Primary upload everything, and then swaps in the last version of cluster.json. Until that swap the
+// cluster goes on taking writes. at is zero if the cluster was retired already.
+func (m *Mover) retire(ctx context.Context, move registry.Move) (c registry.Cluster, at time.Time, err error) {
+	told := false
+	for began := time.Now(); ; {
+		if c, err = m.cluster(ctx); err != nil {
+			return c, at, err
+		}
+		if c.Durability.Mode == registry.ModeRetired {
+			if c.Move.CopyID != move.CopyID {
+				err = movedElsewhere(c.Move)
+			}
+			return c, at, err
+		}
+		// The pause should have little left to copy.
+		if c.Durability.Mode == registry.ModeObjectStorage {
+			if _, err := m.follow(ctx); err != nil {
+				return c, at, err
+			}
+			at = time.Now()
+			_, err = m.registry.UpdateCluster(ctx, func(c *registry.Cluster) error { return c.Retire(move) })
+		} else if c.Move != move {
+			_, err = m.registry.SwapCluster(ctx, c, func(c *registry.Cluster) error { c.Move = move; return nil })
+		}
+		switch {
+		case registry.Retired(err):
+			continue
+		case registry.Permanent(err):
+			return c, at, err
+		case err == nil && c.Durability.Mode == registry.ModeObjectStorage:
+			continue
+		case time.Since(began) > uploadWait:
+			return c, at, errors.Join(fmt.Errorf("%w after %v: a Primary of this version must be running (see netsyctl status); "+
+				"upgrade earlier versions first, or stop them in order, which uploads everything", registry.ErrNotUploaded, uploadWait), err)
+		case !told:
+			told = true
+			m.Step("waiting up to 30 s for the Primary to upload all acknowledged writes; the cluster goes on working")
+		}
+		if err := sleep.For(ctx, pollEvery); err != nil {
+			return c, at, err
+		}
+	}
+}
+
+// withdraw takes the move out of cluster.json after a failure, also if ctx has ended.
+func (m *Mover) withdraw(ctx context.Context, cause error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removeTimeout)
+	defer cancel()
+	if err := m.unmark(ctx); err != nil && !errors.Is(err, objectstore.ErrPermanent) {
+		return fmt.Errorf("%w: %w", ErrUnfinished, cause)
+	}
+	return fmt.Errorf("the cluster stays where it is: %w", cause)
+}
+
+// unmark always writes, so that a retirement whose outcome is unknown can no longer take effect.
+func (m *Mover) unmark(ctx context.Context) error {
+	_, err := m.registry.UpdateCluster(ctx, func(c *registry.Cluster) error { c.Move = registry.Move{}; return nil })
+	return err
+}
+
+// Abort gives up a move that has not retired the cluster yet. What was copied stays, as an ordinary copy.
+func (m *Mover) Abort(ctx context.Context) error {
+	if err := m.unmark(ctx); registry.Retired(err) {
+		return fmt.Errorf("it is too late to abort: %w", err)
+	} else if err != nil {
+		return err
+	}
+	return m.o.Copy.Delete(ctx, bucket.CopyMoveKey, objectstore.Always())
+}
+
+// handOver ends the retired cluster's writes and reads, and only then lets the new one begin.
+func (m *Mover) handOver(ctx context.Context, old registry.Cluster) error {
+	m.Step("the old cluster is retired, and writes pause; fencing its log and waiting for its read leases to end")
+	g, gctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return m.endLeases(gctx, old.LeaseTimeout) })
+	g.Go(func() error { return m.fence(gctx) })
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	if err := m.copyMembers(ctx); err != nil {
+		return err
+	}
+	if _, err := registry.New(m.o.Copy, m.o.ClusterID).ReplaceCluster(ctx, old.Continued()); err != nil {
+		if done, _ := m.finished(ctx); done == 0 {
+			return err
+		}
+	}
+	m.removeNote(ctx, bucket.CopyKey)
+	m.removeNote(ctx, bucket.CopyMoveKey)
+	return nil
+}
+
+// endLeases returns once no old Primary can hold a read lease, with which it would miss the new cluster's writes. An
+// elector grants leases only while it can renew its lock, and none becomes leader of a retired cluster.
+func (m *Mover) endLeases(ctx context.Context, lease time.Duration) error {
+	if err := retrying(ctx, func() error { return m.o.Source.Delete(ctx, bucket.ElectorLockKey, objectstore.Always()) }); err != nil {
+		return fmt.Errorf("removing the lock of the old electors: %w", err)
+	}
+	return sleep.For(ctx, leaderlock.DefaultTimeout+lease)
+}
+
+// fence returns once the source's log ends in the fence, and the copy has everything before it.
+func (m *Mover) fence(ctx context.Context) error {
+	for deadline := time.Now().Add(fenceWait); ; {
+		if err := m.raceForSlot(ctx, deadline); err != nil {
+			return err
+		}
+		if fenced, err := m.follow(ctx); err != nil || fenced {
+			return err
+		}
+	}
+}
+
+// raceForSlot returns once the fence is the last object in the source's log. It copies nothing meanwhile, so as to be quick.
+func (m *Mover) raceForSlot(ctx context.Context, deadline time.Time) error {
+	for last, fenced := m.lastEnd().Revision, false; time.Now().Before(deadline); {
+		files, err := bucket.Slots(ctx, m.o.Source, last)
+		if err == nil && len(files) > 0 {
+			err = bucket.ReadChunks(ctx, m.o.Source, files[len(files)-1:], func(c *bucket.Chunk) error {
+				if fenced = objectlog.IsFence(&c.Header); len(c.Records) > 0 {
+					last = c.Last().Revision
+				}
+				return c.Err
+			})
+		}
+		if err != nil || fenced {
+			return err
+		}
+		if err := objectlog.PutFence(ctx, m.o.Source, last+1); err == nil || errors.Is(err, objectstore.ErrPermanent) {
+			return err
+		}
+	}
+	return errors.New("a Primary of an earlier version keeps writing to the old bucket: stop its node, which loses nothing")
+}
+
+// copyMembers carries the member ids over, which clients may remember.
+func (m *Mover) copyMembers(ctx context.Context) error {
+	body, err := readDocument(ctx, m.o.Source, registry.MembersKey)
+	if bucket.Gone(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	// Conditional, so that a second mover that was paused here can't undo what the new cluster has assigned.
+	info, err := m.o.Copy.Stat(ctx, registry.MembersKey)
+	if err != nil {
+		return err
+	}
+	if marker, err := ReadMarker(ctx, m.o.Copy); err != nil || marker == nil {
+		return err
+	}
+	return retrying(ctx, func() error {
+		_, err := m.o.Copy.Put(ctx, registry.MembersKey, body, objectstore.IfMatch(info.Version))
+		return err
+	})
+}
+
+// AwaitHome returns nil once a cluster may run in the bucket. It waits while the bucket is the destination of a move,
+// and calls waiting before it does. It returns a *NotHomeError for any other copy, and for a retired bucket.
+func AwaitHome(ctx context.Context, st objectstore.Store, waiting func()) error {
+	for told := false; ; told = true {
+		head, err := registry.ReadHead(ctx, st)
+		if err == nil {
+			_, err = registry.New(st, head.ClusterID).Cluster(ctx)
+		}
+		switch {
+		case registry.Retired(err):
+			return &NotHomeError{err}
+		case objectstore.Retryable(err):
+			return err
+		case !errors.Is(err, registry.ErrNotFound):
+			return nil // the process finds out itself what else is wrong
+		}
+		// A move that ends creates cluster.json, and then removes the marker before its own note. So the note is asked for first.
+		moving, err := listed(ctx, st, bucket.CopyMoveKey)
+		if err != nil {
+			return err
+		}
+		isCopy, err := listed(ctx, st, bucket.CopyKey)
+		switch {
+		case err != nil || !isCopy:
+			return err
+		case !moving:
+			return &NotHomeError{fmt.Errorf("%s holds a copy of another bucket, and no cluster can run in it: to replace a lost cluster use "+
+				"netsyctl restore, and to move a running one netsyctl cluster move", st)}
+		case !told:
+			waiting()
+		}
+		if err := sleep.For(ctx, 2*pollEvery); err != nil {
+			return err
+		}
+	}
+}
+
+// listed reports whether a key exists. The policies of nodes and electors let them list every key, but not read it.
+func listed(ctx context.Context, st objectstore.Store, key string) (bool, error) {
+	page, err := st.List(ctx, key, "", 1)
+	return len(page.Objects) > 0, err
+}
+
+// NotHomeError means that a process was pointed at a bucket in which no cluster may run.
+type NotHomeError struct{ error }
+
+func (e *NotHomeError) Unwrap() error { return e.error }

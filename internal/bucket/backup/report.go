@@ -1,0 +1,89 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Report is backup.json: how far the copy is, for those who can read the cluster's bucket but not the second one. It has
+// no time. A reader measures the lag by the age of the first chunk beyond Revision, which also exposes a dead copier.
+type Report struct {
+	Store    string          `json:"store"`
+	Revision record.Revision `json:"revision"`
+	Error    string          `json:"error,omitempty"` // why the last pass failed
+}
+
+// ReadReport returns the report in a cluster's bucket, or nil if there is none.
+func ReadReport(ctx context.Context, source objectstore.Store) (*Report, error) {
+	body, _, err := objectstore.ReadAll(ctx, source, bucket.BackupReportKey, maxDocument)
+	if bucket.Gone(err) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	r := &Report{}
+	if err := json.Unmarshal(body, r); err != nil {
+		return nil, fmt.Errorf("%s is damaged; delete it: %w", bucket.BackupReportKey, err)
+	}
+	return r, nil
+}
+
+// Inspect makes the report by looking at both buckets. It writes nothing. What is wrong is in the report's Error.
+func Inspect(ctx context.Context, o Options) *Report {
+	r := &Report{Store: o.Copy.String()}
+	s := &session{Copier: New(o)}
+	end, err := End(ctx, o.Copy)
+	if err == nil && end == nil {
+		err = errors.New("it holds no copy")
+	}
+	if err == nil {
+		s.marker = &end.Marker
+		if err = s.checkSource(ctx); err == nil {
+			r.Revision = end.Revision
+		}
+	}
+	if err != nil {
+		r.Error = objectstore.Message(err)
+	}
+	return r
+}
+
+// CopyEnd says of what a bucket is a copy, and where it ends.
+type CopyEnd struct {
+	Marker
+	Revision record.Revision
+	Written  time.Time // by the Primary's clock; if the copy ends in a snapshot, when that was made
+}
+
+// End returns where a copy ends, or nil if the bucket is no copy.
+func End(ctx context.Context, st objectstore.Store) (*CopyEnd, error) {
+	m, err := ReadMarker(ctx, st)
+	if err != nil || m == nil {
+		return nil, err
+	}
+	t, err := findEnd(ctx, st, 0)
+	if err != nil {
+		return nil, err
+	}
+	end := &CopyEnd{Marker: *m, Revision: t.Revision}
+	switch {
+	case t.record != nil:
+		end.Written = t.record.CreatedAt
+	case t.Revision > 0:
+		h, err := snapshot.New(st, snapshot.Options{}).Header(ctx, t.Revision)
+		if err != nil {
+			return nil, err
+		}
+		end.Written = h.CreatedAt
+	}
+	return end, nil
+}

@@ -1,0 +1,158 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+const (
+	// followEvery leaves room for three failed passes within a minute. While the log is idle, a pass is two requests.
+	followEvery = 15 * time.Second
+	// recheckEvery is how often a pass looks at the copy although the log is idle.
+	recheckEvery = 5 * time.Minute
+	archiveEvery = time.Minute
+	// tidyEvery is long because each attempt reads up to a page of chunks, also in a bucket that lets nothing be deleted.
+	tidyEvery = time.Hour
+)
+
+// Run keeps the copy up to date until ctx ends. It reports failures in the log and the metrics, and keeps trying: a
+// second bucket is never a reason for a process to end.
+func (c *Copier) Run(ctx context.Context) {
+	c.o.Logger.Info("keeping a copy in a second bucket", "event", logevent.BackupStarted, "copy", c.o.Copy.String())
+	followed := make(chan struct{}, 1)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { c.keepArchiving(ctx, followed) })
+	failures, reports := failureLog{Copier: c, stage: stageLog}, reporter{Copier: c}
+	for checked := (time.Time{}); ; {
+		var err error
+		if time.Since(checked) >= recheckEvery || c.Err() != nil || !c.idle(ctx) {
+			_, err = c.follow(ctx)
+			checked = time.Now()
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		c.mu.Lock()
+		c.lastFail = err
+		c.mu.Unlock()
+		failures.note(err)
+		reports.write(ctx, err)
+		if err == nil {
+			select {
+			case followed <- struct{}{}:
+			default:
+			}
+		}
+		if sleep.For(ctx, followEvery) != nil {
+			return
+		}
+	}
+}
+
+// Err returns why Run's last pass over the log failed, or nil.
+func (c *Copier) Err() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.lastFail
+}
+
+// idle reports whether the source has a cluster, and no chunk after the copy's end.
+func (c *Copier) idle(ctx context.Context) bool {
+	began := time.Now()
+	if _, err := c.cluster(ctx); err != nil {
+		return false
+	}
+	if files, err := bucket.Slots(ctx, c.o.Source, c.lastEnd().Revision); err != nil || len(files) > 0 {
+		return false
+	}
+	c.o.Metrics.current(began)
+	return true
+}
+
+// keepArchiving archives and tidies, but only after a pass over the log has succeeded. So nothing is deleted from a
+// copy whose source is lost.
+func (c *Copier) keepArchiving(ctx context.Context, followed <-chan struct{}) {
+	archiving, tidying := failureLog{Copier: c, stage: stageArchive}, failureLog{Copier: c, stage: stageTidy}
+	for tidied := (time.Time{}); ; {
+		select {
+		case <-followed:
+		case <-ctx.Done():
+			return
+		}
+		if c.Err() != nil {
+			continue
+		}
+		err := c.archive(ctx, false)
+		if ctx.Err() != nil {
+			return
+		}
+		archiving.note(err)
+		if err == nil && c.o.Tidy != nil && time.Since(tidied) >= tidyEvery {
+			if err, tidied = c.o.Tidy(ctx), time.Now(); ctx.Err() == nil {
+				tidying.note(err)
+			}
+		}
+		if sleep.For(ctx, archiveEvery) != nil {
+			return
+		}
+	}
+}
+
+// failureLog counts the failures of one stage, and logs a lasting one once.
+type failureLog struct {
+	*Copier
+	stage string
+	last  string
+}
+
+func (f *failureLog) note(err error) {
+	now := ""
+	if err != nil {
+		now = objectstore.Message(err)
+		f.o.Metrics.failures.WithLabelValues(f.stage).Inc()
+	}
+	switch {
+	case now == f.last:
+	case err == nil:
+		f.o.Logger.Info("copying works again", "event", logevent.BackupResumed, "stage", f.stage)
+	case errors.Is(err, ErrNoCluster) && f.lastEnd().Revision == 0: // as in the first seconds of a new cluster
+		f.o.Logger.Info("nothing is copied yet", "event", logevent.BackupFailed, "stage", f.stage, "error", now)
+	default:
+		f.o.Logger.Error("copying to the second bucket fails, and is tried again", "event", logevent.BackupFailed, "stage", f.stage, "error", now)
+	}
+	f.last = now
+}
+
+// reporter writes backup.json whenever it would change.
+type reporter struct {
+	*Copier
+	written Report
+}
+
+func (r *reporter) write(ctx context.Context, failure error) {
+	// An emptied bucket must stay empty, and another cluster's must not be touched.
+	if !r.o.Report || errors.Is(failure, ErrNoCluster) || errors.As(failure, new(*registry.ClusterMismatchError)) {
+		return
+	}
+	now := Report{Store: r.o.Copy.String(), Revision: r.lastEnd().Revision}
+	if failure != nil {
+		now.Error = objectstore.Message(failure)
+	}
+	if now == r.written {
+		return
+	}
+	if _, err := r.o.Source.Put(ctx, bucket.BackupReportKey, document(now), objectstore.Always()); err != nil {
+		r.o.Logger.Debug("the copy's state is not reported", "key", bucket.BackupReportKey, "error", err)
+		return
+	}
+	r.written = now
+}

@@ -1,0 +1,165 @@
+package bucket
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// What a reader has to know of a copy in a second bucket. backup/DESIGN.md explains these keys.
+const (
+	CopyPrefix       = "copy/"
+	CopyKey          = CopyPrefix + "source.json" // marks the bucket as a copy, and says of what
+	CopyMoveKey      = CopyPrefix + "move.json"   // a cluster is about to move here
+	CopyBatchPrefix  = CopyPrefix + "batches/"    // each lists the slots of chunks that are uploaded in parallel
+	CopyOriginPrefix = CopyPrefix + "origins/"    // each names a snapshot from which the copy went on after a gap
+
+	// BackupReportKey is in the cluster's own bucket, and says how far the copy is.
+	BackupReportKey = "backup.json"
+)
+
+// maxBatchNote bounds the list of a batch's slots, which takes at most 20 bytes for each chunk.
+const maxBatchNote = 1 << 20
+
+// CopyOriginKey is the key of the note that the chunks before the snapshot at rev may be missing.
+func CopyOriginKey(rev record.Revision) string { return CopyOriginPrefix + rev.Key() + ".json" }
+
+// CopyBatchKey is the key of a batch's note. Notes sort by their last slot.
+func CopyBatchKey(first, last record.Revision) string {
+	return CopyBatchPrefix + last.Key() + "-" + first.Key() + ".json"
+}
+
+// IsCopy reports whether the bucket is a copy, and not the home of a cluster.
+func (c *Contents) IsCopy() bool { return c.Has(CopyKey) && !c.Has(registry.ClusterKey) }
+
+// CopyOrigin returns the newest snapshot from which a copy went on after a gap, or 0.
+func (c *Contents) CopyOrigin() record.Revision {
+	for _, s := range slices.Backward(c.Snapshots) {
+		if c.Has(CopyOriginKey(s.Revision)) {
+			return s.Revision
+		}
+	}
+	return 0
+}
+
+// trim removes the listed chunks above after that are no part of the log: a retired log's fence, and those of a copy
+// that follow a chunk which is still being uploaded. snapshots were listed before the chunks, and matter only in a copy.
+func trim(ctx context.Context, st objectstore.Store, chunks, snapshots []File, after record.Revision, isCopy bool) ([]File, error) {
+	n := len(chunks)
+	if n == 0 {
+		return chunks, nil
+	}
+	if !isCopy {
+		var fenced bool
+		err := retry.Do(ctx, retry.Attempts, quietly, func() (err error) {
+			fenced, err = objectlog.HoldsFence(ctx, st, chunks[n-1].Info)
+			return err
+		})
+		if fenced {
+			n--
+		}
+		return chunks[:n], err
+	}
+	if len(snapshots) > 0 {
+		after = max(after, snapshots[len(snapshots)-1].Revision)
+	}
+	tail, err := finished(ctx, st, after, chunks[n-1].Revision)
+	return append(slices.DeleteFunc(chunks, func(f File) bool { return f.Revision > after }), tail...), err
+}
+
+// ChunksAfter lists the chunks of the log that begin after a revision, ascending.
+func ChunksAfter(ctx context.Context, st objectstore.Store, after record.Revision) ([]File, error) {
+	var snapshots []File
+	err := retry.Do(ctx, retry.Attempts, quietly, func() error {
+		_, err := st.Stat(ctx, CopyKey)
+		return err
+	})
+	isCopy := err == nil
+	if isCopy {
+		snapshots, err = Snapshots(ctx, st)
+	}
+	if err != nil && !Gone(err) {
+		return nil, err
+	}
+	chunks, err := Slots(ctx, st, after)
+	if err != nil {
+		return nil, err
+	}
+	return trim(ctx, st, chunks, snapshots, after, isCopy)
+}
+
+// Slots lists every slot above a revision that holds an object, ascending.
+func Slots(ctx context.Context, st objectstore.Store, after record.Revision) (files []File, err error) {
+	err = retry.Do(ctx, retry.Attempts, quietly, func() error {
+		files = nil
+		return objectstore.ListAll(ctx, st, objectlog.ChunkPrefix, objectlog.ChunkKey(after), func(o objectstore.Info) error {
+			if rev, err := objectlog.ParseChunkKey(o.Key); err == nil {
+				files = append(files, File{rev, o})
+			}
+			return nil
+		})
+	})
+	return files, err
+}
+
+// finished lists the chunks above after, up to last, which an earlier listing showed. The order of its requests matters.
+// A slot below last that is still empty in the new listing belongs to a batch that began before the earlier listing
+// and has not ended, so the batch's note existed when the notes were read.
+func finished(ctx context.Context, st objectstore.Store, after, last record.Revision) ([]File, error) {
+	if last <= after {
+		return nil, nil
+	}
+	announced, err := announcedSlots(ctx, st, last)
+	if err != nil {
+		return nil, err
+	}
+	listed, err := Slots(ctx, st, after)
+	return beforeHole(listed, announced, after, last), err
+}
+
+// beforeHole returns the listed chunks up to last, and before the first announced slot above after that is empty.
+func beforeHole(listed []File, announced []record.Revision, after, last record.Revision) []File {
+	bySlot := func(f File, slot record.Revision) int { return cmp.Compare(f.Revision, slot) }
+	for _, slot := range announced {
+		if _, there := slices.BinarySearchFunc(listed, slot, bySlot); !there && slot > after {
+			last = min(last, slot-1)
+		}
+	}
+	n, _ := slices.BinarySearchFunc(listed, last+1, bySlot)
+	return listed[:n]
+}
+
+// announcedSlots returns the slots of the batches that end at or above last. Earlier batches are complete.
+func announcedSlots(ctx context.Context, st objectstore.Store, last record.Revision) (slots []record.Revision, err error) {
+	err = retry.Do(ctx, retry.Attempts, quietly, func() error {
+		slots = nil
+		return objectstore.ListAll(ctx, st, CopyBatchPrefix, CopyBatchPrefix+last.Key(), func(o objectstore.Info) error {
+			b, _, err := objectstore.ReadAll(ctx, st, o.Key, maxBatchNote)
+			if Gone(err) {
+				return nil // the batch has ended
+			}
+			if err != nil {
+				return err
+			}
+			var batch []record.Revision
+			if err := json.Unmarshal(b, &batch); err != nil {
+				return fmt.Errorf("%s is damaged; delete it: %w", o.Key, err)
+			}
+			slots = append(slots, batch...)
+			return nil
+		})
+	})
+	return slots, err
+}
+
+// ofBackup reports whether key is one that a copier makes, other than a data file.
+func ofBackup(key string) bool { return key == BackupReportKey || strings.HasPrefix(key, CopyPrefix) }

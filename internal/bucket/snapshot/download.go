@@ -1,0 +1,60 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Download writes the bytes of the snapshot under key, which ends at rev, to w, and verifies them on the way. They are a
+// sound snapshot only if there is no error. visit is called with each record, and its error ends the download.
+func (s *Store) Download(ctx context.Context, key string, rev record.Revision, w io.Writer, visit func(*record.Record, Progress) error) (err error) {
+	r := &Reader{key: key, rev: rev}
+	r.ctx, r.cancel = context.WithCancel(ctx)
+	defer func() { err = errors.Join(err, r.Close()) }()
+	if r.ranges, err = s.openRanges(r.ctx, &r.wg, key); err != nil {
+		return err
+	}
+	out := &errWriter{w: w}
+	defer func() {
+		if out.err != nil { // the decoder would report that as damage
+			err = fmt.Errorf("snapshot: keeping a copy of %q: %w", key, out.err)
+		}
+	}()
+	if r.file, err = datafile.NewReader(io.TeeReader(r.ranges, out)); err != nil {
+		return r.explain(err)
+	}
+	defer r.file.Close()
+	r.header = r.file.Header()
+	if err := checkKind(key, &r.header); err != nil {
+		return err
+	}
+	for {
+		rec, err := r.file.Next()
+		if err != nil {
+			if err = r.ended(err); err == io.EOF {
+				return nil
+			}
+			return err
+		}
+		r.last, r.count = rec.Pos(), r.count+1
+		if err := visit(&rec, r.Progress()); err != nil {
+			return err
+		}
+	}
+}
+
+// errWriter remembers the error of its writer.
+type errWriter struct {
+	w   io.Writer
+	err error
+}
+
+func (e *errWriter) Write(p []byte) (n int, err error) {
+	n, e.err = e.w.Write(p)
+	return n, e.err
+}

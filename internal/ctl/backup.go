@@ -1,0 +1,175 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+func backupCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "backup",
+		Usage: "copy a cluster's history into a second bucket or a directory, once",
+		Description: `Copies what the destination lacks: first the present state, then the older history and the pins. The
+cluster may run, and its bucket is only read. Nothing is replaced or deleted, so the copy is sound even
+if the command is killed; run it again to go on. verify, restore, history and undo read a copy with
+--bucket. To keep a copy within a minute of the log, set backup.bucket in the cluster file instead.
+
+A second S3 account's credentials come from a profile: add ?profile=NAME to the URL.
+
+  netsyctl backup --config cluster.jsonc --to /var/backups/netsy
+  netsyctl backup --bucket s3://prod/netsy --to gs://prod-copy/netsy`,
+		Flags:  append(sourceFlags(), append(destinationFlags("the second bucket (default: backup.bucket of the cluster file)"), outputFlag())...),
+		Action: runBackup,
+	}
+}
+
+// destinationFlags are those of the commands that copy into another bucket.
+func destinationFlags(usage string) []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "to", Usage: usage + ": a URL, or a directory"},
+		&cli.StringFlag{Name: "temp-dir", Usage: "directory for one snapshot at a time (default: the system's)"},
+	}
+}
+
+// sourceSettings returns the settings of the bucket that the flags name.
+func sourceSettings(c *cli.Context) (*config.Cluster, error) {
+	if dir := c.String("dir"); dir != "" {
+		abs, err := filepath.Abs(dir)
+		if err != nil {
+			return nil, err
+		}
+		return config.ForBucket(abs, "")
+	}
+	x, err := chosen(c)
+	switch {
+	case err != nil:
+		return nil, err
+	case x.Bucket != "":
+		return config.ForBucket(x.Bucket, x.Config)
+	}
+	return config.Load(x.Config)
+}
+
+// copyOptions opens the two buckets. Without --to the destination is the cluster's second bucket, if orSecond is set.
+func copyOptions(c *cli.Context, p *progress, orSecond bool) (o backup.Options, err error) {
+	if err := noArgs(c); err != nil {
+		return o, err
+	}
+	if o.Source, o.ClusterID, err = openSource(c); err != nil {
+		return o, err
+	}
+	settings, err := sourceSettings(c)
+	if err != nil {
+		return o, err
+	}
+	to := c.String("to")
+	if to == "" && orSecond {
+		to = settings.Backup.Bucket
+	}
+	if to == "" {
+		return o, wrongUse("where to? --to names the other bucket (see %s --help)", c.Command.HelpName)
+	}
+	storage, err := config.ParseSecondBucket(to, settings.Storage)
+	if err != nil {
+		return o, wrongUse("--to %w", err)
+	}
+	cluster, err := sourceCluster(c.Context, o.Source, o.ClusterID)
+	if errors.Is(err, registry.ErrNotFound) {
+		return o, fmt.Errorf("%w: no cluster has begun in %s, or the bucket was emptied; nothing was written", backup.ErrNoCluster, o.Source)
+	}
+	if err != nil {
+		return o, err
+	}
+	o.ClusterID, o.Dir, o.Progress = cluster.ClusterID, c.String("temp-dir"), p.at
+	o.Copy, err = openTarget(c, storage.Open())
+	return o, err
+}
+
+type backupResult struct {
+	Source string `json:"source"`
+	Copy   string `json:"copy"`
+	backup.Result
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+func runBackup(c *cli.Context) error {
+	p := &progress{w: c.App.ErrWriter}
+	o, err := copyOptions(c, p, true)
+	if err != nil {
+		return err
+	}
+	cluster, err := sourceCluster(c.Context, o.Source, o.ClusterID) // before the log is read
+	if err != nil {
+		return err
+	}
+	p.step("copying %s into %s", o.Source, o.Copy)
+	result, err := backup.New(o).Once(c.Context)
+	if err != nil {
+		return err
+	}
+	shown := backupResult{o.Source.String(), o.Copy.String(), result, append(onNodesOnly(cluster, "back up"), damagedWarnings(result)...)}
+	return show(c, shown, shown.table)
+}
+
+func damagedWarnings(r backup.Result) (warnings []string) {
+	for _, key := range r.Damaged {
+		warnings = append(warnings, key+" is damaged in the source, and was not copied: see netsyctl verify")
+	}
+	return warnings
+}
+
+func (r *backupResult) table(w io.Writer) {
+	row(w, "source", r.Source)
+	row(w, "copy", r.Copy)
+	row(w, "last revision", fmt.Sprint(r.Revision))
+	row(w, "copied now", fmt.Sprintf("%s and %s, %d bytes", plural(r.Chunks, "chunk"), plural(r.Snapshots, "snapshot"), r.Bytes))
+	for _, text := range r.Warnings {
+		row(w, "warning", text)
+	}
+}
+
+func backupBucketFlag() cli.Flag {
+	return &cli.StringFlag{Name: "backup-bucket", EnvVars: []string{"NETSY_BACKUP_BUCKET"},
+		Usage: "look into this second bucket, for a copy that is kept by a process that only reads the cluster's bucket"}
+}
+
+// inspectBackup fills in v.Backup from the second bucket itself: if --backup-bucket names one, or if the cluster file
+// does and no compactor has reported on it.
+func (b *bucket) inspectBackup(ctx context.Context, c *cli.Context, v *clusterview.View) error {
+	settings, err := sourceSettings(c)
+	if err != nil {
+		return err
+	}
+	to := c.String("backup-bucket")
+	if to == "" && v.Backup == nil {
+		to = settings.Backup.Bucket
+	}
+	if to == "" || v.ObjectLog == nil {
+		return nil
+	}
+	storage, err := config.ParseSecondBucket(to, settings.Storage)
+	if err != nil {
+		return wrongUse("--backup-bucket %w", err)
+	}
+	report := &backup.Report{Store: storage.URL(), Error: "its directory doesn't exist"}
+	if !storage.Open().MissingDir() {
+		if st, err := openExisting(c, storage.Open()); err != nil {
+			report.Error = objectstore.Message(err)
+		} else {
+			report = backup.Inspect(ctx, backup.Options{Source: b.store, Copy: st, ClusterID: b.clusterID})
+		}
+	}
+	v.Backup, err = clusterview.BackupOf(ctx, b.store, report, v.ObjectLog.Revision)
+	return err
+}

@@ -1,0 +1,116 @@
+package ctl
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+func clusterMoveCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "move",
+		Usage: "move a cluster to another bucket, region or provider, losing nothing",
+		Description: `Copies the history while the cluster works, has the Primary upload every acknowledged write, retires
+the old bucket for good, and makes the new one ready. Revisions, leases, users and member ids stay.
+The new bucket must be empty, or hold this cluster's copy. If the command is interrupted, run it again.
+
+The old processes exit when their bucket is retired. Writes pause for about 8 s, plus the time that
+nodes take to start on the new bucket, with their data directories or with empty ones. So run --prepare
+first. Then name the new bucket in the processes' settings, for their service manager to restart them
+with; or start new processes there, which wait for the move.
+
+  netsyctl cluster move --config old.jsonc --to gs://new/netsy --prepare
+  netsyctl cluster move --config old.jsonc --to gs://new/netsy`,
+		Flags: append(destinationFlags("the new bucket"), clusterFileFlag(), outputFlag(),
+			&cli.BoolFlag{Name: "prepare", Usage: "only test the new bucket and copy the history; the cluster isn't disturbed"},
+			&cli.BoolFlag{Name: "abort", Usage: "give up a move that has not retired the old bucket yet"},
+			&cli.BoolFlag{Name: "yes", Usage: "don't ask for confirmation"}),
+		Action: runMove,
+	}
+}
+
+// The results of cluster move.
+const (
+	movePrepared = "prepared"
+	moveAborted  = "aborted"
+	moveDone     = "moved"
+	moveAlready  = "moved already"
+)
+
+type moveResult struct {
+	Result        string          `json:"result"`
+	From          string          `json:"from"`
+	To            string          `json:"to"`
+	Revision      record.Revision `json:"revision,omitempty"` // the last one that was copied
+	PausedSeconds float64         `json:"paused_seconds,omitempty"`
+	Warnings      []string        `json:"warnings,omitempty"`
+}
+
+func runMove(c *cli.Context) error {
+	if c.Bool("prepare") && c.Bool("abort") {
+		return wrongUse("give one of --prepare and --abort")
+	}
+	p := &progress{w: c.App.ErrWriter}
+	o, err := copyOptions(c, p, false)
+	if err != nil {
+		return err
+	}
+	m := &backup.Mover{Copier: backup.New(o), Step: p.step}
+	r := moveResult{From: o.Source.String(), To: o.Copy.String()}
+	switch {
+	case c.Bool("abort"):
+		r.Result, err = moveAborted, m.Abort(c.Context)
+	case c.Bool("prepare"):
+		r.Result, err = movePrepared, m.Prepare(c.Context)
+		r.Revision = m.Result().Revision
+	default:
+		err = r.move(c, m, o.ClusterID)
+	}
+	if err != nil {
+		return err
+	}
+	r.Warnings = damagedWarnings(m.Result())
+	return show(c, r, r.table)
+}
+
+func (r *moveResult) move(c *cli.Context, m *backup.Mover, clusterID string) error {
+	if !c.Bool("yes") {
+		fmt.Fprintf(c.App.ErrWriter, "The cluster in %s will stop, and can go on only in %s.\n", r.From, r.To)
+		if err := confirm(c, clusterID); err != nil {
+			return fmt.Errorf("%w (scripts pass --yes)", err)
+		}
+	}
+	moved, err := m.Move(c.Context)
+	r.Result, r.Revision, r.PausedSeconds = moveDone, moved.Revision, moved.Paused.Seconds()
+	if moved.Already {
+		r.Result = moveAlready
+	}
+	return err
+}
+
+func (r *moveResult) table(w io.Writer) {
+	row(w, "result", r.Result)
+	row(w, "from", r.From)
+	row(w, "to", r.To)
+	if r.Revision > 0 {
+		row(w, "last revision", fmt.Sprint(r.Revision))
+	}
+	if r.PausedSeconds > 0 {
+		row(w, "ready after", seconds(r.PausedSeconds)+" without writes")
+	}
+	switch r.Result {
+	case movePrepared:
+		row(w, "next", "name the new bucket in the processes' settings, or start new processes there; then run this without --prepare")
+	case moveAborted:
+		row(w, "next", "name the old bucket in the processes' settings again; what was copied stays, as an ordinary copy")
+	default:
+		row(w, "next", "see that nodes, electors and compactors run on the new bucket, and that none is left on the old one")
+	}
+	for _, text := range r.Warnings {
+		row(w, "warning", text)
+	}
+}

@@ -1,0 +1,62 @@
+package clusterview
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Backup says how far the copy in the second bucket is.
+type Backup struct {
+	Store        string          `json:"store"`
+	Revision     record.Revision `json:"revision"`        // the last one in the copy
+	LagRevisions int64           `json:"lag_revisions"`   // of the object log that the copy lacks
+	LagSeconds   float64         `json:"lag_seconds"`     // the age of the oldest chunk that the copy lacks; 0: none
+	Error        string          `json:"error,omitempty"` // why copying fails
+}
+
+func (b *Backup) String() string {
+	switch {
+	case b == nil:
+		return "none"
+	case b.Revision == 0:
+		return b.Store + ": nothing is known to be there"
+	case b.LagRevisions == 0:
+		return fmt.Sprintf("%s: up to revision %d, the whole object log", b.Store, b.Revision)
+	}
+	return fmt.Sprintf("%s: up to revision %d; %d more in the object log, the oldest for %s", b.Store, b.Revision, b.LagRevisions, b.Lag())
+}
+
+// Lag returns LagSeconds in whole seconds.
+func (b *Backup) Lag() time.Duration { return time.Duration(b.LagSeconds) * time.Second }
+
+// Backup reads the copier's report, and returns nil if there is none. It costs one request, and with a report two.
+func (r *Reader) Backup(ctx context.Context) (*Backup, error) {
+	report, err := backup.ReadReport(ctx, r.store)
+	if err != nil || report == nil {
+		return nil, err
+	}
+	return BackupOf(ctx, r.store, report, r.end.Last.Revision)
+}
+
+// BackupOf measures how far a copy is behind the log in st, which ends at end.
+func BackupOf(ctx context.Context, st objectstore.Store, report *backup.Report, end record.Revision) (*Backup, error) {
+	b := &Backup{Store: report.Store, Revision: report.Revision, LagRevisions: max(int64(end-report.Revision), 0), Error: report.Error}
+	if b.LagRevisions == 0 {
+		return b, nil
+	}
+	page, err := st.List(ctx, objectlog.ChunkPrefix, objectlog.ChunkKey(b.Revision), 1)
+	if err != nil {
+		return nil, fmt.Errorf("measuring the lag in %s: %w", bucket.BackupReportKey, err)
+	}
+	if len(page.Objects) > 0 {
+		b.LagSeconds = max(time.Since(page.Objects[0].Modified).Seconds(), 0)
+	}
+	return b, nil
+}

@@ -1,0 +1,49 @@
+package compactor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// Tidy frees what the retention rules no longer keep in Options.Store, which holds a copy of a cluster's bucket. Unlike a
+// pass it writes no snapshot and takes no lock. Ages are measured against the copy's newest snapshot, so a copy that no
+// longer grows keeps what it has.
+//
+// A bucket may refuse deletions, as one with a retention lock does. That is no error. Objects are freed from the oldest
+// on, so Tidy stops at the first chunk and at the first snapshot that is refused.
+func (c *Compactor) Tidy(ctx context.Context) error {
+	c.pass.Lock()
+	defer c.pass.Unlock()
+	if err := c.o.check(); err != nil {
+		return fmt.Errorf("%w: %w", errOptions, err)
+	}
+	p := &pass{Compactor: c}
+	list, err := p.list(ctx)
+	if err != nil {
+		return err
+	}
+	now, err := c.now(ctx, list)
+	if err != nil {
+		return err
+	}
+	f := &freeing{pass: p, list: list, limits: c.o.limits(assumed(list), now)}
+	snapshots := func(ctx context.Context) error {
+		return f.steps(ctx, func() []Step { return f.limits.freeSnapshots(f.list) })
+	}
+	// run doesn't get to the snapshots after a refused chunk. If it does, their deletions are simply overtaken here.
+	for _, free := range []func(context.Context) error{f.run, snapshots, f.expirePins} {
+		if err := free(ctx); errors.Is(err, objectstore.ErrPermanent) {
+			c.logger.Debug("the copy keeps objects that its retention no longer needs", "error", err)
+		} else if err != nil {
+			return fmt.Errorf("tidying %s: %w", c.o.Store, err)
+		}
+	}
+	p.complain(f.list)
+	for _, rev := range p.report.Corrupt {
+		p.problems = append(p.problems, c.known[rev].err)
+	}
+	return errors.Join(p.problems...)
+}

@@ -1,0 +1,52 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+)
+
+var backupSettings = []setting{
+	{flag: "backup-bucket", env: "NETSY_BACKUP_BUCKET", defText: "backup.bucket of the cluster file", programs: NodeProgram | CompactorProgram,
+		at:  func(p *Process) *string { return &p.BackupBucket },
+		doc: "A second bucket, in which the compactor keeps a copy; on a node, the compactor that runs in it. Written as NETSY_BUCKET is."},
+}
+
+// ParseSecondBucket is ParseBucket for a bucket that is to hold a copy of first. It refuses one that overlaps with first.
+func ParseSecondBucket(bucketURL string, first Storage) (Storage, error) {
+	s, err := ParseBucket(bucketURL)
+	a, b := s.URL()+"/", first.URL()+"/"
+	if err == nil && s.Endpoint == first.Endpoint && (strings.HasPrefix(a, b) || strings.HasPrefix(b, a)) {
+		err = fmt.Errorf("must lie outside the cluster's own bucket and prefix, %s (got %s)", first.URL(), s.URL())
+	}
+	return s, err
+}
+
+// backupBucket refuses a relative path, which would name another directory in each process. The URL itself is checked
+// together with the section "storage".
+func backupBucket(s string) error {
+	if s != "" && !schemeForm.MatchString(s) && !filepath.IsAbs(s) {
+		return errors.New("must be " + bucketForms + ", with an absolute path")
+	}
+	return nil
+}
+
+func (c *Cluster) checkBackup(add addFunc) {
+	if c.Backup.Bucket != "" {
+		_, err := ParseSecondBucket(c.Backup.Bucket, c.Storage)
+		add(err != nil, "backup.bucket", nil, "%v", err)
+	}
+}
+
+// checkBackup lets the process's own setting replace that of the cluster file.
+func (r *resolver) checkBackup() {
+	p := r.process
+	if p.BackupBucket == "" || p.Cluster == nil {
+		return
+	}
+	if _, err := ParseSecondBucket(p.BackupBucket, p.Cluster.Storage); err != nil {
+		r.add("backup-bucket", "%v", err)
+	}
+	p.Cluster.Backup.Bucket = p.BackupBucket
+}

@@ -1,0 +1,95 @@
+//go:build linux
+
+package backup
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/test/internal/cluster"
+)
+
+// TestLostRegion has the compactor inside a node keep a copy, loses the node and its bucket, and goes on from the copy.
+func TestLostRegion(t *testing.T) {
+	t.Parallel()
+	second := cluster.S3(t)
+	c := cluster.Start(t, cluster.Nodes(1), cluster.BucketOnly(), cluster.NodeArgs("--backup-bucket", second.URL()))
+	node := c.Node("node-1")
+	put, err := c.Etcd().Put(t.Context(), "key", "copied")
+	must(t, err)
+	c.Await("status shows that the copy has the write", func(context.Context) error {
+		var status struct{ Backup struct{ Revision int64 } }
+		if c.CtlJSON(&status, "status", "-o", "json"); status.Backup.Revision < put.Header.Revision {
+			return fmt.Errorf("the copy is at revision %d", status.Backup.Revision)
+		}
+		return nil
+	})
+	if !strings.Contains(node.Page("/metrics"), "\nnetsy_backup_lag_seconds ") {
+		t.Error("the node has no metric of the lag")
+	}
+	node.Kill()
+	node.Args = nil
+	node.Start().AwaitActive()
+	lost, err := c.Etcd().Put(t.Context(), "key", "lost")
+	must(t, err)
+	node.Wipe()
+
+	if status := node.Run("--bucket", second.URL()); status != statusConfig || !strings.Contains(node.Out.String(), "holds a copy") {
+		t.Errorf("a node in the copy ended with status %d:\n%s", status, node.Out)
+	}
+	c.Ctl("verify", "--bucket", second.URL())
+	c.Ctl("snapshot", "list", "--bucket", second.URL())
+	if out := c.Ctl("history", "--bucket", second.URL(), "key"); !strings.Contains(out, "copied") {
+		t.Errorf("the key's history in the copy:\n%s", out)
+	}
+	home := cluster.Directory(t)
+	out := c.Ctl("restore", "--bucket", second.URL(), "--into-dir", home.Dir)
+	if want := fmt.Sprintf("after revision %d", put.Header.Revision); !strings.Contains(out, want) {
+		t.Errorf("restore doesn't say that writes %s are missing:\n%s", want, out)
+	}
+	c.UseBucket(home)
+	node.Start().AwaitActive()
+	got, err := c.Etcd().Get(t.Context(), "key")
+	if err != nil || len(got.Kvs) != 1 || string(got.Kvs[0].Value) != "copied" || got.Header.Revision < lost.Header.Revision+100_000 {
+		t.Errorf("after the restore, with revision %d lost: %v, %v", lost.Header.Revision, got, err)
+	}
+}
+
+// TestOtherAccount copies with a process that must not write the source, and once with netsyctl.
+func TestOtherAccount(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Nodes(1), cluster.NodeArgs("--with-elector"), cluster.EtcdAPI(), cluster.Named("named"))
+	put, err := c.Etcd().Put(t.Context(), "key", "value")
+	must(t, err)
+	second, third := cluster.Directory(t), cluster.Directory(t)
+	copier := c.Compactor("copier").Start("--backup-only", "--backup-bucket", second.URL())
+	want := fmt.Sprintf("up to revision %d, the whole object log", put.Header.Revision)
+	c.Await("status finds the write in the copy", func(context.Context) error {
+		if out := c.Ctl("status", "--backup-bucket", second.URL()); !strings.Contains(out, want) {
+			return fmt.Errorf("it says:\n%s", out)
+		}
+		return nil
+	})
+	copier.Stop()
+	for _, key := range []string{"backup.json", "leader/compactor.json"} {
+		if err := c.Bucket.ReadJSON(key, new(any)); err == nil {
+			t.Errorf("the copier wrote %s into the source", key)
+		}
+	}
+
+	var result struct{ Revision int64 }
+	if c.CtlJSON(&result, "backup", "--to", third.URL(), "-o", "json"); result.Revision != put.Header.Revision {
+		t.Errorf("netsyctl backup ends at revision %d, want %d", result.Revision, put.Header.Revision)
+	}
+	c.Ctl("verify", "--dir", third.Dir)
+	if r := c.TryCtl("backup", "--to", c.Bucket.Dir+"/inside"); r.Status != 2 {
+		t.Errorf("a copy inside the cluster's bucket: %+v", r)
+	}
+	if r := c.TryCtl("cluster", "move", "--to", third.URL()); r.Status == 0 || !strings.Contains(r.Stderr, "--yes") {
+		t.Errorf("a move that is not confirmed: %+v", r)
+	}
+	c.CtlEnv = map[string]string{"NETSY_CONFIG": ""}
+	c.Ctl("verify", "--bucket", third.URL())
+}

@@ -1,0 +1,98 @@
+//go:build linux
+
+package upgrade
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	harness "github.com/netsy-io/netsy/test/internal/cluster"
+)
+
+// TestFence moves a cluster of a release while it runs. No program of that release may then extend the old bucket's
+// log or remove its fence, not even after somebody has put the earlier cluster.json back.
+func TestFence(t *testing.T) {
+	effort.Long(t)
+	if why := skip(); why != "" {
+		t.Skip(why)
+	}
+	c := harness.New(t, harness.Nodes(1), harness.NodeArgs("--with-elector"), harness.EtcdAPI(), harness.Unverified(),
+		harness.Set("snapshot.threshold_records", 1))
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	node, compactor, ctx, store := c.Node("node-1"), c.Compactor("compactor-1"), t.Context(), c.Bucket.Open()
+	node.Binary, compactor.Binary = latest.binary(t, "netsy-node"), latest.binary(t, "netsy-compactor")
+	node.Start().AwaitActive()
+	put := func(value string) error {
+		ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+		defer cancel()
+		_, err := node.Etcd().Put(ctx, "key", value)
+		return err
+	}
+	for i := range 3 {
+		must(put(fmt.Sprint("before ", i)))
+		compactor.Run("--once")
+	}
+	must(put("last"))
+	earlier, _, err := objectstore.ReadAll(ctx, store, "cluster.json", 1<<20)
+	must(err)
+	slots := func() map[string]objectstore.Version {
+		all := map[string]objectstore.Version{}
+		must(objectstore.ListAll(ctx, store, "chunks/", "", func(o objectstore.Info) error { all[o.Key] = o.Version; return nil }))
+		return all
+	}
+
+	to := harness.Directory(t)
+	c.Ctl("cluster", "move", "--to", to.URL(), "--yes")
+	fenced := slots()
+	tryAll := func(when string) {
+		t.Helper()
+		if node.Running() && put(when) == nil {
+			t.Errorf("%s the old node acknowledges a write", when)
+		}
+		if compactor.Run("--once") == 0 && when == "after the move" {
+			t.Errorf("%s the old compactor makes a pass:\n%s", when, compactor.Out)
+		}
+		out, err := exec.Command(latest.binary(t, "netsyctl"), "cluster", "recover", "--config", c.ConfigFile(), "--accept-data-loss", "--yes",
+			"--tls-ca", c.AdminCerts.CA, "--tls-cert", c.AdminCerts.Cert, "--tls-key", c.AdminCerts.Key).CombinedOutput()
+		if err == nil || when == "after the move" && !strings.Contains(string(out), "retired") {
+			t.Errorf("%s the old cluster recover says (%v):\n%s", when, err, out)
+		}
+		if now := slots(); !maps.Equal(now, fenced) {
+			t.Errorf("%s the log changed from %v to %v", when, fenced, now)
+		}
+	}
+	reading, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	if got, err := node.Etcd().Get(reading, "key"); err == nil {
+		t.Errorf("after the move the old node answers a linearizable read: %v", got)
+	}
+	tryAll("after the move")
+	node.Kill()
+	if node.Run() == 0 || !strings.Contains(node.Out.String(), "retired") {
+		t.Errorf("the old node starts in the retired bucket:\n%s", node.Out)
+	}
+
+	_, err = store.Put(ctx, "cluster.json", earlier, objectstore.Always())
+	must(err)
+	node.Start().AwaitOutput("could not become active")
+	tryAll("with the earlier cluster.json")
+	node.Kill()
+
+	c.UseBucket(to)
+	node.Start().AwaitActive()
+	if got, err := node.Etcd().Get(ctx, "key"); err != nil || len(got.Kvs) != 1 || string(got.Kvs[0].Value) != "last" {
+		t.Errorf("the release on the new bucket has %v (%v)", got, err)
+	}
+}
