@@ -36,6 +36,7 @@ the message names the nearest ones left.
 
 If the history holds Kubernetes' keys, the new cluster's revisions jump far above all that clients have
 seen, so that kube-apiserver may keep running. For other clients that watch, give --bump-revision.
+The copy in a second bucket is restored to its end, unless you name a moment, and jumps by default.
 
   netsyctl restore --config cluster.jsonc --to-time "10m ago" --dry-run
   netsyctl restore --config cluster.jsonc --to-pin before-upgrade --into-config restored.jsonc
@@ -131,6 +132,9 @@ func runRestore(c *cli.Context) error {
 }
 
 func restoreTarget(c *cli.Context) (m moment.Moment, err error) {
+	if whole, err := wholeCopy(c); whole || err != nil {
+		return m, err
+	}
 	given := slices.DeleteFunc([]string{"to-revision", "to-time", "to-pin"}, func(name string) bool { return !c.IsSet(name) })
 	switch {
 	case len(given) != 1:
@@ -226,6 +230,10 @@ func (r *restoring) run(ctx context.Context) (result restoreResult, err error) {
 	if errors.Is(unknown, registry.ErrNotFound) {
 		unknown = nil // it was imported, and never started
 	}
+	marker, err := r.fromCopy(ctx)
+	if err != nil {
+		return result, err
+	}
 	r.step("reading %s", r.source)
 	d, made, err := restore.Make(ctx, restore.Options{
 		Source: r.source, Target: r.target, Dir: r.dir,
@@ -242,6 +250,8 @@ func (r *restoring) run(ctx context.Context) (result restoreResult, err error) {
 		result.JumpedTo = made.Last.Revision
 	}
 	switch atEnd := r.target.Revision == 0 && made.Next == nil; { // the log ends before that time
+	case atEnd && marker != nil:
+		result.Warnings = []string{missingFromCopy(marker, &result)}
 	case atEnd && unknown != nil:
 		result.Warnings = []string{"it isn't known whether the bucket has all that was acknowledged: " + unknown.Error()}
 	case atEnd:

@@ -1,0 +1,41 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/ctl/restore"
+)
+
+// wholeCopy reports whether restore was given a copy and no moment. After a lost region, the copy's end is the only
+// moment that anybody wants.
+func wholeCopy(c *cli.Context) (bool, error) {
+	if slices.ContainsFunc([]string{"to-revision", "to-time", "to-pin"}, c.IsSet) || c.String("bucket") == "" && c.String("dir") == "" {
+		return false, nil
+	}
+	st, _, err := openSource(c)
+	if err != nil {
+		return false, err
+	}
+	marker, err := backup.ReadMarker(c.Context, st)
+	return marker != nil, err
+}
+
+// fromCopy returns the marker of a source that is a copy, or nil. Clients have seen revisions that a copy lacks, so its
+// history jumps by default, whoever those clients are.
+func (r *restoring) fromCopy(ctx context.Context) (*backup.Marker, error) {
+	marker, err := backup.ReadMarker(ctx, r.source)
+	if marker != nil && r.jump.when == restore.JumpIfKubernetes {
+		r.jump.when = restore.JumpAlways
+	}
+	return marker, err
+}
+
+// missingFromCopy says what a restore up to the end of a copy lacks.
+func missingFromCopy(marker *backup.Marker, r *restoreResult) string {
+	return fmt.Sprintf("missing: all writes after revision %d, of %s, which is the last that was copied from %s", r.Revision, showTime(r.Time), marker.Source)
+}
