@@ -82,13 +82,14 @@ func PlanCompaction(ctx context.Context, p *config.Process, log hclog.Logger) (c
 // compactBesideNode runs a compactor in a node's process until ctx ends. The node goes on if the compactor can't.
 func (d *process) compactBesideNode(ctx context.Context) error {
 	o := d.compactorOptions(d.DataDir) // the node has the metrics of snapshots and of the log
-	o.Logger = d.log.Named("compactor")
+	o.Logger, o.Metrics = d.log.Named("compactor"), compactor.NewMetrics(d.metrics)
 	_ = compactor.New(o).Run(ctx, compactor.DefaultInterval) // it has logged the pass that failed
 	return nil
 }
 
 func (d *process) newCompactor(dir string) *compactor.Compactor {
 	o := d.compactorOptions(dir)
+	o.Metrics = compactor.NewMetrics(d.metrics)
 	o.SnapshotMetrics, o.LogMetrics = snapshot.NewMetrics(d.metrics), objectlog.NewMetrics(d.metrics)
 	return compactor.New(o)
 }

@@ -278,7 +278,7 @@ func TestGap(t *testing.T) {
 	w.Chunk(2, []record.Record{record.EpochStart(before+1, 2, "deposed", record.KeyState{CreateRevision: 1, ModRevision: 1, Version: 1}, time.Now())})
 	w.chunks(2)
 	w.copyAll()
-	w.restores(w.copy, restore.Target{Revision: before})
+	w.restores(w.copy, restore.Target{Revision: 3}) // the snapshot from before the gap
 }
 
 // A copy is held to the same standard as a cluster's bucket, apart from the gaps and batches that it has announced.
