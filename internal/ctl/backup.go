@@ -38,7 +38,7 @@ A second S3 account's credentials come from a profile: add ?profile=NAME to the 
 func destinationFlags(usage string) []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "to", Usage: usage + ": a URL, or a directory"},
-		&cli.StringFlag{Name: "temp-dir", Usage: "directory for one snapshot at a time (default: the system's)"},
+		&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"},
 	}
 }
 

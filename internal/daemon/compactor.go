@@ -102,7 +102,7 @@ func (d *process) compactorOptions(dir string) compactor.Options {
 			Records: int64(s.ThresholdRecords), Size: int64(s.ThresholdSizeMB) << 20, Age: time.Duration(s.ThresholdAgeMinutes) * time.Minute,
 		},
 		Retention: s.Retention, Keep: s.Keep, RestoreWindow: s.RestoreWindow, KeepDaily: s.KeepDaily,
-		Dir: dir, Logger: d.log, Metrics: compactor.NewMetrics(d.metrics),
+		Dir: dir, Logger: d.log,
 	}
 }
 
