@@ -16,6 +16,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/netsy-io/netsy/internal/base/testutil/effort"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
@@ -213,7 +214,7 @@ func killed(rng *rand.Rand, writes int) fault.Fault {
 
 // TestKilled lets the source live at random, and kills copiers at random, sometimes two at a time.
 func TestKilled(t *testing.T) {
-	for seed := range uint64(25) {
+	for seed := range uint64(effort.Of(40, 6)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng, w := rand.New(rand.NewPCG(seed, 0)), newWorld(t)
 			var reached record.Revision
