@@ -214,7 +214,7 @@ func killed(rng *rand.Rand, writes int) fault.Fault {
 
 // TestKilled lets the source live at random, and kills copiers at random, sometimes two at a time.
 func TestKilled(t *testing.T) {
-	for seed := range uint64(effort.Of(40, 6)) {
+	for seed := range effort.Of(uint64(40)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng, w := rand.New(rand.NewPCG(seed, 0)), newWorld(t)
 			var reached record.Revision
