@@ -117,6 +117,8 @@ var explainedOutage = []harness.Explained{
 		Reason: "its check of a watch cache was overtaken by a compaction; a difference is another message, and a panic"},
 	{Pattern: regexp.MustCompile(`keepalive ping failed to receive ACK|context deadline exceeded|unable to return a response in the time allotted`), Reason: "a node was asked that hung"},
 	{Pattern: regexp.MustCompile(`(?i)http: Handler timeout|post-timeout activity`), Reason: "the client gave up on a request that waited for the store"},
+	{Pattern: regexp.MustCompile(`"Timeout or abort while handling".*/kube-system/leases/apiserver-|"Failed to ensure lease exists, will retry".*stream error`),
+		Reason: "the renewal of its own lease waited too long for the store; it is tried again"},
 	{Pattern: regexp.MustCompile(`etcdserver: (no leader|leader changed|request timed out(, possibly due to previous leader failure)?)("|$)`),
 		Reason: "no Primary just then: whoever asked is told that it failed, and tries again"},
 }

@@ -17,14 +17,15 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/verify/verifytest"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/test/internal/proc"
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // DefaultID is the id of a cluster that isn't [Named].
 const DefaultID = "test-cluster"
 
-// Certificates last so long that no status warns of their expiry.
+// Certificates last so long that no status warns of their expiry, and that netsyctl cert can sign with the CA.
 const (
-	caValidity   = 365 * 24 * time.Hour
+	caValidity   = 10 * 365 * 24 * time.Hour
 	certValidity = 90 * 24 * time.Hour
 )
 
@@ -43,6 +44,7 @@ type Cluster struct {
 
 	t       testing.TB
 	opts    options
+	ctl     string // netsyctl's path
 	stalls  *stallWatch
 	config  map[string]any
 	members map[string]*Member
@@ -73,6 +75,7 @@ func New(t testing.TB, opts ...Option) *Cluster {
 		ID: o.id, Dir: proc.Dir(t), Bucket: o.bucket, CtlEnv: map[string]string{},
 		t: t, opts: o, stalls: watchStalls(t), members: map[string]*Member{}, lost: map[Disk]bool{},
 	}
+	c.ctl = tools.Path(t, "netsyctl") // now, because building it in the midst of a test would prolong an outage
 	if c.Bucket == nil {
 		c.Bucket = directoryAt(t, c.Path("objects"))
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/s3server"
-	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // runTimeout bounds a command that ends by itself. Most take less than a second.
@@ -66,7 +65,7 @@ func (c *Cluster) startCtl(stdout io.Writer, args []string) *proc.Proc {
 	}
 	env["HOME"] = c.Dir
 	return c.start("netsyctl", merge(env, c.CtlEnv), proc.Config{
-		Binary: tools.Path(c.t, "netsyctl"), Args: args, Stdout: stdout,
+		Binary: c.ctl, Args: args, Stdout: stdout,
 	})
 }
 
