@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -22,7 +25,7 @@ var errNotEmpty = errors.New("there is something in the bucket already")
 func (b *bucket) soleSnapshot(ctx context.Context) (record.Revision, error) {
 	const naming = 5 // objects; more would not say more
 	var names []string
-	page, err := b.store.List(ctx, "", "", naming+1)
+	page, err := listBesideTrust(ctx, b.store, naming+1)
 	if err != nil {
 		return 0, fmt.Errorf("listing %s: %w", b.store, err)
 	}
@@ -40,6 +43,31 @@ func (b *bucket) soleSnapshot(ctx context.Context) (record.Revision, error) {
 		names = append(names, "and more")
 	}
 	return 0, notEmpty(b.store, names)
+}
+
+// listBesideTrust lists the first objects that aren't certificates. A process that was killed as it started may have
+// left its certificate, which is no trace of a history.
+func listBesideTrust(ctx context.Context, st objectstore.Store, limit int) (objectstore.Page, error) {
+	page, err := st.List(ctx, "", "", limit)
+	i := slices.IndexFunc(page.Objects, func(o objectstore.Info) bool { return strings.HasPrefix(o.Key, trust.Prefix) })
+	if err != nil || i < 0 {
+		return page, err
+	}
+	rest := objectstore.Page{Objects: page.Objects[:i]}
+	err = objectstore.ListAll(ctx, st, "", page.Objects[i].Key, func(o objectstore.Info) error {
+		if strings.HasPrefix(o.Key, trust.Prefix) {
+			return nil
+		}
+		if rest.More = len(rest.Objects) == limit; rest.More {
+			return io.EOF
+		}
+		rest.Objects = append(rest.Objects, o)
+		return nil
+	})
+	if rest.More {
+		err = nil
+	}
+	return rest, err
 }
 
 func notEmpty(st objectstore.Store, names []string) error {

@@ -3,10 +3,13 @@ package ctl
 import (
 	"errors"
 	"fmt"
+	"os"
+	"slices"
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/base/redact"
 	"github.com/netsy-io/netsy/internal/base/redact/cmdline"
+	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -38,7 +41,12 @@ func wrongUse(format string, args ...any) error { return &usageFault{fmt.Errorf(
 
 // Message returns what a program prints, without secrets, after the command line args returned err.
 func Message(err error, args []string) string {
-	return redact.Text(cmdline.Passwords(objectstore.Message(err), args))
+	text := objectstore.Message(err)
+	byURL := slices.ContainsFunc(args, func(a string) bool { return strings.HasPrefix(a, "--bucket") }) || os.Getenv("NETSY_BUCKET") != ""
+	if byURL && errors.As(err, new(*objectstore.Error)) {
+		text = config.InBucketTerms(text)
+	}
+	return redact.Text(cmdline.Passwords(text, args))
 }
 
 // ExitStatus is the status that a program ends with whose command returned err.

@@ -129,6 +129,9 @@ func (p Program) app(begins func()) *cli.App {
 			if err == nil {
 				err = p.Run(c, proc)
 			}
+			if err != nil && proc.Bucket != "" && proc.ConfigFile == "" {
+				err = &inBucketTerms{err}
+			}
 			if err != nil && proc.LogFormat == "json" {
 				proc.NewLogger(p.Settings.String(), os.Stderr).Error("the process can't go on", "event", logevent.ProcessFailed, "error", err)
 				return &logged{err}
@@ -137,6 +140,12 @@ func (p Program) app(begins func()) *cli.App {
 		},
 	}
 }
+
+// inBucketTerms is an error of a process that has no cluster file, so that its fields would mean nothing to the reader.
+type inBucketTerms struct{ err error }
+
+func (e *inBucketTerms) Error() string { return config.InBucketTerms(objectstore.Message(e.err)) }
+func (e *inBucketTerms) Unwrap() error { return e.err }
 
 // logged is an error that whoever reads it has been told already.
 type logged struct{ err error }

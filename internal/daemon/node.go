@@ -123,6 +123,9 @@ func runNode(ctx context.Context, p *config.Process, withElector bool, etcd *etc
 	defer closePage()
 	g.Go(func() error { return health.serve(electing, pages) }) // it says so while the node hands over
 	g.Go(func() error { return d.watchCertificates(ctx, n.ClusterState) })
+	if p.Bucket != "" {
+		g.Go(func() error { d.explainIsolation(ctx, n.Readiness); return nil })
+	}
 	if p.WithCompactor {
 		g.Go(func() error { return d.compactBesideNode(ctx) })
 		g.Go(func() error { return d.keepCopy(ctx, p.DataDir) })

@@ -128,7 +128,8 @@ func (d *process) awaitStorage(ctx context.Context, fn func() error) error {
 		if !objectstore.Retryable(err) && !unknown || ctx.Err() != nil {
 			return err
 		}
-		d.log.Warn("waiting for object storage", "event", logevent.StorageAwaited, "store", d.store.String(), "error", err)
+		d.log.Warn("waiting for object storage; if this lasts, check the address in --bucket and the network", "event", logevent.StorageAwaited,
+			"store", d.store.String(), "error", &inBucketTerms{err})
 		if cause := sleep.For(ctx, wait); cause != nil {
 			return errors.Join(cause, err)
 		}

@@ -44,7 +44,7 @@ func ParseBucket(bucketURL string) (Storage, error) {
 	err := c.setBucket(input.Clean(bucketURL))
 	if err == nil {
 		if found := c.contradictions(); len(found) > 0 {
-			err = fmt.Errorf("%s %s", strings.TrimPrefix(found[0].path, "storage."), found[0].message)
+			err = fmt.Errorf("%s %s", strings.NewReplacer("storage.", "", "bucket_name", "the name").Replace(found[0].path), found[0].message)
 		}
 	}
 	if err != nil {
@@ -74,6 +74,14 @@ func ForBucket(bucketURL, file string) (*Cluster, error) {
 			c.Storage.URL(), settingOf("bucket").label(), storage.URL())}}.redacted()
 	}
 	return c, nil
+}
+
+// InBucketTerms rewrites a message that names fields of the cluster file for somebody who gave only a bucket's URL.
+func InBucketTerms(message string) string {
+	return strings.NewReplacer(
+		"storage.bucket_name", "--bucket", "storage.key_prefix", "the prefix in --bucket", "storage.endpoint", "--bucket's ?endpoint=",
+		"storage.region", "--bucket's ?region=", "storage.path_style", "--bucket's ?path_style=true",
+	).Replace(message)
 }
 
 // URL returns the provider, the bucket and the key prefix as a URL, without the options.

@@ -20,7 +20,7 @@ import (
 const defaultListener = "http://127.0.0.1:2379"
 
 // unitFiles is where the systemd units look for the cluster file and the certificates. They name these files whether or
-// not anybody has made them.
+// not anybody has made or edited them.
 var unitFiles = []string{
 	"/etc/netsy/cluster.jsonc", "/etc/netsy/tls/ca.crt",
 	"/etc/netsy/tls/node.crt", "/etc/netsy/tls/node.key", "/etc/netsy/tls/elector.crt", "/etc/netsy/tls/elector.key",
@@ -32,7 +32,7 @@ func (p *Process) TrustsBucket() bool { return p.Bucket != "" && p.TLS == identi
 // takeBucketDefaults fills in the settings that --bucket makes optional.
 func (r *resolver) takeBucketDefaults() {
 	p := r.process
-	if onlyUnitDefaults(p.ConfigFile) {
+	if onlyUnitDefaults(p.ConfigFile) || slices.Contains(unitFiles, p.ConfigFile) && isSample(p.ConfigFile) {
 		p.ConfigFile = ""
 	}
 	if onlyUnitDefaults(p.TLS.CA, p.TLS.Cert, p.TLS.Key) {
@@ -69,6 +69,13 @@ func onlyUnitDefaults(files ...string) bool {
 		_, err := os.Lstat(file)
 		return !slices.Contains(unitFiles, file) || !errors.Is(err, fs.ErrNotExist)
 	})
+}
+
+// isSample reports whether a cluster file is the one that the packages install, with no setting changed.
+func isSample(file string) bool {
+	c, err := Load(file)
+	sample, _ := Parse("sample", []byte(Sample())) // valid, as its test shows
+	return err == nil && *c == *sample
 }
 
 // usableDataDir returns system if this user may write or create that directory, else one in the user's home.

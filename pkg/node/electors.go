@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
@@ -64,7 +65,8 @@ func (n *Node) whyNoElector(ctx context.Context) string {
 	if err != nil || sleep.For(ctx, deafElectorAfter-silentElectorAfter) != nil || !n.forlorn() {
 		return ""
 	}
-	return "the elector " + holder.LeaderID + " is at work and doesn't reach this node, writes are not served here: can it connect to NETSY_ADVERTISE_PEER?"
+	return "the elector " + holder.LeaderID + " is at work and doesn't reach this node, writes are not served here: can it connect to NETSY_ADVERTISE_PEER? " +
+		"Open " + strings.Join(n.o.AdvertisePeer, ", ") + " in the firewall, or name another address"
 }
 
 func (n *Node) electorLock(ctx context.Context) (leaderlock.Holder, objectstore.Version, error) {

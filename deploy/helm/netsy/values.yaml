@@ -1,8 +1,13 @@
-# Values of the chart netsy. cluster and tls have no default that would work: see ci/ for examples
-# that do. Everything is checked by values.schema.json: a name that is misspelled is refused.
+# Values of the chart netsy. Either bucket is required, or cluster and tls: see ci/ for examples.
+# Everything is checked by values.schema.json: a name that is misspelled is refused.
 
-# The cluster file, by its own names (docs/configuration.md). cluster_id and storage are required;
-# what is left out has Netsy's defaults.
+# The bucket, as netsy-node --bucket takes it: s3://name/prefix?region=eu-central-1, gs://name/prefix or
+# azblob://container/prefix. Unless tls names certificates, the pods then need none: they trust each other
+# through the bucket (docs/security.md).
+bucket: ""
+
+# The cluster file, by its own names (docs/configuration.md). Without bucket, cluster_id and storage are
+# required; what is left out has Netsy's defaults.
 cluster: {}
 #  cluster_id: prod
 #  storage:
@@ -206,6 +211,8 @@ backup:
 service:
   # For clients: any ready node. A client that knows several endpoints does better with the pods' names.
   type: ClusterIP # or NodePort, LoadBalancer
+  # Also serve clients at port 2379, without TLS. Until etcd's Auth is on, whoever connects there may do everything.
+  plainText: false
   annotations: {}
 
 networkPolicy:

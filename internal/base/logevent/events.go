@@ -33,6 +33,8 @@ const (
 	NodeDisplaced = "node_displaced"
 	// NodeMoved: A node without a CA starts at other addresses than it was registered at.
 	NodeMoved = "node_moved"
+	// PeerUnreachable: A node with --bucket isn't ready soon after its start, and can't reach another node.
+	PeerUnreachable = "peer_unreachable"
 	// NoElector: No elector reaches this node, and writes aren't served.
 	NoElector = "no_elector"
 	// StoreDegraded: The local disk can't be written or read.

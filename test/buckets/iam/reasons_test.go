@@ -9,9 +9,17 @@ type reason struct{ calls, when string }
 // prober is of everybody's who writes.
 var prober = reason{"objectstore.Probe", "at each start: tries whether the store honours conditional writes"}
 
+// Of trust through the bucket.
+var (
+	trusting = reason{"trust.Member.Run", "without a CA: the others' certificates"}
+	trusted  = reason{"trust.Member.Publish, trust.Member.Leave", "without a CA: its own certificate, from start to stop"}
+)
+
 // reasons are one for each role and key of the policies; deploy/iam/README.md shows when.
 var reasons = map[string]map[string]reason{
 	"node": {
+		"trust/*":               trusting,
+		"trust/peer/*":          trusted,
 		"cluster.json":          {"registry.Cluster, registry.UpdateAsPrimary", "reads it at start, every 25 s as Primary, for some reads, and before a change; the Primary writes durability mode and compaction"},
 		"members.json":          {"clusterview.Registered", "the status page"},
 		"nodes/*":               {"registry.RegisterNode", "writes its own and reads all at each start, as the status page does"},
@@ -23,6 +31,8 @@ var reasons = map[string]map[string]reason{
 		"probe/*":               prober,
 	},
 	"elector": {
+		"trust/*":               trusting,
+		"trust/elector/*":       trusted,
 		"cluster.json":          {"registry.Cluster, registry.SwapCluster, registry.CreateCluster", "when it begins to lead, and in each election"},
 		"members.json":          {"registry.Members, registry.AssignMembers", "at start, and when a node is new"},
 		"nodes/*":               {"registry.Refresh, registry.Deregister, registry.DeleteNode", "finds the nodes, and deregisters those that are gone"},
@@ -47,11 +57,12 @@ var reasons = map[string]map[string]reason{
 		"*": {"clusterview.Look, verify.Run, restore.Make", "netsyctl commands that only read, and the source of a restore"},
 	},
 	"operator-admin": {
-		"*":            {"clusterview.Look, verify.Run, restore.Make", "as operator-readonly"},
-		"cluster.json": {"recovery.Recover", "netsyctl cluster recover"},
-		"nodes/*":      {"registry.Deregister, registry.DeleteNode", "netsyctl cluster forget"},
-		"pins/*":       {"snapshot.PublishAs, pin.List", "netsyctl pin add and remove"},
-		"snapshots/*":  {"snapshot.Publish", "netsyctl snapshot create, import, restore, rescue, and cluster recover --from-nodes"},
-		"probe/*":      {"objectstore.Probe", "netsyctl import and restore try the store first"},
+		"trust/admin/*": {"trust.Member.Publish, trust.Member.Tidy", "without a CA: the certificate with which a netsyctl command asks nodes"},
+		"*":             {"clusterview.Look, verify.Run, restore.Make", "as operator-readonly"},
+		"cluster.json":  {"recovery.Recover", "netsyctl cluster recover"},
+		"nodes/*":       {"registry.Deregister, registry.DeleteNode", "netsyctl cluster forget"},
+		"pins/*":        {"snapshot.PublishAs, pin.List", "netsyctl pin add and remove"},
+		"snapshots/*":   {"snapshot.Publish", "netsyctl snapshot create, import, restore, rescue, and cluster recover --from-nodes"},
+		"probe/*":       {"objectstore.Probe", "netsyctl import and restore try the store first"},
 	},
 }

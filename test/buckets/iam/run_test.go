@@ -74,6 +74,7 @@ func (l *lifetime) live() {
 
 	l.loss()
 	l.elsewhere()
+	l.withoutCA("trusting/").stop()
 }
 
 // pins makes a pin that is removed, and one that expires.

@@ -128,7 +128,7 @@ func classOf(r request) string {
 	}
 	dir, _ := filepath.Split(key)
 	switch strings.TrimPrefix(dir, keyPrefix) {
-	case "chunks/", "snapshots/", "nodes/", "probe/":
+	case "chunks/", "snapshots/", "nodes/", "probe/", "trust/peer/", "trust/elector/", "trust/admin/":
 		return dir + "*"
 	}
 	return key

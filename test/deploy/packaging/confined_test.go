@@ -99,6 +99,30 @@ func TestServicesWorkConfined(t *testing.T) {
 	}
 }
 
+// With NETSY_BUCKET the unit's own paths, where nobody has put a file, are no obstacle, and the node may look up the
+// machine's addresses.
+func TestBucketAloneWorksConfined(t *testing.T) {
+	tools.Path(t, "systemd-analyze")
+	if _, err := os.Stat("/etc/netsy"); err == nil {
+		t.Skip("Netsy is installed on this machine")
+	}
+	s, health := newSite(t), freeport.Addr(t)
+	env := []string{"NETSY_BUCKET=" + filepath.Join(s.dir, "bucket"), "NETSY_BIND_HEALTH=" + health, "NETSY_LISTEN_CLIENT_URLS=none"}
+	for name, value := range unitEnv(unit(t, "netsy-node.service")) {
+		if name != "NETSY_DATA_DIR" {
+			env = append(env, name+"="+value)
+		}
+	}
+	for _, name := range []string{"CLIENT", "PEER", "ELECTION"} {
+		_, port, _ := strings.Cut(freeport.Addr(t), ":")
+		env = append(env, "NETSY_BIND_"+name+"=:"+port)
+	}
+	node := s.start(t, "node", env...)
+	node.AwaitHealth(t.Context(), health, "/readyz", "is ready", func(h proc.Health) bool { return h.OK && h.Active() })
+	node.Signal(syscall.SIGTERM)
+	endsWell(t, t.Context(), node)
+}
+
 func endsWell(t *testing.T, ctx context.Context, p *proc.Proc) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(ctx, proc.EventTimeout)

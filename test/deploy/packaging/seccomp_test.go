@@ -102,7 +102,7 @@ func filterOf(u unitFile) ([]bpf.Instruction, error) {
 	if families := strings.Fields(u.one("Service", "RestrictAddressFamilies")); len(families) > 0 {
 		check := []bpf.Instruction{bpf.LoadAbsolute{Off: argument(0), Size: 4}}
 		for i, name := range families {
-			n, ok := map[string]uint32{"AF_INET": unix.AF_INET, "AF_INET6": unix.AF_INET6, "AF_UNIX": unix.AF_UNIX}[name]
+			n, ok := map[string]uint32{"AF_INET": unix.AF_INET, "AF_INET6": unix.AF_INET6, "AF_UNIX": unix.AF_UNIX, "AF_NETLINK": unix.AF_NETLINK}[name]
 			if !ok {
 				return nil, fmt.Errorf("unknown address family %s", name)
 			}

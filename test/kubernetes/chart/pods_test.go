@@ -37,6 +37,9 @@ func TestClusterFile(t *testing.T) {
 		if len(cm.Data) != 1 {
 			t.Fatalf("the ConfigMap holds %v", cm.Data)
 		}
+		if vals["bucket"] != nil {
+			return // the file only overrides defaults; TestProgramsTakeTheirSettings shows that it is taken
+		}
 		c, err := config.Parse("cluster.jsonc", []byte(cm.Data["cluster.jsonc"]))
 		check(t, err)
 		if want := vals["cluster"].(map[string]any)["cluster_id"]; c.ClusterID != want {
@@ -261,7 +264,7 @@ func (s *sandbox) issue(t *testing.T, ca *identity.CA, spec corev1.PodSpec) {
 	t.Helper()
 	i := slices.IndexFunc(spec.Volumes, func(v corev1.Volume) bool { return v.Name == "tls" })
 	if i < 0 {
-		return // a compactor
+		return // a compactor, or a cluster without a CA
 	}
 	name, id := s.pod, identity.Identity{ClusterID: ca.ClusterID, Role: identity.RolePeer, Name: s.pod}
 	hosts := []string{"localhost"}
@@ -296,7 +299,10 @@ func (s *sandbox) expand(text string) string {
 // the volumes would hold, is valid to the program itself.
 func TestProgramsTakeTheirSettings(t *testing.T) {
 	forExamples(t, func(t *testing.T, vals map[string]any, objs objects) {
-		clusterID := vals["cluster"].(map[string]any)["cluster_id"].(string)
+		clusterID := config.DefaultClusterID
+		if cluster, ok := vals["cluster"].(map[string]any); ok {
+			clusterID = cluster["cluster_id"].(string)
+		}
 		ca, err := identity.NewCA(clusterID, 2*time.Hour)
 		check(t, err)
 		pods := objs.pods()

@@ -16,6 +16,15 @@ no dots, single hyphens. A name is never cut short: two releases could end up wi
 {{- $name -}}
 {{- end -}}
 
+{{/* Whether the pods have certificates of a CA: "true", or nothing if they trust each other through the bucket. */}}
+{{- define "netsy.hasCA" -}}
+{{- if or (not .Values.bucket) (ne .Values.tls.source "secret") .Values.tls.nodesSecret -}}true{{- end -}}
+{{- end -}}
+
+{{- define "netsy.clusterID" -}}
+{{ default "netsy" .Values.cluster.cluster_id }}
+{{- end -}}
+
 {{- define "netsy.electorID" -}}
 {{ include "netsy.fullname" . }}-elector
 {{- end -}}
@@ -149,6 +158,10 @@ securityContext:
 
 {{/* Environment of every program. */}}
 {{- define "netsy.env" -}}
+{{- with .root.Values.bucket -}}
+- name: NETSY_BUCKET
+  value: {{ . | quote }}
+{{ end -}}
 - name: NETSY_CONFIG
   value: /etc/netsy/cluster.jsonc
 - name: NETSY_LOG_LEVEL
@@ -219,7 +232,7 @@ a change reach the running process.
       csi.cert-manager.io/issuer-name: {{ $t.issuerName | quote }}
       csi.cert-manager.io/issuer-kind: {{ $t.issuerKind | quote }}
       csi.cert-manager.io/issuer-group: {{ $t.issuerGroup | quote }}
-      csi.cert-manager.io/uri-sans: {{ printf "netsy://%s/%s/%s" .root.Values.cluster.cluster_id .role .identity | quote }}
+      csi.cert-manager.io/uri-sans: {{ printf "netsy://%s/%s/%s" (include "netsy.clusterID" .root) .role .identity | quote }}
       csi.cert-manager.io/dns-names: {{ .dnsNames | quote }}
       csi.cert-manager.io/key-usages: "digital signature,server auth,client auth"
       csi.cert-manager.io/duration: {{ $t.duration | quote }}

@@ -30,9 +30,11 @@ spec:
           {{- include "netsy.container" . | nindent 10 }}
           command: [netsy-elector]
           env:
+            {{- if include "netsy.hasCA" . }}{{/* without a CA each pod has a key of its own, and its host name as its id */}}
             # One identity for all of them: each run of one is told apart by the lock itself.
             - name: NETSY_NODE_ID
               value: {{ include "netsy.electorID" . }}
+            {{- end }}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: NETSY_BIND_ELECTION
@@ -42,12 +44,14 @@ spec:
             # Not a name: who connects knows it by its certificate's URI. It lasts as long as the elector leads.
             - name: NETSY_ADVERTISE_ELECTION
               value: {{ ternary "[$(POD_IP)]:8443" "$(POD_IP):8443" (eq .Values.ipFamily "IPv6") | quote }}
+            {{- if include "netsy.hasCA" . }}
             - name: NETSY_TLS_CA
               value: /etc/netsy/tls/ca.crt
             - name: NETSY_TLS_CERT
               value: /etc/netsy/tls/tls.crt
             - name: NETSY_TLS_KEY
               value: /etc/netsy/tls/tls.key
+            {{- end }}
             - name: NETSY_STATUS_PAGE
               value: {{ .Values.statusPage.enabled | quote }}
             {{- include "netsy.env" $args | nindent 12 }}
@@ -58,14 +62,18 @@ spec:
           resources: {{- toYaml .Values.electors.resources | nindent 12 }}
           volumeMounts:
             {{- include "netsy.mounts" $args | nindent 12 }}
+            {{- if include "netsy.hasCA" . }}
             - name: tls
               mountPath: /etc/netsy/tls
               readOnly: true
+            {{- end }}
         {{- with .Values.electors.extraContainers }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
       volumes:
         {{- include "netsy.volumes" $args | nindent 8 }}
+        {{- if include "netsy.hasCA" . }}
         {{- $id := include "netsy.electorID" . -}}
         {{- include "netsy.tlsVolume" (dict "root" . "role" "elector" "identity" $id "secret" .Values.tls.electorsSecret "dnsNames" $id) | nindent 8 }}
+        {{- end }}
 {{- end }}

@@ -25,6 +25,9 @@ spec:
     {{- with .Values.networkPolicy.clients }}
     - ports:
         - {port: client}
+        {{- if $.Values.service.plainText }}
+        - {port: plain}
+        {{- end }}
       from: {{- toYaml . | nindent 8 }}
     {{- end }}
     {{- with .Values.networkPolicy.metrics }}

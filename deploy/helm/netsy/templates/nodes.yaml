@@ -72,6 +72,7 @@ spec:
             - name: NETSY_ADVERTISE_ELECTION
               value: $(NETSY_NODE_ID).{{ include "netsy.nodesDomain" . }}:8443
             {{- end }}
+            {{- if include "netsy.hasCA" . }}
             - name: NETSY_TLS_CA
               value: /etc/netsy/tls/ca.crt
             {{- $base := ternary "tls" "$(NETSY_NODE_ID)" (eq .Values.tls.source "certManagerCSI") }}
@@ -79,6 +80,19 @@ spec:
               value: /etc/netsy/tls/{{ $base }}.crt
             - name: NETSY_TLS_KEY
               value: /etc/netsy/tls/{{ $base }}.key
+            {{- end }}
+            {{- if .Values.bucket }}
+            - name: NETSY_WITH_ELECTOR
+              value: {{ .Values.nodes.withElector | quote }}
+            - name: NETSY_WITH_COMPACTOR
+              value: "false"
+            {{- end }}
+            {{- if .Values.service.plainText }}
+            - name: NETSY_LISTEN_CLIENT_URLS
+              value: http://:2379
+            - name: NETSY_ADVERTISE_CLIENT_URLS
+              value: http://$(NETSY_NODE_ID).{{ include "netsy.nodesDomain" . }}:2379
+            {{- end }}
             - name: NETSY_VALUE_CACHE_MB
               value: {{ .Values.nodes.valueCacheMB | int | quote }}
             - name: NETSY_STATUS_PAGE
@@ -86,6 +100,9 @@ spec:
             {{- include "netsy.env" $args | nindent 12 }}
           ports:
             - {name: client, containerPort: 2378}
+            {{- if .Values.service.plainText }}
+            - {name: plain, containerPort: 2379}
+            {{- end }}
             - {name: peer, containerPort: 2381}
             {{- if .Values.nodes.withElector }}
             - {name: election, containerPort: 8443}
@@ -98,9 +115,11 @@ spec:
           resources: {{- toYaml .Values.nodes.resources | nindent 12 }}
           volumeMounts:
             {{- include "netsy.mounts" $args | nindent 12 }}
+            {{- if include "netsy.hasCA" . }}
             - name: tls
               mountPath: /etc/netsy/tls
               readOnly: true
+            {{- end }}
             - name: data
               mountPath: /var/lib/netsy
         {{- with .Values.nodes.extraContainers }}
@@ -108,11 +127,13 @@ spec:
         {{- end }}
       volumes:
         {{- include "netsy.volumes" $args | nindent 8 }}
+        {{- if include "netsy.hasCA" . }}
         {{- $dns := printf "${POD_NAME}.%s" (include "netsy.nodesDomain" .) -}}
         {{- /* the client service's names, too: etcd clients check host names */ -}}
         {{- $svc := printf "%s.%s.svc" (include "netsy.fullname" .) .Release.Namespace -}}
         {{- $names := printf "%s,%s,%s.%s,localhost" $dns $svc $svc .Values.clusterDomain -}}
         {{- include "netsy.tlsVolume" (dict "root" . "role" "peer" "identity" "${POD_NAME}" "secret" .Values.tls.nodesSecret "dnsNames" $names) | nindent 8 }}
+        {{- end }}
         {{- if not .Values.nodes.persistence.enabled }}
         - name: data
           emptyDir: {sizeLimit: {{ .Values.nodes.emptyDir.sizeLimit }}}

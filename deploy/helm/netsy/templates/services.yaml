@@ -13,6 +13,9 @@ spec:
     app.kubernetes.io/component: node
   ports:
     - {name: client, port: 2378, targetPort: client}
+    {{- if .Values.service.plainText }}
+    - {name: plain, port: 2379, targetPort: plain}
+    {{- end }}
     - {name: peer, port: 2381, targetPort: peer}
 ---
 # Any node that is ready.
@@ -32,3 +35,6 @@ spec:
     app.kubernetes.io/component: node
   ports:
     - {name: client, port: 2378, targetPort: client}
+    {{- if .Values.service.plainText }}
+    - {name: plain, port: 2379, targetPort: plain}
+    {{- end }}

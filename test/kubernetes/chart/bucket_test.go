@@ -1,0 +1,51 @@
+package chart
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// TestOnlyABucket: with a bucket's name alone the pods wait for no Secret and no driver, each has a name of its own in
+// trust/, and nothing is served in plain text.
+func TestOnlyABucket(t *testing.T) {
+	objs := mustRender(t, map[string]any{"bucket": "gs://my-bucket/prod"})
+	if len(objs.pods()) != 3 {
+		t.Fatalf("the objects are %v", keys(objs))
+	}
+	for component, pod := range objs.pods() {
+		for _, v := range pod.Spec.Volumes {
+			if v.Secret != nil || v.CSI != nil {
+				t.Errorf("%s waits for the volume %s", component, v.Name)
+			}
+		}
+		s := inSandbox(t, objs, "prod-netsy-0", pod.Spec)
+		for name := range s.env {
+			if strings.HasPrefix(name, "NETSY_TLS_") || name == "NETSY_LISTEN_CLIENT_URLS" || name == "NETSY_NODE_ID" && component == "elector" {
+				t.Errorf("%s has %s", component, name)
+			}
+		}
+		if s.env["NETSY_BUCKET"] != "gs://my-bucket/prod" || component == "node" && s.env["NETSY_WITH_ELECTOR"] != "false" {
+			t.Errorf("%s has the variables %v", component, s.env)
+		}
+		mustRun(t, s.environ(), pod.Spec.Containers[0].Command[0], "--validate")
+	}
+}
+
+// TestBucketWithCA: certificates that the values name are never dropped in silence.
+func TestBucketWithCA(t *testing.T) {
+	tls := map[string]any{"nodesSecret": "nodes", "electorsSecret": "electors"}
+	vals := map[string]any{"bucket": "s3://my-bucket", "tls": tls}
+	if spec := mustRender(t, vals).pods()["node"].Spec; !slices.ContainsFunc(spec.Volumes, func(v corev1.Volume) bool { return v.Secret != nil }) {
+		t.Errorf("the node's volumes are %v", spec.Volumes)
+	}
+	for _, missing := range []string{"nodesSecret", "electorsSecret"} {
+		tls["nodesSecret"], tls["electorsSecret"] = "nodes", "electors"
+		delete(tls, missing)
+		if _, err := render(t, release, vals); err == nil || !strings.Contains(err.Error(), missing) {
+			t.Errorf("without %s: %v", missing, err)
+		}
+	}
+}
