@@ -30,7 +30,7 @@ const referenceHead = `# Configuration
 
 <!-- Written from the tables in pkg/config by its test: go test ./pkg/config -update -->
 
-A cluster has one file, the same for all its processes:
+With [--bucket](guides/one-command.md) every setting has a default. Otherwise a cluster has one file, the same for all its processes:
 
 ` + "```jsonc" + `
 {

@@ -95,7 +95,7 @@ func TestWrongFirstAttempts(t *testing.T) {
 			m.Env[c.variable] = c.value
 		}
 		status := m.Run(strings.Fields(c.flag)...)
-		if last := m.Out.Tail(1); status == 0 || !strings.Contains(last, c.says) {
+		if last := lastLine(m.Proc); status == 0 || !strings.Contains(last, c.says) {
 			t.Errorf("%s%s: exit status %d, and no %q in the last line:\n%s", c.flag, c.variable, status, c.says, m.Out)
 		}
 		if delete(m.Env, c.variable); had {
@@ -107,7 +107,7 @@ func TestWrongFirstAttempts(t *testing.T) {
 	second := n.Node("second")
 	second.Wrapper, second.Args, second.Env, second.PlainAddr = m.Wrapper, []string{"--bucket", "s3://netsy/second"}, m.Env, ""
 	second.Env["NETSY_BIND_HEALTH"] = ":8081"
-	if second.Run() == 0 || !strings.Contains(second.Out.Tail(1), "127.0.0.1:2379 is already in use") {
+	if second.Run() == 0 || !strings.Contains(lastLine(second.Proc), "127.0.0.1:2379 is already in use") {
 		t.Errorf("a second node on the machine:\n%s", second.Out)
 	}
 }

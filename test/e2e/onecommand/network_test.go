@@ -137,3 +137,8 @@ func (m *machine) etcdctl(want string, args ...string) {
 		return nil
 	})
 }
+
+func lastLine(p *proc.Proc) string {
+	out := strings.TrimSpace(p.Out.String())
+	return out[strings.LastIndexByte(out, '\n')+1:]
+}

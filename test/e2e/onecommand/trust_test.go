@@ -30,7 +30,7 @@ func TestRevokedNode(t *testing.T) {
 	c := cluster.Start(t, cluster.BucketOnly(), cluster.Nodes(3))
 	revoked := c.AwaitPrimary()
 	must(t, c.Bucket.Open().Delete(t.Context(), "trust/peer/"+revoked.ID, objectstore.Always()))
-	if status := revoked.Exit(2 * time.Minute); status != 78 || !strings.Contains(revoked.Out.Tail(1), "this process was revoked") {
+	if status := revoked.Exit(2 * time.Minute); status != 78 || !strings.Contains(lastLine(revoked.Proc), "this process was revoked") {
 		t.Errorf("exit status %d:\n%s", status, revoked.Out)
 	}
 	awaitPut(c, cluster.Except(c.Nodes(), revoked)[0], "key")
@@ -75,7 +75,7 @@ func TestKindOfTrust(t *testing.T) {
 			t.Errorf("a change while the node runs: %+v", r)
 		}
 		m.Stop()
-		if m.Env = step.env; m.Run() == 0 || !strings.Contains(m.Out.Tail(1), "netsyctl cluster trust "+step.kind) {
+		if m.Env = step.env; m.Run() == 0 || !strings.Contains(lastLine(m.Proc), "netsyctl cluster trust "+step.kind) {
 			t.Errorf("a node of the other kind:\n%s", m.Out)
 		}
 		if left, _ := filepath.Glob(filepath.Join(c.Bucket.Dir, "trust/*/*")); len(left) > 0 {
