@@ -122,7 +122,13 @@ func runNode(ctx context.Context, p *config.Process, withElector bool, etcd *etc
 	pages, closePage := d.withStatusPage(n.HealthHandler(electorState), config.NodeProgram, n.ClusterState, nil)
 	defer closePage()
 	g.Go(func() error { return health.serve(electing, pages) }) // it says so while the node hands over
-	g.Go(func() error { return d.watchCertificates(ctx, n.ClusterState) })
+	g.Go(func() error {
+		err := d.watchCertificates(ctx, n.ClusterState)
+		if err != nil {
+			endElecting() // no node accepts this elector any more, so another one must get the lock at once
+		}
+		return err
+	})
 	if p.Bucket != "" {
 		g.Go(func() error { d.explainIsolation(ctx, n.Readiness); return nil })
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"time"
 
@@ -103,13 +102,11 @@ func (d *process) succeedPredecessor(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if u, err := url.Parse(old.PeerURLs[0]); err == nil {
-		asking, cancel := context.WithTimeout(ctx, predecessorTimeout)
-		defer cancel()
-		if _, _, err := d.source.ServerExpiry(asking, u.Host, identity.ExpectNode(d.Cluster.ClusterID, d.NodeID)); err == nil {
-			return fmt.Errorf("node %s runs already, and answers at %s: stop it first; or, if two machines have the same host name, "+
-				"give this one another --node-id", d.NodeID, u.Host)
-		}
+	asking, cancel := context.WithTimeout(ctx, predecessorTimeout)
+	defer cancel()
+	if _, _, err := d.source.ServerExpiry(asking, old.PeerAddress(), identity.ExpectNode(d.Cluster.ClusterID, d.NodeID)); err == nil {
+		return fmt.Errorf("node %s runs already, and answers at %s: stop it first; or, if two machines have the same host name, "+
+			"give this one another --node-id", d.NodeID, old.PeerAddress())
 	}
 	if slices.Contains(old.PeerURLs, "https://"+d.AdvertisePeer) && slices.Contains(old.ClientURLs, "https://"+d.AdvertiseClient) {
 		return nil

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/url"
 	"sync"
 	"time"
 
@@ -36,10 +35,10 @@ func (d *process) explainIsolation(ctx context.Context, readiness func() node.Re
 	}
 	var wg sync.WaitGroup
 	for _, n := range nodes {
-		if u, err := url.Parse(n.PeerURLs[0]); err == nil && n.NodeID != d.NodeID {
+		if n.NodeID != d.NodeID {
 			wg.Go(func() {
-				if why := d.whyUnreachable(ctx, n.NodeID, u.Host); why != "" && ctx.Err() == nil {
-					d.log.Warn(why, "event", logevent.PeerUnreachable, "node_id", n.NodeID, "address", u.Host)
+				if why := d.whyUnreachable(ctx, n.NodeID, n.PeerAddress()); why != "" && ctx.Err() == nil {
+					d.log.Warn(why, "event", logevent.PeerUnreachable, "node_id", n.NodeID, "address", n.PeerAddress())
 				}
 			})
 		}

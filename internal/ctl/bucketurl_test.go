@@ -1,0 +1,88 @@
+package ctl
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
+)
+
+func TestEveryConfigFlagHasABucketFlag(t *testing.T) {
+	var walk func([]*cli.Command)
+	walk = func(commands []*cli.Command) {
+		for _, c := range commands {
+			count := func(name string) (n int) {
+				return len(slices.DeleteFunc(slices.Clone(c.Flags), func(f cli.Flag) bool { return f.Names()[0] != name }))
+			}
+			if count("config") > 0 && count("bucket") != 1 {
+				t.Errorf("%s has %d flags --bucket", c.Name, count("bucket"))
+			}
+			walk(c.Subcommands)
+		}
+	}
+	walk(App().Commands)
+}
+
+// TestWhichBucket: a flag goes before a variable, and that before the current context. The error names the bucket that
+// was chosen, because none of them exists.
+func TestWhichBucket(t *testing.T) {
+	dir := t.TempDir()
+	contexts, file := filepath.Join(dir, "contexts.json"), filepath.Join(dir, "cluster.jsonc")
+	for name, text := range map[string]string{
+		contexts: `{"current": "a", "contexts": {"a": {"bucket": "current"}, "b": {"bucket": "file:///missing/named"}}}`,
+		file:     `{"cluster_id": "prod", "storage": {"provider": "file", "bucket_name": "/missing/of-file"}}`,
+	} {
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv("NETSY_CONTEXTS", contexts)
+	for _, c := range []struct{ variable, args, says string }{
+		{"", "cluster show", filepath.Join(dir, "current")},
+		{"/missing/variable", "cluster show", "/missing/variable"},
+		{"/missing/variable", "cluster show --bucket /missing/after", "/missing/after"},
+		{"/missing/variable", "--bucket /missing/before cluster show", "/missing/before"},
+		{"/missing/variable", "--bucket /missing/before verify", "/missing/before"},
+		{"/missing/variable", "cluster show --context b", "/missing/named"},
+		{"/missing/variable", "cluster show --config " + file, "/missing/of-file"},
+		{"", "cluster show --bucket /missing/other --config " + file, "keep one of them"},
+		{"", "cluster show --bucket /missing/other --context b", "give one"},
+		{"", "verify --bucket /missing/other --dir " + dir, "give one"},
+		{"", "status --bucket s3:/typo", "must be s3://"},
+	} {
+		t.Setenv("NETSY_BUCKET", c.variable)
+		if _, err := run(t, strings.Fields(c.args)...); err == nil || !strings.Contains(err.Error(), c.says) {
+			t.Errorf("NETSY_BUCKET=%s netsyctl %s: got %v, want %q", c.variable, c.args, err, c.says)
+		}
+	}
+}
+
+func TestCertificatesLeaveABucketEmpty(t *testing.T) {
+	b := &bucket{store: memstore.New(time.Now)}
+	put := func(key string) {
+		if _, err := b.store.Put(t.Context(), key, []byte("x"), objectstore.Always()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i := range 10 {
+		put(fmt.Sprint("trust/peer/", i))
+	}
+	if _, err := b.soleSnapshot(t.Context()); err != nil {
+		t.Errorf("with only certificates: %v", err)
+	}
+	for i := range 10 {
+		put(fmt.Sprint("zoo/", i))
+		if _, err := b.soleSnapshot(t.Context()); !errors.Is(err, errNotEmpty) || !strings.Contains(err.Error(), "zoo/0") {
+			t.Errorf("with %d objects behind the certificates: %v", i+1, err)
+		}
+	}
+}
