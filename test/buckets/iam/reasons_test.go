@@ -11,15 +11,15 @@ var prober = reason{"objectstore.Probe", "at each start: tries whether the store
 
 // Of trust through the bucket.
 var (
-	trusting = reason{"trust.Member.Run", "without a CA: the others' certificates"}
-	trusted  = reason{"trust.Member.Publish, trust.Member.Leave", "without a CA: its own certificate, from start to stop"}
+	readsTrust  = reason{"trust.Member.Run", "without a CA: the others' certificates"}
+	writesTrust = reason{"trust.Member.Publish, trust.Member.Leave", "without a CA: its own certificate, from start to stop"}
 )
 
 // reasons are one for each role and key of the policies; deploy/iam/README.md shows when.
 var reasons = map[string]map[string]reason{
 	"node": {
-		"trust/*":               trusting,
-		"trust/peer/*":          trusted,
+		"trust/*":               readsTrust,
+		"trust/peer/*":          writesTrust,
 		"cluster.json":          {"registry.Cluster, registry.UpdateAsPrimary", "reads it at start, every 25 s as Primary, for some reads, and before a change; the Primary writes durability mode and compaction"},
 		"members.json":          {"clusterview.Registered", "the status page"},
 		"nodes/*":               {"registry.RegisterNode", "writes its own and reads all at each start, as the status page does"},
@@ -31,8 +31,8 @@ var reasons = map[string]map[string]reason{
 		"probe/*":               prober,
 	},
 	"elector": {
-		"trust/*":               trusting,
-		"trust/elector/*":       trusted,
+		"trust/*":               readsTrust,
+		"trust/elector/*":       writesTrust,
 		"cluster.json":          {"registry.Cluster, registry.SwapCluster, registry.CreateCluster", "when it begins to lead, and in each election"},
 		"members.json":          {"registry.Members, registry.AssignMembers", "at start, and when a node is new"},
 		"nodes/*":               {"registry.Refresh, registry.Deregister, registry.DeleteNode", "finds the nodes, and deregisters those that are gone"},
