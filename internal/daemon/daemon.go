@@ -131,13 +131,15 @@ const certificatesEvery = 30 * time.Second
 
 // watchCertificates does that until ctx ends, or follows the certificates in the bucket. known returns the elector's word.
 func (d *process) watchCertificates(ctx context.Context, known func() *pb.ClusterState) error {
-	if d.member != nil {
-		return d.followTrust(ctx, known)
-	}
 	var listeners sync.WaitGroup
 	defer listeners.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	if d.listenerTLS != nil {
 		listeners.Go(func() { d.listenerTLS.Watch(ctx, certificatesEvery) })
+	}
+	if d.member != nil {
+		return d.followTrust(ctx, known)
 	}
 	d.source.Watch(ctx, certificatesEvery)
 	return nil
