@@ -56,7 +56,7 @@ func TestMigration(t *testing.T) {
 	old.store.Stop()
 
 	moved := prepareOn(t, harness.TargetNetsy)
-	moved.store.Netsy.Ctl("import", "etcd", "--snapshot", file)
+	moved.store.Netsy.Ctl("import", "etcd", "--keep-revisions", "--snapshot", file)
 	moved.store.Start()
 	moved.store.Nodes[0].AwaitReady()
 	got, now := everyKey(t, moved.store)
@@ -127,7 +127,7 @@ func testLiveMigration(t *testing.T, from string) {
 	keys, revision := everyKey(t, old.store)
 
 	moved := prepareOn(t, harness.TargetNetsy)
-	moved.store.Netsy.Ctl("import", "etcd", "--from", old.store.Endpoints[0])
+	moved.store.Netsy.Ctl("import", "etcd", "--keep-revisions", "--from", old.store.Endpoints[0])
 	old.store.Stop()
 	moved.store.Start()
 	moved.store.Nodes[0].AwaitReady()

@@ -46,6 +46,33 @@ func (h *history) check(t testing.TB, c *clientv3.Client) {
 	equal(t, "events", eventsFrom(t, c, h.from, h.to), h.events)
 }
 
+// TestImportJumps: by default an import of Kubernetes' keys keeps the state, and compacts all of etcd's revisions.
+func TestImportJumps(t *testing.T) {
+	e := startEtcd(t, t.TempDir())
+	newWorkload(t, e.Client, false).run(50)
+	h := remember(t, e, 2)
+	status, err := e.Status(within(t), e.Endpoints()[0])
+	check(t, err)
+	e.stop()
+
+	p := newPlace(t)
+	for _, want := range []string{"imported", "already imported"} {
+		if done := p.mustCtl(t, "import", "etcd", "--snapshot", h.file); done["result"] != want || done["jumped_to"] != done["start_revision"] {
+			t.Errorf("%v", done)
+		}
+	}
+	n := p.start(t)
+	equal(t, "keys", stateAt(t, n.Client, 0), h.present)
+	if r := <-n.Watch(within(t), "", clientv3.WithPrefix(), clientv3.WithRev(h.to+2)); !errors.Is(r.Err(), rpctypes.ErrCompacted) {
+		t.Errorf("a watch that has seen a write after the snapshot: %+v", r)
+	}
+	put, err := n.Put(within(t), "/registry/new", "")
+	check(t, err)
+	if put.Header.RaftTerm <= status.RaftTerm {
+		t.Errorf("raft_term %d after etcd's %d", put.Header.RaftTerm, status.RaftTerm)
+	}
+}
+
 // TestImport takes an etcd with a history, half of it compacted, to Netsy.
 func TestImport(t *testing.T) {
 	e := startEtcd(t, t.TempDir())
@@ -59,12 +86,12 @@ func TestImport(t *testing.T) {
 	e.stop()
 
 	p := newPlace(t)
-	dry := p.mustCtl(t, "import", "etcd", "--snapshot", h.file, "--dry-run")
-	done := p.mustCtl(t, "import", "etcd", "--snapshot", h.file)
+	dry := p.mustCtl(t, "import", "etcd", "--keep-revisions", "--snapshot", h.file, "--dry-run")
+	done := p.mustCtl(t, "import", "etcd", "--keep-revisions", "--snapshot", h.file)
 	if done["result"] != "imported" || dry["records"] != done["records"] || done["start_revision"] != float64(h.to+1) || done["purged_revision"] != float64(compacted) {
 		t.Errorf("%v after %v", done, dry)
 	}
-	if again := p.mustCtl(t, "import", "etcd", "--snapshot", h.file); again["result"] != "already imported" {
+	if again := p.mustCtl(t, "import", "etcd", "--keep-revisions", "--snapshot", h.file); again["result"] != "already imported" {
 		t.Errorf("a second import: %v", again)
 	}
 	p.verify(t)
@@ -84,7 +111,7 @@ func TestImport(t *testing.T) {
 	if watch.CompactRevision != compacted+1 {
 		t.Errorf("a watch from the compaction: %+v", watch)
 	}
-	if _, err := p.ctl(t, "import", "etcd", "--snapshot", h.file); err == nil || !strings.Contains(err.Error(), "cluster.json") {
+	if _, err := p.ctl(t, "import", "etcd", "--keep-revisions", "--snapshot", h.file); err == nil || !strings.Contains(err.Error(), "cluster.json") {
 		t.Errorf("an import into a cluster that has begun: %v", err)
 	}
 	n.stop(t)
@@ -105,7 +132,7 @@ func TestImportOfAnEtcdThatNeverCompacted(t *testing.T) {
 	h := remember(t, e, 2)
 	e.stop()
 	p := newPlace(t)
-	if done := p.mustCtl(t, "import", "etcd", "--snapshot", h.file); done["purged_revision"] != float64(1) {
+	if done := p.mustCtl(t, "import", "etcd", "--keep-revisions", "--snapshot", h.file); done["purged_revision"] != float64(1) {
 		t.Errorf("%v", done)
 	}
 	n := p.start(t)
@@ -120,7 +147,7 @@ func TestImportOfAnEmptyEtcd(t *testing.T) {
 	file := e.save(t)
 	e.stop()
 	p := newPlace(t)
-	p.mustCtl(t, "import", "etcd", "--snapshot", file)
+	p.mustCtl(t, "import", "etcd", "--keep-revisions", "--snapshot", file)
 	n := p.start(t)
 	equal(t, "keys", stateAt(t, n.Client, 0), []string{"0 keys"})
 	if rev := revision(t, n.Client); rev < 2 {
@@ -143,7 +170,7 @@ func TestLeasesGoOn(t *testing.T) {
 	h := remember(t, e, 2)
 	e.stop()
 	p := newPlace(t)
-	if done := p.mustCtl(t, "import", "etcd", "--snapshot", h.file); done["leases"] != float64(2) {
+	if done := p.mustCtl(t, "import", "etcd", "--keep-revisions", "--snapshot", h.file); done["leases"] != float64(2) {
 		t.Errorf("%v", done)
 	}
 	started := time.Now()
@@ -200,10 +227,10 @@ func TestLeasesKeepTheirIDs(t *testing.T) {
 		p.verify(t)
 	}
 	first := newPlace(t).withEtcdAPI(t)
-	first.mustCtl(t, "import", "etcd", "--from", e.Endpoints()[0])
+	first.mustCtl(t, "import", "etcd", "--keep-revisions", "--from", e.Endpoints()[0])
 	file, _ := first.export(t)
 	goesOn(first)
 	second := newPlace(t).withEtcdAPI(t)
-	second.mustCtl(t, "import", "etcd", "--snapshot", file)
+	second.mustCtl(t, "import", "etcd", "--keep-revisions", "--snapshot", file)
 	goesOn(second)
 }

@@ -20,7 +20,7 @@ func TestKine(t *testing.T) {
 	check(t, err)
 	last := revision(t, c)
 	p := newPlace(t)
-	if done := p.mustCtl(t, "import", "etcd", "--from", c.Endpoints()[0]); done["result"] != "imported" || done["etcd_revision"] != float64(last) {
+	if done := p.mustCtl(t, "import", "etcd", "--keep-revisions", "--from", c.Endpoints()[0]); done["result"] != "imported" || done["etcd_revision"] != float64(last) {
 		t.Errorf("%v", done)
 	}
 	n := p.start(t)

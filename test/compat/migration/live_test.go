@@ -59,17 +59,17 @@ func live(t *testing.T, version string, e *clientv3.Client) {
 	check(t, err)
 
 	p := newPlace(t)
-	if _, err := p.ctl(t, "import", "etcd", "--from", from); err == nil || !strings.Contains(err.Error(), "user name is empty") {
+	if _, err := p.ctl(t, "import", "etcd", "--keep-revisions", "--from", from); err == nil || !strings.Contains(err.Error(), "user name is empty") {
 		t.Errorf("without a user: %v", err)
 	}
-	done := p.mustCtl(t, "import", "etcd", "--from", from, "--user", "root:secret")
+	done := p.mustCtl(t, "import", "etcd", "--keep-revisions", "--from", from, "--user", "root:secret")
 	if done["result"] != "imported" || done["etcd_revision"] != float64(last) || done["start_revision"] != float64(last+1) {
 		t.Errorf("%v", done)
 	}
 	if said := fmt.Sprint(done["warnings"]); !strings.Contains(said, "1 users and 0 roles are not taken over") {
 		t.Errorf("of the users it says %s", said)
 	}
-	if again := p.mustCtl(t, "import", "etcd", "--from", from, "--user", "root:secret"); again["result"] != "already imported" {
+	if again := p.mustCtl(t, "import", "etcd", "--keep-revisions", "--from", from, "--user", "root:secret"); again["result"] != "already imported" {
 		t.Errorf("a second import: %v", again)
 	}
 	p.verify(t)

@@ -19,7 +19,7 @@ func TestImportOfEtcd35(t *testing.T) {
 	}
 	check(t, json.Unmarshal(b, &said))
 	p := newPlace(t)
-	done := p.mustCtl(t, "import", "etcd", "--snapshot", dir+"etcd.db")
+	done := p.mustCtl(t, "import", "etcd", "--keep-revisions", "--snapshot", dir+"etcd.db")
 	if done["leases"] != float64(1) || done["purged_revision"] != float64(said.Compacted) {
 		t.Errorf("%v", done)
 	}

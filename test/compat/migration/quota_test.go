@@ -51,7 +51,7 @@ func TestQuotasSurviveEtcd(t *testing.T) {
 	_, err = e.Defragment(within(t), e.Endpoints()[0]) // which writes the database anew
 	check(t, err)
 	p := newPlace(t).withEtcdAPI(t)
-	if done := p.mustCtl(t, "import", "etcd", "--snapshot", e.save(t)); done["quotas"] != float64(1) {
+	if done := p.mustCtl(t, "import", "etcd", "--keep-revisions", "--snapshot", e.save(t)); done["quotas"] != float64(1) {
 		t.Errorf("%v", done)
 	}
 	p.verify(t)

@@ -20,7 +20,7 @@ func TestThreeNodes(t *testing.T) {
 	h := remember(t, e, compacted+1)
 	e.stop()
 	p := newPlace(t)
-	p.mustCtl(t, "import", "etcd", "--snapshot", h.file)
+	p.mustCtl(t, "import", "etcd", "--keep-revisions", "--snapshot", h.file)
 	n := p.start(t, 3)
 	_, err = n.Put(within(t), "/registry/new", "")
 	check(t, err)

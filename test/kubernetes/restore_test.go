@@ -1,0 +1,110 @@
+package kubernetes_test
+
+import (
+	"context"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/informers"
+
+	"github.com/netsy-io/netsy/test/internal/cluster"
+	"github.com/netsy-io/netsy/test/internal/proc"
+	"github.com/netsy-io/netsy/test/kubernetes/harness"
+)
+
+// TestRestoreUnderAPIServer restores an earlier moment twice from one bucket, while kube-apiserver and an informer keep
+// running. Each time both must show exactly the restored objects within 30 s.
+func TestRestoreUnderAPIServer(t *testing.T) {
+	onlyOnNetsy(t)
+	explained := append([]harness.Explained{
+		{Pattern: regexp.MustCompile(`compact failed: .*required revision has been compacted`), Reason: "the jump has compacted further"},
+	}, explainedLoss...)
+	last := harness.CleanUpLast(t)
+	c := prepare(t, harness.NewStore(last, target, "kubernetes", oneNode), harness.Options{EventTTL: eventTTL, CompactionInterval: harness.DefaultInterval}, explained...)
+	c.store.Start()
+	c.startAPI(t)
+	netsy, ns := c.store.Netsy, c.namespace(t, "restored")
+	configMaps := c.client.CoreV1().ConfigMaps(ns)
+	var seen uint64
+	wrote := func(o *corev1.ConfigMap, err error) {
+		t.Helper()
+		check(t, err)
+		if revisionOf(o) <= seen {
+			t.Errorf("%s has revision %d, and clients have seen %d", o.Name, revisionOf(o), seen)
+		}
+		seen = revisionOf(o)
+	}
+	create := func(name string) {
+		wrote(configMaps.Create(t.Context(), configMap(name, "first"), metav1.CreateOptions{}))
+	}
+
+	factory := informers.NewSharedInformerFactoryWithOptions(c.client, 0, informers.WithNamespace(ns))
+	informer := factory.Core().V1().ConfigMaps().Informer()
+	stop := make(chan struct{})
+	factory.Start(stop)
+	defer func() { close(stop); factory.Shutdown() }()
+
+	// versions maps the names of the objects to their resourceVersion.
+	versions := func(ctx context.Context, resourceVersion string) map[string]string {
+		found := map[string]string{}
+		if list, err := configMaps.List(ctx, metav1.ListOptions{ResourceVersion: resourceVersion}); err == nil {
+			for _, o := range list.Items {
+				found[o.Name] = o.ResourceVersion
+			}
+		}
+		return found
+	}
+	everybodyShows := func(want map[string]string) {
+		t.Helper()
+		ctx, cancel := proc.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		began := time.Now()
+		for {
+			informed := map[string]string{}
+			for _, o := range informer.GetStore().List() {
+				informed[o.(*corev1.ConfigMap).Name] = o.(*corev1.ConfigMap).ResourceVersion
+			}
+			views := []map[string]string{versions(ctx, ""), versions(ctx, "0"), informed}
+			if !slices.ContainsFunc(views, func(v map[string]string) bool { return !maps.Equal(v, want) }) {
+				t.Logf("all show the right objects after %v", time.Since(began))
+				return
+			}
+			select {
+			case <-ctx.Done():
+				t.Fatalf("a consistent list, the watch cache and the informer have %v, want %v", views, want)
+			case <-time.After(200 * time.Millisecond):
+			}
+		}
+	}
+
+	create("changed")
+	create("deleted")
+	good := versions(t.Context(), "")
+	netsy.Ctl("pin", "add", "good")
+	source := netsy.ConfigFileWith(netsy.Bucket.Storage())
+	for _, stray := range []string{"stray-1", "stray-2"} {
+		check(t, configMaps.Delete(t.Context(), "deleted", metav1.DeleteOptions{}))
+		wrote(configMaps.Update(t.Context(), configMap("changed", stray), metav1.UpdateOptions{}))
+		create(stray)
+		everybodyShows(versions(t.Context(), ""))
+
+		c.store.Stop()
+		restored := cluster.Directory(last)
+		netsy.Ctl("restore", "--config", source, "--to-pin", "good", "--into-config", netsy.ConfigFileWith(restored.Storage()))
+		netsy.UseBucket(restored)
+		for _, m := range netsy.Nodes() {
+			check(t, os.RemoveAll(m.DataDir))
+		}
+		c.store.Start()
+		c.store.Nodes[0].AwaitReady()
+		everybodyShows(good)
+	}
+	create("new")
+	everybodyShows(versions(t.Context(), ""))
+}
