@@ -92,7 +92,7 @@ var stories = map[string]story{
 		s.StopAll() // processes that start notice at once, and others within 30 s
 		s.must(os.RemoveAll(s.Bucket.Dir))
 		s.must(os.Mkdir(s.Bucket.Dir, 0o700))
-		s.Node("node-1").Start().AwaitHealth("/readyz", "has noticed", func(h proc.Health) bool { return h.Code == "history" })
+		s.Node("node-1").Start().AwaitHealth("/readyz", "has noticed", func(h proc.Health) bool { return strings.Contains(h.Reason, "the bucket was emptied") })
 		run("--yes")
 		for _, elector := range s.Electors() {
 			elector.Start()
