@@ -151,7 +151,7 @@ func (b *bucket) addPin(c *cli.Context, name string, at moment.Moment, lifetime 
 	if err != nil {
 		return pin.Pin{}, nil, err
 	}
-	o := restore.Options{Source: b.store, Dir: c.String("temp-dir"), Progress: p.records}
+	o := restore.Options{Source: b.store, Tail: nodesTail(c, b.store, b.clusterID), Dir: c.String("temp-dir"), Progress: p.records}
 	if o.Target, err = targetOf(ctx, at, b.store); err != nil {
 		return pin.Pin{}, nil, err
 	}

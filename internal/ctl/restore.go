@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/ctl/moment"
+	"github.com/netsy-io/netsy/internal/ctl/replay"
 	"github.com/netsy-io/netsy/internal/ctl/restore"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
@@ -31,8 +32,8 @@ source is only read, and its cluster may run, but the two must never serve the s
 
 The result ends before the first record that was written after the time. Times are by the Primaries'
 clocks, checked against the object store's: where they disagree there is a warning. Writes that aren't
-in the bucket yet are left out, with a warning. If history no longer reaches the point that you want,
-the message names the nearest ones left.
+in the bucket yet come from a node; if none can be asked, they are left out with a warning. If history no
+longer reaches the point that you want, the message names the nearest ones left.
 
 If the history holds Kubernetes' keys, the new cluster's revisions jump far above all that clients have
 seen, so that kube-apiserver may keep running. For other clients that watch, give --bump-revision.
@@ -45,7 +46,7 @@ The copy in a second bucket is restored to its end, unless you name a moment, an
 			&cli.Int64Flag{Name: "to-revision", Usage: "the last revision to keep"},
 			&cli.StringFlag{Name: "to-time", Usage: `keep what was written by then: "10m ago", "3d ago", "now", or RFC 3339`},
 			&cli.StringFlag{Name: "to-pin", Usage: "the `NAME` of a pin (see netsyctl pin list)"},
-		}, intoFlags(), jumpFlags(), []cli.Flag{
+		}, intoFlags(), jumpFlags(), tlsFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Usage: "show where the result would end, and write nothing"},
 			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"},
 			outputFlag(),
@@ -69,6 +70,7 @@ type restoring struct {
 	*progress
 	source    objectstore.Store
 	clusterID string // of the source; empty: it says so itself
+	tail      replay.Tail
 	target    restore.Target
 	dir       string
 	into      place
@@ -120,6 +122,7 @@ func runRestore(c *cli.Context) error {
 	if r.source, r.clusterID, err = openSource(c); err != nil {
 		return err
 	}
+	r.tail = nodesTail(c, r.source, r.clusterID)
 	if r.target, err = targetOf(c.Context, to, r.source); err != nil {
 		return err
 	}
@@ -236,7 +239,7 @@ func (r *restoring) run(ctx context.Context) (result restoreResult, err error) {
 	}
 	r.step("reading %s", r.source)
 	d, made, err := restore.Make(ctx, restore.Options{
-		Source: r.source, Target: r.target, Dir: r.dir,
+		Source: r.source, Tail: r.tail, Target: r.target, Dir: r.dir,
 		Jump: r.jump.when, Past: r.jump.past.With(record.Pos{Epoch: cluster.Epoch, Revision: cluster.Loss.Until}),
 		Progress: r.records,
 	})
@@ -249,7 +252,7 @@ func (r *restoring) run(ctx context.Context) (result restoreResult, err error) {
 	if made.Jumped {
 		result.JumpedTo = made.Last.Revision
 	}
-	switch atEnd := r.target.Revision == 0 && made.Next == nil; { // the log ends before that time
+	switch atEnd := r.target.Revision == 0 && made.Next == nil && !made.FromNode; { // the log ends before that time
 	case atEnd && marker != nil:
 		result.Warnings = []string{missingFromCopy(marker, &result)}
 	case atEnd && unknown != nil:
