@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/net/netutil"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
@@ -112,7 +111,7 @@ func (d *process) openMetricsListeners() (*metricsListeners, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &metricsListeners{metrics: promhttp.HandlerFor(d.metrics, promhttp.HandlerOpts{})}
+	m := &metricsListeners{metrics: etcdapi.MetricsHandler(d.metrics)}
 	starting := etcdapi.StartingProbes(m.metrics, d.startingReason)
 	m.handler.Store(&starting)
 

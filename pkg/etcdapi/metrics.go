@@ -3,9 +3,14 @@ package etcdapi
 import (
 	"context"
 	"errors"
+	"net/http"
+	"slices"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	dto "github.com/prometheus/client_model/go"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/mem"
@@ -35,6 +40,24 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		sent:     counter("etcd_network_client_grpc_sent_bytes_total", "Bytes of the gRPC messages sent to clients."),
 		received: counter("etcd_network_client_grpc_received_bytes_total", "Bytes of the gRPC messages received from clients."),
 	}
+}
+
+// MetricsHandler serves /metrics where etcd does. It leaves out the calls between Netsy's own processes: in etcd,
+// grpc_server_* counts only clients, and its alerts would take the streams that end with every term for failures.
+func MetricsHandler(all prometheus.Gatherer) http.Handler {
+	return promhttp.HandlerFor(prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+		families, err := all.Gather()
+		for _, f := range families {
+			f.Metric = slices.DeleteFunc(f.Metric, isOwnCall)
+		}
+		return slices.DeleteFunc(families, func(f *dto.MetricFamily) bool { return len(f.Metric) == 0 }), err
+	}), promhttp.HandlerOpts{})
+}
+
+func isOwnCall(m *dto.Metric) bool {
+	return slices.ContainsFunc(m.Label, func(l *dto.LabelPair) bool {
+		return l.GetName() == "grpc_service" && strings.HasPrefix(l.GetValue(), "netsy.")
+	})
 }
 
 // propose is onPrimary for a write, which etcd's metrics call a proposal.

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health"
@@ -56,7 +55,7 @@ func (n *Node) clientServers(hs *health.Server) []clientServer {
 	all := []clientServer{port}
 	for _, l := range n.listeners {
 		s := server(l)
-		s.handler = n.api.ListenerHTTP(s.grpc, promhttp.HandlerFor(n.o.Metrics, promhttp.HandlerOpts{}), n.o.Listeners.HTTP)
+		s.handler = n.api.ListenerHTTP(s.grpc, etcdapi.MetricsHandler(n.o.Metrics), n.o.Listeners.HTTP)
 		all = append(all, s)
 	}
 	return all

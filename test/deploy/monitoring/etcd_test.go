@@ -28,6 +28,9 @@ const etcdAlertsFile = "testdata/etcd/alerts.json"
 // speedup is how much faster time runs for etcd's alerts: a minute of theirs is a second here. Thresholds stay.
 const speedup = 60
 
+// shortestWindow keeps windows and waits above the time of an election or a ping, which don't get faster.
+const shortestWindow = 6 * time.Second
+
 // longestAlert is how long the slowest of them needs to fire, at that speed.
 const longestAlert = 22 * time.Second
 
@@ -213,10 +216,13 @@ func (p *prom) etcdAlertsAreQuiet(t *testing.T) {
 // fasterRules writes etcd's alerts with every duration divided by speedup, and returns the file.
 func fasterRules(t *testing.T) string {
 	faster := func(text string) string {
-		return regexp.MustCompile(`\b\d+[smh]\b`).ReplaceAllStringFunc(text, func(s string) string {
-			d, err := time.ParseDuration(s)
+		return regexp.MustCompile(`:?\b\d+[smh]\b`).ReplaceAllStringFunc(text, func(s string) string {
+			d, err := time.ParseDuration(strings.TrimPrefix(s, ":"))
 			must(t, err)
-			return fmt.Sprintf("%dms", (d / speedup).Milliseconds())
+			if s[0] == ':' { // the step of a subquery
+				return fmt.Sprintf(":%dms", (d / speedup).Milliseconds())
+			}
+			return fmt.Sprintf("%dms", max(d/speedup, shortestWindow).Milliseconds())
 		})
 	}
 	rules := readRules(t, etcdAlertsFile)
