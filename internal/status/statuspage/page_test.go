@@ -119,7 +119,7 @@ func TestCost(t *testing.T) {
 			time.Sleep(time.Second)
 			get(p, "GET", "/status.json")
 		}
-		if n := w.requests(); n > 10*25 || w.asked.Load() > 301 {
+		if n := w.requests(); n > 10*30 || w.asked.Load() > 301 {
 			t.Errorf("ten minutes: the nodes were asked %d times, object storage %d times", w.asked.Load(), n)
 		}
 		w.asked.Store(0)

@@ -19,6 +19,8 @@ const (
 	// listEvery is for what costs listings: who is registered, the end of the object log, the
 	// newest snapshot. Another 12 requests a minute.
 	listEvery = time.Minute
+	// reachEvery is for how far back one can go, which costs up to 20 requests and changes slowly.
+	reachEvery = 5 * time.Minute
 )
 
 const (
@@ -63,7 +65,7 @@ type bucket struct {
 
 // seen says how the bucket was seen: when each part was last read (zero: never), and what follows.
 type seen struct {
-	Leadership, Registered, End, Snapshots, Backup time.Time
+	Leadership, Registered, End, Snapshots, Backup, Reach time.Time
 
 	// Renewed is since when the elector's lock has been seen as it is. It is older than the lock's
 	// lifetime only if nobody renews it.
@@ -109,7 +111,18 @@ func (p *Page) readParts(ctx context.Context, b *bucket, keep func(bucket)) erro
 	if part(ctx, &b.parts.Backup, &b.seen.Backup, listEvery, r.Backup) != nil { // an older IAM policy may not grant that key
 		b.seen.Backup = time.Now()
 	}
-	return part(ctx, &b.parts.Snapshots, &b.seen.Snapshots, listEvery, r.Snapshots)
+	if err := part(ctx, &b.parts.Snapshots, &b.seen.Snapshots, listEvery, r.Snapshots); err != nil {
+		return err
+	}
+	keep(*b)
+	every := reachEvery
+	if b.parts.Reach != nil && b.parts.Reach.Oldest == nil { // a new cluster is about to write its first chunk
+		every = 0
+	}
+	if part(ctx, &b.parts.Reach, &b.seen.Reach, every, r.Reach) != nil { // an older IAM policy may not grant the pins
+		b.parts.Reach, b.seen.Reach = nil, time.Now()
+	}
+	return nil
 }
 
 // part reads one part, if it was last read as long ago as every.

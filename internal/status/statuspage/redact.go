@@ -19,6 +19,7 @@ import (
 func public(v *clusterview.View) {
 	v.Store, _, _ = strings.Cut(v.Store, ":") // the provider
 	publicBackup(v)
+	publicReach(v)
 	v.Elector, v.Compactor = nameOnly(v.Elector), nameOnly(v.Compactor)
 	for i := range v.Nodes {
 		n := &v.Nodes[i]

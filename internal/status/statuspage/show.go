@@ -26,6 +26,7 @@ type page struct {
 	Summary   string
 	Findings  []findingRow
 	Facts     []fact
+	Recovery  []fact
 	Usage     *usageSection // nil: no node has told
 	Nodes     []nodeRow
 	More      int // nodes that are not shown
@@ -65,7 +66,7 @@ func (o *Options) show(s *pageData) *page {
 	p := &page{
 		Cluster: v.ClusterID, Process: o.Role + " " + o.Name, Refresh: 5,
 		Taken: s.Now.UTC().Format(time.RFC3339), TakenTime: s.Now.UTC().Format("15:04:05 UTC"),
-		Facts: facts(s), Usage: showUsage(s.Usage), Ages: ages(s),
+		Facts: facts(s), Recovery: recoveryFacts(s), Usage: showUsage(s.Usage), Ages: ages(s),
 	}
 	if o.Status != nil {
 		p.Process += ", " + o.Status()
@@ -391,7 +392,8 @@ func ages(s *pageData) string {
 	seen := []struct {
 		what string
 		at   time.Time
-	}{{"nodes were asked", s.Asked}, {"cluster.json was read", s.Leadership}, {"registrations", s.Registered}, {"the object log", s.End}, {"snapshots", s.Snapshots}}
+	}{{"nodes were asked", s.Asked}, {"cluster.json was read", s.Leadership}, {"registrations", s.Registered}, {"the object log", s.End}, {"snapshots", s.Snapshots},
+		{"pins and older history", s.Reach}}
 	var out []string
 	for _, x := range seen {
 		out = append(out, x.what+" "+ago(s.Now, x.at))

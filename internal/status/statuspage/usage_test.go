@@ -32,7 +32,9 @@ func dayOfUsage() *usage {
 }
 
 func init() {
-	states["usage"] = func(s *pageData) { s.Usage = dayOfUsage() }
+	states["usage"] = func(s *pageData) {
+		s.Usage, s.View.Reach, s.View.Backup = dayOfUsage(), weekOfReach(), &clusterview.Backup{Revision: 4321}
+	}
 	states["usage-just-started"] = func(s *pageData) { s.Usage = &usage{Node: "node-1"} }
 	states["usage-empty"] = func(s *pageData) {
 		s.Usage = &usage{Node: "node-1", Timeline: []period{{End: t0, Seconds: 5}}, Rest: &keyGroup{}}

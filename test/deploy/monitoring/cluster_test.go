@@ -11,12 +11,13 @@ import (
 	"github.com/netsy-io/netsy/test/internal/load"
 )
 
-// startCluster starts a cluster as most are: three nodes, two electors beside them, and a compactor.
+// startCluster starts a cluster as most are: three nodes, two electors beside them, and a compactor that
+// also keeps a copy.
 func startCluster(t *testing.T, opts ...cluster.Option) *cluster.Cluster {
 	t.Helper()
 	return cluster.Start(t, append(opts,
 		cluster.Named(clusterID), cluster.Nodes(3), cluster.Electors(2), cluster.Compactors(1),
-		cluster.Set("replication.chunk_buffer.threshold_size_mb", 1))...)
+		cluster.Set("replication.chunk_buffer.threshold_size_mb", 1), cluster.Set("backup.bucket", cluster.Directory(t).URL()))...)
 }
 
 const clusterID = "watched"

@@ -1,0 +1,86 @@
+package statuspage
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+)
+
+// recoveryFacts say how far back the cluster can be restored, and what would be left without its bucket.
+func recoveryFacts(s *pageData) []fact {
+	return []fact{anyMomentFact(s), earlierFact(s), copyFact(s)}
+}
+
+func anyMomentFact(s *pageData) fact {
+	f := fact{Name: "Can go back to any moment of", Value: unknown}
+	switch r := s.View.Reach; {
+	case r == nil:
+	case r.Since == nil:
+		f.Value, f.Detail = "nothing yet", "the object log is empty"
+	default:
+		f.Value, f.Detail = "the last "+age(s.Now.Sub(r.Since.Time)), "since "+r.Since.Time.UTC().Format("2 Jan 15:04 UTC")
+	}
+	return f
+}
+
+// earlierFact is about the single moments that snapshots and pins keep.
+func earlierFact(s *pageData) fact {
+	f, r := fact{Name: "Oldest moment that is kept", Value: unknown}, s.View.Reach
+	if r == nil {
+		return f
+	}
+	if r.Oldest == nil {
+		f.Value = "none"
+		return f
+	}
+	var kept []string
+	if n := len(r.Snapshots); n > 0 {
+		kept = append(kept, plural(int64(n), "earlier snapshot"))
+	}
+	if n := len(r.Pins); n > 0 {
+		kept = append(kept, plural(int64(n), "pin"))
+	}
+	if len(kept) == 0 {
+		kept = []string{"no earlier snapshot, no pin"}
+	}
+	f.Value, f.Detail = ago(s.Now, r.Oldest.Time), strings.Join(kept, ", ")
+	return f
+}
+
+func copyFact(s *pageData) fact {
+	f, b := fact{Name: "Copy in a second bucket", Value: unknown}, s.View.Backup
+	switch {
+	case b == nil && s.Backup.IsZero():
+		return f
+	case b == nil:
+		f.Value, f.Detail = "none", "no copier has reported"
+		return f
+	case b.Revision == 0:
+		f.Value, f.Detail = "empty", "nothing has been copied yet"
+	case b.LagRevisions == 0:
+		f.Value, f.Detail = "up to date", "to revision "+grouped(int64(b.Revision))
+	default:
+		f.Value, f.Detail = age(b.Lag())+" behind", plural(b.LagRevisions, "revision")+" of the object log to go"
+	}
+	if b.Error != "" {
+		f.Detail = "copying fails"
+	}
+	if b.Error != "" || b.Lag() > backupLate {
+		f.Level = Attention
+	}
+	return f
+}
+
+// publicReach leaves out the names of pins, which are people's own words.
+func publicReach(v *clusterview.View) {
+	if v.Reach == nil {
+		return
+	}
+	r := *v.Reach
+	r.Pins = slices.Clone(r.Pins)
+	for i := range r.Pins {
+		r.Pins[i].Name = ""
+	}
+	v.Reach = &r
+}

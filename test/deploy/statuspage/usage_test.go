@@ -1,0 +1,149 @@
+//go:build linux
+
+package statuspage
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/netsy-io/netsy/test/internal/cluster"
+	"github.com/netsy-io/netsy/test/internal/proc"
+)
+
+var picture = flag.String("picture", "", "draw the picture of docs/status-page.md into this PNG")
+
+// longKind is as long as kinds get in practice.
+const longKind = "validatingwebhookconfigurationtemplates.admission.platform.example.com"
+
+// withCopy gives the cluster a compactor that copies to a directory.
+func withCopy(t *testing.T, c *cluster.Cluster) {
+	c.Set("backup.bucket", cluster.Directory(t).URL())
+	c.Compactor("compactor-1")
+}
+
+func put(t *testing.T, m *cluster.Member, sizes map[string]int) {
+	t.Helper()
+	client := m.Etcd()
+	for key, n := range sizes {
+		if _, err := client.Put(t.Context(), key, strings.Repeat("private", n/len("private"))); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// TestUsageAndRecovery looks at the charts, the largest groups and the recovery facts of one node: first while all is
+// well, then with its quota reached.
+func TestUsageAndRecovery(t *testing.T) {
+	c := newCluster(t, 1)
+	c.Set("quota_mb", 4)
+	withCopy(t, c)
+	c.StartAll()
+	node := c.AwaitReady()
+	resource, group, _ := strings.Cut(longKind, ".")
+	put(t, node, map[string]int{
+		"/registry/secrets/private-namespace/private-name":                     700_000,
+		"/registry/apiextensions.k8s.io/customresourcedefinitions/" + longKind: 6,
+		"/registry/" + group + "/" + resource + "/private-name":                300_000,
+		"/private-tenant/config":                                               140_000,
+		"/registry/private.<b>/things/x":                                       60,
+		"private-flat":                                                         6,
+	})
+	c.Ctl("pin", "add", "private-pin")
+	c.Await("the copy has caught up", func(context.Context) error {
+		var status struct {
+			Backup struct {
+				Revision int64
+				Lag      int64 `json:"lag_revisions"`
+			}
+		}
+		if c.CtlJSON(&status, "status", "-o", "json"); status.Backup.Revision == 0 || status.Backup.Lag > 0 {
+			return fmt.Errorf("%+v", status)
+		}
+		return nil
+	})
+
+	b, url := browser(t), "http://"+node.HealthAddr+"/"
+	look := func(name string, want ...string) {
+		for _, s := range []screen{phone, desk.dark()} {
+			page := tab(t, b, s, url)
+			awaitText(t, page, fmt.Sprint("the page shows ", want), func(text string) bool { return containsAll(text, want) })
+			fits(t, page, s)
+			legible(t, page)
+			if n := eval[int](t, page, drawnShapes); n < 2+4 {
+				t.Errorf("%s: only %d areas and bars are drawn", s.name, n)
+			}
+			shoot(t, page, name+"-"+s.name)
+		}
+		for _, path := range []string{"/status", "/status.json"} {
+			if body := node.Page(path); strings.Contains(body, "private") {
+				t.Errorf("%s shows a name or a value:\n%s", path, body)
+			}
+		}
+	}
+	look("usage", "All is well", "Size, with history", "a second", "1.1 MB in 6 keys", "secrets", "700.0 kB", longKind, "prefix A", "140.0 kB",
+		"Can go back to any moment of\nthe last ", "1 pin", "Copy in a second bucket\nup to date")
+
+	client := node.Etcd()
+	for i := 0; ; i++ {
+		if _, err := client.Put(t.Context(), fmt.Sprint("/registry/events/private-namespace/", i), strings.Repeat("x", 500_000)); err != nil {
+			break
+		}
+	}
+	look("quota", "Something is wrong", "events", "up by ")
+}
+
+// drawnShapes counts the areas of the charts and the bars that take room on the screen.
+const drawnShapes = `[...document.querySelectorAll('.area, .largest rect')].map(e => e.getBoundingClientRect()).filter(r => r.width > 0).length`
+
+func containsAll(text string, parts []string) bool {
+	for _, p := range parts {
+		if !strings.Contains(text, p) {
+			return false
+		}
+	}
+	return true
+}
+
+// TestPicture runs three nodes for four minutes under writes like those of Kubernetes, and takes a picture of the page.
+//
+//	go test -run TestPicture . -picture ../../../docs/images/status-page.png
+func TestPicture(t *testing.T) {
+	if *picture == "" {
+		t.Skip("nothing is drawn without -picture")
+	}
+	c := newCluster(t, len(ids))
+	withCopy(t, c)
+	c.StartAll()
+	node := c.AwaitReady()
+	put(t, node, map[string]int{"/registry/apiextensions.k8s.io/customresourcedefinitions/certificates.cert-manager.io": 30_000})
+	kinds := []struct {
+		path string
+		size int
+	}{
+		{"pods/shop", 9000}, {"events/shop", 700}, {"events/shop", 700}, {"secrets/shop", 14000}, {"configmaps/shop", 5000},
+		{"replicasets/shop", 3500}, {"cert-manager.io/certificates/shop", 1800}, {"deployments/shop", 2500}, {"events/shop", 700},
+	}
+	client := c.Etcd()
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	defer cancel()
+	for i, start := 0, time.Now(); ctx.Err() == nil; i++ {
+		kind, seconds := kinds[i%len(kinds)], time.Since(start).Seconds()
+		_, _ = client.Put(ctx, fmt.Sprintf("/registry/%s/%d", kind.path, i), strings.Repeat("x", kind.size))
+		perSecond := 9 + 3*math.Sin(seconds/14) + 40*math.Exp(-math.Pow((seconds-150)/16, 2)) // with one rollout
+		proc.Rest(ctx, time.Duration(float64(time.Second)/perSecond))
+	}
+	c.Ctl("pin", "add", "before-upgrade")
+	page := tab(t, browser(t), desk, "http://"+c.Node("node-2").HealthAddr+"/")
+	awaitText(t, page, "all is there", func(text string) bool { return containsAll(text, []string{"All is well", "secrets", "1 pin"}) })
+	if err := os.WriteFile(*picture, run(t, page, chromedp.FullScreenshot(100)), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
