@@ -164,6 +164,7 @@ func (n *Node) followOnce(ctx context.Context, l leadership, client pb.PeerClien
 		Following: func() {
 			n.loading.Store(false)
 			n.state.setRemote(&remote{Client: fwd, store: n.mvcc, following: following})
+			n.usage.Resume()
 		},
 		WritesWait: n.state.setWritesWait,
 		QuotaUse:   func(u quota.Use) { n.quotaTold.Store(&u) },

@@ -106,6 +106,7 @@ func (n *Node) term(ctx context.Context, epoch record.Epoch) error {
 	n.meters.primaryRole.Enter()
 	defer n.meters.primaryRole.Leave()
 	n.state.setRole(pb.PrimaryState_PRIMARY_STATE_ACTIVE, r)
+	n.usage.Resume()
 	log.Info("active Primary", "event", logevent.PrimaryActive, "revision", n.mvcc.Snapshot().Revision())
 	poll, stop := context.WithCancel(ctx)
 	var polling sync.WaitGroup

@@ -393,7 +393,7 @@ func ages(s *pageData) string {
 		what string
 		at   time.Time
 	}{{"nodes were asked", s.Asked}, {"cluster.json was read", s.Leadership}, {"registrations", s.Registered}, {"the object log", s.End}, {"snapshots", s.Snapshots},
-		{"pins and older history", s.Reach}}
+		{"pins", s.Reach}}
 	var out []string
 	for _, x := range seen {
 		out = append(out, x.what+" "+ago(s.Now, x.at))

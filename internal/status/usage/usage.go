@@ -81,10 +81,17 @@ func (s *Server) Run(ctx context.Context) {
 }
 
 func (s *Server) sample() {
-	sample := s.source.Sample()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.timeline.add(time.Now(), sample)
+	s.timeline.add(time.Now(), s.source.Sample())
+}
+
+// Resume makes the timeline count revisions from now on, instead of from the next sample. A node calls it when it has
+// become the Primary, or has caught up with one.
+func (s *Server) Resume() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.timeline.last = s.source.Sample()
 }
 
 func (s *Server) measureKeys() {
