@@ -158,7 +158,9 @@ func useEverything(ctx context.Context, t *testing.T, client *clientv3.Client) {
 	check(t, concurrency.NewMutex(session, "lock").Lock(ctx))
 	_, err = client.Put(ctx, "app/a", "1", clientv3.WithLease(session.Lease()))
 	check(t, err)
-	_, err = client.KeepAliveOnce(ctx, session.Lease())
+	lease, err := client.Grant(ctx, 60) // the proxy would renew the session's lease only at its next turn
+	check(t, err)
+	_, err = client.KeepAliveOnce(ctx, lease.ID)
 	check(t, err)
 	for _, opts := range [][]clientv3.OpOption{nil, {clientv3.WithSerializable()}} {
 		if resp, err := client.Get(ctx, "app/a", opts...); err != nil || len(resp.Kvs) != 1 {
