@@ -187,6 +187,7 @@ func TestLookingBack(t *testing.T) {
 		l.says(l.run(args[0], append(args[1:], "--show-secrets", secret)...), "hunter2")
 	}
 	l.fails("--show-secrets", "get", "--raw", secret)
+	l.says(l.run("diff", "--since", "3d ago"), "2 created, 0 changed, 0 deleted between revision 1")
 	l.fails("nearest above is revision 1", "get", "--at", "3d ago", settings)
 
 	withCertificate := l.flags
@@ -194,6 +195,7 @@ func TestLookingBack(t *testing.T) {
 	if out, warning, err := l.try("history", settings); err != nil || !strings.Contains(warning, "last minute") || !strings.Contains(out, "no trace") {
 		t.Errorf("without asking a node: %v\n%s%s", err, out, warning)
 	}
+	l.fails("asking the nodes", "get", "--at", first, settings)
 	l.flags = withCertificate
 	if err := l.c.Close(); err != nil {
 		t.Fatal(err)
@@ -370,6 +372,20 @@ func TestUndoLongDeletion(t *testing.T) {
 	l.write(key, "")
 	l.run("undo", "--prefix", "/registry/", "--to-revision", stuck, "--yes")
 	l.has(map[string]string{key: intact, "/other": "2"})
+}
+
+// A pin is all that is left of its moment.
+func TestDiffSincePin(t *testing.T) {
+	k := keep(t)
+	mustRun(t, "pin", "add", "--config", k.config, "--at", "6", "before")
+	for _, key := range []string{objectlog.SnapshotKey(7), objectlog.ChunkKey(9)} {
+		if err := os.Remove(filepath.Join(k.dir, key)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if out := mustRun(t, "diff", "--config", k.config, "--since", "before"); !strings.Contains(out, "between revision 6") {
+		t.Error(out)
+	}
 }
 
 func TestPastWrongUse(t *testing.T) {

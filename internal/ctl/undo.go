@@ -80,7 +80,7 @@ func runUndo(c *cli.Context) (err error) {
 		return fmt.Errorf("%v had no keys at %s: check the name, or go further back (netsyctl history KEY shows when a key was deleted)", sel, pointText(at))
 	}
 	state.Warnings = append(state.Warnings, state.Read.Warnings...)
-	return w.planAndApply(state, planOutput{To: &at}, "run this to go on: "+undoLine(sel, at.Revision, c.Bool("overwrite"), c.Bool("delete-new")))
+	return w.planAndApply(state, planOutput{To: &at}, "run "+undoLine(sel, at.Revision, c.Bool("overwrite"), c.Bool("delete-new")))
 }
 
 // undoLine returns a command line, without the flags that name the cluster. It names a revision, because "10m ago" would

@@ -120,7 +120,7 @@ func (w *keyWriter) planAndApply(state *undo.State, out planOutput, goOn string)
 	out.Result, out.Outcome = "incomplete", &outcome
 	switch {
 	case err != nil:
-		err = fmt.Errorf("%w; %d of %d keys are written; when that is mended, %s", err, outcome.Written, len(out.Steps), goOn)
+		err = fmt.Errorf("%w; %d of %d keys are written; to go on, %s", err, outcome.Written, len(out.Steps), goOn)
 	case len(outcome.Failed) > 0:
 		err = fmt.Errorf("%s could not be written, see above; for a new plan, %s", plural(len(outcome.Failed), "key"), goOn)
 	default:

@@ -29,7 +29,7 @@ type Difference struct {
 // created and deleted in between, is not among them.
 func Diff(ctx context.Context, src replay.Source, sel Selection, since, until replay.Target) ([]Difference, replay.Result, error) {
 	d := &differ{sel: sel, seed: maphash.MakeSeed()}
-	read, err := replay.ReadSpan(ctx, src, since, until, replay.Visitor{Reset: d.reset, Record: d.take, Since: d.begin})
+	read, err := readSpan(ctx, src, since, until, replay.Visitor{Reset: d.reset, Record: d.take, Since: d.begin})
 	if errors.Is(err, replay.ErrGap) {
 		read, err = d.readBothStates(ctx, src, since, until)
 	}

@@ -4,10 +4,13 @@ package lookback
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"time"
 	"unicode/utf8"
 
+	"github.com/netsy-io/netsy/internal/ctl/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -40,6 +43,16 @@ func (s Selection) String() string {
 		return fmt.Sprintf("the prefix %q", s.Prefix)
 	}
 	return "the cluster"
+}
+
+// readSpan is replay.ReadSpan, but since may also be a time before the cluster began.
+func readSpan(ctx context.Context, src replay.Source, since, until replay.Target, v replay.Visitor) (replay.Result, error) {
+	read, err := replay.ReadSpan(ctx, src, since, until, v)
+	var e *replay.UnreachableError
+	if errors.As(err, &e) && e.Above != nil && e.Above.Revision == 1 && e.Target == since {
+		return replay.ReadSpan(ctx, src, replay.Target{Revision: 1}, until, v)
+	}
+	return read, err
 }
 
 // Name is a key, with its meaning if it is one of Kubernetes' keys.
@@ -108,7 +121,7 @@ type Version struct {
 	Value []byte `json:"-"` // nil if it was not kept
 }
 
-// describe returns a record's Version without the value, and its Object. previous is the version before it, or nil.
+// describe returns a record's Version without the value, and its Object. previous is the Object before it, or zero.
 func describe(r *record.Record, k kube.Key, previous *kube.Object) (Version, kube.Object) {
 	v := Version{Revision: r.Revision, Time: r.CreatedAt, Change: Changed, Size: len(r.Value), Lease: r.Lease}
 	switch {
@@ -119,6 +132,9 @@ func describe(r *record.Record, k kube.Key, previous *kube.Object) (Version, kub
 	}
 	o, _ := kube.ParseObject(r.Value)
 	v.Encoding, v.UID, v.Writer, v.Deleting = o.Encoding, o.UID, o.Writer(previous), o.Deleting
+	if o.Deleting && previous.Kind != "" && !previous.Deleting {
+		v.Writer = "" // Kubernetes doesn't record who begins a deletion
+	}
 	// The key alone is reason enough to hide a value, even if the value is nothing that Kubernetes would write.
 	if k.Name == "" {
 		k, _ = kube.ParseKey(string(r.Key))

@@ -60,7 +60,7 @@ const defaultTopKeys = 100
 // Measure reports the usage at the end of the history.
 func Measure(ctx context.Context, src replay.Source, o UsageOptions) (Report, replay.Result, error) {
 	m := &meter{o: o}
-	read, err := replay.ReadSpan(ctx, src, o.Since, replay.Target{}, replay.Visitor{Reset: m.reset, Record: m.take, Since: m.forgetHistory})
+	read, err := readSpan(ctx, src, o.Since, replay.Target{}, replay.Visitor{Reset: m.reset, Record: m.take, Since: m.forgetHistory})
 	if err != nil {
 		return Report{}, read, err
 	}

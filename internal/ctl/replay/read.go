@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -91,9 +92,9 @@ func (s *search) read(ctx context.Context, since, to Target, v Visitor) (Result,
 		oldest = since
 	}
 	var (
-		tooNew, deadEnd *point
-		gap             error
-		bases           = s.bases(oldest)
+		tooNew *point
+		gap    error
+		bases  = s.bases(oldest)
 	)
 	if oldest.Revision > 0 {
 		pins, err := s.pinned(ctx, oldest.Revision)
@@ -107,7 +108,7 @@ func (s *search) read(ctx context.Context, since, to Target, v Visitor) (Result,
 		}
 	}
 	for _, p := range bases {
-		if tooNew != nil && p.pos.Revision > 0 && p.purged >= tooNew.purged || deadEnd != nil && p.pos.Revision < deadEnd.pos.Revision {
+		if tooNew != nil && p.pos.Revision > 0 && p.purged >= tooNew.purged || p.pos.Revision < s.deadEnd {
 			continue
 		}
 		res, err := s.try(ctx, p, since, to, v)
@@ -118,8 +119,8 @@ func (s *search) read(ctx context.Context, since, to Target, v Visitor) (Result,
 		if failed.tooNew {
 			tooNew = &p
 		}
-		if failed.deadEnd {
-			deadEnd = &p
+		if failed.deadEnd && p.pin == "" {
+			s.deadEnd = p.pos.Revision
 		}
 		if failed.afterSince {
 			gap = err
@@ -128,6 +129,9 @@ func (s *search) read(ctx context.Context, since, to Target, v Visitor) (Result,
 	}
 	if gap != nil {
 		return Result{}, fmt.Errorf("%w between %v and %v, so choose a later moment: %w", ErrGap, since, to, gap)
+	}
+	if s.tailErr != nil {
+		s.tried = slices.Insert(s.tried, 0, fmt.Sprintf("asking the nodes for the writes that are not in the bucket yet: %v", s.tailErr))
 	}
 	return Result{}, &UnreachableError{Target: oldest, Tried: s.tried}
 }

@@ -178,7 +178,7 @@ func TestReadsLittle(t *testing.T) {
 				opened++
 			}
 		}
-		if (err != nil) != (to.Revision == 99) || opened > 1 || to.Revision != 2 && err == nil && requests[objectlog.ChunkKey(2)] > 0 {
+		if (err != nil) != (to.Revision == 99) || opened > 1 || to.Revision != 2 && requests[objectlog.ChunkKey(2)] > 0 {
 			t.Errorf("%v: %d snapshots opened: %v", to, opened, err)
 		}
 	}

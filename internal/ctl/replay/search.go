@@ -36,6 +36,7 @@ type search struct {
 	times     *storeTimes
 	tried     []string
 	tailErr   error
+	deadEnd   record.Revision // the chunks after this base end before the target, so older bases are of no use
 
 	// unfreed is the lowest slot on which the result depends only because that slot could not have been freed.
 	unfreed record.Revision

@@ -35,9 +35,6 @@ func Walk(ctx context.Context, src Source, v Visitor) (Coverage, error) {
 // walk reads from the oldest base on, until enough returns true. If a base leads to records that can't be proven, v has
 // received them already. Then walk starts over, and this time leaves that base before it reaches those records.
 func (s *search) walk(ctx context.Context, v Visitor, enough func(*replay) bool) (Coverage, error) {
-	if err := s.listAfter(ctx, 0); err != nil {
-		return Coverage{}, err
-	}
 	k := &walker{s: s, v: v, enough: enough, limits: map[record.Revision]record.Revision{}}
 	for {
 		if err := k.pass(ctx); !errors.Is(err, errUnproven) {
@@ -72,8 +69,11 @@ func (k *walker) pass(ctx context.Context) error {
 	}
 	for _, p := range slices.Concat([]point{{}}, k.s.points) {
 		limit, limited := k.limits[p.pos.Revision]
-		if p.pos.Revision > 0 && p.pos.Revision <= k.end() || limited && limit <= k.end() {
+		if p.pos.Revision < k.s.deadEnd || p.pos.Revision > 0 && p.pos.Revision <= k.end() || limited && limit <= k.end() {
 			continue
+		}
+		if err := k.s.listChunks(ctx, p); err != nil {
+			return err
 		}
 		w := &replay{s: k.s, base: p}
 		if err := k.follow(ctx, w); err != nil || k.enough(w) {
@@ -144,7 +144,7 @@ func (s *search) newest() record.Revision {
 	return 0
 }
 
-// nearest fills in the reachable revisions on both sides of e's target. It reads no further than the first one above.
+// nearest fills in the reachable revisions on both sides of e's target. It reads only around the target.
 func (s *search) nearest(ctx context.Context, e *UnreachableError) error {
 	beyond := func(p Point) bool {
 		return p.Revision > 0 && e.Target.beyond(&record.Record{Revision: p.Revision, CreatedAt: p.Time}, s.times)

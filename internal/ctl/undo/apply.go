@@ -36,11 +36,21 @@ func (p *Plan) Apply(ctx context.Context) (Outcome, error) {
 		if n < 0 {
 			n = len(rest)
 		}
-		err = forEach(ctx, rest[:n], done, func(ctx context.Context, s *Step) error { return p.apply(ctx, s, &out) })
+		err = forEach(ctx, rest[:n], writesAtOnce(rest[:n]), done, func(ctx context.Context, s *Step) error {
+			return p.apply(ctx, s, &out)
+		})
 		rest = rest[n:]
 	}
 	slices.SortFunc(out.Failed, func(a, b LeftOut) int { return strings.Compare(a.Key, b.Key) })
 	return out, err
+}
+
+// writesAtOnce returns how many steps may be under way. Many let the Primary commit them in few uploads, but their
+// values are in memory, and other clients' writes wait behind them.
+func writesAtOnce(steps []*Step) int {
+	const mostWrites, mostBytes = 512, 16 << 20
+	largest := slices.MaxFunc(steps, func(a, b *Step) int { return a.Size - b.Size }).Size
+	return min(mostWrites, mostBytes/(largest+1)+1)
 }
 
 func (p *Plan) apply(ctx context.Context, s *Step, out *Outcome) error {

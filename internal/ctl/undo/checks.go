@@ -222,7 +222,7 @@ func (p *Plan) livingOwners(ctx context.Context, steps []*Step) (ownerIndex, err
 			return ownerIndex{}, err
 		}
 	}
-	err := forEach(ctx, found, func() {}, func(ctx context.Context, s *Step) error {
+	err := forEach(ctx, found, readsAtOnce, func() {}, func(ctx context.Context, s *Step) error {
 		kv, err := p.cluster.get(ctx, s.Key)
 		if kv != nil {
 			o, _ := kube.ParseObject(kv.Value)

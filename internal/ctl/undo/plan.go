@@ -73,7 +73,7 @@ func MakePlan(ctx context.Context, state *State, cluster *Cluster, o Options) (*
 	if err != nil {
 		return nil, err
 	}
-	if err := forEach(ctx, candidates, p.progress("keys compared", len(candidates)), p.compare); err != nil {
+	if err := forEach(ctx, candidates, readsAtOnce, p.progress("keys compared", len(candidates)), p.compare); err != nil {
 		return nil, err
 	}
 	if err := p.useIntactVersions(ctx); err != nil {
@@ -250,13 +250,13 @@ func (p *Plan) progress(what string, of int) func() {
 	}
 }
 
-// requestsAtOnce lets the Primary commit many writes in one batch, and bounds the values in memory.
-const requestsAtOnce = 64
+// readsAtOnce hides the network's latency, and bounds the values in memory.
+const readsAtOnce = 32
 
-// forEach calls fn for the items concurrently, and done after each. It stops at the first error.
-func forEach[T any](ctx context.Context, items []T, done func(), fn func(context.Context, T) error) error {
+// forEach calls fn for so many items at once, and done after each. It stops at the first error.
+func forEach[T any](ctx context.Context, items []T, atOnce int, done func(), fn func(context.Context, T) error) error {
 	g, running := errgroup.WithContext(ctx)
-	g.SetLimit(requestsAtOnce)
+	g.SetLimit(atOnce)
 	for _, item := range items {
 		if running.Err() != nil {
 			break
