@@ -95,5 +95,6 @@ func (o *changesOutput) table(w io.Writer, limit int) {
 	if len(changes) > 0 {
 		fmt.Fprintln(w)
 	}
-	fmt.Fprintf(w, "%d created, %d changed, %d deleted between %s and %s.\n", o.Created, o.Changed, o.Deleted, pointText(o.Since), pointText(o.Until))
+	fmt.Fprintf(w, "%d created, %d changed, %d deleted between %s and %s.\n",
+		o.Created, o.Changed, o.Deleted, pointText(o.Since), pointText(o.Until))
 }

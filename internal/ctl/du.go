@@ -71,7 +71,8 @@ func (o *duOutput) table(w io.Writer) {
 	row(w, "history:", fmt.Sprintf("%s in %s, since %s",
 		sizeText(o.Total.HistoryBytes), plural(int(o.Total.OldVersions), "old version"), pointText(o.HistorySince)))
 	if own := o.Internal; own.Keys > 0 {
-		row(w, "Netsy's own:", fmt.Sprintf("%s live and %s of history, for leases, users and terms", sizeText(own.LiveBytes), sizeText(own.HistoryBytes)))
+		row(w, "Netsy's own:", fmt.Sprintf("%s live and %s of history, for leases, users and terms",
+			sizeText(own.LiveBytes), sizeText(own.HistoryBytes)))
 	}
 	usageRow := func(u lookback.Usage, name string) {
 		row(w, strconv.FormatInt(u.Keys, 10), sizeText(u.LiveBytes), strconv.FormatInt(u.OldVersions, 10), sizeText(u.HistoryBytes), name)

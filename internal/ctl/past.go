@@ -227,7 +227,8 @@ func tailWarnings(err error) []string {
 	if err == nil {
 		return nil
 	}
-	return []string{"the writes of the last minute may be missing, because they are not in the bucket yet, and no node supplied them: " + err.Error()}
+	return []string{"the writes of the last minute may be missing, because they are not in the bucket yet, " +
+		"and no node supplied them: " + err.Error()}
 }
 
 func readWarnings(read replay.Result) []string {

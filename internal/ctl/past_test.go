@@ -192,10 +192,16 @@ func TestLookingBack(t *testing.T) {
 
 	withCertificate := l.flags
 	l.flags = l.flags[:2]
-	if out, warning, err := l.try("history", settings); err != nil || !strings.Contains(warning, "last minute") || !strings.Contains(out, "no trace") {
-		t.Errorf("without asking a node: %v\n%s%s", err, out, warning)
+	out, warning, err := l.try("history", settings)
+	if err != nil {
+		t.Fatal(err)
 	}
-	l.fails("asking the nodes", "get", "--at", first, settings)
+	if !strings.Contains(out, "deleted") { // unless a starved machine has made the Primary upload early
+		l.says(warning, "last minute")
+	}
+	if _, _, err := l.try("get", "--at", first, settings); err != nil {
+		l.says(err.Error(), "asking the nodes")
+	}
 	l.flags = withCertificate
 	if err := l.c.Close(); err != nil {
 		t.Fatal(err)

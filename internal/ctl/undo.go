@@ -75,12 +75,15 @@ func runUndo(c *cli.Context) (err error) {
 	at := state.Read.At
 	switch {
 	case state.Read.TailErr != nil:
-		return fmt.Errorf("%v may lie among the writes that are not in the bucket yet, and no node supplied them (%v): try again in a minute", to, state.Read.TailErr)
+		return fmt.Errorf("%v may lie among the writes that are not in the bucket yet, and no node supplied them (%v): "+
+			"try again in a minute", to, state.Read.TailErr)
 	case state.Len() == 0 && !c.Bool("delete-new"):
-		return fmt.Errorf("%v had no keys at %s: check the name, or go further back (netsyctl history KEY shows when a key was deleted)", sel, pointText(at))
+		return fmt.Errorf("%v had no keys at %s: check the name, or go further back "+
+			"(netsyctl history KEY shows when a key was deleted)", sel, pointText(at))
 	}
 	state.Warnings = append(state.Warnings, state.Read.Warnings...)
-	return w.planAndApply(state, planOutput{To: &at}, "run "+undoLine(sel, at.Revision, c.Bool("overwrite"), c.Bool("delete-new")))
+	again := undoLine(sel, at.Revision, c.Bool("overwrite"), c.Bool("delete-new"))
+	return w.planAndApply(state, planOutput{To: &at}, "run "+again)
 }
 
 // undoLine returns a command line, without the flags that name the cluster. It names a revision, because "10m ago" would

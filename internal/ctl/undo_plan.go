@@ -75,7 +75,8 @@ func connectWriter(c *cli.Context, b *bucket) (*keyWriter, error) {
 	}
 	if err != nil {
 		w.close()
-		return nil, fmt.Errorf("%s needs a running cluster, and no node serves (see netsyctl status): %s", c.Command.HelpName, status.Convert(err).Message())
+		return nil, fmt.Errorf("%s needs a running cluster, and no node serves (see netsyctl status): %s",
+			c.Command.HelpName, status.Convert(err).Message())
 	}
 	return w, nil
 }

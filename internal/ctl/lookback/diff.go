@@ -135,7 +135,9 @@ func (d *differ) differences() []Difference {
 		if !d.begun || k.before == k.after {
 			continue
 		}
-		diff := Difference{Name: k.kube.name(key), Change: Changed, Revision: k.revision, SizeBefore: int(k.before.size), Size: int(k.after.size)}
+		diff := Difference{
+			Name: k.kube.name(key), Change: Changed, Revision: k.revision, SizeBefore: int(k.before.size), Size: int(k.after.size),
+		}
 		if !k.before.exists {
 			diff.Change = Created
 		} else if !k.after.exists {

@@ -94,7 +94,7 @@ func (t *storeTimes) writtenAt(r *record.Record) time.Time {
 	return r.CreatedAt
 }
 
-// clockCheck looks at the records of a restore to a time, and remembers the first of each kind whose place on its side of
+// clockCheck looks at the records of a read up to a time, and remembers the first of each kind whose place on its side of
 // the cut depends on a clock that seems wrong.
 type clockCheck struct {
 	target time.Time // zero: the target is a revision, and nothing is checked

@@ -84,7 +84,8 @@ func (p *Plan) checkContainers(ctx context.Context) error {
 	}
 	for _, key := range slices.Sorted(maps.Keys(containers)) {
 		if o, exists := present[key]; !exists {
-			p.warn("%s does not exist, and the plan does not create it: bring it back as well, with --namespace or its own prefix", containers[key])
+			p.warn("%s does not exist, and the plan does not create it: "+
+				"bring it back as well, with --namespace or its own prefix", containers[key])
 		} else if o.Encoding == kube.Encrypted {
 			p.warn("%s is encrypted: check with kubectl that it is not terminating", containers[key])
 		}
@@ -172,7 +173,8 @@ func (p *Plan) checkClaim(ctx context.Context, s *Step) error {
 		return err
 	case kv == nil && p.state.keys[key] != nil: // the plan brings the volume back, with a warning of its own
 	case kv == nil || kube.Deleting(kv.Value):
-		p.warn("the data of PersistentVolumeClaim %q can't come back: its volume %q was deleted. Restore the disk from its own backup", claim, volume)
+		p.warn("the data of PersistentVolumeClaim %q can't come back: its volume %q was deleted. "+
+			"Restore the disk from its own backup", claim, volume)
 	case !slices.Contains([]string{"", s.uid}, kube.VolumeClaimant(kv.Value)):
 		p.warn("the data of PersistentVolumeClaim %q can't come back: its volume %q belongs to another claim now", claim, volume)
 	}
