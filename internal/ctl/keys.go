@@ -100,7 +100,7 @@ it only creates the keys that are missing. Keys keep their names, because Kubern
 values to them. Keys with a lease are left out. If it is interrupted, run it again.
 
   netsyctl import keys --context staging tenant-a.netsy
-  netsyctl import keys --context staging --prefix /tenant-a/ --overwrite --delete-new tenant-a.netsy`,
+  netsyctl import keys --context staging --overwrite --dry-run tenant-a.netsy`,
 		Flags:  slices.Concat(selectionFlags(), planFlags()),
 		Action: runImportKeys,
 	}

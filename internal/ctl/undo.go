@@ -28,7 +28,7 @@ It leaves out keys with a lease, and Kubernetes' Events, Leases and Pods that ha
 is interrupted, run it again with the plan's revision: it goes on with what is left.
 
   netsyctl undo --context prod --namespace shop --to-time "10m ago"
-  netsyctl undo --context prod --prefix /tenant-a/ --to-revision 4711 --overwrite --delete-new`,
+  netsyctl undo --context prod --prefix /tenant-a/ --to-revision 4711 --overwrite --dry-run`,
 		Flags: slices.Concat(selectionFlags(), []cli.Flag{
 			&cli.StringFlag{Name: "to-time", Usage: "the moment to go back to: " + moment.Forms},
 			&cli.Int64Flag{Name: "to-revision", Usage: "the revision to go back to"},
