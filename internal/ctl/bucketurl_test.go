@@ -57,6 +57,7 @@ func TestWhichBucket(t *testing.T) {
 		{"", "cluster show --bucket /missing/other --config " + file, "keep one of them"},
 		{"", "cluster show --bucket /missing/other --context b", "give one"},
 		{"", "verify --bucket /missing/other --dir " + dir, "give one"},
+		{"", "config validate --bucket /missing/other " + file, "1 problem"},
 		{"", "status --bucket s3:/typo", "must be s3://"},
 	} {
 		t.Setenv("NETSY_BUCKET", c.variable)

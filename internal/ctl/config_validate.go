@@ -18,8 +18,9 @@ func configValidateCommand() *cli.Command {
 		ArgsUsage: "FILE",
 		Description: `netsy-node --validate also checks a node's environment.
 
-  netsyctl config validate cluster.jsonc`,
-		Flags: []cli.Flag{outputFlag()},
+  netsyctl config validate cluster.jsonc
+  netsyctl config validate --bucket s3://name/prefix overrides.jsonc`,
+		Flags: []cli.Flag{outputFlag(), &cli.StringFlag{Name: "bucket", Usage: "the file only overrides the defaults of this bucket, as with netsy-node --bucket"}},
 		Action: func(c *cli.Context) error {
 			name, err := oneArg(c, "FILE")
 			if err != nil {
@@ -29,7 +30,11 @@ func configValidateCommand() *cli.Command {
 			if err != nil {
 				return &unjudgedError{err}
 			}
-			_, err = config.Parse(name, b)
+			if bucket := typed(c, "bucket", ""); bucket != "" {
+				_, err = config.ForBucket(bucket, name)
+			} else {
+				_, err = config.Parse(name, b)
+			}
 			return showValidation(c, name, err)
 		},
 	}
