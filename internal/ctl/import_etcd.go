@@ -50,7 +50,7 @@ kube-apiserver which has seen later revisions lists again. For other clients, gi
 			outputFlag(),
 		}, jumpFlags()...),
 		Action: func(c *cli.Context) error {
-			if err := noArgs(c); err != nil {
+			if err := noArgsAfterBump(c); err != nil {
 				return err
 			}
 			open, err := etcdSource(c)

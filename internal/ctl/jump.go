@@ -28,6 +28,15 @@ type jumpChoice struct {
 	past restore.Past
 }
 
+// noArgsAfterBump is noArgs for a command with jumpFlags. It explains a habit from etcdutl, whose flag takes a number.
+func noArgsAfterBump(c *cli.Context) error {
+	if c.Bool("bump-revision") && c.Args().Present() {
+		return wrongUse("--bump-revision takes no number (got %q), because Netsy finds out how far to jump; "+
+			"to clear a revision that you know of, give --above-revision", c.Args().First())
+	}
+	return noArgs(c)
+}
+
 func chosenJump(c *cli.Context) (jumpChoice, error) {
 	j := jumpChoice{when: restore.JumpIfKubernetes, past: restore.Past{Revision: record.Revision(c.Int64("above-revision"))}}
 	bump := c.Bool("bump-revision") || c.IsSet("above-revision")

@@ -43,6 +43,9 @@ func TestRestoreJumpFlags(t *testing.T) {
 			t.Errorf("%q: %v", flags, err)
 		}
 	}
+	if _, err := run(t, "restore", "--bump-revision", "1000000000", "--config", k.config); err == nil || !strings.Contains(err.Error(), "takes no number") {
+		t.Errorf("as etcdutl takes it: %v", err)
+	}
 	for _, when := range []string{"10m ago", "now"} {
 		var r restoreResult
 		if err := splitJSON(t, &r, "restore", "--config", k.config, "--to-time", when, "--dry-run", "-o", "json"); err != nil || r.Revision != 17 {

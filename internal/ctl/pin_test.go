@@ -8,8 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/ctl/verify/verifytest"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 func TestPins(t *testing.T) {
@@ -84,5 +87,35 @@ func TestVerifyRecentLeavesOutWhatOnlyRestoresNeed(t *testing.T) {
 	k.damage("chunks/0000000000000000013.netsy")
 	if out, err := run(t, "verify", "--config", k.config, "--recent"); err == nil {
 		t.Errorf("with a recent chunk damaged:\n%s", out)
+	}
+}
+
+// Each moment that status shows can be restored by the time that it prints.
+func TestMomentsOfStatusCanBeRestored(t *testing.T) {
+	k := keep(t)
+	mustRun(t, "pin", "add", "--config", k.config, "--at", "5", "early")
+	mustRun(t, "snapshot", "create", "--config", k.config)
+	for _, rev := range []record.Revision{7, 12} {
+		stored := k.bed.Recs[rev-1].CreatedAt.Add(300 * time.Millisecond)
+		if err := os.Chtimes(filepath.Join(k.dir, objectlog.SnapshotKey(rev)), stored, stored); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, slot := range []record.Revision{8, 9} {
+		if err := os.Remove(filepath.Join(k.dir, objectlog.ChunkKey(slot))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var status struct{ Reach clusterview.Reach }
+	_ = splitJSON(t, &status, "status", "--config", k.config, "-o", "json") // no node runs
+	reach := status.Reach
+	if reach.Oldest.Revision != 5 || len(reach.Snapshots) != 1 || reach.Snapshots[0].Revision != 7 || reach.Since.Revision != 12 {
+		t.Fatalf("%v", &reach)
+	}
+	for _, m := range []clusterview.Moment{*reach.Oldest, reach.Snapshots[0], *reach.Since} {
+		var r restoreResult
+		if err := splitJSON(t, &r, "restore", "--config", k.config, "--to-time", showTime(m.Time), "--dry-run", "-o", "json"); err != nil || r.Revision < m.Revision {
+			t.Errorf("%v: %+v, %v", m, r, err)
+		}
 	}
 }

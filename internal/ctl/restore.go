@@ -105,7 +105,7 @@ type restoreResult struct {
 }
 
 func runRestore(c *cli.Context) error {
-	if err := noArgs(c); err != nil {
+	if err := noArgsAfterBump(c); err != nil {
 		return err
 	}
 	r := restoring{progress: &progress{w: c.App.ErrWriter}, dir: c.String("temp-dir")}

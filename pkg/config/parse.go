@@ -51,8 +51,8 @@ func parse(name string, b []byte, base *Cluster) (*Cluster, error) {
 	}
 	p := &parser{name: name, src: b, cluster: cmp.Or(base, Defaults()), at: map[string]int{}, bad: map[string]bool{}}
 	p.value("", v)
+	p.keepChosenRetention()
 	if base == nil {
-		p.keepChosenRetention()
 		p.checkRequired()
 	}
 	p.checkTogether()

@@ -107,8 +107,13 @@ func ParseDuration(text string) (time.Duration, error) {
 // Resolve returns the revision or the time that the moment stands for in a bucket. The other result is zero.
 func (m Moment) Resolve(ctx context.Context, st objectstore.Store) (record.Revision, time.Time, error) {
 	switch {
-	case m.Revision > 0 || !m.Time.IsZero():
-		return m.Revision, m.Time, nil
+	case m.Revision > 0:
+		return m.Revision, time.Time{}, nil
+	case !m.Time.IsZero():
+		if rev, err := keptAt(ctx, st, m.Time); err != nil || rev > 0 {
+			return rev, time.Time{}, err
+		}
+		return 0, m.Time, nil
 	case m.Pin != "":
 		p, err := pin.Find(ctx, st, m.Pin)
 		if errors.Is(err, pin.ErrNotFound) {
@@ -117,6 +122,38 @@ func (m Moment) Resolve(ctx context.Context, st objectstore.Store) (record.Revis
 		return p.Revision, time.Time{}, err
 	}
 	return 0, Now(ctx, st).Add(-m.Ago), nil
+}
+
+// keptAt returns the revision of the daily snapshot or the pin that netsyctl status shows with the time t, or 0. The
+// chunks after such a moment are gone, so a reader could not tell from the records that it is the last one before t.
+func keptAt(ctx context.Context, st objectstore.Store, t time.Time) (record.Revision, error) {
+	snapshots, err := bucket.Snapshots(ctx, st)
+	if err != nil {
+		return 0, err
+	}
+	pins, err := pin.List(ctx, st)
+	if err != nil {
+		return 0, err
+	}
+	var rev record.Revision
+	for _, s := range snapshots {
+		if s.Modified.Sub(t).Abs() < time.Second {
+			rev = s.Revision
+		}
+	}
+	for _, p := range pins {
+		if rev == 0 && p.Time.Equal(t) {
+			rev = p.Revision
+		}
+	}
+	if rev == 0 {
+		return 0, nil
+	}
+	unbroken, since, err := bucket.UnbrokenSince(ctx, st, snapshots, 0)
+	if err != nil || rev >= unbroken || !t.Before(since) { // in a copy, old snapshots may have been stored last
+		return 0, err
+	}
+	return rev, nil
 }
 
 // Now returns this machine's time, unless the store's clock is known to be further on. A reader can't ask a store for

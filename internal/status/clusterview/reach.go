@@ -28,6 +28,11 @@ type Moment struct {
 
 func (m Moment) String() string { return fmt.Sprintf("%s (revision %d)", showTime(m.Time), m.Revision) }
 
+// storedAt rounds the time up to a second, so that a restore to the time as it is printed includes the revision.
+func storedAt(rev record.Revision, t time.Time) Moment {
+	return Moment{rev, t.Add(time.Second - 1).Truncate(time.Second).UTC()}
+}
+
 // Pin is a named moment.
 type Pin struct {
 	Name string `json:"name"`
@@ -52,13 +57,13 @@ func (r *Reader) Reach(ctx context.Context) (*Reach, error) {
 	reach := &Reach{Snapshots: []Moment{}, Pins: []Pin{}}
 	for _, s := range snapshots {
 		if s.Revision < since {
-			reach.Snapshots = append(reach.Snapshots, Moment{s.Revision, s.Modified.UTC()})
+			reach.Snapshots = append(reach.Snapshots, storedAt(s.Revision, s.Modified))
 		}
 	}
 	all := slices.Clone(reach.Snapshots)
 	if since > 0 {
-		reach.Since = &Moment{since, stored.UTC()}
-		all = append(all, *reach.Since)
+		m := storedAt(since, stored)
+		reach.Since, all = &m, append(all, m)
 	}
 	for _, p := range pins {
 		m := Moment{p.Revision, p.Time}
