@@ -60,6 +60,13 @@ func newStoreTimes(c bucket.Contents, freed record.Revision) *storeTimes {
 	return t
 }
 
+// endAt says where the last chunk ends, which a listing doesn't show. The store has no time for later revisions.
+func (t *storeTimes) endAt(rev record.Revision) {
+	if n := len(t.bounds); n > 0 {
+		t.bounds[n-1].upTo = min(t.bounds[n-1].upTo, rev)
+	}
+}
+
 // storedBy returns the time by which rev was in the bucket, or zero if the store doesn't tell.
 func (t *storeTimes) storedBy(rev record.Revision) time.Time {
 	i, _ := slices.BinarySearchFunc(t.bounds, rev, func(b bound, rev record.Revision) int { return cmp.Compare(b.upTo, rev) })

@@ -194,6 +194,7 @@ var errTailBroke = errors.New("the node stopped answering")
 // readTail passes on the committed records that follow the end of the object log.
 func (w *replay) readTail(ctx context.Context, fn func(*record.Record) error) error {
 	end := w.run.Last()
+	w.s.times.endAt(end.Revision)
 	last := record.Place{Revision: end.Revision, Sub: -2} // no record of the log's last revision may follow
 	var visitErr error
 	err := w.s.src.Tail(ctx, end, func(r *record.Record) error {

@@ -10,12 +10,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
+	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -149,6 +151,23 @@ func TestTail(t *testing.T) {
 		if failed := c.want == 17; err != nil || !reflect.DeepEqual(got.recs, b.At(res.Base.Purged, c.want)) || (res.TailErr != nil) != failed || res.FromNode == failed {
 			t.Errorf("%s: %+v, %v", name, res, err)
 		}
+	}
+}
+
+// The time at which the last chunk was stored says nothing about the records that come after it.
+func TestTimeWithinTail(t *testing.T) {
+	b := buckettest.New(t)
+	uploaded := time.Unix(1_700_000_002, 0)
+	b.Store = memstore.New(func() time.Time { return uploaded })
+	b.Seal(1)
+	b.Write("a", "-a")
+	b.Recs[1].CreatedAt, b.Recs[2].CreatedAt = uploaded.Add(30*time.Second), uploaded.Add(50*time.Second)
+	src := Source{Store: b.Store, Tail: func(_ context.Context, _ record.Pos, fn func(*record.Record) error) error {
+		return errors.Join(fn(&b.Recs[1]), fn(&b.Recs[2]))
+	}}
+	res, err := Read(t.Context(), src, Target{Time: uploaded.Add(40 * time.Second)}, new(collector).visitor())
+	if err != nil || res.At.Revision != 2 || len(res.Warnings) > 0 {
+		t.Errorf("%+v, %v", res, err)
 	}
 }
 
