@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
@@ -101,11 +102,15 @@ func dialer(c *cli.Context, clusterID string) (peer.Dialer, error) {
 // readCluster reads cluster.json; that there is none is put into words.
 func (b *bucket) readCluster(ctx context.Context) (registry.Cluster, error) {
 	c, err := b.reg.Cluster(ctx)
-	return c, b.inWords(err)
+	return c, b.inWords(ctx, err)
 }
 
-func (b *bucket) inWords(err error) error {
+func (b *bucket) inWords(ctx context.Context, err error) error {
 	if errors.Is(err, registry.ErrNotFound) {
+		if marker, _ := backup.ReadMarker(ctx, b.store); marker != nil {
+			return fmt.Errorf("%s holds a copy of %s, and no cluster: netsyctl verify shows where it ends, and netsyctl restore begins a cluster from it",
+				b.store, marker.Source)
+		}
 		return fmt.Errorf("%w: cluster.json: no elector has begun work on %s: check storage in the cluster file or --bucket, or start the cluster; "+
 			"if the bucket was emptied, start the nodes with their data directories and run netsyctl cluster recover", registry.ErrNotFound, b.store)
 	}

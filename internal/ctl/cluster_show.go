@@ -44,7 +44,7 @@ func clusterShowCommand() *cli.Command {
 // view looks at the cluster; without ask, at the bucket alone.
 func (b *bucket) view(ctx context.Context, ask clusterview.Ask) (*clusterview.View, error) {
 	v, err := clusterview.Look(ctx, b.store, b.clusterID, ask)
-	return v, b.inWords(err)
+	return v, b.inWords(ctx, err)
 }
 
 // damagedDocuments fails if something couldn't be read, which has been shown.

@@ -217,7 +217,7 @@ func readSlot(ctx context.Context, st objectstore.Store, o objectstore.Info) (*s
 	s.First = rev
 	h, err := objectlog.ReadHeader(ctx, st, o.Key)
 	switch {
-	case errors.Is(err, objectstore.ErrNotFound):
+	case errors.Is(err, objectstore.ErrNotFound), objectlog.IsFence(&h):
 		return nil, nil
 	case isTrouble(ctx, err):
 		return nil, err

@@ -55,7 +55,7 @@ type memberRow struct {
 func (b *bucket) members(ctx context.Context) ([]memberRow, error) {
 	m, err := b.reg.Members(ctx)
 	if err != nil {
-		return nil, b.inWords(err)
+		return nil, b.inWords(ctx, err)
 	}
 	nodes, problems, err := b.reg.NewNodeList().Refresh(ctx)
 	if err != nil {

@@ -161,3 +161,19 @@ func (d *process) copierHealth(c *backup.Copier) http.Handler {
 	mux.Handle("GET /metrics", promhttp.HandlerFor(d.metrics, promhttp.HandlerOpts{}))
 	return mux
 }
+
+// secondBucket checks that the second bucket can be listed. It doesn't probe: a bucket with a retention lock would keep
+// the probe's objects.
+func (c *checks) secondBucket(ctx context.Context) {
+	storage, err := config.ParseBucket(c.Cluster.Backup.Bucket)
+	if err != nil || storage.Open().MissingDir() { // there is none, or it will be made
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
+	defer cancel()
+	second, err := open.Open(ctx, storage.Open())
+	if err == nil {
+		_, err = second.List(ctx, "", "", 1)
+	}
+	c.note("second bucket "+storage.BucketName, err)
+}

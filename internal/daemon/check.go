@@ -63,6 +63,9 @@ func check(ctx context.Context, p *config.Process, program config.Program, withE
 			return err
 		}
 	}
+	if program == config.CompactorProgram || p.WithCompactor {
+		c.secondBucket(ctx)
+	}
 	if c.bad > 0 {
 		return fmt.Errorf("%d of %d checks failed", c.bad, c.tried)
 	}

@@ -244,14 +244,11 @@ func (s *session) upload(ctx context.Context, key string, file *os.File, note st
 	if err != nil {
 		return err
 	}
-	created, err := create(ctx, func() (objectstore.Version, error) {
+	created, err := s.create(ctx, key, func() (objectstore.Version, error) {
 		return s.o.Copy.PutStream(ctx, key, io.NewSectionReader(file, 0, size), size, objectstore.IfAbsent())
 	})
-	if err != nil {
-		return fmt.Errorf("writing %s into %s: %w", key, s.o.Copy, err)
-	}
 	if created {
 		s.count(&s.result.Snapshots, size)
 	}
-	return nil
+	return err
 }

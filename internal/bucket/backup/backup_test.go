@@ -390,7 +390,11 @@ func TestLockedAndUnreliableCopy(t *testing.T) {
 		for range 3 {
 			w.chunks(3)
 			w.snapshot()
-			r, err := w.once(fault.If(fault.Ops("", "delete"), fault.Fail(objectstore.ErrPermanent)),
+			retained := func(r *fault.Request) bool {
+				_, err := w.copy.Stat(t.Context(), r.Key)
+				return err == nil && (r.Op == "put" || r.Op == "delete")
+			}
+			r, err := w.once(fault.If(retained, fault.Fail(objectstore.ErrPermanent)),
 				fault.If(fault.Puts(""), fault.Randomly(rand.New(rand.NewPCG(1, 1)), 0.4, fault.LostReply())))
 			if err != nil || r.Revision != w.end() || w.sound() != w.end() {
 				t.Fatalf("got %+v, %v", r, err)

@@ -153,9 +153,9 @@ func (c *Copier) knownDamaged(o objectstore.Info) bool {
 	return known && version == o.Version
 }
 
-// create calls put, an if-absent write, until its key exists. created is false if the key existed already, which may be
-// the echo of an earlier attempt.
-func create(ctx context.Context, put func() (objectstore.Version, error)) (created bool, err error) {
+// create calls put, an if-absent write into the copy, until key exists. created is false if the key existed already,
+// which may be the echo of an earlier attempt.
+func (c *Copier) create(ctx context.Context, key string, put func() (objectstore.Version, error)) (created bool, err error) {
 	for n := 1; ; n++ {
 		_, err := put()
 		switch {
@@ -163,19 +163,21 @@ func create(ctx context.Context, put func() (objectstore.Version, error)) (creat
 			return true, nil
 		case errors.Is(err, objectstore.ErrPreconditionFailed):
 			return false, nil
-		case errors.Is(err, objectstore.ErrPermanent), n == retry.Attempts, retry.Pause(ctx, n) != nil:
-			return false, err
+		case errors.Is(err, objectstore.ErrPermanent):
+			// A bucket that lets nothing be replaced may say so before it looks at the condition.
+			if there, _ := exists(ctx, c.o.Copy, key); there {
+				return false, nil
+			}
+		case n < retry.Attempts && retry.Pause(ctx, n) == nil:
+			continue
 		}
+		return false, fmt.Errorf("writing %s into %s: %w", key, c.o.Copy, err)
 	}
 }
 
-// createObject creates a small object in the copy, unless it exists.
+// createObject is create for an object that is in memory.
 func (c *Copier) createObject(ctx context.Context, key string, body []byte) (created bool, err error) {
-	created, err = create(ctx, func() (objectstore.Version, error) { return c.o.Copy.Put(ctx, key, body, objectstore.IfAbsent()) })
-	if err != nil {
-		return false, fmt.Errorf("writing %s into %s: %w", key, c.o.Copy, err)
-	}
-	return created, nil
+	return c.create(ctx, key, func() (objectstore.Version, error) { return c.o.Copy.Put(ctx, key, body, objectstore.IfAbsent()) })
 }
 
 // retrying repeats a request that had no effect.

@@ -40,7 +40,9 @@ func (c *Copier) follow(ctx context.Context) (fenced bool, err error) {
 	for err == nil { // each further round follows a snapshot that is newer than the last
 		began := time.Now()
 		if fenced, err = s.copyChain(ctx); err == nil {
-			c.o.Metrics.current(began)
+			if !fenced { // else the cluster's later writes are in another bucket
+				c.o.Metrics.current(began)
+			}
 			return fenced, nil
 		}
 		if errors.Is(err, errBroken) {

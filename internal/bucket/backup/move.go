@@ -115,8 +115,11 @@ func movedElsewhere(to registry.Move) error {
 // Move retires the cluster, and makes the copy its home. An error that is not ErrUnfinished leaves the cluster running
 // where it was.
 func (m *Mover) Move(ctx context.Context) (Moved, error) {
-	if done, err := m.finished(ctx); err != nil || done != 0 {
-		return Moved{Result: Result{Revision: done}, Already: true}, err
+	if end, done, err := m.finished(ctx); err != nil {
+		return Moved{}, err
+	} else if done {
+		m.unmarkCopy(ctx)
+		return Moved{Result: Result{Revision: end}, Already: true}, nil
 	}
 	move, err := m.prepare(ctx)
 	if err != nil {
@@ -136,21 +139,21 @@ func (m *Mover) Move(ctx context.Context) (Moved, error) {
 	return moved, nil
 }
 
-// finished returns the revision at which the source ends if the cluster lives in the copy's bucket already, and else 0.
-func (m *Mover) finished(ctx context.Context) (record.Revision, error) {
+// finished reports whether the cluster lives in the copy's bucket already, and if so where its old log ends.
+func (m *Mover) finished(ctx context.Context) (end record.Revision, done bool, err error) {
 	old, err := m.cluster(ctx)
 	if err != nil || old.Durability.Mode != registry.ModeRetired {
-		return 0, err
+		return 0, false, err
 	}
 	now, err := registry.New(m.o.Copy, m.o.ClusterID).ClusterEvenIfRetired(ctx)
 	if errors.Is(err, registry.ErrNotFound) {
-		return 0, nil
+		return 0, false, nil
 	}
 	if err != nil || now.Epoch <= old.Epoch || old.HistoryID != "" && now.HistoryID != old.HistoryID {
-		return 0, err
+		return 0, false, err
 	}
-	end, err := bucket.FindEnd(ctx, m.o.Source)
-	return end.Last.Revision, err
+	log, err := bucket.FindEnd(ctx, m.o.Source)
+	return log.Last.Revision, true, err
 }
 
 // retire has the Primary upload everything, and then swaps in the last version of cluster.json. Until that swap the
@@ -236,13 +239,18 @@ func (m *Mover) handOver(ctx context.Context, old registry.Cluster) error {
 		return err
 	}
 	if _, err := registry.New(m.o.Copy, m.o.ClusterID).ReplaceCluster(ctx, old.Continued()); err != nil {
-		if done, _ := m.finished(ctx); done == 0 {
+		if _, done, _ := m.finished(ctx); !done {
 			return err
 		}
 	}
+	m.unmarkCopy(ctx)
+	return nil
+}
+
+// unmarkCopy removes the marks of a copy from a bucket that has become the cluster's home.
+func (m *Mover) unmarkCopy(ctx context.Context) {
 	m.removeNote(ctx, bucket.CopyKey)
 	m.removeNote(ctx, bucket.CopyMoveKey)
-	return nil
 }
 
 // endLeases returns once no old Primary can hold a read lease, with which it would miss the new cluster's writes. An

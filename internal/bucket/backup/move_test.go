@@ -195,6 +195,12 @@ func TestMoveRefusals(t *testing.T) {
 		if _, err := w.mover().Move(ctx); err == nil || len(objects(t, w.copy)) > 0 {
 			t.Errorf("a second destination: %v; it holds %v", err, objects(t, w.copy))
 		}
-		w.copyAll() // a retired bucket can still be backed up
+		w.copyAll() // a retired bucket can still be backed up, but a copier that stays with it must not look healthy
+		running, stop := context.WithTimeout(ctx, time.Minute)
+		defer stop()
+		copier := backup.New(w.options())
+		if copier.Run(running); !registry.Retired(copier.Err()) {
+			t.Errorf("a copier of the retired bucket: %v", copier.Err())
+		}
 	})
 }

@@ -35,8 +35,7 @@ func (c *Copier) Run(ctx context.Context) {
 	for checked := (time.Time{}); ; {
 		var err error
 		if time.Since(checked) >= recheckEvery || c.Err() != nil || !c.idle(ctx) {
-			_, err = c.follow(ctx)
-			checked = time.Now()
+			err, checked = c.followHome(ctx), time.Now()
 		}
 		if ctx.Err() != nil {
 			return
@@ -56,6 +55,15 @@ func (c *Copier) Run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// followHome is follow for a copier that must stay with the cluster. A retired source looks idle for ever, so it is an error.
+func (c *Copier) followHome(ctx context.Context) error {
+	fenced, err := c.follow(ctx)
+	if err == nil && fenced {
+		_, err = c.registry.Cluster(ctx) // says where the cluster has moved
+	}
+	return err
 }
 
 // Err returns why Run's last pass over the log failed, or nil.
@@ -139,8 +147,9 @@ type reporter struct {
 }
 
 func (r *reporter) write(ctx context.Context, failure error) {
-	// An emptied bucket must stay empty, and another cluster's must not be touched.
-	if !r.o.Report || errors.Is(failure, ErrNoCluster) || errors.As(failure, new(*registry.ClusterMismatchError)) {
+	// An emptied bucket must stay empty, and a retired one or another cluster's must not be touched.
+	if !r.o.Report || errors.Is(failure, ErrNoCluster) || registry.Retired(failure) ||
+		errors.As(failure, new(*registry.ClusterMismatchError)) {
 		return
 	}
 	now := Report{Store: r.o.Copy.String(), Revision: r.lastEnd().Revision}

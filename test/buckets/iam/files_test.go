@@ -21,7 +21,10 @@ const (
 var roles = []string{"node", "elector", "compactor", "operator-readonly", "operator-admin"}
 
 // kmsOf is the policy that a role has besides, where objects are encrypted with KMS.
-var kmsOf = map[string]string{"node": "kms-write", "elector": "kms-write", "compactor": "kms-write", "operator-admin": "kms-write", "operator-readonly": "kms-read"}
+var kmsOf = map[string]string{
+	"backup-source": "kms-write", "backup-copy": "kms-write", "move": "kms-write",
+	"node": "kms-write", "elector": "kms-write", "compactor": "kms-write", "operator-admin": "kms-write", "operator-readonly": "kms-read",
+}
 
 // render fills in a file's variables, as envsubst and Terraform's templatefile do.
 func render(t testing.TB, name, prefix string) []byte {
