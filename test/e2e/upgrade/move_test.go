@@ -34,17 +34,17 @@ func TestFence(t *testing.T) {
 	node, compactor, ctx, store := c.Node("node-1"), c.Compactor("compactor-1"), t.Context(), c.Bucket.Open()
 	node.Binary, compactor.Binary = latest.binary(t, "netsy-node"), latest.binary(t, "netsy-compactor")
 	node.Start().AwaitActive()
-	put := func(value string) error {
+	put := func(key, value string) error {
 		ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 		defer cancel()
-		_, err := node.Etcd().Put(ctx, "key", value)
+		_, err := node.Etcd().Put(ctx, key, value)
 		return err
 	}
 	for i := range 3 {
-		must(put(fmt.Sprint("before ", i)))
+		must(put("key", fmt.Sprint("before ", i)))
 		compactor.Run("--once")
 	}
-	must(put("last"))
+	must(put("key", "last"))
 	earlier, _, err := objectstore.ReadAll(ctx, store, "cluster.json", 1<<20)
 	must(err)
 	slots := func() map[string]objectstore.Version {
@@ -58,7 +58,7 @@ func TestFence(t *testing.T) {
 	fenced := slots()
 	tryAll := func(when string) {
 		t.Helper()
-		if node.Running() && put(when) == nil {
+		if put("late", when) == nil { // its outcome is unknown, so the node may commit it in the new bucket
 			t.Errorf("%s the old node acknowledges a write", when)
 		}
 		if compactor.Run("--once") == 0 && when == "after the move" {
