@@ -100,7 +100,7 @@ func (objs objects) pods() map[string]corev1.PodTemplateSpec {
 		case *appsv1.StatefulSet:
 			pods["node"] = o.Spec.Template
 		case *appsv1.Deployment:
-			pods["elector"] = o.Spec.Template
+			pods[o.Labels["app.kubernetes.io/component"]] = o.Spec.Template
 		case *batchv1.CronJob:
 			pods["compactor"] = o.Spec.JobTemplate.Spec.Template
 		}

@@ -25,3 +25,8 @@ compactor:
   serviceAccount:
     annotations:
       iam.gke.io/gcp-service-account: netsy-compactor@my-project.iam.gserviceaccount.com
+backup:
+  bucket: gs://my-netsy-copy/prod
+  serviceAccount:
+    annotations:
+      iam.gke.io/gcp-service-account: netsy-backup@my-project.iam.gserviceaccount.com
