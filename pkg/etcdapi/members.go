@@ -2,10 +2,14 @@ package etcdapi
 
 import (
 	"context"
+	"errors"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
 // Membership changes the members of a cluster. Its refusals are etcd's errors.
@@ -55,7 +59,9 @@ func (s *clusterServer) changeMembers(ctx context.Context, rpc string, change fu
 	}
 	limited, cancel := context.WithTimeout(ctx, s.o.RequestTimeout)
 	defer cancel()
-	if err := change(limited, s.o.Membership); err != nil {
+	if err := change(limited, s.o.Membership); errors.Is(err, registry.ErrNotFound) { // the cluster has not begun yet
+		return nil, rpctypes.ErrGRPCNoLeader
+	} else if err != nil {
 		return nil, toStatus(ctx, err)
 	}
 	return s.MemberList(ctx, nil)

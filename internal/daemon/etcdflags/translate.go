@@ -177,7 +177,7 @@ func (t *translator) storage(name string) {
 	if !t.namesBucket() {
 		t.netsy["bucket"] = filepath.Join(dir, "bucket")
 		t.Membership.NoOthers = "the bucket is a directory below --data-dir; several members need a shared bucket in NETSY_BUCKET"
-		t.warn("NETSY_BUCKET", "is not set, so the directory %s serves as the bucket: the data is on this disk alone, "+
+		t.warn("NETSY_BUCKET", "no bucket is named, so the directory %s serves as the bucket: the data is on this disk alone, "+
 			"and no other member can join", t.netsy["bucket"])
 		t.checkAlone()
 	}

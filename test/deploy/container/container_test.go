@@ -125,7 +125,7 @@ func TestContainerBuild(t *testing.T) {
 	if b, err := cmd.CombinedOutput(); err != nil || strings.Contains(string(b), "warning") {
 		t.Fatalf("%s\n%v\n%s", text, err, b)
 	}
-	for _, p := range programs {
+	for _, p := range append(programs, "etcd") {
 		path := filepath.Join(out, p)
 		static(t, path)
 		b, err := exec.Command(path, "--version").CombinedOutput()

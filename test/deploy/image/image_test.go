@@ -26,6 +26,7 @@ func TestImage(t *testing.T) {
 	s := newStore(t)
 	args := bases(t, s)
 	s.build(t, "netsy-tools", args, "--target", "tools")
+	s.build(t, "etcd", args, "--target", "etcd")
 	s.build(t, "netsy", args)
 	for name, part := range map[string]func(*testing.T, *store){
 		"configuration": configuration, "files": files, "programs": programsRun, "tools": toolsImage, "node": node,
@@ -74,7 +75,7 @@ func files(t *testing.T, s *store) {
 	base := s.do(t, "buildah", "from", "--pull-never", "localhost/static")
 	in := list(t, s.do(t, "buildah", "mount", container))
 	before := list(t, s.do(t, "buildah", "mount", base))
-	want := []string{"/usr/local", "/usr/local/bin", "/usr/share/doc", "/usr/share/doc/netsy", "/usr/share/doc/netsy/LICENSE"}
+	want := []string{"/usr/local", "/usr/local/bin", "/usr/local/bin/etcd", "/usr/share/doc", "/usr/share/doc/netsy", "/usr/share/doc/netsy/LICENSE"}
 	for _, p := range programs {
 		want = append(want, "/usr/local/bin/"+p)
 	}
@@ -128,6 +129,14 @@ func programsRun(t *testing.T, s *store) {
 		if out := s.container(t, "--rm", "localhost/netsy", p, "--version"); !strings.Contains(out, version) {
 			t.Errorf("%s --version: %s", p, out)
 		}
+	}
+	for _, image := range []string{"localhost/netsy", "localhost/etcd"} {
+		if out := s.container(t, "--rm", image, "etcd", "--version"); !strings.Contains(out, "Netsy Version: "+version) {
+			t.Errorf("%s: etcd --version: %s", image, out)
+		}
+	}
+	if user := s.do(t, "buildah", "inspect", "--type", "image", "--format", "{{.OCIv1.Config.User}}", "localhost/etcd"); user != "0:0" {
+		t.Errorf("the image etcd runs as %q, and can't read kubeadm's keys", user)
 	}
 	if out := s.container(t, "--rm", "localhost/netsy", "netsyctl", "config", "sample"); !strings.Contains(out, "cluster_id") {
 		t.Errorf("netsyctl config sample: %s", out)

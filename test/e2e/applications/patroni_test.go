@@ -2,6 +2,7 @@ package applications
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -15,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
@@ -28,9 +30,11 @@ func TestPatroni(t *testing.T) {
 	bin := postgresPrograms(t)
 	c := startCluster(t)
 	owner := postgresUser(t, c)
-	first := startPostgres(t, c, owner, patroni, bin, 1)
+	etcd3 := fmt.Sprintf("{hosts: '%s', protocol: https, cacert: %s, cert: %s, key: %s}",
+		strings.Join(c.addresses(), ","), c.ClientCerts.CA, c.ClientCerts.Cert, c.ClientCerts.Key)
+	first := startPostgres(t, c, owner, patroni, bin, etcd3, 1)
 	first.Await(t.Context(), "leads", first.is("leader"))
-	second := startPostgres(t, c, owner, patroni, bin, 2)
+	second := startPostgres(t, c, owner, patroni, bin, etcd3, 2)
 	second.Await(t.Context(), "has what the leader has", second.is("synchronous"))
 
 	query := func(ctx context.Context, sql string) (string, error) {
@@ -76,6 +80,55 @@ func TestPatroni(t *testing.T) {
 	}
 }
 
+// TestPatroniWithPassword: Netsy runs as etcd, in plain text, and Patroni has only a user's password. It keeps its lock
+// over a restart of Netsy.
+func TestPatroniWithPassword(t *testing.T) {
+	t.Parallel()
+	patroni, bin, ctx := tools.Path(t, "patroni"), postgresPrograms(t), t.Context()
+	c, addr := &netsy{Cluster: cluster.New(t, cluster.Unverified()), t: t}, freeport.Addr(t)
+	owner := postgresUser(t, c)
+	must(t, os.Symlink(tools.Path(t, "netsy-node"), c.Path("etcd")))
+	start := func(log string) *proc.Proc {
+		p := proc.Start(t, proc.Config{Name: "etcd", Binary: c.Path("etcd"), LogFile: c.Path(log), Args: []string{
+			"--listen-client-urls=http://" + addr, "--advertise-client-urls=http://" + addr, "--listen-peer-urls=http://127.0.0.1:0",
+		}})
+		p.AwaitOutput(ctx, "event=primary_active")
+		return p
+	}
+	etcdctl := func(command string) (string, error) {
+		args := append([]string{"--endpoints", addr, "--dial-timeout=1m", "--command-timeout=1m"}, strings.Fields(command)...)
+		out, err := exec.CommandContext(ctx, tools.Path(t, "etcdctl"), args...).CombinedOutput()
+		return string(out), err
+	}
+	server := start("etcd-1.log")
+	for _, command := range []string{
+		"user add root:root-secret", "user add patroni:secret", "role add patroni",
+		"role grant-permission patroni --prefix readwrite /service/", "user grant-role patroni patroni", "auth enable",
+	} {
+		if out, err := etcdctl(command); err != nil {
+			t.Fatalf("etcdctl %s: %v\n%s", command, err, out)
+		}
+	}
+	if out, err := etcdctl("get /service/example/leader"); err == nil {
+		t.Fatalf("a client without a password may read: %s", out)
+	}
+
+	p := startPostgres(t, c, owner, patroni, bin, fmt.Sprintf("{host: '%s', username: patroni, password: secret}", addr), 1)
+	p.Await(ctx, "leads", p.is("leader"))
+	server.Stop()
+	start("etcd-2.log")
+	before := len(p.Out.String())
+	p.Await(ctx, "renews its lock", func(context.Context) error {
+		if !strings.Contains(p.Out.String()[before:], "the leader with the lock") {
+			return errors.New("it has not said so")
+		}
+		return nil
+	})
+	if out, err := etcdctl("--user patroni:secret get /service/example/leader"); err != nil || !strings.Contains(out, "postgres-1") {
+		t.Errorf("the leader's key: %v\n%s", err, out)
+	}
+}
+
 // postgres is a Patroni and the PostgreSQL server that it started.
 type postgres struct {
 	t          *testing.T
@@ -84,7 +137,7 @@ type postgres struct {
 	*proc.Proc
 }
 
-func startPostgres(t *testing.T, c *netsy, owner *syscall.Credential, patroni, bin string, i int) *postgres {
+func startPostgres(t *testing.T, c *netsy, owner *syscall.Credential, patroni, bin, etcd3 string, i int) *postgres {
 	t.Helper()
 	name := fmt.Sprintf("postgres-%d", i)
 	p := &postgres{t: t, rest: freeport.Addr(t), data: c.Path(name + "/data")}
@@ -99,12 +152,7 @@ func startPostgres(t *testing.T, c *netsy, owner *syscall.Credential, patroni, b
 scope: example
 name: %s
 restapi: {listen: %s, connect_address: %s}
-etcd3:
-  hosts: %s
-  protocol: https
-  cacert: %s
-  cert: %s
-  key: %s
+etcd3: %s
 bootstrap:
   dcs:
     ttl: 20
@@ -123,8 +171,7 @@ postgresql:
     replication: {username: replicator}
   pg_hba: [host all all 127.0.0.1/32 trust, host replication all 127.0.0.1/32 trust]
   parameters: {unix_socket_directories: '', shared_buffers: 16MB}
-`, name, p.rest, p.rest, strings.Join(c.addresses(), ","), c.ClientCerts.CA, c.ClientCerts.Cert, c.ClientCerts.Key,
-		listen, listen, p.data, bin, c.Path(name)), 0o644))
+`, name, p.rest, p.rest, etcd3, listen, listen, p.data, bin, c.Path(name)), 0o644))
 	p.Proc = proc.Start(t, proc.Config{
 		Name: name, Binary: patroni, Args: []string{config}, LogFile: c.Path(name + ".log"),
 		Env: []string{"PATH=" + os.Getenv("PATH"), "LC_ALL=C.UTF-8"}, Attr: &syscall.SysProcAttr{Credential: owner},
