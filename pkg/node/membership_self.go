@@ -7,14 +7,34 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/membership"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
 // What the member calls mean for the node that they are about: how it joins, and how it leaves.
 
+// mayStart refuses a removed node before it opens its data directory. kubeadm reset empties that directory while the
+// kubelet still restarts the node, and a later kubeadm join wants it empty.
+func (m *members) mayStart(ctx context.Context) error {
+	v, err := m.read(ctx, true)
+	if err != nil {
+		return nil // register reads it again, and waits for the bucket
+	}
+	v.Members = v.Members.Clone()
+	return m.join(&v)
+}
+
+func (m *members) join(v *membership.View) error {
+	o := m.n.o.Membership
+	if err := v.Join(m.n.o.NodeID, o.PeerURLs); err != nil {
+		return fmt.Errorf("%w: to bring it back, run etcdctl member add %s --peer-urls %s, and start it again", err, o.Name, o.PeerURLs[0])
+	}
+	return nil
+}
+
 // register registers a node that starts, under the member id that is expected at its peer URLs, if there is one.
 func (m *members) register(ctx context.Context, self registry.Node) error {
-	reg, o := m.n.registry, m.n.o.Membership
+	reg := m.n.registry
 	v, err := m.read(ctx, true)
 	switch {
 	case errors.Is(err, registry.ErrNotFound): // no elector has seen a node yet
@@ -22,10 +42,7 @@ func (m *members) register(ctx context.Context, self registry.Node) error {
 	case err != nil:
 		return err
 	}
-	err = m.change(ctx, &v, func() error { return v.Join(self.NodeID, o.PeerURLs) })
-	if errors.Is(err, ErrRemoved) {
-		return fmt.Errorf("%w: to bring it back, run etcdctl member add %s --peer-urls %s, and start it again", err, o.Name, o.PeerURLs[0])
-	} else if err != nil {
+	if err := m.change(ctx, &v, func() error { return m.join(&v) }); err != nil {
 		return err
 	}
 	if err := reg.RegisterNode(ctx, self); err != nil {

@@ -94,6 +94,11 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	if err := stranger.Check(ctx, o.Store, o.ClusterID, o.Peers); err != nil {
 		return nil, fmt.Errorf("node: %w", err)
 	}
+	if n.members != nil {
+		if err := n.members.mayStart(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if err := n.listen(ctx); err != nil {
 		return nil, err
 	}

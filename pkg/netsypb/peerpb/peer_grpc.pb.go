@@ -55,7 +55,8 @@ type PeerClient interface {
 	GetNodeState(ctx context.Context, in *GetNodeStateRequest, opts ...grpc.CallOption) (*NodeState, error)
 	// RemoveVoter asks the active Primary to see to it that a node is no voter. It
 	// returns once cluster.json says so. FAILED_PRECONDITION if this node is not the
-	// active Primary.
+	// active Primary. A node that serves etcd's member calls and is asked to remove itself
+	// reads members.json instead, and stops if it is marked as removed there.
 	RemoveVoter(ctx context.Context, in *RemoveVoterRequest, opts ...grpc.CallOption) (*RemoveVoterResponse, error)
 	// StepDown asks the active Primary to hand over: to stop taking writes, bring
 	// everything into the object log and to a replica, and end its term, while it goes on
@@ -228,7 +229,8 @@ type PeerServer interface {
 	GetNodeState(context.Context, *GetNodeStateRequest) (*NodeState, error)
 	// RemoveVoter asks the active Primary to see to it that a node is no voter. It
 	// returns once cluster.json says so. FAILED_PRECONDITION if this node is not the
-	// active Primary.
+	// active Primary. A node that serves etcd's member calls and is asked to remove itself
+	// reads members.json instead, and stops if it is marked as removed there.
 	RemoveVoter(context.Context, *RemoveVoterRequest) (*RemoveVoterResponse, error)
 	// StepDown asks the active Primary to hand over: to stop taking writes, bring
 	// everything into the object log and to a replica, and end its term, while it goes on

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -66,6 +67,9 @@ func TestMembers(t *testing.T) {
 	a.wipe()
 	wantMembers(ctx, b, b, c)
 	a.start().ends(78, "etcdctl member add A.example --peer-urls "+a.peerAt)
+	if files, _ := os.ReadDir(a.dataDir()); len(files) > 0 {
+		t.Errorf("the refused start has left %v, so kubeadm would not let the machine join again", files)
+	}
 	old := ids[a]
 	write(c)
 	if ids[a] = join(ctx, c, a); ids[a] == old {
