@@ -113,7 +113,9 @@ func TestPatroniWithPassword(t *testing.T) {
 		t.Fatalf("a client without a password may read: %s", out)
 	}
 
-	p := startPostgres(t, c, owner, patroni, bin, fmt.Sprintf("{host: '%s', username: patroni, password: secret}", addr), 1)
+	// Debian's Patroni asks for the members before it logs in, which Netsy refuses as etcd does. use_proxies stops that.
+	etcd3 := fmt.Sprintf("{hosts: '%s', username: patroni, password: secret, use_proxies: true}", addr)
+	p := startPostgres(t, c, owner, patroni, bin, etcd3, 1)
 	p.Await(ctx, "leads", p.is("leader"))
 	server.Stop()
 	start("etcd-2.log")

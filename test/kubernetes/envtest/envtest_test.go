@@ -21,7 +21,7 @@ func TestControllerRuntime(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-vet=off", "-v", "-timeout=20m", "-run=^TestClient$",
 		"sigs.k8s.io/controller-runtime/pkg/client", "-ginkgo.no-color")
 	cmd.Env = append(os.Environ(), "TEST_ASSET_ETCD="+etcd, "USE_EXISTING_CLUSTER=false", "KUBEBUILDER_CONTROLPLANE_START_TIMEOUT=5m",
-		"KUBEBUILDER_CONTROLPLANE_STOP_TIMEOUT=2m", "TEST_ASSET_KUBE_APISERVER="+tools.Path(t, "kube-apiserver"),
+		"KUBEBUILDER_CONTROLPLANE_STOP_TIMEOUT=2m", "TEST_ASSET_KUBE_APISERVER="+tools.Path(t, "kube-apiserver@1.34"),
 		"TEST_ASSET_KUBECTL="+tools.Path(t, "kubectl@1.34"))
 	out, err := cmd.CombinedOutput()
 	result := regexp.MustCompile(`SUCCESS! -- \d{3,} Passed \| 0 Failed.*`).Find(out)
