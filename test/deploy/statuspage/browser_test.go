@@ -13,6 +13,7 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
+	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
@@ -70,7 +71,7 @@ func tab(t *testing.T, ctx context.Context, s screen, url string) context.Contex
 // run does something in a tab.
 func run[T any](t *testing.T, ctx context.Context, a chromedp.Action[T]) T {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	ctx, cancel := proc.WithTimeout(ctx, proc.EventTimeout)
 	defer cancel()
 	v, err := chromedp.Run(ctx, a)
 	if err != nil {
@@ -82,7 +83,7 @@ func run[T any](t *testing.T, ctx context.Context, a chromedp.Action[T]) T {
 // call sends a tab a command of the DevTools protocol.
 func call[P, R any](t *testing.T, ctx context.Context, c cdp.Command[P, R], params P) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	ctx, cancel := proc.WithTimeout(ctx, proc.EventTimeout)
 	defer cancel()
 	if _, err := chromedp.Call(ctx, c, params); err != nil {
 		t.Fatalf("%s: %v", c.Method, err)

@@ -55,6 +55,7 @@ func fill(data string) (undo func() error, err error) {
 // TestFullDisks fills the disk of a replica, which the others do without, and then that
 // of the Primary, which another replaces.
 func TestFullDisks(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, threeNodes)
 	for _, m := range c.Nodes() {
 		if !c.smallDisk(m, 64<<20) {

@@ -12,6 +12,7 @@ import (
 // TestOneNode: a node and two electors, killed in turn, through an object storage that
 // fails in every way.
 func TestOneNode(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, oneNode)
 	node := c.Node("node-1")
 	c.startAll()

@@ -11,6 +11,7 @@ import (
 
 // TestSeaweedFS kills the Primary, and then everything, over a SeaweedFS bucket with versioning.
 func TestSeaweedFS(t *testing.T) {
+	t.Parallel()
 	c := newClusterOn(t, cluster.BucketOn(t, s3server.SeaweedFS(t, true)), threeNodes)
 	c.useEtcdAPI()
 	c.startAll()

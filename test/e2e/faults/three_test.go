@@ -23,6 +23,7 @@ func three(t *testing.T) (*site, *use) {
 
 // TestKills kills the Primary, a replica, and both at once.
 func TestKills(t *testing.T) {
+	t.Parallel()
 	c, u := three(t)
 	first := c.AwaitPrimary()
 	first.Kill()
@@ -45,6 +46,7 @@ func TestKills(t *testing.T) {
 
 // TestAllKilled kills everything at once, in the midst of writes by acks.
 func TestAllKilled(t *testing.T) {
+	t.Parallel()
 	c, u := three(t)
 	for range 2 {
 		u.more(50)
@@ -56,7 +58,8 @@ func TestAllKilled(t *testing.T) {
 }
 
 // TestElectorGone kills the leading elector, and then every elector, while clients
-// write and read everywhere: nothing fails.
+// write and read everywhere: nothing fails. It doesn't run in parallel, because a starved cluster may
+// rightly let a write time out.
 func TestElectorGone(t *testing.T) {
 	c, u := three(t)
 	before, err := c.State()
@@ -87,6 +90,7 @@ func TestElectorGone(t *testing.T) {
 
 // TestWiped deletes the disk of a replica and then of the Primary.
 func TestWiped(t *testing.T) {
+	t.Parallel()
 	c, u := three(t)
 	for _, replica := range []bool{true, false} {
 		victim := c.AwaitPrimary()
@@ -104,6 +108,7 @@ func TestWiped(t *testing.T) {
 
 // TestRollingRestart restarts each process in turn with SIGTERM.
 func TestRollingRestart(t *testing.T) {
+	t.Parallel()
 	c, u := three(t)
 	for _, m := range c.Members() {
 		m.Stop()
@@ -117,6 +122,7 @@ func TestRollingRestart(t *testing.T) {
 
 // TestPaused pauses the Primary until another is Primary, and lets it go on.
 func TestPaused(t *testing.T) {
+	t.Parallel()
 	c, u := three(t)
 	for range 3 {
 		old := c.AwaitPrimary()
@@ -132,6 +138,7 @@ func TestPaused(t *testing.T) {
 
 // TestPartitions cuts members off from each other in every way that matters.
 func TestPartitions(t *testing.T) {
+	t.Parallel()
 	type members = []*cluster.Member
 	type links = []cluster.Link
 	isolated := func(c *site, p members) links { return c.isolating(p...) }
@@ -152,6 +159,7 @@ func TestPartitions(t *testing.T) {
 		"the electors from the members": {links: func(c *site, _ members) links { return cluster.Between(c.Electors(), c.Nodes()) }},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			c, u := three(t)
 			p := c.AwaitPrimary()
 			var cut links
@@ -181,6 +189,7 @@ func TestPartitions(t *testing.T) {
 // TestBucketFaults: the bucket fails all members in one way after the other. Writes by
 // acks go on while it can be done without.
 func TestBucketFaults(t *testing.T) {
+	t.Parallel()
 	c, u := three(t)
 	for _, fault := range bucketFaults {
 		t.Logf("the bucket's fault: %s", fault)
@@ -196,6 +205,7 @@ func TestBucketFaults(t *testing.T) {
 
 // TestSlowLinks: every message takes its time, in one direction more than in the other.
 func TestSlowLinks(t *testing.T) {
+	t.Parallel()
 	c, u := three(t)
 	for i, l := range cluster.Links(c.Members(), c.Members()) {
 		c.Network.Delay(time.Duration(5+10*(i%2))*time.Millisecond, l)
@@ -206,6 +216,7 @@ func TestSlowLinks(t *testing.T) {
 
 // TestOneToThreeToOne: nodes join a cluster of one and leave it again.
 func TestOneToThreeToOne(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, oneNode, cluster.Set("elector.deregistration_timeout", "10s"))
 	c.startAll()
 	u := c.use(t)

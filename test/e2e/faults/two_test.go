@@ -46,8 +46,10 @@ var losses = []struct {
 
 // TestTwo loses either of two machines in every way: writes go on by the other.
 func TestTwo(t *testing.T) {
+	t.Parallel()
 	for _, loss := range losses {
 		t.Run(loss.name, func(t *testing.T) {
+			t.Parallel()
 			c := newCluster(t, twoNodes)
 			c.useEtcdAPI()
 			c.startAll()

@@ -28,6 +28,7 @@ func (c *site) awaitLocal() {
 // TestLossWindow: a node that may lose writes with its disk loses none while it has that, however often it is killed and
 // whatever the bucket does, nor when others join.
 func TestLossWindow(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, oneNode, lossWindow(5*time.Second, 0))
 	node := c.Node("node-1")
 	c.startAll()
@@ -65,9 +66,11 @@ func TestLossWindow(t *testing.T) {
 // TestLostDiskOfALoneNode: its disk costs no more than the window. The cluster goes on when the operator's time is over, uses no
 // lost revision again, and a disk that comes back brings nothing back.
 func TestLostDiskOfALoneNode(t *testing.T) {
+	t.Parallel()
 	const window = 3 * time.Second
 	for _, name := range []string{"node-1", "node-2"} {
 		t.Run("go on with "+name, func(t *testing.T) {
+			t.Parallel()
 			c := newCluster(t, nil, cluster.Nodes(1), cluster.Electors(1), lossWindow(window, 10*time.Second))
 			node := c.Node("node-1")
 			c.startAll()
