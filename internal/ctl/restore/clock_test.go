@@ -19,31 +19,35 @@ func TestWrongClocks(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		wrong   time.Duration
-		freed   bool // only a snapshot of an hour later is left
-		kept    bool // two later snapshots cover the chunks, which are kept for restores
+		lag     time.Duration // of the uploads from revision 4 on
+		freed   bool          // only a snapshot of an hour later is left
+		kept    bool          // two later snapshots cover the chunks, which are kept for restores
 		target  float64
 		want    record.Revision
 		warning string
 	}{
-		"right":                           {target: 5.2, want: 5},
-		"a little ahead of the store":     {wrong: 35 * time.Second, target: 5.55, want: 4},
-		"ahead, before the target":        {wrong: day, target: 20, want: 9, warning: "--to-revision 3"},
-		"ahead, at the target":            {wrong: day, target: 4.7, want: 4, warning: "--to-revision 3"},
-		"ahead, and uploaded after it":    {wrong: day, target: 4.2, want: 3, warning: "may be left out"},
-		"ahead, after the target":         {wrong: day, target: 2.2, want: 2},
-		"ahead, and the chunks are gone":  {wrong: 20 * time.Minute, freed: true, target: 8.2, want: 3, warning: "may be left out"},
-		"behind, before the target":       {wrong: -day, target: 8.2, want: 8},
-		"behind, at the target":           {wrong: -day, target: 4.7, want: 6, warning: "--to-revision 4"},
-		"behind, in chunks that are kept": {wrong: -3 * time.Minute, kept: true, target: 3.2, want: 6, warning: "--to-revision 3"},
-		"behind, after the target":        {wrong: -day, target: 2.2, want: 2},
-		"behind, and the chunks are gone": {wrong: -day, freed: true, target: 3.2, want: 6, warning: "--to-revision 3"},
+		"right":                                {target: 5.2, want: 5},
+		"a little ahead of the store":          {wrong: 35 * time.Second, target: 5.55, want: 4},
+		"ahead, before the target":             {wrong: day, target: 20, want: 9, warning: "--to-revision 3"},
+		"ahead, at the target":                 {wrong: day, target: 4.7, want: 4, warning: "--to-revision 3"},
+		"ahead, and uploaded after it":         {wrong: day, target: 4.2, want: 3, warning: "may be left out"},
+		"ahead, after the target":              {wrong: day, target: 2.2, want: 2},
+		"ahead, and the chunks are gone":       {wrong: 20 * time.Minute, freed: true, target: 8.2, want: 3, warning: "may be left out"},
+		"behind, before the target":            {wrong: -day, target: 8.2, want: 8},
+		"behind, at the target":                {wrong: -day, target: 4.7, want: 6, warning: "--to-revision 4"},
+		"uploaded late, and the chunk is kept": {lag: 3 * time.Minute, kept: true, target: 5.2, want: 5, warning: "--to-revision 3"},
+		"behind, after the target":             {wrong: -day, target: 2.2, want: 2},
+		"behind, and the chunks are gone":      {wrong: -day, freed: true, target: 3.2, want: 6, warning: "--to-revision 3"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var now time.Time
 			b := buckettest.New(t)
 			b.Store = memstore.New(func() time.Time { return now })
 			for rev := 1; rev <= 9; rev++ {
-				if now = minute(float64(rev) + 0.5); rev%3 == 1 {
+				if now = minute(float64(rev) + 0.5); rev >= 4 {
+					now = now.Add(c.lag)
+				}
+				if rev%3 == 1 {
 					b.Seal(record.Epoch(rev/3 + 1))
 				} else {
 					b.Write("k")
