@@ -1,0 +1,5 @@
+title: Netsy delete
+description: Delete objects.
+stage: GA
+includedPermissions:
+- storage.objects.delete
