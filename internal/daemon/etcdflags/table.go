@@ -62,7 +62,7 @@ var table = []row{
 		note: "Seconds after its last use at which a token ends, at least 5. By default an hour."},
 	{names: "bcrypt-cost", security: true, apply: (*translator).bcryptCost, note: asInEtcd},
 	{names: "auto-compaction-mode auto-compaction-retention",
-		note: "As in etcd. History is compacted every 5 minutes, or as often as a shorter period says."},
+		note: "As in etcd. History is compacted every 5 minutes, or twice in a period if that is more often."},
 	{names: "quota-backend-bytes", apply: (*translator).quota, note: "The quota. With 0, the default, there is none."},
 	{names: "max-request-bytes", apply: (*translator).maxRequestBytes, note: "As in etcd, up to 10 MiB. A higher value counts as that."},
 	{names: "max-txn-ops", apply: (*translator).maxTxnOps, note: "As in etcd, up to 65536. A higher value counts as that."},

@@ -87,7 +87,7 @@ func Translate(args, environ []string) (*Config, error) {
 	t.Process.WithElector, t.Process.WithCompactor = withElector, withCompactor
 	if c := t.Process.Cluster; retention > 0 {
 		c.CompactionRetention = retention
-		c.CompactionInterval = min(cmp.Or(c.CompactionInterval, retention), retention)
+		c.CompactionInterval = min(cmp.Or(c.CompactionInterval, retention), retention/2) // so at most two periods stay, as in etcd
 	}
 	return &t.Config, nil
 }

@@ -81,7 +81,7 @@ func TestValues(t *testing.T) {
 	}{
 		{"-name IP_10.ec2.internal", func(c *Config) any { return c.Membership.Name + " " + c.Process.NodeID }, "IP_10.ec2.internal ip-10-ec2-internal"},
 		{"--auto-compaction-retention 2", compaction, "0 2h0m0s 5m0s"},
-		{"--auto-compaction-retention=30s", compaction, "0 30s 30s"},
+		{"--auto-compaction-retention=30s", compaction, "0 30s 15s"},
 		{"--auto-compaction-retention=99999999999", compaction, "0 8760h0m0s 5m0s"},
 		{"ETCD_AUTO_COMPACTION_MODE=revision ETCD_AUTO_COMPACTION_RETENTION=1000", compaction, "1000 0s 5m0s"},
 		{"--auto-compaction-mode=revision --auto-compaction-retention=1h", compaction, "0 0s 5m0s"},
