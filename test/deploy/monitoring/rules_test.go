@@ -161,6 +161,9 @@ func TestRuleMutations(t *testing.T) {
 	}
 	whole, err := os.ReadFile(alertsFile)
 	must(t, err)
+	if !testsPassAfter(t, whole, 0, func(*rule) {}) {
+		t.Fatal("the tests fail without a mutation, too")
+	}
 	for i, r := range readRules(t, alertsFile) {
 		metric := regexp.MustCompile(`\b(netsy|grpc)_[a-z_]+|\bup\b`).FindString(r.Expr)
 		for what, expr := range map[string]string{

@@ -45,8 +45,8 @@ func TestUsageAndRecovery(t *testing.T) {
 	c := newCluster(t, 1)
 	c.Set("quota_mb", 4)
 	withCopy(t, c)
-	c.StartAll()
-	node := c.AwaitReady()
+	node := c.Node("node-1").Start()
+	node.AwaitReady()
 	resource, group, _ := strings.Cut(longKind, ".")
 	put(t, node, map[string]int{
 		"/registry/secrets/private-namespace/private-name":                     700_000,
@@ -57,6 +57,7 @@ func TestUsageAndRecovery(t *testing.T) {
 		"private-flat":                                                         6,
 	})
 	c.Ctl("pin", "add", "private-pin")
+	c.StartAll() // the compactor's first pass copies all of it
 	c.Await("the copy has caught up", func(context.Context) error {
 		var status struct {
 			Backup struct {
