@@ -85,6 +85,7 @@ func TestServiceAccounts(t *testing.T) {
 		{"service accounts of Google Cloud", "gcs-workload-identity", `{}`, map[string]string{
 			"prod-netsy-node":      "node {iam.gke.io/gcp-service-account: netsy-node@my-project.iam.gserviceaccount.com}",
 			"prod-netsy-elector":   "elector {iam.gke.io/gcp-service-account: netsy-elector@my-project.iam.gserviceaccount.com}",
+			"prod-netsy-backup":    "backup {iam.gke.io/gcp-service-account: netsy-backup@my-project.iam.gserviceaccount.com}",
 			"prod-netsy-compactor": "compactor {iam.gke.io/gcp-service-account: netsy-compactor@my-project.iam.gserviceaccount.com}"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

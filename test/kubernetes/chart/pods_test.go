@@ -28,7 +28,9 @@ import (
 )
 
 // programsOf says which program each component runs.
-var programsOf = map[string]config.Program{"node": config.NodeProgram, "elector": config.ElectorProgram, "compactor": config.CompactorProgram}
+var programsOf = map[string]config.Program{
+	"node": config.NodeProgram, "elector": config.ElectorProgram, "compactor": config.CompactorProgram, "backup": config.CompactorProgram,
+}
 
 // TestClusterFile: what is rendered is what the values say, and pkg/config takes it.
 func TestClusterFile(t *testing.T) {
@@ -308,6 +310,7 @@ func TestProgramsTakeTheirSettings(t *testing.T) {
 		pods := objs.pods()
 		for component, names := range map[string][]string{
 			"node": {"prod-netsy-0", "prod-netsy-62"}, "elector": {"prod-netsy-elector-6b8f9d7c55-x2x4z"}, "compactor": {"prod-netsy-compactor-29381234-7xkzq"},
+			"backup": {"prod-netsy-backup-7c9d5b6f44-q8w2n"},
 		} {
 			pod, ok := pods[component]
 			if !ok {
@@ -507,7 +510,7 @@ func TestTogether(t *testing.T) {
 			if pod.Annotations["checksum/cluster-file"] == "" {
 				t.Errorf("%s doesn't notice a new cluster file", component)
 			}
-			if component != "compactor" && (len(pod.Spec.TopologySpreadConstraints) != 1 || pod.Spec.Affinity == nil || pod.Spec.Affinity.PodAntiAffinity == nil) {
+			if single := component == "compactor" || component == "backup"; !single && (len(pod.Spec.TopologySpreadConstraints) != 1 || pod.Spec.Affinity == nil || pod.Spec.Affinity.PodAntiAffinity == nil) {
 				t.Errorf("%s isn't spread", component)
 			}
 			for _, c := range pod.Spec.TopologySpreadConstraints {
