@@ -200,3 +200,16 @@ func TestAnchor(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// Every page of the manual can be found from its index.
+func TestIndex(t *testing.T) {
+	index, err := os.ReadFile("README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	walk(t, os.DirFS("."), func(file, _ string) {
+		if path.Ext(file) == ".md" && file != "README.md" && !strings.Contains(string(index), "]("+file+")") {
+			t.Errorf("docs/README.md doesn't link to %s", file)
+		}
+	})
+}
