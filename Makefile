@@ -13,10 +13,11 @@ GOFLAGS := $(shell go env GOFLAGS) -tags=disable_grpc_modules -vet=off
 GOFLAGS += '-toolexec=env GOGC=400' -gcflags=all=-dwarf=false '-gcflags=k8s.io/...=-dwarf=false -l'
 export GOFLAGS
 # SQLite then commits with fdatasync. fsync also waits until the file's times are written: 625 µs a commit instead of 421.
-export CGO_CFLAGS := $(filter-out -DHAVE_FDATASYNC,$(shell go env CGO_CFLAGS)) -DHAVE_FDATASYNC
+export CGO_CFLAGS := $(filter-out -g -DHAVE_FDATASYNC,$(shell go env CGO_CFLAGS)) -DHAVE_FDATASYNC
 # Property tests try the same cases in each run. RAPID_SEED=0 lets them choose new ones.
 export RAPID_SEED ?= 1
 
+BINARIES ?= netsy-node netsy-elector netsy-compactor netsyctl
 NODES ?= 1
 DIR ?= dev-data
 # Flags for go test, such as -race or -run Watch.
@@ -29,7 +30,7 @@ help: ## List the targets.
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
 
 build: ## Build the binaries into bin/.
-	go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/...
+	go build -ldflags '$(LDFLAGS)' -o bin/ $(addprefix ./cmd/,$(BINARIES))
 
 dev: build ## Run a local cluster until Ctrl-C (NODES=1, DIR=dev-data).
 	@exec bin/netsyctl dev --nodes $(NODES) --dir $(DIR)

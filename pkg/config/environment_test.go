@@ -69,6 +69,9 @@ func TestVariablesAreKnown(t *testing.T) {
 	seen := 0
 	for _, dir := range []string{"../../pkg", "../../cmd", "../../internal"} {
 		err := filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {
+			if err == nil && d.Name() == "testutil" { // no program has this code
+				return filepath.SkipDir
+			}
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err
 			}

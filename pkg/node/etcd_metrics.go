@@ -71,7 +71,7 @@ func (m optionalMetrics) Collect(to chan<- prometheus.Metric) {
 	if limit := m.n.quotaUse().Limit; limit > 0 {
 		to <- prometheus.MustNewConstMetric(quotaDesc, prometheus.GaugeValue, float64(limit))
 	}
-	if id := (backend{m.n}).MemberID(); id != 0 {
+	if id := backend(m).MemberID(); id != 0 {
 		to <- prometheus.MustNewConstMetric(idDesc, prometheus.GaugeValue, 1, memberLabel(id))
 	}
 }
