@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
 )
 
-// ElectorCode says in one stable word how an elector is; docs/operations.md lists them.
+// ElectorCode says in one stable word how an elector is; docs/health.md lists them.
 type ElectorCode string
 
 const (

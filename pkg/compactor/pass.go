@@ -186,7 +186,7 @@ func (p *pass) unmerged(list []classified, base classified, err error) error {
 	}
 	if errors.Is(err, objectlog.ErrSuperseded) && above >= 2 {
 		err = fmt.Errorf("%d snapshots above %q are corrupt, and the log behind it may have been freed because of them: nodes that are up to date hold the data; "+
-			"leave the bucket as it is, keep them running, and take a copy of it (docs/operations.md): %w", above, objectlog.SnapshotKey(base.Revision), err)
+			"leave the bucket as it is, keep them running, and take a copy of it (docs/compactor.md): %w", above, objectlog.SnapshotKey(base.Revision), err)
 	}
 	return err
 }

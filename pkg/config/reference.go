@@ -48,7 +48,7 @@ netsy-node --check                        # these, and whether bucket, ports and
 netsyctl config explain replication       # this page, in the terminal
 ` + "```" + `
 
-To change settings of a running cluster, see [operations](operations.md#stopping-restarting-upgrading).
+To change settings of a running cluster, see [operations](nodes.md#stopping-restarting-upgrading).
 
 ## The cluster file
 
@@ -66,7 +66,7 @@ Spaces, quotes and a carriage return around a value are ignored. Levels, formats
 
 const settingsTail = `
 ` + "`netsy-node --with-elector` (`NETSY_WITH_ELECTOR=true`)" + ` runs an elector inside the node, with the node's certificate. ` + "`netsy-compactor`" + ` also
-has ` + "`--interval` (`NETSY_COMPACTOR_INTERVAL`), `--dir` (`NETSY_COMPACTOR_DIR`), `--backup-only` (`NETSY_BACKUP_ONLY`), `--backup-report` (`NETSY_BACKUP_REPORT`), `--once` and `--dry-run`" + `: see [the compactor](operations.md#the-compactor).
+has ` + "`--interval` (`NETSY_COMPACTOR_INTERVAL`), `--dir` (`NETSY_COMPACTOR_DIR`), `--backup-only` (`NETSY_BACKUP_ONLY`), `--backup-report` (`NETSY_BACKUP_REPORT`), `--once` and `--dry-run`" + `: see [the compactor](compactor.md#the-compactor).
 `
 
 // writeFields writes a table of the fields whose paths begin with prefix, or for "" of those outside of sections.

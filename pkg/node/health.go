@@ -46,7 +46,7 @@ func (n *Node) HealthHandler(elector func() any) http.Handler {
 	return mux
 }
 
-// page is what /healthz and /readyz say; docs/operations.md describes it.
+// page is what /healthz and /readyz say; docs/health.md describes it.
 type page struct {
 	OK           bool            `json:"ok"` // the answer to what was asked: 200 or 503
 	Code         Code            `json:"code"`

@@ -15,7 +15,7 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// Code says in one stable word how a node is; docs/operations.md lists them.
+// Code says in one stable word how a node is; docs/health.md lists them.
 type Code string
 
 const (

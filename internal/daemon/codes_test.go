@@ -8,9 +8,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/node"
 )
 
-// TestCodesAreDocumented: who acts on a code finds it in docs/operations.md.
+// TestCodesAreDocumented: who acts on a code finds it in docs/health.md.
 func TestCodesAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../docs/operations.md")
+	page, err := os.ReadFile("../../docs/health.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,7 +23,7 @@ func TestCodesAreDocumented(t *testing.T) {
 	}
 	for _, c := range append(codes, "pass_failed", "78") {
 		if !strings.Contains(string(page), "`"+c+"`") && !strings.Contains(string(page), "| "+c+" |") {
-			t.Errorf("docs/operations.md doesn't explain %s", c)
+			t.Errorf("docs/health.md doesn't explain %s", c)
 		}
 	}
 }
