@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 	"google.golang.org/grpc/status"
 
@@ -261,16 +262,7 @@ func userText(s string) string {
 }
 
 // sizeText returns a number of bytes in the largest unit that leaves at least 1.
-func sizeText[T int | int64](n T) string {
-	if n < 1024 {
-		return fmt.Sprintf("%d B", n)
-	}
-	size, unit := float64(n)/1024, 0
-	for ; size >= 1024 && unit < 3; unit++ {
-		size /= 1024
-	}
-	return fmt.Sprintf("%.1f %ciB", size, "KMGT"[unit])
-}
+func sizeText[T int | int64](n T) string { return humanize.IBytes(uint64(n)) }
 
 // timeText returns a record's time for a table. Imported records have none.
 func timeText(t time.Time) string {

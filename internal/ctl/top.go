@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -341,12 +342,4 @@ func topRate(n float64) string {
 	return fmt.Sprintf("%.2g", n)
 }
 
-func topBytes(n float64) string {
-	switch n = math.Round(n); {
-	case n < 1e3:
-		return fmt.Sprintf("%.0f B", n)
-	case n < 1e6:
-		return fmt.Sprintf("%.1f kB", n/1e3)
-	}
-	return fmt.Sprintf("%.1f MB", n/1e6)
-}
+func topBytes(n float64) string { return humanize.Bytes(uint64(math.Round(n))) }

@@ -2,9 +2,10 @@ package statuspage
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize"
 )
 
 // age is a duration for people: one unit, rounded down.
@@ -29,18 +30,7 @@ func ago(now, t time.Time) string {
 }
 
 // grouped is n with spaces between groups of three digits; they don't break.
-func grouped(n int64) string {
-	s := strconv.FormatInt(n, 10)
-	sign := strings.HasPrefix(s, "-")
-	s = strings.TrimPrefix(s, "-")
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "\u202f" + s[i:]
-	}
-	if sign {
-		return "-" + s
-	}
-	return s
-}
+func grouped(n int64) string { return strings.ReplaceAll(humanize.Comma(n), ",", "\u202f") }
 
 // size is a number of bytes for people.
 func size(n int64) string {
