@@ -148,7 +148,11 @@ func TestConfinementKills(t *testing.T) {
 		"a netlink socket":  {"/usr/bin/env", "perl", "-e", "socket(S, 16, 3, 0)"},
 		"executable memory": {"/usr/bin/env", "perl", "-e", "syscall(9, 0, 4096, 7, 34, -1, 0)"}, // mmap on amd64
 	} {
-		unitPath, err := filepath.Abs("../../../systemd/netsy-node.service")
+		unit := "netsy-node.service"
+		if what == "a netlink socket" { // by which a node finds its own address
+			unit = "netsy-compactor.service"
+		}
+		unitPath, err := filepath.Abs("../../../systemd/" + unit)
 		if err != nil {
 			t.Fatal(err)
 		}

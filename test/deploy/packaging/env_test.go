@@ -136,7 +136,7 @@ func TestShownSettingsAreValid(t *testing.T) {
 			if s.name == "NETSY_CONFIG" {
 				s.value = built.root + s.value
 			}
-			if strings.HasPrefix(s.name, "NETSY_TLS_") {
+			if strings.HasPrefix(s.name, "NETSY_TLS_") && filepath.IsAbs(s.value) {
 				s.value = root + s.value
 			}
 			if strings.HasPrefix(s.name, "NETSY_") {
