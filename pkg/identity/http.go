@@ -34,7 +34,7 @@ var (
 // etcd has both on one port, and so some clients expect. gRPC's own connections are not served by
 // net/http, which would slow its streams down.
 type HTTP struct {
-	decide  func(state tls.ConnectionState, method string) (Identity, error)
+	decider decider
 	refused *refusals
 
 	conns chan net.Conn // with room for each slot, so that a handshake never waits
@@ -60,7 +60,7 @@ func (s *Source) SharedPortWith(ciphers Ciphers, port Port, p Policy, log hclog.
 		return nil, nil, err
 	}
 	h := &HTTP{
-		decide: auth.decideTLS, refused: auth.refused, drain: httpDrain, stopped: make(chan struct{}),
+		decider: auth, refused: auth.refused, drain: httpDrain, stopped: make(chan struct{}),
 		conns: make(chan net.Conn, httpConnections), slots: make(chan struct{}, httpConnections),
 	}
 	shared := &sharedCredentials{
@@ -128,7 +128,7 @@ func (h *HTTP) admitted(next http.Handler) http.Handler {
 		state, _ := r.Context().Value(tlsStateKey{}).(tls.ConnectionState)
 		first, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 		method := "/http/" + first
-		id, err := h.decide(state, method)
+		id, err := h.decider.decideTLS(state, method)
 		if err != nil {
 			h.refused.report("server", err, "method", method, "peer", r.RemoteAddr)
 			http.Error(w, fmt.Sprintf("netsy: %s: %v", r.URL.Path, err), http.StatusForbidden)
@@ -246,4 +246,9 @@ func (c *httpConn) admit() {
 		c.done()
 		c.done = nil
 	}
+}
+
+// A decider says who calls on a connection, or why the caller is refused. It is an *Authorizer or a *Listener.
+type decider interface {
+	decideTLS(state tls.ConnectionState, method string) (Identity, error)
 }

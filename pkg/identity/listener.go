@@ -45,7 +45,7 @@ type Listener struct {
 // request has a guest's identity in its context.
 func (l *Listener) Server() ([]grpc.ServerOption, *HTTP) {
 	refused := newRefusals(l.Logger, l.Metrics)
-	h := &HTTP{decide: l.decideHTTP, refused: refused, conns: make(chan net.Conn), drain: httpDrain, stopped: make(chan struct{})}
+	h := &HTTP{decider: l, refused: refused, conns: make(chan net.Conn), drain: httpDrain, stopped: make(chan struct{})}
 	creds := &sharedCredentials{TransportCredentials: insecure.NewCredentials(), plain: l.Plain, hangUp: l.BothSchemes, http: h, refused: refused}
 	if l.TLS != nil {
 		creds.tls = &tls.Config{
@@ -89,7 +89,7 @@ func (l *Listener) admit(ctx context.Context) (context.Context, error) {
 	return context.WithValue(ctx, contextKey{}, l.guest(info.State, Nameless)), nil
 }
 
-func (l *Listener) decideHTTP(state tls.ConnectionState, _ string) (Identity, error) {
+func (l *Listener) decideTLS(state tls.ConnectionState, _ string) (Identity, error) {
 	if l.NoHTTP != "" {
 		return Identity{}, errors.New(l.NoHTTP)
 	}

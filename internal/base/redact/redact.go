@@ -23,6 +23,8 @@ var rules = []struct {
 }{
 	// The user and password of a URL, also if the password has characters that should have been escaped.
 	{"@", regexp.MustCompile(`(://)(?:[^\s"/@:]*:(?:\\"|[^\s"])*|[^\s"/]+)(@)`)},
+	// The same in a URL that was taken for a file's path: cleaning a path turns :// into :/.
+	{"@", regexp.MustCompile(`(\w:/)[^\s"/@:]+:(?:\\"|[^\s"])*(@)`)},
 	// The same without a scheme: a proxy, or a MySQL data source.
 	{"@", regexp.MustCompile(`(^|[\s"'=(])[\w.-]+:[^\s"/](?:\\"|[^\s"])*(@(?:tcp\(|[\w.-]+:\d|\[|[\w.-]+/?"))`)},
 	// Signed URLs, connection strings, and lines of a file of variables.

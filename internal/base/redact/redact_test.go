@@ -26,6 +26,7 @@ func TestText(t *testing.T) {
 		`reading https://root:pw@old:2379: refused`:                `reading https://*@old:2379: refused`,
 		`not "https://root:p/w#@x\"@old"`:                          `not "https://*@old"`,
 		`https://ghp0token@host/path`:                              `https://*@host/path`,
+		`stat https:/root:pw@old: no such file`:                    `stat https:/*@old: no such file`,
 		`got "root:pw@old"`:                                        `got "*@old"`,
 		`proxy root:pw@10.0.0.1:3128`:                              `proxy *@10.0.0.1:3128`,
 		`root:pw@tcp(db:3306)/kine`:                                `*@tcp(db:3306)/kine`,

@@ -39,9 +39,9 @@ const (
 )
 
 // open starts today's node on the stored cluster. The settings are those of the release.
-func open(t *testing.T, release string, withDataDir bool) *stored {
+func open(t *testing.T, release string, withDataDir bool, opts ...cluster.Option) *stored {
 	t.Helper()
-	c := unpack(t, release)
+	c := unpack(t, release, opts...)
 	if !withDataDir {
 		must(t, os.RemoveAll(c.node.DataDir))
 	}
@@ -59,9 +59,9 @@ func open(t *testing.T, release string, withDataDir bool) *stored {
 	return c
 }
 
-func unpack(t *testing.T, release string) *stored {
+func unpack(t *testing.T, release string, opts ...cluster.Option) *stored {
 	t.Helper()
-	c := &stored{Cluster: cluster.New(t, cluster.Named(clusterID), cluster.EtcdAPI())}
+	c := &stored{Cluster: cluster.New(t, append(opts, cluster.Named(clusterID), cluster.EtcdAPI())...)}
 	if out, err := exec.Command("tar", "-xzf", "testdata/"+release+".tar.gz", "-C", c.Dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

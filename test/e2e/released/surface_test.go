@@ -18,6 +18,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/ctl"
 	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -60,7 +61,7 @@ func surface(t *testing.T) names {
 	// Tests of internal/daemon and internal/base/logevent see to it that these pages are complete.
 	n.addLists(t, "metric", "../../../docs/metrics.md")
 	n.addLists(t, "event", "../../../docs/logs.md")
-	n.addAnswers(t, open(t, latest, true))
+	n.addAnswers(t, open(t, latest, true, cluster.CertificatesLast(time.Hour))) // so that the status has a finding
 	return n
 }
 

@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -133,7 +134,7 @@ func (c *Cluster) Path(name string) string { return filepath.Join(c.Dir, name) }
 func (c *Cluster) Issue(role identity.Role, name string) identity.Files {
 	c.t.Helper()
 	pair, err := c.CA.Issue(identity.IssueRequest{
-		Role: role, Name: name, IPs: []net.IP{net.IPv4(127, 0, 0, 1)}, Validity: certValidity,
+		Role: role, Name: name, IPs: []net.IP{net.IPv4(127, 0, 0, 1)}, Validity: cmp.Or(c.opts.certValidity, certValidity),
 	})
 	must(c.t, err)
 	files := identity.Files{CA: c.Path("ca.crt"), Cert: c.Path(name + ".crt"), Key: c.Path(name + ".key")}

@@ -17,6 +17,7 @@ type options struct {
 	proxies                     bool
 	bucketOnly                  bool
 	unverified                  bool
+	certValidity                time.Duration
 }
 
 type setting struct {
@@ -41,6 +42,9 @@ func Proxies() Option { return func(o *options) { o.proxies = true } }
 
 // Named sets the cluster's id. The default is [DefaultID].
 func Named(id string) Option { return func(o *options) { o.id = id } }
+
+// CertificatesLast sets for how long the certificates of members and clients are valid.
+func CertificatesLast(d time.Duration) Option { return func(o *options) { o.certValidity = d } }
 
 // Set changes a setting of the cluster file, as [Cluster.Set] does.
 func Set(name string, value any) Option {
