@@ -11,8 +11,8 @@ var prober = reason{"objectstore.Probe", "at each start: tries whether the store
 
 // Of trust through the bucket.
 var (
-	readsTrust  = reason{"trust.Member.Run", "without a CA: the others' certificates"}
-	writesTrust = reason{"trust.Member.Publish, trust.Member.Leave", "without a CA: its own certificate, from start to stop"}
+	readsTrust  = reason{"trust.Run", "without a CA: the others' certificates"}
+	writesTrust = reason{"trust.Publish, trust.Leave", "without a CA: its own certificate, from start to stop"}
 )
 
 // reasons are one for each role and key of the policies; deploy/iam/README.md shows when.
@@ -57,7 +57,7 @@ var reasons = map[string]map[string]reason{
 		"*": {"clusterview.Look, verify.Run, restore.Make", "netsyctl commands that only read, and the source of a restore"},
 	},
 	"operator-admin": {
-		"trust/admin/*": {"trust.Member.Publish, trust.Member.Tidy", "without a CA: the certificate with which a netsyctl command asks nodes"},
+		"trust/admin/*": {"trust.Publish, trust.Tidy", "without a CA: the certificate with which a netsyctl command asks nodes"},
 		"*":             {"clusterview.Look, verify.Run, restore.Make", "as operator-readonly"},
 		"cluster.json":  {"recovery.Recover", "netsyctl cluster recover"},
 		"nodes/*":       {"registry.Deregister, registry.DeleteNode", "netsyctl cluster forget"},
