@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -170,25 +169,9 @@ func primaryFirst(ctx context.Context, reg *registry.Registry, cluster registry.
 	return nodes, err
 }
 
-// hostOf returns the host and port of the first of a node's URLs.
-func hostOf(urls []string) (string, error) {
-	if len(urls) == 0 {
-		return "", errors.New("its registration has no address")
-	}
-	u, err := url.Parse(urls[0])
-	if err != nil {
-		return "", err
-	}
-	return u.Host, nil
-}
-
 // recordsAfter reads one node's committed records after a position.
 func recordsAfter(ctx context.Context, d peer.Dialer, n registry.Node, after record.Pos, fn func(*record.Record) error) error {
-	host, err := hostOf(n.PeerURLs)
-	if err != nil {
-		return err
-	}
-	client, conn, err := d.Dial(ctx, n.Ref(), host)
+	client, conn, err := d.Dial(ctx, n.Ref(), n.PeerAddress())
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/lookback"
 	"github.com/netsy-io/netsy/internal/ctl/replay"
 	"github.com/netsy-io/netsy/internal/ctl/undo"
@@ -59,12 +60,9 @@ func connectWriter(c *cli.Context, b *bucket) (*keyWriter, error) {
 	nodes, err := primaryFirst(c.Context, b.reg, cluster)
 	var clients []pb.KVClient
 	for _, n := range nodes {
-		var host string
 		var conn *grpc.ClientConn
-		if host, err = hostOf(n.ClientURLs); err == nil {
-			creds := d.Source.ClientCredentials(identity.ExpectNode(b.clusterID, n.NodeID))
-			conn, err = identity.Dial(host, creds, grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
-		}
+		creds := d.Source.ClientCredentials(identity.ExpectNode(b.clusterID, n.NodeID))
+		conn, err = identity.Dial(registry.Address(n.ClientURLs[0]), creds, grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
 		if err == nil {
 			w.conns, clients = append(w.conns, conn), append(clients, pb.NewKVClient(conn))
 		}

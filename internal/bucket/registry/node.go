@@ -98,13 +98,13 @@ func (n *Node) Ref() NodeRef { return NodeRef{NodeID: n.NodeID, Incarnation: n.I
 // PeerAddress returns the host:port at which the node's peer port is dialed.
 func (n Node) PeerAddress() string { return Address(n.PeerURLs[0]) }
 
-// Address returns the host:port of a peer URL. A URL without a host is returned as it is, so that the error of
+// Address returns the host:port of one of a node's URLs. A URL without a host is returned as it is, so that the error of
 // dialing it names it.
-func Address(peerURL string) string {
-	if u, err := url.Parse(peerURL); err == nil && u.Host != "" {
+func Address(nodeURL string) string {
+	if u, err := url.Parse(nodeURL); err == nil && u.Host != "" {
 		return u.Host
 	}
-	return peerURL
+	return nodeURL
 }
 
 func parseNode(b []byte, info objectstore.Info, clusterID, key string) (Node, error) {

@@ -2,7 +2,6 @@ package usage
 
 import (
 	"context"
-	"net/url"
 
 	"google.golang.org/grpc"
 
@@ -39,9 +38,5 @@ func (r Remote) Overview(ctx context.Context, n registry.Node) (*pb.Overview, er
 }
 
 func (r Remote) connect(n registry.Node) (*grpc.ClientConn, error) {
-	u, err := url.Parse(n.PeerURLs[0])
-	if err != nil {
-		return nil, err
-	}
-	return r.Dialer.Connect(n.NodeID, u.Host)
+	return r.Dialer.Connect(n.NodeID, n.PeerAddress())
 }
