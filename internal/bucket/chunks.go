@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -54,7 +55,7 @@ type download struct {
 }
 
 // ReadChunks passes the chunks to fn, in order, from the caller's goroutine, and stops at
-// its first error, which it returns. Other errors are object storage's. It downloads and
+// its first error, which it returns. Other errors are object storage's, or datafile.ErrKey. It downloads and
 // decodes several chunks at once; all its goroutines end before it returns.
 func ReadChunks(ctx context.Context, st objectstore.Store, files []File, fn func(*Chunk) error) error {
 	return readChunks(ctx, st, files, false, fn)
@@ -68,13 +69,14 @@ func ScanChunks(ctx context.Context, st objectstore.Store, files []File, fn func
 
 func readChunks(ctx context.Context, st objectstore.Store, files []File, reuse bool, fn func(*Chunk) error) error {
 	ctx, cancel := context.WithCancel(ctx)
+	keys := encryption.Keys(ctx, st)
 	p := &pipeline{
-		store: st, bytes: semaphore.NewWeighted(ahead), idle: make(chan *datafile.ChunkDecoder, decoders),
+		store: st, keys: keys, bytes: semaphore.NewWeighted(ahead), idle: make(chan *datafile.ChunkDecoder, decoders),
 		fetching: make(chan *download, downloads), decoding: make(chan *download, decoders),
 	}
 	for range decoders {
 		if reuse {
-			p.idle <- new(datafile.ChunkDecoder)
+			p.idle <- &datafile.ChunkDecoder{Keys: keys}
 		} else {
 			p.idle <- nil
 		}
@@ -93,9 +95,10 @@ func readChunks(ctx context.Context, st objectstore.Store, files []File, reuse b
 // pipeline takes chunks through its stages in order: fetch, decode, consume.
 type pipeline struct {
 	store              objectstore.Store
+	keys               datafile.Keys
 	wg                 sync.WaitGroup
 	bytes              *semaphore.Weighted
-	idle               chan *datafile.ChunkDecoder // a nil decoder stands for datafile.DecodeChunk
+	idle               chan *datafile.ChunkDecoder // a nil decoder gives each record memory of its own
 	fetching, decoding chan *download
 }
 
@@ -129,7 +132,7 @@ func (p *pipeline) decode(ctx context.Context) {
 		p.wg.Go(func() {
 			defer close(d.decoded)
 			if <-d.fetched; d.chunk.Err == nil {
-				d.chunk.decode(d.decoder, d.body)
+				d.chunk.decode(d.decoder, p.keys, d.body)
 			}
 		})
 		p.decoding <- d // it has room for as many chunks as there are decoders
@@ -162,8 +165,8 @@ func get(ctx context.Context, st objectstore.Store, f File) (body []byte, err er
 	return body, err
 }
 
-func (c *Chunk) decode(d *datafile.ChunkDecoder, body []byte) {
-	decode := datafile.DecodeChunk
+func (c *Chunk) decode(d *datafile.ChunkDecoder, keys datafile.Keys, body []byte) {
+	decode := func(b []byte) (datafile.Header, []record.Record, error) { return datafile.DecodeChunkWithKeys(b, keys) }
 	if d != nil {
 		decode = d.Decode
 	}

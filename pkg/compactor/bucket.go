@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -127,19 +128,34 @@ func (b bucket) factsOnce(ctx context.Context, s slot) (facts, error) {
 		return facts{}, err
 	}
 	defer o.Body.Close() // long before the end of a large one
-	f, err := factsOf(o, s.first)
+	f, err := factsOf(o, s.first, anyPlain(encryption.Keys(ctx, b.store)))
 	switch {
 	case err == nil:
 		return f, nil
 	case objectlog.Damaged(err):
 		return facts{}, &damagedError{s.info.Key, err}
+	case errors.Is(err, datafile.ErrKey):
+		return facts{}, fmt.Errorf("compactor: %q: %w", s.info.Key, err)
 	default:
 		return facts{}, objectstore.Errorf(objectstore.ErrUnavailable, "get", s.info.Key, "reading the body: %w", err)
 	}
 }
 
-func factsOf(o *objectstore.Object, first record.Revision) (facts, error) {
-	r, err := datafile.NewReader(o.Body)
+// anyPlain returns keys that refuse no plain file. A deposed Primary, or a forger, may have put one into a freed slot,
+// and the compactor must be able to remove it. No record that is read with these keys gets into a snapshot.
+func anyPlain(keys datafile.Keys) datafile.Keys {
+	if keys == nil {
+		return nil
+	}
+	return plainAllowed{keys}
+}
+
+type plainAllowed struct{ datafile.Keys }
+
+func (plainAllowed) EncryptedFrom() record.Revision { return 0 }
+
+func factsOf(o *objectstore.Object, first record.Revision, keys datafile.Keys) (facts, error) {
+	r, err := datafile.NewReaderWithKeys(o.Body, keys)
 	if err != nil {
 		return facts{}, err
 	}

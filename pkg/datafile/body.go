@@ -34,9 +34,11 @@ func (b *BodyWriter) Written() (n int64, last record.Pos) { return b.w.count, b.
 
 // Close ends the body and returns the header that belongs before it: h, completed by what
 // follows from the records (Kind, Compression, RecordsCount, Epoch), and its encoding.
+// The file is plain, whatever h says; Encrypt takes it from there.
 // It doesn't close the underlying writer. After an error the body is useless.
 func (b *BodyWriter) Close(h Header) (head []byte, full Header, f Footer, err error) {
 	h.Kind, h.Compression, h.RecordsCount, h.Epoch = Snapshot, Zstd, b.w.count, b.w.order.last.Epoch
+	h.plain()
 	if b.w.err == nil {
 		b.w.err = checkNewHeader(&h)
 	}

@@ -10,6 +10,20 @@ import (
 // EncodeChunk makes a whole chunk of recs. It sets the header's Kind, RecordsCount
 // and, unless it is set, Compression. Equal arguments give equal bytes.
 func EncodeChunk(h Header, recs []record.Record) ([]byte, error) {
+	return encodeChunk(h, recs, func(h Header, body pieces) ([]byte, error) {
+		var buf [256]byte
+		head := appendHeader(buf[:0], &h)
+		file := append(make([]byte, 0, len(head)+body.size()), head...)
+		for _, piece := range body {
+			file = append(file, piece...)
+		}
+		return file, nil
+	})
+}
+
+// encodeChunk completes h, encodes what follows the header, and has assemble make a file of the two. The body is valid
+// only during that call.
+func encodeChunk(h Header, recs []record.Record, assemble func(h Header, body pieces) ([]byte, error)) ([]byte, error) {
 	h.Kind, h.RecordsCount = Chunk, int64(len(recs))
 	if h.Compression == 0 {
 		h.Compression = chunkCompression(recs)
@@ -19,7 +33,7 @@ func EncodeChunk(h Header, recs []record.Record) ([]byte, error) {
 	}
 	e, putBack := takeChunkEncoder()
 	defer putBack()
-	e.file = pieces{appendHeader(e.first[:0], &h)}
+	e.file = pieces{e.first[:0]}
 	w := Writer{header: h, order: newOrder(&h), out: &e.file, body: e.body, frame: e.frame}
 	defer func() { e.body, e.frame = w.body, w.frame }()
 	if h.Compression == Zstd {
@@ -38,7 +52,7 @@ func EncodeChunk(h Header, recs []record.Record) ([]byte, error) {
 	if _, err := w.finish(); err != nil {
 		return nil, err
 	}
-	return bytes.Join(e.file, nil), nil
+	return assemble(h, e.file)
 }
 
 // pieces is a file as it is written. Chunks differ so much in size that one buffer would be copied as it grows, or be
@@ -55,6 +69,24 @@ func (p *pieces) Write(b []byte) (int, error) {
 	}
 	*last = append(*last, b...)
 	return len(b), nil
+}
+
+func (p *pieces) size() (n int) {
+	for _, piece := range *p {
+		n += len(piece)
+	}
+	return n
+}
+
+// take fills b with the first bytes, and removes them.
+func (p *pieces) take(b []byte) {
+	for len(b) > 0 {
+		first := &(*p)[0]
+		n := copy(b, *first)
+		if b, *first = b[n:], (*first)[n:]; len(*first) == 0 {
+			*p = (*p)[1:]
+		}
+	}
 }
 
 func chunkCompression(recs []record.Record) Compression {
@@ -75,11 +107,18 @@ func contentSize(recs []record.Record) int {
 
 // DecodeChunk decodes and verifies a whole chunk; of a tombstone it returns no
 // records. The records don't alias b.
-func DecodeChunk(b []byte) (Header, []record.Record, error) { return decodeChunk(b, nil, nil) }
+func DecodeChunk(b []byte) (Header, []record.Record, error) { return DecodeChunkWithKeys(b, nil) }
+
+// DecodeChunkWithKeys is DecodeChunk for a chunk that may be encrypted. See NewReaderWithKeys.
+func DecodeChunkWithKeys(b []byte, keys Keys) (Header, []record.Record, error) {
+	return decodeChunk(b, keys, nil, nil)
+}
 
 // A ChunkDecoder decodes one chunk after the other in the same memory, for programs that
 // read much and keep little. The zero value is ready. It is not safe for concurrent use.
 type ChunkDecoder struct {
+	Keys Keys // for chunks that may be encrypted; see NewReaderWithKeys
+
 	arena arena
 	recs  []record.Record
 }
@@ -88,17 +127,17 @@ type ChunkDecoder struct {
 // the next call.
 func (d *ChunkDecoder) Decode(b []byte) (Header, []record.Record, error) {
 	d.arena.reset()
-	h, recs, err := decodeChunk(b, &d.arena, d.recs[:0])
+	h, recs, err := decodeChunk(b, d.Keys, &d.arena, d.recs[:0])
 	if err != nil {
-		return DecodeChunk(b) // it checks each record by itself, and so names the damage precisely
+		return DecodeChunkWithKeys(b, d.Keys) // it checks each record by itself, and so names the damage precisely
 	}
 	d.recs = recs
 	return h, recs, nil
 }
 
 // decodeChunk appends the records to recs. Without an arena, each has memory of its own.
-func decodeChunk(b []byte, a *arena, recs []record.Record) (Header, []record.Record, error) {
-	r, err := newReader(bytes.NewReader(b), min(len(b), bufferSize))
+func decodeChunk(b []byte, keys Keys, a *arena, recs []record.Record) (Header, []record.Record, error) {
+	r, err := newReader(bytes.NewReader(b), keys, min(len(b), bufferSize))
 	if err != nil {
 		return Header{}, nil, err
 	}

@@ -89,7 +89,7 @@ func takeDecoder() (d *zstd.Decoder, putBack bool) {
 // must is for constructors that fail on invalid options alone, which are constants here.
 func must[T any](v T, err error) T {
 	if err != nil {
-		panic(fmt.Sprintf("datafile: zstd options: %v", err))
+		panic(fmt.Sprintf("datafile: invalid options: %v", err))
 	}
 	return v
 }

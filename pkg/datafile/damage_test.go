@@ -16,7 +16,7 @@ import (
 
 // kinds are all kinds of damage; every error must be of exactly one.
 var kinds = []error{ErrTruncated, ErrLength, ErrTooLarge, ErrChecksum, ErrMalformed, ErrZstd, ErrRecordMissing,
-	ErrRecordDuplicated, ErrRecordReordered, ErrRecordExtra, ErrTombstone, ErrEpoch, ErrFooter, ErrTrailing, ErrSchemaVersion, ErrKind, ErrCompression}
+	ErrRecordDuplicated, ErrRecordReordered, ErrRecordExtra, ErrTombstone, ErrEpoch, ErrFooter, ErrTrailing, ErrForged, ErrPlain, ErrSchemaVersion, ErrKind, ErrCompression}
 
 func kindOf(t *testing.T, err error) error {
 	t.Helper()
@@ -309,9 +309,9 @@ func TestUnsupportedHeaders(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	body := appendUint(appendUint(nil, 2, 2), 99, 1) // a later version may have fields we don't know
+	body := appendUint(appendUint(nil, 2, 3), 99, 1) // a later version may have fields we don't know
 	if _, err := DecodeHeader(appendChecked(nil, checksum(body), body)); kindOf(t, err) != ErrSchemaVersion {
-		t.Errorf("version 2: %v", err)
+		t.Errorf("version 3: %v", err)
 	}
 	snapshot := writeStream(t, testHeader(Snapshot, Zstd, 6), testRecords(1))
 	if _, _, err := DecodeChunk(snapshot); kindOf(t, err) != ErrKind {

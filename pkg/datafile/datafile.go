@@ -5,6 +5,9 @@
 // Everything that can be wrong with a file is found and named (see errors.go), and
 // everything is streamed: memory doesn't grow with the file. Only EncodeChunk and
 // DecodeChunk hold a whole file, and a chunk is bounded by MaxChunkSize.
+//
+// A file may be encrypted with a data key (key.go). EncryptChunk and Encrypt make such files, and the functions whose
+// names end in WithKeys read them, as well as plain ones.
 package datafile
 
 import (
@@ -17,8 +20,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// SchemaVersion is the only version of the format that there is.
-const SchemaVersion = 1
+// The versions of the format.
+const (
+	SchemaVersion          = 1 // of plain files
+	EncryptedSchemaVersion = 2 // of encrypted files
+)
 
 // Bounds. A reader refuses what lies beyond them before it allocates anything, and
 // a writer refuses to write it.
@@ -114,7 +120,15 @@ type Header struct {
 	// tombstone; above it all are. It is below the snapshot's last revision. 0: nothing
 	// is reduced.
 	Purged record.Revision
+
+	// KeyID names the data key of an encrypted file, and First and Last are the revisions of its first and last record.
+	// All three are zero in a plain file. EncryptChunk and Encrypt set them.
+	KeyID       KeyID
+	First, Last record.Revision
 }
+
+// Encrypted reports whether the file is encrypted, and so of version 2 of the format.
+func (h *Header) Encrypted() bool { return !h.KeyID.IsZero() }
 
 // ReducedTo is up to where a snapshot that ends at last is reduced. Other writers don't say
 // it: where there are fewer records than revisions, what is there can only be taken as the

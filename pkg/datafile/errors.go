@@ -39,6 +39,10 @@ var (
 	ErrFooter = errors.New("footer disagrees with the records")
 	// ErrTrailing: bytes follow the end.
 	ErrTrailing = errors.New("trailing bytes")
+	// ErrForged: a part of an encrypted file is not what a holder of its key wrote there.
+	ErrForged = errors.New("authentication failed")
+	// ErrPlain: a file is not encrypted, although its history is.
+	ErrPlain = errors.New("not encrypted")
 )
 
 // Kinds of files that are intact but that this version can't read.

@@ -9,10 +9,25 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// appendHeader appends h's length prefix and encoding.
+// The last two fields of an encrypted file's header.
+const (
+	saltField = 22
+	tagField  = 23
+)
+
+// appendHeader appends the length prefix and encoding of a plain file's header.
 func appendHeader(b []byte, h *Header) []byte {
 	var buf [256]byte
-	body := appendUint(buf[:0], 2, SchemaVersion)
+	body := appendHeaderFields(buf[:0], h)
+	return appendChecked(b, checksum(body), body)
+}
+
+func appendHeaderFields(body []byte, h *Header) []byte {
+	version := uint64(SchemaVersion)
+	if h.Encrypted() {
+		version = EncryptedSchemaVersion
+	}
+	body = appendUint(body, 2, version)
 	body = appendUint(body, 3, uint64(h.Kind))
 	body = appendUint(body, 4, uint64(h.Compression))
 	body = appendInt(body, 5, h.RecordsCount)
@@ -21,7 +36,12 @@ func appendHeader(b []byte, h *Header) []byte {
 	body = appendInt(body, 16, int64(h.Epoch))
 	body = appendBytes(body, 17, string(h.ChunkID))
 	body = appendInt(body, 18, int64(h.Purged))
-	return appendChecked(b, checksum(body), body)
+	if h.Encrypted() {
+		body = appendInt(body, 19, int64(h.First))
+		body = appendInt(body, 20, int64(h.Last))
+		body = appendBytes(body, 21, h.KeyID[:])
+	}
+	return body
 }
 
 // appendChecked appends a message whose first field is its checksum.
@@ -34,24 +54,29 @@ func appendChecked(b []byte, crc uint64, body []byte) []byte {
 	return append(appendUint(b, 1, crc), body...)
 }
 
-// parseHeader decodes one header message, without its length prefix.
-func parseHeader(msg []byte) (Header, error) {
+// parseHeader decodes one header message, without its length prefix. The envelope aliases msg.
+func parseHeader(msg []byte) (Header, envelope, error) {
 	crc, body, err := cutChecksum(msg)
 	if err != nil {
-		return Header{}, err
+		return Header{}, envelope{}, err
 	}
 	if err := verifyChecksum(crc, body); err != nil {
-		return Header{}, err
+		return Header{}, envelope{}, err
 	}
 	var h Header
-	var kind, compression uint64
+	var e envelope
+	var version, kind, compression uint64
 	f := fields{rest: body, num: 1}
-	for f.next() {
+	for before := f.rest; f.next(); before = f.rest {
+		if f.num > 18 && version != EncryptedSchemaVersion {
+			f.unknown()
+			break
+		}
 		switch f.num {
 		case 2:
 			// Other writers of the same format leave it out.
-			if version := f.uint(); version > SchemaVersion {
-				return Header{}, unsupported(ErrSchemaVersion, "schema version is %d, this version reads up to %d", version, SchemaVersion)
+			if version = f.uint(); version > EncryptedSchemaVersion {
+				return Header{}, envelope{}, unsupported(ErrSchemaVersion, "schema version is %d, this version reads up to %d", version, EncryptedSchemaVersion)
 			}
 		case 3:
 			kind = f.uint()
@@ -69,15 +94,28 @@ func parseHeader(msg []byte) (Header, error) {
 			h.ChunkID = ChunkID(f.bytes())
 		case 18:
 			h.Purged = record.Revision(f.count())
+		case 19:
+			h.First = revision(f.count())
+		case 20:
+			h.Last = revision(f.count())
+		case 21:
+			copy(h.KeyID[:], f.fixed(len(h.KeyID)))
+		case saltField:
+			e.salt = f.fixed(saltSize)
+		case tagField:
+			e.covered, e.tag = body[:len(body)-len(before)], f.fixed(tagSize)
 		default:
 			f.unknown()
 		}
 	}
 	if f.err != nil {
-		return Header{}, f.err
+		return Header{}, envelope{}, f.err
+	}
+	if version == EncryptedSchemaVersion && (!h.Encrypted() || e.salt == nil || e.tag == nil) {
+		return Header{}, envelope{}, corrupt(ErrMalformed, "version 2 without key_id, salt or tag")
 	}
 	h.Kind, h.Compression = Kind(min(kind, math.MaxUint8)), Compression(min(compression, math.MaxUint8))
-	return h, h.validate()
+	return h, e, h.validate()
 }
 
 // validate checks what holds for every header, read or about to be written.
@@ -99,6 +137,10 @@ func (h *Header) validate() error {
 		return corrupt(ErrMalformed, "a chunk with purged_revision %d", h.Purged)
 	case h.Epoch < 0:
 		return corrupt(ErrMalformed, "epoch is %d", h.Epoch)
+	case h.Encrypted() && h.RecordsCount == 0:
+		return corrupt(ErrMalformed, "an encrypted tombstone")
+	case h.Encrypted() && (h.First < 1 || h.Last < h.First):
+		return corrupt(ErrMalformed, "first_revision is %d and last_revision %d", h.First, h.Last)
 	case !utf8.ValidString(h.LeaderID):
 		return corrupt(ErrMalformed, "leader_id %q is not valid UTF-8", h.LeaderID)
 	case !validTime(h.CreatedAt):
@@ -107,23 +149,49 @@ func (h *Header) validate() error {
 	return nil
 }
 
+// plain removes what only the header of an encrypted file has.
+func (h *Header) plain() { h.KeyID, h.First, h.Last = KeyID{}, 0, 0 }
+
 // DecodeHeader decodes the header at the beginning of b; more may follow. The first
-// MaxHeaderSize bytes of a file are always enough.
+// MaxHeaderSize bytes of a file are always enough. It needs no key, and so can't tell whether
+// the header of an encrypted file is authentic.
 func DecodeHeader(b []byte) (Header, error) {
-	size, n, err := parseLength(b)
-	switch {
-	case err != nil:
-		return Header{}, at("header", err)
-	case size > MaxHeaderSize-uint64(n):
-		return Header{}, at("header", tooLarge(size, MaxHeaderSize))
-	case uint64(len(b)-n) < size:
-		return Header{}, at("header", corrupt(ErrTruncated, "%d bytes of %d", len(b)-n, size))
-	}
-	h, err := parseHeader(b[n : n+int(size)])
+	h, _, _, err := cutHeader(b)
 	if err != nil {
 		return Header{}, at("header", err)
 	}
 	return h, nil
+}
+
+// DecodeHeaderWithKeys is DecodeHeader, but it authenticates the header of an encrypted file. For a plain file see
+// CheckPlain.
+func DecodeHeaderWithKeys(b []byte, keys Keys) (Header, error) {
+	h, e, _, err := cutHeader(b)
+	if err != nil {
+		return Header{}, at("header", err)
+	}
+	if h.Encrypted() {
+		if _, err := e.open(h.KeyID, keys); err != nil {
+			return Header{}, err
+		}
+	}
+	return h, nil
+}
+
+// cutHeader decodes the header at the beginning of b, and returns where it ends.
+func cutHeader(b []byte) (h Header, e envelope, end int, err error) {
+	size, n, err := parseLength(b)
+	switch {
+	case err != nil:
+	case size > MaxHeaderSize-uint64(n):
+		err = tooLarge(size, MaxHeaderSize)
+	case uint64(len(b)-n) < size:
+		err = corrupt(ErrTruncated, "%d bytes of %d", len(b)-n, size)
+	default:
+		end = n + int(size)
+		h, e, err = parseHeader(b[n:end])
+	}
+	return h, e, end, err
 }
 
 func tooLarge(size, limit uint64) error {

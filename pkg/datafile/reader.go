@@ -15,14 +15,14 @@ import (
 )
 
 // bufferSize is what a reader asks its source for at a time.
-const bufferSize = 64 << 10
+const bufferSize = segmentSize
 
 // Reader reads and verifies one file as a stream. It is not safe for concurrent use. Who
 // stops before Next has returned an error closes it.
 type Reader struct {
 	header Header
 	order  order
-	src    *bufio.Reader // the file
+	src    *bufio.Reader // the file; if it is encrypted, its decrypted body
 	body   *bufio.Reader // what follows the header, decompressed; src itself if it isn't compressed
 	zstd   *zstd.Decoder // nil = not compressed, or given back
 	pooled bool          // zstd is one of decoders
@@ -33,20 +33,41 @@ type Reader struct {
 	budget int64 // bytes of records that may still come
 	footer Footer
 	err    error // sticky; io.EOF once everything is verified
+
+	encryptedFrom record.Revision // a plain file must end before it; 0: no limit
 }
 
-// NewReader reads and verifies the header.
-func NewReader(r io.Reader) (*Reader, error) { return newReader(r, bufferSize) }
+// NewReader reads and verifies the header. For an encrypted file it returns a *KeyError.
+func NewReader(r io.Reader) (*Reader, error) { return NewReaderWithKeys(r, nil) }
 
-func newReader(src io.Reader, buffer int) (*Reader, error) {
-	r := &Reader{src: bufio.NewReaderSize(src, buffer), budget: math.MaxInt64}
+// NewReaderWithKeys is NewReader for a file that may be encrypted. Every record that Next returns from such a file is
+// authentic. If keys, which may be nil, lack the file's key, the error is a *KeyError.
+func NewReaderWithKeys(r io.Reader, keys Keys) (*Reader, error) {
+	return newReader(r, keys, bufferSize)
+}
+
+// newReader takes a buffer size that is bufferSize, or at least the size of the file.
+func newReader(src io.Reader, keys Keys, buffer int) (*Reader, error) {
+	r := &Reader{src: bufio.NewReaderSize(src, buffer+lookahead), budget: math.MaxInt64}
 	r.body = r.src
 	msg, err := r.message(MaxHeaderSize)
 	if err != nil {
 		return nil, at("header", err)
 	}
-	if r.header, err = parseHeader(msg); err != nil {
+	var e envelope
+	if r.header, e, err = parseHeader(msg); err != nil {
 		return nil, at("header", err)
+	}
+	if r.header.Encrypted() {
+		c, err := e.open(r.header.KeyID, keys)
+		if err != nil {
+			return nil, err
+		}
+		// The buffer is small, since the decrypter has one: larger reads go past it.
+		r.src = bufio.NewReaderSize(&decrypter{src: r.src, cipher: c}, min(buffer, 4<<10))
+		r.body = r.src
+	} else if keys != nil {
+		r.encryptedFrom = keys.EncryptedFrom()
 	}
 	r.order = newOrder(&r.header)
 	if r.header.Compression == Zstd {
@@ -106,6 +127,9 @@ func (r *Reader) record() (record.Record, error) {
 	rec, err := r.decodeRecord()
 	if err != nil {
 		return rec, err
+	}
+	if err := checkPlainRevision(rec.Revision, r.encryptedFrom); err != nil {
+		return record.Record{}, err
 	}
 	if err := r.order.add(&rec); err != nil {
 		return record.Record{}, r.missingOrReordered(&rec, err)
@@ -178,6 +202,9 @@ func (r *Reader) readFooter() error {
 	want := Footer{RecordsCRC: r.crc, First: r.order.first, Last: r.order.last.Revision}
 	if f != want {
 		return corrupt(ErrFooter, "it says %+v, the records %+v", f, want)
+	}
+	if h := &r.header; h.Encrypted() && (h.First != f.First || h.Last != f.Last) {
+		return corrupt(ErrFooter, "the header says revisions %d to %d, the records %d to %d", h.First, h.Last, f.First, f.Last)
 	}
 	r.footer = f
 	return r.order.end()

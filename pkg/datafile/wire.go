@@ -2,6 +2,7 @@ package datafile
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"time"
 	"unicode/utf8"
@@ -152,6 +153,15 @@ func (f *fields) bytes() []byte {
 	}
 	f.rest = f.rest[n:]
 	return v[:len(v):len(v)]
+}
+
+// fixed reads exactly size bytes.
+func (f *fields) fixed(size int) []byte {
+	v := f.bytes()
+	if len(v) != size {
+		f.fail(fmt.Errorf("%d bytes, not %d", len(v), size))
+	}
+	return v
 }
 
 // text reads a string; known is returned without an allocation if it is equal.

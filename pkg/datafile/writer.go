@@ -50,6 +50,8 @@ func checkNewHeader(h *Header) error {
 	err := h.validate()
 	switch {
 	case err != nil:
+	case h.Encrypted() || h.First != 0 || h.Last != 0:
+		err = corrupt(ErrPlain, "the header is that of an encrypted file; EncryptChunk and Encrypt make those")
 	case h.Kind == Snapshot && h.Compression != Zstd:
 		err = corrupt(ErrCompression, "snapshots are always compressed")
 	case h.Tombstone():
@@ -154,9 +156,10 @@ func place(n, of int64) string {
 }
 
 // EncodeTombstone makes the file that keeps a slot taken: a header alone. h should be
-// the header of the chunk that was there; only its epoch and origin are kept.
+// the header of the chunk that was there; only its epoch and origin are kept. A tombstone is never encrypted.
 func EncodeTombstone(h Header) ([]byte, error) {
 	h.Kind, h.Compression, h.RecordsCount = Chunk, None, 0
+	h.plain()
 	if err := h.validate(); err != nil {
 		return nil, refuse("header", err)
 	}

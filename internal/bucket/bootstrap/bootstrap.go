@@ -12,6 +12,8 @@ type whole struct {
 	last  record.Pos
 	sub   int32
 	maker string // the header's leader id
+
+	footer datafile.Footer // once the file has been read
 }
 
 func (w *whole) header(h datafile.Header) error {

@@ -77,7 +77,7 @@ func TestReadWhole(t *testing.T) {
 		"flipped":                        {flipped, []error{ErrDamaged, datafile.ErrCorrupt, datafile.ErrChecksum}},
 		"trailing bytes":                 {append(bytes.Clone(good), 0), []error{ErrDamaged, datafile.ErrCorrupt}},
 	} {
-		_, err := readWhole(bytes.NewReader(c.body), func() {})
+		_, err := readWhole(bytes.NewReader(c.body), nil, func() {})
 		if err != nil {
 			err = unreadable(BootstrapKey, err)
 		}

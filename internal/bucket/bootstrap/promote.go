@@ -8,26 +8,37 @@ import (
 	"io"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // readBootstrap reads bootstrap.netsy whole, and checks that it is a whole history.
 func (s *Settler) readBootstrap(ctx context.Context, info objectstore.Info) (registry.Beginning, error) {
-	src := open(ctx, s.o.Store, info)
-	defer src.Close()
-	report := s.progress(info.Key)
-	f, err := readWhole(src, func() { report(src.at, info.Size) })
+	f, err := s.readObject(ctx, info)
 	if err != nil {
-		return registry.Beginning{}, unreadable(info.Key, err)
+		return registry.Beginning{}, err
 	}
 	return beginning(info.Key, afterMaker(f.last, f.maker), 0)
 }
 
+func (s *Settler) readObject(ctx context.Context, info objectstore.Info) (whole, error) {
+	src := open(ctx, s.o.Store, info)
+	defer src.Close()
+	report := s.progress(info.Key)
+	f, err := readWhole(src, encryption.Keys(ctx, s.o.Store), func() { report(src.at, info.Size) })
+	if err != nil {
+		return whole{}, unreadable(info.Key, err)
+	}
+	return f, nil
+}
+
 // readWhole applies the rule of bootstrap.netsy to a file. Memory doesn't grow with it.
-func readWhole(src io.Reader, progress func()) (whole, error) {
-	r, err := datafile.NewReader(src)
+func readWhole(src io.Reader, keys datafile.Keys, progress func()) (whole, error) {
+	r, err := datafile.NewReaderWithKeys(src, keys)
 	if err != nil {
 		return whole{}, err
 	}
@@ -39,6 +50,7 @@ func readWhole(src io.Reader, progress func()) (whole, error) {
 	for {
 		rec, err := r.Next()
 		if err == io.EOF {
+			w.footer = r.Footer()
 			return w, nil
 		}
 		if err == nil {
@@ -51,16 +63,17 @@ func readWhole(src io.Reader, progress func()) (whole, error) {
 	}
 }
 
-// promote puts bootstrap.netsy, which was judged, byte by byte where snapshots are. What
+// promote puts bootstrap.netsy, which was judged, where snapshots are: byte by byte, or encrypted. What
 // came of it is always seen by reading back; what is there already must be the same.
-func (s *Settler) promote(ctx context.Context, from objectstore.Info, to string) error {
+func (s *Settler) promote(ctx context.Context, from objectstore.Info, last record.Revision) error {
+	to := objectlog.SnapshotKey(last)
 	_, there, err := stat(ctx, s.o.Store, to)
 	if err != nil {
 		return err
 	}
 	var cause error
 	if !there {
-		if cause = s.copy(ctx, from, to); cause != nil && !doubtful(cause) {
+		if cause = s.copy(ctx, from, last); cause != nil && !doubtful(cause) {
 			return fmt.Errorf("origin: promoting %s to %s: %w", from.Key, to, cause)
 		}
 	}
@@ -87,11 +100,14 @@ func doubtful(err error) bool {
 	return errors.Is(err, objectstore.ErrPreconditionFailed) || errors.Is(err, objectstore.ErrUnknownOutcome)
 }
 
-// copy makes the object to of the version of the object that from describes.
-func (s *Settler) copy(ctx context.Context, from objectstore.Info, to string) error {
+// copy makes the snapshot at last of the version of the object that from describes.
+func (s *Settler) copy(ctx context.Context, from objectstore.Info, last record.Revision) error {
 	src := open(ctx, s.o.Store, from)
 	defer src.Close()
-	_, err := s.o.Store.PutStream(ctx, to, src, from.Size, objectstore.IfAbsent())
+	body, size, err := s.promotedForm(ctx, src, last)
+	if err == nil {
+		_, err = s.o.Store.PutStream(ctx, objectlog.SnapshotKey(last), body, size, objectstore.IfAbsent())
+	}
 	if err != nil && src.failed != nil { // the store may have taken it for a mistake of ours
 		return unreadable(from.Key, src.failed)
 	}
@@ -106,6 +122,11 @@ func (s *Settler) compare(ctx context.Context, from, to objectstore.Info) error 
 	same, err := equal(a, b, s.progress(to.Key))
 	if err != nil {
 		return unreadable(to.Key, err)
+	}
+	if !same && encryption.Of(s.o.Store) != nil {
+		if same, err = s.sameRecords(ctx, from, to); err != nil {
+			return err
+		}
 	}
 	if !same {
 		return refuse(ErrChanged, to.Key, "it is not the same as %s: remove that to begin with the snapshot", from.Key)

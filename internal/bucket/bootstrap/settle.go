@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -131,7 +132,7 @@ func (s *Settler) complete(ctx context.Context, c *registry.Cluster) error {
 			b.Origin, b.Epoch, b.CompactionRevision, registry.ClusterKey, c.Origin, c.Epoch, c.CompactionRevision, registry.ClusterKey)
 	}
 	if from == Bootstrap {
-		return s.promote(ctx, f.bootstrap, objectlog.SnapshotKey(c.Origin))
+		return s.promote(ctx, f.bootstrap, c.Origin)
 	}
 	return nil
 }
@@ -224,6 +225,8 @@ func unreadable(key string, err error) error {
 	switch {
 	case errors.As(err, new(*Error)):
 		return err
+	case errors.Is(err, datafile.ErrPlain):
+		return refuse(ErrDamaged, key, "%w; if the file is yours, put it alone into an empty prefix, and start there", err)
 	case objectlog.Damaged(err):
 		return refuse(ErrDamaged, key, "%w; use another copy of it", err)
 	case errors.Is(err, objectstore.ErrNotFound), errors.Is(err, snapshot.ErrChanged): // somebody is at work there: look again

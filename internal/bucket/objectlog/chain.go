@@ -46,9 +46,9 @@ func (c *chain) reach(info ChunkInfo) {
 
 // decodeChunk verifies the object found at the slot first. A tombstone is a gap: its
 // records are in a snapshot.
-func decodeChunk(first record.Revision, body []byte) (Chunk, error) {
+func decodeChunk(first record.Revision, body []byte, keys datafile.Keys) (Chunk, error) {
 	key := ChunkKey(first)
-	h, recs, err := datafile.DecodeChunk(body)
+	h, recs, err := datafile.DecodeChunkWithKeys(body, keys)
 	switch {
 	case err != nil:
 		return Chunk{}, fmt.Errorf("objectlog: %q: %w", key, err)
@@ -64,7 +64,7 @@ func infoOf(h datafile.Header, recs []record.Record, size int) ChunkInfo {
 	first, last := recs[0].Revision, &recs[len(recs)-1]
 	return ChunkInfo{
 		Key: ChunkKey(first), First: first, Last: last.Pos(), Epoch: h.Epoch, LeaderID: h.LeaderID, ID: h.ChunkID,
-		Records: len(recs), Size: int64(size), CreatedAt: h.CreatedAt,
+		Records: len(recs), Size: int64(size), CreatedAt: h.CreatedAt, KeyID: h.KeyID,
 	}
 }
 

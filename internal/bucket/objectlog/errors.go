@@ -66,6 +66,7 @@ func (e *ChainError) Error() string {
 func (e *ChainError) Unwrap() []error { return []error{e.Kind, e.Err} }
 
 // Damaged reports whether err means that an object exists but is corrupt, misplaced, or in an unsupported format.
+// A missing key (datafile.ErrKey) is no damage.
 func Damaged(err error) bool {
 	return errors.Is(err, datafile.ErrCorrupt) || errors.Is(err, datafile.ErrUnsupported) || errors.Is(err, ErrMisplaced)
 }

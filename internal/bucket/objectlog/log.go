@@ -80,6 +80,7 @@ type ChunkInfo struct {
 	Records   int
 	Size      int64 // bytes of the object
 	CreatedAt time.Time
+	KeyID     datafile.KeyID // of the data key; zero: the chunk is plain
 }
 
 // End is where the chain ends.

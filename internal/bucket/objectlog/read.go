@@ -3,12 +3,11 @@ package objectlog
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"sync"
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -111,12 +110,13 @@ func (r *reading) join(ctx context.Context, first record.Revision) error {
 
 // joinSnapshot enters the chain at the end of a snapshot whose chunks are gone.
 func (r *reading) joinSnapshot(ctx context.Context, last record.Revision) error {
-	h, err := r.log.header(ctx, SnapshotKey(last), readAttempts)
+	var h datafile.Header
+	err := r.log.retry(ctx, "get", readAttempts, func() (err error) {
+		h, err = ReadSnapshotHeader(ctx, r.log.store, SnapshotKey(last), last)
+		return err
+	})
 	if err != nil {
 		return r.doubt(ctx, err)
-	}
-	if h.Kind != datafile.Snapshot {
-		return &ChainError{Kind: ErrMisplaced, Key: SnapshotKey(last), Err: fmt.Errorf("it is a %v", h.Kind)}
 	}
 	r.chain.next = last + 1
 	r.chain.end.Last = record.Pos{Epoch: h.Epoch, Revision: last}
@@ -155,7 +155,7 @@ func (r *reading) consume(ctx context.Context, p *prefetch) error {
 
 // take adds what was downloaded to the chain.
 func (r *reading) take(ctx context.Context, d *download) error {
-	ch, err := r.link(d)
+	ch, err := r.link(ctx, d)
 	if err != nil {
 		return r.doubt(ctx, err)
 	}
@@ -165,14 +165,14 @@ func (r *reading) take(ctx context.Context, d *download) error {
 }
 
 // link decodes the next chunk and checks that it is one.
-func (r *reading) link(d *download) (Chunk, error) {
+func (r *reading) link(ctx context.Context, d *download) (Chunk, error) {
 	if d.err != nil {
 		return Chunk{}, missing(d.first, d.err)
 	}
 	if err := r.chain.place(d.first, ChunkKey(d.first)); err != nil {
 		return Chunk{}, err
 	}
-	ch, err := decodeChunk(d.first, d.body)
+	ch, err := decodeChunk(d.first, d.body, encryption.Keys(ctx, r.log.store))
 	if err != nil {
 		return Chunk{}, err
 	}
@@ -191,7 +191,8 @@ func missing(first record.Revision, err error) error {
 // may be empty, or hold what a deposed writer left, which fits nothing: that is no damage,
 // and no news. Only a listing made after it was read can tell.
 func (r *reading) doubt(ctx context.Context, err error) error {
-	if !errors.As(err, new(*ChainError)) && !errors.Is(err, objectstore.ErrNotFound) && !Damaged(err) {
+	// A deposed writer may have used a key that is retired.
+	if !errors.As(err, new(*ChainError)) && !errors.Is(err, objectstore.ErrNotFound) && !Damaged(err) && !errors.Is(err, datafile.ErrKey) {
 		return err // nothing was read
 	}
 	if why := r.trust(ctx); why != nil {
@@ -348,7 +349,7 @@ func (l *Log) getChunk(ctx context.Context, first record.Revision) (Chunk, error
 	if err != nil {
 		return Chunk{}, err
 	}
-	return decodeChunk(first, body)
+	return decodeChunk(first, body, encryption.Keys(ctx, l.store))
 }
 
 func (l *Log) get(ctx context.Context, key string) (body []byte, err error) {
@@ -366,25 +367,4 @@ func (l *Log) header(ctx context.Context, key string, attempts int) (h datafile.
 		return err
 	})
 	return h, err
-}
-
-// ReadHeader reads the header of the data file under key with one small range read.
-func ReadHeader(ctx context.Context, s objectstore.Store, key string) (datafile.Header, error) {
-	o, err := s.GetRange(ctx, key, 0, datafile.MaxHeaderSize)
-	if err != nil {
-		return datafile.Header{}, err
-	}
-	defer o.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(o.Body, datafile.MaxHeaderSize))
-	if err == nil && int64(len(b)) < min(o.Size, datafile.MaxHeaderSize) {
-		err = io.ErrUnexpectedEOF
-	}
-	if err != nil {
-		return datafile.Header{}, objectstore.Errorf(objectstore.ErrUnavailable, "get", key, "reading the header: %w", err)
-	}
-	h, err := datafile.DecodeHeader(b)
-	if err != nil {
-		return datafile.Header{}, fmt.Errorf("objectlog: %q: %w", key, err)
-	}
-	return h, nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/kv/limit"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -64,8 +65,12 @@ func (w *Writer) append(ctx context.Context, recs []record.Record) (ChunkInfo, e
 	if len(recs) == 0 || recs[0].Revision != w.next {
 		return ChunkInfo{}, fmt.Errorf("objectlog: %w: %d records for slot %d, which must begin with that revision", ErrUsage, len(recs), w.next)
 	}
+	key, err := encryption.WriteKey(ctx, w.log.store, 0)
+	if err != nil {
+		return ChunkInfo{}, fmt.Errorf("objectlog: %q was not written: %w", ChunkKey(w.next), err)
+	}
 	h := datafile.Header{Kind: datafile.Chunk, LeaderID: w.leaderID, CreatedAt: time.Now().UTC(), Epoch: w.epoch, ChunkID: w.log.newID()}
-	body, err := datafile.EncodeChunk(h, recs)
+	body, err := datafile.EncryptChunk(key, h, recs)
 	if err != nil {
 		return ChunkInfo{}, fmt.Errorf("objectlog: %w: slot %d: %w", ErrUsage, w.next, err)
 	}
@@ -79,6 +84,7 @@ func (w *Writer) append(ctx context.Context, recs []record.Record) (ChunkInfo, e
 		}
 	}
 	info := infoOf(h, recs, len(body))
+	info.KeyID = key.ID()
 	w.next = info.Last.Revision + 1
 	return info, nil
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -25,14 +25,10 @@ func (s *Store) Download(ctx context.Context, key string, rev record.Revision, w
 			err = fmt.Errorf("snapshot: keeping a copy of %q: %w", key, out.err)
 		}
 	}()
-	if r.file, err = datafile.NewReader(io.TeeReader(r.ranges, out)); err != nil {
-		return r.explain(err)
-	}
-	defer r.file.Close()
-	r.header = r.file.Header()
-	if err := checkKind(key, &r.header); err != nil {
+	if err := r.readHeader(io.TeeReader(r.ranges, out), encryption.Keys(r.ctx, s.store)); err != nil {
 		return err
 	}
+	defer r.file.Close()
 	for {
 		rec, err := r.file.Next()
 		if err != nil {

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -68,11 +66,3 @@ func (e *UnreachableError) Error() string {
 
 // Unwrap lets errors.Is and errors.As reach the kind and the cause.
 func (e *UnreachableError) Unwrap() []error { return []error{ErrUnreachable, e.Err} }
-
-// checkKind refuses a sound data file that is no snapshot.
-func checkKind(key string, h *datafile.Header) error {
-	if h.Kind != datafile.Snapshot {
-		return &objectlog.ChainError{Kind: objectlog.ErrMisplaced, Key: key, Err: fmt.Errorf("it is a %v", h.Kind)}
-	}
-	return nil
-}

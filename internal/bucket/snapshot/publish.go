@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -37,7 +38,7 @@ func (s *Store) Publish(ctx context.Context, d *Draft, progress func(Progress)) 
 // PublishAs is Publish under any key. Outside snapshots/ a snapshot may end within a chunk, because no node reads on
 // from there.
 func (s *Store) PublishAs(ctx context.Context, d *Draft, key string, progress func(Progress)) (created bool, err error) {
-	body, err := d.reader()
+	body, header, err := s.storedForm(ctx, d)
 	if err != nil {
 		return false, err
 	}
@@ -49,7 +50,7 @@ func (s *Store) PublishAs(ctx context.Context, d *Draft, key string, progress fu
 	if err != nil {
 		return false, fmt.Errorf("snapshot: verifying %q after it was written: %w", key, err)
 	}
-	if created, err = checkPublished(won, sum{d.header, d.footer}, found); err != nil {
+	if created, err = checkPublished(won, sum{header, d.footer}, found); err != nil {
 		return false, fmt.Errorf("snapshot: %q: %w", key, err)
 	}
 	if created {
@@ -57,6 +58,24 @@ func (s *Store) PublishAs(ctx context.Context, d *Draft, key string, progress fu
 		s.metrics.writtenRecords.Add(float64(info.Records))
 	}
 	return created, nil
+}
+
+// storedForm returns the bytes that are uploaded for a draft, and their header. A draft is always plain, and is
+// encrypted here if the bucket's history is. The bytes are the same for every attempt of one upload.
+func (s *Store) storedForm(ctx context.Context, d *Draft) (*io.SectionReader, datafile.Header, error) {
+	plain, err := d.reader()
+	if err != nil {
+		return nil, datafile.Header{}, err
+	}
+	key, err := encryption.WriteKey(ctx, s.store, retry.Attempts)
+	if err != nil || key == nil {
+		return plain, d.header, err
+	}
+	e, err := datafile.Encrypt(key, plain, plain.Size(), d.footer.First, d.footer.Last)
+	if err != nil {
+		return nil, datafile.Header{}, fmt.Errorf("snapshot: encrypting a draft: %w", err)
+	}
+	return io.NewSectionReader(e, 0, e.Size()), e.Header(), nil
 }
 
 // checkEnd refuses a snapshot that ends within a chunk. Merge makes one when it is told

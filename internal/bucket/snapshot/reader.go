@@ -7,6 +7,7 @@ import (
 	"io"
 	"sync"
 
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -62,11 +63,16 @@ func (r *Reader) begin(s *Store) (err error) {
 	if r.ranges, err = s.openRanges(r.ctx, &r.wg, r.key); err != nil {
 		return err
 	}
-	if r.file, err = datafile.NewReader(r.ranges); err != nil {
+	return r.readHeader(r.ranges, encryption.Keys(r.ctx, s.store))
+}
+
+// readHeader begins to decode the snapshot's bytes. Without an error, r.file must be closed.
+func (r *Reader) readHeader(src io.Reader, keys datafile.Keys) (err error) {
+	if r.file, err = datafile.NewReaderWithKeys(src, keys); err != nil {
 		return r.explain(err)
 	}
 	r.header = r.file.Header()
-	if err := checkKind(r.key, &r.header); err != nil {
+	if err := objectlog.CheckSnapshotHeader(r.key, &r.header, r.rev, keys); err != nil {
 		r.file.Close()
 		return err
 	}

@@ -83,16 +83,13 @@ func (s *Store) List(ctx context.Context) (all []Listed, err error) {
 }
 
 // Header reads the header of the snapshot at rev with one small range read. The rest may
-// still be damaged.
+// still be damaged. The header of an encrypted snapshot is authenticated, which takes its key.
 func (s *Store) Header(ctx context.Context, rev record.Revision) (h datafile.Header, err error) {
 	key := s.key(rev)
 	err = s.retry(ctx, "get", func() error {
-		h, err = objectlog.ReadHeader(ctx, s.store, key)
+		h, err = objectlog.ReadSnapshotHeader(ctx, s.store, key, rev)
 		return err
 	})
-	if err == nil {
-		err = checkKind(key, &h)
-	}
 	return h, err
 }
 

@@ -14,7 +14,7 @@ import (
 
 // Verify reads all of the snapshot at rev. Without an error it is sound. Errors that mean
 // damage are datafile.ErrCorrupt, objectlog.ErrMisplaced or, of another format,
-// datafile.ErrUnsupported; others are object storage's. progress may be nil.
+// datafile.ErrUnsupported; others are object storage's, or datafile.ErrKey. progress may be nil.
 func (s *Store) Verify(ctx context.Context, rev record.Revision, progress func(Progress)) (Info, error) {
 	info, _, err := s.verify(ctx, rev, progress)
 	return info, err

@@ -59,6 +59,9 @@ func New(inner objectstore.Store, faults ...Fault) *Store {
 	return &Store{inner: inner, faults: faults}
 }
 
+// Unwrap returns the store behind the faults.
+func (s *Store) Unwrap() objectstore.Store { return s.inner }
+
 // Inject adds a fault in front of the others. Requests under way aren't affected.
 func (s *Store) Inject(f Fault) {
 	s.mu.Lock()

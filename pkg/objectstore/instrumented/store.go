@@ -20,6 +20,9 @@ type store struct {
 
 func (s *store) String() string { return s.inner.String() }
 
+// Unwrap returns the store that is measured.
+func (s *store) Unwrap() objectstore.Store { return s.inner }
+
 // Reopen implements objectstore.Reopener. A store that can't notice a replaced bucket needs no reopening.
 func (s *store) Reopen(ctx context.Context) error {
 	if r, ok := s.inner.(objectstore.Reopener); ok {
