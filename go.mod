@@ -36,6 +36,7 @@ require (
 	google.golang.org/api v0.307.0
 	google.golang.org/grpc v1.85.0
 	google.golang.org/protobuf v1.36.12
+	k8s.io/kms v0.37.3
 	pgregory.net/rapid v1.3.0
 )
 

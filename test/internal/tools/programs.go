@@ -33,6 +33,7 @@ var programs = map[string]source{
 	"kubectl@1.34":                 kubernetesClient,
 	"k3s-datastore":                compiled{"test/kubernetes", "./standin/k3s"},
 	"cert-manager-issue":           compiled{"test/kubernetes", "./standin/certmanager"},
+	"kms-plugin":                   compiled{"test/kubernetes", "./standin/kms"},
 
 	"versitygw":    compiled{"test", "github.com/versity/versitygw/cmd/versitygw"},
 	"weed":         conda("seaweedfs=4.18"),
