@@ -19,6 +19,8 @@ const (
 	ElectorLockKey   = "leader/elector.json"
 	CompactorLockKey = "leader/compactor.json"
 	BootstrapKey     = "bootstrap.netsy"
+	KeyringKey       = "keyring.json"
+	KeyHolderPrefix  = "keyholders/"
 	probePrefix      = "probe/" // scratch keys of a process that is just starting
 )
 
@@ -138,7 +140,8 @@ func (c *Contents) add(o objectstore.Info) {
 		c.Nodes = append(c.Nodes, o)
 		return
 	case o.Key == registry.ClusterKey, o.Key == registry.MembersKey, o.Key == ElectorLockKey, o.Key == CompactorLockKey,
-		o.Key == BootstrapKey, strings.HasPrefix(o.Key, probePrefix), ofBackup(o.Key), strings.HasPrefix(o.Key, trust.Prefix):
+		o.Key == BootstrapKey, strings.HasPrefix(o.Key, probePrefix), ofBackup(o.Key), strings.HasPrefix(o.Key, trust.Prefix),
+		o.Key == KeyringKey, strings.HasPrefix(o.Key, KeyHolderPrefix):
 		c.Documents = append(c.Documents, o)
 		return
 	}

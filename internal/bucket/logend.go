@@ -53,6 +53,11 @@ func FindEndAgain(ctx context.Context, store objectstore.Store, before LogEnd) (
 	return findEnd(ctx, store, keyRevision(before.Key))
 }
 
+// LastSlot returns the last slot of the log that holds an object, or 0. It reads no object, so it needs no key.
+func LastSlot(ctx context.Context, store objectstore.Store) (record.Revision, error) {
+	return lastKey(ctx, store, chunks, 0)
+}
+
 // keyRevision is the revision in the key of a chunk or a snapshot; 0 if it is neither's.
 func keyRevision(key string) record.Revision {
 	name := strings.TrimPrefix(strings.TrimPrefix(key, chunks), snapshots)

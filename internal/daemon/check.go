@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/stranger"
@@ -58,7 +59,11 @@ func check(ctx context.Context, p *config.Process, program config.Program, withE
 		ls, err := listenAt([]config.Endpoint{e})
 		c.note("listener "+e.Address, errors.Join(err, closeAll(ls)))
 	}
-	if store := c.bucket(ctx); store != nil && program != config.CompactorProgram {
+	store := c.bucket(ctx)
+	if store != nil {
+		c.masterKey(ctx, store)
+	}
+	if store != nil && program != config.CompactorProgram {
 		if err := c.others(ctx, store); err != nil {
 			return err
 		}
@@ -100,6 +105,23 @@ func (c *checks) bucket(ctx context.Context) objectstore.Store {
 		return nil
 	}
 	return store
+}
+
+// masterKey tries whether the master key opens the bucket's keyring, or that the bucket needs none.
+func (c *checks) masterKey(ctx context.Context, store objectstore.Store) {
+	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
+	defer cancel()
+	master, err := keyring.ParseMaster(c.Cluster.Encryption.Key)
+	if master == nil {
+		if err = errors.Join(err, keyring.CheckPlain(ctx, store, c.DataDir)); err != nil {
+			c.note("master key", err)
+		}
+		return
+	}
+	if _, err = keyring.Open(ctx, store, master); errors.Is(err, keyring.ErrNoKeyring) {
+		_, err = master.Wrap(ctx, []byte("check"))
+	}
+	c.note(master.String(), err)
 }
 
 // others connects to the cluster's other processes, as far as the bucket names any.

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/compactor"
@@ -38,8 +39,13 @@ func RunCompactor(ctx context.Context, p *config.Process, interval time.Duration
 	if err := d.awaitStorage(ctx, func() error { return d.learnClusterID(ctx) }); err != nil {
 		return errors.Join(unlessGivenUp(ctx, log, err), health.close())
 	}
+	defer d.leave(ctx)
+	if err := d.openKeys(ctx, keyring.RoleCompactor); err != nil {
+		return errors.Join(unlessGivenUp(ctx, log, err), health.close())
+	}
 	c := d.newCompactor(dir)
 	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return d.followKeys(ctx) })
 	g.Go(func() error { return c.Run(ctx, interval) })
 	g.Go(func() error { return d.keepCopy(ctx, dir) })
 	g.Go(func() error { return d.tellManager(ctx, func() (bool, string) { return true, compactorLine(c) }) })
@@ -59,6 +65,9 @@ func CompactOnce(ctx context.Context, p *config.Process, dir string, log hclog.L
 	if err := d.learnClusterID(ctx); err != nil {
 		return compactor.Report{}, err
 	}
+	if err := d.readKeys(ctx); err != nil {
+		return compactor.Report{}, err
+	}
 	report, err := d.newCompactor(dir).Once(ctx)
 	if report.Outcome == compactor.NoCluster {
 		return report, err
@@ -74,6 +83,9 @@ func PlanCompaction(ctx context.Context, p *config.Process, log hclog.Logger) (c
 		return compactor.Plan{}, err
 	}
 	if err := d.learnClusterID(ctx); err != nil {
+		return compactor.Plan{}, err
+	}
+	if err := d.readKeys(ctx); err != nil {
 		return compactor.Plan{}, err
 	}
 	return d.newCompactor("").Plan(ctx)

@@ -9,6 +9,7 @@ import (
 	"net"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	grpcprom "github.com/grpc-ecosystem/go-grpc-middleware/providers/prometheus"
@@ -20,6 +21,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/internal/daemon/etcdflags"
 	"github.com/netsy-io/netsy/internal/daemon/sdnotify"
@@ -40,6 +42,7 @@ type process struct {
 	store   objectstore.Store
 	source  *identity.Source
 	member  *trust.Member // nil: the cluster has a CA
+	keys    *keyring.Ring // nil: the process has no master key
 	tls     *identity.Metrics
 	rpcs    *grpcprom.ServerMetrics
 	manager *sdnotify.Notifier  // the service manager
@@ -51,6 +54,8 @@ type process struct {
 
 	listenerTLS  *identity.ListenerTLS // of a node's listeners; nil: none has TLS
 	electorReach *instrumented.Reach   // by what its elector asks
+
+	keyAwaited atomic.Pointer[string] // why the start waits for the master key; nil: it doesn't
 }
 
 func newProcess(ctx context.Context, p *config.Process, log hclog.Logger) (*process, error) {

@@ -47,6 +47,7 @@ func RunElector(ctx context.Context, p *config.Process, log hclog.Logger) error 
 		return errors.Join(err, port.close())
 	}
 	g.Go(func() error { return d.serveElector(ctx, e) })
+	g.Go(func() error { return d.followKeys(ctx) })
 	g.Go(func() error { return d.watchCertificates(ctx, e.ClusterState) })
 	g.Go(func() error {
 		return d.tellManager(ctx, func() (bool, string) { r := d.electorReadiness(e); return r.OK, r.Line() })

@@ -67,6 +67,9 @@ func (d *process) startingReason() string {
 	if unavailable := d.reach.Away(); unavailable.Err != nil {
 		return unavailable.Describe()
 	}
+	if reason := d.keyAwaited.Load(); reason != nil {
+		return *reason
+	}
 	return "the process is starting"
 }
 

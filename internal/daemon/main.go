@@ -17,6 +17,8 @@ import (
 	"github.com/netsy-io/netsy/internal/base/redact/cmdline"
 	"github.com/netsy-io/netsy/internal/base/suggest"
 	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/node"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -52,7 +54,7 @@ func statusOf(err error) int {
 	switch {
 	case err == nil:
 		return StatusOK
-	case errors.As(err, new(*Misconfigured)), errors.Is(err, node.ErrRemoved):
+	case errors.As(err, new(*Misconfigured)), errors.Is(err, node.ErrRemoved), errors.Is(err, encryption.ErrKeyNeeded):
 		return StatusConfig
 	case errors.As(err, &problems) && problems.Lasting():
 		return StatusConfig
@@ -167,6 +169,9 @@ func (p Program) examine(c *cli.Context, proc *config.Process, err error) error 
 		fmt.Fprintln(c.App.Writer, "warning:", w)
 	}
 	if err != nil {
+		return err
+	}
+	if _, err := keyring.ParseMaster(proc.Cluster.Encryption.Key); err != nil {
 		return err
 	}
 	fmt.Fprintln(c.App.Writer, "the settings are valid")

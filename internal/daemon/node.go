@@ -129,6 +129,7 @@ func runNode(ctx context.Context, p *config.Process, withElector bool, etcd *etc
 		}
 		return err
 	})
+	g.Go(func() error { return d.followKeys(ctx) })
 	if p.Bucket != "" {
 		g.Go(func() error { d.explainIsolation(ctx, n.Readiness); return nil })
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/stranger"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
@@ -19,10 +20,17 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// join gives a process without a CA its identity, and publishes it in the bucket. The process calls leave when it has
+// join opens the keyring. It gives a process without a CA its identity, and publishes it in the bucket. The process calls leave when it has
 // stopped, also after an error.
 func (d *process) join(ctx context.Context, role identity.Role) error {
-	if err := d.awaitHome(ctx); err != nil || !d.TrustsBucket() {
+	if err := d.awaitHome(ctx); err != nil {
+		return err
+	}
+	holder := keyring.RoleNode
+	if role == identity.RoleElector {
+		holder = keyring.RoleElector
+	}
+	if err := d.openKeys(ctx, holder); err != nil || !d.TrustsBucket() {
 		return err
 	}
 	var head *registry.Head
@@ -58,6 +66,9 @@ func (d *process) join(ctx context.Context, role identity.Role) error {
 func (d *process) leave(ctx context.Context) {
 	if d.member != nil {
 		d.member.Leave(ctx)
+	}
+	if d.keys != nil {
+		d.keys.Leave(ctx)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -99,7 +100,7 @@ func New(o Options) *Compactor {
 	}
 	return &Compactor{
 		o: o, leaderID: o.ID + "-" + randomSuffix(), logger: o.Logger, metrics: o.Metrics, bucket: bucket{o.Store},
-		registry:  registry.New(o.Store, o.ClusterID),
+		registry:  registry.ForServer(o.Store, o.ClusterID),
 		log:       objectlog.New(o.Store, objectlog.Options{Logger: o.Logger.Named("log"), Metrics: o.LogMetrics}),
 		snapshots: snapshot.New(o.Store, snapshot.Options{Logger: o.Logger.Named("snapshot"), Metrics: o.SnapshotMetrics, Dir: o.Dir}),
 		known:     map[record.Revision]knowledge{}, tombs: map[record.Revision]objectstore.Version{},
@@ -145,7 +146,7 @@ func (c *Compactor) Run(ctx context.Context, interval time.Duration) error {
 // hopeless reports errors that trying again can't mend.
 func hopeless(err error) bool {
 	var other *registry.ClusterMismatchError
-	return errors.As(err, &other) || errors.Is(err, errOptions) || registry.Retired(err)
+	return errors.As(err, &other) || errors.Is(err, errOptions) || registry.Retired(err) || errors.Is(err, encryption.ErrKeyNeeded)
 }
 
 var errOptions = errors.New("unusable options")

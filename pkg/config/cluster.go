@@ -23,6 +23,7 @@ type Cluster struct {
 	Durability          Durability
 	Snapshot            Snapshot
 	Backup              Backup
+	Encryption          Encryption
 	CompactionInterval  time.Duration // 0: never
 	CompactionRetention time.Duration // 0: as EtcdAPI has it
 	EtcdAPI             string        // APIKubernetes or APIEtcd

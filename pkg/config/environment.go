@@ -40,6 +40,11 @@ func (r *resolver) checkVariables(environ []string) {
 	for name, programs := range otherVariables {
 		known[name] = programs
 	}
+	misspelt := MisspeltEncryption(environ)
+	r.problems = append(r.problems, misspelt...)
+	for _, p := range misspelt {
+		known[p.Path] = 0 // it has its problem
+	}
 	var unknown []string
 	for _, entry := range environ {
 		name, value, _ := strings.Cut(entry, "=")

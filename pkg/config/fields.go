@@ -75,6 +75,9 @@ var fields = []field{
 	optional("backup.bucket", func(c *Cluster) *string { return &c.Backup.Bucket }, "", text("a bucket's URL, or the absolute path of a directory", backupBucket),
 		"A second bucket, in which the compactor keeps a copy: s3://BUCKET/PREFIX, gs://…, azblob://… or a directory. Options go into the query, as in ?region=eu-west-1&profile=backup. Empty: none."),
 
+	optional("encryption.key", func(c *Cluster) *string { return &c.Encryption.Key }, "", text("the absolute path of a key file, or unix:// and a socket", sharedMasterKey),
+		"The master key with which Netsy encrypts the data in the bucket: a key file (netsyctl keys generate), or unix:///PATH of a KMS v2 plugin's socket. Empty: no encryption. It can't be switched off later."),
+
 	optional("compaction_interval", func(c *Cluster) *time.Duration { return &c.CompactionInterval }, 5*time.Minute, duration(time.Second, 24*time.Hour, true),
 		"How often the Primary compacts history. \"0\": never, for clients that compact themselves."),
 	optional("compaction_retention", func(c *Cluster) *time.Duration { return &c.CompactionRetention }, 0, duration(time.Second, 365*24*time.Hour, true),
@@ -93,5 +96,6 @@ var sections = map[string]string{
 	"replication.chunk_buffer": "When writes that voters acknowledged go to object storage.",
 	"durability":               "How often writes are committed, and what a node that is alone may lose.",
 	"snapshot":                 "When the compactor merges the log into a snapshot, and what it keeps.",
+	"encryption":               "Encryption with your own key, before anything reaches the bucket.",
 	"backup":                   "A copy of the bucket, for the day when the bucket is lost.",
 }

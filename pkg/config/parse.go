@@ -123,6 +123,9 @@ func (p *parser) value(path string, v hujson.Value) {
 			p.add(path, v.StartOffset, "must be a %s (got an object)", f.kind)
 			return
 		}
+		if path == "encryption" && len(x.Members) == 0 {
+			p.add(path, v.StartOffset, `names no key, so nothing would be encrypted: write {"key": "/path/of/the/key/file"}, or leave it out`)
+		}
 		for _, m := range x.Members {
 			p.member(path, m)
 		}
@@ -141,6 +144,8 @@ func (p *parser) literal(path string, f *field, l hujson.Literal, offset int) {
 	switch {
 	case redact.HoldsKey(l.String()):
 		p.add(path, offset, "%s", redact.KeyGiven)
+	case path == "encryption": // the value may be the key itself
+		p.add(path, offset, `must be an object in braces: write {"key": "/path/of/the/key/file"}`)
 	case f == nil:
 		p.add(path, offset, "must be an object in braces (got %s)", string(l))
 	case l.Kind() == 'n' && f.required:

@@ -23,6 +23,7 @@ import (
 type Process struct {
 	Bucket                      string // a URL, see ParseBucket; empty: ConfigFile names the bucket
 	BackupBucket                string // a URL; it replaces Cluster.Backup.Bucket
+	EncryptionKey               string // it replaces Cluster.Encryption.Key
 	ConfigFile, NodeID, DataDir string
 	ValueCacheMB                string // see ValueCache
 
@@ -93,6 +94,7 @@ func resolve(program Program, get func(flag string) string, environ []string) (*
 	r.checkIdentity()
 	r.checkEndpoint()
 	r.checkBackup()
+	r.checkEncryption()
 	r.checkVariables(environ)
 	r.process.Warnings = r.process.Warnings.redacted()
 	return r.process, r.problems.orNil()

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -49,6 +50,10 @@ type Options struct {
 
 	// Quota limits the size of the Primary's data, in bytes. 0 means no limit.
 	Quota int64
+
+	// EncryptionKey is the master key that encrypts the bucket: the path of a key file, or unix:// and the socket of a
+	// KMS plugin. Empty means no encryption.
+	EncryptionKey string
 
 	// ProgressNotifyInterval is the time between a watch's progress notifications. 0 means etcd's default.
 	ProgressNotifyInterval time.Duration
@@ -133,11 +138,13 @@ func Start(ctx context.Context, o Options) (_ *Cluster, err error) {
 		c.place(i, m)
 	}
 	o.Progress("starting the elector")
-	if err := c.startElector(); err != nil {
+	if err := c.startElector(ctx); err != nil {
 		return nil, fmt.Errorf("devcluster: elector: %w", err)
 	}
 	if o.Compactor != nil {
-		c.startCompactor()
+		if err := c.startCompactor(ctx); err != nil {
+			return nil, fmt.Errorf("devcluster: compactor: %w", err)
+		}
 	}
 	o.Progress("waiting for a Primary")
 	return c, c.awaitActive(ctx)
@@ -164,10 +171,17 @@ func (o *Options) setDefaults() {
 
 // writeConfig writes the cluster file, which netsyctl needs to find the cluster.
 func (c *Cluster) writeConfig() error {
-	b, err := json.MarshalIndent(map[string]any{
+	file := map[string]any{
 		"cluster_id": c.o.ClusterID, "etcd_api": c.o.Profile,
 		"storage": map[string]string{"provider": "file", "bucket_name": c.objects()},
-	}, "", "  ")
+	}
+	if key := c.o.EncryptionKey; key != "" {
+		if abs, err := filepath.Abs(key); err == nil && !strings.HasPrefix(key, "unix:") {
+			key = abs
+		}
+		file["encryption"] = map[string]string{"key": key}
+	}
+	b, err := json.MarshalIndent(file, "", "  ")
 	if err != nil {
 		return err
 	}
@@ -313,7 +327,7 @@ func (c *Cluster) StatusPages() []string {
 // Node returns node i. Nodes count from 0.
 func (c *Cluster) Node(i int) *node.Node { return c.members()[i].node }
 
-// Store returns the cluster's object store.
+// Store returns the cluster's object store, without any keys.
 func (c *Cluster) Store() objectstore.Store { return c.store }
 
 // CertFiles returns the paths of the CA certificate, and of a client's certificate and key.

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -42,7 +43,7 @@ type member struct {
 func (m *member) end() { m.once.Do(func() { close(m.stop) }) }
 
 // run runs the node until it is stopped or ctx ends.
-func (m *member) run(ctx context.Context) error {
+func (m *member) run(ctx context.Context, keyed keyedStore) error {
 	defer close(m.stopped)
 	if m.health != nil {
 		defer m.health.close()
@@ -57,7 +58,7 @@ func (m *member) run(ctx context.Context) error {
 		case <-ended:
 		}
 	}()
-	err := m.node.Run(run)
+	err := keyed.following(m.node.Run)(run)
 	close(ended)
 	return err
 }
@@ -97,11 +98,15 @@ func (c *Cluster) startNode(ctx context.Context, i int) (*member, error) {
 	}
 	dialer := peer.Dialer{Source: src, ClusterID: c.o.ClusterID}
 	measures := instrumented.NewMetrics(nil)
+	keyed, err := c.openKeys(ctx, instrumented.Wrap(store, measures), keyring.RoleNode, id, filepath.Join(c.o.Dir, id))
+	if err != nil {
+		return nil, errors.Join(err, clientPort.Close(), peerPort.Close())
+	}
 	m := &member{client: clientPort.Addr().String(), peer: peerPort.Addr().String(), stop: make(chan struct{}), stopped: make(chan struct{})}
 	m.node, err = node.New(ctx, node.Options{
 		ClusterID: c.o.ClusterID, NodeID: id, Version: version.String(),
 		DataDir: filepath.Join(c.o.Dir, id), ValueCache: cmp.Or(c.o.ValueCache, config.DefaultValueCacheMB<<20),
-		Store: instrumented.Wrap(store, measures), Reach: &measures.Reach,
+		Store: keyed.store, Reach: &measures.Reach,
 		Client: clientPort, Peer: peerPort,
 		AdvertiseClient: []string{"https://" + m.client}, AdvertisePeer: []string{"https://" + m.peer},
 		ClientServer: append(clientOpts, shared), ClientHTTP: clientHTTP.Serve, PeerServer: peerOpts,
@@ -118,17 +123,21 @@ func (c *Cluster) startNode(ctx context.Context, i int) (*member, error) {
 			return nil, fmt.Errorf("health port: %w", err)
 		}
 	}
-	c.goRun(id, m.run, m.stop)
+	c.goRun(id, func(ctx context.Context) error { return m.run(ctx, keyed) }, m.stop)
 	return m, nil
 }
 
-func (c *Cluster) startElector() error {
+func (c *Cluster) startElector(ctx context.Context) error {
 	src, err := identity.Open(identity.Options{Files: c.certs.files("elector"), Logger: c.o.Logger})
 	if err != nil {
 		return err
 	}
+	keyed, err := c.openKeys(ctx, c.store, keyring.RoleElector, "elector", "")
+	if err != nil {
+		return err
+	}
 	e, err := elector.New(elector.Options{
-		Store: c.store, ClusterID: c.o.ClusterID, Quorum: quorum,
+		Store: keyed.store, ClusterID: c.o.ClusterID, Quorum: quorum,
 		// The nodes' data directories are locked by this process, so no other
 		// elector of this cluster lives.
 		LeaderID: "elector", SoleLeaderID: true,
@@ -139,14 +148,20 @@ func (c *Cluster) startElector() error {
 	if err != nil {
 		return err
 	}
-	c.goRun("elector", e.Run, nil)
+	c.goRun("elector", keyed.following(e.Run), nil)
 	return nil
 }
 
-func (c *Cluster) startCompactor() {
+func (c *Cluster) startCompactor(ctx context.Context) error {
+	keyed, err := c.openKeys(ctx, c.store, keyring.RoleCompactor, "compactor", "")
+	if err != nil {
+		return err
+	}
 	o := c.o.Compactor.Options
-	o.Store, o.ClusterID, o.ID, o.Logger = c.store, c.o.ClusterID, "compactor", c.o.Logger.Named("compactor")
-	c.goRun("compactor", func(ctx context.Context) error { return compactor.New(o).Run(ctx, c.o.Compactor.Interval) }, nil)
+	o.Store, o.ClusterID, o.ID, o.Logger = keyed.store, c.o.ClusterID, "compactor", c.o.Logger.Named("compactor")
+	run := func(ctx context.Context) error { return compactor.New(o).Run(ctx, c.o.Compactor.Interval) }
+	c.goRun("compactor", keyed.following(run), nil)
+	return nil
 }
 
 // listen opens node i's two ports: the configured ones, those of the last start,

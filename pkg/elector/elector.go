@@ -17,6 +17,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -48,7 +49,7 @@ func New(opt Options) (*Elector, error) {
 		return nil, err
 	}
 	e := &Elector{opt: opt}
-	e.reg = registry.New(opt.Store, opt.ClusterID).WithWitness(&e.witness)
+	e.reg = registry.ForServer(opt.Store, opt.ClusterID).WithWitness(&e.witness)
 	ask := opt.ask
 	if opt.ElectorCredentials != nil {
 		e.asker = &asker{creds: opt.ElectorCredentials}
@@ -111,7 +112,7 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 			return nil
 		case errors.Is(err, errSuperseded), contradicted(err): // becomeLeader waits until the bucket is mended
 			e.opt.Logger.Warn("lost leadership", "event", logevent.ElectorLeftOffice, "reason", err)
-		case !e.established(), registry.Retired(err):
+		case !e.established(), registry.Retired(err), errors.Is(err, encryption.ErrKeyNeeded):
 			return fmt.Errorf("elector: %w", err)
 		default:
 			e.hold(err)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -84,6 +85,9 @@ func (h *history) check(ctx context.Context, withLog bool) (*registry.Cluster, e
 		return nil, nil // the first elector will make it
 	case errors.As(err, new(*registry.ClusterMismatchError)) && h.n.state.started():
 		mismatch = lineage.Errorf(lineage.Other, "cluster.json belongs to another cluster_id")
+	case errors.Is(err, encryption.ErrKeyNeeded) && h.n.state.started():
+		h.n.fail(err)
+		return nil, err
 	case err != nil:
 		return nil, err
 	case known:

@@ -273,6 +273,20 @@ const (
 	WrongScheme = "wrong_scheme"
 )
 
+// Encryption.
+const (
+	// MasterKeyAwaited: A starting process waits for its KMS; error says why.
+	MasterKeyAwaited = "master_key_awaited"
+	// EncryptionPending: This process has a key, but files are still plain; reason says which process has none.
+	EncryptionPending = "encryption_pending"
+	// DataKeyActive: This process encrypts new files with this data key.
+	DataKeyActive = "data_key_active"
+	// KeyringRestored: The bucket's keyring was missing, damaged or old, and this process put its own copy back.
+	KeyringRestored = "keyring_restored"
+	// KeyringFault: The keyring can't be read, written or trusted; the process goes on with the keys that it has.
+	KeyringFault = "keyring_fault"
+)
+
 // The status page.
 const (
 	// StatusPageBlind: The status page can't read the bucket.

@@ -71,3 +71,12 @@ func encodesKey(text string) bool {
 	}
 	return false
 }
+
+// bareKey matches 32 bytes in hex, or in base64 with its padding. Without the padding it would match paths, too.
+var bareKey = regexp.MustCompile(`^(?:(?:0x)?[0-9A-Fa-f]{64}|[\w+/-]{43}=)$`)
+
+// BareKeyGiven is the complaint about a setting that holds a master key.
+const BareKeyGiven = "holds a key, not the path of a key file: keep the key in a file that only its owner can read, and give that file's path"
+
+// IsBareKey reports whether s is a master key, as a key file holds it.
+func IsBareKey(s string) bool { return bareKey.MatchString(strings.TrimSpace(s)) }

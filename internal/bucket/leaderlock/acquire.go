@@ -9,6 +9,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -136,7 +137,7 @@ func (l *Lock) pollAfter(w *watch) time.Duration {
 // hopeless reports errors that trying again can't mend.
 func hopeless(err error) bool {
 	var damaged *DamagedError
-	return errors.As(err, &damaged) || errors.Is(err, objectstore.ErrPermanent)
+	return errors.As(err, &damaged) || errors.Is(err, encryption.ErrKeyNeeded) || errors.Is(err, objectstore.ErrPermanent)
 }
 
 // look reads the lock. A missing lock is a seen without version.
@@ -154,6 +155,9 @@ func (l *Lock) look(ctx context.Context) (seen, error) {
 	s, err := parse(b, info.Version, l.o.Key, l.o.ClusterID)
 	if err != nil {
 		return seen{}, err
+	}
+	if s.encrypted && encryption.Of(l.o.Store) == nil {
+		return seen{}, fmt.Errorf("leaderlock: %s: %w", l.o.Key, encryption.ErrKeyNeeded)
 	}
 	l.note(Holder{LeaderID: s.LeaderID, Address: s.Address})
 	return s, nil
@@ -181,7 +185,8 @@ func (l *Lock) take(ctx context.Context, from seen) (seen, time.Time, error) {
 // tried is returned too, without version.
 func (l *Lock) swap(ctx context.Context, from seen, leader, standby string) (seen, time.Time, error) {
 	next := seen{body: body{
-		ClusterID: l.o.ClusterID, LeaderID: leader, Address: l.o.Address,
+		ClusterID: encryption.MarkID(l.o.ClusterID, encryption.Begun(l.o.Store)), HasKey: encryption.Of(l.o.Store) != nil,
+		LeaderID: leader, Address: l.o.Address,
 		UpdatedAt: time.Now().UTC().Round(0), Session: l.session, Seq: from.Seq + 1, WriteID: newWriteID(), Standby: standby,
 	}}
 	cond := objectstore.IfAbsent()

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -32,12 +33,14 @@ type body struct {
 	Seq       int64     `json:"seq"`
 	WriteID   string    `json:"write_id"`
 	Standby   string    `json:"standby,omitempty"` // the name under which one waits who may take the lock before the timeout
+	HasKey    bool      `json:"has_key,omitempty"` // the writer has opened the keyring
 }
 
 // seen is one version of the lock object.
 type seen struct {
 	body
-	version objectstore.Version // empty: there is no object
+	version   objectstore.Version // empty: there is no object
+	encrypted bool                // its cluster_id is marked
 }
 
 // DamagedError: the lock object can't be understood. It is never overwritten.
@@ -57,6 +60,7 @@ func parse(b []byte, v objectstore.Version, key, clusterID string) (seen, error)
 	if err := json.Unmarshal(b, &s.body); err != nil {
 		return seen{}, &DamagedError{Key: key, Err: err}
 	}
+	s.ClusterID, s.encrypted = encryption.UnmarkID(s.ClusterID)
 	switch {
 	case s.ClusterID != clusterID:
 		return seen{}, &DamagedError{Key: key, Err: fmt.Errorf("belongs to cluster %q, this process is configured for %q", s.ClusterID, clusterID)}
@@ -90,13 +94,26 @@ func Read(ctx context.Context, store objectstore.Store, key, clusterID string) (
 // ReadVersion is Read, with the token of the version that was read. A holder that lives
 // renews the lock, so that the token changes.
 func ReadVersion(ctx context.Context, store objectstore.Store, key, clusterID string) (Holder, objectstore.Version, error) {
+	s, err := ReadStatus(ctx, store, key, clusterID)
+	return s.Holder, s.Version, err
+}
+
+// Status is one version of a lock, for those who don't compete for it.
+type Status struct {
+	Holder
+	objectstore.Info
+	HasKey bool // the process that holds it, or held it last, has a master key
+}
+
+// ReadStatus is Read, with all that the lock says.
+func ReadStatus(ctx context.Context, store objectstore.Store, key, clusterID string) (Status, error) {
 	b, info, err := objectstore.ReadAll(ctx, store, key, maxSize)
 	if err != nil {
-		return Holder{}, "", err
+		return Status{}, err
 	}
 	s, err := parse(b, info.Version, key, clusterID)
 	if err != nil {
-		return Holder{}, "", err
+		return Status{}, err
 	}
-	return Holder{LeaderID: s.LeaderID, Address: s.Address}, info.Version, nil
+	return Status{Holder{LeaderID: s.LeaderID, Address: s.Address}, info, s.HasKey}, nil
 }

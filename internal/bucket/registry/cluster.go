@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -96,6 +97,7 @@ type Cluster struct {
 	ClusterID   string
 	HistoryID   string // random, made with the document; empty in one that only earlier versions have written
 	Trust       Trust
+	Encrypted   bool   // only processes with a master key may work in the bucket; never taken back
 	Seq         int64  // grows by one with each write
 	WriteID     string // random, new with each write
 	ElectorTerm int64  // terms of electors
@@ -126,7 +128,8 @@ func parseCluster(b []byte, v objectstore.Version, clusterID string) (Cluster, e
 		return Cluster{}, &DamagedError{Key: ClusterKey, Err: err}
 	}
 	f := &fields{key: ClusterKey, obj: c.raw}
-	if f.get("cluster_id", &c.ClusterID); f.err == nil && c.ClusterID != clusterID {
+	f.get("cluster_id", &c.ClusterID)
+	if c.ClusterID, c.Encrypted = encryption.UnmarkID(c.ClusterID); f.err == nil && c.ClusterID != clusterID {
 		return Cluster{}, &ClusterMismatchError{Key: ClusterKey, Want: clusterID, Found: c.ClusterID}
 	}
 	f.optional("history_id", &c.HistoryID)
@@ -202,7 +205,7 @@ func (c *Cluster) encode() []byte {
 	c.Seq++
 	c.WriteID = newWriteID()
 	o := c.raw.clone()
-	o.set("cluster_id", c.ClusterID)
+	o.set("cluster_id", encryption.MarkID(c.ClusterID, c.Encrypted))
 	if c.HistoryID != "" {
 		o.set("history_id", c.HistoryID)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -20,7 +21,11 @@ func (r *Registry) readCluster(ctx context.Context) (Cluster, error) {
 	if err != nil {
 		return Cluster{}, readError(ClusterKey, err)
 	}
-	return parseCluster(b, info.Version, r.clusterID)
+	c, err := parseCluster(b, info.Version, r.clusterID)
+	if c.Encrypted && r.lacksKey {
+		return Cluster{}, fmt.Errorf("registry: %s: %w", ClusterKey, encryption.ErrKeyNeeded)
+	}
+	return c, err
 }
 
 func readError(key string, err error) error {
@@ -94,6 +99,7 @@ func (r *Registry) SwapCluster(ctx context.Context, from Cluster, fn func(*Clust
 }
 
 func (r *Registry) putCluster(ctx context.Context, c Cluster, cond objectstore.Condition) (Cluster, error) {
+	c.Encrypted = c.Encrypted || encryption.Begun(r.store)
 	body := c.encode()
 	if err := c.validate(); err != nil {
 		return Cluster{}, fmt.Errorf("registry: refusing to write: %w", err)

@@ -11,7 +11,10 @@
 // lost recognises its own write.
 package registry
 
-import "github.com/netsy-io/netsy/pkg/objectstore"
+import (
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
 
 // Keys of the documents, under the store's prefix.
 const (
@@ -34,11 +37,20 @@ type Registry struct {
 	clusterID string
 	startID   string  // random; tells this process's registrations from another's
 	witness   Witness // nil: cluster.json is taken as it is
+	lacksKey  bool    // see ForServer
 }
 
 // New makes a Registry for the cluster whose documents are in store.
 func New(store objectstore.Store, clusterID string) *Registry {
 	return &Registry{store: store, clusterID: clusterID, startID: newWriteID()}
+}
+
+// ForServer is New for a node, an elector or a compactor. If store has no keyring, reading the cluster.json of an
+// encrypted cluster fails with encryption.ErrKeyNeeded.
+func ForServer(store objectstore.Store, clusterID string) *Registry {
+	r := New(store, clusterID)
+	r.lacksKey = encryption.Of(store) == nil
+	return r
 }
 
 // NodeKey is the key of a node's document.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -90,5 +91,5 @@ func (e *DeposedError) Unwrap() error { return ErrDeposed }
 // Permanent reports whether trying again can't help until somebody changes
 // configuration, permissions or the damaged object.
 func Permanent(err error) bool {
-	return isDocumentProblem(err) || Retired(err) || errors.Is(err, objectstore.ErrPermanent)
+	return isDocumentProblem(err) || Retired(err) || errors.Is(err, encryption.ErrKeyNeeded) || errors.Is(err, objectstore.ErrPermanent)
 }

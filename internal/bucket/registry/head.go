@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -18,6 +19,7 @@ const (
 type Head struct {
 	ClusterID string
 	Trust     Trust
+	Encrypted bool
 }
 
 // ReadHead reads the Head of whichever cluster lives in the bucket. Without a cluster.json it returns ErrNotFound.
@@ -37,5 +39,6 @@ func ReadHead(ctx context.Context, store objectstore.Store) (Head, error) {
 	if f.err != nil {
 		return Head{}, f.err
 	}
+	h.ClusterID, h.Encrypted = encryption.UnmarkID(h.ClusterID)
 	return h, nil
 }

@@ -31,6 +31,7 @@ type Node struct {
 
 	KnowsLeases bool // as records, which a Primary must know that takes over
 	KnowsUsers  bool // and roles
+	HasKey      bool // it knows encrypted data files, and has opened the keyring
 	Sleeps      bool // it stops while no client is connected, and the next one starts it
 
 	StartID  string    // random, one for each process; Registry fills it in
@@ -126,12 +127,13 @@ func parseNode(b []byte, info objectstore.Info, clusterID, key string) (Node, er
 	f.get("seq", &n.seq)
 	f.get("write_id", &n.writeID)
 	f.get("start_id", &n.StartID)
-	var goneSeq, lostSeq, leasesSeq, usersSeq, sleepsSeq int64
+	var goneSeq, lostSeq, leasesSeq, usersSeq, sleepsSeq, keySeq int64
 	f.optional("gone_seq", &goneSeq)
 	f.optional("lost_seq", &lostSeq)
 	f.optional("leases_seq", &leasesSeq)
 	f.optional("users_seq", &usersSeq)
 	f.optional("sleeps_seq", &sleepsSeq)
+	f.optional("key_seq", &keySeq)
 	f.optional("lost_at_epoch", &n.lostAt)
 	f.optional("earlier", &n.earlier)
 	var l listeners
@@ -144,7 +146,7 @@ func parseNode(b []byte, info objectstore.Info, clusterID, key string) (Node, er
 	}
 	n.Gone, n.lost = goneSeq != 0 && goneSeq == n.seq, lostSeq != 0 && lostSeq == n.seq
 	n.KnowsLeases, n.KnowsUsers = leasesSeq != 0 && leasesSeq == n.seq, usersSeq != 0 && usersSeq == n.seq
-	n.Sleeps = sleepsSeq != 0 && sleepsSeq == n.seq
+	n.Sleeps, n.HasKey = sleepsSeq != 0 && sleepsSeq == n.seq, keySeq != 0 && keySeq == n.seq
 	if err := n.validate(); err != nil {
 		return Node{}, &DamagedError{Key: key, Err: err}
 	}
@@ -209,6 +211,9 @@ func (n *Node) encode() []byte {
 	}
 	if n.Sleeps {
 		o.set("sleeps_seq", n.seq) // the same
+	}
+	if n.HasKey {
+		o.set("key_seq", n.seq) // the same
 	}
 	if n.lost {
 		o.set("lost_seq", n.seq) // the same

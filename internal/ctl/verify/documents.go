@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -104,7 +105,8 @@ func (v *verifier) clusterID(ctx context.Context) (id string, err error) {
 		case err != nil:
 			return "", fmt.Errorf("verify: %w", err)
 		case json.Unmarshal(b, &doc) == nil && doc.ClusterID != "":
-			return doc.ClusterID, nil
+			id, _ := encryption.UnmarkID(doc.ClusterID)
+			return id, nil
 		}
 	}
 	return "", nil

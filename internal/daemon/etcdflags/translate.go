@@ -68,6 +68,7 @@ func Translate(args, environ []string) (*Config, error) {
 	} else if err != nil {
 		return nil, config.Problems{{Message: err.Error()}}
 	}
+	t.problems = append(t.problems, config.MisspeltEncryption(environ)...)
 	t.applyTable()
 	name := cmp.Or(t.given["name"].text, "default")
 	t.Membership.Name = name

@@ -1,0 +1,197 @@
+package keyring
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/pin"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
+)
+
+// ErrLost means that a bucket is encrypted and has no keyring.
+var ErrLost = errors.New("the bucket is encrypted, but " + Key + " is missing")
+
+// Create opens the bucket's keyring, and first makes one if there is none. In a new bucket that keyring encrypts at once;
+// in the bucket of a cluster, encryption is pending. Over encrypted files Create makes none, and returns ErrLost.
+func Create(ctx context.Context, st objectstore.Store, master Master) (r *Ring, err error) {
+	for n := 1; ; n++ {
+		if r, err = Open(ctx, st, master); !errors.Is(err, ErrNoKeyring) {
+			return r, err
+		}
+		r, err = create(ctx, st, master)
+		if errors.Is(err, ErrLost) { // or a faster process has made the keyring, and used it, since Open
+			if r, err := Open(ctx, st, master); !errors.Is(err, ErrNoKeyring) {
+				return r, err
+			}
+		}
+		if !lostRace(err) || n == maxAttempts || retry.Pause(ctx, n) != nil {
+			return r, err
+		}
+	}
+}
+
+func create(ctx context.Context, st objectstore.Store, master Master) (*Ring, error) {
+	d := newDraft()
+	entry, id, err := enroll(ctx, d.Document, master, master.Kind())
+	if err != nil {
+		return nil, err
+	}
+	t, err := findTraces(ctx, st)
+	if err != nil {
+		return nil, err
+	}
+	d.Masters = []MasterKey{entry}
+	d.stage(newSecret())
+	switch beginning(t) {
+	case beginNever:
+		return nil, fmt.Errorf("%w (see %s): a new keyring would not open the data; start a node that has its data directory, or %s",
+			ErrLost, t.encrypted, putItBack)
+	case beginEncrypted:
+		d.EncryptedFrom = 1
+		d.activate()
+	case beginOnPlainHistory:
+		d.activate()
+	case beginPending:
+	}
+	if err := d.seal(); err != nil {
+		return nil, err
+	}
+	if d.version, err = st.Put(ctx, Key, d.raw, objectstore.IfAbsent()); err != nil {
+		return nil, fmt.Errorf("creating %s: %w", Key, err)
+	}
+	return newRing(st, d.Document, id)
+}
+
+// traces is what a bucket shows of its past, apart from the keyring.
+type traces struct {
+	cluster   bool   // it has a cluster.json, or a registered node
+	history   bool   // it has data files
+	encrypted string // an object which shows that encryption has begun; empty: none
+}
+
+func findTraces(ctx context.Context, st objectstore.Store) (t traces, err error) {
+	head, err := registry.ReadHead(ctx, st)
+	if err != nil && !errors.Is(err, registry.ErrNotFound) {
+		return traces{}, err
+	}
+	if t.cluster = err == nil; head.Encrypted {
+		return traces{cluster: true, encrypted: registry.ClusterKey}, nil
+	}
+	nodes, err := st.List(ctx, registry.NodesPrefix, "", 1)
+	if err != nil {
+		return traces{}, err
+	}
+	t.cluster = t.cluster || len(nodes.Objects) > 0
+	files, err := wholeFiles(ctx, st)
+	if err != nil {
+		return traces{}, err
+	}
+	if last, err := bucket.LastSlot(ctx, st); err != nil {
+		return traces{}, err
+	} else if last > 0 {
+		files = append(files, objectstore.Info{Key: objectlog.ChunkKey(last)})
+	}
+	t.history = len(files) > 0
+	err = readHeaders(ctx, st, files, func(o objectstore.Info, h datafile.Header, _ error) {
+		if h.Encrypted() {
+			t.encrypted = o.Key
+		}
+	})
+	return t, err
+}
+
+// wholeFiles lists the data files that each hold a whole state: snapshots, pins and bootstrap.netsy.
+func wholeFiles(ctx context.Context, st objectstore.Store) (files []objectstore.Info, err error) {
+	snapshots, err := bucket.Snapshots(ctx, st)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range snapshots {
+		files = append(files, s.Info)
+	}
+	pins, err := pin.List(ctx, st)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range pins {
+		files = append(files, p.Info)
+	}
+	info, err := st.Stat(ctx, bucket.BootstrapKey)
+	if bucket.Gone(err) {
+		return files, nil
+	}
+	return append(files, info), err
+}
+
+// CopyTo writes the keyring to another bucket, in which the same history goes on. It replaces only an earlier version of
+// the same keyring.
+func (r *Ring) CopyTo(ctx context.Context, target objectstore.Store) error {
+	d := r.Document()
+	for n := 1; ; n++ {
+		err := d.copyTo(ctx, target)
+		if !lostRace(err) && !objectstore.Retryable(err) || n == maxAttempts || retry.Pause(ctx, n) != nil {
+			return err
+		}
+	}
+}
+
+func (d *Document) copyTo(ctx context.Context, target objectstore.Store) error {
+	cond := objectstore.IfAbsent()
+	switch found, err := Read(ctx, target); {
+	case errors.Is(err, ErrNoKeyring):
+	case err != nil:
+		return err
+	case bytes.Equal(found.raw, d.raw) || found.Follows(d):
+		return nil
+	case d.Follows(found):
+		cond = objectstore.IfMatch(found.version)
+	default:
+		return fmt.Errorf("%s has another keyring, %s: name an empty bucket or prefix", target, found.ID)
+	}
+	_, err := target.Put(ctx, Key, d.raw, cond)
+	return err
+}
+
+// Fork makes the keyring of a new history in an empty bucket, and returns it opened. The new keyring has the same master
+// keys and a data key of its own, so files of the two histories can't be swapped. If an earlier, interrupted Fork has
+// left its keyring there, Fork returns that one.
+func (r *Ring) Fork(ctx context.Context, target objectstore.Store) (*Ring, error) {
+	if r.identity == nil {
+		return nil, r.errNoMaster()
+	}
+	v := r.view.Load()
+	d := draftAfter(v.doc, v.secrets)
+	d.ID, d.Seq, d.DataKeys, d.EncryptedFrom = newID(), 1, nil, 1
+	d.stage(newSecret())
+	d.activate()
+	if err := d.seal(); err != nil {
+		return nil, err
+	}
+	found, err := Read(ctx, target)
+	if errors.Is(err, ErrNoKeyring) {
+		var t traces
+		if t, err = findTraces(ctx, target); err != nil {
+			return nil, err
+		} else if beginning(t) != beginEncrypted {
+			return nil, fmt.Errorf("%s is not empty: name an empty bucket or prefix", target)
+		}
+		found, err = d.Document, d.copyTo(ctx, target)
+		if lostRace(err) {
+			found, err = Read(ctx, target)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if !found.continuesSigners(v.doc) || !found.Encrypting() || found.ID == v.doc.ID {
+		return nil, fmt.Errorf("%s has another keyring, %s: name an empty bucket or prefix", target, found.ID)
+	}
+	return newRing(target, found, r.identity)
+}

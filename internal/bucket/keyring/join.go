@@ -1,0 +1,166 @@
+package keyring
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// Options describe the server that joins a keyring. Store, Master, Role and Name are required.
+type Options struct {
+	Store  objectstore.Store
+	Master Master
+	Role   Role
+	Name   string
+
+	Dir     string        // where a copy of the keyring is kept: a node's data directory; empty: nowhere
+	Poll    time.Duration // between reads of the keyring while nothing is changing; 0: a minute
+	Waiting func(error)   // is told why the master key can't be used yet, and nil once it can
+	Logger  hclog.Logger
+}
+
+// masterTimeout bounds one attempt to open or make the keyring, so that a start can say that a KMS hangs.
+const masterTimeout = 30 * time.Second
+
+// Join opens the keyring for a server, and makes one if the bucket has none. It waits while the master key is
+// unavailable. The caller then calls Run, and Leave when it stops. After an error of object storage Join may be called again.
+func Join(ctx context.Context, o Options) (*Ring, error) {
+	o.Poll = cmp.Or(o.Poll, time.Minute)
+	if o.Logger == nil {
+		o.Logger = hclog.NewNullLogger()
+	}
+	if o.Waiting == nil {
+		o.Waiting = func(error) {}
+	}
+	const longestWait = 5 * time.Second
+	for wait := longestWait / 16; ; wait = min(2*wait, longestWait) {
+		r, err := join(ctx, o)
+		if !errors.As(err, new(*UnavailableError)) || ctx.Err() != nil {
+			o.Waiting(nil)
+			return r, err
+		}
+		o.Waiting(err)
+		o.Logger.Warn("waiting for the master key; check that the KMS plugin runs, and that it reaches its KMS",
+			"event", logevent.MasterKeyAwaited, "error", err)
+		if cause := sleep.For(ctx, wait); cause != nil {
+			return nil, errors.Join(cause, err)
+		}
+	}
+}
+
+func join(ctx context.Context, o Options) (*Ring, error) {
+	r, err := openForServer(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	r.log, r.server = o.Logger, &server{Options: o, changed: make(chan struct{}, 1)}
+	if err := r.sync(ctx); err != nil {
+		return nil, err
+	}
+	if !r.Encrypting() {
+		// The keyring may be an old version that somebody has put back. If encryption ever began, it goes on.
+		t, err := findTraces(ctx, o.Store)
+		if err == nil && t.encrypted != "" {
+			err = r.begin(ctx)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return r, r.report(ctx, nil)
+}
+
+// openForServer opens the bucket's keyring, or the copy on the disk if the bucket's is missing, damaged or older.
+func openForServer(ctx context.Context, o Options) (*Ring, error) {
+	ctx, cancel := context.WithTimeout(ctx, masterTimeout)
+	defer cancel()
+	saved := readSaved(o.Dir)
+	if saved == nil {
+		return Create(ctx, o.Store, o.Master)
+	}
+	found, err := Read(ctx, o.Store)
+	switch {
+	case errors.Is(err, ErrNoKeyring), errors.Is(err, ErrDamaged), err == nil && saved.Follows(found):
+		r, err := open(ctx, o.Store, saved, o.Master)
+		if errors.Is(err, ErrWrongKey) && !saved.Encrypting() { // left from an attempt that was given up
+			return Create(ctx, o.Store, o.Master)
+		}
+		return r, err
+	case err != nil:
+		return nil, err
+	case bytes.Equal(found.raw, saved.raw) || found.Follows(saved) || !saved.Encrypting():
+		return open(ctx, o.Store, found, o.Master)
+	}
+	return nil, fmt.Errorf("%w: it doesn't continue %s, which this node used last. If the bucket was restored or replaced on purpose, "+
+		"start with an empty data directory; if not, copy that file to the bucket", ErrForeign, filepath.Join(o.Dir, Key))
+}
+
+// readSaved returns the copy in dir, or nil if there is none that can be used.
+func readSaved(dir string) *Document {
+	if dir == "" {
+		return nil
+	}
+	b, err := os.ReadFile(filepath.Join(dir, Key))
+	if err != nil {
+		return nil
+	}
+	d, _ := Parse(b) // a damaged copy is replaced by the bucket's
+	return d
+}
+
+func save(dir string, d *Document) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	path := filepath.Join(dir, Key)
+	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	if err := writeAndClose(f, d.raw); err != nil {
+		return err
+	}
+	if err := os.Rename(f.Name(), path); err != nil {
+		return err
+	}
+	return syncDir(dir)
+}
+
+// CheckPlain is Join for a server without a master key. It returns an error if the bucket is
+// encrypted, or was when this node last ran. dir is as in Options.
+func CheckPlain(ctx context.Context, st objectstore.Store, dir string) error {
+	if saved := readSaved(dir); saved != nil && saved.Encrypting() {
+		return fmt.Errorf("%s: %w", filepath.Join(dir, Key), &WrongKeyError{Needed: saved.Masters})
+	}
+	head, err := registry.ReadHead(ctx, st)
+	if objectstore.Retryable(err) {
+		return err
+	}
+	if !head.Encrypted && !errors.Is(err, registry.ErrNotFound) {
+		return nil // the process itself reports a cluster.json that it can't read
+	}
+	switch d, err := Read(ctx, st); {
+	case objectstore.Retryable(err):
+		return err
+	case err == nil && (head.Encrypted || d.Encrypting()):
+		return &WrongKeyError{Needed: d.Masters}
+	case head.Encrypted:
+		return encryption.ErrKeyNeeded
+	case errors.Is(err, ErrDamaged), errors.Is(err, ErrUnsupported):
+		return err
+	}
+	return nil // also if the permissions are those from before there were keyrings
+}

@@ -1,0 +1,154 @@
+package keyring
+
+import (
+	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hkdf"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/base/textfile"
+)
+
+const (
+	secretSize = 32      // of master keys, data keys and private keys alike
+	maxKeyFile = 4 << 10 // leaves room for comments
+)
+
+// KeyFile is a master key that was read from a file.
+type KeyFile struct {
+	path, id string
+	aead     cipher.AEAD
+}
+
+// ReadKeyFile reads a key file: 32 bytes in base64 or hex, with any white space and comment lines, or the bytes alone.
+func ReadKeyFile(path string) (Master, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, fmt.Errorf("reading the master key: %w (netsyctl keys generate makes a key file)", err)
+	}
+	defer f.Close()
+	b, err := io.ReadAll(io.LimitReader(f, maxKeyFile+1))
+	if err != nil {
+		return nil, fmt.Errorf("reading the master key: %w", err)
+	}
+	secret, err := parseKey(b)
+	if err != nil {
+		return nil, fmt.Errorf("the key file %s %w; a master key is 32 random bytes in base64 or hex (netsyctl keys generate makes one)", path, err)
+	}
+	return newKeyFile(path, secret), nil
+}
+
+// GenerateKeyFile writes a new key to a file that must not exist yet, and that only its owner can read.
+func GenerateKeyFile(path string) (*KeyFile, error) {
+	secret := newSecret()
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if errors.Is(err, os.ErrExist) {
+		return nil, fmt.Errorf("%s exists, and may be the only copy of a key: name another file", path)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := writeAndClose(f, []byte(base64.StdEncoding.EncodeToString(secret[:])+"\n")); err != nil {
+		return nil, errors.Join(err, os.Remove(path))
+	}
+	return newKeyFile(path, secret), syncDir(filepath.Dir(path))
+}
+
+// parseKey never quotes its input in an error.
+func parseKey(file []byte) (secret [secretSize]byte, err error) {
+	if len(file) > maxKeyFile {
+		return secret, fmt.Errorf("is larger than %d bytes", maxKeyFile)
+	}
+	var text string
+	for line := range strings.Lines(string(textfile.Decode(file))) {
+		if !strings.HasPrefix(strings.TrimSpace(line), "#") {
+			text += strings.Join(strings.Fields(line), "")
+		}
+	}
+	b, err := hex.DecodeString(strings.TrimPrefix(text, "0x"))
+	if err != nil {
+		b, err = base64.RawStdEncoding.DecodeString(strings.NewReplacer("-", "+", "_", "/").Replace(strings.TrimRight(text, "=")))
+	}
+	// Random bytes are all printable about once in 10^13 keys. Text of that length is a password, or a shorter key.
+	if len(file) == secretSize && slices.ContainsFunc(file, func(c byte) bool { return c > '~' }) {
+		b, err = file, nil
+	}
+	switch {
+	case strings.HasPrefix(text, "-----BEGIN"):
+		return secret, errors.New("is a PEM file, such as a TLS key")
+	case err != nil:
+		return secret, errors.New("is neither base64 nor hex")
+	case len(b) == 0:
+		return secret, errors.New("is empty")
+	case len(b) != secretSize:
+		return secret, fmt.Errorf("holds %d bytes", len(b))
+	}
+	return [secretSize]byte(b), nil
+}
+
+func newKeyFile(path string, secret [secretSize]byte) *KeyFile {
+	block := must(aes.NewCipher(derive(secret, "netsy key file wrap")))
+	return &KeyFile{
+		path: path, id: hex.EncodeToString(derive(secret, "netsy key file id")[:idSize]), aead: must(cipher.NewGCMWithRandomNonce(block)),
+	}
+}
+
+// ID returns the key's fingerprint, by which keyrings name it.
+func (k *KeyFile) ID() string { return k.id }
+
+func (k *KeyFile) Kind() Kind     { return KindFile }
+func (k *KeyFile) String() string { return fmt.Sprintf("key file %s (%s)", k.id, k.path) }
+
+func (k *KeyFile) Wrap(_ context.Context, secret []byte) (Wrapped, error) {
+	return Wrapped{KeyID: k.id, Data: k.aead.Seal(nil, nil, secret, nil)}, nil
+}
+
+func (k *KeyFile) Unwrap(_ context.Context, w Wrapped) ([]byte, error) {
+	secret, err := k.aead.Open(nil, nil, w.Data, nil)
+	if err != nil {
+		return nil, ErrWrongKey
+	}
+	return secret, nil
+}
+
+func newSecret() (s [secretSize]byte) {
+	rand.Read(s[:]) // never fails
+	return s
+}
+
+// derive returns the key for one purpose.
+func derive(secret [secretSize]byte, purpose string) []byte {
+	return must(hkdf.Key(sha256.New, secret[:], nil, purpose, secretSize))
+}
+
+// must is for calls that fail only if a constant of this package is wrong, such as the size of a key.
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(fmt.Sprintf("keyring: %v", err))
+	}
+	return v
+}
+
+func writeAndClose(f *os.File, b []byte) error {
+	_, err := f.Write(b)
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
+func syncDir(dir string) error {
+	d, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close())
+}

@@ -1,0 +1,203 @@
+package keyring
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// maxMasters bounds the master keys, each of which holds all data keys.
+const maxMasters = 16
+
+// AddMaster lets another master key open the keyring. added is false if it could already. kind is the master key's
+// own, or KindRecovery for a key file.
+func (r *Ring) AddMaster(ctx context.Context, master Master, kind Kind) (_ MasterKey, added bool, err error) {
+	if _, err := r.beforeChange(ctx); err != nil {
+		return MasterKey{}, false, err
+	}
+	entry, _, err := enroll(ctx, r.Document(), master, kind)
+	if err != nil {
+		return MasterKey{}, false, err
+	}
+	result := entry
+	err = r.update(ctx, func(d *draft) error {
+		if i := slices.IndexFunc(d.Masters, func(m MasterKey) bool { return m.Wrapped.KeyID == entry.Wrapped.KeyID }); i >= 0 {
+			result = d.Masters[i]
+			// Two KMSs may give their keys the same id.
+			if _, err := master.Unwrap(ctx, result.Wrapped); err == nil || d.Master(entry.ID) != nil {
+				return errNoChange
+			}
+			result = entry
+		}
+		if len(d.Masters) == maxMasters {
+			return fmt.Errorf("the keyring has %d master keys, which is the limit: retire one first", maxMasters)
+		}
+		d.Masters = append(d.Masters, entry)
+		return nil
+	})
+	return result, err == nil && bytes.Equal(result.Public, entry.Public), err
+}
+
+// RetireMaster removes a master key. That key can't sign later versions of the keyring, and opens no data key that is
+// made later.
+func (r *Ring) RetireMaster(ctx context.Context, id string) error {
+	holders, err := r.beforeChange(ctx)
+	if err != nil {
+		return err
+	}
+	return r.update(ctx, func(d *draft) error {
+		m := d.Master(id)
+		if m == nil {
+			return errNoChange
+		}
+		if err := mayRetireMaster(d.Document, *m, r.MasterID(), holders); err != nil {
+			return err
+		}
+		d.Masters = slices.DeleteFunc(d.Masters, func(m MasterKey) bool { return m.ID == id })
+		for i := range d.DataKeys {
+			d.DataKeys[i].Exposed = true
+		}
+		d.addSigner()
+		return nil
+	})
+}
+
+// Stage begins a rotation: it adds a data key, which the nodes activate once every process can read it. If a rotation
+// is under way, Stage returns that one's key.
+func (r *Ring) Stage(ctx context.Context) (id datafile.KeyID, err error) {
+	if _, err := r.beforeChange(ctx); err != nil {
+		return id, err
+	}
+	secret := newSecret()
+	own := datafile.NewKey(secret).ID()
+	err = r.update(ctx, func(d *draft) error {
+		switch id = own; {
+		case !d.Encrypting():
+			return errors.New("encryption has not begun, so there is no data key to replace: netsyctl keys list says what it waits for")
+		case d.DataKey(own) != nil:
+			return errNoChange
+		case !d.Next.IsZero() && !d.DataKey(d.Next).Exposed:
+			id = d.Next
+			return errNoChange
+		}
+		d.stage(secret)
+		return nil
+	})
+	return id, err
+}
+
+// AwaitRotation returns once the next data key is active and every process writes with it. It activates the key itself
+// if no node does. waiting is told what it waits for, at each look.
+func (r *Ring) AwaitRotation(ctx context.Context, waiting func(string)) error {
+	const interval = time.Second
+	for {
+		err := again(ctx, func() error { return r.sync(ctx) })
+		var unread, holders []Holder
+		if err == nil {
+			err = again(ctx, func() (err error) { unread, err = r.activateNext(ctx); return err })
+		}
+		if err == nil && len(unread) == 0 {
+			err = again(ctx, func() (err error) { holders, err = Holders(ctx, r.store); return err })
+		}
+		v := r.view.Load()
+		switch lagging := behind(v.doc, holders); {
+		case err != nil:
+			return err
+		case len(unread) > 0:
+			waiting("waiting for " + names(unread) + " to read the new key")
+		case len(lagging) == 0:
+			return nil
+		case time.Since(v.adopted) > stagingTimeout:
+			return fmt.Errorf("data key %s is active, but there is no word from %s: if it runs, see its log", v.doc.Active, names(lagging))
+		default:
+			waiting("waiting for " + names(lagging) + " to use the new key")
+		}
+		if err := sleep.For(ctx, interval); err != nil {
+			return err
+		}
+	}
+}
+
+// RetireData removes a data key that nothing needs. With the zero id it has all plain files refused from now on.
+// second is the bucket that holds the cluster's copy, or nil. progress is as in FindUse.
+func (r *Ring) RetireData(ctx context.Context, id datafile.KeyID, second objectstore.Store, progress func(int)) error {
+	// The order matters: once no process writes with the key, the bucket gets no new object that needs it, and once the
+	// bucket has none, the copy gets none.
+	holders, err := r.beforeChange(ctx)
+	if err != nil {
+		return err
+	}
+	seen := r.Document()
+	if err := mayRetireData(seen, id, holders, Use{}); err != nil {
+		return err
+	}
+	use, err := FindUse(ctx, r.store, id, progress)
+	if err != nil {
+		return err
+	}
+	if second != nil && !use.Any() {
+		inCopy, err := FindUse(ctx, second, id, progress)
+		if err != nil {
+			return fmt.Errorf("reading the second bucket: %w", err)
+		}
+		use.Copy = inCopy.Any()
+	}
+	if err := mayRetireData(seen, id, holders, use); err != nil {
+		return err
+	}
+	// A key that was neither active nor next never becomes so, whatever has changed since.
+	return r.update(ctx, func(d *draft) error {
+		switch k := d.DataKey(id); {
+		case id.IsZero() && d.EncryptedFrom != 1:
+			d.EncryptedFrom = 1
+		case k != nil && !k.Retired:
+			k.Retired = true
+		default:
+			return errNoChange
+		}
+		return nil
+	})
+}
+
+// beforeChange returns the running processes, or why the keyring must not be changed now.
+func (r *Ring) beforeChange(ctx context.Context) (holders []Holder, err error) {
+	if r.identity == nil {
+		return nil, r.errNoMaster()
+	}
+	err = again(ctx, func() error {
+		p, err := readProcesses(ctx, r.store)
+		if err != nil {
+			return err
+		}
+		p.now = later(p.now, storeTime(ctx, r.store))
+		if holders, err = readHolders(ctx, r.store, p); err != nil {
+			return err
+		}
+		return r.sync(ctx) // after the holders, so none of them is rightly ahead
+	})
+	if err != nil {
+		return nil, err
+	}
+	return holders, mayChange(r.Document(), holders)
+}
+
+// storeTime asks the store's clock, which no object shows while all processes are down. It returns zero if it can't, and
+// then dead processes count for longer.
+func storeTime(ctx context.Context, st objectstore.Store) time.Time {
+	key := "probe/" + strings.ToLower(rand.Text())
+	if _, err := st.Put(ctx, key, []byte("time"), objectstore.IfAbsent()); err != nil {
+		return time.Time{}
+	}
+	info, _ := st.Stat(ctx, key)
+	_ = st.Delete(ctx, key, objectstore.Always()) // a probe that stays is harmless
+	return info.Modified
+}

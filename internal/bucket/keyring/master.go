@@ -1,0 +1,90 @@
+package keyring
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/base/redact"
+)
+
+// Kind says where a master key is kept.
+type Kind string
+
+const (
+	KindFile     Kind = "file"
+	KindRecovery Kind = "recovery" // a key file that is kept offline
+	KindKMS      Kind = "kms"
+)
+
+// Master is a key that the user holds. It protects one small secret in the keyring, so a process needs it only to start.
+type Master interface {
+	Kind() Kind
+	Wrap(ctx context.Context, secret []byte) (Wrapped, error)
+	// Unwrap returns ErrWrongKey if w was certainly made by another key. After any other error it may be called again.
+	Unwrap(ctx context.Context, w Wrapped) ([]byte, error)
+	// String names the key in messages. It holds no secret.
+	String() string
+}
+
+// Wrapped is a secret that only one master key can unwrap.
+type Wrapped struct {
+	KeyID       string            `json:"key_id"` // a key file's fingerprint, or the id that a KMS gives its key
+	Data        []byte            `json:"data"`
+	Annotations map[string][]byte `json:"annotations,omitempty"` // a KMS plugin's own
+}
+
+// ErrWrongKey means that a master key is not the one that is needed.
+var ErrWrongKey = errors.New("wrong master key")
+
+// ParseMaster returns the master key that a setting names: the path of a key file, or the unix:// address of a KMS
+// plugin. It returns nil for an empty setting.
+func ParseMaster(setting string) (Master, error) {
+	switch {
+	case setting == "":
+		return nil, nil
+	case redact.IsBareKey(setting):
+		return nil, errors.New("the master key's setting " + redact.BareKeyGiven)
+	case strings.HasPrefix(strings.ToLower(setting), "unix:"):
+		return newPlugin("unix:" + setting[len("unix:"):])
+	}
+	return ReadKeyFile(setting)
+}
+
+// WrongKeyError says that a keyring can't be opened with the master key that was given, and names those that open it.
+type WrongKeyError struct {
+	Given  Master // nil: none
+	Needed []MasterKey
+	Cause  error // the master key's own refusal; may be nil
+}
+
+func (e *WrongKeyError) Error() string {
+	names := make([]string, len(e.Needed))
+	for i, m := range e.Needed {
+		names[i] = m.String()
+	}
+	given := "no master key was given"
+	if e.Given != nil {
+		given = fmt.Sprintf("%s does not open its keyring", e.Given)
+	}
+	if e.Cause != nil {
+		given += fmt.Sprintf(" (%v)", e.Cause)
+	}
+	return fmt.Sprintf("the bucket is encrypted, and %s: set %s to %s", given, settingName, strings.Join(names, " or "))
+}
+
+func (e *WrongKeyError) Unwrap() error { return ErrWrongKey }
+
+const settingName = "--encryption-key (NETSY_ENCRYPTION_KEY, or encryption.key in the cluster file)"
+
+// UnavailableError says that a master key can't be used at the moment, as when its KMS does not answer.
+type UnavailableError struct {
+	Master Master
+	Err    error
+}
+
+func (e *UnavailableError) Error() string {
+	return fmt.Sprintf("%s can't be used: %v", e.Master, e.Err)
+}
+func (e *UnavailableError) Unwrap() error { return e.Err }

@@ -1,0 +1,214 @@
+package keyring
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+const (
+	// missPause is how long a data key that the keyring lacks causes no further read.
+	missPause = 5 * time.Second
+	// maxAge is how old a server's view may be when it writes a file. It is well below holderExpiry, so a
+	// process that was paused and taken for dead doesn't use a key that was retired meanwhile.
+	maxAge = 5 * time.Minute
+)
+
+// Ring is a process's view of a keyring. It implements encryption.Keyring, and is safe for concurrent use.
+type Ring struct {
+	store    objectstore.Store // nil: the keyring was given as bytes
+	identity *identity         // nil: no master key was given
+	server   *server           // nil in netsyctl
+	log      hclog.Logger
+
+	view   atomic.Pointer[view]
+	missed atomic.Pointer[miss]
+	turn   chan struct{} // of capacity 1; held while the document is read or written
+}
+
+// view is an opened version of the keyring.
+type view struct {
+	doc     *Document
+	secrets secrets
+	keys    map[datafile.KeyID]*datafile.Key // also those that were retired while this process ran
+	adopted time.Time                        // when this process first saw this version
+	checked time.Time                        // when it last found it in the bucket
+}
+
+type miss struct {
+	id datafile.KeyID
+	at time.Time
+}
+
+// Open opens the bucket's keyring, and changes nothing. It returns ErrNoKeyring if there is none. Without a master
+// key it returns a Ring whose errors name the keys that are needed.
+func Open(ctx context.Context, st objectstore.Store, master Master) (*Ring, error) {
+	var d *Document
+	err := again(ctx, func() (err error) {
+		d, err = Read(ctx, st)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return open(ctx, st, d, master)
+}
+
+// OpenBytes is Open for a document that is not a bucket's keyring.json, such as one in a copy or on a node's disk.
+func OpenBytes(ctx context.Context, document []byte, master Master) (*Ring, error) {
+	d, err := Parse(document)
+	if err != nil {
+		return nil, err
+	}
+	return open(ctx, nil, d, master)
+}
+
+func open(ctx context.Context, st objectstore.Store, d *Document, master Master) (*Ring, error) {
+	if master == nil {
+		return newRing(st, d, nil)
+	}
+	id, err := unlock(ctx, d, master)
+	if err != nil {
+		return nil, err
+	}
+	return newRing(st, d, id)
+}
+
+func newRing(st objectstore.Store, d *Document, id *identity) (*Ring, error) {
+	r := &Ring{store: st, identity: id, log: hclog.NewNullLogger(), turn: make(chan struct{}, 1)}
+	if err := r.adopt(d); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// adopt makes d the ring's view.
+func (r *Ring) adopt(d *Document) (err error) {
+	v := &view{doc: d, keys: map[datafile.KeyID]*datafile.Key{}, adopted: time.Now(), checked: time.Now()}
+	if r.identity != nil {
+		if v.secrets, err = r.identity.open(d); err != nil {
+			return err
+		}
+	}
+	for id, secret := range v.secrets.data {
+		v.keys[id] = datafile.NewKey(secret)
+	}
+	if old := r.view.Load(); old != nil {
+		maps.Copy(v.keys, old.keys)
+	}
+	r.view.Store(v)
+	r.server.wake()
+	return nil
+}
+
+// Document returns the newest version that the ring has seen.
+func (r *Ring) Document() *Document { return r.view.Load().doc }
+
+// MasterID returns the id of the master key that opened the ring, or "" if none was given.
+func (r *Ring) MasterID() string {
+	if r.identity == nil {
+		return ""
+	}
+	return r.identity.id
+}
+
+// Encrypting reports whether new files are encrypted. From then on every process of the cluster has a master key.
+func (r *Ring) Encrypting() bool { return r.Document().Encrypting() }
+
+// EncryptedFrom returns the revision from which on plain files are refused, or 0 if none are yet.
+func (r *Ring) EncryptedFrom() record.Revision { return r.Document().EncryptedFrom }
+
+// WriteKey returns the data key for a new file, or nil while encryption is pending. It never calls a KMS. A server that
+// encrypts answers from memory. Everybody else reads the keyring first, so no plain file follows an encrypted one.
+func (r *Ring) WriteKey(ctx context.Context) (*datafile.Key, error) {
+	if v := r.view.Load(); r.server == nil || !v.doc.Encrypting() || time.Since(v.checked) > maxAge {
+		err := r.sync(ctx)
+		// Whatever a server finds in the document's place, it is safe to go on encrypting. Run reports the fault.
+		tolerated := r.server != nil && r.Encrypting() && (errors.Is(err, ErrForeign) || errors.Is(err, ErrUnsupported))
+		if err != nil && !tolerated {
+			return nil, err
+		}
+	}
+	v := r.view.Load()
+	if v.doc.Encrypting() && r.identity == nil {
+		return nil, r.errNoMaster()
+	}
+	return v.keys[v.doc.Active], nil
+}
+
+func (r *Ring) errNoMaster() error { return &WrongKeyError{Needed: r.Document().Masters} }
+
+// Key returns a data key. It reads the keyring again if it doesn't know the id.
+func (r *Ring) Key(ctx context.Context, id datafile.KeyID) (*datafile.Key, error) {
+	if r.identity == nil {
+		return nil, r.errNoMaster()
+	}
+	if k := r.view.Load().keys[id]; k != nil {
+		return k, nil
+	}
+	if m := r.missed.Load(); m == nil || m.id != id || time.Since(m.at) > missPause {
+		if err := again(ctx, func() error { return r.sync(ctx) }); err != nil {
+			return nil, err
+		}
+		r.missed.Store(&miss{id, time.Now()})
+	}
+	v := r.view.Load()
+	switch {
+	case v.keys[id] != nil:
+		return v.keys[id], nil
+	case v.doc.DataKey(id) != nil:
+		return nil, fmt.Errorf("data key %s was retired: only an older version of %s has it", id, Key)
+	}
+	return nil, fmt.Errorf("%s has no data key %s: the file is another cluster's, or the keyring is older than the file", Key, id)
+}
+
+// MAC authenticates msg with the active data key, or with the first one while encryption is pending.
+func (r *Ring) MAC(msg []byte) (keyID string, mac []byte) {
+	if r.identity == nil {
+		return "", nil
+	}
+	v := r.view.Load()
+	id := v.doc.Active
+	if id.IsZero() {
+		id = v.doc.Next
+	}
+	return id.String(), macOf(v.secrets.data[id], msg)
+}
+
+// VerifyMAC checks a result of MAC. It accepts every data key that is not retired.
+func (r *Ring) VerifyMAC(ctx context.Context, keyID string, msg, mac []byte) error {
+	id, err := datafile.ParseKeyID(keyID)
+	if err != nil {
+		return fmt.Errorf("the MAC names no data key: %w", err)
+	}
+	if _, err := r.Key(ctx, id); err != nil {
+		return err
+	}
+	if secret, ok := r.view.Load().secrets.data[id]; !ok || !hmac.Equal(mac, macOf(secret, msg)) {
+		return fmt.Errorf("the MAC is wrong, or data key %s was retired", id)
+	}
+	return nil
+}
+
+func macOf(secret [secretSize]byte, msg []byte) []byte {
+	h := hmac.New(sha256.New, derive(secret, "netsy keyring mac"))
+	h.Write(msg)
+	return h.Sum(nil)
+}
+
+// again repeats fn a few times while object storage is unavailable.
+func again(ctx context.Context, fn func() error) error {
+	return retry.Do(ctx, retry.Attempts, func(int, error) {}, fn)
+}

@@ -1,0 +1,165 @@
+package keyring
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/datafile"
+)
+
+// Follows reports whether d is a later version of older: signed by older's last signer or one that it has endorsed, with
+// every data key accounted for, and with encryption at least as strict.
+func (d *Document) Follows(older *Document) bool {
+	if d.ID != older.ID || d.Seq <= older.Seq || !d.continuesSigners(older) || len(d.DataKeys) < len(older.DataKeys) {
+		return false
+	}
+	for i, k := range older.DataKeys {
+		if d.DataKeys[i].ID != k.ID || k.Retired && !d.DataKeys[i].Retired {
+			return false
+		}
+	}
+	stillRefuses := older.EncryptedFrom == 0 || d.EncryptedFrom > 0 && d.EncryptedFrom <= older.EncryptedFrom
+	return stillRefuses && (d.Encrypting() || !older.Encrypting())
+}
+
+func (d *Document) continuesSigners(older *Document) bool {
+	n := len(older.Signers)
+	return len(d.Signers) >= n &&
+		slices.EqualFunc(d.Signers[:n], older.Signers, func(a, b Signer) bool { return bytes.Equal(a.Public, b.Public) })
+}
+
+// begin says how a new keyring begins.
+type begin int
+
+const (
+	beginNever          begin = iota // the bucket's keyring is lost
+	beginPending                     // processes without a key may be running
+	beginOnPlainHistory              // no process has run; the plain history that was imported must stay readable
+	beginEncrypted                   // no plain file is ever accepted
+)
+
+func beginning(t traces) begin {
+	switch {
+	case t.encrypted != "":
+		return beginNever
+	case t.cluster:
+		return beginPending
+	case t.history:
+		return beginOnPlainHistory
+	}
+	return beginEncrypted
+}
+
+// compactorSilence is how long after its last pass a compactor counts as one of the cluster's processes.
+const compactorSilence = 3 * time.Minute
+
+// switchOnBlockers returns what keeps encryption from beginning. It is empty if every known process has a key.
+func switchOnBlockers(p processes) (blockers []string) {
+	if p.cluster == nil {
+		return []string{"no elector has begun the cluster"}
+	}
+	for _, n := range p.nodes {
+		if !n.HasKey {
+			blockers = append(blockers, fmt.Sprintf("node %s has no key", n.NodeID))
+		}
+	}
+	if len(p.unknown) > 0 {
+		blockers = append(blockers, "a node's registration is damaged")
+	}
+	primary := p.cluster.Primary.NodeID
+	if primary != "" && !slices.ContainsFunc(p.nodes, func(n registry.Node) bool { return n.NodeID == primary }) {
+		blockers = append(blockers, fmt.Sprintf("the Primary, %s, is not registered", primary))
+	}
+	if p.elector.LeaderID == "" {
+		blockers = append(blockers, "no elector leads")
+	} else if !p.elector.HasKey {
+		blockers = append(blockers, "the leading elector has no key")
+	}
+	if c := p.compactor; c.exists && !c.HasKey && p.now.Sub(c.Modified) < compactorSilence {
+		blockers = append(blockers, "the compactor has no key")
+	}
+	return blockers
+}
+
+// stagingTimeout is how long the next data key waits for a process that doesn't report. Such a process is dead, or reads
+// the keyring when it meets the key in a file.
+const stagingTimeout = 2 * time.Minute
+
+// activationBlockers returns the processes that can't read the next data key yet. staged is how long that key has waited.
+func activationBlockers(d *Document, holders []Holder, staged time.Duration) []Holder {
+	if staged >= stagingTimeout {
+		return nil
+	}
+	return where(holders, func(h Holder) bool { return h.Seq < d.DataKey(d.Next).Seq })
+}
+
+// behind returns the processes that don't write with the active data key yet.
+func behind(d *Document, holders []Holder) []Holder {
+	return where(holders, func(h Holder) bool { return h.Writes != d.Active })
+}
+
+// mayChange refuses a change to a keyring that is older than the one that a process holds: the change would fork it.
+func mayChange(d *Document, holders []Holder) error {
+	if ahead := where(holders, func(h Holder) bool { return h.Seq > d.Seq }); len(ahead) > 0 {
+		return fmt.Errorf("%w: a later one is known to %s, which will put it back within a minute; then try again", errWentBack, names(ahead))
+	}
+	return nil
+}
+
+// ErrNeeded means that a key can't be retired.
+var ErrNeeded = errors.New("is still needed")
+
+// mayRetireMaster is the rule for retiring a master key. caller is the master key with which the keyring was opened:
+// using another one than the key to retire proves that somebody holds a key that stays.
+func mayRetireMaster(d *Document, m MasterKey, caller string, holders []Holder) error {
+	users := where(holders, func(h Holder) bool { return h.Master == m.ID })
+	switch {
+	case len(d.Masters) == 1:
+		return fmt.Errorf("%s %w: it is the last master key; add another one first", m, ErrNeeded)
+	case len(users) > 0:
+		return fmt.Errorf("%s %w by %s: restart each with another master key (a process that was killed counts for up to %d minutes)",
+			m, ErrNeeded, names(users), holderExpiry/time.Minute)
+	case caller == m.ID:
+		return fmt.Errorf("%s %w by this command: run it with a master key that stays, which proves that you hold one", m, ErrNeeded)
+	}
+	return nil
+}
+
+// mayRetireData is the rule for retiring a data key, or plain files if id is zero. use is what the bucket and its copy
+// hold under that key.
+func mayRetireData(d *Document, id datafile.KeyID, holders []Holder, use Use) error {
+	what := "data key " + id.String()
+	if id.IsZero() {
+		what = "reading plain files"
+	}
+	switch lagging := behind(d, holders); {
+	case !d.Encrypting() || id.IsZero() && d.EncryptedFrom == 0:
+		return fmt.Errorf("%s %w: encryption has not begun yet", what, ErrNeeded)
+	case id == d.Active:
+		return fmt.Errorf("%s %w: it encrypts new files; run netsyctl keys rotate first", what, ErrNeeded)
+	case id == d.Next && !id.IsZero():
+		return fmt.Errorf("%s %w: it is about to encrypt new files", what, ErrNeeded)
+	case len(lagging) > 0:
+		return fmt.Errorf("%s %w: the active data key has not reached %s yet", what, ErrNeeded, names(lagging))
+	case use.Any():
+		return fmt.Errorf("%s %w by %s", what, ErrNeeded, use)
+	}
+	return nil
+}
+
+func where(holders []Holder, f func(Holder) bool) []Holder {
+	return slices.DeleteFunc(slices.Clone(holders), func(h Holder) bool { return !f(h) })
+}
+
+func names(holders []Holder) string {
+	all := make([]string, len(holders))
+	for i, h := range holders {
+		all[i] = h.String()
+	}
+	return strings.Join(all, ", ")
+}

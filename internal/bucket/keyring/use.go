@@ -1,0 +1,189 @@
+package keyring
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/pin"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// Use says which objects need a data key, or are plain.
+type Use struct {
+	Snapshots  int       `json:"snapshots"`
+	Chunks     bool      `json:"chunks"`
+	Pins       []PinUse  `json:"pins,omitempty"`
+	Bootstrap  bool      `json:"bootstrap,omitempty"`
+	Copy       bool      `json:"copy,omitempty"`       // the second bucket has such objects
+	Unreadable []string  `json:"unreadable,omitempty"` // objects with a damaged header, which may need any key
+	Newest     time.Time `json:"newest,omitzero"`      // when the newest of the snapshots was stored
+}
+
+// PinUse is a pin that needs a key.
+type PinUse struct {
+	Name    string    `json:"name"`
+	Expires time.Time `json:"expires"`
+}
+
+// Any reports whether anything needs the key.
+func (u Use) Any() bool { return u.String() != "" }
+
+func (u Use) String() string {
+	var parts []string
+	add := func(when bool, format string, args ...any) {
+		if when {
+			parts = append(parts, fmt.Sprintf(format, args...))
+		}
+	}
+	add(u.Snapshots == 1, "1 snapshot")
+	add(u.Snapshots > 1, "%d snapshots", u.Snapshots)
+	add(u.Chunks, "chunks of the log")
+	for _, p := range u.Pins {
+		add(true, "pin %s (until %s)", p.Name, p.Expires.UTC().Format("2006-01-02 15:04 UTC"))
+	}
+	add(u.Bootstrap, "%s (delete it)", bucket.BootstrapKey)
+	add(u.Copy, "the second bucket")
+	for _, key := range u.Unreadable {
+		add(true, "%s (its header is damaged)", key)
+	}
+	return strings.Join(parts, ", ")
+}
+
+// note counts an object that needs the key.
+func (u *Use) note(o objectstore.Info) {
+	switch p, isPin := pin.Parse(o); {
+	case isPin:
+		u.Pins = append(u.Pins, PinUse{p.Name, p.Expires()})
+		slices.SortFunc(u.Pins, func(a, b PinUse) int { return strings.Compare(a.Name, b.Name) })
+	case o.Key == bucket.BootstrapKey:
+		u.Bootstrap = true
+	case strings.HasPrefix(o.Key, objectlog.ChunkPrefix):
+		u.Chunks = true
+	default:
+		u.Snapshots++
+		u.Newest = later(u.Newest, o.Modified)
+	}
+}
+
+// maxTombstone is more than the size of any tombstone, and less than that of any chunk that Netsy writes.
+const maxTombstone = 100
+
+// estimateUse returns the use of each data key, and of plain files under the zero id, with a few requests. Of the chunks
+// it reads only the oldest, and takes the keys from that one's on to be in use.
+func estimateUse(ctx context.Context, st objectstore.Store, d *Document) (map[datafile.KeyID]Use, error) {
+	files, err := wholeFiles(ctx, st)
+	if err != nil {
+		return nil, err
+	}
+	err = eachChunkPage(ctx, st, func(page []objectstore.Info) (bool, error) {
+		i := slices.IndexFunc(page, func(o objectstore.Info) bool { return o.Size > maxTombstone })
+		if i >= 0 {
+			files = append(files, page[i])
+		}
+		return i < 0, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	uses := map[datafile.KeyID]Use{}
+	err = readHeaders(ctx, st, files, func(o objectstore.Info, h datafile.Header, damage error) {
+		if u := uses[h.KeyID]; damage == nil {
+			u.note(o)
+			uses[h.KeyID] = u
+		}
+	})
+	inLog := uses[datafile.KeyID{}].Chunks
+	for _, k := range d.DataKeys {
+		u := uses[k.ID]
+		inLog = inLog || u.Chunks
+		u.Chunks = inLog && k.ID != d.Next && !k.Retired
+		uses[k.ID] = u
+	}
+	return uses, err
+}
+
+// FindUse reads the header of every data file, and returns those that need a data key, or are plain if id is zero. It
+// stops early once it has found some. progress is told how many headers have been read.
+func FindUse(ctx context.Context, st objectstore.Store, id datafile.KeyID, progress func(int)) (u Use, err error) {
+	read := 0
+	scan := func(files []objectstore.Info) error {
+		err := readHeaders(ctx, st, files, func(o objectstore.Info, h datafile.Header, damage error) {
+			if damage != nil {
+				u.Unreadable = append(u.Unreadable, o.Key)
+			} else if h.KeyID == id && !h.Tombstone() {
+				u.note(o)
+			}
+		})
+		read += len(files)
+		progress(read)
+		return err
+	}
+	files, err := wholeFiles(ctx, st)
+	if err == nil {
+		err = scan(files)
+	}
+	if err != nil {
+		return Use{}, err
+	}
+	err = eachChunkPage(ctx, st, func(page []objectstore.Info) (bool, error) {
+		err := scan(page)
+		return !u.Any(), err
+	})
+	return u, err
+}
+
+// eachChunkPage lists the chunks from the oldest on, for as long as fn asks for more.
+func eachChunkPage(ctx context.Context, st objectstore.Store, fn func([]objectstore.Info) (more bool, err error)) error {
+	for after := ""; ; {
+		var page objectstore.Page
+		err := again(ctx, func() (err error) {
+			page, err = st.List(ctx, objectlog.ChunkPrefix, after, 0)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		if more, err := fn(page.Objects); err != nil || !more || !page.More {
+			return err
+		}
+		after = page.Objects[len(page.Objects)-1].Key
+	}
+}
+
+// headerReads bounds the requests in flight.
+const headerReads = 16
+
+// readHeaders calls fn, one call at a time, with the header of each file that still exists, or with why it can't be decoded.
+func readHeaders(ctx context.Context, st objectstore.Store, files []objectstore.Info, fn func(objectstore.Info, datafile.Header, error)) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(headerReads)
+	var mu sync.Mutex
+	for _, o := range files {
+		g.Go(func() error {
+			var h datafile.Header
+			err := again(ctx, func() (err error) {
+				h, err = objectlog.ReadHeader(ctx, st, o.Key)
+				return err
+			})
+			if bucket.Gone(err) {
+				return nil
+			} else if err != nil && !objectlog.Damaged(err) {
+				return err
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			fn(o, h, err)
+			return nil
+		})
+	}
+	return g.Wait()
+}

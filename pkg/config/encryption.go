@@ -1,0 +1,72 @@
+package config
+
+import (
+	"errors"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/base/redact"
+)
+
+// Encryption says with which master key Netsy itself encrypts what it stores. Storage.Encryption is the provider's own.
+type Encryption struct {
+	Key string // the path of a key file, or unix:// and the socket of a KMS plugin; empty: no encryption
+}
+
+const encryptionVariable = "NETSY_ENCRYPTION_KEY"
+
+var encryptionSettings = []setting{
+	{flag: "encryption-key", env: encryptionVariable, defText: "encryption.key of the cluster file", programs: allPrograms,
+		at: func(p *Process) *string { return &p.EncryptionKey },
+		doc: "The master key with which the data in the bucket is encrypted: a key file (netsyctl keys generate), " +
+			"or unix:///PATH of a KMS v2 plugin's socket."},
+}
+
+// masterKey checks a setting that names a master key. Its errors don't quote the setting, which may be the key itself.
+func masterKey(s string) error {
+	scheme := schemeForm.FindStringSubmatch(s)
+	switch {
+	case redact.IsBareKey(s):
+		return errors.New(redact.BareKeyGiven)
+	case scheme != nil && !strings.EqualFold(scheme[1], "unix"):
+		return errors.New("must be the path of a key file, or unix:///PATH of a KMS v2 plugin's socket; a cloud's KMS is used through its plugin")
+	}
+	return nil
+}
+
+// sharedMasterKey also refuses a relative path, which would name another file in each process.
+func sharedMasterKey(s string) error {
+	if err := masterKey(s); err != nil || s == "" || schemeForm.MatchString(s) || filepath.IsAbs(s) {
+		return err
+	}
+	return errors.New("must be an absolute path")
+}
+
+// checkEncryption lets the process's own setting replace that of the cluster file.
+func (r *resolver) checkEncryption() {
+	p := r.process
+	if err := masterKey(p.EncryptionKey); err != nil {
+		r.add("encryption-key", "%v", err)
+	} else if p.EncryptionKey != "" && p.Cluster != nil {
+		p.Cluster.Encryption.Key = p.EncryptionKey
+	}
+}
+
+// aboutEncryption matches the names that people may give the variable for a master key.
+var aboutEncryption = regexp.MustCompile(`CRYP|CIPHER_?KEY|KMS|MASTER_?KEY|KEY_?RING|^NETSY_KEY(_?FILE)?$`)
+
+// MisspeltEncryption returns the variables that seem meant to switch encryption on, and are no setting. Ignoring one
+// would leave the data in plain text. Resolve does not look at the environment; FromFlags reports these, too.
+func MisspeltEncryption(environ []string) (problems Problems) {
+	for _, entry := range environ {
+		name, value, _ := strings.Cut(entry, "=")
+		upper := strings.ToUpper(name)
+		_, distance := nearestVariable(name, map[string]Program{encryptionVariable: allPrograms})
+		ours := strings.HasPrefix(upper, "NETSY_") && aboutEncryption.MatchString(upper) && !ofService(name, value)
+		if name != encryptionVariable && value != "" && (ours || distance <= typoDistance || upper == "ETCD_ENCRYPTION_KEY") {
+			problems = append(problems, Problem{Path: name, Message: "is not a setting - did you mean " + encryptionVariable + "?"})
+		}
+	}
+	return problems
+}
