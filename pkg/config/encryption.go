@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/xrash/smetrics"
+
 	"github.com/netsy-io/netsy/internal/base/redact"
 )
 
@@ -54,7 +56,7 @@ func (r *resolver) checkEncryption() {
 }
 
 // aboutEncryption matches the names that people may give the variable for a master key.
-var aboutEncryption = regexp.MustCompile(`CRYP|CIPHER_?KEY|KMS|MASTER_?KEY|KEY_?RING|^NETSY_KEY(_?FILE)?$`)
+var aboutEncryption = regexp.MustCompile(`CRYP|CIPHER_?KEY|KMS($|_PLUGIN|_SOCK|_ENDPOINT|_KEY$)|MASTER_?KEY|KEY_?RING|^NETSY_KEY(_?FILE)?$`)
 
 // MisspeltEncryption returns the variables that seem meant to switch encryption on, and are no setting. Ignoring one
 // would leave the data in plain text. Resolve does not look at the environment; FromFlags reports these, too.
@@ -62,7 +64,7 @@ func MisspeltEncryption(environ []string) (problems Problems) {
 	for _, entry := range environ {
 		name, value, _ := strings.Cut(entry, "=")
 		upper := strings.ToUpper(name)
-		_, distance := nearestVariable(name, map[string]Program{encryptionVariable: allPrograms})
+		distance := smetrics.WagnerFischer(upper, encryptionVariable, 1, 1, 1)
 		ours := strings.HasPrefix(upper, "NETSY_") && aboutEncryption.MatchString(upper) && !ofService(name, value)
 		if name != encryptionVariable && value != "" && (ours || distance <= typoDistance || upper == "ETCD_ENCRYPTION_KEY") {
 			problems = append(problems, Problem{Path: name, Message: "is not a setting - did you mean " + encryptionVariable + "?"})
