@@ -54,7 +54,7 @@ func create(ctx context.Context, st objectstore.Store, master Master) (*Ring, er
 		return nil, fmt.Errorf("%w (see %s): a new keyring would not open the data; start a node that has its data directory, or %s",
 			ErrLost, t.encrypted, putItBack)
 	case beginEncrypted:
-		d.EncryptedFrom = 1
+		d.EncryptedFrom, d.PlainRetired = 1, true
 		d.activate()
 	case beginOnPlainHistory:
 		d.activate()
@@ -168,7 +168,7 @@ func (r *Ring) Fork(ctx context.Context, target objectstore.Store) (*Ring, error
 	}
 	v := r.view.Load()
 	d := draftAfter(v.doc, v.secrets)
-	d.ID, d.Seq, d.DataKeys, d.EncryptedFrom = newID(), 1, nil, 1
+	d.ID, d.Seq, d.DataKeys, d.EncryptedFrom, d.PlainRetired = newID(), 1, nil, 1, true
 	d.stage(newSecret())
 	d.activate()
 	if err := d.seal(); err != nil {

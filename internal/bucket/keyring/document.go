@@ -49,8 +49,10 @@ type Document struct {
 	Active datafile.KeyID `json:"active,omitzero"` // encrypts new files; zero: they are still plain
 	Next   datafile.KeyID `json:"next,omitzero"`   // becomes active once every process can read it
 
-	// EncryptedFrom is the revision from which on plain files are refused; 0: none are yet.
+	// EncryptedFrom is the revision from which on the history is encrypted, and plain files are refused; 0: not known yet.
 	EncryptedFrom record.Revision `json:"encrypted_from"`
+	// PlainRetired says that the bucket has no plain file left, so earlier ones are refused, too.
+	PlainRetired bool `json:"plain_retired"`
 
 	DataKeys []DataKey   `json:"data_keys"`   // oldest first
 	Masters  []MasterKey `json:"master_keys"` // oldest first
@@ -180,7 +182,7 @@ func (d *Document) validate() error {
 		return errors.New("it has no master key, or one without an id")
 	case d.Active == d.Next || !usable(d.Active) || !usable(d.Next):
 		return errors.New("its active or next data key is missing")
-	case d.EncryptedFrom < 0 || d.EncryptedFrom > 0 && !d.Encrypting():
+	case d.EncryptedFrom < 0 || d.EncryptedFrom > 0 && !d.Encrypting() || d.PlainRetired && d.EncryptedFrom == 0:
 		return errors.New("its encrypted_from is impossible")
 	}
 	return nil

@@ -157,8 +157,8 @@ func (r *Ring) RetireData(ctx context.Context, id datafile.KeyID, second objects
 	// A key that was neither active nor next never becomes so, whatever has changed since.
 	return r.update(ctx, func(d *draft) error {
 		switch k := d.DataKey(id); {
-		case id.IsZero() && d.EncryptedFrom != 1:
-			d.EncryptedFrom = 1
+		case id.IsZero() && !d.PlainRetired:
+			d.PlainRetired = true
 		case k != nil && !k.Retired:
 			k.Retired = true
 		default:

@@ -128,7 +128,13 @@ func (r *Ring) MasterID() string {
 func (r *Ring) Encrypting() bool { return r.Document().Encrypting() }
 
 // EncryptedFrom returns the revision from which on plain files are refused, or 0 if none are yet.
-func (r *Ring) EncryptedFrom() record.Revision { return r.Document().EncryptedFrom }
+func (r *Ring) EncryptedFrom() record.Revision {
+	d := r.Document()
+	if d.PlainRetired {
+		return 1
+	}
+	return d.EncryptedFrom
+}
 
 // WriteKey returns the data key for a new file, or nil while encryption is pending. It never calls a KMS. A server that
 // encrypts answers from memory. Everybody else reads the keyring first, so no plain file follows an encrypted one.

@@ -23,7 +23,7 @@ func (d *Document) Follows(older *Document) bool {
 			return false
 		}
 	}
-	stillRefuses := older.EncryptedFrom == 0 || d.EncryptedFrom > 0 && d.EncryptedFrom <= older.EncryptedFrom
+	stillRefuses := (older.EncryptedFrom == 0 || d.EncryptedFrom == older.EncryptedFrom) && (d.PlainRetired || !older.PlainRetired)
 	return stillRefuses && (d.Encrypting() || !older.Encrypting())
 }
 

@@ -225,8 +225,7 @@ func (r *Ring) refusePlain(ctx context.Context) error {
 		if d.EncryptedFrom > 0 {
 			return errNoChange
 		}
-		// 1 is kept for a keyring that has retired plain files, which needs a look at all objects.
-		d.EncryptedFrom = max(h.First, 2)
+		d.EncryptedFrom = h.First
 		return nil
 	})
 }

@@ -77,9 +77,9 @@ func (u *Use) note(o objectstore.Info) {
 // maxTombstone is more than the size of any tombstone, and less than that of any chunk that Netsy writes.
 const maxTombstone = 100
 
-// estimateUse returns the use of each data key, and of plain files under the zero id, with a few requests. Of the chunks
+// EstimateUse returns the use of each data key, and of plain files under the zero id, with a few requests. Of the chunks
 // it reads only the oldest, and takes the keys from that one's on to be in use.
-func estimateUse(ctx context.Context, st objectstore.Store, d *Document) (map[datafile.KeyID]Use, error) {
+func EstimateUse(ctx context.Context, st objectstore.Store, d *Document) (map[datafile.KeyID]Use, error) {
 	files, err := wholeFiles(ctx, st)
 	if err != nil {
 		return nil, err
