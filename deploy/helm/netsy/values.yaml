@@ -75,6 +75,19 @@ credentials:
   # A Secret with key.json, a Google service account's key or a workload identity configuration.
   gcsSecret: ""
 
+# Encrypts all data in the bucket with a master key of yours (docs/encryption.md). Set keySecret or kms.socket.
+encryption:
+  # A Secret whose key "master.key" is a file of netsyctl keys generate. Pods read it when they start, so give
+  # a new master key a new Secret.
+  keySecret: ""
+  kms:
+    # The socket of a plugin for Kubernetes' KMS v2 protocol, such as /run/kms/plugin.sock. The pods' user must
+    # be allowed to write it.
+    socket: ""
+    # The plugin, as a container that runs in each pod and shares the socket's directory. Empty: the plugin runs on
+    # each host, and the directory is a hostPath, which Pod Security allows only at the level "privileged".
+    sidecar: {}
+
 # Each workload has a service account of its own, so that each program can have its own permissions in the
 # bucket (docs/iam.md). This is for all of them; nodes.serviceAccount, electors.serviceAccount and
 # compactor.serviceAccount go before it. No token for Kubernetes' API is mounted: IRSA, EKS Pod Identity and

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -48,6 +49,7 @@ const (
 type entry struct {
 	objectstore.Info
 	cert *x509.Certificate // nil: the object is no certificate of the identity that its key names
+	mac  mac
 
 	// listed ends when the object no longer has cert's public key, or cert expires.
 	listed context.Context
@@ -66,6 +68,7 @@ func (e *entry) admits(cert *x509.Certificate, now time.Time) bool {
 // directory is a process's copy of the objects below Prefix. It implements identity.Directory.
 type directory struct {
 	store     objectstore.Store
+	keys      Keyring // nil: the cluster doesn't encrypt
 	clusterID string
 	log       hclog.Logger
 
@@ -81,18 +84,24 @@ type directory struct {
 }
 
 func newDirectory(store objectstore.Store, clusterID string, log hclog.Logger) *directory {
-	return &directory{store: store, clusterID: clusterID, log: log, turn: make(chan struct{}, 1), entries: map[string]*entry{}}
+	keys, _ := encryption.Of(store).(Keyring)
+	return &directory{
+		store: store, keys: keys, clusterID: clusterID, log: log, turn: make(chan struct{}, 1), entries: map[string]*entry{},
+	}
 }
 
 // Admit implements identity.Directory. A known certificate costs no request, so it works while the bucket doesn't.
 func (d *directory) Admit(id identity.Identity, cert *x509.Certificate) (context.Context, error) {
 	key := Key(id)
-	if e := d.entry(key); e.admits(cert, time.Now()) {
+	if e := d.entry(key); e.admits(cert, time.Now()) && d.checkMAC(context.Background(), e) == nil {
 		return e.listed, nil
 	}
 	err := d.refresh(context.Background()) // crypto/tls has no context to give; requestTimeout bounds the wait
 	switch e := d.entry(key); {
 	case e.admits(cert, time.Now()):
+		if err := d.checkMAC(context.Background(), e); err != nil {
+			return nil, fmt.Errorf("%w: %s in %s: %w", identity.ErrNotListed, key, d.store, err)
+		}
 		return e.listed, nil
 	case err != nil:
 		return nil, fmt.Errorf("the certificate of %s is new to this process, and %s can't be read: %w", id, Prefix, err)
@@ -177,7 +186,7 @@ func (d *directory) read(ctx context.Context, o objectstore.Info) error {
 	if err != nil {
 		d.log.Warn("an object in the bucket's trust/ is ignored", "event", logevent.TrustIgnored, "key", o.Key, "error", err)
 	}
-	d.set(o.Key, &entry{Info: info, cert: cert})
+	d.set(o.Key, &entry{Info: info, cert: cert, mac: parseMAC(b)})
 	return nil
 }
 
@@ -233,6 +242,7 @@ func (d *directory) poll(ctx context.Context) {
 			e.revoke()
 		}
 	}
+	d.disconnectUnproven(ctx)
 }
 
 // changed reports whether a listing is needed to keep the certificates that are trusted now up to date.

@@ -51,6 +51,7 @@ type Member struct {
 }
 
 // New makes a key for id. It sends no request: the Source recognises others at once, and they accept it after Publish.
+// If the store was given a Keyring by encryption.With, certificates carry its MAC.
 func New(store objectstore.Store, id identity.Identity, o identity.Options) (*Member, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
@@ -73,12 +74,13 @@ func (m *Member) Publish(ctx context.Context) error {
 	m.dir.turn <- struct{}{}
 	defer func() { <-m.dir.turn }()
 	cert := m.Source.Certificate()
-	body := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw})
+	proof := m.dir.macOf(cert)
+	body := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw}), proof.encode()...)
 	version, err := m.dir.store.Put(ctx, m.key, body, objectstore.Always())
 	if err != nil {
 		return fmt.Errorf("publishing this process's certificate: %w", err)
 	}
-	m.dir.set(m.key, &entry{Info: objectstore.Info{Key: m.key, Version: version}, cert: cert})
+	m.dir.set(m.key, &entry{Info: objectstore.Info{Key: m.key, Version: version}, cert: cert, mac: proof})
 	return nil
 }
 
@@ -147,6 +149,8 @@ func (m *Member) keepPublished(ctx context.Context, epoch record.Epoch) error {
 	defer cancel()
 	own, found := m.Source.Certificate(), m.dir.entry(m.key)
 	switch {
+	case found.hasKeyOf(own) && found.mac != m.dir.macOf(found.cert): // the data key was rotated
+		return m.Publish(ctx)
 	case found.hasKeyOf(own) && time.Until(found.cert.NotAfter) > AdminValidity*2/3:
 		return nil
 	case found.hasKeyOf(own):
@@ -163,7 +167,7 @@ func (m *Member) keepPublished(ctx context.Context, epoch record.Epoch) error {
 			return fmt.Errorf("%w: %s was deleted from %s. To let it in again, start it again; to keep it out, take away its access to the bucket",
 				ErrRevoked, m.key, m.dir.store)
 		}
-	case found.cert != nil && later(found.cert, own):
+	case found.cert != nil && later(found.cert, own) && m.dir.checkMAC(ctx, found) == nil:
 		return fmt.Errorf("%w: %s has a newer certificate. Stop one of the two, or give it another NETSY_NODE_ID", ErrReplaced, m.key)
 	}
 	if err := m.Publish(ctx); err != nil {

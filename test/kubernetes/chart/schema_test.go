@@ -44,6 +44,10 @@ func TestSchemaRefuses(t *testing.T) {
 		{"a misspelled part of a service account", "s3-irsa", `{electors: {serviceAccount: {annotation: {a: b}}}}`, "annotation"},
 		{"a service account's name that isn't one", "s3-irsa", `{compactor: {serviceAccount: {name: Netsy_Compactor}}}`, "name"},
 		{"a status page that is neither on nor off", "s3-irsa", `{statusPage: {enabled: "no"}}`, "enabled"},
+		{"two master keys", "s3-irsa", `{encryption: {keySecret: k, kms: {socket: /run/kms/s.sock}}}`, "socket"},
+		{"a master key in the values", "s3-irsa", `{encryption: {key: c2VjcmV0}}`, "key"},
+		{"a socket as a URL", "s3-irsa", `{encryption: {kms: {socket: "unix:///run/kms/s.sock"}}}`, "socket"},
+		{"a KMS plugin without a socket", "s3-irsa", `{encryption: {kms: {sidecar: {name: kms, image: kms}}}}`, "socket"},
 		{"a name with two hyphens", "s3-irsa", `{fullnameOverride: a--b}`, "fullnameOverride"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

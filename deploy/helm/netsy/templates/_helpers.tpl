@@ -142,6 +142,13 @@ topologySpreadConstraints:
     labelSelector:
       matchLabels: {{- toYaml $labels | nindent 8 }}
 {{- end }}
+{{- with .root.Values.encryption.kms.sidecar }}
+  {{- /* As a sidecar it starts before Netsy, stops after it, and doesn't keep a compactor's Job from ending. */}}
+  {{- $mount := dict "name" "kms" "mountPath" (dir $.root.Values.encryption.kms.socket) }}
+  {{- $defaults := dict "securityContext" (include "netsy.container" $.root | fromYaml).securityContext }}
+  {{- $fixed := dict "restartPolicy" "Always" "volumeMounts" (append (default list .volumeMounts) $mount) }}
+initContainers: {{- toYaml (list (mergeOverwrite $defaults (deepCopy .) $fixed)) | nindent 2 }}
+{{- end }}
 {{- end -}}
 
 {{- define "netsy.container" -}}
@@ -182,6 +189,14 @@ securityContext:
 - name: GOOGLE_APPLICATION_CREDENTIALS
   value: /etc/netsy/gcs/key.json
 {{- end }}
+{{- if .root.Values.encryption.keySecret }}
+- name: NETSY_ENCRYPTION_KEY
+  value: /etc/netsy/encryption/master.key
+{{- end }}
+{{- with .root.Values.encryption.kms.socket }}
+- name: NETSY_ENCRYPTION_KEY
+  value: {{ printf "unix://%s" . | quote }}
+{{- end }}
 {{- with .values.extraEnv }}
 {{ toYaml . }}
 {{- end }}
@@ -195,6 +210,16 @@ securityContext:
 {{- if .root.Values.credentials.gcsSecret }}
 - name: gcs
   mountPath: /etc/netsy/gcs
+  readOnly: true
+{{- end }}
+{{- if .root.Values.encryption.keySecret }}
+- name: master-key
+  mountPath: /etc/netsy/encryption
+  readOnly: true
+{{- end }}
+{{- with .root.Values.encryption.kms.socket }}
+- name: kms
+  mountPath: {{ dir . | quote }}
   readOnly: true
 {{- end }}
 {{- with .values.extraVolumeMounts }}
@@ -211,6 +236,21 @@ securityContext:
   secret:
     secretName: {{ . }}
     defaultMode: 0440
+{{- end }}
+{{- with .root.Values.encryption.keySecret }}
+- name: master-key
+  secret:
+    secretName: {{ . }}
+    defaultMode: 0440
+    items: [{key: master.key, path: master.key}]
+{{- end }}
+{{- with .root.Values.encryption.kms.socket }}
+- name: kms {{- /* the directory, because a plugin that restarts makes a new socket */}}
+  {{- if $.root.Values.encryption.kms.sidecar }}
+  emptyDir: {medium: Memory, sizeLimit: 1Mi}
+  {{- else }}
+  hostPath: {path: {{ dir . | quote }}, type: DirectoryOrCreate}
+  {{- end }}
 {{- end }}
 {{- with .values.extraVolumes }}
 {{ toYaml . }}

@@ -140,11 +140,15 @@ func (c *Client) call(ctx context.Context, method string, request, answer any) e
 // explain classifies the failure of a request. Most plugins give a wrong key and an outage of their service the same
 // code, so their health has to tell the two apart.
 func (c *Client) explain(ctx context.Context, what, uid string, failure error) error {
+	code := status.Code(failure)
+	if code == codes.DeadlineExceeded && ctx.Err() == nil {
+		return c.errorf(ErrUnavailable, "it has not answered request %s within %v; see its log", uid, timeout)
+	}
 	if _, err := c.Status(ctx); err != nil {
 		return err
 	}
-	switch status.Code(failure) {
-	case codes.Unavailable, codes.DeadlineExceeded, codes.ResourceExhausted, codes.Aborted, codes.Canceled:
+	switch code {
+	case codes.Unavailable, codes.ResourceExhausted, codes.Aborted, codes.Canceled:
 		return c.errorf(ErrUnavailable, "it was asked %s, in request %s: %q", what, uid, message(failure))
 	}
 	return fmt.Errorf("the KMS plugin at %v %w %s, in request %s: %q; check its key and its permissions",
