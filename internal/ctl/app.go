@@ -84,7 +84,7 @@ func prepare(commands []*cli.Command) {
 		}
 		c.Action = refusingKeys(withAdminKey(c.Action))
 		if slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return f.Names()[0] == "config" }) {
-			c.Flags = append(c.Flags, bucketFlag(), contextFlag())
+			c.Flags = append(c.Flags, bucketFlag(), contextFlag(), masterKeyFlag())
 		}
 		c.Flags = input.Flags(c.Flags)
 		prepare(c.Subcommands)

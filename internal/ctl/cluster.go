@@ -54,6 +54,7 @@ func tlsFlags() []cli.Flag {
 type bucket struct {
 	clusterID string
 	etcdAPI   string // of the cluster file
+	key       string // the setting that names the master key; empty: none
 	store     objectstore.Store
 	reg       *registry.Registry
 }

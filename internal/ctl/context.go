@@ -36,6 +36,8 @@ type contextOfFiles struct {
 	TLSCA   string `json:"tls_ca,omitempty"`
 	TLSCert string `json:"tls_cert,omitempty"`
 	TLSKey  string `json:"tls_key,omitempty"`
+
+	EncryptionKey string `json:"encryption_key,omitempty"` // as --encryption-key takes it
 }
 
 func (x contextOfFiles) namesCluster() bool { return x.Config != "" || x.Bucket != "" }
@@ -97,7 +99,14 @@ func (f *contextFile) get(name string) (contextOfFiles, error) {
 	if x.Bucket != "" && !strings.Contains(x.Bucket, ":") && !strings.HasPrefix(x.Bucket, "~/") && !filepath.IsAbs(x.Bucket) {
 		x.Bucket = filepath.Join(filepath.Dir(f.path), x.Bucket)
 	}
-	for _, p := range []*string{&x.Config, &x.TLSCA, &x.TLSCert, &x.TLSKey} {
+	if redact.IsBareKey(x.EncryptionKey) {
+		return x, wrongUse("%s: encryption_key of context %q %s", f.path, name, redact.BareKeyGiven)
+	}
+	paths := []*string{&x.Config, &x.TLSCA, &x.TLSCert, &x.TLSKey}
+	if !strings.HasPrefix(strings.ToLower(x.EncryptionKey), "unix:") {
+		paths = append(paths, &x.EncryptionKey)
+	}
+	for _, p := range paths {
 		if *p != "" && !filepath.IsAbs(*p) {
 			*p = filepath.Join(filepath.Dir(f.path), *p)
 		}
@@ -183,8 +192,9 @@ func contextCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "context",
 		Usage: "name clusters, and choose one",
-		Description: `A context is a bucket or a cluster file and, if the cluster has a CA, an admin's certificate. Write them to
-~/.config/netsy/contexts.json, or where NETSY_CONTEXTS says; paths are relative to that file:
+		Description: `A context is a bucket or a cluster file and, if the cluster has a CA, an admin's certificate; encryption_key
+names the master key of an encrypted cluster. Write them to ~/.config/netsy/contexts.json, or where
+NETSY_CONTEXTS says; paths are relative to that file:
 
   {
     "current": "prod",

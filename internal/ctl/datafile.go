@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -20,6 +22,10 @@ func datafileCommand() *cli.Command {
 		Usage: "look into chunks and snapshots: files, and objects of a bucket",
 		Description: `FILE is a path or, after bucket:, a key in the bucket that --config, --context or --dir names.
 netsyctl log and netsyctl snapshot list show the keys.
+
+An encrypted file needs the master key, and a keyring: for a path, FILE.keyring.json, or that of the
+directory in which it lies as in a bucket, or --keyring, or that of --config. Without them, inspect
+shows the header.
 
   netsyctl datafile inspect backup/chunks/0000000000000000001.netsy
   netsyctl datafile cat --config cluster.jsonc bucket:chunks/0000000000000000001.netsy`,
@@ -42,6 +48,7 @@ type dataFile struct {
 func openDataFile(c *cli.Context, name string) (*dataFile, error) {
 	f := &dataFile{name: name}
 	var body io.ReadCloser
+	var keys datafile.Keys
 	if key, ok := strings.CutPrefix(name, bucketPrefix); ok {
 		st, _, err := openSource(c)
 		if err != nil {
@@ -52,6 +59,7 @@ func openDataFile(c *cli.Context, name string) (*dataFile, error) {
 			return nil, err
 		}
 		f.size, body = o.Size, &wholeBody{ReadCloser: o.Body, key: key, left: o.Size}
+		keys = encryption.Keys(c.Context, st)
 	} else {
 		file, err := os.Open(name)
 		if err != nil {
@@ -62,15 +70,32 @@ func openDataFile(c *cli.Context, name string) (*dataFile, error) {
 		} else {
 			f.size = fi.Size()
 		}
-		body = file
+		body, keys = file, fileKeys{c, name, givenKey(c)}
 	}
 	f.Closer = body
-	var err error
-	if f.Reader, err = datafile.NewReader(body); err != nil {
+	buffered := bufio.NewReaderSize(body, datafile.MaxHeaderSize)
+	head, err := buffered.Peek(datafile.MaxHeaderSize)
+	if err != nil && err != io.EOF {
+		return nil, errors.Join(fmt.Errorf("%s: %w", name, err), body.Close())
+	}
+	header, _ := datafile.DecodeHeader(head) // the reader reports what is wrong with it
+	if f.Reader, err = datafile.NewReaderWithKeys(buffered, keys); err != nil {
+		if errors.Is(err, datafile.ErrKey) {
+			err = &lockedError{err, header, f.size}
+		}
 		return nil, errors.Join(fmt.Errorf("%s: %w", name, err), body.Close())
 	}
 	return f, nil
 }
+
+// lockedError is a datafile.ErrKey, together with what can be read of the file without its key.
+type lockedError struct {
+	error
+	header datafile.Header
+	size   int64
+}
+
+func (e *lockedError) Unwrap() error { return e.error }
 
 // Close ends the reading.
 func (f *dataFile) Close() error {

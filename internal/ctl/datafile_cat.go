@@ -34,7 +34,7 @@ func datafileCatCommand() *cli.Command {
 that aren't UTF-8 are in key_base64. If the file is damaged, prints the records before the damage.
 
   netsyctl datafile cat --values text --key-prefix /registry/pods/ snapshot.netsy`,
-		Flags: append(sourceFlags(),
+		Flags: append(datafileFlags(),
 			input.AnyCase(&cli.StringFlag{Name: "values", Value: valuesBase64, Usage: strings.Join(valueStyles, ", ")}),
 			&cli.StringFlag{Name: "key-prefix", Usage: "only records whose key begins with it"}),
 		Action: func(c *cli.Context) error {

@@ -21,7 +21,7 @@ compression, uploader and checksums don't count. Exit status: 0 the same, 1 diff
 damaged or unreadable.
 
   netsyctl datafile diff old.netsy new.netsy`,
-		Flags: append(sourceFlags(), outputFlag(), &cli.IntFlag{Name: "limit", Value: 100, Usage: "how many differences to show; all are counted"}),
+		Flags: append(datafileFlags(), outputFlag(), &cli.IntFlag{Name: "limit", Value: 100, Usage: "how many differences to show; all are counted"}),
 		Action: func(c *cli.Context) error {
 			if c.NArg() != 2 {
 				return wrongUse("want two arguments, FILE FILE, flags before them (see %s --help)", c.Command.HelpName)

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -24,14 +25,18 @@ func datafileInspectCommand() *cli.Command {
 
   netsyctl datafile inspect chunk.netsy
   netsyctl datafile inspect --config cluster.jsonc bucket:snapshots/0000000000000000012.netsy`,
-		Flags: append(sourceFlags(), outputFlag()),
+		Flags: append(datafileFlags(), outputFlag()),
 		Action: func(c *cli.Context) error {
 			name, err := oneArg(c, "FILE")
 			if err != nil {
 				return err
 			}
 			x, err := inspectDataFile(c, name)
-			if err != nil {
+			if locked, ok := errors.AsType[*lockedError](err); ok {
+				x = describeHeader(name, locked.size, &locked.header)
+				x.Unread = locked.Error()
+				return judged(errors.Join(err, show(c, x, x.table)))
+			} else if err != nil {
 				return judged(err)
 			}
 			if err := show(c, x, x.table); err != nil {
@@ -54,6 +59,7 @@ type fileOutput struct {
 	ChunkID     string          `json:"chunk_id,omitempty"`
 	Created     *time.Time      `json:"created_at,omitempty"`
 	Purged      record.Revision `json:"purged_revision,omitempty"`
+	DataKey     datafile.KeyID  `json:"data_key,omitzero"` // absent: the file is plain
 
 	First    record.Revision `json:"first_revision"`
 	Last     record.Revision `json:"last_revision"`
@@ -61,6 +67,20 @@ type fileOutput struct {
 	Contents int64           `json:"contents"`              // bytes of keys and values
 	CRC      string          `json:"records_crc,omitempty"` // of the footer
 	Problem  string          `json:"problem,omitempty"`
+	Unread   string          `json:"unread,omitempty"` // which key is missing, if only the header was read
+}
+
+// describeHeader returns what a file's header says. Only an encrypted file has its revisions there.
+func describeHeader(name string, size int64, h *datafile.Header) *fileOutput {
+	x := &fileOutput{File: name, Size: size, Kind: h.Kind.String(), Compression: h.Compression.String(), Records: h.RecordsCount,
+		Epoch: h.Epoch, Leader: h.LeaderID, ChunkID: h.ChunkID.String(), Purged: h.Purged, DataKey: h.KeyID, First: h.First, Last: h.Last}
+	if h.Tombstone() {
+		x.Kind = slotTombstone
+	}
+	if !h.CreatedAt.IsZero() {
+		x.Created = &h.CreatedAt
+	}
+	return x
 }
 
 // inspectDataFile reads a file to its end, or to the damage. An error says that there is
@@ -72,14 +92,7 @@ func inspectDataFile(c *cli.Context, name string) (*fileOutput, error) {
 	}
 	defer f.Close() // it was read only
 	h := f.Header()
-	x := &fileOutput{File: name, Size: f.size, Kind: h.Kind.String(), Compression: h.Compression.String(), Records: h.RecordsCount,
-		Epoch: h.Epoch, Leader: h.LeaderID, ChunkID: h.ChunkID.String(), Purged: h.Purged}
-	if h.Tombstone() {
-		x.Kind = slotTombstone
-	}
-	if !h.CreatedAt.IsZero() {
-		x.Created = &h.CreatedAt
-	}
+	x := describeHeader(name, f.size, &h)
 	err = f.each(func(r *record.Record) error {
 		if x.First == 0 {
 			x.First = r.Revision
@@ -144,6 +157,15 @@ func (x *fileOutput) table(w io.Writer) {
 	}
 	if x.Kind == datafile.Snapshot.String() {
 		row(w, "history from", fmt.Sprintf("revision %d", x.Purged+1))
+	}
+	if !x.DataKey.IsZero() {
+		row(w, "encrypted", "with data key "+x.DataKey.String())
+	}
+	if x.Unread != "" {
+		row(w, "revisions", fmt.Sprintf("%d to %d", x.First, x.Last))
+		row(w, "records", strconv.FormatInt(x.Records, 10))
+		row(w, "verdict", "unknown without the key")
+		return
 	}
 	if x.Kind != slotTombstone {
 		row(w, "revisions", fmt.Sprintf("%d to %d", x.First, x.Last))

@@ -16,7 +16,7 @@ func datafileVerifyCommand() *cli.Command {
 		Description: `Checks each file by itself; netsyctl verify also checks that they follow each other.
 
   netsyctl datafile verify chunks/*.netsy`,
-		Flags: append(sourceFlags(), outputFlag()),
+		Flags: append(datafileFlags(), outputFlag()),
 		Action: func(c *cli.Context) error {
 			if c.NArg() == 0 {
 				return wrongUse("want at least one argument, FILE (see %s --help)", c.Command.HelpName)

@@ -41,6 +41,7 @@ them. The data stays in --dir.
 			&cli.IntFlag{Name: "peer-port", Value: 2381, Usage: "port between the processes"},
 			&cli.IntFlag{Name: "health-port", Value: 8080, Usage: "port for the status page, health and metrics; another if it is taken, 0 for none"},
 			input.AnyCase(&cli.StringFlag{Name: "etcd-api", Value: string(etcdapi.ProfileEtcd), Usage: "etcd (for etcdctl, too) or kubernetes (for kube-apiserver)"}),
+			masterKeyFlag(),
 			input.AnyCase(&cli.StringFlag{Name: "log-level", Value: "warn", Usage: "trace, debug, info, warn or error"}),
 		},
 		Action: runDev,
@@ -70,7 +71,7 @@ func runDev(c *cli.Context) error {
 	ctx, cancel := context.WithTimeout(c.Context, startTimeout)
 	defer cancel()
 	cluster, err := devcluster.Start(ctx, devcluster.Options{
-		Dir: dir, Nodes: c.Int("nodes"), Profile: profile,
+		Dir: dir, Nodes: c.Int("nodes"), Profile: profile, EncryptionKey: c.String("encryption-key"),
 		ClientPort: c.Int("client-port"), PeerPort: c.Int("peer-port"), HealthPort: c.Int("health-port"), Compactor: devcluster.DefaultCompactor(),
 		Logger:   log,
 		Progress: func(what string) { fmt.Fprintln(out, what, "...") },

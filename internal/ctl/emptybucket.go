@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	inbucket "github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -15,7 +16,7 @@ import (
 )
 
 // A cluster that begins with a history begins with a lone snapshot: one object, and nothing
-// beside it.
+// beside it but its keyring.
 
 // errNotEmpty means that a new history can't begin where there is something.
 var errNotEmpty = errors.New("there is something in the bucket already")
@@ -25,7 +26,7 @@ var errNotEmpty = errors.New("there is something in the bucket already")
 func (b *bucket) soleSnapshot(ctx context.Context) (record.Revision, error) {
 	const naming = 5 // objects; more would not say more
 	var names []string
-	page, err := listBesideTrust(ctx, b.store, naming+1)
+	page, err := listTraces(ctx, b.store, naming+1)
 	if err != nil {
 		return 0, fmt.Errorf("listing %s: %w", b.store, err)
 	}
@@ -45,17 +46,22 @@ func (b *bucket) soleSnapshot(ctx context.Context) (record.Revision, error) {
 	return 0, notEmpty(b.store, names)
 }
 
-// listBesideTrust lists the first objects that aren't certificates. A process that was killed as it started may have
-// left its certificate, which is no trace of a history.
-func listBesideTrust(ctx context.Context, st objectstore.Store, limit int) (objectstore.Page, error) {
+// leftOver reports whether an object is no trace of a history. A process that was killed as it started may have left its
+// certificate, and a restore that was interrupted its keyring.
+func leftOver(o objectstore.Info) bool {
+	return strings.HasPrefix(o.Key, trust.Prefix) || strings.HasPrefix(o.Key, inbucket.KeyHolderPrefix) || o.Key == inbucket.KeyringKey
+}
+
+// listTraces lists the first objects that aren't left over.
+func listTraces(ctx context.Context, st objectstore.Store, limit int) (objectstore.Page, error) {
 	page, err := st.List(ctx, "", "", limit)
-	i := slices.IndexFunc(page.Objects, func(o objectstore.Info) bool { return strings.HasPrefix(o.Key, trust.Prefix) })
+	i := slices.IndexFunc(page.Objects, leftOver)
 	if err != nil || i < 0 {
 		return page, err
 	}
 	rest := objectstore.Page{Objects: page.Objects[:i]}
 	err = objectstore.ListAll(ctx, st, "", page.Objects[i].Key, func(o objectstore.Info) error {
-		if strings.HasPrefix(o.Key, trust.Prefix) {
+		if leftOver(o) {
 			return nil
 		}
 		if rest.More = len(rest.Objects) == limit; rest.More {

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/ctl/replay"
@@ -90,6 +91,9 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 	}
 	if to == 0 && !read.FromNode {
 		result.Warnings = onNodesOnly(cluster, "export")
+	}
+	if cluster.Encrypted || encryption.Begun(ex.store) {
+		result.Warnings = append(result.Warnings, "the bucket is encrypted, but this file is not: it shows every key, value and password hash")
 	}
 	if n := result.Unreadable; n > 0 {
 		result.Warnings = append(result.Warnings, fmt.Sprintf("%d records have a lease id that isn't Netsy's: they are written without a lease", n))

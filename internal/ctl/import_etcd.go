@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/ctl/restore"
 	"github.com/netsy-io/netsy/internal/kv/kube"
@@ -66,6 +67,9 @@ kube-apiserver which has seen later revisions lists again. For other clients, gi
 				return err
 			}
 			im := etcdImport{bucket: b, progress: &progress{w: c.App.ErrWriter}, now: time.Now(), dir: c.String("temp-dir"), dryRun: c.Bool("dry-run"), jump: jump}
+			if im.keys.master, err = keyring.ParseMaster(b.key); err != nil {
+				return err
+			}
 			result, err := im.run(c.Context, open)
 			if err != nil {
 				return err
@@ -84,6 +88,7 @@ type etcdImport struct {
 	dir    string
 	dryRun bool
 	jump   jumpChoice
+	keys   newKeys
 
 	kubernetes bool // convert has seen a key of Kubernetes
 }
@@ -103,6 +108,8 @@ type importResult struct {
 	JumpedTo record.Revision `json:"jumped_to,omitempty"` // absent: etcd's revisions go on
 	Warnings []string        `json:"warnings,omitempty"`
 	etcdsnap.Summary
+
+	Encrypted string `json:"encrypted,omitempty"` // for which master key; absent: it is plain, or was there already
 }
 
 // jumped notes that the cluster starts at rev, with no history before it.
@@ -134,6 +141,9 @@ func (im *etcdImport) run(ctx context.Context, open opener) (result importResult
 	}
 	if err != nil {
 		return result, err
+	}
+	if there == 0 {
+		result.Encrypted = im.keys.String()
 	}
 	result.Store, result.Warnings = im.store.String(), append(warnings(&result.Summary), f.LeftOut()...)
 	return result, nil
@@ -228,8 +238,11 @@ func (im *etcdImport) publish(ctx context.Context, f *etcdsnap.File, plan etcdsn
 		return result, errors.Join(fmt.Errorf("something else began to write into %s meanwhile: stop it, empty this place, and import again", im.store), err)
 	}
 	im.step("writing %s, %d bytes, and reading it back", info.Key, info.Size)
-	st := snapshot.New(im.store, snapshot.Options{})
-	created, err := st.Publish(ctx, d, im.bytes)
+	st, err := im.keys.install(ctx, im.store)
+	if err != nil {
+		return result, err
+	}
+	created, err := snapshot.New(st, snapshot.Options{}).Publish(ctx, d, im.bytes)
 	if err != nil {
 		return result, err
 	}
@@ -278,6 +291,9 @@ func (r *importResult) table(w io.Writer) {
 	}
 	if r.JumpedTo > 0 {
 		row(w, "jump:", showJump(r.JumpedTo))
+	}
+	if r.Encrypted != "" {
+		row(w, "encrypted:", r.Encrypted)
 	}
 	for _, text := range r.Warnings {
 		row(w, "warning:", text)

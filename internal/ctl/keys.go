@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/moment"
 	"github.com/netsy-io/netsy/internal/ctl/replay"
 	"github.com/netsy-io/netsy/internal/ctl/undo"
+	"github.com/netsy-io/netsy/pkg/datafile"
 )
 
 func exportKeysCommand() *cli.Command {
@@ -25,9 +26,11 @@ func exportKeysCommand() *cli.Command {
 		Description: `The file has each key's value at one moment, Secrets too, and is for netsyctl import keys. It has no
 users, roles or quotas. netsyctl datafile cat reads it. Works when all nodes are down.
 
+The file of an encrypted cluster is encrypted, too. Keep FILE.keyring.json with it.
+
   netsyctl export keys --context prod --prefix /tenant-a/ --out tenant-a.netsy
   netsyctl export keys --context prod --namespace shop --at "1h ago" --out shop.netsy`,
-		Flags: pastFlags(append(selectionFlags(),
+		Flags: pastFlags(append(slices.Concat(selectionFlags(), newKeysFlags()),
 			&cli.StringFlag{Name: "out", Required: true, Usage: "the file to write; it must not exist"},
 			&cli.StringFlag{Name: "at", Usage: "the moment: " + moment.Forms + " (default: now)"},
 			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"})...),
@@ -41,6 +44,8 @@ type exportedKeys struct {
 	Keys     int          `json:"keys"`
 	Size     int64        `json:"size"`
 	Warnings []string     `json:"warnings,omitempty"`
+
+	Encrypted string `json:"encrypted,omitempty"` // for which master keys; absent: it is plain
 }
 
 func runExportKeys(c *cli.Context) (err error) {
@@ -49,13 +54,17 @@ func runExportKeys(c *cli.Context) (err error) {
 		return err
 	}
 	path, dir := c.String("out"), c.String("temp-dir")
-	if _, err := os.Lstat(path); err == nil {
-		return fmt.Errorf("%s is there already: name a new file", path)
-	}
 	if err := isDir(filepath.Dir(path)); err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
+	if err := checkNewDataFile(path); err != nil {
+		return err
+	}
 	p, err := openPast(c)
+	if err != nil {
+		return err
+	}
+	keys, err := keysLike(c, p.src.Store, "")
 	if err != nil {
 		return err
 	}
@@ -78,8 +87,9 @@ func runExportKeys(c *cli.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	out.Size = d.Info().Size
-	if err := errors.Join(writeNew(path, d), d.Close()); err != nil {
+	out.Encrypted = keys.String()
+	out.Size, err = keys.writeFile(c.Context, path, d)
+	if err := errors.Join(err, d.Close()); err != nil {
 		return err
 	}
 	return show(c, out, func(w io.Writer) {
@@ -87,6 +97,10 @@ func runExportKeys(c *cli.Context) (err error) {
 		row(w, "as of:", pointText(out.At))
 		row(w, "keys:", strconv.Itoa(out.Keys))
 		row(w, "size:", sizeText(out.Size))
+		if out.Encrypted != "" {
+			row(w, "encrypted:", out.Encrypted)
+			row(w, "keyring:", userText(path+keyringSuffix))
+		}
 	})
 }
 
@@ -101,7 +115,8 @@ values to them. Keys with a lease are left out. If it is interrupted, run it aga
 
   netsyctl import keys --context staging tenant-a.netsy
   netsyctl import keys --context staging --overwrite --dry-run tenant-a.netsy`,
-		Flags:  slices.Concat(selectionFlags(), planFlags()),
+		Flags: slices.Concat(selectionFlags(), planFlags(), []cli.Flag{keyringFlag(),
+			&cli.StringFlag{Name: "from-encryption-key", Usage: "the master key of an encrypted file: a key `FILE` or unix://SOCKET (default: the cluster's)"}}),
 		Action: runImportKeys,
 	}
 }
@@ -125,8 +140,11 @@ func runImportKeys(c *cli.Context) (err error) {
 	}
 	defer file.Close() // it is only read
 	fmt.Fprintf(c.App.ErrWriter, "reading %s\n", userText(path))
-	state, err := undo.LoadState(c.Context, file, sel, c.String("temp-dir"))
-	if err != nil {
+	keys := fileKeys{c, path, cmp.Or(c.String("from-encryption-key"), b.key)}
+	state, err := undo.LoadState(c.Context, file, keys, sel, c.String("temp-dir"))
+	if errors.Is(err, datafile.ErrKey) {
+		return fmt.Errorf("%s: %w; if the file has another master key than the cluster, give that as --from-encryption-key", path, err)
+	} else if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	defer func() { err = errors.Join(err, state.Close()) }()

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	inbucket "github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -229,8 +230,14 @@ func readSlot(ctx context.Context, st objectstore.Store, o objectstore.Info) (*s
 		return s, nil
 	}
 	s.Kind, s.Records, s.Epoch, s.Leader, s.ChunkID = slotChunk, h.RecordsCount, h.Epoch, h.LeaderID, h.ChunkID.String()
-	if h.Tombstone() {
+	s.DataKey, s.Last = h.KeyID, h.Last
+	switch err := datafile.CheckPlain(&h, rev, encryption.Keys(ctx, st)); {
+	case h.Tombstone():
 		s.Kind = slotTombstone
+	case err != nil:
+		s.Kind, s.Problem = slotDamaged, err.Error()
+	case h.Encrypted() && h.First != rev:
+		s.Kind, s.Problem = slotDamaged, fmt.Sprintf("its first revision is %d", h.First)
 	}
 	if !h.CreatedAt.IsZero() {
 		s.Created = &h.CreatedAt
@@ -247,7 +254,8 @@ func (s *slotRow) readEnd(ctx context.Context, st objectstore.Store) error {
 	case err != nil:
 		return err
 	}
-	switch _, recs, err := datafile.DecodeChunk(b); {
+	switch _, recs, err := datafile.DecodeChunkWithKeys(b, encryption.Keys(ctx, st)); {
+	case errors.Is(err, datafile.ErrKey): // an encrypted chunk's header says where it ends
 	case err != nil:
 		s.Kind, s.Problem = slotDamaged, err.Error()
 	case len(recs) == 0:

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -29,6 +30,7 @@ type slotRow struct {
 	Epoch   record.Epoch    `json:"epoch"` // of the Primary's term that uploaded it
 	Leader  string          `json:"leader_id,omitempty"`
 	ChunkID string          `json:"chunk_id,omitempty"`
+	DataKey datafile.KeyID  `json:"data_key,omitzero"`    // left out: it is plain
 	Created *time.Time      `json:"created_at,omitempty"` // by the uploader's clock
 	Problem string          `json:"problem,omitempty"`
 }

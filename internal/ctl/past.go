@@ -99,6 +99,7 @@ func openPast(c *cli.Context) (*past, error) {
 }
 
 func pastOf(c *cli.Context, st objectstore.Store, clusterID string) *past {
+	warnIfUnproven(c, st)
 	p := &past{progress: &progress{w: c.App.ErrWriter, last: time.Now()}, c: c}
 	p.src = replay.Source{Store: st, Tail: nodesTail(c, st, clusterID), Progress: func(at replay.Progress) {
 		p.at("records, from "+at.From, at.Records, 0)

@@ -39,6 +39,8 @@ jump far above all that clients have seen, so kube-apiserver may keep running.
 whose node may be stopped, or running without a bucket. If all nodes still run, netsyctl cluster recover
 rebuilds the old bucket in place, and loses nothing.
 
+A node's disk is not encrypted. If its bucket was, give the master key: the new bucket is encrypted, too.
+
   netsyctl rescue --from-data-dir /var/lib/netsy --into-bucket s3://netsy-2/prod
   netsyctl rescue --context prod --from-node node-2:2381 --into-config new.jsonc`,
 		Flags: slices.Concat([]cli.Flag{
@@ -46,6 +48,7 @@ rebuilds the old bucket in place, and loses nothing.
 			&cli.StringFlag{Name: "from-node", Usage: "the peer port of a running node, as `HOST:PORT`"},
 		}, intoFlags(), tlsFlags(), []cli.Flag{
 			contextFlag(),
+			masterKeyFlag(),
 			aboveRevisionFlag(),
 			&cli.BoolFlag{Name: "dry-run", Usage: "show what the disk holds, and write nothing"},
 			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of three times the size of the data (default: the system's)"},
@@ -70,6 +73,8 @@ type rescueResult struct {
 	Quotas   int             `json:"quotas"` // of roles
 	Missing  string          `json:"may_be_missing"`
 	Warnings []string        `json:"warnings,omitempty"`
+
+	Encrypted string `json:"encrypted,omitempty"` // for which master keys; absent: it is plain
 
 	file bool // it went into a file
 }
@@ -98,9 +103,13 @@ func runRescue(c *cli.Context) (err error) {
 		return err
 	}
 	result, err := describeDisk(disk)
+	if err == nil && !c.Bool("dry-run") { // disks are compared without a key
+		into.keys, err = keysLikeDisk(c, disk, into.key)
+	}
 	if err != nil {
 		return errors.Join(err, disk.Close())
 	}
+	result.Encrypted = into.keys.String()
 	p.step("compacting %d records", disk.Info().Records)
 	d, err := restore.Jumped(disk.Draft, jump.past.With(record.Pos{Epoch: disk.Promised}), time.Now(), c.String("temp-dir"))
 	if err != nil {
@@ -211,8 +220,11 @@ func (r *rescueResult) table(w io.Writer) {
 	row(w, "holds", strings.Join([]string{plural(r.Keys, "key"), plural(r.Leases, "lease"), plural(r.Users, "user"), plural(r.Quotas, "quota")}, ", "))
 	row(w, "may be missing", r.Missing)
 	row(w, "jump", showJump(r.JumpedTo))
+	if r.Encrypted != "" {
+		row(w, "encrypted", r.Encrypted)
+	}
 	if r.Key != "" {
-		row(w, "next", "stop the old nodes; "+nextStep(r.Key, r.file))
+		row(w, "next", "stop the old nodes; "+nextStep(r.Key, r.file, r.Encrypted != ""))
 	}
 	for _, text := range r.Warnings {
 		row(w, "warning", text)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/ctl/moment"
@@ -39,6 +40,8 @@ If the history holds Kubernetes' keys, the new cluster's revisions jump far abov
 seen, so that kube-apiserver may keep running. For other clients that watch, give --bump-revision.
 The copy in a second bucket is restored to its end, unless you name a moment, and jumps by default.
 
+An encrypted source gives an encrypted result, which the same master keys open.
+
   netsyctl restore --config cluster.jsonc --to-time "10m ago" --dry-run
   netsyctl restore --config cluster.jsonc --to-pin before-upgrade --into-config restored.jsonc
   netsyctl restore --bucket s3://netsy/prod --to-revision 4711 --into-bucket s3://netsy/prod-2`,
@@ -57,12 +60,12 @@ The copy in a second bucket is restored to its end, unless you name a moment, an
 
 // intoFlags name the place where a new cluster begins.
 func intoFlags() []cli.Flag {
-	return []cli.Flag{
+	return append([]cli.Flag{
 		&cli.StringFlag{Name: "into-config", Usage: "the cluster file of the new cluster, whose bucket or key prefix is empty"},
 		&cli.StringFlag{Name: "into-bucket", Usage: "the `URL` of an empty bucket or prefix"},
 		&cli.StringFlag{Name: "into-dir", Usage: "an empty or new directory, to be a bucket"},
 		&cli.StringFlag{Name: "into-file", Usage: "a new file for the snapshot alone"},
-	}
+	}, newKeysFlags()...)
 }
 
 // restoring is one restore.
@@ -81,6 +84,8 @@ type restoring struct {
 type place struct {
 	bucket *bucket
 	file   string
+	key    string // the master key in the new cluster's file
+	keys   newKeys
 }
 
 type restoreResult struct {
@@ -99,6 +104,8 @@ type restoreResult struct {
 	Chunks   int             `json:"chunks_read"`
 	JumpedTo record.Revision `json:"jumped_to,omitempty"` // the new cluster goes on from here; absent: from Revision
 	Warnings []string        `json:"warnings,omitempty"`
+
+	Encrypted string `json:"encrypted,omitempty"` // for which master keys; absent: it is plain
 
 	file  bool // it went into a file
 	later bool // the source has later revisions, even if Next isn't known
@@ -120,6 +127,10 @@ func runRestore(c *cli.Context) error {
 		return err
 	}
 	if r.source, r.clusterID, err = openSource(c); err != nil {
+		return err
+	}
+	warnIfUnproven(c, r.source)
+	if r.into.keys, err = keysLike(c, r.source, r.into.key); err != nil {
 		return err
 	}
 	r.tail = nodesTail(c, r.source, r.clusterID)
@@ -185,9 +196,7 @@ func restoreInto(c *cli.Context) (p place, err error) {
 	switch {
 	case c.String("into-file") != "":
 		p.file = c.String("into-file")
-		if _, err := os.Lstat(p.file); err == nil {
-			return p, fmt.Errorf("%s is there already: name a new file", p.file)
-		} else if !errors.Is(err, fs.ErrNotExist) {
+		if err := checkNewDataFile(p.file); err != nil {
 			return p, err
 		}
 	case c.String("into-dir") != "":
@@ -205,10 +214,10 @@ func restoreInto(c *cli.Context) (p place, err error) {
 		if err != nil {
 			return p, err
 		}
-		p.bucket = b
+		p.bucket, p.key = b, b.key
 	}
 	if c.Bool("dry-run") { // the place is looked at, and that is all
-		return place{}, p.empty(c.Context)
+		return place{key: p.key}, p.empty(c.Context)
 	}
 	return p, nil
 }
@@ -249,6 +258,7 @@ func (r *restoring) run(ctx context.Context) (result restoreResult, err error) {
 	defer func() { err = errors.Join(err, d.Close()) }()
 	result = restoreResult{Result: dryRun, Source: r.source.String(), Revision: made.Kept.Revision, Epoch: made.Kept.Epoch, Time: made.At.Time, Next: made.Next,
 		file: r.into.file != "", Purged: made.Purged, Records: made.Records, Size: made.Size, Base: made.Base, Chunks: made.Chunks, later: made.Later}
+	result.Encrypted = r.into.keys.String()
 	if made.Jumped {
 		result.JumpedTo = made.Last.Revision
 	}
@@ -280,7 +290,8 @@ func (p place) put(ctx context.Context, d *snapshot.Draft, progress *progress) e
 	info, into := d.Info(), p.bucket
 	if p.file != "" {
 		progress.step("writing %s, %d bytes", p.file, info.Size)
-		return writeNew(p.file, d)
+		_, err := p.keys.writeFile(ctx, p.file, d)
+		return err
 	}
 	if into == nil {
 		return nil
@@ -291,9 +302,12 @@ func (p place) put(ctx context.Context, d *snapshot.Draft, progress *progress) e
 	if err := p.empty(ctx); err != nil { // reading took its time
 		return err
 	}
-	progress.step("writing %s into %s, %d bytes, and reading it back", info.Key, into.store, info.Size)
-	_, err := snapshot.New(into.store, snapshot.Options{}).Publish(ctx, d, progress.bytes)
+	st, err := p.keys.install(ctx, into.store)
 	if err != nil {
+		return err
+	}
+	progress.step("writing %s into %s, %d bytes, and reading it back", info.Key, into.store, info.Size)
+	if _, err := snapshot.New(st, snapshot.Options{}).Publish(ctx, d, progress.bytes); err != nil {
 		return err
 	}
 	if there, err := into.soleSnapshot(ctx); err != nil || there != info.Last.Revision {
@@ -309,9 +323,15 @@ func (p *progress) records(at restore.Progress) { p.at("records, from "+at.From,
 func (p *progress) bytes(at snapshot.Progress) { p.at("bytes ("+at.Phase+")", at.Bytes, at.OfBytes) }
 
 // nextStep says how a cluster begins with the snapshot of that key, which went into a file or into a bucket.
-func nextStep(key string, file bool) string {
-	if file {
+func nextStep(key string, file, encrypted bool) string {
+	switch {
+	case file && encrypted:
+		return fmt.Sprintf("to begin a cluster with it, put it into an empty bucket or prefix as %s, and the file beside it that ends in %s as %s",
+			key, keyringSuffix, keyring.Key)
+	case file:
 		return "to begin a cluster with it, put it alone into an empty bucket or prefix, as " + key
+	case encrypted:
+		return "start electors and nodes there, with the master key and with empty data directories"
 	}
 	return "start electors and nodes there, with empty data directories"
 }
@@ -319,14 +339,26 @@ func nextStep(key string, file bool) string {
 // probe proves that the bucket can hold a cluster.
 func (b *bucket) probe(ctx context.Context) error { return objectstore.Probe(ctx, b.store) }
 
-// writeNew writes the draft to a new file, whole or not at all.
-func writeNew(path string, d *snapshot.Draft) (err error) {
+// checkNewDataFile refuses a path under which there is a file, or a keyring that would be taken for the new file's.
+func checkNewDataFile(path string) error {
+	for _, name := range []string{path, path + keyringSuffix} {
+		if _, err := os.Lstat(name); err == nil {
+			return fmt.Errorf("%s is there already: name a new file", name)
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeNew writes a new file, whole or not at all.
+func writeNew(path string, content io.WriterTo) (err error) {
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, ignoreMissing(os.Remove(f.Name()))) }()
-	_, err = d.WriteTo(f)
+	_, err = content.WriteTo(f)
 	if err == nil {
 		err = f.Sync()
 	}
@@ -373,8 +405,11 @@ func (r *restoreResult) table(w io.Writer) {
 	}
 	row(w, "history from", fmt.Sprintf("revision %d", r.Purged+1))
 	row(w, "snapshot", fmt.Sprintf("%d records, %d bytes", r.Records, r.Size))
+	if r.Encrypted != "" {
+		row(w, "encrypted", r.Encrypted)
+	}
 	if r.Key != "" {
-		row(w, "next", nextStep(r.Key, r.file))
+		row(w, "next", nextStep(r.Key, r.file, r.Encrypted != ""))
 	}
 	for _, text := range r.Warnings {
 		row(w, "warning", text)

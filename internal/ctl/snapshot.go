@@ -12,6 +12,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -36,7 +37,8 @@ type snapshotRow struct {
 	Purged   record.Revision `json:"purged_revision"`
 	Records  int64           `json:"records"`
 	Size     int64           `json:"size"`
-	Written  time.Time       `json:"written_at"` // by the store's clock
+	Written  time.Time       `json:"written_at"`        // by the store's clock
+	DataKey  datafile.KeyID  `json:"data_key,omitzero"` // absent: it is plain
 	Problem  string          `json:"problem,omitempty"`
 }
 
@@ -81,6 +83,9 @@ func listSnapshots(ctx context.Context, st objectstore.Store) (*snapshotsOutput,
 	for _, l := range all {
 		s := snapshotRow{Key: objectlog.SnapshotKey(l.Revision), Revision: l.Revision, Size: l.Size, Written: l.Modified}
 		h, err := snapshots.Header(ctx, l.Revision)
+		if errors.Is(err, datafile.ErrKey) { // a header can be read without its key, though not authenticated
+			h, err = objectlog.ReadHeader(ctx, st, s.Key)
+		}
 		switch {
 		case errors.Is(err, objectstore.ErrNotFound):
 			continue // deleted since
@@ -89,7 +94,7 @@ func listSnapshots(ctx context.Context, st objectstore.Store) (*snapshotsOutput,
 		case err != nil:
 			s.Problem = err.Error()
 		default:
-			s.Epoch, s.Purged, s.Records = h.Epoch, h.Purged, h.RecordsCount
+			s.Epoch, s.Purged, s.Records, s.DataKey = h.Epoch, h.Purged, h.RecordsCount, h.KeyID
 		}
 		out.Snapshots = append(out.Snapshots, s)
 	}
@@ -268,7 +273,7 @@ func verifySnapshots(ctx context.Context, st objectstore.Store, only record.Revi
 		}
 		p.step("reading %s", s.Key)
 		_, err := snapshots.Verify(ctx, s.Revision, func(at snapshot.Progress) { p.at("bytes", at.Bytes, at.OfBytes) })
-		if errors.Is(err, objectstore.ErrUnavailable) || errors.Is(err, objectstore.ErrPermanent) || ctx.Err() != nil {
+		if isTrouble(ctx, err) || errors.Is(err, datafile.ErrKey) {
 			return nil, err
 		}
 		if err != nil {

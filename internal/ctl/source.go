@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -34,8 +36,10 @@ func openSource(c *cli.Context) (st objectstore.Store, clusterID string, err err
 		if typed(c, "bucket", "NETSY_BUCKET") != "" {
 			return nil, "", wrongUse("--dir and --bucket both name a bucket: give one")
 		}
-		st, err = openDir(c.Context, dir)
-		return st, "", err
+		if st, err = openDir(c.Context, dir); err != nil {
+			return nil, "", err
+		}
+		return keyring.Visit(c.Context, st, masterSetting(c)), "", nil
 	}
 	x, err := chosen(c)
 	if err != nil {
@@ -80,8 +84,19 @@ func onNodesOnly(c registry.Cluster, again string) (warnings []string) {
 // storeOpener is openExisting or openTarget.
 type storeOpener func(*cli.Context, open.Config) (objectstore.Store, error)
 
-// openChosen opens the bucket of the chosen cluster.
+// openChosen opens the bucket of the chosen cluster, with its keys.
 func openChosen(c *cli.Context, by storeOpener) (*bucket, error) {
+	b, err := openWithoutKeys(c, by)
+	if err != nil {
+		return nil, err
+	}
+	b.key = cmp.Or(masterSetting(c), b.key)
+	b.store = keyring.Visit(c.Context, b.store, b.key)
+	b.reg = registry.New(b.store, b.clusterID)
+	return b, nil
+}
+
+func openWithoutKeys(c *cli.Context, by storeOpener) (*bucket, error) {
 	x, err := chosen(c)
 	switch {
 	case err != nil:
@@ -123,7 +138,7 @@ func openURLWith(c *cli.Context, bucketURL, path string, by storeOpener) (*bucke
 			file.ClusterID = marker.ClusterID
 		}
 	}
-	return &bucket{clusterID: file.ClusterID, etcdAPI: file.EtcdAPI, store: st, reg: registry.New(st, file.ClusterID)}, nil
+	return newBucket(file, st), nil
 }
 
 // openFile opens the bucket of a cluster file.
@@ -136,7 +151,7 @@ func openFile(c *cli.Context, path string, by storeOpener) (*bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &bucket{clusterID: file.ClusterID, etcdAPI: file.EtcdAPI, store: st, reg: registry.New(st, file.ClusterID)}, nil
+	return newBucket(file, st), nil
 }
 
 var errNoDirectory = errors.New("the bucket's directory doesn't exist")

@@ -11,6 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -22,7 +24,7 @@ import (
 var (
 	errNeedsCertificate = errors.New("nodes answer to an admin's certificate: name its files with --tls-ca, --tls-cert and --tls-key, " +
 		"or in a context (see netsyctl cert admin --help)")
-	errMayNotJoin = errors.New("nodes answer only to those who may write " + trust.Prefix + "admin/ in the bucket")
+	errMayNotJoin = errors.New("nodes answer only to those who may write " + trust.Prefix + "admin/ in the bucket, and have its master key if it is encrypted")
 )
 
 // adminKey is the key with which one command talks to the nodes of a cluster that has no CA. It is made and published
@@ -83,7 +85,14 @@ func (k *adminKey) publish(c *cli.Context) error {
 		k.refusal = errNeedsCertificate
 		return nil
 	}
-	member, err := trust.New(b.store, identity.Identity{ClusterID: b.clusterID, Role: identity.RoleAdmin, Name: adminName()}, identity.Options{})
+	st, err := b.withRing(c.Context)
+	if errors.Is(err, objectstore.ErrUnavailable) {
+		return err
+	} else if err != nil {
+		k.refusal = fmt.Errorf("%w: %w", errMayNotJoin, err)
+		return nil
+	}
+	member, err := trust.New(st, identity.Identity{ClusterID: b.clusterID, Role: identity.RoleAdmin, Name: adminName()}, identity.Options{})
 	if err != nil {
 		return err
 	}
@@ -105,6 +114,20 @@ func (k *adminKey) publish(c *cli.Context) error {
 	})
 	k.member, k.stop = member, func() { cancel(); wg.Wait() }
 	return nil
+}
+
+// withRing returns the store with the keyring that authenticates certificates, if there is one.
+func (b *bucket) withRing(ctx context.Context) (objectstore.Store, error) {
+	ring, err := keyring.Of(ctx, b.store)
+	switch {
+	case errors.Is(err, keyring.ErrNoKeyring):
+		return b.store, nil
+	case err != nil:
+		return nil, err
+	case ring.Encrypting() && ring.MasterID() == "":
+		return nil, &keyring.WrongKeyError{Needed: ring.Document().Masters}
+	}
+	return encryption.With(b.store, ring), nil
 }
 
 func (k *adminKey) withdraw(ctx context.Context) {

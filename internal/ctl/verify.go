@@ -17,6 +17,8 @@ func verifyCommand() *cli.Command {
 agree. It changes nothing, and may run while the cluster works. It downloads everything, snapshots
 twice, which may cost money. Most of that is kept only for restores; --recent leaves it out.
 
+Without the master key of an encrypted bucket it checks only the documents and the files' headers.
+
 Exit status: 0 sound, perhaps with warnings, 1 errors, 2 unreadable.
 
   netsyctl verify --config cluster.jsonc
@@ -31,6 +33,7 @@ Exit status: 0 sound, perhaps with warnings, 1 errors, 2 unreadable.
 			if err != nil {
 				return &unjudgedError{err}
 			}
+			warnIfUnproven(c, st)
 			p := &progress{w: c.App.ErrWriter}
 			p.step("reading %s", st)
 			r, err := verify.Run(c.Context, verify.Options{Store: st, ClusterID: clusterID, Recent: c.Bool("recent"), Progress: func(at verify.Progress) {
@@ -45,6 +48,9 @@ Exit status: 0 sound, perhaps with warnings, 1 errors, 2 unreadable.
 			}
 			if n := r.Count(verify.Error); n > 0 {
 				return fmt.Errorf("%s is not sound: %s", st, plural(n, "error"))
+			}
+			if r.Unread != "" {
+				return &unjudgedError{fmt.Errorf("only the documents and the headers in %s were checked: %s", st, r.Unread)}
 			}
 			return nil
 		},
@@ -69,6 +75,8 @@ func (v *verified) table(w io.Writer) {
 	verdict := "not sound"
 	if v.Sound {
 		verdict = "sound"
+	} else if v.Count(verify.Error) == 0 {
+		verdict = "unknown without the key"
 	}
 	t := v.Totals
 	row(w, "bucket", v.Store)
@@ -76,7 +84,11 @@ func (v *verified) table(w io.Writer) {
 	row(w, "objects", fmt.Sprintf("%d, %d bytes", t.Objects, t.Bytes))
 	row(w, "chunks", fmt.Sprintf("%d, and %s", t.Chunks-t.Tombstones, plural(t.Tombstones, "tombstone")))
 	row(w, "snapshots", fmt.Sprint(t.Snapshots))
-	row(w, "records", fmt.Sprintf("%d, of %d keys at the end", t.Records, t.Keys))
+	if v.Unread == "" {
+		row(w, "records", fmt.Sprintf("%d, of %d keys at the end", t.Records, t.Keys))
+	} else {
+		row(w, "records", "not read: "+v.Unread)
+	}
 	row(w, "log", fmt.Sprintf("up to revision %d of epoch %d", t.Last, t.LastEpoch))
 	row(w, "verdict", fmt.Sprintf("%s: %s, %s", verdict, plural(v.Count(verify.Error), "error"), plural(v.Count(verify.Warning), "warning")))
 	for _, f := range v.Findings {

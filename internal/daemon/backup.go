@@ -14,6 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -47,7 +48,7 @@ func (d *process) newCopier(ctx context.Context, dir string, report bool, metric
 	}
 	log := d.log.Named("backup")
 	rules := d.compactorOptions(dir)
-	rules.Store, rules.Logger = second, log
+	rules.Store, rules.Logger = keyring.WithKeysOf(d.store, second), log
 	return backup.New(backup.Options{
 		Source: d.store, Copy: second, ClusterID: d.Cluster.ClusterID, Report: report, Dir: dir, Logger: log, Metrics: metrics,
 		Tidy: compactor.New(rules).Tidy,
@@ -104,7 +105,12 @@ func newCopyProcess(ctx context.Context, p *config.Process, log hclog.Logger) (*
 	if err != nil {
 		return nil, err
 	}
-	return d, d.awaitStorage(ctx, func() error { return d.learnClusterID(ctx) })
+	if _, err := d.masterKey(); err != nil {
+		return nil, &Misconfigured{err}
+	}
+	err = d.awaitStorage(ctx, func() error { return d.learnClusterID(ctx) })
+	d.store = keyring.Visit(ctx, d.store, p.Cluster.Encryption.Key) // while its KMS is away, each pass fails and says so
+	return d, err
 }
 
 // CopyOnce brings the copy in the second bucket up to date, and tidies it.

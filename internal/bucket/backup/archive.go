@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,7 +39,10 @@ func (c *Copier) archive(ctx context.Context, everything bool) (err error) {
 	if err := s.copySnapshots(ctx, end, everything); err != nil {
 		return err
 	}
-	if err := s.copyPins(ctx, end); err != nil || !everything {
+	if err := s.copyPins(ctx, end); err != nil {
+		return err
+	}
+	if err := s.countKeys(ctx); err != nil || !everything {
 		return err
 	}
 	if err := s.fillIn(ctx, end); err != nil {
@@ -169,7 +173,7 @@ func (s *session) fillInBatch(ctx context.Context, files []bucket.File) error {
 		return nil
 	})
 	if err == nil {
-		err = s.checkSource(ctx)
+		err = s.beforeWrite(ctx)
 	}
 	if err == nil {
 		err = s.putChunks(ctx, starts)
@@ -195,7 +199,7 @@ func (s *session) removeOldNotes(ctx context.Context, end tip) error {
 	return err
 }
 
-// copySnapshot downloads a snapshot or a pin, verifies it, and uploads the same bytes. check is called with each record.
+// copySnapshot downloads a snapshot or a pin, verifies it, and uploads it. check is called with each record.
 // If note isn't empty, an object of that key is created first. last is zero if the snapshot is damaged or gone.
 func (s *session) copySnapshot(ctx context.Context, f bucket.File, check func(*record.Record) error, note string) (last record.Pos, err error) {
 	if s.knownDamaged(f.Info) {
@@ -209,8 +213,9 @@ func (s *session) copySnapshot(ctx context.Context, f bucket.File, check func(*r
 	if err := os.Remove(file.Name()); err != nil { // so that it disappears with the process
 		return record.Pos{}, err
 	}
-	what := "bytes of " + f.Key
+	what, first := "bytes of "+f.Key, record.Revision(0)
 	err = snapshot.New(s.o.Source, snapshot.Options{Logger: s.o.Logger}).Download(ctx, f.Key, f.Revision, file, func(r *record.Record, p snapshot.Progress) error {
+		first = cmp.Or(first, r.Revision)
 		if last = r.Pos(); p.Records%progressRecords == 0 {
 			s.o.Progress(what, p.Bytes, p.OfBytes)
 		}
@@ -227,25 +232,28 @@ func (s *session) copySnapshot(ctx context.Context, f bucket.File, check func(*r
 	case err != nil:
 		return record.Pos{}, err
 	}
-	return last, s.upload(ctx, f.Key, file, note)
+	if err := s.beforeWrite(ctx); err != nil {
+		return record.Pos{}, err
+	}
+	body, err := s.storedSnapshot(file, first, last.Revision)
+	if err != nil {
+		return record.Pos{}, fmt.Errorf("copying %s: %w", f.Key, err)
+	}
+	return last, s.upload(ctx, f.Key, body, note)
 }
 
 // progressRecords is how many records go by between two reports of progress.
 const progressRecords = 10_000
 
-func (s *session) upload(ctx context.Context, key string, file *os.File, note string) error {
-	size, err := file.Seek(0, io.SeekEnd)
-	if err == nil {
-		err = s.checkSource(ctx)
+func (s *session) upload(ctx context.Context, key string, body *io.SectionReader, note string) error {
+	if note != "" {
+		if _, err := s.createObject(ctx, note, emptyNote); err != nil {
+			return err
+		}
 	}
-	if err == nil && note != "" {
-		_, err = s.createObject(ctx, note, emptyNote)
-	}
-	if err != nil {
-		return err
-	}
+	size := body.Size()
 	created, err := s.create(ctx, key, func() (objectstore.Version, error) {
-		return s.o.Copy.PutStream(ctx, key, io.NewSectionReader(file, 0, size), size, objectstore.IfAbsent())
+		return s.o.Copy.PutStream(ctx, key, io.NewSectionReader(body, 0, size), size, objectstore.IfAbsent())
 	})
 	if created {
 		s.count(&s.result.Snapshots, size)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
@@ -28,7 +29,7 @@ var (
 
 // Options of a Copier. Source, Copy and ClusterID are required.
 type Options struct {
-	Source    objectstore.Store // the cluster's bucket
+	Source    objectstore.Store // the cluster's bucket, with its keys if it is encrypted
 	Copy      objectstore.Store // the second bucket
 	ClusterID string
 
@@ -54,6 +55,9 @@ type Copier struct {
 	damaged  map[string]objectstore.Version // objects of the source that were found damaged, by key
 	result   Result
 	lastFail error // of Run's last pass over the log
+
+	keyUse      *keyring.CopyUse // is replaced, never changed
+	keysCounted time.Time
 }
 
 // Result says how far the copy is, and what this Copier has done so far.
@@ -76,6 +80,7 @@ func New(o Options) *Copier {
 	if o.Progress == nil {
 		o.Progress = func(string, int64, int64) {}
 	}
+	o.Copy = keyring.WithKeysOf(o.Source, o.Copy)
 	return &Copier{o: o, registry: registry.New(o.Source, o.ClusterID), damaged: map[string]objectstore.Version{}}
 }
 

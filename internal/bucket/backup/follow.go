@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -71,13 +71,16 @@ func findEnd(ctx context.Context, st objectstore.Store, slot record.Revision) (e
 			end = tipOf(c)
 			return nil
 		})
+		if errors.Is(err, datafile.ErrKey) {
+			return tipByHeader(ctx, st, chunks[len(chunks)-1])
+		}
 		return end, err
 	case slot-1 > base: // somebody has removed that chunk
 		return findEnd(ctx, st, 0)
 	case base == 0:
 		return tip{}, nil
 	}
-	h, err := snapshot.New(st, snapshot.Options{}).Header(ctx, base)
+	h, err := snapshotHeader(ctx, st, base)
 	return tip{Pos: record.Pos{Epoch: h.Epoch, Revision: base}}, err
 }
 
@@ -146,7 +149,7 @@ func (s *session) copyBatch(ctx context.Context, files []bucket.File) (fenced bo
 	if !from.trusted(snapshots) {
 		return false, errPassed
 	}
-	if err := s.checkSource(ctx); err != nil {
+	if err := s.beforeWrite(ctx); err != nil {
 		return false, err
 	}
 	if err := s.appendBatch(ctx, batch); err != nil {
@@ -162,11 +165,17 @@ type object struct {
 	body       []byte
 	id         string
 	startsTerm bool
+	plain      bool            // it has records, and is not encrypted
+	last       record.Revision // of its records
 }
 
 func objectOf(c *bucket.Chunk) object {
 	starts := len(c.Records) == 0 || string(c.Records[0].Key) == record.EpochStartKey
-	return object{File: c.File, body: c.Body, id: string(c.Header.ChunkID), startsTerm: starts}
+	o := object{File: c.File, body: c.Body, id: string(c.Header.ChunkID), startsTerm: starts}
+	if len(c.Records) > 0 {
+		o.plain, o.last = !c.Header.Encrypted(), c.Last().Revision
+	}
+	return o
 }
 
 // appendBatch adds chunks to the end of the copy. Parallel uploads arrive in any order, so a note lists their slots
@@ -200,7 +209,11 @@ func (s *session) putChunks(ctx context.Context, batch []object) error {
 }
 
 func (s *session) putChunk(ctx context.Context, o object) error {
-	created, err := s.createObject(ctx, o.Key, o.body)
+	body, err := s.storedChunk(o)
+	if err != nil {
+		return err
+	}
+	created, err := s.createObject(ctx, o.Key, body)
 	if created {
 		s.count(&s.result.Chunks, o.Size)
 	}

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -49,6 +51,10 @@ func ReadMarker(ctx context.Context, st objectstore.Store) (*Marker, error) {
 type session struct {
 	*Copier
 	marker *Marker
+
+	encrypted bool              // as cluster.json said when it was last read
+	writeKey  *datafile.Key     // for the source's plain files; nil: encryption has not begun
+	keyring   *keyring.Document // the newest version that the copy is known to have
 }
 
 // begin checks that the destination is a copy of the source's history, and makes an empty destination one.
@@ -64,7 +70,10 @@ func (c *Copier) begin(ctx context.Context) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s, s.matches(ctx, &cluster)
+	if err := s.matches(ctx, &cluster); err != nil {
+		return nil, err
+	}
+	return s, s.takeKeyring(ctx)
 }
 
 func (c *Copier) cluster(ctx context.Context) (cluster registry.Cluster, err error) {
@@ -104,8 +113,7 @@ func (c *Copier) claim(ctx context.Context, cluster *registry.Cluster) (*Marker,
 	return m, err
 }
 
-// checkSource returns an error unless the source still holds the history of the copy. The copier calls it between
-// reading something and writing it.
+// checkSource returns an error unless the source still holds the history of the copy.
 func (s *session) checkSource(ctx context.Context) error {
 	cluster, err := s.cluster(ctx)
 	if err != nil {
@@ -116,6 +124,7 @@ func (s *session) checkSource(ctx context.Context) error {
 
 func (s *session) matches(ctx context.Context, cluster *registry.Cluster) error {
 	m := s.marker
+	s.encrypted = cluster.Encrypted
 	same := m.ClusterID == cluster.ClusterID
 	switch {
 	case m.HistoryID != "" && cluster.HistoryID != "":

@@ -10,6 +10,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -72,6 +73,9 @@ func (m *Mover) prepare(ctx context.Context) (registry.Move, error) {
 	if cluster.Durability.Mode == registry.ModeRetired {
 		return move, nil
 	}
+	if err := s.checkKeys(ctx); err != nil {
+		return move, err
+	}
 	m.Step("testing whether %s can hold a cluster", m.o.Copy)
 	if err := objectstore.Probe(ctx, m.o.Copy); err != nil {
 		return move, err
@@ -94,7 +98,7 @@ func (m *Mover) mayRetire(ctx context.Context) error {
 		if err == nil && len(page.Objects) > 0 { // the write is refused, or else puts back what was there
 			var body []byte
 			if body, _, err = objectstore.ReadAll(ctx, m.o.Source, page.Objects[0].Key, 2*datafile.MaxChunkSize); err == nil {
-				_, err = m.o.Source.Put(ctx, page.Objects[0].Key, body, objectstore.IfAbsent())
+				_, err = encryption.Without(m.o.Source).Put(ctx, page.Objects[0].Key, body, objectstore.IfAbsent())
 			}
 		}
 		if err != nil && !errors.Is(err, objectstore.ErrPreconditionFailed) {
@@ -235,7 +239,7 @@ func (m *Mover) handOver(ctx context.Context, old registry.Cluster) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	if err := m.copyMembers(ctx); err != nil {
+	if err := errors.Join(m.copyMembers(ctx), m.moveKeyring(ctx)); err != nil {
 		return err
 	}
 	if _, err := registry.New(m.o.Copy, m.o.ClusterID).ReplaceCluster(ctx, old.Continued()); err != nil {
@@ -251,6 +255,7 @@ func (m *Mover) handOver(ctx context.Context, old registry.Cluster) error {
 func (m *Mover) unmarkCopy(ctx context.Context) {
 	m.removeNote(ctx, bucket.CopyKey)
 	m.removeNote(ctx, bucket.CopyMoveKey)
+	m.removeKeyrings(ctx)
 }
 
 // endLeases returns once no old Primary can hold a read lease, with which it would miss the new cluster's writes. An

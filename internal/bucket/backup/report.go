@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket"
-	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -19,6 +19,9 @@ type Report struct {
 	Store    string          `json:"store"`
 	Revision record.Revision `json:"revision"`
 	Error    string          `json:"error,omitempty"` // why the last pass failed
+
+	// Keys is what the copy needs of the keyring. It is nil until encryption has begun.
+	Keys *keyring.CopyUse `json:"keys,omitempty"`
 }
 
 // ReadReport returns the report in a cluster's bucket, or nil if there is none.
@@ -79,7 +82,7 @@ func End(ctx context.Context, st objectstore.Store) (*CopyEnd, error) {
 	case t.record != nil:
 		end.Written = t.record.CreatedAt
 	case t.Revision > 0:
-		h, err := snapshot.New(st, snapshot.Options{}).Header(ctx, t.Revision)
+		h, err := snapshotHeader(ctx, st, t.Revision)
 		if err != nil {
 			return nil, err
 		}

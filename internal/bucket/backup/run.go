@@ -152,7 +152,9 @@ func (r *reporter) write(ctx context.Context, failure error) {
 		errors.As(failure, new(*registry.ClusterMismatchError)) {
 		return
 	}
-	now := Report{Store: r.o.Copy.String(), Revision: r.lastEnd().Revision}
+	r.mu.Lock()
+	now := Report{Store: r.o.Copy.String(), Revision: r.end.Revision, Keys: r.keyUse}
+	r.mu.Unlock()
 	if failure != nil {
 		now.Error = objectstore.Message(failure)
 	}

@@ -54,6 +54,14 @@ func Of(st objectstore.Store) Keyring {
 	}
 }
 
+// Without undoes With, so that a file can be written as it is, even if it is plain.
+func Without(st objectstore.Store) objectstore.Store {
+	if s, ok := st.(interface{ bare() objectstore.Store }); ok {
+		return s.bare()
+	}
+	return st
+}
+
 // Keys returns the keys for reading the data files of st, or nil if it has none. ctx bounds their look-ups.
 func Keys(ctx context.Context, st objectstore.Store) datafile.Keys {
 	ring := Of(st)
@@ -99,7 +107,8 @@ type retainingStore struct {
 	objectstore.Retainer
 }
 
-func (s *store) keyring() Keyring { return s.ring }
+func (s *store) keyring() Keyring        { return s.ring }
+func (s *store) bare() objectstore.Store { return s.Store }
 
 // Unwrap returns the store without keys, through which a file can be copied as it is.
 func (s *store) Unwrap() objectstore.Store { return s.Store }

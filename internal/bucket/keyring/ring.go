@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -36,6 +37,8 @@ type Ring struct {
 	view   atomic.Pointer[view]
 	missed atomic.Pointer[miss]
 	turn   chan struct{} // of capacity 1; held while the document is read or written
+
+	fromCopy sync.Map // *datafile.Key by id: those that only other versions in a copy have
 }
 
 // view is an opened version of the keyring.

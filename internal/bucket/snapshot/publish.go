@@ -60,6 +60,12 @@ func (s *Store) PublishAs(ctx context.Context, d *Draft, key string, progress fu
 	return created, nil
 }
 
+// Stored returns the bytes that Publish would upload for a draft.
+func (s *Store) Stored(ctx context.Context, d *Draft) (*io.SectionReader, error) {
+	body, _, err := s.storedForm(ctx, d)
+	return body, err
+}
+
 // storedForm returns the bytes that are uploaded for a draft, and their header. A draft is always plain, and is
 // encrypted here if the bucket's history is. The bytes are the same for every attempt of one upload.
 func (s *Store) storedForm(ctx context.Context, d *Draft) (*io.SectionReader, datafile.Header, error) {

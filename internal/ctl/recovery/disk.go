@@ -5,8 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -20,6 +24,7 @@ type Disk struct {
 	NodeID          string
 	Promised        record.Epoch // the highest epoch that the node has heard of
 	Damage          string       // why the node had stopped trusting its file; empty: it had not
+	Keyring         []byte       // the node's copy of the keyring; empty: the cluster is not encrypted
 }
 
 // ReadNode copies the disk of a running node, which need not be ready. temp is for the draft.
@@ -52,6 +57,9 @@ func ReadDir(ctx context.Context, dir, temp string) (Disk, error) {
 	}
 	defer records.Close()
 	disk := Disk{NodeID: s.NodeID, Promised: s.ElectionState().Promised, Damage: s.Damage}
+	if disk.Keyring, err = os.ReadFile(filepath.Join(dir, keyring.Key)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return Disk{}, err
+	}
 	disk.Draft, err = fill(temp, func(d *snapshot.Draft) (record.Revision, error) {
 		for {
 			r, err := records.Next(ctx)

@@ -44,20 +44,23 @@ func (s *State) export(ctx context.Context, d *snapshot.Draft) error {
 }
 
 // LoadState reads the keys of a selection from a data file, such as one that Export has made. It verifies the whole file.
-func LoadState(ctx context.Context, file io.Reader, sel lookback.Selection, dir string) (*State, error) {
+// keys may be nil if the file is plain.
+func LoadState(ctx context.Context, file io.Reader, keys datafile.Keys, sel lookback.Selection, dir string) (*State, error) {
 	s, err := newState(sel, dir)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.load(ctx, file); err != nil {
+	if err := s.load(ctx, file, keys); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
 }
 
-func (s *State) load(ctx context.Context, file io.Reader) error {
-	r, err := datafile.NewReader(file)
-	if err != nil {
+func (s *State) load(ctx context.Context, file io.Reader, keys datafile.Keys) error {
+	r, err := datafile.NewReaderWithKeys(file, keys)
+	if errors.Is(err, datafile.ErrKey) {
+		return err
+	} else if err != nil {
 		return fmt.Errorf("not a file of netsyctl export keys: %w", err)
 	}
 	defer r.Close()

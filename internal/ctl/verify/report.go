@@ -43,6 +43,7 @@ const (
 	KindLeftover  Kind = "leftover"  // a chunk that is not part of the log, in a freed slot
 	KindRetained  Kind = "retained"  // chunks that are merged and still there
 	KindUnchecked Kind = "unchecked" // a snapshot whose chunks are gone
+	KindKey       Kind = "key"       // a file names a data key that the keyring never had
 	KindBootstrap Kind = "bootstrap" // what the cluster begins with, or began
 )
 
@@ -68,6 +69,9 @@ type Report struct {
 	ClusterID string    `json:"cluster_id"` // "": there is no document that says it
 	Findings  []Finding `json:"findings"`
 	Totals    Totals    `json:"totals"`
+
+	// Unread says which key is missing, if only the headers of the data files could be checked.
+	Unread string `json:"unread,omitempty"`
 }
 
 // Totals say how much was looked at.
@@ -95,8 +99,8 @@ func (r *Report) Count(s Severity) (n int) {
 	return n
 }
 
-// Sound says that there is no error among the findings.
-func (r *Report) Sound() bool { return r.Count(Error) == 0 }
+// Sound says that there is no error among the findings, and that everything was read.
+func (r *Report) Sound() bool { return r.Count(Error) == 0 && r.Unread == "" }
 
 func (r *Report) add(f Finding) { r.Findings = append(r.Findings, f) }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -91,6 +92,21 @@ func (v *verifier) try(ctx context.Context) (r Report, moved bool, err error) {
 	if err != nil {
 		return r, false, fmt.Errorf("verify: listing: %w", err)
 	}
+	ring, ofKeyring, err := v.checkKeyring(ctx, docs)
+	if err != nil {
+		return r, false, err
+	}
+	r, moved, err = v.checkContents(ctx, contents, docs)
+	if errors.Is(err, datafile.ErrKey) {
+		r, err = v.checkHeaders(ctx, &contents, docs, ring, err)
+	}
+	r.Findings = append(ofKeyring, r.Findings...)
+	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return a.Severity.rank() - b.Severity.rank() })
+	return r, moved, err
+}
+
+// checkContents reads every file that was listed to its end. moved is as in try.
+func (v *verifier) checkContents(ctx context.Context, contents bucket.Contents, docs *documents) (r Report, moved bool, err error) {
 	h, err := v.history(ctx, contents, docs)
 	if err != nil {
 		return r, false, err
@@ -115,7 +131,6 @@ func (v *verifier) try(ctx context.Context) (r Report, moved bool, err error) {
 	if v.o.Recent {
 		now = now[max(len(now)-2, 0):]
 	}
-	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return a.Severity.rank() - b.Severity.rank() })
 	same := slices.EqualFunc(now, contents.Snapshots, func(a, b bucket.File) bool { return a.Revision == b.Revision && a.Version == b.Version })
 	return r, !same, nil
 }

@@ -23,6 +23,9 @@ func Faults(st objectstore.Store) (faults []string) {
 	if err != nil {
 		return []string{"verifying the bucket: " + err.Error()}
 	}
+	if r.Unread != "" {
+		faults = append(faults, "verifying the bucket: "+r.Unread)
+	}
 	for _, f := range r.Findings {
 		if f.Severity != verify.Note {
 			faults = append(faults, "the bucket is not sound: "+f.String())

@@ -1,0 +1,174 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// The copy of an encrypted history. DESIGN.md has the reasons.
+
+// beforeWrite is called between reading files of the source and writing them into the copy.
+func (s *session) beforeWrite(ctx context.Context) error {
+	if err := s.checkSource(ctx); err != nil {
+		return err
+	}
+	return s.takeKeyring(ctx)
+}
+
+// takeKeyring gives the copy the source's present keyring. That version has the key of every file that was read so far.
+func (s *session) takeKeyring(ctx context.Context) error {
+	ring, err := s.ring(ctx)
+	if err != nil || ring == nil {
+		return err
+	}
+	if err := retrying(ctx, func() (err error) { s.writeKey, err = ring.WriteKey(ctx); return err }); err != nil {
+		return err
+	}
+	d := ring.Document()
+	if s.writeKey == nil || s.keyring != nil && s.keyring.Seq == d.Seq {
+		return nil
+	}
+	there, err := exists(ctx, s.o.Copy, d.CopyKey())
+	if err == nil && !there {
+		_, err = s.createObject(ctx, d.CopyKey(), d.Bytes())
+	}
+	if err == nil {
+		s.keyring = d
+	}
+	return err
+}
+
+// ring returns the source's keyring, or nil if nothing that was read so far shows that encryption has begun.
+func (s *session) ring(ctx context.Context) (*keyring.Ring, error) {
+	if !s.encrypted && !encryption.Begun(s.o.Source) {
+		return nil, nil
+	}
+	ring, err := keyring.Of(ctx, s.o.Source)
+	if errors.Is(err, keyring.ErrNoKeyring) {
+		err = fmt.Errorf("%w; the copy stays as it is", keyring.ErrLost)
+		if encryption.Of(s.o.Source) == nil {
+			err = encryption.ErrKeyNeeded
+		}
+	}
+	return ring, err
+}
+
+// storedChunk returns the bytes that the copy gets of a chunk: its own, unless it is plain and the cluster encrypts.
+func (s *session) storedChunk(o object) ([]byte, error) {
+	if s.writeKey == nil || !o.plain {
+		return o.body, nil
+	}
+	e, err := datafile.Encrypt(s.writeKey, bytes.NewReader(o.body), int64(len(o.body)), o.Revision, o.last)
+	if err != nil {
+		return nil, fmt.Errorf("encrypting %s: %w", o.Key, err)
+	}
+	return io.ReadAll(io.NewSectionReader(e, 0, e.Size()))
+}
+
+// storedSnapshot is storedChunk for a verified snapshot in a file, whose records go from first to last.
+func (s *session) storedSnapshot(file *os.File, first, last record.Revision) (*io.SectionReader, error) {
+	size, err := file.Seek(0, io.SeekEnd)
+	if err != nil {
+		return nil, err
+	}
+	head := make([]byte, min(size, datafile.MaxHeaderSize))
+	if _, err := file.ReadAt(head, 0); err != nil {
+		return nil, err
+	}
+	if h, err := datafile.DecodeHeader(head); err != nil || h.Encrypted() || s.writeKey == nil {
+		return io.NewSectionReader(file, 0, size), err
+	}
+	e, err := datafile.Encrypt(s.writeKey, file, size, first, last)
+	if err != nil {
+		return nil, err
+	}
+	return io.NewSectionReader(e, 0, e.Size()), nil
+}
+
+// countKeys finds out which keys the copy needs, for the report. That reads the header of each snapshot, so it is done
+// only after the keyring has changed, and once in a while because the copy is tidied.
+func (s *session) countKeys(ctx context.Context) error {
+	s.mu.Lock()
+	known, at := s.keyUse, s.keysCounted
+	s.mu.Unlock()
+	if !s.o.Report || s.keyring == nil || known != nil && known.Seq == s.keyring.Seq && time.Since(at) < tidyEvery {
+		return nil
+	}
+	use, err := keyring.UseOfCopy(ctx, s.o.Copy, s.keyring)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.keyUse, s.keysCounted = use, time.Now()
+	return nil
+}
+
+// checkKeys refuses a move, before it disturbs the cluster, if the keyring can't be opened, or if the copy holds files that
+// the cluster no longer reads.
+func (s *session) checkKeys(ctx context.Context) error {
+	if _, err := keyring.Of(ctx, s.o.Source); err != nil && !errors.Is(err, keyring.ErrNoKeyring) {
+		return err
+	}
+	if s.keyring == nil {
+		return nil
+	}
+	use, err := keyring.UseOfCopy(ctx, s.o.Copy, s.keyring)
+	if err == nil && len(use.Retired(s.keyring)) > 0 {
+		err = fmt.Errorf("%s has plain files, or files of a data key, that the cluster has retired: move to an empty bucket or prefix", s.o.Copy)
+	}
+	return err
+}
+
+// moveKeyring gives the cluster's new home its keyring.json. A keyring whose encryption is pending goes along, too.
+func (m *Mover) moveKeyring(ctx context.Context) error {
+	ring, err := keyring.Of(ctx, m.o.Source)
+	if errors.Is(err, keyring.ErrNoKeyring) {
+		return nil
+	}
+	if err == nil {
+		_, err = ring.WriteKey(ctx) // reads the newest version
+	}
+	if err != nil {
+		return err
+	}
+	return ring.CopyTo(ctx, m.o.Copy)
+}
+
+// removeKeyrings removes the versions of the keyring from a copy that has become the cluster's home. Master keys that the
+// cluster retires would go on opening them.
+func (m *Mover) removeKeyrings(ctx context.Context) {
+	keys, _ := keyring.CopyKeys(ctx, m.o.Copy) // running the move again tries again
+	for _, key := range keys {
+		m.removeNote(ctx, key)
+	}
+}
+
+// snapshotHeader reads a snapshot's header, and authenticates it if its key is available.
+func snapshotHeader(ctx context.Context, st objectstore.Store, rev record.Revision) (datafile.Header, error) {
+	h, err := snapshot.New(st, snapshot.Options{}).Header(ctx, rev)
+	if errors.Is(err, datafile.ErrKey) {
+		return objectlog.ReadHeader(ctx, st, objectlog.SnapshotKey(rev))
+	}
+	return h, err
+}
+
+// tipByHeader returns where a chunk ends whose key is not available.
+func tipByHeader(ctx context.Context, st objectstore.Store, f bucket.File) (tip, error) {
+	h, err := objectlog.ReadHeader(ctx, st, f.Key)
+	return tip{Pos: record.Pos{Epoch: h.Epoch, Revision: h.Last}, slot: f.Revision}, err
+}

@@ -1,0 +1,105 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/base/textfile"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+func keyringFlag() cli.Flag {
+	return &cli.StringFlag{Name: "keyring", Usage: "the keyring `FILE` of an encrypted file on disk (default: the one beside or above it, else the bucket's)"}
+}
+
+// datafileFlags name the bucket and the keys of the files that a command reads.
+func datafileFlags() []cli.Flag { return append(sourceFlags(), keyringFlag()) }
+
+// fileKeys are the keys of a data file on disk. They are looked for only if the file is encrypted.
+type fileKeys struct {
+	c      *cli.Context
+	path   string
+	master string // the setting
+}
+
+// EncryptedFrom accepts every plain file, because a file on disk has no place in a history.
+func (fileKeys) EncryptedFrom() record.Revision { return 0 }
+
+func (k fileKeys) Key(id datafile.KeyID) (*datafile.Key, error) {
+	ctx := k.c.Context
+	path := k.c.String("keyring")
+	if _, err := os.Stat(k.path + keyringSuffix); err == nil && path == "" {
+		path = k.path + keyringSuffix
+	}
+	if path != "" {
+		ring, err := openKeyringFile(ctx, path, k.master)
+		if err != nil {
+			return nil, err
+		}
+		return ring.Key(ctx, id)
+	}
+	if dir := bucketAround(k.path); dir != "" {
+		st, err := openDir(ctx, dir)
+		if err != nil {
+			return nil, err
+		}
+		return encryption.Of(keyring.Visit(ctx, st, k.master)).Key(ctx, id)
+	}
+	st, _, err := openSource(k.c)
+	if errors.As(err, new(*usageFault)) {
+		return nil, fmt.Errorf("there is no %s: name the file's keyring with --keyring, or its bucket with --bucket or --config",
+			filepath.Base(k.path)+keyringSuffix)
+	} else if err != nil {
+		return nil, err
+	}
+	return encryption.Of(st).Key(ctx, id)
+}
+
+// openKeyringFile opens a keyring on disk. Without a master key, the Ring's errors name the keys that are needed.
+func openKeyringFile(ctx context.Context, path, setting string) (*keyring.Ring, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close() // it is only read
+	doc, err := io.ReadAll(io.LimitReader(f, keyring.MaxSize+1))
+	if err != nil {
+		return nil, err
+	}
+	master, err := keyring.ParseMaster(setting)
+	if err != nil {
+		return nil, err
+	}
+	ring, err := keyring.OpenBytes(ctx, textfile.Decode(doc), master)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return ring, nil
+}
+
+// bucketAround returns the directory that holds a file as a bucket or a copy with a keyring does, or "".
+func bucketAround(file string) string {
+	dir, err := filepath.Abs(file)
+	if err != nil {
+		return ""
+	}
+	const deepest = 3 // pins/NAME/FILE
+	for range deepest {
+		dir = filepath.Dir(dir)
+		for _, mark := range []string{keyring.Key, keyring.CopyPrefix} {
+			if _, err := os.Stat(filepath.Join(dir, mark)); err == nil {
+				return dir
+			}
+		}
+	}
+	return ""
+}

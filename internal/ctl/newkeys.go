@@ -1,0 +1,152 @@
+package ctl
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/ctl/recovery"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
+)
+
+// How restore, rescue, import and export encrypt what they make.
+
+func newKeysFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "into-encryption-key",
+			Usage: "encrypt the result with this master key: a key `FILE` or unix://SOCKET (default: with the source's master keys)"},
+		&cli.BoolFlag{Name: "into-plain", Usage: "don't encrypt the result, although the source is encrypted"},
+	}
+}
+
+// newKeys says which master keys open a new history. With neither field it is plain.
+type newKeys struct {
+	inherited *keyring.Ring  // the source's, all of whose master keys open the result
+	master    keyring.Master // the only one that opens the result
+}
+
+// chooseKeys decides how a result is encrypted. source is the keyring of what the result is made from, or nil, and
+// sourceKey is the setting that was given for it. configured is the master key in the new cluster's own file.
+func chooseKeys(c *cli.Context, source *keyring.Ring, sourceKey, configured string) (k newKeys, err error) {
+	own := cmp.Or(c.String("into-encryption-key"), configured)
+	switch plain := c.Bool("into-plain"); {
+	case plain && own != "":
+		return k, wrongUse("--into-plain contradicts the master key in --into-encryption-key or in the new cluster file: give one")
+	case plain:
+		return k, nil
+	}
+	if k.master, err = keyring.ParseMaster(cmp.Or(own, sourceKey)); err != nil || source == nil {
+		return k, err
+	}
+	if k.master == nil {
+		return k, fmt.Errorf("%w; or name another key for the result with --into-encryption-key, or choose --into-plain",
+			&keyring.WrongKeyError{Needed: source.Document().Masters})
+	}
+	// A master key that the source knows brings the others along, above all the recovery key.
+	switch ring, err := keyring.OpenBytes(c.Context, source.Document().Bytes(), k.master); {
+	case err == nil:
+		return newKeys{inherited: ring}, nil
+	case own != "" && errors.Is(err, keyring.ErrWrongKey):
+		return k, nil
+	default:
+		return newKeys{}, err
+	}
+}
+
+// keysLike is chooseKeys for a result that is made from a bucket.
+func keysLike(c *cli.Context, source objectstore.Store, configured string) (newKeys, error) {
+	ring, err := keyring.Of(c.Context, source)
+	switch {
+	case errors.Is(err, keyring.ErrNoKeyring), err == nil && !ring.Encrypting():
+		ring = nil
+	case err != nil:
+		return newKeys{}, err
+	case ring.MasterID() == "": // without a master key the source can't be read, whatever the result is to be
+		return newKeys{}, &keyring.WrongKeyError{Needed: ring.Document().Masters}
+	}
+	return chooseKeys(c, ring, givenKey(c), configured)
+}
+
+// keysLikeDisk is chooseKeys for a result that is made from a node's disk.
+func keysLikeDisk(c *cli.Context, disk recovery.Disk, configured string) (newKeys, error) {
+	var ring *keyring.Ring
+	if len(disk.Keyring) > 0 {
+		var err error
+		if ring, err = keyring.OpenBytes(c.Context, disk.Keyring, nil); err != nil && c.String("into-encryption-key") == "" && !c.Bool("into-plain") {
+			return newKeys{}, fmt.Errorf("the node's keyring: %w; or give --into-encryption-key", err)
+		}
+	}
+	return chooseKeys(c, ring, masterSetting(c), configured)
+}
+
+// String says which master keys open the result, or "" if it is plain.
+func (k newKeys) String() string {
+	switch {
+	case k.inherited != nil:
+		return fmt.Sprintf("with a new data key, for the source's master keys: %v", k.inherited.Document().Masters)
+	case k.master != nil:
+		return fmt.Sprintf("with a new data key, for %v alone", k.master)
+	}
+	return ""
+}
+
+// install makes the keyring in an empty bucket, and returns the bucket with its keys.
+func (k newKeys) install(ctx context.Context, st objectstore.Store) (objectstore.Store, error) {
+	var ring *keyring.Ring
+	var err error
+	switch {
+	case k.inherited != nil:
+		ring, err = k.inherited.Fork(ctx, st)
+	case k.master != nil:
+		ring, err = keyring.Create(ctx, st, k.master)
+	default:
+		return keyring.Visit(ctx, st, ""), nil // which refuses a plain file beside a keyring
+	}
+	if err != nil {
+		return nil, fmt.Errorf("making the keyring of %s: %w", st, err)
+	}
+	if !ring.Encrypting() {
+		return nil, notEmpty(st, []string{keyring.Key})
+	}
+	return encryption.With(st, ring), nil
+}
+
+// keyringSuffix, after the name of an encrypted data file that lies outside a bucket, names the file's keyring.
+const keyringSuffix = "." + keyring.Key
+
+// writeFile writes a draft to a new file, and its keyring beside it. It returns the size of the file.
+func (k newKeys) writeFile(ctx context.Context, path string, d *snapshot.Draft) (size int64, err error) {
+	if k == (newKeys{}) {
+		return d.Info().Size, writeNew(path, d)
+	}
+	st, err := k.install(ctx, memstore.New(time.Now))
+	if err != nil {
+		return 0, err
+	}
+	body, err := snapshot.New(st, snapshot.Options{}).Stored(ctx, d)
+	if err != nil {
+		return 0, err
+	}
+	doc, err := keyring.Read(ctx, st)
+	if err != nil {
+		return 0, err
+	}
+	if err := writeNew(path+keyringSuffix, bytes.NewReader(doc.Bytes())); err != nil {
+		return 0, err
+	}
+	if err := writeNew(path, bufio.NewReader(body)); err != nil {
+		return 0, errors.Join(err, os.Remove(path+keyringSuffix))
+	}
+	return body.Size(), nil
+}

@@ -1,0 +1,136 @@
+package verify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// headersAtOnce bounds the requests in flight.
+const headersAtOnce = 16
+
+// checkKeyring returns the bucket's keyring, or nil, and what is wrong with it.
+func (v *verifier) checkKeyring(ctx context.Context, docs *documents) (*keyring.Document, []Finding, error) {
+	const next = "bring it back from a node's data directory, from a copy of the bucket, or from an older version of the object"
+	d, err := keyring.Find(ctx, v.o.Store)
+	if err == nil {
+		// Opening also has plain files refused, even without a master key. Its other failures show at the first file.
+		if _, openErr := keyring.Of(ctx, v.o.Store); errors.Is(openErr, keyring.ErrDamaged) {
+			err = openErr
+		}
+	}
+	switch {
+	case errors.Is(err, keyring.ErrNoKeyring) && docs.cluster != nil && docs.cluster.Encrypted:
+		return nil, []Finding{{Error, KindDocument, keyring.Key, "is missing, but the cluster is encrypted", next}}, nil
+	case errors.Is(err, keyring.ErrDamaged):
+		return nil, []Finding{{Error, KindDocument, keyring.Key, err.Error(), next}}, nil
+	case err != nil && !errors.Is(err, keyring.ErrNoKeyring):
+		return nil, nil, fmt.Errorf("verify: %w", err)
+	}
+	return d, []Finding{}, nil
+}
+
+// header is the readable part of a data file.
+type header struct {
+	bucket.File
+	datafile.Header
+	err error
+}
+
+// checkHeaders checks what needs no key, after cause has shown that one is missing: the documents, that each file is in
+// its place and names a key of the keyring, and that the log has no gap. ring may be nil.
+func (v *verifier) checkHeaders(ctx context.Context, c *bucket.Contents, docs *documents, ring *keyring.Document, cause error) (Report, error) {
+	r := Report{Findings: slices.Clone(docs.findings), ClusterID: docs.clusterID, Unread: cause.Error()}
+	r.Totals = Totals{Objects: c.Objects, Bytes: c.Bytes, Chunks: len(c.Chunks), Snapshots: len(c.Snapshots)}
+	files := slices.Concat(c.Chunks, c.Snapshots)
+	for _, p := range c.Pins {
+		files = append(files, bucket.File{Revision: p.Revision, Info: p.Info})
+	}
+	headers, err := readHeaders(ctx, v.o.Store, files)
+	if err != nil {
+		return Report{}, fmt.Errorf("verify: %w", err)
+	}
+	keys := encryption.Keys(ctx, v.o.Store)
+	for i := range headers {
+		h, isChunk := &headers[i], i < len(c.Chunks)
+		if h.err == nil {
+			h.err = h.check(isChunk, keys)
+		}
+		switch {
+		case bucket.Gone(h.err):
+		case h.err != nil:
+			r.add(Finding{Error, kindOf(h.err), h.Key, h.err.Error(), "bring the object back from an older version of it, or from a copy of the bucket"})
+		case h.Tombstone():
+			r.Totals.Tombstones++
+		case h.Encrypted() && ring != nil && ring.DataKey(h.KeyID) == nil:
+			r.add(Finding{Error, KindKey, h.Key, fmt.Sprintf("needs data key %v, which the keyring never had", h.KeyID),
+				"if the keyring was rolled back, bring back its newest version; otherwise the file is forged, or another cluster's"})
+		case h.Last > r.Totals.Last:
+			r.Totals.Last, r.Totals.LastEpoch = h.Last, h.Epoch
+		}
+	}
+	checkSlots(&r, headers[:len(c.Chunks)], freedUpTo(docs.origin(c), c.Snapshots))
+	checkPresence(&r, docs, c)
+	checkForeign(&r, c)
+	return r, nil
+}
+
+// check refuses a header that can't be that of the file under its key.
+func (h *header) check(isChunk bool, keys datafile.Keys) error {
+	switch {
+	case !isChunk:
+		return objectlog.CheckSnapshotHeader(h.Key, &h.Header, h.Revision, keys)
+	case h.Kind != datafile.Chunk || h.Encrypted() && h.First != h.Revision:
+		return &objectlog.ChainError{Kind: objectlog.ErrMisplaced, Key: h.Key, Err: fmt.Errorf("it is a %v from revision %d on", h.Kind, h.First)}
+	}
+	return datafile.CheckPlain(&h.Header, h.Revision, keys)
+}
+
+// checkSlots finds gaps among the chunks above freed. Only an encrypted chunk's header says where the chunk ends.
+func checkSlots(r *Report, chunks []header, freed record.Revision) {
+	next := freed + 1 // 0: unknown
+	for _, h := range chunks {
+		if h.Revision <= freed {
+			continue
+		}
+		if next != 0 && h.Revision > next {
+			r.add(Finding{Error, KindGap, objectlog.ChunkKey(next), "is missing, and the log goes on at " + h.Key,
+				"bring the object back from an older version of it, or from a copy of the bucket"})
+		}
+		if next = 0; h.err == nil && h.Encrypted() {
+			next = h.Last + 1
+		}
+	}
+}
+
+func readHeaders(ctx context.Context, st objectstore.Store, files []bucket.File) ([]header, error) {
+	headers := make([]header, len(files))
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(headersAtOnce)
+	for i, f := range files {
+		g.Go(func() error {
+			h := &headers[i]
+			h.File = f
+			h.err = again(ctx, func() (err error) {
+				h.Header, err = objectlog.ReadHeader(ctx, st, f.Key)
+				return err
+			})
+			if objectlog.Damaged(h.err) || bucket.Gone(h.err) {
+				return nil
+			}
+			return h.err
+		})
+	}
+	return headers, g.Wait()
+}
