@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -17,33 +16,28 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// builds is the programs that the targets are, and what they share.
+// builds holds the programs of a run, and what its targets share.
 type builds struct {
-	dir  string // of everything
-	self string
-
-	gateway *gateway
-	tools   map[string]string // paths by name
-	sources []string          // directories of Netsy's sources, whose binaries are in bin-1, bin-2 …
-	started int               // how many targets have been
-
+	dir      string            // holds everything
+	programs map[string]string // paths by name
+	gateway  *gateway
+	started  int  // targets so far
 	profiled bool // Netsy's nodes serve profiles
 }
 
-func newBuilds(o options) (*builds, error) {
-	b := &builds{dir: o.dir, self: filepath.Join(o.dir, "bench"), profiled: o.profiles != "", tools: map[string]string{}}
-	program, err := os.ReadFile("/proc/self/exe") // a copy, as the pages of one that runs stay in the cache
+// newBuilds builds the node at once, so that a run that can't work fails before it prints anything.
+func newBuilds(ctx context.Context, dir string, o options) (*builds, error) {
+	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(os.MkdirAll(o.dir, 0o755), os.WriteFile(b.self, program, 0o755)); err != nil {
-		return nil, err
-	}
-	return b, uncache(b.self)
+	b := &builds{dir: dir, profiled: o.profiles != "", programs: map[string]string{}}
+	_, err = b.netsy(ctx, "netsy-node")
+	return b, err
 }
 
-// uncache drops a program from the page cache, as it is after a boot. What a linker has just written may lie there
-// in pieces of megabytes, which are mapped whole: all of the program would count as resident, used or not.
+// uncache drops a file from the page cache. Programs need that too: what a linker has just written may lie there in pieces
+// of megabytes, which are mapped whole, so that all of the program would count as resident.
 func uncache(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -52,46 +46,37 @@ func uncache(path string) error {
 	return errors.Join(f.Sync(), unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED), f.Close())
 }
 
-// here is where Netsy's source is.
-const here = "../.."
-
-// releaseProfile guided the compiler for some older commits, which -beside can name. They are built as they were released.
-const releaseProfile = "cmd/release.pgo"
-
-// netsy builds a program of Netsy's source, if what there is isn't up to date, and returns its path.
-func (b *builds) netsy(ctx context.Context, source, program string) (string, error) {
-	i := slices.Index(b.sources, source)
-	if i < 0 {
-		i, b.sources = len(b.sources), append(b.sources, source)
-	}
-	path := filepath.Join(b.dir, fmt.Sprintf("bin-%d", i+1), filepath.Base(program))
-	if b.tools[path] != "" {
+// netsy builds a program of this checkout, once, and returns its path. The Makefile sets the flags of a release.
+func (b *builds) netsy(ctx context.Context, program string) (string, error) {
+	if path := b.programs[program]; path != "" {
 		return path, nil
 	}
-	say("building %s in %s", program, source)
-	args := []string{"build", "-trimpath", "-tags", "disable_grpc_modules", "-o", path} // as released
-	if _, err := os.Stat(filepath.Join(source, releaseProfile)); err == nil {
-		args = append(args, "-pgo", releaseProfile)
+	say("building %s", program)
+	root, err := tools.Root()
+	if err != nil {
+		return "", err
 	}
+	path := filepath.Join(b.dir, program)
+	args := []string{"build", "-o", path}
 	if b.profiled {
-		overlay, err := b.withProfiles(source)
+		overlay, err := b.withProfiles(root)
 		if err != nil {
 			return "", err
 		}
 		args = append(args, "-overlay", overlay)
 	}
-	cmd := exec.CommandContext(ctx, "go", append(args, "./"+program)...)
-	cmd.Dir, cmd.Stderr = source, os.Stderr
+	cmd := exec.CommandContext(ctx, "go", append(args, "./cmd/"+program)...)
+	cmd.Dir, cmd.Stderr = root, progress
 	if err := cmd.Run(); err != nil {
 		return "", fmt.Errorf("building %s: %w", program, err)
 	}
-	b.tools[path] = path
+	b.programs[program] = path
 	return path, uncache(path)
 }
 
 // tool returns the path of another project's program, which is built once.
 func (b *builds) tool(name string) (string, error) {
-	if path := b.tools[name]; path != "" {
+	if path := b.programs[name]; path != "" {
 		return path, nil
 	}
 	say("building %s", name)
@@ -99,13 +84,13 @@ func (b *builds) tool(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	b.tools[name] = path
+	b.programs[name] = path
 	return path, uncache(path)
 }
 
 func (b *builds) close() {
 	if b.gateway != nil {
-		b.gateway.stop()
+		b.gateway.proc.kill()
 	}
 }
 
@@ -119,10 +104,12 @@ type gateway struct {
 const (
 	gatewayAccess, gatewaySecret = "netsy-bench", "netsy-bench-secret"
 	gatewayRegion                = "us-east-1"
+
+	noMetadata = "AWS_EC2_METADATA_DISABLED=true" // so that an SDK asks nobody but this server
 )
 
 func (g *gateway) env() []string {
-	return []string{"AWS_ACCESS_KEY_ID=" + gatewayAccess, "AWS_SECRET_ACCESS_KEY=" + gatewaySecret, "AWS_REGION=" + gatewayRegion}
+	return []string{"AWS_ACCESS_KEY_ID=" + gatewayAccess, "AWS_SECRET_ACCESS_KEY=" + gatewaySecret, "AWS_REGION=" + gatewayRegion, noMetadata}
 }
 
 // s3 is the S3 server, started when it is first needed.
@@ -143,8 +130,7 @@ func (b *builds) s3(ctx context.Context) (*gateway, error) {
 		return nil, err
 	}
 	cmd := exec.Command(bin, "--quiet", "--keep-alive", "--port", addrs[0], "--access", gatewayAccess, "--secret", gatewaySecret, "--region", gatewayRegion, "posix", g.root)
-	cmd.Stderr = progress
-	if g.proc, err = launch(cmd, interrupt{cmd}); err != nil {
+	if g.proc, err = launch(cmd, filepath.Join(b.dir, "s3.log")); err != nil {
 		return nil, err
 	}
 	b.gateway = g
@@ -155,11 +141,6 @@ func (b *builds) s3(ctx context.Context) (*gateway, error) {
 func (g *gateway) bucket(name string) (dir string, err error) {
 	dir = filepath.Join(g.root, name)
 	return dir, os.MkdirAll(dir, 0o755)
-}
-
-func (g *gateway) stop() {
-	g.proc.cmd.Process.Kill()
-	<-g.proc.ended
 }
 
 // Ports come from below the range that the kernel gives to outgoing connections, which could take

@@ -79,25 +79,24 @@ func TestLiesAreFound(t *testing.T) {
 	creates := func(s *liar) error {
 		w := s.worker(size)
 		for ; w.n < 20; w.n++ {
-			if err := w.create(ctx, []byte(prefix+string(rune('a'+w.n))), w.value); err != nil {
+			if err := create(load{size: size}).do(ctx, w); err != nil {
 				return err
 			}
 		}
 		return hasAll(prefix)(ctx, []*worker{w})
 	}
+	data := &dataset{size: size, revs: make([]int64, 1000)}
 	filled := &liar{}
-	if err := fill(load{size: size})(ctx, &worker{kv: filled, id: 1}); err != nil || len(filled.kvs) != 0 {
-		t.Fatalf("all workers fill: %v", err)
+	for i := range data.revs {
+		if err := (&worker{kv: filled, data: data}).update(ctx, i); err != nil {
+			t.Fatal(err)
+		}
 	}
-	for i := range listed {
-		key := readKey(size, i)
-		filled.kvs = append(filled.kvs, &mvccpb.KeyValue{Key: key, Value: readValue(size, key), ModRevision: 1})
-	}
-	gets := func(s *liar) error { s.kvs = filled.kvs; return s.worker(size).get(ctx, readKey(size, 7), size, false) }
-	pages := func(s *liar) error { s.kvs = filled.kvs; return page(ctx, s.worker(size), size, 50) }
-	counts := func(s *liar) error { s.kvs = filled.kvs; return count(load{size: size}).do(ctx, s.worker(size)) }
+	reader := func(s *liar) *worker { s.kvs = filled.kvs; return &worker{kv: s, data: data} }
+	gets := func(s *liar) error { return reader(s).get(ctx, 7) }
+	pages := func(s *liar) error { return reader(s).page(ctx, 100, 50, 100) }
 
-	for name, do := range map[string]func(*liar) error{"writes": writes, "creates": creates, "gets": gets, "pages": pages, "counts": counts} {
+	for name, do := range map[string]func(*liar) error{"writes": writes, "creates": creates, "gets": gets, "pages": pages} {
 		if err := do(&liar{}); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -128,7 +127,7 @@ func TestLiesAreFound(t *testing.T) {
 		"a key that nobody wrote":         {writes, &liar{kvs: []*mvccpb.KeyValue{{Key: []byte(prefix + "zz")}}}},
 		"a get of another value":          {gets, &liar{answers: otherValue}},
 		"a get of nothing":                {gets, &liar{answers: fewer}},
-		"a get of another key":            {gets, &liar{answers: lastly(func(kv *mvccpb.KeyValue) { kv.Key = readKey(size, 8) })}},
+		"a get of another key":            {gets, &liar{answers: lastly(func(kv *mvccpb.KeyValue) { kv.Key = dataKey(8) })}},
 		"a page that is short":            {pages, &liar{answers: fewer}},
 		"a page of other values":          {pages, &liar{answers: otherValue}},
 		"a page of short values":          {pages, &liar{answers: lastly(func(kv *mvccpb.KeyValue) { kv.Value = nil })}},
@@ -136,10 +135,34 @@ func TestLiesAreFound(t *testing.T) {
 		"a page that is out of order":     {pages, &liar{answers: func(r *pb.RangeResponse) { slices.Reverse(r.Kvs) }}},
 		"a page that says it is the last": {pages, &liar{answers: func(r *pb.RangeResponse) { r.More = false }}},
 		"a page from elsewhere":           {pages, &liar{answers: func(r *pb.RangeResponse) { r.Kvs = filled.kvs[:50] }}},
-		"a count that is wrong":           {counts, &liar{answers: func(r *pb.RangeResponse) { r.Count++ }}},
+		"a page of older writes":          {pages, &liar{answers: lastly(func(kv *mvccpb.KeyValue) { kv.ModRevision-- })}},
 	} {
 		if err := c.do(c.lies); err == nil {
 			t.Errorf("%s isn't found", name)
+		}
+	}
+}
+
+// replay is a watch stream that has one response.
+type replay struct {
+	watchStream
+	events []*mvccpb.Event
+}
+
+func (r *replay) Recv() (*pb.WatchResponse, error) { return &pb.WatchResponse{Events: r.events}, nil }
+
+func TestLiesOfTheLeaseWatchAreFound(t *testing.T) {
+	event := func(lease int, from, to int64) *mvccpb.Event {
+		return &mvccpb.Event{Kv: &mvccpb.KeyValue{Key: leaseKey(lease), ModRevision: to}, PrevKv: &mvccpb.KeyValue{ModRevision: from}}
+	}
+	a, b, c := event(0, 1, 2), event(1, 1, 3), event(0, 2, 4)
+	for name, events := range map[string][]*mvccpb.Event{
+		"": {a, b, c}, "missing": {b, c}, "missing at the end": {a, b}, "doubled": {a, b, b, c}, "out of order": {c, b, a},
+		"foreign": {a, b, c, event(2, 1, 5)}, "without a previous value": {a, {Kv: b.Kv}, c},
+	} {
+		events = append(events, &mvccpb.Event{Kv: &mvccpb.KeyValue{Key: []byte(leasePrefix + endMark)}})
+		if err := follow(&replay{events: events}, []int64{1, 1}, []int64{4, 3}); (err == nil) != (name == "") {
+			t.Errorf("events %q: %v", name, err)
 		}
 	}
 }

@@ -33,36 +33,46 @@ type worker struct {
 	rng   *rand.Rand
 	rev   map[string]int64 // mod revisions of keys that it alone writes
 	last  int64            // revision of its last write
-	blind bool             // the server keeps nothing, so what it answers means nothing
+	data  *dataset
 }
 
 // op is one request, or what a client does as one.
 type op func(ctx context.Context, w *worker) error
 
-// work is what clients do in a measurement. Nothing but do is measured.
+// work is what clients do in a measurement. Only do is measured.
 type work struct {
-	prepare op
-	do      op
-	check   func(ctx context.Context, ws []*worker) error // whether the servers have what they acknowledged
+	do    op
+	check func(ctx context.Context, ws []*worker) error // whether the servers have what they acknowledged
+}
+
+// workers connects the clients of a load, with as many connections to each member. The caller must call done.
+func (t *target) workers(l load) (ws []*worker, done func(), err error) {
+	members := len(t.endpoints)
+	conns, err := t.dial(max(1, (l.clients/perConn+members-1)/members) * members)
+	if err != nil {
+		return nil, nil, err
+	}
+	for i := range l.clients {
+		w := newWorker(i, conns[i%len(conns)], l)
+		if l.clients < members {
+			w.kv = newInTurn(conns)
+		}
+		w.data = t.data
+		ws = append(ws, w)
+	}
+	return ws, func() { closeAll(conns) }, nil
 }
 
 // drive lets every client do one op after another, for the load's duration.
 func drive(ctx context.Context, t *target, l load, k work) (sample, error) {
-	members := len(t.Endpoints)
-	conns, err := t.dial(max(1, (l.clients/perConn+members-1)/members) * members) // as many to each
-	defer closeAll(conns)
+	workers, done, err := t.workers(l)
 	if err != nil {
 		return sample{}, err
 	}
-	workers := make([]*worker, l.clients)
-	for i := range workers {
-		workers[i] = newWorker(i, conns[i%len(conns)], l)
-		if l.clients < members {
-			workers[i].kv = newInTurn(conns)
-		}
-		workers[i].blind = t.name == noopName
-	}
-	if err := each(ctx, workers, k.prepare); err != nil {
+	defer done()
+	corpus() // made, like the connections, before the measurement begins
+	err = each(ctx, workers, func(ctx context.Context, w *worker) error { _, err := w.list(ctx, []byte("/"), nil, 0); return err })
+	if err != nil {
 		return sample{}, err
 	}
 	m, err := begin(ctx, t)
@@ -74,7 +84,7 @@ func drive(ctx context.Context, t *target, l load, k work) (sample, error) {
 		return sample{}, err
 	}
 	s, err := m.end(took)
-	if err == nil && k.check != nil && t.name != noopName {
+	if err == nil && k.check != nil {
 		err = k.check(ctx, workers)
 	}
 	return s, err
@@ -82,7 +92,7 @@ func drive(ctx context.Context, t *target, l load, k work) (sample, error) {
 
 // inTurn sends each request on the next connection. So few clients speak to all members, whichever leads.
 type inTurn struct {
-	pb.KVClient // for requests that no load has
+	pb.KVClient // for the other requests
 	members     []pb.KVClient
 	sent        atomic.Int64
 }
@@ -140,9 +150,6 @@ func text(rng *rand.Rand, size int) []byte {
 
 // each runs f for all workers at once, and returns the first error.
 func each(ctx context.Context, workers []*worker, f op) error {
-	if f == nil {
-		return nil
-	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var wg sync.WaitGroup

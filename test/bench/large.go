@@ -3,333 +3,299 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
-	"io/fs"
-	"os"
 	"os/exec"
-	"path/filepath"
-	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
 
-// largeResult is what a cluster needs, and how long things take, as it grows.
-type largeResult struct {
-	Target string       `json:"target"`
-	Size   int          `json:"value_bytes"`
-	Steps  []*largeStep `json:"steps"`
-	Err    string       `json:"error,omitempty"`
+// largeRun fills Netsy with much data, and then does one thing after another with it. Each step is a row of its table.
+type largeRun struct {
+	nodes, keys, size int
+	renewals          renewals
+
+	t    *target
+	have int // keys written so far
 }
 
-// largeStep is all that is measured with one number of keys.
-type largeStep struct {
-	Keys   int           `json:"keys"`
-	Added  int           `json:"keys_added"` // since the step before
-	Rate   float64       `json:"filled_per_second"`
-	Memory []residence   `json:"memory"` // of each node
-	Disk   int64         `json:"disk"`   // of one node's data directory
-	Bucket int64         `json:"bucket"`
-	Done   []largeAction `json:"done"`
+// step is one row of a large run. Its function returns the figures.
+type step struct {
+	what string
+	do   func(context.Context) (string, error)
 }
 
-// largeAction is something done to the whole data while writes go on.
-type largeAction struct {
-	What  string        `json:"what"`
-	Took  time.Duration `json:"took_ns"`
-	Write time.Duration `json:"longest_write_ns"` // of one client, who queues behind the others
-	Pause time.Duration `json:"longest_pause_ns"` // in which no client's write was answered
+const largePrefix = "/registry/large/"
+
+// largeKey returns the i-th key. Keys that are written one after another lie far apart in a list.
+func largeKey(i int) []byte { return fmt.Appendf(nil, "%s%08x", largePrefix, scatter(i)) }
+
+func (o options) large() *largeRun {
+	return &largeRun{nodes: o.largeNodes, keys: o.largeKeys, size: o.largeSize, renewals: renewals{o.leases, o.renewFor, o.profiles}}
 }
 
-const (
-	fillClients = 16
-	fillPuts    = 100 // in a transaction
-	largePrefix = "/registry/large/"
-)
-
-// largest is what the node with most memory has.
-func (s *largeStep) largest() (most int64) {
-	for _, m := range s.Memory {
-		most = max(most, m.RSS)
-	}
-	return most
+// cluster is the run with three nodes, which has less data because each node holds a copy.
+func (o options) cluster() *largeRun {
+	l := o.large()
+	l.nodes, l.keys, l.renewals.duration = 3, max(1, l.keys/10), l.renewals.duration/5
+	return l
 }
 
-// measureLarge fills Netsy with a hundredth of the keys, a tenth and all, and does each time what needs them all.
+// room estimates the bytes of disk that the run needs. The bucket stays small, because the values repeat.
+func (l *largeRun) room() int64 {
+	node := int64(l.keys)*int64(l.size+100)*5/4 + l.renewals.room()
+	return node*int64(l.nodes) + int64(l.keys)*300 + 3*l.renewals.room()
+}
+
+func measureCluster(ctx context.Context, b *builds, o options, r *results) error {
+	l := o.cluster()
+	return l.run(ctx, b, o, r, append(l.growTo(l.keys), l.renew()))
+}
+
 func measureLarge(ctx context.Context, b *builds, o options, r *results) error {
-	for _, k := range o.kinds() {
-		if k.source != here || len(o.targets) == 0 && k.name != "netsy-3" {
-			continue
-		}
-		compactor, err := b.netsy(ctx, here, "cmd/netsy-compactor")
-		if err != nil {
-			return err
-		}
-		t, err := b.fresh(ctx, k)
-		if err != nil {
-			return err
-		}
-		l := &largeResult{Target: k.name, Size: o.sizes[0]}
-		err = l.room(r.Machine.Free, o.largeKeys, len(t.procs))
-		for _, keys := range []int{o.largeKeys / 100, o.largeKeys / 10, o.largeKeys} {
-			if err == nil {
-				err = l.grow(ctx, compactor, t, keys)
-			}
-		}
-		t.end()
+	compactor, err := b.netsy(ctx, "netsy-compactor")
+	if err != nil {
+		return err
+	}
+	l := o.large()
+	steps := append(l.growTo(max(1, l.keys/10)), l.growTo(l.keys)...)
+	return l.run(ctx, b, o, r, append(steps,
+		step{"work in the background after that", l.awaitIdle},
+		step{"cold list of everything", l.listCold},
+		step{fmt.Sprintf("%d clients list at once", listers), l.listAtOnce},
+		l.renew(),
+		step{"snapshot, by the compactor", func(ctx context.Context) (string, error) { return l.snapshot(ctx, compactor) }},
+		step{"start on an empty disk", l.restart(emptyDisk)},
+	))
+}
+
+// growTo returns the steps that are done at each size. The kill comes first, while the node is still busy with the fill.
+func (l *largeRun) growTo(keys int) []step {
+	return []step{
+		{fmt.Sprintf("**fill to %s keys**, %s", grouped(keys), gb(int64(keys*l.size))), func(ctx context.Context) (string, error) {
+			return l.fill(ctx, keys)
+		}},
+		{"memory and disk of a node", l.footprint},
+		{"start after kill -9", l.restart(killed)},
+		{"start after a clean stop", l.restart(cleanStop)},
+	}
+}
+
+func (l *largeRun) renew() step {
+	return step{l.renewals.String(), func(ctx context.Context) (string, error) { return l.renewals.run(ctx, l.t) }}
+}
+
+func (l *largeRun) run(ctx context.Context, b *builds, o options, r *results, steps []step) (err error) {
+	if err := checkRoom(b.dir, l.room()); err != nil {
+		return err
+	}
+	title, in := nodesText(l.nodes), newStorage(inDirectory)
+	if l.nodes == 1 {
+		title, in = title+" with a loss window", withWindow(in, "0")
+	}
+	if l.t, err = b.fresh(ctx, kind{"netsy", "Netsy on a directory", netsyNodes(l.nodes, in)}); err != nil {
+		return err
+	}
+	defer l.t.end()
+	table := newTable(o.out, fmt.Sprintf("%s, values of %s bytes", title, grouped(l.size)), "step", "result")
+	for _, s := range steps {
+		say("%s: %s", title, s.what)
+		figures, err := l.attempt(ctx, s)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		if err != nil {
-			l.Err = err.Error()
+			figures = r.fail(title+": "+s.what, err)
 		}
-		r.Large = append(r.Large, l)
-	}
-	printLarge(o.out, r.Large)
-	return nil
-}
-
-// room refuses what the disk can't hold. Little of it is the bucket's: each client repeats its value, which compresses well.
-func (l *largeResult) room(free int64, keys, nodes int) error {
-	const page, besideValue, inBucket = 4096, 90, 200
-	row := l.Size + besideValue
-	if row < page {
-		row = page / (page / row) // SQLite doesn't split a row that fits into a page
-	}
-	if need := int64(keys) * int64(row*nodes+inBucket); need > free {
-		return fmt.Errorf("about %d GB are needed, and %d are free: choose -large-keys, -value or -dir", need>>30, free>>30)
+		table.row(s.what, figures)
 	}
 	return nil
 }
 
-func (l *largeResult) grow(ctx context.Context, compactor string, t *target, keys int) error {
-	had := 0
-	if n := len(l.Steps); n > 0 {
-		had = l.Steps[n-1].Keys
+// attempt does a step. It first starts the nodes that an earlier step has left dead.
+func (l *largeRun) attempt(ctx context.Context, s step) (string, error) {
+	for i, p := range l.t.procs {
+		if !p.running() {
+			again, err := p.again()
+			if err != nil {
+				return "", err
+			}
+			l.t.procs[i] = again
+		}
 	}
-	s := &largeStep{Keys: keys, Added: keys - had}
-	l.Steps = append(l.Steps, s)
-	leader, err := t.leader(ctx)
+	if err := l.t.await(ctx, startTimeout, l.t.votersReady); err != nil {
+		return "", fmt.Errorf("before the step: %w", err)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	var guard sync.WaitGroup
+	defer guard.Wait()
+	defer cancel(nil)
+	guard.Go(func() { cancel(awaitShortage(ctx, l.t.dir)) })
+	return s.do(ctx)
+}
+
+// awaitShortage returns once the machine is about to run out of memory or disk, so that a step fails and not the machine.
+func awaitShortage(ctx context.Context, dir string) error {
+	const reserve = 1 << 30
+	for pause(ctx, 100*time.Millisecond) == nil {
+		if free, err := freeBytes(dir); err == nil && free < reserve/2 {
+			return errors.New("the disk is nearly full")
+		}
+		if memoryOfMachine("MemAvailable:") < reserve {
+			return errors.New("the machine is nearly out of memory")
+		}
+	}
+	return nil
+}
+
+// fill writes keys in transactions until there are as many as asked for. It compacts now and then, as kube-apiserver does.
+func (l *largeRun) fill(ctx context.Context, keys int) (string, error) {
+	const clients, puts, compactEvery = 16, 100, 100_000
+	ws, done, err := l.t.workers(load{clients: clients, size: l.size})
 	if err != nil {
-		return err
+		return "", err
 	}
-	other := (leader + 1) % len(t.procs) // the node that is killed: a replica, if there is one
-	var answers gaps
-	actions := []struct {
-		what string
-		do   func(context.Context) error
-	}{
-		{"fill", func(ctx context.Context) error { return l.fill(ctx, t, had, keys, &answers) }},
-		{"list", func(ctx context.Context) error { return listLarge(ctx, t, leader, keys) }},
-		{"compact", func(ctx context.Context) error { return compactNow(ctx, t, leader) }},
-		{"snapshot", func(ctx context.Context) error { return t.snapshot(ctx, compactor) }},
-		{"restart", func(ctx context.Context) error { return t.replace(ctx, other, false) }},
-		{"empty disk", func(ctx context.Context) error { return t.replace(ctx, other, true) }},
-	}
-	for _, a := range actions {
-		say("%s with %d keys: %s", t.name, keys, a.what)
-		took, write, err := t.beside(ctx, leader, &answers, a.do)
-		if err != nil {
-			return fmt.Errorf("%s: %w", a.what, err)
-		}
-		done := largeAction{a.what, took, write, answers.longest}
-		say("%s took %v; longest pause %v, longest write %v", a.what, took.Round(100*time.Millisecond), done.Pause.Round(time.Millisecond), write.Round(time.Millisecond))
-		s.Done = append(s.Done, done)
-		if a.what != "fill" {
-			continue
-		}
-		s.Rate = float64(s.Added) / took.Seconds()
-		if s.Memory, err = settlingFully.settle(ctx, t); err != nil {
-			return err
-		}
-		s.Disk = sizeOf(filepath.Join(t.dir, nodeName(other)))
-	}
-	s.Bucket = sizeOf(filepath.Join(t.dir, "objects"))
-	return nil
-}
-
-// fill writes the keys from..to-1, in random-looking order, as keys come.
-func (l *largeResult) fill(ctx context.Context, t *target, from, to int, answers *gaps) error {
-	conns, err := t.dial(max(2, len(t.procs)))
-	defer closeAll(conns)
-	if err != nil {
-		return err
-	}
-	ws := make([]*worker, fillClients)
-	for i := range ws {
-		ws[i] = newWorker(i, conns[i%len(conns)], load{size: l.Size, round: from})
-	}
+	defer done()
 	var next atomic.Int64
-	next.Store(int64(from))
-	return each(ctx, ws, func(ctx context.Context, w *worker) error {
+	next.Store(int64(l.have))
+	write := func(ctx context.Context, w *worker) error {
 		for {
-			end := int(next.Add(fillPuts))
-			begin := end - fillPuts
-			if end = min(end, to); begin >= end {
+			first := int(next.Add(puts)) - puts
+			if first >= keys {
 				return nil
 			}
 			txn := &pb.TxnRequest{}
-			for i := begin; i < end; i++ {
-				put := &pb.PutRequest{Key: largeKey(i), Value: w.value}
-				txn.Success = append(txn.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}})
+			for i := first; i < min(first+puts, keys); i++ {
+				txn.Success = append(txn.Success, put(largeKey(i), w.value))
 			}
-			if err := patiently(ctx, func() error { _, err := w.kv.Txn(ctx, txn); return err }); err != nil {
+			var resp *pb.TxnResponse
+			err := retry(ctx, func() (err error) { resp, err = w.kv.Txn(ctx, txn); return err })
+			if err == nil && (first+puts)%compactEvery == 0 {
+				say("%s keys", grouped(first+puts))
+				err = compact(ctx, w.kv, resp.Header.Revision)
+			}
+			if err != nil {
 				return err
 			}
-			answers.note()
 		}
-	})
+	}
+	begun, added := time.Now(), keys-l.have
+	timeout := time.Minute + time.Duration(added)*time.Millisecond/2
+	if err := l.t.within(ctx, timeout, func(ctx context.Context) error { return each(ctx, ws, write) }); err != nil {
+		return "", err
+	}
+	l.have = keys
+	took := time.Since(begun)
+	return fmt.Sprintf("%s, %s keys a second", seconds(took), grouped(float64(added)/took.Seconds())), nil
 }
 
-// largeKey is the i-th key: each has a place of its own, and neighbours in time are none in order.
-func largeKey(i int) []byte {
-	const odd = 0x9E3779B1 // multiplying by it is a permutation of 32 bits
-	return fmt.Appendf(nil, "%s%08x", largePrefix, uint32(i)*odd)
-}
-
-// patiently repeats what the server refuses because it has too much to upload, or because its Primary changes.
-func patiently(ctx context.Context, do func() error) error {
+// retry repeats a request that the server refuses because it has too much to upload, or because its Primary changes.
+func retry(ctx context.Context, do func() error) error {
 	for {
 		err := do()
-		switch status.Code(err) {
-		case codes.ResourceExhausted, codes.Unavailable:
-		default:
+		if code := status.Code(err); code != codes.ResourceExhausted && code != codes.Unavailable {
 			return err
 		}
-		select {
-		case <-time.After(20 * time.Millisecond): // it can only be asked again
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		if pause(ctx, 20*time.Millisecond) != nil {
+			return err
 		}
 	}
 }
 
-// listLarge reads all keys in pages, as kube-apiserver does when it starts.
-func listLarge(ctx context.Context, t *target, member, want int) error {
-	c, err := t.connect(member)
-	if err != nil {
-		return err
+func compact(ctx context.Context, kv pb.KVClient, revision int64) error {
+	err := retry(ctx, func() error { _, err := kv.Compact(ctx, &pb.CompactionRequest{Revision: revision}); return err })
+	if errors.Is(rpctypes.Error(err), rpctypes.ErrCompacted) {
+		return nil
 	}
-	defer c.Close()
-	kv, got := pb.NewKVClient(c), 0
-	req := &pb.RangeRequest{Key: []byte(largePrefix), RangeEnd: end(largePrefix), Limit: 10_000}
-	for more := true; more; {
-		resp, err := kv.Range(ctx, req)
-		if err != nil {
-			return err
-		}
-		got, more = got+len(resp.Kvs), resp.More
-		if more {
-			req.Key, req.Revision = append(slices.Clone(resp.Kvs[len(resp.Kvs)-1].Key), 0), resp.Header.Revision
-		}
-	}
-	if got != want {
-		return fmt.Errorf("%d keys are there, of %d", got, want)
-	}
-	return nil
-}
-
-func compactNow(ctx context.Context, t *target, member int) error {
-	c, err := t.connect(member)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	kv := pb.NewKVClient(c)
-	resp, err := kv.Range(ctx, &pb.RangeRequest{Key: []byte("/")})
-	if err != nil {
-		return err
-	}
-	_, err = kv.Compact(ctx, &pb.CompactionRequest{Revision: resp.Header.Revision, Physical: true})
 	return err
 }
 
-// snapshot lets the compactor make one.
-func (t *target) snapshot(ctx context.Context, compactor string) error {
-	cmd := exec.CommandContext(ctx, compactor, "--once", "--dir", t.dir, "-o", "json")
-	cmd.Dir, cmd.Env = t.dir, append(os.Environ(), "NETSY_CONFIG=cluster.json", "NETSY_LOG_LEVEL=warn")
-	cmd.Stderr = progress
+// errNotFilled is the result of the steps that need to know the number of keys, after a fill that failed.
+var errNotFilled = errors.New("no fill has succeeded")
+
+func (l *largeRun) footprint(context.Context) (string, error) {
+	if l.have == 0 {
+		return "", errNotFilled
+	}
+	disk := l.t.disk()
+	return fmt.Sprintf("%s of memory; %s of disk, %.2f × the values", mib(l.t.largest().RSS), gb(disk), float64(disk)/float64(l.have*l.size)), nil
+}
+
+// restart returns the step that restarts a replica, or the only node, and then makes it the Primary.
+func (l *largeRun) restart(how stopKind) func(context.Context) (string, error) {
+	return func(ctx context.Context) (string, error) {
+		node, err := l.t.replica(ctx)
+		if err != nil {
+			return "", err
+		}
+		ready, err := l.t.restart(ctx, node, how)
+		if err != nil {
+			return "", err
+		}
+		memory := residenceOf(l.t.procs[node].cmd.Process.Pid).RSS
+		write, err := l.t.firstWrite(ctx, node)
+		if err != nil {
+			return "", fmt.Errorf("ready after %s, but its first write: %w", seconds(ready), err)
+		}
+		return fmt.Sprintf("ready after %s with %s; its first write as Primary takes %s", seconds(ready), mib(memory), seconds(write)), l.count(ctx, node)
+	}
+}
+
+// count checks that a node has all keys.
+func (l *largeRun) count(ctx context.Context, node int) error {
+	c, err := l.t.connect(node)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return l.t.within(ctx, time.Minute, func(ctx context.Context) error {
+		n, err := (&worker{kv: pb.NewKVClient(c)}).count(ctx, []byte(largePrefix), end(largePrefix))
+		if err == nil && n < int64(l.have) { // a fill that failed leaves more
+			err = fmt.Errorf("%d keys were written, and %d are there", l.have, n)
+		}
+		return err
+	})
+}
+
+// awaitIdle waits until the nodes have finished what they do after a start, which would slow the next steps down.
+func (l *largeRun) awaitIdle(ctx context.Context) (string, error) {
+	const interval, timeout = time.Second, 3 * time.Minute
+	for begun := time.Now(); time.Since(begun) < timeout; {
+		before, err := l.t.used()
+		if err := errors.Join(err, pause(ctx, interval)); err != nil {
+			return "", err
+		}
+		after, err := l.t.used()
+		if err != nil {
+			return "", err
+		}
+		if after.servers()-before.servers() < interval/25 {
+			return "ends after " + seconds(max(0, time.Since(begun)-interval)), nil
+		}
+	}
+	return "goes on after " + seconds(timeout), nil
+}
+
+// snapshot lets the compactor write one, which a node with an empty disk then loads.
+func (l *largeRun) snapshot(ctx context.Context, compactor string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, compactor, "--once", "--dir", l.t.dir, "-o", "json")
+	cmd.Dir, cmd.Env, cmd.Stderr = l.t.dir, append(cmd.Environ(), "NETSY_CONFIG=cluster.json", "NETSY_LOG_LEVEL=warn"), progress
+	begun := time.Now()
 	out, err := cmd.Output()
 	if err != nil {
-		return err
+		return "", errors.Join(context.Cause(ctx), err)
 	}
 	var pass struct{ Written int64 }
-	if err := json.Unmarshal(out, &pass); err != nil {
-		return err
+	if err := json.Unmarshal(out, &pass); err != nil || pass.Written == 0 {
+		return "", fmt.Errorf("the compactor wrote no snapshot: %s", out)
 	}
-	if pass.Written == 0 {
-		return fmt.Errorf("the compactor made none: %s", out)
-	}
-	return nil
-}
-
-// replace kills a node and starts it again, on the same disk or on an empty one, and waits until it is ready.
-func (t *target) replace(ctx context.Context, i int, empty bool) error {
-	p := t.procs[i]
-	if err := p.cmd.Process.Kill(); err != nil {
-		return err
-	}
-	<-p.ended
-	if empty {
-		if err := os.RemoveAll(filepath.Join(t.dir, nodeName(i))); err != nil {
-			return err
-		}
-	}
-	n, err := t.again(i)
-	if err != nil {
-		return err
-	}
-	t.procs[i] = n.procs[0]
-	return t.await(ctx, time.Hour, func(ctx context.Context) error {
-		_, err := fetchPage(ctx, t.health[i]+"/readyz")
-		return err
-	})
-}
-
-// sizeOf adds up the files below dir; what vanishes meanwhile isn't counted.
-func sizeOf(dir string) (n int64) {
-	filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return nil
-		}
-		if info, err := d.Info(); err == nil {
-			n += info.Size()
-		}
-		return nil
-	})
-	return n
-}
-
-func printLarge(out io.Writer, ls []*largeResult) {
-	for _, l := range ls {
-		fmt.Fprintf(out, "\n%s as it grows, values of %d bytes; in brackets the longest pause of all writes meanwhile, and the longest write\n", l.Target, l.Size)
-		w := newTable(out)
-		fmt.Fprint(w, "keys\tfilled/s\tlargest node MiB\tmore/key\tits disk GB\tbucket GB\t")
-		if len(l.Steps) > 0 {
-			for _, a := range l.Steps[0].Done {
-				fmt.Fprintf(w, "%s\t", a.What)
-			}
-		}
-		fmt.Fprintln(w)
-		for i, s := range l.Steps {
-			more := "-"
-			if i > 0 {
-				more = fmt.Sprint((s.largest() - l.Steps[i-1].largest()) / int64(s.Added))
-			}
-			fmt.Fprintf(w, "%d\t%.0f\t%s\t%s\t%.1f\t%.1f\t", s.Keys, s.Rate, mib(s.largest()), more, float64(s.Disk)/1e9, float64(s.Bucket)/1e9)
-			for _, a := range s.Done {
-				fmt.Fprintf(w, "%v (%v, %v)\t", a.Took.Round(100*time.Millisecond), a.Pause.Round(time.Millisecond), a.Write.Round(time.Millisecond))
-			}
-			fmt.Fprintln(w)
-		}
-		w.Flush()
-		if l.Err != "" {
-			fmt.Fprintf(out, "%s: %s\n", l.Target, l.Err)
-		}
-	}
-	fmt.Fprintln(out, "more/key: bytes of memory by which that node grew for each key added. restart: a node killed and started again until it is ready; empty disk: the same without its data. Of several nodes it is a replica.")
+	return fmt.Sprintf("%s; the bucket then has %s", seconds(time.Since(begun)), gb(sizeOf(l.t.bucket))), nil
 }

@@ -2,7 +2,7 @@ package main
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -17,6 +17,8 @@ func (t *target) leader(ctx context.Context) (int, error) {
 	if t.leads == nil {
 		return 0, nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
 	for {
 		var failed error
 		for i := range t.procs {
@@ -28,24 +30,26 @@ func (t *target) leader(ctx context.Context) (int, error) {
 				failed = err
 			}
 		}
-		select {
-		case <-ctx.Done():
-			return 0, fmt.Errorf("no member leads: %w", failed)
-		case <-time.After(50 * time.Millisecond): // members can only be asked
+		if pause(ctx, 50*time.Millisecond) != nil {
+			return 0, errors.Join(errors.New("no member leads"), failed)
 		}
 	}
 }
 
 // byStatus asks as etcdctl endpoint status does.
 func byStatus(ctx context.Context, t *target, member int) (bool, error) {
-	c, err := t.connect(member)
-	if err != nil {
-		return false, err
-	}
-	defer c.Close()
-	s, err := pb.NewMaintenanceClient(c).Status(ctx, &pb.StatusRequest{})
+	s, err := t.status(ctx, member)
 	if err != nil {
 		return false, err
 	}
 	return s.Leader != 0 && s.Leader == s.Header.GetMemberId(), nil
+}
+
+func (t *target) status(ctx context.Context, member int) (*pb.StatusResponse, error) {
+	c, err := t.connect(member)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	return pb.NewMaintenanceClient(c).Status(ctx, &pb.StatusRequest{})
 }

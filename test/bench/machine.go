@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -25,8 +24,6 @@ type machine struct {
 	Memory    int64         `json:"memory_bytes"`
 	Kernel    string        `json:"kernel"`
 	LoadAvg   string        `json:"load_average"`
-	Dir       string        `json:"dir"`
-	Free      int64         `json:"free_bytes"`       // there
 	SyncP50   time.Duration `json:"fdatasync_p50_ns"` // of an append of 4 KiB
 	SyncP99   time.Duration `json:"fdatasync_p99_ns"`
 	Go        string        `json:"go"`
@@ -43,28 +40,26 @@ func machineOf(ctx context.Context, dir string) (m machine, err error) {
 	model, _, _ = bytes.Cut(model, []byte("\n"))
 	kernel, _ := os.ReadFile("/proc/sys/kernel/osrelease")
 	average, _ := os.ReadFile("/proc/loadavg")
-	memory, _ := os.ReadFile("/proc/meminfo")
+	average, _, _ = bytes.Cut(average, []byte(" ")) // of the last minute
 	m = machine{
-		Date: time.Now().UTC().Truncate(time.Second), CPU: string(model), Cores: runtime.NumCPU(), Memory: kilobytes(memory, "MemTotal:"),
-		Kernel: strings.TrimSpace(string(kernel)), LoadAvg: strings.TrimSpace(string(average)), Dir: dir, Go: runtime.Version(),
-		Netsy: output(ctx, "", "git", "describe", "--tags", "--always", "--dirty"), Etcd: moduleVersion("go.etcd.io/etcd/server/v3"),
-		Kine:      output(ctx, "../kubernetes", "go", "list", "-m", "-f", "{{.Version}}", "github.com/k3s-io/kine"),
-		T4:        output(ctx, "../tools/t4", "go", "list", "-m", "-f", "{{.Version}}", "github.com/t4db/t4"),
-		Versitygw: output(ctx, "", "go", "list", "-m", "-f", "{{.Version}}", "github.com/versity/versitygw"),
+		Date: time.Now().UTC().Truncate(time.Second), CPU: string(model), Cores: runtime.NumCPU(), Memory: memoryOfMachine("MemTotal:"),
+		Kernel: strings.TrimSpace(string(kernel)), LoadAvg: string(average), Go: runtime.Version(),
+		Netsy:     output(ctx, "", "git", "describe", "--tags", "--always", "--dirty"),
+		Etcd:      moduleVersion(ctx, "", "go.etcd.io/etcd/server/v3"),
+		Kine:      moduleVersion(ctx, "../kubernetes", "github.com/k3s-io/kine"),
+		T4:        moduleVersion(ctx, "../tools/t4", "github.com/t4db/t4"),
+		Versitygw: moduleVersion(ctx, "", "github.com/versity/versitygw"),
 	}
-	var fs unix.Statfs_t
-	if err := unix.Statfs(dir, &fs); err != nil {
-		return m, err
-	}
-	m.Free = int64(fs.Bavail) * fs.Bsize
 	m.SyncP50, m.SyncP99, err = syncTimes(dir)
 	return m, err
 }
 
 func (m machine) print(out io.Writer) {
-	fmt.Fprintf(out, "%s; %d cores, %s; %d GiB; Linux %s; load average %s\n", m.Date.Format(time.RFC3339), m.Cores, m.CPU, m.Memory>>30, m.Kernel, m.LoadAvg)
-	fmt.Fprintf(out, "%s: %d GiB free; fdatasync of an append of 4 KiB takes %v (p99 %v)\n", m.Dir, m.Free>>30, short(m.SyncP50), short(m.SyncP99))
-	fmt.Fprintf(out, "Netsy %s; etcd %s; kine %s; T4 %s; versitygw %s; %s\n", m.Netsy, m.Etcd, m.Kine, m.T4, m.Versitygw, m.Go)
+	t := newTable(out, "The run", "", "")
+	t.row("date", m.Date.Format("2006-01-02 15:04 UTC"))
+	t.row("machine", fmt.Sprintf("%d cores of %s, %d GiB, Linux %s; load average %s", m.Cores, m.CPU, m.Memory>>30, m.Kernel, m.LoadAvg))
+	t.row("disk", fmt.Sprintf("fdatasync after an append of 4 KiB takes %s µs (p99 %s µs)", micros(m.SyncP50), micros(m.SyncP99)))
+	t.row("programs", fmt.Sprintf("Netsy %s, etcd %s, T4 %s, kine %s, versitygw %s, %s", m.Netsy, m.Etcd, m.T4, m.Kine, m.Versitygw, m.Go))
 }
 
 // output is what a command says, or that it isn't known.
@@ -78,18 +73,9 @@ func output(ctx context.Context, dir string, name string, args ...string) string
 	return strings.TrimSpace(string(b))
 }
 
-// moduleVersion is the version of a module in this program.
-func moduleVersion(path string) string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "unknown"
-	}
-	for _, m := range info.Deps {
-		if m.Path == path {
-			return m.Version
-		}
-	}
-	return "unknown"
+// moduleVersion returns the version of a module that the module in dir requires.
+func moduleVersion(ctx context.Context, dir, path string) string {
+	return output(ctx, dir, "go", "list", "-m", "-f", "{{.Version}}", path)
 }
 
 // syncs is how many appends are timed.

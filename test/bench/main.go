@@ -1,9 +1,8 @@
-// Command bench measures Netsy beside etcd and kine in one run: the same load, the same
-// disk, TLS on all, interleaved, servers in processes of their own. README.md says how
-// to read it.
+// Command bench measures Netsy beside etcd, kine and T4 in one run, and prints the tables of docs/benchmarks.md.
+// README.md says how to read them.
 //
 //	go run . -quick
-//	go run . -targets etcd-3,netsy-3 -shapes create,update -clients 64
+//	go run . -run speed -nodes 3 -shapes create,update
 package main
 
 import (
@@ -23,130 +22,141 @@ import (
 )
 
 func main() {
-	if len(os.Args) > 1 && os.Args[1] == serveArg {
-		exit(serve(os.Args[2:]))
-	}
 	o, err := parse(os.Args[1:])
 	if errors.Is(err, flag.ErrHelp) {
 		return
 	}
 	if err == nil {
-		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-		defer stop()
+		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
 		err = run(ctx, o)
+		stop()
 	}
-	exit(err)
-}
-
-func exit(err error) {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
-	os.Exit(0)
 }
 
-// options is what is asked for.
+// options are the flags. Their usage texts explain them.
 type options struct {
-	targets, shapes []string // empty: all
-	clients         []int    // empty: what each shape has
-	sizes           []int    // of values, in bytes
-	duration        time.Duration
-	rounds          int
-	quick           bool
-	keys            int           // of the memory shape, twice
-	requestsFor     time.Duration // of the requests shape
-	largeKeys       int           // of the large shape, at its end
-	kubernetesNodes int           // of the kubernetes shape; it has thirty pods on each
-	kubernetesFor   time.Duration
-	dir             string
-	wearDir         string
-	json            string
-	profiles        string
-	beside          string    // directory of another source of Netsy; empty: none
-	out             io.Writer // of the tables
-}
+	studies, shapes, peers []string
+	nodes, clients         []int
+	quick                  bool
 
-func (o options) settling() settling {
-	if o.quick {
-		return settlingBriefly
-	}
-	return settlingFully
+	keys, size int
+	duration   time.Duration
+	rounds     int
+
+	largeKeys, largeSize, largeNodes int
+	leases                           int
+	renewFor                         time.Duration
+
+	wearDir string
+	wearFor time.Duration
+
+	dir, json, profiles, beside string
+	out                         io.Writer // receives the tables
 }
 
 func parse(args []string) (o options, err error) {
 	o.out = os.Stdout
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
-	list := func(name, usage string, into *[]string) {
-		f.Func(name, usage, func(s string) error { *into = strings.Split(s, ","); return nil })
+	names := func(name, usage string, known []string, into *[]string) {
+		f.Func(name, usage+": "+strings.Join(known, ","), func(s string) error {
+			*into = strings.Split(s, ",")
+			for _, n := range *into {
+				if !slices.Contains(known, n) {
+					return fmt.Errorf("there is no %q", n)
+				}
+			}
+			return nil
+		})
 	}
 	numbers := func(name, usage string, into *[]int) {
 		f.Func(name, usage, func(s string) error {
-			for _, p := range strings.Split(s, ",") {
-				n, err := strconv.Atoi(p)
-				if err != nil || n < 1 {
-					return fmt.Errorf("%q is not a number above 0", p)
+			for p := range strings.SplitSeq(s, ",") {
+				n, err := positive(p)
+				if err != nil {
+					return err
 				}
 				*into = append(*into, n)
 			}
 			return nil
 		})
 	}
-	list("targets", "servers, separated by commas (default all: "+strings.Join(kindNames(kinds), ",")+")", &o.targets)
-	f.StringVar(&o.beside, "beside", "", "directory of another checkout of Netsy, to measure that too, as beside, beside-s3 and beside-3")
-	list("shapes", "kinds of load (default all but wear, large and kubernetes: "+strings.Join(shapeNames(), ",")+")", &o.shapes)
-	numbers("clients", "concurrent clients, or watchers (default: what each shape has)", &o.clients)
-	numbers("value", "bytes of each value (default 1024)", &o.sizes)
-	f.DurationVar(&o.duration, "duration", 0, "length of a measurement (default 2s; 400ms with -quick)")
-	f.IntVar(&o.rounds, "rounds", 0, "measurements of each server, interleaved; the table has their medians (default 5; 3 with -quick)")
-	f.BoolVar(&o.quick, "quick", false, "fewer clients, shorter: minutes")
-	f.StringVar(&o.dir, "dir", "", "where the servers keep their data (default: a temporary directory); its disk counts")
-	f.StringVar(&o.wearDir, "wear-dir", "", "where they keep it for the wear shape: on a disk that nothing else uses")
-	f.StringVar(&o.json, "json", "", "file for all samples")
-	f.IntVar(&o.keys, "keys", 0, "keys of the memory shape, which has them once and twice (default 100000; 10000 with -quick)")
-	f.DurationVar(&o.requestsFor, "requests-for", 0, "how long the requests and wear shapes count (default 60s; 6s with -quick)")
-	f.IntVar(&o.largeKeys, "large-keys", 0, "keys of the large shape, which begins with a hundredth of them (default 10000000; 10000 with -quick)")
-	f.IntVar(&o.kubernetesNodes, "kubernetes-nodes", 0, "nodes of the kubernetes shape, with thirty pods on each (default 5000; 50 with -quick)")
-	f.DurationVar(&o.kubernetesFor, "kubernetes-for", 0, "how long the kubernetes shape lasts (default 30m; 10s with -quick)")
-	f.StringVar(&o.profiles, "profiles", "", "directory for profiles of Netsy in each last round: processor, allocations, heap, waiting")
+	number := func(name, usage string, into *int) {
+		f.Func(name, usage, func(s string) (err error) { *into, err = positive(s); return err })
+	}
+	names("run", "studies to run (default all; wear only with -wear-dir)", studyNames(), &o.studies)
+	f.BoolVar(&o.quick, "quick", false, "run everything at a small size, to see that it works")
+	f.StringVar(&o.dir, "dir", "", "`directory` on the disk to measure (default: the temporary directory)")
+	f.StringVar(&o.json, "json", "", "`file` for the samples of every round")
+	f.StringVar(&o.profiles, "profiles", "", "`directory` for profiles of Netsy's nodes; don't quote the figures of such a run")
+
+	names("shapes", "speed: kinds of load (default all)", shapeNames(), &o.shapes)
+	names("peers", "speed: other stores (default etcd, and T4 beside one node)", []string{etcdName, t4Name, kineName}, &o.peers)
+	f.StringVar(&o.beside, "beside", "", "speed: `path` of another netsy-node to compare with")
+	numbers("nodes", "speed, encryption: sizes of the clusters (default 3,1)", &o.nodes)
+	numbers("clients", "speed: concurrent clients, or watchers (default: each shape's own)", &o.clients)
+	number("keys", "speed, encryption: keys that each store is filled with (default 100000)", &o.keys)
+	number("value", "speed, encryption: bytes of a value (default 2048)", &o.size)
+	number("rounds", "how often each store is measured under each load (default 5)", &o.rounds)
+	f.DurationVar(&o.duration, "duration", 0, "length of one such measurement (default 1.5s)")
+
+	number("large-keys", "large: keys at the end; cluster has a tenth of them (default 10000000)", &o.largeKeys)
+	number("large-value", "large, cluster: bytes of a value (default 2000)", &o.largeSize)
+	number("large-nodes", "large: nodes, each with a copy of the data (default 1)", &o.largeNodes)
+	number("leases", "large, cluster: Lease objects, each renewed every 10 s (default 130000)", &o.leases)
+	f.DurationVar(&o.renewFor, "renew-for", 0, "large: how long the leases are renewed; cluster takes a fifth of that (default 10m)")
+
+	f.StringVar(&o.wearDir, "wear-dir", "", "wear: `directory` on a disk that nothing else uses")
+	f.DurationVar(&o.wearFor, "wear-for", 0, "wear: how long each store is written to (default 1m)")
 	if err := f.Parse(args); err != nil {
 		return o, err
 	}
+	if f.NArg() > 0 {
+		return o, fmt.Errorf("%q is no flag: name studies with -run, separated by commas", f.Arg(0))
+	}
 	o.setDefaults()
-	return o, errors.Join(checkNames("shapes", o.shapes, shapeNames()), checkNames("targets", o.targets, kindNames(o.known())))
+	return o, nil
+}
+
+func positive(s string) (int, error) {
+	n, err := strconv.Atoi(s)
+	if err != nil || n < 1 {
+		return 0, fmt.Errorf("%q is not a number above 0", s)
+	}
+	return n, nil
 }
 
 func (o *options) setDefaults() {
-	d := options{duration: fullDuration, rounds: 5, keys: 100_000, requestsFor: time.Minute, largeKeys: 10_000_000, kubernetesNodes: 5000, kubernetesFor: 30 * time.Minute}
+	d := options{
+		keys: 100_000, duration: 1500 * time.Millisecond, rounds: 5,
+		largeKeys: 10_000_000, leases: 130_000, renewFor: 10 * time.Minute, wearFor: time.Minute,
+	}
 	if o.quick {
-		d = options{duration: quickDuration, rounds: 3, keys: 10_000, requestsFor: 6 * time.Second, largeKeys: 10_000, kubernetesNodes: 50, kubernetesFor: 10 * time.Second}
+		d = options{
+			keys: 2000, duration: 200 * time.Millisecond, rounds: 2,
+			largeKeys: 100_000, leases: 1300, renewFor: 6 * time.Second, wearFor: 3 * time.Second,
+		}
 	}
-	if len(o.sizes) == 0 {
-		o.sizes = []int{1 << 10}
-	}
+	o.keys, o.size = cmp.Or(o.keys, d.keys), cmp.Or(o.size, 2048)
 	o.duration, o.rounds = cmp.Or(o.duration, d.duration), cmp.Or(o.rounds, d.rounds)
-	o.keys, o.requestsFor = cmp.Or(o.keys, d.keys), cmp.Or(o.requestsFor, d.requestsFor)
-	o.largeKeys, o.kubernetesNodes, o.kubernetesFor = cmp.Or(o.largeKeys, d.largeKeys), cmp.Or(o.kubernetesNodes, d.kubernetesNodes), cmp.Or(o.kubernetesFor, d.kubernetesFor)
+	o.largeKeys, o.largeSize, o.largeNodes = cmp.Or(o.largeKeys, d.largeKeys), cmp.Or(o.largeSize, 2000), cmp.Or(o.largeNodes, 1)
+	o.leases, o.renewFor, o.wearFor = cmp.Or(o.leases, d.leases), cmp.Or(o.renewFor, d.renewFor), cmp.Or(o.wearFor, d.wearFor)
+	if len(o.nodes) == 0 {
+		o.nodes = []int{3, 1}
+	}
 }
 
-func shapeNames() (names []string) {
-	for _, s := range shapes {
-		names = append(names, s.name)
-	}
-	for _, s := range studies {
-		names = append(names, s.name)
-	}
-	return names
-}
-
-// contains says whether a name is asked for; none asks for all.
+// contains reports whether a name is asked for. An empty list asks for all.
 func contains(names []string, name string) bool {
 	return len(names) == 0 || slices.Contains(names, name)
 }
 
-// progress is where people see what is being done; results go to standard output.
+// progress is where people see what is being done; the tables go to standard output.
 var progress = os.Stderr
 
 func say(format string, args ...any) {
-	fmt.Fprintf(progress, "%s "+format+"\n", append([]any{time.Now().Format("15:04:05")}, args...)...)
+	fmt.Fprintf(progress, "%s %s\n", time.Now().Format("15:04:05"), fmt.Sprintf(format, args...))
 }

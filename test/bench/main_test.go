@@ -1,51 +1,40 @@
 package main
 
 import (
-	"fmt"
-	"maps"
-	"net/http/httptest"
+	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
-// TestMain lets the test program be a server, as the program is.
-func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == serveArg {
-		exit(serve(os.Args[2:]))
-	}
-	os.Exit(m.Run())
-}
-
-// TestRun runs all loads shortly: each server must come to a figure.
+// TestRun runs the studies at a tiny size: each step must come to a figure.
 func TestRun(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it starts servers")
 	}
+	dir, samples := t.TempDir(), filepath.Join(t.TempDir(), "json")
+	o, err := parse([]string{
+		"-run", "speed,cluster,large", "-nodes", "3", "-keys", "600", "-clients", "2", "-duration", "20ms", "-rounds", "2",
+		"-large-keys", "1000", "-leases", "1000", "-renew-for", "3s", "-dir", dir, "-json", samples,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 	var out strings.Builder
-	dir := t.TempDir()
-	o := options{
-		targets: []string{noopName, "etcd-3", "netsy-3"}, clients: []int{2}, duration: 20 * time.Millisecond, rounds: 2, quick: true,
-		keys: 200, largeKeys: 300, kubernetesNodes: 5, kubernetesFor: 2 * time.Second, out: &out, dir: dir, json: filepath.Join(dir, "json"),
-	}
-	for _, s := range shapes {
-		o.shapes = append(o.shapes, s.name)
-	}
-	o.shapes = append(o.shapes, "memory", "large", "kubernetes")
-	o.setDefaults()
+	o.out = &out
 	if err := run(t.Context(), o); err != nil {
-		t.Errorf("%v", err)
+		t.Error(err)
+	}
+	wants := []string{
+		"etcd v3.6", "| × etcd |", "× the values", "start after kill -9 | ready after", "start after a clean stop | ready after",
+		"in sequence", "the node's memory goes from", "cores** for 100 a second", "start on an empty disk | ready after", "The run took",
 	}
 	for _, s := range shapes {
-		_, table, ok := strings.Cut(out.String(), "\n"+s.name+", 2 ")
-		table, _, _ = strings.Cut(table, "\n\n")
-		if !ok || !strings.Contains(table, "  etcd-3 ") || !strings.Contains(table, "  netsy-3 ") || strings.Contains(table, noopName+" ") != (s.name != "watch") {
-			t.Errorf("%s has no whole table:\n%s", s.name, table)
-		}
+		wants = append(wants, "\n| "+s.name+", 2 ")
 	}
-	for _, want := range []string{"etcd v", "fdatasync of an append", "others took at most", "compacted", "netsy-3 as it grows", "empty disk", "netsy-3 under a Kubernetes of 5 nodes and 150 pods", "The run took"} {
+	for _, want := range wants {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q isn't in the output", want)
 		}
@@ -53,83 +42,68 @@ func TestRun(t *testing.T) {
 	if t.Failed() {
 		t.Log(out.String())
 	}
-	left, err := filepath.Glob(filepath.Join(dir, "netsy-*"))
-	if err != nil || len(left) > 0 {
-		t.Errorf("data are left: %v, %v", left, err)
+	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
+		t.Errorf("files are left: %v, %v", left, err)
 	}
-	if b, err := os.ReadFile(o.json); err != nil || !strings.Contains(string(b), `"leader_cpu_ns"`) {
+	if b, err := os.ReadFile(samples); err != nil || !strings.Contains(string(b), `"leader_cpu_ns"`) {
 		t.Errorf("the samples: %v", err)
 	}
 }
 
-func TestPlan(t *testing.T) {
-	full, brief := options{}, options{quick: true}
-	full.setDefaults()
-	brief.setDefaults()
-	loads := func(o options) (n int) {
-		for _, jobs := range o.plan() {
-			n += len(jobs)
-			for _, j := range jobs {
-				if j.load.duration != o.duration || j.load.clients < 1 {
-					t.Errorf("%s: %+v", j.shape.name, j.load)
-				}
-			}
+func TestRunChecksForRoomFirst(t *testing.T) {
+	dir := t.TempDir()
+	o, err := parse([]string{"-large-keys", "1000000000000", "-dir", dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := run(t.Context(), o); err == nil || !strings.Contains(err.Error(), "-large-keys") {
+		t.Errorf("got %v", err)
+	}
+	if left, _ := os.ReadDir(dir); len(left) > 0 {
+		t.Errorf("files are left: %v", left)
+	}
+}
+
+// TestFailedLoadStopsNoOther: one of three stores fails under the first of two loads.
+func TestFailedLoadStopsNoOther(t *testing.T) {
+	rates := map[string]float64{"a": 3000, "b": 1000, "c": 1500}
+	j := job{shape: shape{name: "fake", run: func(_ context.Context, t *target, l load) (sample, error) {
+		if t.name == "b" && l.clients == 1 && l.round == 1 {
+			return sample{}, errors.New("wrong | answer\nand a log")
 		}
-		return n
+		if t.name == "a" {
+			return sample{Rate: rates["a"] * float64(1+l.round)}, nil
+		}
+		return sample{Rate: rates[t.name], Others: 0.1 * float64(l.clients)}, nil
+	}}}
+	jobs := []job{j, j}
+	jobs[0].load.clients, jobs[1].load.clients = 1, 2
+	var out strings.Builder
+	r := &results{}
+	r.compareAll(t.Context(), options{rounds: 3, out: &out}, "title", []*target{{name: "a"}, {name: "b"}, {name: "c"}}, jobs)
+	for _, want := range []string{
+		`| fake, 1 | 6,000 | **FAILED**: wrong \| answer | - | 1,500 | 4.00 (2.00 to 6.00) |`,
+		`| fake, 2 (disturbed) | 6,000 | 1,000 | 6.00 (3.00 to 9.00) | 1,500 | 4.00 (2.00 to 6.00) |`,
+	} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("no %s in%s", want, &out)
+		}
 	}
-	measuring := func(o options) time.Duration {
-		return time.Duration(loads(o)*o.rounds*len(kinds)) * o.duration
-	}
-	if d := measuring(full); d > 30*time.Minute || full.rounds < 5 {
-		t.Errorf("all loads take %v", d)
-	}
-	if d := measuring(brief); d > 150*time.Second || len(brief.plan()) != 1 {
-		t.Errorf("the quick loads take %v, in %d groups", d, len(brief.plan()))
+	if len(r.Failures) != 1 || r.err() == nil {
+		t.Errorf("failures: %q", r.Failures)
 	}
 }
 
 func TestParse(t *testing.T) {
-	for _, args := range [][]string{{"-shapes", "creat"}, {"-targets", "netsy,etc"}, {"-clients", "0"}, {"-value", "x"}} {
+	for _, args := range [][]string{
+		{"-shapes", "creat"}, {"-run", "speed,larg"}, {"-peers", "etc"}, {"-clients", "0"}, {"-value", "x"}, {"-keys", "-1"}, {"large"},
+	} {
 		if _, err := parse(args); err == nil {
 			t.Errorf("%v is taken", args)
 		}
 	}
-	o, err := parse([]string{"-quick", "-shapes", "memory,create", "-rounds", "7"})
-	if err != nil || o.rounds != 7 || o.duration != quickDuration || len(o.shapes) != 2 {
+	o, err := parse([]string{"-quick", "-shapes", "get,create", "-rounds", "7"})
+	if err != nil || o.rounds != 7 || o.largeKeys != 100_000 || len(o.jobs()) != 3 || o.runs("wear") || !o.runs("large") {
 		t.Errorf("%+v, %v", o, err)
-	}
-}
-
-func TestS3Kind(t *testing.T) {
-	for request, want := range map[string]string{
-		"GET /b?list-type=2&prefix=chunks": "list", "GET /b/k": "get", "HEAD /b/k": "stat", "PUT /b/k?x-id=PutObject": "put", "DELETE /b/k": "delete",
-		"POST /b/k?uploads=": "part POST", "PUT /b/k?uploadId=1&partNumber=1": "part PUT", "OPTIONS /": "OPTIONS",
-	} {
-		var method, url string
-		fmt.Sscan(request, &method, &url)
-		if got := s3Kind(httptest.NewRequest(method, url, nil)); got != want {
-			t.Errorf("%s is %s, want %s", request, got, want)
-		}
-	}
-}
-
-func TestCountsAreCompared(t *testing.T) {
-	before, after := map[string]int{"put": 3}, map[string]int{"put": 5, "get": 1}
-	if got, want := minusCounts(after, before), map[string]int{"put": 2, "get": 1}; !maps.Equal(got, want) {
-		t.Errorf("%v, want %v", got, want)
-	}
-	if got := nonZero(map[string]int{"put": 0, "get": 1}); !maps.Equal(got, map[string]int{"get": 1}) {
-		t.Errorf("%v", got)
-	}
-}
-
-func TestFailuresCount(t *testing.T) {
-	r := &results{
-		Loads:    []*result{{Err: "wrong"}, {Err: "skipped", skipped: true}, {}},
-		Memory:   []*memoryResult{{Err: "slow"}, {}},
-		Requests: []*requestResult{{Err: "differs"}}, Puts: []*putResult{{Err: "lost"}},
-	}
-	if n := r.failures(); n != 4 {
-		t.Errorf("%d failures, want 4", n)
 	}
 }

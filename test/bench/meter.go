@@ -18,10 +18,8 @@ type sample struct {
 	LeaderCPU time.Duration `json:"leader_cpu_ns"` // of the one that led when the measurement began
 	S3CPU     time.Duration `json:"s3_cpu_ns"`     // of the S3 server, if there is one
 	ClientCPU time.Duration `json:"client_cpu_ns"`
-	Leader    int           `json:"leader"`  // which member
-	Members   []residence   `json:"members"` // at the end
-	Others    float64       `json:"others"`  // share of the machine's processors that went to processes not under measurement
-	Stolen    float64       `json:"stolen"`  // share that the hypervisor gave to other machines
+	Others    float64       `json:"others"` // share of the machine's processors that went to processes not under measurement
+	Stolen    float64       `json:"stolen"` // share that the hypervisor gave to other machines
 }
 
 // used is what processors have done so far for those who take part in a measurement.
@@ -32,9 +30,17 @@ type used struct {
 	machine machineTime
 }
 
+// servers returns the processor time of all members.
+func (u used) servers() (sum time.Duration) {
+	for _, d := range u.members {
+		sum += d
+	}
+	return sum
+}
+
 func (t *target) used() (u used, err error) {
-	for _, pid := range t.pids() {
-		d, err := processorTime(pid)
+	for _, p := range t.procs {
+		d, err := processorTime(p.cmd.Process.Pid)
 		if err != nil {
 			return u, err
 		}
@@ -73,8 +79,7 @@ func begin(ctx context.Context, t *target) (*meter, error) {
 func (m *meter) end(took []time.Duration) (sample, error) {
 	elapsed := time.Since(m.begun)
 	after, err := m.t.used()
-	members, _, err2 := residences(m.t)
-	if err := errors.Join(err, err2); err != nil {
+	if err != nil {
 		return sample{}, err
 	}
 	if len(took) == 0 {
@@ -82,36 +87,16 @@ func (m *meter) end(took []time.Duration) (sample, error) {
 	}
 	slices.Sort(took)
 	n := time.Duration(len(took))
-	var server time.Duration
-	for i, d := range after.members {
-		server += d - m.before.members[i]
-	}
+	server := after.servers() - m.before.servers()
 	s3, client := after.s3-m.before.s3, after.client-m.before.client
 	others := after.machine.busy - m.before.machine.busy - server - s3 - client
 	there := elapsed * time.Duration(runtime.NumCPU())
 	return sample{
 		Ops: len(took), Rate: float64(n) / elapsed.Seconds(), P50: percentile(took, 50), P99: percentile(took, 99),
 		ServerCPU: server / n, LeaderCPU: (after.members[m.leader] - m.before.members[m.leader]) / n, S3CPU: s3 / n, ClientCPU: client / n,
-		Leader: m.leader, Members: members,
 		Others: share(others, there), Stolen: share(after.machine.stolen-m.before.machine.stolen, there),
 	}, nil
 }
 
 // share is a/b, and not below 0: the machine's time is counted in ticks.
 func share(a, b time.Duration) float64 { return max(0, float64(a)/float64(b)) }
-
-// leading is the memory of the member that led, following that of another: the mean of all others.
-func (s sample) leading() residence { return s.Members[s.Leader] }
-
-func (s sample) following() (r residence) {
-	n := int64(len(s.Members) - 1)
-	if n == 0 {
-		return r
-	}
-	for i, m := range s.Members {
-		if i != s.Leader {
-			r = r.plus(m)
-		}
-	}
-	return residence{RSS: r.RSS / n, Anon: r.Anon / n}
-}

@@ -31,13 +31,13 @@ func rusage(t *testing.T) time.Duration {
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
 }
 
-func TestMembersMemory(t *testing.T) {
-	s := sample{Leader: 1, Members: []residence{{RSS: 10, Anon: 1}, {RSS: 100, Anon: 50}, {RSS: 20, Anon: 3}}}
-	if l, f := s.leading(), s.following(); l.RSS != 100 || l.Anon != 50 || f.RSS != 15 || f.Anon != 2 {
-		t.Errorf("the leader has %+v, others %+v", l, f)
+func TestMachineTime(t *testing.T) {
+	m, err := parseMachineTime([]byte("cpu  10 20 30 40 50 60 70 80 90 100\ncpu0 1 1 1 1\n"))
+	if want := (machineTime{busy: 190 * tick, stolen: 80 * tick}); err != nil || m != want {
+		t.Errorf("%v, %v, want %v", m, err, want)
 	}
-	if f := (sample{Members: []residence{{RSS: 1}}}).following(); f.RSS != 0 {
-		t.Errorf("one member alone is followed by %+v", f)
+	if _, err := parseMachineTime([]byte("intr 1")); err == nil {
+		t.Error("any page is taken")
 	}
 }
 

@@ -16,21 +16,23 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// storage is where a cluster of Netsy's binaries keeps its objects: the section of the cluster
-// file, and what the environment has besides.
+// storage says where a cluster of Netsy keeps its objects, and with which settings.
 type storage struct {
-	section map[string]any
+	section map[string]any // the section "storage" of the cluster file
 	env     []string
-	server  int    // the S3 server's process; 0: there is none
-	bucket  string // its directory for the bucket
+	server  int    // the S3 server's process id; 0: there is none
+	bucket  string // the directory of the bucket
 
-	durability map[string]any // that section of the cluster file; nil: none
+	durability, encryption map[string]any // those sections of the cluster file; nil: none
 }
+
+// newStorage makes the storage of the target whose directory is dir.
+type newStorage = func(ctx context.Context, b *builds, dir string) (storage, error)
 
 // inDirectory keeps the objects in the target's directory.
 func inDirectory(_ context.Context, _ *builds, dir string) (storage, error) {
 	objects := filepath.Join(dir, "objects")
-	return storage{section: map[string]any{"provider": "file", "bucket_name": objects}}, os.MkdirAll(objects, 0o755)
+	return storage{section: map[string]any{"provider": "file", "bucket_name": objects}, bucket: objects}, os.MkdirAll(objects, 0o755)
 }
 
 // onS3 keeps them in a bucket of the S3 server, named like the target's directory.
@@ -49,117 +51,107 @@ func (g *gateway) storage(name, url string) (storage, error) {
 	return storage{section: section, env: g.env(), server: g.proc.cmd.Process.Pid, bucket: dir}, err
 }
 
+// withWindow gives a lone node a loss window of 5 s, and a commit interval.
+func withWindow(in newStorage, commitInterval string) newStorage {
+	return func(ctx context.Context, b *builds, dir string) (storage, error) {
+		s, err := in(ctx, b, dir)
+		s.durability = map[string]any{"window": "5s", "commit_interval": commitInterval}
+		return s, err
+	}
+}
+
 const benchCluster = "bench"
 
-// netsyNodes starts a cluster of Netsy's own binaries, as a user would: nodes with electors inside,
-// with the defaults, but for Compact being served.
-func netsyNodes(n int, in func(ctx context.Context, b *builds, dir string) (storage, error)) func(context.Context, *builds, kind, string) (*target, error) {
-	return func(ctx context.Context, b *builds, k kind, dir string) (*target, error) {
-		bin, err := b.netsy(ctx, k.source, "cmd/netsy-node")
+// netsyNodes starts nodes of this checkout with electors inside, as a user would. They have the defaults, and profile etcd.
+func netsyNodes(n int, in newStorage) starter {
+	return func(ctx context.Context, b *builds, t *target) error {
+		bin, err := b.netsy(ctx, "netsy-node")
 		if err != nil {
-			return nil, err
+			return err
 		}
-		ctl, err := b.netsy(ctx, here, "cmd/netsyctl")
+		return nodesOf(bin, n, in)(ctx, b, t)
+	}
+}
+
+// nodesOf is netsyNodes for any netsy-node.
+func nodesOf(bin string, n int, in newStorage) starter {
+	return func(ctx context.Context, b *builds, t *target) error {
+		bin, err := filepath.Abs(bin)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		s, err := in(ctx, b, dir)
+		s, err := in(ctx, b, t.dir)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		settings := map[string]any{"cluster_id": benchCluster, "storage": s.section, "etcd_api": "etcd"}
-		settings["snapshot"] = map[string]any{"threshold_records": 1} // a compactor runs only to make one
-		if s.durability != nil {
-			settings["durability"] = s.durability
+		t.s3, t.bucket, t.leads = s.server, s.bucket, byStatus
+		if err := errors.Join(s.writeClusterFile(t.dir), t.issueCertificates(ctx, b, n)); err != nil {
+			return err
 		}
-		config, err := json.Marshal(settings)
-		if err != nil {
-			return nil, err
-		}
-		if err := os.WriteFile(filepath.Join(dir, "cluster.json"), config, 0o644); err != nil {
-			return nil, err
-		}
-		certs := [][]string{{"ca", "--cluster-id", benchCluster}, {"client", "bench"}}
 		for i := range n {
-			certs = append(certs, []string{"node", "--dns", "localhost", "--ip", "127.0.0.1", nodeName(i)})
-		}
-		for _, args := range certs {
-			cmd := exec.CommandContext(ctx, ctl, append([]string{"cert"}, args...)...)
-			cmd.Dir = dir
-			if out, err := cmd.CombinedOutput(); err != nil {
-				return nil, fmt.Errorf("netsyctl cert %v: %w\n%s", args, err, out)
+			addrs, err := freeAddrs(5)
+			if err != nil {
+				return err
+			}
+			name := nodeName(i)
+			cmd := exec.Command(bin, "--with-elector")
+			cmd.Env = append(append(os.Environ(), s.env...),
+				"NETSY_CONFIG=cluster.json", "NETSY_NODE_ID="+name, "NETSY_DATA_DIR="+t.dataDir(i), "NETSY_LOG_LEVEL=warn",
+				"NETSY_TLS_CA="+t.cert("ca.crt"), "NETSY_TLS_CERT="+t.cert(name+".crt"), "NETSY_TLS_KEY="+t.cert(name+".key"),
+				"NETSY_BIND_CLIENT="+addrs[0], "NETSY_BIND_PEER="+addrs[1], "NETSY_BIND_ELECTION="+addrs[2], "NETSY_BIND_HEALTH="+addrs[3],
+				"NETSY_ADVERTISE_CLIENT="+addrs[0], "NETSY_ADVERTISE_PEER="+addrs[1], "NETSY_ADVERTISE_ELECTION="+addrs[2],
+				profilesEnv+"="+addrs[4])
+			if err := t.add(addrs[0], cmd); err != nil {
+				return err
+			}
+			t.health = append(t.health, "http://"+addrs[3])
+			if b.profiled && filepath.Dir(bin) == b.dir {
+				t.profiles = append(t.profiles, "http://"+addrs[4]+"/debug/pprof")
 			}
 		}
-		nodes, addrs := make([]*target, n), make([][]string, n)
-		for i := range nodes {
-			if addrs[i], err = freeAddrs(5); err != nil {
-				break
-			}
-			if nodes[i], err = b.node(k, bin, dir, i, addrs[i], s.env); err != nil {
-				break
-			}
-		}
-		t, err := together(k, nodes, err)
-		if err != nil {
-			return nil, err
-		}
-		t.s3, t.bucket = s.server, s.bucket
-		t.again = func(i int) (*target, error) { return b.node(k, bin, dir, i, addrs[i], s.env) }
-		if n > 1 {
-			t.leads = byStatus
-		}
-		return t, t.await(ctx, time.Minute, t.votersReady)
+		return t.await(ctx, time.Minute, t.votersReady)
 	}
 }
 
-func nodeName(i int) string { return fmt.Sprintf("node-%d", i+1) }
-
-// node starts a node; it takes part once it has found the others.
-func (b *builds) node(k kind, bin, dir string, i int, addrs, env []string) (*target, error) {
-	name, cert := nodeName(i), func(n string) string { return filepath.Join(dir, "certs", n) }
-	log, err := os.Create(filepath.Join(dir, name+".log"))
+func (s storage) writeClusterFile(dir string) error {
+	settings := map[string]any{"cluster_id": benchCluster, "storage": s.section, "etcd_api": "etcd"}
+	settings["snapshot"] = map[string]any{"threshold_records": 1} // a compactor runs only to make one
+	if s.durability != nil {
+		settings["durability"] = s.durability
+	}
+	if s.encryption != nil {
+		settings["encryption"] = s.encryption
+	}
+	file, err := json.Marshal(settings)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	defer log.Close()
-	cmd := exec.Command(bin, "--with-elector")
-	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, log, log
-	cmd.Env = append(append(os.Environ(), env...),
-		"NETSY_CONFIG=cluster.json", "NETSY_NODE_ID="+name, "NETSY_DATA_DIR="+filepath.Join(dir, name),
-		"NETSY_TLS_CA="+cert("ca.crt"), "NETSY_TLS_CERT="+cert(name+".crt"), "NETSY_TLS_KEY="+cert(name+".key"),
-		"NETSY_BIND_CLIENT="+addrs[0], "NETSY_BIND_PEER="+addrs[1], "NETSY_BIND_ELECTION="+addrs[2], "NETSY_BIND_HEALTH="+addrs[3],
-		"NETSY_ADVERTISE_CLIENT="+addrs[0], "NETSY_ADVERTISE_PEER="+addrs[1], "NETSY_ADVERTISE_ELECTION="+addrs[2], "NETSY_LOG_LEVEL=warn",
-		profilesEnv+"="+addrs[4])
-	p, err := launch(cmd, interrupt{cmd})
-	if err != nil {
-		return nil, err
-	}
-	t := &target{name: k.name, base: k.base, procs: []*process{p}, health: []string{"http://" + addrs[3]}}
-	t.access = access{Endpoints: []string{"https://" + addrs[0]}, CA: cert("ca.crt"), Cert: cert("client-bench.crt"), Key: cert("client-bench.key")}
-	if b.profiled {
-		t.profiles = []string{"http://" + addrs[4] + "/debug/pprof"}
-	}
-	return t, t.trust()
+	return os.WriteFile(filepath.Join(dir, "cluster.json"), file, 0o644)
 }
 
-// await waits until all members are ready, which their processes don't say by themselves.
-func (t *target) await(ctx context.Context, patience time.Duration, ready func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	for {
-		err := ready(ctx)
-		if err == nil {
-			return nil
-		}
-		if gone := t.ended(); gone != nil {
-			return gone
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%s isn't ready: %w", t.name, err)
-		case <-time.After(50 * time.Millisecond): // nodes can only be asked
+func (t *target) cert(file string) string { return filepath.Join(t.dir, "certs", file) }
+
+func (t *target) issueCertificates(ctx context.Context, b *builds, nodes int) error {
+	ctl, err := b.netsy(ctx, "netsyctl")
+	if err != nil {
+		return err
+	}
+	certs := [][]string{{"ca", "--cluster-id", benchCluster}, {"client", "bench"}, {"admin", "bench"}}
+	for i := range nodes {
+		certs = append(certs, []string{"node", "--dns", "localhost", "--ip", "127.0.0.1", nodeName(i)})
+	}
+	for _, args := range certs {
+		cmd := exec.CommandContext(ctx, ctl, append([]string{"cert"}, args...)...)
+		cmd.Dir = t.dir
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("netsyctl cert %v: %w\n%s", args, err, out)
 		}
 	}
+	if t.tls, err = clientTLS(t.cert("ca.crt"), t.cert("client-bench.crt"), t.cert("client-bench.key")); err != nil {
+		return err
+	}
+	t.admin, err = clientTLS(t.cert("ca.crt"), t.cert("admin-bench.crt"), t.cert("admin-bench.key"))
+	return err
 }
 
 // votersReady reports that nodes aren't ready, or that not all of several acknowledge writes.

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // profilesEnv names the address at which a node serves its profiles.
@@ -34,10 +36,6 @@ func init() {
 
 // withProfiles writes what go build -overlay needs to add profilesFile to netsy-node.
 func (b *builds) withProfiles(source string) (string, error) {
-	source, err := filepath.Abs(source)
-	if err != nil {
-		return "", err
-	}
 	file, overlay := filepath.Join(b.dir, "profiles.go"), filepath.Join(b.dir, "overlay.json")
 	replace, err := json.Marshal(map[string]any{"Replace": map[string]string{filepath.Join(source, "cmd/netsy-node/profiles.go"): file}})
 	return overlay, errors.Join(err, os.WriteFile(file, []byte(profilesFile), 0o644), os.WriteFile(overlay, replace, 0o644))
@@ -49,40 +47,36 @@ var during = map[string]string{
 	"cpu": "/profile?seconds=%d", "allocs": "/allocs?seconds=%d", "mutex": "/mutex?seconds=%d", "block": "/block?seconds=%d",
 }
 
-// profile takes profiles of all members meanwhile; the function that it returns waits for
-// them, and takes one of each heap as it is then.
-func profile(ctx context.Context, t *target, dir, name string, d time.Duration) (func() error, error) {
+// profile begins to take profiles of all members, if they serve any. The function that it returns waits for them, and
+// then takes one of each heap.
+func (t *target) profile(ctx context.Context, dir, load string, d time.Duration) (wait func() error) {
+	if len(t.profiles) == 0 {
+		return func() error { return nil }
+	}
 	leader, err := t.leader(ctx)
 	if err != nil {
-		return nil, err
+		return func() error { return err }
 	}
-	names := make([]string, len(t.profiles))
-	done := make(chan error, len(during)*len(names))
-	for i, url := range t.profiles {
-		names[i] = fmt.Sprintf("%s.%d", name, i+1)
-		if i == leader {
-			names[i] = name + ".leader"
+	file := func(member int, kind string) string {
+		who := nodeName(member)
+		if member == leader {
+			who = "leader"
 		}
+		return filepath.Join(dir, fmt.Sprintf("%s-%s.%s.%s.pprof", filepath.Base(t.dir), load, who, kind))
+	}
+	var g errgroup.Group
+	for i, url := range t.profiles {
 		for kind, page := range during {
-			go func() { // the returned function waits for it
-				done <- fetch(ctx, url+fmt.Sprintf(page, max(1, int(d.Seconds()))), filepath.Join(dir, names[i]+"."+kind+".pprof"))
-			}()
+			g.Go(func() error { return fetch(ctx, url+fmt.Sprintf(page, max(1, int(d.Seconds()))), file(i, kind)) })
 		}
 	}
-	return func() (err error) {
-		for range cap(done) {
-			err = errors.Join(err, <-done)
+	return func() error {
+		err := g.Wait()
+		for i, url := range t.profiles {
+			err = errors.Join(err, fetch(ctx, url+"/heap?gc=1", file(i, "heap")))
 		}
-		return errors.Join(err, heapProfiles(ctx, t, dir, names))
-	}, nil
-}
-
-// heapProfiles keeps what is on each member's heap, after a collection.
-func heapProfiles(ctx context.Context, t *target, dir string, names []string) (err error) {
-	for i, url := range t.profiles {
-		err = errors.Join(err, fetch(ctx, url+"/heap?gc=1", filepath.Join(dir, names[i]+".heap.pprof")))
+		return err
 	}
-	return err
 }
 
 // fetch keeps a page in a file.

@@ -1,135 +1,80 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
-	"os"
-	"text/tabwriter"
+	"slices"
+	"strings"
 	"time"
 )
 
-// results are everything that a run measured.
-type results struct {
-	Machine  machine          `json:"machine"`
-	Begun    time.Time        `json:"begun"`
-	Loads    []*result        `json:"loads,omitempty"`
-	Memory   []*memoryResult  `json:"memory,omitempty"`
-	Requests []*requestResult `json:"requests,omitempty"`
-	Puts     []*putResult     `json:"puts,omitempty"`
-	Wear     []*wearResult    `json:"wear,omitempty"`
-	Large    []*largeResult   `json:"large,omitempty"`
+// table prints a Markdown table row by row, so that an interrupted run leaves all that it has measured.
+type table struct{ out io.Writer }
 
-	Kubernetes []*kubernetesResult `json:"kubernetes,omitempty"`
+func newTable(out io.Writer, title string, columns ...string) table {
+	fmt.Fprintf(out, "\n%s:\n\n| %s |\n|%s\n", title, strings.Join(columns, " | "), strings.Repeat("---|", len(columns)))
+	return table{out}
 }
 
-// failures is how many measurements failed.
-func (r *results) failures() (n int) {
-	failed := func(err string) {
-		if err != "" {
-			n++
-		}
+func (t table) row(cells ...any) {
+	line := "|"
+	for _, c := range cells {
+		line += " " + strings.ReplaceAll(fmt.Sprint(c), "|", `\|`) + " |"
 	}
-	for _, l := range r.Loads {
-		if !l.skipped {
-			failed(l.Err)
-		}
-	}
-	for _, m := range r.Memory {
-		failed(m.Err)
-	}
-	for _, q := range r.Requests {
-		failed(q.Err)
-	}
-	for _, p := range r.Puts {
-		failed(p.Err)
-	}
-	for _, w := range r.Wear {
-		failed(w.Err)
-	}
-	for _, l := range r.Large {
-		failed(l.Err)
-	}
-	for _, k := range r.Kubernetes {
-		failed(k.Err)
-	}
-	return n
+	fmt.Fprintln(t.out, line)
 }
 
-func writeJSON(path string, r *results) error {
-	b, err := json.MarshalIndent(r, "", "  ")
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(path, append(b, '\n'), 0o644)
-}
-
-func newTable(out io.Writer) *tabwriter.Writer {
-	return tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-}
-
-// report prints one load's table: medians of the rounds, ratios to etcd of as many
-// members, and to what answers from nothing; and what disturbed it.
-func report(out io.Writer, s shape, l load, rs []*result) {
-	who := "clients"
-	if s.name == "watch" {
-		who = "watchers"
-	}
-	rounds := 0
-	for _, r := range rs {
-		rounds = max(rounds, len(r.Samples))
-	}
-	fmt.Fprintf(out, "\n%s, %d %s, values of %d bytes, medians of %d\n", s.name, l.clients, who, l.size, rounds)
-	w := newTable(out)
-	fmt.Fprintln(w, "server\tops/s\tp50\tp99\tCPU/op\tleader's\tS3 server's\tclients'\tleader MiB\tothers MiB\t× etcd\tp99 × etcd\tCPU × etcd\tleader's × etcd\t× noop\t")
-	ceiling := medianOf(find(rs, noopName))
-	for _, r := range rs {
-		if len(r.Samples) == 0 {
-			continue
-		}
-		m, base := medianOf(r), medianOf(find(rs, r.Base))
-		fmt.Fprintf(w, "%s\t%.0f\t%v\t%v\t%v\t%v\t%v\t%v\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t\n", r.Target, m.Rate, short(m.P50), short(m.P99),
-			short(m.ServerCPU), short(m.LeaderCPU), short(m.S3CPU), short(m.ClientCPU), memoryOf(r, sample.leading), memoryOf(r, sample.following),
-			ratio(m.Rate, base.Rate), ratio(m.P99, base.P99), ratio(m.ServerCPU, base.ServerCPU), ratio(m.LeaderCPU, base.LeaderCPU), ratio(m.Rate, ceiling.Rate))
-	}
-	w.Flush()
-	for _, r := range rs {
-		if r.Err != "" {
-			fmt.Fprintf(out, "%s: %s\n", r.Target, r.Err)
-		}
-	}
-	fmt.Fprintln(out, noiseOf(rs))
-}
-
-// memoryOf is what a member has, resident and of it anonymous; "-" if there is none.
-func memoryOf(r *result, of func(sample) residence) string {
-	rss := medianBy(r.Samples, func(s sample) int64 { return of(s).RSS })
-	if rss == 0 {
+// ratios divides the figures of each round, and returns the median with the lowest and the highest.
+func ratios[T number](a, b []T) string {
+	if len(a) == 0 || len(a) != len(b) {
 		return "-"
 	}
-	return fmt.Sprintf("%s (%s)", mib(rss), mib(medianBy(r.Samples, func(s sample) int64 { return of(s).Anon })))
+	var rs []float64
+	for i := range a {
+		rs = append(rs, float64(a[i])/float64(b[i]))
+	}
+	return fmt.Sprintf("%.2f (%.2f to %.2f)", median(rs), slices.Min(rs), slices.Max(rs))
 }
 
-func find(rs []*result, target string) *result {
-	for _, r := range rs {
-		if r.Target == target {
-			return r
-		}
+// grouped returns a whole number with commas between the thousands.
+func grouped[T number](v T) string {
+	s := fmt.Sprintf("%.0f", float64(v))
+	for i := len(s) - 3; i > 0; i -= 3 {
+		s = s[:i] + "," + s[i:]
 	}
-	return &result{}
+	return s
 }
 
-func short(d time.Duration) time.Duration {
-	if d < time.Millisecond {
-		return d.Round(time.Microsecond)
+// brief returns a number with one decimal place if it is below 10, and else with none.
+func brief(v float64) string {
+	if v < 10 {
+		return fmt.Sprintf("%.1f", v)
 	}
-	return d.Round(10 * time.Microsecond)
+	return grouped(v)
 }
 
-// ratio is a/b; "-" if there is no b.
-func ratio[T number](a, b T) string {
-	if b == 0 {
-		return "-"
+func millis(d time.Duration) string { return brief(d.Seconds() * 1e3) }
+func micros(d time.Duration) string { return brief(d.Seconds() * 1e6) }
+
+func seconds(d time.Duration) string {
+	if d < time.Second {
+		return fmt.Sprintf("%.2f s", d.Seconds())
 	}
-	return fmt.Sprintf("%.2f", float64(a)/float64(b))
+	return brief(d.Seconds()) + " s"
+}
+
+func mib(n int64) string { return grouped(float64(n)/(1<<20)) + " MiB" }
+
+func gb(n int64) string {
+	if n < 1e9 {
+		return brief(float64(n)/1e6) + " MB"
+	}
+	return fmt.Sprintf("%.1f GB", float64(n)/1e9)
+}
+
+func nodesText(n int) string {
+	if n == 1 {
+		return "One node"
+	}
+	return fmt.Sprintf("%d nodes", n)
 }

@@ -1,12 +1,10 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
 // The requests are those that kube-apiserver makes of its etcd
@@ -20,23 +18,16 @@ func elseRead(key []byte) []*pb.RequestOp {
 	return []*pb.RequestOp{{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: key}}}}
 }
 
+func put(key, value []byte) *pb.RequestOp {
+	return &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: key, Value: value}}}
+}
+
 func putIf(key, value []byte, mod int64) *pb.TxnRequest {
-	r := &pb.TxnRequest{
-		Compare: isAt(key, mod),
-		Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: key, Value: value}}}},
-	}
+	r := &pb.TxnRequest{Compare: isAt(key, mod), Success: []*pb.RequestOp{put(key, value)}}
 	if mod != 0 {
 		r.Failure = elseRead(key)
 	}
 	return r
-}
-
-func deleteIf(key []byte, mod int64) *pb.TxnRequest {
-	return &pb.TxnRequest{
-		Compare: isAt(key, mod),
-		Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: key}}}},
-		Failure: elseRead(key),
-	}
 }
 
 // txn sends a write of a key that nobody else writes, so it must succeed.
@@ -63,36 +54,6 @@ func (w *worker) write(ctx context.Context, key []byte) error {
 		w.rev[string(key)] = rev
 	}
 	return err
-}
-
-func (w *worker) create(ctx context.Context, key, value []byte) error {
-	_, err := w.txn(ctx, putIf(key, value, 0))
-	return err
-}
-
-func (w *worker) delete(ctx context.Context, key []byte) error {
-	_, err := w.txn(ctx, deleteIf(key, w.rev[string(key)]))
-	delete(w.rev, string(key))
-	return err
-}
-
-// get reads one of the keys that are read.
-func (w *worker) get(ctx context.Context, key []byte, size int, serializable bool) error {
-	resp, err := w.kv.Range(ctx, &pb.RangeRequest{Key: key, Serializable: serializable})
-	if err != nil {
-		return err
-	}
-	if len(resp.Kvs) != 1 || !bytes.Equal(resp.Kvs[0].Key, key) {
-		return fmt.Errorf("%s is not there", key)
-	}
-	return w.compare(resp.Kvs[0], size)
-}
-
-func (w *worker) compare(kv *mvccpb.KeyValue, size int) error {
-	if len(kv.Value) != size || !w.blind && !isReadValue(kv.Value, size, kv.Key) {
-		return fmt.Errorf("%s has not the value that was written", kv.Key)
-	}
-	return nil
 }
 
 // list reads a page as kube-apiserver does: limited, of the newest revision.

@@ -2,19 +2,32 @@ package main
 
 import "context"
 
-// study is what isn't a load that all servers have in turn: it starts servers of its own, and
-// has a table of its own.
+// A study starts servers of its own, and prints one or more tables.
 type study struct {
-	name  string
-	run   func(ctx context.Context, b *builds, o options, r *results) error
-	named bool // it runs only if it is asked for by name: it takes long, or a disk of its own
+	name string
+	run  func(ctx context.Context, b *builds, o options, r *results) error
 }
 
+// studies run in this order. The longest is last, so that whoever interrupts it has all the other tables.
 var studies = []study{
-	{"put", measurePuts, false},
-	{"memory", measureMemory, false},
-	{"requests", measureRequests, false},
-	{"wear", measureWear, true},
-	{"large", measureLarge, true},
-	{"kubernetes", measureKubernetes, true},
+	{"speed", measureSpeed},
+	{"encryption", measureEncryption},
+	{"wear", measureWear},
+	{"cluster", measureCluster},
+	{"large", measureLarge},
+}
+
+func studyNames() (names []string) {
+	for _, s := range studies {
+		names = append(names, s.name)
+	}
+	return names
+}
+
+// runs reports whether a study is asked for. Wear needs a disk of its own, so it is no default without one.
+func (o options) runs(study string) bool {
+	if study == "wear" && len(o.studies) == 0 {
+		return o.wearDir != ""
+	}
+	return contains(o.studies, study)
 }

@@ -1,15 +1,15 @@
 package main
 
 import (
-	"bufio"
+	"context"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/url"
+	"io/fs"
+	"os"
 	"os/exec"
-	"sync/atomic"
+	"path/filepath"
+	"syscall"
 	"time"
 
 	"go.etcd.io/etcd/client/pkg/v3/transport"
@@ -17,170 +17,198 @@ import (
 	"google.golang.org/grpc/credentials"
 )
 
-// access is the line that a server prints once it serves.
-type access struct {
-	Endpoints []string `json:"endpoints"`
-	CA        string   `json:"ca"`
-	Cert      string   `json:"cert"`
-	Key       string   `json:"key"`
+// kind says how a store is started.
+type kind struct {
+	name  string // in tables and in the names of directories and buckets
+	what  string
+	start starter
 }
 
-// target is a store under measurement, in processes of its own.
+// A starter adds the members to a new target, and returns once they serve.
+type starter func(ctx context.Context, b *builds, t *target) error
+
+// target is a store under measurement. Each of its members is a process.
 type target struct {
 	name string
-	base string // the target that its figures are compared with
-	access
-	tls    *tls.Config
-	procs  []*process // one a member, in the order of the endpoints
-	health []string   // URLs of their pages for probes and metrics, of Netsy and of T4
-	s3     int        // the S3 server's process; 0: it uses none
-	dir    string     // what it keeps
-	bucket string     // directory of its bucket on the S3 server; empty: none
+	dir  string   // holds everything but the bucket on an S3 server
+	data *dataset // nil until it is filled
 
-	again func(i int) (*target, error) // starts node i of Netsy once more, after its end
+	// These have an element for each member.
+	procs     []*process
+	endpoints []string // host and port for clients
+	dataDirs  []string // below dir
+	health    []string // URL of the probes and metrics; only of Netsy and T4
+	profiles  []string // URL of the pprof pages; only of Netsy, with -profiles
 
-	profiles []string // URLs of the members' pprof pages; empty: none
-	leads    leads    // nil: there is one member
+	tls, admin *tls.Config // admin is only Netsy's
+	leads      leads       // nil: there is one member
+	s3         int         // the S3 server's process id; 0: it uses none
+	bucket     string      // the directory of its bucket
 }
 
-// process is a server's process.
-type process struct {
-	cmd   *exec.Cmd
-	stdin io.Closer     // closed to end it
-	ended chan struct{} // closed once it has ended
-	err   error         // what it ended with, then
-	says  *untilStopped // what it says to people; nil: not here
-}
+// fresh starts a target with nothing in it. The caller must call its end.
+func (b *builds) fresh(ctx context.Context, k kind) (*target, error) { return b.freshIn(ctx, k, b.dir) }
 
-// untilStopped lets people read what a server says, until it is stopped: what it says of
-// losing its peers then means nothing.
-type untilStopped struct{ stopped atomic.Bool }
-
-func (u *untilStopped) Write(b []byte) (int, error) {
-	if u.stopped.Load() {
-		return len(b), nil
-	}
-	return progress.Write(b)
-}
-
-// launch starts cmd; closing stdin is what ends it.
-func launch(cmd *exec.Cmd, stdin io.Closer) (*process, error) {
-	if err := cmd.Start(); err != nil {
+func (b *builds) freshIn(ctx context.Context, k kind, parent string) (*target, error) {
+	say("starting %s", k.what)
+	b.started++
+	t := &target{name: k.name, dir: filepath.Join(parent, fmt.Sprintf("%s-%d", k.name, b.started))}
+	if err := os.Mkdir(t.dir, 0o755); err != nil {
 		return nil, err
 	}
-	p := &process{cmd: cmd, stdin: stdin, ended: make(chan struct{})}
-	go func() { // ends with the process
-		p.err = cmd.Wait()
-		close(p.ended)
-	}()
-	return p, nil
-}
-
-// stopAfter is how long a server may take to end.
-const stopAfter = 20 * time.Second
-
-func (p *process) stop() error {
-	kill := time.AfterFunc(stopAfter, func() { p.cmd.Process.Kill() })
-	defer kill.Stop()
-	if p.says != nil {
-		p.says.stopped.Store(true)
-	}
-	err := p.stdin.Close()
-	<-p.ended
-	return errors.Join(err, p.err)
-}
-
-// launchPiped is launch with pipes to the process's standard input and from its output; the
-// latter ends with the process.
-func launchPiped(cmd *exec.Cmd) (p *process, stdin io.WriteCloser, out *io.PipeReader, err error) {
-	stdin, err = cmd.StdinPipe()
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	out, in := io.Pipe()
-	cmd.Stdout = in
-	p, err = launch(cmd, stdin)
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	go func() { // ends with the process: then nothing more can be read
-		<-p.ended
-		in.Close()
-	}()
-	return p, stdin, out, nil
-}
-
-// start runs a server that prints its ready line, and ends with its standard input.
-func start(k kind, cmd *exec.Cmd) (*target, error) {
-	t := &target{name: k.name, base: k.base}
-	says := &untilStopped{}
-	cmd.Stderr = says
-	p, _, out, err := launchPiped(cmd)
-	if err != nil {
-		return nil, err
-	}
-	p.says, t.procs = says, []*process{p}
-	line, err := bufio.NewReader(out).ReadBytes('\n')
-	out.Close()
-	if err == nil {
-		err = json.Unmarshal(line, &t.access)
-	}
-	if err == nil {
-		err = t.trust()
-	}
-	if err != nil {
-		return nil, errors.Join(err, t.stop())
+	if err := k.start(ctx, b, t); err != nil {
+		t.end()
+		return nil, fmt.Errorf("starting %s: %w", k.name, err)
 	}
 	return t, nil
 }
 
-// trust makes the clients' TLS configuration of the files that access names.
-func (t *target) trust() (err error) {
-	t.tls, err = transport.TLSInfo{TrustedCAFile: t.CA, CertFile: t.Cert, KeyFile: t.Key}.ClientConfig()
-	return err
+func nodeName(i int) string { return fmt.Sprintf("node-%d", i+1) }
+
+// dataDir is the data directory that the i-th member is told to use.
+func (t *target) dataDir(i int) string { return filepath.Join(t.dir, nodeName(i)) }
+
+// add starts the next member, which serves clients at the endpoint.
+func (t *target) add(endpoint string, cmd *exec.Cmd) error {
+	name := nodeName(len(t.procs))
+	cmd.Dir = t.dir
+	p, err := launch(cmd, filepath.Join(t.dir, name+".log"))
+	if err != nil {
+		return err
+	}
+	t.procs, t.endpoints, t.dataDirs = append(t.procs, p), append(t.endpoints, endpoint), append(t.dataDirs, name)
+	return nil
 }
 
-// stop ends all processes, and waits for them.
-func (t *target) stop() (err error) {
-	done := make(chan error, len(t.procs))
-	for _, p := range t.procs { // together: a node that is left alone waits for the others
-		go func() { done <- p.stop() }()
-	}
-	for range t.procs {
-		err = errors.Join(err, <-done)
-	}
-	return err
-}
-
-// ended says whether one of the processes has, which it shouldn't.
-func (t *target) ended() error {
+// end kills the members, and removes their data.
+func (t *target) end() {
 	for _, p := range t.procs {
-		select {
-		case <-p.ended:
-			return fmt.Errorf("its process ended: %w", errors.Join(p.err, errEnded))
-		default:
+		p.kill()
+	}
+	if err := errors.Join(os.RemoveAll(t.dir), os.RemoveAll(t.bucket)); err != nil {
+		say("removing the data of %s: %v", t.name, err)
+	}
+}
+
+func endAll(ts []*target) {
+	for _, t := range ts {
+		t.end()
+	}
+}
+
+// ended returns an error if the process of a member has ended.
+func (t *target) ended() error {
+	for i, p := range t.procs {
+		if !p.running() {
+			return fmt.Errorf("%s of %s has ended (%v)\n%s", nodeName(i), t.name, p.cmd.ProcessState, p.lastLines())
 		}
 	}
 	return nil
 }
 
-var errEnded = errors.New("before it was asked to")
-
-// pids are the members' processes.
-func (t *target) pids() (pids []int) {
+// within runs do with a context that ends after the timeout, or with a member's process.
+func (t *target) within(ctx context.Context, timeout time.Duration, do func(context.Context) error) error {
+	ctx, stop := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not finished after %v", timeout))
+	defer stop()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	for _, p := range t.procs {
-		pids = append(pids, p.cmd.Process.Pid)
+		go func() { // ends with the context
+			select {
+			case <-p.ended:
+				cancel(errors.New("a member has ended"))
+			case <-ctx.Done():
+			}
+		}()
 	}
-	return pids
+	if err := do(ctx); err != nil {
+		return errors.Join(t.ended(), context.Cause(ctx), err)
+	}
+	return nil
+}
+
+// await polls until ready returns nil.
+func (t *target) await(ctx context.Context, timeout time.Duration, ready func(context.Context) error) error {
+	return t.within(ctx, timeout, func(ctx context.Context) error {
+		var last error
+		for {
+			err := ready(ctx)
+			if err == nil {
+				return nil
+			}
+			if ctx.Err() == nil || last == nil {
+				last = err
+			}
+			if pause(ctx, 20*time.Millisecond) != nil {
+				return last
+			}
+		}
+	})
+}
+
+// pause waits, unless the context ends first.
+func pause(ctx context.Context, d time.Duration) error {
+	if d > 0 {
+		select {
+		case <-time.After(d):
+		case <-ctx.Done():
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// largest returns the memory of the member that has most.
+func (t *target) largest() (most residence) {
+	for _, p := range t.procs {
+		if r := residenceOf(p.cmd.Process.Pid); r.RSS > most.RSS {
+			most = r
+		}
+	}
+	return most
+}
+
+// disk returns the size of the largest data directory.
+func (t *target) disk() (most int64) {
+	for _, dir := range t.dataDirs {
+		most = max(most, sizeOf(filepath.Join(t.dir, dir)))
+	}
+	return most
+}
+
+// filesIn returns the files below dir. Files that vanish meanwhile are left out.
+func filesIn(dir string) map[string]fs.FileInfo {
+	files := map[string]fs.FileInfo{}
+	_ = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err != nil || !d.Type().IsRegular() {
+			return nil
+		}
+		if info, err := d.Info(); err == nil {
+			files[path] = info
+		}
+		return nil
+	})
+	return files
+}
+
+// sizeOf returns the bytes of disk that the files below dir take.
+func sizeOf(dir string) (n int64) {
+	for _, info := range filesIn(dir) {
+		n += info.Sys().(*syscall.Stat_t).Blocks * 512
+	}
+	return n
+}
+
+func clientTLS(ca, cert, key string) (*tls.Config, error) {
+	return transport.TLSInfo{TrustedCAFile: ca, CertFile: cert, KeyFile: key}.ClientConfig()
 }
 
 // dial makes n connections, spread over the members.
-func (t *target) dial(n int) ([]*grpc.ClientConn, error) {
-	conns := make([]*grpc.ClientConn, 0, n)
+func (t *target) dial(n int) (conns []*grpc.ClientConn, err error) {
 	for i := range n {
-		c, err := t.connect(i % len(t.Endpoints))
+		c, err := t.connect(i % len(t.endpoints))
 		if err != nil {
-			return conns, err
+			closeAll(conns)
+			return nil, err
 		}
 		conns = append(conns, c)
 	}
@@ -188,11 +216,11 @@ func (t *target) dial(n int) ([]*grpc.ClientConn, error) {
 }
 
 func (t *target) connect(member int) (*grpc.ClientConn, error) {
-	u, err := url.Parse(t.Endpoints[member])
-	if err != nil {
-		return nil, err
-	}
-	return grpc.NewClient(u.Host, grpc.WithTransportCredentials(credentials.NewTLS(t.tls)),
+	return connect(t.endpoints[member], t.tls)
+}
+
+func connect(endpoint string, c *tls.Config) (*grpc.ClientConn, error) {
+	return grpc.NewClient(endpoint, grpc.WithTransportCredentials(credentials.NewTLS(c)),
 		grpc.WithDefaultCallOptions(grpc.WaitForReady(true), grpc.MaxCallRecvMsgSize(1<<30)))
 }
 

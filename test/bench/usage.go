@@ -2,9 +2,7 @@ package main
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"strconv"
 	"time"
@@ -48,36 +46,29 @@ func kilobytes(page []byte, field string) int64 {
 	return n << 10
 }
 
-// residence is what memory a process has, in bytes.
+// residence is the memory that a process has, in bytes.
 type residence struct {
-	RSS  int64 `json:"rss"`
-	Anon int64 `json:"anon"` // of it its own: heap, stacks
-	File int64 `json:"file"` // of it mapped files: the program, and bbolt's file, which the kernel can drop
-	PSS  int64 `json:"pss"`  // pages that n processes share count 1/n; 0: can't be read
-	Peak int64 `json:"peak"` // of RSS, since it began
+	RSS  int64
+	Anon int64 // the part that is no mapped file, and that the kernel can't drop: heap and stacks
 }
 
-func residenceOf(pid int) (r residence, err error) {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		return r, err
-	}
-	r = residence{
-		RSS: kilobytes(status, "VmRSS:"), Anon: kilobytes(status, "RssAnon:"),
-		File: kilobytes(status, "RssFile:") + kilobytes(status, "RssShmem:"), Peak: kilobytes(status, "VmHWM:"),
-	}
-	rollup, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
-	if err == nil {
-		r.PSS = kilobytes(rollup, "Pss:")
-	}
-	if errors.Is(err, fs.ErrPermission) || errors.Is(err, fs.ErrNotExist) {
-		err = nil
-	}
-	return r, err
+// residenceOf returns zeros for a process that has ended.
+func residenceOf(pid int) residence {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	return residence{RSS: kilobytes(status, "VmRSS:"), Anon: kilobytes(status, "RssAnon:")}
 }
 
-func (r residence) plus(o residence) residence {
-	return residence{r.RSS + o.RSS, r.Anon + o.Anon, r.File + o.File, r.PSS + o.PSS, r.Peak + o.Peak}
+// memoryOfMachine returns a field of /proc/meminfo, in bytes.
+func memoryOfMachine(field string) int64 {
+	page, _ := os.ReadFile("/proc/meminfo")
+	return kilobytes(page, field)
+}
+
+// freeBytes returns the room on the disk of dir.
+func freeBytes(dir string) (int64, error) {
+	var fs unix.Statfs_t
+	err := unix.Statfs(dir, &fs)
+	return int64(fs.Bavail) * fs.Bsize, err
 }
 
 // machineTime is what all processors of the machine have done so far: proc_stat(5).

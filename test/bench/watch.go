@@ -33,17 +33,14 @@ type fan struct {
 
 // watchers measures deliveries: an operation is one event at one watcher.
 func watchers(ctx context.Context, t *target, l load) (sample, error) {
-	if t.name == noopName {
-		return sample{}, errSkipped // it knows no keys
-	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	streams := (l.clients + watchersPerConn - 1) / watchersPerConn
 	conns, err := t.dial(1 + streams)
-	defer closeAll(conns)
 	if err != nil {
 		return sample{}, err
 	}
+	defer closeAll(conns)
 	f := &fan{all: l.clients, start: time.Now()}
 	prefix := fmt.Sprintf("/registry/watched/%d/%d/", l.clients, l.round)
 	took := make([][]time.Duration, streams)

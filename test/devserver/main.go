@@ -34,13 +34,7 @@ func main() {
 	flag.IntVar(&o.Nodes, "nodes", 1, "number of nodes; they acknowledge by quorum from the start")
 	flag.BoolVar(&o.LikeEtcd, "like-etcd", false, "once Auth is on, let certificates count for nothing")
 	replica := flag.Bool("replica", false, "name the endpoint of one node that isn't the Primary, alone")
-	puts := flag.Bool("puts", false, "run no cluster, but time puts on an S3 server; standard input says of what")
-	endpoint := flag.String("s3", "", "URL of that server; credentials come from the environment")
-	bucket := flag.String("bucket", "netsy", "bucket there")
 	flag.Parse()
-	if *puts {
-		exit(putsIn(*endpoint, *bucket))
-	}
 	o.Profile = etcdapi.Profile(*profile)
 	o.Logger = hclog.New(&hclog.LoggerOptions{Level: hclog.LevelFromString(*level), Output: os.Stderr})
 	exit(run(o, *replica))
@@ -52,14 +46,6 @@ func exit(err error) {
 		os.Exit(1)
 	}
 	os.Exit(0)
-}
-
-func putsIn(endpoint, bucket string) error {
-	st, err := openS3(endpoint, bucket)
-	if err != nil {
-		return err
-	}
-	return timePuts(context.Background(), st, os.Stdin, os.Stdout)
 }
 
 func run(o devcluster.Options, replica bool) (err error) {

@@ -1,0 +1,80 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// process is a server's process.
+type process struct {
+	cmd   *exec.Cmd
+	log   string        // the file with its output
+	ended chan struct{} // closed once it has ended
+}
+
+// launch starts cmd, and appends its output to the file log.
+func launch(cmd *exec.Cmd, log string) (*process, error) {
+	out, err := os.OpenFile(log, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err != nil {
+		return nil, err
+	}
+	defer out.Close()
+	cmd.Stdout, cmd.Stderr = out, out
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL} // it never outlives this program
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	p := &process{cmd: cmd, log: log, ended: make(chan struct{})}
+	go func() {
+		_ = cmd.Wait() // cmd.ProcessState has the result
+		close(p.ended)
+	}()
+	return p, nil
+}
+
+// again starts the command of a process that has ended.
+func (p *process) again() (*process, error) {
+	cmd := exec.Command(p.cmd.Path, p.cmd.Args[1:]...)
+	cmd.Dir, cmd.Env = p.cmd.Dir, p.cmd.Env
+	return launch(cmd, p.log)
+}
+
+func (p *process) running() bool {
+	select {
+	case <-p.ended:
+		return false
+	default:
+		return true
+	}
+}
+
+func (p *process) kill() {
+	_ = p.cmd.Process.Kill() // it fails if the process has ended already
+	<-p.ended
+}
+
+// stop sends SIGTERM, and waits for the process to end.
+func (p *process) stop() error {
+	const timeout = 2 * time.Minute
+	_ = p.cmd.Process.Signal(syscall.SIGTERM)
+	select {
+	case <-p.ended:
+	case <-time.After(timeout):
+		p.kill()
+	}
+	if !p.cmd.ProcessState.Success() {
+		return fmt.Errorf("it didn't stop cleanly within %v (%v)\n%s", timeout, p.cmd.ProcessState, p.lastLines())
+	}
+	return nil
+}
+
+// lastLines returns the end of the log, which is removed with the data.
+func (p *process) lastLines() string {
+	b, _ := os.ReadFile(p.log)
+	lines := strings.Split(strings.TrimSpace(string(b)), "\n")
+	return strings.Join(lines[max(0, len(lines)-15):], "\n")
+}

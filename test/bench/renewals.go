@@ -1,0 +1,243 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"golang.org/x/sync/errgroup"
+)
+
+// renewals is the load of a Kubernetes' kubelets: each renews its Lease object every ten seconds. For the store that is
+// an update of a key, and has nothing to do with etcd's leases.
+type renewals struct {
+	leases   int
+	duration time.Duration
+	profiles string // the directory for them; empty: none
+}
+
+const (
+	leasePrefix = "/registry/leases/kube-node-lease/"
+	leaseSize   = 500 // bytes of a Lease object with its owner and managed fields
+	leaseEvery  = 10 * time.Second
+	renewers    = 512 // the most requests that are under way
+	apiservers  = 3   // each has one connection to each member
+
+	// A run has this many periods. After each, the history is compacted up to the end of the period before, as kube-apiserver
+	// does every five minutes. The first two are not measured: only later ones remove as many records as they add.
+	periods, warmUp = 10, 2
+)
+
+func (r renewals) rate() float64 { return float64(r.leases) / leaseEvery.Seconds() }
+
+func (r renewals) String() string {
+	return fmt.Sprintf("%s Lease objects renewed for %s", grouped(r.leases), seconds(r.duration))
+}
+
+// room estimates the bytes of disk that the history of three periods takes on a node.
+func (r renewals) room() int64 {
+	return int64(r.rate()*r.duration.Seconds()) * 3 / periods * (leaseSize + 200)
+}
+
+// renewing is a run of renewals.
+type renewing struct {
+	renewals
+	workers []*worker
+	revs    []int64 // the mod revision of each lease, which only its worker uses
+	begun   time.Time
+
+	measured atomic.Bool
+	took     [][]time.Duration // by worker
+}
+
+// run creates the leases, renews them while the Primary serves a watch of them, and returns the figures.
+func (r renewals) run(ctx context.Context, t *target) (figures string, err error) {
+	conns, err := t.dial(apiservers * len(t.procs))
+	if err != nil {
+		return "", err
+	}
+	defer closeAll(conns)
+	g := &renewing{renewals: r, revs: make([]int64, r.leases)}
+	for i := range min(renewers, r.leases) {
+		g.workers = append(g.workers, newWorker(i, conns[i%len(conns)], load{size: leaseSize}))
+	}
+	g.took = make([][]time.Duration, len(g.workers))
+	err = t.within(ctx, r.duration+5*time.Minute, func(ctx context.Context) error {
+		if err := g.create(ctx); err != nil {
+			return fmt.Errorf("creating the leases: %w", err)
+		}
+		leader, err := t.leader(ctx)
+		if err != nil {
+			return err
+		}
+		group, ctx := errgroup.WithContext(ctx)
+		stream, err := subscribe(ctx, conns[leader], leasePrefix, 1)
+		if err != nil {
+			return err
+		}
+		revs := slices.Clone(g.revs)
+		group.Go(func() error { return follow(stream, revs, g.revs) })
+		g.begun = time.Now()
+		renewed := make(chan struct{})
+		group.Go(func() error {
+			defer close(renewed)
+			return each(ctx, g.workers, g.renew)
+		})
+		group.Go(func() (err error) {
+			if figures, err = g.measure(ctx, t, renewed); err != nil {
+				return err
+			}
+			_, err = g.workers[0].kv.Put(ctx, &pb.PutRequest{Key: []byte(leasePrefix + endMark)})
+			return err
+		})
+		return group.Wait()
+	})
+	return figures, err
+}
+
+const leaseName, endMark = "worker-pool-a-7f9c2d1e-", "end"
+
+func leaseKey(i int) []byte { return strconv.AppendInt([]byte(leasePrefix+leaseName), int64(i), 10) }
+
+func (g *renewing) create(ctx context.Context) error {
+	const puts = 100
+	w := g.workers[0]
+	for first := 0; first < g.leases; first += puts {
+		txn, last := &pb.TxnRequest{}, min(first+puts, g.leases)
+		for i := first; i < last; i++ {
+			txn.Success = append(txn.Success, put(leaseKey(i), w.value))
+		}
+		var resp *pb.TxnResponse
+		if err := retry(ctx, func() (err error) { resp, err = w.kv.Txn(ctx, txn); return err }); err != nil {
+			return err
+		}
+		for i := first; i < last; i++ {
+			g.revs[i] = resp.Header.Revision
+		}
+	}
+	return nil
+}
+
+// renew renews a worker's share of the leases, each when it is due. A worker that is behind goes on without a pause.
+func (g *renewing) renew(ctx context.Context, w *worker) error {
+	copy(w.value, valueOf(0, leaseSize)) // Lease objects differ only in their names, UIDs and times
+	for cycle := time.Duration(0); ; cycle += leaseEvery {
+		for i := w.id; i < g.leases; i += len(g.workers) {
+			due := cycle + leaseEvery*time.Duration(i)/time.Duration(g.leases)
+			if max(due, time.Since(g.begun)) >= g.duration {
+				return nil
+			}
+			if err := pause(ctx, due-time.Since(g.begun)); err != nil {
+				return err
+			}
+			sent := time.Now()
+			copy(w.value, valueOf(i, 80))
+			strconv.AppendInt(w.value[80:80], sent.UnixMicro(), 10)
+			err := retry(ctx, func() error {
+				rev, err := w.txn(ctx, putIf(leaseKey(i), w.value, g.revs[i]))
+				if err == nil {
+					g.revs[i] = rev
+				}
+				return err
+			})
+			if err != nil {
+				return err
+			}
+			if g.measured.Load() {
+				g.took[w.id] = append(g.took[w.id], time.Since(sent))
+			}
+		}
+	}
+}
+
+// measure compacts at the end of each period, and returns the figures once renewed is closed.
+func (g *renewing) measure(ctx context.Context, t *target, renewed <-chan struct{}) (string, error) {
+	var (
+		m        *meter
+		before   map[string]float64
+		profiled func() error
+		last     int64 // the revision at the end of the period before
+	)
+	kv, period := g.workers[0].kv, g.duration/periods
+	for n := 1; n < periods; n++ {
+		if err := pause(ctx, time.Duration(n)*period-time.Since(g.begun)); err != nil {
+			return "", err
+		}
+		say("renewals: %d of %d periods are over", n, periods)
+		now, err := kv.Range(ctx, &pb.RangeRequest{Key: []byte("compact_rev_key")})
+		if err != nil {
+			return "", err
+		}
+		if n == warmUp {
+			if m, err = begin(ctx, t); err != nil {
+				return "", err
+			}
+			g.measured.Store(true)
+			if before, err = scrape(ctx, t.health[m.leader]); err != nil {
+				return "", err
+			}
+			profiled = t.profile(ctx, g.profiles, "renewals", g.duration-time.Since(g.begun))
+		}
+		if last > 0 {
+			if err := compact(ctx, kv, last); err != nil {
+				return "", fmt.Errorf("compacting: %w", err)
+			}
+		}
+		last = now.Header.Revision
+	}
+	<-renewed
+	s, err := m.end(slices.Concat(g.took...))
+	after, scrapeErr := scrape(ctx, t.health[m.leader])
+	if err := errors.Join(err, scrapeErr, profiled()); err != nil {
+		return "", err
+	}
+	const batches = "netsy_primary_batch_records_count"
+	return fmt.Sprintf("%s of %s a second, %s in a batch, p50 %s ms, p99 %s ms; the Primary takes %s µs for one, so **%.2f cores** "+
+		"for %[2]s a second, and %[8]s of memory",
+		grouped(s.Rate), grouped(g.rate()), brief(float64(s.Ops)/(after[batches]-before[batches])), millis(s.P50), millis(s.P99),
+		micros(s.LeaderCPU), s.LeaderCPU.Seconds()*g.rate(), mib(residenceOf(t.procs[m.leader].cmd.Process.Pid).RSS)), nil
+}
+
+// follow reads the watch up to the end mark. Each event must continue where the last one of its key ended, so none is
+// missing, doubled or out of order. At the mark the writers are done, and revs must equal what they were told.
+func follow(stream watchStream, revs, acknowledged []int64) error {
+	for {
+		resp, err := stream.Recv()
+		if err != nil {
+			return fmt.Errorf("the watch: %w", err)
+		}
+		if resp.Canceled {
+			return fmt.Errorf("the watch was cancelled: compaction at %d; %s", resp.CompactRevision, resp.CancelReason)
+		}
+		for _, e := range resp.Events {
+			if string(e.Kv.Key) == leasePrefix+endMark {
+				if !slices.Equal(revs, acknowledged) {
+					return errors.New("the watch lacks acknowledged renewals")
+				}
+				return nil
+			}
+			if err := applyRenewal(revs, e); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func applyRenewal(revs []int64, e *mvccpb.Event) error {
+	i, err := strconv.Atoi(string(e.Kv.Key[min(len(e.Kv.Key), len(leasePrefix+leaseName)):]))
+	if err != nil || i < 0 || i >= len(revs) {
+		return fmt.Errorf("the watch has an event of %s, which nobody wrote", e.Kv.Key)
+	}
+	// The first event after a compaction may lack its previous value, but this watch is never that far behind.
+	if e.PrevKv == nil || e.PrevKv.ModRevision != revs[i] || e.Kv.ModRevision <= revs[i] {
+		return fmt.Errorf("the event of %s at revision %d doesn't follow the one at %d", e.Kv.Key, e.Kv.ModRevision, revs[i])
+	}
+	revs[i] = e.Kv.ModRevision
+	return nil
+}
