@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"sync"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/prefetch"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
@@ -16,9 +15,6 @@ import (
 )
 
 const (
-	// downloads bounds the requests in flight: enough to fill a link at object storage's
-	// latency, few enough not to be throttled.
-	downloads = 16
 	// decoders bounds the chunks that are decoded, or being decoded, at once: each may take
 	// datafile.MaxChunkSize of memory.
 	decoders = 4
@@ -46,10 +42,8 @@ func (c *Chunk) Last() record.Pos { return c.Records[len(c.Records)-1].Pos() }
 
 // download is a chunk on its way.
 type download struct {
+	*prefetch.Download[File]
 	chunk   Chunk
-	weight  int64
-	body    []byte
-	fetched chan struct{} // closed when body or chunk.Err is set
 	decoded chan struct{} // closed when chunk is complete
 	decoder *datafile.ChunkDecoder
 }
@@ -70,10 +64,20 @@ func ScanChunks(ctx context.Context, st objectstore.Store, files []File, fn func
 func readChunks(ctx context.Context, st objectstore.Store, files []File, reuse bool, fn func(*Chunk) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	keys := encryption.Keys(ctx, st)
-	p := &pipeline{
-		store: st, keys: keys, bytes: semaphore.NewWeighted(ahead), idle: make(chan *datafile.ChunkDecoder, decoders),
-		fetching: make(chan *download, downloads), decoding: make(chan *download, decoders),
-	}
+	p := &pipeline{keys: keys, idle: make(chan *datafile.ChunkDecoder, decoders), decoding: make(chan *download, decoders)}
+	p.fetching = prefetch.Start(ctx, prefetch.Source[File]{
+		List: func(_ context.Context, add func(File, int64) error) error {
+			for _, f := range files {
+				if err := add(f, f.Size); err != nil {
+					return err
+				}
+			}
+			return nil
+		},
+		Get:    func(ctx context.Context, f File) ([]byte, error) { return get(ctx, st, f) },
+		Memory: ahead,
+	})
+	defer p.fetching.Close()
 	for range decoders {
 		if reuse {
 			p.idle <- &datafile.ChunkDecoder{Keys: keys}
@@ -81,7 +85,6 @@ func readChunks(ctx context.Context, st objectstore.Store, files []File, reuse b
 			p.idle <- nil
 		}
 	}
-	p.wg.Go(func() { p.fetch(ctx, files) })
 	p.wg.Go(func() { p.decode(ctx) })
 	err := p.consume(fn)
 	if err == nil {
@@ -94,36 +97,17 @@ func readChunks(ctx context.Context, st objectstore.Store, files []File, reuse b
 
 // pipeline takes chunks through its stages in order: fetch, decode, consume.
 type pipeline struct {
-	store              objectstore.Store
-	keys               datafile.Keys
-	wg                 sync.WaitGroup
-	bytes              *semaphore.Weighted
-	idle               chan *datafile.ChunkDecoder // a nil decoder gives each record memory of its own
-	fetching, decoding chan *download
-}
-
-func (p *pipeline) fetch(ctx context.Context, files []File) {
-	defer close(p.fetching)
-	for _, f := range files {
-		d := &download{chunk: Chunk{File: f}, weight: min(f.Size, ahead), fetched: make(chan struct{}), decoded: make(chan struct{})}
-		if p.bytes.Acquire(ctx, d.weight) != nil {
-			return
-		}
-		p.wg.Go(func() {
-			defer close(d.fetched)
-			d.body, d.chunk.Err = get(ctx, p.store, f)
-		})
-		select {
-		case p.fetching <- d:
-		case <-ctx.Done():
-			return
-		}
-	}
+	keys     datafile.Keys
+	wg       sync.WaitGroup
+	fetching *prefetch.Queue[File]
+	idle     chan *datafile.ChunkDecoder // a nil decoder gives each record memory of its own
+	decoding chan *download
 }
 
 func (p *pipeline) decode(ctx context.Context) {
 	defer close(p.decoding)
-	for d := range p.fetching {
+	for fetch := range p.fetching.All() {
+		d := &download{Download: fetch, chunk: Chunk{File: fetch.Object}, decoded: make(chan struct{})}
 		select {
 		case d.decoder = <-p.idle:
 		case <-ctx.Done():
@@ -131,8 +115,9 @@ func (p *pipeline) decode(ctx context.Context) {
 		}
 		p.wg.Go(func() {
 			defer close(d.decoded)
-			if <-d.fetched; d.chunk.Err == nil {
-				d.chunk.decode(d.decoder, p.keys, d.body)
+			var body []byte
+			if body, d.chunk.Err = d.Wait(); d.chunk.Err == nil {
+				d.chunk.decode(d.decoder, p.keys, body)
 			}
 		})
 		p.decoding <- d // it has room for as many chunks as there are decoders
@@ -148,7 +133,7 @@ func (p *pipeline) consume(fn func(*Chunk) error) error {
 		if err := fn(&d.chunk); err != nil {
 			return err
 		}
-		p.bytes.Release(d.weight)
+		d.Release()
 		p.idle <- d.decoder
 	}
 	return nil

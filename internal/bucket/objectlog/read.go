@@ -3,11 +3,9 @@ package objectlog
 import (
 	"context"
 	"errors"
-	"sync"
-
-	"golang.org/x/sync/semaphore"
 
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/internal/bucket/prefetch"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -124,55 +122,58 @@ func (r *reading) joinSnapshot(ctx context.Context, last record.Revision) error 
 	return nil
 }
 
-// follow reads the listed chunks in order until the listing shows no more. Goroutines:
-// one lists and starts downloads, up to sixteen download; all end before it returns.
+// follow reads the listed chunks in order until the listing shows no more. Its goroutines end before it returns.
 func (r *reading) follow(ctx context.Context) error {
-	ctx, cancel := context.WithCancel(ctx)
-	p := &prefetch{log: r.log, queue: make(chan *download, downloads),
-		requests: semaphore.NewWeighted(downloads), bytes: semaphore.NewWeighted(r.log.readAhead)}
-	p.wg.Go(func() {
-		defer close(p.queue)
-		p.err = p.run(ctx, r.page, r.more, r.after)
+	q := prefetch.Start(ctx, prefetch.Source[record.Revision]{
+		List: r.list, Memory: r.log.readAhead,
+		Get: func(ctx context.Context, first record.Revision) ([]byte, error) {
+			return r.log.get(ctx, ChunkKey(first))
+		},
 	})
-	err := r.consume(ctx, p)
-	cancel()
-	for range p.queue { // unblock the lister; its downloads end by ctx
-	}
-	p.wg.Wait()
-	return err
-}
-
-func (r *reading) consume(ctx context.Context, p *prefetch) error {
-	for d := range p.queue {
-		<-d.done
-		if err := r.take(ctx, d); err != nil {
+	defer q.Close()
+	for d := range q.All() {
+		ch, err := r.link(ctx, d)
+		if err != nil {
+			return r.doubt(ctx, err)
+		}
+		r.log.metrics.read.Inc()
+		r.log.metrics.readBytes.Add(float64(ch.Info.Size))
+		if err := r.hold(ctx, ch); err != nil {
 			return err
 		}
-		p.bytes.Release(d.weight)
+		d.Release()
 	}
-	return p.err
+	return q.Err()
 }
 
-// take adds what was downloaded to the chain.
-func (r *reading) take(ctx context.Context, d *download) error {
-	ch, err := r.link(ctx, d)
+// list calls add for each slot of the page that start has listed, and of all later pages.
+func (r *reading) list(ctx context.Context, add func(first record.Revision, size int64) error) (err error) {
+	for page, more := r.page, r.more; ; {
+		for _, s := range page {
+			if err := add(s.first, s.size); err != nil {
+				return err
+			}
+		}
+		if !more {
+			return nil
+		}
+		if page, more, err = r.log.listPage(ctx, ChunkPrefix, page[len(page)-1].first, 0, readAttempts); err != nil {
+			return err
+		}
+	}
+}
+
+// link waits for the next chunk, decodes it, and checks that it continues the chain.
+func (r *reading) link(ctx context.Context, d *prefetch.Download[record.Revision]) (Chunk, error) {
+	first := d.Object
+	body, err := d.Wait()
 	if err != nil {
-		return r.doubt(ctx, err)
+		return Chunk{}, missing(first, err)
 	}
-	r.log.metrics.read.Inc()
-	r.log.metrics.readBytes.Add(float64(len(d.body)))
-	return r.hold(ctx, ch)
-}
-
-// link decodes the next chunk and checks that it is one.
-func (r *reading) link(ctx context.Context, d *download) (Chunk, error) {
-	if d.err != nil {
-		return Chunk{}, missing(d.first, d.err)
-	}
-	if err := r.chain.place(d.first, ChunkKey(d.first)); err != nil {
+	if err := r.chain.place(first, ChunkKey(first)); err != nil {
 		return Chunk{}, err
 	}
-	ch, err := decodeChunk(d.first, d.body, encryption.Keys(ctx, r.log.store))
+	ch, err := decodeChunk(first, body, encryption.Keys(ctx, r.log.store))
 	if err != nil {
 		return Chunk{}, err
 	}
@@ -204,7 +205,7 @@ func (r *reading) doubt(ctx context.Context, err error) error {
 // Chunks and bytes of memory that wait for a listing: so many that it doesn't show, and as
 // much as the read-ahead takes.
 const (
-	maxUnproven      = 256
+	maxUnproven      = 1000
 	maxUnprovenBytes = defaultReadAhead
 	// recordWeight is what a record takes beside its key and value.
 	recordWeight = 256
@@ -245,71 +246,6 @@ func (r *reading) pass() error {
 	}
 	r.unproven, r.weight = r.unproven[:0], 0
 	return nil
-}
-
-// downloads bounds the requests that one Read has in flight: enough to fill a link at
-// object storage's latency, few enough not to be throttled.
-const downloads = 16
-
-// download is a chunk on its way. Its bytes are counted against the read-ahead from
-// before it starts until its chunk has been passed on.
-type download struct {
-	first  record.Revision
-	weight int64
-	done   chan struct{} // closed when body and err are set
-	body   []byte
-	err    error
-}
-
-// prefetch lists chunks and downloads them ahead of their use.
-type prefetch struct {
-	log      *Log
-	wg       sync.WaitGroup
-	queue    chan *download // in the order of the chain; closed at its end
-	err      error          // why it ended early; set before queue is closed
-	requests *semaphore.Weighted
-	bytes    *semaphore.Weighted
-}
-
-func (p *prefetch) run(ctx context.Context, page []slot, more bool, after record.Revision) (err error) {
-	for {
-		for _, s := range page {
-			if err := p.start(ctx, s); err != nil {
-				return err
-			}
-			after = s.first
-		}
-		if !more {
-			return nil
-		}
-		if page, more, err = p.log.listPage(ctx, ChunkPrefix, after, 0, readAttempts); err != nil {
-			return err
-		}
-	}
-}
-
-// start begins a download once there is room for it. Room is given out in the order of
-// the chain, so that the chunk waited for always has it. A chunk larger than all
-// the room takes all of it.
-func (p *prefetch) start(ctx context.Context, s slot) error {
-	d := &download{first: s.first, weight: min(s.size, p.log.readAhead), done: make(chan struct{})}
-	if err := p.bytes.Acquire(ctx, d.weight); err != nil {
-		return err
-	}
-	if err := p.requests.Acquire(ctx, 1); err != nil {
-		return err
-	}
-	p.wg.Go(func() {
-		defer p.requests.Release(1)
-		defer close(d.done)
-		d.body, d.err = p.log.get(ctx, ChunkKey(d.first))
-	})
-	select {
-	case p.queue <- d:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // Holds says whether the chunk that begins at first ends at pos: whether the log still

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/netsy-io/netsy/internal/bucket/prefetch"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/netsypb/datafilepb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -233,7 +234,7 @@ func TestReadAheadKeepsOrder(t *testing.T) {
 		if err != nil || len(revs) != 2*chunks || !slices.IsSorted(revs) {
 			t.Errorf("%d records, %v", len(revs), err)
 		}
-		if p := peak.Load(); p < 2 || p > downloads {
+		if p := peak.Load(); p < 2 || p > prefetch.Requests {
 			t.Errorf("at most %d downloads at a time", p)
 		}
 	})
@@ -282,7 +283,7 @@ func TestListingThatFailsMidwayIsReported(t *testing.T) {
 		return lists == 2, refused
 	}
 	chunks, _, err := readLog(t.Context(), s, 0)
-	if !errors.Is(err, objectstore.ErrPermanent) || len(chunks) != 3*maxUnproven {
+	if !errors.Is(err, objectstore.ErrPermanent) || len(chunks) != maxUnproven {
 		t.Errorf("%d chunks, %v", len(chunks), err)
 	}
 }

@@ -76,9 +76,18 @@ func (e *entraID) GetToken(ctx context.Context, o policy.TokenRequestOptions) (a
 func clientOptions(retries int32) *container.ClientOptions {
 	return &container.ClientOptions{ClientOptions: azcore.ClientOptions{
 		Retry:            policy.RetryOptions{MaxRetries: retries, RetryDelay: 100 * time.Millisecond},
+		Transport:        httpClient,
 		PerRetryPolicies: []policy.Policy{hideQuery{}},
 	}}
 }
+
+// httpClient keeps a connection for each request that a reader of the object log has in flight. The library's own
+// client keeps ten, and would make a TLS handshake for many of those requests.
+var httpClient = func() *http.Client {
+	t := http.DefaultTransport.(*http.Transport).Clone()
+	t.MaxIdleConns, t.MaxIdleConnsPerHost = 192, 192
+	return &http.Client{Transport: t}
+}()
 
 // hideQuery removes the query, which holds the shared access signature, from the URL that net/http
 // puts into the error of a request without an answer.

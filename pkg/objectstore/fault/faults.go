@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -37,6 +39,22 @@ func OneWriteASecond() Fault {
 			last[r.Key] = time.Now()
 		}
 		return resp, err
+	}
+}
+
+// Distant makes the store behave like one that is far away: a request takes 30 ms to get there, and every fiftieth
+// takes 200 ms. A request whose ctx ends on the way is lost.
+func Distant() Fault {
+	var requests atomic.Int64
+	return func(ctx context.Context, r *Request, next Next) (Response, error) {
+		delay := 30 * time.Millisecond
+		if requests.Add(1)%50 == 0 {
+			delay = 200 * time.Millisecond
+		}
+		if err := sleep.For(ctx, delay); err != nil {
+			return Response{}, unanswered(r, err)
+		}
+		return next(ctx, r)
 	}
 }
 

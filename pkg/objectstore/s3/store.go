@@ -79,9 +79,9 @@ var _ objectstore.Store = (*Store)(nil)
 const (
 	defaultTimeout = 15 * time.Second
 	readAttempts   = 3
-	// maxConns bounds the connections to the store: reads at the start of a node are
-	// parallel, everything else is a few requests at a time.
-	maxConns = 64
+	// maxConns bounds the connections to the store. A reader of the object log has up to 128 requests in flight, and
+	// the renewal of a lock must not queue behind them.
+	maxConns = 192
 	// idleConn is less than what S3 keeps an idle connection for: a write on one that
 	// is just being closed has an unknown outcome.
 	idleConn = 10 * time.Second
@@ -166,6 +166,7 @@ func defaultRegion(ctx context.Context, ac aws.Config, endpoint string) (string,
 func httpClient() *awshttp.BuildableClient {
 	return awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
 		t.MaxConnsPerHost = maxConns
+		t.MaxIdleConns = maxConns
 		t.MaxIdleConnsPerHost = maxConns
 		t.IdleConnTimeout = idleConn
 	})
