@@ -1,6 +1,7 @@
 package catchup
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
@@ -8,12 +9,25 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
+// readLog stores the chunks that hold revisions above after. It keeps those that it got even if the rest can't be read.
+func (l *loader) readLog(ctx context.Context, after record.Revision, beyond *appender) (end objectlog.End, chunks int, err error) {
+	end, err = l.Log.Read(ctx, after, func(c objectlog.Chunk) error {
+		chunks++
+		switch {
+		case c.Header.Epoch > l.Limit:
+			return &HigherEpochError{Limit: l.Limit, Seen: c.Header.Epoch, Key: c.Info.Key}
+		case c.Info.First > l.Store.Tail().Revision:
+			return beyond.add(ctx, c)
+		default:
+			return l.apply(ctx, c)
+		}
+	})
+	return end, chunks, cmp.Or(err, beyond.flush(ctx), beyond.close())
+}
+
 // apply lays a chunk over the local copy. The chunk is the log's for certain (see
 // objectlog.Log.Read): what contradicts it was never committed, or its loss was accepted.
 func (l *loader) apply(ctx context.Context, c objectlog.Chunk) error {
-	if c.Header.Epoch > l.Limit {
-		return &HigherEpochError{Limit: l.Limit, Seen: c.Header.Epoch, Key: c.Info.Key}
-	}
 	st := l.Store
 	m, err := plan(c.Records, st.Tail().Revision, func(rev record.Revision) (record.Epoch, bool, error) { return st.EpochAt(ctx, rev) })
 	if err != nil {

@@ -111,11 +111,7 @@ func (l *loader) once(ctx context.Context) (objectlog.End, error) {
 			return objectlog.End{}, err
 		}
 	}
-	chunks := 0
-	end, err := l.Log.Read(ctx, p.after, func(c objectlog.Chunk) error {
-		chunks++
-		return l.apply(ctx, c)
-	})
+	end, chunks, err := l.readLog(ctx, p.after, l.newAppender())
 	if err != nil {
 		return end, err
 	}
