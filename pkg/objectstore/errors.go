@@ -1,6 +1,7 @@
 package objectstore
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -24,6 +25,10 @@ var (
 	// bucket, a malformed request.
 	ErrPermanent = errors.New("object storage refused")
 )
+
+// ErrAbandoned is the cause with which a caller cancels a Put because a second Put of the same bytes has succeeded.
+// Metrics don't count such a request as a failure of the store.
+var ErrAbandoned = fmt.Errorf("%w: another request has done the same", context.Canceled)
 
 // Error says which operation on which key failed, and of which kind it is.
 type Error struct {

@@ -10,6 +10,7 @@ type Metrics struct {
 	appended      prometheus.Counter
 	appendedBytes prometheus.Counter
 	appendSeconds prometheus.Histogram
+	hedges        prometheus.Counter
 	readBacks     prometheus.Counter
 	retries       *prometheus.CounterVec
 	slotsLost     prometheus.Counter
@@ -30,6 +31,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Namespace: "netsy", Subsystem: "objectlog", Name: "append_duration_seconds", Help: "Time to write a chunk, retries included.",
 			Buckets: prometheus.ExponentialBuckets(0.001, 2, 15), // 1 ms to 16 s: a local directory to a struggling store
 		}),
+		hedges:    f.NewCounter(counter("hedged_puts_total", "Chunks sent a second time because a distant bucket was unusually slow to answer.")),
 		readBacks: f.NewCounter(counter("read_backs_total", "Log positions read back after a doubtful answer.")),
 		retries:   f.NewCounterVec(counter("retries_total", "Operations tried again, by operation."), []string{"op"}),
 		slotsLost: f.NewCounter(counter("slots_lost_total", "Log positions that another writer had taken.")),

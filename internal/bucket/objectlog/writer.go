@@ -25,6 +25,8 @@ type Writer struct {
 	next     record.Revision
 	verified bool // verifyFirst has passed
 	err      error
+
+	latencies latencies
 }
 
 // NewWriter returns the writer for the term that leaderID serves in epoch. next is the first slot after the end of the
@@ -74,7 +76,7 @@ func (w *Writer) append(ctx context.Context, recs []record.Record) (ChunkInfo, e
 	if err != nil {
 		return ChunkInfo{}, fmt.Errorf("objectlog: %w: slot %d: %w", ErrUsage, w.next, err)
 	}
-	a := attempt{log: w.log, key: ChunkKey(w.next), body: body, header: h}
+	a := attempt{log: w.log, key: ChunkKey(w.next), body: body, header: h, latencies: &w.latencies}
 	if err := a.win(ctx); err != nil {
 		return ChunkInfo{}, err
 	}
@@ -116,12 +118,20 @@ type attempt struct {
 	body   []byte
 	header datafile.Header
 	loose  bool // a PUT of body may have taken effect, or may still do so
+
+	latencies *latencies // the writer's
+}
+
+// put makes one request that creates the chunk if its slot is empty.
+func (a *attempt) put(ctx context.Context) error {
+	_, err := a.log.store.Put(ctx, a.key, a.body, objectstore.IfAbsent())
+	return err
 }
 
 // win sends the chunk until it knows who won the slot. It returns nil if this chunk did.
 func (a *attempt) win(ctx context.Context) error {
 	for n := 1; ; n++ {
-		_, err := a.log.store.Put(ctx, a.key, a.body, objectstore.IfAbsent())
+		err := a.send(ctx)
 		switch {
 		case err == nil:
 			return nil

@@ -30,7 +30,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	return &Metrics{
 		Operations: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "netsy_objectstore_operations_total",
-			Help: "Requests to object storage, by operation and result: ok, not_found, precondition_failed, unavailable, unknown_outcome, permanent.",
+			Help: "Requests to object storage, by operation and result: ok, not_found, precondition_failed, unavailable, unknown_outcome, permanent, abandoned (the slower of two PUTs of one chunk).",
 		}, []string{"op", "result"}),
 		Duration: f.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "netsy_objectstore_operation_duration_seconds",

@@ -54,6 +54,10 @@ func (s *store) opened(start time.Time, o *objectstore.Object, err error) (*obje
 func (s *store) Put(ctx context.Context, key string, body []byte, cond objectstore.Condition) (objectstore.Version, error) {
 	start := time.Now()
 	v, err := s.inner.Put(ctx, key, body, cond)
+	if err != nil && context.Cause(ctx) == objectstore.ErrAbandoned {
+		s.m.Operations.WithLabelValues("put", "abandoned").Inc()
+		return v, err
+	}
 	s.written(start, int64(len(body)), err)
 	return v, err
 }

@@ -46,6 +46,19 @@ func TestCounts(t *testing.T) {
 	}
 }
 
+func TestAnAbandonedPutIsNoFailure(t *testing.T) {
+	reg := prometheus.NewRegistry()
+	m := instrumented.NewMetrics(reg)
+	ctx, cancel := context.WithCancelCause(t.Context())
+	cancel(objectstore.ErrAbandoned)
+	if _, err := instrumented.Wrap(memstore.New(nil), m).Put(ctx, "k", nil, objectstore.IfAbsent()); err == nil {
+		t.Fatal("the put succeeded")
+	}
+	if got, want := gather(t, reg), map[string]float64{"operations put abandoned": 1}; !maps.Equal(got, want) {
+		t.Errorf("metrics are %v, expected %v", got, want)
+	}
+}
+
 // gather reads counters, and of histograms how often they were observed.
 func gather(t *testing.T, reg *prometheus.Registry) map[string]float64 {
 	t.Helper()

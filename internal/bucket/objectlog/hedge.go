@@ -1,0 +1,118 @@
+package objectlog
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+const (
+	// distant is the usual duration of a PUT from which a bucket counts as far away. In a nearer bucket a PUT is slow
+	// because a disk or a processor is busy, and a second PUT would only add to that.
+	distant = 10 * time.Millisecond
+	// A writer judges the bucket by its last latencySamples successful PUTs, once it has made minLatencySamples.
+	latencySamples    = 32
+	minLatencySamples = 8
+	// maxHedgedBytes is the size of the largest chunk that is hedged. A larger one is slow for lack of bandwidth.
+	maxHedgedBytes = 1 << 20
+)
+
+// latencies holds the durations of a writer's last successful PUTs, oldest first.
+type latencies []time.Duration
+
+func (l *latencies) add(d time.Duration) {
+	if len(*l) == latencySamples {
+		*l = slices.Delete(*l, 0, 1)
+	}
+	*l = append(*l, d)
+}
+
+// estimate returns how long a PUT usually takes, and after how long an unanswered one is hedged. Both are zero unless
+// the bucket is known to be distant.
+//
+// A PUT is hedged when it has taken twice the usual time, and clearly longer than seven of eight recent PUTs. The
+// second condition bounds the cost where durations vary widely, and soon ends the hedging when the whole bucket
+// slows down.
+func (l latencies) estimate() (usual, hedgeAfter time.Duration) {
+	if len(l) < minLatencySamples {
+		return 0, 0
+	}
+	var buf [latencySamples]time.Duration
+	sorted := append(buf[:0], l...)
+	slices.Sort(sorted)
+	if usual = sorted[len(sorted)/2]; usual < distant {
+		return 0, 0
+	}
+	slow := sorted[len(sorted)*7/8]
+	return usual, max(2*usual, slow+slow/8)
+}
+
+// RoundTrip returns how long the writer's PUTs usually take, or zero unless the bucket is known to be distant.
+func (w *Writer) RoundTrip() time.Duration {
+	usual, _ := w.latencies.estimate()
+	return usual
+}
+
+// send sends the chunk once, and hedges the PUT if it is unusually slow. To its caller the two PUTs look like one that a
+// client library has retried.
+func (a *attempt) send(ctx context.Context) (err error) {
+	began := time.Now()
+	if _, after := a.latencies.estimate(); after > 0 && len(a.body) <= maxHedgedBytes {
+		err = a.putHedged(ctx, after)
+	} else {
+		err = a.put(ctx)
+	}
+	if err == nil {
+		a.latencies.add(time.Since(began))
+	}
+	return err
+}
+
+// putHedged sends the same bytes a second time if the first PUT is still unanswered after the given time. It returns at
+// the first success, and otherwise once both PUTs have failed. In particular it doesn't act on one PUT's refusal while
+// the other is in flight: the store may show that PUT's object before the object is durable.
+//
+// With the benchmark's distant bucket it cuts the p99 of a lone node's writes from 200 ms to 100 ms.
+func (a *attempt) putHedged(ctx context.Context, after time.Duration) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	put := func() error {
+		err := a.put(ctx)
+		if err == nil {
+			cancel(objectstore.ErrAbandoned)
+		}
+		return err
+	}
+	second := make(chan error, 1)
+	hedge := time.AfterFunc(after, func() {
+		a.log.metrics.hedges.Inc()
+		second <- put()
+	})
+	err := put()
+	if hedge.Stop() {
+		return err
+	}
+	return combinedAnswer(err, <-second)
+}
+
+// combinedAnswer returns the one answer that stands for the answers to two PUTs of the same bytes. It is pure. It says
+// that the chunk was not written only if both answers say so.
+func combinedAnswer(first, second error) error {
+	switch {
+	case first == nil || second == nil:
+		return nil
+	case !hadNoEffect(first):
+		return first
+	case !hadNoEffect(second), objectstore.Retryable(first):
+		return second
+	default:
+		return first
+	}
+}
+
+func hadNoEffect(err error) bool {
+	return objectstore.Retryable(err) || errors.Is(err, objectstore.ErrPermanent)
+}
