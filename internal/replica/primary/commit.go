@@ -171,6 +171,7 @@ func (c *committer) advance() error {
 	now := time.Now()
 	c.decide(now)
 	c.r.flushImmediately.Store(c.mode.flushesImmediately() || c.waitsForLog())
+	c.noteRoundTrip()
 	c.logNext(now)
 	if err := c.storageUnavailable(now); err != nil {
 		return err

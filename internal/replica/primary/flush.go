@@ -42,6 +42,16 @@ func (c *committer) logNext(now time.Time) {
 	})
 }
 
+// noteRoundTrip tells the sequencer how long a batch waits for a distant bucket.
+func (c *committer) noteRoundTrip() {
+	switch {
+	case c.mode.counts():
+		c.r.roundTrip.Store(0)
+	case !c.logging: // else the job owns the writer
+		c.r.roundTrip.Store(int64(c.log.RoundTrip()))
+	}
+}
+
 // nextChunk returns how many of the batches, up to a revision, make the next chunk, and their bytes. It cuts before a
 // batch that doesn't fit.
 func nextChunk(batches []*batch, upTo record.Revision) (n, bytes int) {

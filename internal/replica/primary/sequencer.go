@@ -85,19 +85,21 @@ func (t *Term) sequence(ctx context.Context, w *mvcc.Working) {
 	var pause <-chan time.Time // fires when the commit interval has passed; nil afterwards
 	for {
 		t.drain(b, w)
+		regrouped := t.awaitRegrouping()
 		in, ready := t.queue, t.ready
 		if b.full() {
 			in = nil
 		}
 		early := pause != nil && len(b.records) > 0
 		worth := b.largeEnough() || shouldSubmit(len(b.proposals), int(t.underWay.Load()))
-		if b.empty() || !b.full() && (early || !worth) {
+		if b.empty() || !b.full() && (early || !worth || t.regrouping.waiting()) {
 			ready = nil
 		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-t.released:
+		case <-regrouped:
 		case <-pause:
 			pause = nil
 		case p := <-in:
@@ -108,11 +110,21 @@ func (t *Term) sequence(ctx context.Context, w *mvcc.Working) {
 			}
 			b.snapshot = w.Snapshot()
 			t.underWay.Add(int64(len(b.proposals)))
+			t.regrouping = newRegrouping(b, time.Duration(t.roundTrip.Load()))
 			next := b.next() // before the committer owns b
 			t.batches <- b
 			b = next
 		}
 	}
+}
+
+// awaitRegrouping returns a channel that fires when the wait for the previous batch's clients may be over. It returns
+// nil if there is no such wait, or if that batch is still in flight.
+func (t *Term) awaitRegrouping() <-chan time.Time {
+	if !t.regrouping.waiting() || t.underWay.Load() > 0 {
+		return nil
+	}
+	return time.After(t.regrouping.remaining(time.Now()))
 }
 
 // drain evaluates the queued proposals into b, until the queue is empty or b is large enough. So a ready committer gets
@@ -135,6 +147,9 @@ func (t *Term) evaluate(b *batch, p *proposal, w *mvcc.Working) {
 		return
 	}
 	now := time.Now()
+	if t.regrouping.waiting() && t.underWay.Load() == 0 {
+		t.regrouping.arrived(now)
+	}
 	if b.empty() {
 		b.opened = now
 	}

@@ -155,6 +155,8 @@ type Term struct {
 	feed *replication.Feed
 
 	announcements announcements // the sequencer's
+	regrouping    regrouping    // the sequencer's
+	roundTrip     atomic.Int64  // of a distant bucket, as a time.Duration, while every batch waits for it; else 0
 
 	queue            chan *proposal
 	ready            chan struct{} // the committer is free: hand over a batch
