@@ -1,7 +1,6 @@
 package keyring
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -148,7 +147,7 @@ func (d *Document) copyTo(ctx context.Context, target objectstore.Store) error {
 	case errors.Is(err, ErrNoKeyring):
 	case err != nil:
 		return err
-	case bytes.Equal(found.raw, d.raw) || found.Follows(d):
+	case found.same(d) || found.Follows(d):
 		return nil
 	case d.Follows(found):
 		cond = objectstore.IfMatch(found.version)

@@ -1,7 +1,6 @@
 package keyring
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -101,7 +100,7 @@ func openForServer(ctx context.Context, o Options) (*Ring, error) {
 		return r, err
 	case err != nil:
 		return nil, err
-	case bytes.Equal(found.raw, saved.raw) || found.Follows(saved) || !saved.Encrypting():
+	case found.same(saved) || found.Follows(saved) || !saved.Encrypting():
 		return open(ctx, o.Store, found, o.Master)
 	}
 	return nil, fmt.Errorf("%w: it doesn't continue %s, which this node used last. If the bucket was restored or replaced on purpose, "+

@@ -173,6 +173,9 @@ func (r *Ring) beforeChange(ctx context.Context) (holders []Holder, err error) {
 	if r.identity == nil {
 		return nil, r.errNoMaster()
 	}
+	if r.store == nil {
+		return nil, errors.New("this is a copy of a keyring: change the keys in the cluster's own bucket")
+	}
 	err = again(ctx, func() error {
 		p, err := readProcesses(ctx, r.store)
 		if err != nil {

@@ -2,6 +2,7 @@ package keyring
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -25,6 +26,19 @@ func (d *Document) Follows(older *Document) bool {
 	}
 	stillRefuses := (older.EncryptedFrom == 0 || d.EncryptedFrom == older.EncryptedFrom) && (d.PlainRetired || !older.PlainRetired)
 	return stillRefuses && (d.Encrypting() || !older.Encrypting())
+}
+
+// same reports whether both documents say the same. Two processes that take the same step write different bytes, because
+// sealing is randomized.
+func (d *Document) same(o *Document) bool {
+	unsealed := func(d *Document) []byte {
+		c := d.successor()
+		for i := range c.Masters {
+			c.Masters[i].Secrets = nil
+		}
+		return must(json.Marshal(c))
+	}
+	return bytes.Equal(d.raw, o.raw) || bytes.Equal(unsealed(d), unsealed(o))
 }
 
 func (d *Document) continuesSigners(older *Document) bool {

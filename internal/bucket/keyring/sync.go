@@ -1,7 +1,6 @@
 package keyring
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -59,7 +58,7 @@ func (r *Ring) syncInTurn(ctx context.Context) error {
 		return r.putBack(ctx, objectstore.IfMatch(unreadable.version), ErrDamaged)
 	case err != nil:
 		return err
-	case bytes.Equal(found.raw, v.doc.raw):
+	case found.same(v.doc):
 		v.doc, v.checked = found, time.Now()
 		r.view.Store(&v)
 		return nil
