@@ -184,6 +184,9 @@ func statusTable(w io.Writer, s *statusOutput) {
 	row(w, "restorable", v.Reach.String())
 	row(w, "compacted", fmt.Sprintf("to revision %d", v.CompactionRevision))
 	row(w, "compactor", v.Compactor.String())
+	if v.Encryption != nil || len(v.Problems) == 0 { // else it may not have been read
+		row(w, "encryption", v.Encryption.String())
+	}
 	if v.Backup != nil {
 		row(w, "second bucket", v.Backup.String())
 	}

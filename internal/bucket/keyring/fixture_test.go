@@ -124,7 +124,7 @@ func (f *fixture) rotate(r *Ring) datafile.KeyID {
 }
 
 func (f *fixture) retire(r *Ring, id datafile.KeyID) error {
-	return r.RetireData(f.ctx, id, nil, func(int) {})
+	return r.RetireData(f.ctx, id, func() (Use, error) { return FindUse(f.ctx, f.store, id, func(int) {}) })
 }
 
 // file returns a data file of one revision, with r's write key, or plain if r is nil.

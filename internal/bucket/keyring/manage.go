@@ -128,10 +128,9 @@ func (r *Ring) AwaitRotation(ctx context.Context, waiting func(string)) error {
 }
 
 // RetireData removes a data key that nothing needs. With the zero id it has all plain files refused from now on.
-// second is the bucket that holds the cluster's copy, or nil. progress is as in FindUse.
-func (r *Ring) RetireData(ctx context.Context, id datafile.KeyID, second objectstore.Store, progress func(int)) error {
-	// The order matters: once no process writes with the key, the bucket gets no new object that needs it, and once the
-	// bucket has none, the copy gets none.
+// findUse returns what the bucket and its copy hold under that key; see FindUse.
+func (r *Ring) RetireData(ctx context.Context, id datafile.KeyID, findUse func() (Use, error)) error {
+	// The processes come first: once none writes with the key, the bucket gets no new object that needs it.
 	holders, err := r.beforeChange(ctx)
 	if err != nil {
 		return err
@@ -140,16 +139,9 @@ func (r *Ring) RetireData(ctx context.Context, id datafile.KeyID, second objects
 	if err := mayRetireData(seen, id, holders, Use{}); err != nil {
 		return err
 	}
-	use, err := FindUse(ctx, r.store, id, progress)
+	use, err := findUse()
 	if err != nil {
 		return err
-	}
-	if second != nil && !use.Any() {
-		inCopy, err := FindUse(ctx, second, id, progress)
-		if err != nil {
-			return fmt.Errorf("reading the second bucket: %w", err)
-		}
-		use.Copy = inCopy.Any()
 	}
 	if err := mayRetireData(seen, id, holders, use); err != nil {
 		return err

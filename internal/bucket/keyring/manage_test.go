@@ -112,12 +112,8 @@ func TestDataKeyThatIsNeeded(t *testing.T) {
 			f.fails(f.retire(r, first), ErrNeeded, key)
 			f.remove(key)
 		}
-		second := memstore.New(time.Now)
-		_, err := second.Put(f.ctx, objectlog.ChunkKey(1), file, objectstore.Always())
-		f.ok(err)
-		f.fails(r.RetireData(f.ctx, first, second, func(int) {}), ErrNeeded, "second bucket")
 		f.ok(f.retire(r, first))
-		_, err = f.open(fileKey(1)).Key(f.ctx, first)
+		_, err := f.open(fileKey(1)).Key(f.ctx, first)
 		f.fails(err, nil, "was retired")
 	})
 }
@@ -177,7 +173,7 @@ func killedAt(f *fixture, victim, how string, step int64) (died bool) {
 			func() error { _, err := r.Stage(f.ctx); return err },
 			func() error { return r.AwaitRotation(f.ctx, func(string) {}) },
 			func() error {
-				f.fails(r.RetireData(f.ctx, first, nil, func(int) {}), nil, "")
+				f.fails(f.retire(r, first), nil, "")
 				for rev := range f.last { // as the compactor would
 					f.remove(objectlog.ChunkKey(rev + 1))
 				}

@@ -160,6 +160,9 @@ func mayRetireData(d *Document, id datafile.KeyID, holders []Holder, use Use) er
 		return fmt.Errorf("%s %w: it is about to encrypt new files", what, ErrNeeded)
 	case len(lagging) > 0:
 		return fmt.Errorf("%s %w: the active data key has not reached %s yet", what, ErrNeeded, names(lagging))
+	case use.Snapshots > 0 || use.Chunks:
+		return fmt.Errorf("%s %w by %s: the compactor deletes old snapshots and chunks once they are beyond "+
+			"snapshot.restore_window and snapshot.keep_daily", what, ErrNeeded, use)
 	case use.Any():
 		return fmt.Errorf("%s %w by %s", what, ErrNeeded, use)
 	}

@@ -18,6 +18,7 @@ import (
 type State string
 
 const (
+	StateOff      State = "off"
 	StatePending  State = "pending"  // some process has no key, so files are still plain
 	StateStarting State = "starting" // the first encrypted chunk is awaited
 	StateOn       State = "on"
@@ -175,7 +176,7 @@ func (s *Status) Key(state string) *DataKeyStatus {
 // String is the status in one line. s may be nil.
 func (s *Status) String() string {
 	switch {
-	case s == nil:
+	case s == nil || s.State == StateOff:
 		return "off"
 	case s.State == StateLost:
 		return "on, but the keyring is missing or damaged"

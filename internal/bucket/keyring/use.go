@@ -19,13 +19,12 @@ import (
 
 // Use says which objects need a data key, or are plain.
 type Use struct {
-	Snapshots  int       `json:"snapshots"`
-	Chunks     bool      `json:"chunks"`
-	Pins       []PinUse  `json:"pins,omitempty"`
-	Bootstrap  bool      `json:"bootstrap,omitempty"`
-	Copy       bool      `json:"copy,omitempty"`       // the second bucket has such objects
-	Unreadable []string  `json:"unreadable,omitempty"` // objects with a damaged header, which may need any key
-	Newest     time.Time `json:"newest,omitzero"`      // when the newest of the snapshots was stored
+	Snapshots  int      `json:"snapshots"`
+	Chunks     bool     `json:"chunks"`
+	Pins       []PinUse `json:"pins,omitempty"`
+	Bootstrap  bool     `json:"bootstrap,omitempty"`
+	Copy       bool     `json:"copy,omitempty"`       // the second bucket has such objects
+	Unreadable []string `json:"unreadable,omitempty"` // objects with a damaged header, which may need any key
 }
 
 // PinUse is a pin that needs a key.
@@ -70,7 +69,6 @@ func (u *Use) note(o objectstore.Info) {
 		u.Chunks = true
 	default:
 		u.Snapshots++
-		u.Newest = later(u.Newest, o.Modified)
 	}
 }
 

@@ -45,6 +45,9 @@ func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) 
 	p.Reach, _ = r.Reach(ctx) // it fails for the same reasons as the parts above
 	p.Backup, err = r.Backup(ctx)
 	wrong = append(wrong, problems(err, objectstore.ErrPermanent)...) // an older IAM policy may not grant that key
+	if p.Encryption, err = r.Encryption(ctx); p.UsesKeys() {          // else an older IAM policy may not grant that key
+		wrong = append(wrong, problems(err, nil)...)
+	}
 	v := p.View(clusterID, st.String())
 	if v.Mismatch == nil && objectionTo(&p.Leadership.Cluster, p.Asked) != nil {
 		// The nodes were asked after cluster.json was read, so they may rightly have seen a later version.

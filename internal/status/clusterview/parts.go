@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -23,6 +24,7 @@ type Parts struct {
 	Snapshots  *Snapshots
 	Reach      *Reach
 	Backup     *Backup
+	Encryption *keyring.Status
 	Asked      []Asked // nil: nobody was asked
 }
 
@@ -166,7 +168,7 @@ func (p *Parts) View(clusterID, store string) *View {
 		v.Snapshot = p.Snapshots.Newest
 	}
 	v.Reach = p.Reach
-	v.Backup = p.Backup
+	v.Backup, v.Encryption = p.Backup, p.Encryption
 	v.measure()
 	return v
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/quota"
@@ -52,6 +53,8 @@ type View struct {
 
 	Backup   *Backup `json:"backup,omitempty"`    // absent: no copier has reported
 	MovingTo string  `json:"moving_to,omitempty"` // the bucket to which a move has begun
+
+	Encryption *keyring.Status `json:"encryption"` // null: it is off
 
 	// Mismatch is how a node has found the bucket to contradict its history, the gravest of them; nil: none has.
 	Mismatch *lineage.Error `json:"-"`

@@ -65,6 +65,7 @@ func findings(s *pageData) []Finding {
 	}
 	out := slices.Concat(certificateFindings(s), bucketFindings(s), writeFindings(s), quotaFindings(s), termFindings(s), nodeFindings(s), logFindings(s), lossFindings(s))
 	out = append(out, backupFindings(s)...)
+	out = append(out, encryptionFindings(s)...)
 	out = append(out, listenerFindings(s)...)
 	for _, p := range s.View.Problems {
 		out = append(out, Finding{Attention, "In the bucket: " + p, "Look with `netsyctl verify`; bring the object back from an older version of it or a copy of the bucket."})

@@ -65,7 +65,7 @@ type bucket struct {
 
 // seen says how the bucket was seen: when each part was last read (zero: never), and what follows.
 type seen struct {
-	Leadership, Registered, End, Snapshots, Backup, Reach time.Time
+	Leadership, Registered, End, Snapshots, Backup, Encryption, Reach time.Time
 
 	// Renewed is since when the elector's lock has been seen as it is. It is older than the lock's
 	// lifetime only if nobody renews it.
@@ -113,6 +113,9 @@ func (p *Page) readParts(ctx context.Context, b *bucket, keep func(bucket)) erro
 	}
 	if err := part(ctx, &b.parts.Snapshots, &b.seen.Snapshots, listEvery, r.Snapshots); err != nil {
 		return err
+	}
+	if b.parts.UsesKeys() && part(ctx, &b.parts.Encryption, &b.seen.Encryption, listEvery, r.Encryption) != nil {
+		b.seen.Encryption = time.Now() // the rest of the page stands
 	}
 	keep(*b)
 	every := reachEvery

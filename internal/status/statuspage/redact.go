@@ -20,6 +20,7 @@ func public(v *clusterview.View) {
 	v.Store, _, _ = strings.Cut(v.Store, ":") // the provider
 	publicBackup(v)
 	publicReach(v)
+	publicEncryption(v)
 	v.Elector, v.Compactor = nameOnly(v.Elector), nameOnly(v.Compactor)
 	for i := range v.Nodes {
 		n := &v.Nodes[i]

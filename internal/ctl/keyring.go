@@ -1,0 +1,157 @@
+package ctl
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+)
+
+func keysCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "keys",
+		Usage: "list, add, rotate and retire the keys that encrypt the bucket",
+		Description: `Data keys encrypt the files. They are in the bucket's keyring, sealed for every master key: a key file,
+a recovery key or a KMS. To switch encryption on, generate a key and restart each process with it.
+
+  netsyctl keys generate /etc/netsy/master.key
+  netsyctl keys add --context prod --recovery recovery.key
+  netsyctl keys list --context prod`,
+		Subcommands: []*cli.Command{keysListCommand(), keysGenerateCommand(), keysAddCommand(), keysRotateCommand(), keysRetireCommand()},
+	}
+}
+
+func keysListCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "list",
+		Usage: "show the master keys, the data keys, and what needs each",
+		Description: `Needs no key. With one, it also proves that the key opens the keyring, and that nobody has forged it.
+
+  netsyctl keys list --bucket s3://name/prefix
+  netsyctl keys list --context prod --encryption-key recovery.key`,
+		Flags:  []cli.Flag{clusterFileFlag(), outputFlag()},
+		Action: runKeysList,
+	}
+}
+
+// keysOutput is the result of the commands that work on a keyring.
+type keysOutput struct {
+	Store string `json:"store"`
+	*keyring.Status
+	OpenedWith string `json:"opened_with,omitempty"` // the id of the command's master key
+	Key        string `json:"key,omitempty"`         // the id of the key that was added, made or retired
+	done       string // for people
+}
+
+var errNotEncrypted = errors.New("the bucket is not encrypted: make a key with netsyctl keys generate, and restart each process with --encryption-key")
+
+func runKeysList(c *cli.Context) error {
+	if err := noArgs(c); err != nil {
+		return err
+	}
+	b, err := openBucket(c)
+	if err != nil {
+		return err
+	}
+	out := &keysOutput{}
+	ring, openErr := keyring.Of(c.Context, b.store)
+	if openErr == nil {
+		out.OpenedWith = ring.MasterID()
+	} else if errors.Is(openErr, keyring.ErrNoKeyring) {
+		openErr = nil
+	}
+	if err := out.show(c, b); err != nil {
+		return err
+	}
+	if openErr == nil && out.State == keyring.StateLost {
+		return keyring.ErrLost
+	}
+	return openErr
+}
+
+// show reads the keyring's present state, and shows it.
+func (o *keysOutput) show(c *cli.Context, b *bucket) (err error) {
+	o.Store = b.store.String()
+	if o.Status, err = clusterview.NewReader(b.store, b.clusterID).Encryption(c.Context); err != nil {
+		return err
+	}
+	if o.Status == nil {
+		if d, err := keyring.Find(c.Context, b.store); err == nil {
+			return fmt.Errorf("%s is a copy, whose keyring opens with %v: name the cluster's own bucket", o.Store, d.Masters)
+		}
+		o.Status = &keyring.Status{State: keyring.StateOff, DataKeys: []keyring.DataKeyStatus{}, Masters: []keyring.MasterStatus{}}
+	}
+	return show(c, o, o.table)
+}
+
+func (o *keysOutput) table(w io.Writer) {
+	if o.done != "" {
+		fmt.Fprintf(w, "%s\n\n", o.done)
+	}
+	fmt.Fprintf(w, "encryption: %s\n", o.Status)
+	if len(o.Masters) > 0 {
+		o.keyTables(w)
+	}
+	for _, fault := range o.Faults {
+		fmt.Fprintf(w, "\nATTENTION: %s\n", fault)
+	}
+	for _, hint := range o.hints() {
+		fmt.Fprintf(w, "\nNext: %s\n", hint)
+	}
+}
+
+func (o *keysOutput) keyTables(w io.Writer) {
+	row(w)
+	row(w, "MASTER KEY", "KIND", "ADDED", "USED BY")
+	for _, m := range o.Masters {
+		kind, users := string(m.Kind), strings.Join(m.UsedBy, ", ")
+		if m.KMSKeyID != "" {
+			kind += fmt.Sprintf(" %q", m.KMSKeyID)
+		}
+		if m.ID == o.OpenedWith {
+			users = strings.TrimPrefix(users+", this command", ", ")
+		}
+		row(w, m.ID, kind, showTime(m.Added), orDash(users))
+	}
+	row(w)
+	row(w, "DATA KEY", "STATE", "CREATED", "NEEDED BY")
+	if !o.PlainRetired && o.State == keyring.StateOn {
+		row(w, plainKey, keyring.KeyOld, "-", neededBy(o.Plain))
+	}
+	for _, k := range o.DataKeys {
+		needs := map[string]string{keyring.KeyActive: "new files", keyring.KeyNext: "-", keyring.KeyOld: neededBy(k.NeededBy)}
+		row(w, k.ID.String(), k.State, showTime(k.Created), needs[k.State])
+	}
+}
+
+func neededBy(u *keyring.Use) string {
+	if u == nil {
+		return "nothing: it can be retired"
+	}
+	return u.String()
+}
+
+// hints are the steps that are the operator's to take.
+func (o *keysOutput) hints() (hints []string) {
+	switch o.State {
+	case keyring.StateOff:
+		return []string{"to switch it on, run netsyctl keys generate, and restart each process with --encryption-key."}
+	case keyring.StatePending:
+		hints = append(hints, "restart each process with the master key.")
+	case keyring.StateOn:
+		if len(o.Waiting) > 0 {
+			hints = append(hints, "wait a minute: "+strings.Join(o.Waiting, "; ")+".")
+		} else if o.Status.Key(keyring.KeyActive).Exposed {
+			hints = append(hints, "run netsyctl keys rotate, because a retired master key could read the active data key.")
+		}
+	}
+	if len(o.Masters) == 1 {
+		hints = append(hints, "if the only master key is lost, all data is lost; add another one with netsyctl keys add --recovery FILE.")
+	}
+	return hints
+}

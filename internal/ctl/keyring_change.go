@@ -1,0 +1,275 @@
+package ctl
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/base/redact"
+	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// plainKey stands for plain files where a data key's id is expected.
+const plainKey = "plain"
+
+func keysGenerateCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "generate",
+		Usage:     "write a new master key to a file",
+		ArgsUsage: "FILE",
+		Description: `The file holds 32 random bytes in base64, and only its owner can read it. No bucket is touched, and no
+file is overwritten.
+
+  netsyctl keys generate /etc/netsy/master.key`,
+		Flags:  []cli.Flag{outputFlag()},
+		Action: runKeysGenerate,
+	}
+}
+
+func runKeysGenerate(c *cli.Context) error {
+	path, err := keyringArg(c, "FILE")
+	if err != nil {
+		return err
+	}
+	key, err := keyring.GenerateKeyFile(path)
+	if err != nil {
+		return err
+	}
+	return show(c, map[string]string{"key": key.ID(), "file": path}, func(w io.Writer) {
+		fmt.Fprintf(w, "wrote %s\n\nNext: keep a copy away from the cluster, because the data can't be read without it. "+
+			"Give it to each process with --encryption-key; if the cluster is encrypted already, first run netsyctl keys add.\n", key)
+	})
+}
+
+// keyringArg is oneArg for an argument that somebody may take to be the key itself.
+func keyringArg(c *cli.Context, name string) (string, error) {
+	arg, err := oneArg(c, name)
+	switch {
+	case err != nil:
+		return "", err
+	case redact.IsBareKey(arg):
+		return "", wrongUse("the argument %s", redact.BareKeyGiven)
+	case arg == "":
+		return "", wrongUse("%s is empty (see %s --help)", name, c.Command.HelpName)
+	}
+	return arg, nil
+}
+
+func keysAddCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "add",
+		Usage:     "let another master key open the keyring",
+		ArgsUsage: "FILE | unix://SOCKET",
+		Description: `Takes a master key that opens the keyring already. No data is rewritten. To replace a master key, add the
+new one, restart each process with it, and retire the old one. The same goes after a KMS has rotated its key.
+
+  netsyctl keys add --context prod --recovery recovery.key
+  netsyctl keys add --context prod --encryption-key old.key new.key
+  netsyctl keys add --context prod unix:///run/kms/plugin.sock`,
+		Flags: []cli.Flag{clusterFileFlag(), outputFlag(),
+			&cli.BoolFlag{Name: "recovery", Usage: "FILE is a recovery key, to be kept offline; it is generated if it doesn't exist"}},
+		Action: runKeysAdd,
+	}
+}
+
+func runKeysAdd(c *cli.Context) error {
+	setting, err := keyringArg(c, "FILE or unix://SOCKET")
+	if err != nil {
+		return err
+	}
+	recovery := c.Bool("recovery")
+	if recovery && strings.HasPrefix(strings.ToLower(setting), "unix:") {
+		return wrongUse("a recovery key is a file: leave out --recovery to add a KMS")
+	}
+	b, ring, err := openKeyring(c)
+	if err != nil {
+		return err
+	}
+	master, err := keyring.ParseMaster(setting)
+	if recovery && errors.Is(err, os.ErrNotExist) { // the file is written first, so the keyring never has a key that nobody holds
+		master, err = keyring.GenerateKeyFile(setting)
+	}
+	if err != nil {
+		return err
+	}
+	kind, next := master.Kind(), ""
+	if recovery {
+		kind, next = keyring.KindRecovery, fmt.Sprintf("; move %s to a safe place, and delete it here", setting)
+	}
+	entry, added, err := ring.AddMaster(c.Context, master, kind)
+	if err != nil {
+		return err
+	}
+	out := &keysOutput{OpenedWith: ring.MasterID(), Key: entry.ID, done: fmt.Sprintf("added %s%s", entry, next)}
+	if !added {
+		out.done = fmt.Sprintf("%s opens the keyring already", entry)
+	}
+	return out.show(c, b)
+}
+
+// openKeyring opens the chosen cluster's keyring for a change.
+func openKeyring(c *cli.Context) (*bucket, *keyring.Ring, error) {
+	b, err := openBucket(c)
+	if err != nil {
+		return nil, nil, err
+	}
+	ring, err := keyring.Of(c.Context, b.store)
+	switch {
+	case errors.Is(err, keyring.ErrNoKeyring):
+		if s, _ := keyring.ReadStatus(c.Context, b.store, nil); s != nil {
+			return nil, nil, keyring.ErrLost
+		}
+		return nil, nil, errNotEncrypted
+	case err == nil && ring.MasterID() == "":
+		return nil, nil, &keyring.WrongKeyError{Needed: ring.Document().Masters}
+	}
+	return b, ring, err
+}
+
+func keysRotateCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "rotate",
+		Usage: "encrypt new files with a new data key",
+		Description: `Adds a data key, and waits until every process has read it and uses it: about a minute. The compactor then
+writes two snapshots with it. Older files keep their key until they are deleted; netsyctl keys list shows
+when that key can be retired. If the command is interrupted, the nodes finish the rotation.
+
+  netsyctl keys rotate --context prod`,
+		Flags:  []cli.Flag{clusterFileFlag(), outputFlag(), &cli.BoolFlag{Name: "no-wait", Usage: "add the key, and leave the rest to the nodes"}},
+		Action: runKeysRotate,
+	}
+}
+
+func runKeysRotate(c *cli.Context) error {
+	if err := noArgs(c); err != nil {
+		return err
+	}
+	b, ring, err := openKeyring(c)
+	if err != nil {
+		return err
+	}
+	id, err := ring.Stage(c.Context)
+	if err != nil {
+		return err
+	}
+	out := &keysOutput{OpenedWith: ring.MasterID(), Key: id.String(), done: fmt.Sprintf("data key %s will be used once every process has read it", id)}
+	if c.Bool("no-wait") {
+		return out.show(c, b)
+	}
+	p, last := &progress{w: c.App.ErrWriter}, ""
+	err = ring.AwaitRotation(c.Context, func(what string) {
+		if what != last {
+			p.step("%s", what)
+		}
+		last = what
+	})
+	if err != nil {
+		return err
+	}
+	out.done = fmt.Sprintf("data key %s encrypts new files; the compactor writes two snapshots with it", id)
+	return out.show(c, b)
+}
+
+func keysRetireCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "retire",
+		Usage:     "remove a master key or a data key that nothing needs",
+		ArgsUsage: "ID | plain",
+		Description: `Refuses the last master key, one that a running process or this command uses, and a data key that a chunk,
+a snapshot, a pin or the second bucket needs. After retiring a master key, rotate the data key: the old
+master key then opens no new data. Retiring "plain" has plain files refused at every revision.
+
+  netsyctl keys retire --context prod 3f2a9c0d5e7b8146
+  netsyctl keys retire --context prod plain`,
+		Flags:  []cli.Flag{clusterFileFlag(), backupBucketFlag(), outputFlag()},
+		Action: runKeysRetire,
+	}
+}
+
+func runKeysRetire(c *cli.Context) error {
+	name, err := keyringArg(c, "ID")
+	if err != nil {
+		return err
+	}
+	name = strings.ToLower(name)
+	id, err := datafile.ParseKeyID(name)
+	if name != plainKey && (err != nil || id.IsZero()) {
+		return wrongUse("%q is neither the 16 hex digits of a key's id, as netsyctl keys list shows them, nor %q", name, plainKey)
+	}
+	b, ring, err := openKeyring(c)
+	if err != nil {
+		return err
+	}
+	out := &keysOutput{OpenedWith: ring.MasterID(), Key: name}
+	switch d := ring.Document(); {
+	case d.Master(name) != nil:
+		out.done, err = "retired "+d.Master(name).String(), ring.RetireMaster(c.Context, name)
+	case name == plainKey:
+		out.done, err = "plain files are refused at every revision", retireDataKey(c, b, ring, datafile.KeyID{})
+	case d.DataKey(id) != nil:
+		out.done, err = "retired data key "+name, retireDataKey(c, b, ring, id)
+	default:
+		err = fmt.Errorf("the keyring has no key %s: netsyctl keys list shows those that it has", name)
+	}
+	if err != nil {
+		return err
+	}
+	return out.show(c, b)
+}
+
+func retireDataKey(c *cli.Context, b *bucket, ring *keyring.Ring, id datafile.KeyID) error {
+	p := &progress{w: c.App.ErrWriter}
+	scan := func(st objectstore.Store) (keyring.Use, error) {
+		p.step("reading the headers of the files in %s", st)
+		return keyring.FindUse(c.Context, st, id, func(n int) { p.at("headers", int64(n), 0) })
+	}
+	return ring.RetireData(c.Context, id, func() (keyring.Use, error) {
+		use, err := scan(b.store)
+		if err == nil { // after the bucket: once that has no such file, the copy gets none
+			use.Copy, err = copyNeeds(c, b, ring.Document(), id, scan)
+		}
+		return use, err
+	})
+}
+
+// copyNeeds reports whether the second bucket needs a data key. It looks into that bucket if it can, and otherwise goes
+// by the copier's report.
+func copyNeeds(c *cli.Context, b *bucket, d *keyring.Document, id datafile.KeyID, scan func(objectstore.Store) (keyring.Use, error)) (bool, error) {
+	settings, err := sourceSettings(c)
+	if err != nil {
+		return false, err
+	}
+	report, err := backup.ReadReport(c.Context, b.store)
+	if err != nil {
+		return false, err
+	}
+	to := cmp.Or(c.String("backup-bucket"), settings.Backup.Bucket)
+	if to == "" {
+		return report != nil && report.Keys.Blocks(d, id), nil
+	}
+	storage, err := config.ParseSecondBucket(to, settings.Storage)
+	if err != nil {
+		return false, wrongUse("--backup-bucket %w", err)
+	}
+	var use keyring.Use
+	second, err := openExisting(c, storage.Open())
+	if err == nil {
+		use, err = scan(second)
+	}
+	switch {
+	case err != nil && report == nil:
+		return false, fmt.Errorf("the second bucket may need the key, and can't be read: %w", err)
+	case err != nil || report != nil && report.Store != second.String(): // the report may be about yet another copy
+		return use.Any() || report.Keys.Blocks(d, id), nil
+	}
+	return use.Any(), nil
+}

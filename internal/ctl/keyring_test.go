@@ -1,0 +1,85 @@
+package ctl
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/bucket/buckettest"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+func TestKeysCommands(t *testing.T) {
+	dir, second, keys := t.TempDir(), t.TempDir(), t.TempDir()
+	first, recovery := filepath.Join(keys, "first"), filepath.Join(keys, "recovery")
+	line := func(key, command string, args ...string) []string {
+		return append([]string{"keys", command, "--bucket", dir, "--encryption-key", key}, args...)
+	}
+	says := func(args []string, status int, words string) {
+		t.Helper()
+		out, err := run(t, args...)
+		if err != nil {
+			out += err.Error()
+		}
+		if ExitStatus(err) != status || !strings.Contains(out, words) {
+			t.Fatalf("%q: status %d, want %d and %q:\n%s", args, ExitStatus(err), status, words, out)
+		}
+	}
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	says([]string{"keys", "generate", first}, exitDone, "wrote key file")
+	says([]string{"keys", "generate", first}, exitFailed, "exists")
+	says(line("", "list"), exitDone, "encryption: off")
+	says(line(first, "rotate"), exitFailed, "not encrypted")
+
+	st, err := openDir(t.Context(), dir)
+	check(err)
+	master, err := keyring.ParseMaster(first)
+	check(err)
+	ring, err := keyring.Create(t.Context(), st, master)
+	check(err)
+	key, err := ring.WriteKey(t.Context())
+	check(err)
+	masterID, dataID := ring.MasterID(), key.ID().String()
+	says(line("", "list"), exitDone, "keys add --recovery")
+	says(line("", "add", "--recovery", recovery), exitFailed, "key file "+masterID)
+	says(line(first, "add", recovery), exitFailed, "keys generate")
+	says(line(first, "add", strings.Repeat("ab", 32)), exitUnjudged, "holds a key")
+	says(line(first, "retire", masterID), exitFailed, "last master key")
+	says(line(first, "add", "--recovery", recovery), exitDone, "added recovery key")
+	says(line(first, "add", "--recovery", recovery), exitDone, "already")
+	says(line(first, "retire", "nonsense"), exitUnjudged, "16 hex digits")
+	says(line(first, "retire", "0123456789abcdef"), exitFailed, "has no key")
+	says(line(recovery, "retire", strings.ToUpper(masterID)), exitDone, "keys rotate")
+	says(line(first, "list"), exitFailed, "does not open")
+	says(line(recovery, "retire", dataID), exitFailed, "encrypts new files")
+
+	var rotated keysOutput
+	check(json.Unmarshal([]byte(mustRun(t, line(recovery, "rotate", "-o", "json")...)), &rotated))
+	if active := rotated.Status.Key(keyring.KeyActive); active.ID.String() != rotated.Key || rotated.Key == dataID || active.Exposed {
+		t.Fatalf("%+v", rotated.Status)
+	}
+
+	history := buckettest.New(t)
+	history.Seal(1)
+	chunk, err := datafile.EncryptChunk(key, datafile.Header{Epoch: 1}, history.At(0, 1))
+	check(err)
+	copied, err := openDir(t.Context(), second)
+	check(err)
+	for words, holder := range map[string]objectstore.Store{"chunks of the log": st, "the second bucket": copied} {
+		_, err = holder.Put(t.Context(), objectlog.ChunkKey(1), chunk, objectstore.IfAbsent())
+		check(err)
+		says(line(recovery, "retire", "--backup-bucket", second, dataID), exitFailed, words)
+		check(holder.Delete(t.Context(), objectlog.ChunkKey(1), objectstore.Always()))
+	}
+	says(line(recovery, "retire", "--backup-bucket", filepath.Join(second, "none"), dataID), exitFailed, "can't be read")
+	says(line(recovery, "retire", "--backup-bucket", second, dataID), exitDone, "retired data key")
+}
