@@ -103,13 +103,21 @@ type envelope struct {
 }
 
 // Read reads and parses the bucket's keyring. It returns ErrNoKeyring if there is none.
-func Read(ctx context.Context, st objectstore.Store) (*Document, error) {
+func Read(ctx context.Context, st objectstore.Store) (*Document, error) { return readAfter(ctx, st, nil) }
+
+// readAfter is Read without checking the signatures again if the document is still the known one, which may be nil.
+func readAfter(ctx context.Context, st objectstore.Store, known *Document) (*Document, error) {
 	b, info, err := objectstore.ReadAll(ctx, st, Key, MaxSize)
 	if bucket.Gone(err) {
 		return nil, ErrNoKeyring
 	}
 	if err != nil {
 		return nil, fmt.Errorf("reading %s: %w", Key, err)
+	}
+	if known != nil && bytes.Equal(b, known.raw) {
+		d := *known
+		d.version = info.Version
+		return &d, nil
 	}
 	d, err := Parse(b)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil/effort"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/pin"
@@ -120,14 +121,15 @@ func TestDataKeyThatIsNeeded(t *testing.T) {
 
 // netsyctl or a node dies at each of its requests in turn, with that request lost, done, or done much later.
 func TestKilledAtEveryStep(t *testing.T) {
-	for _, victim := range []string{"netsyctl", "node"} {
-		for _, how := range []string{"lost", "done", "late"} {
+	// How many writes the node makes depends on who is first, and on how many versions it sees.
+	for victim, leastWrites := range map[string]int64{"netsyctl": 8, "node": 1} {
+		for _, how := range []string{"late", "done", "lost"}[:effort.Of(1, 3)] {
 			for step, died := int64(1), true; died; step++ {
 				inFixture(t, func(f *fixture) { died = killedAt(f, victim, how, step) })
 				if t.Failed() {
 					t.Fatalf("%s at write %d, which is %s", victim, step, how)
 				}
-				if !died && step < 4 {
+				if !died && step <= leastWrites {
 					t.Fatalf("%s made only %d writes", victim, step-1)
 				}
 			}

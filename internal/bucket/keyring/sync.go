@@ -49,7 +49,7 @@ func (r *Ring) inTurn(ctx context.Context, fn func(context.Context) error) error
 
 func (r *Ring) syncInTurn(ctx context.Context) error {
 	v := *r.view.Load()
-	found, err := Read(ctx, r.store)
+	found, err := readAfter(ctx, r.store, v.doc)
 	unreadable, _ := errors.AsType[*unreadableError](err)
 	switch {
 	case errors.Is(err, ErrNoKeyring):
