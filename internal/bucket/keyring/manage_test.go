@@ -123,7 +123,7 @@ func TestDataKeyThatIsNeeded(t *testing.T) {
 func TestKilledAtEveryStep(t *testing.T) {
 	// How many writes the node makes depends on who is first, and on how many versions it sees.
 	for victim, leastWrites := range map[string]int64{"netsyctl": 8, "node": 1} {
-		for _, how := range []string{"late", "done", "lost"}[:effort.Of(1, 3)] {
+		for _, how := range []string{"late", "done", "lost"}[:effort.Of(3)] {
 			for step, died := int64(1), true; died; step++ {
 				inFixture(t, func(f *fixture) { died = killedAt(f, victim, how, step) })
 				if t.Failed() {
