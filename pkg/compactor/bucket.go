@@ -160,7 +160,7 @@ func factsOf(o *objectstore.Object, first record.Revision, keys datafile.Keys) (
 		return facts{}, err
 	}
 	defer r.Close()
-	f := facts{info: o.Info, header: r.Header()}
+	f := facts{first: first, info: o.Info, header: r.Header()}
 	switch {
 	case f.header.Kind != datafile.Chunk:
 		return facts{}, fmt.Errorf("%w: it is a %v", objectlog.ErrMisplaced, f.header.Kind)

@@ -1,6 +1,6 @@
 // Package compactor turns the object log into snapshots and frees what they supersede.
 // Any number of compactors may work at once without harm: DESIGN.md says why. The rules
-// are in threshold.go, verified.go, gc_rules.go and package retention; they are pure.
+// are in threshold.go, verified.go, gc_rules.go, rekey.go and package retention; they are pure.
 package compactor
 
 import (
@@ -18,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/rekey"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -66,6 +67,8 @@ type Compactor struct {
 	// tombs are the tombstones met so far, so that they aren't read in each pass. There
 	// is at most one for each term, 40 bytes each.
 	tombs map[record.Revision]objectstore.Version
+	// surveyor knows which snapshots are under the current data key.
+	surveyor *rekey.Surveyor
 	// pinsListed is when a pass last looked for expired pins, by the store's clock.
 	pinsListed time.Time
 
@@ -103,6 +106,7 @@ func New(o Options) *Compactor {
 		registry:  registry.ForServer(o.Store, o.ClusterID),
 		log:       objectlog.New(o.Store, objectlog.Options{Logger: o.Logger.Named("log"), Metrics: o.LogMetrics}),
 		snapshots: snapshot.New(o.Store, snapshot.Options{Logger: o.Logger.Named("snapshot"), Metrics: o.SnapshotMetrics, Dir: o.Dir}),
+		surveyor:  rekey.New(o.Store),
 		known:     map[record.Revision]knowledge{}, tombs: map[record.Revision]objectstore.Version{},
 	}
 }

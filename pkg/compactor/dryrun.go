@@ -62,14 +62,17 @@ func (c *Compactor) Plan(ctx context.Context) (Plan, error) {
 		return Plan{}, err
 	}
 	base, _ := newestUsable(list)
-	var last slot
+	var last facts
 	if plan.Beyond, last, err = c.beyond(ctx, base, plan.Now); err != nil {
 		return Plan{}, err
 	}
 	if m := last.info.Modified; m.After(plan.Now) {
 		plan.Beyond.Age, plan.Now = plan.Beyond.Age+m.Sub(plan.Now), m
 	}
-	if plan.Because = c.o.Thresholds.due(plan.Beyond); plan.Because != "" {
+	if plan.Because, err = c.snapshotDue(ctx, list, plan.Beyond, last, plan.Now); err != nil {
+		return Plan{}, err
+	}
+	if plan.Because != "" {
 		plan.Write = base.Revision + record.Revision(plan.Beyond.Records)
 		list = append(list, classified{Listed: snapshot.Listed{Revision: plan.Write, Modified: plan.Now}, state: sound})
 	}

@@ -57,6 +57,7 @@ type slot struct {
 // facts are what a chunk itself says. They are of the version in info, which may be
 // newer than the listed one.
 type facts struct {
+	first      record.Revision
 	info       objectstore.Info
 	header     datafile.Header
 	startsTerm bool // unless it is a tombstone

@@ -101,15 +101,15 @@ func (p *pass) complain(list []classified) {
 	p.metrics.newest.Set(float64(p.report.Newest))
 }
 
-// beyond measures the log behind a snapshot.
-func (c *Compactor) beyond(ctx context.Context, base classified, now time.Time) (b Beyond, last slot, err error) {
+// beyond measures the log behind a snapshot, and returns the facts of its last chunk, which are zero if there is none.
+func (c *Compactor) beyond(ctx context.Context, base classified, now time.Time) (b Beyond, last facts, err error) {
 	t, err := c.bucket.tail(ctx, base.Revision)
 	if err != nil || t.chunks == 0 {
-		return Beyond{}, slot{}, err
+		return Beyond{}, facts{}, err
 	}
 	f, err := c.bucket.facts(ctx, t.last)
 	if err != nil {
-		return Beyond{}, slot{}, fmt.Errorf("looking where the log ends: %w", err)
+		return Beyond{}, facts{}, fmt.Errorf("looking where the log ends: %w", err)
 	}
 	// A chunk has at least as many records as revisions; in one for one client write each, as
 	// many. That is near enough for a threshold.
@@ -118,7 +118,7 @@ func (c *Compactor) beyond(ctx context.Context, base classified, now time.Time) 
 	if base.Revision == 0 {
 		since = t.first.Modified
 	}
-	return Beyond{Records: int64(end - base.Revision), Size: t.size, Age: now.Sub(since), Base: base.Size}, t.last, nil
+	return Beyond{Records: int64(end - base.Revision), Size: t.size, Age: now.Sub(since), Base: base.Size}, f, nil
 }
 
 // write writes a snapshot if one is due.
@@ -139,7 +139,10 @@ func (p *pass) write(ctx context.Context, compaction record.Revision) error {
 	p.report.Beyond = b.Records
 	p.metrics.beyond.Set(float64(b.Records))
 	p.metrics.beyondBytes.Set(float64(b.Size))
-	reason := p.o.Thresholds.due(b)
+	reason, err := p.snapshotDue(ctx, list, b, last, now)
+	if err != nil {
+		return err
+	}
 	if reason == "" {
 		p.complain(list)
 		return nil

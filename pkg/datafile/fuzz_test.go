@@ -26,7 +26,7 @@ func FuzzRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, file []byte) {
 		h, recs, footer, err := readAll(file)
 		if err != nil {
-			if errors.Is(err, ErrCorrupt) == errors.Is(err, ErrUnsupported) {
+			if errors.Is(err, ErrCorrupt) == errors.Is(err, ErrUnsupported) && !errors.Is(err, ErrKey) {
 				t.Fatalf("of no class, or both: %v", err)
 			}
 			return
@@ -87,6 +87,9 @@ func FuzzHeader(f *testing.F) {
 		}
 		f.Add(body)
 	}
+	encrypted, _, _ := sealHeader(&goldens()[0].header, testKey, make([]byte, saltSize), 1, 1)
+	_, body, _ := cutChecksum(encrypted[1:])
+	f.Add(body)
 	f.Fuzz(func(t *testing.T, body []byte) {
 		h, err := DecodeHeader(appendChecked(nil, checksum(body), body))
 		if err != nil {
@@ -95,7 +98,13 @@ func FuzzHeader(f *testing.F) {
 			}
 			return
 		}
-		if again, err := DecodeHeader(appendHeader(nil, &h)); err != nil || again != h {
+		head := appendHeader(nil, &h)
+		if h.Encrypted() {
+			body = appendBytes(appendHeaderFields(nil, &h), saltField, make([]byte, saltSize))
+			body = appendBytes(body, tagField, make([]byte, tagSize))
+			head = appendChecked(nil, checksum(body), body)
+		}
+		if again, err := DecodeHeader(head); err != nil || again != h {
 			t.Fatalf("%+v, %v, want %+v", again, err, h)
 		}
 	})

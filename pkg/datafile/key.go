@@ -45,12 +45,12 @@ func (id *KeyID) UnmarshalText(text []byte) (err error) {
 // shows only its id.
 type Key struct {
 	id     KeyID
-	secret *[KeySize]byte // a pointer, so that no verb of package fmt prints the bytes
+	secret func() []byte // a function, so that no verb of package fmt prints the bytes
 }
 
 // NewKey returns the data key with the given secret, which must be random.
 func NewKey(secret [KeySize]byte) *Key {
-	k := &Key{secret: &secret}
+	k := &Key{secret: func() []byte { return secret[:] }}
 	k.id = KeyID(k.derive(nil, "netsy data key id", len(k.id)))
 	return k
 }
@@ -66,7 +66,7 @@ func (k *Key) ID() KeyID {
 func (k *Key) String() string { return "data key " + k.ID().String() }
 
 func (k *Key) derive(salt []byte, purpose string, size int) []byte {
-	return must(hkdf.Key(sha256.New, k.secret[:], salt, purpose, size))
+	return must(hkdf.Key(sha256.New, k.secret(), salt, purpose, size))
 }
 
 // Keys is what a reader needs to know about a history that is encrypted.

@@ -21,6 +21,9 @@ const (
 	// skippedPrefix, with an epoch, is the key of the records that hold the places of lost ones.
 	skippedPrefix = "_netsy/skipped/"
 
+	// emptyPrefix, with a revision, is the key of records that only make the history longer.
+	emptyPrefix = "_netsy/empty/"
+
 	// AuthKey has what there is once of users and roles; each of them has a key of its own below it.
 	AuthKey    = "_netsy/auth"
 	AuthPrefix = AuthKey + "/"
@@ -98,6 +101,9 @@ func Skipped(start Record, until Revision) []Record {
 	}
 	return recs
 }
+
+// EmptyKey returns the key of a record that is created at rev only so that the history has another revision.
+func EmptyKey(rev Revision) []byte { return fmt.Appendf(nil, "%s%d", emptyPrefix, rev) }
 
 // KeyState is what a key's next record needs to know of its present one.
 type KeyState struct {

@@ -231,6 +231,8 @@ const (
 	CompactionForced = "compaction_forced"
 	// CompactionFailed: History could not be compacted.
 	CompactionFailed = "compaction_failed"
+	// EmptyRevisions: The Primary of an idle cluster wrote revisions that clients don't see, because a snapshot under a new data key needs one.
+	EmptyRevisions = "empty_revisions"
 	// CompactorPass: A compactor's pass is over.
 	CompactorPass = "compactor_pass"
 	// CompactorOvertaken: Another compactor was faster; begun again.

@@ -62,6 +62,9 @@ func New(store objectstore.Store, o Options) *Log {
 	return l
 }
 
+// Store returns the store that holds the log.
+func (l *Log) Store() objectstore.Store { return l.store }
+
 // Chunk is one chunk of the chain, verified.
 type Chunk struct {
 	Header  datafile.Header

@@ -23,6 +23,7 @@ type Writer struct {
 	epoch    record.Epoch
 	leaderID string
 	next     record.Revision
+	keyID    datafile.KeyID
 	verified bool // verifyFirst has passed
 	err      error
 
@@ -37,6 +38,9 @@ func (l *Log) NewWriter(epoch record.Epoch, leaderID string, next record.Revisio
 
 // Next returns the revision that the next chunk must begin with.
 func (w *Writer) Next() record.Revision { return w.next }
+
+// KeyID returns the data key of the last chunk that was appended. It is zero if that chunk is plain.
+func (w *Writer) KeyID() datafile.KeyID { return w.keyID }
 
 // Append writes recs as one chunk into the next slot. recs must begin at Next and hold whole revisions. If Append
 // returns no error, the chunk is part of the log for ever.
@@ -86,7 +90,7 @@ func (w *Writer) append(ctx context.Context, recs []record.Record) (ChunkInfo, e
 		}
 	}
 	info := infoOf(h, recs, len(body))
-	info.KeyID = key.ID()
+	info.KeyID, w.keyID = key.ID(), key.ID()
 	w.next = info.Last.Revision + 1
 	return info, nil
 }

@@ -35,6 +35,14 @@ type Kept struct {
 // would cost a copy of the data each; fewer would make restores read more chunks, and keep chunks for longer.
 const checkpointsPerWindow = 4
 
+// Period returns the length of the periods whose first snapshots are checkpoints. Without a window it is a day.
+func (p Policy) Period() time.Duration {
+	if p.Window <= 0 {
+		return Day
+	}
+	return min(p.Window/checkpointsPerWindow, Day)
+}
+
 // Keep applies the policy to snapshots, which ascend by revision. now is a time that the store's clock has reached.
 //
 // A checkpoint is the first snapshot in each quarter of the window's length. The window is restored from its base, the
@@ -57,7 +65,7 @@ func (p Policy) Keep(snapshots []Snapshot, now time.Time) Kept {
 		}
 		return k
 	}
-	checkpoints := firstOfEach(min(p.Window/checkpointsPerWindow, Day), snapshots)
+	checkpoints := firstOfEach(p.Period(), snapshots)
 	for i := len(checkpoints) - 1; i >= 0; i-- {
 		s := checkpoints[i]
 		k.Snapshots[s.Revision] = true

@@ -111,6 +111,7 @@ func (c *committer) logged(n, bytes int, info objectlog.ChunkInfo, err error) er
 	c.r.full.Store(c.backlogFull())
 	c.meterUnlogged()
 	c.chunk, c.loggedAt = info, time.Now()
+	c.r.loggedKey.Store(new(info.KeyID))
 	c.feed.Logged(info.First, info.Last)
 	c.noteLogged()
 	c.answerLogged()

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -26,6 +27,7 @@ import (
 	"github.com/netsy-io/netsy/internal/replica/catchup"
 	"github.com/netsy-io/netsy/internal/replica/coalesce"
 	"github.com/netsy-io/netsy/internal/replica/replication"
+	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -174,6 +176,7 @@ type Term struct {
 	compacting       chan struct{}                       // of capacity 1: full while a compaction is at work
 	handing          chan struct{}                       // of capacity 1: full while Drain or HandOver is at work
 	unflushed        atomic.Pointer[unflushed]
+	loggedKey        atomic.Pointer[datafile.KeyID] // of the last chunk that the term has appended
 
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -271,6 +274,7 @@ func start(ctx context.Context, cfg Config) (*Term, error) {
 	if startState.Loss.Until > 0 && startState.Loss.Until == startState.Compaction {
 		t.announceJump()
 	}
+	t.loggedKey.Store(new(writer.KeyID()))
 	t.run(working, newCommitter(t, writer, t.feed, startState.Durability))
 	return t, nil
 }
@@ -318,6 +322,9 @@ func (t *Term) run(working *mvcc.Working, c *committer) {
 	t.goFunc(func(ctx context.Context) { t.leases.Run(ctx) })
 	if t.cfg.CompactionInterval > 0 {
 		t.goFunc(t.compactByItself)
+	}
+	if encryption.Of(t.cfg.Log.Store()) != nil {
+		t.goFunc(t.serveRekeying)
 	}
 	go func() { // ends when the others have: the last act of the term
 		<-t.ctx.Done()

@@ -137,8 +137,14 @@ type FileHeader struct {
 	Epoch          int64                  `protobuf:"varint,16,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	ChunkId        []byte                 `protobuf:"bytes,17,opt,name=chunk_id,json=chunkId,proto3" json:"chunk_id,omitempty"`
 	PurgedRevision int64                  `protobuf:"varint,18,opt,name=purged_revision,json=purgedRevision,proto3" json:"purged_revision,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The remaining fields are those of an encrypted file, whose schema_version is 2.
+	FirstRevision int64  `protobuf:"varint,19,opt,name=first_revision,json=firstRevision,proto3" json:"first_revision,omitempty"`
+	LastRevision  int64  `protobuf:"varint,20,opt,name=last_revision,json=lastRevision,proto3" json:"last_revision,omitempty"`
+	KeyId         []byte `protobuf:"bytes,21,opt,name=key_id,json=keyId,proto3" json:"key_id,omitempty"`
+	Salt          []byte `protobuf:"bytes,22,opt,name=salt,proto3" json:"salt,omitempty"`
+	Tag           []byte `protobuf:"bytes,23,opt,name=tag,proto3" json:"tag,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FileHeader) Reset() {
@@ -239,6 +245,41 @@ func (x *FileHeader) GetPurgedRevision() int64 {
 		return x.PurgedRevision
 	}
 	return 0
+}
+
+func (x *FileHeader) GetFirstRevision() int64 {
+	if x != nil {
+		return x.FirstRevision
+	}
+	return 0
+}
+
+func (x *FileHeader) GetLastRevision() int64 {
+	if x != nil {
+		return x.LastRevision
+	}
+	return 0
+}
+
+func (x *FileHeader) GetKeyId() []byte {
+	if x != nil {
+		return x.KeyId
+	}
+	return nil
+}
+
+func (x *FileHeader) GetSalt() []byte {
+	if x != nil {
+		return x.Salt
+	}
+	return nil
+}
+
+func (x *FileHeader) GetTag() []byte {
+	if x != nil {
+		return x.Tag
+	}
+	return nil
 }
 
 // Record is one change of one key.
@@ -486,7 +527,7 @@ var File_netsy_datafile_v1_datafile_proto protoreflect.FileDescriptor
 
 const file_netsy_datafile_v1_datafile_proto_rawDesc = "" +
 	"\n" +
-	" netsy/datafile/v1/datafile.proto\x12\x11netsy.datafile.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8b\x03\n" +
+	" netsy/datafile/v1/datafile.proto\x12\x11netsy.datafile.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x94\x04\n" +
 	"\n" +
 	"FileHeader\x12\x10\n" +
 	"\x03crc\x18\x01 \x01(\x04R\x03crc\x12%\n" +
@@ -499,7 +540,12 @@ const file_netsy_datafile_v1_datafile_proto_rawDesc = "" +
 	"created_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x12\x14\n" +
 	"\x05epoch\x18\x10 \x01(\x03R\x05epoch\x12\x19\n" +
 	"\bchunk_id\x18\x11 \x01(\fR\achunkId\x12'\n" +
-	"\x0fpurged_revision\x18\x12 \x01(\x03R\x0epurgedRevision\"\xa2\x04\n" +
+	"\x0fpurged_revision\x18\x12 \x01(\x03R\x0epurgedRevision\x12%\n" +
+	"\x0efirst_revision\x18\x13 \x01(\x03R\rfirstRevision\x12#\n" +
+	"\rlast_revision\x18\x14 \x01(\x03R\flastRevision\x12\x15\n" +
+	"\x06key_id\x18\x15 \x01(\fR\x05keyId\x12\x12\n" +
+	"\x04salt\x18\x16 \x01(\fR\x04salt\x12\x10\n" +
+	"\x03tag\x18\x17 \x01(\fR\x03tag\"\xa2\x04\n" +
 	"\x06Record\x12\x10\n" +
 	"\x03crc\x18\x01 \x01(\x04R\x03crc\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x12\x10\n" +

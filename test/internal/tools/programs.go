@@ -77,4 +77,6 @@ var programs = map[string]source{
 	"nsenter":  debian("util-linux"),
 	"openssl":  debian("openssl"),
 	"pgrep":    debian("procps"),
+
+	"python3@datafile": python("cryptography zstandard"),
 }

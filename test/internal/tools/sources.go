@@ -111,7 +111,12 @@ func install(pkg, file string, get func(dir string) error) (string, error) {
 type debian string
 
 func (d debian) provide(name string) (string, error) {
-	if path, err := exec.LookPath(name); err == nil {
+	return d.provideBy(name, func() (string, error) { return exec.LookPath(name) })
+}
+
+// provideBy returns the path that find returns, and installs the packages first if it fails.
+func (d debian) provideBy(name string, find func() (string, error)) (string, error) {
+	if path, err := find(); err == nil {
 		return path, nil
 	}
 	if _, err := exec.LookPath("apt-get"); err != nil || !inCI() || os.Getuid() != 0 {
@@ -125,7 +130,22 @@ func (d debian) provide(name string) (string, error) {
 	if err := locked(lock, func() error { _, err := output("", "sh", "-c", script+string(d)); return err }); err != nil {
 		return "", err
 	}
-	return exec.LookPath(name)
+	return find()
+}
+
+// python lists the modules, separated by spaces, that a Python interpreter must have. Debian has each as python3-MODULE.
+type python string
+
+func (p python) provide(name string) (string, error) {
+	modules := strings.Fields(string(p))
+	return debian("python3-"+strings.Join(modules, " python3-")).provideBy(name, func() (path string, err error) {
+		for _, interpreter := range []string{"python3", "/usr/bin/python3"} { // the one on PATH may not see Debian's modules
+			if path, err = output("", interpreter, "-c", "import sys, "+strings.Join(modules, ", ")+"; print(sys.executable)"); err == nil {
+				break
+			}
+		}
+		return path, err
+	})
 }
 
 // cacheDir returns a directory in the user's cache, which all checkouts share.

@@ -1,0 +1,61 @@
+package compactor
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/internal/bucket/rekey"
+	rules "github.com/netsy-io/netsy/internal/bucket/retention"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
+)
+
+// snapshotDue returns why a snapshot is to be written, or "" if none is. b describes the log beyond the newest usable
+// snapshot of list, and last is its last chunk.
+func (c *Compactor) snapshotDue(ctx context.Context, list []classified, b Beyond, last facts, now time.Time) (string, error) {
+	if reason := c.o.Thresholds.due(b); reason != "" || !last.header.Encrypted() {
+		return reason, nil
+	}
+	key, err := encryption.WriteKey(ctx, c.o.Store, retry.Attempts)
+	if err != nil || key.ID() != last.header.KeyID { // a snapshot helps only once the Primary writes with the key
+		return "", err
+	}
+	var usable []snapshot.Listed
+	for _, s := range list {
+		if s.state != corrupt {
+			usable = append(usable, s.Listed)
+		}
+	}
+	p, err := c.surveyor.Survey(ctx, key.ID(), usable)
+	if err != nil {
+		return "", fmt.Errorf("looking for objects that are not under %v: %w", key, err)
+	}
+	if !c.o.rekeyDue(p, usable, now) {
+		return "", nil
+	}
+	return fmt.Sprintf("objects that are not under %v can be freed only after another snapshot", key), nil
+}
+
+// promptSnapshots bounds the snapshots that are written one after the other for a new key. It is the default of Keep.
+const promptSnapshots = 3
+
+// rekeyDue reports whether another snapshot is needed so that the objects of older keys can go. It is pure. snapshots
+// ascend.
+//
+// Time alone doesn't free them in an idle cluster: the Keep newest snapshots stay, and so does the newest checkpoint
+// with all chunks after it. While either holds an old object, one snapshot is due in each period of checkpoints.
+func (o *Options) rekeyDue(p rekey.Progress, snapshots []snapshot.Listed, now time.Time) bool {
+	if !p.Pending || p.Current < min(o.Keep, promptSnapshots) {
+		return p.Pending
+	}
+	stored := make([]rules.Snapshot, len(snapshots))
+	for i, s := range snapshots {
+		stored[i] = rules.Snapshot{Revision: s.Revision, Stored: s.Modified}
+	}
+	policy := rules.Policy{Window: o.RestoreWindow}
+	lastBase := policy.Keep(stored, now.Add(o.RestoreWindow)).ChunksAfter
+	held := p.Current < o.Keep || lastBase < stored[len(stored)-p.Current].Revision
+	return held && now.Truncate(policy.Period()).After(stored[len(stored)-1].Stored)
+}
