@@ -232,7 +232,7 @@ func TestUnreadableValue(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	if _, err := db.ExecContext(t.Context(), "DELETE FROM records WHERE key = CAST('k' AS BLOB)"); err != nil {
+	if _, err := db.ExecContext(t.Context(), "DELETE FROM value_blocks"); err != nil {
 		t.Fatal(err)
 	}
 	if r, err := kv.Range(t.Context(), &pb.RangeRequest{Key: []byte("k")}); err == nil {

@@ -155,6 +155,7 @@ func (n *Node) open(ctx context.Context) (err error) {
 	if n.mvcc, err = n.openStore(ctx); err != nil {
 		return err
 	}
+	n.mvcc.Preload()
 	n.hub = watch.NewHub(n.mvcc, n.mvcc.Snapshot().Revision(), n.watchOptions())
 	n.applier = replication.NewApplier(n.mvcc, n.hub)
 	if err := n.readCluster(ctx); err != nil {

@@ -41,6 +41,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	letClientsGo := n.serveClients(stop, &g, clientHealth, stopped)
 	g.Go(func() error { return n.recoverLoop(stop) })
+	g.Go(func() error { n.mvcc.Scrub(stop); return nil })
 	g.Go(func() error { return n.watchStorage(stop) })
 	g.Go(func() error { return n.tellHealth(stop, clientHealth) })
 	g.Go(func() error { return n.stayRegistered(stop) })

@@ -17,6 +17,8 @@ const (
 	NodeKeptAwake = "node_kept_awake"
 	// DataChecking: A starting node checks its local copy, and has been at it for some seconds.
 	DataChecking = "data_checking"
+	// DataConverting: A starting node converts a data directory that an earlier version wrote. It is repeated every few seconds.
+	DataConverting = "data_converting"
 	// KeysReading: A node reads the keys of its local copy into memory, and has been at it for some seconds.
 	KeysReading = "keys_reading"
 	// DataSetAside: The local copy can't be trusted, and was moved away.

@@ -2,8 +2,6 @@ package mvcc
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"time"
 
@@ -52,13 +50,25 @@ func (s *Store) append(ctx context.Context, recs []record.Record, allowed func(*
 			return err
 		}
 		next.tail = recs[len(recs)-1].Pos()
-		if err := w.insert(recs); err != nil {
+		if err := w.insert(&next.blockCounts, recs); err != nil {
 			return err
 		}
 		s.grow(recs)
 		return nil
 	})
 	s.metrics.observeAppend(recs, time.Since(start), err)
+	return err
+}
+
+// insert stores recs behind the tail, with each large deletion as one record.
+func (w *writer) insert(counts *blockCounts, recs []record.Record) (err error) {
+	if w.blocks == nil {
+		if w.blocks, err = newBlockWriter(w.conn, liveTables); err != nil {
+			return err
+		}
+	}
+	added, err := w.blocks.append(w.conn, rangedel.Pack(recs))
+	counts.keyBlocks += added
 	return err
 }
 
@@ -121,7 +131,7 @@ func (s *Store) Follow(ctx context.Context, e record.Epoch, agreed record.Pos) e
 		if err := promise(next, e); err != nil {
 			return err
 		}
-		held, err := w.posAt(agreed.Revision)
+		held, err := posAt(context.Background(), w.conn, agreed.Revision)
 		if err != nil {
 			return err
 		}
@@ -136,20 +146,6 @@ func (s *Store) Follow(ctx context.Context, e record.Epoch, agreed record.Pos) e
 		}
 		return s.truncate(w, next, agreed.Revision)
 	})
-}
-
-// posAt is like Store.PosAt, but reads within the writer's transaction.
-func (w *writer) posAt(rev record.Revision) (record.Pos, error) {
-	var e record.Epoch
-	err := w.conn.QueryRowContext(context.Background(), "SELECT epoch FROM records WHERE pos BETWEEN ? AND ? LIMIT 1",
-		int64(firstOf(rev)), int64(lastOf(rev))).Scan(&e)
-	switch {
-	case errors.Is(err, sql.ErrNoRows):
-		return record.Pos{}, nil
-	case err != nil:
-		return record.Pos{}, err
-	}
-	return record.Pos{Epoch: e, Revision: rev}, nil
 }
 
 // TruncateAfter sets aside and removes the records beyond rev. It returns a *TruncateError if rev is below the
@@ -176,7 +172,7 @@ func (s *Store) truncate(w *writer, next *durable, rev record.Revision) error {
 	if err := s.setAside(context.Background(), w.conn, rev); err != nil {
 		return err
 	}
-	if _, err := w.conn.ExecContext(context.Background(), "DELETE FROM records WHERE pos > ?", int64(lastOf(rev))); err != nil {
+	if err := removeAfter(w.conn, &next.blockCounts, lastOf(rev)); err != nil {
 		return err
 	}
 	after, err := w.stored()

@@ -153,11 +153,11 @@ func freeName(name string) (string, error) {
 	return "", fmt.Errorf("mvcc: set aside: no free name like %s", name)
 }
 
-// checkFile tells damage from a disk that can't be read, which SQLite's check doesn't: to that,
-// both are findings. What it finds it must find twice, in a file that can be read. If it doesn't, the
-// next start looks again, with a file that nobody has closed beside SQLite (that drops its locks).
-func checkFile(ctx context.Context, c *sql.Conn, path string) error {
-	err := quickCheck(ctx, c)
+// checkFile runs a check of the file at path, and tells damage from a disk that can't be read, which SQLite doesn't
+// always do. Damage must be found twice, in a file that can be read. If it isn't, the next start looks again, with a
+// file that nobody has closed beside SQLite (that drops its locks).
+func checkFile(path string, check func() error) error {
+	err := check()
 	if !errors.Is(err, ErrCorrupt) {
 		return err
 	}
@@ -166,13 +166,13 @@ func checkFile(ctx context.Context, c *sql.Conn, path string) error {
 			return fmt.Errorf("%w: check the file: %w", ErrDisk, readErr)
 		}
 	}
-	if again := quickCheck(ctx, c); again != nil {
+	if again := check(); again != nil {
 		return again
 	}
 	return fmt.Errorf("%w: check the file: %v, but not a second time", ErrDisk, err)
 }
 
-// quickCheck reads the whole file once. Loading the state reads most of it anyway.
+// quickCheck has SQLite check the structure of the file, which reads all of it.
 func quickCheck(ctx context.Context, c *sql.Conn) error {
 	var result string
 	if err := c.QueryRowContext(ctx, "PRAGMA quick_check(1)").Scan(&result); err != nil {

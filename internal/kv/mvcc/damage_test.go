@@ -135,10 +135,11 @@ func TestDamageIsToldFromADiskThatFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if err := checkFile(t.Context(), conn, path); !errors.Is(err, ErrCorrupt) {
+	check := func() error { return quickCheck(t.Context(), conn) }
+	if err := checkFile(path, check); !errors.Is(err, ErrCorrupt) {
 		t.Error(err)
 	}
-	if err := checkFile(t.Context(), conn, t.TempDir()); !errors.Is(err, ErrDisk) || errors.Is(err, ErrCorrupt) { // a directory can't be read
+	if err := checkFile(t.TempDir(), check); !errors.Is(err, ErrDisk) || errors.Is(err, ErrCorrupt) { // a directory can't be read
 		t.Error(err)
 	}
 }
@@ -230,7 +231,7 @@ func TestMissingValueIsCorruption(t *testing.T) {
 	var told error
 	b.readFailed = func(err error) { told = err }
 	b.put(t, "a", "1")
-	b.tamper(t, "DELETE FROM records WHERE key = CAST('a' AS BLOB)")
+	b.lose(t, 2, 2)
 	for _, rev := range []int64{0, 2} {
 		req := everyKey
 		req.Revision = rev

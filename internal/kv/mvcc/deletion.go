@@ -1,110 +1,66 @@
 package mvcc
 
 import (
-	"context"
-	"database/sql"
-	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The tombstones of a large deletion are stored in one row: a row for each would hold up the writes behind them
-// for about a microsecond a key. The row has the position of the last of them, no key, and all of them in its value.
-// Whoever reads records one after the other unpacks it; nobody looks for a single tombstone.
-//
-// Former versions can't read such a row. While there may be one the file has deletionsSchema, which they refuse; Close
-// makes ordinary rows of what the purge has left.
+// The tombstones of a large deletion are stored as one record, because other writes wait while they are stored. That
+// record has the position of the last tombstone, no key, and all tombstones in its value. Whoever reads records one
+// after the other unpacks it. Nobody looks for a single tombstone.
 
-const (
-	// deletionsSchema is the user_version of a file that may have rows of deletions. It is schema 1 otherwise.
-	deletionsSchema = 2
-	// isDeletion selects those rows, by an index.
-	isDeletion = "key = X''"
-)
-
-// insert stores records, of large deletions one row each.
-func (w *writer) insert(recs []record.Record) error {
-	recs = rangedel.Pack(recs)
-	if err := w.records.insert(recs); err != nil || !slices.ContainsFunc(recs, func(r record.Record) bool { return rangedel.Packed(&r) }) {
+// unpacked calls fn with e or, if e is a large deletion, with each of its tombstones. The entry is valid until fn
+// returns.
+func (r *recordReader) unpacked(e *entry, fn func(*entry) error) error {
+	if len(e.key) > 0 {
+		return fn(e)
+	}
+	value, err := r.value(e)
+	if err != nil {
 		return err
 	}
-	w.deletions.Store(true)
-	return w.exec(fmt.Sprintf("PRAGMA user_version = %d", deletionsSchema))
-}
-
-// deleted opens the deletion in a row.
-func deleted(r *record.Record) (rangedel.Deletion, error) {
-	d, err := rangedel.Open(r.Value)
-	if last := d.Record(); err == nil && last.Place() != r.Place() {
-		err = fmt.Errorf("it ends with record %v", last.Place())
+	if !rangedel.Is(value) {
+		return fn(e)
 	}
+	damaged := func(err error) error {
+		return fmt.Errorf("%w: the deletion at revision %d: %w", ErrCorrupt, e.pos.revision(), err)
+	}
+	d, err := rangedel.Open(value)
 	if err != nil {
-		return d, fmt.Errorf("%w: the deletion at revision %d: %w", ErrCorrupt, r.Revision, err)
+		return damaged(err)
 	}
-	return d, nil
-}
-
-// unpack returns the records of a row, its own or those of a deletion.
-func unpack(r *record.Record) ([]record.Record, error) {
-	if _, err := deleted(r); err != nil {
-		return nil, err
-	}
-	recs, err := rangedel.Unpack([]record.Record{*r})
+	tombstone, err := entryOf(&d.First)
 	if err != nil {
-		return nil, fmt.Errorf("%w: the deletion at revision %d: %w", ErrCorrupt, r.Revision, err)
+		return damaged(err)
 	}
-	return recs, nil
+	if last := tombstone.pos + rowPos(d.Len-1); last != e.pos {
+		return damaged(fmt.Errorf("it ends with record %d/%d", last.revision(), last.sub()))
+	}
+	var failed error
+	err = d.Each(func(key []byte, create, prev record.Revision) {
+		tombstone.key, tombstone.createRevision, tombstone.prevRevision = key, create, prev
+		if failed == nil {
+			failed = fn(&tombstone)
+		}
+		tombstone.pos++
+	})
+	if err != nil {
+		return damaged(err)
+	}
+	return failed
 }
 
-// packed reports whether a row with such a key and value has a deletion.
-func packed(key, value []byte) bool { return len(key) == 0 && rangedel.Is(value) }
-
-// unpackDeletions makes ordinary rows of all deletions, each in a transaction of its own. A node that stops does
-// it: nobody waits for its writes any more.
-func (s *Store) unpackDeletions() error {
-	for more := s.writer.deletions.Load(); more; {
-		err := s.write("unpack deletions", func(w *writer, _ *durable) (err error) {
-			more, err = w.unpackNext()
-			return err
-		})
+// each calls fn with the entry of each record of the revisions from..to, in order, and unpacks large deletions.
+func (r *recordReader) each(from, to record.Revision, fn func(*entry) error) error {
+	for e, err := range r.revisions(from, to) {
+		if err == nil {
+			err = r.unpacked(e, fn)
+		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// lowerSchema lets former versions read the file again if no large deletion is left in it.
-func (w *writer) lowerSchema() error {
-	if !w.deletions.Load() {
-		return nil
-	}
-	var left bool
-	err := w.conn.QueryRowContext(context.Background(), "SELECT EXISTS (SELECT 1 FROM records WHERE "+isDeletion+")").Scan(&left)
-	if err != nil || left {
-		return err
-	}
-	return w.exec(fmt.Sprintf("PRAGMA user_version = %d", len(migrations)))
-}
-
-func (w *writer) unpackNext() (more bool, err error) {
-	r, err := scanRecord(w.conn.QueryRowContext(context.Background(), "SELECT "+recordColumns+" FROM records WHERE "+isDeletion+" LIMIT 1"))
-	if errors.Is(err, sql.ErrNoRows) {
-		return false, w.lowerSchema()
-	}
-	if err != nil {
-		return false, err
-	}
-	recs, err := unpack(r)
-	if err != nil {
-		return false, err
-	}
-	pos := firstOf(r.Revision) | rowPos(r.Sub)
-	if err := deleteAll(w, []rowPos{pos}); err != nil {
-		return false, err
-	}
-	return true, w.records.insert(recs)
 }

@@ -2,7 +2,6 @@ package mvcc
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"io"
@@ -53,16 +52,9 @@ func (b *begun) deleteAll(t testing.TB) *Change {
 	return ch
 }
 
-func (b *begun) rowsAndSchema(t testing.TB) (rows, schema int) {
-	t.Helper()
-	if err := b.readDB.QueryRow("SELECT count(*), (SELECT user_version FROM pragma_user_version) FROM records").Scan(&rows, &schema); err != nil {
-		t.Fatal(err)
-	}
-	return rows, schema
-}
+func (b *begun) stored(t testing.TB) int { t.Helper(); return len(b.positions(t, 1, maxRevision)) }
 
-// TestLargeDeletion: it is one row, which former versions refuse to read, and reads show each of its records. The purge
-// and a clean stop leave a file for all versions.
+// TestLargeDeletion: it is stored as one record, and reads show each of its tombstones.
 func TestLargeDeletion(t *testing.T) {
 	n := rangedel.Large
 	b := begin(t)
@@ -72,8 +64,8 @@ func TestLargeDeletion(t *testing.T) {
 		t.Fatalf("%d events, %d keys are left", len(ch.Events), b.Snapshot().Len())
 	}
 	b.put(t, "k", "after")
-	if rows, schema := b.rowsAndSchema(t); rows != 1+n+1+1 || schema != 2 {
-		t.Fatalf("%d rows, schema %d", rows, schema)
+	if stored := b.stored(t); stored != 1+n+1+1 {
+		t.Fatalf("%d records are stored", stored)
 	}
 	i := 0
 	err := b.Events(t.Context(), 3, 3, []byte("k"), []byte("l"), func(_ record.Revision, evs []*mvccpb.Event) error {
@@ -95,8 +87,8 @@ func TestLargeDeletion(t *testing.T) {
 	}
 	dir, want := b.Dir(), revisions(t, b.Store)
 	b.Store = reopen(t, b.Store, dir)
-	if rows, schema := b.rowsAndSchema(t); rows != 1+2*n+1 || schema != 1 || !slices.Equal(revisions(t, b.Store), want) {
-		t.Fatalf("after a clean stop: %d rows, schema %d", rows, schema)
+	if got := revisions(t, b.Store); len(got) != 1+2*n+1 || !slices.Equal(got, want) {
+		t.Fatalf("after a clean stop: %d records", len(got))
 	}
 }
 
@@ -147,8 +139,8 @@ func TestPurgeOfALargeDeletion(t *testing.T) {
 			t.Fatalf("after step %d: %v", steps, err)
 		}
 	}
-	if rows, schema := b.rowsAndSchema(t); rows != 3 || schema != 1 || steps < n/(2*purgeRecords) {
-		t.Errorf("after %d steps: %d rows, schema %d", steps, rows, schema)
+	if stored := b.stored(t); stored != 3 || steps < n/(2*purgeRecords) {
+		t.Errorf("after %d steps: %d records are stored", steps, stored)
 	}
 }
 
@@ -158,22 +150,13 @@ func TestDamagedDeletion(t *testing.T) {
 	b.fill(t, rangedel.Large)
 	b.deleteAll(t)
 	b.SetLogged(1, b.Tail())
-	damage := func() { // or mend
-		var value []byte
-		b.onWriter(t, func(c *sql.Conn) error {
-			return c.QueryRowContext(ctx, "SELECT value FROM records WHERE "+isDeletion).Scan(&value)
-		})
-		value[100] ^= 1
-		b.tamper(t, "UPDATE records SET value = ? WHERE "+isDeletion, value)
-	}
-	damage()
-	defer damage()
+	b.tamper(t, "UPDATE value_blocks SET data = CAST(substr(data, 1, length(data) - 1) || 'x' AS BLOB) WHERE last >= 3 << 20")
 	_, atRange := b.Range(ctx, b.Snapshot(), &etcdserverpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Revision: 2})
 	_, atPurge := b.planPurge(ctx, 2, 3)
 	b.published.Store(&Snapshot{tree: newTree()})
 	_, atState := b.NewWorking(ctx)
 	for name, err := range map[string]error{
-		"records": b.Records(ctx, 1, 3, func(*record.Record) error { return nil }), "range": atRange, "purge": atPurge, "state": atState, "stop": b.unpackDeletions(),
+		"records": b.Records(ctx, 1, 3, func(*record.Record) error { return nil }), "range": atRange, "purge": atPurge, "state": atState,
 	} {
 		if !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "checksum") {
 			t.Errorf("%s: %v", name, err)

@@ -275,6 +275,29 @@ func (s *Store) onWriter(t testing.TB, use func(*sql.Conn) error) {
 	}
 }
 
+// lose removes the records of from..to behind the back of the state.
+func (s *Store) lose(t testing.TB, from, to record.Revision) {
+	t.Helper()
+	gone := s.positions(t, from, to)
+	if err := s.write("lose", func(w *writer, next *durable) error { return remove(w.conn, &next.blockCounts, gone) }); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// positions lists the stored records of from..to. A large deletion is one.
+func (s *Store) positions(t testing.TB, from, to record.Revision) (all []rowPos) {
+	t.Helper()
+	r := newRecordReader(t.Context(), s.readDB, liveTables)
+	defer r.close()
+	for e, err := range r.revisions(from, to) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, e.pos)
+	}
+	return all
+}
+
 // tamper runs a statement that the store knows nothing of.
 func (s *Store) tamper(t testing.TB, query string, args ...any) {
 	t.Helper()

@@ -4,9 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
-	"encoding/hex"
 	"errors"
-	"slices"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
@@ -25,12 +23,23 @@ const (
 // order of revision and sub, published or not. What compaction has removed is
 // missing. fn's error ends it and is returned as it is.
 func (s *Store) Records(ctx context.Context, from, to record.Revision, fn func(*record.Record) error) error {
-	return eachRecord(ctx, s.readDB, from, to, fn)
+	return inPieces(from, to, fn, func(from record.Revision) (p piece, err error) {
+		err = s.readConn(ctx, "read history", func(conn *sql.Conn) error {
+			p, err = readPiece(ctx, conn, from, to, everything)
+			return err
+		})
+		return p, err
+	})
 }
 
+// eachRecord is Records within the transaction of q.
 func eachRecord(ctx context.Context, q querier, from, to record.Revision, fn func(*record.Record) error) error {
+	return inPieces(from, to, fn, func(from record.Revision) (piece, error) { return readPiece(ctx, q, from, to, everything) })
+}
+
+func inPieces(from, to record.Revision, fn func(*record.Record) error, read func(from record.Revision) (piece, error)) error {
 	for from <= to {
-		p, err := readPiece(ctx, q, from, to, everything)
+		p, err := read(from)
 		if err != nil {
 			return err
 		}
@@ -102,7 +111,7 @@ func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys k
 		var before map[*record.Record]*record.Record
 		if previous {
 			if before, err = recordsBefore(ctx, tx, &p); err != nil {
-				return sqlError("read events", err)
+				return err
 			}
 		}
 		next = p.next
@@ -125,124 +134,87 @@ func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys k
 	return out, next, err
 }
 
-// selectRecordsBefore: of each key in a list, its record at a revision. CROSS JOIN keeps the order of the list.
-var selectRecordsBefore = `WITH later AS MATERIALIZED (SELECT key AS n, unhex(value ->> 0) AS name, value ->> 1 AS before FROM json_each(?))
-	SELECT ` + recordColumns + `, later.n FROM later CROSS JOIN records NOT INDEXED ON records.pos = ` + selectKeyAt("later.name", "(later.before << "+subBitsText+")")
-
-// errPieceFull ends a query early.
-var errPieceFull = errors.New("mvcc: the piece is full")
-
 // recordsBefore returns the record that each of p's records took the place of, where there is one. Once these have
 // pieceBytes, it cuts p short before the next revision.
 func recordsBefore(ctx context.Context, tx *sql.Tx, p *piece) (map[*record.Record]*record.Record, error) {
+	reader := newRecordReader(ctx, tx, liveTables)
+	defer reader.close()
 	before := map[*record.Record]*record.Record{}
-	size, last := 0, record.Revision(0)
-	for some := range slices.Chunk(p.records, pieceRecords) {
-		if err := ctx.Err(); err != nil {
-			return nil, err
-		}
-		var (
-			later []*record.Record
-			list  [][2]any
-		)
-		for _, r := range some {
-			if !r.Created && !r.Internal() {
-				later, list = append(later, r), append(list, [2]any{hex.EncodeToString(r.Key), r.PrevRevision})
-			}
-		}
-		if len(list) == 0 {
-			continue
-		}
-		// The driver makes each row of an interruptible query several times dearer.
-		err := selectJSON(context.WithoutCancel(ctx), tx, selectRecordsBefore, list, func(rows *sql.Rows) error {
-			var n int
-			r, err := scanRecord(rowWith{rows, &n})
-			if err != nil {
-				return err
-			}
-			if rev := later[n].Revision; size >= pieceBytes && rev != last {
-				p.next = rev
-				return errPieceFull
-			}
-			before[later[n]], size, last = r, size+r.Size(), later[n].Revision
-			return nil
-		})
-		if errors.Is(err, errPieceFull) {
-			p.records = slices.DeleteFunc(p.records, func(r *record.Record) bool { return r.Revision >= p.next })
+	size := 0
+	for i, r := range p.records {
+		if size >= pieceBytes && r.Revision != p.records[i-1].Revision {
+			p.records, p.next = p.records[:i], r.Revision
 			break
 		}
+		if r.Created || r.Internal() {
+			continue
+		}
+		prev, err := reader.recordAt(r.PrevRevision, r.Key)
 		if err != nil {
 			return nil, err
+		}
+		if prev != nil {
+			before[r], size = prev, size+prev.Size()
 		}
 	}
 	return before, nil
 }
 
-// rowWith scans a row that has one column more.
-type rowWith struct {
-	*sql.Rows
-	last any
-}
-
-func (r rowWith) Scan(dest ...any) error { return r.Rows.Scan(append(dest, r.last)...) }
-
 // EpochAt returns the epoch of the record at rev; false when it isn't stored (not
 // yet, or compacted away).
 func (s *Store) EpochAt(ctx context.Context, rev record.Revision) (record.Epoch, bool, error) {
-	var e record.Epoch
-	err := s.readDB.QueryRowContext(ctx, "SELECT epoch FROM records WHERE pos BETWEEN ? AND ? LIMIT 1",
-		int64(firstOf(rev)), int64(lastOf(rev))).Scan(&e)
-	switch {
-	case errors.Is(err, sql.ErrNoRows):
-		return 0, false, nil
-	case err != nil:
-		return 0, false, sqlError("read epoch", err)
-	}
-	return e, true, nil
+	pos, err := s.PosAt(ctx, rev)
+	return pos.Epoch, pos.Revision != 0, err
 }
 
 // PosAt returns the position of the record at rev; zero when it isn't stored.
-func (s *Store) PosAt(ctx context.Context, rev record.Revision) (record.Pos, error) {
-	e, ok, err := s.EpochAt(ctx, rev)
-	if err != nil || !ok {
-		return record.Pos{}, err
-	}
-	return record.Pos{Epoch: e, Revision: rev}, nil
+func (s *Store) PosAt(ctx context.Context, rev record.Revision) (pos record.Pos, err error) {
+	err = s.read(ctx, "read epoch", func(tx *sql.Tx) error {
+		pos, err = posAt(ctx, tx, rev)
+		return err
+	})
+	return pos, err
 }
 
 // EpochStarts lists the positions of the stored epoch-start records in order: where
 // each term's records begin. Those below the compaction revision may be missing.
-func (s *Store) EpochStarts(ctx context.Context) ([]record.Pos, error) {
-	rows, err := s.readDB.QueryContext(ctx, "SELECT pos, epoch FROM records WHERE "+isEpochStart+" ORDER BY pos")
-	if err != nil {
-		return nil, sqlError("read epoch starts", err)
-	}
-	defer rows.Close()
-	var starts []record.Pos
-	for rows.Next() {
-		var pos, epoch int64
-		if err := rows.Scan(&pos, &epoch); err != nil {
-			return nil, sqlError("read epoch starts", err)
-		}
-		starts = append(starts, record.Pos{Epoch: record.Epoch(epoch), Revision: rowPos(pos).revision()})
-	}
-	if err := rows.Err(); err != nil {
-		return nil, sqlError("read epoch starts", err)
-	}
-	return starts, nil
+func (s *Store) EpochStarts(ctx context.Context) (starts []record.Pos, _ error) {
+	err := s.eachOfKind(ctx, "read epoch starts", epochStarts, func(r *record.Record) error {
+		starts = append(starts, r.Pos())
+		return nil
+	})
+	return starts, err
 }
 
 // LastEpochStart returns what the next epoch-start record must know of the last stored
 // one, published or not; zero when there is none.
-func (s *Store) LastEpochStart(ctx context.Context) (record.KeyState, error) {
-	r, err := scanRecord(s.readDB.QueryRowContext(ctx, "SELECT "+recordColumns+" FROM records WHERE "+isEpochStart+" ORDER BY pos DESC LIMIT 1"))
-	switch {
-	case errors.Is(err, sql.ErrNoRows):
-		return record.KeyState{}, nil
-	case err != nil:
-		return record.KeyState{}, sqlError("read the last epoch start", err)
-	}
-	return record.KeyState{CreateRevision: r.CreateRevision, ModRevision: r.Revision, Version: r.Version}, nil
+func (s *Store) LastEpochStart(ctx context.Context) (last record.KeyState, _ error) {
+	err := s.eachOfKind(ctx, "read the last epoch start", epochStarts, func(r *record.Record) error {
+		last = record.KeyState{CreateRevision: r.CreateRevision, ModRevision: r.Revision, Version: r.Version}
+		return nil
+	})
+	return last, err
+}
+
+// eachOfKind calls fn with all stored records of one kind, in order. It holds a connection meanwhile.
+func (s *Store) eachOfKind(ctx context.Context, op string, kind recordKinds, fn func(*record.Record) error) error {
+	return s.read(ctx, op, func(tx *sql.Tx) error {
+		reader := newRecordReader(ctx, tx, liveTables)
+		defer reader.close()
+		for e, err := range reader.entriesOf(kind) {
+			if err != nil {
+				return err
+			}
+			r, err := reader.record(e)
+			if err != nil {
+				return err
+			}
+			if err := fn(r); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // read runs fn in one read transaction: everything it sees is of one moment. Its
@@ -252,11 +224,14 @@ func (s *Store) read(ctx context.Context, op string, fn func(*sql.Tx) error) err
 	if err != nil {
 		return sqlError(op, err)
 	}
-	defer tx.Rollback() // nothing to commit
-	return fn(tx)
+	defer tx.Rollback()                                                  // nothing to commit
+	if err = fn(tx); errors.Is(err, sql.ErrTxDone) && ctx.Err() != nil { // the end of ctx has rolled it back
+		return ctx.Err()
+	}
+	return s.reportDamage(err)
 }
 
-// readConn is read for what goes by database/sql.
+// readConn is read without a sql.Tx, which starts a goroutine for each query.
 func (s *Store) readConn(ctx context.Context, op string, fn func(*sql.Conn) error) error {
 	conn, err := s.readDB.Conn(ctx)
 	if err != nil {
@@ -267,7 +242,7 @@ func (s *Store) readConn(ctx context.Context, op string, fn func(*sql.Conn) erro
 		return sqlError(op, err)
 	}
 	defer endRead(conn)
-	return fn(conn)
+	return s.reportDamage(fn(conn))
 }
 
 // endRead ends a read transaction, if SQLite hasn't done so by itself, as it does where it can't
@@ -296,22 +271,6 @@ func (s *Store) checkCompacted(ctx context.Context, tx *sql.Tx, rev record.Revis
 	return nil
 }
 
-// selectRecordAt is recordAt's statement, made once for a transaction: that takes longer than the
-// reading.
-var selectRecordAt = "SELECT " + recordColumns + " FROM records NOT INDEXED WHERE pos = " + selectKeyAt("?1", "?2")
-
-// recordAt returns the key's record at rev, the last one if it has several there, or nil.
-func recordAt(ctx context.Context, stmt *sql.Stmt, rev record.Revision, key []byte) (*record.Record, error) {
-	r, err := scanRecord(stmt.QueryRowContext(ctx, blob(key), int64(firstOf(rev))))
-	if errors.Is(err, sql.ErrNoRows) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, sqlError("read a key's record", err)
-	}
-	return r, nil
-}
-
 // piece is a run of whole revisions; next is the revision to go on with.
 type piece struct {
 	records []*record.Record
@@ -323,49 +282,32 @@ var everything = keyRange{open: true}
 
 // readPiece reads records of from..to with keys in keys, up to the bounds of a piece.
 func readPiece(ctx context.Context, q querier, from, to record.Revision, keys keyRange) (piece, error) {
-	query := "SELECT " + recordColumns + " FROM records NOT INDEXED WHERE pos BETWEEN ? AND ?"
-	args := []any{int64(firstOf(from)), int64(lastOf(to))}
-	if len(keys.key) > 0 {
-		query, args = query+" AND (key >= ? OR "+isDeletion+")", append(args, keys.key)
-	}
-	if !keys.open {
-		query, args = query+" AND key < ?", append(args, blob(keys.end))
-	}
-	rows, err := q.QueryContext(ctx, query+" ORDER BY pos", args...)
-	if err != nil {
-		return piece{}, sqlError("read history", err)
-	}
-	defer rows.Close()
-	p := piece{next: to + 1}
-	for size := 0; rows.Next(); {
-		r, err := scanRecord(rows)
-		if err != nil {
-			return piece{}, sqlError("read history", err)
+	reader := newRecordReader(ctx, q, liveTables)
+	defer reader.close()
+	p, size := piece{next: to + 1}, 0
+	err := reader.each(from, to, func(e *entry) error {
+		if !keys.contains(e.key) {
+			return nil
 		}
 		full := len(p.records) >= pieceRecords || size >= pieceBytes
-		if full && r.Revision != p.records[len(p.records)-1].Revision {
-			p.next = r.Revision
-			break
+		if full && e.pos.revision() != p.records[len(p.records)-1].Revision {
+			p.next = e.pos.revision()
+			return errPieceFull
 		}
-		if !packed(r.Key, r.Value) {
+		r, err := reader.record(e)
+		if err == nil {
 			p.records, size = append(p.records, r), size+r.Size()
-			continue
 		}
-		recs, err := unpack(r)
-		if err != nil {
-			return piece{}, err
-		}
-		for i := range recs {
-			if keys.contains(recs[i].Key) {
-				p.records, size = append(p.records, &recs[i]), size+recs[i].Size()
-			}
-		}
-	}
-	if err := rows.Err(); err != nil {
-		return piece{}, sqlError("read history", err)
+		return err
+	})
+	if err != nil && !errors.Is(err, errPieceFull) {
+		return piece{}, err
 	}
 	return p, nil
 }
+
+// errPieceFull ends a scan early.
+var errPieceFull = errors.New("mvcc: the piece is full")
 
 type querier interface {
 	QueryContext(context.Context, string, ...any) (*sql.Rows, error)

@@ -14,31 +14,23 @@ import (
 
 // Leases returns the leases at the end of the stored history, and whether all that there are have a record.
 func (s *Store) Leases(ctx context.Context) (leases []record.Lease, recorded bool, err error) {
-	rows, err := s.readDB.QueryContext(ctx, "SELECT "+recordColumns+" FROM records WHERE "+isLease+" ORDER BY pos")
-	if err != nil {
-		return nil, false, sqlError("read leases", err)
-	}
-	defer rows.Close()
 	found := map[int64]record.Lease{}
-	for rows.Next() {
-		r, err := scanRecord(rows)
-		if err != nil {
-			return nil, false, sqlError("read leases", err)
-		}
+	err = s.eachOfKind(ctx, "read leases", leaseRecords, func(r *record.Record) error {
 		id, ttl, ok := record.ParseLease(r)
 		switch {
 		case string(r.Key) == record.LeasesKey:
 			recorded = true
 		case !ok:
-			return nil, false, fmt.Errorf("%w: key %q with value %q is no lease", ErrCorrupt, r.Key, r.Value)
+			return fmt.Errorf("%w: key %q with value %q is no lease", ErrCorrupt, r.Key, r.Value)
 		case r.Deleted:
 			delete(found, id)
 		default:
 			found[id] = record.Lease{ID: id, TTL: ttl, Created: r.CreateRevision, At: r.Revision}
 		}
-	}
-	if err := rows.Err(); err != nil {
-		return nil, false, sqlError("read leases", err)
+		return nil
+	})
+	if err != nil {
+		return nil, false, err
 	}
 	return slices.Collect(maps.Values(found)), recorded, nil
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // Load replaces the stored history by another copy of it, a snapshot's. Its records are
-// staged in a table of their own, which nobody reads, and take the place of all others
+// staged in tables of their own, which nobody reads, and take the place of all others
 // in one transaction: at any moment, after any crash, the file holds the one whole
 // or the other. Its methods are for one goroutine; the store can be used meanwhile.
 type Load struct {
@@ -45,6 +45,7 @@ func (s *Store) BeginLoad(ctx context.Context) (*Load, error) {
 		s.load.Store(nil)
 		return nil, ErrClosed
 	}
+	s.dropPreload() // of the history that is about to go
 	stage, err := s.beginStaging(ctx)
 	if err != nil {
 		s.load.Store(nil)
@@ -144,7 +145,7 @@ func (l *Load) finish(ctx context.Context, purged record.Revision) (*loadedState
 	return &loadedState{Snapshot{tree: t, rev: l.order.pos.Revision, auth: l.state.auth}, l.order.pos}, l.s.checkpoint(ctx)
 }
 
-// loadedState is what a load left, from which the first state to be published is made.
+// loadedState is what a load or a preload left, from which the first state to be published is made.
 type loadedState struct {
 	Snapshot
 	end record.Pos
@@ -175,6 +176,7 @@ func (l *Load) replace(last record.Pos, purged record.Revision) error {
 			return err
 		}
 		*next = loaded(*next, last, purged)
+		next.blockCounts = l.stage.counts
 		s.logged.Store(&next.logged) // true whether this succeeds or not
 		stored, err := w.stored()
 		if err == nil && stored.tail != last {
@@ -201,7 +203,7 @@ func (l *Load) Abort() error {
 		return nil
 	}
 	err := l.release()
-	if dropErr := l.s.write("abort load", func(w *writer, _ *durable) error { return discard(w.conn, stagingTable) }); err == nil {
+	if dropErr := l.s.write("abort load", func(w *writer, _ *durable) error { return discardStaged(w.conn) }); err == nil {
 		err = dropErr
 	}
 	l.s.purger.wake()

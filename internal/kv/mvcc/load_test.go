@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -467,17 +468,17 @@ func TestBeginLoadDropsWhatIsLeft(t *testing.T) {
 // the new table; a reader in the middle of it sees the old one to its end.
 func TestStatementsSurviveALoad(t *testing.T) {
 	b := begin(t)
-	b.put(t, "a", "1")
-	stmt, err := b.readDB.PrepareContext(t.Context(), "SELECT count(*), max(pos) FROM records")
+	b.put(t, "a", strings.Repeat("v", blockSize)) // which takes two blocks
+	stmt, err := b.readDB.PrepareContext(t.Context(), "SELECT max(last) FROM key_blocks")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer stmt.Close()
 	counts := func() (n, pos int64) {
-		if err := stmt.QueryRowContext(t.Context()).Scan(&n, &pos); err != nil {
+		if err := stmt.QueryRowContext(t.Context()).Scan(&pos); err != nil {
 			t.Fatal(err)
 		}
-		return n, pos
+		return int64(b.stored(t)), pos
 	}
 	if n, _ := counts(); n != 2 {
 		t.Fatal(n)
@@ -487,7 +488,7 @@ func TestStatementsSurviveALoad(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer reader.Rollback()
-	old, err := reader.Query("SELECT key FROM records ORDER BY pos")
+	old, err := reader.Query("SELECT data FROM value_blocks ORDER BY id")
 	if err != nil || !old.Next() {
 		t.Fatal(err)
 	}
@@ -520,7 +521,7 @@ func TestStatementsSurviveALoad(t *testing.T) {
 // TestRecordsOfALoadComeBackWhole, of other writers too: no epoch, several subs, odd values.
 func TestRecordsOfALoadComeBackWhole(t *testing.T) {
 	var recs []record.Record
-	for i := range 3*rowsPerInsert[0] + 13 {
+	for i := range 3*32 + 13 {
 		r := rec(0, record.Revision(10+i), string(rune('a'+i%26))+string(rune('a'+i/26)), "v")
 		r.Lease, r.DEK, r.CompactedAt = int64(-i), int64(i), testNow
 		recs = append(recs, r)

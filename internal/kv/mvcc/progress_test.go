@@ -26,7 +26,9 @@ func TestProgressOfReadingKeys(t *testing.T) {
 			var log bytes.Buffer
 			b.log = hclog.New(&hclog.LoggerOptions{Output: &log})
 			err := b.readConn(t.Context(), "test", func(conn *sql.Conn) error {
-				return b.scanState(t.Context(), conn, 0, 4, func(*stateRow) error {
+				reader := newRecordReader(t.Context(), conn, liveTables)
+				defer reader.close()
+				return b.scanState(reader, 0, 4, func(*entry) error {
 					time.Sleep(perRecord)
 					return nil
 				})

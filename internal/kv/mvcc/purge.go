@@ -1,11 +1,9 @@
 package mvcc
 
 import (
+	"bytes"
 	"context"
 	"database/sql"
-	"encoding/hex"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -16,7 +14,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/sleep"
-	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -87,8 +84,14 @@ type succession struct {
 	pos     rowPos
 	key     []byte
 	before  rowPos // the key's record that it took the place of; 0: it made the key
-	deleted bool   // its row goes, too
+	deleted bool   // it goes, too
+
+	created      bool
+	prevRevision record.Revision
 }
+
+// dangling reports whether r names a record before it that isn't there.
+func (r succession) dangling() bool { return !r.created && r.before == 0 }
 
 // superseded returns what the state after a span of the history doesn't need, if all that
 // the state before it doesn't need is gone: what the span's records took the place of, and the
@@ -110,9 +113,6 @@ const (
 	// purgeRecords bounds a step of the purge: how many records of history it goes
 	// through, so that a writer waits a few milliseconds for it at most. Each takes the place of one at most.
 	purgeRecords = 256
-	// stepsPerCheckpoint: what so many steps write stays below the thousand pages of WAL
-	// at which a commit, and with it its writer, would have to wait for a checkpoint.
-	stepsPerCheckpoint = 2
 	// maxPause bounds the pause after a step: it is as long as the step, so that at least
 	// half of the time is the writers', but a disk that hangs is not waited for twice.
 	maxPause = time.Second
@@ -163,7 +163,7 @@ func (p *purger) run(ctx context.Context) {
 			return
 		case <-p.woken:
 		}
-		err := p.work(ctx)
+		err := p.s.reportDamage(p.work(ctx))
 		if err != nil && p.s.shrink.Load() {
 			p.s.shrinkErr.Store(&err)
 		}
@@ -186,7 +186,7 @@ func (p *purger) work(ctx context.Context) error {
 			return err
 		}
 		took := time.Since(start)
-		if n%stepsPerCheckpoint == 0 || !more && n > 1 {
+		if more || n > 1 { // else a commit would soon find a thousand pages in the WAL, and have to wait for a checkpoint
 			if err := p.s.checkpoint(ctx); err != nil {
 				return err
 			}
@@ -199,7 +199,7 @@ func (p *purger) work(ctx context.Context) error {
 	return nil
 }
 
-// step drops what was discarded, purges, trims, and when that is done gives space back.
+// step drops what was discarded, purges, trims, repacks, and when that is done gives space back.
 func (p *purger) step(ctx context.Context) (more bool, err error) {
 	if more, err = p.s.discardStep(ctx); more || err != nil {
 		return more, err
@@ -208,6 +208,9 @@ func (p *purger) step(ctx context.Context) (more bool, err error) {
 		return more, err
 	}
 	if more, err = p.s.trimStep(ctx); more || err != nil {
+		return more, err
+	}
+	if more, err = p.s.repackStep(ctx); more || err != nil {
 		return more, err
 	}
 	return p.s.vacuumStep()
@@ -242,11 +245,11 @@ func (s *Store) purgeStep(ctx context.Context) (more bool, err error) {
 			part, p.gone = nil, nil
 			return nil // a load has replaced the history
 		}
-		if err := deleteAll(w, part); err != nil || len(p.gone) > 0 {
+		if err := remove(w.conn, &next.blockCounts, part); err != nil || len(p.gone) > 0 {
 			return err
 		}
 		next.purged = p.to
-		return w.lowerSchema()
+		return nil
 	})
 	if err != nil {
 		return false, err
@@ -276,186 +279,99 @@ func (s *Store) planPurge(ctx context.Context, purged, target record.Revision) (
 // stepEnd is the last revision that the step goes through: purgeRecords at most, or one revision. A large deletion is
 // a step of its own.
 func stepEnd(ctx context.Context, tx *sql.Tx, purged, target record.Revision) (record.Revision, error) {
-	var large sql.NullInt64
-	err := tx.QueryRowContext(ctx, "SELECT min(pos) FROM records WHERE "+isDeletion+" AND pos > ? AND pos <= ?", int64(lastOf(purged)), int64(lastOf(target))).Scan(&large)
-	if err != nil {
-		return 0, sqlError("plan purge", err)
+	reader := newRecordReader(ctx, tx, liveTables)
+	defer reader.close()
+	records := 0
+	for e, err := range reader.revisions(purged+1, target) {
+		if err != nil {
+			return 0, err
+		}
+		if records++; records > purgeRecords || len(e.key) == 0 {
+			return max(e.pos.revision()-1, purged+1), nil
+		}
 	}
-	if large.Valid {
-		target = max(rowPos(large.Int64).revision()-1, purged+1)
-	}
-	var pos int64
-	err = tx.QueryRowContext(ctx, "SELECT pos FROM records WHERE pos > ? AND pos <= ? ORDER BY pos LIMIT 1 OFFSET ?",
-		int64(lastOf(purged)), int64(lastOf(target)), purgeRecords).Scan(&pos)
-	switch {
-	case errors.Is(err, sql.ErrNoRows):
-		return target, nil
-	case err != nil:
-		return 0, sqlError("plan purge", err)
-	}
-	return max(rowPos(pos).revision()-1, purged+1), nil
+	return target, nil
 }
-
-var (
-	// selectSpan: the records of a span, each with the one of its key before it, which it names.
-	selectSpan = `SELECT r.pos, CASE WHEN r.created THEN 0 ELSE ` + selectKeyAt("r.key", "(r.prev_revision << "+subBitsText+")") + ` END, r.deleted, r.created, r.key,
-			CASE WHEN r.key = X'' THEN r.value END
-		FROM records AS r NOT INDEXED WHERE r.pos > ? AND r.pos <= ? ORDER BY r.pos`
-
-	// selectDeleted is that for the keys of a large deletion, each with its revision before.
-	selectDeleted = `WITH deleted AS MATERIALIZED (SELECT key AS n, unhex(value ->> 0) AS name, value ->> 1 AS before FROM json_each(?))
-		SELECT ` + selectKeyAt("deleted.name", "(deleted.before << "+subBitsText+")") + ` FROM deleted ORDER BY deleted.n`
-
-	// selectBefore looks through the whole table, once, for the records that those of some keys at some positions
-	// took the place of.
-	selectBefore = `WITH later AS MATERIALIZED (SELECT value ->> 0 AS pos, unhex(value ->> 1) AS key FROM json_each(?))
-		SELECT later.pos, max(r.pos) FROM records AS r NOT INDEXED CROSS JOIN later ON later.key = r.key AND r.pos < later.pos GROUP BY later.pos`
-)
 
 // supersededAt lists what the state at to doesn't need, if all that the one at purged
 // doesn't need is gone.
 func supersededAt(ctx context.Context, tx *sql.Tx, purged, to record.Revision) (gone []rowPos, err error) {
-	p, err := readSpan(ctx, tx, purged, to)
-	if err != nil {
-		return nil, err
-	}
-	if err := p.findBefore(ctx, tx); err != nil {
-		return nil, sqlError("plan purge", err)
-	}
-	return superseded(p.span), nil
-}
-
-// readSpan reads the records after a revision, up to another.
-func readSpan(ctx context.Context, tx *sql.Tx, after, to record.Revision) (*plan, error) {
-	rows, err := tx.QueryContext(ctx, selectSpan, int64(lastOf(after)), int64(lastOf(to)))
-	if err != nil {
-		return nil, sqlError("plan purge", err)
-	}
-	defer rows.Close()
-	p := &plan{unknown: map[rowPos]int{}}
-	for rows.Next() {
-		var (
-			r       succession
-			created bool
-			value   []byte
-		)
-		if err := rows.Scan(&r.pos, &r.before, &r.deleted, &created, &r.key, &value); err != nil {
-			return nil, sqlError("plan purge", err)
+	reader := newRecordReader(ctx, tx, liveTables)
+	defer reader.close()
+	var dangling []succession
+	for purged < to { // a Copy may ask for millions of records, whose keys needn't all be in memory
+		end, err := stepEnd(ctx, tx, purged, to)
+		if err != nil {
+			return nil, err
 		}
-		if packed(r.key, value) {
-			if err := p.addDeletion(ctx, tx, value); err != nil {
-				return nil, err
-			}
-			created = true // so nothing is looked for
+		span, err := readSpan(reader, purged, end)
+		if err != nil {
+			return nil, err
 		}
-		p.add(r, created)
+		gone, purged = append(gone, superseded(span)...), end
+		dangling = append(dangling, slices.DeleteFunc(span, func(r succession) bool { return !r.dangling() })...)
 	}
-	if err := errors.Join(rows.Err(), rows.Close()); err != nil {
-		return nil, sqlError("plan purge", err)
-	}
-	return p, nil
+	before, err := searchBefore(reader, dangling)
+	return append(gone, before...), err
 }
 
-// plan is a span of the history whose superseded records are looked for.
-type plan struct {
-	span    []succession
-	unknown map[rowPos]int // those in span that name a record which isn't there, by position
-}
-
-func (p *plan) add(r succession, created bool) {
-	if !created && r.before == 0 {
-		p.unknown[r.pos] = len(p.span)
-	}
-	p.span = append(p.span, r)
-}
-
-// addDeletion adds what a large deletion took the place of. Its tombstones go with their row.
-func (p *plan) addDeletion(ctx context.Context, tx *sql.Tx, packed []byte) error {
-	d, err := rangedel.Open(packed)
-	if err != nil {
-		return fmt.Errorf("%w: plan purge: %w", ErrCorrupt, err)
-	}
-	var keys [][2]any
-	pos := firstOf(d.First.Revision) | rowPos(d.First.Sub)
-	if err := d.Each(func(key []byte, _, prev record.Revision) {
-		keys = append(keys, [2]any{hex.EncodeToString(key), prev})
-	}); err != nil {
-		return fmt.Errorf("%w: plan purge: %w", ErrCorrupt, err)
-	}
-	for some := range slices.Chunk(keys, pieceRecords) {
-		i := 0
-		err := selectJSON(ctx, tx, selectDeleted, some, func(rows *sql.Rows) error {
-			r := succession{pos: pos}
-			if err := rows.Scan(&r.before); err != nil {
-				return err
-			}
-			if r.before == 0 {
-				r.key, _ = hex.DecodeString(some[i][0].(string))
-			}
-			p.add(r, false)
-			i++
-			pos++
+// readSpan reads the records after a revision, up to another, each with the record before it that it names. The
+// tombstones of a large deletion all go with the last one, whose position their record has.
+func readSpan(reader *recordReader, after, to record.Revision) (span []succession, _ error) {
+	for stored, err := range reader.revisions(after+1, to) {
+		if err != nil {
+			return nil, err
+		}
+		err := reader.unpacked(stored, func(e *entry) error {
+			span = append(span, succession{
+				pos: e.pos, key: bytes.Clone(e.key), deleted: e.deleted && e.pos == stored.pos,
+				created: e.created, prevRevision: e.prevRevision,
+			})
 			return nil
 		})
 		if err != nil {
-			return sqlError("plan purge", err)
+			return nil, err
 		}
 	}
-	return nil
+	for i := range span {
+		if r := &span[i]; !r.created {
+			var err error
+			if r.before, err = reader.find(r.prevRevision, r.key); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return span, nil
 }
 
-// findBefore finds what the unknown records took the place of, if it is there. They
-// name a record that isn't: a snapshot that others have reduced to the state at its end has
-// such. Whatever is there must go, or it would be taken for the key's state.
-func (p *plan) findBefore(ctx context.Context, tx *sql.Tx) error {
-	if len(p.unknown) == 0 {
-		return nil
+// searchBefore looks through all keys for the records that the dangling ones took the place of. These name a record that
+// isn't there, as in a snapshot that another program has reduced to its final state. Whichever record of their key is
+// there must go, or it would be taken for the key's state.
+func searchBefore(reader *recordReader, dangling []succession) (before []rowPos, _ error) {
+	if len(dangling) == 0 {
+		return nil, nil
 	}
-	var later [][2]any
-	for pos, i := range p.unknown {
-		later = append(later, [2]any{pos, hex.EncodeToString(p.span[i].key)})
+	byKey := map[string][]*succession{}
+	for i := range dangling {
+		key := string(dangling[i].key)
+		byKey[key] = append(byKey[key], &dangling[i])
 	}
-	return selectJSON(ctx, tx, selectBefore, later, func(rows *sql.Rows) error {
-		var pos, before rowPos
-		err := rows.Scan(&pos, &before)
-		if err == nil {
-			p.span[p.unknown[pos]].before = before
+	for e, err := range reader.entries(0, dangling[len(dangling)-1].pos) {
+		if err != nil {
+			return nil, err
 		}
-		return err
-	})
-}
-
-// selectJSON calls fn with each row of a query whose one argument is a list.
-func selectJSON(ctx context.Context, tx *sql.Tx, query string, list [][2]any, fn func(*sql.Rows) error) error {
-	arg, err := json.Marshal(list)
-	if err != nil {
-		return err
-	}
-	rows, err := tx.QueryContext(ctx, query, string(arg))
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-	for rows.Next() {
-		if err := fn(rows); err != nil {
-			return err
+		for _, r := range byKey[string(e.key)] {
+			if e.pos < r.pos {
+				r.before = e.pos
+			}
 		}
 	}
-	return rows.Err()
-}
-
-func deleteAll(w *writer, gone []rowPos) error {
-	stmt, err := w.conn.PrepareContext(context.Background(), "DELETE FROM records WHERE pos = ?")
-	if err != nil {
-		return err
-	}
-	defer stmt.Close()
-	for _, pos := range gone {
-		if _, err := stmt.Exec(int64(pos)); err != nil {
-			return err
+	for _, r := range dangling {
+		if r.before != 0 {
+			before = append(before, r.before)
 		}
 	}
-	return nil
+	return before, nil
 }
 
 // A table of records that is not needed any more is renamed, in the transaction
@@ -469,8 +385,7 @@ const discardRows = 512
 // discard renames a table, if it is there, so that the background will drop it.
 func discard(c execer, table string) error {
 	ctx := context.Background()
-	var there int
-	if err := c.QueryRowContext(ctx, "SELECT count(*) FROM sqlite_schema WHERE type = 'table' AND name = ?", table).Scan(&there); err != nil || there == 0 {
+	if there, err := hasTable(ctx, c, table); err != nil || !there {
 		return err
 	}
 	n, err := unusedNumber(c)
@@ -533,7 +448,7 @@ func shrinkDiscarded(c execer) error {
 		_, err := c.ExecContext(ctx, "DROP INDEX "+index)
 		return err
 	}
-	res, err := c.ExecContext(ctx, fmt.Sprintf("DELETE FROM %s WHERE pos IN (SELECT pos FROM %s ORDER BY pos LIMIT %d)", table, table, discardRows))
+	res, err := c.ExecContext(ctx, fmt.Sprintf("DELETE FROM %s WHERE rowid IN (SELECT rowid FROM %s ORDER BY rowid LIMIT %d)", table, table, discardRows))
 	if err != nil {
 		return err
 	}
@@ -552,7 +467,7 @@ const (
 	keepFree = 16 << 20
 	// keepShare is the part of the file, as one in so many, that may be free: history
 	// comes and goes between two compactions, and needs it again.
-	keepShare = 4
+	keepShare = 16
 )
 
 // worthVacuum: much of the file is free. Below that, free pages are simply used again.

@@ -130,7 +130,7 @@ func TestPurgeFollowsTheLog(t *testing.T) {
 func TestPurgeTriesAgain(t *testing.T) {
 	b := begin(t)
 	b.put(t, "k", "1")
-	b.tamper(t, "CREATE TABLE "+discardPrefix+"1 (other)") // one that can't be emptied
+	b.tamper(t, "CREATE TABLE "+discardPrefix+"1 (other PRIMARY KEY) WITHOUT ROWID") // one that can't be emptied
 	b.purger.wake()
 	awaitPurger(t, b.purger.failed.Load)
 	b.tamper(t, "DROP TABLE "+discardPrefix+"1; CREATE TABLE "+discardPrefix+"1 (pos)")
@@ -238,7 +238,7 @@ func TestDiscardedRecordsGo(t *testing.T) {
 	for range 3 {
 		var recs []record.Record
 		for range discardRows - 1 {
-			ch, err := putChange(b, "k", "v")
+			ch, err := putChange(b, "k", strings.Repeat("v", blockSize))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -261,7 +261,7 @@ func TestDiscardedRecordsGo(t *testing.T) {
 	}
 	var tables, indexes int
 	if err := b.readDB.QueryRow("SELECT count(*) FILTER (WHERE type = 'table'), count(*) FILTER (WHERE type = 'index') FROM sqlite_schema").
-		Scan(&tables, &indexes); err != nil || tables != 2 || indexes != 4 {
+		Scan(&tables, &indexes); err != nil || tables != 3 || indexes != 2 {
 		t.Fatal(tables, indexes, err)
 	}
 	if got := revisions(t, b.Store); len(got) != 6 {
@@ -275,7 +275,7 @@ func TestWorthVacuum(t *testing.T) {
 		total, inUse int64
 		want         bool
 	}{
-		{0, 0, false}, {keepFree, 0, false}, {keepFree + 1, 0, true}, {100 << 20, 76 << 20, false}, {100 << 20, 75 << 20, false}, {100 << 20, 74 << 20, true},
+		{0, 0, false}, {keepFree, 0, false}, {keepFree + 1, 0, true}, {1600 << 20, 1501 << 20, false}, {1600 << 20, 1500 << 20, false}, {1600 << 20, 1499 << 20, true},
 		{60 << 20, 44 << 20, false}, {60 << 20, 44<<20 - 1, true},
 	} {
 		if got := worthVacuum(fileSize{total: c.total, inUse: c.inUse}); got != c.want {

@@ -15,7 +15,6 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
-	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -271,11 +270,9 @@ func (s *Store) readOld(ctx context.Context, base *Snapshot, at record.Revision,
 		if err := s.checkCompacted(ctx, tx, at); err != nil {
 			return err
 		}
-		records, err := tx.PrepareContext(ctx, selectRecordAt)
-		if err != nil {
-			return sqlError(op, err)
-		}
-		return fn(&oldState{base: base, at: at, tx: tx, records: records})
+		records := newRecordReader(ctx, tx, liveTables)
+		defer records.close()
+		return fn(&oldState{base: base, at: at, records: records})
 	})
 }
 
@@ -283,9 +280,8 @@ func (s *Store) readOld(ctx context.Context, base *Snapshot, at record.Revision,
 type oldState struct {
 	base    *Snapshot
 	at      record.Revision
-	tx      *sql.Tx
-	records *sql.Stmt // selectRecordAt
-	budget  *budget   // nil for a stream, which holds few values at a time
+	records *recordReader
+	budget  *budget // nil for a stream, which holds few values at a time
 }
 
 func (o *oldState) answer(ctx context.Context, req *etcdserverpb.RangeRequest) (found, int64, error) {
@@ -366,7 +362,7 @@ func (o *oldState) record(ctx context.Context, key []byte, rev record.Revision) 
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	r, err := recordAt(context.WithoutCancel(ctx), o.records, rev, key) // the driver makes an interruptible query several times dearer
+	r, err := o.records.recordAt(rev, key)
 	if err == nil && r == nil {
 		err = fmt.Errorf("%w: there is no record of key %q at revision %d", ErrCorrupt, key, rev)
 	}
@@ -405,49 +401,22 @@ type changes struct {
 	existed []string // those that there were before, in order; made when it is needed first
 }
 
-// selectChanges needs no index by key: it goes through the span in the table's order.
-const selectChanges = "SELECT key, CASE WHEN created THEN 0 ELSE prev_revision END, CASE WHEN " + isDeletion + " THEN value END FROM records NOT INDEXED WHERE pos > ? AND pos <= ?"
-
 // changedSince reads what was changed in keys after o.at, up to a revision.
 func (o *oldState) changedSince(ctx context.Context, keys keyRange, upTo record.Revision) (*changes, error) {
-	query, args := selectChanges+" AND (key >= ? OR "+isDeletion+")", []any{int64(lastOf(o.at)), int64(lastOf(upTo)), blob(keys.key)}
-	if !keys.open {
-		query, args = query+" AND key < ?", append(args, blob(keys.end))
+	if err := ctx.Err(); err != nil {
+		return nil, err
 	}
-	rows, err := o.tx.QueryContext(ctx, query+" ORDER BY pos", args...)
-	if err != nil {
-		return nil, sqlError("read changes", err)
-	}
-	defer rows.Close()
 	c := &changes{first: map[string]record.Revision{}}
-	for rows.Next() {
-		var (
-			key, value sql.RawBytes
-			prev       record.Revision // 0: it made the key
-		)
-		if err := rows.Scan(&key, &prev, &value); err != nil {
-			return nil, sqlError("read changes", err)
+	return c, o.records.each(o.at+1, upTo, func(e *entry) error {
+		switch {
+		case !keys.contains(e.key):
+		case e.created:
+			c.add(e.key, 0)
+		default:
+			c.add(e.key, e.prevRevision)
 		}
-		if !packed(key, value) {
-			c.add(key, prev)
-			continue
-		}
-		d, err := rangedel.Open(value)
-		if err == nil {
-			err = d.Each(func(key []byte, _, prev record.Revision) {
-				if keys.contains(key) {
-					c.add(key, prev)
-				}
-			})
-		}
-		if err != nil {
-			return nil, fmt.Errorf("%w: read changes: %w", ErrCorrupt, err)
-		}
-	}
-	if err := rows.Err(); err != nil {
-		return nil, sqlError("read changes", err)
-	}
-	return c, nil
+		return nil
+	})
 }
 
 // add takes the next change, of a key that was there before unless prev is 0.

@@ -228,7 +228,7 @@ func TestLaterPagesComeFromMemory(t *testing.T) {
 	}
 	b.put(t, "c", "2")
 	b.del(t, "b")
-	b.tamper(t, "DELETE FROM records WHERE pos < 5<<20") // SQLite forgets them
+	b.lose(t, 1, 4) // SQLite forgets them
 	page := &etcdserverpb.RangeRequest{Key: []byte("b"), RangeEnd: []byte{0}, Limit: 2, Revision: first.Header.Revision}
 	second := b.rangeReq(t, page)
 	if second.Count != 2 || second.More || string(second.Kvs[1].Value) != "1" || second.Header.Revision != 6 {

@@ -2,11 +2,9 @@ package mvcc
 
 import (
 	"context"
-	"database/sql"
 	"database/sql/driver"
 	"errors"
 	"fmt"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
@@ -14,12 +12,11 @@ import (
 )
 
 // rowPos orders all records of the history: the revision in the high bits, the
-// record's place within it in the low ones. It is the rowid of the records table.
+// record's place within it in the low ones. Blocks are in this order.
 type rowPos int64
 
 const (
-	subBits                 = 20
-	subBitsText, maxSubText = "20", "1048575" // as SQL has them
+	subBits = 20
 	// maxSub: a revision holds at most about a million records; the largest real one
 	// is a lease's expiry, three orders below.
 	maxSub = 1<<subBits - 1
@@ -62,35 +59,6 @@ func lastOf(rev record.Revision) rowPos {
 		rev = maxRevision
 	}
 	return rowPos(rev)<<subBits | maxSub
-}
-
-// recordColumns is the order in which inserter and scanRecord go through a row.
-const recordColumns = `pos, epoch, key, created, deleted, create_revision, prev_revision, version, lease, dek,
-	created_at, compacted_at, replicated_at, leader_id, value`
-
-type scanner interface{ Scan(dest ...any) error }
-
-func scanRecord(row scanner) (*record.Record, error) {
-	var (
-		r     record.Record
-		pos   int64
-		times [3]sql.NullInt64
-	)
-	err := row.Scan(&pos, &r.Epoch, &r.Key, &r.Created, &r.Deleted, &r.CreateRevision, &r.PrevRevision, &r.Version,
-		&r.Lease, &r.DEK, &times[0], &times[1], &times[2], &r.LeaderID, &r.Value)
-	if err != nil {
-		return nil, err
-	}
-	r.Revision, r.Sub = rowPos(pos).revision(), rowPos(pos).sub()
-	for i, to := range []*time.Time{&r.CreatedAt, &r.CompactedAt, &r.ReplicatedAt} {
-		if times[i].Valid {
-			*to = time.Unix(0, times[i].Int64).UTC()
-		}
-	}
-	if len(r.Value) == 0 {
-		r.Value = nil
-	}
-	return &r, nil
 }
 
 // keyValue is the state that a put leaves behind.

@@ -60,12 +60,12 @@ func TestPosBoundsClamp(t *testing.T) {
 	}
 }
 
-// TestDeletedKeysAreStoredOnce: a tombstone takes little more room than its key, which is in no index. Of a large deletion it
-// takes what its key has of its own.
+// TestDeletedKeysAreStoredOnce: a tombstone takes little more room than the part of its key that differs from the
+// key before, in a small deletion as in a large one.
 func TestDeletedKeysAreStoredOnce(t *testing.T) {
 	const length = 200
 	b := begin(t)
-	for _, c := range []struct{ keys, least, most int64 }{{int64(rangedel.Large) - 1, length, length + 50}, {10_000, 1, 20}} {
+	for _, c := range []struct{ keys, least, most int64 }{{int64(rangedel.Large) - 1, 1, 20}, {10_000, 1, 20}} {
 		recs := make([]record.Record, c.keys)
 		for i := range recs {
 			recs[i] = record.Record{

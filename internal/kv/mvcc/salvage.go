@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"fmt"
 	"hash/crc64"
 	"io"
 	"io/fs"
@@ -55,6 +54,8 @@ func Salvage(ctx context.Context, from, temp string) (_ *Salvaged, err error) {
 // Close closes the copy, and removes it.
 func (s *Salvaged) Close() error { return errors.Join(s.Store.Close(), os.RemoveAll(s.Dir())) }
 
+var errNoDatabase = errors.New("there is no " + dbName + " in it: name the directory that the node has as --data-dir")
+
 // copyAttempts bounds how often a copy begins again because the node wrote meanwhile.
 const copyAttempts = 3
 
@@ -62,7 +63,7 @@ const copyAttempts = 3
 // what a crash at one moment would have left, and SQLite recovers from that.
 func copyDatabase(ctx context.Context, from, to string) error {
 	if _, err := os.Stat(filepath.Join(from, dbName)); errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("there is no %s in it: name the directory that the node has as --data-dir", dbName)
+		return errNoDatabase
 	}
 	for range copyAttempts {
 		copied, err := readDatabase(ctx, from, to)

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
 )
 
@@ -15,16 +14,12 @@ const (
 	applicationID = 0x4e545359
 )
 
-// migrations[i] brings a file from user_version i to i+1, in one transaction.
-// They are never edited once released.
-var migrations = []string{schemaV1}
+// schemaVersion is the user_version of the files that this version writes. Schema 1 is schemaV1. Schema 2 has the same
+// tables, but its records may include large deletions. Schema 3 has blocks in place of the table records.
+const schemaVersion = 3
 
-// schemaV1. records: pos is revision<<20 | sub. The value comes last, so that a scan
-// which filters by key doesn't read a large value's overflow pages. Timestamps are Unix
-// nanoseconds, NULL when unset. meta: one row, what must change together with the records.
-// Indexes come apart, see indexes.
-const schemaV1 = `
-CREATE TABLE records (
+// recordsV1 defines the table records of schema 1. Timestamps are Unix nanoseconds, or NULL if they are not set.
+const recordsV1 = ` (
 	pos             INTEGER PRIMARY KEY,
 	epoch           INTEGER NOT NULL,
 	key             BLOB    NOT NULL,
@@ -40,7 +35,10 @@ CREATE TABLE records (
 	replicated_at   INTEGER,
 	leader_id       TEXT    NOT NULL,
 	value           BLOB    NOT NULL
-);
+)`
+
+// schemaV1 is what the first release wrote. meta has one row, with all that must change together with the records.
+const schemaV1 = `CREATE TABLE records` + recordsV1 + `;
 CREATE TABLE meta (
 	id              INTEGER PRIMARY KEY CHECK (id = 1),
 	cluster_id      TEXT    NOT NULL,
@@ -57,31 +55,15 @@ CREATE TABLE meta (
 );
 `
 
-const (
-	// isEpochStart selects the records of record.EpochStartKey, and isLaterPut the puts behind the first records
-	// of their revision. Queries that say it in these words go by the index.
-	isEpochStart = "key = X'5F6E657473792F65706F6368'"
-	isLaterPut   = "pos & " + maxSubText + " > " + firstsText + " AND deleted = 0"
-	// firstsText, as many as a transaction has operations by default: of these it costs less to read all than to have an index.
-	firstsText = "128"
-	// isLease selects record.LeasesKey and the keys of leases.
-	isLease = "key >= X'5F6E657473792F6C6561736573' AND key < X'5F6E657473792F6C656173657330'"
-)
-
-// indexes of the records, each of few of them. None has all keys: keys come in no order, so each
-// write would change one more page of the file than there are records in it. What is asked
-// of the history goes by position, or from one record to the one before it.
-var indexes = []index{
-	{"epoch_starts", "(pos) WHERE " + isEpochStart},
-	{"later_keys", "(key) WHERE " + isLaterPut}, // a third of the cost of deleting many keys, if it had tombstones
-	{"leases", "(pos) WHERE " + isLease},
-	{"deletions", "(pos) WHERE " + isDeletion},
-}
-
-type index struct{ name, what string }
-
-// made reports whether an index made by the statement sql is this one.
-func (i index) made(sql string) bool { return strings.HasSuffix(sql, " "+i.what) }
+// blockColumns defines a table of blocks.
+const blockColumns = ` (
+	id       INTEGER PRIMARY KEY,
+	last     INTEGER NOT NULL,
+	epoch    INTEGER NOT NULL,
+	kinds    INTEGER NOT NULL,
+	checksum INTEGER NOT NULL,
+	data     BLOB    NOT NULL
+)`
 
 const busyMillis = "5000"
 
@@ -104,12 +86,12 @@ func dsn(path string, writer bool) string {
 func dsnWith(path string, q url.Values) string {
 	q.Set("vfs", vfs)
 	q.Set("_busy_timeout", busyMillis)
+	q.Set("_stmt_cache_size", "16") // preparing a statement takes longer than reading a block
 	return (&url.URL{Scheme: "file", OmitHost: true, Path: path, RawQuery: q.Encode()}).String()
 }
 
-// migrate checks that the file is ours and whole, and brings it to the present schema. It returns the
-// one that it had.
-func migrate(ctx context.Context, c *sql.Conn, path string) (version int, err error) {
+// readSchemaVersion returns the file's schema, or 0 for a new file. It refuses a foreign file and a later schema.
+func readSchemaVersion(ctx context.Context, c *sql.Conn) (version int, err error) {
 	var appID, tables int
 	for query, to := range map[string]*int{
 		"PRAGMA user_version": &version, "PRAGMA application_id": &appID, "SELECT count(*) FROM sqlite_schema": &tables,
@@ -119,106 +101,73 @@ func migrate(ctx context.Context, c *sql.Conn, path string) (version int, err er
 		}
 	}
 	switch {
-	case version > deletionsSchema:
+	case version > schemaVersion:
 		return 0, fmt.Errorf("%w: schema %d, this one knows up to %d; run that version or start with an empty data directory",
-			ErrNewerSchema, version, deletionsSchema)
+			ErrNewerSchema, version, schemaVersion)
 	case tables == 0 && version == 0: // new
 	case version < 1 || tables == 0 || appID != applicationID:
 		return 0, fmt.Errorf("%w: schema %d with %d tables and application id %#x is not Netsy's", ErrCorrupt, version, tables, appID)
-	default:
-		if err := checkFile(ctx, c, path); err != nil {
-			return 0, err
-		}
-	}
-	for v := version; v < len(migrations); v++ {
-		if err := migrateStep(ctx, c, v); err != nil {
-			return 0, err
-		}
 	}
 	return version, nil
 }
 
-func migrateStep(ctx context.Context, c *sql.Conn, from int) error {
-	tx, err := c.BeginTx(ctx, nil)
-	if err != nil {
-		return sqlError("begin migration", err)
-	}
-	defer tx.Rollback() // no effect after Commit
-	stmts := fmt.Sprintf("%s; PRAGMA user_version = %d; PRAGMA application_id = %d", migrations[from], from+1, applicationID)
-	if _, err := tx.ExecContext(ctx, stmts); err != nil {
-		return sqlError(fmt.Sprintf("migrate to schema %d", from+1), err)
-	}
-	if err := tx.Commit(); err != nil {
-		return sqlError(fmt.Sprintf("commit schema %d", from+1), err)
-	}
-	return nil
-}
-
-// addIndexes makes those that a table of records doesn't have, whose indexes are present.
-// Each has a name of its own: an index can't be renamed, and no query names one.
-func addIndexes(ctx context.Context, c execer, table string, present ...string) error {
-	for _, index := range indexes {
-		if slices.ContainsFunc(present, index.made) {
-			continue
-		}
-		n, err := unusedNumber(c)
-		if err != nil {
+// createSchema gives a new file the present schema, by the same statements that an upgraded file has seen.
+func createSchema(c *sql.Conn) error {
+	return transaction(c, "create the tables", func(tx *sql.Tx) error {
+		if _, err := tx.Exec(fmt.Sprintf("%s DROP TABLE records; PRAGMA application_id = %d", schemaV1, applicationID)); err != nil {
 			return err
 		}
-		if _, err := c.ExecContext(ctx, fmt.Sprintf("CREATE INDEX %s_%d ON %s %s", index.name, n, table, index.what)); err != nil {
-			return err
-		}
-	}
-	return nil
+		return addBlocks(tx)
+	})
 }
 
-// fixIndexes makes the indexes that aren't there, and drops those that only former versions need.
-// They make them again, or read the file without, slowly.
-func fixIndexes(ctx context.Context, c execer) error {
-	rows, err := c.QueryContext(ctx, "SELECT name, sql FROM sqlite_schema WHERE type = 'index' AND tbl_name = 'records'")
+// addBlocks adds what schema 3 has beyond schema 1.
+func addBlocks(tx *sql.Tx) error {
+	_, err := tx.Exec(`ALTER TABLE meta ADD COLUMN key_block_count INTEGER NOT NULL DEFAULT 0;
+		ALTER TABLE meta ADD COLUMN slack INTEGER NOT NULL DEFAULT 0;
+		PRAGMA user_version = 3`)
 	if err != nil {
 		return err
 	}
-	defer rows.Close()
-	var present, former []string
-	for rows.Next() {
-		var name, sql string
-		if err := rows.Scan(&name, &sql); err != nil {
-			return err
-		}
-		if present = append(present, sql); !slices.ContainsFunc(indexes, func(i index) bool { return i.made(sql) }) {
-			former = append(former, name)
-		}
-	}
-	if err := rows.Err(); err != nil {
-		return err
-	}
-	for _, name := range former {
-		if _, err := c.ExecContext(ctx, "DROP INDEX "+name); err != nil {
-			return err
-		}
-	}
-	return addIndexes(ctx, c, "records", present...)
+	return liveTables.create(tx)
 }
 
-// selectKeyAt is SQL for the position of a key's record in the revision that begins at the
-// position first, the last one if it has several there; 0: it has none. It looks through the first records of the
-// revision, and finds the others by their index: there may be a million. That has
-// puts only: no record names a tombstone as the one before it, as what follows one creates the key.
-func selectKeyAt(key, first string) string {
-	at := `key = ` + key + ` AND pos BETWEEN ` + first + ` AND ` + first + ` + `
-	return `coalesce((SELECT max(pos) FROM records WHERE ` + isLaterPut + ` AND ` + at + maxSubText + `),
-		(SELECT max(pos) FROM records NOT INDEXED WHERE deleted = 0 AND ` + at + firstsText + `), 0)`
-}
-
-// copySchema makes table to with the columns of from, whatever migrations made them.
-func copySchema(c execer, from, to string) error {
-	var made string
-	err := c.QueryRowContext(context.Background(), "SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = ?", from).Scan(&made)
+// create creates the tables and their indexes. Each index gets a name that is new in the file, because an index can't be
+// renamed with its table. No query names one.
+func (t tables) create(c execer) error {
+	n, err := unusedNumber(c)
 	if err != nil {
 		return err
 	}
-	_, err = c.ExecContext(context.Background(), "CREATE TABLE "+to+" "+made[strings.IndexByte(made, '('):])
+	_, err = c.ExecContext(context.Background(), strings.Join([]string{
+		"CREATE TABLE " + t.keys.name + blockColumns,
+		"CREATE TABLE " + t.values.name + blockColumns,
+		fmt.Sprintf("CREATE INDEX epoch_starts_%d ON %s (id)%s", n, t.keys.name, epochStarts.where()),
+		fmt.Sprintf("CREATE INDEX leases_%d ON %s (id)%s", n, t.keys.name, leaseRecords.where()),
+	}, ";"))
+	return err
+}
+
+func hasTable(ctx context.Context, q querier, name string) (there bool, err error) {
+	err = q.QueryRowContext(ctx, "SELECT count(*) FROM sqlite_schema WHERE type = 'table' AND name = ?", name).Scan(&there)
+	if err != nil {
+		return false, sqlError("read the schema", err)
+	}
+	return there, nil
+}
+
+// transaction runs fn in a transaction of a file that isn't open as a Store yet.
+func transaction(c *sql.Conn, op string, fn func(*sql.Tx) error) error {
+	tx, err := c.BeginTx(context.Background(), nil)
+	if err == nil {
+		defer tx.Rollback() // no effect after Commit
+		if err = fn(tx); err == nil {
+			err = tx.Commit()
+		}
+	}
+	if err != nil && isSQL(err) {
+		return sqlError(op, err)
+	}
 	return err
 }
 

@@ -2,11 +2,8 @@ package mvcc
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"testing"
-
-	"github.com/netsy-io/netsy/pkg/record"
 )
 
 func TestForeignAndNewerFilesAreRefused(t *testing.T) {
@@ -26,58 +23,17 @@ func TestForeignAndNewerFilesAreRefused(t *testing.T) {
 	}
 }
 
-// TestIndexOfFormerVersions: a file loses the indexes that only former versions need, and is good otherwise.
-func TestIndexOfFormerVersions(t *testing.T) {
-	dir := t.TempDir()
-	s := openDir(t, dir)
-	if err := s.AppendLogged(t.Context(), term(1, 1, 5)); err != nil {
-		t.Fatal(err)
-	}
-	for _, q := range []string{"DROP INDEX epoch_starts_1", "DROP INDEX later_keys_2", "DROP INDEX leases_3", "DROP INDEX deletions_4", "CREATE INDEX records_by_key ON records (key, pos, deleted)",
-		"CREATE INDEX later_keys_2 ON records (key) WHERE pos & 1048575 > 0"} {
-		s.tamper(t, q)
-	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	for range 2 { // the second time nothing is to be done
-		s = openDir(t, dir)
-		var names string
-		err := s.readDB.QueryRow("SELECT group_concat(name) FROM sqlite_schema WHERE type = 'index'").Scan(&names)
-		if err != nil || names != "epoch_starts_1,later_keys_2,leases_3,deletions_4" {
-			t.Fatal(names, err)
-		}
-		var former int
-		if err := s.readDB.QueryRow("SELECT count(*) FROM sqlite_schema WHERE type = 'index' AND sql NOT LIKE '% WHERE key %' AND sql NOT LIKE '%deleted = 0'").Scan(&former); err != nil || former != 0 {
-			t.Fatal(former, err)
-		}
-		if starts, err := s.EpochStarts(t.Context()); err != nil || len(starts) != 1 || len(revisions(t, s)) != 5 {
-			t.Fatal(starts, err)
-		}
-		if err := s.Close(); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
-// TestQueriesGoByTheIndexes: the epoch starts are found without going through the history, and a
-// key's record without going through its revision.
+// TestQueriesGoByTheIndexes: epoch starts, leases and positions are found without going through the history.
 func TestQueriesGoByTheIndexes(t *testing.T) {
-	if want := fmt.Sprintf("key = X'%X'", record.EpochStartKey); isEpochStart != want {
-		t.Fatalf("%s, want %s", isEpochStart, want)
-	}
-	s := openDir(t, t.TempDir())
-	starts := "SELECT pos, epoch FROM records WHERE " + isEpochStart + " ORDER BY pos"
-	const keyAt = "SEARCH records USING COVERING INDEX later_keys_2 (key=? AND rowid>? AND rowid<?)"
+	s, keys := openDir(t, t.TempDir()), liveTables.keys
 	for _, c := range []struct {
 		query string
 		args  []any
 		want  string
 	}{
-		{starts, nil, "SCAN records USING INDEX epoch_starts_1"},
-		{starts + " DESC LIMIT 1", nil, "SCAN records USING INDEX epoch_starts_1"},
-		{selectRecordAt, []any{[]byte("k"), 1}, keyAt},
-		{selectSpan, []any{1, 2}, keyAt},
+		{keys.selectAll + epochStarts.where() + " ORDER BY id", nil, "SCAN key_blocks USING INDEX epoch_starts_1"},
+		{keys.selectAll + leaseRecords.where() + " ORDER BY id", nil, "SCAN key_blocks USING INDEX leases_1"},
+		{keys.selectFrom, []any{1, 2}, "SEARCH key_blocks USING INTEGER PRIMARY KEY (rowid>? AND rowid<?)"},
 	} {
 		var plan []string
 		rows, err := s.readDB.Query("EXPLAIN QUERY PLAN "+c.query, c.args...)

@@ -107,17 +107,3 @@ func lastShared(epochEnds []record.Pos, newest func(record.Revision) (record.Pos
 	}
 	return 0, nil
 }
-
-// newestUpTo returns the position of the last stored record at or below rev, or zero if there is none.
-func newestUpTo(ctx context.Context, q querier, rev record.Revision) (record.Pos, error) {
-	var pos, epoch int64
-	err := q.QueryRowContext(ctx, "SELECT pos, epoch FROM records WHERE pos <= ? ORDER BY pos DESC LIMIT 1",
-		int64(lastOf(rev))).Scan(&pos, &epoch)
-	switch {
-	case errors.Is(err, sql.ErrNoRows):
-		return record.Pos{}, nil
-	case err != nil:
-		return record.Pos{}, sqlError("read epoch", err)
-	}
-	return record.Pos{Epoch: record.Epoch(epoch), Revision: rowPos(pos).revision()}, nil
-}

@@ -1,6 +1,7 @@
 package mvcc
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -8,16 +9,12 @@ import (
 	"iter"
 	"net/url"
 
-	"github.com/mattn/go-sqlite3"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
 const (
-	// stagingTable holds the records of the load under way.
-	stagingTable = "records_loading"
-
 	// stageBytes bounds a transaction of staging: a promise waits for at most one, some milliseconds.
 	stageBytes = 1 << 20
 
@@ -32,22 +29,23 @@ const (
 // staging writes the staged records, under the writer's mutex. It has a connection of its own, so that the
 // writer's settings, on which promises rest, are never touched.
 type staging struct {
-	s       *Store
-	db      *sql.DB
-	conn    *sql.Conn
-	since   int // bytes staged since the last checkpoint
-	records *inserter
+	s      *Store
+	db     *sql.DB
+	conn   *sql.Conn
+	since  int // bytes staged since the last checkpoint
+	blocks *blockWriter
+	counts blockCounts
 }
 
 // throughWAL are the settings for staging through the WAL. DESIGN.md says why it may be synced less. Checkpoints come
-// where the load wants them. What is staged is sorted by key, to check it, in this much memory (KiB) before it goes to a file.
-const throughWAL = "PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0; PRAGMA cache_size = -65536"
+// where the load wants them.
+const throughWAL = "PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0"
 
 // directly are those without a WAL: pages go to the file while the processor still has them in its cache.
 const directly = "PRAGMA synchronous = EXTRA; PRAGMA cache_size = -256"
 
 func (s *Store) beginStaging(ctx context.Context) (_ *staging, err error) {
-	st := &staging{s: s}
+	st := &staging{s: s, blocks: &blockWriter{tables: stagedTables}}
 	if st.db, err = sql.Open("sqlite3", dsnWith(s.file.Name(), url.Values{})); err != nil {
 		return nil, sqlError("open for loading", err)
 	}
@@ -57,13 +55,10 @@ func (s *Store) beginStaging(ctx context.Context) (_ *staging, err error) {
 		}
 	}()
 	err = s.write("begin load", func(w *writer, _ *durable) error {
-		if err := discard(w.conn, stagingTable); err != nil {
+		if err := discardStaged(w.conn); err != nil {
 			return err
 		}
-		if err := copySchema(w.conn, "records", stagingTable); err != nil {
-			return err
-		}
-		return addIndexes(context.Background(), w.conn, stagingTable)
+		return stagedTables.create(w.conn)
 	})
 	if err != nil {
 		return nil, err
@@ -93,10 +88,7 @@ func (st *staging) connect(ctx context.Context) (err error) {
 	if err := st.exec(settings); err != nil {
 		return sqlError("open for loading", err)
 	}
-	return st.raw(func(c *sqlite3.SQLiteConn) (err error) {
-		st.records, err = newInserter(c, stagingTable)
-		return err
-	})
+	return nil
 }
 
 // add stages recs, in as many transactions as it takes.
@@ -151,7 +143,9 @@ func (st *staging) addDirectly(ctx context.Context, recs []record.Record) error 
 }
 
 func (st *staging) insert(recs []record.Record) error {
-	return st.raw(func(*sqlite3.SQLiteConn) error { return st.records.insert(recs) })
+	added, err := st.blocks.append(st.conn, recs)
+	st.counts.keyBlocks += added
+	return err
 }
 
 // parts cuts recs into parts whose rows take at most limit bytes, or that are one record.
@@ -175,30 +169,40 @@ func parts(recs []record.Record, limit int) iter.Seq[[]record.Record] {
 // rowSize is what r takes in the file, about.
 func rowSize(r *record.Record) int { return r.Size() + 100 }
 
-// checkState: of each key there is one record at or below purged, no tombstone. It takes a second
-// or two for a million records, and keeps nobody from writing.
+// checkState returns a *LoadError unless each key has at most one record at or below purged, which is no tombstone. It
+// takes about a second for a million records, and keeps nobody from writing.
 func (st *staging) checkState(ctx context.Context, purged record.Revision) error {
-	var pos int64
-	err := st.conn.QueryRowContext(ctx, `SELECT max(pos) FROM `+stagingTable+
-		` WHERE pos <= ? GROUP BY key HAVING count(*) > 1 OR max(deleted) > 0 LIMIT 1`, int64(lastOf(purged))).Scan(&pos)
-	switch {
-	case errors.Is(err, sql.ErrNoRows):
-		return nil
-	case st.s.ctx.Err() != nil:
+	reader := newRecordReader(ctx, st.conn, stagedTables)
+	defer reader.close()
+	state := stateBuilder{purged: purged, refuse: notAState}
+	err := cmp.Or(reader.each(1, purged, state.add), state.fold())
+	if st.s.ctx.Err() != nil {
 		return ErrClosed
-	case err != nil:
-		return sqlError("check loaded records", err)
 	}
-	return notAState(rowPos(pos).revision())
+	return err
 }
 
-// takePlace makes the staging table the records table, in a transaction of the writer's.
+// takePlace makes the staged tables the live ones, in a transaction of the writer's.
 func (st *staging) takePlace(c execer) error {
-	if err := discard(c, "records"); err != nil {
-		return err
+	for i, live := range liveTables.both() {
+		if err := discard(c, live.name); err != nil {
+			return err
+		}
+		if _, err := c.ExecContext(context.Background(), "ALTER TABLE "+stagedTables.both()[i].name+" RENAME TO "+live.name); err != nil {
+			return err
+		}
 	}
-	_, err := c.ExecContext(context.Background(), "ALTER TABLE "+stagingTable+" RENAME TO records")
-	return err
+	return nil
+}
+
+// discardStaged discards what an unfinished load has left, also a load of a version with schema 1.
+func discardStaged(c execer) error {
+	for _, table := range []string{stagedTables.keys.name, stagedTables.values.name, "records_loading"} {
+		if err := discard(c, table); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // write runs fn in one transaction of the staging connection.
@@ -231,16 +235,8 @@ func (st *staging) exec(query string) error {
 	return err
 }
 
-// raw runs fn on the driver's connection: database/sql would cost as much as SQLite.
-func (st *staging) raw(fn func(*sqlite3.SQLiteConn) error) error {
-	return st.conn.Raw(func(c any) error { return fn(c.(*sqlite3.SQLiteConn)) })
-}
-
 func (st *staging) close() error {
 	var errs []error
-	if st.records != nil {
-		errs = append(errs, st.records.close())
-	}
 	if st.conn != nil {
 		errs = append(errs, st.conn.Close())
 	}

@@ -4,20 +4,15 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"database/sql/driver"
-	"errors"
 	"fmt"
-	"io"
+	"math"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
-	"github.com/mattn/go-sqlite3"
-	"go.etcd.io/etcd/api/v3/mvccpb"
-
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/kv/rangedel"
+	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -33,85 +28,156 @@ func (w *Working) load(ctx context.Context, to record.Revision) error {
 		if to < stored.purged {
 			return fmt.Errorf("%w: revision %d, superseded records are gone up to %d", ErrCompacted, to, stored.purged)
 		}
-		if w.rev < stored.purged {
-			if err := w.rebuild(ctx, conn, stored.purged); err != nil {
-				return err
-			}
-		}
-		if err := w.replay(ctx, conn, to); err != nil {
-			return err
+		reader := newRecordReader(ctx, conn, liveTables)
+		defer reader.close()
+		if w.rev == 0 || w.rev < stored.purged {
+			err = w.rebuild(reader, stored.purged, to)
+		} else {
+			err = w.replay(reader, to)
 		}
 		w.undo = undoLog{floor: w.rev} // what is older is stored
-		return nil
+		return err
 	})
 }
 
-// rebuild makes the state at the purged revision, from nothing: what was deleted since
-// the present state and purged has left no tombstone, so nothing of the present
-// state can be relied on. The tree is built from sorted keys, several times
-// faster than by insertion.
-func (w *Working) rebuild(ctx context.Context, conn *sql.Conn, purged record.Revision) error {
+// rebuild makes the state at revision to from nothing. A key that was deleted between the present state and the purged
+// revision has left no tombstone, so nothing of the present state can be relied on.
+func (w *Working) rebuild(reader *recordReader, purged, to record.Revision) error {
 	w.store.cache.clear()
-	w.auth, w.ownAuth = nil, false
-	var (
-		keys   sorter
-		stored = entering{cache: w.store.cache}
-	)
-	err := w.store.scanState(ctx, conn, 0, purged, func(r *stateRow) error {
-		if r.deleted {
-			return fmt.Errorf("%w: a tombstone of revision %d, purged up to %d", ErrCorrupt, r.pos.revision(), purged)
-		}
-		if record.IsReserved(r.key) {
-			return w.learn(r.record())
-		}
-		it := r.item()
-		keys.add(it)
-		stored.add(turn{new: it})
-		return nil
-	})
-	stored.flush()
-	items := keys.sorted()
-	if err != nil {
+	w.auth, w.ownAuth, w.rev = nil, false, purged
+	state := stateBuilder{purged: purged, refuse: func(rev record.Revision) error {
+		return fmt.Errorf("%w: revision %d has a tombstone or a key's second record, purged up to %d", ErrCorrupt, rev, purged)
+	}}
+	if err := cmp.Or(w.scan(reader, 1, to, state.add), state.fold()); err != nil {
 		return err
 	}
-	t := newTree()
-	for i, it := range items {
-		if i > 0 && it.name == items[i-1].name {
-			return fmt.Errorf("%w: two records of key %q, purged up to %d", ErrCorrupt, it.name, purged)
-		}
-		t.Load(it)
+	w.tree = newTree()
+	for _, it := range state.items {
+		w.tree.Load(it)
 	}
-	w.tree, w.rev = t, purged
 	return nil
 }
 
-// replay applies the records of w.rev+1..to, none of which may be missing.
-func (w *Working) replay(ctx context.Context, conn *sql.Conn, to record.Revision) error {
-	stored := entering{cache: w.store.cache}
-	defer stored.flush()
-	err := w.store.scanState(ctx, conn, w.rev+1, to, func(r *stateRow) error {
-		rev := r.pos.revision()
+// replay applies the records of w.rev+1..to to the present state.
+func (w *Working) replay(reader *recordReader, to record.Revision) error {
+	replaced := entering{cache: w.store.cache}
+	defer replaced.flush()
+	return w.scan(reader, w.rev+1, to, func(e *entry) error {
+		var t turn
+		if e.deleted {
+			t.old, _ = w.tree.Delete(pivot(e.key))
+		} else {
+			t.old, _ = w.tree.Set(e.item())
+		}
+		replaced.add(t)
+		return nil
+	})
+}
+
+// scan calls fn with each client's record of from..to, and learns the users and roles from Netsy's own records. It reads
+// no other values. It advances w.rev, above which no revision may be missing.
+func (w *Working) scan(reader *recordReader, from, to record.Revision, fn func(*entry) error) error {
+	err := w.store.scanState(reader, from, to, func(e *entry) error {
+		rev := e.pos.revision()
 		if rev > w.rev+1 {
 			return fmt.Errorf("%w: revision %d follows %d", ErrCorrupt, rev, w.rev)
 		}
-		w.rev = rev
-		if record.IsReserved(r.key) {
-			return w.learn(r.record())
+		w.rev = max(w.rev, rev)
+		switch {
+		case !record.IsReserved(e.key):
+			if !w.store.cache.lossy.Load() {
+				w.store.cache.lossy.Store(true) // the value stays on the disk
+			}
+			return fn(e)
+		case !auth.Concerns(e.key):
+			return nil
 		}
-		var t turn
-		if r.deleted {
-			t.old, _ = w.tree.Delete(pivot(r.key))
-		} else {
-			t.new = r.item()
-			t.old, _ = w.tree.Set(t.new)
+		r, err := reader.record(e)
+		if err != nil {
+			return err
 		}
-		stored.add(t)
-		return nil
+		return w.learn(r)
 	})
 	if err == nil && w.rev < to {
 		err = fmt.Errorf("%w: history ends at revision %d, not %d", ErrCorrupt, w.rev, to)
 	}
 	return err
+}
+
+// scanState is reader.each with reports of its progress.
+func (s *Store) scanState(reader *recordReader, from, to record.Revision, fn func(*entry) error) error {
+	var at atomic.Int64
+	defer reporting(func() {
+		s.log.Info("reading the keys of the local copy", "event", logevent.KeysReading, "revision", at.Load(), "up_to", to)
+	})()
+	return reader.each(from, to, func(e *entry) error {
+		at.Store(int64(e.pos.revision()))
+		return fn(e)
+	})
+}
+
+// item returns the item of a put, without its value in memory.
+func (e *entry) item() *item {
+	it := itemOf(e.key)
+	it.pos, it.version, it.lease = e.pos, e.version, e.lease
+	it.createRevAndSize = newCreateRevAndSize(int64(e.createRevision), e.size)
+	return it
+}
+
+// stateBuilder turns a history into the sorted keys of its last state. Sorting all records and keeping the last one of
+// each key is several times faster than applying them to a tree.
+type stateBuilder struct {
+	purged record.Revision
+	refuse func(record.Revision) error // makes the error for a record that can't be part of the state at purged
+
+	items      []*item // the state as of the last fold, by key
+	later      sorter  // the records since
+	supersedes int     // how many of those took another's place
+}
+
+const (
+	// deletedVersion marks the item of a tombstone in a stateBuilder.
+	deletedVersion = math.MinInt64
+	// foldRecords is how many superseded records a stateBuilder may hold, however small the state is.
+	foldRecords = 1 << 18
+)
+
+func (b *stateBuilder) add(e *entry) error {
+	it, inState := e.item(), e.pos.revision() <= b.purged
+	if e.deleted {
+		if inState {
+			return b.refuse(e.pos.revision())
+		}
+		it.version = deletedVersion
+	}
+	b.later.add(it)
+	if !e.created && !inState {
+		b.supersedes++
+	}
+	if b.supersedes > max(foldRecords, len(b.items)/2) {
+		return b.fold()
+	}
+	return nil
+}
+
+// fold brings items up to date, and frees the superseded records. It must be called last, if only to end the sorting.
+func (b *stateBuilder) fold() error {
+	all := b.later.sorted()
+	if len(b.items) > 0 {
+		all = merge(b.items, all)
+	}
+	b.items, b.later, b.supersedes = all[:0], sorter{}, 0
+	for i, it := range all {
+		if i+1 < len(all) && all[i+1].name == it.name {
+			if rev := all[i+1].pos.revision(); rev <= b.purged {
+				return b.refuse(rev)
+			}
+		} else if it.version != deletedVersion {
+			b.items = append(b.items, it)
+		}
+	}
+	clear(all[len(b.items):])
+	return nil
 }
 
 // entering tells the value cache of what is loaded as it comes, so that it takes hardly more
@@ -137,130 +203,6 @@ func (e *entering) flush() {
 	e.cache.turn(e.turns)
 	clear(e.turns)
 	e.turns, e.bytes = e.turns[:0], 0
-}
-
-// stateRow is what the state needs of a record. key and value are the row's own.
-type stateRow struct {
-	pos                            rowPos
-	deleted                        bool
-	createRevision, version, lease int64
-	key, value                     []byte
-}
-
-const (
-	selectState = `SELECT pos, deleted, create_revision, version, lease, key, value FROM records NOT INDEXED
-	WHERE pos BETWEEN ? AND ? ORDER BY pos`
-	stateColumns = 7
-)
-
-func (r *stateRow) item() *item {
-	it, _ := newItem(r.pos, &mvccpb.KeyValue{
-		Key: r.key, Value: r.value, CreateRevision: r.createRevision, ModRevision: int64(r.pos.revision()),
-		Version: r.version, Lease: r.lease,
-	})
-	return it
-}
-
-// record is one of Netsy's own.
-func (r *stateRow) record() *record.Record {
-	return &record.Record{
-		Revision: r.pos.revision(), Key: r.key, Value: r.value, Deleted: r.deleted, CreateRevision: record.Revision(r.createRevision), Version: r.version,
-	}
-}
-
-// scanState calls fn for each record of from..to in order, and looks at ctx from time
-// to time. It goes by database/sql, which would copy each value once more and cost
-// as much as all the rest.
-func (s *Store) scanState(ctx context.Context, conn *sql.Conn, from, to record.Revision, fn func(*stateRow) error) error {
-	var at atomic.Int64
-	defer reporting(func() {
-		s.log.Info("reading the keys of the local copy", "event", logevent.KeysReading, "revision", at.Load(), "up_to", to)
-	})()
-	return conn.Raw(func(c any) (err error) {
-		stmt, err := c.(*sqlite3.SQLiteConn).Prepare(selectState)
-		if err != nil {
-			return sqlError("read state", err)
-		}
-		defer stmt.Close()
-		rows, err := query(stmt, []driver.NamedValue{{Ordinal: 1, Value: int64(firstOf(from))}, {Ordinal: 2, Value: int64(lastOf(to))}})
-		if err != nil {
-			return sqlError("read state", err)
-		}
-		defer rows.Close()
-		return eachState(ctx, rows, func(r *stateRow) error {
-			at.Store(int64(r.pos.revision()))
-			return fn(r)
-		})
-	})
-}
-
-func eachState(ctx context.Context, rows driver.Rows, fn func(*stateRow) error) error {
-	var (
-		r    stateRow
-		dest [stateColumns]driver.Value
-	)
-	for n := 0; ; n++ {
-		if n%pieceRecords == 0 && ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if err := rows.Next(dest[:]); errors.Is(err, io.EOF) {
-			return nil
-		} else if err != nil {
-			return sqlError("read state", err)
-		}
-		if err := r.set(&dest); err != nil {
-			return err
-		}
-		if packed(r.key, r.value) {
-			if err := eachDeleted(r.value, fn); err != nil {
-				return err
-			}
-			continue
-		}
-		if err := fn(&r); err != nil {
-			return err
-		}
-	}
-}
-
-// eachDeleted calls fn with each record of a large deletion.
-func eachDeleted(packed []byte, fn func(*stateRow) error) error {
-	d, err := rangedel.Open(packed)
-	if err != nil {
-		return fmt.Errorf("%w: read state: %w", ErrCorrupt, err)
-	}
-	var failed error
-	row := stateRow{pos: firstOf(d.First.Revision) | rowPos(d.First.Sub), deleted: true}
-	err = d.Each(func(key []byte, create, _ record.Revision) {
-		if row.key, row.createRevision = key, int64(create); failed == nil {
-			failed = fn(&row)
-		}
-		row.pos++
-	})
-	if err != nil {
-		return fmt.Errorf("%w: read state: %w", ErrCorrupt, err)
-	}
-	return failed
-}
-
-// set takes a row over. The driver makes each blob anew, so they needn't be copied.
-func (r *stateRow) set(v *[stateColumns]driver.Value) error {
-	pos, ok0 := v[0].(int64)
-	deleted, ok1 := v[1].(int64)
-	var ok [5]bool
-	r.createRevision, ok[0] = v[2].(int64)
-	r.version, ok[1] = v[3].(int64)
-	r.lease, ok[2] = v[4].(int64)
-	r.key, ok[3] = v[5].([]byte)
-	r.value, ok[4] = v[6].([]byte)
-	if !ok0 || !ok1 || ok != [5]bool{true, true, true, true, true} {
-		return fmt.Errorf("%w: a row of records is %T", ErrCorrupt, v)
-	}
-	r.pos, r.deleted = rowPos(pos), deleted != 0
-	if len(r.value) == 0 {
-		r.value = nil
-	}
-	return nil
 }
 
 // sortRun is how many keys are sorted at a time: enough that handing them over costs

@@ -14,7 +14,7 @@ func TestHistoryWithAHoleIsNotLoaded(t *testing.T) {
 	b.put(t, "a", "1")
 	b.put(t, "a", "2")
 	b.put(t, "a", "3")
-	b.tamper(t, "DELETE FROM records WHERE pos = 3<<20")
+	b.lose(t, 3, 3)
 	b.published.Store(&Snapshot{tree: newTree()})
 	if _, err := b.NewWorking(t.Context()); !errors.Is(err, ErrCorrupt) {
 		t.Fatal(err)
@@ -35,6 +35,36 @@ func TestSorter(t *testing.T) {
 			if it.name != fmt.Sprintf("%07d", i) {
 				t.Fatalf("%q at %d", it.name, i)
 			}
+		}
+	}
+}
+
+// A long history of few keys takes no more memory than a short one, and ends in the state that a map does.
+func TestStateBuilderFolds(t *testing.T) {
+	var (
+		b      stateBuilder
+		want   = map[string]rowPos{}
+		random = rand.New(rand.NewPCG(1, 2))
+		e      entry
+	)
+	for i := range foldRecords + 1000 {
+		e.pos, e.key, e.deleted = rowPos(i+1)<<subBits, fmt.Appendf(e.key[:0], "%d", random.IntN(5000)), random.IntN(3) == 0
+		if want[string(e.key)] = e.pos; e.deleted {
+			delete(want, string(e.key))
+		}
+		if err := b.add(&e); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if held := len(b.items) + len(b.later.run) + sortRun*len(b.later.runs); held > 6000 {
+		t.Errorf("%d records are held", held)
+	}
+	if err := b.fold(); err != nil || len(b.items) != len(want) {
+		t.Fatalf("%d keys, want %d: %v", len(b.items), len(want), err)
+	}
+	for _, it := range b.items {
+		if it.pos != want[it.name] {
+			t.Fatalf("%s is at %d, want %d", it.name, it.pos, want[it.name])
 		}
 	}
 }

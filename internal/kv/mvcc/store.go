@@ -96,15 +96,16 @@ type Store struct {
 	incarnation atomic.Pointer[string]
 	startCount  int64
 
-	state     atomic.Pointer[durable]   // as last committed
-	logged    atomic.Pointer[loggedPos] // may be ahead of state.logged
-	compacted atomic.Int64              // see CompactRevision
-	published atomic.Pointer[Snapshot]
-	loaded    atomic.Pointer[loadedState] // nil once something was published
-	pins      pins
-	streams   streams
-	copies    copies
-	publishMu sync.Mutex // publishing, and copying the published tree
+	state      atomic.Pointer[durable]   // as last committed
+	logged     atomic.Pointer[loggedPos] // may be ahead of state.logged
+	compacted  atomic.Int64              // see CompactRevision
+	published  atomic.Pointer[Snapshot]
+	loaded     atomic.Pointer[loadedState] // nil once something was published
+	preloading atomic.Pointer[preloading]
+	pins       pins
+	streams    streams
+	copies     copies
+	publishMu  sync.Mutex // publishing, and copying the published tree
 
 	publication chan struct{} // closed at the next publication; nil while nobody waits. Guarded by publishMu.
 
@@ -124,10 +125,11 @@ type Store struct {
 	shrinkErr atomic.Pointer[error] // why the purger failed since Shrink was called
 	trimming  atomic.Pointer[purge] // what is left of a trim
 	trimmed   atomic.Int64          // the compaction revision that has been trimmed
+	sweep     *sweep                // nil unless the purger is repacking; only the purger uses it
 }
 
-// Open locks the data directory, opens or makes the SQLite file, checks that it is
-// whole and belongs to this node, and counts the start. Errors: ErrLocked,
+// Open locks the data directory, opens or makes the SQLite file, checks that its keys are
+// whole and that it belongs to this node, and counts the start. It converts the file of an earlier version. Errors: ErrLocked,
 // *IdentityError, ErrCorrupt, ErrNewerSchema, ErrDisk.
 func Open(ctx context.Context, o Options) (_ *Store, err error) {
 	if err := o.setDefaults(); err != nil {
@@ -177,19 +179,26 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	if s.file, err = os.Open(path); err != nil {
 		return fmt.Errorf("mvcc: %w", err)
 	}
+	if s.readDB, err = sql.Open("sqlite3", dsn(path, false)); err != nil {
+		return sqlError("open for reading", err)
+	}
+	s.readDB.SetMaxIdleConns(readers)
 	version, err := s.check(ctx, conn, path)
 	if err != nil {
 		return err
 	}
-	s.writer.deletions.Store(version == deletionsSchema)
+	s.readDB.SetMaxOpenConns(readers) // only the check may have more
 	if err := s.identify(ctx, conn, o); err != nil {
 		return err
 	}
 	if err := checkTrusted(path, s.Incarnation()); err != nil {
 		return err
 	}
-	if err := fixIndexes(ctx, conn); err != nil {
-		return sqlError("index", err)
+	convert := converter{conn: conn, dir: o.Dir, progress: func(reached, end record.Revision) {
+		s.log.Info("converting the local copy to this version's layout", "event", logevent.DataConverting, "revision", reached, "up_to", end)
+	}}
+	if err := convert.upgrade(ctx, version); err != nil {
+		return err
 	}
 	if err := syncDir(o.Dir); err != nil {
 		return fmt.Errorf("mvcc: sync data directory: %w", err)
@@ -207,16 +216,11 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	if err := s.measure(s.writer); err != nil {
 		return sqlError("read the file's size", err)
 	}
-	if err := discard(conn, stagingTable); err != nil { // of a load that a crash ended
+	if err := discardStaged(conn); err != nil { // of a load that a crash ended
 		return sqlError("drop a half load", err)
 	}
 	s.install(&d)
 	s.logged.Store(&d.logged)
-	if s.readDB, err = sql.Open("sqlite3", dsn(path, false)); err != nil {
-		return sqlError("open for reading", err)
-	}
-	s.readDB.SetMaxOpenConns(readers)
-	s.readDB.SetMaxIdleConns(readers)
 	if s.values, err = newValueReaders(path, readers); err != nil {
 		return err
 	}
@@ -226,8 +230,17 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	return nil
 }
 
-// check is migrate, which reads the whole file: that takes minutes if it is large.
+// check creates the tables of a new file, or looks for damage in an existing one. It returns the file's schema.
 func (s *Store) check(ctx context.Context, conn *sql.Conn, path string) (version int, err error) {
+	switch version, err = readSchemaVersion(ctx, conn); {
+	case err != nil:
+		return 0, err
+	case version == 0:
+		return schemaVersion, createSchema(conn)
+	case version == schemaVersion:
+		return version, checkFile(path, func() error { return s.checkKeys(ctx) })
+	}
+	// Earlier schemas have no checksums, so SQLite checks the whole file before it is converted.
 	info, err := s.file.Stat()
 	if err != nil {
 		return 0, fmt.Errorf("mvcc: %w", err)
@@ -237,7 +250,7 @@ func (s *Store) check(ctx context.Context, conn *sql.Conn, path string) (version
 	defer reporting(func() {
 		s.log.Info("checking the local copy", "event", logevent.DataChecking, "read_mb", read.Load()>>20, "of", info.Size()>>20)
 	})()
-	return migrate(ctx, conn, path)
+	return version, checkFile(path, func() error { return quickCheck(ctx, conn) })
 }
 
 // dropStale removes what a file that is gone left beside it: it must not be
@@ -354,12 +367,10 @@ func (s *Store) Close() error {
 	}
 	s.cancel()
 	s.purger.done.Wait()
+	s.dropPreload()
 	var err error
-	if s.poisoned.Load() == nil {
-		err = s.unpackDeletions()
-		if s.state.Load().logged != *s.logged.Load() {
-			err = errors.Join(err, s.write("close", func(*writer, *durable) error { return nil }))
-		}
+	if s.poisoned.Load() == nil && s.state.Load().logged != *s.logged.Load() {
+		err = s.write("close", func(*writer, *durable) error { return nil })
 	}
 	if s.closed.Swap(true) {
 		return nil
@@ -428,7 +439,7 @@ type fileSize struct {
 }
 
 const selectSize = `SELECT page_size * page_count, page_size * (page_count - freelist_count),
-	EXISTS (SELECT 1 FROM sqlite_schema WHERE name = '` + stagingTable + `' OR name GLOB '` + discardPrefix + `*')
+	EXISTS (SELECT 1 FROM sqlite_schema WHERE name GLOB '*_loading' OR name GLOB '` + discardPrefix + `*')
 	FROM pragma_page_size, pragma_page_count, pragma_freelist_count`
 
 // sizeEvery is how often the size is measured while the file is written to all the time: it

@@ -163,7 +163,7 @@ func TestPagesOfStreams(t *testing.T) {
 		t.Fatal(first, err)
 	}
 	b.put(t, "k0002", "later")
-	b.tamper(t, "DELETE FROM records WHERE pos < 5<<20") // SQLite forgets them
+	b.lose(t, 1, 4) // SQLite forgets them
 	req.Key, req.Revision = []byte("k0002"), first.Header.Revision
 	if err := b.RangeStream(t.Context(), b.Snapshot(), &req, second.add); err != nil || second.Count != 1 || string(second.Kvs[0].Value) != "v" {
 		t.Error(second, err)

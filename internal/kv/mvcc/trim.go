@@ -1,6 +1,7 @@
 package mvcc
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -21,28 +22,29 @@ const worthTrimming = 256 << 10
 // trimmable returns, in order, the records that revision rev took the place of, if they are worth trimming or some of
 // them are gone already. Its answer to whether rev is trimmed is the same before, during and after the trim.
 func trimmable(ctx context.Context, tx *sql.Tx, rev record.Revision) (gone []rowPos, trimmed bool, err error) {
-	p, err := readSpan(ctx, tx, rev-1, rev)
+	reader := newRecordReader(ctx, tx, liveTables)
+	defer reader.close()
+	span, err := readSpan(reader, rev-1, rev)
 	if err != nil {
 		return nil, false, err
 	}
-	for _, r := range p.span {
+	for _, r := range span {
 		if r.before != 0 {
 			gone = append(gone, r.before)
 		}
 	}
 	slices.Sort(gone)
-	if len(p.unknown) > 0 {
+	if slices.ContainsFunc(span, succession.dangling) {
 		return gone, true, nil
 	}
 	const rowOverhead = 64
 	total := 0
 	for _, pos := range gone {
-		var size int
-		err := tx.QueryRowContext(ctx, "SELECT length(key) + length(value) FROM records WHERE pos = ?", int64(pos)).Scan(&size)
-		if err != nil {
-			return nil, false, sqlError("plan trim", err)
+		e, err := reader.first(pos, pos)
+		if e == nil {
+			return nil, false, cmp.Or[error](err, &damageError{pos, "a record is missing"})
 		}
-		if total += size + rowOverhead; total >= worthTrimming {
+		if total += len(e.key) + e.size + rowOverhead; total >= worthTrimming {
 			return gone, true, nil
 		}
 	}
@@ -83,7 +85,7 @@ func (s *Store) trimStep(ctx context.Context) (more bool, err error) {
 		if next.purged != p.from {
 			return errReplaced
 		}
-		return deleteAll(w, part)
+		return remove(w.conn, &next.blockCounts, part)
 	})
 	if err != nil {
 		if errors.Is(err, errReplaced) {

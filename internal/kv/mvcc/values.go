@@ -4,18 +4,14 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"database/sql/driver"
 	"errors"
 	"fmt"
-	"io"
 	"iter"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"unsafe"
 
-	"github.com/mattn/go-sqlite3"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"golang.org/x/sync/errgroup"
 )
@@ -334,82 +330,36 @@ func (v *valueCache) unlink(c *cached) {
 
 func (v *valueCache) observe() { v.metrics.valueBytes.Set(float64(v.bytes)) }
 
-// valuesAtOnce is how many values one statement reads: several statements cost more than
-// the search in each, and rows that lie side by side share pages.
+// valuesAtOnce is how many values a reader reads before others get their turn.
 const valuesAtOnce = 64
 
-// valueReader reads values by their record's position. Its statements are the driver's own:
-// database/sql would cost several times the reading.
-type valueReader struct {
-	conn      *sql.Conn
-	one, many driver.Stmt
-	args      []driver.NamedValue
-	row       [2]driver.Value
-}
+// valueReader reads values by their record's position, on a connection of its own.
+type valueReader struct{ conn *sql.Conn }
 
-func newValueReader(ctx context.Context, db *sql.DB) (r *valueReader, err error) {
-	r = &valueReader{args: make([]driver.NamedValue, valuesAtOnce)}
-	for i := range r.args {
-		r.args[i].Ordinal = i + 1
-	}
-	if r.conn, err = db.Conn(ctx); err != nil {
+func newValueReader(ctx context.Context, db *sql.DB) (*valueReader, error) {
+	conn, err := db.Conn(ctx)
+	if err != nil {
 		return nil, err
 	}
-	err = r.conn.Raw(func(c any) (err error) {
-		const query = "SELECT pos, value FROM records NOT INDEXED WHERE pos"
-		conn := c.(*sqlite3.SQLiteConn)
-		if r.one, err = conn.Prepare(query + " = ?"); err != nil {
-			return err
-		}
-		r.many, err = conn.Prepare(query + " IN (?" + strings.Repeat(",?", valuesAtOnce-1) + ")")
-		return err
-	})
-	if err != nil {
-		return nil, errors.Join(err, r.close())
-	}
-	return r, nil
+	return &valueReader{conn}, nil
 }
 
-func (r *valueReader) close() error {
-	var errs []error
-	for _, stmt := range []driver.Stmt{r.one, r.many} {
-		if stmt != nil {
-			errs = append(errs, stmt.Close())
-		}
-	}
-	return errors.Join(append(errs, r.conn.Close())...)
-}
+func (r *valueReader) close() error { return r.conn.Close() }
 
-// read calls fn with the value of each of positions, at most valuesAtOnce, that is stored; in no order.
-func (r *valueReader) read(positions []rowPos, fn func(rowPos, []byte)) (err error) {
-	stmt, args := r.one, r.args[:1]
-	if len(positions) > 1 {
-		stmt, args = r.many, r.args
-	}
-	for i := range args { // the last is asked for repeatedly, and comes once
-		args[i].Value = int64(positions[min(i, len(positions)-1)])
-	}
-	rows, err := query(stmt, args)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, rows.Close()) }()
-	for {
-		if err := rows.Next(r.row[:]); errors.Is(err, io.EOF) {
-			return nil
-		} else if err != nil {
+// read calls fn with the value of each of positions that is stored. Ascending positions share the reading of blocks.
+func (r *valueReader) read(positions []rowPos, fn func(rowPos, []byte)) error {
+	c := blockCursor{ctx: context.Background(), q: r.conn, table: liveTables.values}
+	defer c.close()
+	for _, pos := range positions {
+		value, found, err := c.value(pos)
+		if err != nil {
 			return err
 		}
-		pos, ok1 := r.row[0].(int64)
-		value, ok2 := r.row[1].([]byte)
-		if !ok1 || !ok2 {
-			return fmt.Errorf("%w: a row of records is %T", ErrCorrupt, r.row)
+		if found {
+			fn(pos, value)
 		}
-		if len(value) == 0 {
-			value = nil
-		}
-		fn(rowPos(pos), value)
 	}
+	return nil
 }
 
 // valueReaders are a few readers of one file, made when they are needed first.
@@ -459,7 +409,7 @@ func (v *valueReaders) use(ctx context.Context, fn func(*valueReader) error) (er
 		}
 	}
 	if err = fn(r); err != nil {
-		err = errors.Join(sqlError("read values", err), r.close())
+		err = errors.Join(err, r.close())
 		r = nil
 	}
 	return err

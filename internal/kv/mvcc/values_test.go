@@ -35,7 +35,7 @@ func TestValuesStayWithinTheirBound(t *testing.T) {
 	}
 	before := stateOf(t, b.Store, b.Snapshot())
 	w := b.loadAnew(t, 60)
-	if bytes := b.cache.bytes; bytes > bound || bytes < bound/2 || bytes != inMemory(w) {
+	if bytes := b.cache.bytes; bytes != 0 || inMemory(w) != 0 || !b.cache.lossy.Load() { // a start reads no value
 		t.Errorf("%d bytes of values were loaded, the cache knows of %d", inMemory(w), bytes)
 	}
 	if after := stateOf(t, b.Store, w.Snapshot()); !reflect.DeepEqual(before, after) || len(after) != 50 {

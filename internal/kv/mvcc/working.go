@@ -122,6 +122,11 @@ func (s *Store) newWorking(ctx context.Context, to record.Revision) (*Working, e
 	if err != nil {
 		return nil, err
 	}
+	return s.workingFrom(ctx, base, to)
+}
+
+// workingFrom makes the state at revision to from an earlier one.
+func (s *Store) workingFrom(ctx context.Context, base *Snapshot, to record.Revision) (*Working, error) {
 	s.publishMu.Lock() // Copy marks both trees
 	w := &Working{store: s, tree: base.tree.Copy(), rev: base.rev, auth: base.auth, undo: undoLog{floor: base.rev}, written: new(unpublishedWrites)}
 	s.publishMu.Unlock()
@@ -133,9 +138,12 @@ func (s *Store) newWorking(ctx context.Context, to record.Revision) (*Working, e
 	return w, nil
 }
 
-// base is the newest known state on the way to the one at revision to: the published one, or what a load left if
-// nothing was removed from that since.
+// base is the newest known state on the way to the one at revision to: the published one, or what a load or a
+// preload left if nothing was removed from that since.
 func (s *Store) base(ctx context.Context, to record.Revision) (*Snapshot, error) {
+	if err := s.awaitPreload(ctx); err != nil {
+		return nil, err
+	}
 	if l := s.loaded.Load(); l != nil && l.rev > s.Snapshot().rev && l.rev <= to {
 		if pos, err := s.PosAt(ctx, l.rev); err != nil || pos == l.end {
 			return &l.Snapshot, err

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/mattn/go-sqlite3"
@@ -25,6 +24,7 @@ type durable struct {
 	compact          record.Revision // logical: reads below it are refused
 	purged           record.Revision // physical: superseded records at or below it are gone
 	logged           loggedPos
+	blockCounts
 }
 
 // loggedPos is the newest position known to be in the object log, and the first
@@ -41,13 +41,11 @@ type writer struct {
 	mu            sync.Mutex  // one transaction at a time
 	held          heldReaders // see lockWriter
 	conn          *sql.Conn
-	records       *inserter
+	blocks        *blockWriter // nil unless the last transaction was an append that succeeded
 	begin, commit driver.Stmt
 	meta          driver.Stmt // selectDurable
 	update        driver.Stmt // updateDurable
 	size          driver.Stmt // selectSize
-
-	deletions atomic.Bool // the file may have rows of large deletions, and so their schema
 }
 
 // opAppend is the operation that there may be thousands of in a second.
@@ -56,12 +54,17 @@ const opAppend = "append"
 // write runs fn in one transaction and, once it is durable, installs the state fn
 // left in next. fn must not touch the store otherwise. When it fails, nothing
 // was stored and the state in memory is as it was, or the store is poisoned.
-func (s *Store) write(op string, fn func(w *writer, next *durable) error) error {
+func (s *Store) write(op string, fn func(w *writer, next *durable) error) (err error) {
 	if err := s.lockWriter(); err != nil {
 		return err
 	}
 	defer s.unlockWriter()
 	w := s.writer
+	defer func() {
+		if err != nil || op != opAppend {
+			w.blocks = nil
+		}
+	}()
 	if err := execute(w.begin); err != nil {
 		return sqlError(op+": begin", err)
 	}
@@ -211,9 +214,6 @@ func (s *Store) writable() error {
 func (w *writer) prepare() error {
 	return w.conn.Raw(func(c any) (err error) {
 		conn := c.(*sqlite3.SQLiteConn)
-		if w.records, err = newInserter(conn, "records"); err != nil {
-			return err
-		}
 		for query, to := range map[string]*driver.Stmt{
 			"BEGIN IMMEDIATE": &w.begin, "COMMIT": &w.commit, selectDurable: &w.meta, updateDurable: &w.update, selectSize: &w.size,
 		} {
@@ -231,9 +231,6 @@ func (w *writer) close() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var errs []error
-	if w.records != nil {
-		errs = append(errs, w.records.close())
-	}
 	for _, stmt := range []driver.Stmt{w.begin, w.commit, w.meta, w.update, w.size} {
 		if stmt != nil {
 			errs = append(errs, stmt.Close())
@@ -275,12 +272,14 @@ func autoCommit(conn *sql.Conn) bool {
 
 const (
 	selectDurable = `SELECT promised, served, compact_revision, purged_revision, logged_first, logged_epoch, logged_revision,
-	coalesce((SELECT max(pos) FROM records), 0), coalesce((SELECT epoch FROM records ORDER BY pos DESC LIMIT 1), 0) FROM meta`
-	updateDurable = `UPDATE meta SET promised=?, served=?, compact_revision=?, purged_revision=?, logged_first=?, logged_epoch=?, logged_revision=?`
+	coalesce((SELECT last FROM key_blocks ORDER BY id DESC LIMIT 1), 0), coalesce((SELECT epoch FROM key_blocks ORDER BY id DESC LIMIT 1), 0),
+	key_block_count, slack FROM meta`
+	updateDurable = `UPDATE meta SET promised=?, served=?, compact_revision=?, purged_revision=?, logged_first=?, logged_epoch=?, logged_revision=?,
+	key_block_count=?, slack=?`
 )
 
 // durableColumns is the number of selectDurable's columns, all integers.
-const durableColumns = 9
+const durableColumns = 11
 
 func durableOf(row [durableColumns]int64) durable {
 	return durable{
@@ -288,6 +287,8 @@ func durableOf(row [durableColumns]int64) durable {
 		compact: record.Revision(row[2]), purged: record.Revision(row[3]),
 		logged: loggedPos{first: record.Revision(row[4]), pos: record.Pos{Epoch: record.Epoch(row[5]), Revision: record.Revision(row[6])}},
 		tail:   record.Pos{Epoch: record.Epoch(row[8]), Revision: rowPos(row[7]).revision()},
+
+		blockCounts: blockCounts{keyBlocks: row[9], slack: row[10]},
 	}
 }
 
@@ -309,7 +310,7 @@ func (d *durable) updateArgs() []driver.NamedValue {
 	var args []driver.NamedValue
 	for i, v := range []int64{
 		int64(d.promised), int64(d.served), int64(d.compact), int64(d.purged),
-		int64(d.logged.first), int64(d.logged.pos.Epoch), int64(d.logged.pos.Revision),
+		int64(d.logged.first), int64(d.logged.pos.Epoch), int64(d.logged.pos.Revision), d.keyBlocks, d.slack,
 	} {
 		args = append(args, driver.NamedValue{Ordinal: i + 1, Value: v})
 	}

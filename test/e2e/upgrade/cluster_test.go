@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
@@ -42,9 +43,13 @@ func (c *mixed) must(err error) {
 	}
 }
 
-// as makes a member's next start one of the version.
+// as makes a member's next start one of the version. A node that goes back gets its data directory converted first, as
+// the guide says.
 func (c *mixed) as(v version, m *cluster.Member) *cluster.Member {
 	c.t.Helper()
+	if m.Program == "netsy-node" && c.versions[m] == now && v != now && mvcc.Exists(m.DataDir) {
+		c.Ctl("data-dir", "downgrade", m.DataDir)
+	}
 	c.versions[m], m.Binary = v, v.binary(c.t, m.Program)
 	return m
 }

@@ -50,9 +50,10 @@ func TestRecordsComeBackWhole(t *testing.T) {
 	}
 }
 
-// TestDeletionsComeBackWhole: those of one revision are stored by a statement of their own, and records that
-// differ from them in anything aren't taken for such.
+// TestDeletionsComeBackWhole: a record is stored as its difference from the one before, and none of its fields
+// is lost in that.
 func TestDeletionsComeBackWhole(t *testing.T) {
+	const run = 64
 	changes := []func(*record.Record){
 		func(*record.Record) {},
 		func(r *record.Record) { r.Deleted = false },
@@ -69,17 +70,17 @@ func TestDeletionsComeBackWhole(t *testing.T) {
 	}
 	var recs []record.Record
 	for i, change := range changes {
-		tombstones := make([]record.Record, 2*deletesPerInsert+1)
+		tombstones := make([]record.Record, 2*run+1)
 		for j := range tombstones {
 			tombstones[j] = record.Record{
 				Revision: record.Revision(i + 2), Sub: int32(j), Epoch: 1, Key: fmt.Appendf(nil, "k%d", j), Deleted: true,
 				CreateRevision: record.Revision(j % 3), PrevRevision: record.Revision(j % 5), CreatedAt: testNow, LeaderID: "n1",
 			}
 		}
-		change(&tombstones[deletesPerInsert+i])
+		change(&tombstones[run+i])
 		recs = append(recs, tombstones...)
 	}
-	for i := range deletesPerInsert { // each of a revision of its own
+	for i := range run { // each of a revision of its own
 		recs = append(recs, record.Record{Revision: record.Revision(len(changes) + 2 + i), Epoch: 2, Key: []byte("k"), Deleted: true, LeaderID: "n1"})
 	}
 	b := begin(t)
@@ -97,7 +98,7 @@ func TestDeletionsComeBackWhole(t *testing.T) {
 	if err != nil || i != len(recs) {
 		t.Fatal(i, err)
 	}
-	far := make([]record.Record, deletesPerInsert)
+	far := make([]record.Record, run)
 	for j := range far {
 		far[j] = record.Record{Revision: b.Tail().Revision + 1, Sub: int32(j), Epoch: 2, Deleted: true, CreatedAt: time.Date(2500, 1, 1, 0, 0, 0, 0, time.UTC)}
 	}
@@ -106,7 +107,7 @@ func TestDeletionsComeBackWhole(t *testing.T) {
 	}
 }
 
-// TestUsualRecordsComeBackWhole: they share a statement, and records that differ from them in what that leaves out aren't taken for such.
+// TestUsualRecordsComeBackWhole: also one that has a field which the usual records leave out.
 func TestUsualRecordsComeBackWhole(t *testing.T) {
 	for i, change := range []func(*record.Record){
 		func(*record.Record) {},
@@ -116,7 +117,7 @@ func TestUsualRecordsComeBackWhole(t *testing.T) {
 		func(r *record.Record) { r.CompactedAt = testNow },
 		func(r *record.Record) { r.ReplicatedAt = testNow },
 	} {
-		recs := make([]record.Record, 2*rowsPerInsert[0]-2) // each statement once
+		recs := make([]record.Record, 62)
 		for j := range recs {
 			n := record.Revision(j)
 			recs[j] = record.Record{
@@ -135,4 +136,38 @@ func TestUsualRecordsComeBackWhole(t *testing.T) {
 			t.Errorf("change %d: %v\ngot  %+v\nwant %+v", i, err, got, recs)
 		}
 	}
+}
+
+// FuzzBlock: no bytes make a decoder panic, and what decodes is packed into blocks that decode alike.
+func FuzzBlock(f *testing.F) {
+	var (
+		keys   keyPacker
+		values valuePacker
+	)
+	for _, r := range term(1, 1, 5) {
+		e, _ := entryOf(&r)
+		keys.add(&e)
+		values.add(e.pos, r.Value)
+	}
+	f.Add(keys.take()[0].data)
+	f.Add(values.take()[0].data)
+	entriesOf := func(blocks []block) (recs []*record.Record) {
+		for _, b := range blocks {
+			d := decoder{rest: b.data}
+			for e := new(entry); d.nextEntry(e); {
+				recs = append(recs, e.record(nil))
+			}
+		}
+		return recs
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		blocks, keep := []block{{data: data}}, func(rowPos) bool { return false }
+		if _, err := packValues(blocks, keep); err != nil && !errors.Is(err, ErrCorrupt) {
+			t.Fatal(err)
+		}
+		packed, err := packKeys(blocks, keep)
+		if err != nil && !errors.Is(err, ErrCorrupt) || err == nil && len(entriesOf(packed)) != len(entriesOf(blocks)) {
+			t.Fatal(err)
+		}
+	})
 }

@@ -1,0 +1,62 @@
+package ctl
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+func dataDirCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "data-dir",
+		Usage: "work on the data directory of a stopped node",
+		Subcommands: []*cli.Command{{
+			Name:      "downgrade",
+			Usage:     "convert a data directory so that an earlier version of netsy-node can open it",
+			ArgsUsage: "DIRECTORY",
+			Description: `This version converts a data directory at its first start, and earlier versions then refuse it ("written by a
+newer version"). To go back, stop the node, run this command on its machine, and start the earlier version.
+
+The node keeps all its records, also those that the bucket doesn't have yet, and it remains a voter. The file is
+converted in place and may grow to twice its size: the command first checks that the disk has room. If it is
+interrupted, run it again, or start this version of the node.
+
+  netsyctl data-dir downgrade /var/lib/netsy`,
+			Flags:  []cli.Flag{outputFlag()},
+			Action: runDowngrade,
+		}},
+	}
+}
+
+type downgradeResult struct {
+	Directory string `json:"directory"`
+	Converted bool   `json:"converted"` // false: it had the layout of an earlier version already
+}
+
+func runDowngrade(c *cli.Context) (err error) {
+	if c.NArg() != 1 {
+		return wrongUse("name one data directory (see %s --help)", c.Command.HelpName)
+	}
+	r, p := downgradeResult{Directory: c.Args().First()}, progress{w: c.App.ErrWriter}
+	r.Converted, err = mvcc.Downgrade(c.Context, r.Directory, func(reached, end record.Revision) {
+		p.step("converting: revision %d of %d", reached, end)
+	})
+	switch {
+	case errors.Is(err, mvcc.ErrLocked):
+		return fmt.Errorf("%w: stop the node first", err)
+	case err != nil:
+		return fmt.Errorf("data directory %s: %w", r.Directory, err)
+	}
+	return show(c, r, func(w io.Writer) {
+		if r.Converted {
+			fmt.Fprintln(w, "converted: earlier versions can open the directory now")
+			return
+		}
+		fmt.Fprintln(w, "nothing to do: the directory has the layout of an earlier version")
+	})
+}

@@ -1,0 +1,314 @@
+package mvcc
+
+import (
+	"bytes"
+	"context"
+	"database/sql"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"math"
+	"slices"
+
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// A block is one row of a table of keys (keyblock.go) or of values (valueblock.go). It holds the keys or the values of
+// consecutive records, as many as fill a page of the file. This file has what both kinds of block share.
+type block struct {
+	id    int64        // at most blockID of its first record, and above blockID of all records in earlier blocks
+	last  rowPos       // of its last record
+	epoch record.Epoch // of its last record; keys only
+	kinds recordKinds  // keys only
+	data  []byte
+}
+
+const (
+	// blockSize is how much data fills a page. SQLite keeps a row of up to 4,061 bytes in one page of 4,096, and a
+	// block's other columns take up to 33 of them. See https://www.sqlite.org/fileformat2.html#b_tree_pages.
+	blockSize = 4061 - 33
+	// overflowSize is how much more data fills each further page of a row.
+	overflowSize = 4092
+)
+
+// blockID returns the id of a block that begins with the record at pos. The odd number above it is the id of a block
+// that begins with the rest of that record's value.
+func blockID(pos rowPos) int64 { return int64(min(pos, math.MaxInt64>>1)) << 1 }
+
+// floor returns a position that is not above that of b's first record.
+func (b *block) floor() rowPos { return rowPos(b.id >> 1) }
+
+// pages returns how many pages b takes if it shares none.
+func (b *block) pages() int { return 1 + (max(0, len(b.data)-blockSize)+overflowSize-1)/overflowSize }
+
+// slack returns how many more bytes would fit into b's pages.
+func (b *block) slack() int64 { return int64(blockSize + (b.pages()-1)*overflowSize - len(b.data)) }
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// checksum covers all columns, so it also exposes a whole block that turns up in the wrong place.
+func (b *block) checksum() int64 {
+	columns := make([]byte, 0, 32)
+	for _, n := range [...]int64{b.id, int64(b.last), int64(b.epoch), int64(b.kinds)} {
+		columns = binary.LittleEndian.AppendUint64(columns, uint64(n))
+	}
+	return int64(crc32.Update(crc32.Checksum(columns, castagnoli), castagnoli, b.data))
+}
+
+// damageError reports that a block is not what the store wrote.
+type damageError struct {
+	near rowPos
+	what string
+}
+
+func (e *damageError) Error() string {
+	return fmt.Sprintf("%v: near revision %d, %s", ErrCorrupt, e.near.revision(), e.what)
+}
+
+func (e *damageError) Unwrap() error { return ErrCorrupt }
+
+// packer collects blocks as they fill.
+type packer struct {
+	full []block
+	open block // has no data until begin is called
+}
+
+// begin opens a block with the given id, unless one is open.
+func (p *packer) begin(id int64) {
+	if p.open.data == nil {
+		p.open = block{id: id, last: rowPos(id >> 1), data: make([]byte, 0, blockSize)}
+	}
+}
+
+// flush ends the open block.
+func (p *packer) flush() {
+	if len(p.open.data) > 0 {
+		p.full = append(p.full, p.open)
+	}
+	p.open = block{}
+}
+
+// take returns the blocks that have filled since the last call, and the open block, which stays open.
+func (p *packer) take() []block {
+	blocks := append(p.full, p.opened()...)
+	p.full = nil
+	return blocks
+}
+
+// opened returns the open block, unless it is empty.
+func (p *packer) opened() []block {
+	if len(p.open.data) == 0 {
+		return nil
+	}
+	return []block{p.open}
+}
+
+// blockTable is a table of blocks.
+type blockTable struct {
+	name string
+	// pack packs the records of consecutive blocks anew, without those for which drop returns true.
+	pack func(blocks []block, drop func(rowPos) bool) ([]block, error)
+
+	selectAll, selectFrom, insert, update, delete string
+}
+
+func newBlockTable(name string, pack func([]block, func(rowPos) bool) ([]block, error)) *blockTable {
+	all := "SELECT id, last, epoch, kinds, checksum, data FROM " + name
+	return &blockTable{
+		name: name, pack: pack, selectAll: all,
+		selectFrom: all + " WHERE id BETWEEN coalesce((SELECT max(id) FROM " + name + " WHERE id <= ?1), 0) AND ?2 ORDER BY id",
+		// After an error the whole transaction is rolled back. OR FAIL spares SQLite the copies with which it could undo
+		// a single statement.
+		insert: "INSERT OR FAIL INTO " + name + " VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
+		update: "UPDATE OR FAIL " + name + " SET last = ?2, epoch = ?3, kinds = ?4, checksum = ?5, data = ?6 WHERE id = ?1",
+		delete: "DELETE FROM " + name + " WHERE id = ?",
+	}
+}
+
+// tables are the two tables that hold one history.
+type tables struct{ keys, values *blockTable }
+
+func newTables(suffix string) tables {
+	return tables{newBlockTable("key_blocks"+suffix, packKeys), newBlockTable("value_blocks"+suffix, packValues)}
+}
+
+func (t tables) both() [2]*blockTable { return [...]*blockTable{t.keys, t.values} }
+
+var (
+	liveTables   = newTables("")
+	stagedTables = newTables("_loading") // of the load under way
+)
+
+// write runs t.insert or t.update for b.
+func (b *block) write(c execer, statement string) error {
+	_, err := c.ExecContext(context.Background(), statement,
+		b.id, int64(b.last), int64(b.epoch), int64(b.kinds), b.checksum(), b.data)
+	return err
+}
+
+// replace stores the blocks of packed in place of those of old.
+func (t *blockTable) replace(c execer, old, packed []block) error {
+	index := func(blocks []block, id int64) int {
+		return slices.IndexFunc(blocks, func(b block) bool { return b.id == id })
+	}
+	for _, b := range old {
+		if index(packed, b.id) < 0 {
+			if _, err := c.ExecContext(context.Background(), t.delete, b.id); err != nil {
+				return err
+			}
+		}
+	}
+	for _, b := range packed {
+		statement := t.insert
+		if i := index(old, b.id); i >= 0 {
+			if b.last == old[i].last && bytes.Equal(b.data, old[i].data) {
+				continue
+			}
+			statement = t.update
+		}
+		if err := b.write(c, statement); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// blockCursor steps through the blocks that a query selects, and verifies each. It must be closed.
+type blockCursor struct {
+	ctx   context.Context
+	q     querier
+	table *blockTable
+
+	rows  *sql.Rows
+	block block
+	valid bool // the cursor is on a block
+}
+
+// query moves to the first row of a query that begins with table.selectAll and orders by id.
+func (c *blockCursor) query(query string, args ...any) (err error) {
+	c.close()
+	// The driver makes each row of an interruptible query several times more expensive, so next looks at the context.
+	if c.rows, err = c.q.QueryContext(context.Background(), query, args...); err != nil {
+		return sqlError("read "+c.table.name, err)
+	}
+	return c.next()
+}
+
+// seek moves to the block in which the record at pos would begin, or to the first block if all begin later.
+func (c *blockCursor) seek(pos rowPos) error {
+	if c.valid && c.block.id <= blockID(pos) && pos <= c.block.last {
+		return nil
+	}
+	return c.query(c.table.selectFrom, blockID(pos), int64(math.MaxInt64))
+}
+
+func (c *blockCursor) next() error {
+	previous, hadPrevious := c.block.id, c.valid
+	c.valid = false
+	if err := c.ctx.Err(); err != nil {
+		return err
+	}
+	if !c.rows.Next() {
+		if err := c.rows.Err(); err != nil {
+			return sqlError("read "+c.table.name, err)
+		}
+		return nil
+	}
+	b, checksum := &c.block, int64(0)
+	err := c.rows.Scan(&b.id, (*int64)(&b.last), (*int64)(&b.epoch), (*int64)(&b.kinds), &checksum, (*uncopied)(&b.data))
+	switch {
+	case err != nil:
+		return sqlError("read "+c.table.name, err)
+	case checksum != b.checksum():
+		return &damageError{b.floor(), "a row of " + c.table.name + " doesn't match its checksum"}
+	case hadPrevious && b.id <= previous:
+		return &damageError{b.floor(), "the rows of " + c.table.name + " are out of order"}
+	}
+	c.valid = true
+	return nil
+}
+
+func (c *blockCursor) close() {
+	if c.rows != nil {
+		c.rows.Close() // next has reported any error of the query
+	}
+	c.rows, c.valid = nil, false
+}
+
+// uncopied scans a blob without database/sql's copy. The driver allocates each blob anew.
+type uncopied []byte
+
+func (u *uncopied) Scan(src any) error {
+	b, ok := src.([]byte)
+	if !ok {
+		return errors.New("not a blob")
+	}
+	*u = b
+	return nil
+}
+
+// read returns the blocks that a query selects. It stops early once they take the given number of pages.
+func (t *blockTable) read(ctx context.Context, q querier, pages int, query string, args ...any) ([]block, error) {
+	c := blockCursor{ctx: ctx, q: q, table: t}
+	defer c.close()
+	var blocks []block
+	err := c.query(query, args...)
+	for ; err == nil && c.valid; err = c.next() {
+		blocks = append(blocks, c.block)
+		if pages -= c.block.pages(); pages <= 0 {
+			break
+		}
+	}
+	return blocks, err
+}
+
+// readAfter returns the blocks with ids above id, until they take the given number of pages.
+func (t *blockTable) readAfter(ctx context.Context, q querier, id int64, pages int) ([]block, error) {
+	return t.read(ctx, q, pages, t.selectAll+" WHERE id > ? ORDER BY id", id)
+}
+
+// readLast returns the table's last block, or none if it is empty.
+func (t *blockTable) readLast(q querier) ([]block, error) {
+	return t.read(context.Background(), q, 1, t.selectAll+" ORDER BY id DESC LIMIT 1")
+}
+
+// decoder reads the numbers and strings of a block. Once the data has ended too early, it returns zeros.
+type decoder struct {
+	rest   []byte
+	failed bool
+}
+
+func (d *decoder) uvarint() uint64 {
+	v, n := binary.Uvarint(d.rest)
+	if n <= 0 {
+		d.rest, d.failed = nil, true
+		return 0
+	}
+	d.rest = d.rest[n:]
+	return v
+}
+
+// varint reads what binary.AppendVarint wrote.
+func (d *decoder) varint() int64 {
+	v := d.uvarint()
+	return int64(v>>1) ^ -int64(v&1)
+}
+
+func (d *decoder) bytes(n uint64) []byte {
+	if n > uint64(len(d.rest)) {
+		d.rest, d.failed = nil, true
+		return nil
+	}
+	b := d.rest[:n:n]
+	d.rest = d.rest[n:]
+	return b
+}
+
+// err returns an error if the data of b, which d has read, was malformed.
+func (d *decoder) err(b *block) error {
+	if d.failed {
+		return &damageError{b.floor(), "a block is malformed"}
+	}
+	return nil
+}

@@ -1,0 +1,193 @@
+package mvcc
+
+import (
+	"bytes"
+	"context"
+	"iter"
+
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// recordReader reads a history from its blocks. Its querier must see one moment of the file. It must be closed.
+//
+// A loop over its entries may read values, but may not look for other entries.
+type recordReader struct {
+	keys, values blockCursor
+	entry        entry // the one that is yielded
+
+	large     map[record.Revision]map[string]rowPos // see find
+	largePuts int
+}
+
+func newRecordReader(ctx context.Context, q querier, t tables) *recordReader {
+	return &recordReader{
+		keys:   blockCursor{ctx: ctx, q: q, table: t.keys},
+		values: blockCursor{ctx: ctx, q: q, table: t.values},
+	}
+}
+
+func (r *recordReader) close() {
+	r.keys.close()
+	r.values.close()
+}
+
+// entries yields the entries at the positions from..to in order. Each is valid until the next one.
+func (r *recordReader) entries(from, to rowPos) iter.Seq2[*entry, error] {
+	return func(yield func(*entry, error) bool) { r.scan(r.keys.seek(from), from, to, yield) }
+}
+
+// revisions yields the entries of the revisions from..to.
+func (r *recordReader) revisions(from, to record.Revision) iter.Seq2[*entry, error] {
+	return r.entries(firstOf(from), lastOf(to))
+}
+
+// entriesOf yields all entries of one kind.
+func (r *recordReader) entriesOf(kind recordKinds) iter.Seq2[*entry, error] {
+	return func(yield func(*entry, error) bool) {
+		defer r.keys.close() // seek must not go on with this query
+		err := r.keys.query(r.keys.table.selectAll + kind.where() + " ORDER BY id")
+		r.scan(err, 0, lastOf(maxRevision), func(e *entry, err error) bool {
+			return err == nil && kindOf(e.key) != kind || yield(e, err)
+		})
+	}
+}
+
+// scan yields the entries of from..to, beginning with the cursor's block. err is that of the move to this block.
+func (r *recordReader) scan(err error, from, to rowPos, yield func(*entry, error) bool) {
+	for e := &r.entry; err == nil && r.keys.valid; err = r.keys.next() {
+		*e = entry{key: e.key[:0]}
+		d := decoder{rest: r.keys.block.data}
+		for d.nextEntry(e) {
+			if e.pos > to || e.pos >= from && !yield(e, nil) {
+				return
+			}
+		}
+		if err = d.err(&r.keys.block); err != nil || e.pos == to {
+			break
+		}
+	}
+	if err != nil {
+		yield(nil, err)
+	}
+}
+
+// first returns the first entry of from..to, or nil.
+func (r *recordReader) first(from, to rowPos) (*entry, error) {
+	for e, err := range r.entries(from, to) {
+		return e, err
+	}
+	return nil, nil
+}
+
+// value returns the value of e.
+func (r *recordReader) value(e *entry) ([]byte, error) {
+	if e.size == 0 {
+		return nil, nil
+	}
+	value, _, err := r.values.value(e.pos)
+	if err == nil && len(value) != e.size {
+		return nil, &damageError{e.pos, "the value of a record is missing"}
+	}
+	return value, err
+}
+
+// record returns the record of e, with its value.
+func (r *recordReader) record(e *entry) (*record.Record, error) {
+	value, err := r.value(e)
+	if err != nil {
+		return nil, err
+	}
+	return e.record(value), nil
+}
+
+// recordAt returns the last put of key in revision rev, or nil if there is none.
+func (r *recordReader) recordAt(rev record.Revision, key []byte) (*record.Record, error) {
+	pos, err := r.find(rev, key)
+	if err != nil || pos == 0 {
+		return nil, err
+	}
+	e, err := r.first(pos, pos)
+	if e == nil {
+		return nil, err
+	}
+	return r.record(e)
+}
+
+const (
+	// largeRevision is the number of records up to which find searches a revision each time. A transaction has at most
+	// so many operations by default, but a revision of an imported history may have a million records.
+	largeRevision = 128
+	// maxLargePuts bounds the keys of larger revisions that a reader remembers, apart from those of the latest one.
+	maxLargePuts = 1 << 20
+)
+
+// find returns the position of the last put of key in revision rev, or 0 if there is none. It ignores tombstones: no
+// record names one as its predecessor, because the record after a tombstone creates its key.
+func (r *recordReader) find(rev record.Revision, key []byte) (found rowPos, err error) {
+	if puts, ok := r.large[rev]; ok {
+		return puts[string(key)], nil
+	}
+	records := 0
+	for e, err := range r.revisions(rev, rev) {
+		if err != nil {
+			return 0, err
+		}
+		if !e.deleted && bytes.Equal(e.key, key) {
+			found = e.pos
+		}
+		if records++; records > largeRevision {
+			break
+		}
+	}
+	if records <= largeRevision {
+		return found, nil
+	}
+	err = r.remember(rev)
+	return r.large[rev][string(key)], err
+}
+
+// remember reads the positions of all puts of a large revision.
+func (r *recordReader) remember(rev record.Revision) error {
+	puts := map[string]rowPos{}
+	for e, err := range r.revisions(rev, rev) {
+		if err != nil {
+			return err
+		}
+		if !e.deleted {
+			puts[string(e.key)] = e.pos
+		}
+	}
+	if r.large == nil || r.largePuts > maxLargePuts {
+		r.large, r.largePuts = map[record.Revision]map[string]rowPos{}, 0
+	}
+	r.large[rev] = puts
+	r.largePuts += len(puts)
+	return nil
+}
+
+// posAt returns the position of the record at rev, or zero if none is stored.
+func posAt(ctx context.Context, q querier, rev record.Revision) (record.Pos, error) {
+	r := newRecordReader(ctx, q, liveTables)
+	defer r.close()
+	e, err := r.first(firstOf(rev), lastOf(rev))
+	if e == nil {
+		return record.Pos{}, err
+	}
+	return record.Pos{Epoch: e.epoch, Revision: rev}, nil
+}
+
+// newestUpTo returns the position of the last stored record at or below rev, or zero if there is none.
+func newestUpTo(ctx context.Context, q querier, rev record.Revision) (newest record.Pos, _ error) {
+	r := newRecordReader(ctx, q, liveTables)
+	defer r.close()
+	if err := r.keys.seek(lastOf(rev)); err != nil || !r.keys.valid {
+		return record.Pos{}, err
+	}
+	for e, err := range r.entries(r.keys.block.floor(), lastOf(rev)) { // a block of keys begins at its floor
+		if err != nil {
+			return record.Pos{}, err
+		}
+		newest = record.Pos{Epoch: e.epoch, Revision: e.pos.revision()}
+	}
+	return newest, nil
+}

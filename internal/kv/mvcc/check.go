@@ -1,0 +1,143 @@
+package mvcc
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+)
+
+// Every read verifies the blocks that it uses. This file has the two checks that look for damage before a read meets it.
+
+const (
+	// checkers is how many connections checkKeys reads with. The blocks of keys are scattered among those of values, so
+	// the kernel can't read ahead, but a disk answers many reads in the time of one.
+	checkers = 16
+	// blocksPerCheck is about how many blocks a checker gets at a time.
+	blocksPerCheck = 1024
+)
+
+// checkKeys verifies all blocks of keys, and that none is missing. That also brings them into the kernel's cache, where
+// the scan for the state finds them. Nobody may write meanwhile.
+func (s *Store) checkKeys(ctx context.Context) error {
+	var (
+		want int64
+		all  idSpan
+		read atomic.Int64
+	)
+	err := s.readDB.QueryRowContext(ctx, `SELECT coalesce((SELECT key_block_count FROM meta), 0),
+		coalesce((SELECT min(id) FROM key_blocks), 0), coalesce((SELECT max(id) FROM key_blocks), 0)`).Scan(&want, &all.low, &all.high)
+	if err != nil {
+		return sqlError("check the keys", err)
+	}
+	defer reporting(func() {
+		s.log.Info("checking the local copy", "event", logevent.DataChecking,
+			"read_mb", read.Load()*blockSize>>20, "of", want*blockSize>>20)
+	})()
+	spans, err := all.split(ctx, s.readDB, min(want/blocksPerCheck, 16*checkers))
+	if err != nil {
+		return sqlError("check the keys", err)
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(checkers)
+	for _, span := range spans {
+		g.Go(func() error {
+			c := blockCursor{ctx: ctx, q: s.readDB, table: liveTables.keys}
+			defer c.close()
+			err := c.query(c.table.selectAll+" WHERE id BETWEEN ? AND ? ORDER BY id", span.low, span.high)
+			for ; err == nil && c.valid; err = c.next() {
+				read.Add(1)
+			}
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	if read.Load() != want {
+		return fmt.Errorf("%w: it has %d blocks of keys, and should have %d", ErrCorrupt, read.Load(), want)
+	}
+	return nil
+}
+
+// idSpan is the blocks of keys from one id to another, both included.
+type idSpan struct{ low, high int64 }
+
+// split halves s until there are about as many spans as asked for. Each half shrinks to the ids that exist, because
+// revisions may have large gaps.
+func (s idSpan) split(ctx context.Context, q querier, parts int64) ([]idSpan, error) {
+	if parts < 2 || s.low >= s.high {
+		return []idSpan{s}, nil
+	}
+	left, right := s, s
+	err := q.QueryRowContext(ctx, `SELECT (SELECT max(id) FROM key_blocks WHERE id <= ?1),
+		(SELECT min(id) FROM key_blocks WHERE id > ?1)`, s.low+(s.high-s.low)/2).Scan(&left.high, &right.low)
+	if err != nil {
+		return nil, err
+	}
+	lower, err := left.split(ctx, q, parts/2)
+	if err != nil {
+		return nil, err
+	}
+	upper, err := right.split(ctx, q, parts/2)
+	return append(lower, upper...), err
+}
+
+const (
+	// The scrubber reads scrubPages and then rests for scrubPause: 16 MB a second at most, or 20 GB in 21 minutes.
+	scrubPages = 256
+	scrubPause = 64 * time.Millisecond
+	// scrubInterval is its rest after each pass.
+	scrubInterval = 24 * time.Hour
+)
+
+// Scrub verifies all stored values and keys at a slow pace, at once and then daily, until ctx ends. It reports damage to
+// Options.ReadFailed. So a node finds damage to values that nobody reads, while other copies of them are still sound.
+func (s *Store) Scrub(ctx context.Context) {
+	for {
+		for _, t := range []*blockTable{liveTables.values, liveTables.keys} {
+			err := s.scrub(ctx, t)
+			if ctx.Err() == nil && (errors.Is(err, ErrCorrupt) || errors.Is(err, ErrDisk)) {
+				s.readFailed(fmt.Errorf("checking the local copy in the background: %w", err))
+			}
+		}
+		if sleep.For(ctx, scrubInterval) != nil {
+			return
+		}
+	}
+}
+
+// scrub reads the blocks that t has now. Those that are appended meanwhile wait for the next pass.
+func (s *Store) scrub(ctx context.Context, t *blockTable) error {
+	var end sql.NullInt64
+	if err := s.readDB.QueryRowContext(ctx, "SELECT max(id) FROM "+t.name).Scan(&end); err != nil {
+		return sqlError("read "+t.name, err)
+	}
+	for after := int64(0); ; {
+		blocks, err := t.readAfter(ctx, s.readDB, after, scrubPages)
+		if err != nil || len(blocks) == 0 {
+			return err
+		}
+		if after = blocks[len(blocks)-1].id; after >= end.Int64 {
+			return nil
+		}
+		if err := sleep.For(ctx, scrubPause*time.Duration(pagesOf(blocks))/scrubPages); err != nil {
+			return err
+		}
+	}
+}
+
+// reportDamage tells the store's owner if err is about a damaged block. It returns err.
+func (s *Store) reportDamage(err error) error {
+	if err != nil && errors.As(err, new(*damageError)) {
+		s.readFailed(err)
+	}
+	return err
+}

@@ -1,0 +1,182 @@
+package mvcc
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// flipped returns a closed directory in which one bit of the key or the value of revision 3 is wrong.
+func flipped(t *testing.T, in string) (dir string) {
+	t.Helper()
+	b := begin(t)
+	b.put(t, "before", strings.Repeat("v", 3*blockSize))
+	b.put(t, "the key", "the value")
+	b.put(t, "after", strings.Repeat("v", 3*blockSize))
+	if err := b.Close(); err != nil {
+		t.Fatal(err)
+	}
+	file := readFile(t, filepath.Join(b.dir, dbName))
+	if !bytes.Contains(file, []byte(in)) {
+		t.Fatalf("the file has no %q", in)
+	}
+	write(t, filepath.Join(b.dir, dbName), bytes.ReplaceAll(file, []byte(in), []byte("u"+in[1:])))
+	return b.dir
+}
+
+func TestDamagedKeyIsFoundAtStart(t *testing.T) {
+	if _, err := Open(t.Context(), options(flipped(t, "the key"))); !errors.Is(err, ErrCorrupt) {
+		t.Fatal(err)
+	}
+}
+
+// A missing block of keys at or below the purged revision leaves no gap that the scan of the state could see.
+func TestMissingBlockIsFoundAtStart(t *testing.T) {
+	p := newPods(t, withoutPurger(openDir(t, t.TempDir())), 1000, 1)
+	p.compact(t)
+	p.tamper(t, "DELETE FROM key_blocks WHERE id = (SELECT min(id) FROM key_blocks)")
+	p.Close()
+	if _, err := Open(t.Context(), options(p.dir)); !errors.Is(err, ErrCorrupt) {
+		t.Fatal(err)
+	}
+}
+
+// A start reads no value, so it doesn't notice the damage. Each way of reading the value does, and tells the owner.
+func TestDamagedValueIsNeverRead(t *testing.T) {
+	dir := flipped(t, "the value")
+	for name, read := range map[string]func(*Store) error{
+		"range":   func(s *Store) error { _, err := s.Range(ctx, s.Snapshot(), &everyKey); return err },
+		"records": func(s *Store) error { return s.Records(ctx, 3, 3, func(*record.Record) error { return nil }) },
+		"events": func(s *Store) error {
+			return s.Events(ctx, 3, 3, []byte{0}, []byte{0}, func(record.Revision, []*mvccpb.Event) error { return nil })
+		},
+		"copy": func(s *Store) error {
+			c, err := s.Copy(ctx, 0)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			for err == nil {
+				_, err = c.Next(ctx)
+			}
+			return err
+		},
+	} {
+		var told error
+		o := options(dir)
+		o.ReadFailed = func(err error) { told = err }
+		s := open(t, o)
+		publishAt(t, s, 4)
+		if told != nil || s.Snapshot().Len() != 3 {
+			t.Fatalf("at the start: %v, %d keys", told, s.Snapshot().Len())
+		}
+		if err := read(s); !errors.Is(err, ErrCorrupt) || !errors.Is(told, ErrCorrupt) {
+			t.Errorf("%s: %v, told of %v", name, err, told)
+		}
+		s.Close()
+	}
+}
+
+// The scrubber finds damage that nobody reads, keeps its pace, and comes back every day.
+func TestScrub(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		told := make(chan error, 1)
+		o := options(t.TempDir())
+		o.ReadFailed = func(err error) { told <- err }
+		p := newPods(t, open(t, o), 4*scrubPages, blockSize)
+		ctx, stop := context.WithCancel(t.Context())
+		defer synctest.Wait()
+		defer stop()
+		start := time.Now()
+		go p.Scrub(ctx)
+		time.Sleep(time.Hour)
+		if len(told) > 0 {
+			t.Fatal(<-told)
+		}
+		p.tamper(t, "UPDATE value_blocks SET checksum = checksum + 1 WHERE id = (SELECT max(id) FROM value_blocks)")
+		err := <-told
+		if took := time.Since(start) - scrubInterval; !errors.Is(err, ErrCorrupt) || took < 6*scrubPause || took > 10*scrubPause {
+			t.Errorf("after a day and %v: %v", took, err)
+		}
+	})
+}
+
+// Whichever bit of the tables of blocks is wrong, a store that reports no error has the right state and history.
+func TestNoFlippedBitIsServed(t *testing.T) {
+	p := newPods(t, withoutPurger(openDir(t, t.TempDir())), 400, 40)
+	p.update(t, 100)
+	p.compact(t)
+	p.update(t, 100)
+	read := func(s *Store) (state []*mvccpb.KeyValue, history []record.Record, err error) {
+		w, err := s.NewWorking(ctx)
+		if err != nil {
+			return nil, nil, err
+		}
+		resp, err := s.Range(ctx, w.Snapshot(), &everyKey)
+		if err != nil {
+			return nil, nil, err
+		}
+		err = s.Records(ctx, 1, w.Revision(), func(r *record.Record) error { history = append(history, *r); return nil })
+		return resp.Kvs, history, err
+	}
+	wantState, wantHistory, err := read(p.Store)
+	if err := errors.Join(err, p.Close()); err != nil {
+		t.Fatal(err)
+	}
+	file, random, found := readFile(t, filepath.Join(p.dir, dbName)), rand.New(rand.NewPCG(1, 2)), 0
+	const page, firstOfBlocks = 4096, 4 // behind the schema, the pointer map and meta
+	for range effort.Of(400) {
+		at := (firstOfBlocks+random.IntN(len(file)/page-firstOfBlocks))*page + []int{random.IntN(16), random.IntN(page), page - 1 - random.IntN(99)}[random.IntN(3)]
+		damaged, dir := slices.Clone(file), t.TempDir()
+		damaged[at] ^= 1 << random.IntN(8)
+		write(t, filepath.Join(dir, dbName), damaged)
+		s, err := Open(ctx, options(dir))
+		if err == nil {
+			state, history, readErr := read(s)
+			if err = readErr; err == nil && (!reflect.DeepEqual(state, wantState) || !reflect.DeepEqual(history, wantHistory)) {
+				t.Errorf("a flipped bit at byte %d of page %d was served", at%page, at/page+1)
+			}
+			s.Close()
+		}
+		if err != nil {
+			if found++; !errors.Is(err, ErrCorrupt) {
+				t.Errorf("byte %d: %v", at, err)
+			}
+		}
+	}
+	if found == 0 {
+		t.Error("no damage was found")
+	}
+}
+
+func TestSplitCoversEachBlockOnce(t *testing.T) {
+	s := openDir(t, t.TempDir())
+	const blocks = 200
+	s.tamper(t, fmt.Sprintf(`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < %d)
+		INSERT INTO key_blocks SELECT i + (i > 100) * (1 << 50), 0, 0, 0, 0, X'' FROM n`, blocks))
+	spans, err := idSpan{1, blocks + 1<<50}.split(ctx, s.readDB, 8)
+	if err != nil || len(spans) != 8 {
+		t.Fatal(spans, err)
+	}
+	next := int64(1)
+	for _, span := range spans {
+		if span.low%(1<<50) != next || span.high-span.low != blocks/8-1 {
+			t.Fatal(spans)
+		}
+		next += blocks / 8
+	}
+}

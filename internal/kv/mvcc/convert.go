@@ -1,0 +1,329 @@
+package mvcc
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Schemas 1 and 2 have one row for each record, in the table records. This file converts such a file to blocks, and
+// back for an operator who returns to an earlier version.
+//
+// Both directions move the oldest records first, in transactions that delete what they have copied. So the file needs no
+// room for two copies, and a crash loses nothing. The file has schema 3 for as long as it has blocks, so earlier versions
+// refuse it. Its tables show that a conversion is unfinished: records on the way up, and restoredTable on the way down.
+
+const (
+	restoredTable = "records_restored"
+	// convertBytes bounds a transaction of a conversion.
+	convertBytes = 8 << 20
+	// convertRoom is the free space that a conversion needs for the WAL of such a transaction.
+	convertRoom = 4 * convertBytes
+)
+
+// converter converts a file that nobody else uses.
+type converter struct {
+	conn     *sql.Conn
+	dir      string
+	progress func(reached, end record.Revision) // is called at the start, and then every few seconds
+}
+
+// upgrade brings a file of the given schema to the present one, and finishes any conversion that was interrupted.
+func (c converter) upgrade(ctx context.Context, version int) error {
+	if version == schemaVersion {
+		switch interrupted, err := hasTable(ctx, c.conn, restoredTable); {
+		case err != nil:
+			return err
+		case !interrupted:
+			return c.finishUpgrade(ctx)
+		}
+		if err := c.finishDowngrade(ctx); err != nil {
+			return err
+		}
+	}
+	if err := c.checkRoom(ctx, 0); err != nil {
+		return err
+	}
+	err := transaction(c.conn, "begin to convert the file", func(tx *sql.Tx) error {
+		if err := dropAll(tx, "index", "tbl_name = 'records'"); err != nil { // they would slow down the deletes
+			return err
+		}
+		return addBlocks(tx)
+	})
+	if err != nil {
+		return err
+	}
+	return c.finishUpgrade(ctx)
+}
+
+// finishUpgrade moves the table records into blocks, if it is there.
+func (c converter) finishUpgrade(ctx context.Context) error {
+	if there, err := hasTable(ctx, c.conn, "records"); err != nil || !there {
+		return err
+	}
+	return c.run(ctx, "SELECT max(pos) FROM records", upgradeStep)
+}
+
+// upgradeStep moves the oldest rows into blocks, and returns the last revision that it moved. If no row is left, it drops
+// the table and returns 0.
+func upgradeStep(tx *sql.Tx) (record.Revision, error) {
+	recs, err := readRows(tx)
+	if err != nil {
+		return 0, err
+	}
+	if len(recs) == 0 {
+		_, err := tx.Exec("DROP TABLE records")
+		return 0, err
+	}
+	last := &recs[len(recs)-1]
+	// The delete comes first, so that the blocks get the pages that it frees.
+	if _, err := tx.Exec("DELETE FROM records WHERE pos <= ?", int64(firstOf(last.Revision))+int64(last.Sub)); err != nil {
+		return 0, err
+	}
+	w, err := newBlockWriter(tx, liveTables)
+	if err != nil {
+		return 0, err
+	}
+	added, err := w.append(tx, recs)
+	if err != nil {
+		return 0, err
+	}
+	_, err = tx.Exec("UPDATE meta SET key_block_count = key_block_count + ?", added)
+	return last.Revision, err
+}
+
+// readRows returns the first records of the table records, about convertBytes of them.
+func readRows(tx *sql.Tx) (recs []record.Record, _ error) {
+	rows, err := tx.Query("SELECT * FROM records ORDER BY pos")
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	for size := 0; size < convertBytes && rows.Next(); {
+		var (
+			r     record.Record
+			pos   rowPos
+			times [3]sql.NullInt64
+		)
+		err := rows.Scan(&pos, &r.Epoch, &r.Key, &r.Created, &r.Deleted, &r.CreateRevision, &r.PrevRevision, &r.Version,
+			&r.Lease, &r.DEK, &times[0], &times[1], &times[2], &r.LeaderID, (*uncopied)(&r.Value))
+		if err != nil {
+			return nil, err
+		}
+		r.Revision, r.Sub = pos.revision(), pos.sub()
+		for i, to := range []*time.Time{&r.CreatedAt, &r.CompactedAt, &r.ReplicatedAt} {
+			if times[i].Valid {
+				*to = time.Unix(0, times[i].Int64)
+			}
+		}
+		if _, err := entryOf(&r); err != nil { // no version has stored such a record
+			return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
+		}
+		recs, size = append(recs, r), size+rowSize(&r)
+	}
+	return recs, rows.Err()
+}
+
+// Downgrade converts the data directory of a stopped node to schema 1, which all earlier versions read. The records, the
+// promises and the incarnation stay. If it is interrupted, calling it again goes on where it stopped. It returns false
+// if the directory has an earlier schema already.
+func Downgrade(ctx context.Context, dir string, progress func(reached, end record.Revision)) (converted bool, err error) {
+	if !Exists(dir) {
+		return false, errNoDatabase
+	}
+	lock, err := lockDir(dir)
+	if err != nil {
+		return false, err
+	}
+	defer lock.Close()
+	path, err := filepath.Abs(filepath.Join(dir, dbName))
+	if err != nil {
+		return false, err
+	}
+	db, err := sql.Open("sqlite3", dsn(path, true))
+	if err != nil {
+		return false, sqlError("open", err)
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	conn, err := db.Conn(ctx)
+	if err != nil {
+		return false, sqlError("open", err)
+	}
+	defer conn.Close()
+	if version, err := readSchemaVersion(ctx, conn); err != nil || version < schemaVersion {
+		return false, err
+	}
+	c := converter{conn: conn, dir: dir, progress: progress}
+	if err := c.beginDowngrade(ctx); err != nil {
+		return false, err
+	}
+	return true, c.finishDowngrade(ctx)
+}
+
+// beginDowngrade creates restoredTable unless it is there.
+func (c converter) beginDowngrade(ctx context.Context) error {
+	if begun, err := hasTable(ctx, c.conn, restoredTable); err != nil || begun {
+		return err
+	}
+	if err := c.finishUpgrade(ctx); err != nil {
+		return err
+	}
+	var size int64
+	r := newRecordReader(ctx, c.conn, liveTables)
+	err := r.each(1, maxRevision, func(e *entry) error {
+		size += spaceOfRow(len(e.key) + e.size + len(e.leaderID))
+		return nil
+	})
+	r.close()
+	if err == nil {
+		err = c.checkRoom(ctx, size)
+	}
+	if err != nil {
+		return err
+	}
+	return transaction(c.conn, "begin to convert the file", func(tx *sql.Tx) error {
+		if err := dropAll(tx, "table", "name GLOB '*_loading' OR name GLOB '"+discardPrefix+"*'"); err != nil {
+			return err
+		}
+		_, err := tx.Exec("CREATE TABLE " + restoredTable + recordsV1)
+		return err
+	})
+}
+
+// spaceOfRow estimates how much of a file of schema 1 a record takes whose strings have n bytes, if its neighbours are of
+// the same size. It follows SQLite's rule for the part of a row that stays in the table's page.
+func spaceOfRow(n int) int64 {
+	const numbers, cell, page, minLocal, maxLocal = 48, 16, 4096, 489, 4061
+	n += numbers
+	local := n
+	if n > maxLocal {
+		if local = minLocal + (n-minLocal)%overflowSize; local > maxLocal {
+			local = minLocal
+		}
+	}
+	return int64(page/(page/(local+cell)) + (n-local+overflowSize-1)/overflowSize*page)
+}
+
+func (c converter) finishDowngrade(ctx context.Context) error {
+	return c.run(ctx, "SELECT max(last) FROM key_blocks", downgradeStep)
+}
+
+// downgradeStep moves the oldest revisions into restoredTable, and returns the last of them. If none is left, it gives
+// the file schema 1 and returns 0.
+func downgradeStep(tx *sql.Tx) (record.Revision, error) {
+	var moved rowPos
+	if err := tx.QueryRow("SELECT coalesce(max(pos), 0) FROM " + restoredTable).Scan(&moved); err != nil {
+		return 0, err
+	}
+	p, err := readPiece(context.Background(), tx, moved.revision()+1, maxRevision, everything)
+	if err != nil {
+		return 0, err
+	}
+	if len(p.records) == 0 {
+		return 0, removeBlocks(tx)
+	}
+	last := p.records[len(p.records)-1].Revision
+	// A block that also has later records stays for the next step.
+	const done = " WHERE id <= ?1 * 2 + 1 AND last <= ?1"
+	for _, statement := range []string{
+		"UPDATE meta SET key_block_count = key_block_count - (SELECT count(*) FROM key_blocks" + done + ")",
+		"DELETE FROM key_blocks" + done,
+		"DELETE FROM value_blocks" + done,
+	} {
+		if _, err := tx.Exec(statement, int64(lastOf(last))); err != nil {
+			return 0, err
+		}
+	}
+	for _, r := range p.records {
+		if err := insertRow(tx, restoredTable, r); err != nil {
+			return 0, err
+		}
+	}
+	return last, nil
+}
+
+// insertRow stores r in a table of schema 1.
+func insertRow(tx *sql.Tx, table string, r *record.Record) error {
+	nanoseconds := func(t time.Time) sql.NullInt64 { return sql.NullInt64{Int64: t.UnixNano(), Valid: !t.IsZero()} }
+	_, err := tx.Exec("INSERT INTO "+table+" VALUES (?, ?, coalesce(?, X''), ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, coalesce(?, X''))",
+		int64(firstOf(r.Revision))+int64(r.Sub), int64(r.Epoch), r.Key, r.Created, r.Deleted,
+		int64(r.CreateRevision), int64(r.PrevRevision), r.Version, r.Lease, r.DEK,
+		nanoseconds(r.CreatedAt), nanoseconds(r.CompactedAt), nanoseconds(r.ReplicatedAt), r.LeaderID, r.Value)
+	return err
+}
+
+// removeBlocks undoes addBlocks, once all records are in restoredTable. Earlier versions add the indexes that they need.
+func removeBlocks(tx *sql.Tx) error {
+	var missing int64
+	if err := tx.QueryRow("SELECT key_block_count FROM meta").Scan(&missing); err != nil {
+		return err
+	}
+	if missing != 0 {
+		return fmt.Errorf("%w: %d blocks of keys are missing", ErrCorrupt, missing)
+	}
+	_, err := tx.Exec(`DROP TABLE key_blocks; DROP TABLE value_blocks; ALTER TABLE ` + restoredTable + ` RENAME TO records;
+		ALTER TABLE meta DROP COLUMN key_block_count; ALTER TABLE meta DROP COLUMN slack; PRAGMA user_version = 1`)
+	return err
+}
+
+// run takes steps, each in a transaction, until one returns 0. selectEnd selects the position of the last record.
+func (c converter) run(ctx context.Context, selectEnd string, step func(*sql.Tx) (record.Revision, error)) error {
+	var (
+		end     sql.NullInt64
+		reached atomic.Int64
+	)
+	if err := c.conn.QueryRowContext(ctx, selectEnd).Scan(&end); err != nil {
+		return sqlError("convert the file", err)
+	}
+	report := func() { c.progress(record.Revision(reached.Load()), rowPos(end.Int64).revision()) }
+	report()
+	defer reporting(report)()
+	for ctx.Err() == nil {
+		err := transaction(c.conn, "convert the file", func(tx *sql.Tx) error {
+			rev, err := step(tx)
+			reached.Store(int64(rev))
+			return err
+		})
+		if err != nil || reached.Load() == 0 {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// checkRoom returns an ErrDisk unless the disk has room for a conversion after which the file has the given size.
+func (c converter) checkRoom(ctx context.Context, size int64) error {
+	var now int64
+	err := c.conn.QueryRowContext(ctx, "SELECT page_size * page_count FROM pragma_page_size, pragma_page_count").Scan(&now)
+	if err != nil {
+		return sqlError("read the file's size", err)
+	}
+	return diskOf(c.dir).roomToConvert(now, size)
+}
+
+// roomToConvert returns an ErrDisk unless d has room to convert a file of one size into a file of another.
+func (d disk) roomToConvert(from, to int64) error {
+	need := max(0, to-from) + min(convertRoom, 2*max(from, to))
+	if d.size == 0 || d.free >= need {
+		return nil
+	}
+	return fmt.Errorf("%w: converting the data directory needs %d MiB of free space, and its disk has %d MiB; "+
+		"nothing was converted: make room or enlarge the disk", ErrDisk, need>>20+1, d.free>>20)
+}
+
+// dropAll drops the tables or indexes that a condition on sqlite_schema selects.
+func dropAll(tx *sql.Tx, kind, condition string) error {
+	var statements string
+	err := tx.QueryRow(`SELECT coalesce(group_concat('DROP ' || type || ' "' || name || '"', ';'), '') FROM sqlite_schema
+		WHERE type = ? AND (`+condition+`)`, kind).Scan(&statements)
+	if err == nil && statements != "" {
+		_, err = tx.Exec(statements)
+	}
+	return err
+}

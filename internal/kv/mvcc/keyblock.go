@@ -1,0 +1,261 @@
+package mvcc
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// entry is a record without its value. A block of keys is a sequence of entries, each encoded as its difference from
+// the one before it.
+type entry struct {
+	pos                          rowPos
+	key                          []byte
+	size                         int // of the value
+	created, deleted             bool
+	createRevision, prevRevision record.Revision
+	version, lease               int64
+	createdAt                    timestamp
+	epoch                        record.Epoch
+	leaderID                     string
+	rare                         rareFields
+}
+
+// rareFields are set only in data files of other programs.
+type rareFields struct {
+	dek                       int64
+	compactedAt, replicatedAt timestamp
+}
+
+// timestamp is a time in nanoseconds, counted so that 0 is left over for "not set".
+type timestamp int64
+
+func timestampOf(t time.Time) (timestamp, error) {
+	if t.IsZero() {
+		return 0, nil
+	}
+	if y := t.Year(); y < 1700 || y > 2200 { // what int64 nanoseconds hold, with a margin
+		return 0, fmt.Errorf("timestamp %v is outside the years 1700 to 2200", t)
+	}
+	return timestamp(t.UnixNano() ^ math.MinInt64), nil
+}
+
+func (t timestamp) time() time.Time {
+	if t == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, int64(t)^math.MinInt64).UTC()
+}
+
+// entryOf returns r's entry, which shares its key. It refuses a record whose place or times don't fit.
+func entryOf(r *record.Record) (e entry, err error) {
+	if e.pos, err = packPos(r.Revision, r.Sub); err != nil {
+		return entry{}, err
+	}
+	var times [3]timestamp
+	for i, t := range [...]time.Time{r.CreatedAt, r.CompactedAt, r.ReplicatedAt} {
+		if times[i], err = timestampOf(t); err != nil {
+			return entry{}, fmt.Errorf("mvcc: revision %d: %w", r.Revision, err)
+		}
+	}
+	return entry{
+		pos: e.pos, key: r.Key, size: len(r.Value), created: r.Created, deleted: r.Deleted,
+		createRevision: r.CreateRevision, prevRevision: r.PrevRevision, version: r.Version, lease: r.Lease,
+		createdAt: times[0], epoch: r.Epoch, leaderID: r.LeaderID, rare: rareFields{r.DEK, times[1], times[2]},
+	}, nil
+}
+
+// record returns e's record with the given value. The key is copied.
+func (e *entry) record(value []byte) *record.Record {
+	return &record.Record{
+		Revision: e.pos.revision(), Sub: e.pos.sub(), Epoch: e.epoch, Key: append([]byte{}, e.key...), Value: value,
+		Created: e.created, Deleted: e.deleted, CreateRevision: e.createRevision, PrevRevision: e.prevRevision,
+		Version: e.version, Lease: e.lease, DEK: e.rare.dek, LeaderID: e.leaderID,
+		CreatedAt: e.createdAt.time(), CompactedAt: e.rare.compactedAt.time(), ReplicatedAt: e.rare.replicatedAt.time(),
+	}
+}
+
+// hasValue reports whether the table of values has something for e. An empty value is stored, so that a reader who
+// knows only the position can tell it from a missing one.
+func (e *entry) hasValue() bool { return !e.deleted || e.size > 0 }
+
+// recordKinds says which kinds of Netsy's own records a block has. The table has an index for each kind.
+type recordKinds int64
+
+const (
+	epochStarts recordKinds = 1 << iota
+	leaseRecords
+)
+
+// where returns the SQL condition for blocks that have records of kind k. Queries with it use the index.
+func (k recordKinds) where() string { return fmt.Sprintf(" WHERE kinds & %d != 0", k) }
+
+func kindOf(key []byte) recordKinds {
+	switch {
+	case string(key) == record.EpochStartKey:
+		return epochStarts
+	case string(key) >= record.LeasesKey && string(key) < record.LeasesKey+"0": // it, and the keys below it and "/"
+		return leaseRecords
+	}
+	return 0
+}
+
+// An encoded entry begins with these flags. Most of them announce fields that the usual entry leaves out.
+const (
+	flagCreated = 1 << iota
+	flagDeleted
+	flagRevisions // it isn't the first version of its key
+	flagLease
+	flagTime // differs from that of the entry before
+	flagSub
+	flagTerm // the epoch or the leader differs from that of the entry before
+	flagRare
+)
+
+func (e *entry) flags(prev *entry) (flags uint64) {
+	for i, set := range [...]bool{
+		e.created,
+		e.deleted,
+		e.createRevision != e.pos.revision() || e.prevRevision != 0 || e.version != 1,
+		e.lease != 0,
+		e.createdAt != prev.createdAt,
+		e.pos.sub() != 0,
+		e.epoch != prev.epoch || e.leaderID != prev.leaderID,
+		e.rare != rareFields{},
+	} {
+		if set {
+			flags |= 1 << i
+		}
+	}
+	return flags
+}
+
+// appendEntry appends the encoding of e, which follows prev in its block. The first entry follows the zero entry.
+func appendEntry(b []byte, prev, e *entry) []byte {
+	flags, rev := e.flags(prev), e.pos.revision()
+	shared := 0
+	for shared < min(len(prev.key), len(e.key)) && prev.key[shared] == e.key[shared] {
+		shared++
+	}
+	b = binary.AppendUvarint(b, flags)
+	b = binary.AppendUvarint(b, uint64(rev-prev.pos.revision()))
+	b = binary.AppendUvarint(b, uint64(e.size))
+	b = binary.AppendUvarint(b, uint64(shared))
+	b = append(binary.AppendUvarint(b, uint64(len(e.key)-shared)), e.key[shared:]...)
+	if flags&flagRevisions != 0 {
+		b = binary.AppendVarint(b, int64(rev-e.createRevision))
+		b = binary.AppendVarint(b, int64(rev-e.prevRevision))
+		b = binary.AppendVarint(b, e.version)
+	}
+	if flags&flagLease != 0 {
+		b = binary.AppendVarint(b, e.lease)
+	}
+	if flags&flagTime != 0 {
+		b = binary.AppendVarint(b, int64(e.createdAt-prev.createdAt))
+	}
+	if flags&flagSub != 0 {
+		b = binary.AppendUvarint(b, uint64(e.pos.sub()))
+	}
+	if flags&flagTerm != 0 {
+		b = binary.AppendVarint(b, int64(e.epoch))
+		b = append(binary.AppendUvarint(b, uint64(len(e.leaderID))), e.leaderID...)
+	}
+	if flags&flagRare != 0 {
+		b = binary.AppendVarint(b, e.rare.dek)
+		b = binary.AppendVarint(b, int64(e.rare.compactedAt))
+		b = binary.AppendVarint(b, int64(e.rare.replicatedAt))
+	}
+	return b
+}
+
+// nextEntry turns e, the entry before, into the next one, and overwrites its key in doing so. It returns false at the
+// end of the block, and if the block is malformed.
+func (d *decoder) nextEntry(e *entry) bool {
+	if len(d.rest) == 0 {
+		return false
+	}
+	flags := d.uvarint()
+	rev := e.pos.revision() + record.Revision(d.uvarint())
+	e.pos, e.size = rowPos(rev)<<subBits, int(d.uvarint())
+	e.created, e.deleted = flags&flagCreated != 0, flags&flagDeleted != 0
+	shared := d.uvarint()
+	if shared > uint64(len(e.key)) {
+		d.failed = true
+		return false
+	}
+	e.key = append(e.key[:shared], d.bytes(d.uvarint())...)
+	e.createRevision, e.prevRevision, e.version, e.lease, e.rare = rev, 0, 1, 0, rareFields{}
+	if flags&flagRevisions != 0 {
+		e.createRevision = rev - record.Revision(d.varint())
+		e.prevRevision = rev - record.Revision(d.varint())
+		e.version = d.varint()
+	}
+	if flags&flagLease != 0 {
+		e.lease = d.varint()
+	}
+	if flags&flagTime != 0 {
+		e.createdAt += timestamp(d.varint())
+	}
+	if flags&flagSub != 0 {
+		e.pos |= rowPos(d.uvarint() & maxSub)
+	}
+	if flags&flagTerm != 0 {
+		e.epoch = record.Epoch(d.varint())
+		e.leaderID = string(d.bytes(d.uvarint()))
+	}
+	if flags&flagRare != 0 {
+		e.rare = rareFields{d.varint(), timestamp(d.varint()), timestamp(d.varint())}
+	}
+	return !d.failed
+}
+
+// keyPacker packs entries into blocks.
+type keyPacker struct {
+	packer
+	prev entry // the last one in the open block, with a key of its own
+}
+
+func (p *keyPacker) add(e *entry) {
+	p.begin(blockID(e.pos))
+	data := appendEntry(p.open.data, &p.prev, e)
+	if len(data) > blockSize && len(p.open.data) > 0 {
+		p.flush()
+		p.prev = entry{key: p.prev.key[:0]}
+		p.add(e)
+		return
+	}
+	p.open.data, p.open.last, p.open.epoch = data, e.pos, e.epoch
+	p.open.kinds |= kindOf(e.key)
+	key := append(p.prev.key[:0], e.key...)
+	p.prev = *e
+	p.prev.key = key
+}
+
+// resume makes a stored block the open one.
+func (p *keyPacker) resume(b block) error {
+	d := decoder{rest: b.data}
+	for d.nextEntry(&p.prev) {
+	}
+	p.open = b
+	return d.err(&b)
+}
+
+// packKeys is blockTable.pack for keys.
+func packKeys(blocks []block, drop func(rowPos) bool) ([]block, error) {
+	var p keyPacker
+	for _, b := range blocks {
+		d := decoder{rest: b.data}
+		for e := new(entry); d.nextEntry(e); {
+			if !drop(e.pos) {
+				p.add(e)
+			}
+		}
+		if err := d.err(&b); err != nil {
+			return nil, err
+		}
+	}
+	return p.take(), nil
+}

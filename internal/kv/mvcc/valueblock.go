@@ -1,0 +1,166 @@
+package mvcc
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+)
+
+// fragment is a value, or one of the two parts of a value that was cut at the end of a block. A block of values is a
+// sequence of fragments. Each has the distance of its position from the one before, its length and part, and its bytes.
+type fragment struct {
+	pos   rowPos
+	part  valuePart
+	bytes []byte
+}
+
+type valuePart uint8
+
+const (
+	wholeValue  valuePart = iota
+	headOfValue           // the last fragment of its block
+	restOfValue           // the first fragment of the next block
+
+	partBits = 2
+)
+
+func appendFragmentHeader(b []byte, prev rowPos, f fragment) []byte {
+	b = binary.AppendUvarint(b, uint64(f.pos-prev))
+	return binary.AppendUvarint(b, uint64(len(f.bytes))<<partBits|uint64(f.part))
+}
+
+// nextFragment turns f, the fragment before, into the next one. Before the first, f.pos is the block's floor. It returns
+// false at the end of the block, and if the block is malformed.
+func (d *decoder) nextFragment(f *fragment) bool {
+	if len(d.rest) == 0 {
+		return false
+	}
+	f.pos += rowPos(d.uvarint())
+	n := d.uvarint()
+	f.part, f.bytes = valuePart(n&(1<<partBits-1)), d.bytes(n>>partBits)
+	return !d.failed
+}
+
+// largeValue is the size from which a value begins a new block, so that a reader of the small values before it needn't
+// read it too. The space that this leaves unused is less than an eighth of the value.
+const largeValue = 32 << 10
+
+// valuePacker packs values into blocks. A value that doesn't fit into the open block is cut where it fills the block's
+// last page, and its rest begins the next block.
+type valuePacker struct{ packer }
+
+func (p *valuePacker) add(pos rowPos, value []byte) {
+	if len(value) >= largeValue {
+		p.flush()
+	}
+	p.begin(blockID(pos))
+	whole := fragment{pos, wholeValue, value}
+	var header [2 * binary.MaxVarintLen64]byte
+	beyond := len(p.open.data) + len(appendFragmentHeader(header[:0], p.open.last, whole)) + len(value) - blockSize
+	switch rest := beyond % overflowSize; {
+	case beyond < 0:
+		p.put(whole)
+	case rest == 0:
+		p.put(whole)
+		p.flush()
+	case rest >= len(value): // there is no room even for its first byte
+		p.flush()
+		p.add(pos, value)
+	default:
+		p.put(fragment{pos, headOfValue, value[:len(value)-rest]})
+		p.flush()
+		p.begin(blockID(pos) + 1)
+		p.put(fragment{pos, restOfValue, value[len(value)-rest:]})
+	}
+}
+
+// put appends f to the open block, whether it fits or not.
+func (p *valuePacker) put(f fragment) {
+	p.begin(blockID(f.pos))
+	p.open.data = append(appendFragmentHeader(p.open.data, p.open.last, f), f.bytes...)
+	p.open.last = f.pos
+}
+
+// packValues is blockTable.pack for values. A fragment whose other part lies outside the blocks stays as it is. The
+// first block keeps its id, so that SQLite changes the row in place.
+func packValues(blocks []block, drop func(rowPos) bool) ([]block, error) {
+	var (
+		p    valuePacker
+		head fragment // waits for its rest, if its part is headOfValue
+	)
+	p.begin(blocks[0].id)
+	for _, b := range blocks {
+		d := decoder{rest: b.data}
+		for f := (fragment{pos: b.floor()}); d.nextFragment(&f); {
+			switch {
+			case drop(f.pos):
+			case head.part == headOfValue:
+				value, err := join(head, f)
+				if err != nil {
+					return nil, err
+				}
+				p.add(f.pos, value)
+				head = fragment{}
+			case f.part == headOfValue:
+				head = f
+			case f.part == restOfValue:
+				p.put(f)
+			default:
+				p.add(f.pos, f.bytes)
+			}
+		}
+		if err := d.err(&b); err != nil {
+			return nil, err
+		}
+	}
+	if head.part == headOfValue {
+		p.put(head)
+	}
+	return p.take(), nil
+}
+
+// join returns the value that begins with head. next is the fragment after it.
+func join(head, next fragment) ([]byte, error) {
+	if next.pos != head.pos || next.part != restOfValue {
+		return nil, &damageError{head.pos, "the rest of a value is missing"}
+	}
+	return slices.Concat(head.bytes, next.bytes), nil
+}
+
+// value returns a copy of the value of the record at pos, nil if it is empty. c is a cursor on a table of values. Values
+// that follow one another cost no search, because reading a block's last value leaves c on the next block.
+func (c *blockCursor) value(pos rowPos) (value []byte, found bool, err error) {
+	if err := c.seek(pos); err != nil || !c.valid {
+		return nil, false, err
+	}
+	f, err := c.fragment(pos)
+	switch {
+	case err != nil || f.pos != pos:
+		return nil, false, err
+	case f.part == restOfValue:
+		return nil, false, &damageError{pos, "the beginning of a value is missing"}
+	case len(f.bytes) == 0:
+		return nil, true, nil
+	case f.part == wholeValue:
+		return bytes.Clone(f.bytes), true, nil
+	}
+	var rest fragment
+	if err = c.next(); err == nil && c.valid {
+		rest, err = c.fragment(pos)
+	}
+	if err == nil {
+		value, err = join(f, rest)
+	}
+	return value, err == nil, err
+}
+
+// fragment returns the fragment at pos in the cursor's block, or the zero fragment if there is none.
+func (c *blockCursor) fragment(pos rowPos) (fragment, error) {
+	d := decoder{rest: c.block.data}
+	for f := (fragment{pos: c.block.floor()}); d.nextFragment(&f) && f.pos <= pos; {
+		if f.pos == pos {
+			return f, nil
+		}
+	}
+	return fragment{}, d.err(&c.block)
+}
