@@ -15,6 +15,9 @@ func dataDirCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "data-dir",
 		Usage: "work on the data directory of a stopped node",
+		Description: `The data directory is the one that the node has as --data-dir. These commands need no bucket and no certificate.
+
+  netsyctl data-dir downgrade /var/lib/netsy`,
 		Subcommands: []*cli.Command{{
 			Name:      "downgrade",
 			Usage:     "convert a data directory so that an earlier version of netsy-node can open it",

@@ -53,12 +53,13 @@ type earlier struct {
 	records []record.Record
 }
 
-func newEarlier(t *testing.T, bytes int) earlier {
+func newEarlier(t *testing.T, records, size int) earlier {
 	t.Helper()
+	smallDeletions(t)
 	random := rand.New(rand.NewPCG(1, 2))
-	recs := term(1, 1, record.Revision(bytes/2100))
+	recs := term(1, 1, record.Revision(records))
 	for i := range recs[1:] {
-		recs[i+1].Value, recs[i+1].Lease = randomBytes(random, 2100), int64(i%3)
+		recs[i+1].Value, recs[i+1].Lease = randomBytes(random, size), int64(i%3)
 	}
 	recs[1].Value, recs[1].DEK, recs[1].CompactedAt, recs[1].ReplicatedAt = nil, 7, testNow, time.Unix(0, 0).UTC()
 	deletion := record.Revision(len(recs) + 1)
@@ -104,7 +105,7 @@ func (e earlier) check(t *testing.T) {
 }
 
 func TestUpgradeAndDowngrade(t *testing.T) {
-	e := newEarlier(t, convertBytes*3/2)
+	e := newEarlier(t, convertBytes*5/4/2100, 2100)
 	path := filepath.Join(e.dir, dbName)
 	before := len(readFile(t, path))
 	if converted, err := Downgrade(ctx, e.dir, quietly); converted || err != nil {
@@ -137,7 +138,7 @@ func TestUpgradeAndDowngrade(t *testing.T) {
 }
 
 func TestConversionRefuses(t *testing.T) {
-	e := newEarlier(t, 100<<10)
+	e := newEarlier(t, 50, 2100)
 	o := options(e.dir)
 	o.NodeID = "other"
 	if _, err := Open(ctx, o); !errors.As(err, new(*IdentityError)) || schemaOf(t, e.dir) != 2 {
@@ -181,7 +182,7 @@ func (c endsAfter) Err() error {
 
 // A conversion that stopped after any of its transactions is finished by a start and by a downgrade alike.
 func TestInterruptedConversion(t *testing.T) {
-	e := newEarlier(t, 2100*(pieceRecords+100)) // two steps down
+	e := newEarlier(t, pieceRecords+100, 20) // two steps down
 	e.check(t)
 	stepped := func(convert func(converter, context.Context) error, steps int) (finished bool) {
 		onFile(t, e.dir, func(c *sql.Conn) error {
@@ -245,7 +246,7 @@ func TestConvertingChild(t *testing.T) {
 }
 
 func TestKilledWhileConverting(t *testing.T) {
-	e, random := newEarlier(t, convertBytes*5/4), rand.New(rand.NewPCG(1, 2))
+	e, random := newEarlier(t, convertBytes*5/4/9000, 9000), rand.New(rand.NewPCG(1, 2))
 	for round := range effort.Of(10) {
 		if _, err := Downgrade(ctx, e.dir, quietly); err != nil {
 			t.Fatal(err)
@@ -264,7 +265,7 @@ func TestKilledWhileConverting(t *testing.T) {
 
 // Rescue reads a directory of an earlier version, and leaves it as it is.
 func TestSalvageOfAnEarlierSchema(t *testing.T) {
-	e := newEarlier(t, 100<<10)
+	e := newEarlier(t, 50, 2100)
 	s, err := Salvage(ctx, e.dir, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
