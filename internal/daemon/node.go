@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/memory"
 	"github.com/netsy-io/netsy/internal/base/version"
 	"github.com/netsy-io/netsy/internal/daemon/etcdflags"
 	"github.com/netsy-io/netsy/internal/peer"
@@ -190,9 +191,13 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 		return nil, err
 	}
 	interval, retention := compaction(d.Cluster)
+	available := memory.Available()
+	d.log.Info("memory for values and answers", "event", logevent.MemoryChosen, "value_cache_mb", d.ValueCache()>>20,
+		"answer_budget_mb", d.AnswerBudget()>>20, "available_mb", available.Bytes>>20, "limited_by", available.Source)
 	return node.New(ctx, d.withEtcdSettings(node.Options{
 		ClusterID: d.Cluster.ClusterID, NodeID: d.NodeID, Version: version.String(), DataDir: d.DataDir, ValueCache: d.ValueCache(), Store: d.store, Reach: d.reach,
-		Listen: d.openPorts, Listeners: d.clientListeners(), Sleeps: d.Sleep() > 0,
+		AnswerBudget: d.AnswerBudget(),
+		Listen:       d.openPorts, Listeners: d.clientListeners(), Sleeps: d.Sleep() > 0,
 		AdvertiseClient: []string{"https://" + d.AdvertiseClient}, AdvertisePeer: []string{"https://" + d.AdvertisePeer},
 		ClientServer: append(clientOpts, shared), ClientHTTP: clientHTTP.Serve, PeerServer: peerOpts,
 		Peers:   peer.Dialer{Source: d.source, ClusterID: d.Cluster.ClusterID},

@@ -15,6 +15,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/input"
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/memory"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
@@ -26,6 +27,7 @@ type Process struct {
 	EncryptionKey               string // it replaces Cluster.Encryption.Key
 	ConfigFile, NodeID, DataDir string
 	ValueCacheMB                string // see ValueCache
+	AnswerBudgetMB              string // see AnswerBudget
 
 	BindClient, AdvertiseClient     string
 	SleepAfter                      string // see Sleep
@@ -60,6 +62,13 @@ func (p *Process) ValueCache() int64 {
 	return mb << 20
 }
 
+// AnswerBudget is the bound of the memory for answers in flight, in bytes; 0: none. It is of a node's Process that
+// Resolve has checked.
+func (p *Process) AnswerBudget() int64 {
+	mb, _ := strconv.ParseInt(p.AnswerBudgetMB, 10, 64)
+	return mb << 20
+}
+
 // Sleep is how long nobody is connected to a node before it stops; 0: it never does. It is of a Process that Resolve has
 // checked.
 func (p *Process) Sleep() time.Duration {
@@ -67,7 +76,7 @@ func (p *Process) Sleep() time.Duration {
 	return d
 }
 
-const maxValueCacheMB = 1 << 20
+const maxMemoryMB = 1 << 20
 
 var (
 	logLevels  = []string{"trace", "debug", "info", "warn", "error"}
@@ -159,6 +168,16 @@ func (r *resolver) cluster() {
 	r.process.Cluster = c
 }
 
+// checkMemory checks a setting in MiB, and gives it its default if it is empty.
+func (r *resolver) checkMemory(flag string, value *string, defaultBytes int64) {
+	if *value == "" {
+		*value = strconv.FormatInt(min(defaultBytes>>20, maxMemoryMB), 10)
+	}
+	if mb, err := strconv.ParseInt(*value, 10, 64); err != nil || mb < 0 || mb > maxMemoryMB {
+		r.add(flag, "must be a number from 0 (no bound) to %d (got %q)", maxMemoryMB, *value)
+	}
+}
+
 func (r *resolver) checkNames() {
 	p := r.process
 	if !r.bad["node-id"] && p.NodeID != "" {
@@ -172,8 +191,10 @@ func (r *resolver) checkNames() {
 	if !slices.Contains(logFormats, p.LogFormat) {
 		r.add("log-format", "must be one of %v (got %q)", logFormats, p.LogFormat)
 	}
-	if mb, err := strconv.ParseInt(p.ValueCacheMB, 10, 64); r.program&NodeProgram != 0 && (err != nil || mb < 0 || mb > maxValueCacheMB) {
-		r.add("value-cache-mb", "must be a number from 0 (no bound) to %d (got %q)", maxValueCacheMB, p.ValueCacheMB)
+	if r.program&NodeProgram != 0 {
+		available := memory.Available()
+		r.checkMemory("value-cache-mb", &p.ValueCacheMB, available.ValueCache())
+		r.checkMemory("answer-budget-mb", &p.AnswerBudgetMB, available.AnswerBudget())
 	}
 	if d, err := time.ParseDuration(p.SleepAfter); r.program&NodeProgram != 0 && (err != nil || d != 0 && d < time.Second) {
 		r.add("sleep-after", "must be a duration of at least 1s, such as 15m, or 0 for never (got %q)", p.SleepAfter)

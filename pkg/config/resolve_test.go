@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/memory"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
@@ -72,8 +73,11 @@ func TestResolveNode(t *testing.T) {
 			t.Errorf("%s is %q, want %q", what, v[0], v[1])
 		}
 	}
-	if got := p.ValueCache(); got != 12<<20 {
+	if got := p.ValueCache(); got != memory.Available().ValueCache() {
 		t.Errorf("%d bytes for values", got)
+	}
+	if got := p.AnswerBudget(); got != memory.Available().AnswerBudget() {
+		t.Errorf("%d bytes for answers", got)
 	}
 	if l := p.NewLogger("netsy", io.Discard); !l.IsInfo() || l.IsDebug() {
 		t.Error("the logger has another level")
@@ -136,6 +140,7 @@ func TestResolveRefuses(t *testing.T) {
 		{[]string{"advertise-client", "h:0"}, "NETSY_ADVERTISE_CLIENT (--advertise-client)", "from 1 to 65535"},
 		{[]string{"advertise-client", "https://h:2378"}, "NETSY_ADVERTISE_CLIENT (--advertise-client)", "without a scheme"},
 		{[]string{"advertise-client", "h/x:1"}, "NETSY_ADVERTISE_CLIENT (--advertise-client)", "plain host name"},
+		{[]string{"answer-budget-mb", "1G"}, "NETSY_ANSWER_BUDGET_MB (--answer-budget-mb)", `got "1G"`},
 		{[]string{"value-cache-mb", "-1"}, "NETSY_VALUE_CACHE_MB (--value-cache-mb)", "from 0 (no bound)"},
 		{[]string{"value-cache-mb", "16MiB"}, "NETSY_VALUE_CACHE_MB (--value-cache-mb)", `got "16MiB"`},
 		{[]string{"value-cache-mb", "1048577"}, "NETSY_VALUE_CACHE_MB (--value-cache-mb)", "to 1048576"},

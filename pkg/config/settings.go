@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/memory"
 )
 
 // Program is one of Netsy's servers, as a bit of a set.
@@ -67,8 +68,8 @@ func canonicalAddress(v string) string {
 
 func (s *setting) label() string { return s.env + " (--" + s.flag + ")" }
 
-// DefaultValueCacheMB holds what a small cluster has, and what a large one writes and reads most.
-const DefaultValueCacheMB = 12
+// DefaultValueCacheMB is the least that the value cache gets by default. With more memory it gets more.
+const DefaultValueCacheMB = memory.MinValueCache >> 20
 
 // settings lists them all, in the order of the reference.
 var settings = slices.Concat(processSettings, backupSettings, encryptionSettings, listenerSettings)
@@ -82,8 +83,10 @@ var processSettings = []setting{
 		doc: "This process's name, as in its certificate: lowercase letters, digits, single hyphens, at most 32. A node keeps it for ever. A compactor's is for people only."},
 	{flag: "data-dir", env: "NETSY_DATA_DIR", def: "/var/lib/netsy", programs: NodeProgram, at: func(p *Process) *string { return &p.DataDir },
 		doc: "The node's copy of the data, for one process at a time. It may be lost."},
-	{flag: "value-cache-mb", env: "NETSY_VALUE_CACHE_MB", def: strconv.Itoa(DefaultValueCacheMB), programs: NodeProgram, at: func(p *Process) *string { return &p.ValueCacheMB },
-		doc: "MiB of memory for values of live keys, up to 1048576, or 0 for no limit; the process may take twice as much. Other values are read from disk."},
+	{flag: "value-cache-mb", env: "NETSY_VALUE_CACHE_MB", defText: "1/16 of the memory", programs: NodeProgram, at: func(p *Process) *string { return &p.ValueCacheMB },
+		doc: "MiB of memory for values of live keys, up to 1048576, or 0 for no limit; the process may take twice as much. Other values are read from disk. The default follows the lowest of the machine's memory, the container's limit and GOMEMLIMIT."},
+	{flag: "answer-budget-mb", env: "NETSY_ANSWER_BUDGET_MB", defText: "1/8 of the memory", programs: NodeProgram, at: func(p *Process) *string { return &p.AnswerBudgetMB },
+		doc: "MiB of memory for large answers that are being sent, up to 1048576, or 0 for no limit. Long lists get a quarter of it, and wait their turn beyond that."},
 	{flag: "bind-client", env: "NETSY_BIND_CLIENT", def: ":2378", programs: NodeProgram, at: func(p *Process) *string { return &p.BindClient },
 		canonical: canonicalAddress, doc: "Where etcd clients connect."},
 	{flag: "advertise-client", env: "NETSY_ADVERTISE_CLIENT", defText: "host name, port of NETSY_BIND_CLIENT", programs: NodeProgram, at: func(p *Process) *string { return &p.AdvertiseClient },

@@ -45,8 +45,9 @@ type Options struct {
 	// next higher one. A node whose port is taken uses any free port. 0 means no health ports.
 	HealthPort int
 
-	// ValueCache limits each node's memory for cached values, in bytes. 0 means the node's default.
-	ValueCache int64
+	// ValueCache limits each node's memory for cached values, in bytes, and AnswerBudget its memory for large answers
+	// that are being sent. 0 means a node's default, for an equal share of the memory among MaxNodes.
+	ValueCache, AnswerBudget int64
 
 	// Quota limits the size of the Primary's data, in bytes. 0 means no limit.
 	Quota int64

@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/netsy-io/netsy/internal/base/memory"
 	"github.com/netsy-io/netsy/internal/base/version"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/peer"
@@ -103,10 +104,11 @@ func (c *Cluster) startNode(ctx context.Context, i int) (*member, error) {
 		return nil, errors.Join(err, clientPort.Close(), peerPort.Close())
 	}
 	m := &member{client: clientPort.Addr().String(), peer: peerPort.Addr().String(), stop: make(chan struct{}), stopped: make(chan struct{})}
+	available := memory.Available().Share(c.o.MaxNodes)
 	m.node, err = node.New(ctx, node.Options{
 		ClusterID: c.o.ClusterID, NodeID: id, Version: version.String(),
-		DataDir: filepath.Join(c.o.Dir, id), ValueCache: cmp.Or(c.o.ValueCache, config.DefaultValueCacheMB<<20),
-		Store: keyed.store, Reach: &measures.Reach,
+		DataDir: filepath.Join(c.o.Dir, id), Store: keyed.store, Reach: &measures.Reach,
+		ValueCache: cmp.Or(c.o.ValueCache, available.ValueCache()), AnswerBudget: cmp.Or(c.o.AnswerBudget, available.AnswerBudget()),
 		Client: clientPort, Peer: peerPort,
 		AdvertiseClient: []string{"https://" + m.client}, AdvertisePeer: []string{"https://" + m.peer},
 		ClientServer: append(clientOpts, shared), ClientHTTP: clientHTTP.Serve, PeerServer: peerOpts,

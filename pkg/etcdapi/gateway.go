@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -82,6 +83,7 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	rt, ok := g.routes[strings.Replace(r.URL.Path, "/v3beta/", "/v3/", 1)] // the default of older clients
 	a := &jsonAnswer{w: w, route: rt, header: http.Header{}, cancel: cancel}
+	ctx = context.WithValue(ctx, gatewayKey{}, a)
 	if !ok {
 		a.fail(status.New(codes.NotFound, "Not Found"))
 		return
@@ -180,7 +182,12 @@ type jsonAnswer struct {
 	cancel context.CancelFunc
 
 	tooLarge bool // a message was beyond maxGatewayAnswer, which ends the call
+
+	share atomic.Pointer[share] // of the budget for answers; nil if the answer is small
 }
+
+// gatewayKey finds the *jsonAnswer in the context of a call that came through the gateway.
+type gatewayKey struct{}
 
 func (a *jsonAnswer) Header() http.Header { return a.header }
 func (a *jsonAnswer) WriteHeader(int)     {}
@@ -243,10 +250,23 @@ func (a *jsonAnswer) write(code int, field string, m proto.Message) error {
 		a.w.WriteHeader(code)
 		a.began = true
 	}
-	if _, err := a.w.Write(b); err != nil {
-		return err
+	return a.send(b)
+}
+
+// send writes b to the client, which must keep up if the answer has a share of the budget.
+func (a *jsonAnswer) send(b []byte) error {
+	control, pace := http.NewResponseController(a.w), new(pace)
+	if s := a.share.Swap(nil); s != nil {
+		pace = s.watch(func() { _ = control.SetWriteDeadline(time.Now()) }) // if that fails, the write has ended
+		defer pace.stop()
 	}
-	return http.NewResponseController(a.w).Flush()
+	for part := range slices.Chunk(b, progressBytes) {
+		if _, err := a.w.Write(part); err != nil {
+			return err
+		}
+		pace.written.Add(int64(len(part)))
+	}
+	return control.Flush()
 }
 
 // status returns how the call ended.

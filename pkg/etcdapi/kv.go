@@ -33,11 +33,18 @@ func (s *kvServer) Range(ctx context.Context, req *pb.RangeRequest) (*pb.RangeRe
 	if err := may(sn); err != nil {
 		return nil, err
 	}
-	resp, err := s.o.Backend.Store().Range(ctx, sn, req)
+	store := s.o.Backend.Store()
+	footprint, err := store.RangeFootprint(sn, req)
 	if err != nil {
 		return nil, toStatus(ctx, err)
 	}
-	if err := may(s.o.Backend.Store().Snapshot()); err != nil { // it may have been read from a later state
+	resp, err := readInBudget(ctx, s.budget, footprint, func(room int64) (*pb.RangeResponse, error) {
+		return store.RangeWithin(ctx, sn, req, room)
+	})
+	if err != nil {
+		return nil, toStatus(ctx, err)
+	}
+	if err := may(store.Snapshot()); err != nil { // it may have been read from a later state
 		return nil, err
 	}
 	s.fill(resp.Header)
@@ -99,7 +106,7 @@ func (s *kvServer) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse
 	if mvcc.ReadOnly(req) {
 		return s.readOnlyTxn(ctx, req)
 	}
-	resp, err := propose(ctx, s.Server, func(ctx context.Context, p Primary) (*pb.TxnResponse, error) { return p.Txn(ctx, req) })
+	resp, err := writeInBudget(ctx, s.Server, req, (*mvcc.Store).TxnFootprint, Primary.Txn)
 	if err != nil {
 		return nil, toStatus(ctx, err)
 	}
@@ -120,11 +127,17 @@ func (s *kvServer) readOnlyTxn(ctx context.Context, req *pb.TxnRequest) (*pb.Txn
 	if err := accessTo(sn, caller).Txn(req, nil); err != nil { // only puts need to know the leases
 		return nil, err
 	}
-	bounded, cancel := context.WithTimeout(ctx, s.o.RequestTimeout)
-	defer cancel()
-	resp, err := store.Txn(bounded, sn, req)
+	resp, err := readInBudget(ctx, s.budget, store.TxnFootprint(sn, req), func(room int64) (*pb.TxnResponse, error) {
+		bounded, cancel := context.WithTimeout(ctx, s.o.RequestTimeout)
+		defer cancel()
+		resp, err := store.TxnWithin(bounded, sn, req, room)
+		if err != nil {
+			return nil, cmp.Or(bounded.Err(), err)
+		}
+		return resp, nil
+	})
 	if err != nil {
-		return nil, toStatus(ctx, cmp.Or(bounded.Err(), err))
+		return nil, toStatus(ctx, err)
 	}
 	if resp.Header.Revision != int64(sn.Revision()) { // it was read from a later state
 		if err := accessTo(store.Snapshot(), caller).Txn(req, nil); err != nil {
@@ -146,7 +159,7 @@ func (s *kvServer) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse
 	if err := checkPut(req); err != nil {
 		return nil, err
 	}
-	resp, err := propose(ctx, s.Server, func(ctx context.Context, p Primary) (*pb.PutResponse, error) { return p.Put(ctx, req) })
+	resp, err := writeInBudget(ctx, s.Server, req, (*mvcc.Store).PutFootprint, Primary.Put)
 	if err != nil {
 		return nil, toStatus(ctx, err)
 	}
@@ -165,7 +178,7 @@ func (s *kvServer) DeleteRange(ctx context.Context, req *pb.DeleteRangeRequest) 
 	if err := checkDelete(req); err != nil {
 		return nil, err
 	}
-	resp, err := propose(ctx, s.Server, func(ctx context.Context, p Primary) (*pb.DeleteRangeResponse, error) { return p.DeleteRange(ctx, req) })
+	resp, err := writeInBudget(ctx, s.Server, req, (*mvcc.Store).DeleteFootprint, Primary.DeleteRange)
 	if err != nil {
 		return nil, toStatus(ctx, err)
 	}

@@ -77,20 +77,25 @@ func proposalFailed(err error) bool {
 	return errors.Is(err, primary.ErrQueueFull) || status.Code(toStatus(context.Background(), err)) == codes.Unavailable
 }
 
-// CountBytes makes the messages of a gRPC server count in the metrics of s. It must come after GRPCOptions.
+// CountBytes makes the messages of a gRPC server count in the metrics of s, and in its budget for answers. It must come
+// after GRPCOptions.
 func (s *Server) CountBytes() grpc.ServerOption {
-	return grpc.ForceServerCodecV2(countingCodec{newCodec(s.o.Limits), s.metrics})
+	return grpc.ForceServerCodecV2(countingCodec{newCodec(s.o.Limits), s.metrics, s.budget})
 }
 
 type countingCodec struct {
 	codec
 	metrics *metrics
+	budget  *budget
 }
 
 func (c countingCodec) Marshal(v any) (mem.BufferSlice, error) {
 	data, err := c.codec.Marshal(v)
 	c.metrics.sent.Add(float64(data.Len()))
-	return data, err
+	if err != nil {
+		return nil, err
+	}
+	return c.budget.track(v, data), nil
 }
 
 func (c countingCodec) Unmarshal(data mem.BufferSlice, v any) error {

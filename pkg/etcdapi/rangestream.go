@@ -5,6 +5,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
 )
 
 // RangeStream answers a read in parts. A slow client holds up only its own stream.
@@ -21,14 +23,28 @@ func (s *kvServer) RangeStream(req *pb.RangeRequest, g grpc.ServerStream) error 
 	if err := may(sn); err != nil {
 		return err
 	}
-	return toStatus(ctx, s.o.Backend.Store().RangeStream(ctx, sn, req, func(part *pb.RangeResponse) error {
-		if err := may(s.o.Backend.Store().Snapshot()); err != nil {
+	store := s.o.Backend.Store()
+	next, err := s.budget.streams.reserve(ctx, store.StreamFootprint(sn, req)) // for the part that is read next
+	if err != nil {
+		return toStatus(ctx, err)
+	}
+	defer func() { next.release() }()
+	return toStatus(ctx, store.RangeStream(ctx, sn, req, func(part *pb.RangeResponse) (err error) {
+		if err := may(store.Snapshot()); err != nil {
 			return err
 		}
-		if part.Header != nil {
+		last := part.Header != nil
+		if last {
 			s.fill(part.Header)
 		}
-		return g.SendMsg(partOf(part))
+		msg := partOf(part)
+		next.keepUntilSent(ctx, msg)
+		next = nil
+		if err := g.SendMsg(msg); err != nil || last {
+			return err
+		}
+		next, err = s.budget.streams.reserve(ctx, mvcc.PartFootprint)
+		return err
 	}))
 }
 

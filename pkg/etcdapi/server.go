@@ -106,6 +106,10 @@ type Options struct {
 	Limits Limits
 	Logins Logins
 
+	// AnswerBudget bounds the memory of large answers that have not been sent yet, in bytes. Requests wait for their
+	// share of it. 0: no bound. Answers count until they are written only on gRPC servers with the option CountBytes.
+	AnswerBudget int64
+
 	// Membership serves the calls that change the members. nil: they are not served.
 	Membership Membership
 
@@ -119,6 +123,7 @@ type Options struct {
 type Server struct {
 	o        Options
 	metrics  *metrics
+	budget   *budget
 	watch    *WatchServer
 	spooling chan struct{} // of capacity 1: full while a snapshot is being written
 
@@ -138,6 +143,7 @@ func New(o Options) *Server {
 		o.Profile = ProfileKubernetes
 	}
 	s := &Server{o: o, metrics: newMetrics(o.Metrics), spooling: make(chan struct{}, 1)}
+	s.budget = newBudget(o.AnswerBudget, o.Metrics, o.Logger)
 	s.contenders = newContenders()
 	s.watch = NewWatchServer(WatchOptions{Hub: o.Backend.Hub, Leader: o.Backend.Leader(), Users: s.users, Logger: o.Logger})
 	return s

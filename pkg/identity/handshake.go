@@ -17,6 +17,8 @@ import (
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
+
+	"github.com/netsy-io/netsy/internal/base/connection"
 )
 
 // sharedProtocols are those of a port that serves HTTP beside gRPC, the preferred one first.
@@ -88,7 +90,7 @@ func (c *sharedCredentials) dispatch(conn net.Conn, isHTTP2 bool, secure *tls.Co
 		info = credentials.TLSInfo{State: state, CommonAuthInfo: credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity}}
 	}
 	if isHTTP2 {
-		return newHTTP2Conn(conn, state, c.http), info, nil
+		return connection.Wrap(newHTTP2Conn(conn, state, c.http)), info, nil
 	}
 	if err := c.http.give(conn, state); err != nil { // not for who the other end is: no refusal
 		c.refused.log.Debug("a connection for HTTP isn't taken", "peer", conn.RemoteAddr().String(), "error", err)

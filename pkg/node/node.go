@@ -110,7 +110,7 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	n.api = etcdapi.New(etcdapi.Options{
 		Metrics: n.o.Metrics, Meter: meter,
 		Backend: backend{n}, Profile: o.Profile, LikeEtcd: o.LikeEtcd, ClusterID: numericClusterID(o.ClusterID), Logger: n.log.Named("etcdapi"),
-		Limits: o.Limits, Logins: o.Logins, Membership: n.memberChanges(),
+		Limits: o.Limits, AnswerBudget: o.AnswerBudget, Logins: o.Logins, Membership: n.memberChanges(),
 	})
 	n.peers = peerapi.New(peerNode{n}, n.o.HeartbeatInterval)
 	n.registerMetrics()

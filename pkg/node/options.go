@@ -32,6 +32,7 @@ type Options struct {
 	Version           string // of the software, for nodes/{id}.json
 	DataDir           string
 	ValueCache        int64 // see mvcc.Options
+	AnswerBudget      int64 // see etcdapi.Options
 	Store             objectstore.Store
 	// Reach is what requests to Store, and others of this process, say of object storage; nil:
 	// nothing, so that the node notices an outage only by a term that ends for it.

@@ -117,7 +117,8 @@ nodes:
     # iam.gke.io/gcp-service-account: netsy-node@my-project.iam.gserviceaccount.com
     annotations: {}
   # NETSY_VALUE_CACHE_MB: memory for values, in MiB; the others are read from disk. 0: no bound.
-  valueCacheMB: 12
+  # null: a sixteenth of resources.limits.memory.
+  valueCacheMB: null
   # Run the electors within the nodes; then there is no Deployment of electors.
   withElector: false
   resources:

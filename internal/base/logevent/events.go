@@ -7,6 +7,10 @@ package logevent
 const (
 	// NodeServing: The node's ports are served.
 	NodeServing = "node_serving"
+	// MemoryChosen: A starting node names the sizes of its value cache and its budget for answers, and the memory that it may use.
+	MemoryChosen = "memory_chosen"
+	// SlowClientDropped: A client didn't read a large answer while other requests waited for the memory, and was disconnected.
+	SlowClientDropped = "slow_client_dropped"
 	// ListenerOpen: A client listener or a metrics listener was opened.
 	ListenerOpen = "listener_open"
 	// NodeStopping: The node stops, and hands over.

@@ -29,7 +29,17 @@ func defaultLimits() limits {
 
 // budget counts what one request reads. Each method is called before the work that it counts, and returns a
 // *limit.Error once the request has gone beyond a limit.
-type budget struct{ most, used limit.Reading }
+type budget struct {
+	most, used limit.Reading
+	room       int64 // bytes of values, and of the answer, beyond which the error is an *OutgrownError; 0: any number
+}
+
+func (b *budget) fit(bytes int64) error {
+	if b.room > 0 && bytes > b.room {
+		return &OutgrownError{bytes}
+	}
+	return nil
+}
 
 func (b *budget) visit(keys int64) error {
 	if b.used.Keys += keys; b.used.Keys <= b.most.Keys {
@@ -43,7 +53,7 @@ func (b *budget) visit(keys int64) error {
 
 func (b *budget) readValues(bytes int64) error {
 	if b.used.Values += bytes; b.used.Values <= b.most.Values {
-		return nil
+		return b.fit(b.used.Values)
 	}
 	return &limit.Error{
 		Cause:  fmt.Sprintf("it needs to read more than %d MiB of values", b.most.Values>>20),
@@ -53,7 +63,7 @@ func (b *budget) readValues(bytes int64) error {
 
 func (b *budget) answer(bytes int64) error {
 	if b.used.Answer += bytes; b.used.Answer <= b.most.Answer {
-		return nil
+		return b.fit(b.used.Answer)
 	}
 	return &limit.Error{
 		Cause:  fmt.Sprintf("its answer would have more than %d MiB", b.most.Answer>>20),

@@ -24,11 +24,17 @@ import (
 // exact, whatever the limit. Errors: ErrCompacted, ErrFutureRev, ErrUnsupported (unknown sort), ErrDisk,
 // ErrOvertaken, *limit.Error. What the answer points to is shared and must not be changed.
 func (s *Store) Range(ctx context.Context, sn *Snapshot, req *etcdserverpb.RangeRequest) (*etcdserverpb.RangeResponse, error) {
+	return s.RangeWithin(ctx, sn, req, 0)
+}
+
+// RangeWithin is Range for a caller that has set memory aside for the answer. It returns an *OutgrownError instead of
+// reading more than room bytes. A room of 0 is unlimited.
+func (s *Store) RangeWithin(ctx context.Context, sn *Snapshot, req *etcdserverpb.RangeRequest, room int64) (*etcdserverpb.RangeResponse, error) {
 	if err := checkSort(req); err != nil {
 		return nil, err
 	}
 	for {
-		resp, err := s.rangeOn(ctx, sn, req, &budget{most: s.limits.ranges})
+		resp, err := s.rangeOn(ctx, sn, req, &budget{most: s.limits.ranges, room: room})
 		at, present := record.Revision(req.Revision), req.Revision <= 0
 		if present {
 			at = sn.rev
@@ -175,15 +181,19 @@ func shape(req *etcdserverpb.RangeRequest, kvs []*mvccpb.KeyValue, total int64, 
 }
 
 func filter(req *etcdserverpb.RangeRequest, kvs []*mvccpb.KeyValue) []*mvccpb.KeyValue {
-	within := func(v, low, high int64) bool { return (low == 0 || v >= low) && (high == 0 || v <= high) }
 	kept := kvs[:0]
 	for _, kv := range kvs {
-		if within(kv.ModRevision, req.MinModRevision, req.MaxModRevision) &&
-			within(kv.CreateRevision, req.MinCreateRevision, req.MaxCreateRevision) {
+		if passes(req, kv.ModRevision, kv.CreateRevision) {
 			kept = append(kept, kv)
 		}
 	}
 	return kept
+}
+
+// passes reports whether a key with these revisions passes the filters of req.
+func passes(req *etcdserverpb.RangeRequest, modified, created int64) bool {
+	within := func(v, low, high int64) bool { return (low == 0 || v >= low) && (high == 0 || v <= high) }
+	return within(modified, req.MinModRevision, req.MaxModRevision) && within(created, req.MinCreateRevision, req.MaxCreateRevision)
 }
 
 func withoutValues(kvs []*mvccpb.KeyValue) []*mvccpb.KeyValue {
@@ -350,7 +360,7 @@ func (o *oldState) value(ctx context.Context, key []byte, rev record.Revision, f
 	if f.bare {
 		r.Value = nil
 	}
-	f.kvs = append(f.kvs, keyValue(r))
+	f.push(keyValue(r), int64(len(r.Value)))
 	if o.budget == nil {
 		return nil
 	}
@@ -372,7 +382,7 @@ func (o *oldState) record(ctx context.Context, key []byte, rev record.Revision) 
 // collect gives f the keys of the range in order; limit 0 means all.
 func (o *oldState) collect(ctx context.Context, keys keyRange, changed *changes, limit int, f *found) (err error) {
 	before := changed.existedFrom(keys.key)
-	full := func() bool { return limit != 0 && len(f.kvs) >= limit }
+	full := func() bool { return f.full(limit) }
 	// until adds what lived then, and was changed since, up to key.
 	until := func(more func(key string) bool) {
 		for len(before) > 0 && err == nil && !full() && more(before[0]) {

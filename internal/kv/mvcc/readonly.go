@@ -24,6 +24,11 @@ func ReadOnly(req *etcdserverpb.TxnRequest) bool {
 // Txn answers a read-only transaction on sn, as Range answers a range, and with the same errors. No write waits for it,
 // and it ends with ctx.
 func (s *Store) Txn(ctx context.Context, sn *Snapshot, req *etcdserverpb.TxnRequest) (*etcdserverpb.TxnResponse, error) {
+	return s.TxnWithin(ctx, sn, req, 0)
+}
+
+// TxnWithin is to Txn what RangeWithin is to Range.
+func (s *Store) TxnWithin(ctx context.Context, sn *Snapshot, req *etcdserverpb.TxnRequest, room int64) (*etcdserverpb.TxnResponse, error) {
 	if err := checkOperations(req); err != nil {
 		return nil, err
 	}
@@ -31,7 +36,7 @@ func (s *Store) Txn(ctx context.Context, sn *Snapshot, req *etcdserverpb.TxnRequ
 		return nil, unsupported("a snapshot can't be written to")
 	}
 	for {
-		resp, err := s.txnOn(ctx, sn, req)
+		resp, err := s.txnOn(ctx, sn, req, room)
 		if !errors.As(err, new(*missingError)) {
 			return resp, err
 		}
@@ -44,8 +49,8 @@ func (s *Store) Txn(ctx context.Context, sn *Snapshot, req *etcdserverpb.TxnRequ
 	}
 }
 
-func (s *Store) txnOn(ctx context.Context, sn *Snapshot, req *etcdserverpb.TxnRequest) (*etcdserverpb.TxnResponse, error) {
-	e := evaluation{ctx: ctx, state: readOnlyState{s, sn}, tree: sn.tree, budget: budget{most: s.limits.readOnlyTxns}}
+func (s *Store) txnOn(ctx context.Context, sn *Snapshot, req *etcdserverpb.TxnRequest, room int64) (*etcdserverpb.TxnResponse, error) {
+	e := evaluation{ctx: ctx, state: readOnlyState{s, sn}, tree: sn.tree, budget: budget{most: s.limits.readOnlyTxns, room: room}}
 	b, err := e.choose(req)
 	if err != nil {
 		return nil, err

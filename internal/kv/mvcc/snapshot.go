@@ -153,14 +153,19 @@ func find(t *tree, key []byte) *item {
 // collect returns the keys of r in order; limit 0 means all. It never walks further.
 func collect(t *tree, r keyRange, limit int, bare bool) found {
 	f := found{bare: bare}
+	f.collect(t, r, limit)
+	return f
+}
+
+// collect adds the keys of r in order, until f is full.
+func (f *found) collect(t *tree, r keyRange, limit int) {
 	t.Ascend(pivot(r.key), func(it *item) bool {
 		if r.past(it.key()) {
 			return false
 		}
 		f.add(it)
-		return limit == 0 || len(f.kvs) < limit
+		return !f.full(limit)
 	})
-	return f
 }
 
 // count is the number of keys in r, by rank, without walking them.

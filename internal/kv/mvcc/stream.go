@@ -3,7 +3,6 @@ package mvcc
 import (
 	"context"
 	"errors"
-	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,12 +16,18 @@ import (
 // streamBounds bound the memory of a stream.
 type streamBounds struct {
 	part int // bytes of a part, unless a single key is larger
-	read int // keys that are read at once
+	read int // keys of a part
 }
 
 // defaultBounds keep a part below the 4 MiB that gRPC's clients accept by default: the largest value has 1.5 MiB.
-// Values that memory lacks are bounded by number, since their size is known only once they are read.
-var defaultBounds = streamBounds{part: 1 << 20, read: valuesAtOnce}
+var defaultBounds = streamBounds{part: partBytes, read: partKeys}
+
+const (
+	partBytes = 1 << 20
+	partKeys  = 2048
+	// PartFootprint is the footprint of a full part of a RangeStream.
+	PartFootprint = partBytes + partKeys*keyFootprint
+)
 
 // RangeStream sends the answer to req in parts: each has the next keys, and the last one header, count and more,
 // too. All are of one revision, and merged they are what Range answers. send may block for as long as it
@@ -65,9 +70,7 @@ type stream struct {
 
 	at   record.Revision
 	from *atomic.Pointer[source] // it holds nil once compacted
-	part *etcdserverpb.RangeResponse
-	size int  // of the keys in part, in bytes
-	sent bool // a part has been sent
+	sent bool                    // a part has been sent
 }
 
 func (st *stream) run(ctx context.Context, sn *Snapshot) error {
@@ -76,32 +79,31 @@ func (st *stream) run(ctx context.Context, sn *Snapshot) error {
 		return err
 	}
 	last := etcdserverpb.RangeResponse{Header: &etcdserverpb.ResponseHeader{Revision: int64(sn.rev)}, Count: src.total}
-	left := int64(math.MaxInt64)
-	if st.req.Limit > 0 {
-		left, last.More = st.req.Limit, src.total > st.req.Limit
+	left := src.total
+	if st.req.Limit > 0 && st.req.Limit < left {
+		left, last.More = st.req.Limit, true
 	}
 	if last.More && src.changed == nil {
 		st.store.pin(src.base)
 	}
 	st.from = st.store.streams.add(src, st.at)
 	defer st.store.streams.remove(st.from)
-	st.part = &etcdserverpb.RangeResponse{}
+	// The count tells which part is the last, so that part always has keys: kube-apiserver fails if it says that there
+	// are more, and has none.
 	for key := st.req.Key; left > 0; {
-		n := int(min(left, int64(st.bounds.read)))
-		kvs, err := st.read(ctx, key, n)
+		kvs, err := st.read(ctx, key, int(min(left, int64(st.bounds.read))))
 		if err != nil {
 			return err
 		}
-		if err := st.add(kvs); err != nil {
-			return err
-		}
-		if len(kvs) < n {
+		if left -= int64(len(kvs)); left == 0 || len(kvs) == 0 {
+			last.Kvs = kvs
 			break
 		}
-		left -= int64(n)
-		key = append(slices.Clip(kvs[n-1].Key), 0)
+		key = append(slices.Clip(kvs[len(kvs)-1].Key), 0)
+		if err := st.emit(&etcdserverpb.RangeResponse{Kvs: kvs}); err != nil {
+			return err
+		}
 	}
-	last.Kvs = st.part.Kvs
 	return st.emit(&last)
 }
 
@@ -132,42 +134,29 @@ func (st *stream) open(ctx context.Context, sn *Snapshot) (*source, error) {
 	})
 }
 
-// read returns the next n keys, or what is left, from key on.
+// read returns the keys of the next part, from key on: at most n, and as many as fit.
 func (st *stream) read(ctx context.Context, key []byte, n int) ([]*mvccpb.KeyValue, error) {
 	src := st.from.Load()
 	if src == nil {
 		return nil, ErrCompacted
 	}
 	keys := newKeyRange(key, st.req.RangeEnd)
-	f := found{bare: st.req.KeysOnly}
+	f := found{bare: st.req.KeysOnly, most: int64(st.bounds.part)}
 	if src.changed == nil {
-		f = collect(src.base.tree, keys, n, f.bare)
+		f.collect(src.base.tree, keys, n)
 	} else if err := st.store.readOld(ctx, src.base, st.at, func(o *oldState) error {
 		return o.collect(ctx, keys, src.changed, n, &f)
 	}); err != nil {
 		return nil, err
 	}
+	kvs := f.kvs
+	if f.bytes > f.most && len(kvs) > 1 {
+		kvs = kvs[:len(kvs)-1] // it begins the next part
+	}
 	if st.req.KeysOnly {
-		return withoutValues(f.kvs), nil
+		return withoutValues(kvs), nil
 	}
-	return f.kvs, st.store.explain(ctx, st.at, st.store.fill(ctx, f, f.kvs))
-}
-
-// add appends keys to the part, and sends it when the next key doesn't fit. So the last part always has keys:
-// kube-apiserver fails if one says that there are more, and has none.
-func (st *stream) add(kvs []*mvccpb.KeyValue) error {
-	for _, kv := range kvs {
-		size := kv.Size()
-		if len(st.part.Kvs) > 0 && st.size+size > st.bounds.part {
-			if err := st.emit(st.part); err != nil {
-				return err
-			}
-			st.part, st.size = &etcdserverpb.RangeResponse{}, 0
-		}
-		st.part.Kvs = append(st.part.Kvs, kv)
-		st.size += size
-	}
-	return nil
+	return kvs, st.store.explain(ctx, st.at, st.store.fill(ctx, f, kvs))
 }
 
 func (st *stream) emit(part *etcdserverpb.RangeResponse) error {

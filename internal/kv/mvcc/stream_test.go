@@ -41,7 +41,7 @@ func (m *machine) streamOnce(t *rapid.T, req *etcdserverpb.RangeRequest, want *e
 	if !inKeyOrder(req) || filtered(req) {
 		wantErr = ErrUnsupported
 	}
-	bounds := streamBounds{part: rapid.IntRange(1, 100).Draw(t, "part"), read: rapid.IntRange(1, 4).Draw(t, "read")}
+	bounds := streamBounds{part: rapid.IntRange(1, 300).Draw(t, "part"), read: rapid.IntRange(1, 4).Draw(t, "read")}
 	var got merged
 	err := m.s.rangeStream(ctx, m.s.Snapshot(), req, bounds, got.add)
 	if !errors.Is(err, wantErr) || (err != nil) != (wantErr != nil) {
@@ -70,7 +70,7 @@ func (b *begun) putMany(t testing.TB, n, size int) {
 	b.commit(t, recs...)
 }
 
-// TestStreamIsBounded: no part is larger than it may be, and no value is read long before it is sent.
+// TestStreamIsBounded: no part is larger than it may be, and no value is read before its part is due.
 func TestStreamIsBounded(t *testing.T) {
 	const keys, size = 500, 50_000
 	b := beginBounded(t, noValues)
@@ -84,7 +84,7 @@ func TestStreamIsBounded(t *testing.T) {
 		if err := got.add(part); err != nil {
 			return err
 		}
-		if ahead := int(b.reads(t)-before) - len(got.Kvs); ahead > defaultBounds.read {
+		if ahead := int(b.reads(t)-before) - len(got.Kvs); ahead > 0 {
 			t.Errorf("%d values are read ahead", ahead)
 		}
 		return nil

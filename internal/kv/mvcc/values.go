@@ -14,6 +14,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/netsy-io/netsy/internal/kv/limit"
 )
 
 // found are the keys that an answer is made of. absent are those whose value is in SQLite
@@ -23,15 +25,32 @@ type found struct {
 	absent map[*mvccpb.KeyValue]*cached
 	bare   bool // values that memory lacks aren't wanted
 	keep   bool // those that are read come into the cache
+
+	bytes int64 // that kvs take in an answer
+	most  int64 // f is full once it has more bytes than this; 0: never
+}
+
+// full reports whether f has enough keys: limit of them, unless that is 0, or more bytes than f.most.
+func (f *found) full(limit int) bool {
+	return limit != 0 && len(f.kvs) >= limit || f.most != 0 && f.bytes > f.most
+}
+
+// push adds a key whose value has, or will have, the given size.
+func (f *found) push(kv *mvccpb.KeyValue, valueSize int64) {
+	if f.bare {
+		valueSize = 0
+	}
+	f.kvs = append(f.kvs, kv)
+	f.bytes += limit.KeyValueSize(int64(len(kv.Key)), valueSize)
 }
 
 func (f *found) add(it *item) {
 	if kv := it.inMemory(); kv != nil {
-		f.kvs = append(f.kvs, kv)
+		f.push(kv, it.valueSize())
 		return
 	}
 	c := &cached{kv: it.bare(), item: it}
-	f.kvs = append(f.kvs, &c.kv)
+	f.push(&c.kv, it.valueSize())
 	if f.bare {
 		return
 	}

@@ -13,6 +13,10 @@ import (
 // them is done within the lock.
 const ringRevisions = 1024
 
+// streamQueues bounds what the lagging watches of one stream read ahead of its client, in full queues of one watch.
+// Otherwise a stream with thousands of watches from the past would hold thousands of queues in memory.
+const streamQueues = 8
+
 // errChunkFull ends a read of history early; it is not a failure.
 var errChunkFull = errors.New("watch: chunk is full")
 
@@ -65,6 +69,9 @@ func (h *Hub) plan(w *watcher) (st step, ok bool) {
 		return st, false
 	case caughtUp(w.next, h.rev):
 		h.joinLocked(w)
+		return st, false
+	case s.pending > streamQueues*h.queued.bytes:
+		s.crowded = append(s.crowded, w) // the sender hands it back
 		return st, false
 	}
 	st = h.stepLocked(w.next)
@@ -180,7 +187,7 @@ func (h *Hub) finishLocked(w *watcher, st *step) {
 }
 
 // workQueue hands lagging watches to the workers in turn. It holds each watch at
-// most once, since a watch is either queued, with a worker, or parked; so it is
+// most once, since a watch is either queued, with a worker, parked or crowded; so it is
 // bounded by the watches.
 type workQueue struct {
 	mu     sync.Mutex // innermost

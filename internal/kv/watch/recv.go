@@ -121,6 +121,12 @@ func (s *Stream) sentEventsLocked(it item) {
 		w.parked = false
 		s.hub.work.add(w)
 	}
+	if s.pending -= it.batch.load.bytes; 2*s.pending <= streamQueues*s.hub.queued.bytes {
+		for _, w := range s.crowded {
+			s.hub.work.add(w)
+		}
+		s.crowded = nil
+	}
 }
 
 // respond makes the responses that say it.

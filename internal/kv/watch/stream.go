@@ -50,7 +50,9 @@ type Stream struct {
 	mu         sync.Mutex
 	watchers   map[int64]*watcher
 	queue      queue
-	broadcasts int // in queue
+	broadcasts int        // in queue
+	pending    int        // bytes of the events in queue
+	crowded    []*watcher // lagging watches that wait for pending to fall
 	nextID     int64
 	err        error // why done was closed
 }
@@ -310,6 +312,7 @@ func (s *Stream) pushLocked(it item) {
 // client gets fewer, larger responses.
 func (s *Stream) pushEventsLocked(w *watcher, b batch) {
 	w.pending = w.pending.plus(b.load)
+	s.pending += b.load.bytes
 	t := s.queue.tail()
 	if t == nil || t.kind != events || t.w != w || !fits(t.batch.load, b.load, s.hub.queued) {
 		s.pushLocked(item{kind: events, id: w.id, w: w, rev: b.last, batch: b})

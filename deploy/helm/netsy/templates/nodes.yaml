@@ -93,8 +93,10 @@ spec:
             - name: NETSY_ADVERTISE_CLIENT_URLS
               value: http://$(NETSY_NODE_ID).{{ include "netsy.nodesDomain" . }}:2379
             {{- end }}
+            {{- if not (kindIs "invalid" .Values.nodes.valueCacheMB) }}
             - name: NETSY_VALUE_CACHE_MB
               value: {{ .Values.nodes.valueCacheMB | int | quote }}
+            {{- end }}
             - name: NETSY_STATUS_PAGE
               value: {{ .Values.statusPage.enabled | quote }}
             {{- include "netsy.env" $args | nindent 12 }}

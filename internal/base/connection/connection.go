@@ -1,0 +1,50 @@
+// Package connection lets a gRPC handler reach the connection of its call, to close it or to learn that it was closed.
+// gRPC offers neither. It does tell a handler the connection's local address, so that address carries the connection.
+package connection
+
+import (
+	"context"
+	"net"
+
+	"google.golang.org/grpc/peer"
+)
+
+// A Conn is a server's connection that Of can find.
+type Conn struct {
+	net.Conn
+	open   context.Context
+	closed context.CancelFunc
+}
+
+// Wrap is for a server's transport credentials, which return the result from their handshake.
+func Wrap(c net.Conn) *Conn {
+	open, closed := context.WithCancel(context.Background())
+	return &Conn{Conn: c, open: open, closed: closed}
+}
+
+// Of returns the connection of the call that ctx belongs to, or nil if that connection was not wrapped.
+func Of(ctx context.Context) *Conn {
+	p, ok := peer.FromContext(ctx)
+	if !ok {
+		return nil
+	}
+	a, _ := p.LocalAddr.(addr)
+	return a.conn
+}
+
+type addr struct {
+	net.Addr
+	conn *Conn
+}
+
+// LocalAddr returns the local address, from which Of gets c.
+func (c *Conn) LocalAddr() net.Addr { return addr{c.Conn.LocalAddr(), c} }
+
+// Close closes the connection, which ends all its calls.
+func (c *Conn) Close() error {
+	c.closed()
+	return c.Conn.Close()
+}
+
+// AfterClose calls f once the connection is closed, as context.AfterFunc does for a context.
+func (c *Conn) AfterClose(f func()) (stop func() bool) { return context.AfterFunc(c.open, f) }

@@ -1,0 +1,59 @@
+// Package memory finds out how much memory the process may use, and derives a node's defaults from that. It only reads:
+// the limits of the process and of Go's runtime stay as they are.
+package memory
+
+import (
+	"math"
+	"runtime/debug"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+)
+
+// A Limit is how much memory a process may use.
+type Limit struct {
+	Bytes  int64  // 0: unknown
+	Source string // "machine", "cgroup", "GOMEMLIMIT" or "unknown"
+}
+
+// Available returns the lowest of the machine's memory, the limits of the process's cgroup and its parents (version 1
+// or 2), and GOMEMLIMIT.
+func Available() Limit {
+	machine, _ := memlimit.FromSystem()         // 0 after an error
+	cgroup, _ := memlimit.FromCgroup()          // 0 without a limit, without cgroups, and if their files are hidden
+	goLimit := uint64(debug.SetMemoryLimit(-1)) // a negative argument changes nothing
+	return lowest(machine, cgroup, goLimit)
+}
+
+// lowest ignores the values that stand for no limit: 0, and math.MaxInt64 or more.
+func lowest(machine, cgroup, goLimit uint64) Limit {
+	low := Limit{Source: "unknown"}
+	consider := func(bytes uint64, source string) {
+		if bytes > 0 && bytes < math.MaxInt64 && (low.Bytes == 0 || int64(bytes) < low.Bytes) {
+			low = Limit{int64(bytes), source}
+		}
+	}
+	consider(machine, "machine")
+	consider(cgroup, "cgroup")
+	consider(goLimit, "GOMEMLIMIT")
+	return low
+}
+
+// Share returns the limit of each of n nodes that run in one process.
+func (l Limit) Share(n int) Limit { return Limit{l.Bytes / int64(n), l.Source} }
+
+// The defaults are never below these.
+const (
+	MinValueCache   = 12 << 20
+	MinAnswerBudget = 32 << 20
+)
+
+// ValueCache returns the default size of the value cache, in whole MiB. Go's heap grows to twice its live data, so a
+// sixteenth costs an eighth of the memory. The rest is for the keys, and for the kernel's page cache, which holds the
+// other values at half the price.
+func (l Limit) ValueCache() int64 { return max(wholeMiB(l.Bytes/16), MinValueCache) }
+
+// AnswerBudget returns the default budget for answers in flight, in whole MiB. Lists get a quarter of it, and the
+// memory is taken only while they are being sent.
+func (l Limit) AnswerBudget() int64 { return max(wholeMiB(l.Bytes/8), MinAnswerBudget) }
+
+func wholeMiB(bytes int64) int64 { return bytes >> 20 << 20 }

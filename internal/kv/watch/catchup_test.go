@@ -1,0 +1,36 @@
+package watch
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+// Many watches from the past on one stream read little ahead of their client, and all of them get all events.
+func TestCatchUpOfManyWatchesIsBounded(t *testing.T) {
+	const watches, writes, queueBytes = 100, 10, 1000
+	inBubble(t, Options{RingEvents: 1, QueueBytes: queueBytes, CatchUpWorkers: 1}, func(r *rig) {
+		for range writes {
+			r.write("a", strings.Repeat("v", 200))
+		}
+		s := r.stream()
+		for range watches {
+			r.create(s, on("a", "", 2))
+		}
+		synctest.Wait()
+		queued := 0
+		for _, w := range s.watchers {
+			queued += w.pending.bytes
+		}
+		if queued > (streamQueues+1)*queueBytes {
+			t.Errorf("%d bytes are queued", queued)
+		}
+		for events := 0; events < watches*writes; {
+			resp, err := s.Recv(r.t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			events += len(resp.Events)
+		}
+	})
+}

@@ -1,0 +1,195 @@
+package etcdapi
+
+import (
+	"context"
+	"errors"
+	"math"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+	"golang.org/x/sync/semaphore"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/encoding"
+
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+)
+
+const (
+	// smallAnswer is the footprint up to which an answer is not counted, and so never waits. It is as much as gRPC
+	// buffers for any stream.
+	smallAnswer = 64 << 10
+	// pageAnswer is the footprint up to which a read counts as a page. kube-apiserver's pages of 500 objects fit.
+	pageAnswer = 8 << 20
+	// gatewayCopies is how many times an answer is in memory while the gateway translates it: the values, their
+	// encoding, the decoded message, and the JSON text in a buffer of twice its size.
+	gatewayCopies = 5
+)
+
+// budget bounds the memory of answers from before their values are read until they have been written. It has four equal
+// lanes, so that no kind of request waits behind another kind. DESIGN.md explains it.
+type budget struct {
+	pages, lists, streams, writes *lane
+
+	unsent  sync.Map // *share by message, from the handler until the codec encodes the message
+	log     hclog.Logger
+	dropped prometheus.Counter
+}
+
+// newBudget makes a budget of so many bytes. With 0, answers are counted and never wait.
+func newBudget(bytes int64, reg prometheus.Registerer, log hclog.Logger) *budget {
+	if bytes <= 0 {
+		bytes = math.MaxInt64
+	}
+	f := promauto.With(reg)
+	gauge := func(name, help string) *prometheus.GaugeVec {
+		return f.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, []string{"lane"})
+	}
+	inFlight := gauge("netsy_answers_in_flight_bytes", "Memory set aside for large answers that are being read or sent.")
+	waiting := gauge("netsy_answers_waiting", "Requests that wait for memory for their answer (NETSY_ANSWER_BUDGET_MB).")
+	waited := f.NewHistogramVec(prometheus.HistogramOpts{
+		Name: "netsy_answers_wait_seconds", Help: "Time that requests waited for memory for their answer, if they had to.",
+		Buckets: prometheus.ExponentialBuckets(0.001, 4, 10), // 1 ms to 4 minutes
+	}, []string{"lane"})
+	b := &budget{log: log, dropped: f.NewCounter(prometheus.CounterOpts{
+		Name: "netsy_answers_dropped_total", Help: "Answers whose client was disconnected because it read too slowly while others waited.",
+	})}
+	newLane := func(name string) *lane {
+		size := max(bytes/4, 1)
+		return &lane{
+			budget: b, size: size, free: semaphore.NewWeighted(size),
+			inFlight: inFlight.WithLabelValues(name), waiting: waiting.WithLabelValues(name), waited: waited.WithLabelValues(name),
+		}
+	}
+	b.pages, b.lists, b.streams, b.writes = newLane("pages"), newLane("lists"), newLane("streams"), newLane("writes")
+	return b
+}
+
+// A lane is a part of the budget. Its requests get their shares in the order in which they asked.
+type lane struct {
+	budget  *budget
+	size    int64
+	free    *semaphore.Weighted
+	waiters atomic.Int64
+
+	inFlight, waiting prometheus.Gauge
+	waited            prometheus.Observer
+}
+
+// A share is the part of a lane that one answer holds. A nil share is that of an answer that isn't counted.
+type share struct {
+	lane     *lane
+	bytes    int64
+	released atomic.Bool
+
+	// Set by keepUntilSent.
+	call     context.Context
+	notEnded func() bool // stops the release at the end of the call, and reports whether that was in time
+}
+
+// reserve waits until the lane has room for an answer, or ctx ends. An answer that is larger than the lane waits until
+// it has the lane to itself.
+func (l *lane) reserve(ctx context.Context, footprint int64) (*share, error) {
+	if footprint <= smallAnswer || !isKVCall(ctx) {
+		return nil, nil
+	}
+	if footprint > pageAnswer {
+		// gRPC would queue a compressed copy, and the budget could not tell when that is written.
+		_ = grpc.SetSendCompressor(ctx, encoding.Identity) // it fails only after the first message
+	}
+	if ctx.Value(gatewayKey{}) != nil {
+		footprint *= gatewayCopies
+	}
+	if n := min(footprint, l.size); !l.free.TryAcquire(n) {
+		if err := l.wait(ctx, n); err != nil {
+			return nil, err
+		}
+	}
+	l.inFlight.Add(float64(footprint))
+	return &share{lane: l, bytes: footprint}, nil
+}
+
+// isKVCall reports whether the answer goes to a client as it is. Locks, elections and probes read for themselves.
+func isKVCall(ctx context.Context) bool {
+	method, _ := grpc.Method(ctx)
+	return strings.HasPrefix(method, "/etcdserverpb.KV/")
+}
+
+func (l *lane) wait(ctx context.Context, n int64) error {
+	defer prometheus.NewTimer(l.waited).ObserveDuration()
+	l.waiters.Add(1)
+	defer l.waiters.Add(-1)
+	l.waiting.Inc()
+	defer l.waiting.Dec()
+	return l.free.Acquire(ctx, n)
+}
+
+// release gives the share back. Further calls do nothing.
+func (s *share) release() {
+	if s != nil && !s.released.Swap(true) {
+		s.lane.inFlight.Sub(float64(s.bytes))
+		s.lane.free.Release(min(s.bytes, s.lane.size))
+	}
+}
+
+// readInBudget calls read once the budget has room for its answer, and again with more room if that was too little.
+//
+// A linearizable read has got its snapshot before it waits. That snapshot was current at some moment during the call,
+// which is all that linearizability asks, however late the answer is.
+func readInBudget[Resp any](ctx context.Context, b *budget, footprint int64, read func(room int64) (*Resp, error)) (*Resp, error) {
+	for {
+		lane := b.pages
+		if footprint > pageAnswer {
+			lane = b.lists
+		}
+		share, err := lane.reserve(ctx, footprint)
+		if err != nil {
+			return nil, err
+		}
+		room := max(footprint, smallAnswer)
+		resp, err := read(room)
+		if err == nil {
+			share.keepUntilSent(ctx, resp)
+			return resp, nil
+		}
+		share.release()
+		outgrown, ok := errors.AsType[*mvcc.OutgrownError](err)
+		if !ok {
+			return nil, err
+		}
+		footprint = moreRoom(room, outgrown.Bytes)
+	}
+}
+
+// moreRoom returns the room for the next attempt of a read. The room grows fast, since the read may need much more than
+// it knows of. But a read that may still be a page stays out of the lane of the lists.
+func moreRoom(had, needed int64) int64 {
+	room := max(4*had, needed)
+	if needed <= pageAnswer {
+		return min(room, pageAnswer)
+	}
+	return room
+}
+
+// writeInBudget proposes a write once the budget has room for its answer. The write waits here, on the node that its
+// client called, so it holds up neither the sequencer nor the stream on which a replica forwards all writes.
+func writeInBudget[Req, Resp any](
+	ctx context.Context, s *Server, req *Req,
+	footprint func(*mvcc.Store, *mvcc.Snapshot, *Req) int64, write func(Primary, context.Context, *Req) (*Resp, error),
+) (*Resp, error) {
+	store := s.o.Backend.Store()
+	share, err := s.budget.writes.reserve(ctx, footprint(store, store.Snapshot(), req))
+	if err != nil {
+		return nil, err
+	}
+	resp, err := propose(ctx, s, func(ctx context.Context, p Primary) (*Resp, error) { return write(p, ctx, req) })
+	if err != nil {
+		share.release()
+		return nil, err
+	}
+	share.keepUntilSent(ctx, resp)
+	return resp, nil
+}

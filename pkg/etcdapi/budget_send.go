@@ -1,0 +1,178 @@
+package etcdapi
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc/mem"
+	"google.golang.org/grpc/peer"
+
+	"github.com/netsy-io/netsy/internal/base/connection"
+	"github.com/netsy-io/netsy/internal/base/logevent"
+)
+
+// gRPC queues a message of any size, and ends the call long before the message is written. The only sign of its progress
+// is that gRPC frees each buffer of the message once it has written that buffer. This file follows those signs.
+
+// keepUntilSent keeps the share until gRPC has written msg. If the call ends without sending msg, so does the share.
+func (s *share) keepUntilSent(ctx context.Context, msg any) {
+	if s == nil {
+		return
+	}
+	unsent := &s.lane.budget.unsent
+	s.call = ctx
+	unsent.Store(msg, s)
+	s.notEnded = context.AfterFunc(ctx, func() {
+		if unsent.CompareAndDelete(msg, s) {
+			s.release()
+		}
+	})
+}
+
+// track is called by the codec with each message and its encoding, and returns the buffers that gRPC is to send.
+func (b *budget) track(msg any, data mem.BufferSlice) mem.BufferSlice {
+	found, ok := b.unsent.LoadAndDelete(msg)
+	if !ok {
+		return data
+	}
+	s := found.(*share)
+	s.notEnded()
+	if answer, ok := s.call.Value(gatewayKey{}).(*jsonAnswer); ok {
+		answer.share.Store(s) // gRPC frees the buffers when the gateway has written the JSON, whose pace the gateway watches
+		return marked(data, func(int64) {}, s.release)
+	}
+	conn := connection.Of(s.call)
+	if conn == nil { // other credentials than Netsy's: a slow client can only be forgotten
+		pace := s.watch(s.release)
+		return marked(data, func(n int64) { pace.written.Add(n) }, func() { pace.stop(); s.release() })
+	}
+	pace := s.watch(func() { _ = conn.Close() }) // gRPC has no way to drop one queued message
+	end := func() { s.release(); pace.stop() }
+	stop := conn.AfterClose(end) // gRPC frees nothing then
+	return marked(data, func(n int64) { pace.written.Add(n) }, func() { stop(); end() })
+}
+
+// progressBytes is how often the progress of a message is noted.
+const progressBytes = 128 << 10
+
+// marked returns data with marks among its buffers. progress is called with the bytes that gRPC has freed since the last
+// call, and done when it has freed them all.
+func marked(data mem.BufferSlice, progress func(bytes int64), done func()) mem.BufferSlice {
+	out := make(mem.BufferSlice, 0, len(data)+data.Len()/progressBytes)
+	var unmarked int64
+	add := func(b mem.Buffer) {
+		if unmarked += int64(b.Len()); unmarked >= progressBytes {
+			bytes := unmarked
+			b, unmarked = newMark(b, func() { progress(bytes) }), 0
+		}
+		out = append(out, b)
+	}
+	for _, b := range data {
+		if b.Len() <= progressBytes {
+			add(b)
+			continue
+		}
+		for at := 0; at < b.Len(); at += progressBytes {
+			add(b.Slice(at, min(at+progressBytes, b.Len())))
+		}
+		b.Free() // the slices have references of their own
+	}
+	last := len(out) - 1 // every answer has a header, so there is a buffer
+	out[last] = newMark(out[last], done)
+	return out
+}
+
+// A mark is a buffer that calls a function when its last reference is freed.
+type mark struct {
+	mem.Buffer
+	refs  atomic.Int32
+	freed func()
+}
+
+func newMark(b mem.Buffer, freed func()) *mark {
+	m := &mark{Buffer: b, freed: freed}
+	m.refs.Store(1)
+	return m
+}
+
+func (m *mark) Ref() { m.refs.Add(1) }
+
+func (m *mark) Free() {
+	if m.refs.Add(-1) == 0 {
+		m.Buffer.Free()
+		m.freed()
+	}
+}
+
+// What is asked of a client while other requests wait for the memory of its answer.
+const (
+	stallTimeout = 5 * time.Second  // it must not pause for this long
+	minRate      = 1 << 20          // and must read this many bytes a second on average,
+	rateGrace    = 10 * time.Second // not counting this much time
+	paceInterval = time.Second      // between two checks
+)
+
+// tooSlow reports whether a client has lost its right to keep others waiting.
+func tooSlow(sending, stalled time.Duration, written int64) bool {
+	return stalled >= stallTimeout || float64(written) < (sending-rateGrace).Seconds()*minRate
+}
+
+// pace is the progress of one answer to its client.
+type pace struct {
+	written atomic.Int64
+
+	mu    sync.Mutex
+	timer *time.Timer // nil once stopped
+}
+
+// watch calls drop if the client is too slow while requests wait in the share's lane. As long as none waits, the client
+// may take its time.
+func (s *share) watch(drop func()) *pace {
+	var (
+		p             = new(pace)
+		began         = time.Now()
+		moved, before = began, int64(0)
+	)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.timer = time.AfterFunc(paceInterval, func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.timer == nil {
+			return
+		}
+		if written := p.written.Load(); written != before {
+			moved, before = time.Now(), written
+		}
+		if s.lane.waiters.Load() == 0 || !tooSlow(time.Since(began), time.Since(moved), before) {
+			p.timer.Reset(paceInterval)
+			return
+		}
+		s.reportDropped(time.Since(began), before)
+		drop()
+	})
+	return p
+}
+
+// stop ends the checks. Once it has returned, drop is neither running nor called any more.
+func (p *pace) stop() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.timer != nil {
+		p.timer.Stop()
+		p.timer = nil
+	}
+}
+
+func (s *share) reportDropped(after time.Duration, written int64) {
+	client := "unknown"
+	if p, ok := peer.FromContext(s.call); ok && p.Addr != nil {
+		client = p.Addr.String()
+	}
+	b := s.lane.budget
+	b.dropped.Inc()
+	b.log.Warn("disconnecting a client that doesn't read a large answer while others wait; have it list in pages, or raise NETSY_ANSWER_BUDGET_MB",
+		"event", logevent.SlowClientDropped, "client", client, "sent_bytes", written, "sending_for", after.Round(time.Second))
+}
