@@ -188,7 +188,7 @@ func TestLookingBack(t *testing.T) {
 	}
 	l.fails("--show-secrets", "get", "--raw", secret)
 	l.says(l.run("diff", "--since", "3d ago"), "2 created, 0 changed, 0 deleted between revision 1")
-	l.fails("nearest above is revision 1", "get", "--at", "3d ago", settings)
+	l.fails("is before the cluster began: you can go back as far as revision 1 (", "get", "--at", "3d ago", settings)
 
 	withCertificate := l.flags
 	l.flags = l.flags[:2]

@@ -147,10 +147,10 @@ func TestRestoreCommand(t *testing.T) {
 		t.Errorf("%v: %+v", err, r)
 	}
 	for says, args := range map[string][]string{
-		"the nearest below is none, the nearest above is revision 5":  {"--to-revision", "3", "--dry-run"},
-		"the nearest below is revision 17":                            {"--to-revision", "18", "--dry-run"},
-		"up to where":                                                 {"--dry-run"},
-		"give --to-revision or --to-time":                             {"--to-revision", "9", "--to-time", "2026-03-01T12:00:00Z", "--dry-run"},
+		"is too far back: you can go back as far as revision 5": {"--to-revision", "3", "--dry-run"},
+		"the newest moment that can be read is revision 17":     {"--to-revision", "18", "--dry-run"},
+		"up to where":                     {"--dry-run"},
+		"give --to-revision or --to-time": {"--to-revision", "9", "--to-time", "2026-03-01T12:00:00Z", "--dry-run"},
 		`2026-03-01T12:00:00+01:00, with its zone (got "2026-03-01")`: {"--to-time", "2026-03-01", "--dry-run"},
 		"at least 1":         {"--to-revision", "0", "--dry-run"},
 		"where to?":          {"--to-revision", "9"},

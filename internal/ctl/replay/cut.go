@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 
+	"github.com/netsy-io/netsy/internal/ctl/history"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -41,9 +42,9 @@ func (c *cut) take(r *record.Record) error {
 	var err *replayError
 	switch purged := c.replay.base.purged; {
 	case purged == 0 && c.last.Revision == 0:
-		err = noReplay("it begins beyond %v (%v)", c.target, c.next)
+		err = outOfReach("it begins beyond %v (%v)", c.target, c.next)
 	case r.Revision <= purged+1:
-		err = noReplay("its history is reduced up to revision %d, and what is left of that is already beyond %v (%v)", purged, c.target, c.next)
+		err = outOfReach("its history is reduced up to revision %d, and what is left of that is already beyond %v (%v)", purged, c.target, c.next)
 	default:
 		return nil
 	}
@@ -73,12 +74,14 @@ func (c *cut) check() *replayError {
 	open := !c.ended() && (c.target.Revision == 0 || c.last.Revision < c.target.Revision) // more may belong to the target
 	switch {
 	case c.last.Revision == 0 && w.stopped() == nil:
-		return noReplay("nothing is at or before %v", c.target)
+		return outOfReach("nothing is at or before %v", c.target)
 	case open && w.stopped() == nil && c.target.Revision > 0:
-		return noReplay("the log ends at revision %d", c.last.Revision)
+		return outOfReach("the log ends at revision %d", c.last.Revision)
 	case open && w.stopped() != nil, w.proven.Revision < c.needed():
 		why := cmp.Or(w.stopped(), errors.New("nothing proves what follows"))
-		return noReplay("what it leads to is proven only up to revision %d: %w", w.proven.Revision, why)
+		err := noReplay("what it leads to is proven only up to revision %d: %w", w.proven.Revision, why)
+		err.expected = w.proven.Revision < w.s.freed && (w.stopped() == nil || errors.Is(why, history.ErrGap)) // freed chunks
+		return err
 	}
 	return nil
 }

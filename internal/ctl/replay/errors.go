@@ -3,7 +3,7 @@ package replay
 import (
 	"errors"
 	"fmt"
-	"strings"
+	"time"
 )
 
 var (
@@ -16,25 +16,47 @@ var (
 	ErrMoving = errors.New("snapshots keep changing while they are read: try again, or while no compactor runs")
 )
 
-// maxTried keeps the message readable when a bucket has many snapshots.
-const maxTried = 4
+// maxFaults keeps the message readable when a bucket has many damaged snapshots.
+const maxFaults = 4
 
 // UnreachableError says what can be reached instead.
 type UnreachableError struct {
 	Target       Target
 	Below, Above *Point   // the nearest that can be; nil: none on that side
-	Tried        []string // each way that there might have been, and why it isn't one
+	Faults       []string // what was wrong on the way, such as a damaged object; history that has expired is no fault
 }
 
 func (e *UnreachableError) Error() string {
-	s := fmt.Sprintf("%v: %v; the nearest below is %v, the nearest above is %v", ErrUnreachable, e.Target, e.Below, e.Above)
-	if len(e.Tried) > 0 {
-		s += "; tried " + strings.Join(e.Tried[:min(len(e.Tried), maxTried)], "; ")
+	target := Target{Revision: e.Target.Revision, Time: e.Target.Time.Truncate(time.Second)}
+	var s string
+	switch {
+	case e.Below != nil && e.Above != nil:
+		s = fmt.Sprintf("the bucket no longer has %v: the nearest moments that it has are %s and %s; give one of these revisions",
+			target, e.Below.brief(), e.Above.brief())
+	case e.Above != nil && e.Above.Revision == 1:
+		s = fmt.Sprintf("%v is before the cluster began: you can go back as far as %s", target, e.Above.brief())
+	case e.Above != nil:
+		s = fmt.Sprintf("%v is too far back: you can go back as far as %s, or to a pin (netsyctl pin list)", target, e.Above.brief())
+	case e.Below != nil:
+		s = fmt.Sprintf("%v can't be reached: the newest moment that can be read is %s", target, e.Below.brief())
+	default:
+		s = fmt.Sprintf("%v can't be reached: the bucket has no history that can be read", target)
 	}
-	if more := len(e.Tried) - maxTried; more > 0 {
-		s += fmt.Sprintf("; and %d more", more)
+	for _, fault := range e.Faults[:min(len(e.Faults), maxFaults)] {
+		s += "\n  possible cause: " + fault
+	}
+	if more := len(e.Faults) - maxFaults; more > 0 {
+		s += fmt.Sprintf("\n  and %d more, which netsyctl verify lists", more)
 	}
 	return s
+}
+
+// brief returns the point as netsyctl's tables show it. Imported records have no time.
+func (p *Point) brief() string {
+	if p.Time.IsZero() {
+		return fmt.Sprintf("revision %d", p.Revision)
+	}
+	return fmt.Sprintf("revision %d (%s)", p.Revision, showTime(p.Time.Truncate(time.Second)))
 }
 
 func (e *UnreachableError) Unwrap() error { return ErrUnreachable }
@@ -44,6 +66,7 @@ type replayError struct {
 	err        error
 	tooNew     bool // the base begins after the target, and so does every later base
 	deadEnd    bool // the chunks after the base end too early, as they would after every earlier base
+	expected   bool // nothing is damaged: the target is outside what this base leads to
 	afterSince bool // the replay has reached the beginning of its span, but not the end
 }
 
@@ -52,4 +75,9 @@ func (e *replayError) Unwrap() error { return e.err }
 
 func noReplay(format string, args ...any) *replayError {
 	return &replayError{err: fmt.Errorf(format, args...)}
+}
+
+// outOfReach is noReplay for a target that a sound bucket doesn't have.
+func outOfReach(format string, args ...any) *replayError {
+	return &replayError{err: fmt.Errorf(format, args...), expected: true}
 }

@@ -125,15 +125,17 @@ func (s *search) read(ctx context.Context, since, to Target, v Visitor) (Result,
 		if failed.afterSince {
 			gap = err
 		}
-		s.tried = append(s.tried, fmt.Sprintf("from %v: %v", p, err))
+		if !failed.expected {
+			s.faults = append(s.faults, fmt.Sprintf("reading from %v: %v", p, err))
+		}
 	}
 	if gap != nil {
 		return Result{}, fmt.Errorf("%w between %v and %v, so choose a later moment: %w", ErrGap, since, to, gap)
 	}
 	if s.tailErr != nil {
-		s.tried = slices.Insert(s.tried, 0, fmt.Sprintf("asking the nodes for the writes that are not in the bucket yet: %v", s.tailErr))
+		s.faults = slices.Insert(s.faults, 0, fmt.Sprintf("asking the nodes for the writes that are not in the bucket yet: %v", s.tailErr))
 	}
-	return Result{}, &UnreachableError{Target: oldest, Tried: s.tried}
+	return Result{}, &UnreachableError{Target: oldest, Faults: s.faults}
 }
 
 // try reads from one base on. A *replayError means that another base may do better.

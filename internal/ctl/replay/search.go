@@ -34,7 +34,7 @@ type search struct {
 	points    []point         // the snapshots whose headers are intact, ascending
 	freed     record.Revision // slots at or below it may have been freed
 	times     *storeTimes
-	tried     []string
+	faults    []string
 	tailErr   error
 	deadEnd   record.Revision // the chunks after this base end before the target, so older bases are of no use
 
@@ -122,7 +122,7 @@ func look(ctx context.Context, src Source) (*search, error) {
 	}
 	for i, f := range files {
 		if errs[i] != nil {
-			s.tried = append(s.tried, errs[i].Error())
+			s.faults = append(s.faults, errs[i].Error())
 			continue
 		}
 		h, made := &headers[i], f.Modified
@@ -204,7 +204,7 @@ func (s *search) pinned(ctx context.Context, rev record.Revision) (points []poin
 		}
 		switch h, err := s.snapshots.At(p.Key).Header(ctx, rev); {
 		case objectlog.Damaged(err) || bucket.Gone(err):
-			s.tried = append(s.tried, err.Error())
+			s.faults = append(s.faults, err.Error())
 		case err != nil:
 			return nil, err
 		default:
