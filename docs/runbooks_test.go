@@ -21,10 +21,13 @@ var (
 	meddling = regexp.MustCompile(`\b(p?kill|killall|rm)\b|etcdctl\b.* (put|txn) |> */etc/|\bcp +\S*client\S*\.key +\S*node`)
 )
 
+// A guide has only what a person would type. Functions, and loops that wait, belong in the hidden steps of its test.
+var scripted = regexp.MustCompile(`^\w+\(\) *[{(]|\b(until|while) .*; *do\b|\bsleep \d|\|\| *(true|echo)\b|--retry\b`)
+
 func TestPagesAreSafeToPaste(t *testing.T) {
 	checked := 0
 	walk(t, os.DirFS("."), func(file, text string) {
-		if path.Ext(file) != ".md" || file == "guides/quick-start.md" {
+		if path.Ext(file) != ".md" {
 			return
 		}
 		runbook, inCommands := slices.Contains(runbooks, path.Base(file)), false
@@ -37,6 +40,12 @@ func TestPagesAreSafeToPaste(t *testing.T) {
 				continue
 			}
 			checked++
+			if path.Dir(file) == "guides" && scripted.MatchString(line) {
+				t.Errorf("%s:%d is a part of a script, not a command to type: %s", file, i+1, line)
+			}
+			if file == "guides/quick-start.md" {
+				continue
+			}
 			if destructive.MatchString(line) || runbook && meddling.MatchString(line) {
 				t.Errorf("%s:%d is not safe to paste: %s", file, i+1, line)
 			}

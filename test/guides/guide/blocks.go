@@ -1,6 +1,7 @@
 package guide
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -14,6 +15,9 @@ type block struct {
 	skip     string // why its commands are not run
 	text     string // ends with a newline, unless empty
 	source   string // the file of hidden steps that it is from; empty: the page
+
+	// How its commands are run: see the package's documentation.
+	on, each, background, status string
 }
 
 // commands reports whether the block is to be run.
@@ -70,11 +74,18 @@ func parseInfo(info string) (b block, err error) {
 		b.skip = ""
 		var word string
 		word, info, _ = strings.Cut(info, " ")
-		file, ok := strings.CutPrefix(word, "file=")
-		if !ok || file == "" || strings.ContainsAny(file, "'\"$") {
-			return b, fmt.Errorf("%q: want file=PATH or skip=REASON", word)
+		name, value, _ := strings.Cut(word, "=")
+		field := map[string]*string{"file": &b.file, "on": &b.on, "each": &b.each, "background": &b.background, "status": &b.status}[name]
+		if field == nil || value == "" || strings.ContainsAny(value, "'\"$") {
+			return b, fmt.Errorf("%q: want file=PATH, on=NAMES, each=NAMES, background=FILE, status=N or skip=REASON", word)
 		}
-		b.file = file
+		*field = value
+	}
+	if b.on+b.each+b.background+b.status != "" && !b.commands() {
+		return b, errors.New("on=, each=, background= and status= are for commands that are run")
+	}
+	if b.on != "" && b.each != "" {
+		return b, errors.New("give one of on= and each=")
 	}
 	if b.skip != "" && b.language != "sh" {
 		return b, fmt.Errorf("skip= is for commands, this is %s", b.language)

@@ -11,9 +11,18 @@
 // A block of another kind is for people only. ```console and ```bash are refused, so
 // that no commands escape by being called something else.
 //
-// People paste a page's commands, so those that cause the trouble which a page is about are not
-// in it. The page has a line <!-- test: NAME --> in their place, and the blocks that follow the
-// same line in the file Options.Hidden are run there.
+// Words after ```sh, which readers don't see, tell the test what the page tells its reader in a sentence:
+//
+//	on=node-1,node-2     run it on each machine in turn, by the test's shell function "on NAME COMMANDS"
+//	each=node-1,node-2   run it here, once for each name
+//	background=FILE      leave it running, as in another terminal, with its output in FILE
+//	status=3             it must end with this exit status
+//
+// With on= and each=, the commands are written for the first name, and each other name takes its place.
+//
+// A page has only what a person would type: no functions, no loops that wait, and no commands that cause
+// the trouble which the page is about. The page has a line <!-- test: NAME --> in their place, and the blocks
+// that follow the same line in the file Options.Hidden are run there.
 //
 // The shell has a network, a process tree and an /etc of its own (Linux namespaces),
 // so a page uses its real ports, host names and paths, whatever else runs on the

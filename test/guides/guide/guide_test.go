@@ -14,8 +14,11 @@ func TestParse(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []block{
-		{2, "sh", "", "", "echo a\n", ""}, {6, "text", "", "", "a\n  b\n", ""}, {10, "yaml", "/etc/x.yaml", "", "k: v\n", ""},
-		{13, "sh", "", "needs a cloud", "rm\n", ""}, {16, "mermaid", "", "", "x\n", ""},
+		{line: 2, language: "sh", text: "echo a\n"},
+		{line: 6, language: "text", text: "a\n  b\n"},
+		{line: 10, language: "yaml", file: "/etc/x.yaml", text: "k: v\n"},
+		{line: 13, language: "sh", skip: "needs a cloud", text: "rm\n"},
+		{line: 16, language: "mermaid", text: "x\n"},
 	}
 	if len(blocks) != len(want) {
 		t.Fatalf("got %d blocks, want %d", len(blocks), len(want))
@@ -25,7 +28,10 @@ func TestParse(t *testing.T) {
 			t.Errorf("block %d is %+v, want %+v", i, blocks[i], want[i])
 		}
 	}
-	for _, bad := range []string{"```console\n```", "```bash\n```", "```\n```", "```sh\nx", "```text skip=x\n```", "```sh fle=x\n```", "```sh file=\n```"} {
+	for _, bad := range []string{
+		"```console\n```", "```bash\n```", "```\n```", "```sh\nx", "```text skip=x\n```", "```sh fle=x\n```", "```sh file=\n```",
+		"```text on=a\n```", "```sh on=a each=b\n```", "```sh file=x status=1\n```",
+	} {
 		if _, err := parse(bad); err == nil {
 			t.Errorf("%q is accepted", bad)
 		}
@@ -76,6 +82,17 @@ func TestRun(t *testing.T) {
 	}
 }
 
+// The words after a fence say where and how its commands run.
+func TestWhereAndHow(t *testing.T) {
+	o := write(t, "```sh on=one,two\necho \"$MACHINE\" 'is one'\n```\n```text\none is one\ntwo is two\n```\n"+
+		"```sh each=one,two\nall+=one\n```\n```sh background=log\necho $all\n```\n```sh status=3\nwait; cat log; (exit 3)\n```\n```text\nonetwo\n```\n")
+	o.Before = `on() { MACHINE=$1 bash -c "$2"; }`
+	Run(t, o)
+	if got := Commands(t, o, "two"); !strings.Contains(got, "on one ") || strings.Contains(got, "two") {
+		t.Errorf("without the machine two, the commands are\n%s", got)
+	}
+}
+
 // Hidden steps run in the place of their marks, and neither is without the other.
 func TestHidden(t *testing.T) {
 	const one, two = "<!-- test: one -->\n", "<!-- test: two -->\n"
@@ -108,6 +125,8 @@ func TestFailures(t *testing.T) {
 		"a command in a pipe":        "```sh\nfalse | cat\n```\n",
 		"the shell ends early":       "```sh\nexit 0\n```\n",
 		"another output":             "```sh\necho b\n```\n```text\na\n```\n",
+		"another exit status":        "```sh status=3\n(exit 1)\n```\n",
+		"success, where it fails":    "```sh status=3\ntrue\n```\n",
 		"no commands":                "```text\n```\n",
 		"the last of several blocks": "```sh\ntrue\n```\n```sh\nfalse\n```\n",
 	} {

@@ -46,6 +46,21 @@ func Script(t *testing.T, path string) string {
 	return string(text)
 }
 
+// Commands returns the commands of o.Page and its hidden steps, for the Before of a page that continues from there.
+// What they print is not compared. Blocks with on= or each= leave out the machines named in without.
+func Commands(t *testing.T, o Options, without ...string) string {
+	t.Helper()
+	blocks, err := load(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var s strings.Builder
+	for _, b := range blocks {
+		s.WriteString(b.shell(without...))
+	}
+	return s.String()
+}
+
 // Host is a machine of a page. All of them are this one.
 type Host struct{ Name, IP string }
 

@@ -3,6 +3,7 @@ package guide
 import (
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -15,14 +16,47 @@ func script(o Options, blocks []block, mark string) string {
 	fmt.Fprintf(&s, "cd %q\n", o.Dir)
 	s.WriteString(o.Before + "\n")
 	for i, b := range blocks {
-		switch {
-		case b.file != "":
-			fmt.Fprintf(&s, "mkdir -p '%s'\ncat > '%s' <<'%s'\n%s%s\n", path.Dir(b.file), b.file, mark, b.text, mark)
-		case b.commands():
-			fmt.Fprintf(&s, "printf '\\n%%s\\n' '%s'\n%sprintf '\\n%%s\\n' '%s'\n", begin(mark, i), b.text, end(mark, i))
+		if b.commands() {
+			fmt.Fprintf(&s, "printf '\\n%%s\\n' '%s'\n%sprintf '\\n%%s\\n' '%s'\n", begin(mark, i), b.shell(), end(mark, i))
+		} else {
+			s.WriteString(b.shell())
 		}
 	}
 	s.WriteString(o.After + "\n")
+	return s.String()
+}
+
+// shell returns the commands that carry out a block, leaving out the machines named in without.
+func (b block) shell(without ...string) string {
+	if b.file != "" {
+		return fmt.Sprintf("mkdir -p '%s'\ncat > '%s' <<'%s'\n%s%s\n", path.Dir(b.file), b.file, mark, b.text, mark)
+	}
+	if !b.commands() {
+		return ""
+	}
+	text := b.text
+	if b.background != "" {
+		text = fmt.Sprintf("{\n%s} > '%s' 2>&1 < /dev/null &\n", text, b.background)
+	}
+	if b.status != "" {
+		text = fmt.Sprintf("__status=0\n{\n%s} || __status=$?\n", text) +
+			fmt.Sprintf("[ $__status = %s ] || { echo \"exit status $__status, want %[1]s\"; false; }\n", b.status)
+	}
+	if b.on == "" && b.each == "" {
+		return text
+	}
+	var s strings.Builder
+	names := strings.Split(b.on+b.each, ",")
+	for _, name := range names {
+		own := strings.ReplaceAll(text, names[0], name)
+		switch {
+		case slices.Contains(without, name):
+		case b.on != "":
+			fmt.Fprintf(&s, "on %s 'set -euo pipefail\n%s' < /dev/null\n", name, strings.ReplaceAll(own, "'", `'\''`))
+		default:
+			s.WriteString(own)
+		}
+	}
 	return s.String()
 }
 

@@ -23,6 +23,7 @@ func TestK3s(t *testing.T) {
 func TestMove(t *testing.T) {
 	guide.Run(t, guide.Options{
 		Page: root + "/docs/guides/move-k3s.md", Path: programs(t, "kine"), Hosts: hosts, Own: []string{"/var", "/run"},
+		Hidden: "move-hidden.md",
 		Before: guide.ThreeStoppedNodes + guide.Script(t, "apiserver.sh") + guide.Script(t, "move-before.sh"),
 		After:  "kubectl get secret moved -o yaml | cmp - moved.yaml\nkubectl delete secret moved", Timeout: 10 * time.Minute,
 	})

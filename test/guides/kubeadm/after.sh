@@ -1,6 +1,5 @@
 # What `kubeadm init` does, phase by phase, as far as that goes without a kubelet and a
 # container runtime; and a kube-apiserver with the flags that kubeadm gives it.
-cd - > /dev/null
 config=/etc/kubernetes/kubeadm-config.yaml
 trap 'echo "failed: $BASH_COMMAND"' ERR
 # await COMMAND: tries it for two minutes.

@@ -36,6 +36,7 @@ func TestMove(t *testing.T) {
 	guide.Run(t, guide.Options{
 		Page: root + "/docs/guides/move-kubeadm.md", Path: programs(t, "etcd"), Own: []string{"/var"},
 		Hosts:  guide.NetsyHosts("cp-1=10.0.0.21"),
+		Hidden: "move-hidden.md",
 		Before: guide.ThreeStoppedNodes + guide.Script(t, "move-before.sh"), After: guide.Script(t, "move-after.sh"), Timeout: 10 * time.Minute,
 	})
 }

@@ -1,6 +1,7 @@
 package machines
 
 import (
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,8 +14,8 @@ import (
 
 const pages = "../../../docs/guides/"
 
-// tools are built once for all guides, into a directory that main removes.
-var tools = sync.OnceValues(func() (string, error) {
+// labTools are built once for all guides, into a directory that main removes.
+var labTools = sync.OnceValues(func() (string, error) {
 	if dir := os.Getenv("LAB_TOOLS"); dir != "" {
 		return dir, nil // as tools.sh has made it
 	}
@@ -30,7 +31,13 @@ var tools = sync.OnceValues(func() (string, error) {
 
 var made string
 
+// sideBySide is how many guides run at once, unless -parallel says otherwise. They mostly wait.
+const sideBySide = "4"
+
 func TestMain(m *testing.M) {
+	if err := flag.Set("test.parallel", sideBySide); err != nil {
+		panic(err)
+	}
 	status := m.Run()
 	if made != "" {
 		_ = os.RemoveAll(made)
@@ -38,13 +45,14 @@ func TestMain(m *testing.M) {
 	os.Exit(status)
 }
 
-// world is what a page about machines finds.
+// world is what a page about machines finds. Each page has machines of its own, so the test runs in parallel.
 func world(t *testing.T, page string) guide.Options {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		t.Skip("only root can make machines of namespaces")
 	}
-	dir, err := tools()
+	t.Parallel()
+	dir, err := labTools()
 	if err != nil {
 		t.Fatalf("lab/tools.sh: %v", err)
 	}
@@ -63,12 +71,13 @@ func world(t *testing.T, page string) guide.Options {
 		hidden = "" // if the page needs it, guide.Run says so
 	}
 	return guide.Options{
-		Page: pages + page, Hidden: hidden, Env: []string{"LAB=" + lab, "LAB_TOOLS=" + dir}, Before: `. "$LAB/lab.sh"`, Timeout: limit,
+		Page: pages + page, Hidden: hidden, Timeout: limit,
+		Env: []string{"LAB=" + lab, "LAB_TOOLS=" + dir}, Before: `. "$LAB/lab.sh"` + "\n",
 	}
 }
 
-// run runs a page; GUIDES_OUTPUT is a directory for what was printed, to be shown in pages.
-func run(t *testing.T, o guide.Options) {
+// run runs a page, and returns what was printed. If GUIDES_OUTPUT names a directory, the text is also written there.
+func run(t *testing.T, o guide.Options) string {
 	t.Helper()
 	output := guide.Run(t, o)
 	if dir := os.Getenv("GUIDES_OUTPUT"); dir != "" {
@@ -76,4 +85,5 @@ func run(t *testing.T, o guide.Options) {
 			t.Error(err)
 		}
 	}
+	return output
 }

@@ -9,15 +9,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 const root = "../../../"
-
-func TestTroubleshooting(t *testing.T) {
-	o := world(t, "troubleshooting.md")
-	o.Before += `; . "$LAB/cluster.sh"`
-	run(t, o)
-}
 
 func read(t *testing.T, path string) string {
 	t.Helper()
@@ -26,6 +22,16 @@ func read(t *testing.T, path string) string {
 		t.Fatal(err)
 	}
 	return string(b)
+}
+
+// allPages returns the file names of the guides.
+func allPages(t *testing.T) []string {
+	t.Helper()
+	names, err := fs.Glob(os.DirFS(pages), "*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return names
 }
 
 // TestEveryAlertHasASection: a runbook link leads somewhere, and no section is of an alert that is gone.
@@ -103,7 +109,7 @@ func TestQuotedErrorsExist(t *testing.T) {
 // TestMetricsExist: the pages name metrics that there are.
 func TestMetricsExist(t *testing.T) {
 	metrics := read(t, root+"docs/metrics.md")
-	for _, page := range []string{"troubleshooting.md", "sizing.md", "backup-restore.md", "upgrade.md", "three-vms.md"} {
+	for _, page := range allPages(t) {
 		for _, name := range regexp.MustCompile(`\bnetsy_[a-z_]+`).FindAllString(read(t, pages+page), -1) {
 			name = strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(name, "_sum"), "_count"), "_bucket")
 			if !strings.Contains(metrics, "`"+name+"`") && !strings.Contains(metrics, "`"+name+"{") {
@@ -115,12 +121,7 @@ func TestMetricsExist(t *testing.T) {
 
 // TestCommandsExist: every netsyctl command of the pages, also within a sentence, is one, with the flags that are given.
 func TestCommandsExist(t *testing.T) {
-	bin := filepath.Join(t.TempDir(), "netsyctl")
-	build := exec.CommandContext(t.Context(), "go", "build", "-p", "2", "-o", bin, "./cmd/netsyctl")
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	bin := tools.Path(t, "netsyctl")
 	helps := map[string]string{}
 	help := func(words []string) string {
 		key := strings.Join(words, " ")
@@ -135,8 +136,8 @@ func TestCommandsExist(t *testing.T) {
 	}
 	command := regexp.MustCompile("netsyctl ([a-z]+(?: [a-z]+)*)((?: +[^`|;&\n]+)?)")
 	found := 0
-	for _, page := range []string{"troubleshooting.md", "sizing.md", "backup-restore.md", "upgrade.md", "three-vms.md"} {
-		for _, code := range regexp.MustCompile("(?s)```sh\n.*?```|`[^`\n]+`").FindAllString(read(t, pages+page), -1) {
+	for _, page := range allPages(t) {
+		for _, code := range regexp.MustCompile("(?s)```sh[^\n]*\n.*?```|`[^`\n]+`").FindAllString(read(t, pages+page), -1) {
 			for _, m := range command.FindAllStringSubmatch(code, -1) {
 				var words []string
 				for _, w := range strings.Fields(m[1]) {

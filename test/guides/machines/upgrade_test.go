@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// earlier is the first release: what the cluster is upgraded from, and goes back to.
+// earlier is the oldest commit that is supported. The cluster is upgraded from it, and goes back to it.
 const earlier = "b69de550db27ec7cf02a6f0b4e511f59b40d9d74"
 
 func TestUpgrade(t *testing.T) {
 	o := world(t, "upgrade.md")
-	dir, err := tools()
+	dir, err := labTools()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,8 +29,7 @@ func TestUpgrade(t *testing.T) {
 			t.Fatalf("lab/old.sh: %v", err)
 		}
 	}
-	o.Env = append(o.Env, "PACKAGE="+old)
-	o.Before += `; . "$LAB/cluster.sh"`
+	o.Before += `cp "$LAB_TOOLS/netsy-old.deb" netsy.deb` + "\n" + install(t)
 	o.Timeout = max(o.Timeout, 15*time.Minute)
 	run(t, o)
 }

@@ -13,7 +13,8 @@ const root = "../../.."
 
 func TestQuickStart(t *testing.T) {
 	guide.Run(t, guide.Options{
-		Page: root + "/docs/guides/quick-start.md",
+		Page: root + "/docs/guides/quick-start.md", Hidden: "hidden.md",
+		Env:  []string{"AWS_EC2_METADATA_DISABLED=true"},
 		Path: guide.Programs(t, "versitygw", "etcdctl"),
 	})
 }

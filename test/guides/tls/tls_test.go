@@ -16,6 +16,7 @@ const root = "../../.."
 func TestTLS(t *testing.T) {
 	guide.Run(t, guide.Options{
 		Page: root + "/docs/guides/tls.md", Path: guide.Programs(t, "cert-manager-issue", "etcdctl"),
+		Hosts:  guide.NetsyHosts(),
 		Hidden: "hidden.md", Before: guide.Script(t, "before.sh"), After: guide.Script(t, "after.sh"),
 	})
 }

@@ -1,6 +1,6 @@
 # Machines for the guides, on one Linux machine: sourced by a shell of package guide, which has a
 # network, a process tree and mounts of its own, that shell becomes the administrator's machine, from
-# which node-1 to node-4 and s3.example.com are reached as in real life.
+# which node-1 to node-4 and an S3 server are reached as in real life.
 #
 # Each machine has a network, a host name, processes and a disk of its own: namespaces, and an
 # overlay of this machine's files. All of it ends with the shell. Only three programs are stand-ins: ssh
@@ -15,12 +15,20 @@ mount -t tmpfs tmpfs /run/lab
 mkdir /run/lab/bin
 install "$LAB/ssh" "$LAB/scp" "$LAB_TOOLS/etcdctl" "$LAB_TOOLS/fill" "$LAB_TOOLS/netsyctl" /run/lab/bin/
 export PATH=/run/lab/bin:$PATH
+# The pages use Amazon S3 and the machines' roles. These variables, which every process gets, stand in for both.
+cat > /run/lab/cloud.env <<END
+AWS_ENDPOINT_URL=http://10.0.0.9:7070
+AWS_REGION=us-east-1
+AWS_ACCESS_KEY_ID=lab
+AWS_SECRET_ACCESS_KEY=lab-secret
+AWS_EC2_METADATA_DISABLED=true
+END
+export $(cat /run/lab/cloud.env)
 ip link add lab type bridge
 ip addr add 10.0.0.100/24 dev lab
 ip link set lab up
 __hosts() {
   echo "127.0.0.1 localhost"
-  echo "10.0.0.9 s3.example.com"
   for n in 1 2 3 4; do echo "10.0.0.$n node-$n.example.com node-$n"; done
 }
 __hosts > /etc/hosts
@@ -55,7 +63,7 @@ for __n in 1 2 3 4; do __machine "node-$__n" "10.0.0.$__n"; done
 __machine s3 10.0.0.9
 install "$LAB_TOOLS/versitygw" "$LAB_TOOLS/netsyctl" "$__disks/s3/root/usr/local/bin/"
 ssh s3 'mkdir -p /srv/s3/netsy-prod; setsid versitygw --quiet --port :7070 --access lab --secret lab-secret --region us-east-1 posix /srv/s3 < /dev/null > /root/s3.log 2>&1 &'
-until curl -s -o /dev/null http://s3.example.com:7070/; do sleep 0.1; done
+until curl -s -o /dev/null "$AWS_ENDPOINT_URL"; do sleep 0.1; done
 
 # What the nodes say is what one wants to see when a page isn't true.
 __logs() {
@@ -67,4 +75,6 @@ __logs() {
 }
 trap __logs EXIT
 
-cp "$LAB_TOOLS"/*.deb .
+cp "$LAB_TOOLS/netsy.deb" .
+NODES="1 2 3"
+. "$LAB/helpers.sh"

@@ -5,6 +5,6 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../../../.."
 mkdir -p "$1"
 dir=$(cd "$1" && pwd)
 go -C test run ./internal/tools/get versitygw etcdctl fill | xargs install -t "$dir"
-VERSION=${VERSION:-1.1.0} deploy/packages/build.sh "$dir/dist" > /dev/null
+VERSION=${VERSION:-1.2.3} FORMATS=deb deploy/packages/build.sh "$dir/dist" > /dev/null
 install -m 0644 "$(ls -t "$dir"/dist/*.deb | head -n 1)" "$dir/netsy.deb"
 install "$dir/dist/linux-$(go env GOARCH)/netsyctl" "$dir/netsyctl"

@@ -1,0 +1,55 @@
+# What the hidden steps of the guides use, and what a reader does without typing it: waiting, and answering questions.
+# Sourced by lab.sh. NODES has the numbers of the cluster's machines.
+
+# on MACHINE COMMANDS runs a page's block that has on=.
+on() { ssh "$@"; }
+
+# one_at_a_time makes each later block with on= wait until its machine's node is ready and a voter, as the page says to.
+one_at_a_time() {
+  on() {
+    ssh "$@"
+    ready "${1#node-}"
+    await_json ".[] | select(.node_id == \"$1\") | .voter" nodes
+  }
+}
+
+# await_json CONDITION COMMAND... waits until the JSON of a netsyctl command meets a condition of jq.
+await_json() { until netsyctl "${@:2}" -o json 2> /dev/null | jq -e "$1" > /dev/null; do sleep 0.5; done; }
+
+ready() { until curl -fs -o /dev/null "node-$1:8080/readyz"; do sleep 0.3; done; }
+voters() { await_json ".durability.voters | length == $1" cluster show; }
+primary() { netsyctl cluster show -o json | jq -r .primary.node_id; }
+make_primary() { [ "$(primary)" = "$1" ] || netsyctl cluster transfer "$1"; }
+
+# settled waits until the nodes are ready, and they and no others are the voters.
+settled() {
+  local n
+  for n in $NODES; do ready "$n"; done
+  voters "$(wc -w <<< "$NODES")"
+  await_json 'all(.[]; .voter)' nodes
+}
+
+# crash N kills a node and keeps it down; lose N also deletes its data.
+crash() { ssh "node-$1" 'systemctl kill --signal=KILL netsy-node; systemctl stop netsy-node'; }
+lose() { crash "$1"; ssh "node-$1" rm -rf /var/lib/netsy; }
+
+stop_all() { local n; for n in $NODES; do ssh "node-$n" systemctl stop netsy-node; done; }
+start_all() { local n; for n in $NODES; do ssh "node-$n" systemctl start --no-block netsy-node; done; }
+
+# new_bucket NAME FILE makes a bucket, and a cluster file that names it.
+new_bucket() {
+  ssh s3 mkdir "/srv/s3/$1"
+  sed "s/netsy-prod/$1/" cluster.jsonc > "$2"
+}
+
+# netsyctl types the cluster's id if the command asks for it. EXAMPLES maps the examples in a page's commands, such as
+# a time, to the values that the test needs.
+declare -A EXAMPLES
+netsyctl() {
+  local arg args=()
+  for arg; do
+    [ -z "$arg" ] || arg=${EXAMPLES[$arg]:-$arg}
+    args+=("$arg")
+  done
+  command netsyctl "${args[@]}" <<< prod
+}
