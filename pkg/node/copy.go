@@ -3,6 +3,7 @@ package node
 import (
 	"io"
 
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
@@ -18,8 +19,12 @@ func (p peerNode) CopyRecords(stream pb.Peer_CopyRecordsServer) error {
 		return err
 	}
 	defer c.Close()
-	for done := false; !done; {
-		msg := &pb.CopyRecordsResponse{PurgedRevision: int64(c.Base())}
+	var keys []byte // so that the bucket that is made of the records is encrypted, too
+	if ring, err := keyring.Of(ctx, p.n.o.Store); err == nil {
+		keys = ring.Document().Bytes()
+	}
+	for done := false; !done; keys = nil {
+		msg := &pb.CopyRecordsResponse{PurgedRevision: int64(c.Base()), Keyring: keys}
 		for size := 0; size < copyMessageBytes; {
 			r, err := c.Next(ctx)
 			if done = err == io.EOF; done {

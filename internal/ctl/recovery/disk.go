@@ -24,7 +24,7 @@ type Disk struct {
 	NodeID          string
 	Promised        record.Epoch // the highest epoch that the node has heard of
 	Damage          string       // why the node had stopped trusting its file; empty: it had not
-	Keyring         []byte       // the node's copy of the keyring; empty: the cluster is not encrypted
+	Keyring         []byte       // the node's copy of the keyring; empty: the node has no master key
 }
 
 // ReadNode copies the disk of a running node, which need not be ready. temp is for the draft.
@@ -37,7 +37,10 @@ func ReadNode(ctx context.Context, client peerpb.PeerClient, temp string) (Disk,
 		return Disk{}, errNoRecords
 	}
 	disk := Disk{NodeID: state.GetNodeId(), Promised: record.Epoch(state.GetPromisedEpoch())}
-	disk.Draft, err = fill(temp, func(d *snapshot.Draft) (record.Revision, error) { return receive(ctx, client, d) })
+	disk.Draft, err = fill(temp, func(d *snapshot.Draft) (purged record.Revision, err error) {
+		purged, disk.Keyring, err = receive(ctx, client, d)
+		return purged, err
+	})
 	return disk, err
 }
 

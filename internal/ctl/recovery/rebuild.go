@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -124,8 +125,11 @@ func (r *Rebuilder) copySnapshot(ctx context.Context, from clusterview.Asked) (e
 		return err
 	}
 	defer func() { err = errors.Join(err, draft.Close()) }()
-	purged, err := receive(ctx, client, draft)
+	purged, keys, err := receive(ctx, client, draft)
 	if err != nil {
+		return err
+	}
+	if err := r.putKeyringBack(ctx, keys); err != nil {
 		return err
 	}
 	info, err := draft.Finish(datafile.Header{LeaderID: from.Registered.NodeID, CreatedAt: time.Now().UTC(), Purged: purged})
@@ -139,33 +143,47 @@ func (r *Rebuilder) copySnapshot(ctx context.Context, from clusterview.Asked) (e
 	return err
 }
 
-// receive writes a node's records into a draft, and returns up to where they are reduced to the state.
-func receive(ctx context.Context, client peerpb.PeerClient, draft *snapshot.Draft) (purged record.Revision, err error) {
+// putKeyringBack gives a bucket that has lost its keyring the node's, if the node has one. The snapshot would be plain
+// otherwise, unless a node happened to be faster.
+func (r *Rebuilder) putKeyringBack(ctx context.Context, document []byte) error {
+	if len(document) == 0 {
+		return nil
+	}
+	ring, err := keyring.OpenBytes(ctx, document, nil)
+	if err != nil {
+		return err
+	}
+	return ring.CopyTo(ctx, r.Store)
+}
+
+// receive writes a node's records into a draft. It returns up to where they are reduced to the state, and the node's
+// keyring if it has one.
+func receive(ctx context.Context, client peerpb.PeerClient, draft *snapshot.Draft) (purged record.Revision, keys []byte, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := client.CopyRecords(ctx, &peerpb.CopyRecordsRequest{})
 	if err != nil {
-		return 0, err
+		return 0, nil, err
 	}
 	for {
 		msg, err := stream.Recv()
 		if err == io.EOF {
-			return purged, nil
+			return purged, keys, nil
 		}
 		if status.Code(err) == codes.Unimplemented {
-			return 0, errors.New("its version can't hand out its records: upgrade it, keeping its data directory")
+			return 0, nil, errors.New("its version can't hand out its records: upgrade it, keeping its data directory")
 		}
 		if err != nil {
-			return 0, err
+			return 0, nil, err
 		}
-		purged = record.Revision(msg.PurgedRevision)
+		purged, keys = record.Revision(msg.PurgedRevision), append(keys, msg.Keyring...)
 		for _, b := range msg.Records {
 			rec, err := datafile.DecodeRecord(b)
 			if err == nil {
 				err = draft.Write(&rec)
 			}
 			if err != nil {
-				return 0, err
+				return 0, nil, err
 			}
 		}
 	}

@@ -649,6 +649,7 @@ type CopyRecordsResponse struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	PurgedRevision int64                  `protobuf:"varint,1,opt,name=purged_revision,json=purgedRevision,proto3" json:"purged_revision,omitempty"` // up to here the records are only the state
 	Records        [][]byte               `protobuf:"bytes,2,rep,name=records,proto3" json:"records,omitempty"`                                      // netsy.Record with its crc, in order
+	Keyring        []byte                 `protobuf:"bytes,3,opt,name=keyring,proto3" json:"keyring,omitempty"`                                      // keyring.json, in the first message of a whole disk; empty: the node has no master key
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -693,6 +694,13 @@ func (x *CopyRecordsResponse) GetPurgedRevision() int64 {
 func (x *CopyRecordsResponse) GetRecords() [][]byte {
 	if x != nil {
 		return x.Records
+	}
+	return nil
+}
+
+func (x *CopyRecordsResponse) GetKeyring() []byte {
+	if x != nil {
+		return x.Keyring
 	}
 	return nil
 }
@@ -3555,10 +3563,11 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\bmismatch\x18\x06 \x01(\tR\bmismatch\x12\x16\n" +
 	"\x06detail\x18\a \x01(\tR\x06detail\">\n" +
 	"\x12CopyRecordsRequest\x12(\n" +
-	"\x05after\x18\x01 \x01(\v2\x12.netsy.peer.v1.PosR\x05after\"X\n" +
+	"\x05after\x18\x01 \x01(\v2\x12.netsy.peer.v1.PosR\x05after\"r\n" +
 	"\x13CopyRecordsResponse\x12'\n" +
 	"\x0fpurged_revision\x18\x01 \x01(\x03R\x0epurgedRevision\x12\x18\n" +
-	"\arecords\x18\x02 \x03(\fR\arecords\"\x7f\n" +
+	"\arecords\x18\x02 \x03(\fR\arecords\x12\x18\n" +
+	"\akeyring\x18\x03 \x01(\fR\akeyring\"\x7f\n" +
 	"\x05Users\x12\x18\n" +
 	"\aenabled\x18\x01 \x01(\bR\aenabled\x12\x14\n" +
 	"\x05users\x18\x02 \x01(\x03R\x05users\x12\x14\n" +

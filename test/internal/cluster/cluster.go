@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -15,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/ctl/verify/verifytest"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/test/internal/proc"
@@ -39,6 +41,8 @@ type Cluster struct {
 
 	CA                      *identity.CA
 	ClientCerts, AdminCerts identity.Files
+
+	Key string // the master key of [Cluster.UseKey]
 
 	// CtlEnv adds to netsyctl's variables, or replaces them.
 	CtlEnv map[string]string
@@ -97,6 +101,10 @@ func New(t testing.TB, opts ...Option) *Cluster {
 	}
 	c.writeConfig(c.ConfigFile(), c.config)
 
+	if o.encrypted {
+		c.UseKey(c.NewKey("master.key"))
+	}
+
 	for i := range o.nodes {
 		c.Node(fmt.Sprint("node-", i+1))
 	}
@@ -112,7 +120,7 @@ func New(t testing.TB, opts ...Option) *Cluster {
 // verifyAtEnd checks the bucket after the processes that start from now on have been killed.
 func (c *Cluster) verifyAtEnd(b *Bucket) {
 	if !c.opts.unverified {
-		c.t.Cleanup(func() { verifytest.Sound(c.t, b.Open()) })
+		c.t.Cleanup(func() { verifytest.Sound(c.t, keyring.Visit(context.Background(), b.Open(), c.Key)) })
 	}
 }
 
@@ -124,6 +132,23 @@ func (c *Cluster) UseBucket(b *Bucket) {
 	c.Set("storage", b.Storage())
 	for _, m := range c.members {
 		m.bucketProxy = b.newProxy()
+	}
+}
+
+// NewKey makes a key file in the cluster's directory, and returns its path.
+func (c *Cluster) NewKey(name string) string {
+	c.t.Helper()
+	_, err := keyring.GenerateKeyFile(c.Path(name))
+	must(c.t, err)
+	return c.Path(name)
+}
+
+// UseKey gives a master key, a file or a KMS plugin's address, to netsyctl and to the members that start from now on.
+func (c *Cluster) UseKey(key string) {
+	const variable = "NETSY_ENCRYPTION_KEY"
+	c.Key, c.CtlEnv[variable], c.opts.env[variable] = key, key, key
+	for _, m := range c.members {
+		m.Env[variable] = key
 	}
 }
 

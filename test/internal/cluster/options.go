@@ -16,6 +16,7 @@ type options struct {
 	env                         map[string]string
 	proxies                     bool
 	bucketOnly                  bool
+	encrypted                   bool
 	unverified                  bool
 	certValidity                time.Duration
 }
@@ -79,6 +80,9 @@ func Env(name, value string) Option { return func(o *options) { o.env[name] = va
 // BucketOnly runs members and netsyctl with the bucket's URL instead of a cluster file and certificates. Because the
 // members share a machine, each is still told its id, ports and data directory. Clients connect in plain text.
 func BucketOnly() Option { return func(o *options) { o.bucketOnly = true } }
+
+// Encrypted calls [Cluster.UseKey] with a new key file.
+func Encrypted() Option { return func(o *options) { o.encrypted = true } }
 
 // Unverified is for tests that damage or remove the bucket: it need not be sound when the test ends.
 func Unverified() Option { return func(o *options) { o.unverified = true } }
