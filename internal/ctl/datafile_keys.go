@@ -75,13 +75,13 @@ func openKeyringFile(ctx context.Context, path, setting string) (*keyring.Ring, 
 	if err != nil {
 		return nil, err
 	}
-	master, err := keyring.ParseMaster(setting)
-	if err != nil {
-		return nil, err
-	}
+	master, unusable := keyring.ParseMaster(setting)
 	ring, err := keyring.OpenBytes(ctx, textfile.Decode(doc), master)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	if unusable != nil {
+		return nil, fmt.Errorf("%w; %w", unusable, &keyring.WrongKeyError{Needed: ring.Document().Masters})
 	}
 	return ring, nil
 }

@@ -92,8 +92,7 @@ func (e *KeyError) Error() string {
 	if e.Err == nil {
 		return fmt.Sprintf("the file is encrypted with data key %v, and no key was given", e.ID)
 	}
-	return fmt.Sprintf("the file needs data key %v: %v (if this history never had that key, the file is another "+
-		"history's, or its header was forged)", e.ID, e.Err)
+	return fmt.Sprintf("the file needs data key %v: %v", e.ID, e.Err)
 }
 
 // Unwrap returns ErrKey alone. The cause is about the keyring, and callers must not take its "not found" or "corrupt"

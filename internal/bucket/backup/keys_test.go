@@ -185,7 +185,7 @@ func TestCopyFollowsTheKeyring(t *testing.T) {
 func TestCopyThatSleptThroughItAll(t *testing.T) {
 	inKeyedWorld(t, func(w *keyedWorld) {
 		w.copyKilled()
-		before := w.end()
+		before := w.snapshots[len(w.snapshots)-1]
 		w.switchOn()
 		w.write()
 		w.rotate()

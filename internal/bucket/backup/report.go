@@ -9,6 +9,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -81,6 +82,12 @@ func End(ctx context.Context, st objectstore.Store) (*CopyEnd, error) {
 	switch {
 	case t.record != nil:
 		end.Written = t.record.CreatedAt
+	case t.slot > 0:
+		h, err := objectlog.ReadHeader(ctx, st, objectlog.ChunkKey(t.slot))
+		if err != nil {
+			return nil, err
+		}
+		end.Written = h.CreatedAt
 	case t.Revision > 0:
 		h, err := snapshotHeader(ctx, st, t.Revision)
 		if err != nil {

@@ -18,7 +18,7 @@ var errBroken = errors.New("the source's log can't be followed")
 type tip struct {
 	record.Pos
 	slot   record.Revision // of the last chunk; 0 if the log ends in a snapshot
-	record *record.Record  // a record of the last revision, without its value; nil if the log ends in a snapshot
+	record *record.Record  // a record of the last revision, without its value; nil after a snapshot, or without the key
 }
 
 func tipOf(c *bucket.Chunk) tip {

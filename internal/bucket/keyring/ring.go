@@ -180,7 +180,7 @@ func (r *Ring) Key(ctx context.Context, id datafile.KeyID) (*datafile.Key, error
 	case v.doc.DataKey(id) != nil:
 		return nil, fmt.Errorf("data key %s was retired: only an older version of %s has it", id, Key)
 	}
-	return nil, fmt.Errorf("%s has no data key %s: the file is another cluster's, or the keyring is older than the file", Key, id)
+	return nil, fmt.Errorf("%s has no data key %s: the file is forged or another cluster's, or the keyring is older than the file", Key, id)
 }
 
 // MAC authenticates msg with the active data key, or with the first one while encryption is pending.
