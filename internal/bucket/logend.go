@@ -2,12 +2,14 @@ package bucket
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"strings"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -58,6 +60,21 @@ func LastSlot(ctx context.Context, store objectstore.Store) (record.Revision, er
 	return lastKey(ctx, store, chunks, 0)
 }
 
+// FindEndToShow is FindEndAgain for a status, which must work without a master key. If the last file can't be decrypted,
+// the result is what its header says. That is not authenticated, so no decision may rest on it.
+func FindEndToShow(ctx context.Context, store objectstore.Store, before LogEnd) (LogEnd, error) {
+	end, err := FindEndAgain(ctx, store, before)
+	if !errors.Is(err, datafile.ErrKey) {
+		return end, err
+	}
+	h, headerErr := objectlog.ReadHeader(ctx, store, end.Key)
+	info, statErr := store.Stat(ctx, end.Key)
+	if headerErr != nil || statErr != nil || !h.Encrypted() {
+		return LogEnd{}, err
+	}
+	return LogEnd{Last: record.Pos{Epoch: h.Epoch, Revision: h.Last}, Key: end.Key, Written: info.Modified}, nil
+}
+
 // keyRevision is the revision in the key of a chunk or a snapshot; 0 if it is neither's.
 func keyRevision(key string) record.Revision {
 	name := strings.TrimPrefix(strings.TrimPrefix(key, chunks), snapshots)
@@ -69,7 +86,7 @@ func keyRevision(key string) record.Revision {
 }
 
 // findEnd finds the end among the keys at or above from. If there are none, what was there
-// is gone, and it looks at all.
+// is gone, and it looks at all. If the last file can't be read, the result has only its Key.
 func findEnd(ctx context.Context, store objectstore.Store, from record.Revision) (LogEnd, error) {
 	chunk, err := lastKey(ctx, store, chunks, from)
 	if err != nil {
@@ -93,7 +110,7 @@ func findEnd(ctx context.Context, store objectstore.Store, from record.Revision)
 	}
 	end, err := objectlog.New(store, objectlog.Options{}).Read(ctx, after, func(objectlog.Chunk) error { return nil })
 	if err != nil {
-		return LogEnd{}, fmt.Errorf("bucket: reading the end of the object log: %w", err)
+		return LogEnd{Key: key}, fmt.Errorf("bucket: reading the end of the object log: %w", err)
 	}
 	if end.Chunk.Key != "" {
 		key = end.Chunk.Key // a chunk may have been added, or reach beyond the snapshot

@@ -103,7 +103,7 @@ func (r *Reader) End(ctx context.Context) (*bucket.LogEnd, error) {
 	var end bucket.LogEnd
 	var err error
 	for range attempts {
-		end, err = bucket.FindEndAgain(ctx, r.store, r.end)
+		end, err = bucket.FindEndToShow(ctx, r.store, r.end)
 		if !errors.Is(err, objectlog.ErrSuperseded) && !errors.Is(err, objectlog.ErrGap) {
 			break
 		}

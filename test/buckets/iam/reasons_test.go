@@ -15,9 +15,21 @@ var (
 	writesTrust = reason{"trust.Publish, trust.Leave", "without a CA: its own certificate, from start to stop"}
 )
 
+// Of encryption.
+var (
+	keepsKeyring = reason{"keyring.Join, keyring.Run", "with encryption: the first process makes it; all read it every minute, and put it back if it is lost"}
+	holdsKey     = reason{"keyring.Run, keyring.Leave", "with encryption: which keys it uses, from start to stop"}
+	findsTraces  = reason{"keyring.Create, keyring.ReadStatus", "with encryption: reads the header, to see which key the file needs"}
+)
+
 // reasons are one for each role and key of the policies; deploy/iam/README.md shows when.
 var reasons = map[string]map[string]reason{
 	"node": {
+		"keyring.json":          keepsKeyring,
+		"keyholders/*":          {"keyring.Holders", "with encryption: a rotation waits until every process has the new key"},
+		"keyholders/node/*":     holdsKey,
+		"pins/*":                findsTraces,
+		"bootstrap.netsy":       findsTraces,
 		"trust/*":               readsTrust,
 		"trust/peer/*":          writesTrust,
 		"cluster.json":          {"registry.Cluster, registry.UpdateAsPrimary", "reads it at start, every 25 s as Primary, for some reads, and before a change; the Primary writes durability mode and compaction"},
@@ -31,6 +43,10 @@ var reasons = map[string]map[string]reason{
 		"probe/*":               prober,
 	},
 	"elector": {
+		"keyring.json":          keepsKeyring,
+		"keyholders/*":          {"keyring.ReadStatus", "with encryption: the status page"},
+		"keyholders/elector/*":  holdsKey,
+		"pins/*":                findsTraces,
 		"trust/*":               readsTrust,
 		"trust/elector/*":       writesTrust,
 		"cluster.json":          {"registry.Cluster, registry.SwapCluster, registry.CreateCluster", "when it begins to lead, and in each election"},
@@ -45,18 +61,22 @@ var reasons = map[string]map[string]reason{
 		"probe/*":               prober,
 	},
 	"compactor": {
-		"cluster.json":          {"registry.Cluster", "the compaction revision"},
-		"leader/elector.json":   {"compactor.Plan", "--dry-run: the store's time"},
-		"leader/compactor.json": {"leaderlock.Run", "its lock"},
-		"chunks/*":              {"objectlog.Read, compactor.Once", "merges them, then deletes them or leaves a tombstone"},
-		"snapshots/*":           {"snapshot.Merge, snapshot.Publish, compactor.Once", "writes new ones, and deletes those that are no longer kept"},
-		"pins/*":                {"pin.List, compactor.Once", "deletes those that have expired"},
-		"probe/*":               prober,
+		"keyring.json":           keepsKeyring,
+		"keyholders/compactor/*": holdsKey,
+		"bootstrap.netsy":        findsTraces,
+		"cluster.json":           {"registry.Cluster", "the compaction revision"},
+		"leader/elector.json":    {"compactor.Plan", "--dry-run: the store's time"},
+		"leader/compactor.json":  {"leaderlock.Run", "its lock"},
+		"chunks/*":               {"objectlog.Read, compactor.Once", "merges them, then deletes them or leaves a tombstone"},
+		"snapshots/*":            {"snapshot.Merge, snapshot.Publish, compactor.Once", "writes new ones, and deletes those that are no longer kept"},
+		"pins/*":                 {"pin.List, compactor.Once", "deletes those that have expired"},
+		"probe/*":                prober,
 	},
 	"operator-readonly": {
 		"*": {"clusterview.Look, verify.Run, restore.Make", "netsyctl commands that only read, and the source of a restore"},
 	},
 	"operator-admin": {
+		"keyring.json":  {"keyring.AddMaster, keyring.Fork", "netsyctl keys; and import, restore and rescue with encryption"},
 		"trust/admin/*": {"trust.Publish, trust.Tidy", "without a CA: the certificate with which a netsyctl command asks nodes"},
 		"*":             {"clusterview.Look, verify.Run, restore.Make", "as operator-readonly"},
 		"cluster.json":  {"recovery.Recover", "netsyctl cluster recover"},

@@ -75,6 +75,7 @@ func (l *lifetime) live() {
 	l.loss()
 	l.elsewhere()
 	l.withoutCA("trusting/").stop()
+	l.encrypt()
 }
 
 // pins makes a pin that is removed, and one that expires.

@@ -128,7 +128,8 @@ func classOf(r request) string {
 	}
 	dir, _ := filepath.Split(key)
 	switch strings.TrimPrefix(dir, keyPrefix) {
-	case "chunks/", "snapshots/", "nodes/", "probe/", "trust/peer/", "trust/elector/", "trust/admin/":
+	case "chunks/", "snapshots/", "nodes/", "probe/", "trust/peer/", "trust/elector/", "trust/admin/",
+		"keyholders/node/", "keyholders/elector/", "keyholders/compactor/":
 		return dir + "*"
 	}
 	return key
