@@ -3,12 +3,14 @@ package daemon
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
@@ -59,7 +61,16 @@ func (d *process) readKeys(ctx context.Context) error {
 	}
 	ring, err := keyring.Open(ctx, d.store, master)
 	if errors.Is(err, keyring.ErrNoKeyring) {
-		return nil
+		head, headErr := registry.ReadHead(ctx, d.store)
+		switch {
+		case errors.Is(headErr, registry.ErrNotFound): // there is nothing to compact
+			return nil
+		case headErr != nil:
+			return headErr
+		case head.Encrypted:
+			return keyring.ErrLost
+		}
+		return fmt.Errorf("a master key is given, but %w, so a snapshot would be plain: start the nodes with the key first", err)
 	} else if err == nil {
 		d.store = encryption.With(d.store, ring)
 	}

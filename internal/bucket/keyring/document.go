@@ -103,7 +103,9 @@ type envelope struct {
 }
 
 // Read reads and parses the bucket's keyring. It returns ErrNoKeyring if there is none.
-func Read(ctx context.Context, st objectstore.Store) (*Document, error) { return readAfter(ctx, st, nil) }
+func Read(ctx context.Context, st objectstore.Store) (*Document, error) {
+	return readAfter(ctx, st, nil)
+}
 
 // readAfter is Read without checking the signatures again if the document is still the known one, which may be nil.
 func readAfter(ctx context.Context, st objectstore.Store, known *Document) (*Document, error) {

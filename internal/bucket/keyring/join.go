@@ -142,7 +142,8 @@ func save(dir string, d *Document) error {
 // encrypted, or was when this node last ran. dir is as in Options.
 func CheckPlain(ctx context.Context, st objectstore.Store, dir string) error {
 	if saved := readSaved(dir); saved != nil && saved.Encrypting() {
-		return fmt.Errorf("%s: %w", filepath.Join(dir, Key), &WrongKeyError{Needed: saved.Masters})
+		return fmt.Errorf("%w (so says %s; for another cluster, start with an empty data directory)",
+			&WrongKeyError{Needed: saved.Masters}, filepath.Join(dir, Key))
 	}
 	head, err := registry.ReadHead(ctx, st)
 	if objectstore.Retryable(err) {

@@ -143,6 +143,12 @@ func (r *Ring) RetireData(ctx context.Context, id datafile.KeyID, findUse func()
 	if err != nil {
 		return err
 	}
+	// While the log still has chunks of an older key, a file with this one may be on its way.
+	estimate, err := EstimateUse(ctx, r.store, seen)
+	if err != nil {
+		return err
+	}
+	use.Chunks = use.Chunks || estimate[id].Chunks
 	if err := mayRetireData(seen, id, holders, use); err != nil {
 		return err
 	}

@@ -119,6 +119,20 @@ func TestDataKeyThatIsNeeded(t *testing.T) {
 	})
 }
 
+// A chunk with the key may still be on its way.
+func TestDataKeyThatNoChunkHasYet(t *testing.T) {
+	inFixture(t, func(f *fixture) {
+		r := f.create(fileKey(1))
+		oldest := f.write(r)
+		skipped := f.rotate(r)
+		f.rotate(r)
+		f.fails(f.retire(r, skipped), ErrNeeded, "chunks")
+		f.write(r)
+		f.remove(oldest)
+		f.ok(f.retire(r, skipped))
+	})
+}
+
 // netsyctl or a node dies at each of its requests in turn, with that request lost, done, or done much later.
 func TestKilledAtEveryStep(t *testing.T) {
 	// How many writes the node makes depends on who is first, and on how many versions it sees.

@@ -34,9 +34,10 @@ type Ring struct {
 	server   *server           // nil in netsyctl
 	log      hclog.Logger
 
-	view   atomic.Pointer[view]
-	missed atomic.Pointer[miss]
-	turn   chan struct{} // of capacity 1; held while the document is read or written
+	view      atomic.Pointer[view]
+	decrypted atomic.Bool // a key was handed out for reading a file
+	missed    atomic.Pointer[miss]
+	turn      chan struct{} // of capacity 1; held while the document is read or written
 
 	fromCopy sync.Map // *datafile.Key by id: those that only other versions in a copy have
 }
@@ -154,6 +155,9 @@ func (r *Ring) WriteKey(ctx context.Context) (*datafile.Key, error) {
 	if v.doc.Encrypting() && r.identity == nil {
 		return nil, r.errNoMaster()
 	}
+	if !v.doc.Encrypting() && r.decrypted.Load() { // somebody has put a pending keyring back over encrypted files
+		return v.keys[v.doc.Next], nil
+	}
 	return v.keys[v.doc.Active], nil
 }
 
@@ -161,6 +165,14 @@ func (r *Ring) errNoMaster() error { return &WrongKeyError{Needed: r.Document().
 
 // Key returns a data key. It reads the keyring again if it doesn't know the id.
 func (r *Ring) Key(ctx context.Context, id datafile.KeyID) (*datafile.Key, error) {
+	key, err := r.lookUp(ctx, id)
+	if err == nil {
+		r.decrypted.Store(true)
+	}
+	return key, err
+}
+
+func (r *Ring) lookUp(ctx context.Context, id datafile.KeyID) (*datafile.Key, error) {
 	if r.identity == nil {
 		return nil, r.errNoMaster()
 	}
@@ -202,7 +214,7 @@ func (r *Ring) VerifyMAC(ctx context.Context, keyID string, msg, mac []byte) err
 	if err != nil {
 		return fmt.Errorf("the MAC names no data key: %w", err)
 	}
-	if _, err := r.Key(ctx, id); err != nil {
+	if _, err := r.lookUp(ctx, id); err != nil {
 		return err
 	}
 	if secret, ok := r.view.Load().secrets.data[id]; !ok || !hmac.Equal(mac, macOf(secret, msg)) {

@@ -184,6 +184,11 @@ func TestPendingKeyringPutBack(t *testing.T) {
 		f.ok(r.begin(f.ctx))
 		f.write(r)
 		f.put(Key, pending.raw)
+		command := f.open(fileKey(1))
+		f.ok(f.readLog(command))
+		if key, err := command.WriteKey(f.ctx); key == nil {
+			f.Errorf("netsyctl writes what it has decrypted into a plain file: %v", err)
+		}
 		if key, err := f.node("a", fileKey(1)).WriteKey(f.ctx); key == nil {
 			f.Errorf("it writes plain files: %v", err)
 		}
