@@ -27,38 +27,35 @@ func halfCompressible(n int) []record.Record {
 	return recs
 }
 
-// BenchmarkEncryption does the same work on a plain and on an encrypted file in turns, and reports the medians of the
-// ratio and of the difference of their times. It measures this package alone, which is a small part of a write or a
-// start. test/bench compares whole clusters.
+// BenchmarkEncryption does the same work on a plain and on an encrypted file in turns, and reports the ratio and the
+// difference of their shortest times, which other processes disturb least. It measures this package alone, which is a
+// small part of a write or a start. test/bench compares whole clusters.
 func BenchmarkEncryption(b *testing.B) {
 	compare := func(name string, work func(*Key) error) {
 		b.Run(name, func(b *testing.B) {
-			var ratios, added []float64
+			var took [2][]float64
 			for b.Loop() {
-				var took [2]float64
 				for i, key := range []*Key{nil, testKey} {
 					began := time.Now()
 					if err := work(key); err != nil {
 						b.Fatal(err)
 					}
-					took[i] = float64(time.Since(began))
+					took[i] = append(took[i], float64(time.Since(began)))
 				}
-				ratios, added = append(ratios, took[1]/took[0]), append(added, took[1]-took[0])
 			}
-			slices.Sort(ratios)
-			slices.Sort(added)
-			b.ReportMetric(ratios[len(ratios)/2], "encrypted/plain")
-			b.ReportMetric(added[len(added)/2], "added-ns")
+			plain, encrypted := slices.Min(took[0]), slices.Min(took[1])
+			b.ReportMetric(encrypted/plain, "encrypted/plain")
+			b.ReportMetric(encrypted-plain, "added-ns")
 		})
 	}
-	for _, n := range []int{1, 64, 2000} {
+	for _, n := range []int{1, 64, 256} {
 		recs := halfCompressible(n)
 		compare(fmt.Sprintf("write a chunk of %d", n), func(key *Key) error {
 			_, err := EncryptChunk(key, Header{Epoch: 7}, recs)
 			return err
 		})
 	}
-	recs := halfCompressible(2000)
+	recs := halfCompressible(256)
 	var plain bytes.Buffer
 	w := NewWriter(&plain, Header{Kind: Snapshot, RecordsCount: int64(len(recs)), Epoch: 7})
 	for i := range recs {

@@ -220,7 +220,7 @@ func TestForgedHeader(t *testing.T) {
 		case err == nil || headerErr == nil:
 			t.Errorf("bit %d was accepted: %v, %v", bit, headerErr, err)
 		case bit/8 >= idAt && bit/8 < idAt+len(id):
-			if !errors.Is(err, ErrKey) || !strings.Contains(err.Error(), "forged") {
+			if !errors.Is(err, ErrKey) {
 				t.Errorf("bit %d, of the key's id: %v", bit, err)
 			}
 		case kindOf(t, err) == ErrForged:

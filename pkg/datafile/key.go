@@ -71,7 +71,8 @@ func (k *Key) derive(salt []byte, purpose string, size int) []byte {
 
 // Keys is what a reader needs to know about a history that is encrypted.
 type Keys interface {
-	// Key returns the data key with the given id, or an error that says why it is not available.
+	// Key returns the data key with the given id, or an error that says why it is not available. An id that the
+	// history never had may come from a forged header, and the error should name that cause, too.
 	Key(id KeyID) (*Key, error)
 	// EncryptedFrom returns the revision at which encryption began: a plain file that holds this revision or a later
 	// one is refused as a forgery. With 0 every plain file is accepted.
