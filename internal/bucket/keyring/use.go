@@ -25,6 +25,9 @@ type Use struct {
 	Bootstrap  bool     `json:"bootstrap,omitempty"`
 	Copy       bool     `json:"copy,omitempty"`       // the second bucket has such objects
 	Unreadable []string `json:"unreadable,omitempty"` // objects with a damaged header, which may need any key
+
+	// NewestSnapshot is when the newest of the snapshots was stored. Retention counts from there.
+	NewestSnapshot time.Time `json:"newest_snapshot,omitzero"`
 }
 
 // PinUse is a pin that needs a key.
@@ -43,8 +46,10 @@ func (u Use) String() string {
 			parts = append(parts, fmt.Sprintf(format, args...))
 		}
 	}
-	add(u.Snapshots == 1, "1 snapshot")
-	add(u.Snapshots > 1, "%d snapshots", u.Snapshots)
+	const until = " (daily ones stay until snapshot.keep_daily days after %s)"
+	day := u.NewestSnapshot.UTC().Format(time.DateOnly)
+	add(u.Snapshots == 1, "1 snapshot"+until, day)
+	add(u.Snapshots > 1, "%d snapshots"+until, u.Snapshots, day)
 	add(u.Chunks, "chunks of the log")
 	for _, p := range u.Pins {
 		add(true, "pin %s (until %s)", p.Name, p.Expires.UTC().Format("2006-01-02 15:04 UTC"))
@@ -69,6 +74,9 @@ func (u *Use) note(o objectstore.Info) {
 		u.Chunks = true
 	default:
 		u.Snapshots++
+		if o.Modified.After(u.NewestSnapshot) {
+			u.NewestSnapshot = o.Modified
+		}
 	}
 }
 
