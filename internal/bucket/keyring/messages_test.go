@@ -1,10 +1,12 @@
 package keyring
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -16,4 +18,16 @@ func TestUseSaysUntilWhenSnapshotsStay(t *testing.T) {
 	if got, want := u.String(), "3 snapshots (daily ones stay until snapshot.keep_daily days after 2030-01-09)"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
+}
+
+// A forged key id in a header can't be told from a key that is missing, so the message names both causes.
+func TestUnknownKeyMayBeForged(t *testing.T) {
+	inFixture(t, func(f *fixture) {
+		_, err := f.create(fileKey(1)).Key(f.ctx, datafile.KeyID{1})
+		for _, cause := range []string{"0100000000000000", "forged", "keyring is older"} {
+			if err == nil || !strings.Contains(err.Error(), cause) {
+				f.Errorf("%v doesn't say %q", err, cause)
+			}
+		}
+	})
 }
