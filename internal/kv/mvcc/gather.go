@@ -5,10 +5,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// gathering makes the state of a load while its records are staged. Reading them back takes half as long as all
-// of the load (BenchmarkLoadSnapshot).
+// gathering makes the state of a load while its records are staged. That spares reading the keys back, and leaves
+// as many values in memory as fit.
 type gathering struct {
-	keys   sorter // Netsy's own keys, too: they are checked as others are
+	keys   []*item // Netsy's own keys, too: they are checked as others are
 	gone   []*item
 	values entering
 	auth   *auth.State
@@ -37,7 +37,7 @@ func (g *gathering) add(recs []record.Record) error {
 			kv.Value = nil
 		}
 		it, _ := newItem(pos, kv)
-		g.keys.add(it)
+		g.keys = append(g.keys, it)
 		if !record.IsReserved(it.key()) {
 			g.values.add(turn{new: it})
 		}
@@ -48,7 +48,8 @@ func (g *gathering) add(recs []record.Record) error {
 // finish returns the state at the end, or a *LoadError if what is at or below purged isn't a state.
 func (g *gathering) finish(purged record.Revision) (*tree, error) {
 	defer g.values.flush()
-	t, items := newTree(), g.keys.sorted()
+	t, items := newTree(), g.keys
+	sortItems(items)
 	for i, it := range items {
 		if i+1 < len(items) && it.name == items[i+1].name { // the next one took its place
 			if next := items[i+1].pos.revision(); next <= purged {
@@ -71,11 +72,8 @@ func (g *gathering) finish(purged record.Revision) (*tree, error) {
 	return t, nil
 }
 
-// drop ends the sorting, and forgets what was gathered.
-func (g *gathering) drop() {
-	g.keys.sorting.Wait()
-	g.values.cache.clear()
-}
+// drop forgets what was gathered.
+func (g *gathering) drop() { g.values.cache.clear() }
 
 func notAState(rev record.Revision) error {
 	return &LoadError{Revision: rev, Why: "it is at or below the purged revision, but not a key's only record there, or a tombstone"}

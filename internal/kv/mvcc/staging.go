@@ -1,7 +1,6 @@
 package mvcc
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -175,7 +174,10 @@ func (st *staging) checkState(ctx context.Context, purged record.Revision) error
 	reader := newRecordReader(ctx, st.conn, stagedTables)
 	defer reader.close()
 	state := stateBuilder{purged: purged, refuse: notAState}
-	err := cmp.Or(reader.each(1, purged, state.add), state.fold())
+	err := reader.each(1, purged, state.add)
+	if err == nil {
+		err = state.fold()
+	}
 	if st.s.ctx.Err() != nil {
 		return ErrClosed
 	}

@@ -1,14 +1,10 @@
 package mvcc
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
 	"math"
-	"slices"
-	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
@@ -48,7 +44,10 @@ func (w *Working) rebuild(reader *recordReader, purged, to record.Revision) erro
 	state := stateBuilder{purged: purged, refuse: func(rev record.Revision) error {
 		return fmt.Errorf("%w: revision %d has a tombstone or a key's second record, purged up to %d", ErrCorrupt, rev, purged)
 	}}
-	if err := cmp.Or(w.scan(reader, 1, to, state.add), state.fold()); err != nil {
+	if err := w.scan(reader, 1, to, state.add); err != nil {
+		return err
+	}
+	if err := state.fold(); err != nil {
 		return err
 	}
 	w.tree = newTree()
@@ -130,9 +129,8 @@ type stateBuilder struct {
 	purged record.Revision
 	refuse func(record.Revision) error // makes the error for a record that can't be part of the state at purged
 
-	items      []*item // the state as of the last fold, by key
-	later      sorter  // the records since
-	supersedes int     // how many of those took another's place
+	items      []*item // the state as of the last fold, by key, and then the records since
+	supersedes int     // how many of those records took another's place
 }
 
 const (
@@ -150,23 +148,21 @@ func (b *stateBuilder) add(e *entry) error {
 		}
 		it.version = deletedVersion
 	}
-	b.later.add(it)
+	b.items = append(b.items, it)
 	if !e.created && !inState {
 		b.supersedes++
 	}
-	if b.supersedes > max(foldRecords, len(b.items)/2) {
+	if b.supersedes > max(foldRecords, len(b.items)/3) {
 		return b.fold()
 	}
 	return nil
 }
 
-// fold brings items up to date, and frees the superseded records. It must be called last, if only to end the sorting.
+// fold reduces items to the state, and so frees the superseded records.
 func (b *stateBuilder) fold() error {
-	all := b.later.sorted()
-	if len(b.items) > 0 {
-		all = merge(b.items, all)
-	}
-	b.items, b.later, b.supersedes = all[:0], sorter{}, 0
+	all := b.items
+	sortItems(all)
+	b.items, b.supersedes = all[:0], 0
 	for i, it := range all {
 		if i+1 < len(all) && all[i+1].name == it.name {
 			if rev := all[i+1].pos.revision(); rev <= b.purged {
@@ -203,69 +199,4 @@ func (e *entering) flush() {
 	e.cache.turn(e.turns)
 	clear(e.turns)
 	e.turns, e.bytes = e.turns[:0], 0
-}
-
-// sortRun is how many keys are sorted at a time: enough that handing them over costs
-// nothing, few enough that they stay in a processor's cache.
-const sortRun = 1 << 15
-
-// sorter sorts keys while more of them are read: run by run, each in a goroutine that
-// sorted waits for, and then merges the runs by pairs.
-type sorter struct {
-	run     []*item
-	runs    [][]*item
-	sorting sync.WaitGroup
-}
-
-// byKey orders items by key, and records of the same key by their place in the history.
-func byKey(a, b *item) int {
-	if c := strings.Compare(a.name, b.name); c != 0 {
-		return c
-	}
-	return cmp.Compare(a.pos, b.pos)
-}
-
-func (s *sorter) add(it *item) {
-	s.run = append(s.run, it)
-	if len(s.run) == sortRun {
-		s.flush()
-	}
-}
-
-func (s *sorter) flush() {
-	run := s.run
-	s.runs, s.run = append(s.runs, run), make([]*item, 0, sortRun)
-	s.sorting.Go(func() { slices.SortFunc(run, byKey) })
-}
-
-// sorted returns all keys in order; it must be called, if only to end the sorting.
-func (s *sorter) sorted() []*item {
-	s.flush()
-	s.sorting.Wait()
-	for len(s.runs) > 1 {
-		merged := make([][]*item, (len(s.runs)+1)/2)
-		for i := range merged {
-			if 2*i+1 == len(s.runs) {
-				merged[i] = s.runs[2*i]
-				continue
-			}
-			a, b := s.runs[2*i], s.runs[2*i+1]
-			s.sorting.Go(func() { merged[i] = merge(a, b) })
-		}
-		s.sorting.Wait()
-		s.runs = merged
-	}
-	return s.runs[0]
-}
-
-func merge(a, b []*item) []*item {
-	out := make([]*item, 0, len(a)+len(b))
-	for len(a) > 0 && len(b) > 0 {
-		if byKey(b[0], a[0]) < 0 {
-			out, b = append(out, b[0]), b[1:]
-		} else {
-			out, a = append(out, a[0]), a[1:]
-		}
-	}
-	return append(append(out, a...), b...)
 }

@@ -21,20 +21,21 @@ func TestHistoryWithAHoleIsNotLoaded(t *testing.T) {
 	}
 }
 
-func TestSorter(t *testing.T) {
-	for _, n := range []int{0, 1, 2, sortRun - 1, sortRun, sortRun + 1, 2*sortRun + 5, 4*sortRun + 1, 6 * sortRun} {
-		var s sorter
-		for _, i := range rand.Perm(n) {
-			s.add(&item{name: fmt.Sprintf("%07d", i)})
-		}
-		got := s.sorted()
-		if len(got) != n || !slices.IsSortedFunc(got, byKey) {
-			t.Fatalf("%d of %d keys", len(got), n)
-		}
-		for i, it := range got {
-			if it.name != fmt.Sprintf("%07d", i) {
-				t.Fatalf("%q at %d", it.name, i)
+// Keys of few different bytes, zeros among them, share prefixes of all lengths, and many occur more than once.
+func TestSortItems(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for _, n := range []int{0, 1, 2, smallGroup, smallGroup + 1, 1000, 8 * largeGroup} {
+		items := make([]*item, n)
+		for i, pos := range random.Perm(n) {
+			key := make([]byte, random.IntN(4*partBytes))
+			for range min(len(key), random.IntN(3)) {
+				key[random.IntN(len(key))] = []byte{1, partBytes, 0xff}[random.IntN(3)]
 			}
+			items[i] = &item{name: string(key), pos: rowPos(pos)}
+		}
+		want := slices.SortedFunc(slices.Values(items), byKey)
+		if sortItems(items); !slices.Equal(items, want) {
+			t.Errorf("%d keys are out of order", n)
 		}
 	}
 }
@@ -56,7 +57,7 @@ func TestStateBuilderFolds(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if held := len(b.items) + len(b.later.run) + sortRun*len(b.later.runs); held > 6000 {
+	if held := len(b.items); held > 6000 {
 		t.Errorf("%d records are held", held)
 	}
 	if err := b.fold(); err != nil || len(b.items) != len(want) {
