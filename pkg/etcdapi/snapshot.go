@@ -68,11 +68,12 @@ func roomFor(store *mvcc.Store) error {
 	return enoughRoom(int64(fs.Bavail)*int64(fs.Bsize), used)
 }
 
-// enoughRoom makes sure that a snapshot, which is about as large as what the store uses, doesn't take the store's own room.
+// enoughRoom makes sure that a snapshot doesn't take the store's own room. etcd's format leaves up to half of its pages
+// empty, so a snapshot may be twice as large as what the store uses.
 func enoughRoom(free, used int64) error {
-	if free/2 < used {
-		return status.Errorf(codes.ResourceExhausted, "netsy: a snapshot takes about %d MB on the node's disk for a while, and only %d MB are free: "+
-			"ask another node, or use netsyctl export etcd", used>>20, free>>20)
+	if free/3 < used {
+		return status.Errorf(codes.ResourceExhausted, "netsy: a snapshot needs %d MB on the node's disk for a while, and only %d MB are free: "+
+			"ask another node, or use netsyctl export etcd", 3*used>>20, free>>20)
 	}
 	return nil
 }

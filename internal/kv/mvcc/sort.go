@@ -41,18 +41,18 @@ type abbreviated struct {
 }
 
 const (
-	// partBytes is how many bytes of a key its part has.
-	partBytes = 7
+	// keyPartBytes is how many bytes of a key its part has.
+	keyPartBytes = 7
 	// Groups of up to smallGroup keys are sorted by comparing them. Those from largeGroup on get a goroutine.
 	smallGroup = 8
 	largeGroup = 4096
 )
 
-// keyPart returns a number that orders keys by their first partBytes. Its last byte is the key's length, or partBytes+1
-// if the key goes on.
+// keyPart returns a number that orders keys by their first keyPartBytes. Its last byte is the key's length,
+// or keyPartBytes+1 if the key goes on.
 func keyPart(key string) uint64 {
 	var b [8]byte
-	b[partBytes] = byte(copy(b[:], key))
+	b[keyPartBytes] = byte(copy(b[:], key))
 	return binary.BigEndian.Uint64(b[:])
 }
 
@@ -69,14 +69,14 @@ func sortFrom(group []abbreviated, depth int, sorting *sync.WaitGroup) {
 		}
 		equal := group[:n]
 		group = group[n:]
-		switch ended := byte(equal[0].part) <= partBytes; {
+		switch ended := byte(equal[0].part) <= keyPartBytes; {
 		case n == 1:
 		case ended || n <= smallGroup:
 			slices.SortFunc(equal, func(a, b abbreviated) int { return byKey(a.item, b.item) })
 		case n < largeGroup:
-			sortFrom(equal, depth+partBytes, sorting)
+			sortFrom(equal, depth+keyPartBytes, sorting)
 		default:
-			sorting.Go(func() { sortFrom(equal, depth+partBytes, sorting) })
+			sorting.Go(func() { sortFrom(equal, depth+keyPartBytes, sorting) })
 		}
 	}
 }

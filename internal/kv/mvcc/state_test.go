@@ -27,9 +27,9 @@ func TestSortItems(t *testing.T) {
 	for _, n := range []int{0, 1, 2, smallGroup, smallGroup + 1, 1000, 8 * largeGroup} {
 		items := make([]*item, n)
 		for i, pos := range random.Perm(n) {
-			key := make([]byte, random.IntN(4*partBytes))
+			key := make([]byte, random.IntN(4*keyPartBytes))
 			for range min(len(key), random.IntN(3)) {
-				key[random.IntN(len(key))] = []byte{1, partBytes, 0xff}[random.IntN(3)]
+				key[random.IntN(len(key))] = []byte{1, keyPartBytes, 0xff}[random.IntN(3)]
 			}
 			items[i] = &item{name: string(key), pos: rowPos(pos)}
 		}
