@@ -95,11 +95,11 @@ func parse(args []string) (o options, err error) {
 
 	names("shapes", "speed: kinds of load (default all)", shapeNames(), &o.shapes)
 	names("peers", "speed: other stores (default etcd, and T4 beside one node)", []string{etcdName, t4Name, kineName}, &o.peers)
-	f.StringVar(&o.beside, "beside", "", "speed: `path` of another netsy-node to compare with")
-	numbers("nodes", "speed, encryption: sizes of the clusters (default 3,1)", &o.nodes)
+	f.StringVar(&o.beside, "beside", "", "speed, distant: `path` of another netsy-node to compare with")
+	numbers("nodes", "speed, encryption, distant: sizes of the clusters (default 3,1)", &o.nodes)
 	numbers("clients", "speed: concurrent clients, or watchers (default: each shape's own)", &o.clients)
-	number("keys", "speed, encryption: keys that each store is filled with (default 100000)", &o.keys)
-	number("value", "speed, encryption: bytes of a value (default 2048)", &o.size)
+	number("keys", "speed, encryption, distant: keys that each store is filled with (default 100000)", &o.keys)
+	number("value", "speed, encryption, distant: bytes of a value (default 2048)", &o.size)
 	number("rounds", "how often each store is measured under each load (default 5)", &o.rounds)
 	f.DurationVar(&o.duration, "duration", 0, "length of one such measurement (default 1.5s)")
 

@@ -12,6 +12,7 @@ type study struct {
 var studies = []study{
 	{"speed", measureSpeed},
 	{"encryption", measureEncryption},
+	{"distant", measureDistant},
 	{"wear", measureWear},
 	{"cluster", measureCluster},
 	{"large", measureLarge},
