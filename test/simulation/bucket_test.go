@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -19,6 +20,8 @@ import (
 type bucket struct {
 	mem  *memstore.Store
 	late sync.WaitGroup // writes that have yet to land
+
+	abandoned atomic.Int64 // hedged PUTs that were cancelled on their way
 
 	mu      sync.Mutex
 	rng     *rand.Rand
@@ -160,6 +163,11 @@ func (b *bucket) path(p *party) fault.Fault {
 		f, there, back, late := b.draw()
 		write := r.Op == "put" || r.Op == "delete"
 		if !sleep(ctx, there) || p.pass(ctx) != nil {
+			if context.Cause(ctx) == objectstore.ErrAbandoned { // cancelling a hedged PUT doesn't call it back
+				b.abandoned.Add(1)
+				b.land(late, func() { _, _ = next(context.Background(), r) })
+				return fault.Response{}, unanswered(r, true)
+			}
 			return fault.Response{}, unanswered(r, false)
 		}
 		switch b.outage(p.name) {
