@@ -11,9 +11,6 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 )
 
 // largeRun fills Netsy with much data, and then does one thing after another with it. Each step is a row of its table.
@@ -193,27 +190,6 @@ func (l *largeRun) fill(ctx context.Context, keys int) (string, error) {
 	l.have = keys
 	took := time.Since(begun)
 	return fmt.Sprintf("%s, %s keys a second", seconds(took), grouped(float64(added)/took.Seconds())), nil
-}
-
-// retry repeats a request that the server refuses because it has too much to upload, or because its Primary changes.
-func retry(ctx context.Context, do func() error) error {
-	for {
-		err := do()
-		if code := status.Code(err); code != codes.ResourceExhausted && code != codes.Unavailable {
-			return err
-		}
-		if pause(ctx, 20*time.Millisecond) != nil {
-			return err
-		}
-	}
-}
-
-func compact(ctx context.Context, kv pb.KVClient, revision int64) error {
-	err := retry(ctx, func() error { _, err := kv.Compact(ctx, &pb.CompactionRequest{Revision: revision}); return err })
-	if errors.Is(rpctypes.Error(err), rpctypes.ErrCompacted) {
-		return nil
-	}
-	return err
 }
 
 // errNotFilled is the result of the steps that need to know the number of keys, after a fill that failed.

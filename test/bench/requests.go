@@ -2,9 +2,14 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 // The requests are those that kube-apiserver makes of its etcd
@@ -56,9 +61,13 @@ func (w *worker) write(ctx context.Context, key []byte) error {
 	return err
 }
 
-// list reads a page as kube-apiserver does: limited, of the newest revision.
-func (w *worker) list(ctx context.Context, from, end []byte, limit int) (*pb.RangeResponse, error) {
-	return w.kv.Range(ctx, &pb.RangeRequest{Key: from, RangeEnd: end, Limit: int64(limit)})
+// list reads a page as kube-apiserver does: limited, of the newest revision, and again if the leader changes.
+func (w *worker) list(ctx context.Context, from, end []byte, limit int) (resp *pb.RangeResponse, err error) {
+	err = retry(ctx, func() error {
+		resp, err = w.kv.Range(ctx, &pb.RangeRequest{Key: from, RangeEnd: end, Limit: int64(limit)})
+		return err
+	})
+	return resp, err
 }
 
 func (w *worker) count(ctx context.Context, from, end []byte) (int64, error) {
@@ -67,4 +76,25 @@ func (w *worker) count(ctx context.Context, from, end []byte) (int64, error) {
 		return 0, err
 	}
 	return resp.Count, nil
+}
+
+// retry repeats a request that the server refuses because it has too much to upload, or because its Primary changes.
+func retry(ctx context.Context, do func() error) error {
+	for {
+		err := do()
+		if code := status.Code(err); code != codes.ResourceExhausted && code != codes.Unavailable {
+			return err
+		}
+		if pause(ctx, 20*time.Millisecond) != nil {
+			return err
+		}
+	}
+}
+
+func compact(ctx context.Context, kv pb.KVClient, revision int64) error {
+	err := retry(ctx, func() error { _, err := kv.Compact(ctx, &pb.CompactionRequest{Revision: revision}); return err })
+	if errors.Is(rpctypes.Error(err), rpctypes.ErrCompacted) {
+		return nil
+	}
+	return err
 }
