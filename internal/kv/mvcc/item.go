@@ -86,41 +86,35 @@ func newItem(pos rowPos, kv *mvccpb.KeyValue) (*item, *mvccpb.KeyValue) {
 
 // itemOf makes an item with a copy of key behind it: one object for the collector to find
 // instead of two, and a comparison reads memory that is near.
-func itemOf(key []byte) *item {
-	it, room := itemWithRoom(len(key))
+func itemOf(key []byte) *item { return itemIn(nil, key) }
+
+// itemIn is itemOf, but takes the item from s unless that is nil.
+func itemIn(s *slabs, key []byte) *item {
+	it, room := itemWithRoom(s, len(key))
 	it.name = asString(room[:copy(room, key)])
 	return it
 }
 
 // itemWithRoom makes an item and room for n bytes or more. With the item's own 56 bytes the
 // sizes are some that Go allocates.
-func itemWithRoom(n int) (*item, []byte) {
+func itemWithRoom(s *slabs, n int) (*item, []byte) {
 	switch {
 	case n <= 24:
-		return itemBefore[[24]byte]()
+		return newRoomy[[24]byte](s)
 	case n <= 40:
-		return itemBefore[[40]byte]()
+		return newRoomy[[40]byte](s)
 	case n <= 56:
-		return itemBefore[[56]byte]()
+		return newRoomy[[56]byte](s)
 	case n <= 72:
-		return itemBefore[[72]byte]()
+		return newRoomy[[72]byte](s)
 	case n <= 88:
-		return itemBefore[[88]byte]()
+		return newRoomy[[88]byte](s)
 	case n <= 104:
-		return itemBefore[[104]byte]()
+		return newRoomy[[104]byte](s)
 	case n <= 120:
-		return itemBefore[[120]byte]()
+		return newRoomy[[120]byte](s)
 	}
 	return new(item), make([]byte, n)
-}
-
-// itemBefore makes an item and, in the same object, an array of bytes behind it.
-func itemBefore[Array any]() (*item, []byte) {
-	x := new(struct {
-		item
-		room Array
-	})
-	return &x.item, unsafe.Slice((*byte)(unsafe.Pointer(&x.room)), unsafe.Sizeof(x.room))
 }
 
 // inMemory returns the key with its value; nil if that is in SQLite only.

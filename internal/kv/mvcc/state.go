@@ -66,7 +66,7 @@ func (w *Working) replay(reader *recordReader, to record.Revision) error {
 		if e.deleted {
 			t.old, _ = w.tree.Delete(pivot(e.key))
 		} else {
-			t.old, _ = w.tree.Set(e.item())
+			t.old, _ = w.tree.Set(e.item(nil))
 		}
 		replaced.add(t)
 		return nil
@@ -115,9 +115,9 @@ func (s *Store) scanState(reader *recordReader, from, to record.Revision, fn fun
 	})
 }
 
-// item returns the item of a put, without its value in memory.
-func (e *entry) item() *item {
-	it := itemOf(e.key)
+// item returns the item of a put, without its value in memory. s may be nil.
+func (e *entry) item(s *slabs) *item {
+	it := itemIn(s, e.key)
 	it.pos, it.version, it.lease = e.pos, e.version, e.lease
 	it.createRevAndSize = newCreateRevAndSize(int64(e.createRevision), e.size)
 	return it
@@ -131,6 +131,7 @@ type stateBuilder struct {
 
 	items      []*item // the state as of the last fold, by key, and then the records since
 	supersedes int     // how many of those records took another's place
+	slabs      slabs   // for the state at purged
 }
 
 const (
@@ -141,7 +142,12 @@ const (
 )
 
 func (b *stateBuilder) add(e *entry) error {
-	it, inState := e.item(), e.pos.revision() <= b.purged
+	var from *slabs
+	inState := e.pos.revision() <= b.purged
+	if inState {
+		from = &b.slabs
+	}
+	it := e.item(from)
 	if e.deleted {
 		if inState {
 			return b.refuse(e.pos.revision())

@@ -1,0 +1,40 @@
+package mvcc
+
+import "unsafe"
+
+// slabItems is the number of items in a slab. With 64, a collection takes more than twice as long.
+const slabItems = 1024
+
+// slabs allocates items in large arrays. The garbage collector has a cache miss for every item that is an object of its
+// own, but reads an array in sequence, nine times as fast (BenchmarkMicroCollect).
+//
+// An array stays in memory as long as one of its items is alive. So slabs are only for a set of items whose number is
+// bounded, and not for new writes: one lasting key among short-lived ones would keep them all.
+type slabs struct {
+	unused [8]any // the rest of the current slab for each size of room, as a *[]roomy
+}
+
+// roomy is an item with an array of bytes for its key.
+type roomy[Array any] struct {
+	item
+	room Array
+}
+
+// newRoomy returns an item and the room behind it, from a slab or, if s is nil, as an object of its own.
+func newRoomy[Array any](s *slabs) (*item, []byte) {
+	var x *roomy[Array]
+	if s == nil {
+		x = new(roomy[Array])
+	} else {
+		class := unsafe.Sizeof(x.room) / 16 // the sizes are 16 bytes apart
+		if s.unused[class] == nil {
+			s.unused[class] = new([]roomy[Array])
+		}
+		unused := s.unused[class].(*[]roomy[Array])
+		if len(*unused) == 0 {
+			*unused = make([]roomy[Array], slabItems)
+		}
+		x, *unused = &(*unused)[0], (*unused)[1:]
+	}
+	return &x.item, unsafe.Slice((*byte)(unsafe.Pointer(&x.room)), unsafe.Sizeof(x.room))
+}
