@@ -92,7 +92,7 @@ func (l *largeRun) run(ctx context.Context, b *builds, o options, r *results, st
 	if err := checkRoom(b.dir, l.room()); err != nil {
 		return err
 	}
-	title, in := nodesText(l.nodes), newStorage(inDirectory)
+	title, in := nodesText(l.nodes), withGCTrace(inDirectory)
 	if l.nodes == 1 {
 		title, in = title+" with a loss window", withWindow(in, "0")
 	}

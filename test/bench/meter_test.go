@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -56,5 +57,16 @@ func TestLeaderIsAwaited(t *testing.T) {
 	c.leads = func(context.Context, *target, int) (bool, error) { return false, nil }
 	if _, err := c.leader(ctx); err == nil {
 		t.Error("somebody leads where nobody does")
+	}
+}
+
+func TestGCTime(t *testing.T) {
+	const gc = "gc 7 @1.204s 3%: 0.5+12+0.25 ms clock, 1+2/4/8+0.5 ms cpu, 40->44->21 MB, 42 MB goal, 0 MB stacks, 0 MB globals, 2 P\n"
+	p := &process{log: filepath.Join(t.TempDir(), "log")}
+	if err := os.WriteFile(p.log, []byte(gc+"a warning\n"+gc), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if got, rest := p.gcTime(), p.lastLines(); got != 31*time.Millisecond || rest != "a warning" {
+		t.Errorf("%v, and the log has %q", got, rest)
 	}
 }

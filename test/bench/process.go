@@ -75,6 +75,6 @@ func (p *process) stop() error {
 // lastLines returns the end of the log, which is removed with the data.
 func (p *process) lastLines() string {
 	b, _ := os.ReadFile(p.log)
-	lines := strings.Split(strings.TrimSpace(string(b)), "\n")
+	lines := strings.Split(strings.TrimSpace(gcLine.ReplaceAllString(string(b), "")), "\n")
 	return strings.Join(lines[max(0, len(lines)-15):], "\n")
 }

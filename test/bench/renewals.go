@@ -161,6 +161,7 @@ func (g *renewing) measure(ctx context.Context, t *target, renewed <-chan struct
 	var (
 		m        *meter
 		before   map[string]float64
+		gcBefore time.Duration
 		profiled func() error
 		last     int64 // the revision at the end of the period before
 	)
@@ -179,6 +180,7 @@ func (g *renewing) measure(ctx context.Context, t *target, renewed <-chan struct
 				return "", err
 			}
 			g.measured.Store(true)
+			gcBefore = t.procs[m.leader].gcTime()
 			if before, err = scrape(ctx, t.health[m.leader]); err != nil {
 				return "", err
 			}
@@ -198,10 +200,11 @@ func (g *renewing) measure(ctx context.Context, t *target, renewed <-chan struct
 		return "", err
 	}
 	const batches = "netsy_primary_batch_records_count"
-	return fmt.Sprintf("%s of %s a second, %s in a batch, p50 %s ms, p99 %s ms; the Primary takes %s µs for one, so **%.2f cores** "+
-		"for %[2]s a second, and %[8]s of memory",
-		grouped(s.Rate), grouped(g.rate()), brief(float64(s.Ops)/(after[batches]-before[batches])), millis(s.P50), millis(s.P99),
-		micros(s.LeaderCPU), s.LeaderCPU.Seconds()*g.rate(), mib(residenceOf(t.procs[m.leader].cmd.Process.Pid).RSS)), nil
+	primary, batch := t.procs[m.leader], float64(s.Ops)/(after[batches]-before[batches])
+	gc := (primary.gcTime() - gcBefore) / time.Duration(s.Ops)
+	return fmt.Sprintf("%s a second, %s in a batch, p50 %s ms, p99 %s ms; ", grouped(s.Rate), brief(batch), millis(s.P50), millis(s.P99)) +
+		fmt.Sprintf("the Primary has %s, and takes %s µs for one, %s of them to collect garbage: **%.2f cores** for %s a second",
+			mib(residenceOf(primary.cmd.Process.Pid).RSS), micros(s.LeaderCPU), micros(gc), s.LeaderCPU.Seconds()*g.rate(), grouped(g.rate())), nil
 }
 
 // follow reads the watch up to the end mark. Each event must continue where the last one of its key ended, so none is
@@ -234,7 +237,6 @@ func applyRenewal(revs []int64, e *mvccpb.Event) error {
 	if err != nil || i < 0 || i >= len(revs) {
 		return fmt.Errorf("the watch has an event of %s, which nobody wrote", e.Kv.Key)
 	}
-	// The first event after a compaction may lack its previous value, but this watch is never that far behind.
 	if e.PrevKv == nil || e.PrevKv.ModRevision != revs[i] || e.Kv.ModRevision <= revs[i] {
 		return fmt.Errorf("the event of %s at revision %d doesn't follow the one at %d", e.Kv.Key, e.Kv.ModRevision, revs[i])
 	}
