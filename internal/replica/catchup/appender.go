@@ -1,100 +1,93 @@
 package catchup
 
 import (
+	"cmp"
 	"context"
 
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
+
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// maxStaged bounds the records of a log that go into a load. A load keeps an entry in memory for each of them, also for
-// the overwritten ones, and a log without snapshots may be of any length.
-const maxStaged = 1 << 21
+const (
+	// appendBytes of chunks fill a transaction. Each record counts with recordOverhead, its memory beside key and value.
+	appendBytes    = 4 << 20
+	recordOverhead = 256
+	// queuedBytes bounds the transactions that wait for the disk. objectlog.Log.Read passes on that much at a time.
+	queuedBytes = 32 << 20
+)
 
 // appender stores the chunks that lie beyond the local copy's tail, many in one transaction. A lone node writes a chunk
-// for every few records, and an fsync for each would take longer than the download.
+// for every few records, and an fsync for each would take longer than the download: in BenchmarkMicroCatchUp, 3,000
+// chunks of one record take a fifth of the processor time that a transaction for each takes.
 //
-// A long log goes into an empty copy the way a snapshot does, as one mvcc.Load. See BenchmarkMicroCatchUp for both.
+// A goroutine stores the chunks while the caller decodes later ones. With large chunks, each is about half of the work.
 type appender struct {
-	store   *mvcc.Store
-	metrics *Metrics
-	batch   int // the number of records that fills a transaction
-
-	pending []record.Record     // whole chunks that are not stored yet
-	size    int                 // of pending
-	last    objectlog.ChunkInfo // the last chunk in pending
-
-	load   *mvcc.Load // holds the records before pending; nil if the store does
-	staged record.Pos // the last record in load
-	room   int        // how many more records load may take
+	ctx     context.Context // ends when the goroutine fails
+	storing *errgroup.Group
+	queue   chan transaction
+	room    *semaphore.Weighted
+	open    transaction
 }
 
-func (l *loader) newAppender() *appender {
-	return &appender{store: l.Store, metrics: l.Metrics, batch: loadBatch, room: maxStaged}
+// transaction is the records of consecutive chunks.
+type transaction struct {
+	records []record.Record
+	bytes   int64
+	last    objectlog.ChunkInfo
 }
 
-// add takes the next chunk. It first stores the pending chunks if they are enough.
-func (a *appender) add(ctx context.Context, c objectlog.Chunk) (err error) {
-	switch {
-	case len(a.pending) < a.batch && a.size < loadBatchBytes:
-	case a.store.Tail() == record.Pos{} && len(a.pending) <= a.room:
-		err = a.stage(ctx)
-	default:
-		err = a.flush(ctx)
-	}
-	if err != nil {
-		return err
-	}
-	a.pending, a.last = append(a.pending, c.Records...), c.Info
+func (t *transaction) weight() int64 { return min(t.bytes, queuedBytes) }
+
+// startAppender starts the goroutine. The caller must call finish.
+func (l *loader) startAppender(ctx context.Context) *appender {
+	a := &appender{queue: make(chan transaction, queuedBytes/appendBytes+1), room: semaphore.NewWeighted(queuedBytes)}
+	a.storing, a.ctx = errgroup.WithContext(ctx)
+	a.storing.Go(func() error {
+		for t := range a.queue {
+			if err := l.Store.AppendLogged(ctx, t.records); err != nil {
+				return err
+			}
+			l.Store.SetLogged(t.last.First, t.last.Last)
+			l.Metrics.records.Add(float64(len(t.records)))
+			a.room.Release(t.weight())
+		}
+		return nil
+	})
+	return a
+}
+
+// add takes the next chunk. After an error, finish returns the cause.
+func (a *appender) add(c objectlog.Chunk) error {
+	a.open.records, a.open.last = append(a.open.records, c.Records...), c.Info
 	for i := range c.Records {
-		a.size += c.Records[i].Size()
+		a.open.bytes += int64(c.Records[i].Size()) + recordOverhead
 	}
-	return nil
-}
-
-// stage moves the pending chunks into the load.
-func (a *appender) stage(ctx context.Context) (err error) {
-	if a.load == nil {
-		if a.load, err = a.store.BeginLoad(ctx); err != nil {
-			return err
-		}
-	}
-	a.staged, a.room = a.last.Last, a.room-len(a.pending)
-	return a.load.Add(ctx, a.take())
-}
-
-func (a *appender) take() []record.Record {
-	recs := a.pending
-	a.pending, a.size = nil, 0
-	a.metrics.records.Add(float64(len(recs)))
-	return recs
-}
-
-// flush stores everything that add has accepted. The pending chunks never go into the load, so that the store learns
-// the slot of the last one.
-func (a *appender) flush(ctx context.Context) error {
-	if len(a.pending) == 0 { // add has accepted nothing, or has failed
+	if a.open.bytes < appendBytes {
 		return nil
 	}
-	recs := a.take()
-	if a.load != nil {
-		if err := a.load.Commit(ctx, a.staged, 0); err != nil {
-			return err
-		}
-		a.load = nil
+	return a.submit()
+}
+
+// submit queues the open transaction, once there is room for it.
+func (a *appender) submit() error {
+	t := a.open
+	a.open = transaction{}
+	if len(t.records) == 0 {
+		return nil
 	}
-	if err := a.store.AppendLogged(ctx, recs); err != nil {
+	if err := a.room.Acquire(a.ctx, t.weight()); err != nil {
 		return err
 	}
-	a.store.SetLogged(a.last.First, a.last.Last)
+	a.queue <- t // it has a place for every transaction that room admits
 	return nil
 }
 
-// close drops a load that flush has not committed.
-func (a *appender) close() error {
-	if a.load == nil {
-		return nil
-	}
-	return a.load.Abort()
+// finish returns once all chunks are stored, or storing has failed.
+func (a *appender) finish() error {
+	err := a.submit()
+	close(a.queue)
+	return cmp.Or(a.storing.Wait(), err)
 }

@@ -18,43 +18,40 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-func TestLongLogIntoAnEmptyCopy(t *testing.T) {
-	const n = 10 // records of a chunk, and of a transaction
-	for name, c := range map[string]struct {
-		limit        record.Epoch
-		room         int
-		loaded, tail record.Revision
-	}{
-		"whole":                     {AnyEpoch, maxStaged, 3 * n, 4 * n},
-		"up to a later epoch":       {1, maxStaged, n, 2 * n},
-		"longer than a load may be": {AnyEpoch, n, n, 4 * n},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			w.write(1, n, n)
-			w.write(2, n, n)
-			l := &loader{Config: w.config()}
-			l.Limit = c.limit
-			a := l.newAppender()
-			a.batch, a.room = n, c.room
-			_, _, err := l.readLog(t.Context(), 0, a)
-			if c.limit == AnyEpoch || !errors.As(err, new(*HigherEpochError)) {
-				w.must(err)
-			}
-			if a.staged.Revision != c.loaded {
-				t.Errorf("the load ended at revision %d, want %d", a.staged.Revision, c.loaded)
-			}
-			w.puts = w.puts[:c.tail]
-			w.agrees()
-			if slot, pos, _ := w.local.Logged(); slot != c.tail-n+1 || pos.Revision != c.tail || w.local.Tail() != pos {
-				t.Errorf("the copy ends at %v, and remembers %v in slot %d", w.local.Tail(), pos, slot)
-			}
-			state, err := w.local.NewWorking(t.Context())
-			w.must(err)
-			if state.Revision() != c.tail || w.local.CompactRevision() != 0 {
-				t.Errorf("the state is at revision %d, compacted up to %d", state.Revision(), w.local.CompactRevision())
-			}
-		})
+// largeChunks writes n chunks of one record, each of which fills a transaction.
+func (w *world) largeChunks(epoch record.Epoch, n int) {
+	for range n {
+		w.puts = run(w.puts, epoch, 1)
+		last := w.puts[len(w.puts)-1:]
+		last[0].Value = make([]byte, appendBytes)
+		w.chunk(epoch, last)
+	}
+}
+
+func TestChunksBeforeALaterEpochAreKept(t *testing.T) {
+	w := newWorld(t)
+	w.largeChunks(1, 1)
+	w.write(1, 2, 3)
+	w.write(2, 1)
+	cfg := w.config()
+	cfg.Limit = 1
+	if _, err := CatchUp(t.Context(), cfg); !errors.As(err, new(*HigherEpochError)) {
+		t.Fatal(err)
+	}
+	if slot, pos, _ := w.local.Logged(); slot != 4 || pos.Revision != 6 || w.local.Tail() != pos {
+		t.Errorf("the copy ends at %v, and remembers %v in slot %d", w.local.Tail(), pos, slot)
+	}
+	w.catchUp()
+}
+
+// The log is longer than the queue, so the reader must not wait for room that never comes.
+func TestAStoreThatFailsEndsTheRead(t *testing.T) {
+	w := newWorld(t)
+	w.largeChunks(1, queuedBytes/appendBytes+2)
+	w.must(w.local.Close())
+	l := &loader{Config: w.config()}
+	if _, _, err := l.readLog(t.Context(), 0); !errors.Is(err, mvcc.ErrClosed) {
+		t.Errorf("got %v, want the store's error", err)
 	}
 }
 

@@ -10,19 +10,20 @@ import (
 )
 
 // readLog stores the chunks that hold revisions above after. It keeps those that it got even if the rest can't be read.
-func (l *loader) readLog(ctx context.Context, after record.Revision, beyond *appender) (end objectlog.End, chunks int, err error) {
+func (l *loader) readLog(ctx context.Context, after record.Revision) (end objectlog.End, chunks int, err error) {
+	beyond := l.startAppender(ctx)
 	end, err = l.Log.Read(ctx, after, func(c objectlog.Chunk) error {
 		chunks++
 		switch {
 		case c.Header.Epoch > l.Limit:
 			return &HigherEpochError{Limit: l.Limit, Seen: c.Header.Epoch, Key: c.Info.Key}
 		case c.Info.First > l.Store.Tail().Revision:
-			return beyond.add(ctx, c)
+			return beyond.add(c)
 		default:
 			return l.apply(ctx, c)
 		}
 	})
-	return end, chunks, cmp.Or(err, beyond.flush(ctx), beyond.close())
+	return end, chunks, cmp.Or(beyond.finish(), err)
 }
 
 // apply lays a chunk over the local copy. The chunk is the log's for certain (see

@@ -111,7 +111,7 @@ func (l *loader) once(ctx context.Context) (objectlog.End, error) {
 			return objectlog.End{}, err
 		}
 	}
-	end, chunks, err := l.readLog(ctx, p.after, l.newAppender())
+	end, chunks, err := l.readLog(ctx, p.after)
 	if err != nil {
 		return end, err
 	}
