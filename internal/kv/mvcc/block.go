@@ -179,19 +179,44 @@ type blockCursor struct {
 	ctx   context.Context
 	q     querier
 	table *blockTable
+	from  func(id int64) (blockRows, error) // if not nil, it runs table.selectFrom in the place of q
 
-	rows  *sql.Rows
-	block block
-	valid bool // the cursor is on a block
+	rows     blockRows
+	block    block
+	checksum int64 // of block, as stored
+	valid    bool  // the cursor is on a block
+}
+
+// blockRows are the rows of a query that begins with table.selectAll.
+type blockRows interface {
+	// next reads the next row, and reports whether there was one.
+	next(b *block, checksum *int64) (bool, error)
+	Close() error
+}
+
+type sqlBlocks struct{ *sql.Rows }
+
+func (r sqlBlocks) next(b *block, checksum *int64) (bool, error) {
+	if !r.Next() {
+		return false, r.Err()
+	}
+	return true, r.Scan(&b.id, (*int64)(&b.last), (*int64)(&b.epoch), (*int64)(&b.kinds), checksum, (*uncopied)(&b.data))
 }
 
 // query moves to the first row of a query that begins with table.selectAll and orders by id.
-func (c *blockCursor) query(query string, args ...any) (err error) {
+func (c *blockCursor) query(query string, args ...any) error {
 	c.close()
 	// The driver makes each row of an interruptible query several times more expensive, so next looks at the context.
-	if c.rows, err = c.q.QueryContext(context.Background(), query, args...); err != nil {
+	rows, err := c.q.QueryContext(context.Background(), query, args...)
+	return c.first(sqlBlocks{rows}, err)
+}
+
+// first moves to the first of rows, unless their query has failed with err.
+func (c *blockCursor) first(rows blockRows, err error) error {
+	if err != nil {
 		return sqlError("read "+c.table.name, err)
 	}
+	c.rows = rows
 	return c.next()
 }
 
@@ -199,6 +224,10 @@ func (c *blockCursor) query(query string, args ...any) (err error) {
 func (c *blockCursor) seek(pos rowPos) error {
 	if c.valid && c.block.id <= blockID(pos) && pos <= c.block.last {
 		return nil
+	}
+	if c.from != nil {
+		c.close()
+		return c.first(c.from(blockID(pos)))
 	}
 	return c.query(c.table.selectFrom, blockID(pos), int64(math.MaxInt64))
 }
@@ -209,18 +238,13 @@ func (c *blockCursor) next() error {
 	if err := c.ctx.Err(); err != nil {
 		return err
 	}
-	if !c.rows.Next() {
-		if err := c.rows.Err(); err != nil {
-			return sqlError("read "+c.table.name, err)
-		}
-		return nil
-	}
-	b, checksum := &c.block, int64(0)
-	err := c.rows.Scan(&b.id, (*int64)(&b.last), (*int64)(&b.epoch), (*int64)(&b.kinds), &checksum, (*uncopied)(&b.data))
-	switch {
+	b := &c.block
+	switch found, err := c.rows.next(b, &c.checksum); {
 	case err != nil:
 		return sqlError("read "+c.table.name, err)
-	case checksum != b.checksum():
+	case !found:
+		return nil
+	case c.checksum != b.checksum():
 		return &damageError{b.floor(), "a row of " + c.table.name + " doesn't match its checksum"}
 	case hadPrevious && b.id <= previous:
 		return &damageError{b.floor(), "the rows of " + c.table.name + " are out of order"}

@@ -22,6 +22,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/memory"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -89,6 +90,8 @@ type Store struct {
 
 	values    *valueReaders
 	sequenced *valueReaders // for a Working, which mustn't wait for lists
+	cold      atomic.Bool   // the last list got its values from the disk, not from the kernel's cache
+	readAhead readAhead
 
 	readFailed func(error)
 	unreadable atomic.Pointer[[]rowPos] // where a read failed last, for CheckDisk
@@ -221,7 +224,8 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	}
 	s.install(&d)
 	s.logged.Store(&d.logged)
-	if s.values, err = newValueReaders(path, readers); err != nil {
+	s.readAhead = readAhead{ctx: s.ctx, file: s.file, memory: memory.Available().Bytes, size: func() int64 { return s.size.Load().total }}
+	if s.values, err = newValueReaders(path, valueConnections); err != nil {
 		return err
 	}
 	if s.sequenced, err = newValueReaders(path, 1); err != nil {
@@ -380,6 +384,7 @@ func (s *Store) Close() error {
 
 func (s *Store) release() error {
 	s.cancel()
+	s.readAhead.wait()
 	var errs []error
 	for _, v := range []*valueReaders{s.values, s.sequenced} {
 		if v != nil {

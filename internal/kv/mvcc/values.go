@@ -3,8 +3,6 @@ package mvcc
 import (
 	"cmp"
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -13,7 +11,6 @@ import (
 	"unsafe"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/internal/kv/limit"
 )
@@ -74,8 +71,7 @@ func (f found) lacking(kvs []*mvccpb.KeyValue) []*cached {
 	return lacking
 }
 
-// fill reads the values that some of f's keys lack. What a list reads isn't kept in memory: it
-// is rarely read again soon, and would drive out what is.
+// fill reads the values that some of f's keys lack.
 func (s *Store) fill(ctx context.Context, f found, kvs []*mvccpb.KeyValue) error {
 	return s.fillFrom(ctx, s.values, f, kvs)
 }
@@ -90,6 +86,8 @@ func (s *Store) fillFrom(ctx context.Context, from *valueReaders, f found, kvs [
 	}
 	if f.keep {
 		s.keep(lacking)
+	} else {
+		s.keepIfRoom(lacking)
 	}
 	return nil
 }
@@ -116,6 +114,25 @@ func (s *Store) keep(values []*cached) {
 	}
 }
 
+// keepIfRoom gives the cache the values that a list has read, as long as it has free room, as it has after a start. A
+// list evicts nothing: its values are rarely read again soon, and would drive out those that are.
+func (s *Store) keepIfRoom(values []*cached) {
+	for _, c := range values {
+		if !s.cache.hasRoom(c.size()) {
+			return
+		}
+		if !c.item.value.CompareAndSwap(nil, c) {
+			continue
+		}
+		// In this order, a write that replaces the item either shows here, or finds c and makes the cache forget it.
+		if find(s.Snapshot().tree, c.item.key()) == c.item {
+			s.cache.add(c)
+		} else {
+			c.item.value.CompareAndSwap(c, nil)
+		}
+	}
+}
+
 // Warm brings the present values of keys into memory, all at once: of each key that is about to be written the
 // value is needed, and writes are evaluated one by one. It does nothing while all values are in memory.
 // An error here will show in the write.
@@ -138,56 +155,6 @@ func (s *Store) Warm(ctx context.Context, keys iter.Seq[[]byte]) {
 		f.add(it)
 	}
 	_ = s.fill(ctx, f, f.kvs)
-}
-
-// worthAReader is how many values a further reader must have to read: more than kube-apiserver's usual page.
-const worthAReader = 1024
-
-// readValues reads the values of different records in the order of the table. Very many are shared among all
-// readers but one, which is left to others: a disk answers several reads in the time of one.
-func (s *Store) readValues(ctx context.Context, from *valueReaders, values []*cached) error {
-	slices.SortFunc(values, func(a, b *cached) int { return cmp.Compare(a.item.pos, b.item.pos) })
-	n := min(len(values)/worthAReader, cap(from.free)-1)
-	if n < 2 {
-		return s.readInTurn(ctx, from, values)
-	}
-	var g errgroup.Group
-	for share := range slices.Chunk(values, (len(values)+n-1)/n) {
-		g.Go(func() error { return s.readInTurn(ctx, from, share) })
-	}
-	return g.Wait()
-}
-
-// readInTurn reads some values at a time, so that nobody waits long for a reader.
-func (s *Store) readInTurn(ctx context.Context, from *valueReaders, values []*cached) error {
-	for some := range slices.Chunk(values, valuesAtOnce) {
-		if err := s.readSome(ctx, from, some); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (s *Store) readSome(ctx context.Context, from *valueReaders, values []*cached) error {
-	var read [valuesAtOnce]bool
-	positions := make([]rowPos, len(values))
-	for i, c := range values {
-		positions[i] = c.item.pos
-	}
-	err := from.read(ctx, positions, func(pos rowPos, value []byte) {
-		if i, wanted := slices.BinarySearch(positions, pos); wanted {
-			values[i].kv.Value, read[i] = value, true
-		}
-	})
-	s.metrics.valueReads.Add(float64(len(values)))
-	if err != nil {
-		s.blame(err, positions)
-		return err
-	}
-	if first := slices.Index(read[:len(values)], false); first >= 0 {
-		return &missingError{positions[first]} // whoever asked knows what that means
-	}
-	return nil
 }
 
 // missingError: there is no record where the state says that one is. It has been compacted, or
@@ -230,6 +197,13 @@ const (
 const cachedOverhead = int64(unsafe.Sizeof(cached{}))
 
 func (c *cached) size() int64 { return int64(len(c.kv.Value)) + cachedOverhead }
+
+// hasRoom reports whether a value of that size would fit without an eviction.
+func (v *valueCache) hasRoom(size int64) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.bound == 0 || v.bytes+size <= v.bound
+}
 
 // add takes a value in, and lets others go for it if need be.
 func (v *valueCache) add(c *cached) {
@@ -348,100 +322,3 @@ func (v *valueCache) unlink(c *cached) {
 }
 
 func (v *valueCache) observe() { v.metrics.valueBytes.Set(float64(v.bytes)) }
-
-// valuesAtOnce is how many values a reader reads before others get their turn.
-const valuesAtOnce = 64
-
-// valueReader reads values by their record's position, on a connection of its own.
-type valueReader struct{ conn *sql.Conn }
-
-func newValueReader(ctx context.Context, db *sql.DB) (*valueReader, error) {
-	conn, err := db.Conn(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return &valueReader{conn}, nil
-}
-
-func (r *valueReader) close() error { return r.conn.Close() }
-
-// read calls fn with the value of each of positions that is stored. Ascending positions share the reading of blocks.
-func (r *valueReader) read(positions []rowPos, fn func(rowPos, []byte)) error {
-	c := blockCursor{ctx: context.Background(), q: r.conn, table: liveTables.values}
-	defer c.close()
-	for _, pos := range positions {
-		value, found, err := c.value(pos)
-		if err != nil {
-			return err
-		}
-		if found {
-			fn(pos, value)
-		}
-	}
-	return nil
-}
-
-// valueReaders are a few readers of one file, made when they are needed first.
-type valueReaders struct {
-	db   *sql.DB
-	free chan *valueReader // nil: not made yet
-}
-
-func newValueReaders(path string, n int) (*valueReaders, error) {
-	db, err := sql.Open("sqlite3", dsn(path, false))
-	if err != nil {
-		return nil, sqlError("open for reading values", err)
-	}
-	v := &valueReaders{db: db, free: make(chan *valueReader, n)}
-	for range n {
-		v.free <- nil
-	}
-	return v, nil
-}
-
-// read is valueReader.read, with one that is free.
-func (v *valueReaders) read(ctx context.Context, positions []rowPos, fn func(rowPos, []byte)) error {
-	return v.use(ctx, func(r *valueReader) error { return r.read(positions, fn) })
-}
-
-// use runs fn with a reader. One that failed isn't used again.
-func (v *valueReaders) use(ctx context.Context, fn func(*valueReader) error) (err error) {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	var (
-		r    *valueReader
-		open bool
-	)
-	select {
-	case r, open = <-v.free:
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	if !open {
-		return ErrClosed
-	}
-	defer func() { v.free <- r }()
-	if r == nil {
-		if r, err = newValueReader(ctx, v.db); err != nil {
-			return sqlError("prepare to read values", err)
-		}
-	}
-	if err = fn(r); err != nil {
-		err = errors.Join(err, r.close())
-		r = nil
-	}
-	return err
-}
-
-// close waits for the reads under way; later ones are ErrClosed.
-func (v *valueReaders) close() error {
-	var errs []error
-	for range cap(v.free) {
-		if r := <-v.free; r != nil {
-			errs = append(errs, r.close())
-		}
-	}
-	close(v.free)
-	return errors.Join(append(errs, v.db.Close())...)
-}
