@@ -15,12 +15,18 @@ type Limit struct {
 	Source string // "machine", "cgroup", "GOMEMLIMIT" or "unknown"
 }
 
-// Available returns the lowest of the machine's memory, the limits of the process's cgroup and its parents (version 1
-// or 2), and GOMEMLIMIT.
+// Available returns the lower of Physical and GOMEMLIMIT.
 func Available() Limit {
-	machine, _ := memlimit.FromSystem()         // 0 after an error
-	cgroup, _ := memlimit.FromCgroup()          // 0 without a limit, without cgroups, and if their files are hidden
-	goLimit := uint64(debug.SetMemoryLimit(-1)) // a negative argument changes nothing
+	return limitWith(uint64(debug.SetMemoryLimit(-1))) // a negative argument changes nothing
+}
+
+// Physical returns the lowest of the machine's memory and the limits of the process's cgroup and its parents (version 1
+// or 2). The kernel's cache of the process's files must fit into it too.
+func Physical() Limit { return limitWith(0) }
+
+func limitWith(goLimit uint64) Limit {
+	machine, _ := memlimit.FromSystem() // 0 after an error
+	cgroup, _ := memlimit.FromCgroup()  // 0 without a limit, without cgroups, and if their files are hidden
 	return lowest(machine, cgroup, goLimit)
 }
 

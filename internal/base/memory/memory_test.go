@@ -49,6 +49,9 @@ func TestAvailable(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(63 * mib))
+	if got := Physical(); got.Source == "GOMEMLIMIT" {
+		t.Errorf("the physical limit is %+v", got)
+	}
 	for range 2 { // asking must not change the limit
 		if got := Available(); got != (Limit{63 * mib, "GOMEMLIMIT"}) {
 			t.Errorf("got %+v", got)

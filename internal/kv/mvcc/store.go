@@ -224,7 +224,7 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	}
 	s.install(&d)
 	s.logged.Store(&d.logged)
-	s.readAhead = readAhead{ctx: s.ctx, file: s.file, memory: memory.Available().Bytes, size: func() int64 { return s.size.Load().total }}
+	s.readAhead = readAhead{ctx: s.ctx, file: s.file, memory: memory.Physical().Bytes, size: func() int64 { return s.size.Load().total }}
 	if s.values, err = newValueReaders(path, valueConnections); err != nil {
 		return err
 	}
