@@ -86,7 +86,7 @@ func takeEveryPath(t *testing.T, opts ...cluster.Option) map[string]map[string]s
 	c.StartAll()
 	c.AwaitReady()
 	put("lone")
-	etcd := node.Etcd()
+	etcd := c.EtcdAs(c.AdminCerts, node.Endpoint())
 	put("leased", clientv3.WithLease(ok(etcd.Grant(ctx, 3600)).ID))
 	ok(etcd.RoleAdd(ctx, "marked-role"))
 	ok(etcd.UserAdd(ctx, "marked-user", "marked-password"))
@@ -145,7 +145,7 @@ func takeEveryPath(t *testing.T, opts ...cluster.Option) map[string]map[string]s
 
 func hasEverything(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
-	ctx, etcd := t.Context(), c.AwaitReady().Etcd()
+	ctx, etcd := t.Context(), c.EtcdAs(c.AdminCerts, c.AwaitReady().Endpoint())
 	keys, leases := ok(etcd.Get(ctx, mark, clientv3.WithPrefix())), ok(etcd.Leases(ctx))
 	if roles := ok(etcd.UserGet(ctx, "marked-user")).Roles; keys.Count != 5 || len(leases.Leases) != 1 || !slices.Equal(roles, []string{"marked-role"}) {
 		t.Errorf("the cluster has the keys %v, the leases %v and the roles %v", keys.Kvs, leases.Leases, roles)
