@@ -11,6 +11,8 @@ import (
 
 	clientpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -37,23 +39,29 @@ func TestRebuildRealCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for the node and its elector to notice")
 	}
-	t.Run("the objects are deleted", func(t *testing.T) {
-		testRebuild(t, func(ctx context.Context, store objectstore.Store, _ string) error {
-			return objectstore.ListAll(ctx, store, "", "", func(o objectstore.Info) error { return store.Delete(ctx, o.Key, objectstore.Always()) })
-		})
+	deleteAll := func(ctx context.Context, store objectstore.Store, _ string) error {
+		return objectstore.ListAll(ctx, store, "", "", func(o objectstore.Info) error { return store.Delete(ctx, o.Key, objectstore.Always()) })
+	}
+	t.Run("the objects are deleted", func(t *testing.T) { testRebuild(t, "", deleteAll) })
+	t.Run("the objects of an encrypted cluster are deleted", func(t *testing.T) {
+		effort.Long(t)
+		key := filepath.Join(t.TempDir(), "master.key")
+		orPanic(keyring.GenerateKeyFile(key))
+		testRebuild(t, key, deleteAll) // its last step, verify, refuses a plain file
 	})
 	t.Run("the directory is replaced by an empty one", func(t *testing.T) {
-		testRebuild(t, func(_ context.Context, _ objectstore.Store, dir string) error {
+		testRebuild(t, "", func(_ context.Context, _ objectstore.Store, dir string) error {
 			return errors.Join(os.Rename(dir, dir+".old"), os.Mkdir(dir, 0o700))
 		})
 	})
 }
 
-func testRebuild(t *testing.T, empty func(ctx context.Context, store objectstore.Store, dir string) error) {
+func testRebuild(t *testing.T, key string, empty func(ctx context.Context, store objectstore.Store, dir string) error) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*realTimeout)
 	defer cancel()
 	dir := t.TempDir()
-	c := startLone(t, ctx, dir)
+	c := orPanic(devcluster.Start(ctx, devcluster.Options{Dir: dir, EncryptionKey: key}))
+	t.Cleanup(func() { _ = c.Close() })
 	if _, err := kv(t, c, 0).Put(ctx, &clientpb.PutRequest{Key: []byte("k"), Value: []byte("v")}); err != nil {
 		t.Fatal(err)
 	}

@@ -93,6 +93,7 @@ func TestCommandsWithAndWithoutTheKey(t *testing.T) {
 		{"snapshot list", nil, "snapshots/", "-"},
 		{"pin list", nil, "kept", "-"},
 		{"cluster show", nil, "node-1", "-"},
+		{"members", nil, "node-1", "-"},
 		{"status", nil, "node-1", "-"},
 		{"nodes", nil, "node-1", "-"},
 	} {
@@ -195,6 +196,22 @@ func TestImportIntoAnEncryptedBucket(t *testing.T) {
 			t.Errorf("want %q, and an encrypted snapshot:\n%s", want, out)
 		}
 	}
+}
+
+func TestClusterBeginsWithAnEncryptedFile(t *testing.T) {
+	l := newEncryptedLab(t)
+	l.run("restore", "--to-time", "now", "--encryption-key", l.key, "--into-file", l.path("file"))
+	dir := t.TempDir()
+	objects := filepath.Join(dir, "objects")
+	err := errors.Join(os.Mkdir(objects, 0o700), os.Rename(l.path("file"), filepath.Join(objects, "bootstrap.netsy")),
+		os.Rename(l.path("file.keyring.json"), filepath.Join(objects, keyring.Key)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := orPanic(devcluster.Start(t.Context(), devcluster.Options{Dir: dir, EncryptionKey: l.key}))
+	t.Cleanup(func() { _ = c.Close() })
+	(&pastLab{t: t, kv: kv(t, c, 0)}).has(l.all())
+	mustRun(t, "verify", "--config", c.ConfigFile())
 }
 
 func TestVerifyFindsForgeries(t *testing.T) {

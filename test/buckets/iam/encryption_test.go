@@ -27,10 +27,12 @@ func (l *lifetime) encrypt() {
 	compactor := l.as("compactor", prefixes[0], l.Compactor("compactor-1")).Start()
 	l.awaitRequest("compactor", "keyholders/compactor/*", nil)
 	compactor.AwaitReady()
+	l.damageKeyring(prefixes[0])
 	compactor.Stop()
 	elector := l.startElector("elector-1", prefixes[1])
 	l.awaitRequest("elector", "keyholders/elector/*", nil)
 	elector.AwaitReady()
+	l.damageKeyring(prefixes[1])
 	elector.Stop()
 
 	node := l.startNode("new-2", prefixes[2])
@@ -51,6 +53,17 @@ func (l *lifetime) encrypt() {
 	l.awaitRequest("node", "keyholders/elector/*", node)
 	node.Stop()
 	elector.Stop()
+}
+
+// damageKeyring replaces the keyring by nonsense, and waits until the process that runs there has put it back.
+func (l *lifetime) damageKeyring(prefix string) {
+	l.t.Helper()
+	l.put(prefix+keyring.Key, []byte("nonsense"))
+	l.Await("the keyring is back", func(context.Context) error {
+		b, _ := l.get(prefix + keyring.Key)
+		_, err := keyring.Parse(b)
+		return err
+	})
 }
 
 // awaitRequest waits until a role has made a request for a class of keys. Meanwhile it looks at the status page of page,
