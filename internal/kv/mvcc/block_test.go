@@ -208,6 +208,30 @@ func TestDiskIsLittleMoreThanTheValues(t *testing.T) {
 	}
 }
 
+// Steps over scattered records are shorter, so that each rewrites about purgeBlocks.
+func TestPurgeStepsAdapt(t *testing.T) {
+	for _, c := range [][3]int{{0, 0, purgeRecords}, {256, 40, purgeRecords}, {256, 3 * 256, purgeBlocks / 3}, {2, 100, minPurgeRecords}} {
+		if got := purgeLength(c[0], c[1]); got != c[2] {
+			t.Errorf("after %d records in %d blocks: %d", c[0], c[1], got)
+		}
+	}
+	p := newPods(t, withoutPurger(openDir(t, t.TempDir())), 1500, 2048)
+	p.update(t, 600)
+	p.SetLogged(1, p.Tail())
+	if err := p.write("compact", func(_ *writer, next *durable) error { next.compact = next.tail.Revision; return nil }); err != nil {
+		t.Fatal(err)
+	}
+	for p.Purged() < 1800 {
+		before := p.Purged()
+		if _, err := p.purgeStep(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if length := p.Purged() - before; before > 1510 && length > purgeBlocks {
+			t.Errorf("the step after revision %d has %d records", before, length)
+		}
+	}
+}
+
 func TestWorthRepacking(t *testing.T) {
 	for _, c := range []struct {
 		slack, inUse int64

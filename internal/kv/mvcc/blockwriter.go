@@ -78,18 +78,26 @@ func remove(c execer, counts *blockCounts, gone []rowPos) error {
 		_, found := slices.BinarySearch(gone, pos)
 		return found
 	}
+	return eachBlockOf(context.Background(), c, gone, func(t *blockTable, b block) error {
+		return rewrite(c, counts, t, b, drop)
+	})
+}
+
+// eachBlockOf calls fn with the blocks that hold the keys and values at the given positions, which ascend. fn may change
+// its block.
+func eachBlockOf(ctx context.Context, q querier, positions []rowPos, fn func(*blockTable, block) error) error {
 	for _, t := range liveTables.both() {
-		var done rowPos // the records below it are gone. The value at it may have a rest in the next block
-		for _, pos := range gone {
+		var done rowPos // fn has seen the records below it. The value at it may have a rest in the next block
+		for _, pos := range positions {
 			if pos < done {
 				continue
 			}
-			blocks, err := t.read(context.Background(), c, math.MaxInt, t.selectFrom, blockID(pos), blockID(pos)+1)
+			blocks, err := t.read(ctx, q, math.MaxInt, t.selectFrom, blockID(pos), blockID(pos)+1)
 			if err != nil {
 				return err
 			}
 			for _, b := range blocks {
-				if err := rewrite(c, counts, t, b, drop); err != nil {
+				if err := fn(t, b); err != nil {
 					return err
 				}
 				done = b.last

@@ -2,6 +2,7 @@ package mvcc
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
@@ -113,6 +114,10 @@ const (
 	// purgeRecords bounds a step of the purge: how many records of history it goes
 	// through, so that a writer waits a few milliseconds for it at most. Each takes the place of one at most.
 	purgeRecords = 256
+	// purgeBlocks is how many blocks a step should rewrite at most. Scattered records have two or three blocks each, so
+	// their steps go through fewer records, down to minPurgeRecords.
+	purgeBlocks     = 192
+	minPurgeRecords = 32
 	// maxPause bounds the pause after a step: it is as long as the step, so that at least
 	// half of the time is the writers', but a disk that hangs is not waited for twice.
 	maxPause = time.Second
@@ -240,6 +245,12 @@ func (s *Store) purgeStep(ctx context.Context) (more bool, err error) {
 	}
 	part := p.gone[:min(len(p.gone), 2*purgeRecords)]
 	p.gone = p.gone[len(part):]
+	// Reading the blocks now keeps writers from waiting for the disk while the step rewrites them.
+	blocks := 0
+	if err := eachBlockOf(ctx, s.readDB, part, func(*blockTable, block) error { blocks++; return nil }); err != nil {
+		return false, err
+	}
+	s.purgeLength.Store(int64(purgeLength(len(part), blocks)))
 	err = s.write("purge", func(w *writer, next *durable) error {
 		if next.purged != p.from {
 			part, p.gone = nil, nil
@@ -262,11 +273,19 @@ func (s *Store) purgeStep(ctx context.Context) (more bool, err error) {
 	return p.to < target, nil
 }
 
+// purgeLength returns how many records the next step goes through, if the last one removed so many from so many blocks.
+func purgeLength(removed, blocks int) int {
+	if blocks == 0 {
+		return purgeRecords
+	}
+	return min(max(removed*purgeBlocks/blocks, minPurgeRecords), purgeRecords)
+}
+
 // planPurge chooses the end of the step and the records that go.
 func (s *Store) planPurge(ctx context.Context, purged, target record.Revision) (*purge, error) {
 	p := &purge{from: purged}
 	err := s.read(ctx, "plan purge", func(tx *sql.Tx) (err error) {
-		if p.to, err = stepEnd(ctx, tx, purged, target); err != nil {
+		if p.to, err = stepEnd(ctx, tx, purged, target, cmp.Or(int(s.purgeLength.Load()), purgeRecords)); err != nil {
 			return err
 		}
 		p.gone, err = supersededAt(ctx, tx, purged, p.to)
@@ -276,9 +295,9 @@ func (s *Store) planPurge(ctx context.Context, purged, target record.Revision) (
 	return p, err
 }
 
-// stepEnd is the last revision that the step goes through: purgeRecords at most, or one revision. A large deletion is
+// stepEnd is the last revision that the step goes through: most records, or one revision. A large deletion is
 // a step of its own.
-func stepEnd(ctx context.Context, tx *sql.Tx, purged, target record.Revision) (record.Revision, error) {
+func stepEnd(ctx context.Context, tx *sql.Tx, purged, target record.Revision, most int) (record.Revision, error) {
 	reader := newRecordReader(ctx, tx, liveTables)
 	defer reader.close()
 	records := 0
@@ -286,7 +305,7 @@ func stepEnd(ctx context.Context, tx *sql.Tx, purged, target record.Revision) (r
 		if err != nil {
 			return 0, err
 		}
-		if records++; records > purgeRecords || len(e.key) == 0 {
+		if records++; records > most || len(e.key) == 0 {
 			return max(e.pos.revision()-1, purged+1), nil
 		}
 	}
@@ -300,7 +319,7 @@ func supersededAt(ctx context.Context, tx *sql.Tx, purged, to record.Revision) (
 	defer reader.close()
 	var dangling []succession
 	for purged < to { // a Copy may ask for millions of records, whose keys needn't all be in memory
-		end, err := stepEnd(ctx, tx, purged, to)
+		end, err := stepEnd(ctx, tx, purged, to, purgeRecords)
 		if err != nil {
 			return nil, err
 		}

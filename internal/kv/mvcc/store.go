@@ -125,6 +125,8 @@ type Store struct {
 	purging atomic.Pointer[purge] // a step that isn't done yet
 	shrink  atomic.Bool           // see Shrink
 
+	purgeLength atomic.Int64 // records for the next step; 0 before the first
+
 	shrinkErr atomic.Pointer[error] // why the purger failed since Shrink was called
 	trimming  atomic.Pointer[purge] // what is left of a trim
 	trimmed   atomic.Int64          // the compaction revision that has been trimmed
