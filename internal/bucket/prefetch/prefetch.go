@@ -11,7 +11,7 @@ import (
 )
 
 // With a bucket that takes 30 ms for a request and 200 ms for one in fifty, these bounds let objectlog.Log.Read pass on
-// about 3,000 small chunks a second (TestReadOfADistantBucket).
+// about 3,000 small chunks a second (TestReadOfADistantBucket). With 16 for both it is 200.
 const (
 	// Requests bounds the downloads in flight. At 30 ms a request that stays below the 5,500 reads a second that S3
 	// serves for one prefix.
