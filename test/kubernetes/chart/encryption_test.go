@@ -2,6 +2,7 @@ package chart
 
 import (
 	"path"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -27,7 +28,7 @@ func TestEncryption(t *testing.T) {
 		{`{kms: {socket: ` + socket + `, sidecar: {name: kms, image: plugin}}}`, "unix://" + socket, func(pod corev1.PodSpec, v corev1.Volume) bool {
 			plugin := pod.InitContainers[0]
 			return v.EmptyDir != nil && *plugin.RestartPolicy == corev1.ContainerRestartPolicyAlways && *plugin.SecurityContext.RunAsNonRoot &&
-				slices.Equal(plugin.VolumeMounts, []corev1.VolumeMount{{Name: v.Name, MountPath: path.Dir(socket)}})
+				reflect.DeepEqual(plugin.VolumeMounts, []corev1.VolumeMount{{Name: v.Name, MountPath: path.Dir(socket)}})
 		}},
 	} {
 		objs := mustRender(t, values(t, chartDir+"/ci/s3-irsa.yaml", `{backup: {bucket: "s3://copy/prod"}, encryption: `+c.values+`}`))
