@@ -80,7 +80,7 @@ func (c *cut) check() *replayError {
 	case open && w.stopped() != nil, w.proven.Revision < c.needed():
 		why := cmp.Or(w.stopped(), errors.New("nothing proves what follows"))
 		err := noReplay("what it leads to is proven only up to revision %d: %w", w.proven.Revision, why)
-		err.expected = w.proven.Revision < w.s.freed && (w.stopped() == nil || errors.Is(why, history.ErrGap)) // freed chunks
+		err.expected = w.proven.Revision < w.s.chunksFrom() && (w.stopped() == nil || errors.Is(why, history.ErrGap))
 		return err
 	}
 	return nil

@@ -47,6 +47,10 @@ func TestUnreachableNamesOnlyFaults(t *testing.T) {
 			t.Errorf("a sound bucket: %s", got)
 		}
 	}
+	b.Remove(objectlog.SnapshotKey(7)) // one snapshot without the chunks before it, as after a restore
+	if got := message(Target{Revision: 3}); strings.Contains(got, "\n") {
+		t.Errorf("a restored bucket: %s", got)
+	}
 	b.Put(objectlog.ChunkKey(13), []byte("x"))
 	if got := message(Target{Revision: 17}); !strings.Contains(got, "possible cause") || !strings.Contains(got, "chunks/") {
 		t.Errorf("the damaged chunk is not named: %s", got)

@@ -142,6 +142,15 @@ func mayBeFreed(snapshots []bucket.File) record.Revision {
 	return 0
 }
 
+// chunksFrom returns the revision after which a sound bucket has every chunk. Earlier chunks may have been freed, or never
+// existed because the cluster was restored from its first snapshot.
+func (s *search) chunksFrom() record.Revision {
+	if len(s.contents.Snapshots) == 1 {
+		return s.contents.Snapshots[0].Revision
+	}
+	return s.freed
+}
+
 func (s *search) freedNow(ctx context.Context) (record.Revision, error) {
 	files, err := bucket.Snapshots(ctx, s.src.Store)
 	if err != nil {
