@@ -14,6 +14,7 @@ import (
 const root = "../../.."
 
 func TestK3s(t *testing.T) {
+	t.Parallel()
 	guide.Run(t, guide.Options{
 		Page: root + "/docs/guides/k3s.md", Path: programs(t), Hosts: hosts,
 		Before: guide.ThreeNodes + guide.Script(t, "apiserver.sh"), After: guide.Script(t, "after.sh"), Timeout: 10 * time.Minute,
@@ -21,6 +22,7 @@ func TestK3s(t *testing.T) {
 }
 
 func TestMove(t *testing.T) {
+	t.Parallel()
 	guide.Run(t, guide.Options{
 		Page: root + "/docs/guides/move-k3s.md", Path: programs(t, "kine"), Hosts: hosts, Own: []string{"/var", "/run"},
 		Hidden: "move-hidden.md",

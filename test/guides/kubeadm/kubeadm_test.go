@@ -17,6 +17,7 @@ import (
 const root = "../../.."
 
 func TestKubeadm(t *testing.T) {
+	t.Parallel()
 	const phasesOnly = `
 kubeadm() {
   case "$1 $2" in
@@ -33,6 +34,7 @@ kubeadm() {
 }
 
 func TestMove(t *testing.T) {
+	t.Parallel()
 	guide.Run(t, guide.Options{
 		Page: root + "/docs/guides/move-kubeadm.md", Path: programs(t, "etcd"), Own: []string{"/var"},
 		Hosts:  guide.NetsyHosts("cp-1=10.0.0.21"),

@@ -29,9 +29,20 @@ settled() {
   await_json 'all(.[]; .voter)' nodes
 }
 
-# crash N kills a node and keeps it down; lose N also deletes its data.
-crash() { ssh "node-$1" 'systemctl kill --signal=KILL netsy-node; systemctl stop netsy-node'; }
-lose() { crash "$1"; ssh "node-$1" rm -rf /var/lib/netsy; }
+# crash N... kills nodes and keeps them down. It freezes them all first, so that none can react to the loss of another.
+crash() {
+  local n pids=()
+  for n; do pids+=("$(pgrep -x netsy-node --ns "$(cat "/run/lab/node-$n")" --nslist pid)"); done
+  kill -STOP "${pids[@]}"
+  for n; do ssh "node-$n" 'systemctl kill --signal=KILL netsy-node; systemctl stop netsy-node'; done
+}
+
+# lose N... also deletes their data.
+lose() {
+  local n
+  crash "$@"
+  for n; do ssh "node-$n" rm -rf /var/lib/netsy; done
+}
 
 stop_all() { local n; for n in $NODES; do ssh "node-$n" systemctl stop netsy-node; done; }
 start_all() { local n; for n in $NODES; do ssh "node-$n" systemctl start --no-block netsy-node; done; }
