@@ -78,7 +78,7 @@ func onNodesOnly(c registry.Cluster, again string) (warnings []string) {
 		return []string{fmt.Sprintf("%s acknowledges from its own disk: what it took in the last %v may not be in the bucket, and is left out; if it is running, stop it and %s again", l.Node.NodeID, l.Window, again)}
 	}
 	return []string{"the cluster acknowledges on a quorum of nodes: what reached them in the last minute may not be in the bucket, " +
-		"and is left out; if nodes are running, stop them all and " + again + " again"}
+		"and is left out; if nodes are running, run netsyctl cluster step-down, which uploads it, and " + again + " again"}
 }
 
 // storeOpener is openExisting or openTarget.
