@@ -2,10 +2,8 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os/exec"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -46,8 +44,8 @@ func (o options) cluster() *largeRun {
 
 // room estimates the bytes of disk that the run needs. The bucket stays small, because the values repeat.
 func (l *largeRun) room() int64 {
-	node := int64(l.keys)*int64(l.size+100)*5/4 + l.renewals.room()
-	return node*int64(l.nodes) + int64(l.keys)*300 + 3*l.renewals.room()
+	node := int64(l.keys)*int64(l.size+100)*11/10 + l.renewals.room()
+	return node*int64(l.nodes) + int64(l.keys)*100 + l.renewals.room()/4
 }
 
 func measureCluster(ctx context.Context, b *builds, o options, r *results) error {
@@ -56,10 +54,6 @@ func measureCluster(ctx context.Context, b *builds, o options, r *results) error
 }
 
 func measureLarge(ctx context.Context, b *builds, o options, r *results) error {
-	compactor, err := b.netsy(ctx, "netsy-compactor")
-	if err != nil {
-		return err
-	}
 	l := o.large()
 	steps := append(l.growTo(max(1, l.keys/10)), l.growTo(l.keys)...)
 	return l.run(ctx, b, o, r, append(steps,
@@ -67,7 +61,6 @@ func measureLarge(ctx context.Context, b *builds, o options, r *results) error {
 		step{"cold list of everything", l.listCold},
 		step{fmt.Sprintf("%d clients list at once", listers), l.listAtOnce},
 		l.renew(),
-		step{"snapshot, by the compactor", func(ctx context.Context) (string, error) { return l.snapshot(ctx, compactor) }},
 		step{"start on an empty disk", l.restart(emptyDisk)},
 	))
 }
@@ -256,22 +249,4 @@ func (l *largeRun) awaitIdle(ctx context.Context) (string, error) {
 		}
 	}
 	return "goes on after " + seconds(timeout), nil
-}
-
-// snapshot lets the compactor write one, which a node with an empty disk then loads.
-func (l *largeRun) snapshot(ctx context.Context, compactor string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, compactor, "--once", "--dir", l.t.dir, "-o", "json")
-	cmd.Dir, cmd.Env, cmd.Stderr = l.t.dir, append(cmd.Environ(), "NETSY_CONFIG=cluster.json", "NETSY_LOG_LEVEL=warn"), progress
-	begun := time.Now()
-	out, err := cmd.Output()
-	if err != nil {
-		return "", errors.Join(context.Cause(ctx), err)
-	}
-	var pass struct{ Written int64 }
-	if err := json.Unmarshal(out, &pass); err != nil || pass.Written == 0 {
-		return "", fmt.Errorf("the compactor wrote no snapshot: %s", out)
-	}
-	return fmt.Sprintf("%s; the bucket then has %s", seconds(time.Since(begun)), gb(sizeOf(l.t.bucket))), nil
 }

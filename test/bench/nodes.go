@@ -115,7 +115,6 @@ func nodesOf(bin string, n int, in newStorage) starter {
 
 func (s storage) writeClusterFile(dir string) error {
 	settings := map[string]any{"cluster_id": benchCluster, "storage": s.section, "etcd_api": "etcd"}
-	settings["snapshot"] = map[string]any{"threshold_records": 1} // a compactor runs only to make one
 	if s.durability != nil {
 		settings["durability"] = s.durability
 	}

@@ -40,10 +40,8 @@ func (r renewals) String() string {
 	return fmt.Sprintf("%s Lease objects renewed for %s", grouped(r.leases), seconds(r.duration))
 }
 
-// room estimates the bytes of disk that the history of three periods takes on a node.
-func (r renewals) room() int64 {
-	return int64(r.rate()*r.duration.Seconds()) * 3 / periods * (leaseSize + 200)
-}
+// room estimates the bytes of disk that the renewals take on a node that has loaded them all from the bucket.
+func (r renewals) room() int64 { return int64(r.rate()*r.duration.Seconds()) * (leaseSize + 150) }
 
 // renewing is a run of renewals.
 type renewing struct {
