@@ -6,7 +6,7 @@ import "unsafe"
 const slabItems = 1024
 
 // slabs allocates items in large arrays. The garbage collector has a cache miss for every item that is an object of its
-// own, but reads an array in sequence, nine times as fast (BenchmarkMicroCollect).
+// own, but reads an array in sequence, seven times as fast (BenchmarkMicroCollect).
 //
 // An array stays in memory as long as one of its items is alive. So slabs are only for a set of items whose number is
 // bounded, and not for new writes: one lasting key among short-lived ones would keep them all.
