@@ -13,7 +13,8 @@ GOFLAGS := $(shell go env GOFLAGS) -tags=disable_grpc_modules -vet=off
 GOFLAGS += '-toolexec=env GOGC=400' -gcflags=all=-dwarf=false '-gcflags=k8s.io/...=-dwarf=false -l'
 export GOFLAGS
 # SQLite then commits with fdatasync. fsync also waits until the file's times are written: 625 µs a commit instead of 421.
-export CGO_CFLAGS := $(filter-out -DHAVE_FDATASYNC,$(shell go env CGO_CFLAGS)) -DHAVE_FDATASYNC
+# -g is left out because the binaries are stripped.
+export CGO_CFLAGS := $(filter-out -g -DHAVE_FDATASYNC,$(shell go env CGO_CFLAGS)) -DHAVE_FDATASYNC
 # Property tests try the same cases in each run. RAPID_SEED=0 lets them choose new ones.
 export RAPID_SEED ?= 1
 

@@ -111,7 +111,7 @@ func startAPIServer(t *testing.T) *rest.Config {
 	check(t, os.WriteFile(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600))
 	check(t, os.WriteFile(tokens, []byte(`test-admin,admin,admin,"system:masters"`+"\n"), 0o600))
 	pki := filepath.Join(dir, "netsy/certs/")
-	background(t, dir, tools.Path(t, "kube-apiserver"),
+	background(t, dir, tools.Path(t, "kube-apiserver@1.34"),
 		"--etcd-servers=https://localhost:"+client, "--etcd-cafile="+filepath.Join(pki, "ca.crt"),
 		"--etcd-certfile="+filepath.Join(pki, "client.crt"), "--etcd-keyfile="+filepath.Join(pki, "client.key"),
 		"--bind-address=127.0.0.1", "--secure-port="+secure, "--cert-dir="+certs, "--advertise-address=192.0.2.1",
