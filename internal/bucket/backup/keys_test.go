@@ -110,7 +110,9 @@ func (w *keyedWorld) retireAllOld() {
 	w.write()
 	w.free()
 	for _, id := range []datafile.KeyID{{}, w.ring.Document().DataKeys[0].ID} {
-		must(w.t, w.ring.RetireData(w.t.Context(), id, nil, func(int) {}))
+		must(w.t, w.ring.RetireData(w.t.Context(), id, func() (keyring.Use, error) {
+			return keyring.FindUse(w.t.Context(), w.Store, id, func(int) {})
+		}))
 	}
 }
 

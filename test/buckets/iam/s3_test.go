@@ -142,7 +142,7 @@ func noneDenied(t *testing.T, g *gate) {
 	}
 	said := map[string]bool{}
 	for _, r := range g.requests {
-		if r.Denied == nil {
+		if r.Denied == nil || hedged(g, r) {
 			continue
 		}
 		if s := fmt.Sprintf("%s: %s of %s was denied: it takes %s", r.Role, r.Operation, classOf(r), *r.Denied); !said[s] {
@@ -150,6 +150,14 @@ func noneDenied(t *testing.T, g *gate) {
 			said[s] = true
 		}
 	}
+}
+
+// hedged reports whether r is one of two PUTs that a node sent for a slow chunk. A node may not replace a chunk on GCS, so
+// the later one is denied, and the node goes by the other's answer.
+func hedged(g *gate, r request) bool {
+	return r.Operation == "objects.insert" && classOf(r) == keyPrefix+"chunks/*" && slices.ContainsFunc(g.requests, func(other request) bool {
+		return other.Denied == nil && other.Role == r.Role && other.Operation == r.Operation && other.Key == r.Key
+	})
 }
 
 // judgeAll: no request was denied, no grant is idle.
@@ -160,6 +168,9 @@ func judgeAll(t *testing.T, g *gate, grantsFor func(role string) []Grant) {
 		var needs []Need
 		counts := map[string]int{}
 		for _, r := range g.of(role) {
+			if r.Denied != nil {
+				continue
+			}
 			counts[r.Operation+" "+classOf(r)]++
 			for _, n := range r.Needs {
 				needs = append(needs, normal(n, r.Prefix))
