@@ -315,6 +315,26 @@ groups:
           summary: Objects of Netsy are damaged
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the bucket holds snapshots or chunks that can''t be understood. Run netsyctl verify, bring the object back, and wipe no node meanwhile.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectsdamaged
+  - name: netsy-encryption
+    rules:
+      - alert: NetsyEncryptionPending
+        expr: max by (cluster, namespace, job) (netsy_keyring_pending) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: Netsy has a master key, but does not encrypt
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): new files in the bucket are still plain after an hour. netsyctl status names the process that has no key.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyencryptionpending
+      - alert: NetsyKeyringChanged
+        expr: |-
+          sum by (cluster, namespace, job) (increase(netsy_keyring_restored_total[1h])) > 0
+          or
+          max by (cluster, namespace, job) (netsy_keyring_fault) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Somebody has changed the keyring of Netsy
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): keyring.json in the bucket was deleted, damaged or replaced. Running processes still have their keys. Restart none, and wipe no node, until netsyctl status finds no fault.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsykeyringchanged
   - name: netsy-nodes
     rules:
       - alert: NetsySlowWatchers

@@ -28,6 +28,9 @@ func (d *process) openKeys(ctx context.Context, role keyring.Role) error {
 		Store: d.store, Master: master, Role: role, Name: d.compactorID(), Dir: d.DataDir, Logger: d.log.Named("keyring"),
 		Waiting: d.awaitsKey,
 	}
+	if master != nil {
+		o.Metrics = keyring.NewMetrics(d.metrics)
+	}
 	if d.Cluster.Storage.Provider == config.ProviderFile {
 		o.Poll = localKeyringPoll
 	}

@@ -16,6 +16,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -97,6 +98,7 @@ func ranCompactor(t *testing.T, settings *config.Process) *prometheus.Registry {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	backup.NewMetrics(d.metrics)
+	keyring.NewMetrics(d.metrics)
 	return d.metrics
 }
 
@@ -107,6 +109,7 @@ var described = regexp.MustCompile(`^Desc\{fqName: "([^"]*)", help: "(.*?)", (?:
 var presence = map[string]string{
 	"netsy_backup":  "Only in a process that keeps a second bucket.\n\n",
 	"netsy_elector": "Only while the elector leads.\n\n",
+	"netsy_keyring": "Only in a process with a [master key](encryption.md).\n\n",
 	"netsy_primary": "Only while the node is the Primary.\n\n",
 	"netsy_replica": "Only while the node follows a Primary, or tries to.\n\n",
 	"netsy_office":  "Only in a process with an elector.\n\n",

@@ -29,6 +29,7 @@ type Options struct {
 	Poll    time.Duration // between reads of the keyring while nothing is changing; 0: a minute
 	Waiting func(error)   // is told why the master key can't be used yet, and nil once it can
 	Logger  hclog.Logger
+	Metrics *Metrics
 }
 
 // masterTimeout bounds one attempt to open or make the keyring, so that a start can say that a KMS hangs.
@@ -40,6 +41,9 @@ func Join(ctx context.Context, o Options) (*Ring, error) {
 	o.Poll = cmp.Or(o.Poll, time.Minute)
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
+	}
+	if o.Metrics == nil {
+		o.Metrics = NewMetrics(nil)
 	}
 	if o.Waiting == nil {
 		o.Waiting = func(error) {}

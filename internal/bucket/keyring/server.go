@@ -83,9 +83,11 @@ func (r *Ring) pollInterval() time.Duration {
 	return min(time.Second+time.Since(v.adopted)/30, s.Poll)
 }
 
-// report brings the copy on the disk and the process's Holder up to date.
+// report brings the metrics, the copy on the disk and the process's Holder up to date.
 func (r *Ring) report(ctx context.Context, fault error) error {
 	s, d := r.server, r.Document()
+	setFlag(s.Metrics.pending, !d.Encrypting())
+	setFlag(s.Metrics.fault, fault != nil)
 	if s.Dir != "" && s.saved != d.Seq {
 		if err := save(s.Dir, d); err != nil { // a full disk must not stop a rotation
 			r.log.Warn("no copy of the keyring can be kept in the data directory", "event", logevent.KeyringFault, "error", err)

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
@@ -117,6 +119,9 @@ func TestSwitchOn(t *testing.T) {
 				f.Fatalf("%s, want %q", s, what)
 			}
 			f.ok(CheckPlain(f.ctx, f.store, ""))
+			if testutil.ToFloat64(a.server.Metrics.pending) != 1 {
+				f.Error("the metrics don't say that encryption is pending")
+			}
 		}
 		waitsFor("node b has no key")
 		f.node("b", fileKey(1))
@@ -131,6 +136,9 @@ func TestSwitchOn(t *testing.T) {
 		settle()
 		if s := f.status(); s.State != StateStarting {
 			f.Fatal(s)
+		}
+		if testutil.ToFloat64(a.server.Metrics.pending) != 0 {
+			f.Error("the metrics still say that encryption is pending")
 		}
 		f.write(paused.Ring) // it has not polled since, and encrypts all the same
 		settle()
@@ -228,6 +236,9 @@ func TestKeyringIsPutBack(t *testing.T) {
 				if !f.document().same(want) {
 					f.Error("a running process didn't put it back")
 				}
+				if n := testutil.ToFloat64(a.server.Metrics.restored); n != 1 {
+					f.Errorf("the metrics say that it was put back %v times", n)
+				}
 				a.stop(f.ctx)
 				harm(f, old)
 				f.ok(f.readLog(f.start(o).Ring))
@@ -255,6 +266,9 @@ func TestAnotherKeyring(t *testing.T) {
 		}
 		if s := f.status(); len(s.Faults) != 1 || !f.document().same(other.Document()) {
 			f.Errorf("it was overwritten, or not noticed: %q", s.Faults)
+		}
+		if testutil.ToFloat64(a.server.Metrics.fault) != 1 {
+			f.Error("the metrics show no fault")
 		}
 		o.Store = f.store
 		_, err = Join(f.ctx, o)

@@ -85,6 +85,7 @@ func (r *Ring) putBack(ctx context.Context, cond objectstore.Condition, cause er
 	} else if err != nil {
 		return fmt.Errorf("%w, and putting it back failed: %w", cause, err)
 	}
+	r.server.Metrics.restored.Inc()
 	r.log.Error("the keyring was put back from this process's copy; find out who writes to the bucket",
 		"event", logevent.KeyringRestored, "reason", cause, "seq", doc.Seq)
 	v.doc, v.checked = &doc, time.Now()

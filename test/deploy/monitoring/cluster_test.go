@@ -12,11 +12,11 @@ import (
 )
 
 // startCluster starts a cluster as most are: three nodes, two electors beside them, and a compactor that
-// also keeps a copy.
+// also keeps a copy. It encrypts, so that it has the metrics of the keyring.
 func startCluster(t *testing.T, opts ...cluster.Option) *cluster.Cluster {
 	t.Helper()
 	return cluster.Start(t, append(opts,
-		cluster.Named(clusterID), cluster.Nodes(3), cluster.Electors(2), cluster.Compactors(1),
+		cluster.Named(clusterID), cluster.Nodes(3), cluster.Electors(2), cluster.Compactors(1), cluster.Encrypted(),
 		cluster.Set("replication.chunk_buffer.threshold_size_mb", 1), cluster.Set("backup.bucket", cluster.Directory(t).URL()))...)
 }
 

@@ -1,0 +1,42 @@
+# Unit tests of ../alerts.yaml: promtool test rules.
+rule_files: [../alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: 'a rolling restart with a key takes half an hour'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_keyring_pending{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '1x30 0x60'}
+    alert_rule_test:
+      - {eval_time: 29m, alertname: NetsyEncryptionPending, exp_alerts: []}
+      - {eval_time: 90m, alertname: NetsyEncryptionPending, exp_alerts: []}
+  - name: 'one process never gets the key'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_keyring_pending{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '1x70'}
+      - {series: 'netsy_keyring_pending{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-2"}', values: '1x70'}
+    alert_rule_test:
+      - eval_time: 65m
+        alertname: NetsyEncryptionPending
+        exp_alerts:
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
+            exp_annotations:
+              summary: 'Netsy has a master key, but does not encrypt'
+              description: 'Netsy prod (storage/prod-netsy): new files in the bucket are still plain after an hour. netsyctl status names the process that has no key.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyencryptionpending'
+  - name: 'the keyring is deleted once, and later replaced by another'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_keyring_restored_total{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '0x10 1x120'}
+      - {series: 'netsy_keyring_fault{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '0x100 1x30'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: NetsyKeyringChanged, exp_alerts: []}
+      - eval_time: 15m
+        alertname: NetsyKeyringChanged
+        exp_alerts: &changed
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
+            exp_annotations:
+              summary: 'Somebody has changed the keyring of Netsy'
+              description: 'Netsy prod (storage/prod-netsy): keyring.json in the bucket was deleted, damaged or replaced. Running processes still have their keys. Restart none, and wipe no node, until netsyctl status finds no fault.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsykeyringchanged'
+      - {eval_time: 90m, alertname: NetsyKeyringChanged, exp_alerts: []}
+      - {eval_time: 110m, alertname: NetsyKeyringChanged, exp_alerts: *changed}

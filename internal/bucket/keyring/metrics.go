@@ -1,0 +1,36 @@
+package keyring
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+)
+
+// Metrics of a server's Ring.
+type Metrics struct {
+	pending, fault prometheus.Gauge
+	restored       prometheus.Counter
+}
+
+// NewMetrics makes the metrics and registers them, unless reg is nil.
+func NewMetrics(reg prometheus.Registerer) *Metrics {
+	f := promauto.With(reg)
+	name := func(n, help string) prometheus.Opts {
+		return prometheus.Opts{Namespace: "netsy", Subsystem: "keyring", Name: n, Help: help}
+	}
+	return &Metrics{
+		pending: f.NewGauge(prometheus.GaugeOpts(name("pending",
+			"1 while files are still plain, because another process has no key."))),
+		fault: f.NewGauge(prometheus.GaugeOpts(name("fault",
+			"1 while the bucket's keyring is another one than this process knows, or needs a newer Netsy."))),
+		restored: f.NewCounter(prometheus.CounterOpts(name("restored_total",
+			"Times that this process put its keyring back in the place of a missing, damaged or older one."))),
+	}
+}
+
+func setFlag(g prometheus.Gauge, on bool) {
+	if on {
+		g.Set(1)
+	} else {
+		g.Set(0)
+	}
+}
