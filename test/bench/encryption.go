@@ -39,7 +39,7 @@ func measureEncryption(ctx context.Context, b *builds, o options, r *results) er
 func (r *results) encryption(ctx context.Context, b *builds, o options, table table, nodes int) error {
 	var pair []*target
 	defer func() { endAll(pair) }()
-	in := o.withSmallCache(onS3)
+	in := o.withCache(onS3)
 	for _, k := range []kind{
 		{"encrypted", "Netsy with encryption", netsyNodes(nodes, encrypted(in))},
 		{"plain", "Netsy without encryption", netsyNodes(nodes, in)},

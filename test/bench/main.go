@@ -45,6 +45,7 @@ type options struct {
 	quick                  bool
 
 	keys, size int
+	cache      int // MiB
 	duration   time.Duration
 	rounds     int
 
@@ -101,6 +102,7 @@ func parse(args []string) (o options, err error) {
 	numbers("clients", "speed: concurrent clients, or watchers (default: each shape's own)", &o.clients)
 	number("keys", "speed, encryption, distant: keys that each store is filled with (default 100000)", &o.keys)
 	number("value", "speed, encryption, distant: bytes of a value (default 2048)", &o.size)
+	number("cache", "speed, encryption: MiB of Netsy's value cache (default: a sixteenth of the values)", &o.cache)
 	number("rounds", "how often each store is measured under each load (default 5)", &o.rounds)
 	f.DurationVar(&o.duration, "duration", 0, "length of one such measurement (default 1.5s)")
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -15,11 +16,11 @@ func measureSpeed(ctx context.Context, b *builds, o options, r *results) error {
 	return nil
 }
 
-// cacheMB is the value cache of Netsy's nodes: a sixteenth of the values.
-func (o options) cacheMB() int { return max(1, o.keys*o.size/16>>20) }
+// cacheMB is the value cache of Netsy's nodes: a sixteenth of the values, unless -cache sets it.
+func (o options) cacheMB() int { return cmp.Or(o.cache, max(1, o.keys*o.size/16>>20)) }
 
-// withSmallCache sets the value cache, whose default depends on the machine.
-func (o options) withSmallCache(in newStorage) newStorage {
+// withCache sets the value cache, whose default depends on the machine.
+func (o options) withCache(in newStorage) newStorage {
 	return func(ctx context.Context, b *builds, dir string) (storage, error) {
 		s, err := in(ctx, b, dir)
 		s.env = append(s.env, fmt.Sprint("NETSY_VALUE_CACHE_MB=", o.cacheMB()))
@@ -29,9 +30,9 @@ func (o options) withSmallCache(in newStorage) newStorage {
 
 // speedKinds returns Netsy, and then the stores that it is compared with.
 func (o options) speedKinds(nodes int) []kind {
-	ks := []kind{{"netsy", "Netsy on an S3 server", netsyNodes(nodes, o.withSmallCache(onS3))}}
+	ks := []kind{{"netsy", "Netsy on an S3 server", netsyNodes(nodes, o.withCache(onS3))}}
 	if o.beside != "" {
-		ks = append(ks, kind{"beside", o.beside, nodesOf(o.beside, nodes, o.withSmallCache(onS3))})
+		ks = append(ks, kind{"beside", o.beside, nodesOf(o.beside, nodes, o.withCache(onS3))})
 	}
 	byDefault := len(o.peers) == 0 && o.beside == ""
 	if slices.Contains(o.peers, etcdName) || byDefault {
