@@ -121,6 +121,7 @@ func TestStepDownRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitMode(t, c, registry.ModeObjectStorage, 1)
+	awaitMetric(t, c, 0, "netsy_primary_followers_healthy 0") // a node leaves the voters before it closes its stream
 	if _, err := c.Node(0).PeerServer().StepDown(t.Context(), &pb.StepDownRequest{Epoch: epoch}); err == nil {
 		t.Error("stepped down for nobody")
 	}

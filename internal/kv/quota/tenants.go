@@ -159,22 +159,36 @@ func (t *Tenants) Wait(ctx context.Context, a auth.Access, over <-chan struct{})
 		if x == nil {
 			continue
 		}
-		turn := x.writes.Reserve()
-		if turn.Delay() == 0 {
-			continue
-		}
-		if turn.Delay() > maxWait || !t.wait(ctx, x.meter, turn.Delay(), over) {
-			turn.Cancel()
+		delay, ok := t.enter(x)
+		if !ok {
 			return false
+		}
+		if delay > 0 {
+			t.wait(ctx, x.meter, delay, over)
 		}
 	}
 	return true
 }
 
-func (t *Tenants) wait(ctx context.Context, m *meter, d time.Duration, over <-chan struct{}) bool {
-	if !t.enter(m) {
-		return false
+// enter reserves the tenant's next turn, and a place to wait in if that turn is not now. A tenant gets no more places than
+// it leaves free, so that it can't shut others out.
+func (t *Tenants) enter(x *tenant) (delay time.Duration, ok bool) {
+	t.mu.Lock() // the limiter gives a cancelled turn back only if no later one was reserved
+	defer t.mu.Unlock()
+	turn := x.writes.Reserve()
+	if delay = turn.Delay(); delay == 0 {
+		return 0, true
 	}
+	if delay > maxWait || x.meter.waiting >= maxWaiting-t.waiting {
+		turn.Cancel()
+		return 0, false
+	}
+	x.meter.waiting++
+	t.waiting++
+	return delay, true
+}
+
+func (t *Tenants) wait(ctx context.Context, m *meter, d time.Duration, over <-chan struct{}) {
 	defer t.leave(m)
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -183,19 +197,6 @@ func (t *Tenants) wait(ctx context.Context, m *meter, d time.Duration, over <-ch
 	case <-ctx.Done():
 	case <-over:
 	}
-	return true
-}
-
-// enter takes a place to wait in. A tenant gets no more places than it leaves free, so that it can't shut others out.
-func (t *Tenants) enter(m *meter) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if m.waiting >= maxWaiting-t.waiting {
-		return false
-	}
-	m.waiting++
-	t.waiting++
-	return true
 }
 
 func (t *Tenants) leave(m *meter) {
