@@ -263,7 +263,9 @@ func (c *controlPlane) testWatchGoesOn(t *testing.T, ns, before string, last *co
 			t.Errorf("a watch from %s begins with %+v", rv, ev)
 		}
 	}
-	now, err := maps.List(ctx, metav1.ListOptions{ResourceVersion: last.ResourceVersion})
+	_, err := maps.List(ctx, metav1.ListOptions{ResourceVersion: last.ResourceVersion})
+	check(t, err)
+	now, err := maps.List(ctx, metav1.ListOptions{}) // the list above may come from a cache that lacks the last write
 	check(t, err)
 	w, err := maps.Watch(ctx, metav1.ListOptions{ResourceVersion: now.ResourceVersion})
 	check(t, err)
