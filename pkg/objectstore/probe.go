@@ -71,6 +71,7 @@ type probe struct {
 	s       Store
 	prefix  string      // of the scratch objects
 	created atomic.Bool // there may be objects to delete
+	late    atomic.Bool // a write got no answer, and may yet take effect
 	// The scratch objects that cleanUp deletes are key(from) up to, but not including, key(to).
 	from, to int
 }
@@ -111,6 +112,9 @@ func (p *probe) put(key string, body []byte, cond Condition) (Version, error) {
 		v, err := p.s.Put(p.ctx, key, body, cond)
 		if err == nil || errors.Is(err, ErrPreconditionFailed) || errors.Is(err, ErrUnknownOutcome) {
 			p.created.Store(true)
+		}
+		if errors.Is(err, ErrUnknownOutcome) {
+			p.late.Store(true)
 		}
 		return v, err
 	})
@@ -253,10 +257,16 @@ func (p *probe) listsPastDeleted() error {
 	}
 	p.from = races
 	page, err := again(p.ctx, func() (Page, error) { return p.s.List(p.ctx, p.prefix, "", 1) })
-	if err == nil && (len(page.Objects) != 1 || page.Objects[0].Key != p.key(races) || !page.More) {
-		err = p.unfit(ErrUnordered, "lists the wrong objects after some were deleted (if the bucket has versioning, try one without)")
+	if err != nil {
+		return err
 	}
-	return err
+	if len(page.Objects) == 1 && page.More {
+		// A late write may have created a deleted object again.
+		if first := page.Objects[0].Key; first == p.key(races) || first < p.key(races) && p.late.Load() {
+			return nil
+		}
+	}
+	return p.unfit(ErrUnordered, "lists the wrong objects after some were deleted (if the bucket has versioning, try one without)")
 }
 
 // unfit says that the store can't hold a cluster, why, and what to do.

@@ -290,3 +290,21 @@ func TestProbeLostAnswer(t *testing.T) {
 		})
 	}
 }
+
+// TestProbeLateWrite: a write without an answer creates its object again after the probe has deleted it.
+func TestProbeLateWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var late fault.Late
+		first := func(r *fault.Request) bool { return r.Op == "put" && strings.HasSuffix(r.Key, "-00") }
+		landed := false
+		land := fault.After(func(r *fault.Request, _ error) {
+			if r.Op == "delete" && strings.HasSuffix(r.Key, "-00") {
+				landed, _ = late.Land(t.Context())
+			}
+		})
+		err := objectstore.Probe(t.Context(), fault.New(memstore.New(nil), land, fault.Once(first, late.Fault())))
+		if err != nil || !landed {
+			t.Errorf("the write has landed: %t, and the probe says: %v", landed, err)
+		}
+	})
+}
