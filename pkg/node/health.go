@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/netsy-io/netsy/internal/base/metric"
 	"github.com/netsy-io/netsy/internal/base/rolemetrics"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -132,15 +133,15 @@ func (n *Node) registerMetrics() {
 	}
 	gauge("netsy_node_healthy", "1 if the node is healthy.", func() float64 {
 		health, _, _, _ := n.state.view()
-		return boolGauge(health == pb.Health_HEALTH_HEALTHY)
+		return metric.Bool(health == pb.Health_HEALTH_HEALTHY)
 	})
 	gauge("netsy_node_ready", "1 if the node serves reads and writes.", func() float64 {
-		return boolGauge(n.Readiness().OK())
+		return metric.Bool(n.Readiness().OK())
 	})
 	gauge("netsy_node_history_mismatch", "1 while the node is not ready because the bucket was emptied, rolled back or replaced.", func() float64 {
-		return boolGauge(n.Readiness().Code == CodeHistory)
+		return metric.Bool(n.Readiness().Code == CodeHistory)
 	})
-	gauge("netsy_node_has_primary", "1 if the node is the Primary or follows it.", func() float64 { return boolGauge(n.state.HasLeader()) })
+	gauge("netsy_node_has_primary", "1 if the node is the Primary or follows it.", func() float64 { return metric.Bool(n.state.HasLeader()) })
 	gauge("netsy_node_epoch", "Epoch that the node last heard of.", func() float64 {
 		_, _, _, cs := n.state.view()
 		return float64(cs.Epoch)
@@ -151,7 +152,7 @@ func (n *Node) registerMetrics() {
 	})
 	gauge("netsy_node_primary", "1 if the node is the active Primary.", func() float64 {
 		r, _ := n.state.current()
-		return boolGauge(r != nil)
+		return metric.Bool(r != nil)
 	})
 	gauge("netsy_node_revision", "The last committed revision that the node serves.", func() float64 {
 		return float64(n.mvcc.Snapshot().Revision())
@@ -161,11 +162,4 @@ func (n *Node) registerMetrics() {
 	})
 	gauge("netsy_node_db_size_bytes", "Size of the local SQLite file.", func() float64 { s, _ := n.mvcc.Size(); return float64(s) })
 	gauge("netsy_node_db_in_use_bytes", "Bytes in use in the local SQLite file.", func() float64 { _, s := n.mvcc.Size(); return float64(s) })
-}
-
-func boolGauge(b bool) float64 {
-	if b {
-		return 1
-	}
-	return 0
 }

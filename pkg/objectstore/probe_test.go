@@ -74,6 +74,11 @@ func TestProbeFindsOut(t *testing.T) {
 				*p = objectstore.Page{}
 			}
 		}), objectstore.ErrUnordered, "after some were deleted"},
+		"lists deleted objects": {listing(func(p *objectstore.Page) {
+			if len(p.Objects) == 1 {
+				p.Objects[0].Key = strings.TrimSuffix(p.Objects[0].Key, "08") + "00"
+			}
+		}), objectstore.ErrUnordered, "after some were deleted"},
 		"lists less than all": {listing(func(p *objectstore.Page) { p.Objects = p.Objects[:len(p.Objects)/2] }), objectstore.ErrUnordered, "lists other objects"},
 	} {
 		t.Run(name, func(t *testing.T) {

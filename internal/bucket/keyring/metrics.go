@@ -26,11 +26,3 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			"Times that this process put its keyring back in the place of a missing, damaged or older one."))),
 	}
 }
-
-func setFlag(g prometheus.Gauge, on bool) {
-	if on {
-		g.Set(1)
-	} else {
-		g.Set(0)
-	}
-}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/metric"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -86,8 +87,8 @@ func (r *Ring) pollInterval() time.Duration {
 // report brings the metrics, the copy on the disk and the process's Holder up to date.
 func (r *Ring) report(ctx context.Context, fault error) error {
 	s, d := r.server, r.Document()
-	setFlag(s.Metrics.pending, !d.Encrypting())
-	setFlag(s.Metrics.fault, fault != nil)
+	s.Metrics.pending.Set(metric.Bool(!d.Encrypting()))
+	s.Metrics.fault.Set(metric.Bool(fault != nil))
 	if s.Dir != "" && s.saved != d.Seq {
 		if err := save(s.Dir, d); err != nil { // a full disk must not stop a rotation
 			r.log.Warn("no copy of the keyring can be kept in the data directory", "event", logevent.KeyringFault, "error", err)

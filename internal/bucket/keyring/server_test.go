@@ -197,12 +197,16 @@ func TestPendingKeyringPutBack(t *testing.T) {
 		if key, err := command.WriteKey(f.ctx); key == nil {
 			f.Errorf("netsyctl writes what it has decrypted into a plain file: %v", err)
 		}
-		if key, err := f.node("a", fileKey(1)).WriteKey(f.ctx); key == nil {
+		// The node only joins, because a running one would go on to the next step.
+		node, err := Join(f.ctx, Options{Store: f.store, Master: fileKey(1), Role: RoleNode, Name: "a"})
+		f.ok(err)
+		if key, err := node.WriteKey(f.ctx); key == nil {
 			f.Errorf("it writes plain files: %v", err)
 		}
-		if err := r.sync(f.ctx); err != nil {
-			f.Errorf("taking the same step again made another keyring: %v", err)
+		if !f.document().same(r.Document()) {
+			f.Error("taking the same step again made another keyring")
 		}
+		f.node("a", fileKey(1))
 		settle()
 		f.fails(CheckPlain(f.ctx, f.store, ""), ErrWrongKey, "")
 	})

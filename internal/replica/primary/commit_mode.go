@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/metric"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -250,7 +251,7 @@ func (c *committer) swapped(d registry.Durability, err error) error {
 		c.r.rule.Store(&d)
 		c.r.cfg.Metrics.switches.WithLabelValues(pathQuorum).Inc()
 	}
-	c.r.cfg.Metrics.quorum.Set(boolGauge(d.Shown() == registry.ModeQuorum))
+	c.r.cfg.Metrics.quorum.Set(metric.Bool(d.Shown() == registry.ModeQuorum))
 	c.r.cfg.Metrics.lossWindow.Set(c.lossWindow().Seconds())
 	c.r.cfg.Metrics.voters.Set(float64(votersOf(d)))
 	c.answerRemovals()

@@ -217,10 +217,3 @@ func (m *Metrics) observeBatch(b *batch, took time.Duration, logged bool) {
 	m.batchWrites.Observe(float64(len(b.records)))
 	m.batchBytes.Observe(float64(b.bytes))
 }
-
-func boolGauge(b bool) float64 {
-	if b {
-		return 1
-	}
-	return 0
-}
