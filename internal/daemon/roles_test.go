@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"sync"
@@ -113,6 +114,14 @@ func TestSeriesAreBounded(t *testing.T) {
 		wg.Wait()
 	}
 	first.untilServed(t, pb.Election_ListMembers_FullMethodName) // the elector in waiting asks by itself
+	// On a busy machine the Primary may hedge a PUT at any time, so the series for abandoned PUTs is made beforehand.
+	abandoned, cancel := context.WithCancelCause(t.Context())
+	cancel(objectstore.ErrAbandoned)
+	for _, r := range []*running{first, second} {
+		if _, err := r.d.store.Put(abandoned, "probe/abandoned", nil, objectstore.IfAbsent()); err == nil {
+			t.Fatal("an abandoned PUT succeeded")
+		}
+	}
 	work("warm-up")
 	work("before")
 	regs := []*prometheus.Registry{first.d.metrics, second.d.metrics, compactor}
