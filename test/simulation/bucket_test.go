@@ -6,10 +6,12 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
@@ -47,10 +49,11 @@ type storeRates struct {
 type outage int
 
 const (
-	outNone  outage = iota
-	outFail         // every request is refused at once
-	outBlack        // nothing is answered; writes don't get there
-	outMute         // writes get there, nothing is answered
+	outNone   outage = iota
+	outChunks        // writes to the object log are refused, and all else works
+	outFail          // every request is refused at once
+	outBlack         // nothing is answered; writes don't get there
+	outMute          // writes get there, nothing is answered
 )
 
 // requestTimeout is when a request that gets no answer is given up: a short one, as
@@ -171,6 +174,10 @@ func (b *bucket) path(p *party) fault.Fault {
 			return fault.Response{}, unanswered(r, false)
 		}
 		switch b.outage(p.name) {
+		case outChunks:
+			if write && strings.HasPrefix(r.Key, objectlog.ChunkPrefix) {
+				return fault.Response{}, unanswered(r, false)
+			}
 		case outFail:
 			return fault.Response{}, unanswered(r, false)
 		case outBlack:

@@ -6,8 +6,8 @@
 // and transactions over several keys where etcd_api is etcd; at the end the judge holds
 // what they saw against the object log and every node's copy.
 //
-//	make simulate                        # seeds from 1 on, for ten minutes
-//	go -C test test ./simulation -run TestSwarm -seed 7 -v
+//	make simulate                        # new seeds, for ten minutes
+//	go -C test test ./simulation -run TestSwarm -seed 7 -seeds 1 -v
 //
 // A seed fixes every choice of the simulation: the swarm's options, faults and their
 // times, requests. It doesn't fix the order in which Go runs goroutines that are ready

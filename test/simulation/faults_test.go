@@ -311,12 +311,12 @@ func (n *nemesis) deafen(ctx context.Context) {
 			}
 		}
 	}
-	before := deaf.promised()
+	before := deaf.state().GetPromisedEpoch()
 	for _, e := range n.w.electors {
 		n.w.net.sever(p.name, e.name, true)
 		n.w.net.sever(e.name, p.name, true)
 	}
-	for deadline := time.Now().Add(10 * time.Second); deaf.promised() <= before && time.Now().Before(deadline); {
+	for deadline := time.Now().Add(10 * time.Second); deaf.state().GetPromisedEpoch() <= before && time.Now().Before(deadline); {
 		if !sleep(ctx, time.Millisecond) {
 			break
 		}

@@ -60,11 +60,8 @@ func TestAcceptedLosses(t *testing.T) {
 			if testing.Short() {
 				t.Skip("each jump stores 100,000 records on every node")
 			}
-			s := newSwarm(*seed, 0)
-			s.Nodes, s.Spare, s.Electors, s.Quorum, s.Window, s.Clients, s.Watchers = 3, 0, 1, -1, 0, 0, 0
-			s.Rates, s.Snapshots, s.Compaction, s.OneWriteASecond = storeRates{}, compaction{}, 0, false
-			s.Network, s.Store = delays{Usual: 2 * time.Millisecond}, delays{Usual: 50 * time.Millisecond}
-			s.QuorumTimeout, s.FlushAge, s.FlushBytes, s.Deregistration = time.Second, time.Hour, 4<<20, time.Hour
+			s := threeVoters()
+			s.FlushAge = time.Hour
 			dir, logs := diskDir(t), &tail{}
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(s, dir, hclog.New(&hclog.LoggerOptions{Output: logs}))
@@ -128,32 +125,18 @@ func (l *loss) must(err error) {
 
 func (l *loss) await(what string, done func() bool) {
 	l.t.Helper()
-	for began := time.Now(); !done(); time.Sleep(20 * time.Millisecond) {
-		if time.Since(began) > recoverWithin {
-			l.t.Fatalf("%s: not within %v", what, recoverWithin)
-		}
-	}
-}
-
-func (l *loss) awaitQuorum() {
-	l.await("three voters", func() bool {
-		c, err := registry.New(l.w.bucket.mem, clusterID).Cluster(l.t.Context())
-		voters := c.Durability.Voters
-		return err == nil && c.Durability.Mode == registry.ModeQuorum && len(voters) == 3 &&
-			!slices.ContainsFunc(voters, func(v registry.NodeRef) bool { return !l.w.intact(v) })
-	})
-	time.Sleep(time.Second) // until the Primary knows, too
+	l.must(await(l.t.Context(), what, done))
 }
 
 // replica returns a voter that isn't the Primary.
 func (l *loss) replica() *machine {
-	l.awaitQuorum()
+	l.must(l.w.awaitVoters(l.t.Context()))
 	return l.w.nodes[(slices.Index(l.w.nodes, l.w.primary())+1)%len(l.w.nodes)]
 }
 
 // write makes writes that only the disks have.
 func (l *loss) write() {
-	l.awaitQuorum()
+	l.must(l.w.awaitVoters(l.t.Context()))
 	for i := range 10 {
 		l.seen = l.put(l.w.primary(), fmt.Sprintf("lost-%d-%d", l.seen, i))
 	}

@@ -201,17 +201,14 @@ func (m *machine) runNode(ctx context.Context, p *party) error {
 	return n.Run(ctx)
 }
 
-// promised is the epoch that the node has promised; 0 if there is none to ask.
-func (m *machine) promised() int64 {
+// state is what the node says of itself; nil if there is none to ask.
+func (m *machine) state() *peerpb.NodeState {
 	n := m.node.Load()
 	if n == nil {
-		return 0
+		return nil
 	}
-	s, err := n.PeerServer().GetNodeState(context.Background(), &peerpb.GetNodeStateRequest{})
-	if err != nil {
-		return 0
-	}
-	return s.PromisedEpoch
+	s, _ := n.PeerServer().GetNodeState(context.Background(), &peerpb.GetNodeStateRequest{})
+	return s
 }
 
 func (m *machine) runElector(ctx context.Context, p *party) error {

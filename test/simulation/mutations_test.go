@@ -24,7 +24,8 @@ var mutations = flag.String("mutations", "", "run the mutations whose names matc
 //
 //	Run: flags of TestSwarm
 //
-// It is applied to a copy of the tree, so the product has no hooks for it.
+// It is applied to a copy of the tree, so the product has no hooks for it. A fault counts
+// only if the same world passes without the patch.
 func TestMutations(t *testing.T) {
 	if *mutations == "" {
 		t.Skip("takes minutes; make simulate MUTATIONS=. runs it")
@@ -33,6 +34,10 @@ func TestMutations(t *testing.T) {
 	patches, err := filepath.Glob("testdata/mutations/*.patch")
 	if err != nil || len(patches) == 0 {
 		t.Fatalf("no patches: %v", err)
+	}
+	unpatched, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
 	}
 	tree := copyTree(t)
 	for _, patch := range patches {
@@ -49,12 +54,15 @@ func TestMutations(t *testing.T) {
 			defer command(t, tree, "git", "apply", "-R", patch)
 			bin := filepath.Join(t.TempDir(), "mutant.test")
 			command(t, tree, "go", "-C", "test", "test", "-c", "-o", bin, "./simulation")
-			began := time.Now()
-			fault := mutant(t, bin, runFlags(t, patch))
+			began, flags := time.Now(), runFlags(t, patch)
+			seed, fault := firstFault(t, bin, flags...)
 			if fault == "" {
 				t.Fatal("survived")
 			}
-			t.Logf("caught in %v: %s", time.Since(began).Round(time.Second), fault)
+			t.Logf("caught in %v, with seed %s: %s", time.Since(began).Round(time.Second), seed, fault)
+			if _, fault := firstFault(t, unpatched, append(flags, "-seed", seed, "-seeds", "1")...); fault != "" {
+				t.Errorf("seed %s fails without the patch, too: %s", seed, fault)
+			}
 		})
 	}
 }
@@ -92,25 +100,26 @@ func runFlags(t *testing.T, patch string) []string {
 // faultLine is how simulate reports what the judge found. A panic is found out, too.
 var faultLine = regexp.MustCompile(`(?m)fault: .*|^panic: .*|^fatal error: .*`)
 
-// mutant lives through the worlds and returns the first fault that was found; empty if
-// there was none.
-func mutant(t *testing.T, bin string, flags []string) string {
+// seedLine is what simulate prints before each world.
+var seedLine = regexp.MustCompile(`simulation: seed (\d+)`)
+
+// firstFault runs a test binary of this package. It returns the first fault that was found
+// and the seed of its world, or nothing.
+func firstFault(t *testing.T, bin string, flags ...string) (seed, fault string) {
 	ctx, cancel := context.WithTimeout(t.Context(), mutantTimeout)
 	defer cancel()
 	c := exec.CommandContext(ctx, bin, append([]string{"-test.run", "^TestSwarm$", "-test.timeout", "0", "-disks", diskDir(t)}, flags...)...)
 	c.Dir = t.TempDir()
 	out, err := c.CombinedOutput()
-	var exit *exec.ExitError
-	switch found := faultLine.Find(out); {
-	case err == nil:
-		return ""
-	case errors.As(err, &exit) && found != nil:
-		seed := regexp.MustCompile(`simulation: seed \d+`).FindAll(out, -1)
-		return fmt.Sprintf("%s: %.300s", seed[len(seed)-1], found)
-	default:
-		t.Fatalf("neither passed nor failed: %v\n%s", err, out)
-		return ""
+	if err == nil {
+		return "", ""
 	}
+	var exit *exec.ExitError
+	found, seeds := faultLine.Find(out), seedLine.FindAllSubmatch(out, -1)
+	if !errors.As(err, &exit) || found == nil || seeds == nil {
+		t.Fatalf("neither passed nor failed: %v\n%s", err, out)
+	}
+	return string(seeds[len(seeds)-1][1]), fmt.Sprintf("%.300s", found)
 }
 
 // mutantTimeout is far beyond what any patch asks for.

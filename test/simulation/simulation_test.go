@@ -27,9 +27,9 @@ import (
 
 var (
 	seed     = flag.Uint64("seed", 1, "first seed")
-	seeds    = flag.Int("seeds", 0, "number of seeds; 0: as many as the budget allows")
+	seeds    = flag.Int("seeds", 40, "number of seeds; with -short, a tenth of it")
 	same     = flag.Bool("same", false, "run the first seed -seeds times instead of the seeds after it")
-	budget   = flag.Duration("budget", time.Minute, "begin no seed after this much real time")
+	budget   = flag.Duration("budget", 0, "instead of -seeds: go on until this much real time has passed")
 	duration = flag.Duration("duration", 30*time.Second, "virtual time of each world's part with faults")
 	nodes    = flag.Int("nodes", 0, "number of nodes in every world; 0: as the seed says")
 	api      = flag.String("api", "", "etcd_api of every world, kubernetes or etcd; empty: as the seed says")
@@ -53,11 +53,11 @@ func TestSwarm(t *testing.T) {
 		worlds, ops, revisions int
 		lived                  time.Duration
 	}
-	limit := *budget
+	count := *seeds
 	if testing.Short() {
-		limit = min(limit, 10*time.Second)
+		count = (count + 9) / 10
 	}
-	for i := 0; *seeds == 0 && time.Since(began) < limit || i < *seeds; i++ {
+	for i := 0; *budget == 0 && i < count || time.Since(began) < *budget; i++ {
 		s := *seed + uint64(i)
 		if *same {
 			s = *seed

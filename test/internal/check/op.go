@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -63,7 +64,7 @@ func (o Op) Linearizable() bool { return o.Write() || !o.Serializable && o.At ==
 func (o Op) String() string {
 	what := fmt.Sprintf("%v %s", o.Kind, o.Key)
 	if o.Kind == Put {
-		what += "=" + o.Value
+		what += fmt.Sprintf("=%.40s", strings.TrimRight(o.Value, "\x00")) // padding would hide the rest of the line
 	}
 	if o.End != "" {
 		what += ".." + o.End

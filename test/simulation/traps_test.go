@@ -1,0 +1,190 @@
+package simulation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/test/internal/check"
+)
+
+// TestTraps plays sequences of faults that the swarm meets once in hundreds of worlds, or never. Each leads three
+// voters to the point where only one safety rule keeps an acknowledged write from being lost or missed. The mutations that take
+// these rules out show that the traps still work.
+func TestTraps(t *testing.T) {
+	for name, story := range map[string]func(*trap){
+		// The old Primary has more records than the others, but none that the next Primary has committed.
+		"longer-tail-of-an-older-epoch": func(x *trap) {
+			x.w.bucket.setOutage(x.primary.name, outBlack)
+			x.isolate(x.primary, true)
+			x.writeInVain(x.primary, 20)
+			next := x.awaitSuccessor(x.primary)
+			x.must(x.w.awaitVoters(x.ctx))
+			x.write(next)
+			next.crash()
+			x.isolate(x.primary, false)
+			x.w.bucket.setOutage(x.primary.name, outNone)
+			x.allowElection()
+		},
+		// The old Primary knows nothing of the next one, and is asked for a key that the next one has written.
+		"read-lease-of-a-deposed-primary": func(x *trap) {
+			x.w.bucket.setOutage(x.primary.name, outBlack)
+			x.isolate(x.primary, true)
+			x.client.writable(x.ctx, x.awaitSuccessor(x.primary).name)
+			x.client.do(x.ctx, check.Op{Client: x.client.name, Node: x.primary.name, Kind: check.Read, Key: keyPrefix, End: keyEnd})
+		},
+		// The Primary wants to leave mode quorum, and can write cluster.json but not the object log.
+		"fallback-without-a-flush": func(x *trap) {
+			x.isolate(x.a, true)
+			x.w.bucket.setOutage(x.primary.name, outChunks)
+			x.write(x.primary)
+			x.b.crash()
+			x.wait(10 * time.Second)
+			x.primary.crash()
+			x.isolate(x.a, false)
+			x.allowElection()
+		},
+		// A voter that had the write comes back with an empty disk, and answers in the election.
+		"empty-disk-votes": func(x *trap) {
+			x.isolate(x.a, true)
+			x.write(x.primary)
+			x.primary.crash()
+			x.b.crash()
+			x.must(x.b.wipe())
+			x.b.start()
+			x.isolate(x.a, false)
+			x.allowElection()
+		},
+		// A voter runs on a second disk for a while and acks from there. Then its first disk is back.
+		"second-disk-acks": func(x *trap) {
+			x.w.bucket.setOutage(x.primary.name, outFail) // so that the voters stay as they are
+			x.b.crash()
+			first := x.b.dir + ".first"
+			x.must(os.Rename(x.b.dir, first))
+			x.b.start()
+			x.must(await(x.ctx, "it follows", func() bool { return x.b.state().GetHealth() == peerpb.Health_HEALTH_HEALTHY }))
+			x.isolate(x.a, true)
+			x.writeInVain(x.primary, 1)
+			x.wait(10 * time.Second)
+			x.primary.crash()
+			x.b.crash()
+			x.must(errors.Join(os.RemoveAll(x.b.dir), os.Rename(first, x.b.dir)))
+			x.b.start()
+			x.isolate(x.a, false)
+			x.allowElection()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := threeVoters()
+			s.Lease, s.PriorTimeout = 4*time.Second, 5*time.Second // a read lease lasts longer than an election
+			simulate(t, s, func(w *world, ctx context.Context) {
+				x := &trap{w: w, ctx: ctx, client: w.newClient(1)}
+				defer x.writers.Wait()
+				x.must(w.awaitVoters(ctx))
+				i := slices.Index(w.nodes, w.primary())
+				x.primary, x.a, x.b = w.nodes[i], w.nodes[(i+1)%3], w.nodes[(i+2)%3]
+				story(x)
+			})
+		})
+	}
+}
+
+// threeVoters is a calm world without clients, in which acknowledged writes stay out of the object log for minutes.
+func threeVoters() swarm {
+	s := newSwarm(*seed, 0)
+	s.Nodes, s.Spare, s.Electors, s.Quorum, s.Window, s.Clients, s.Watchers = 3, 0, 1, -1, 0, 0, 0
+	s.Rates, s.Snapshots, s.Compaction, s.OneWriteASecond, s.Think = storeRates{}, compaction{}, 0, false, time.Hour
+	s.Network, s.Store = delays{Usual: 2 * time.Millisecond}, delays{Usual: 50 * time.Millisecond}
+	s.QuorumTimeout, s.FlushAge, s.FlushBytes, s.Deregistration = time.Second, 2*time.Minute, 4<<20, time.Hour
+	return s
+}
+
+// awaitVoters waits until acks commit, and every node is a voter with the disk that it has now.
+func (w *world) awaitVoters(ctx context.Context) error {
+	return await(ctx, "every node is a voter", func() bool {
+		c, err := registry.New(w.bucket.mem, clusterID).Cluster(ctx)
+		voters := c.Durability.Voters
+		return err == nil && c.Durability.Mode == registry.ModeQuorum && len(voters) == len(w.nodes) &&
+			!slices.ContainsFunc(voters, func(v registry.NodeRef) bool { return !w.intact(v) }) &&
+			sleep(ctx, time.Second) // until the Primary knows, too
+	})
+}
+
+func await(ctx context.Context, what string, done func() bool) error {
+	ctx, cancel := context.WithTimeout(ctx, recoverWithin)
+	defer cancel()
+	for !done() {
+		if !sleep(ctx, 20*time.Millisecond) {
+			return fmt.Errorf("%s: not within %v", what, recoverWithin)
+		}
+	}
+	return nil
+}
+
+// trap is a world of three voters, and the steps that the stories are made of.
+type trap struct {
+	w             *world
+	ctx           context.Context
+	client        *client
+	writers       sync.WaitGroup
+	primary, a, b *machine // the first Primary, and the other two
+}
+
+func (x *trap) must(err error) {
+	if err != nil {
+		_ = x.w.fail("the trap was not set: %v", err)
+	}
+}
+
+func (x *trap) wait(d time.Duration) { sleep(x.ctx, d) }
+
+// allowElection waits for longer than an election takes, if one is possible.
+func (x *trap) allowElection() { x.wait(20 * time.Second) }
+
+// isolate cuts m off from all other machines, or connects it again. Clients and the bucket still reach it.
+func (x *trap) isolate(m *machine, cut bool) {
+	for _, other := range x.w.machines() {
+		if other != m {
+			x.w.net.sever(m.name, other.name, cut)
+			x.w.net.sever(other.name, m.name, cut)
+		}
+	}
+}
+
+func (x *trap) awaitSuccessor(of *machine) *machine {
+	next := of
+	x.must(await(x.ctx, of.name+" has a successor", func() bool {
+		next = cmp.Or(x.w.primary(), of)
+		return next != of
+	}))
+	return next
+}
+
+// write makes a write that is acknowledged, and that only disks have.
+func (x *trap) write(m *machine) {
+	ctx, cancel := context.WithTimeout(x.ctx, recoverWithin)
+	defer cancel()
+	rev, err := x.client.until(ctx, m.name, keyPrefix+"acknowledged")
+	x.must(err)
+	if end, err := x.w.logEnd(); err != nil || int64(end) >= rev {
+		x.must(fmt.Errorf("the object log ends at %d, and the write is at %d: %v", end, rev, err))
+	}
+}
+
+// writeInVain starts n writes at once that m should be unable to commit.
+func (x *trap) writeInVain(m *machine, n int) {
+	for i := range n {
+		c := x.w.newClient(10 + i)
+		x.writers.Go(func() {
+			c.do(x.ctx, check.Op{Client: c.name, Node: m.name, Kind: check.Put, Key: keyPrefix + c.name, Value: c.name})
+		})
+	}
+}
