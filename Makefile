@@ -48,9 +48,11 @@ test-long: ## Run all tests of the packages (PACKAGES=./pkg/elector, TESTFLAGS=-
 	go test -timeout 30m $(TESTFLAGS) $(or $(PACKAGES),./...)
 
 # The suites run programs, of which go test's cache knows nothing.
-test-suite: ## Run the suites in folders of test/ (SUITE=e2e, SUITE="compat/etcddiff buckets").
+test-suite: ## Run the suites in folders of test/ (SUITE="compat/etcddiff buckets", SUITE=e2e EXCEPT=e2e/faults).
 	@test -n "$(SUITE)" || { echo "SUITE names folders of test/, such as SUITE=e2e/faults. CONTRIBUTING.md lists them."; exit 1; }
-	status=0; for suite in $(SUITE); do go -C test/$$suite test -count=1 -timeout 60m ./... $(TESTFLAGS) || status=1; done; exit $$status
+	status=0; for suite in $(SUITE); do \
+	  packages=$$(go -C test/$$suite list ./... | grep -v -e '^$$' $(EXCEPT:%=-e /test/%)) && \
+	  go -C test/$$suite test -count=1 -timeout 60m $$packages $(TESTFLAGS) || status=1; done; exit $$status
 
 programs: ## Build or install programs that the suites run, ahead of time (PROGRAMS="etcd kube-apiserver").
 	go -C test run ./internal/tools/get $(PROGRAMS)
@@ -58,7 +60,7 @@ programs: ## Build or install programs that the suites run, ahead of time (PROGR
 lint: ## Run gofmt, go vet and staticcheck on all code.
 	@unformatted=$$(gofmt -l cmd deploy docs internal pkg test); test -z "$$unformatted" || { echo "gofmt is needed on: $$unformatted"; exit 1; }
 	@staticcheck=$$(go tool -modfile=tools/go.mod -n staticcheck) && status=0 && for module in $(MODULES); do \
-	  echo "lint $$module"; (cd $$module && go mod tidy -diff && go vet ./... && $$staticcheck ./...) || status=1; done && exit $$status
+	  echo "lint $$module"; (cd $$module && go mod tidy -diff && go vet ./... && GOGC=400 $$staticcheck ./...) || status=1; done && exit $$status
 
 generate: ## Generate code from proto/.
 	buf=$$(go -C test run ./internal/tools/get buf) && cd proto && $$buf lint && $$buf generate

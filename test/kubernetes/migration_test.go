@@ -91,13 +91,10 @@ func TestMigration(t *testing.T) {
 	})
 }
 
-// TestMigrationFromKine moves a Kubernetes whose data is in SQLite, as k3s keeps it. Netsy reads it from the running kine.
-func TestMigrationFromKine(t *testing.T) { testLiveMigration(t, harness.TargetKine) }
-
 // TestMigrationFromOthers imports from older releases of etcd, and from kine on each of its databases.
 func TestMigrationFromOthers(t *testing.T) {
 	effort.Long(t)
-	for _, from := range []string{harness.TargetEtcd35, harness.TargetEtcd36, harness.TargetKinePostgreSQL, harness.TargetKineMariaDB} {
+	for _, from := range []string{harness.TargetEtcd35, harness.TargetEtcd36, harness.TargetKine, harness.TargetKinePostgreSQL, harness.TargetKineMariaDB} {
 		t.Run(from, func(t *testing.T) { testLiveMigration(t, from) })
 	}
 }

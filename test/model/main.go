@@ -367,15 +367,20 @@ func main() {
 		}
 		return
 	}
+	undecided := false
 	show := func(c *Cfg, r result) {
 		if *mode == "walk" {
 			fmt.Printf("%-12s walks=%d steps=%d %.1fs", c.Name, r.states, r.trans, r.dur.Seconds())
 		} else {
 			fmt.Printf("%-12s states=%d transitions=%d depth=%d complete=%v %.1fs", c.Name, r.states, r.trans, r.depth, r.complete, r.dur.Seconds())
 		}
-		if r.viol == "" {
+		switch {
+		case r.viol == "" && *mode != "walk" && !r.complete:
+			fmt.Println("  UNDECIDED: the search reached -limit or -states")
+			undecided = true
+		case r.viol == "":
 			fmt.Println("  ok")
-		} else {
+		default:
 			fmt.Println("  VIOLATION:", r.viol)
 			if !*quiet {
 				for i, l := range r.trace {
@@ -467,7 +472,10 @@ func main() {
 			debug.FreeOSMemory()
 		}
 	}
-	if bad {
+	switch {
+	case bad:
 		os.Exit(1)
+	case undecided:
+		os.Exit(3)
 	}
 }
