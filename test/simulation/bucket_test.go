@@ -20,15 +20,15 @@ import (
 
 // bucket is the one object store of a world. Each party sees it through faults of its own.
 type bucket struct {
-	mem  *memstore.Store
-	late sync.WaitGroup // writes that have yet to land
+	mem    *memstore.Store
+	late   sync.WaitGroup // writes that have yet to land
+	quirks []fault.Fault  // how this store differs from S3
 
 	abandoned atomic.Int64 // hedged PUTs that were cancelled on their way
 
 	mu      sync.Mutex
 	rng     *rand.Rand
 	rates   storeRates
-	slow    fault.Fault // what keeps writes of an object apart; nil: nothing
 	delay   delays
 	outages map[string]outage // by party's name; "" is everybody's
 	closed  chan struct{}     // when the world ends: late writes are dropped
@@ -63,21 +63,32 @@ const requestTimeout = 5 * time.Second
 // latest is how late a write may land.
 const latest = time.Minute
 
-func newBucket(rng *rand.Rand, d delays, oneWriteASecond bool) *bucket {
-	b := &bucket{mem: memstore.New(time.Now), rng: rng, delay: d, outages: map[string]outage{}, closed: make(chan struct{}), archive: archive{chunks: map[string][]byte{}}}
-	if oneWriteASecond {
-		b.slow = fault.OneWriteASecond()
+func newBucket(rng *rand.Rand, d delays, quirks ...fault.Fault) *bucket {
+	return &bucket{
+		mem: memstore.New(time.Now), quirks: quirks, rng: rng, delay: d,
+		outages: map[string]outage{}, closed: make(chan struct{}), archive: archive{chunks: map[string][]byte{}},
 	}
-	return b
 }
 
 // of is the bucket as p sees it.
 func (b *bucket) of(p *party) objectstore.Store {
-	faults := []fault.Fault{b.path(p), fault.After(b.watchCluster), b.archive.fault(b.mem)}
-	if b.slow != nil {
-		faults = slices.Insert(faults, 1, b.slow)
+	observers := []fault.Fault{fault.After(b.watchCluster), b.archive.fault(b.mem)}
+	return fault.New(b.mem, slices.Concat([]fault.Fault{b.path(p)}, b.quirks, observers)...)
+}
+
+// laxConditions is a store that ignores the condition of a deletion, and lets a write that asks for a version create
+// a missing object.
+func laxConditions(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
+	lax := *r
+	if r.Op == "delete" {
+		lax.Cond = objectstore.Always()
 	}
-	return fault.New(b.mem, faults...)
+	resp, err := next(ctx, &lax)
+	if _, match := lax.Cond.Match(); match && errors.Is(err, objectstore.ErrPreconditionFailed) {
+		lax.Cond = objectstore.IfAbsent()
+		return next(ctx, &lax)
+	}
+	return resp, err
 }
 
 // watchCluster notes each version of cluster.json that is written.

@@ -196,7 +196,7 @@ func TestBucket(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			onNetwork(t, func(t *testing.T, r *rig) {
-				b := newBucket(newRand(1, "bucket"), delays{Usual: time.Millisecond, Most: time.Millisecond}, false)
+				b := newBucket(newRand(1, "bucket"), delays{Usual: time.Millisecond, Most: time.Millisecond})
 				b.setRates(c.rates)
 				b.setOutage("client", c.outage)
 				_, err := b.of(r.client).Put(t.Context(), "k", []byte("v"), objectstore.IfAbsent())

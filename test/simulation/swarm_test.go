@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/etcdapi"
+	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
 // swarm is what a seed chooses before anything runs. Each world has some kinds of
@@ -25,6 +26,7 @@ type swarm struct {
 
 	Network, Store  delays
 	OneWriteASecond bool       // of the same object, as Google Cloud Storage has it
+	LaxConditions   bool       // as older releases of MinIO have them
 	Rates           storeRates // while faults of the store are on
 
 	Snapshots compaction
@@ -58,6 +60,7 @@ func newSwarm(seed uint64, duration time.Duration) swarm {
 		Deregistration: pick(10*time.Second, 3*time.Minute), Compaction: pick(0, 0, 5*time.Second, 20*time.Second), Progress: pick(2*time.Second, 0),
 	}
 	s.OneWriteASecond = newRand(seed, "throttled").IntN(4) == 0
+	s.LaxConditions = newRand(seed, "conditions").IntN(3) == 0
 	s.Window = []time.Duration{0, 0, time.Second, 5 * time.Second}[newRand(seed, "window").IntN(4)]
 	s.CommitInterval = []time.Duration{0, 0, 0, 0, 20 * time.Millisecond, 250 * time.Millisecond}[newRand(seed, "commit interval").IntN(6)]
 	s.API = []etcdapi.Profile{etcdapi.ProfileKubernetes, etcdapi.ProfileEtcd}[newRand(seed, "api").IntN(2)]
@@ -83,6 +86,17 @@ func newSwarm(seed uint64, duration time.Duration) swarm {
 	return s
 }
 
+// quirks returns how the world's store differs from S3.
+func (s swarm) quirks() (quirks []fault.Fault) {
+	if s.OneWriteASecond {
+		quirks = append(quirks, fault.OneWriteASecond())
+	}
+	if s.LaxConditions {
+		quirks = append(quirks, laxConditions)
+	}
+	return quirks
+}
+
 // newRand makes the random numbers of one part of a world: what one part draws doesn't
 // change what the others do.
 func newRand(seed uint64, part string) *rand.Rand {
@@ -94,6 +108,6 @@ func (s swarm) String() string {
 	for _, k := range s.Kinds {
 		kinds = append(kinds, string(k))
 	}
-	return fmt.Sprintf("%d nodes (%d more may join), %d electors, quorum %d, %d clients of API %s, read lease %v, flush %v, loss window %v, commit interval %v, value cache %d, network %v, store %v (one write a second: %v) rates %+v, snapshots %+v, faults: %s",
-		s.Nodes, s.Spare, s.Electors, s.Quorum, s.Clients, s.API, s.Lease, s.FlushAge, s.Window, s.CommitInterval, s.ValueCache, s.Network, s.Store, s.OneWriteASecond, s.Rates, s.Snapshots, strings.Join(kinds, ", "))
+	return fmt.Sprintf("%d nodes (%d more may join), %d electors, quorum %d, %d clients of API %s, read lease %v, flush %v, loss window %v, commit interval %v, value cache %d, network %v, store %v (one write a second: %v, lax conditions: %v) rates %+v, snapshots %+v, faults: %s",
+		s.Nodes, s.Spare, s.Electors, s.Quorum, s.Clients, s.API, s.Lease, s.FlushAge, s.Window, s.CommitInterval, s.ValueCache, s.Network, s.Store, s.OneWriteASecond, s.LaxConditions, s.Rates, s.Snapshots, strings.Join(kinds, ", "))
 }

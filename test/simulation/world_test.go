@@ -59,7 +59,7 @@ type result struct {
 func newWorld(s swarm, dir string, log hclog.Logger) *world {
 	w := &world{clock: clock{began: time.Now()}, swarm: s, dir: dir, log: log, history: check.NewHistory()}
 	w.net = newNetwork(w.rng("network"), s.Network)
-	w.bucket = newBucket(w.rng("bucket"), s.Store, s.OneWriteASecond)
+	w.bucket = newBucket(w.rng("bucket"), s.Store, s.quirks()...)
 	w.bucket.setRates(s.Rates)
 	for i := range s.Nodes + s.Spare {
 		m := w.newNode(fmt.Sprintf("node-%d", i+1))

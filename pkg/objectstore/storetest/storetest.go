@@ -22,6 +22,8 @@ type Options struct {
 	RacingDeletesWin bool
 	// DeletesAlways: a deletion takes no notice of its condition (MinIO, Cloudflare R2).
 	DeletesAlways bool
+	// MatchCreates: a write that asks for a version creates the object if there is none (MinIO before September 2025).
+	MatchCreates bool
 	// Directories: the backend keeps what is between slashes as directories (SeaweedFS). A directory
 	// can be read like an object, and its keys sort as its own name does: "a/b" before "a-b".
 	Directories bool

@@ -90,8 +90,9 @@ func TestS3Parts(t *testing.T) {
 		}
 		holdsBody(t, s, key, other, v)
 	}
-	if _, err := putBody(t, s, "missing", randomBody(1, 2*partSize), objectstore.IfMatch(`"0123456789abcdef0123456789abcdef-2"`)); !errors.Is(err, objectstore.ErrPreconditionFailed) {
-		t.Error(err)
+	_, err := putBody(t, s, "missing", randomBody(1, 2*partSize), objectstore.IfMatch(`"0123456789abcdef0123456789abcdef-2"`))
+	if creates := g.server.Name == "minio"; creates && err != nil || !creates && !errors.Is(err, objectstore.ErrPreconditionFailed) {
+		t.Errorf("replacing a missing object: %v", err) // see storetest.Options.MatchCreates
 	}
 	g.noUploads(t)
 	g.reached(t, "size/5242881")

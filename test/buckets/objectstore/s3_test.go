@@ -18,6 +18,7 @@ func TestS3(t *testing.T) {
 		ContentVersions:  true, // ETags are MD5 sums of the content
 		RacingDeletesWin: true, // S3's answer to If-Match on a missing object is 204
 		DeletesAlways:    g.server.Name == "minio",
+		MatchCreates:     g.server.Name == "minio",
 		Rounds:           20,
 	}
 	storetest.RunWith(t, o, func(t *testing.T) objectstore.Store {

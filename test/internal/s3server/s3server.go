@@ -88,7 +88,7 @@ func Versitygw(t testing.TB, args ...string) *Server {
 	args = append(args, "--quiet", "--port", addr, "--port", socket,
 		"--access", AccessKey, "--secret", SecretKey, "--region", Region, "posix", root)
 	s := start(t, "versitygw", dir, addr, args, nil)
-	s.Dir, s.Transport = filepath.Join(root, Bucket), transport(t, "unix", socket)
+	s.Dir, s.Transport = filepath.Join(root, Bucket), ResendOnReset(transport(t, "unix", socket))
 	return s
 }
 
@@ -100,7 +100,10 @@ func MinIO(t testing.TB) *Server {
 	s := start(t, "minio", dir, addr,
 		[]string{"server", "--quiet", "--address", addr, "--console-address", freeport.Addr(t), root},
 		[]string{"MINIO_ROOT_USER=" + AccessKey, "MINIO_ROOT_PASSWORD=" + SecretKey, "MINIO_REGION=" + Region, "MINIO_UPDATE=off"})
-	s.Dir = filepath.Join(root, Bucket)
+	// After it has refused a write, MinIO closes the connection without notice. The next request on it would be lost.
+	tr := transport(t, "tcp", addr)
+	tr.DisableKeepAlives = true
+	s.Dir, s.Transport = filepath.Join(root, Bucket), ResendOnReset(tr)
 	return s
 }
 
@@ -147,7 +150,7 @@ func SeaweedFS(t testing.TB, versioned bool) *Server {
 // start runs a server that listens at addr, and returns once it has made the bucket.
 func start(t testing.TB, program, dir, addr string, args, env []string) *Server {
 	t.Helper()
-	s := &Server{Addr: addr, Transport: transport(t, "tcp", addr), Proc: proc.Start(t, proc.Config{
+	s := &Server{Addr: addr, Transport: ResendOnReset(transport(t, "tcp", addr)), Proc: proc.Start(t, proc.Config{
 		Name: program, Binary: tools.Path(t, program), Args: args, Env: append(env, "HOME="+dir, "TMPDIR="+dir),
 		LogFile: filepath.Join(dir, program+".log"),
 	})}
@@ -167,11 +170,11 @@ func (s *Server) Client() *awss3.Client {
 	})
 }
 
-func transport(t testing.TB, network, address string) http.RoundTripper {
+func transport(t testing.TB, network, address string) *http.Transport {
 	tr := &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}
 	tr.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, address)
 	}
 	t.Cleanup(tr.CloseIdleConnections)
-	return ResendOnReset(tr)
+	return tr
 }
