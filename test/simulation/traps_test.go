@@ -12,12 +12,13 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 
 // TestTraps plays sequences of faults that the swarm meets once in hundreds of worlds, or never. Each leads three
-// voters to the point where only one safety rule keeps an acknowledged write from being lost or missed. The mutations that take
+// voters to the point where only one safety rule keeps a promise to a client from being broken. The mutations that take
 // these rules out show that the traps still work.
 func TestTraps(t *testing.T) {
 	for name, story := range map[string]func(*trap){
@@ -34,6 +35,20 @@ func TestTraps(t *testing.T) {
 			x.w.bucket.setOutage(x.primary.name, outNone)
 			x.allowElection()
 		},
+		// Nobody can write the object log during an election, and the old Primary is the first that can again.
+		"late-chunk-of-a-deposed-primary": func(x *trap) {
+			for _, m := range x.w.nodes {
+				x.w.bucket.setOutage(m.name, outChunks)
+			}
+			x.isolate(x.primary, true)
+			x.writeInVain(x.primary, 1)
+			next := x.awaitSuccessor(x.primary)
+			x.wait(time.Second)
+			x.writeInVain(next, 1)
+			x.wait(time.Second)
+			x.w.bucket.setOutage(x.primary.name, outNone)
+			x.wait(10 * time.Second)
+		},
 		// The old Primary knows nothing of the next one, and is asked for a key that the next one has written.
 		"read-lease-of-a-deposed-primary": func(x *trap) {
 			x.w.bucket.setOutage(x.primary.name, outBlack)
@@ -48,6 +63,22 @@ func TestTraps(t *testing.T) {
 			x.write(x.primary)
 			x.b.crash()
 			x.wait(10 * time.Second)
+			x.primary.crash()
+			x.isolate(x.a, false)
+			x.allowElection()
+		},
+		// The Primary wants to go back to mode quorum, and can't record that.
+		"quorum-not-recorded": func(x *trap) {
+			x.isolate(x.a, true)
+			x.b.crash()
+			x.wait(10 * time.Second)
+			x.w.bucket.setOutage(x.primary.name, outFail)
+			x.b.start()
+			x.awaitHealthy(x.b)
+			x.wait(time.Second)
+			x.writeInVain(x.primary, 1)
+			x.wait(time.Second)
+			x.b.crash()
 			x.primary.crash()
 			x.isolate(x.a, false)
 			x.allowElection()
@@ -70,7 +101,7 @@ func TestTraps(t *testing.T) {
 			first := x.b.dir + ".first"
 			x.must(os.Rename(x.b.dir, first))
 			x.b.start()
-			x.must(await(x.ctx, "it follows", func() bool { return x.b.state().GetHealth() == peerpb.Health_HEALTH_HEALTHY }))
+			x.awaitHealthy(x.b)
 			x.isolate(x.a, true)
 			x.writeInVain(x.primary, 1)
 			x.wait(10 * time.Second)
@@ -81,13 +112,27 @@ func TestTraps(t *testing.T) {
 			x.isolate(x.a, false)
 			x.allowElection()
 		},
+		// The Primary dies when a lease has lost some of its keys, and the holder renews it at the next Primary.
+		"lease-half-ended": func(x *trap) {
+			held := x.client.ask(x.ctx, check.LeaseOp{Kind: check.Grant, TTL: 10 * time.Second}, leaseClient{conn{x.client.party, x.primary.name}})
+			var last check.Op
+			for i := range 100 {
+				key := fmt.Sprint(keyPrefix, i)
+				last = x.client.do(x.ctx, check.Op{Client: x.client.name, Node: x.primary.name, Kind: check.Put, Key: key, Value: key, Lease: held.ID})
+			}
+			x.must(await(x.ctx, "the lease begins to end", func() bool { return x.a.state().GetCommittedRevision() > last.Rev }))
+			x.background.Go(x.primary.crash) // what is left of a process in this program takes seconds to end
+			next := x.awaitSuccessor(x.primary)
+			x.client.ask(x.ctx, check.LeaseOp{Kind: check.Renew, ID: held.ID}, leaseClient{conn{x.client.party, next.name}})
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := threeVoters()
+			s.API = etcdapi.ProfileEtcd
 			s.Lease, s.PriorTimeout = 4*time.Second, 5*time.Second // a read lease lasts longer than an election
 			simulate(t, s, func(w *world, ctx context.Context) {
 				x := &trap{w: w, ctx: ctx, client: w.newClient(1)}
-				defer x.writers.Wait()
+				defer x.background.Wait()
 				x.must(w.awaitVoters(ctx))
 				i := slices.Index(w.nodes, w.primary())
 				x.primary, x.a, x.b = w.nodes[i], w.nodes[(i+1)%3], w.nodes[(i+2)%3]
@@ -134,7 +179,8 @@ type trap struct {
 	w             *world
 	ctx           context.Context
 	client        *client
-	writers       sync.WaitGroup
+	writers       int // clients that writeInVain has made
+	background    sync.WaitGroup
 	primary, a, b *machine // the first Primary, and the other two
 }
 
@@ -159,6 +205,10 @@ func (x *trap) isolate(m *machine, cut bool) {
 	}
 }
 
+func (x *trap) awaitHealthy(m *machine) {
+	x.must(await(x.ctx, m.name+" is healthy", func() bool { return m.state().GetHealth() == peerpb.Health_HEALTH_HEALTHY }))
+}
+
 func (x *trap) awaitSuccessor(of *machine) *machine {
 	next := of
 	x.must(await(x.ctx, of.name+" has a successor", func() bool {
@@ -181,9 +231,10 @@ func (x *trap) write(m *machine) {
 
 // writeInVain starts n writes at once that m should be unable to commit.
 func (x *trap) writeInVain(m *machine, n int) {
-	for i := range n {
-		c := x.w.newClient(10 + i)
-		x.writers.Go(func() {
+	for range n {
+		x.writers++
+		c := x.w.newClient(10 + x.writers)
+		x.background.Go(func() {
 			c.do(x.ctx, check.Op{Client: c.name, Node: m.name, Kind: check.Put, Key: keyPrefix + c.name, Value: c.name})
 		})
 	}
