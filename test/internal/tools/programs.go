@@ -54,6 +54,7 @@ var programs = map[string]source{
 	"promtool":   debian("prometheus"),
 	"chromium":   debian("chromium fonts-dejavu-core"),
 
+	"actionlint":       conda("actionlint=1.7.12"),
 	"buf":              conda("buf=1.66.0"),
 	"helm":             conda("kubernetes-helm=4.2.0"),
 	"docker-compose":   conda("docker-compose=5.5.1"),
