@@ -65,10 +65,11 @@ lint: ## Run gofmt, go vet and staticcheck on all code.
 generate: ## Generate code from proto/.
 	buf=$$(go -C test run ./internal/tools/get buf) && cd proto && $$buf lint && $$buf generate
 
+# Without a limit, the fuzzer spends up to a minute on shrinking each new input, and tries no other meanwhile.
 fuzz: ## Fuzz every parser (FUZZTIME=30s each).
-	@for p in $$(grep -rl --include='*_test.go' '^func Fuzz' internal pkg | xargs -n1 dirname | sort -u); do \
+	@status=0; for p in $$(grep -rl --include='*_test.go' '^func Fuzz' internal pkg | xargs -n1 dirname | sort -u); do \
 	  for f in $$(grep -ho '^func Fuzz[A-Za-z0-9_]*' $$p/*_test.go | cut -c6-); do \
-	    go test -run '^$$' -fuzz "^$$f$$" -fuzztime $${FUZZTIME:-30s} ./$$p || exit 1; done; done
+	    go test -run '^$$' -fuzz "^$$f$$" -fuzztime $${FUZZTIME:-30s} -fuzzminimizetime 20x ./$$p || status=1; done; done; exit $$status
 
 simulate: ## Simulate clusters under faults, seed by seed (SIMFLAGS="-seed 1 -budget 10m"), or with safety rules taken out (MUTATIONS=.).
 ifdef MUTATIONS

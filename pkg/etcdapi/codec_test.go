@@ -214,7 +214,7 @@ func decodesAlike(t testing.TB, like message, b []byte) {
 	if (err == nil) != (wantErr == nil) {
 		t.Fatalf("decoding ended with %v, want %v", err, wantErr)
 	}
-	if !reflect.DeepEqual(got, want) {
+	if err == nil && !reflect.DeepEqual(got, want) { // gRPC drops a message that failed to decode
 		t.Fatalf("decoded %v, want %v", got, want)
 	}
 }
@@ -240,6 +240,7 @@ func FuzzCodec(f *testing.F) {
 	for i := range 20 {
 		f.Add(uint8(i), encoded(f, []message{r.rangeResponse(), r.watchResponse(), r.txnRequest(), r.part()}[i%4]))
 	}
+	f.Add(uint8(2), []byte("00000")) // a transaction that ends within its third field
 	f.Fuzz(func(t *testing.T, kind uint8, b []byte) {
 		m := []message{&pb.RangeResponse{}, &pb.WatchResponse{}, &pb.TxnRequest{}, &pb.ResponseOp{}}[kind%4]
 		if err := m.Unmarshal(bytes.Clone(b)); err != nil {
