@@ -240,9 +240,13 @@ func FuzzCodec(f *testing.F) {
 	for i := range 20 {
 		f.Add(uint8(i), encoded(f, []message{r.rangeResponse(), r.watchResponse(), r.txnRequest(), r.part()}[i%4]))
 	}
-	f.Add(uint8(2), []byte("00000")) // a transaction that ends within its third field
+	f.Add(uint8(2), []byte("\x33\x3c")) // a transaction with a group that begins as field 6 and ends as field 7
 	f.Fuzz(func(t *testing.T, kind uint8, b []byte) {
 		m := []message{&pb.RangeResponse{}, &pb.WatchResponse{}, &pb.TxnRequest{}, &pb.ResponseOp{}}[kind%4]
+		_, txn := m.(*pb.TxnRequest)
+		if left := maxTxnTotal; txn && measureTxn(b, 0, &left) != nil {
+			return // too large, or malformed: etcd's decoder would overlook some of that
+		}
 		if err := m.Unmarshal(bytes.Clone(b)); err != nil {
 			decodesAlike(t, reflect.New(reflect.TypeOf(m).Elem()).Interface().(message), b)
 			return
