@@ -214,7 +214,7 @@ func decodesAlike(t testing.TB, like message, b []byte) {
 	if (err == nil) != (wantErr == nil) {
 		t.Fatalf("decoding ended with %v, want %v", err, wantErr)
 	}
-	if err == nil && !reflect.DeepEqual(got, want) { // gRPC drops a message that failed to decode
+	if !reflect.DeepEqual(got, want) {
 		t.Fatalf("decoded %v, want %v", got, want)
 	}
 }
