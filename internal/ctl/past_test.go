@@ -19,7 +19,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
-	"github.com/netsy-io/netsy/internal/ctl/undo"
+	"github.com/netsy-io/netsy/internal/history/undo"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/internal/kv/kube/kubetest"
 	"github.com/netsy-io/netsy/internal/kv/rangedel"

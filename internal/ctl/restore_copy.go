@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/bucket/backup"
-	"github.com/netsy-io/netsy/internal/ctl/restore"
+	"github.com/netsy-io/netsy/internal/history/restore"
 )
 
 // wholeCopy reports whether restore was given a copy and no moment. After a lost region, the copy's end is the only

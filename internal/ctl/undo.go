@@ -10,9 +10,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/ctl/lookback"
-	"github.com/netsy-io/netsy/internal/ctl/moment"
-	"github.com/netsy-io/netsy/internal/ctl/undo"
+	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/moment"
+	"github.com/netsy-io/netsy/internal/history/undo"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 

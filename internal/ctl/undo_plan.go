@@ -18,9 +18,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/ctl/lookback"
-	"github.com/netsy-io/netsy/internal/ctl/replay"
-	"github.com/netsy-io/netsy/internal/ctl/undo"
+	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/internal/history/undo"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 

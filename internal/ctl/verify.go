@@ -6,7 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/ctl/verify"
+	"github.com/netsy-io/netsy/internal/history/verify"
 )
 
 func verifyCommand() *cli.Command {

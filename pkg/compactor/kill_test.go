@@ -13,7 +13,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/testutil/effort"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/ctl/verify"
+	"github.com/netsy-io/netsy/internal/history/verify"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/file"
 )

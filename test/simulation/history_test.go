@@ -14,7 +14,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
-	"github.com/netsy-io/netsy/internal/ctl/verify"
+	"github.com/netsy-io/netsy/internal/history/verify"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/ctl/history"
+	"github.com/netsy-io/netsy/internal/history/rules"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -261,7 +261,7 @@ func TestNothingReusesLostRevisions(t *testing.T) {
 // sound checks that records follow from each other.
 func sound(t *testing.T, recs []record.Record) {
 	t.Helper()
-	c := history.NewChecker(0)
+	c := rules.NewChecker(0)
 	for i := range recs {
 		if err := c.Add(&recs[i]); err != nil {
 			t.Fatal(err)

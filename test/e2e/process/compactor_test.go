@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/ctl/verify"
+	"github.com/netsy-io/netsy/internal/history/verify"
 	"github.com/netsy-io/netsy/test/internal/check"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/load"

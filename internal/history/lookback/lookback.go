@@ -1,0 +1,144 @@
+// Package lookback answers questions about a cluster's past: how a key changed, what it held, what changed since a
+// moment, and what takes the space. Each answer is a replay.Visitor whose memory grows with the keys, not the values.
+package lookback
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+	"unicode/utf8"
+
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Selection is a set of keys. The zero Selection is all keys that clients can see.
+type Selection struct {
+	Prefix string
+	// Namespace narrows the selection to the objects of one of Kubernetes' namespaces, and the Namespace object itself.
+	Namespace string
+}
+
+// MayContain is a test without allocations that rules out most keys outside the selection.
+func (s Selection) MayContain(key []byte) bool {
+	return len(key) >= len(s.Prefix) && string(key[:len(s.Prefix)]) == s.Prefix &&
+		bytes.Contains(key, []byte(s.Namespace)) && !record.IsReserved(key)
+}
+
+// Contains reports whether the selection has a key for which MayContain is true. k is zero unless the key is Kubernetes'.
+func (s Selection) Contains(k kube.Key) bool {
+	return s.Namespace == "" || k.Namespace == s.Namespace || k.Kind() == "namespaces" && k.Name == s.Namespace
+}
+
+func (s Selection) String() string {
+	switch {
+	case s.Namespace != "" && s.Prefix != "":
+		return fmt.Sprintf("namespace %q under the prefix %q", s.Namespace, s.Prefix)
+	case s.Namespace != "":
+		return fmt.Sprintf("namespace %q", s.Namespace)
+	case s.Prefix != "":
+		return fmt.Sprintf("the prefix %q", s.Prefix)
+	}
+	return "the cluster"
+}
+
+// readSpan is replay.ReadSpan, but since may also be a time before the cluster began.
+func readSpan(ctx context.Context, src replay.Source, since, until replay.Target, v replay.Visitor) (replay.Result, error) {
+	read, err := replay.ReadSpan(ctx, src, since, until, v)
+	var e *replay.UnreachableError
+	if errors.As(err, &e) && e.Above != nil && e.Above.Revision == 1 && e.Target == since {
+		return replay.ReadSpan(ctx, src, replay.Target{Revision: 1}, until, v)
+	}
+	return read, err
+}
+
+// Name is a key, with its meaning if it is one of Kubernetes' keys.
+type Name struct {
+	Key       string `json:"key"`
+	KeyBase64 []byte `json:"key_base64,omitempty"` // if the key isn't UTF-8, which JSON's strings can't hold
+	Kind      string `json:"kind,omitempty"`
+	Namespace string `json:"namespace,omitempty"`
+	Name      string `json:"name,omitempty"`
+}
+
+// NameOf returns the Name of a key. k is zero unless the key is Kubernetes'.
+func NameOf(key string, k kube.Key) Name {
+	n := Name{Key: key, Kind: k.Kind(), Namespace: k.Namespace, Name: k.Name}
+	if !utf8.ValidString(key) {
+		n.KeyBase64 = []byte(key)
+	}
+	return n
+}
+
+// kubePrefix remembers what kube.Recognize has said about a key, in less memory than a kube.Key. It is the length of
+// the key's prefix plus one, or 0 if the key isn't Kubernetes'.
+type kubePrefix int32
+
+func kubePrefixOf(k kube.Key) kubePrefix {
+	if k.Name == "" {
+		return 0
+	}
+	return kubePrefix(len(k.Prefix) + 1)
+}
+
+func (p kubePrefix) name(key string) Name {
+	var k kube.Key
+	if p > 0 {
+		k, _ = kube.ParseKeyUnder(key[:p-1], key)
+	}
+	return NameOf(key, k)
+}
+
+// Change is what happened to a key.
+type Change string
+
+const (
+	Created Change = "created"
+	Changed Change = "changed"
+	Deleted Change = "deleted"
+)
+
+// Version describes one record of a key.
+type Version struct {
+	Revision record.Revision `json:"revision"`
+	Time     time.Time       `json:"time,omitzero"` // by the Primary's clock; imported records have none
+	Change   Change          `json:"change"`
+	Size     int             `json:"size"` // of the value
+	Lease    int64           `json:"lease,omitempty"`
+	// After is set if the deletion lies in a gap of the history: it happened after this revision, and by Revision.
+	After record.Revision `json:"after_revision,omitempty"`
+
+	// Of Kubernetes' objects:
+	Encoding kube.Encoding `json:"encoding,omitempty"`
+	UID      string        `json:"uid,omitempty"`
+	Writer   string        `json:"written_by,omitempty"` // the field manager
+	Deleting bool          `json:"deleting,omitempty"`
+	Secret   bool          `json:"secret,omitempty"`
+
+	Value []byte `json:"-"` // nil if it was not kept
+}
+
+// describe returns a record's Version without the value, and its Object. previous is the Object before it, or zero.
+func describe(r *record.Record, k kube.Key, previous *kube.Object) (Version, kube.Object) {
+	v := Version{Revision: r.Revision, Time: r.CreatedAt, Change: Changed, Size: len(r.Value), Lease: r.Lease}
+	switch {
+	case r.Deleted:
+		v.Change = Deleted
+	case r.Created || r.Version == 1:
+		v.Change = Created
+	}
+	o, _ := kube.ParseObject(r.Value)
+	v.Encoding, v.UID, v.Writer, v.Deleting = o.Encoding, o.UID, o.Writer(previous), o.Deleting
+	if o.Deleting && previous.Kind != "" && !previous.Deleting {
+		v.Writer = "" // Kubernetes doesn't record who begins a deletion
+	}
+	// The key alone is reason enough to hide a value, even if the value is nothing that Kubernetes would write.
+	if k.Name == "" {
+		k, _ = kube.ParseKey(string(r.Key))
+	}
+	v.Secret = !r.Deleted && (k.Kind() == "secrets" || o.Kind == "Secret")
+	return v, o
+}

@@ -1,0 +1,87 @@
+package replay
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/netsy-io/netsy/internal/history/rules"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// cut finds the place of a target among the records of one replay. It never splits a revision.
+type cut struct {
+	target Target
+	replay *replay
+	clocks clockCheck
+
+	last Point  // the last revision at or before the target
+	next *Point // the first revision after it
+}
+
+func newCut(w *replay, t Target) *cut {
+	return &cut{target: t, replay: w, clocks: clockCheck{target: t.Time, times: w.s.times}}
+}
+
+// ended reports whether the last record that the cut took lies after the target.
+func (c *cut) ended() bool { return c.next != nil }
+
+func (c *cut) take(r *record.Record) error {
+	switch {
+	case c.ended():
+		c.clocks.leftOut(r)
+		return nil
+	case r.Revision == c.last.Revision:
+		return nil
+	case !c.target.beyond(r, c.clocks.times):
+		c.clocks.kept(r)
+		c.last = Point{r.Revision, r.CreatedAt}
+		return nil
+	}
+	c.clocks.cutAt(r)
+	c.next = pointOf(r)
+	var err *replayError
+	switch purged := c.replay.base.purged; {
+	case purged == 0 && c.last.Revision == 0:
+		err = outOfReach("it begins beyond %v (%v)", c.target, c.next)
+	case r.Revision <= purged+1:
+		err = outOfReach("its history is reduced up to revision %d, and what is left of that is already beyond %v (%v)", purged, c.target, c.next)
+	default:
+		return nil
+	}
+	err.tooNew = true
+	return err
+}
+
+// done reports whether enough was read, if it is proven up to a revision.
+func (c *cut) done(proven record.Revision) bool {
+	return c.ended() && proven >= c.needed()
+}
+
+// needed returns the revision that must be proven. The place of a time also depends on the first record after it.
+func (c *cut) needed() record.Revision {
+	switch {
+	case c.target.Revision > 0:
+		return c.target.Revision
+	case c.ended():
+		return c.next.Revision
+	}
+	return c.last.Revision
+}
+
+// check returns nil if the replay, which has ended, has reached the target.
+func (c *cut) check() *replayError {
+	w := c.replay
+	open := !c.ended() && (c.target.Revision == 0 || c.last.Revision < c.target.Revision) // more may belong to the target
+	switch {
+	case c.last.Revision == 0 && w.stopped() == nil:
+		return outOfReach("nothing is at or before %v", c.target)
+	case open && w.stopped() == nil && c.target.Revision > 0:
+		return outOfReach("the log ends at revision %d", c.last.Revision)
+	case open && w.stopped() != nil, w.proven.Revision < c.needed():
+		why := cmp.Or(w.stopped(), errors.New("nothing proves what follows"))
+		err := noReplay("what it leads to is proven only up to revision %d: %w", w.proven.Revision, why)
+		err.expected = w.proven.Revision < w.s.chunksFrom() && (w.stopped() == nil || errors.Is(why, rules.ErrGap))
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,80 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/pkg/datafile"
+)
+
+// Export writes the state as a data file with one record for each key. The caller closes the draft. The state must not
+// be empty.
+func (s *State) Export(ctx context.Context, dir string) (*snapshot.Draft, error) {
+	d, err := snapshot.NewDraft(dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.export(ctx, d); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	return d, nil
+}
+
+func (s *State) export(ctx context.Context, d *snapshot.Draft) error {
+	inOrderOfHistory := func(a, b *oldKey) int { return cmp.Compare(a.last.offset, b.last.offset) }
+	for _, k := range slices.SortedFunc(maps.Values(s.keys), inOrderOfHistory) {
+		r, err := s.record(k.last)
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+		if err := d.Write(&r); err != nil {
+			return err
+		}
+	}
+	_, err := d.Finish(datafile.Header{LeaderID: "export", CreatedAt: time.Now()})
+	return err
+}
+
+// LoadState reads the keys of a selection from a data file, such as one that Export has made. It verifies the whole file.
+// keys may be nil if the file is plain.
+func LoadState(ctx context.Context, file io.Reader, keys datafile.Keys, sel lookback.Selection, dir string) (*State, error) {
+	s, err := newState(sel, dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.load(ctx, file, keys); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+func (s *State) load(ctx context.Context, file io.Reader, keys datafile.Keys) error {
+	r, err := datafile.NewReaderWithKeys(file, keys)
+	if errors.Is(err, datafile.ErrKey) {
+		return err
+	} else if err != nil {
+		return fmt.Errorf("not a file of netsyctl export keys: %w", err)
+	}
+	defer r.Close()
+	for ctx.Err() == nil {
+		rec, err := r.Next()
+		if err == io.EOF {
+			return s.finish()
+		}
+		if err != nil {
+			return fmt.Errorf("the file is damaged, so copy or export it again: %w", err)
+		}
+		if err := s.take(&rec); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,270 @@
+// Package undo puts old values back into a running cluster, as new writes. They come from the cluster's own history, or
+// from an exported file. DESIGN.md explains the rules for Kubernetes' objects.
+package undo
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Options of a plan. By default it only brings back keys that are missing.
+type Options struct {
+	Overwrite bool // also put back the values of keys that have changed
+	DeleteNew bool // also delete the keys of the selection that the state doesn't have
+
+	// Progress is told how many of the keys have been compared or written. It may be nil, and is called concurrently.
+	Progress func(what string, n, of int64)
+}
+
+// Plan is the writes that make a cluster's keys what they are in a State.
+type Plan struct {
+	Steps     []*Step   `json:"steps"`    // in the order in which they are carried out
+	LeftOut   []LeftOut `json:"left_out"` // keys that differ and are not written, ordered by key
+	Unchanged int       `json:"unchanged"`
+	Warnings  []string  `json:"warnings,omitempty"`
+
+	state   *State
+	cluster *Cluster
+	o       Options
+	mu      sync.Mutex // guards the exported fields while keys are handled concurrently
+}
+
+// Step is one guarded write.
+type Step struct {
+	lookback.Name
+	Action Action          `json:"action"`
+	From   record.Revision `json:"from_revision,omitempty"` // of the value that is put back
+	Size   int             `json:"size"`
+	Guard  int64           `json:"if_mod_revision"` // the key's present one; 0: the key must not exist
+
+	value     spooled
+	kube      kube.Key
+	uid       string
+	encrypted bool
+	owners    []kube.Owner
+	level     int
+}
+
+// LeftOut is a key that is not written, and why.
+type LeftOut struct {
+	lookback.Name
+	Reason string `json:"reason"`
+}
+
+// MakePlan compares a state with the cluster. It writes nothing. The state must stay open until the plan is applied.
+func MakePlan(ctx context.Context, state *State, cluster *Cluster, o Options) (*Plan, error) {
+	if o.Progress == nil {
+		o.Progress = func(string, int64, int64) {}
+	}
+	p := &Plan{Steps: []*Step{}, LeftOut: []LeftOut{}, Warnings: slices.Clone(state.Warnings), state: state, cluster: cluster, o: o}
+	candidates, err := p.candidates(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := forEach(ctx, candidates, readsAtOnce, p.progress("keys compared", len(candidates)), p.compare); err != nil {
+		return nil, err
+	}
+	if err := p.useIntactVersions(ctx); err != nil {
+		return nil, err
+	}
+	order(p.Steps)
+	p.checkPrefix()
+	for _, check := range []func(context.Context) error{p.checkContainers, p.checkServices, p.checkVolumes, p.checkOwners} {
+		if err := check(ctx); err != nil {
+			return nil, err
+		}
+	}
+	slices.SortFunc(p.LeftOut, func(a, b LeftOut) int { return strings.Compare(a.Key, b.Key) })
+	return p, nil
+}
+
+// Selection returns the keys that the plan is about. For a namespace it also names the prefix, unless that is the default.
+func (p *Plan) Selection() lookback.Selection {
+	sel := p.state.sel
+	if sel.Namespace != "" && sel.Prefix == "" && p.state.kubePrefix() != kube.DefaultPrefix {
+		sel.Prefix = p.state.kubePrefix() + "/"
+	}
+	return sel
+}
+
+// verbatim reports whether the plan is an import; see transient.
+func (p *Plan) verbatim() bool { return p.state.source == nil }
+
+// candidate is a key that may differ between the state and the cluster.
+type candidate struct {
+	key    string
+	exists bool // in the cluster, when it was listed
+}
+
+// candidates lists the cluster's keys without their values.
+func (p *Plan) candidates(ctx context.Context) ([]candidate, error) {
+	var all []candidate
+	sel, listed := p.state.sel, map[*oldKey]bool{}
+	prefix, kubePrefix := sel.Prefix, ""
+	if sel.Namespace != "" {
+		kubePrefix = p.state.kubePrefix()
+		prefix = kubePrefix + "/"
+	}
+	selected := func(key []byte) bool {
+		if p.verbatim() && !p.o.DeleteNew || !sel.MayContain(key) {
+			return false
+		}
+		k, _ := kube.ParseKeyUnder(kubePrefix, string(key))
+		return sel.Contains(k)
+	}
+	err := p.cluster.list(ctx, prefix, func(kv *mvccpb.KeyValue) {
+		old := p.state.keys[string(kv.Key)]
+		if old != nil {
+			listed[old] = true
+		}
+		switch {
+		case old != nil && old.dependency:
+		case old != nil && !p.verbatim() && kv.ModRevision == int64(old.last.place.Revision):
+			p.Unchanged++
+		case old != nil || selected(kv.Key):
+			all = append(all, candidate{string(kv.Key), true})
+		}
+	})
+	for key, old := range p.state.keys {
+		if !listed[old] {
+			all = append(all, candidate{key, false})
+		}
+	}
+	return all, err
+}
+
+// compare adds a candidate to the steps, to the keys that are left out, or to the unchanged ones.
+func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
+	var (
+		before   record.Record
+		present  *mvccpb.KeyValue
+		old, now facts
+	)
+	s := &Step{}
+	if k := p.state.keys[c.key]; k != nil {
+		if s.value = k.last; !p.verbatim() {
+			s.value = cmp.Or(k.intact, k.last)
+		}
+		if before, err = p.state.record(s.value); err != nil {
+			return err
+		}
+		old = factsOf(c.key, before.Value, before.Lease)
+	}
+	if c.exists {
+		if present, err = p.cluster.get(ctx, c.key); err != nil {
+			return err
+		}
+	}
+	if present != nil {
+		now, s.Guard = factsOf(c.key, present.Value, present.Lease), present.ModRevision
+	}
+	subject := old
+	if !old.exists {
+		subject = now
+	}
+	s.Name, s.From, s.Size = lookback.NameOf(c.key, subject.key), before.Revision, len(before.Value)
+	s.kube, s.uid, s.owners = subject.key, subject.object.UID, subject.object.Owners
+	s.encrypted, s.level = subject.object.Encoding == kube.Encrypted, levelOf(subject.key, subject.object.Encoding)
+
+	var reason string
+	s.Action, reason = decide(old, now, p.o, p.verbatim())
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case !old.exists && !now.exists:
+	case old.exists && now.exists && bytes.Equal(before.Value, present.Value):
+		p.Unchanged++
+	case reason != "":
+		p.LeftOut = append(p.LeftOut, LeftOut{s.Name, reason})
+	default:
+		p.Steps = append(p.Steps, s)
+	}
+	return nil
+}
+
+func factsOf(key string, value []byte, lease int64) facts {
+	f := facts{exists: true, leased: lease != 0}
+	var isKube bool
+	if f.key, isKube = kube.Recognize(key, value); isKube {
+		f.object, _ = kube.ParseObject(value)
+	}
+	return f
+}
+
+// useIntactVersions makes sure that no step writes an object whose deletion has begun, which Kubernetes would finish.
+func (p *Plan) useIntactVersions(ctx context.Context) error {
+	if p.verbatim() {
+		return nil
+	}
+	var unknown []string
+	var again []candidate
+	p.Steps = slices.DeleteFunc(p.Steps, func(s *Step) bool {
+		k := p.state.keys[s.Key]
+		if k != nil && k.deleting() && s.Kind == "namespaces" {
+			p.warn("namespace %q was being deleted already, so some of its objects may be missing: use --namespace for it", s.kube.Name)
+		}
+		if k == nil || k.intact != (spooled{}) {
+			return false
+		}
+		unknown, again = append(unknown, s.Key), append(again, candidate{s.Key, s.Guard != 0})
+		return true
+	})
+	if err := p.state.findIntact(ctx, unknown); err != nil {
+		return err
+	}
+	for _, c := range again {
+		if k := p.state.keys[c.key]; k.intact == (spooled{}) {
+			p.LeftOut = append(p.LeftOut, LeftOut{lookback.NameOf(c.key, k.kube), reasonNoIntact})
+		} else if err := p.compare(ctx, c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *Plan) warn(format string, args ...any) {
+	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
+}
+
+// progress returns a function to be called once for each of so many keys.
+func (p *Plan) progress(what string, of int) func() {
+	var mu sync.Mutex
+	n := int64(0)
+	return func() {
+		mu.Lock()
+		defer mu.Unlock()
+		n++
+		p.o.Progress(what, n, int64(of))
+	}
+}
+
+// readsAtOnce hides the network's latency, and bounds the values in memory.
+const readsAtOnce = 32
+
+// forEach calls fn for so many items at once, and done after each. It stops at the first error.
+func forEach[T any](ctx context.Context, items []T, atOnce int, done func(), fn func(context.Context, T) error) error {
+	g, running := errgroup.WithContext(ctx)
+	g.SetLimit(atOnce)
+	for _, item := range items {
+		if running.Err() != nil {
+			break
+		}
+		g.Go(func() error {
+			defer done()
+			return fn(running, item)
+		})
+	}
+	return cmp.Or(g.Wait(), ctx.Err())
+}

@@ -1,0 +1,254 @@
+package undo
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// State is the keys of a selection as they were at one moment. Their values are in a temporary file. Close it.
+type State struct {
+	Read     replay.Result // zero for the state of a file
+	Warnings []string
+
+	sel    lookback.Selection
+	source *replay.Source // nil for the state of a file
+	keys   map[string]*oldKey
+
+	file *os.File
+	buf  *bufio.Writer
+	size int64
+}
+
+// oldKey is one key of a State.
+type oldKey struct {
+	kube       kube.Key // zero unless the key is Kubernetes'
+	last       spooled
+	intact     spooled         // the last version before the object's deletion began; zero if it was not seen
+	began      record.Revision // of the version after intact
+	created    record.Revision
+	dependency bool // the key is outside the selection, which needs it
+}
+
+// spooled is the place of a record in the history and in the State's file.
+type spooled struct {
+	place  record.Place
+	offset int64
+	size   int
+}
+
+func (k *oldKey) deleting() bool { return k.intact != k.last }
+
+const definitions = "/apiextensions.k8s.io/customresourcedefinitions/"
+
+// definitionKey returns the key of the CustomResourceDefinition that an object needs, or "".
+func definitionKey(k kube.Key) string {
+	if k.Group == "" || k.Group == "apiextensions.k8s.io" || k.Group == "apiregistration.k8s.io" {
+		return ""
+	}
+	return k.Prefix + definitions + k.Kind()
+}
+
+func namespaceKey(prefix, name string) string { return prefix + "/namespaces/" + name }
+
+// newState makes an empty State. Its file in dir has no name, so that it disappears with the process.
+func newState(sel lookback.Selection, dir string) (*State, error) {
+	f, err := os.CreateTemp(dir, "netsy-undo-*")
+	if err != nil {
+		return nil, fmt.Errorf("making a temporary file (--temp-dir names another place): %w", err)
+	}
+	if err := os.Remove(f.Name()); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return &State{sel: sel, keys: map[string]*oldKey{}, file: f, buf: bufio.NewWriterSize(f, 1<<20)}, nil
+}
+
+// Close removes the temporary file.
+func (s *State) Close() error { return s.file.Close() }
+
+// Len returns the number of keys.
+func (s *State) Len() int { return len(s.keys) }
+
+// ReadState reads the state of a selection at a moment. If the selection is a namespace whose deletion had begun by
+// then, it reads the state just before the deletion began. dir is for the temporary file; "" is the system's.
+func ReadState(ctx context.Context, src replay.Source, sel lookback.Selection, at replay.Target, dir string) (*State, error) {
+	s, err := newState(sel, dir)
+	if err != nil {
+		return nil, err
+	}
+	s.source = &src
+	if err = s.read(ctx, at); err == nil && sel.Namespace != "" {
+		err = s.backBeforeNamespaceDeletion(ctx)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+func (s *State) read(ctx context.Context, at replay.Target) (err error) {
+	reset := func(replay.Base) error {
+		clear(s.keys)
+		return nil
+	}
+	if s.Read, err = replay.Read(ctx, *s.source, at, replay.Visitor{Reset: reset, Record: s.take}); err != nil {
+		return err
+	}
+	return s.finish()
+}
+
+func (s *State) take(r *record.Record) error {
+	isDefinition := s.sel.Namespace != "" && bytes.Contains(r.Key, []byte(definitions))
+	if !s.sel.MayContain(r.Key) && !isDefinition {
+		return nil
+	}
+	if r.Deleted {
+		delete(s.keys, string(r.Key))
+		return nil
+	}
+	k := s.keys[string(r.Key)]
+	if k == nil {
+		key := string(r.Key)
+		meaning, _ := kube.Recognize(key, r.Value)
+		if !s.sel.Contains(meaning) && !isDefinition {
+			return nil
+		}
+		k = &oldKey{kube: meaning, created: r.CreateRevision, dependency: isDefinition}
+		s.keys[key] = k
+	}
+	wasIntact := k.intact != spooled{} && !k.deleting()
+	var err error
+	switch k.last, err = s.spool(r); {
+	case k.kube.Name == "" || !kube.Deleting(r.Value):
+		k.intact, k.began = k.last, 0
+	case wasIntact:
+		k.began = r.Revision
+	}
+	return err
+}
+
+func (s *State) spool(r *record.Record) (spooled, error) {
+	n, err := s.buf.Write(datafile.AppendRecord(s.buf.AvailableBuffer(), r))
+	at := spooled{r.Place(), s.size, n}
+	s.size += int64(n)
+	return at, spoolError(err)
+}
+
+func spoolError(err error) error {
+	if err != nil {
+		return fmt.Errorf("the temporary file (--temp-dir names another place): %w", err)
+	}
+	return nil
+}
+
+// record reads a record back. It is safe for concurrent use.
+func (s *State) record(at spooled) (record.Record, error) {
+	b := make([]byte, at.size)
+	if _, err := s.file.ReadAt(b, at.offset); err != nil {
+		return record.Record{}, spoolError(err)
+	}
+	r, err := datafile.DecodeRecord(b)
+	return r, spoolError(err)
+}
+
+// finish drops the definitions that no selected object needs, and makes the file readable.
+func (s *State) finish() error {
+	needed := map[string]bool{}
+	for _, k := range s.keys {
+		if !k.dependency {
+			needed[definitionKey(k.kube)] = true
+		}
+	}
+	maps.DeleteFunc(s.keys, func(key string, k *oldKey) bool { return k.dependency && !needed[key] })
+	if prefixes := s.kubePrefixes(); s.sel.Namespace != "" && len(prefixes) > 1 {
+		return fmt.Errorf("%d Kubernetes clusters have a %v: choose one with --prefix, from %q", len(prefixes), s.sel, prefixes)
+	}
+	return spoolError(s.buf.Flush())
+}
+
+// kubePrefixes returns the prefixes of the kube-apiservers that have keys in the state, each with a slash at its end.
+func (s *State) kubePrefixes() []string {
+	seen := map[string]bool{}
+	for _, k := range s.keys {
+		if k.kube.Name != "" {
+			seen[k.kube.Prefix] = true
+		}
+	}
+	var all []string
+	for prefix := range seen {
+		all = append(all, prefix+"/")
+	}
+	slices.Sort(all)
+	return all
+}
+
+// kubePrefix returns the --etcd-prefix of the kube-apiserver whose namespace is selected.
+func (s *State) kubePrefix() string {
+	prefixes := append(s.kubePrefixes(), cmp.Or(s.sel.Prefix, kube.DefaultPrefix))
+	return strings.TrimSuffix(prefixes[0], "/")
+}
+
+// backBeforeNamespaceDeletion moves the state back if some of the namespace's objects may have been deleted already.
+func (s *State) backBeforeNamespaceDeletion(ctx context.Context) error {
+	key := namespaceKey(s.kubePrefix(), s.sel.Namespace)
+	k := s.keys[key]
+	if k == nil || !k.deleting() {
+		return nil
+	}
+	if err := s.findIntact(ctx, []string{key}); err != nil {
+		return err
+	}
+	if k.began == 0 {
+		return fmt.Errorf("%v was being deleted already at %v, and the bucket no longer has the moment before: "+
+			"netsyctl history %s shows which moments are left", s.sel, &s.Read.At, key)
+	}
+	s.Warnings = append(s.Warnings, fmt.Sprintf("%v was being deleted already at revision %d: going back to revision %d, just before that began",
+		s.sel, s.Read.At.Revision, k.began-1))
+	return s.read(ctx, replay.Target{Revision: k.began - 1})
+}
+
+// findIntact searches the whole history for the objects whose deletion had begun before the state's base was made.
+func (s *State) findIntact(ctx context.Context, keys []string) error {
+	wanted := map[string]*oldKey{}
+	for _, key := range keys {
+		if k := s.keys[key]; k.intact == (spooled{}) {
+			wanted[key] = k
+		}
+	}
+	if len(wanted) == 0 {
+		return nil
+	}
+	_, err := replay.Walk(ctx, *s.source, replay.Visitor{
+		Reset: func(replay.Base) error {
+			for _, k := range wanted {
+				k.intact, k.began = spooled{}, 0
+			}
+			return nil
+		},
+		Record: func(r *record.Record) (err error) {
+			switch k := wanted[string(r.Key)]; {
+			case k == nil || r.CreateRevision != k.created || r.Revision > k.last.place.Revision:
+			case !kube.Deleting(r.Value):
+				k.intact, err = s.spool(r)
+				k.began = 0
+			case r.PrevRevision == k.intact.place.Revision:
+				k.began = r.Revision
+			}
+			return err
+		},
+	})
+	return errors.Join(err, spoolError(s.buf.Flush()))
+}
