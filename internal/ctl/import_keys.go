@@ -1,0 +1,70 @@
+package ctl
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/undo"
+	"github.com/netsy-io/netsy/pkg/datafile"
+)
+
+func importKeysCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "keys",
+		Usage:     "write the keys of an exported file into a running cluster",
+		ArgsUsage: "FILE",
+		Description: `FILE comes from netsyctl export keys. The import shows a plan and asks, as netsyctl undo does. By default
+it only creates the keys that are missing. Keys keep their names, because Kubernetes binds encrypted
+values to them. Keys with a lease are left out. If it is interrupted, run it again.
+
+  netsyctl import keys --context staging tenant-a.netsy
+  netsyctl import keys --context staging --overwrite --dry-run tenant-a.netsy`,
+		Flags: slices.Concat(selectionFlags(), planFlags(), []cli.Flag{keyringFlag(),
+			&cli.StringFlag{Name: "from-encryption-key", Usage: "the master key of an encrypted file: a key `FILE` or unix://SOCKET (default: the cluster's)"}}),
+		Action: runImportKeys,
+	}
+}
+
+func runImportKeys(c *cli.Context) (err error) {
+	path, argErr := oneArg(c, "FILE")
+	sel, err := selectionOf(c)
+	if err := cmp.Or(argErr, err, notNegative(c, "limit")); err != nil {
+		return err
+	}
+	if c.Bool("delete-new") && sel == (lookback.Selection{}) {
+		return wrongUse("--delete-new would delete every key of the cluster that the file lacks: limit it with --prefix or --namespace")
+	}
+	b, err := openBucket(c)
+	if err != nil {
+		return err
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close() // it is only read
+	fmt.Fprintf(c.App.ErrWriter, "reading %s\n", userText(path))
+	keys := fileKeys{c, path, cmp.Or(c.String("from-encryption-key"), b.key)}
+	state, err := undo.LoadState(c.Context, file, keys, sel, c.String("temp-dir"))
+	if errors.Is(err, datafile.ErrKey) {
+		return fmt.Errorf("%s: %w; if the file has another master key than the cluster, give that as --from-encryption-key", path, err)
+	} else if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	defer func() { err = errors.Join(err, state.Close()) }()
+	if state.Len() == 0 {
+		return fmt.Errorf("%s has no keys of %v: netsyctl datafile cat lists its keys", path, sel)
+	}
+	w, err := connectWriter(c, b)
+	if err != nil {
+		return err
+	}
+	defer w.close()
+	return w.planAndApply(state, planOutput{File: path}, "run the same command again")
+}
