@@ -25,7 +25,7 @@ type witness struct {
 	mu      sync.Mutex
 	acked   []ack
 	lastAck time.Time
-	pause   time.Duration   // the longest time without an acknowledged write, since goesOn
+	pause   time.Duration   // the longest time without an acknowledged write, since takePause
 	unsure  map[string]bool // names of objects with a write of unknown outcome
 	seen    map[string]bool // by event: "TYPE name revision", and "DELETED name"
 	current map[string]string
@@ -69,17 +69,27 @@ func newWitness(t *testing.T, client kubernetes.Interface, namespace string, wri
 }
 
 // goesOn waits until writers and watch are past an outage, and tells how long it was.
-func (w *witness) goesOn(t *testing.T, after string) {
+func (w *witness) goesOn(t *testing.T, after string) time.Duration {
 	t.Helper()
 	const enough = 20
 	before := w.writes()
 	await(t, "writes go on after "+after, func(context.Context) (bool, error) { return w.writes() >= before+enough, nil })
 	w.mu.Lock()
-	last, pause := w.lastPut(), w.pause
-	w.pause = 0
+	last := w.lastPut()
 	w.mu.Unlock()
-	t.Logf("%s: at most %s without an acknowledged write", after, pause.Round(time.Millisecond))
+	pause := w.takePause()
+	t.Logf("%s: at most %s without an acknowledged write", after, pause)
 	w.awaitWatched(t, last, after)
+	return pause
+}
+
+// takePause returns the longest time without an acknowledged write since it was last called.
+func (w *witness) takePause() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	pause := w.pause
+	w.pause = 0
+	return pause.Round(time.Millisecond)
 }
 
 func (w *witness) awaitWatched(t *testing.T, revision uint64, after string) {
@@ -108,7 +118,7 @@ func (w *witness) lastPut() (last uint64) {
 
 // finish stops the witness and checks what it has seen: every acknowledged write is there and
 // was watched, in order. maxRelists is how often the watch may have had to begin anew.
-func (w *witness) finish(t *testing.T, maxRelists int) {
+func (w *witness) finish(t *testing.T, maxRelists int) (lost int) {
 	t.Helper()
 	w.goesOn(t, "everything")
 	w.stopWriting()
@@ -123,12 +133,13 @@ func (w *witness) finish(t *testing.T, maxRelists int) {
 		t.Errorf("the watch had to begin anew %d times, at most %d may be: %v", n, maxRelists, w.relists)
 	}
 	missed := w.missed(t)
-	w.compare(t)
+	lost = w.compare(t)
 	t.Logf("%d writes acknowledged, %d objects with a write of unknown outcome, %d relists, %d events missed",
 		len(w.acked), len(w.unsure), len(w.relists)-1, missed)
 	if len(w.acked) == 0 {
 		t.Error("nothing was acknowledged")
 	}
+	return lost
 }
 
 // missed counts the acknowledged writes that have no event.
@@ -158,7 +169,7 @@ func (w *witness) watched(a ack) bool {
 }
 
 // compare checks that what was acknowledged last of each object is there.
-func (w *witness) compare(t *testing.T) {
+func (w *witness) compare(t *testing.T) (lost int) {
 	t.Helper()
 	list, err := w.maps.List(t.Context(), metav1.ListOptions{})
 	check(t, err)
@@ -173,8 +184,10 @@ func (w *witness) compare(t *testing.T) {
 	for name, a := range final {
 		if value, ok := stored[name]; !w.unsure[name] && (ok == a.deleted || ok && value != a.value) {
 			t.Errorf("%s is there: %v, with value %q; acknowledged was %+v", name, ok, value, a)
+			lost++
 		}
 	}
+	return lost
 }
 
 // revisionOf returns the revision at which an object was written.

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -110,16 +109,9 @@ var incidents = []incident{
 		fires: []string{
 			"etcdHighFsyncDurations/warning", "etcdHighFsyncDurations/critical", "etcdHighCommitDurations/warning", "etcdGRPCRequestsSlow/critical",
 		},
-		prepare: func(t *testing.T, c *cluster.Cluster) {
-			if out, err := exec.Command("cc", "-shared", "-fPIC", "-o", c.Path("slowdisk.so"), "testdata/slowdisk.c").CombinedOutput(); err != nil {
-				t.Fatalf("%v\n%s", err, out)
-			}
-			env := c.Nodes()[0].Env
-			env["LD_PRELOAD"], env["SLOW_DISK"] = c.Path("slowdisk.so"), c.Path("slow")
-		},
+		prepare: func(_ *testing.T, c *cluster.Cluster) { c.Nodes()[0].AllowDiskFaults() },
 		happen: func(t *testing.T, c *cluster.Cluster) {
-			must(t, os.WriteFile(c.Path("slow"), nil, 0o600))
-			t.Cleanup(func() { must(t, os.Remove(c.Path("slow"))) })
+			t.Cleanup(c.Nodes()[0].FailDisk(cluster.SlowDisk))
 			client := c.Etcd()
 			repeat(t, time.Millisecond, func(ctx context.Context) { _, _ = client.Put(ctx, "k", "v") })
 		},

@@ -30,6 +30,7 @@ type use struct {
 	clients map[*cluster.Member]*load.Client
 	gone    []*load.Watcher // of nodes that have left
 	begun   int
+	pace    time.Duration // of the loads that begin from now on
 }
 
 // use starts the clients.
@@ -46,7 +47,7 @@ func (c *site) use(t testing.TB) *use {
 // watch starts the watches only: who writes is the caller's choice.
 func (c *site) watch(t testing.TB) *use {
 	t.Helper()
-	u := &use{c: c, h: check.NewHistory(), watches: map[*cluster.Member]*load.Watcher{}, clients: map[*cluster.Member]*load.Client{}}
+	u := &use{c: c, pace: pace, h: check.NewHistory(), watches: map[*cluster.Member]*load.Watcher{}, clients: map[*cluster.Member]*load.Client{}}
 	for _, m := range c.Nodes() {
 		u.see(t, m)
 	}
@@ -72,7 +73,7 @@ func (u *use) begin(t testing.TB, cl *load.Client, name string) {
 	l := load.New(u.h, cl, fmt.Sprintf("%s.%d", name, u.begun))
 	l.Work = []load.Job{load.Create, load.CreateAndDelete, load.Race, load.Increment, load.ReadOne, load.ReadRace, load.ReadSerializable}
 	l.Work = append(l.Work, u.c.work...)
-	l.Pace = pace
+	l.Pace = u.pace
 	l.Start(t)
 	u.loads = append(u.loads, l)
 }
@@ -180,6 +181,11 @@ func (c *site) readCopy(m *cluster.Member, rev record.Revision, cp *check.Copy) 
 
 // leave ends the clients of a node that is gone for good. What its watch saw is judged.
 func (u *use) leave(m *cluster.Member) {
+	for _, l := range u.loads {
+		if l.C == u.clients[m] {
+			l.Abort()
+		}
+	}
 	u.watches[m].Stop()
 	u.gone = append(u.gone, u.watches[m])
 	delete(u.watches, m)

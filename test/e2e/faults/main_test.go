@@ -13,11 +13,12 @@ import (
 )
 
 var (
-	duration = flag.Duration("duration", time.Minute, "how long the storm lasts")
-	seed     = flag.Uint64("seed", 0, "of the storm's choices; 0: a new one, which is logged")
+	duration = flag.Duration("duration", time.Minute, "how long the storm and the long scaling group last")
+	seed     = flag.Uint64("seed", 0, "of the random choices; 0: a new one, which is logged (1 in TestScalingGroup)")
 	runs     = flag.Int("runs", 0, "fail-overs of each kind to measure; 0: none")
 	keys     = flag.Int("keys", 0, "keys of a snapshot that starts are measured with; 0: none")
 	beside   = flag.String("beside", "", "directory with the netsy-node and netsy-elector of a release: members whose number is 1 run them, as in a rolling upgrade")
+	release  = flag.String("release", "", "directory with the netsy-node of a release, which the scaling groups then run")
 )
 
 func TestMain(m *testing.M) {

@@ -62,29 +62,26 @@ func TestAllKilled(t *testing.T) {
 // rightly let a write time out.
 func TestElectorGone(t *testing.T) {
 	c, u := three(t)
-	before, err := c.State()
-	c.must(err)
-	c.AwaitLeader().Kill()
-	u.more(200)
-	c.AwaitLeader() // the other
-	u.more(100)
-	for _, m := range c.Electors() {
-		if m.Running() {
-			m.Kill()
-		}
-	}
-	u.more(300)
+	c.KeepsPrimary("the leading elector was killed", func() {
+		c.AwaitLeader().Kill()
+		u.more(200)
+		c.AwaitLeader() // the other
+		u.more(100)
+	})
+	c.KeepsPrimary("the other elector was killed", func() {
+		cluster.Up(c.Electors())[0].Kill()
+		u.more(300)
+	})
 	for _, o := range u.unanswered() {
-		c.ErrorUnlessStalled("%v failed, though only electors were killed", o)
+		c.ErrorUnlessStalled(u.h.When(o), "%v failed, though only electors were killed", o)
 	}
-	for _, m := range c.Electors() {
-		m.Start()
-	}
-	c.AwaitLeader()
-	u.more(50)
-	if after, err := c.State(); err != nil || after.Epoch != before.Epoch {
-		c.ErrorUnlessStalled("epoch %d became epoch %d (%v), though only electors were killed", before.Epoch, after.Epoch, err)
-	}
+	c.KeepsPrimary("the electors came back", func() {
+		for _, m := range c.Electors() {
+			m.Start()
+		}
+		c.AwaitLeader()
+		u.more(50)
+	})
 	u.conclude()
 }
 

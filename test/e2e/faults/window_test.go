@@ -80,6 +80,7 @@ func TestLostDiskOfALoneNode(t *testing.T) {
 			l.Work, l.Pace = []load.Job{load.Create, load.Create, load.Create}, pace
 			l.Start(t)
 			<-time.After(3 * window)
+			lastWrites := time.Now()
 			l.More(t, c.ctx, 10)
 			node.Kill()
 			l.Abort()
@@ -102,7 +103,7 @@ func TestLostDiskOfALoneNode(t *testing.T) {
 				t.Error(check.Broken, f)
 			}
 			if t.Logf("%d writes of %d are lost", lost, h.Count(func(o check.Op) bool { return o.Outcome == check.Done })); lost == 0 {
-				c.ErrorUnlessStalled("nothing was on the disk alone, so that this shows nothing")
+				c.ErrorUnlessStalled(cluster.Span{From: lastWrites, To: gone}, "nothing was on the disk alone, so that this shows nothing")
 			}
 			if rev := load.Sentinel(t, c.ctx, after, cl); rev <= h.Acked() {
 				t.Errorf("revision %d is used again: %d was acknowledged before", rev, h.Acked())

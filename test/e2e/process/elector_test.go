@@ -21,29 +21,30 @@ func TestElectorGone(t *testing.T) {
 	ctx := t.Context()
 	elector := c.Elector("elector-1").Start()
 	node := c.Node("node-1").Start()
-	before := node.AwaitActive()
+	node.AwaitActive()
 	h, cl := check.NewHistory(), node.Client()
 	w := load.Watch(t, cl, 1)
 	l := load.Start(t, h, cl, "w")
 	l.More(t, ctx, 50)
 
-	elector.Stop()
-	l.More(t, ctx, 50)
-	elector.Start()
-	c.AwaitLeader()
-	l.More(t, ctx, 50)
-	elector.Kill()
-	l.More(t, ctx, 50)
-	elector.Start()
-	c.AwaitLeader() // which takes until its own old lock is stale
-	l.More(t, ctx, 50)
-
-	if after := node.AwaitActive(); after.Epoch != before.Epoch {
-		c.ErrorUnlessStalled("the Primary's epoch went from %d to %d, though only electors came and went", before.Epoch, after.Epoch)
+	step := func(what string, do func()) {
+		c.KeepsPrimary(what, func() {
+			do()
+			l.More(t, ctx, 50)
+		})
 	}
+	start := func() {
+		elector.Start()
+		c.AwaitLeader() // after a kill, that takes until its own old lock is stale
+	}
+	step("the elector stopped", elector.Stop)
+	step("the stopped elector came back", start)
+	step("the elector was killed", elector.Kill)
+	step("the killed elector came back", start)
+
 	for _, o := range h.Ops() {
 		if unanswered(o) {
-			c.ErrorUnlessStalled("%v failed, though the Primary was there all the time", o)
+			c.ErrorUnlessStalled(h.When(o), "%v failed, though the Primary was there all the time", o)
 		}
 	}
 	l.Stop()

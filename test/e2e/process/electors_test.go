@@ -4,6 +4,7 @@ package process
 
 import (
 	"testing"
+	"time"
 
 	"github.com/netsy-io/netsy/test/internal/check"
 	"github.com/netsy-io/netsy/test/internal/cluster"
@@ -27,13 +28,15 @@ func TestTwoElectors(t *testing.T) {
 
 	first := c.AwaitLeader()
 	electorTerm := c.awaitElectorTerm(0)
+	killed := time.Now()
 	first.Kill()
 	other := c.AwaitLeader()
 	electorTerm = c.awaitElectorTerm(electorTerm)
 	l.More(t, ctx, 50)
 	if after := node.AwaitActive(); after.Epoch != before.Epoch {
-		c.ErrorUnlessStalled("the Primary's epoch went from %d to %d, though only an elector was killed", before.Epoch, after.Epoch)
+		c.ErrorUnlessStalled(cluster.Since(killed), "the Primary's epoch went from %d to %d, though only an elector was killed", before.Epoch, after.Epoch)
 	}
+	restarted := time.Now()
 	first.Start()
 	node.Kill()
 	node.Start()
@@ -41,10 +44,10 @@ func TestTwoElectors(t *testing.T) {
 		t.Errorf("the new term has epoch %d, the one before had %d", after.Epoch, before.Epoch)
 	}
 	if got := c.AwaitLeader(); got != other {
-		c.ErrorUnlessStalled("%s leads, but %s did and is alive", got, other)
+		c.ErrorUnlessStalled(cluster.Since(restarted), "%s leads, but %s did and is alive", got, other)
 	}
 	if j, err := c.State(); err != nil || j.ElectorTerm != electorTerm {
-		c.ErrorUnlessStalled("elector term %d, want %d still (%v)", j.ElectorTerm, electorTerm, err)
+		c.ErrorUnlessStalled(cluster.Since(restarted), "elector term %d, want %d still (%v)", j.ElectorTerm, electorTerm, err)
 	}
 	l.More(t, ctx, 50)
 	l.Stop()

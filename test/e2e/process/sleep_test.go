@@ -107,6 +107,7 @@ func TestSleep(t *testing.T) {
 		g.Go(func() error { return put(ctx, conn, fmt.Sprintf("k%d", i), 0) })
 	}
 	s.c.must(g.Wait())
+	granted := time.Now()
 	lease, err := pb.NewLeaseClient(conn).LeaseGrant(t.Context(), &pb.LeaseGrantRequest{TTL: 3})
 	s.c.must(err)
 	s.c.must(put(t.Context(), conn, "leased", lease.ID))
@@ -117,7 +118,7 @@ func TestSleep(t *testing.T) {
 	}
 	s.asleep(t, p)
 	if !strings.Contains(p.Out.String(), "event=node_kept_awake") {
-		s.c.ErrorUnlessStalled("it didn't wait for the lease")
+		s.c.ErrorUnlessStalled(cluster.Since(granted), "it didn't wait for the lease")
 	}
 
 	p, conn = s.wake(t, func(ctx context.Context, conn *grpc.ClientConn) error { return count(ctx, conn, keys) })

@@ -4,6 +4,7 @@ package upgrade
 
 import (
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
@@ -19,13 +20,15 @@ import (
 func (c *mixed) become(v version, whileMixed func()) {
 	c.t.Helper()
 	last := c.awaitReady()
+	expected, seen := last, time.Now()
 	order := cluster.Except(cluster.Up(c.Members()), last) // sorted: electors come first
 	for _, m := range append(order, last) {
 		primary := c.restart(m, v)
 		c.t.Logf("%s is of %s; the Primary is %s", m, v, primary)
-		if m != last && primary != last {
-			c.ErrorUnlessStalled("%s became Primary instead of %s, which wasn't touched", primary, last)
+		if m != expected && primary != expected {
+			c.ErrorUnlessStalled(cluster.Since(seen), "%s became Primary instead of %s, which wasn't touched", primary, expected)
 		}
+		expected, seen = primary, time.Now()
 		whileMixed()
 	}
 }

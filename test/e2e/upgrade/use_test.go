@@ -84,7 +84,7 @@ func (u *use) tryAgain(ctx context.Context, r load.Recorded, n int) {
 	}
 	u.retried.Add(1)
 	if second := r.Write(ctx, check.Op{Key: key, Value: "second"}); second.Err != nil && u.ctx.Err() == nil {
-		u.ErrorUnlessStalled("a write failed, and when it was tried again: %v; %v", first, second)
+		u.ErrorUnlessStalled(r.H.When(second), "a write failed, and when it was tried again: %v; %v", first, second)
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 // History is what all clients together have seen. Its methods are safe for
 // concurrent use.
 type History struct {
-	now   func() time.Duration
+	began time.Time
 	acked atomic.Int64
 
 	mu     sync.Mutex
@@ -23,8 +23,14 @@ type History struct {
 
 // NewHistory begins a history. Times in it are since now, by the monotonic clock.
 func NewHistory() *History {
-	began := time.Now()
-	return &History{now: func() time.Duration { return time.Since(began) }, wake: make(chan struct{})}
+	return &History{began: time.Now(), wake: make(chan struct{})}
+}
+
+func (h *History) now() time.Duration { return time.Since(h.began) }
+
+// When returns the times at which a call began and ended.
+func (h *History) When(o Op) struct{ From, To time.Time } {
+	return struct{ From, To time.Time }{h.began.Add(o.Call), h.began.Add(o.Return)}
 }
 
 // Do records one call: it notes the time, calls f, which sets the op's Outcome and what

@@ -55,6 +55,8 @@ type Cluster struct {
 	members map[string]*Member
 	lost    map[Disk]bool // by [Member.Wipe]
 	files   int           // numbers the logs and cluster files
+
+	diskLibrary string // compiled by [Member.AllowDiskFaults]
 }
 
 // Start starts a new cluster. It returns when all members are ready and, if there are several nodes, all are voters.

@@ -173,8 +173,15 @@ func (m *Member) configFile() string {
 // Stop sends SIGTERM and waits. Any exit status but 0 fails the test.
 func (m *Member) Stop() {
 	m.c.t.Helper()
+	m.BeginStop()
+	m.AwaitStop()
+}
+
+// AwaitStop is the rest of [Member.Stop] after BeginStop.
+func (m *Member) AwaitStop() {
+	m.c.t.Helper()
 	m.up, m.paused = false, false
-	if status := m.Proc.Stop(); status != 0 {
+	if status := m.Exit(proc.StopTimeout); status != 0 {
 		m.c.t.Errorf("%s: exit status %d", m.Name, status)
 	}
 }

@@ -44,6 +44,7 @@ type Network struct {
 	mu      sync.Mutex
 	members map[*proc.Proc]*Member
 	cut     map[Link]bool
+	silent  map[*Member]bool
 	delay   map[Link]time.Duration
 	changed chan struct{} // closed and replaced when cut changes
 }
@@ -51,7 +52,7 @@ type Network struct {
 func newNetwork(t testing.TB) *Network {
 	ctx, cancel := context.WithCancel(context.Background())
 	n := &Network{
-		t: t, ctx: ctx, members: map[*proc.Proc]*Member{},
+		t: t, ctx: ctx, members: map[*proc.Proc]*Member{}, silent: map[*Member]bool{},
 		cut: map[Link]bool{}, delay: map[Link]time.Duration{}, changed: make(chan struct{}),
 	}
 	t.Cleanup(func() {
@@ -66,6 +67,14 @@ func (n *Network) Cut(links ...Link) { n.setCut(links, true) }
 
 // Heal undoes [Network.Cut].
 func (n *Network) Heal(links ...Link) { n.setCut(links, false) }
+
+// Unplug cuts all links of a member for good, also those to members that come later. If the member is killed after that,
+// its peers get no reset and no refusal, as when a machine loses its power.
+func (n *Network) Unplug(m *Member) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.silent[m] = true
+}
 
 func (n *Network) setCut(links []Link, cut bool) {
 	n.mu.Lock()
@@ -185,7 +194,7 @@ func (n *Network) carry(l Link, src, dst *net.TCPConn) {
 func (n *Network) pass(l Link) bool {
 	for {
 		n.mu.Lock()
-		cut, changed, delay := n.cut[l], n.changed, n.delay[l]
+		cut, changed, delay := n.cut[l] || n.silent[l.From] || n.silent[l.To], n.changed, n.delay[l]
 		n.mu.Unlock()
 		if !cut {
 			proc.Rest(n.ctx, delay)

@@ -5,24 +5,37 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 )
 
-// stallLimit is the shortest standstill of the machine that can make one member take another for dead.
-const stallLimit = time.Second
+const (
+	// stallLimit is the shortest standstill of the machine that can make one member take another for dead.
+	stallLimit = time.Second
+	// stallEffect is how long a standstill can disturb a cluster after it has ended: the time of an election.
+	stallEffect = 3 * time.Second
+)
+
+// A Span is a stretch of time.
+type Span struct{ From, To time.Time }
+
+// Since returns the span from a moment until now.
+func Since(from time.Time) Span { return Span{from, time.Now()} }
 
 // stallWatch notices when the machine stands still, as a virtual one does while its host is busy.
 type stallWatch struct {
-	lastTick atomic.Pointer[time.Time]
-	longest  atomic.Int64 // between two ticks, as a time.Duration
+	mu       sync.Mutex
+	lastTick time.Time
+	stalls   []Span
+	excused  []string // failures
 }
 
 func watchStalls(t testing.TB) *stallWatch {
-	w := &stallWatch{}
-	w.lastTick.Store(new(time.Now()))
+	w := &stallWatch{lastTick: time.Now()}
 	go w.run(t.Context())
+	t.Cleanup(func() { w.skipIfExcused(t) }) // at the end, so that the test still makes its other checks
 	return w
 }
 
@@ -32,27 +45,65 @@ func (w *stallWatch) run(ctx context.Context) {
 	for {
 		select {
 		case <-tick.C:
-			w.longest.Store(int64(w.longestStall()))
-			w.lastTick.Store(new(time.Now()))
+			w.tick(time.Now())
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// longestStall includes a stall that has only just ended.
-func (w *stallWatch) longestStall() time.Duration {
-	return max(time.Since(*w.lastTick.Load()), time.Duration(w.longest.Load()))
+func (w *stallWatch) tick(now time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if now.Sub(w.lastTick) >= stallLimit {
+		w.stalls = append(w.stalls, Span{w.lastTick, now})
+	}
+	w.lastTick = now
+}
+
+// excuse reports whether a stall can have caused a failure that happened during a span. If so, it notes the failure.
+func (w *stallWatch) excuse(during Span, failure string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, s := range w.stalls {
+		if s.From.Before(during.To) && s.To.Add(stallEffect).After(during.From) {
+			w.excused = append(w.excused, fmt.Sprintf("for %v: %s", s.To.Sub(s.From).Round(time.Millisecond), failure))
+			return true
+		}
+	}
+	return false
+}
+
+func (w *stallWatch) skipIfExcused(t testing.TB) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.excused) > 0 {
+		t.Skipf("NOT FULLY CHECKED, because the machine stood still\n%s", strings.Join(w.excused, "\n"))
+	}
 }
 
 // ErrorUnlessStalled is t.Errorf for something that Netsy promises only while its processes get to run, such as that a
-// healthy Primary isn't replaced. If the machine has stood still during the test, it only logs the message.
+// healthy Primary isn't replaced. during says when the failure happened, as exactly as the test knows. If the machine
+// stood still then, or just before, the test ends as skipped, unless it fails for another reason.
 // Never use it for what must hold whatever the clocks do. Any goroutine may call it.
-func (c *Cluster) ErrorUnlessStalled(format string, args ...any) {
+func (c *Cluster) ErrorUnlessStalled(during Span, format string, args ...any) {
 	c.t.Helper()
-	if d := c.stalls.longestStall(); d >= stallLimit {
-		c.t.Logf("excused, because the machine stood still for %v: %s", d.Round(time.Millisecond), fmt.Sprintf(format, args...))
-		return
+	c.stalls.tick(time.Now()) // a stall may have only just ended
+	if failure := fmt.Sprintf(format, args...); !c.stalls.excuse(during, failure) {
+		c.t.Error(failure)
 	}
-	c.t.Errorf(format, args...)
+}
+
+// KeepsPrimary runs a step of a test, during which no Primary may be elected. what describes the step.
+func (c *Cluster) KeepsPrimary(what string, step func()) {
+	c.t.Helper()
+	began := time.Now()
+	before, err := c.State()
+	must(c.t, err)
+	step()
+	after, err := c.State()
+	must(c.t, err)
+	if after.Epoch != before.Epoch {
+		c.ErrorUnlessStalled(Since(began), "epoch %d became epoch %d when %s", before.Epoch, after.Epoch, what)
+	}
 }

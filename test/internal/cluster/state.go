@@ -5,8 +5,10 @@ package cluster
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 )
 
@@ -47,6 +49,16 @@ func (c *Cluster) Primary() *Member {
 	return c.members[s.Primary.NodeID]
 }
 
+// LeadingNode returns the node whose elector holds the electors' lock right now, or nil. That node may be dead.
+func (c *Cluster) LeadingNode() *Member {
+	var lock struct {
+		Leader string `json:"leader_id"` // node-ID/INCARNATION
+	}
+	_ = c.Bucket.ReadJSON("leader/elector.json", &lock) // without the lock nobody leads
+	id, _, _ := strings.Cut(strings.TrimPrefix(lock.Leader, "node-"), "/")
+	return c.members[id]
+}
+
 // Disk returns the disk that the node has registered. It fails if that disk has been wiped since.
 func (m *Member) Disk() (d Disk, err error) {
 	err = m.c.Bucket.ReadJSON("nodes/"+m.ID+".json", &d)
@@ -62,7 +74,8 @@ func (c *Cluster) Lost(d Disk) bool { return c.lost[d] }
 // Chunks reads all chunks of the object log.
 func (c *Cluster) Chunks() (chunks []objectlog.Chunk) {
 	c.t.Helper()
-	ctx, store := c.t.Context(), c.Bucket.Open()
+	ctx := c.t.Context()
+	store := keyring.Visit(ctx, c.Bucket.Open(), c.Key)
 	contents, err := bucket.List(ctx, store)
 	must(c.t, err)
 	must(c.t, bucket.ReadChunks(ctx, store, contents.Chunks, func(ch *bucket.Chunk) error {

@@ -145,16 +145,21 @@ func (p *Proc) Pause() {
 	}
 }
 
-// stopTimeout bounds a graceful stop: three times the drain timeout of a node, and
-// room for a busy machine.
-const stopTimeout = 30 * time.Second
+// StopTimeout bounds a graceful stop, as a node's supervisor does.
+const StopTimeout = 2 * time.Minute
 
 // Stop asks the process to end and returns its exit status.
 func (p *Proc) Stop() int {
 	p.t.Helper()
+	p.BeginStop()
+	return p.Exit(StopTimeout)
+}
+
+// BeginStop asks the process to end, and doesn't wait.
+func (p *Proc) BeginStop() {
+	p.t.Helper()
 	p.Signal(syscall.SIGTERM)
 	p.Signal(syscall.SIGCONT) // it may be paused
-	return p.Exit(stopTimeout)
 }
 
 // Exit waits for the process to end by itself and returns its exit status.

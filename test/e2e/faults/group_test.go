@@ -1,0 +1,182 @@
+//go:build linux
+
+package faults
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/test/internal/cluster"
+	"github.com/netsy-io/netsy/test/internal/load"
+	"github.com/netsy-io/netsy/test/internal/proc"
+)
+
+const (
+	failureGap   = 10 * time.Second // failures that are so far apart cost no write and need no person
+	recoveryTime = 20 * time.Second // after which every healthy machine takes writes again
+	largestGroup = 5
+)
+
+// TestScalingGroup lets each kind of event happen once, half of them to an encrypted cluster. Nobody types a command,
+// and no disk is used again. After each event every healthy machine takes writes, and in the end none is lost.
+func TestScalingGroup(t *testing.T) {
+	t.Parallel()
+	plainAndEncrypted(t, func(g *group, half int) {
+		g.rnd = rand.New(rand.NewPCG(cmp.Or(*seed, 1), uint64(half)))
+		g.limit = proc.EventTimeout // other tests compete for the machine
+		g.play(slices.Clone(groupEvents[half]))
+	})
+}
+
+// TestScalingGroupAtLength lets all events happen to both clusters, with a new seed, and again until -duration is over.
+// It also holds the clusters to recoveryTime.
+func TestScalingGroupAtLength(t *testing.T) {
+	effort.Long(t)
+	plainAndEncrypted(t, func(g *group, _ int) {
+		g.rnd, g.limit = random(g.t), recoveryTime
+		for end := time.Now().Add(*duration); time.Now().Before(end); {
+			g.play(slices.Concat(groupEvents[:]...))
+		}
+	})
+}
+
+func plainAndEncrypted(t *testing.T, run func(g *group, half int)) {
+	for half, name := range []string{"plain", "encrypted"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			opts := []cluster.Option{cluster.BucketOnly(), cluster.Named("netsy"), cluster.Store(cluster.S3(t)), cluster.Proxies()}
+			if name == "encrypted" {
+				opts = append(opts, cluster.Encrypted())
+			}
+			g := &group{site: &site{Cluster: cluster.New(t, opts...), t: t, ctx: t.Context()}}
+			g.u = g.watch(t)
+			g.u.pace = 500 * time.Millisecond
+			run(g, half)
+			g.grow(3)
+			g.AwaitVoters()
+			g.u.conclude()
+		})
+	}
+}
+
+// group is a scaling group whose machines run netsy-node --bucket at its default settings. Each machine has a new name,
+// new addresses and an empty disk.
+type group struct {
+	*site
+	u        *use
+	rnd      *rand.Rand
+	limit    time.Duration // for healthy machines to take writes again
+	launched int
+	failed   time.Time // the last failure
+}
+
+// play lets the events happen in a random order, each to a group of at least three machines.
+func (g *group) play(events []func(*group)) {
+	g.rnd.Shuffle(len(events), func(i, j int) { events[i], events[j] = events[j], events[i] })
+	for _, event := range events {
+		g.grow(3)
+		g.awaitTurn()
+		event(g)
+	}
+}
+
+func (g *group) logf(format string, args ...any) {
+	g.t.Helper()
+	g.t.Log(time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
+}
+
+// awaitTurn waits until the next failure may come. It goes by the clock alone, and never asks whether the cluster is
+// prepared for that failure.
+func (g *group) awaitTurn() {
+	ctx, cancel := proc.WithTimeout(g.ctx, time.Until(g.failed.Add(failureGap)))
+	defer cancel()
+	<-ctx.Done()
+}
+
+// grow launches machines until the group has a size, and waits until they take writes.
+func (g *group) grow(size int) {
+	g.t.Helper()
+	if len(g.Nodes()) >= size {
+		return
+	}
+	for len(g.Nodes()) < size {
+		g.launched++
+		m := g.Node(fmt.Sprintf("vm-%03x-%d", g.rnd.IntN(1<<12), g.launched)) // the names don't sort by age
+		if *release != "" {
+			m.Binary = filepath.Join(*release, m.Program)
+		}
+		m.AllowDiskFaults()
+		g.u.at(g.t, m.Start())
+		g.logf("%s is launched", m)
+	}
+	g.serves(g.Nodes())
+}
+
+// victim chooses a machine, mostly the Primary's or the leading elector's.
+func (g *group) victim() *cluster.Member {
+	nodes := g.Nodes()
+	anyNode := nodes[g.rnd.IntN(len(nodes))]
+	return cmp.Or([]*cluster.Member{g.Primary(), g.LeadingNode(), anyNode}[g.rnd.IntN(3)], anyNode)
+}
+
+// announce logs what is about to happen to a machine, together with the roles at that moment.
+func (g *group) announce(m *cluster.Member, what string) {
+	g.t.Helper()
+	s, err := g.State()
+	g.must(err)
+	g.logf("%s %s (%d machines, %d voters, Primary %s, elector %v)",
+		m, what, len(g.Nodes()), len(s.Durability.Voters), s.Primary.NodeID, g.LeadingNode())
+}
+
+// kill is kill -9, and the machine's end. Half of the machines lose their power, so that their peers hear nothing at all.
+func (g *group) kill(m *cluster.Member) {
+	g.t.Helper()
+	if g.rnd.IntN(2) == 0 {
+		g.announce(m, "loses its power")
+		g.Network.Unplug(m)
+	} else {
+		g.announce(m, "is killed")
+	}
+	m.Kill()
+	g.discard(m)
+}
+
+// discard deletes a machine whose node has ended, with its disk.
+func (g *group) discard(m *cluster.Member) {
+	g.t.Helper()
+	m.Wipe()
+	g.u.leave(m)
+	g.Remove(m)
+	g.failed = time.Now()
+}
+
+// serves checks liveness: each of the machines takes a write within the limit, and doesn't ask to be replaced.
+func (g *group) serves(machines []*cluster.Member) {
+	g.t.Helper()
+	began := time.Now()
+	for _, m := range machines {
+		load.Sentinel(g.t, g.ctx, g.u.h, g.u.clients[m])
+	}
+	took := time.Since(began).Round(time.Millisecond)
+	g.logf("%d machines take writes after %v", len(machines), took)
+	if took > g.limit {
+		g.ErrorUnlessStalled(cluster.Since(began), "%v took no write for %v, and may need %v", machines, took, g.limit)
+	}
+	for _, m := range machines {
+		m.Await(g.ctx, "doesn't ask to be replaced", func(ctx context.Context) error {
+			status, body, err := proc.Page(ctx, m.HealthAddr, "/keepz")
+			if status == http.StatusServiceUnavailable {
+				return fmt.Errorf("/keepz says %s", body)
+			}
+			return err
+		})
+	}
+}
