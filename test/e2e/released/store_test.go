@@ -35,7 +35,8 @@ const (
 // The released commits. Each has left an archive in testdata.
 const (
 	first  = "b69de55"
-	latest = "a438b3d" // also has transactions of many keys, a large deletion, users and a role, and was ended by kill -9
+	second = "a438b3d" // from here on with transactions of many keys, a large deletion, users and a role, and ended by kill -9
+	latest = "d3e319c4"
 )
 
 // open starts today's node on the stored cluster. The settings are those of the release.
@@ -76,7 +77,7 @@ func TestStoredCluster(t *testing.T) {
 	for _, run := range []struct {
 		release     string
 		withDataDir bool
-	}{{first, true}, {first, false}, {latest, true}, {latest, false}} {
+	}{{first, true}, {first, false}, {second, true}, {second, false}, {latest, true}, {latest, false}} {
 		t.Run(fmt.Sprintf("%s, with its data directory: %v", run.release, run.withDataDir), func(t *testing.T) {
 			t.Parallel()
 			c := open(t, run.release, run.withDataDir)
@@ -86,11 +87,7 @@ func TestStoredCluster(t *testing.T) {
 			if run.release != first {
 				c.checkUsersAndLeases(t, "users-and-leases.txt")
 			}
-			put, err := c.client.KV.Put(t.Context(), &pb.PutRequest{Key: []byte("new"), Value: []byte("v")})
-			must(t, err)
-			if got, err := c.client.Get(t.Context(), "new"); err != nil || got.Count != 1 || got.Kvs[0].ModRevision != put.Header.Revision {
-				t.Errorf("a new key, written at %d: %v, %v", put.Header.Revision, got, err)
-			}
+			c.checkWrite(t)
 			c.node.Stop()
 		})
 	}
@@ -98,7 +95,7 @@ func TestStoredCluster(t *testing.T) {
 
 // TestRescuedCluster: a released version's data directory alone is enough for a new bucket.
 func TestRescuedCluster(t *testing.T) {
-	for _, release := range []string{first, latest} {
+	for _, release := range []string{first, second, latest} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			c := unpack(t, release)
@@ -128,6 +125,15 @@ func (c *stored) checkRange(t *testing.T, file string, revision int64) {
 		t.Errorf("%s: %d keys, want %d", file, got.Count, want.Count)
 	}
 	same(t, file, got.Kvs, want.Kvs)
+}
+
+func (c *stored) checkWrite(t *testing.T) {
+	t.Helper()
+	put, err := c.client.KV.Put(t.Context(), &pb.PutRequest{Key: []byte("new"), Value: []byte("v")})
+	must(t, err)
+	if got, err := c.client.Get(t.Context(), "new"); err != nil || got.Count != 1 || got.Kvs[0].ModRevision != put.Header.Revision {
+		t.Errorf("a new key, written at %d: %v, %v", put.Header.Revision, got, err)
+	}
 }
 
 func (c *stored) checkWatch(t *testing.T, file string, from int64) {

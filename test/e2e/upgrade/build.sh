@@ -3,9 +3,9 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 mkdir -p bin
-# The first release, the last version that knows no users and roles, and the latest release.
+# The first release, the last version that knows no users and roles, and the later releases.
 for commit in b69de550db27ec7cf02a6f0b4e511f59b40d9d74 49a52301ee3efa53ec93f74d61ed7fd48e9da207 \
-  a438b3d654adee0abe5c4779582fa66624e6b160; do
+  a438b3d654adee0abe5c4779582fa66624e6b160 d3e319c45062099c7910acd942d74e5d485ed27b; do
   dir=$PWD/bin/${commit::7}
   [ ! -x "$dir/netsyctl" ] || continue
   if ! git cat-file -e "$commit^{commit}" 2> /dev/null; then

@@ -43,11 +43,11 @@ func (c *mixed) must(err error) {
 	}
 }
 
-// as makes a member's next start one of the version. A node that goes back gets its data directory converted first, as
-// the guide says.
+// as makes a member's next start one of the version. A node that goes back to an earlier layout gets its data directory
+// converted first, as the guide says.
 func (c *mixed) as(v version, m *cluster.Member) *cluster.Member {
 	c.t.Helper()
-	if m.Program == "netsy-node" && c.versions[m] == now && v != now && mvcc.Exists(m.DataDir) {
+	if m.Program == "netsy-node" && c.versions[m] == now && v != now && v != latest && mvcc.Exists(m.DataDir) {
 		c.Ctl("data-dir", "downgrade", m.DataDir)
 	}
 	c.versions[m], m.Binary = v, v.binary(c.t, m.Program)

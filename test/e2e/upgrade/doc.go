@@ -1,4 +1,3 @@
-// Package upgrade turns a cluster of a release, commit a438b3d or the earlier b69de55, into one of this version, and
-// back, in the order of docs/guides/upgrade.md and under load. build.sh builds the releases'
-// programs first; without them the tests are skipped. Linux only.
+// Package upgrade turns a cluster of each released commit into one of this version, and back, in the order of
+// docs/guides/upgrade.md and under load. build.sh builds the releases' programs first. Linux only.
 package upgrade

@@ -32,7 +32,7 @@ func TestFence(t *testing.T) {
 		}
 	}
 	node, compactor, ctx, store := c.Node("node-1"), c.Compactor("compactor-1"), t.Context(), c.Bucket.Open()
-	node.Binary, compactor.Binary = latest.binary(t, "netsy-node"), latest.binary(t, "netsy-compactor")
+	node.Binary, compactor.Binary = second.binary(t, "netsy-node"), second.binary(t, "netsy-compactor")
 	node.Start().AwaitActive()
 	put := func(key, value string) error {
 		ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
@@ -64,7 +64,7 @@ func TestFence(t *testing.T) {
 		if compactor.Run("--once") == 0 && when == "after the move" {
 			t.Errorf("%s the old compactor makes a pass:\n%s", when, compactor.Out)
 		}
-		out, err := exec.Command(latest.binary(t, "netsyctl"), "cluster", "recover", "--config", c.ConfigFile(), "--accept-data-loss", "--yes",
+		out, err := exec.Command(second.binary(t, "netsyctl"), "cluster", "recover", "--config", c.ConfigFile(), "--accept-data-loss", "--yes",
 			"--tls-ca", c.AdminCerts.CA, "--tls-cert", c.AdminCerts.Cert, "--tls-key", c.AdminCerts.Key).CombinedOutput()
 		if err == nil || when == "after the move" && !strings.Contains(string(out), "retired") {
 			t.Errorf("%s the old cluster recover says (%v):\n%s", when, err, out)

@@ -1,0 +1,45 @@
+//go:build linux
+
+package released
+
+import (
+	"os"
+	"testing"
+
+	"github.com/netsy-io/netsy/test/internal/cluster"
+)
+
+// TestEncryptedCluster opens what netsy-node --bucket of the latest release stored: first in plain, then with master.key,
+// and then with a rotated data key. It has a recovery key, a pin and a second bucket. The keys protect nothing else.
+func TestEncryptedCluster(t *testing.T) {
+	for _, run := range []struct {
+		name, key, want string
+		withDataDir     bool
+		restore         []string // netsyctl runs in the cluster's directory
+	}{
+		{name: "data directory", key: "master.key", want: "now.json", withDataDir: true},
+		{name: "bucket", key: "master.key", want: "now.json"},
+		{name: "recovery key", key: "recovery.key", want: "now.json"},
+		{name: "second bucket", key: "master.key", want: "now.json", restore: []string{"--bucket", "./copy"}},
+		{name: "pin", key: "master.key", want: "pinned.json", restore: []string{"--to-pin", "kept"}},
+	} {
+		t.Run(run.name, func(t *testing.T) {
+			t.Parallel()
+			c := unpack(t, latest+"-encrypted", cluster.BucketOnly())
+			c.UseKey(c.Path(run.key))
+			if !run.withDataDir {
+				must(t, os.RemoveAll(c.node.DataDir))
+			}
+			if run.restore != nil {
+				restored := cluster.Directory(t)
+				c.Ctl(append([]string{"restore", "--into-dir", restored.Dir}, run.restore...)...)
+				c.UseBucket(restored)
+			}
+			c.node.Start().AwaitActive()
+			c.client = c.node.Client()
+			c.checkRange(t, run.want, 0)
+			c.checkWrite(t)
+			c.node.Stop()
+		})
+	}
+}
