@@ -21,7 +21,7 @@ x-netsy: &netsy
   read_only: true
   cap_drop: [ALL]
   security_opt: [no-new-privileges:true]
-  stop_grace_period: 30s # a node's own stop takes up to 18 s
+  stop_grace_period: 120s # while the bucket is away, a stopping node keeps trying for 80 s
 
 x-environment: &environment
   NETSY_CONFIG: /etc/netsy/cluster.jsonc

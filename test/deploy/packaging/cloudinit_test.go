@@ -15,7 +15,6 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
@@ -115,11 +114,11 @@ func asJSON(t *testing.T, b []byte) any {
 	return v
 }
 
-// The cluster files are valid, the units correct, and the last command starts the node.
+// The scripts and units are correct, and the last command starts the node.
 func TestCloudConfigContent(t *testing.T) {
 	for name, c := range examples(t) {
-		if _, err := config.Parse(name, []byte(c.file(t, "/etc/netsy/cluster.jsonc"))); err != nil {
-			t.Errorf("%s: %v", name, err)
+		if last := strings.Join(c.RunCmd[len(c.RunCmd)-1], " "); !strings.HasPrefix(last, "systemctl enable --now --no-block netsy-node.service") {
+			t.Errorf("%s ends with %s", name, last)
 		}
 		for _, f := range c.WriteFiles {
 			if strings.HasPrefix(f.Content, "#!") != (f.Permissions == "0755") {
@@ -133,83 +132,83 @@ func TestCloudConfigContent(t *testing.T) {
 		}
 	}
 	tools.Path(t, "systemd-analyze")
-	for _, name := range []string{"aws-auto-scaling-group.yaml", "gcp-instance-group.yaml"} {
-		root, c := machine(t), examples(t)[name]
-		for _, f := range c.WriteFiles {
-			mode := os.FileMode(0o644)
-			if f.Permissions == "0755" {
-				mode = 0o755
-			}
-			write(t, root+f.Path, f.Content, mode)
+	root, c := machine(t), examples(t)[awsGroup]
+	write(t, root+leaveScript, c.file(t, leaveScript), 0o755)
+	write(t, root+leaveUnit, c.file(t, leaveUnit), 0o644)
+	if out := output(t, "systemd-analyze", "--root="+root, "verify", "--man=no", filepath.Base(leaveUnit)); strings.Contains(out, "netsy-") {
+		t.Errorf("%s: %s", leaveUnit, out)
+	}
+}
+
+const (
+	awsGroup    = "aws-auto-scaling-group.yaml"
+	gcpGroup    = "gcp-instance-group.yaml"
+	leaveScript = "/usr/local/lib/netsy/leave"
+	leaveUnit   = "/etc/systemd/system/netsy-leave.service"
+)
+
+// The clouds' groups need no cluster file and no certificate, and ask the probe that is made for them.
+func TestGroupsRunTheOneCommand(t *testing.T) {
+	for _, name := range []string{awsGroup, gcpGroup} {
+		settings, err := decodeEnv(examples(t)[name].file(t, "/etc/netsy/node.env"))
+		if err != nil {
+			t.Fatal(err)
 		}
-		for _, u := range []string{"netsy-certificate.service", "netsy-certificate.timer"} {
-			if out := output(t, "systemd-analyze", "--root="+root, "verify", "--man=no", u); strings.Contains(out, "netsy-") {
-				t.Errorf("%s: %s: %s", name, u, out)
-			}
+		cmd := exec.Command(built.root+"/usr/bin/netsy-node", "--validate")
+		cmd.Env = []string{"NETSY_DATA_DIR=" + t.TempDir()}
+		for _, s := range settings {
+			cmd.Env = append(cmd.Env, s.name+"="+s.value)
+		}
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Errorf("%s: %v\n%s", name, err, out)
+		}
+		if text, err := os.ReadFile("../../../deploy/cloud-init/" + name); err != nil || !bytes.Contains(text, []byte("-path /keepz ")) {
+			t.Errorf("%s has no health check of /keepz (%v)", name, err)
 		}
 	}
 }
 
-// metadata is what the clouds' metadata servers answer, by the end of the URL.
-const metadata = `#!/bin/sh
-for url; do :; done
+// Stand-ins for the programs of the leave script. The metadata server first fails, then says InService, and then
+// Terminated. The node's first stop fails, and so does the start after it.
+const (
+	once = `#!/bin/sh
+once() { [ ! -e "$1" ] && : > "$1"; }
+`
+	fakeCurl = once + `for url; do :; done
 case "$url" in
 */latest/api/token) echo token ;;
-*/meta-data/instance-id) echo i-0123456789abcdef0 ;;
-*/meta-data/local-hostname | */instance/hostname) echo localhost ;;
-*/meta-data/local-ipv4 | */network-interfaces/0/ip) echo 127.0.0.1 ;;
-*/instance/name) echo netsy-x1y2 ;;
-*) exit 22 ;;
+*/latest/meta-data/instance-id) echo i-0123 ;;
+*/latest/meta-data/autoscaling/target-lifecycle-state)
+	if once failed; then exit 22; elif once asked; then echo InService; else echo Terminated; fi ;;
 esac
 `
+	fakeSystemctl = once + `echo "$1" >> notes
+case "$1" in
+is-failed) once stopped ;;
+start) ! once started ;;
+esac
+`
+)
 
-// The scripts of the examples are run: with a metadata server's answers and a CA of openssl's they
-// make settings and a certificate with which netsy-node starts.
-func TestFirstBoot(t *testing.T) {
-	for name, id := range map[string]string{"aws-auto-scaling-group.yaml": "i-0123456789abcdef0", "gcp-instance-group.yaml": "netsy-x1y2"} {
-		c, dir := examples(t)[name], t.TempDir()
-		lib, tls, bin, notes := dir+"/lib", dir+"/tls", dir+"/bin", dir+"/notes"
-		for _, f := range []string{"machine", "certificate", "boot"} {
-			write(t, filepath.Join(lib, f), c.file(t, "/usr/local/lib/netsy/"+f), 0o755)
-		}
-		write(t, filepath.Join(bin, "curl"), metadata, 0o755)
-		takeNotes(t, bin, notes, "systemctl", "chown")
-		if err := os.MkdirAll(tls, 0o755); err != nil {
-			t.Fatal(err)
-		}
-		output(t, "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=a CA", "-days", "2",
-			"-addext", "keyUsage=critical,keyCertSign", "-keyout", dir+"/ca.key", "-out", dir+"/ca.crt")
-		write(t, lib+"/sign", "#!/bin/sh\nset -e\nopenssl x509 -req -in \"$1\" -CA "+dir+"/ca.crt -CAkey "+dir+"/ca.key -days 1 -copy_extensions copyall -out \"$2\" 2>/dev/null\ncp "+dir+"/ca.crt \"$3\"\n", 0o755)
-
-		for range 2 { // the second time is a renewal
-			cmd := exec.Command(lib + "/boot")
-			cmd.Env = []string{"PATH=" + bin + ":/usr/bin:/bin", "NETSY_LIB=" + lib, "NETSY_TLS=" + tls, "NETSY_ENV=" + dir + "/node.env"}
-			if out, err := cmd.CombinedOutput(); err != nil {
-				t.Fatalf("%s: %v\n%s", name, err, out)
-			}
-		}
-		if left, err := os.ReadDir(tls); err != nil || len(left) != 3 {
-			t.Errorf("%s: left in the directory of certificates: %v (%v)", name, left, err)
-		}
-		if i, err := os.Stat(tls + "/node.key"); err != nil || i.Mode().Perm() != 0o640 {
-			t.Errorf("%s: the key: %v (%v)", name, i.Mode(), err)
-		}
-		if calls := notesIn(t, notes); !slices.Contains(calls, "systemctl enable --now --no-block netsy-node.service netsy-compactor.timer netsy-certificate.timer") {
-			t.Errorf("%s: nothing is started: %q", name, calls)
-		}
-		write(t, dir+"/cluster.jsonc", c.file(t, "/etc/netsy/cluster.jsonc"), 0o644)
-		env := []string{"NETSY_CONFIG=" + dir + "/cluster.jsonc", "NETSY_TLS_CA=" + tls + "/ca.crt", "NETSY_TLS_CERT=" + tls + "/node.crt", "NETSY_TLS_KEY=" + tls + "/node.key"}
-		for _, s := range readEnv(t, dir+"/node.env") {
-			env = append(env, s.name+"="+s.value)
-		}
-		if !slices.Contains(env, "NETSY_NODE_ID="+id) {
-			t.Errorf("%s: settings: %q", name, env)
-		}
-		cmd := exec.Command(built.root+"/usr/bin/netsy-node", "--validate")
-		cmd.Env = env
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Errorf("%s: %v\n%s", name, err, out)
-		}
+// On AWS, a machine is released for termination only after its node has stopped with status 0.
+func TestLeaveWaitsForStatus0(t *testing.T) {
+	dir := t.TempDir()
+	write(t, dir+"/leave", examples(t)[awsGroup].file(t, leaveScript), 0o755)
+	write(t, dir+"/curl", fakeCurl, 0o755)
+	write(t, dir+"/systemctl", fakeSystemctl, 0o755)
+	takeNotes(t, dir, "notes", "aws", "sleep")
+	cmd := exec.CommandContext(t.Context(), dir+"/leave")
+	cmd.Dir, cmd.Env = dir, []string{"PATH=" + dir} // nothing but the stand-ins can run
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	want := []string{
+		"sleep 5", "sleep 5", "stop", "is-failed", "start", "sleep 5", "start", "stop", "is-failed",
+		"aws autoscaling complete-lifecycle-action --region eu-central-1 --auto-scaling-group-name netsy-prod " +
+			"--lifecycle-hook-name netsy-leave --instance-id i-0123 --lifecycle-action-result CONTINUE",
+	}
+	if got := notesIn(t, dir+"/notes"); !slices.Equal(got, want) {
+		t.Errorf("the script ran\n%q, want\n%q", got, want)
 	}
 }
 

@@ -41,9 +41,9 @@ spec:
       annotations: {{- include "netsy.podAnnotations" $args | nindent 8 }}
     spec:
       {{- include "netsy.podSpec" $args | nindent 6 }}
-      # A node's own stop: up to 10 s for a term to be handed over, 5 s for calls to end, 3 s for
-      # others to take note, and the elector's leave. What is cut off is safe, only less polite.
-      terminationGracePeriodSeconds: {{ add 30 .Values.nodes.preStopSleepSeconds }}
+      # A node mostly stops within a second. While the bucket is away, it keeps trying for 80 s to hand
+      # over the writes that only its disk holds.
+      terminationGracePeriodSeconds: {{ add 120 .Values.nodes.preStopSleepSeconds }}
       containers:
         - name: node
           {{- include "netsy.container" . | nindent 10 }}
