@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/input"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/daemon"
+	"github.com/netsy-io/netsy/internal/server"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/config"
 )
@@ -62,14 +63,13 @@ func main() {
 	}))
 }
 
-func run(c *cli.Context, p *config.Process) error {
+func run(c *cli.Context, o server.Options) error {
 	if err := check(c); err != nil {
-		return &daemon.Misconfigured{Err: err}
+		return &server.Misconfigured{Err: err}
 	}
-	log := p.NewLogger("netsy-compactor", os.Stderr)
 	switch {
 	case c.Bool("backup-only") && c.Bool("once"):
-		result, err := daemon.CopyOnce(c.Context, p, c.String("dir"), c.Bool("backup-report"), log)
+		result, err := server.CopyOnce(c.Context, o, c.String("dir"), c.Bool("backup-report"))
 		if err != nil {
 			return err
 		}
@@ -78,15 +78,15 @@ func run(c *cli.Context, p *config.Process) error {
 			return err
 		})
 	case c.Bool("backup-only"):
-		return daemon.RunCopier(c.Context, p, c.String("dir"), c.Bool("backup-report"), log)
+		return server.RunCopier(c.Context, o, c.String("dir"), c.Bool("backup-report"))
 	case c.Bool("dry-run"):
-		plan, err := daemon.PlanCompaction(c.Context, p, log)
+		plan, err := server.PlanCompaction(c.Context, o)
 		if err != nil {
 			return err
 		}
 		return show(c, plan, printPlan)
 	case c.Bool("once"):
-		report, err := daemon.CompactOnce(c.Context, p, c.String("dir"), log)
+		report, err := server.CompactOnce(c.Context, o, c.String("dir"))
 		if report.Outcome == "" {
 			return err
 		}
@@ -95,7 +95,7 @@ func run(c *cli.Context, p *config.Process) error {
 			return err
 		}))
 	default:
-		return daemon.RunCompactor(c.Context, p, c.Duration("interval"), c.String("dir"), log)
+		return server.RunCompactor(c.Context, o, c.Duration("interval"), c.String("dir"))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/daemon"
+	"github.com/netsy-io/netsy/internal/server"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
@@ -28,8 +29,8 @@ func main() {
 		Settings:    config.ElectorProgram,
 		Usage:       "watch the data nodes and pick the Primary",
 		Description: description,
-		Run: func(c *cli.Context, p *config.Process) error {
-			return daemon.RunElector(c.Context, p, p.NewLogger("netsy-elector", os.Stderr))
+		Run: func(c *cli.Context, o server.Options) error {
+			return server.RunElector(c.Context, o)
 		},
 	}))
 }

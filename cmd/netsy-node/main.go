@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/daemon"
+	"github.com/netsy-io/netsy/internal/server"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
@@ -45,8 +46,8 @@ func main() {
 			Name: "with-compactor", EnvVars: []string{"NETSY_WITH_COMPACTOR"},
 			Usage: "run a compactor in this process too, for small deployments", DefaultText: "true with --bucket",
 		}},
-		Run: func(c *cli.Context, p *config.Process) error {
-			return daemon.RunNode(c.Context, p, p.WithElector, p.NewLogger("netsy-node", os.Stderr))
+		Run: func(c *cli.Context, o server.Options) error {
+			return daemon.RunNode(c.Context, o)
 		},
 	}))
 }

@@ -6,24 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/redact"
-	"github.com/netsy-io/netsy/internal/bucket"
-	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/daemon/etcdflags"
-	"github.com/netsy-io/netsy/internal/kv/mvcc"
-	"github.com/netsy-io/netsy/internal/peer"
-	"github.com/netsy-io/netsy/pkg/etcdapi"
-	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/internal/server"
+	"github.com/netsy-io/netsy/internal/server/sdnotify"
 	"github.com/netsy-io/netsy/pkg/node"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -73,7 +66,13 @@ func runEtcd(ctx context.Context, args []string, stdout io.Writer) error {
 			log.Info("this setting of etcd is met in another way", "event", logevent.SettingReplaced, "setting", n.Setting, "how", n.Text)
 		}
 	}
-	err = runNode(ctx, c.Process, c.Process.WithElector, c, log)
+	manager, err := sdnotify.FromEnvironment()
+	if err == nil {
+		err = RunNode(ctx, server.Options{
+			Settings: c.Process, Logger: log, Manager: manager, MustJoin: c.Existing,
+			Adjust: server.Adjust{Node: func(o *node.Options) { applyEtcdSettings(o, c) }},
+		})
+	}
 	if err != nil && c.Process.LogFormat == "json" {
 		log.Error("the process can't go on", "event", logevent.ProcessFailed, "error", etcdMessage(err))
 		return &logged{err}
@@ -104,68 +103,12 @@ func openLogOutputs(targets []string) (w io.Writer, closeAll func(), err error) 
 	return io.MultiWriter(writers...), closeAll, nil
 }
 
-// checkExisting keeps a new node that was told to join a cluster from beginning one, for example in a mistyped bucket.
-// A node that has run before may start, because its disk may be all that is left of a lost bucket.
-func (d *process) checkExisting(ctx context.Context) error {
-	if d.etcd == nil || !d.etcd.Existing || mvcc.Exists(d.DataDir) {
-		return nil
-	}
-	found := false
-	err := d.awaitStorage(ctx, func() error {
-		for _, prefix := range []string{registry.ClusterKey, objectlog.SnapshotPrefix, bucket.BootstrapKey} {
-			page, err := d.store.List(ctx, prefix, "", 1)
-			if found = len(page.Objects) > 0; found || err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if err != nil || found {
-		return err
-	}
-	return fmt.Errorf("--initial-cluster-state is existing, but %s holds no cluster: set NETSY_BUCKET to the other members' bucket, "+
-		"or begin a cluster with --initial-cluster-state=new", d.store)
-}
-
-// peerPolicy says who may call what on the peer port. Where the node has no election port or no client port of its
-// own, the peer port serves electors and netsyctl in their place.
-func (d *process) peerPolicy() identity.Policy {
-	policy := maps.Clone(peer.Policy)
-	if d.BindElection == "" {
-		maps.Copy(policy, electionPolicy)
-	}
-	for method := range etcdapi.Policy(etcdapi.Profile(d.Cluster.EtcdAPI)) {
-		if d.BindClient == "" && !strings.HasPrefix(method, "/http/") {
-			policy[method] = []identity.Role{identity.RoleAdmin}
-		}
-	}
-	return policy
-}
-
-// withEtcdSettings completes the options of a node that runs as etcd, or with --bucket. Both serve the member calls.
-func (d *process) withEtcdSettings(o node.Options) node.Options {
-	c := d.etcd
-	if c == nil {
-		if d.Bucket != "" {
-			o.Membership = &node.Membership{Name: o.NodeID, PeerURLs: o.AdvertisePeer}
-		}
-		return o
-	}
+// applyEtcdSettings adds the settings of etcd that have no counterpart among Netsy's own.
+func applyEtcdSettings(o *node.Options, c *etcdflags.Config) {
 	o.Membership, o.Limits, o.Logins = &c.Membership, c.Limits, c.Logins
 	o.Quota, o.ProgressInterval = cmp.Or(c.Quota, o.Quota), cmp.Or(c.ProgressInterval, o.ProgressInterval)
 	if c.CompactionRevisions > 0 {
-		o.CompactionRevisions, o.CompactionInterval = c.CompactionRevisions, d.Cluster.CompactionInterval
-	}
-	if d.BindClient == "" {
-		o.ClientHTTP = nil
-	}
-	o.PeerServices = func(s *grpc.Server, api *etcdapi.Server) {
-		if d.BindClient == "" {
-			api.Register(s)
-		}
-		if d.BindElection == "" && d.elector != nil {
-			d.elector.Register(s)
-		}
+		o.CompactionRevisions, o.CompactionInterval = c.CompactionRevisions, c.Process.Cluster.CompactionInterval
 	}
 	open := o.Listeners.Open
 	o.Listeners.Open = func() ([]node.Listener, error) {
@@ -176,5 +119,4 @@ func (d *process) withEtcdSettings(o node.Options) node.Options {
 		}
 		return listeners, err
 	}
-	return o
 }

@@ -1,3 +1,5 @@
+// Package daemon makes programs of the servers in package server. It holds what belongs to a whole process: the command
+// line, the environment, signals, the sockets of the service manager, and the exit status.
 package daemon
 
 import (
@@ -8,7 +10,6 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/base/input"
@@ -19,6 +20,8 @@ import (
 	"github.com/netsy-io/netsy/internal/base/version"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/server"
+	"github.com/netsy-io/netsy/internal/server/sdnotify"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/node"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -29,7 +32,7 @@ type Program struct {
 	Settings           config.Program // which settings it has
 	Usage, Description string
 	Flags              []cli.Flag // beside its settings
-	Run                func(*cli.Context, *config.Process) error
+	Run                func(*cli.Context, server.Options) error
 }
 
 // Exit statuses. A service manager may start a process again that ended with StatusFailure:
@@ -41,12 +44,6 @@ const (
 	StatusConfig  = 78
 )
 
-// Misconfigured is an error of what the process was told.
-type Misconfigured struct{ Err error }
-
-func (m *Misconfigured) Error() string { return m.Err.Error() }
-func (m *Misconfigured) Unwrap() error { return m.Err }
-
 // statusOf is the exit status after err. Mistakes in the configuration count only if time
 // can't mend any of them: files that others deliver, certificates above all, may come later.
 func statusOf(err error) int {
@@ -54,22 +51,12 @@ func statusOf(err error) int {
 	switch {
 	case err == nil:
 		return StatusOK
-	case errors.As(err, new(*Misconfigured)), errors.Is(err, node.ErrRemoved), errors.Is(err, encryption.ErrKeyNeeded):
+	case errors.As(err, new(*server.Misconfigured)), errors.Is(err, node.ErrRemoved), errors.Is(err, encryption.ErrKeyNeeded):
 		return StatusConfig
 	case errors.As(err, &problems) && problems.Lasting():
 		return StatusConfig
 	}
 	return StatusFailure
-}
-
-// unlessGivenUp is err of a service's start, nil if ctx's end is all that it is about: who
-// stops a service while it starts has stopped it.
-func unlessGivenUp(ctx context.Context, log hclog.Logger, err error) error {
-	if err == nil || ctx.Err() == nil || !errors.Is(err, context.Canceled) && !errors.Is(err, context.Cause(ctx)) {
-		return err
-	}
-	log.Info("stopped during the start", "event", logevent.StartGivenUp, "error", err)
-	return nil
 }
 
 // Main runs p with the process's arguments until it ends or SIGINT or SIGTERM comes,
@@ -97,7 +84,7 @@ func (p Program) run(ctx context.Context, args []string) error {
 	begun := false
 	err := p.app(func() { begun = true }).RunContext(ctx, args)
 	if err != nil && !begun {
-		return &Misconfigured{err}
+		return &server.Misconfigured{Err: err}
 	}
 	return err
 }
@@ -129,10 +116,10 @@ func (p Program) app(begins func()) *cli.App {
 				return p.examine(c, proc, err)
 			}
 			if err == nil {
-				err = p.Run(c, proc)
+				err = p.serve(c, proc)
 			}
 			if err != nil && proc.Bucket != "" && proc.ConfigFile == "" {
-				err = &inBucketTerms{err}
+				err = server.InBucketTerms(err)
 			}
 			if err != nil && proc.LogFormat == "json" {
 				proc.NewLogger(p.Settings.String(), os.Stderr).Error("the process can't go on", "event", logevent.ProcessFailed, "error", err)
@@ -143,11 +130,14 @@ func (p Program) app(begins func()) *cli.App {
 	}
 }
 
-// inBucketTerms is an error of a process that has no cluster file, so that its fields would mean nothing to the reader.
-type inBucketTerms struct{ err error }
-
-func (e *inBucketTerms) Error() string { return config.InBucketTerms(objectstore.Message(e.err)) }
-func (e *inBucketTerms) Unwrap() error { return e.err }
+// serve calls p.Run with this process's log and service manager.
+func (p Program) serve(c *cli.Context, proc *config.Process) error {
+	manager, err := sdnotify.FromEnvironment()
+	if err != nil {
+		return err
+	}
+	return p.Run(c, server.Options{Settings: proc, Logger: proc.NewLogger(p.Settings.String(), os.Stderr), Manager: manager})
+}
 
 // logged is an error that whoever reads it has been told already.
 type logged struct{ err error }
@@ -176,7 +166,7 @@ func (p Program) examine(c *cli.Context, proc *config.Process, err error) error 
 	}
 	fmt.Fprintln(c.App.Writer, "the settings are valid")
 	if c.Bool("check") {
-		return check(c.Context, proc, p.Settings, proc.WithElector, redact.Writer(c.App.Writer))
+		return server.Check(c.Context, proc, p.Settings, proc.WithElector, redact.Writer(c.App.Writer))
 	}
 	return nil
 }

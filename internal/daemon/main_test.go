@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/server"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
@@ -20,8 +21,8 @@ func TestExitStatus(t *testing.T) {
 		{config.Problems{missing}, StatusFailure},
 		{config.Problems{missing, wrong}, StatusConfig},
 		{fmt.Errorf("wrapped: %w", config.Problems{wrong}), StatusConfig},
-		{&Misconfigured{errors.New("flag")}, StatusConfig},
-		{fmt.Errorf("wrapped: %w", &Misconfigured{errors.New("flag")}), StatusConfig},
+		{&server.Misconfigured{Err: errors.New("flag")}, StatusConfig},
+		{fmt.Errorf("wrapped: %w", &server.Misconfigured{Err: errors.New("flag")}), StatusConfig},
 	} {
 		if got := statusOf(c.err); got != c.want {
 			t.Errorf("%v: %d, want %d", c.err, got, c.want)

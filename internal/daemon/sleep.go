@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/server"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/node"
 )
@@ -88,7 +89,7 @@ func clientPort(p *config.Process, withElector bool, rest func() bool) (net.List
 		err = mayNotSleep(p.Sleep(), f != nil, withElector)
 	}
 	if err != nil {
-		return nil, &Misconfigured{err}
+		return nil, &server.Misconfigured{Err: err}
 	}
 	if f == nil {
 		return nil, nil
@@ -98,7 +99,7 @@ func clientPort(p *config.Process, withElector bool, rest func() bool) (net.List
 	case errors.As(err, new(*net.DNSError)):
 		return nil, err // the name may be known at the next start
 	case err != nil:
-		return nil, &Misconfigured{err}
+		return nil, &server.Misconfigured{Err: err}
 	}
 	if p.Sleep() == 0 {
 		return l, nil

@@ -58,7 +58,7 @@ func surface(t *testing.T) names {
 	}
 	n.addCommands(t, "netsyctl", ctl.App().Commands)
 	n.addClusterFile(t)
-	// Tests of internal/daemon and internal/base/logevent see to it that these pages are complete.
+	// Tests of internal/server and internal/base/logevent see to it that these pages are complete.
 	n.addLists(t, "metric", "../../../docs/metrics.md")
 	n.addLists(t, "event", "../../../docs/logs.md")
 	n.addAnswers(t, open(t, latest, true, cluster.CertificatesLast(time.Hour))) // so that the status has a finding

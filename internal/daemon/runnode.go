@@ -1,0 +1,40 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"os"
+
+	"github.com/netsy-io/netsy/internal/server"
+	"github.com/netsy-io/netsy/pkg/elector"
+	"github.com/netsy-io/netsy/pkg/node"
+)
+
+// RunNode runs a node that has the process to itself, until ctx ends, the node goes to sleep, or it can't go on.
+func RunNode(ctx context.Context, o server.Options) (err error) {
+	if err := keepTemporaryFilesIn(o.Settings.DataDir); err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	var n *node.Node
+	o.Started = func(started *node.Node, _ *elector.Elector) { n = started }
+	o.Sockets.Client, err = clientPort(o.Settings, o.Settings.WithElector, func() bool { return rests(n, stop, o.Logger) })
+	if err != nil {
+		return err
+	}
+	if err = server.RunNode(ctx, o); err == nil && errors.Is(context.Cause(ctx), errAsleep) {
+		_ = o.Manager.Status(errAsleep.Error()) // only people read it
+	}
+	return err
+}
+
+// keepTemporaryFilesIn has SQLite sort large results in dir, unless the operator has named another place. In a container
+// the data directory may be the only writable one. SQLite reads the variable once, when it opens its first file.
+func keepTemporaryFilesIn(dir string) error {
+	const variable = "SQLITE_TMPDIR"
+	if os.Getenv(variable) != "" {
+		return nil
+	}
+	return os.Setenv(variable, dir)
+}

@@ -1,0 +1,184 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/pkg/compactor"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/open"
+)
+
+// awaitHome keeps a process out of a copy and out of a retired bucket, before it writes anything there. In the
+// destination of a move it waits for the move.
+func (d *process) awaitHome(ctx context.Context) error {
+	err := d.awaitStorage(ctx, func() error {
+		return backup.AwaitHome(ctx, d.store, func() {
+			d.tellStatus("waiting for netsyctl cluster move")
+			d.log.Info("waiting for netsyctl cluster move to make this bucket the cluster's home", "event", logevent.MoveAwaited)
+		})
+	})
+	if errors.As(err, new(*backup.NotHomeError)) {
+		return &Misconfigured{err}
+	}
+	return err
+}
+
+// newCopier opens the second bucket. The copy is tidied by the cluster's own retention settings.
+func (d *process) newCopier(ctx context.Context, dir string, report bool, metrics *backup.Metrics) (*backup.Copier, error) {
+	storage, err := config.ParseBucket(d.Cluster.Backup.Bucket)
+	if err != nil {
+		return nil, err
+	}
+	second, err := open.Open(ctx, storage.Open())
+	if err != nil {
+		return nil, fmt.Errorf("opening the second bucket: %w", err)
+	}
+	log := d.log.Named("backup")
+	rules := d.compactorOptions(dir)
+	rules.Store, rules.Logger = keyring.WithKeysOf(d.store, second), log
+	return backup.New(backup.Options{
+		Source: d.store, Copy: second, ClusterID: d.Cluster.ClusterID, Report: report, Dir: dir, Logger: log, Metrics: metrics,
+		Tidy: compactor.New(rules).Tidy,
+	}), nil
+}
+
+// reopenEvery is the pause after the second bucket could not be opened.
+const reopenEvery = 15 * time.Second
+
+// keepCopy runs a copier beside a compactor until ctx ends, if there is a second bucket. No failure ends the process.
+func (d *process) keepCopy(ctx context.Context, dir string) error {
+	if d.Cluster.Backup.Bucket == "" {
+		return nil
+	}
+	metrics := backup.NewMetrics(d.metrics) // the lag grows from here on, also if the bucket can't be opened
+	for logged := ""; ; {
+		c, err := d.newCopier(ctx, dir, true, metrics)
+		if err == nil {
+			c.Run(ctx)
+			return nil
+		}
+		if text := objectstore.Message(err); text != logged && ctx.Err() == nil {
+			logged = text
+			d.log.Error("the second bucket can't be opened, and is tried again", "event", logevent.BackupFailed, "error", text)
+		}
+		if sleep.For(ctx, reopenEvery) != nil {
+			return nil
+		}
+	}
+}
+
+// copyOnce makes one pass of a copier, if there is a second bucket.
+func (d *process) copyOnce(ctx context.Context, dir string, report bool) (backup.Result, error) {
+	if d.Cluster.Backup.Bucket == "" {
+		return backup.Result{}, nil
+	}
+	c, err := d.newCopier(ctx, dir, report, nil)
+	if err != nil {
+		return backup.Result{}, err
+	}
+	err = c.Pass(ctx)
+	return c.Result(), err
+}
+
+// newCopyProcess is the start of a process that only copies. It doesn't probe the cluster's bucket, which it only reads.
+func newCopyProcess(ctx context.Context, o Options) (*process, error) {
+	if o.Settings.Cluster.Backup.Bucket == "" {
+		return nil, &Misconfigured{errors.New("--backup-only needs a second bucket: set NETSY_BACKUP_BUCKET (--backup-bucket)")}
+	}
+	if cfg := o.Settings.Cluster.Storage.Open(); cfg.MissingDir() {
+		return nil, fmt.Errorf("the directory of the cluster's bucket, %s, doesn't exist", cfg.Bucket)
+	}
+	d, err := newStoreProcess(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := d.masterKey(); err != nil {
+		return nil, &Misconfigured{err}
+	}
+	err = d.awaitStorage(ctx, func() error { return d.learnClusterID(ctx) })
+	d.store = keyring.Visit(ctx, d.store, o.Settings.Cluster.Encryption.Key) // while its KMS is away, each pass fails and says so
+	return d, err
+}
+
+// CopyOnce brings the copy in the second bucket up to date, and tidies it.
+func CopyOnce(ctx context.Context, o Options, dir string, report bool) (backup.Result, error) {
+	d, err := newCopyProcess(ctx, o)
+	if err != nil {
+		return backup.Result{}, err
+	}
+	return d.copyOnce(ctx, dir, report)
+}
+
+// RunCopier keeps the copy in the second bucket, and serves the health port, until ctx ends. Unless report is set
+// it never writes the cluster's bucket.
+func RunCopier(ctx context.Context, o Options, dir string, report bool) error {
+	d, err := newCopyProcess(ctx, o)
+	if err != nil {
+		return unlessGivenUp(ctx, o.Logger, err)
+	}
+	c, err := d.newCopier(ctx, dir, report, backup.NewMetrics(d.metrics))
+	if err != nil {
+		return unlessGivenUp(ctx, o.Logger, err)
+	}
+	health, err := d.openHealth()
+	if err != nil {
+		return err
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { c.Run(ctx); return nil })
+	g.Go(func() error { return d.tellManager(ctx, func() (bool, string) { return true, copierLine(c) }) })
+	g.Go(func() error { return health.serve(ctx, d.copierHealth(c)) })
+	return g.Wait()
+}
+
+func copierLine(c *backup.Copier) string {
+	if err := c.Err(); err != nil {
+		return "copying fails: " + objectstore.Message(err)
+	}
+	return fmt.Sprintf("the copy is at revision %d", c.Result().Revision)
+}
+
+// copierHealth is like a compactor's: alive as long as it answers, and ready unless its last pass failed.
+func (d *process) copierHealth(c *backup.Copier) http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
+		writeHealth(w, true, map[string]any{"ok": true, "code": "ok", "reason": ""})
+	})
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		ok, code, reason := true, "ok", ""
+		if err := c.Err(); err != nil {
+			ok, code, reason = false, "pass_failed", objectstore.Message(err)
+		}
+		writeHealth(w, ok, map[string]any{"ok": ok, "code": code, "reason": reason, "revision": c.Result().Revision})
+	})
+	mux.Handle("GET /metrics", promhttp.HandlerFor(d.metrics, promhttp.HandlerOpts{}))
+	return mux
+}
+
+// secondBucket checks that the second bucket can be listed. It doesn't probe: a bucket with a retention lock would keep
+// the probe's objects.
+func (c *checks) secondBucket(ctx context.Context) {
+	storage, err := config.ParseBucket(c.Cluster.Backup.Bucket)
+	if err != nil || storage.Open().MissingDir() { // there is none, or it will be made
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
+	defer cancel()
+	second, err := open.Open(ctx, storage.Open())
+	if err == nil {
+		_, err = second.List(ctx, "", "", 1)
+	}
+	c.note("second bucket "+storage.BucketName, err)
+}

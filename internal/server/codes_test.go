@@ -1,0 +1,29 @@
+package server
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/pkg/node"
+)
+
+// TestCodesAreDocumented: who acts on a code finds it in docs/health.md.
+func TestCodesAreDocumented(t *testing.T) {
+	page, err := os.ReadFile("../../docs/health.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var codes []string
+	for _, c := range node.Codes {
+		codes = append(codes, string(c))
+	}
+	for _, c := range electorCodes {
+		codes = append(codes, string(c))
+	}
+	for _, c := range append(codes, "pass_failed", "78") {
+		if !strings.Contains(string(page), "`"+c+"`") && !strings.Contains(string(page), "| "+c+" |") {
+			t.Errorf("docs/health.md doesn't explain %s", c)
+		}
+	}
+}

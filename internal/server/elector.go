@@ -1,0 +1,121 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc"
+
+	"github.com/netsy-io/netsy/internal/peer"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/elector"
+	"github.com/netsy-io/netsy/pkg/identity"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
+)
+
+// electionPolicy: nodes and electors ask for members, and so may people.
+var electionPolicy = identity.Policy{
+	pb.Election_ListMembers_FullMethodName: {identity.RolePeer, identity.RoleElector, identity.RoleAdmin},
+}
+
+// RunElector runs an elector with its health port until ctx ends or it can't go on.
+func RunElector(ctx context.Context, o Options) error {
+	d, err := newProcess(ctx, o)
+	if err != nil {
+		return unlessGivenUp(ctx, o.Logger, err)
+	}
+	port, err := d.openHealth()
+	if err != nil {
+		return err
+	}
+	defer d.leave(ctx)
+	if err := d.join(ctx, identity.RoleElector); err != nil {
+		return errors.Join(unlessGivenUp(ctx, o.Logger, err), port.close())
+	}
+	if err := retry.Prove(ctx, d.store, d.log); err != nil {
+		return errors.Join(unlessGivenUp(ctx, o.Logger, err), port.close())
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	var e *elector.Elector
+	if e, err = d.newElector("elector-"+d.NodeID, false); err != nil {
+		return errors.Join(err, port.close())
+	}
+	g.Go(func() error { return d.serveElector(ctx, e) })
+	g.Go(func() error { return d.followKeys(ctx) })
+	g.Go(func() error { return d.watchCertificates(ctx, e.ClusterState) })
+	g.Go(func() error {
+		return d.tellManager(ctx, func() (bool, string) { r := d.electorReadiness(e); return r.OK, r.Line() })
+	})
+	health, closePage := d.withStatusPage(d.electorHealth(e), config.ElectorProgram, e.ClusterState, e.Status)
+	defer closePage()
+	g.Go(func() error { return port.serve(ctx, health) })
+	return g.Wait()
+}
+
+func (d *process) newElector(leaderID string, sole bool) (*elector.Elector, error) {
+	c, measures := d.Cluster, instrumented.NewMetrics(nil)
+	d.electorReach = &measures.Reach
+	return elector.New(elector.Options{
+		Store: instrumented.Wrap(d.store, measures), ClusterID: c.ClusterID, LeaderID: leaderID, SoleLeaderID: sole, AdvertiseAddr: d.AdvertiseElection, Quorum: c.Replication.Quorum,
+		HeartbeatInterval: c.HeartbeatInterval, DegradationCount: c.Elector.DegradationCount,
+		PrimaryPriorTimeout: c.Elector.PrimaryPriorTimeout, LeaseDuration: c.LeaseDuration(),
+		DeregistrationTimeout: c.Elector.DeregistrationTimeout,
+		Dialer:                peer.Dialer{Source: d.source, ClusterID: c.ClusterID},
+		ElectorCredentials:    d.source.ClientCredentials(identity.ExpectElector(c.ClusterID)),
+		Logger:                d.log.Named("elector"), Metrics: elector.NewMetrics(d.metrics),
+	})
+}
+
+// serveElector runs the elector and its election port.
+func (d *process) serveElector(ctx context.Context, e *elector.Elector) error {
+	if d.BindElection == "" { // the node's peer port serves it
+		return e.Run(ctx)
+	}
+	opts, err := d.serverOptions(identity.PeerPort, electionPolicy)
+	if err != nil {
+		return err
+	}
+	ls, err := listen(port{"NETSY_BIND_ELECTION", d.BindElection})
+	if err != nil {
+		return err
+	}
+	srv := grpc.NewServer(opts...)
+	e.Register(srv)
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error {
+		if err := srv.Serve(ls[0]); !errors.Is(err, grpc.ErrServerStopped) {
+			return err
+		}
+		return nil
+	})
+	g.Go(func() error {
+		defer srv.Stop()
+		return e.Run(ctx)
+	})
+	return g.Wait()
+}
+
+func (d *process) electorHealth(e *elector.Elector) http.Handler {
+	mux := http.NewServeMux()
+	answer := func(w http.ResponseWriter, ok bool, r electorReadiness) {
+		r.OK = ok
+		writeHealth(w, ok, struct {
+			NodeID string `json:"node_id"`
+			electorReadiness
+		}{d.NodeID, r})
+	}
+	// A restart mends nothing that an elector could suffer from.
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, true, d.electorReadiness(e)) })
+	// One that stands by is as ready as it can be.
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		r := d.electorReadiness(e)
+		answer(w, r.OK, r)
+	})
+	mux.Handle("GET /metrics", promhttp.HandlerFor(d.metrics, promhttp.HandlerOpts{}))
+	return mux
+}

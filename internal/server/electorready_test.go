@@ -1,0 +1,44 @@
+package server
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
+	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
+)
+
+func TestElectorJudged(t *testing.T) {
+	now := time.Now()
+	held, denied, unavailable := &bootstrap.Error{Kind: bootstrap.ErrBootstrapLate, Key: "bootstrap.netsy", Err: errors.New("refused")}, errors.New("no permission"), errors.New("get: unavailable")
+	for _, c := range []struct {
+		isLeader    bool
+		held        error
+		unavailable error
+		since       time.Duration // ago
+		last        time.Duration // ago
+		code        ElectorCode
+		ok          bool
+		reason      string
+	}{
+		{true, nil, nil, 0, 0, ElectorInOffice, true, ""},
+		{false, nil, nil, 0, 0, ElectorStandingBy, true, ""},
+		{false, held, nil, 0, 0, ElectorOriginRefused, false, "bootstrap.netsy"},
+		{false, denied, nil, 0, 0, ElectorHeldUp, false, "no permission"},
+		{false, denied, unavailable, time.Minute, 0, ElectorStorageAway, false, "since"},
+		{true, nil, unavailable, instrumented.Patience - 1, 0, ElectorInOffice, true, ""},
+		{true, nil, unavailable, instrumented.Patience, 0, ElectorStorageAway, false, ": get: unavailable"},
+		{false, nil, unavailable, time.Minute, time.Minute, ElectorStandingBy, true, ""}, // one failure, and nobody has asked again
+		{false, nil, unavailable, time.Minute, time.Minute - instrumented.Patience + 1, ElectorStandingBy, true, ""},
+		{false, nil, unavailable, time.Minute, time.Minute - instrumented.Patience, ElectorStorageAway, false, "since"},
+		{false, held, unavailable, time.Minute, 0, ElectorStorageAway, false, "since"},
+		{false, nil, unavailable, time.Minute, 0, ElectorStorageAway, false, "since"},
+	} {
+		r := classifyElector(c.isLeader, c.held, instrumented.Outage{Since: now.Add(-c.since), Last: now.Add(-c.last), Err: c.unavailable})
+		if r.OK != c.ok || r.Code != c.code || r.IsLeader != c.isLeader || !strings.Contains(r.Reason, c.reason) || r.OK != (r.Reason == "") {
+			t.Errorf("%+v: %+v", c, r)
+		}
+	}
+}

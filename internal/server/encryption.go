@@ -1,0 +1,114 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/config"
+)
+
+// localKeyringPoll is how often the keyring is read from a directory, where requests cost nothing.
+const localKeyringPoll = 2 * time.Second
+
+// openKeys gives the process's store its keys, or makes sure that the bucket needs none. It waits for the bucket and for
+// a KMS. The process calls leave when it has stopped, also after an error.
+func (d *process) openKeys(ctx context.Context, role keyring.Role) error {
+	master, err := d.masterKey()
+	if err != nil {
+		return err
+	}
+	o := keyring.Options{
+		Store: d.store, Master: master, Role: role, Name: d.compactorID(), Dir: d.DataDir, Logger: d.log.Named("keyring"),
+		Waiting: d.awaitsKey,
+	}
+	if master != nil {
+		o.Metrics = keyring.NewMetrics(d.metrics)
+	}
+	if d.Cluster.Storage.Provider == config.ProviderFile {
+		o.Poll = localKeyringPoll
+	}
+	err = d.awaitStorage(ctx, func() (err error) {
+		if master == nil {
+			return keyring.CheckPlain(ctx, d.store, d.DataDir)
+		}
+		if _, err := learnCluster(ctx, d.Process, d.store); err != nil { // no keyring is made in another cluster's bucket
+			return err
+		}
+		d.keys, err = keyring.Join(ctx, o)
+		return err
+	})
+	switch {
+	case errors.Is(err, keyring.ErrWrongKey), errors.Is(err, encryption.ErrKeyNeeded):
+		return &Misconfigured{err}
+	case d.keys != nil:
+		d.store = encryption.With(d.store, d.keys)
+	}
+	return err
+}
+
+// readKeys is openKeys for a single pass of the compactor. It waits for nothing, and makes no keyring.
+func (d *process) readKeys(ctx context.Context) error {
+	master, err := d.masterKey()
+	if err != nil {
+		return err
+	}
+	if master == nil {
+		return keyring.CheckPlain(ctx, d.store, d.DataDir)
+	}
+	ring, err := keyring.Open(ctx, d.store, master)
+	if errors.Is(err, keyring.ErrNoKeyring) {
+		head, headErr := registry.ReadHead(ctx, d.store)
+		switch {
+		case errors.Is(headErr, registry.ErrNotFound): // there is nothing to compact
+			return nil
+		case headErr != nil:
+			return headErr
+		case head.Encrypted:
+			return keyring.ErrLost
+		}
+		return fmt.Errorf("a master key is given, but %w, so a snapshot would be plain: start the nodes with the key first", err)
+	} else if err == nil {
+		d.store = encryption.With(d.store, ring)
+	}
+	return err
+}
+
+// masterKey returns the process's master key, or nil if it has none.
+func (d *process) masterKey() (keyring.Master, error) {
+	setting := d.Cluster.Encryption.Key
+	master, err := keyring.ParseMaster(setting)
+	if st, statErr := os.Stat(setting); err == nil && statErr == nil && st.Mode().Perm()&0o004 != 0 {
+		d.log.Warn(setting+" can be read by everyone on this machine: chmod 600 "+setting,
+			"event", logevent.SettingDoubtful, "setting", "NETSY_ENCRYPTION_KEY")
+	}
+	return master, err
+}
+
+// awaitsKey notes why the start waits for the master key; nil: it no longer does.
+func (d *process) awaitsKey(cause error) {
+	if cause == nil {
+		d.keyAwaited.Store(nil)
+		return
+	}
+	reason := "waiting for the master key: " + cause.Error()
+	d.keyAwaited.Store(&reason)
+	d.tellStatus(reason)
+}
+
+// followKeys follows the keyring until ctx ends, or the process's master key is retired.
+func (d *process) followKeys(ctx context.Context) error {
+	if d.keys == nil {
+		return nil
+	}
+	if err := d.keys.Run(ctx); err != nil {
+		return &Misconfigured{err}
+	}
+	return nil
+}

@@ -1,0 +1,62 @@
+package server
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/peer"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/statuspage"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/node"
+)
+
+// The certificate of a running node expires: /readyz and the findings say so, and a new one mends it without a restart.
+func TestCertificateExpires(t *testing.T) {
+	w := newWorld(t)
+	r := w.run(t, 1)
+	awaitCode := func(code node.Code) {
+		t.Helper()
+		r.until(t, "says "+string(code), func(map[string]int) bool { return r.node.Readiness().Code == code })
+	}
+	renew := func(validity time.Duration) (adopted bool) {
+		pair, err := w.ca.Issue(identity.IssueRequest{Role: identity.RolePeer, Name: r.d.NodeID, Validity: validity})
+		if err == nil {
+			err = pair.WriteFiles(r.d.TLS.Cert, r.d.TLS.Key, true)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return r.d.source.Check() == nil
+	}
+	admin, err := identity.Open(identity.Options{Files: w.certificate(t, identity.RoleAdmin, "alice")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	findings := func() (text string) {
+		id := w.cluster.ClusterID
+		v, err := clusterview.Look(t.Context(), r.store, id, clusterview.AskBy(peer.Dialer{Source: admin, ClusterID: id}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		v.Certificates = clusterview.Certificates(t.Context(), admin, v)
+		for _, f := range statuspage.Findings(v, time.Now()) {
+			text += string(f.Level) + ": " + f.What + "\n"
+		}
+		return text
+	}
+	awaitCode(node.CodeOK)
+	if got := findings(); !strings.Contains(got, "attention: The certificate of node-1 expires in") || !strings.Contains(got, "attention: The CA's certificate expires in") {
+		t.Errorf("no warning:\n%s", got)
+	}
+
+	r.until(t, "takes a certificate that is about to expire", func(map[string]int) bool { return renew(time.Second) })
+	awaitCode(node.CodeExpired)
+	if got := findings(); !strings.HasPrefix(got, "trouble: The certificate of node-1 expired") || strings.Count(got, "trouble") != 1 {
+		t.Errorf("want the expiry, and no other trouble:\n%s", got)
+	}
+
+	renew(time.Hour)
+	awaitCode(node.CodeOK)
+}

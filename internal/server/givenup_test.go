@@ -1,0 +1,52 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/hashicorp/go-hclog"
+)
+
+// TestStartGivenUp: who stops a start is told of no failure, but of one that is another's.
+func TestStartGivenUp(t *testing.T) {
+	stopped, stop := context.WithCancelCause(t.Context())
+	stop(errors.New("terminated"))
+	broken := errors.New("no such bucket")
+	cancelled := fmt.Errorf("probing: %w", context.Canceled)
+	for _, c := range []struct {
+		ctx       context.Context
+		err, want error
+	}{
+		{stopped, nil, nil},
+		{stopped, cancelled, nil},
+		{stopped, fmt.Errorf("asking again: %w", context.Cause(stopped)), nil},
+		{stopped, broken, broken},
+		{t.Context(), broken, broken},
+		{t.Context(), cancelled, cancelled}, // not on request
+	} {
+		if got := unlessGivenUp(c.ctx, hclog.NewNullLogger(), c.err); got != c.want {
+			t.Errorf("%v is %v, want %v", c.err, got, c.want)
+		}
+	}
+}
+
+// TestStopDuringStart: each service, stopped while object storage is opened and probed.
+func TestStopDuringStart(t *testing.T) {
+	w := newWorld(t)
+	ctx, stop := context.WithCancel(t.Context())
+	stop()
+	for name, run := range map[string]func() error{
+		"node":      func() error { return RunNode(ctx, silent(w.settings(t, 1))) },
+		"elector":   func() error { return RunElector(ctx, silent(w.settings(t, 2))) },
+		"compactor": func() error { return RunCompactor(ctx, silent(w.settings(t, 3)), 0, t.TempDir()) },
+	} {
+		if err := run(); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	if _, err := CompactOnce(ctx, silent(w.settings(t, 4)), t.TempDir()); err == nil {
+		t.Error("a pass that wasn't made is none that succeeded")
+	}
+}

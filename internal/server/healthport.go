@@ -1,0 +1,114 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/net/netutil"
+)
+
+// healthPort is served from the start on, which may last as long as object storage is away: a probe
+// that got no answer would have the process restarted again and again.
+type healthPort struct {
+	handler atomic.Pointer[http.Handler]
+	end     context.CancelFunc
+	ended   chan error // of capacity 1
+}
+
+// openHealth opens the port. Until serve is called it says that the process is starting.
+func (d *process) openHealth() (*healthPort, error) {
+	p := &healthPort{ended: make(chan error, 1)}
+	if d.BindHealth == "" { // a node in etcd's place has none
+		p.end = sync.OnceFunc(func() { p.ended <- nil })
+		return p, nil
+	}
+	ls, err := listen(port{"NETSY_BIND_HEALTH", d.BindHealth})
+	if err != nil {
+		return nil, err
+	}
+	var ctx context.Context
+	ctx, p.end = context.WithCancel(context.Background())
+	p.use(d.startingHealth())
+	go func() { p.ended <- serveHTTP(ctx, ls[0], p) }() // ends with p.end
+	return p, nil
+}
+
+func (p *healthPort) use(h http.Handler) { p.handler.Store(&h) }
+
+func (p *healthPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	(*p.handler.Load()).ServeHTTP(w, r)
+}
+
+// serve lets h answer until ctx ends.
+func (p *healthPort) serve(ctx context.Context, h http.Handler) error {
+	p.use(h)
+	defer context.AfterFunc(ctx, p.end)()
+	return <-p.ended
+}
+
+// close is for a start that fails.
+func (p *healthPort) close() error {
+	p.end()
+	return <-p.ended
+}
+
+// codeStarting is what every process says until it is at work.
+const codeStarting = "starting"
+
+// startingReason says why a process that starts isn't ready.
+func (d *process) startingReason() string {
+	if unavailable := d.reach.Away(); unavailable.Err != nil {
+		return unavailable.Describe()
+	}
+	if reason := d.keyAwaited.Load(); reason != nil {
+		return *reason
+	}
+	return "the process is starting"
+}
+
+func (d *process) startingHealth() http.Handler {
+	mux := http.NewServeMux()
+	answer := func(w http.ResponseWriter, ok bool) {
+		writeHealth(w, ok, map[string]any{"ok": ok, "code": codeStarting, "reason": d.startingReason(), "node_id": d.NodeID})
+	}
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, true) })
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { answer(w, false) })
+	mux.Handle("GET /metrics", promhttp.HandlerFor(d.metrics, promhttp.HandlerOpts{}))
+	return mux
+}
+
+// writeHealth answers a probe: 200 or 503, which is all that most look at, and why.
+func writeHealth(w http.ResponseWriter, ok bool, v any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Cache-Control", "no-store")
+	if !ok {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}
+	_ = json.NewEncoder(w).Encode(v) // the reader may have gone; there is nobody to tell
+}
+
+// Bounds of the health port, which has no login: it must not use up the process's files and
+// memory.
+const (
+	healthConnections   = 512              // twice the status page's viewers; probes and scrapers are a handful
+	healthHeaderTimeout = 5 * time.Second  // of a request's head, which is one packet
+	healthWriteTimeout  = 30 * time.Second // of an answer, metrics being the longest; scrapers wait for 10 s
+	healthIdleTimeout   = 90 * time.Second // between requests: longer than scrapes are apart
+)
+
+// serveHTTP serves h on l, the health port, until ctx ends.
+func serveHTTP(ctx context.Context, l net.Listener, h http.Handler) error {
+	srv := &http.Server{Handler: h, ReadHeaderTimeout: healthHeaderTimeout, WriteTimeout: healthWriteTimeout, IdleTimeout: healthIdleTimeout}
+	defer context.AfterFunc(ctx, func() { srv.Close() })()
+	if err := srv.Serve(netutil.LimitListener(l, healthConnections)); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,200 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"sync/atomic"
+	"syscall"
+
+	"golang.org/x/net/netutil"
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
+	"google.golang.org/grpc"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/etcdapi"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/node"
+)
+
+// A node's client listeners and metrics listeners, as etcd has them. docs/client-listeners.md is for their operators.
+
+// openListenerTLS loads the files of the listeners that have TLS, if there are any.
+func (d *process) openListenerTLS() (err error) {
+	if o, ok := d.Listeners.TLS(); ok {
+		o.Logger, o.Metrics = d.log.Named("identity"), d.tls
+		d.listenerTLS, err = identity.OpenListenerTLS(o)
+	}
+	return err
+}
+
+// clientListeners describes the client listeners to the node.
+func (d *process) clientListeners() node.Listeners {
+	l := &d.Listeners
+	return node.Listeners{
+		Open: d.openClientListeners, Advertise: config.List(l.AdvertiseURLs), PlainText: len(l.Exposed()) > 0,
+		HTTP: etcdapi.ListenerOptions{NoGateway: l.Gateway == "false", Origins: config.List(l.CORS), Hosts: config.List(l.HostWhitelist)},
+	}
+}
+
+func (d *process) openClientListeners() ([]node.Listener, error) {
+	endpoints := d.endpoints(config.ListenClientFlag, config.ListenHTTPFlag)
+	sockets, err := listenAt(endpoints)
+	if err != nil {
+		return nil, err
+	}
+	var listeners []node.Listener
+	for i, e := range endpoints {
+		l := d.listener(e)
+		if e.Flag == config.ListenHTTPFlag {
+			l.NoGRPC = "this listener serves HTTP only: use an address of --" + config.ListenClientFlag
+		} else if len(d.endpoints(config.ListenHTTPFlag)) > 0 {
+			l.NoHTTP = "this listener serves gRPC only: use an address of --" + config.ListenHTTPFlag
+		}
+		opts, web := l.Server()
+		listeners = append(listeners, node.Listener{
+			Listener: netutil.LimitListener(sockets[i], connectionsEach(openFileLimit(), len(endpoints))),
+			Server:   append(d.measureCalls(), opts...), ServeHTTP: web.Serve,
+		})
+	}
+	return listeners, nil
+}
+
+// endpoints returns the sockets that the given settings name.
+func (d *process) endpoints(flags ...string) []config.Endpoint {
+	return slices.DeleteFunc(d.Listeners.Endpoints(), func(e config.Endpoint) bool { return !slices.Contains(flags, e.Flag) })
+}
+
+// listener describes an endpoint that has been opened, and says so in the log.
+func (d *process) listener(e config.Endpoint) *identity.Listener {
+	d.log.Info("listening", "event", logevent.ListenerOpen, "setting", e.Variable(), "address", e.Address, "plain", e.Plain, "tls", e.TLS)
+	l := &identity.Listener{Plain: e.Plain, BothSchemes: d.Listeners.AdvertisesBothSchemes(), Logger: d.log, Metrics: d.tls}
+	if e.TLS {
+		l.TLS = d.listenerTLS
+	}
+	return l
+}
+
+// ownFiles is how many open files the connections of client listeners leave to the node itself.
+const ownFiles = 2048
+
+// connectionsEach returns how many connections each of several client listeners takes at once. Anybody may be able to
+// connect to one, and must not use up the files that the node needs for its disk, its peers and the bucket.
+func connectionsEach(files, listeners int) int {
+	return max(1, (files-min(ownFiles, files/2))/listeners)
+}
+
+func openFileLimit() int {
+	limit := unix.Rlimit{Cur: 1024}
+	_ = unix.Getrlimit(unix.RLIMIT_NOFILE, &limit) // it fails only for an unknown resource
+	return int(min(limit.Cur, 1<<20))
+}
+
+// metricsListeners answer from the process's start on, for the same reason as the health port.
+type metricsListeners struct {
+	metrics http.Handler
+	handler atomic.Pointer[http.Handler]
+	close   func() error
+}
+
+// openMetricsListeners opens them. Until use is called they say that the node is starting.
+func (d *process) openMetricsListeners() (*metricsListeners, error) {
+	endpoints := d.endpoints(config.ListenMetricsFlag)
+	sockets, err := listenAt(endpoints)
+	if err != nil {
+		return nil, err
+	}
+	m := &metricsListeners{metrics: etcdapi.MetricsHandler(d.metrics)}
+	starting := etcdapi.StartingProbes(m.metrics, d.startingReason)
+	m.handler.Store(&starting)
+
+	var g errgroup.Group
+	ctx, stop := context.WithCancel(context.Background())
+	m.close = func() error {
+		stop()
+		return g.Wait()
+	}
+	for i, e := range endpoints {
+		l := d.listener(e)
+		l.NoGRPC = "this listener serves metrics and probes only: use an address of --" + config.ListenClientFlag
+		opts, web := l.Server()
+		// This server has no services. It accepts the connections, and tells gRPC's clients where to go.
+		s := grpc.NewServer(slices.Concat(etcdapi.GRPCOptions(), opts, []grpc.ServerOption{grpc.UnknownServiceHandler(noService)})...)
+		g.Go(func() error {
+			defer s.Stop()
+			return web.Serve(ctx, m)
+		})
+		g.Go(func() error {
+			if err := s.Serve(netutil.LimitListener(sockets[i], healthConnections)); !errors.Is(err, grpc.ErrServerStopped) {
+				return err
+			}
+			return nil
+		})
+	}
+	return m, nil
+}
+
+func noService(any, grpc.ServerStream) error { return nil }
+
+// use lets a node's API answer the probes.
+func (m *metricsListeners) use(api *etcdapi.Server) {
+	h := api.Probes(m.metrics)
+	m.handler.Store(&h)
+}
+
+func (m *metricsListeners) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	(*m.handler.Load()).ServeHTTP(w, r)
+}
+
+// listenAt opens several endpoints, or none.
+func listenAt(endpoints []config.Endpoint) ([]net.Listener, error) {
+	var sockets []net.Listener
+	for _, e := range endpoints {
+		l, err := listenAtOne(e)
+		if err != nil {
+			return nil, errors.Join(err, closeAll(sockets))
+		}
+		sockets = append(sockets, l)
+	}
+	return sockets, nil
+}
+
+func listenAtOne(e config.Endpoint) (net.Listener, error) {
+	l, err := net.Listen(e.Network, e.Address)
+	if e.Network == "unix" && errors.Is(err, syscall.EADDRINUSE) && isStaleSocket(e.Address) {
+		if err = os.Remove(e.Address); err == nil {
+			l, err = net.Listen(e.Network, e.Address)
+		}
+	}
+	switch {
+	case err == nil:
+		return l, nil
+	case e.Network != "unix":
+		return nil, port{e.Variable(), e.Address}.inWords(err)
+	case errors.Is(err, syscall.EADDRINUSE):
+		return nil, fmt.Errorf("%s: %s is another process's socket, or a file of another kind: stop that process, or choose another path",
+			e.Variable(), e.Address)
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, fmt.Errorf("%s: the directory of the socket %s doesn't exist: create it", e.Variable(), e.Address)
+	}
+	return nil, fmt.Errorf("%s: %w: choose a directory in which this user may create the socket", e.Variable(), err)
+}
+
+// isStaleSocket reports whether path is a socket that a killed process has left behind.
+func isStaleSocket(path string) bool {
+	if st, err := os.Lstat(path); err != nil || st.Mode().Type() != fs.ModeSocket {
+		return false
+	}
+	conn, err := net.Dial("unix", path)
+	if err == nil {
+		conn.Close()
+	}
+	return errors.Is(err, syscall.ECONNREFUSED)
+}

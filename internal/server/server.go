@@ -1,0 +1,145 @@
+// Package server puts a node, an elector or a compactor together from its settings: object store, keyring, trust and
+// ports. It leaves signals, the environment and the exit status to package daemon, so several servers can share a program.
+package server
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	grpcprom "github.com/grpc-ecosystem/go-grpc-middleware/providers/prometheus"
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+	"google.golang.org/grpc"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/trust"
+	"github.com/netsy-io/netsy/internal/server/sdnotify"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/elector"
+	"github.com/netsy-io/netsy/pkg/identity"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
+	"github.com/netsy-io/netsy/pkg/objectstore/open"
+)
+
+// process is what every server process has.
+type process struct {
+	*config.Process
+	options Options
+	log     hclog.Logger
+	metrics *prometheus.Registry
+	store   objectstore.Store
+	source  *identity.Source
+	member  *trust.Member // nil: the cluster has a CA
+	keys    *keyring.Ring // nil: the process has no master key
+	tls     *identity.Metrics
+	rpcs    *grpcprom.ServerMetrics
+	manager *sdnotify.Notifier  // the service manager
+	reach   *instrumented.Reach // by all that this process asks of object storage
+
+	elector *elector.Elector // beside a node; nil: none
+
+	listenerTLS  *identity.ListenerTLS // of a node's listeners; nil: none has TLS
+	electorReach *instrumented.Reach   // by what its elector asks
+
+	keyAwaited atomic.Pointer[string] // why the start waits for the master key; nil: it doesn't
+}
+
+func newProcess(ctx context.Context, o Options) (*process, error) {
+	d, err := newStoreProcess(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	d.tls = identity.NewMetrics(d.metrics)
+	d.rpcs = grpcprom.NewServerMetrics(grpcprom.WithServerHandlingTimeHistogram())
+	d.metrics.MustRegister(d.rpcs)
+	if err := d.openListenerTLS(); err != nil {
+		return nil, fmt.Errorf("reading certificates: %w", err)
+	}
+	if d.TrustsBucket() {
+		return d, nil // join makes the source, once the health port answers
+	}
+	if d.source, err = identity.Open(identity.Options{Files: d.TLS, Host: d.ClientHost(), Logger: d.log.Named("identity"), Metrics: d.tls}); err != nil {
+		return nil, fmt.Errorf("reading certificates: %w", err)
+	}
+	return d, nil
+}
+
+// newStoreProcess is newProcess for one that talks to object storage only: it has no
+// certificate.
+func newStoreProcess(ctx context.Context, o Options) (*process, error) {
+	p, log := o.Settings, o.Logger
+	d := &process{Process: p, options: o, log: log, metrics: prometheus.NewRegistry(), manager: cmp.Or(o.Manager, &sdnotify.Notifier{})}
+	d.tellStatus("opening object storage")
+	d.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	promauto.With(d.metrics).NewGauge(prometheus.GaugeOpts{
+		Name: "netsy_build_info", Help: "Always 1; its labels say which build this is.", ConstLabels: prometheus.Labels{"version": version.String(), "goversion": runtime.Version()},
+	}).Set(1)
+	missing := p.Cluster.Storage.Open().MissingDir()
+	st, err := open.Open(ctx, p.Cluster.Storage.Open())
+	if err != nil {
+		return nil, err
+	}
+	if missing {
+		log.Warn("the bucket's directory did not exist and was created: a NEW, EMPTY cluster begins in it. If yours is elsewhere, stop, and correct --bucket or storage.bucket_name",
+			"event", logevent.BucketCreated, "directory", p.Cluster.Storage.BucketName)
+	}
+	measures := instrumented.NewMetrics(d.metrics)
+	measures.Log = log.Named("objectstore")
+	d.store, d.reach = instrumented.Wrap(st, measures), &measures.Reach
+	d.sayStart()
+	return d, nil
+}
+
+// sayStart logs what somebody who reads only this log has to know first.
+func (d *process) sayStart() {
+	v, c := version.Get(), d.Cluster
+	d.log.Info("starting", "event", logevent.ProcessStarting, "version", v.Version, "commit", v.Commit, "go", v.Go, "cluster_id", c.ClusterID, "store", d.store,
+		"quorum", c.Replication.Quorum, "heartbeat_interval", c.HeartbeatInterval, "primary_prior_timeout", c.Elector.PrimaryPriorTimeout)
+	for _, w := range d.Warnings {
+		d.log.Warn(w.Message, "event", logevent.SettingDoubtful, "setting", w.Path)
+	}
+}
+
+// serverOptions protect and measure a gRPC server.
+func (d *process) serverOptions(port identity.Port, policy identity.Policy) ([]grpc.ServerOption, error) {
+	opts, err := d.source.ServerOptions(port, policy, d.log, d.tls)
+	return append(d.measureCalls(), opts...), err // refused calls count too
+}
+
+func (d *process) measureCalls() []grpc.ServerOption {
+	return []grpc.ServerOption{
+		grpc.ChainUnaryInterceptor(d.rpcs.UnaryServerInterceptor()),
+		grpc.ChainStreamInterceptor(d.rpcs.StreamServerInterceptor()),
+	}
+}
+
+// certificatesEvery is how often the certificates' files are looked at while no
+// connection makes anybody look: for the metrics, and to report faults early.
+const certificatesEvery = 30 * time.Second
+
+// watchCertificates does that until ctx ends, or follows the certificates in the bucket. known returns the elector's word.
+func (d *process) watchCertificates(ctx context.Context, known func() *pb.ClusterState) error {
+	var listeners sync.WaitGroup
+	defer listeners.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if d.listenerTLS != nil {
+		listeners.Go(func() { d.listenerTLS.Watch(ctx, certificatesEvery) })
+	}
+	if d.member != nil {
+		return d.followTrust(ctx, known)
+	}
+	d.source.Watch(ctx, certificatesEvery)
+	return nil
+}

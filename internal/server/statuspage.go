@@ -1,0 +1,27 @@
+package server
+
+import (
+	"net/http"
+
+	"github.com/netsy-io/netsy/internal/peer"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/statuspage"
+	"github.com/netsy-io/netsy/internal/status/usage"
+	"github.com/netsy-io/netsy/pkg/config"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// withStatusPage is rest with the status page beside it, unless the settings say that there is
+// none. known is the elector's word, standing how the process stands; close ends the page.
+func (d *process) withStatusPage(rest http.Handler, p config.Program, known func() *pb.ClusterState, status func() string) (h http.Handler, close func()) {
+	if d.StatusPage != "true" {
+		return rest, func() {}
+	}
+	dialer := peer.Dialer{Source: d.source, ClusterID: d.Cluster.ClusterID}
+	page := statuspage.New(statuspage.Options{
+		ClusterID: d.Cluster.ClusterID, Store: d.store, Known: known, Role: p.String(), Name: d.NodeID, Status: status,
+		Ask: clusterview.AskBy(dialer), Overview: usage.Remote{Dialer: dialer}.Overview,
+		Source: d.source, Logger: d.log.Named("statuspage"),
+	})
+	return page.Handler(rest), page.Close
+}

@@ -1,0 +1,155 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/stranger"
+	"github.com/netsy-io/netsy/internal/bucket/trust"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/identity"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// join opens the keyring. It gives a process without a CA its identity, and publishes it in the bucket. The process calls leave when it has
+// stopped, also after an error.
+func (d *process) join(ctx context.Context, role identity.Role) error {
+	if err := d.awaitHome(ctx); err != nil {
+		return err
+	}
+	holder := keyring.RoleNode
+	if role == identity.RoleElector {
+		holder = keyring.RoleElector
+	}
+	if err := d.openKeys(ctx, holder); err != nil || !d.TrustsBucket() {
+		return err
+	}
+	var head *registry.Head
+	err := d.awaitStorage(ctx, func() (err error) {
+		head, err = learnCluster(ctx, d.Process, d.store)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if head != nil {
+		if err := stranger.CheckTrust(head.Trust, registry.TrustBucket); err != nil {
+			return err
+		}
+	}
+	id := identity.Identity{ClusterID: d.Cluster.ClusterID, Role: role, Name: d.NodeID}
+	if d.member, err = trust.New(d.store, id, identity.Options{Logger: d.log.Named("identity"), Metrics: d.tls}); err != nil {
+		return err
+	}
+	d.source = d.member.Source
+	if role == identity.RolePeer {
+		if err := d.awaitStorage(ctx, func() error { return d.succeedPredecessor(ctx) }); err != nil {
+			return err
+		}
+	}
+	if err := d.awaitStorage(ctx, func() error { return d.member.Publish(ctx) }); err != nil {
+		return err
+	}
+	d.log.Info("this process's certificate is in the bucket", "event", logevent.TrustPublished, "identity", id.String(), "key", trust.Key(id))
+	return nil
+}
+
+func (d *process) leave(ctx context.Context) {
+	if d.member != nil {
+		d.member.Leave(ctx)
+	}
+	if d.keys != nil {
+		d.keys.Leave(ctx)
+	}
+}
+
+// learnCluster reads the head of cluster.json, which is nil in a new bucket. A process that was told only its bucket
+// takes the cluster's id from there.
+func learnCluster(ctx context.Context, p *config.Process, store objectstore.Store) (*registry.Head, error) {
+	head, err := registry.ReadHead(ctx, store)
+	switch {
+	case errors.Is(err, registry.ErrNotFound):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	case p.Bucket != "" && p.Cluster.ClusterID == config.DefaultClusterID:
+		p.Cluster.ClusterID = head.ClusterID
+	case p.Cluster.ClusterID != head.ClusterID:
+		return nil, &registry.ClusterMismatchError{Key: registry.ClusterKey, Want: p.Cluster.ClusterID, Found: head.ClusterID}
+	}
+	return &head, nil
+}
+
+// learnClusterID is learnCluster for a compactor, which needs no identity.
+func (d *process) learnClusterID(ctx context.Context) error {
+	if d.Bucket == "" {
+		return nil
+	}
+	_, err := learnCluster(ctx, d.Process, d.store)
+	return err
+}
+
+// predecessorTimeout bounds the wait for a machine that is gone. A live node completes a handshake in milliseconds.
+const predecessorTimeout = time.Second
+
+// succeedPredecessor deals with an earlier registration of this node's id. If that process lives, its certificate must
+// not be replaced. If it doesn't, this node takes its place even at other addresses, as after netsyctl cluster forget:
+// a machine's IP address changes without anybody's doing.
+func (d *process) succeedPredecessor(ctx context.Context) error {
+	reg := registry.New(d.store, d.Cluster.ClusterID)
+	old, err := reg.Node(ctx, d.NodeID)
+	if errors.Is(err, registry.ErrNotFound) || err == nil && old.Gone {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	asking, cancel := context.WithTimeout(ctx, predecessorTimeout)
+	defer cancel()
+	if _, _, err := d.source.ServerExpiry(asking, old.PeerAddress(), identity.ExpectNode(d.Cluster.ClusterID, d.NodeID)); err == nil {
+		return fmt.Errorf("node %s runs already, and answers at %s: stop it first; or, if two machines have the same host name, "+
+			"give this one another --node-id", d.NodeID, old.PeerAddress())
+	}
+	if slices.Contains(old.PeerURLs, "https://"+d.AdvertisePeer) && slices.Contains(old.ClientURLs, "https://"+d.AdvertiseClient) {
+		return nil
+	}
+	d.log.Info("this node was registered at other addresses, where nobody answers: it moves", "event", logevent.NodeMoved,
+		"registered", old.PeerURLs[0], "address", d.AdvertisePeer)
+	return reg.Deregister(ctx, old)
+}
+
+// awaitStorage calls fn until object storage has given it an answer.
+func (d *process) awaitStorage(ctx context.Context, fn func() error) error {
+	const longestWait = 5 * time.Second
+	for wait := time.Second; ; wait = min(2*wait, longestWait) {
+		err := fn()
+		unknown := errors.Is(err, objectstore.ErrUnknownOutcome) || errors.Is(err, registry.ErrUnknownOutcome)
+		if !objectstore.Retryable(err) && !unknown || ctx.Err() != nil {
+			return err
+		}
+		d.log.Warn("waiting for object storage; if this lasts, check the address in --bucket and the network", "event", logevent.StorageAwaited,
+			"store", d.store.String(), "error", &inBucketTerms{err})
+		if cause := sleep.For(ctx, wait); cause != nil {
+			return errors.Join(cause, err)
+		}
+	}
+}
+
+// followTrust follows the bucket's certificates until ctx ends, or the others no longer accept this process. A revoked
+// process must not be restarted by its service manager, because each start publishes a new certificate.
+func (d *process) followTrust(ctx context.Context, known func() *pb.ClusterState) error {
+	err := d.member.Run(ctx, func() record.Epoch { return record.Epoch(known().GetEpoch()) })
+	if errors.Is(err, trust.ErrRevoked) {
+		return &Misconfigured{err}
+	}
+	return err
+}
