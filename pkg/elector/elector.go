@@ -51,8 +51,8 @@ func New(opt Options) (*Elector, error) {
 	e := &Elector{opt: opt}
 	e.reg = registry.ForServer(opt.Store, opt.ClusterID).WithWitness(&e.witness)
 	ask := opt.ask
-	if opt.ElectorCredentials != nil {
-		e.asker = &asker{creds: opt.ElectorCredentials}
+	if opt.ElectorCredentials != nil || opt.DialElector != nil {
+		e.asker = &asker{creds: opt.ElectorCredentials, given: opt.DialElector}
 		ask = e.asker.ask
 	}
 	lock, err := leaderlock.New(leaderlock.Options{

@@ -80,6 +80,9 @@ type Options struct {
 	ElectorCredentials credentials.TransportCredentials
 	ask                func(context.Context, leaderlock.Holder, leaderlock.Probe) (leaderlock.Answer, error) // instead, for tests
 
+	// DialElector takes the place of ElectorCredentials on a network that the caller provides.
+	DialElector func(address string) peerpb.ElectionClient
+
 	Logger  hclog.Logger // nil: none
 	Metrics *Metrics     // nil: unregistered
 }

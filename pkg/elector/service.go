@@ -53,16 +53,17 @@ type asker struct {
 	dial  []grpc.DialOption // more of them, for tests
 	addr  string
 	conn  *grpc.ClientConn // to addr; nil: none
+
+	given func(address string) peerpb.ElectionClient // see Options.DialElector
 }
 
 // ask returns the elector's answer if it says that it leads.
 func (a *asker) ask(ctx context.Context, h leaderlock.Holder, q leaderlock.Probe) (leaderlock.Answer, error) {
-	if a.conn == nil || a.addr != h.Address {
-		if err := a.connect(h.Address); err != nil {
-			return leaderlock.Answer{}, err
-		}
+	client, err := a.client(h.Address)
+	if err != nil {
+		return leaderlock.Answer{}, err
 	}
-	r, err := peerpb.NewElectionClient(a.conn).ListMembers(ctx, &peerpb.ListMembersRequest{Standby: q.Standby, Answer: q.Shown})
+	r, err := client.ListMembers(ctx, &peerpb.ListMembersRequest{Standby: q.Standby, Answer: q.Shown})
 	if err == nil {
 		return leaderlock.Answer{Renewal: r.LockWriteId, ID: r.AnswerId}, nil
 	}
@@ -70,6 +71,18 @@ func (a *asker) ask(ctx context.Context, h leaderlock.Holder, q leaderlock.Probe
 		err = errors.Join(err, a.close())
 	}
 	return leaderlock.Answer{}, fmt.Errorf("elector: asking %s at %s: %w", h.LeaderID, h.Address, err)
+}
+
+func (a *asker) client(addr string) (peerpb.ElectionClient, error) {
+	if a.given != nil {
+		return a.given(addr), nil
+	}
+	if a.conn == nil || a.addr != addr {
+		if err := a.connect(addr); err != nil {
+			return nil, err
+		}
+	}
+	return peerpb.NewElectionClient(a.conn), nil
 }
 
 func (a *asker) connect(addr string) error {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -20,9 +21,10 @@ import (
 
 // bucket is the one object store of a world. Each party sees it through faults of its own.
 type bucket struct {
-	mem    *memstore.Store
-	late   sync.WaitGroup // writes that have yet to land
-	quirks []fault.Fault  // how this store differs from S3
+	mem     *memstore.Store
+	late    sync.WaitGroup // writes that have yet to land
+	quirks  []fault.Fault  // how this store differs from S3
+	keyFile string         // the master key; "": no encryption
 
 	abandoned atomic.Int64 // hedged PUTs that were cancelled on their way
 
@@ -74,6 +76,14 @@ func newBucket(rng *rand.Rand, d delays, quirks ...fault.Fault) *bucket {
 func (b *bucket) of(p *party) objectstore.Store {
 	observers := []fault.Fault{fault.After(b.watchCluster), b.archive.fault(b.mem)}
 	return fault.New(b.mem, slices.Concat([]fault.Fault{b.path(p)}, b.quirks, observers)...)
+}
+
+// view is the bucket as the judge sees it: without faults or delays, and with the key.
+func (b *bucket) view() objectstore.Store {
+	if b.keyFile == "" {
+		return b.mem
+	}
+	return keyring.Visit(context.Background(), b.mem, b.keyFile)
 }
 
 // laxConditions is a store that ignores the condition of a deletion, and lets a write that asks for a version create

@@ -52,10 +52,16 @@ func (c conn) NewStream(ctx context.Context, _ *grpc.StreamDesc, method string, 
 	n.mu.Lock()
 	to, dead := n.parties[c.to], c.from.dead
 	refused := to == nil || !to.serves
+	unplugged := to == nil && !c.from.client && n.cut[link{anyPeer, c.to}]
 	n.mu.Unlock()
 	switch {
 	case dead:
 		return nil, errReset
+	case unplugged:
+		if !sleep(ctx, keepalive) {
+			return nil, ended(ctx)
+		}
+		return nil, errSilent
 	case refused:
 		if err := n.travel(ctx); err != nil {
 			return nil, err
@@ -181,18 +187,18 @@ func (k *call) handle() error {
 	return status.Errorf(codes.Unimplemented, "unknown method %s", k.method)
 }
 
-// guardedService is the one whose callers are looked at: clients are trusted here.
-const guardedService = "netsy.peer.v1.Peer"
+// guardedServices begins the names of the services whose callers are looked at: clients are trusted here.
+const guardedServices = "netsy.peer.v1."
 
 func (p *party) unary(service string) grpc.UnaryServerInterceptor {
-	if service != guardedService || p.guard == nil {
+	if !strings.HasPrefix(service, guardedServices) || p.guard == nil {
 		return nil
 	}
 	return p.guard.UnaryInterceptor()
 }
 
 func (p *party) stream(service string) grpc.StreamServerInterceptor {
-	if service != guardedService || p.guard == nil {
+	if !strings.HasPrefix(service, guardedServices) || p.guard == nil {
 		return nil
 	}
 	return p.guard.StreamInterceptor()
@@ -378,7 +384,7 @@ func (p *pipe) arrive(ctx context.Context) error {
 func (p *pipe) await(ctx context.Context, look func() (due time.Time, there bool, changed <-chan struct{})) error {
 	for {
 		due, there, changed := look()
-		forth, back, netChanged := p.call.net.ways(p.from, p.to)
+		forth, back, netChanged := p.call.net.ways(p.call, p.from, p.to)
 		wait := time.Hour
 		if there {
 			if wait = time.Until(due); wait <= 0 && forth {

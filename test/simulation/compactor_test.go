@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/compactor"
@@ -86,7 +87,7 @@ func (a *archive) log(mem objectstore.Store) (chunks []objectlog.Chunk, err erro
 		return nil, err
 	}
 	for _, key := range slices.Sorted(maps.Keys(all)) {
-		h, recs, err := datafile.DecodeChunk(all[key])
+		h, recs, err := datafile.DecodeChunkWithKeys(all[key], encryption.Keys(context.Background(), mem))
 		if err != nil || len(recs) == 0 {
 			return nil, fmt.Errorf("%s: %d records: %w", key, len(recs), err)
 		}
@@ -110,7 +111,7 @@ func (b *bucket) newest() (rev record.Revision, err error) {
 // snapshots checks every snapshot against the history: each key's newest record up to
 // where it is reduced, and everything above.
 func (w *world) checkSnapshots(chunks []objectlog.Chunk) {
-	snaps := snapshot.New(w.bucket.mem, snapshot.Options{})
+	snaps := snapshot.New(w.bucket.view(), snapshot.Options{})
 	listed, err := snaps.List(context.Background())
 	if err != nil {
 		_ = w.fail("listing snapshots: %v", err)

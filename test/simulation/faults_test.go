@@ -333,7 +333,7 @@ func (n *nemesis) deafen(ctx context.Context) {
 // with clients and the bucket at hand.
 func (n *nemesis) ghost(ctx context.Context) {
 	p := n.w.primary()
-	if p == nil || !p.up() || n.w.members() < 2 {
+	if p == nil || !p.up() || len(n.w.present()) < 2 {
 		return
 	}
 	n.w.note("%s is paused until it is a ghost", p.name)
@@ -463,7 +463,7 @@ func (n *nemesis) joinOrLeave() {
 		n.w.note("%s joins", m.name)
 		m.member.Store(true)
 		m.start()
-	case m.up() && n.w.members() > 1 && time.Since(n.wiped) >= wipeEvery && n.w.spares(m):
+	case m.up() && len(n.w.present()) > 1 && time.Since(n.wiped) >= wipeEvery && n.w.spares(m):
 		n.wiped = time.Now()
 		n.w.note("%s leaves", m.name)
 		m.halt()

@@ -169,6 +169,7 @@ func script(t *testing.T, s swarm, f func(*drill)) {
 		for _, m := range slices.Backward(all) {
 			m.halt()
 		}
+		w.lives.Wait()
 		for _, p := range w.net.parties {
 			p.cancel()
 		}
@@ -295,11 +296,6 @@ func (d *drill) replace(prefix string, old *memstore.Store) {
 	if err != nil {
 		_ = d.fail("%v", err)
 	}
-}
-
-func (d *drill) cluster() registry.Cluster {
-	c, _ := registry.New(d.bucket.mem, clusterID).Cluster(context.Background())
-	return c
 }
 
 // tryWrite writes a new key, and reports whether that was acknowledged in time.

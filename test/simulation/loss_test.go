@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -101,11 +100,9 @@ func (l *loss) startAll() {
 }
 
 func (l *loss) crashAll() {
-	var all sync.WaitGroup // at the same moment, or the Primary would upload what it has
 	for _, m := range l.w.nodes {
-		all.Go(m.crash)
+		m.crash()
 	}
-	all.Wait()
 }
 
 func (l *loss) wipeAll() {

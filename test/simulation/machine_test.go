@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -29,6 +30,7 @@ type machine struct {
 	name string
 	run  func(ctx context.Context, p *party) error // one life of the process
 	dir  string                                    // of a node; "" for an elector
+	disk disk
 
 	member atomic.Bool     // it is to be up, but for faults
 	lost   map[string]bool // incarnations whose disk is gone
@@ -41,6 +43,7 @@ type life struct {
 	stop context.CancelFunc // asks the process to stop, and keeps it from starting again
 	done chan struct{}
 	now  chan *party // of capacity 1: the party of the present process
+	exit error       // of the last process, once done is closed
 }
 
 // restartAfter is the pause before a process that ended by itself is started again.
@@ -74,41 +77,69 @@ func (m *machine) start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	l := &life{stop: cancel, done: make(chan struct{}), now: make(chan *party, 1)}
 	m.life = l
-	role := identity.RoleElector
+	role, dir := identity.RoleElector, m.dir
 	if m.dir != "" {
 		role = identity.RolePeer
 	}
-	go func() { // ends with the life
+	m.w.lives.Go(func() {
 		defer close(l.done)
 		for ctx.Err() == nil {
 			p := m.w.net.join(m.name, role)
+			p.dir = dir
 			l.now <- p
 			err := m.run(ctx, p)
 			<-l.now
-			dead := p.isDead()
+			l.exit = err
+			if p.isDead() {
+				return
+			}
 			p.kill()
-			if ctx.Err() == nil && !dead {
+			if ctx.Err() == nil {
 				m.w.note("%s ended by itself: %v", m.name, err)
 				m.w.endedByItself(m.name, err)
 				sleep(ctx, restartAfter)
 			}
 		}
-	}()
+	})
 }
 
 // crash ends the process as kill -9 does: from this moment on nothing that it does
-// reaches anybody. What is left of it in this program is then waited for.
+// reaches anybody. What is left of it in this program stops in good order, which takes time
+// and writes to its files. So the machine goes on with a copy of the files as they are now.
 func (m *machine) crash() {
 	if !m.up() {
 		return
 	}
+	time.Sleep(time.Nanosecond) // a process that was just started gets its party
 	select {
 	case p := <-m.life.now:
 		p.kill()
 		m.life.now <- p
 	default:
 	}
-	m.halt()
+	time.Sleep(time.Nanosecond) // time passes only when no goroutine is in the middle of a write
+	if old := m.dir; old != "" {
+		m.dir = filepath.Join(m.w.dir, fmt.Sprint(m.name, "@", m.w.tick()))
+		if err := os.CopyFS(m.dir, os.DirFS(old)); err != nil && !errors.Is(err, os.ErrNotExist) {
+			_ = m.w.fail("copying the disk of %s: %v", m.name, err)
+		}
+	}
+	m.life.stop()
+	m.life = nil
+}
+
+// terminate sends SIGTERM, and kills a process that takes too long. It returns nil for exit status 0.
+func (m *machine) terminate() error {
+	l := m.life
+	l.stop()
+	select {
+	case <-l.done:
+		m.life = nil
+		return l.exit
+	case <-time.After(stopWithin):
+		m.crash()
+		return fmt.Errorf("killed after %v", stopWithin)
+	}
 }
 
 // halt asks the process to stop in good order, and waits.
@@ -136,7 +167,7 @@ func (m *machine) hold(held bool) {
 
 // wipe takes the disk of a machine that is off away.
 func (m *machine) wipe() error {
-	if n, err := registry.New(m.w.bucket.mem, clusterID).Node(context.Background(), m.name); err == nil {
+	if n, err := registry.New(m.w.bucket.view(), clusterID).Node(context.Background(), m.name); err == nil {
 		m.lost[n.Incarnation] = true // one that never registered is no voter
 	}
 	return os.RemoveAll(m.dir)
@@ -180,7 +211,7 @@ func host(address string) string { return address[:len(address)-len(peerPort)] }
 func (m *machine) runNode(ctx context.Context, p *party) error {
 	s := m.w.swarm
 	n, err := node.New(ctx, node.Options{
-		ClusterID: clusterID, NodeID: m.name, Version: "simulation", DataDir: m.dir, ValueCache: m.w.swarm.ValueCache, Store: m.w.bucket.of(p), Profile: s.API,
+		ClusterID: clusterID, NodeID: m.name, Version: "simulation", DataDir: p.dir, ValueCache: m.w.swarm.ValueCache, Store: m.w.bucket.of(p), Profile: s.API,
 		AdvertiseClient: []string{"https://" + m.name + ":2378"}, AdvertisePeer: []string{"https://" + m.name + peerPort},
 		Peers: dialer{p}, Quorum: s.Quorum, QuorumTimeout: s.QuorumTimeout, FlushAge: s.FlushAge, FlushBytes: s.FlushBytes, Window: primary.Window{Loss: s.Window}, CommitInterval: s.CommitInterval,
 		HeartbeatInterval: s.Heartbeat, CompactionInterval: s.Compaction, CompactionWindow: s.Compaction, ProgressInterval: s.Progress,

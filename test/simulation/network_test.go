@@ -34,9 +34,14 @@ type network struct {
 	open    map[*call]bool
 	changed chan struct{} // closed and replaced when what may pass changes
 	delay   delays
+
+	firewalled map[string]bool // by name: these call their peers, and their peers' calls get no answer
 }
 
 type link struct{ from, to string }
+
+// anyPeer at one end of a link stands for all other nodes, also those that start later.
+const anyPeer = "*"
 
 // delays of messages: mostly up to Usual, a share of Odd of them up to Most.
 type delays struct {
@@ -45,13 +50,15 @@ type delays struct {
 }
 
 func newNetwork(rng *rand.Rand, d delays) *network {
-	return &network{rng: rng, parties: map[string]*party{}, cut: map[link]bool{}, open: map[*call]bool{}, changed: make(chan struct{}), delay: d}
+	return &network{rng: rng, parties: map[string]*party{}, cut: map[link]bool{}, firewalled: map[string]bool{}, open: map[*call]bool{}, changed: make(chan struct{}), delay: d}
 }
 
 // party is one life of a process, or a client, as the network and the bucket know it.
 type party struct {
 	net      *network
 	name     string
+	client   bool
+	dir      string               // of a node's data
 	info     credentials.AuthInfo // proves who it is
 	services map[string]service
 	guard    *identity.Authorizer // of calls to guarded services
@@ -72,7 +79,7 @@ type service struct {
 func (n *network) join(name string, role identity.Role) *party {
 	u := &url.URL{Scheme: "netsy", Host: clusterID, Path: "/" + string(role) + "/" + name}
 	cert := &x509.Certificate{URIs: []*url.URL{u}}
-	p := &party{net: n, name: name, services: map[string]service{}, info: credentials.TLSInfo{State: tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{cert}}}}}
+	p := &party{net: n, name: name, client: role == identity.RoleClient, services: map[string]service{}, info: credentials.TLSInfo{State: tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{cert}}}}}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	n.change(func() { n.parties[name] = p })
 	return p
@@ -149,14 +156,21 @@ func (n *network) mend() {
 	})
 }
 
-// ways says whether messages get from one party to another, and back, and returns what
+// ways says whether messages of a call get from one of its parties to the other, and back, and returns what
 // is closed when that changes.
-func (n *network) ways(a, b *party) (forth, back bool, changed <-chan struct{}) {
+func (n *network) ways(k *call, a, b *party) (forth, back bool, changed <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	held := a.held || b.held
-	return !held && !n.cut[link{a.name, b.name}], !held && !n.cut[link{b.name, a.name}], n.changed
+	held := a.held || b.held || arePeers(a, b) && n.firewalled[k.server.name]
+	return !held && !n.isCut(a, b), !held && !n.isCut(b, a), n.changed
 }
+
+// isCut reports whether packets from a to b are dropped. mu is held.
+func (n *network) isCut(a, b *party) bool {
+	return n.cut[link{a.name, b.name}] || arePeers(a, b) && (n.cut[link{a.name, anyPeer}] || n.cut[link{anyPeer, b.name}])
+}
+
+func arePeers(a, b *party) bool { return a.name != b.name && !a.client && !b.client }
 
 // transit is the delay of one message.
 func (n *network) transit() time.Duration {

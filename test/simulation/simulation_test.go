@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -27,7 +28,7 @@ import (
 
 var (
 	seed     = flag.Uint64("seed", 1, "first seed")
-	seeds    = flag.Int("seeds", 40, "number of seeds; with -short, a tenth of it")
+	seeds    = flag.Int("seeds", 0, "number of seeds; 0: as the test says; with -short, a tenth of it")
 	same     = flag.Bool("same", false, "run the first seed -seeds times instead of the seeds after it")
 	budget   = flag.Duration("budget", 0, "instead of -seeds: go on until this much real time has passed")
 	duration = flag.Duration("duration", 30*time.Second, "virtual time of each world's part with faults")
@@ -48,12 +49,17 @@ func TestMain(m *testing.M) {
 
 // TestSwarm lives through one world after the other.
 func TestSwarm(t *testing.T) {
+	eachSeed(t, 40, func(t *testing.T, seed uint64) result { return simulate(t, chosen(t, seed), (*world).storm) })
+}
+
+// eachSeed runs a subtest for each seed that the flags name, by default for count seeds.
+func eachSeed(t *testing.T, count int, live func(*testing.T, uint64) result) {
 	began := time.Now()
 	var total struct {
 		worlds, ops, revisions int
 		lived                  time.Duration
 	}
-	count := *seeds
+	count = cmp.Or(*seeds, count)
 	if testing.Short() {
 		count = (count + 9) / 10
 	}
@@ -63,7 +69,7 @@ func TestSwarm(t *testing.T) {
 			s = *seed
 		}
 		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) {
-			r := simulate(t, chosen(t, s), (*world).storm)
+			r := live(t, s)
 			total.worlds, total.ops, total.lived, total.revisions = total.worlds+1, total.ops+len(r.evidence.Ops), total.lived+r.lived, total.revisions+int(r.evidence.End)
 		})
 		if t.Failed() && !*goOn {
@@ -145,7 +151,7 @@ func simulate(t *testing.T, s swarm, happens func(*world, context.Context)) (r r
 	}
 	if len(found) > 0 {
 		t.Errorf("logs: %s", logs.keep(t, s.Seed))
-		t.Errorf("again: %s", again(s.Seed))
+		t.Errorf("again: %s", again(t, s.Seed))
 	}
 	return r
 }
@@ -178,8 +184,9 @@ func (r result) String() string {
 }
 
 // again is the command that lives through a world again.
-func again(seed uint64) string {
-	c := fmt.Sprintf("go -C test test ./simulation -run TestSwarm -v -seed %d -seeds 1 -duration %v", seed, *duration)
+func again(t *testing.T, seed uint64) string {
+	test, _, _ := strings.Cut(t.Name(), "/seed=")
+	c := fmt.Sprintf("go -C test test ./simulation -run %s -v -seed %d -seeds 1 -duration %v -steps %d", test, seed, *duration, *steps)
 	for name, v := range map[string]string{"kinds": *kinds, "quorum": *quorum, "api": *api} {
 		if v != "" {
 			c += fmt.Sprintf(" -%s %q", name, v)
@@ -229,7 +236,7 @@ func (l *tail) Write(p []byte) (int, error) {
 
 // keep writes the logs to a file that stays.
 func (l *tail) keep(t *testing.T, seed uint64) string {
-	path := filepath.Join(os.TempDir(), fmt.Sprintf("netsy-simulation-%d.log", seed))
+	path := filepath.Join(os.TempDir(), fmt.Sprintf("netsy-simulation-%s-%d.log", filepath.Base(t.Name()), seed))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := os.WriteFile(path, l.buf.Bytes(), 0o600); err != nil {

@@ -18,6 +18,9 @@ type swarm struct {
 	Seed     uint64
 	Duration time.Duration // of the part with faults
 
+	Group     bool // machines run the one command, whose defaults replace the settings of nodes and electors below
+	Encrypted bool // with the key in bucket.keyFile
+
 	Nodes, Spare, Electors, Quorum int // Spare: nodes that may join later
 	Clients, Watchers, Keys        int
 	API                            etcdapi.Profile
@@ -104,6 +107,9 @@ func newRand(seed uint64, part string) *rand.Rand {
 }
 
 func (s swarm) String() string {
+	if s.Group {
+		return fmt.Sprintf("a scaling group, API %s, encrypted: %v, store %v (one write a second: %v, lax conditions: %v)", s.API, s.Encrypted, s.Store, s.OneWriteASecond, s.LaxConditions)
+	}
 	var kinds []string
 	for _, k := range s.Kinds {
 		kinds = append(kinds, string(k))

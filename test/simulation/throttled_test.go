@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"context"
-	"sync"
 	"testing"
 	"time"
 
@@ -31,8 +30,7 @@ func TestOneWriteASecond(t *testing.T) {
 			for i := range 6 {
 				sleep(ctx, time.Minute+time.Duration(i)*777*time.Millisecond)
 				p, began := w.primary(), time.Now()
-				var over sync.WaitGroup // what is left of a process in this program takes a while to end
-				over.Go(p.crash)
+				p.crash()
 				for _, m := range w.nodes {
 					if m != p {
 						c.writable(ctx, m.name)
@@ -42,7 +40,6 @@ func TestOneWriteASecond(t *testing.T) {
 				if d := time.Since(began); d > 4*time.Second {
 					_ = w.fail("a lost Primary was replaced after %v", d)
 				}
-				over.Wait()
 				for _, m := range w.machines() {
 					m.start()
 				}

@@ -121,7 +121,7 @@ func TestTraps(t *testing.T) {
 				last = x.client.do(x.ctx, check.Op{Client: x.client.name, Node: x.primary.name, Kind: check.Put, Key: key, Value: key, Lease: held.ID})
 			}
 			x.must(await(x.ctx, "the lease begins to end", func() bool { return x.a.state().GetCommittedRevision() > last.Rev }))
-			x.background.Go(x.primary.crash) // what is left of a process in this program takes seconds to end
+			x.primary.crash()
 			next := x.awaitSuccessor(x.primary)
 			x.client.ask(x.ctx, check.LeaseOp{Kind: check.Renew, ID: held.ID}, leaseClient{conn{x.client.party, next.name}})
 		},
@@ -155,9 +155,9 @@ func threeVoters() swarm {
 // awaitVoters waits until acks commit, and every node is a voter with the disk that it has now.
 func (w *world) awaitVoters(ctx context.Context) error {
 	return await(ctx, "every node is a voter", func() bool {
-		c, err := registry.New(w.bucket.mem, clusterID).Cluster(ctx)
+		c := w.cluster()
 		voters := c.Durability.Voters
-		return err == nil && c.Durability.Mode == registry.ModeQuorum && len(voters) == len(w.nodes) &&
+		return c.Durability.Mode == registry.ModeQuorum && len(voters) == len(w.present()) &&
 			!slices.ContainsFunc(voters, func(v registry.NodeRef) bool { return !w.intact(v) }) &&
 			sleep(ctx, time.Second) // until the Primary knows, too
 	})

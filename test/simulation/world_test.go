@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/history/verify/verifytest"
@@ -37,12 +39,13 @@ type world struct {
 	clients  []*client
 	watchers []*watcher
 	history  *check.History
+	lives    sync.WaitGroup // of machines, with what is left of killed processes
 
 	quiet atomic.Bool // faults are over: watchers stay, so that they can be waited for
 
 	state []check.Event // all keys at the end, by a linearizable read
 
-	mu     sync.Mutex
+	mu     sync.Mutex // also guards nodes, while a group adds to them
 	faults []string
 }
 
@@ -61,6 +64,12 @@ func newWorld(s swarm, dir string, log hclog.Logger) *world {
 	w.net = newNetwork(w.rng("network"), s.Network)
 	w.bucket = newBucket(w.rng("bucket"), s.Store, s.quirks()...)
 	w.bucket.setRates(s.Rates)
+	if s.Encrypted {
+		w.bucket.keyFile = filepath.Join(dir, "master.key")
+		if _, err := keyring.GenerateKeyFile(w.bucket.keyFile); err != nil {
+			_ = w.fail("%v", err)
+		}
+	}
 	for i := range s.Nodes + s.Spare {
 		m := w.newNode(fmt.Sprintf("node-%d", i+1))
 		m.member.Store(i < s.Nodes)
@@ -105,6 +114,12 @@ func (w *world) fail(format string, args ...any) error {
 	return err
 }
 
+func (w *world) failed() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.faults) > 0
+}
+
 // endedByItself: a process may end when it finds its object store away as it starts,
 // not for what it found there or on its disk, which nobody has damaged.
 func (w *world) endedByItself(name string, err error) {
@@ -120,6 +135,12 @@ func (w *world) machines() []*machine {
 // anyNode is the name of a member, mostly: of a node that has left, if that is drawn
 // three times.
 func (w *world) anyNode(rng *rand.Rand) string {
+	if w.swarm.Group { // its load balancer knows the members
+		if all := w.present(); len(all) > 0 {
+			return all[rng.IntN(len(all))].name
+		}
+		return "nobody"
+	}
 	m := w.nodes[rng.IntN(len(w.nodes))]
 	for i := 0; i < 3 && !m.member.Load(); i++ {
 		m = w.nodes[rng.IntN(len(w.nodes))]
@@ -137,22 +158,22 @@ func (w *world) intact(v registry.NodeRef) bool {
 	return false
 }
 
-// members counts the nodes that are to be up.
-func (w *world) members() (n int) {
-	for _, m := range w.nodes {
-		if m.member.Load() {
-			n++
-		}
-	}
-	return n
+// present returns the members: the nodes that are to be up.
+func (w *world) present() []*machine {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(w.nodes), func(m *machine) bool { return !m.member.Load() })
+}
+
+// cluster reads cluster.json. It returns the zero value if there is none.
+func (w *world) cluster() registry.Cluster {
+	c, _ := registry.New(w.bucket.view(), clusterID).Cluster(context.Background())
+	return c
 }
 
 // primary is the machine that cluster.json names.
 func (w *world) primary() *machine {
-	c, err := registry.New(w.bucket.mem, clusterID).Cluster(context.Background())
-	if err != nil {
-		return nil
-	}
+	c := w.cluster()
 	for _, m := range w.nodes {
 		if m.name == c.Primary.NodeID {
 			return m
@@ -230,10 +251,14 @@ func (w *world) recover(stop context.CancelFunc, users *sync.WaitGroup) (end int
 	published = map[string]int64{}
 	c := w.newClient(len(w.clients))
 	step := func(what string, f func(context.Context) error) {
-		ctx, cancel := context.WithTimeout(context.Background(), recoverWithin)
+		within := recoverWithin
+		if w.failed() { // each later step would probably wait in vain, too
+			within = 10 * time.Second
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), within)
 		defer cancel()
 		if err := f(ctx); err != nil {
-			_ = w.fail("%v after all faults had ended, %s: %v", recoverWithin, what, err)
+			_ = w.fail("%v after all faults had ended, %s: %v", within, what, err)
 		}
 	}
 	write := func(m *machine) {
@@ -323,7 +348,7 @@ func (w *world) logEnd() (record.Revision, error) {
 	if err != nil {
 		return 0, err
 	}
-	end, err := objectlog.New(w.bucket.mem, objectlog.Options{}).Read(context.Background(), from, func(objectlog.Chunk) error { return nil })
+	end, err := objectlog.New(w.bucket.view(), objectlog.Options{}).Read(context.Background(), from, func(objectlog.Chunk) error { return nil })
 	if errors.Is(err, objectlog.ErrGap) || errors.Is(err, objectlog.ErrSuperseded) {
 		return 0, nil // a compactor was at work meanwhile
 	}
@@ -333,8 +358,12 @@ func (w *world) logEnd() (record.Revision, error) {
 // collect stops everything and gathers the evidence.
 func (w *world) collect(end int64, published map[string]int64) result {
 	for _, m := range slices.Concat(w.janitors, w.electors, w.nodes) { // no election while nodes stop
+		if w.swarm.Group { // the electors stop only with their nodes
+			m.crash()
+		}
 		m.halt()
 	}
+	w.lives.Wait()
 	for _, p := range w.net.parties {
 		p.cancel()
 	}
@@ -344,11 +373,11 @@ func (w *world) collect(end int64, published map[string]int64) result {
 		_ = w.fail("the object log: %v", err)
 	}
 	var err error
-	if r.evidence.Chunks, err = w.bucket.archive.log(w.bucket.mem); err != nil {
+	if r.evidence.Chunks, err = w.bucket.archive.log(w.bucket.view()); err != nil {
 		_ = w.fail("the object log: %v", err)
 	}
 	w.checkSnapshots(r.evidence.Chunks)
-	for _, fault := range verifytest.Faults(w.bucket.mem) {
+	for _, fault := range verifytest.Faults(w.bucket.view()) {
 		_ = w.fail("%s", fault)
 	}
 	r.freed = len(w.bucket.archive.chunks)

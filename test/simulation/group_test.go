@@ -1,0 +1,302 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
+	"github.com/netsy-io/netsy/pkg/elector"
+	"github.com/netsy-io/netsy/test/internal/check"
+)
+
+// The times that a scaling group is promised.
+const (
+	apart      = 10 * time.Second  // between failures that cost no write
+	maxStall   = 5 * time.Second   // of writes, when a machine dies or stops
+	greyStall  = 20 * time.Second  // of writes, when a machine hangs or is cut off
+	startStall = 15 * time.Second  // until a new machine takes writes, or all do after an outage of the bucket
+	stopWithin = 120 * time.Second // that a supervisor gives a node after SIGTERM
+)
+
+// group is a scaling group of machines that run the one command. Each has a new name and an empty disk, and none comes
+// back. There is no operator. A probe writes through each machine, and reports a stall that no promise allows.
+type group struct {
+	*world
+	ctx    context.Context
+	rng    *rand.Rand
+	client *client
+	tasks  sync.WaitGroup // probes
+	stops  sync.WaitGroup // machines that have got SIGTERM
+
+	mu      sync.Mutex
+	ailing  map[*machine]ailment
+	excused time.Time // writes may stall until then
+}
+
+// ailment is a failure of a machine whose process goes on.
+type ailment string
+
+const (
+	frozenDisk ailment = "has a frozen disk"
+	slowDisk   ailment = "has a slow disk"
+	cutOff     ailment = "is cut off from its peers"
+	deaf       ailment = "gets no packet from its peers"
+	mute       ailment = "gets no packet to its peers"
+	firewalled ailment = "accepts no connection"
+)
+
+var ailments = []ailment{frozenDisk, slowDisk, cutOff, deaf, mute, firewalled}
+
+func (a ailment) ofNetwork() bool { return a != "" && a != frozenDisk && a != slowDisk }
+
+// groupSwarm is a world without machines, whose network and bucket are as quick as those within a cloud's region.
+func groupSwarm(seed uint64) swarm {
+	s := newSwarm(seed, 0)
+	return swarm{
+		Seed: seed, Group: true, API: s.API, OneWriteASecond: s.OneWriteASecond, LaxConditions: s.LaxConditions,
+		Clients: 2, Watchers: 1, Keys: s.Keys, Think: 500 * time.Millisecond, Ask: s.Ask,
+		Network: delays{Usual: 2 * time.Millisecond}, Store: delays{Usual: s.Store.Usual},
+	}
+}
+
+// asGroup makes a story of a group into what happens to a world. At its end the voters must be the machines that are left.
+func asGroup(story func(*group)) func(*world, context.Context) {
+	return func(w *world, ctx context.Context) {
+		ctx, cancel := context.WithCancel(ctx)
+		g := &group{world: w, ctx: ctx, rng: w.rng("group"), client: w.newClient(99), ailing: map[*machine]ailment{}}
+		defer g.tasks.Wait()
+		defer cancel()
+		story(g)
+		g.stops.Wait()
+		for _, m := range g.present() {
+			g.cure(m)
+		}
+		if len(g.present()) == 0 {
+			g.launch(1)
+		}
+		g.settle()
+	}
+}
+
+func (g *group) wait(d time.Duration) { sleep(g.ctx, d) }
+
+// settle waits until each machine has taken a write, and they are the voters.
+func (g *group) settle() {
+	for _, m := range g.present() {
+		g.write(m)
+	}
+	if len(g.present()) > 1 {
+		if err := g.awaitVoters(g.ctx); err != nil {
+			_ = g.fail("%v: %v", err, g.cluster().Durability)
+		}
+	}
+}
+
+// write makes an acknowledged write, and returns its revision.
+func (g *group) write(m *machine) int64 {
+	ctx, cancel := context.WithTimeout(g.ctx, time.Minute)
+	defer cancel()
+	rev, err := g.client.until(ctx, m.name, keyPrefix+"acknowledged")
+	if err != nil {
+		_ = g.fail("%v", err)
+	}
+	return rev
+}
+
+// launch adds n machines.
+func (g *group) launch(n int) {
+	for range n {
+		g.launchWith("")
+	}
+}
+
+// launchWith adds a machine that has an ailment from the start, unless that is empty.
+func (g *group) launchWith(a ailment) *machine {
+	m := g.newNode(fmt.Sprintf("machine-%d", len(g.nodes)+1))
+	m.run = m.runOneCommand
+	m.member.Store(true)
+	g.world.mu.Lock()
+	g.nodes = append(g.nodes, m)
+	g.world.mu.Unlock()
+	g.note("%s is launched", m.name)
+	g.setAilment(m, a)
+	m.start()
+	c := g.newClient(100 + len(g.nodes))
+	g.tasks.Go(func() { g.probe(c, m) })
+	return m
+}
+
+// kill is kill -9, and deletes the disk. The machine's connections are reset.
+func (g *group) kill(m *machine) {
+	g.note("%s is killed", m.name)
+	m.member.Store(false)
+	m.crash()
+	g.discard(m)
+}
+
+// unplug is kill, but no connection is reset: the machine falls silent.
+func (g *group) unplug(m *machine) {
+	g.net.sever(m.name, anyPeer, true)
+	g.net.sever(anyPeer, m.name, true)
+	g.kill(m)
+}
+
+// terminate sends SIGTERM, and doesn't wait. Each machine must end with status 0, and then its disk is deleted.
+func (g *group) terminate(machines ...*machine) {
+	for _, m := range machines {
+		g.note("%s gets SIGTERM", m.name)
+		m.member.Store(false)
+		g.stops.Go(func() {
+			if err := m.terminate(); err != nil {
+				_ = g.fail("%s did not end with status 0: %v", m.name, err)
+			}
+			g.note("%s has ended", m.name)
+			g.discard(m)
+		})
+	}
+}
+
+func (g *group) discard(m *machine) {
+	if err := m.wipe(); err != nil {
+		_ = g.fail("deleting the disk of %s: %v", m.name, err)
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	delete(g.ailing, m)
+}
+
+func (g *group) afflict(m *machine, a ailment) {
+	g.note("%s %s", m.name, a)
+	g.excuse(greyStall)
+	g.setAilment(m, a)
+}
+
+func (g *group) cure(m *machine) {
+	if g.ailment(m) != "" {
+		g.note("%s is well again", m.name)
+		g.setAilment(m, "")
+	}
+}
+
+func (g *group) setAilment(m *machine, a ailment) {
+	g.mu.Lock()
+	g.ailing[m] = a
+	g.mu.Unlock()
+	g.net.sever(m.name, anyPeer, a == cutOff || a == mute)
+	g.net.sever(anyPeer, m.name, a == cutOff || a == deaf)
+	g.net.change(func() { g.net.firewalled[m.name] = a == firewalled })
+	m.disk.setDelay(map[ailment]time.Duration{frozenDisk: frozen, slowDisk: g.upTo(1500 * time.Millisecond)}[a])
+}
+
+func (g *group) ailment(m *machine) ailment {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.ailing[m]
+}
+
+// outage takes the bucket away for d, and calls meanwhile at the start of that time.
+func (g *group) outage(o outage, d time.Duration, meanwhile func()) {
+	g.note("the bucket is away for %v (%d)", d, o)
+	end := time.Now().Add(d)
+	g.bucket.setOutage("", o)
+	meanwhile()
+	g.wait(time.Until(end))
+	g.bucket.setOutage("", outNone)
+	g.note("the bucket is back")
+}
+
+// excuse allows writes to stall for d from now.
+func (g *group) excuse(d time.Duration) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.excused = later(g.excused, time.Now().Add(d))
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+// probe writes through m every second, for as long as m is in the group.
+func (g *group) probe(c *client, m *machine) {
+	since := time.Now()
+	due := since.Add(startStall)
+	for g.ctx.Err() == nil && m.member.Load() {
+		stall, attempt := maxStall, 500*time.Millisecond
+		if g.anyAils(func(a ailment) bool { return a == slowDisk }) {
+			stall, attempt = greyStall, apart
+		}
+		due = later(due, later(since.Add(stall), g.excusedUntil(m)))
+		if time.Now().After(due) {
+			_ = g.fail("%s has taken no write for %v: %s", m.name, time.Since(since), m.readiness())
+			return
+		}
+		o := c.write(keyPrefix + m.name)
+		o.Client, o.Node = c.name, m.name
+		ctx, cancel := context.WithTimeout(g.ctx, attempt)
+		o = c.do(ctx, o)
+		cancel()
+		switch {
+		case o.Outcome == check.Done:
+			g.wait(time.Second)
+			since, due = time.Now(), time.Time{}
+		case o.Err != nil:
+			g.wait(200 * time.Millisecond)
+		}
+	}
+}
+
+// excusedUntil returns the time before which m need not take a write. A sound machine that reaches no other is excused,
+// too: between two sides of the same size, the side that leads goes on leading.
+func (g *group) excusedUntil(m *machine) time.Time {
+	if n := len(g.sound()); n == 0 || n == 1 && g.anyAils(ailment.ofNetwork) {
+		g.excuse(greyStall)
+	}
+	if g.ailment(m) != "" {
+		return time.Now().Add(greyStall)
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.excused
+}
+
+func (g *group) anyAils(is func(ailment) bool) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, a := range g.ailing {
+		if is(a) {
+			return true
+		}
+	}
+	return false
+}
+
+// sound returns the machines without an ailment.
+func (g *group) sound() []*machine {
+	return slices.DeleteFunc(g.present(), func(m *machine) bool { return g.ailment(m) != "" })
+}
+
+// replicas returns the machines other than the Primary.
+func (g *group) replicas() []*machine {
+	p := g.primary()
+	return slices.DeleteFunc(g.present(), func(m *machine) bool { return m == p })
+}
+
+// leader returns the machine whose elector holds the lock, or nil.
+func (g *group) leader() *machine {
+	holder, _, _ := leaderlock.ReadVersion(g.ctx, g.bucket.view(), elector.LockKey, clusterID)
+	for _, m := range g.nodes {
+		if holder.Address != "" && m.name == host(holder.Address) {
+			return m
+		}
+	}
+	return nil
+}
+
+func (g *group) upTo(d time.Duration) time.Duration { return time.Duration(g.rng.Int64N(int64(d))) }
