@@ -67,7 +67,7 @@ type Replication struct {
 // ChunkBuffer says when committed records go to the object log.
 type ChunkBuffer struct {
 	ThresholdSizeMB     int
-	ThresholdAgeMinutes int
+	ThresholdAgeMinutes int // 0: five seconds
 }
 
 // Durability says how often writes are committed, and what a node that is alone may lose.

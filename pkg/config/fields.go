@@ -47,8 +47,8 @@ var fields = []field{
 		"How long writes wait for other voters before they go to object storage instead."),
 	optional("replication.chunk_buffer.threshold_size_mb", func(c *Cluster) *int { return &c.Replication.ChunkBuffer.ThresholdSizeMB }, 4, integer(1, 64),
 		"Size in MB at which acknowledged writes go to object storage."),
-	optional("replication.chunk_buffer.threshold_age_minutes", func(c *Cluster) *int { return &c.Replication.ChunkBuffer.ThresholdAgeMinutes }, 1, integer(1, 60),
-		"Age in minutes at which acknowledged writes go to object storage."),
+	optional("replication.chunk_buffer.threshold_age_minutes", func(c *Cluster) *int { return &c.Replication.ChunkBuffer.ThresholdAgeMinutes }, 0, integer(0, 60),
+		"Age in minutes at which acknowledged writes go to object storage. 0: after 5 seconds."),
 
 	optional("durability.window", func(c *Cluster) *time.Duration { return &c.Durability.Window }, 0, duration(time.Second, 10*time.Minute, true),
 		"How much a node that is alone may lose with its disk: it acknowledges writes at once and uploads them within this time, which saves most requests. \"0\": nothing, each write is in object storage first."),

@@ -16,7 +16,7 @@ const design = `{
   "heartbeat_interval": "500ms",
   "elector": {"degradation_count": 2, "deregistration_timeout": "3m", "primary_prior_timeout": "2s"},
   "replication": {"quorum": -1, "degradation_count": 2, "quorum_timeout": "1s",
-                  "chunk_buffer": {"threshold_size_mb": 4, "threshold_age_minutes": 1}},
+                  "chunk_buffer": {"threshold_size_mb": 4, "threshold_age_minutes": 0}},
   "snapshot": {"threshold_records": 10000, "threshold_size_mb": 10000, "threshold_age_minutes": 0, "retention": "1h", "keep": 3,
                "restore_window": "24h", "keep_daily": 7},
   "compaction_interval": "5m",

@@ -54,6 +54,7 @@ type committer struct {
 
 func newCommitter(t *Term, log *objectlog.Writer, feed replicas, d registry.Durability) *committer {
 	at := log.Next() - 1
+	t.allLogged.Store(d.Mode == registry.ModeObjectStorage)
 	return &committer{
 		r: t, feed: feed, log: log,
 		ledger: ledger{
@@ -71,6 +72,7 @@ func newCommitter(t *Term, log *objectlog.Writer, feed replicas, d registry.Dura
 // revision) is assigned twice.
 func (c *committer) run(ctx context.Context) error {
 	defer c.timer.Stop()
+	c.collectAcks()
 	err := c.loop(ctx)
 	for _, b := range slices.Concat(c.unproven, c.inFlight) {
 		b.fail(lostTo(b, err))
@@ -100,6 +102,8 @@ func (c *committer) job(work func(context.Context) (apply func() error)) {
 }
 
 func (c *committer) loop(ctx context.Context) error {
+	rollCall := time.NewTicker(rollCallEvery)
+	defer rollCall.Stop()
 	for {
 		if err := c.advance(); err != nil {
 			return err
@@ -122,6 +126,7 @@ func (c *committer) loop(ctx context.Context) error {
 		case <-c.feed.Changed():
 			c.collectAcks()
 		case <-c.timer.C:
+		case <-rollCall.C:
 			c.collectAcks() // silence is news too
 		}
 	}
@@ -131,7 +136,7 @@ func (c *committer) loop(ctx context.Context) error {
 // object-storage path one batch is under way at a time, and the next gathers meanwhile. With
 // acks, batches follow one another as fast as the local disk takes them.
 func (c *committer) canTake() bool {
-	if len(c.unproven) >= maxUnproven {
+	if len(c.unproven) >= maxUnproven || c.mode == falling && c.swapWindow.isOpen(time.Now()) {
 		return false
 	}
 	if c.mode.flushesImmediately() {
@@ -303,15 +308,17 @@ func (c *committer) stored(recs []record.Record, err error) error {
 	return nil
 }
 
-// collectAcks takes in their acks.
+// collectAcks takes in the followers' acks, and notes which of them answer.
 func (c *committer) collectAcks() {
 	c.followers = c.feed.Followers()
+	c.attendance.observe(c.followers, c.recorded.Voters, c.ledger.assigned, time.Now())
+	clear(c.ledger.acks)
 	for _, f := range c.followers {
 		c.ledger.acks[f.Ref] = f.Receipt
 		switch {
-		case !f.Connected || !f.Healthy:
+		case !f.Connected || !f.Healthy || slices.Contains(c.attendance.silent, f.Ref):
 			delete(c.caught, f.Ref)
-		case f.Receipt >= c.ledger.logged:
+		case f.Receipt >= max(c.ledger.logged, c.overdue):
 			// For good, until it is late or gone: under load a follower is always a
 			// batch behind at some moments.
 			c.caught[f.Ref] = true

@@ -18,11 +18,15 @@ import (
 // with that choice. A swap is a compare-and-swap of that rule.
 type durability struct {
 	recorded  registry.Durability // the rule that cluster.json was last known to hold
-	known     bool                // cluster.json still holds recorded; false after a swap with an unknown outcome
+	known     bool                // cluster.json still holds recorded; false after a failed swap
 	mode      mode
 	pause     time.Time // no swap is tried before this time, except to finish a fallback
 	followers []Follower
 	caught    map[registry.NodeRef]bool // followers that have caught up with the object log; see collectAcks
+	overdue   record.Revision           // the last revision whose acks were late; a follower has caught up only once it has it
+
+	attendance attendance
+	swapWindow swapWindow
 
 	candidate registry.Durability // the rule that decide last wanted
 	since     time.Time           // when the wanted rule became candidate
@@ -33,7 +37,10 @@ type durability struct {
 }
 
 func newDurability(d registry.Durability) durability {
-	return durability{recorded: d, known: true, caught: map[registry.NodeRef]bool{}}
+	return durability{
+		recorded: d, known: true, caught: map[registry.NodeRef]bool{},
+		attendance: attendance{nodes: map[registry.NodeRef]*attendee{}},
+	}
 }
 
 // request is a message to the committer from another goroutine.
@@ -63,6 +70,9 @@ const settle = time.Second
 // swapRetry is the pause after a failed swap.
 const swapRetry = 500 * time.Millisecond
 
+// swapSpacing is the pause after a successful swap. Some stores take only one write a second to an object.
+const swapSpacing = time.Second
+
 // decide compares the rule in cluster.json with the wanted rule, and takes the next step towards the wanted rule.
 func (c *committer) decide(now time.Time) {
 	w := c.wanted()
@@ -70,25 +80,43 @@ func (c *committer) decide(now time.Time) {
 		c.candidate, c.since = w, now
 	}
 	if c.mode == byVoters {
-		if why := c.mustFallBack(w, now); why != "" {
+		switch why := c.mustFallBack(w, now); {
+		case why == votersChange && !c.swapWindow.isOpen(now):
+			c.probeBucket(now)
+		case why != "":
 			c.fallBack(why)
 		}
 	}
-	if now.Before(c.pause) && c.mode != falling { // a fallback to the object log ignores the pause
-		return
-	}
 	switch {
-	case c.mode == recording, c.mode == byVoters:
 	case c.mode == falling:
-		if c.ledger.mayLeaveQuorum() {
-			c.swap(registry.Durability{Mode: registry.ModeObjectStorage, Quorum: w.Quorum, Voters: w.Voters})
-		}
+		c.finishFallback(w, now)
+	case c.mode != byLog, now.Before(c.pause):
 	case w.Mode == registry.ModeQuorum:
 		if c.settled(w, now) {
 			c.swap(w)
 		}
-	case !c.known || c.recorded.Mode == registry.ModeQuorum || c.recorded.Local != nil || c.namesRemoved():
+	case !c.known || c.recorded.Mode == registry.ModeQuorum || c.recorded.Local != nil || c.namesGone():
 		c.swap(w)
+	}
+}
+
+// finishFallback sends the swap that ends a fallback, once every acknowledged write is in the object log. If the bucket
+// doesn't answer, and the voters do, it cancels the fallback instead. w is the wanted rule.
+func (c *committer) finishFallback(w registry.Durability, now time.Time) {
+	due, waiting := c.oldestAcksDue()
+	acksWork := w.Mode == registry.ModeQuorum && c.lossWindow() == 0 && !now.Before(c.pause) && (!waiting || now.Before(due))
+	switch {
+	case c.leaving != nil || c.swapWindow.isOpen(now):
+		if !acksWork || !c.settled(w, now) {
+			w = registry.Durability{Mode: registry.ModeObjectStorage, Quorum: w.Quorum, Voters: w.Voters}
+		}
+		if c.ledger.mayLeaveQuorum() {
+			c.swap(w)
+		}
+	case acksWork:
+		c.stay()
+	case len(c.unlogged) == 0: // otherwise the upload shows whether the bucket answers
+		c.probeBucket(now)
 	}
 }
 
@@ -130,7 +158,8 @@ func (w fallbackReason) reason() string {
 func (c *committer) ruleInputs() ruleInputs {
 	return ruleInputs{
 		self: c.r.cfg.Self, quorum: c.r.cfg.Quorum, voters: c.recorded.Voters, followers: c.followers, local: c.local(),
-		caught: c.caught, removed: c.removed,
+		caught: c.caught, removed: c.removed, counting: c.mode.counts(),
+		silent: c.attendance.silent, onProbation: c.attendance.onProbation, mostVoters: c.attendance.mostVoters,
 		leaving: c.leaving != nil && c.leaving.kind == leave, handingOver: c.leaving != nil && c.leaving.kind == handOver,
 		logOnly: c.logOnly(),
 	}
@@ -151,31 +180,38 @@ func (c *committer) mustFallBack(w registry.Durability, now time.Time) fallbackR
 	case w.Mode != registry.ModeQuorum:
 		c.pause = now.Add(2 * c.r.cfg.QuorumTimeout) // a flapping voter must not cause a swap each time
 		return tooFew
-	case !w.Equal(*c.ledger.rule):
-		if c.settled(w, now) {
-			return votersChange
-		}
 	}
 	if at, ok := c.acksDue(); ok && !now.Before(at) {
 		c.pause = now.Add(2 * c.r.cfg.QuorumTimeout) // a voter that was late will probably be late again
+		c.overdue = c.ledger.acknowledged + 1
 		clear(c.caught)
+		c.collectAcks()
 		return acksLate
+	}
+	if !w.Equal(*c.ledger.rule) && c.settled(w, now) && !now.Before(c.pause) {
+		return votersChange
 	}
 	return ""
 }
 
-// settled reports whether w may be recorded now: it adds no voter, or it has been wanted for long enough.
+// settled reports whether w may be recorded now. A rule that adds voters must have been wanted for long enough. So must
+// a return to mode quorum without some voters, which may be about to connect.
 func (c *committer) settled(w registry.Durability, now time.Time) bool {
 	adds := slices.ContainsFunc(w.Voters, func(v registry.NodeRef) bool { return !slices.Contains(c.recorded.Voters, v) })
-	return !adds || now.Sub(c.since) >= settle
+	return !adds && (c.mode.counts() || len(w.Voters) == len(c.recorded.Voters)) || now.Sub(c.since) >= settle
 }
 
-// acksDue returns the time at which the oldest batch in flight will have waited too long for acks. It returns false if
-// no batch depends on acks.
+// acksDue is oldestAcksDue, but returns false unless the batches depend on acks alone.
 func (c *committer) acksDue() (time.Time, bool) {
 	if c.mode != byVoters || c.lossWindow() > 0 {
 		return time.Time{}, false
 	}
+	return c.oldestAcksDue()
+}
+
+// oldestAcksDue returns the time at which the oldest batch in flight will have waited too long for acks. It returns
+// false if no batch with records is in flight.
+func (c *committer) oldestAcksDue() (time.Time, bool) {
 	for _, b := range c.inFlight {
 		if len(b.records) > 0 {
 			return b.taken.Add(c.r.cfg.QuorumTimeout), true
@@ -206,9 +242,10 @@ func (c *committer) stay() {
 	}
 }
 
-// namesRemoved reports whether cluster.json still lists a voter that is to be removed.
-func (c *committer) namesRemoved() bool {
-	return slices.ContainsFunc(c.recorded.Voters, func(v registry.NodeRef) bool { return slices.Contains(c.removed, v) })
+// namesGone reports whether cluster.json still lists another node that is to be a voter no longer.
+func (c *committer) namesGone() bool {
+	s := c.ruleInputs()
+	return slices.ContainsFunc(c.recorded.Voters, func(v registry.NodeRef) bool { return v != s.self && s.dismissed(v) })
 }
 
 // swap starts a job that records d in cluster.json. From now on acks neither commit writes nor prove the term, until a
@@ -217,6 +254,10 @@ func (c *committer) swap(d registry.Durability) {
 	c.mode = c.mode.after(swap)
 	c.ledger.ignoreAcks()
 	c.r.rule.Store(nil)
+	c.swapWindow.until, c.swapWindow.retry = time.Time{}, time.Time{}
+	if d.Mode == registry.ModeQuorum {
+		c.r.allLogged.Store(false)
+	}
 	c.job(func(ctx context.Context) func() error {
 		err := c.r.cfg.ClusterRecord.SetDurability(ctx, d)
 		return func() error { return c.swapped(d, err) }
@@ -235,12 +276,17 @@ func (c *committer) swapped(d registry.Durability, err error) error {
 	case errors.Is(err, ErrDeposed):
 		return err
 	case err != nil:
-		c.known = c.known && !errors.Is(err, registry.ErrUnknownOutcome)
+		c.known = false // even a plain error may follow an attempt that took effect
 		c.pause = now.Add(swapRetry)
 		c.r.cfg.Logger.Warn("the durability rule could not be recorded, trying again", "event", logevent.DurabilityRetry, "mode", d.Mode, "error", err)
 		return nil
 	}
+	c.noteDrops(d, now)
 	c.recorded, c.known = d, true
+	c.r.allLogged.Store(d.Mode == registry.ModeObjectStorage)
+	if next := now.Add(swapSpacing); next.After(c.pause) {
+		c.pause = next
+	}
 	c.r.cfg.Logger.Info("durability rule recorded", "event", logevent.Durability, "mode", d.Shown(), "quorum", d.Quorum, "voters", refStrings(d.Voters))
 	if l := d.Alone(); l != nil {
 		c.r.cfg.Logger.Warn("this node acknowledges writes from its own disk; if that is lost, so is what was acknowledged within the loss window",
@@ -256,6 +302,16 @@ func (c *committer) swapped(d registry.Durability, err error) error {
 	c.r.cfg.Metrics.voters.Set(float64(votersOf(d)))
 	c.answerRemovals()
 	return nil
+}
+
+// noteDrops counts it against each voter that the new rule d leaves out, unless its removal was asked for.
+func (c *committer) noteDrops(d registry.Durability, now time.Time) {
+	for _, v := range c.recorded.Voters {
+		if !votes(d, v) && !slices.Contains(c.removed, v) {
+			c.attendance.dropped(v, now)
+		}
+	}
+	c.collectAcks()
 }
 
 // request handles a request from another goroutine.
@@ -286,17 +342,18 @@ func (c *committer) request(q request) {
 
 // answerRemovals answers the removeVoter requests whose voter cluster.json no longer lists.
 func (c *committer) answerRemovals() {
+	if !c.known || c.mode == recording { // a swap may yet make the node a voter
+		return
+	}
 	c.asked = slices.DeleteFunc(c.asked, func(q request) bool {
-		if !c.known || slices.Contains(c.recorded.Voters, q.remove) {
+		if slices.Contains(c.recorded.Voters, q.remove) {
 			return false
 		}
 		q.done <- nil
 		return true
 	})
 	// Forget the completed removals, so that a node that comes back may become a voter again.
-	if c.known {
-		c.removed = slices.DeleteFunc(c.removed, func(v registry.NodeRef) bool { return !slices.Contains(c.recorded.Voters, v) })
-	}
+	c.removed = slices.DeleteFunc(c.removed, func(v registry.NodeRef) bool { return !slices.Contains(c.recorded.Voters, v) })
 }
 
 // failRequests answers the requests that are still waiting when the term ends with err.
@@ -334,7 +391,7 @@ func (c *committer) nextDue(now time.Time) time.Time {
 			due = at
 		}
 	}
-	for _, at := range []time.Time{c.pause, c.since.Add(settle), c.own.retry} {
+	for _, at := range []time.Time{c.pause, c.since.Add(settle), c.own.retry, c.swapWindow.until, c.swapWindow.retry} {
 		if at.After(now) && at.Before(due) {
 			due = at
 		}

@@ -21,21 +21,29 @@ type ruleInputs struct {
 	leaving   bool               // the Primary itself steps down for good
 
 	handingOver bool // the Primary steps down, and stays a voter
-	logOnly     bool // the cluster is moving to another bucket
+	logOnly     bool // see Config.LogOnly
+
+	silent, onProbation []registry.NodeRef // see attendance
+	mostVoters          int                // see attendance
+	counting            bool               // acks commit writes now
 }
 
-// wanted is the rule that cluster.json should say: who votes, and whether acks
-// may acknowledge. A voter stays one, even if it isn't heard, until its removal is asked
-// for; another incarnation of its node replaces it, since its disk is gone. A follower
-// becomes one once it has caught up.
+// wanted returns the rule that cluster.json should have: who votes, and whether acks commit writes. The voters are the
+// nodes that answer. A follower becomes a voter once it has caught up. A voter that doesn't answer keeps its vote for a
+// moment, but only while the other voters can commit without it.
 //
 // All of this is safe in any combination, because the rule changes only while
 // acks commit nothing and everything acknowledged is in the object log.
 func (s *ruleInputs) wanted() registry.Durability {
 	d := registry.Durability{Mode: registry.ModeObjectStorage, Quorum: s.quorum, Voters: s.nextVoters()}
+	if !s.counting || !s.canCommit(d) {
+		d.Voters = slices.DeleteFunc(d.Voters, func(v registry.NodeRef) bool {
+			return v != s.self && !slices.ContainsFunc(s.followers, func(f Follower) bool { return f.Ref == v && s.sound(f) })
+		})
+	}
 	switch {
 	case s.leaving || s.handingOver || s.logOnly:
-	case s.canCommit(d):
+	case s.canCommit(d) && 2*len(d.Voters) >= s.mostVoters:
 		d.Mode = registry.ModeQuorum
 	case s.local != nil && slices.Equal(d.Voters, []registry.NodeRef{s.self}):
 		d.Mode, d.Quorum, d.Local = registry.ModeQuorum, 0, s.local
@@ -55,7 +63,7 @@ func (s *ruleInputs) nextVoters() []registry.NodeRef {
 		joining = append(joining, s.self)
 	}
 	for _, f := range s.followers {
-		if s.sound(f) && !slices.Contains(voters, f.Ref) && !slices.Contains(s.removed, f.Ref) {
+		if s.sound(f) && !slices.Contains(voters, f.Ref) && !s.dismissed(f.Ref) && !slices.Contains(s.onProbation, f.Ref) {
 			joining = append(joining, f.Ref)
 		}
 	}
@@ -63,12 +71,17 @@ func (s *ruleInputs) nextVoters() []registry.NodeRef {
 	return append(voters, joining...)
 }
 
-// gone: v is to be a voter no longer.
+// dismissed reports whether the node is silent, or its removal was asked for.
+func (s *ruleInputs) dismissed(v registry.NodeRef) bool {
+	return slices.Contains(s.removed, v) || slices.Contains(s.silent, v)
+}
+
+// gone reports whether v is to be a voter no longer. Another incarnation of its node shows that its disk is lost.
 func (s *ruleInputs) gone(v registry.NodeRef) bool {
 	if v.NodeID == s.self.NodeID {
 		return s.leaving || v != s.self
 	}
-	return slices.Contains(s.removed, v) ||
+	return s.dismissed(v) ||
 		slices.ContainsFunc(s.followers, func(f Follower) bool { return f.Connected && f.Ref.NodeID == v.NodeID && f.Ref != v })
 }
 

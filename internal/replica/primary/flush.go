@@ -38,7 +38,12 @@ func (c *committer) logNext(now time.Time) {
 		if err == nil {
 			info, err = c.log.Append(ctx, all)
 		}
-		return func() error { return c.logged(n, bytes, info, err) }
+		return func() error {
+			if c.mode == falling && err == nil {
+				c.swapWindow.open(now)
+			}
+			return c.logged(n, bytes, info, err)
+		}
 	})
 }
 

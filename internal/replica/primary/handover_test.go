@@ -96,7 +96,6 @@ func TestHandOverToOneBehind(t *testing.T) {
 		if err := handOverWithin(t, m, a.ref.NodeID, time.Second); err != nil {
 			t.Fatal(err)
 		}
-		w.checkBridges()
 	})
 }
 

@@ -40,8 +40,8 @@ func (l *ledger) countAcks(d registry.Durability) { l.rule = &d }
 // the request is sent, it may take effect at any time, even if a later read still shows the old rule.
 func (l *ledger) ignoreAcks() { l.rule = nil }
 
-// mayLeaveQuorum reports whether every acknowledged write is in the object log. Only then may the Primary record mode
-// object-storage.
+// mayLeaveQuorum reports whether every acknowledged write is in the object log. Only then may the Primary replace a rule
+// under which acks have counted.
 func (l *ledger) mayLeaveQuorum() bool { return l.acknowledged <= l.logged }
 
 // commit returns the newest committed revision, and remembers it. The result never exceeds the Primary's own durable

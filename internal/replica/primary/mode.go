@@ -15,7 +15,7 @@ const (
 	byLog     mode = iota // a write is committed once it is in the object log
 	recording             // the same, and a change of cluster.json is under way
 	byVoters              // a write is committed once enough voters have it; the object log gets it later
-	falling               // the same, but everything goes to the object log at once, so that byLog can follow
+	falling               // the same, but everything goes to the object log at once, so that a swap can follow
 )
 
 // counts reports whether acknowledgements of voters commit.
@@ -31,7 +31,7 @@ const (
 	swap           event = iota // a change of cluster.json is about to be sent
 	quorumRecorded              // it is there, and says that voters commit
 	swapEnded                   // it says otherwise, or its outcome is not known
-	fellBack                    // voters can't go on committing
+	fellBack                    // voters can't go on committing, or are to change
 	stayed                      // the reason for that is gone, before cluster.json was changed
 )
 

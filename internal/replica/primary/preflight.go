@@ -68,6 +68,18 @@ func (p *preflight) run(ctx context.Context) (*objectlog.Writer, error) {
 	}
 }
 
+// Upload is the first half of a preflight, for a voter that stops. It appends the local records that the object log
+// lacks, and begins no term. No other node may write chunks in cfg.Epoch.
+func Upload(ctx context.Context, cfg Config) error {
+	cfg.complete()
+	p := preflight{cfg: cfg, log: cfg.Logger}
+	end, err := p.catchUp(ctx)
+	if err != nil {
+		return err
+	}
+	return p.upload(ctx, cfg.Log.NewWriter(cfg.Epoch, cfg.Self.NodeID, end.Last.Revision+1), cfg.Store.Tail().Revision)
+}
+
 // catchUp brings the local copy to the end of the object log, and returns that end. Where the two differ, the log wins.
 func (p *preflight) catchUp(ctx context.Context) (objectlog.End, error) {
 	end, err := catchup.CatchUp(ctx, catchup.Config{

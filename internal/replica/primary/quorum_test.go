@@ -220,7 +220,6 @@ func TestLateAcksFallBackToTheLog(t *testing.T) {
 		a.mute(false)
 		b.mute(false)
 		w.awaitMode(registry.ModeQuorum)
-		w.checkBridges()
 	})
 }
 
@@ -445,7 +444,8 @@ func TestTooMuchThatIsNotLoggedIsRefused(t *testing.T) {
 	})
 }
 
-func TestVotersChangeOverTheBridge(t *testing.T) {
+// desk.SetDurability checks that every acknowledged write is in the object log at each change.
+func TestVotersChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, a, b := inQuorum(t)
 		m.mustCreate("k1", "v")
@@ -474,7 +474,6 @@ func TestVotersChangeOverTheBridge(t *testing.T) {
 		}
 		w.awaitMode(registry.ModeQuorum)
 		m.mustCreate("k3", "v")
-		w.checkBridges()
 	})
 }
 
@@ -527,21 +526,6 @@ func (w *world) set(f func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	f()
-}
-
-// checkBridges: voters change only while no rule with acks is in force, and then
-// everything acknowledged was in the log.
-func (w *world) checkBridges() {
-	w.t.Helper()
-	for i := 1; i < len(w.history); i++ {
-		old, now := w.history[i-1], w.history[i]
-		if old.Mode == registry.ModeQuorum && now.Mode == registry.ModeQuorum && !slices.Equal(old.Voters, now.Voters) {
-			w.t.Errorf("voters changed without the bridge: %+v, then %+v", old, now)
-		}
-	}
-	if len(w.history) < 3 {
-		w.t.Errorf("only %d rules were recorded: %+v", len(w.history), w.history)
-	}
 }
 
 // A term ends, and everybody is answered, however many batches without a write wait for

@@ -96,7 +96,8 @@ type Config struct {
 	SlotTimeout time.Duration
 	// Alone says whether no other node could take over; then the term goes on. nil: never.
 	Alone func() bool
-	// LogOnly reports whether every write is to be committed through the object log, as before a move. nil: never.
+	// LogOnly reports whether every write is to be committed through the object log: before a move, and while the
+	// local disk is stalled. nil: never.
 	LogOnly func() bool
 
 	// Followers are expected to be heard every HeartbeatInterval, and count as
@@ -121,7 +122,7 @@ const (
 	defaultQuorumTimeout     = time.Second
 	defaultSlotTimeout       = 10 * time.Second // as long as clients wait
 	defaultFlushBytes        = 4 << 20
-	defaultFlushAge          = time.Minute
+	defaultFlushAge          = 5 * time.Second
 	defaultHeartbeatInterval = time.Second
 	defaultDegradationCount  = 2
 	// defaultMaxUnlogged is some minutes' worth of a busy cluster's writes, and small
@@ -172,6 +173,7 @@ type Term struct {
 	unstored         atomic.Int64 // bytes of the records that have a revision and are not on the disk yet
 	tenants          quota.Tenants
 	flushImmediately atomic.Bool                         // everything goes to the object log at once
+	allLogged        atomic.Bool                         // see AllLogged
 	rule             atomic.Pointer[registry.Durability] // under which acks prove the term; nil while they don't
 	compacting       chan struct{}                       // of capacity 1: full while a compaction is at work
 	handing          chan struct{}                       // of capacity 1: full while Drain or HandOver is at work
@@ -362,6 +364,13 @@ func (t *Term) Full() bool { return t.full.Load() }
 // FlushesImmediately reports whether writes are acknowledged by the object log alone, or must be brought there
 // because too few voters acknowledge, or because the loss window has passed.
 func (t *Term) FlushesImmediately() bool { return t.flushImmediately.Load() }
+
+// Busy reports whether records are waiting for the local disk.
+func (t *Term) Busy() bool { return t.unstored.Load() > 0 }
+
+// AllLogged reports whether cluster.json is known to say mode object-storage, so that neither a write nor an election
+// depends on any disk. After the term it reports how the term ended.
+func (t *Term) AllLogged() bool { return t.allLogged.Load() }
 
 // Over is closed when the term has ended and nothing of it runs any more.
 func (t *Term) Over() <-chan struct{} { return t.over }

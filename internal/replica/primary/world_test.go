@@ -169,7 +169,7 @@ func (d desk) SetDurability(ctx context.Context, to registry.Durability) error {
 		}
 	}
 	acknowledged := d.m.st.Snapshot().Revision() // before the log is read: what the log commits meanwhile is acknowledged, too
-	if log := w.logged(); to.Mode == registry.ModeObjectStorage && log[len(log)-1].Revision < acknowledged {
+	if log := w.logged(); log[len(log)-1].Revision < acknowledged {
 		w.t.Errorf("mode %s is recorded with the log at revision %d, acknowledged is %d", to.Mode, log[len(log)-1].Revision, acknowledged)
 	}
 	w.mu.Lock()

@@ -34,6 +34,9 @@ const (
 	// minSilence is how long, at least, a follower may say nothing before its stream is
 	// ended: an fsync on a busy disk can take seconds.
 	minSilence = 10 * time.Second
+
+	// rememberLeft is how long the feed keeps the acks of a follower that has left. A term may outlive many machines.
+	rememberLeft = time.Minute
 )
 
 // FeedConfig is what a Feed needs. Logger, Metrics, HigherEpoch and QuotaUse may be absent.
@@ -101,11 +104,11 @@ type Feed struct {
 	waiters    map[chan struct{}]struct{}
 }
 
-// replicaCopy is what is known of one node's copy: for as long as the feed lives, and
-// the node has the same incarnation.
+// replicaCopy is what is known of one node's copy, in one incarnation of the node.
 type replicaCopy struct {
 	ref       registry.NodeRef
-	stream    *stream // the newest one; nil when it has left
+	stream    *stream   // the newest one; nil when it has left
+	left      time.Time // when its last stream ended
 	ack       record.Revision
 	round     uint64 // the newest round it answered
 	published record.Revision
@@ -238,7 +241,7 @@ func notify(c chan struct{}) {
 	}
 }
 
-// Followers lists what is known of every replica that has followed this term, by id.
+// Followers lists what is known of the replicas that follow this term or have left lately, by id.
 func (f *Feed) Followers() []Follower {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"time"
 
@@ -96,7 +97,7 @@ func (f *Feed) leave(s *stream) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if c := f.copies[s.state.ref.NodeID]; c != nil && c.stream == s {
-		c.stream = nil
+		c.stream, c.left = nil, time.Now()
 		f.countLocked()
 		notify(f.changed)
 		f.tellWaitersLocked()
@@ -216,6 +217,7 @@ func (f *Feed) enter(s *stream, ref registry.NodeRef) error {
 		f.copies[ref.NodeID] = c
 	}
 	c.stream = s
+	maps.DeleteFunc(f.copies, func(_ string, c *replicaCopy) bool { return c.stream == nil && time.Since(c.left) > rememberLeft })
 	f.cfg.Metrics.streamsServed.Inc()
 	f.countLocked()
 	notify(f.changed)

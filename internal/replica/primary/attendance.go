@@ -1,0 +1,121 @@
+package primary
+
+import (
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+const (
+	// silenceLimit is how long a voter may be unheard, or store nothing of what it was sent, before the Primary drops it.
+	// It outlasts a reconnection or a slow fsync, and leaves time for the swap before the next machine fails.
+	silenceLimit = 3 * time.Second
+	// rollCallEvery is how often the Primary looks for silent voters while no ack arrives.
+	rollCallEvery = 500 * time.Millisecond
+
+	// A node that was dropped a second time must answer for firstProbation before it votes again. Each further drop
+	// doubles that time, up to longestProbation.
+	firstProbation   = 2 * time.Second
+	longestProbation = time.Minute
+	// forgetAfter is how long a drop counts against a node.
+	forgetAfter = 3 * longestProbation
+
+	// minorityWait is how long a Primary that has lost most of its voters stays in mode object-storage. They may be the
+	// larger side of a partition, which can elect a Primary only in that mode.
+	minorityWait = 30 * time.Second
+)
+
+// attendance tracks which nodes answer the Primary. It decides only who should vote, so safety does not depend on it.
+// It reads no clock.
+type attendance struct {
+	nodes map[registry.NodeRef]*attendee
+
+	// The results of the last call of observe.
+	silent       []registry.NodeRef // nodes that have not answered for silenceLimit
+	onProbation  []registry.NodeRef // nodes that may not become voters yet
+	mostVoters   int                // the largest number of voters within minorityWait
+	mostVotersAt time.Time
+}
+
+type attendee struct {
+	receipt    record.Revision // the node's last ack
+	quietSince time.Time       // since when the node is unheard, or owes an ack; zero if it is neither
+	heardSince time.Time       // since when the node is heard and not silent; zero if it isn't
+	drops      int
+	droppedAt  time.Time
+}
+
+// observe updates the attendance of the followers, and of the voters that have never followed this term. sent is the
+// last revision that followers were sent.
+func (a *attendance) observe(followers []Follower, voters []registry.NodeRef, sent record.Revision, now time.Time) {
+	for _, f := range followers {
+		a.expect(f.Ref)
+	}
+	for _, v := range voters {
+		a.expect(v)
+	}
+	if len(voters) >= a.mostVoters || now.Sub(a.mostVotersAt) >= minorityWait {
+		a.mostVoters, a.mostVotersAt = len(voters), now
+	}
+	a.silent, a.onProbation = a.silent[:0], a.onProbation[:0]
+	for ref, n := range a.nodes {
+		if now.Sub(n.droppedAt) >= forgetAfter {
+			n.drops = 0
+		}
+		var f Follower
+		if i := slices.IndexFunc(followers, func(f Follower) bool { return f.Ref == ref }); i >= 0 {
+			f = followers[i]
+		} else if n.drops == 0 && !slices.Contains(voters, ref) {
+			delete(a.nodes, ref)
+			continue
+		}
+		if n.observe(f, sent, now) {
+			a.silent = append(a.silent, ref)
+		}
+		if n.heardSince.IsZero() || now.Sub(n.heardSince) < probation(n.drops) {
+			a.onProbation = append(a.onProbation, ref)
+		}
+	}
+}
+
+func (a *attendance) expect(ref registry.NodeRef) {
+	if a.nodes[ref] == nil {
+		a.nodes[ref] = &attendee{}
+	}
+}
+
+// observe takes in the node's state, and reports whether the node is silent.
+func (n *attendee) observe(f Follower, sent record.Revision, now time.Time) (silent bool) {
+	switch {
+	case f.Healthy && (f.Receipt >= sent || f.Receipt > n.receipt):
+		n.quietSince = time.Time{}
+	case n.quietSince.IsZero():
+		n.quietSince = now
+	}
+	n.receipt = f.Receipt
+	silent = !n.quietSince.IsZero() && now.Sub(n.quietSince) >= silenceLimit
+	switch {
+	case !f.Healthy || silent:
+		n.heardSince = time.Time{}
+	case n.heardSince.IsZero():
+		n.heardSince = now
+	}
+	return silent
+}
+
+// dropped counts a lost vote against a node, unless the node has had no chance to follow this term.
+func (a *attendance) dropped(ref registry.NodeRef, now time.Time) {
+	if n := a.nodes[ref]; n != nil && n.receipt > 0 {
+		n.drops, n.droppedAt, n.heardSince = n.drops+1, now, time.Time{}
+	}
+}
+
+// probation returns how long a node must answer before it votes again. A single drop costs nothing: that is a restart.
+func probation(drops int) time.Duration {
+	if drops < 2 {
+		return 0
+	}
+	return min(firstProbation<<min(drops-2, 10), longestProbation)
+}

@@ -1,0 +1,171 @@
+package primary
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/quorum"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/fault"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+func TestSilence(t *testing.T) {
+	const sent = 100
+	for name, c := range map[string]struct {
+		state  func(second int) Follower
+		silent bool
+	}{
+		"has everything":     {func(int) Follower { return Follower{Healthy: true, Receipt: sent} }, false},
+		"behind, and moves":  {func(s int) Follower { return Follower{Healthy: true, Receipt: record.Revision(1 + s/2)} }, false},
+		"heard now and then": {func(s int) Follower { return Follower{Healthy: s%3 == 0, Receipt: sent} }, false},
+		"behind, and stuck":  {func(int) Follower { return Follower{Healthy: true, Receipt: 1} }, true},
+		"unheard":            {func(s int) Follower { return Follower{Healthy: s == 0, Receipt: sent} }, true},
+	} {
+		var n attendee
+		for s := range 10 {
+			if got, want := n.observe(c.state(s), sent, time.Unix(int64(s), 0)), c.silent && s >= 4; got != want {
+				t.Errorf("%s: silent is %t after %d s", name, got, s)
+			}
+		}
+	}
+}
+
+func TestProbation(t *testing.T) {
+	for drops, want := range map[int]time.Duration{0: 0, 1: 0, 2: 2 * time.Second, 3: 4 * time.Second, 7: time.Minute, 1000: time.Minute} {
+		if got := probation(drops); got != want {
+			t.Errorf("after %d drops: %v, want %v", drops, got, want)
+		}
+	}
+}
+
+// wantRule fails unless cluster.json has the mode, and the Primary and the others as its voters.
+func (m *machine) wantRule(mode registry.Mode, others ...*puppet) {
+	m.w.t.Helper()
+	want := []registry.NodeRef{m.term.cfg.Self}
+	for _, p := range others {
+		want = append(want, p.ref)
+	}
+	if d := m.w.rule(); d.Mode != mode || len(d.Voters) != len(want) || len(quorum.Missing(d, want)) > 0 {
+		m.w.t.Fatalf("the rule is %+v, want mode %s with %v", d, mode, want)
+	}
+}
+
+// keepWriting writes until the test ends, and fails if a write takes longer than limit.
+func (m *machine) keepWriting(pause, limit time.Duration) {
+	t := m.w.t
+	var writer sync.WaitGroup
+	t.Cleanup(writer.Wait)
+	writer.Go(func() {
+		for i := 0; t.Context().Err() == nil; i++ {
+			ctx, cancel := context.WithTimeout(context.Background(), limit)
+			_, err := create(ctx, m.term, fmt.Sprint("k", i), "v")
+			if cancel(); err != nil {
+				t.Errorf("write %d: %v", i, err)
+				return
+			}
+			time.Sleep(pause)
+		}
+	})
+}
+
+func TestVotersAreTheNodesThatAnswer(t *testing.T) {
+	for _, busy := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			_, m, a, b := inQuorum(t)
+			m.net.Inject(fault.Hook(func(*fault.Request) { time.Sleep(200 * time.Millisecond) })) // acks are always ahead of the object log
+			if busy {
+				m.keepWriting(50*time.Millisecond, 2*time.Second)
+			}
+			b.gone()
+			time.Sleep(2 * time.Second)
+			m.wantRule(registry.ModeQuorum, a, b)
+			time.Sleep(3 * time.Second)
+			m.wantRule(registry.ModeQuorum, a)
+			a.mute(true)
+			time.Sleep(5 * time.Second)
+			m.wantRule(registry.ModeObjectStorage)
+		})
+	}
+}
+
+func TestLosingReplicaAndBucketStopsNoWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, m, a, b := inQuorum(t)
+		b.gone()
+		m.net.Inject(fault.Fail(objectstore.ErrUnavailable))
+		w.set(func() { w.onSwap = func(registry.Durability) error { return registry.ErrUnknownOutcome } })
+		time.Sleep(10 * time.Second) // idle: nothing waits for the object log, so only the probe holds the swap back
+		m.keepWriting(time.Second, time.Millisecond)
+		time.Sleep(30 * time.Second)
+		m.wantRule(registry.ModeQuorum, a, b)
+		w.set(func() { w.onSwap = nil })
+		m.net.Heal()
+		time.Sleep(6 * time.Second)
+		m.wantRule(registry.ModeQuorum, a)
+	})
+}
+
+func TestFlappingCausesFewSwaps(t *testing.T) {
+	for _, others := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			w, m, a, b := inQuorum(t)
+			if !others {
+				a.gone()
+			}
+			for range 60 { // ten minutes
+				b.gone()
+				time.Sleep(5 * time.Second)
+				b = m.follow(b.ref)
+				time.Sleep(5 * time.Second)
+			}
+			w.set(func() {
+				if len(w.history) > 24 {
+					t.Errorf("%d swaps for 60 flaps", len(w.history))
+				}
+			})
+			time.Sleep(longestProbation)
+			if !votes(w.rule(), b.ref) {
+				t.Error("the node has stopped flapping, and has no vote")
+			}
+		})
+	}
+}
+
+// The three nodes on the other side of a partition can elect a Primary only in mode object-storage.
+func TestMinorityWaitsBeforeItBecomesAQuorum(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, m, a, b := inQuorum(t)
+		cut := []*puppet{b, m.follow(ref(3)), m.follow(ref(4))}
+		time.Sleep(3 * time.Second)
+		for _, p := range cut {
+			p.mute(true)
+		}
+		time.Sleep(25 * time.Second)
+		m.wantRule(registry.ModeObjectStorage, a)
+		time.Sleep(15 * time.Second)
+		m.wantRule(registry.ModeQuorum, a)
+	})
+}
+
+func TestPastMachinesAreForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, m, _, b := inQuorum(t)
+		a := attendance{nodes: map[registry.NodeRef]*attendee{}}
+		for i := range 50 {
+			b.gone()
+			a.dropped(b.ref, time.Now())
+			b = m.follow(ref(3 + i))
+			time.Sleep(10 * time.Second)
+			a.observe(m.term.Feed().Followers(), nil, 1, time.Now())
+		}
+		if n := len(m.term.Feed().Followers()); n > 10 || len(a.nodes) > 22 {
+			t.Errorf("the feed knows %d nodes, and the attendance %d", n, len(a.nodes))
+		}
+	})
+}

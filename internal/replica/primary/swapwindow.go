@@ -1,0 +1,58 @@
+package primary
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// swapWindow is the short time after the bucket has accepted a write. Only then does the Primary give up a rule under
+// which acks commit. Acks stop counting when a swap is sent, so a swap into an outage of the bucket would stop writes
+// that the voters could have committed.
+//
+// While the window is open, a Primary that falls back takes no new batch. Otherwise steady acks would stay ahead of the
+// slower object log for ever, and the swap could never be sent.
+type swapWindow struct {
+	until   time.Time
+	probing bool
+	retry   time.Time // no probe is sent before this time
+}
+
+const (
+	shortestSwapWindow = time.Second
+	probeTimeout       = 5 * time.Second
+	probeRetry         = time.Second
+)
+
+func (w *swapWindow) isOpen(now time.Time) bool { return now.Before(w.until) }
+
+// open opens the window after a successful write that was sent at the given time. The window lasts long enough for an
+// upload that is under way, and for one more.
+func (w *swapWindow) open(sent time.Time) {
+	now := time.Now()
+	w.until = now.Add(min(max(shortestSwapWindow, 3*now.Sub(sent)), probeTimeout))
+}
+
+// probeBucket starts a job that writes a small object, and opens the window if that succeeds.
+func (c *committer) probeBucket(now time.Time) {
+	w := &c.swapWindow
+	if w.probing || now.Before(w.retry) {
+		return
+	}
+	w.probing = true
+	c.job(func(ctx context.Context) func() error {
+		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+		defer cancel()
+		err := cmp.Or(objectstore.Writable(ctx, c.r.cfg.Log.Store()), ctx.Err()) // its clean-up may have hung
+		return func() error {
+			w.probing, w.retry = false, time.Now().Add(probeRetry)
+			if err == nil {
+				w.open(now)
+				w.retry = w.until.Add(probeRetry) // if the uploads fail, writes go on between two windows
+			}
+			return nil
+		}
+	})
+}
