@@ -118,3 +118,27 @@ func Missing(d registry.Durability, answered []registry.NodeRef) []registry.Node
 	}
 	return missing
 }
+
+// Needs reports whether an acknowledged write or an election may depend on the node's disk under rule d.
+func Needs(d registry.Durability, node registry.NodeRef) bool {
+	return d.Mode == registry.ModeQuorum && slices.Contains(d.Voters, node)
+}
+
+// Without returns the rule that remains when a voter has left with all its records in the object log. The log then
+// answers for that voter in every election, so elections need one promise fewer from the others.
+func Without(d registry.Durability, voter registry.NodeRef) registry.Durability {
+	next := d.Clone()
+	if !Needs(d, voter) {
+		return next
+	}
+	next.Voters = slices.DeleteFunc(next.Voters, func(v registry.NodeRef) bool { return v == voter })
+	if d.Alone() != nil {
+		next.Local = nil // nothing was lost, so the next Primary must not jump
+	}
+	if promises := NeededPromises(d) - 1; promises > 0 {
+		next.Quorum = len(next.Voters) - promises
+	} else {
+		next.Mode = registry.ModeObjectStorage
+	}
+	return next
+}

@@ -48,6 +48,24 @@ func (n *Node) storeFailed(err error) error {
 	return nil
 }
 
+// watchDisk degrades the node when its disk hangs, until ctx ends.
+func (n *Node) watchDisk(ctx context.Context) {
+	scratch := scratchFile{dir: n.o.DataDir}
+	defer scratch.close()
+	n.disk.run(ctx, func() {
+		// A lone node often runs on flash that wears out, and no other node could take over. So it tests its disk
+		// only while a write is waiting.
+		if term, _ := n.state.current(); term == nil || !n.alone() || term.Busy() {
+			n.o.BeforeDiskWrite()
+			scratch.write()
+		}
+	}, func() {
+		reason := fmt.Sprintf("the disk of %s hangs: a write has not finished in %v", n.o.DataDir, diskHungAfter)
+		n.state.degrade(degradation{disk, reason}) // first, because the log may be on the same disk
+		n.log.Error("the local disk hangs; stepping back until it works", "event", logevent.StoreDegraded, "error", reason)
+	})
+}
+
 // beyondUse: the store that met err must be opened anew.
 func beyondUse(err error) bool { return errors.Is(err, mvcc.ErrPoisoned) || damaged(err) }
 
@@ -143,7 +161,7 @@ func (n *Node) recoverLoop(ctx context.Context) error {
 		case <-tick.C:
 		}
 		t := n.state.currentDegradation()
-		if t == nil {
+		if t == nil || n.disk.stalled() {
 			continue
 		}
 		if err := n.check(ctx, t.with); err != nil {

@@ -166,6 +166,7 @@ func (n *Node) followOnce(ctx context.Context, l leadership, client pb.PeerClien
 			n.state.setRemote(&remote{Client: fwd, store: n.mvcc, following: following})
 			n.usage.Resume()
 		},
+		Stalled:    n.disk.stalled,
 		WritesWait: n.state.setWritesWait,
 		QuotaUse:   func(u quota.Use) { n.quotaTold.Store(&u) },
 		Logger:     n.log.Named("follow"), Metrics: n.meters.replication,

@@ -192,7 +192,7 @@ func (m *members) Remove(ctx context.Context, id uint64) error {
 			told <- nil
 			return
 		}
-		told <- m.removeVoter(ctx, target, target.Ref())
+		told <- removeVoter(ctx, m.n.o.Peers, target.Ref(), target.PeerAddress(), target.Ref())
 	}()
 	err = m.release(ctx, nodeID)
 	if <-told == nil || err != nil {
@@ -233,7 +233,7 @@ func (m *members) release(ctx context.Context, nodeID string) error {
 		if err == nil {
 			voter, votes := v.Voter(nodeID)
 			if primary := v.Registration(v.Cluster.Primary.NodeID); votes && primary != nil && primary.NodeID != nodeID {
-				if err = m.removeVoter(ctx, primary, voter); err == nil {
+				if err = removeVoter(ctx, m.n.o.Peers, primary.Ref(), primary.PeerAddress(), voter); err == nil {
 					_, err = m.read(ctx, true) // for the list in the answer
 					return err
 				}
@@ -247,17 +247,6 @@ func (m *members) release(ctx context.Context, nodeID string) error {
 			return err
 		}
 	}
-}
-
-// removeVoter calls RemoveVoter on the node at.
-func (m *members) removeVoter(ctx context.Context, at *registry.Node, voter registry.NodeRef) error {
-	client, conn, err := m.n.o.Peers.Dial(ctx, at.Ref(), at.PeerAddress())
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	_, err = client.RemoveVoter(ctx, &pb.RemoveVoterRequest{Node: &pb.NodeRef{NodeId: voter.NodeID, Incarnation: voter.Incarnation}})
-	return err
 }
 
 func (m *members) log(change string, id uint64, args ...any) {

@@ -44,6 +44,8 @@ type Node struct {
 	applier     *replication.Applier
 	state       *state
 	history     history
+	disk        diskWatch
+	departure   departure
 	witnessed   *registry.Registry // for the Primary: it refuses a cluster.json that contradicts the history
 	api         *etcdapi.Server
 	peers       pb.PeerServer
@@ -189,7 +191,7 @@ func (n *Node) tryStore(ctx context.Context, newIncarnation bool) (*mvcc.Store, 
 	st, err := mvcc.Open(ctx, mvcc.Options{
 		Dir: n.o.DataDir, ClusterID: n.o.ClusterID, NodeID: n.o.NodeID, NewIncarnation: newIncarnation, ValueCache: n.o.ValueCache,
 		Logger: n.log.Named("mvcc"), Metrics: n.meters.mvcc,
-		ReadFailed: func(err error) { n.storeFailed(err) },
+		ReadFailed: func(err error) { n.storeFailed(err) }, BeforeWrite: n.o.BeforeDiskWrite,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("node: opening the data directory %s: %w", n.o.DataDir, err)

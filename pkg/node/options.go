@@ -79,6 +79,14 @@ type Options struct {
 	Limits              etcdapi.Limits
 	Logins              etcdapi.Logins
 
+	// StopTimeout bounds how long a stopping node tries to make its disk dispensable; 0: 80 s. If it is negative, the
+	// node doesn't try, and Run never returns ErrDiskNeeded.
+	StopTimeout time.Duration
+	// Abandon ends that time early when it is closed. It may be nil.
+	Abandon <-chan struct{}
+	// BeforeDiskWrite, if set, is called before the node writes records, a promise or a probe. A simulated disk blocks in it.
+	BeforeDiskWrite func()
+
 	// Membership lets clients add, promote and remove members. nil: those calls are not served.
 	Membership *Membership
 
@@ -119,6 +127,12 @@ func (o *Options) complete() error {
 	if o.CompactionWindow == 0 {
 		o.CompactionWindow = DefaultCompactionWindow
 	}
+	if o.StopTimeout == 0 {
+		o.StopTimeout = defaultStopTimeout
+	}
+	if o.BeforeDiskWrite == nil {
+		o.BeforeDiskWrite = func() {}
+	}
 	if o.Profile == "" {
 		o.Profile = etcdapi.ProfileKubernetes
 	}
@@ -156,6 +170,9 @@ func numericClusterID(clusterID string) uint64 {
 // leaderlessGrace is how long watch streams that ask for a leader are spared the
 // news that there is none: etcd's three election timeouts of 1 s.
 const leaderlessGrace = 3 * time.Second
+
+// defaultStopTimeout outlasts a short outage of the bucket, and ends before systemd's default limit of 90 s.
+const defaultStopTimeout = 80 * time.Second
 
 // drainTimeout bounds each step of a graceful stop; what is not finished by then
 // is cut off, which is safe, only less polite.

@@ -115,6 +115,9 @@ func (n *Node) term(ctx context.Context, epoch record.Epoch) error {
 	n.await(ctx, r)
 	stop()
 	polling.Wait()
+	if r.AllLogged() {
+		n.departure.flushed = epoch
+	}
 	err = r.Err()
 	if errors.Is(err, primary.ErrStopped) {
 		log.Info("the Primary's term ended", "event", logevent.PrimaryEnded, "reason", err)
@@ -138,7 +141,7 @@ func (n *Node) startTerm(ctx context.Context, epoch record.Epoch) (*primary.Term
 		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Hub: n.hub, ClusterRecord: clusterRecord{n, epoch},
 		Epoch: epoch, Self: n.ref(), Loaded: n.ahead,
 		Quorum: n.o.Quorum, QuorumTimeout: n.o.QuorumTimeout, FlushBytes: n.o.FlushBytes, FlushAge: n.o.FlushAge, Quota: n.o.Quota, Window: n.o.Window, CommitInterval: n.o.CommitInterval,
-		Alone: n.alone, LogOnly: n.moving.Load,
+		Alone: n.alone, LogOnly: func() bool { return n.moving.Load() || n.disk.stalled() },
 		HeartbeatInterval: n.o.HeartbeatInterval, DegradationCount: n.o.DegradationCount,
 		CompactionInterval: n.o.CompactionInterval, CompactionWindow: n.o.CompactionWindow, CompactionRevisions: n.o.CompactionRevisions,
 		Logger: n.log.Named("primary"), Metrics: n.meters.primary, FeedMetrics: n.meters.replication,
@@ -192,11 +195,7 @@ func (n *Node) await(ctx context.Context, r *primary.Term) {
 	case <-ctx.Done():
 		n.api.EndContenders() // after the term, a lone node could no longer delete their keys
 		n.state.setRole(pb.PrimaryState_PRIMARY_STATE_DRAINING, r)
-		dctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
-		if err := r.Drain(dctx); err != nil {
-			n.log.Warn("draining was cut short", "event", logevent.PrimaryDrainFailed, "error", err)
-		}
-		cancel()
+		n.departure.drain(r)
 	}
 	stop()
 	<-watched

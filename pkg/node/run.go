@@ -21,6 +21,8 @@ import (
 // the reverse order of need: first the term is handed over, so that what was taken is
 // answered; then clients are let go, while the node goes on following, so that what
 // they still wait for is done by the next Primary; electors and replicas are told last.
+//
+// If Run returns nil, the data directory may be deleted. See ErrDiskNeeded.
 func (n *Node) Run(ctx context.Context) error {
 	clientHealth := health.NewServer()
 	peer := n.peerServer()
@@ -32,7 +34,16 @@ func (n *Node) Run(ctx context.Context) error {
 	defer stopped()
 	late, end := context.WithCancel(context.Background()) // following ends later than acting as Primary
 	defer end()
+	departing, departed := context.WithCancel(context.Background())
+	defer departed()
+	n.departure = departure{n: n, ctx: departing}
 	var g errgroup.Group
+	g.Go(func() error {
+		defer departed()
+		<-stop.Done()
+		n.departure.limit()
+		return nil
+	})
 	if n.o.Peer != nil {
 		g.Go(func() error {
 			defer stopped() // one that falls takes the others along
@@ -41,6 +52,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	letClientsGo := n.serveClients(stop, &g, clientHealth, stopped)
 	g.Go(func() error { return n.recoverLoop(stop) })
+	g.Go(func() error { n.watchDisk(stop); return nil })
 	g.Go(func() error { n.mvcc.Scrub(stop); return nil })
 	g.Go(func() error { return n.watchStorage(stop) })
 	g.Go(func() error { return n.tellHealth(stop, clientHealth) })
@@ -56,21 +68,28 @@ func (n *Node) Run(ctx context.Context) error {
 			return n.members.awaitRemoval(stop)
 		})
 	}
+	rolesEnded := make(chan struct{})
 	g.Go(func() error {
 		defer stopped()
+		defer close(rolesEnded)
 		return n.runRoles(stop, late)
 	})
+	var diskNeeded error
 	g.Go(func() error {
+		defer departed()
 		select {
 		case <-stop.Done():
 		case <-n.failedCh:
 			stopped()
 		}
-		n.shutdown(letClientsGo, peer, end)
+		diskNeeded = n.shutdown(letClientsGo, peer, func() { end(); <-rolesEnded; <-n.ahead })
 		n.api.Wait()
 		return nil
 	})
 	err := g.Wait()
+	if diskNeeded != nil && (err == nil || errors.Is(err, ErrRemoved)) { // callers take both for a clean stop
+		err = diskNeeded
+	}
 	if f := n.fatal(); f != nil && !errors.Is(err, f) { // runRoles returns it as well
 		err = errors.Join(err, f)
 	}
@@ -125,8 +144,8 @@ func (n *Node) peerServer() *grpc.Server {
 }
 
 // shutdown waits for the term to end (runRoles hands it over), lets clients go,
-// ends what follows another's term, and stops the servers.
-func (n *Node) shutdown(letClientsGo func(), peer *grpc.Server, endFollowing func()) {
+// ends the node's roles and its vote, and stops the servers.
+func (n *Node) shutdown(letClientsGo func(), peer *grpc.Server, endRoles func()) (err error) {
 	n.log.Info("stopping", "event", logevent.NodeStopping)
 	n.api.EndContenders()
 	n.state.stop()
@@ -137,9 +156,13 @@ func (n *Node) shutdown(letClientsGo func(), peer *grpc.Server, endFollowing fun
 	n.hub.Close(watch.ErrClosed)
 	letClientsGo()
 	n.state.orphan()
-	endFollowing()
+	endRoles()
+	if n.fatal() == nil && n.o.StopTimeout > 0 {
+		err = n.departure.release()
+	}
 	n.takeLeave()
 	peer.Stop() // the elector's streams never end by themselves
+	return err
 }
 
 func (n *Node) awaitNoTerm() {

@@ -43,7 +43,7 @@ const (
 	PeerUnreachable = "peer_unreachable"
 	// NoElector: No elector reaches this node, and writes aren't served.
 	NoElector = "no_elector"
-	// StoreDegraded: The local disk can't be written or read.
+	// StoreDegraded: The local disk can't be written or read, or hangs.
 	StoreDegraded = "store_degraded"
 	// DiskRecovered: The local disk works again.
 	DiskRecovered = "disk_recovered"
@@ -89,6 +89,10 @@ const (
 	PrimaryEnded = "primary_ended"
 	// PrimaryDrainFailed: A term ended before everything was handed over.
 	PrimaryDrainFailed = "primary_drain_failed"
+	// StopWaits: A stopping node waits until the cluster no longer needs its disk; at_risk says what depends on it.
+	StopWaits = "stop_waits"
+	// VoterLeft: No Primary could drop this stopping voter, so it has uploaded its records and left the voters by itself.
+	VoterLeft = "voter_left"
 	// PrimarySteppingDown: This node hands over on request.
 	PrimarySteppingDown = "primary_stepping_down"
 	// PrimaryStepDownFailed: This node was asked to hand over, but did not.

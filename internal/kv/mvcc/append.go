@@ -41,6 +41,7 @@ func (s *Store) append(ctx context.Context, recs []record.Record, allowed func(*
 	if len(recs) == 0 {
 		return nil
 	}
+	s.beforeWrite()
 	start := time.Now()
 	err := s.write(opAppend, func(w *writer, next *durable) error {
 		if err := allowed(next, recs); err != nil {
@@ -125,6 +126,7 @@ func (s *Store) Follow(ctx context.Context, e record.Epoch, agreed record.Pos) e
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	s.beforeWrite()
 	s.publishMu.Lock() // no revision may be published during the truncation
 	defer s.publishMu.Unlock()
 	return s.write("follow", func(w *writer, next *durable) error {

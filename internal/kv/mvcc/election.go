@@ -38,6 +38,7 @@ func (s *Store) elect(ctx context.Context, op string, change func(*durable) erro
 	if err := ctx.Err(); err != nil {
 		return ElectionState{}, err
 	}
+	s.beforeWrite()
 	var state ElectionState
 	err := s.write(op, func(_ *writer, next *durable) error {
 		if err := change(next); err != nil {

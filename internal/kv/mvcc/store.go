@@ -50,6 +50,9 @@ type Options struct {
 	// ReadFailed is told of values that can't be read though the store has them: ErrDisk, ErrCorrupt. It
 	// is called from wherever they were asked for, and must not block. Who asked gets the error, too.
 	ReadFailed func(error)
+
+	// BeforeWrite, if set, is called with no lock held before records or a promise are stored. A simulated disk blocks in it.
+	BeforeWrite func()
 }
 
 func (o *Options) setDefaults() error {
@@ -66,6 +69,9 @@ func (o *Options) setDefaults() error {
 	}
 	if o.Metrics == nil {
 		o.Metrics = NewMetrics(nil)
+	}
+	if o.BeforeWrite == nil {
+		o.BeforeWrite = func() {}
 	}
 	if o.ReadFailed == nil {
 		o.ReadFailed = func(error) {}
@@ -93,8 +99,9 @@ type Store struct {
 	cold      atomic.Bool   // the last list got its values from the disk, not from the kernel's cache
 	readAhead readAhead
 
-	readFailed func(error)
-	unreadable atomic.Pointer[[]rowPos] // where a read failed last, for CheckDisk
+	beforeWrite func()
+	readFailed  func(error)
+	unreadable  atomic.Pointer[[]rowPos] // where a read failed last, for CheckDisk
 
 	incarnation atomic.Pointer[string]
 	startCount  int64
@@ -141,7 +148,7 @@ func Open(ctx context.Context, o Options) (_ *Store, err error) {
 		return nil, err
 	}
 	s := &Store{log: o.Logger, metrics: o.Metrics, dir: o.Dir, cache: &valueCache{bound: o.ValueCache, metrics: o.Metrics}, readFailed: o.ReadFailed}
-	s.limits = defaultLimits()
+	s.limits, s.beforeWrite = defaultLimits(), o.BeforeWrite
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	defer func() {
 		if err != nil {

@@ -1,0 +1,189 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/lineage"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/quorum"
+	"github.com/netsy-io/netsy/internal/replica/parting"
+	"github.com/netsy-io/netsy/internal/replica/primary"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// ErrDiskNeeded means that a node has stopped, but the cluster may still need its data directory.
+var ErrDiskNeeded = errors.New("the cluster may still need this node's data directory")
+
+const (
+	// primaryPatience is how long a stopping voter waits, while the bucket answers, for a Primary to drop it. It is
+	// longer than a Primary takes to drop a voter that it can't hear, because leaving without the Primary ends its term.
+	primaryPatience = 5 * time.Second
+	// releaseTimeout bounds one request to the Primary, and releaseRetry is the pause between attempts.
+	releaseTimeout = 2 * time.Second
+	releaseRetry   = 200 * time.Millisecond
+	// releaseReports is the time between two log lines about a stop that is waiting.
+	releaseReports = 5 * time.Second
+)
+
+// departure makes the cluster independent of a stopping node's disk. The goroutine of runRoles uses it first, and then
+// Node.shutdown.
+type departure struct {
+	n   *Node
+	ctx context.Context // ends when the stop has run out of time
+
+	// flushed is the last epoch whose term on this node ended in mode object-storage. A node that has promised no later
+	// epoch has acknowledged nothing since.
+	flushed record.Epoch
+	// patientUntil is when the node stops waiting for a Primary. It is zero while the bucket doesn't answer.
+	patientUntil time.Time
+}
+
+// limit returns when a stop that begins now has run out of time, or is over.
+func (d *departure) limit() {
+	t := time.NewTimer(d.n.o.StopTimeout)
+	defer t.Stop()
+	select {
+	case <-t.C:
+	case <-d.n.o.Abandon:
+	case <-d.ctx.Done():
+	}
+}
+
+// drain ends the term of a stopping Primary. After drainTimeout it goes on only while acknowledged writes depend on the
+// disks and no other node could take over, because a draining Primary refuses writes.
+func (d *departure) drain(term *primary.Term) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	drained := make(chan error)
+	go func() { drained <- term.Drain(ctx) }() // drain waits for the result
+	tick := time.NewTicker(drainTimeout)
+	defer tick.Stop()
+	var outOfTime <-chan struct{}
+	for {
+		select {
+		case err := <-drained:
+			if err != nil {
+				d.n.log.Warn("draining was cut short", "event", logevent.PrimaryDrainFailed, "error", err)
+			}
+			return
+		case <-outOfTime:
+			outOfTime = nil
+			cancel()
+		case <-tick.C:
+			if term.AllLogged() || d.n.fatal() != nil || d.n.recentContact() && !d.n.alone() {
+				cancel()
+			} else {
+				outOfTime = d.ctx.Done()
+				d.report(primary.ErrNotFlushed)
+			}
+		}
+	}
+}
+
+// release returns nil once the cluster no longer needs the node's disk. Otherwise its error wraps ErrDiskNeeded. The
+// node must have ended its roles.
+func (d *departure) release() error {
+	n := d.n
+	if _, mismatch := n.history.view(); mismatch != nil {
+		return d.diskNeeded(mismatch)
+	}
+	if n.mvcc.ElectionState().Promised == d.flushed { // also true of a node that has never had a role
+		return nil
+	}
+	voter := &parting.Voter{Self: n.ref(), Store: n.mvcc, Registry: n.witnessed, Upload: d.upload}
+	cause := errors.New("the stop ran out of time")
+	for reported := time.Now(); d.ctx.Err() == nil; _ = sleep.For(d.ctx, releaseRetry) {
+		err := d.attempt(voter)
+		switch {
+		case err == nil, registry.Retired(err): // a cluster moves only with all its writes in the object log
+			return nil
+		case errors.As(err, new(*lineage.Error)):
+			return d.diskNeeded(err)
+		case d.ctx.Err() == nil:
+			cause = err
+		}
+		if time.Since(reported) >= releaseReports {
+			reported = time.Now()
+			d.report(cause)
+		}
+	}
+	return d.diskNeeded(cause)
+}
+
+// attempt tries once to end the node's vote: through the Primary if there is one, and otherwise through the bucket.
+func (d *departure) attempt(voter *parting.Voter) error {
+	n := d.n
+	if l, address, ok := n.toFollow(); ok {
+		ctx, cancel := context.WithTimeout(d.ctx, releaseTimeout)
+		defer cancel()
+		if removeVoter(ctx, n.o.Peers, l.primary, address, n.ref()) == nil {
+			return nil
+		}
+	}
+	ctx, cancel := context.WithTimeout(d.ctx, storageTimeout)
+	defer cancel()
+	c, err := n.witnessed.Cluster(ctx)
+	switch {
+	case err != nil:
+		d.patientUntil = time.Time{}
+		return err
+	case !quorum.Needs(c.Durability, n.ref()):
+		return nil
+	case d.patientUntil.IsZero():
+		d.patientUntil = time.Now().Add(primaryPatience)
+	}
+	if !c.Primary.IsZero() && c.Primary.NodeID != n.o.NodeID && time.Now().Before(d.patientUntil) {
+		return fmt.Errorf("the Primary, %s, has not dropped this voter yet", c.Primary.NodeID)
+	}
+	if err := voter.Leave(d.ctx, c); err != nil {
+		return err
+	}
+	n.log.Info("this node has uploaded its records and left the voters without a Primary", "event", logevent.VoterLeft,
+		"revision", n.mvcc.Tail().Revision)
+	return nil
+}
+
+func (d *departure) upload(ctx context.Context, epoch record.Epoch) error {
+	n := d.n
+	return primary.Upload(ctx, primary.Config{
+		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Epoch: epoch, Self: n.ref(), Logger: n.log, LoadMetrics: n.meters.loading,
+	})
+}
+
+func (d *departure) report(cause error) {
+	d.n.log.Warn("the stop waits until the cluster no longer needs this disk", "event", logevent.StopWaits, "at_risk", d.atRisk(), "reason", cause)
+}
+
+func (d *departure) diskNeeded(cause error) error {
+	// The cause stays text: callers must not take it for the reason why the node has ended.
+	return fmt.Errorf("node: %w: keep %s, and start the node again; at risk: %s; cause: %v", ErrDiskNeeded, d.n.o.DataDir, d.atRisk(), cause)
+}
+
+// atRisk says what the cluster may lose with this node's disk.
+func (d *departure) atRisk() string {
+	_, logged, _ := d.n.mvcc.Logged()
+	switch tail := d.n.mvcc.Tail().Revision; {
+	case d.n.history.kind() != "":
+		return fmt.Sprintf("revisions up to %d", tail)
+	case tail > logged.Revision:
+		return fmt.Sprintf("revisions %d to %d", logged.Revision+1, tail)
+	}
+	return "no revision, but an election may need this node's vote"
+}
+
+// removeVoter calls RemoveVoter on the node at address.
+func removeVoter(ctx context.Context, peers Dialer, at registry.NodeRef, address string, voter registry.NodeRef) error {
+	client, conn, err := peers.Dial(ctx, at, address)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	_, err = client.RemoveVoter(ctx, &pb.RemoveVoterRequest{Node: &pb.NodeRef{NodeId: voter.NodeID, Incarnation: voter.Incarnation}})
+	return err
+}
