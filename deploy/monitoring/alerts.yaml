@@ -83,7 +83,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The elector of Netsy doesn't hear a node
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value }} of the registered nodes can''t be heard by the leading elector. After elector.deregistration_timeout they stop counting as voters.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value }} of the registered nodes can''t be heard by the leading elector. After elector.deregistration_timeout they are deregistered.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunreachable
       - alert: NetsyNodeDisplaced
         expr: increase(netsy_node_displaced_total[15m]) > 0

@@ -185,7 +185,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
               summary: 'The elector of Netsy doesn''t hear a node'
-              description: 'Netsy prod (storage/prod-netsy): 1 of the registered nodes can''t be heard by the leading elector. After elector.deregistration_timeout they stop counting as voters.'
+              description: 'Netsy prod (storage/prod-netsy): 1 of the registered nodes can''t be heard by the leading elector. After elector.deregistration_timeout they are deregistered.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunreachable'
       - {eval_time: 12m, alertname: NetsyNodeUnreachable, exp_alerts: []}
   - name: 'a second process registers as node-1'
