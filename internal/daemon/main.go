@@ -37,11 +37,13 @@ type Program struct {
 
 // Exit statuses. A service manager may start a process again that ended with StatusFailure:
 // what it needs may be there the next time. StatusConfig, sysexits' EX_CONFIG, says that it
-// would fail in the same way until somebody changes a setting or the cluster file.
+// would fail in the same way until somebody changes a setting or the cluster file. StatusDiskNeeded,
+// EX_TEMPFAIL, says that a node has stopped, and that the cluster may still need its data directory.
 const (
-	StatusOK      = 0
-	StatusFailure = 1
-	StatusConfig  = 78
+	StatusOK         = 0
+	StatusFailure    = 1
+	StatusDiskNeeded = 75
+	StatusConfig     = 78
 )
 
 // statusOf is the exit status after err. Mistakes in the configuration count only if time
@@ -55,6 +57,8 @@ func statusOf(err error) int {
 		return StatusConfig
 	case errors.As(err, &problems) && problems.Lasting():
 		return StatusConfig
+	case errors.Is(err, node.ErrDiskNeeded):
+		return StatusDiskNeeded
 	}
 	return StatusFailure
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/server"
 	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/node"
 )
 
 func TestExitStatus(t *testing.T) {
@@ -17,6 +18,8 @@ func TestExitStatus(t *testing.T) {
 	}{
 		{nil, StatusOK},
 		{errors.New("any"), StatusFailure},
+		{fmt.Errorf("wrapped: %w", node.ErrDiskNeeded), StatusDiskNeeded},
+		{errors.Join(&server.Misconfigured{Err: errors.New("revoked")}, node.ErrDiskNeeded), StatusConfig}, // a restart would let it in again
 		{config.Problems{wrong}, StatusConfig},
 		{config.Problems{missing}, StatusFailure},
 		{config.Problems{missing, wrong}, StatusConfig},

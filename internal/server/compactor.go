@@ -93,7 +93,7 @@ func PlanCompaction(ctx context.Context, o Options) (compactor.Plan, error) {
 func (d *process) compactBesideNode(ctx context.Context) error {
 	o := d.compactorOptions(d.DataDir) // the node has the metrics of snapshots and of the log
 	o.Logger, o.Metrics = d.log.Named("compactor"), compactor.NewMetrics(d.metrics)
-	_ = compactor.New(o).Run(ctx, compactor.DefaultInterval) // it has logged the pass that failed
+	_ = compactor.New(adjusted(o, d.options.Adjust.Compactor)).Run(ctx, compactor.DefaultInterval) // it has logged the pass that failed
 	return nil
 }
 
@@ -101,7 +101,7 @@ func (d *process) newCompactor(dir string) *compactor.Compactor {
 	o := d.compactorOptions(dir)
 	o.Metrics = compactor.NewMetrics(d.metrics)
 	o.SnapshotMetrics, o.LogMetrics = snapshot.NewMetrics(d.metrics), objectlog.NewMetrics(d.metrics)
-	return compactor.New(o)
+	return compactor.New(adjusted(o, d.options.Adjust.Compactor))
 }
 
 func (d *process) compactorOptions(dir string) compactor.Options {

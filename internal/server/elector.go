@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
-	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -45,6 +44,9 @@ func RunElector(ctx context.Context, o Options) error {
 	if e, err = d.newElector("elector-"+d.NodeID, false); err != nil {
 		return errors.Join(err, port.close())
 	}
+	if o.Started != nil {
+		o.Started(nil, e)
+	}
 	g.Go(func() error { return d.serveElector(ctx, e) })
 	g.Go(func() error { return d.followKeys(ctx) })
 	g.Go(func() error { return d.watchCertificates(ctx, e.ClusterState) })
@@ -60,15 +62,18 @@ func RunElector(ctx context.Context, o Options) error {
 func (d *process) newElector(leaderID string, sole bool) (*elector.Elector, error) {
 	c, measures := d.Cluster, instrumented.NewMetrics(nil)
 	d.electorReach = &measures.Reach
-	return elector.New(elector.Options{
+	o := elector.Options{
 		Store: instrumented.Wrap(d.store, measures), ClusterID: c.ClusterID, LeaderID: leaderID, SoleLeaderID: sole, AdvertiseAddr: d.AdvertiseElection, Quorum: c.Replication.Quorum,
 		HeartbeatInterval: c.HeartbeatInterval, DegradationCount: c.Elector.DegradationCount,
 		PrimaryPriorTimeout: c.Elector.PrimaryPriorTimeout, LeaseDuration: c.LeaseDuration(),
 		DeregistrationTimeout: c.Elector.DeregistrationTimeout,
-		Dialer:                peer.Dialer{Source: d.source, ClusterID: c.ClusterID},
-		ElectorCredentials:    d.source.ClientCredentials(identity.ExpectElector(c.ClusterID)),
+		Dialer:                d.network(),
 		Logger:                d.log.Named("elector"), Metrics: elector.NewMetrics(d.metrics),
-	})
+	}
+	if d.usesTCP() {
+		o.ElectorCredentials = d.source.ClientCredentials(identity.ExpectElector(c.ClusterID))
+	}
+	return elector.New(adjusted(o, d.options.Adjust.Elector))
 }
 
 // serveElector runs the elector and its election port.

@@ -41,7 +41,7 @@ func (d *process) openKeys(ctx context.Context, role keyring.Role) error {
 		if _, err := learnCluster(ctx, d.Process, d.store); err != nil { // no keyring is made in another cluster's bucket
 			return err
 		}
-		d.keys, err = keyring.Join(ctx, o)
+		d.keys, err = keyring.Join(ctx, adjusted(o, d.options.Adjust.Keyring))
 		return err
 	})
 	switch {

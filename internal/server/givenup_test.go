@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/netsy-io/netsy/pkg/node"
 )
 
 // TestStartGivenUp: who stops a start is told of no failure, but of one that is another's.
@@ -48,5 +50,23 @@ func TestStopDuringStart(t *testing.T) {
 	}
 	if _, err := CompactOnce(ctx, silent(w.settings(t, 4)), t.TempDir()); err == nil {
 		t.Error("a pass that wasn't made is none that succeeded")
+	}
+}
+
+// A node that is stopped during its start can't know whether the cluster needs the data of its earlier runs.
+func TestStopDuringRestart(t *testing.T) {
+	o := silent(newWorld(t).settings(t, 1))
+	first, err := StartNode(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	first.Stop()
+	if err := first.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	stop()
+	if err := RunNode(ctx, o); !errors.Is(err, node.ErrDiskNeeded) {
+		t.Errorf("got %v, want %v", err, node.ErrDiskNeeded)
 	}
 }

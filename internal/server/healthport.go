@@ -29,14 +29,14 @@ func (d *process) openHealth() (*healthPort, error) {
 		p.end = sync.OnceFunc(func() { p.ended <- nil })
 		return p, nil
 	}
-	ls, err := listen(port{"NETSY_BIND_HEALTH", d.BindHealth})
+	l, err := port{"NETSY_BIND_HEALTH", d.BindHealth}.openUnless(d.options.Sockets.Health)
 	if err != nil {
 		return nil, err
 	}
 	var ctx context.Context
 	ctx, p.end = context.WithCancel(context.Background())
 	p.use(d.startingHealth())
-	go func() { p.ended <- serveHTTP(ctx, ls[0], p) }() // ends with p.end
+	go func() { p.ended <- serveHTTP(ctx, l, p) }() // ends with p.end
 	return p, nil
 }
 

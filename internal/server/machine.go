@@ -30,6 +30,18 @@ func listen(ports ...port) (ls []net.Listener, err error) {
 	return ls, nil
 }
 
+// openUnless opens the port, unless its socket is given or it has no address.
+func (p port) openUnless(given net.Listener) (net.Listener, error) {
+	if given != nil || p.addr == "" {
+		return given, nil
+	}
+	l, err := net.Listen("tcp", p.addr)
+	if err != nil {
+		return nil, p.inWords(err)
+	}
+	return l, nil
+}
+
 func (p port) inWords(err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net"
+	"fmt"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -13,10 +13,9 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/memory"
 	"github.com/netsy-io/netsy/internal/base/version"
-	"github.com/netsy-io/netsy/internal/peer"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	"github.com/netsy-io/netsy/pkg/config"
-	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/node"
@@ -37,17 +36,24 @@ func compaction(c *config.Cluster) (interval, retention time.Duration) {
 // is compacted, and its cache would have to be read anew.
 const progressInterval = 5 * time.Second
 
-// RunNode runs a node until ctx ends or the node can't go on. An elector and a compactor run beside it if the settings say so.
+// RunNode runs a node until ctx ends or the node can't go on. An elector and a compactor run beside it if the settings
+// say so. Only a result of nil means that the cluster no longer needs the data directory.
 func RunNode(ctx context.Context, o Options) (err error) {
-	p, log := o.Settings, o.Logger
-	if err := checkDataDir(p.DataDir, unix.Access); err != nil {
+	defer o.Sockets.Close()
+	if err := checkDataDir(o.Settings.DataDir, unix.Access); err != nil {
 		return err
 	}
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
+	hadData := mvcc.Exists(o.Settings.DataDir)
+	notStarted := func(err error) error {
+		if err = unlessGivenUp(ctx, o.Logger, err); err == nil && hadData {
+			return fmt.Errorf("%w: the node was stopped during its start, and %s may hold writes that the bucket lacks: start it again",
+				node.ErrDiskNeeded, o.Settings.DataDir)
+		}
+		return err
+	}
 	d, err := newProcess(ctx, o)
 	if err != nil {
-		return unlessGivenUp(ctx, log, err)
+		return notStarted(err)
 	}
 	electors := &electorClient{d: d}
 	defer func() { err = errors.Join(err, electors.close()) }()
@@ -60,121 +66,105 @@ func RunNode(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := d.checkExisting(ctx); err != nil {
-		return errors.Join(unlessGivenUp(ctx, log, err), health.close())
-	}
 	defer d.leave(ctx)
-	if err := d.join(ctx, identity.RolePeer); err != nil {
-		return errors.Join(unlessGivenUp(ctx, log, err), health.close())
-	}
-	d.tellStatus("opening the data directory and registering the node")
-	n, err := d.newNode(ctx, electors.members)
+	n, err := d.openNode(ctx, electors.members)
 	if err != nil {
-		return errors.Join(unlessGivenUp(ctx, log, err), health.close())
+		return errors.Join(notStarted(err), health.close())
 	}
 	probes.use(n.API())
+	return d.serveNode(ctx, n, health)
+}
+
+// openNode is the part of a node's start that may wait for the bucket.
+func (d *process) openNode(ctx context.Context, members node.MembersFunc) (*node.Node, error) {
+	if err := d.checkExisting(ctx); err != nil {
+		return nil, err
+	}
+	if err := d.join(ctx, identity.RolePeer); err != nil {
+		return nil, err
+	}
+	d.tellStatus("opening the data directory and registering the node")
+	return d.newNode(ctx, members)
+}
+
+// serveNode runs n and its companions. If one of them fails, the node stops as it does when ctx ends.
+func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPort) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
 	g, ctx := errgroup.WithContext(ctx)
-	var e *elector.Elector      // nil: none here
-	var electorState func() any // nil: none here
-	if p.WithElector {
+	// A stopping node hands its data over. For that it needs the elector, and its peers' latest certificates and keys.
+	untilStopped, stopped := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopped()
+	electing, endElecting := context.WithCancel(untilStopped)
+	defer endElecting()
+
+	var err error
+	if d.WithElector {
 		// The data directory is locked, so no other process lives under this name:
 		// after a crash the elector's lock needn't be waited for.
-		if e, err = d.newElector("node-"+p.NodeID+"/"+n.Incarnation(), true); err != nil {
-			g.Go(func() error { return err }) // which ends the node in order
-		} else {
-			d.elector = e
-			electorState = func() any { return d.electorReadiness(e) }
+		if d.elector, err = d.newElector("node-"+d.NodeID+"/"+n.Incarnation(), true); err != nil {
+			stop() // only Run closes the node
+			return errors.Join(err, n.Run(ctx), health.close())
 		}
 	}
-	if o.Started != nil {
-		o.Started(n, e)
+	if d.options.Started != nil {
+		d.options.Started(n, d.elector)
 	}
-	// The elector goes last: the node takes leave of it, and it finds the next Primary.
-	electing, endElecting := context.WithCancel(context.WithoutCancel(ctx))
-	defer endElecting()
-	g.Go(func() error {
-		defer endElecting()
-		err := n.Run(ctx)
-		if errors.Is(err, node.ErrRemoved) { // the process ends as it does on SIGTERM
-			defer stop(nil)
-			err = nil
-		}
-		if e != nil && err == nil {
-			e.SeeOut(electing, p.NodeID)
-		}
-		return err
-	})
-	if e != nil {
+	var electorState func() any
+	if e := d.elector; e != nil {
+		electorState = func() any { return d.electorReadiness(e) }
 		g.Go(func() error { return d.serveElector(electing, e) })
 	}
 	pages, closePage := d.withStatusPage(n.HealthHandler(electorState), config.NodeProgram, n.ClusterState, nil)
 	defer closePage()
-	g.Go(func() error { return health.serve(electing, pages) }) // it says so while the node hands over
+	g.Go(func() error { return health.serve(untilStopped, pages) })
+	g.Go(func() error { return d.followKeys(untilStopped) })
 	g.Go(func() error {
-		err := d.watchCertificates(ctx, n.ClusterState)
+		err := d.watchCertificates(untilStopped, n.ClusterState)
 		if err != nil {
 			endElecting() // no node accepts this elector any more, so another one must get the lock at once
 		}
 		return err
 	})
-	g.Go(func() error { return d.followKeys(ctx) })
-	if p.Bucket != "" {
+	d.startChores(ctx, g, n)
+
+	err = n.Run(ctx)
+	stop()
+	if errors.Is(err, node.ErrRemoved) && !errors.Is(err, node.ErrDiskNeeded) {
+		err = nil // the process ends as it does on SIGTERM
+	}
+	if d.elector != nil && err == nil {
+		d.elector.SeeOut(electing, d.NodeID)
+	}
+	stopped()
+	return errors.Join(g.Wait(), err)
+}
+
+// startChores starts the work beside a node that ends as soon as the node is asked to stop.
+func (d *process) startChores(ctx context.Context, g *errgroup.Group, n *node.Node) {
+	if d.Bucket != "" {
 		g.Go(func() error { d.explainIsolation(ctx, n.Readiness); return nil })
 	}
-	if p.WithCompactor {
+	if d.WithCompactor {
 		g.Go(func() error { return d.compactBesideNode(ctx) })
-		g.Go(func() error { return d.keepCopy(ctx, p.DataDir) })
-	} else if p.BackupBucket != "" {
-		log.Warn("no compactor runs in this node, so it keeps no copy: add --with-compactor, or give the setting to netsy-compactor",
+		g.Go(func() error { return d.keepCopy(ctx, d.DataDir) })
+	} else if d.BackupBucket != "" {
+		d.log.Warn("no compactor runs in this node, so it keeps no copy: add --with-compactor, or give the setting to netsy-compactor",
 			"event", logevent.SettingDoubtful, "setting", "NETSY_BACKUP_BUCKET")
 	}
 	g.Go(func() error {
 		return d.tellManager(ctx, func() (bool, string) { r := n.Readiness(); return r.OK(), r.Line() })
 	})
-	return g.Wait()
-}
-
-// openPorts opens those of a node that the service manager hasn't opened.
-func (d *process) openPorts() (client, peer net.Listener, err error) {
-	ports := []port{{"NETSY_BIND_PEER", d.BindPeer}}
-	if d.options.Sockets.Client == nil && d.BindClient != "" {
-		ports = append(ports, port{"NETSY_BIND_CLIENT", d.BindClient})
-	}
-	ls, err := listen(ports...)
-	if err != nil {
-		return nil, nil, err
-	}
-	if client = d.options.Sockets.Client; len(ls) > 1 {
-		client = ls[1]
-	}
-	return client, ls[0], nil
 }
 
 func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.Node, error) {
-	policy := etcdapi.Policy(etcdapi.Profile(d.Cluster.EtcdAPI))
-	clientOpts, err := d.serverOptions(identity.ClientPort, policy)
-	if err != nil {
-		return nil, err
-	}
-	shared, clientHTTP, err := d.source.SharedPortWith(d.Listeners.Ciphers(), identity.ClientPort, policy, d.log, d.tls)
-	if err != nil {
-		return nil, err
-	}
-	peerOpts, err := d.serverOptions(identity.PeerPort, d.peerPolicy())
-	if err != nil {
-		return nil, err
-	}
 	interval, retention := compaction(d.Cluster)
-	available := memory.Available()
-	d.log.Info("memory for values and answers", "event", logevent.MemoryChosen, "value_cache_mb", d.ValueCache()>>20,
-		"answer_budget_mb", d.AnswerBudget()>>20, "available_mb", available.Bytes>>20, "limited_by", available.Source)
 	o := node.Options{
 		ClusterID: d.Cluster.ClusterID, NodeID: d.NodeID, Version: version.String(), DataDir: d.DataDir, ValueCache: d.ValueCache(), Store: d.store, Reach: d.reach,
-		AnswerBudget: d.AnswerBudget(),
-		Listen:       d.openPorts, Listeners: d.clientListeners(), Sleeps: d.Sleep() > 0,
+		AnswerBudget:    d.AnswerBudget(),
+		Sleeps:          d.Sleep() > 0,
 		AdvertiseClient: []string{"https://" + d.AdvertiseClient}, AdvertisePeer: []string{"https://" + d.AdvertisePeer},
-		ClientServer: append(clientOpts, shared), ClientHTTP: clientHTTP.Serve, PeerServer: peerOpts, PeerServices: d.peerServices,
-		Peers:   peer.Dialer{Source: d.source, ClusterID: d.Cluster.ClusterID},
+		Peers:   d.network(),
 		Profile: etcdapi.Profile(d.Cluster.EtcdAPI), HeartbeatInterval: d.Cluster.HeartbeatInterval,
 		DegradationCount: d.Cluster.Replication.DegradationCount,
 		Quorum:           d.Cluster.Replication.Quorum, QuorumTimeout: d.Cluster.Replication.QuorumTimeout,
@@ -184,14 +174,20 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 		Quota:              int64(d.Cluster.QuotaMB) << 20,
 		FlushAge:           time.Duration(d.Cluster.Replication.ChunkBuffer.ThresholdAgeMinutes) * time.Minute,
 		CompactionInterval: interval, CompactionWindow: retention, ProgressInterval: progressInterval,
-		Members: members, CheckHost: d.source.CheckHost, CheckExpiry: d.source.CheckExpiry,
 		Logger: d.log, Metrics: d.metrics,
 	}
 	if d.Bucket != "" {
 		o.Membership = &node.Membership{Name: o.NodeID, PeerURLs: o.AdvertisePeer}
 	}
-	if d.BindClient == "" {
-		o.ClientHTTP = nil
+	if d.usesTCP() {
+		o.Members = members
+		if err := d.addPorts(&o); err != nil {
+			return nil, err
+		}
 	}
-	return node.New(ctx, adjusted(o, d.options.Adjust.Node))
+	o = adjusted(o, d.options.Adjust.Node)
+	available := memory.Available()
+	d.log.Info("memory for values and answers", "event", logevent.MemoryChosen, "value_cache_mb", o.ValueCache>>20,
+		"answer_budget_mb", o.AnswerBudget>>20, "available_mb", available.Bytes>>20, "limited_by", available.Source)
+	return node.New(ctx, o)
 }

@@ -5,10 +5,14 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/server/sdnotify"
+	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/elector"
+	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/node"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 // Options describe one server. Settings and Logger are required.
@@ -16,6 +20,12 @@ type Options struct {
 	Settings *config.Process
 	Logger   hclog.Logger
 	Manager  *sdnotify.Notifier // nil: there is no service manager
+
+	// Store is the cluster's bucket. If it is nil, the server opens the bucket that Settings name.
+	Store objectstore.Store
+	// Network, if set, replaces TCP and TLS. The server then opens no port, and Started must serve its node and elector.
+	// The function is given the certificate that the server has published in the bucket, or nil in a cluster with a CA.
+	Network func(*identity.Source) Network
 
 	Sockets Sockets
 	Adjust  Adjust
@@ -27,13 +37,25 @@ type Options struct {
 	Started func(*node.Node, *elector.Elector)
 }
 
-// Sockets are a node's ports that are already open.
-type Sockets struct{ Client net.Listener }
+// Sockets are a node's ports that are already open. RunNode closes them, and opens the missing ones.
+type Sockets struct{ Client, Peer, Health net.Listener }
+
+// Close closes those that are still open.
+func (s Sockets) Close() {
+	for _, l := range []net.Listener{s.Client, s.Peer, s.Health} {
+		if l != nil {
+			_ = l.Close() // it fails if the socket's server has closed it
+		}
+	}
+}
 
 // Adjust has the last word on the options of the server's parts, for values that Settings can't express.
 // Each function may be nil.
 type Adjust struct {
-	Node func(*node.Options)
+	Node      func(*node.Options)
+	Elector   func(*elector.Options)
+	Compactor func(*compactor.Options)
+	Keyring   func(*keyring.Options)
 }
 
 func adjusted[T any](options T, adjust func(*T)) T {

@@ -69,6 +69,9 @@ func newProcess(ctx context.Context, o Options) (*process, error) {
 	if d.TrustsBucket() {
 		return d, nil // join makes the source, once the health port answers
 	}
+	if !d.usesTCP() {
+		return d, nil
+	}
 	if d.source, err = identity.Open(identity.Options{Files: d.TLS, Host: d.ClientHost(), Logger: d.log.Named("identity"), Metrics: d.tls}); err != nil {
 		return nil, fmt.Errorf("reading certificates: %w", err)
 	}
@@ -85,20 +88,31 @@ func newStoreProcess(ctx context.Context, o Options) (*process, error) {
 	promauto.With(d.metrics).NewGauge(prometheus.GaugeOpts{
 		Name: "netsy_build_info", Help: "Always 1; its labels say which build this is.", ConstLabels: prometheus.Labels{"version": version.String(), "goversion": runtime.Version()},
 	}).Set(1)
-	missing := p.Cluster.Storage.Open().MissingDir()
-	st, err := open.Open(ctx, p.Cluster.Storage.Open())
+	st, err := d.openStore(ctx)
 	if err != nil {
 		return nil, err
-	}
-	if missing {
-		log.Warn("the bucket's directory did not exist and was created: a NEW, EMPTY cluster begins in it. If yours is elsewhere, stop, and correct --bucket or storage.bucket_name",
-			"event", logevent.BucketCreated, "directory", p.Cluster.Storage.BucketName)
 	}
 	measures := instrumented.NewMetrics(d.metrics)
 	measures.Log = log.Named("objectstore")
 	d.store, d.reach = instrumented.Wrap(st, measures), &measures.Reach
 	d.sayStart()
 	return d, nil
+}
+
+func (d *process) openStore(ctx context.Context) (objectstore.Store, error) {
+	if d.options.Store != nil {
+		return d.options.Store, nil
+	}
+	missing := d.Cluster.Storage.Open().MissingDir()
+	st, err := open.Open(ctx, d.Cluster.Storage.Open())
+	if err != nil {
+		return nil, err
+	}
+	if missing {
+		d.log.Warn("the bucket's directory did not exist and was created: a NEW, EMPTY cluster begins in it. If yours is elsewhere, stop, and correct --bucket or storage.bucket_name",
+			"event", logevent.BucketCreated, "directory", d.Cluster.Storage.BucketName)
+	}
+	return st, nil
 }
 
 // sayStart logs what somebody who reads only this log has to know first.
@@ -140,6 +154,8 @@ func (d *process) watchCertificates(ctx context.Context, known func() *pb.Cluste
 	if d.member != nil {
 		return d.followTrust(ctx, known)
 	}
-	d.source.Watch(ctx, certificatesEvery)
+	if d.usesTCP() {
+		d.source.Watch(ctx, certificatesEvery)
+	}
 	return nil
 }

@@ -115,7 +115,7 @@ func (d *process) succeedPredecessor(ctx context.Context) error {
 	}
 	asking, cancel := context.WithTimeout(ctx, predecessorTimeout)
 	defer cancel()
-	if _, _, err := d.source.ServerExpiry(asking, old.PeerAddress(), identity.ExpectNode(d.Cluster.ClusterID, d.NodeID)); err == nil {
+	if err := d.network().Handshake(asking, old.PeerAddress(), identity.ExpectNode(d.Cluster.ClusterID, d.NodeID)); err == nil {
 		return fmt.Errorf("node %s runs already, and answers at %s: stop it first; or, if two machines have the same host name, "+
 			"give this one another --node-id", d.NodeID, old.PeerAddress())
 	}

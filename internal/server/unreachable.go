@@ -51,7 +51,7 @@ func (d *process) whyUnreachable(ctx context.Context, nodeID, address string) st
 	ctx, cancel := context.WithTimeout(ctx, explainTimeout)
 	defer cancel()
 	const otherAddress = "start each node with --advertise-peer HOST:PORT, an address at which the others reach it"
-	_, _, err := d.source.ServerExpiry(ctx, address, identity.ExpectNode(d.Cluster.ClusterID, nodeID))
+	err := d.network().Handshake(ctx, address, identity.ExpectNode(d.Cluster.ClusterID, nodeID))
 	dial, _ := errors.AsType[*net.OpError](err)
 	switch {
 	case err == nil:

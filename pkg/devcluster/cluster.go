@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -139,13 +140,9 @@ func Start(ctx context.Context, o Options) (_ *Cluster, err error) {
 		c.place(i, m)
 	}
 	o.Progress("starting the elector")
-	if err := c.startElector(ctx); err != nil {
-		return nil, fmt.Errorf("devcluster: elector: %w", err)
-	}
+	c.goRun("elector", c.runElector, nil)
 	if o.Compactor != nil {
-		if err := c.startCompactor(ctx); err != nil {
-			return nil, fmt.Errorf("devcluster: compactor: %w", err)
-		}
+		c.goRun("compactor", c.runCompactor, nil)
 	}
 	o.Progress("waiting for a Primary")
 	return c, c.awaitActive(ctx)
@@ -212,7 +209,7 @@ func (c *Cluster) awaitActive(ctx context.Context) error {
 	defer cancel()
 	defer context.AfterFunc(c.ctx, cancel)()
 	for i, m := range c.members() {
-		if err := m.node.AwaitLeader(ctx); err != nil {
+		if err := m.Node.AwaitLeader(ctx); err != nil {
 			return fmt.Errorf("devcluster: %s has no Primary: %w", nodeID(i), errors.Join(err, c.Err()))
 		}
 	}
@@ -223,7 +220,7 @@ func (c *Cluster) awaitActive(ctx context.Context) error {
 func (c *Cluster) StopNode(i int) error {
 	m := c.members()[i]
 	m.end()
-	<-m.stopped
+	<-m.Done()
 	return c.Err()
 }
 
@@ -253,17 +250,12 @@ func (c *Cluster) members() []*member {
 	return slices.Clone(c.nodes)
 }
 
-// goRun runs f in a goroutine, with the cluster's context. If f returns before that context has ended or stopped is
-// closed, goRun records the error and ends the cluster.
-func (c *Cluster) goRun(what string, f func(context.Context) error, stopped <-chan struct{}) {
+// goRun runs f in a goroutine, with the cluster's context. If f returns before that context has ended or stopping is
+// set, goRun records the error and ends the cluster.
+func (c *Cluster) goRun(what string, f func(context.Context) error, stopping *atomic.Bool) {
 	c.wg.Go(func() {
 		err := f(c.ctx)
-		asked := c.ctx.Err() != nil
-		select {
-		case <-stopped:
-			asked = true
-		default:
-		}
+		asked := c.ctx.Err() != nil || stopping != nil && stopping.Load()
 		switch {
 		case !asked:
 			err = fmt.Errorf("%s ended: %w", what, err)
@@ -298,7 +290,7 @@ func (c *Cluster) Close() error {
 		m.end()
 	}
 	for _, m := range c.members() {
-		<-m.stopped
+		<-m.Done()
 	}
 	c.cancel(context.Canceled)
 	c.wg.Wait()
@@ -309,7 +301,7 @@ func (c *Cluster) Close() error {
 func (c *Cluster) Endpoints() []string {
 	var out []string
 	for _, m := range c.members() {
-		out = append(out, "https://"+m.client)
+		out = append(out, "https://"+m.sockets.Client.Addr().String())
 	}
 	return out
 }
@@ -318,15 +310,15 @@ func (c *Cluster) Endpoints() []string {
 func (c *Cluster) StatusPages() []string {
 	var out []string
 	for _, m := range c.members() {
-		if m.health != nil {
-			out = append(out, "http://"+m.health.addr+"/status")
+		if m.sockets.Health != nil {
+			out = append(out, "http://"+m.sockets.Health.Addr().String()+"/status")
 		}
 	}
 	return out
 }
 
 // Node returns node i. Nodes count from 0.
-func (c *Cluster) Node(i int) *node.Node { return c.members()[i].node }
+func (c *Cluster) Node(i int) *node.Node { return c.members()[i].Node }
 
 // Store returns the cluster's object store, without any keys.
 func (c *Cluster) Store() objectstore.Store { return c.store }

@@ -11,159 +11,109 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"sync"
-
-	"github.com/prometheus/client_golang/prometheus"
+	"sync/atomic"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/base/memory"
-	"github.com/netsy-io/netsy/internal/base/version"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
-	"github.com/netsy-io/netsy/internal/peer"
+	"github.com/netsy-io/netsy/internal/server"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/elector"
-	"github.com/netsy-io/netsy/pkg/etcdapi"
-	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/node"
-	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
 )
 
-// member is one node with its addresses.
+// member is one node with its ports.
 type member struct {
-	node         *node.Node
-	client, peer string // host:port
-
-	health *health // nil: it has no health port
-
-	stop    chan struct{} // closed to stop it alone, by end
-	once    sync.Once
-	stopped chan struct{} // closed when it has ended
+	*server.Background
+	sockets server.Sockets
+	asked   atomic.Bool // to stop
 }
 
 // end asks the node to stop, any number of times.
-func (m *member) end() { m.once.Do(func() { close(m.stop) }) }
-
-// run runs the node until it is stopped or ctx ends.
-func (m *member) run(ctx context.Context, keyed keyedStore) error {
-	defer close(m.stopped)
-	if m.health != nil {
-		defer m.health.close()
-	}
-	run, cancel := context.WithCancel(ctx)
-	defer cancel()
-	ended := make(chan struct{})
-	go func() { // ends with run
-		select {
-		case <-m.stop:
-			cancel()
-		case <-ended:
-		}
-	}()
-	err := keyed.following(m.node.Run)(run)
-	close(ended)
-	return err
+func (m *member) end() {
+	m.asked.Store(true)
+	m.Stop()
 }
 
-// quorum is what a new cluster is made with: a majority of the voters, once there are several.
-const quorum = -1
+// keyringPoll is short, because requests to a directory cost nothing.
+const keyringPoll = 250 * time.Millisecond
 
-// leaseDuration goes with the default primary_prior_timeout.
-var leaseDuration = config.Defaults().LeaseDuration()
+// serverOptions returns the options that all parts of the cluster have in common.
+func (c *Cluster) serverOptions(name string) server.Options {
+	cluster := config.Defaults()
+	cluster.ClusterID, cluster.EtcdAPI, cluster.Encryption.Key = c.o.ClusterID, string(c.o.Profile), c.o.EncryptionKey
+	return server.Options{
+		Settings: &config.Process{Cluster: cluster, NodeID: name, TLS: c.certs.files(name)},
+		Store:    c.store, Logger: c.o.Logger.Named(name),
+		Adjust: server.Adjust{Keyring: func(o *keyring.Options) { o.Poll = keyringPoll }},
+	}
+}
 
-func (c *Cluster) startNode(ctx context.Context, i int) (*member, error) {
-	id := nodeID(i)
-	src, err := identity.Open(identity.Options{Files: c.certs.files(id), Logger: c.o.Logger})
-	if err != nil {
-		return nil, err
-	}
-	policy := etcdapi.Policy(c.o.Profile)
-	clientOpts, err := src.ServerOptions(identity.ClientPort, policy, c.o.Logger, nil)
-	if err != nil {
-		return nil, err
-	}
-	shared, clientHTTP, err := src.SharedPort(identity.ClientPort, policy, c.o.Logger, nil)
-	if err != nil {
-		return nil, err
-	}
-	peerOpts, err := src.ServerOptions(identity.PeerPort, peer.Policy, c.o.Logger, nil)
-	if err != nil {
-		return nil, err
-	}
-	clientPort, peerPort, err := c.listen(i)
-	if err != nil {
-		return nil, err
-	}
-	store := c.store
+func (c *Cluster) startNode(ctx context.Context, i int) (_ *member, err error) {
+	o := c.serverOptions(nodeID(i))
 	if c.o.WrapNode != nil {
-		store = c.o.WrapNode(i, store)
+		o.Store = c.o.WrapNode(i, o.Store)
 	}
-	dialer := peer.Dialer{Source: src, ClusterID: c.o.ClusterID}
-	measures := instrumented.NewMetrics(nil)
-	keyed, err := c.openKeys(ctx, instrumented.Wrap(store, measures), keyring.RoleNode, id, filepath.Join(c.o.Dir, id))
-	if err != nil {
-		return nil, errors.Join(err, clientPort.Close(), peerPort.Close())
+	p, s := o.Settings, &o.Sockets
+	p.DataDir, o.Adjust.Node = filepath.Join(c.o.Dir, p.NodeID), c.adjustNode
+	if s.Client, s.Peer, err = c.listen(i); err != nil {
+		return nil, err
 	}
-	m := &member{client: clientPort.Addr().String(), peer: peerPort.Addr().String(), stop: make(chan struct{}), stopped: make(chan struct{})}
-	available := memory.Available().Share(c.o.MaxNodes)
-	m.node, err = node.New(ctx, node.Options{
-		ClusterID: c.o.ClusterID, NodeID: id, Version: version.String(),
-		DataDir: filepath.Join(c.o.Dir, id), Store: keyed.store, Reach: &measures.Reach,
-		ValueCache: cmp.Or(c.o.ValueCache, available.ValueCache()), AnswerBudget: cmp.Or(c.o.AnswerBudget, available.AnswerBudget()),
-		Client: clientPort, Peer: peerPort,
-		AdvertiseClient: []string{"https://" + m.client}, AdvertisePeer: []string{"https://" + m.peer},
-		ClientServer: append(clientOpts, shared), ClientHTTP: clientHTTP.Serve, PeerServer: peerOpts,
-		Peers: dialer, Quorum: quorum, Quota: c.o.Quota,
-		Profile: c.o.Profile, LikeEtcd: c.o.LikeEtcd, ProgressInterval: c.o.ProgressNotifyInterval,
-		CompactionInterval: c.o.CompactionInterval, CompactionWindow: c.o.CompactionWindow,
-		Logger: c.o.Logger.Named(id), Metrics: prometheus.NewRegistry(),
-	})
-	if err != nil {
-		return nil, errors.Join(err, clientPort.Close(), peerPort.Close())
-	}
+	p.BindClient, p.BindPeer = s.Client.Addr().String(), s.Peer.Addr().String()
+	p.AdvertiseClient, p.AdvertisePeer = p.BindClient, p.BindPeer
 	if c.o.HealthPort != 0 {
-		if m.health, err = c.serveHealth(i, m.node, dialer); err != nil {
+		if s.Health, err = c.listenHealth(i); err != nil {
+			s.Close()
 			return nil, fmt.Errorf("health port: %w", err)
 		}
+		p.BindHealth, p.StatusPage = s.Health.Addr().String(), "true"
 	}
-	c.goRun(id, func(ctx context.Context) error { return m.run(ctx, keyed) }, m.stop)
+	m := &member{sockets: *s}
+	if m.Background, err = server.StartNode(ctx, o); err != nil {
+		return nil, err
+	}
+	c.goRun(p.NodeID, func(ctx context.Context) error {
+		defer context.AfterFunc(ctx, m.Stop)()
+		return m.Wait()
+	}, &m.asked)
 	return m, nil
 }
 
-func (c *Cluster) startElector(ctx context.Context) error {
-	src, err := identity.Open(identity.Options{Files: c.certs.files("elector"), Logger: c.o.Logger})
-	if err != nil {
-		return err
-	}
-	keyed, err := c.openKeys(ctx, c.store, keyring.RoleElector, "elector", "")
-	if err != nil {
-		return err
-	}
-	e, err := elector.New(elector.Options{
-		Store: keyed.store, ClusterID: c.o.ClusterID, Quorum: quorum,
-		// The nodes' data directories are locked by this process, so no other
-		// elector of this cluster lives.
-		LeaderID: "elector", SoleLeaderID: true,
-		LeaseDuration: leaseDuration,
-		Dialer:        peer.Dialer{Source: src, ClusterID: c.o.ClusterID},
-		Logger:        c.o.Logger.Named("elector"),
-	})
-	if err != nil {
-		return err
-	}
-	c.goRun("elector", keyed.following(e.Run), nil)
-	return nil
+func (c *Cluster) adjustNode(o *node.Options) {
+	available := memory.Available().Share(c.o.MaxNodes)
+	o.ValueCache, o.AnswerBudget = cmp.Or(c.o.ValueCache, available.ValueCache()), cmp.Or(c.o.AnswerBudget, available.AnswerBudget())
+	o.Quota, o.LikeEtcd, o.ProgressInterval = c.o.Quota, c.o.LikeEtcd, c.o.ProgressNotifyInterval
+	o.CompactionInterval, o.CompactionWindow = c.o.CompactionInterval, c.o.CompactionWindow
+	o.Members = nil    // the elector has no port at which to ask it
+	o.StopTimeout = -1 // the data directories stay, in the same directory as the bucket
 }
 
-func (c *Cluster) startCompactor(ctx context.Context) error {
-	keyed, err := c.openKeys(ctx, c.store, keyring.RoleCompactor, "compactor", "")
-	if err != nil {
-		return err
+func (c *Cluster) runElector(ctx context.Context) error {
+	o := c.serverOptions("elector")
+	o.Adjust.Elector = func(e *elector.Options) {
+		// The nodes' data directories are locked by this process, so no other elector of this cluster lives.
+		e.LeaderID, e.SoleLeaderID, e.ElectorCredentials, e.Logger = "elector", true, nil, o.Logger
 	}
-	o := c.o.Compactor.Options
-	o.Store, o.ClusterID, o.ID, o.Logger = keyed.store, c.o.ClusterID, "compactor", c.o.Logger.Named("compactor")
-	run := func(ctx context.Context) error { return compactor.New(o).Run(ctx, c.o.Compactor.Interval) }
-	c.goRun("compactor", keyed.following(run), nil)
-	return nil
+	return server.RunElector(ctx, o)
+}
+
+func (c *Cluster) runCompactor(ctx context.Context) error {
+	o := c.serverOptions("compactor")
+	o.Adjust.Compactor = func(wired *compactor.Options) {
+		given := c.o.Compactor.Options
+		given.Store, given.ClusterID, given.ID, given.Logger = wired.Store, wired.ClusterID, wired.ID, wired.Logger
+		*wired = given
+	}
+	return server.RunCompactor(ctx, o, c.o.Compactor.Interval, c.o.Compactor.Dir)
+}
+
+// listenHealth opens node i's health port. Only a browser depends on its number, so any free port will do if it is taken.
+func (c *Cluster) listenHealth(i int) (net.Listener, error) {
+	if l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(c.o.HealthPort+i))); err == nil {
+		return l, nil
+	}
+	return net.Listen("tcp", "127.0.0.1:0")
 }
 
 // listen opens node i's two ports: the configured ones, those of the last start,

@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/pkg/identity"
 )
 
 var (
@@ -159,6 +161,10 @@ func fromContext(err error) error {
 }
 
 func (k *call) handle() error {
+	anyNode := identity.ExpectAnyNode(clusterID)
+	if err := errors.Join(k.client.verify(k.server, anyNode), k.server.verify(k.client, anyNode)); err != nil {
+		return status.Errorf(codes.Unavailable, "simulation: handshake: %v", err)
+	}
 	name, method, _ := strings.Cut(strings.TrimPrefix(k.method, "/"), "/")
 	k.net.mu.Lock()
 	s, ok := k.server.services[name]

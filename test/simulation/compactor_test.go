@@ -13,7 +13,6 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
-	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
@@ -28,15 +27,6 @@ type compaction struct {
 	Records    int64         // beyond the newest snapshot that make another
 	Retention  time.Duration
 	Keep       int
-}
-
-func (m *machine) runCompactor(ctx context.Context, p *party) error {
-	s := m.w.swarm.Snapshots
-	c := compactor.New(compactor.Options{
-		Store: m.w.bucket.of(p), ClusterID: clusterID, ID: m.name, Thresholds: compactor.Thresholds{Records: s.Records},
-		Retention: s.Retention, Keep: s.Keep, Dir: m.w.dir, Logger: m.w.log.Named(m.name),
-	})
-	return c.Run(ctx, s.Every)
 }
 
 // archive keeps every chunk that was part of the log when a compactor removed it or put a

@@ -2,6 +2,8 @@ package simulation
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -12,9 +14,6 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/peer"
-	"github.com/netsy-io/netsy/internal/replica/primary"
-	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node"
@@ -198,6 +197,39 @@ func (d dialer) Probe(_ context.Context, address string, _ identity.Expect) iden
 	return identity.Stranger
 }
 
+func (d dialer) Trust() registry.Trust {
+	if d.from.source.Load() != nil {
+		return registry.TrustBucket
+	}
+	return registry.TrustCA
+}
+
+func (d dialer) Handshake(ctx context.Context, address string, want identity.Expect) error {
+	n := d.from.net
+	n.mu.Lock()
+	to := n.parties[host(address)]
+	refused := to == nil || !to.serves
+	n.mu.Unlock()
+	if refused {
+		return errRefused
+	}
+	if forth, back, _ := n.ways(&call{client: d.from, server: to}, d.from, to); !forth || !back {
+		sleep(ctx, keepalive)
+		return errSilent
+	}
+	return d.from.verify(to, want)
+}
+
+// verify returns an error unless p finds the certificate of other in the bucket. It is the check of a TLS handshake,
+// made at each call. Parties that have published no certificate take no part in it.
+func (p *party) verify(other *party, want identity.Expect) error {
+	own, theirs := p.source.Load(), other.source.Load()
+	if own == nil || theirs == nil {
+		return nil
+	}
+	return own.ClientTLS(want).VerifyConnection(tls.ConnectionState{PeerCertificates: []*x509.Certificate{theirs.Certificate()}})
+}
+
 // sameCA reports whether two parties can talk: those whose names begin with "stranger" have a CA of their own.
 func sameCA(a, b string) bool {
 	return strings.HasPrefix(a, "stranger") == strings.HasPrefix(b, "stranger")
@@ -208,30 +240,6 @@ const peerPort = ":2381"
 // host is the party's name in an address.
 func host(address string) string { return address[:len(address)-len(peerPort)] }
 
-func (m *machine) runNode(ctx context.Context, p *party) error {
-	s := m.w.swarm
-	n, err := node.New(ctx, node.Options{
-		ClusterID: clusterID, NodeID: m.name, Version: "simulation", DataDir: p.dir, ValueCache: m.w.swarm.ValueCache, Store: m.w.bucket.of(p), Profile: s.API,
-		AdvertiseClient: []string{"https://" + m.name + ":2378"}, AdvertisePeer: []string{"https://" + m.name + peerPort},
-		Peers: dialer{p}, Quorum: s.Quorum, QuorumTimeout: s.QuorumTimeout, FlushAge: s.FlushAge, FlushBytes: s.FlushBytes, Window: primary.Window{Loss: s.Window}, CommitInterval: s.CommitInterval,
-		HeartbeatInterval: s.Heartbeat, CompactionInterval: s.Compaction, CompactionWindow: s.Compaction, ProgressInterval: s.Progress,
-		Logger: m.w.log.Named(m.name),
-	})
-	if err != nil {
-		return fmt.Errorf("starting: %w", err)
-	}
-	m.node.Store(n)
-	if p.guard, err = identity.NewAuthorizer(clusterID, peer.Policy, m.w.log.Named(m.name), nil); err != nil {
-		return err
-	}
-	m.w.net.change(func() {
-		peerpb.RegisterPeerServer(p, n.PeerServer())
-		serveEtcd(p, n.API())
-		p.serves = true
-	})
-	return n.Run(ctx)
-}
-
 // state is what the node says of itself; nil if there is none to ask.
 func (m *machine) state() *peerpb.NodeState {
 	n := m.node.Load()
@@ -240,17 +248,4 @@ func (m *machine) state() *peerpb.NodeState {
 	}
 	s, _ := n.PeerServer().GetNodeState(context.Background(), &peerpb.GetNodeStateRequest{})
 	return s
-}
-
-func (m *machine) runElector(ctx context.Context, p *party) error {
-	s := m.w.swarm
-	e, err := elector.New(elector.Options{
-		Store: m.w.bucket.of(p), ClusterID: clusterID, LeaderID: m.name, AdvertiseAddr: m.name + ":8443", Quorum: s.Quorum,
-		HeartbeatInterval: s.Heartbeat, PrimaryPriorTimeout: s.PriorTimeout, LeaseDuration: s.Lease, DeregistrationTimeout: s.Deregistration,
-		Dialer: dialer{p}, Logger: m.w.log.Named(m.name),
-	})
-	if err != nil {
-		return err
-	}
-	return e.Run(ctx)
 }

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -64,6 +65,8 @@ type party struct {
 	guard    *identity.Authorizer // of calls to guarded services
 	ctx      context.Context      // its life
 	cancel   context.CancelFunc
+
+	source atomic.Pointer[identity.Source] // its certificate in the bucket; nil: it has a CA
 
 	// Guarded by network.mu.
 	dead, held bool

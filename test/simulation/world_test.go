@@ -43,6 +43,9 @@ type world struct {
 
 	quiet atomic.Bool // faults are over: watchers stay, so that they can be waited for
 
+	existence context.Context // ends before the last machines are stopped
+	end       context.CancelFunc
+
 	state []check.Event // all keys at the end, by a linearizable read
 
 	mu     sync.Mutex // also guards nodes, while a group adds to them
@@ -61,6 +64,7 @@ type result struct {
 
 func newWorld(s swarm, dir string, log hclog.Logger) *world {
 	w := &world{clock: clock{began: time.Now()}, swarm: s, dir: dir, log: log, history: check.NewHistory()}
+	w.existence, w.end = context.WithCancel(context.Background())
 	w.net = newNetwork(w.rng("network"), s.Network)
 	w.bucket = newBucket(w.rng("bucket"), s.Store, s.quirks()...)
 	w.bucket.setRates(s.Rates)
@@ -357,6 +361,7 @@ func (w *world) logEnd() (record.Revision, error) {
 
 // collect stops everything and gathers the evidence.
 func (w *world) collect(end int64, published map[string]int64) result {
+	w.end()
 	for _, m := range slices.Concat(w.janitors, w.electors, w.nodes) { // no election while nodes stop
 		if w.swarm.Group { // the electors stop only with their nodes
 			m.crash()

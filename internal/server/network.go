@@ -1,0 +1,40 @@
+package server
+
+import (
+	"context"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/stranger"
+	"github.com/netsy-io/netsy/internal/peer"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/node"
+)
+
+// Network is a server's way to the other servers of its cluster.
+type Network interface {
+	node.Dialer
+	stranger.Prober
+
+	// Trust returns how the servers recognise each other.
+	Trust() registry.Trust
+	// Handshake returns nil if the server that want describes answers at address. That server need not accept the caller.
+	Handshake(ctx context.Context, address string, want identity.Expect) error
+}
+
+// network returns the way to the other servers. Without a CA it can be used once join has made the certificate.
+func (d *process) network() Network {
+	if !d.usesTCP() {
+		return d.options.Network(d.source)
+	}
+	return tcp{peer.Dialer{Source: d.source, ClusterID: d.Cluster.ClusterID}}
+}
+
+func (d *process) usesTCP() bool { return d.options.Network == nil }
+
+// tcp is the real Network.
+type tcp struct{ peer.Dialer }
+
+func (n tcp) Handshake(ctx context.Context, address string, want identity.Expect) error {
+	_, _, err := n.Source.ServerExpiry(ctx, address, want)
+	return err
+}

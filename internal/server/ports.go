@@ -1,0 +1,82 @@
+package server
+
+import (
+	"errors"
+	"maps"
+	"net"
+	"strings"
+
+	"google.golang.org/grpc"
+
+	"github.com/netsy-io/netsy/internal/peer"
+	"github.com/netsy-io/netsy/pkg/etcdapi"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/node"
+)
+
+// addPorts gives a node its sockets, with their TLS and their rules of access.
+func (d *process) addPorts(o *node.Options) error {
+	policy := etcdapi.Policy(etcdapi.Profile(d.Cluster.EtcdAPI))
+	clientOpts, err := d.serverOptions(identity.ClientPort, policy)
+	if err != nil {
+		return err
+	}
+	shared, clientHTTP, err := d.source.SharedPortWith(d.Listeners.Ciphers(), identity.ClientPort, policy, d.log, d.tls)
+	if err != nil {
+		return err
+	}
+	peerOpts, err := d.serverOptions(identity.PeerPort, d.peerPolicy())
+	if err != nil {
+		return err
+	}
+	o.ClientServer, o.PeerServer, o.PeerServices = append(clientOpts, shared), peerOpts, d.peerServices
+	o.Listeners, o.CheckHost, o.CheckExpiry = d.clientListeners(), d.source.CheckHost, d.source.CheckExpiry
+	if d.BindClient != "" {
+		o.ClientHTTP = clientHTTP.Serve
+	}
+	// Before a node calls Listen, it asks whether a twin answers at its address. An open port would let that call time out.
+	if s := d.options.Sockets; s.Client != nil && s.Peer != nil {
+		o.Client, o.Peer = s.Client, s.Peer
+	} else {
+		o.Listen = d.openPorts
+	}
+	return nil
+}
+
+// openPorts opens the node's ports that aren't open yet.
+func (d *process) openPorts() (client, peer net.Listener, err error) {
+	peer, err = port{"NETSY_BIND_PEER", d.BindPeer}.openUnless(d.options.Sockets.Peer)
+	if err != nil {
+		return nil, nil, err
+	}
+	client, err = port{"NETSY_BIND_CLIENT", d.BindClient}.openUnless(d.options.Sockets.Client)
+	if err != nil {
+		return nil, nil, errors.Join(err, peer.Close())
+	}
+	return client, peer, nil
+}
+
+// peerPolicy says who may call what on the peer port. Where the node has no election port or no client port of its
+// own, the peer port serves electors and netsyctl in their place.
+func (d *process) peerPolicy() identity.Policy {
+	policy := maps.Clone(peer.Policy)
+	if d.BindElection == "" {
+		maps.Copy(policy, electionPolicy)
+	}
+	for method := range etcdapi.Policy(etcdapi.Profile(d.Cluster.EtcdAPI)) {
+		if d.BindClient == "" && !strings.HasPrefix(method, "/http/") {
+			policy[method] = []identity.Role{identity.RoleAdmin}
+		}
+	}
+	return policy
+}
+
+// peerServices adds to the peer port the services that have no port of their own.
+func (d *process) peerServices(s *grpc.Server, api *etcdapi.Server) {
+	if d.BindClient == "" {
+		api.Register(s)
+	}
+	if d.BindElection == "" && d.elector != nil {
+		d.elector.Register(s)
+	}
+}

@@ -1,0 +1,101 @@
+package simulation
+
+import (
+	"context"
+	"maps"
+
+	"github.com/netsy-io/netsy/internal/peer"
+	"github.com/netsy-io/netsy/internal/server"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/elector"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/node"
+)
+
+// The processes of a world are wired by package server, like real ones, on the world's bucket and network.
+
+// runOneCommand is netsy-node --bucket at its default settings: a node with an elector and a compactor in it, and with
+// trust through the bucket.
+func (m *machine) runOneCommand(ctx context.Context, p *party) error {
+	o := m.serverOptions(p)
+	o.Settings.Bucket, o.Settings.WithElector, o.Settings.WithCompactor = "simulated", true, true
+	o.Adjust.Node = func(o *node.Options) { m.attach(o, p) }
+	o.Adjust.Elector = func(o *elector.Options) {
+		o.DialElector = func(address string) peerpb.ElectionClient { return peerpb.NewElectionClient(conn{p, host(address)}) }
+	}
+	return server.RunNode(ctx, o)
+}
+
+// runNode is a node with a CA, at the swarm's settings.
+func (m *machine) runNode(ctx context.Context, p *party) error {
+	s, o := m.w.swarm, m.serverOptions(p)
+	o.Adjust.Node = func(o *node.Options) {
+		m.attach(o, p)
+		o.HeartbeatInterval, o.Quorum, o.QuorumTimeout = s.Heartbeat, s.Quorum, s.QuorumTimeout
+		o.FlushAge, o.FlushBytes, o.Window.Loss, o.CommitInterval = s.FlushAge, s.FlushBytes, s.Window, s.CommitInterval
+		o.CompactionInterval, o.CompactionWindow, o.ProgressInterval, o.ValueCache = s.Compaction, s.Compaction, s.Progress, s.ValueCache
+	}
+	return server.RunNode(ctx, o)
+}
+
+func (m *machine) runElector(ctx context.Context, p *party) error {
+	s, o := m.w.swarm, m.serverOptions(p)
+	o.Adjust.Elector = func(o *elector.Options) {
+		o.LeaderID, o.Quorum, o.HeartbeatInterval = m.name, s.Quorum, s.Heartbeat
+		o.PrimaryPriorTimeout, o.LeaseDuration, o.DeregistrationTimeout = s.PriorTimeout, s.Lease, s.Deregistration
+	}
+	return server.RunElector(ctx, o)
+}
+
+func (m *machine) runCompactor(ctx context.Context, p *party) error {
+	s, o := m.w.swarm.Snapshots, m.serverOptions(p)
+	o.Settings.Cluster.Snapshot = config.Snapshot{ThresholdRecords: int(s.Records), Retention: s.Retention, Keep: s.Keep}
+	return server.RunCompactor(ctx, o, s.Every, m.w.dir)
+}
+
+func (m *machine) serverOptions(p *party) server.Options {
+	c := config.Defaults()
+	c.ClusterID, c.EtcdAPI, c.Encryption.Key = clusterID, string(m.w.swarm.API), m.w.bucket.keyFile
+	return server.Options{
+		Settings: &config.Process{
+			Cluster: c, NodeID: m.name, DataDir: p.dir,
+			AdvertiseClient: m.name + ":2378", AdvertisePeer: m.name + peerPort, AdvertiseElection: m.name + peerPort,
+		},
+		Logger: m.w.log.Named(m.name),
+		Store:  m.w.bucket.of(p),
+		Network: func(own *identity.Source) server.Network {
+			p.source.Store(own)
+			return dialer{p}
+		},
+		Started: func(n *node.Node, e *elector.Elector) { m.serve(p, n, e) },
+	}
+}
+
+// attach gives a node the machine's disk. The node hands nothing over once it is killed, or the world has ended.
+func (m *machine) attach(o *node.Options, p *party) {
+	patience, abandon := context.WithCancel(p.ctx)
+	context.AfterFunc(m.w.existence, abandon)
+	o.Abandon, o.BeforeDiskWrite = patience.Done(), func() { m.disk.write(p) }
+}
+
+// serve opens the ports of a process. It has a node, an elector, or both.
+func (m *machine) serve(p *party, n *node.Node, e *elector.Elector) {
+	policy := maps.Clone(peer.Policy)
+	policy[peerpb.Election_ListMembers_FullMethodName] = []identity.Role{identity.RolePeer, identity.RoleElector}
+	guard, err := identity.NewAuthorizer(clusterID, policy, m.w.log.Named(m.name), nil)
+	if err != nil {
+		_ = m.w.fail("%s: %v", m.name, err)
+	}
+	m.w.net.change(func() {
+		if n != nil && !p.dead {
+			m.node.Store(n)
+			peerpb.RegisterPeerServer(p, n.PeerServer())
+			serveEtcd(p, n.API())
+		}
+		if e != nil {
+			e.Register(p)
+		}
+		p.guard, p.serves = guard, true
+	})
+}
