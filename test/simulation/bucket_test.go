@@ -53,6 +53,7 @@ type outage int
 const (
 	outNone   outage = iota
 	outChunks        // writes to the object log are refused, and all else works
+	outStale         // requests for cluster.json are refused, and all else works
 	outFail          // every request is refused at once
 	outBlack         // nothing is answered; writes don't get there
 	outMute          // writes get there, nothing is answered
@@ -197,6 +198,10 @@ func (b *bucket) path(p *party) fault.Fault {
 		switch b.outage(p.name) {
 		case outChunks:
 			if write && strings.HasPrefix(r.Key, objectlog.ChunkPrefix) {
+				return fault.Response{}, unanswered(r, false)
+			}
+		case outStale:
+			if r.Key == registry.ClusterKey {
 				return fault.Response{}, unanswered(r, false)
 			}
 		case outFail:

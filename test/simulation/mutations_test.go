@@ -6,11 +6,11 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,43 +24,26 @@ var mutations = flag.String("mutations", "", "run the mutations whose names matc
 //
 //	Run: flags of TestSwarm
 //
-// It is applied to a copy of the tree, so the product has no hooks for it. A fault counts
+// It is applied to copies of the files, so the product has no hooks for it. A fault counts
 // only if the same world passes without the patch.
 func TestMutations(t *testing.T) {
 	if *mutations == "" {
 		t.Skip("takes minutes; make simulate MUTATIONS=. runs it")
 	}
 	wanted := regexp.MustCompile(*mutations)
-	patches, err := filepath.Glob("testdata/mutations/*.patch")
-	if err != nil || len(patches) == 0 {
-		t.Fatalf("no patches: %v", err)
-	}
-	unpatched, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	tree := copyTree(t)
+	patches := slices.DeleteFunc(allPatches(t), func(patch string) bool { return !wanted.MatchString(mutationName(patch)) })
+	bin := buildMutants(t, patches)
 	for _, patch := range patches {
-		name := strings.TrimSuffix(filepath.Base(patch), ".patch")
-		if !wanted.MatchString(name) {
-			continue
-		}
-		patch, err := filepath.Abs(patch)
-		if err != nil {
-			t.Fatal(err)
-		}
+		name := mutationName(patch)
 		t.Run(name, func(t *testing.T) {
-			command(t, tree, "git", "apply", patch)
-			defer command(t, tree, "git", "apply", "-R", patch)
-			bin := filepath.Join(t.TempDir(), "mutant.test")
-			command(t, tree, "go", "-C", "test", "test", "-c", "-o", bin, "./simulation")
+			t.Parallel()
 			began, flags := time.Now(), runFlags(t, patch)
-			seed, fault := firstFault(t, bin, flags...)
+			seed, fault := firstFault(t, bin, name, flags...)
 			if fault == "" {
 				t.Fatal("survived")
 			}
 			t.Logf("caught in %v, with seed %s: %s", time.Since(began).Round(time.Second), seed, fault)
-			if _, fault := firstFault(t, unpatched, append(flags, "-seed", seed, "-seeds", "1")...); fault != "" {
+			if _, fault := firstFault(t, bin, "", append(flags, "-seed", seed, "-seeds", "1")...); fault != "" {
 				t.Errorf("seed %s fails without the patch, too: %s", seed, fault)
 			}
 		})
@@ -69,20 +52,17 @@ func TestMutations(t *testing.T) {
 
 // TestMutationsApply to the product as it is: a change of the code that a patch touches
 // changes the patch, too.
-func TestMutationsApply(t *testing.T) {
-	patches, err := filepath.Glob("testdata/mutations/*.patch")
+func TestMutationsApply(t *testing.T) { mutate(t, allPatches(t)) }
+
+func allPatches(t *testing.T) []string {
+	patches, err := filepath.Glob(filepath.Join(moduleRoot(t), "test/simulation/testdata/mutations/*.patch"))
 	if err != nil || len(patches) == 0 {
 		t.Fatalf("no patches: %v", err)
 	}
-	root := moduleRoot(t)
-	for _, patch := range patches {
-		patch, err := filepath.Abs(patch)
-		if err != nil {
-			t.Fatal(err)
-		}
-		command(t, root, "git", "apply", "--check", patch)
-	}
+	return patches
 }
+
+func mutationName(patch string) string { return strings.TrimSuffix(filepath.Base(patch), ".patch") }
 
 // runFlags is what a patch says of how to find it out.
 func runFlags(t *testing.T, patch string) []string {
@@ -103,13 +83,14 @@ var faultLine = regexp.MustCompile(`(?m)fault: .*|^panic: .*|^fatal error: .*`)
 // seedLine is what simulate prints before each world.
 var seedLine = regexp.MustCompile(`simulation: seed (\d+)`)
 
-// firstFault runs a test binary of this package. It returns the first fault that was found
+// firstFault runs the binary with one mutation, or with none. It returns the first fault that was found
 // and the seed of its world, or nothing.
-func firstFault(t *testing.T, bin string, flags ...string) (seed, fault string) {
+func firstFault(t *testing.T, bin, mutation string, flags ...string) (seed, fault string) {
 	ctx, cancel := context.WithTimeout(t.Context(), mutantTimeout)
 	defer cancel()
 	c := exec.CommandContext(ctx, bin, append([]string{"-test.run", "^TestSwarm$", "-test.timeout", "0", "-disks", diskDir(t)}, flags...)...)
 	c.Dir = t.TempDir()
+	c.Env = append(os.Environ(), mutantVariable+"="+mutation, "GOMAXPROCS=1", "GOGC=400") // a world rarely has work for two threads
 	out, err := c.CombinedOutput()
 	if err == nil {
 		return "", ""
@@ -127,40 +108,6 @@ const mutantTimeout = 30 * time.Minute
 
 func moduleRoot(t *testing.T) string {
 	return strings.TrimSpace(command(t, ".", "go", "list", "-m", "-f", "{{.Dir}}", "github.com/netsy-io/netsy"))
-}
-
-// copyTree copies the module as it is in the working tree.
-func copyTree(t *testing.T) string {
-	root := moduleRoot(t)
-	tree := t.TempDir()
-	files := command(t, root, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", "go.mod", "go.sum", "internal", "pkg",
-		"test/go.mod", "test/go.sum", "test/simulation", "test/internal")
-	for _, name := range strings.Split(strings.TrimRight(files, "\x00"), "\x00") {
-		if err := copyFile(filepath.Join(root, name), filepath.Join(tree, name)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return tree
-}
-
-func copyFile(from, to string) error {
-	src, err := os.Open(from)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil // removed, and not yet committed
-	}
-	if err != nil {
-		return err
-	}
-	defer src.Close()
-	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
-		return err
-	}
-	dst, err := os.Create(to)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(dst, src)
-	return errors.Join(err, dst.Close())
 }
 
 // command runs a command to its end and returns what it says.

@@ -28,7 +28,7 @@ func TestTraps(t *testing.T) {
 			x.isolate(x.primary, true)
 			x.writeInVain(x.primary, 20)
 			next := x.awaitSuccessor(x.primary)
-			x.must(x.w.awaitVoters(x.ctx))
+			x.must(x.w.awaitVoterCount(x.ctx, 2))
 			x.write(next)
 			next.crash()
 			x.isolate(x.primary, false)
@@ -43,7 +43,7 @@ func TestTraps(t *testing.T) {
 			x.isolate(x.primary, true)
 			x.writeInVain(x.primary, 1)
 			next := x.awaitSuccessor(x.primary)
-			x.wait(time.Second)
+			x.wait(5 * time.Second)
 			x.writeInVain(next, 1)
 			x.wait(time.Second)
 			x.w.bucket.setOutage(x.primary.name, outNone)
@@ -61,10 +61,77 @@ func TestTraps(t *testing.T) {
 			x.isolate(x.a, true)
 			x.w.bucket.setOutage(x.primary.name, outChunks)
 			x.write(x.primary)
-			x.b.crash()
-			x.wait(10 * time.Second)
+			x.primary.life.stop()
+			x.wait(2 * time.Second)
+			x.leaveAlone(x.a)
+		},
+		// The Primary is to drop the only other voter that has a write, and can write cluster.json but not the object log.
+		"drop-without-a-flush": func(x *trap) {
+			x.w.bucket.setOutage(x.primary.name, outChunks)
+			x.isolate(x.a, true)
+			x.write(x.primary)
+			x.b.life.stop()
+			x.wait(2 * time.Second)
+			x.leaveAlone(x.a)
+		},
+		// An idle cluster loses a replica and the bucket. Nothing is left to upload, so only the probe holds the swap back.
+		"swap-into-an-outage": func(x *trap) {
+			x.w.bucket.setOutage("", outBlack)
+			x.a.crash()
+			x.wait(15 * time.Second)
+			x.write(x.primary)
+		},
+		// The voters that have a write stop when there is neither a Primary nor an elector, and all disks are deleted.
+		"parting-with-the-only-copies": func(x *trap) {
+			x.w.electors[0].crash()
+			x.write(x.primary)
 			x.primary.crash()
+			x.must(errors.Join(x.a.terminate(), x.a.wipe(), x.b.terminate(), x.b.wipe(), x.primary.wipe()))
+		},
+		// The voter that lacks a write stops while the other two are down, and an empty node takes its place.
+		"parting-without-the-write": func(x *trap) {
+			x.isolate(x.a, true)
+			x.write(x.primary)
+			x.primary.crash()
+			x.b.crash()
+			x.must(errors.Join(x.a.terminate(), x.a.wipe()))
+			x.a.start()
+			x.leaveAlone(x.a)
+		},
+		// A voter leaves through the bucket, and comes back to a Primary that still counts its acks.
+		"parted-voter-returns": func(x *trap) {
+			x.w.bucket.setOutage(x.primary.name, outFail)
+			x.w.bucket.setOutage(x.w.electors[0].name, outStale)
+			x.isolate(x.a, true)
+			x.must(x.a.terminate())
 			x.isolate(x.a, false)
+			x.a.start()
+			x.allowElection()
+			x.isolate(x.b, true)
+			x.writeInVain(x.primary, 1)
+			x.wait(time.Second)
+			x.leaveAlone(x.b)
+		},
+		// Of five voters, only the Primary and one more get a write.
+		"two-of-five": func(x *trap) {
+			others := x.w.nodes[3:]
+			for _, m := range others {
+				m.member.Store(true)
+				m.start()
+			}
+			x.must(x.w.awaitVoters(x.ctx))
+			others = append(slices.Clone(others), x.b)
+			x.w.bucket.setOutage(x.primary.name, outFail)
+			for _, m := range others {
+				m.crash()
+			}
+			x.writeInVain(x.primary, 1)
+			x.wait(time.Second)
+			x.primary.crash()
+			x.a.crash()
+			for _, m := range others {
+				m.start()
+			}
 			x.allowElection()
 		},
 		// The Primary wants to go back to mode quorum, and can't record that.
@@ -128,7 +195,7 @@ func TestTraps(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := threeVoters()
-			s.API = etcdapi.ProfileEtcd
+			s.API, s.Spare = etcdapi.ProfileEtcd, 2
 			s.Lease, s.PriorTimeout = 4*time.Second, 5*time.Second // a read lease lasts longer than an election
 			simulate(t, s, func(w *world, ctx context.Context) {
 				x := &trap{w: w, ctx: ctx, client: w.newClient(1)}
@@ -154,10 +221,14 @@ func threeVoters() swarm {
 
 // awaitVoters waits until acks commit, and every node is a voter with the disk that it has now.
 func (w *world) awaitVoters(ctx context.Context) error {
-	return await(ctx, "every node is a voter", func() bool {
+	return w.awaitVoterCount(ctx, len(w.present()))
+}
+
+func (w *world) awaitVoterCount(ctx context.Context, n int) error {
+	return await(ctx, fmt.Sprint(n, " nodes are the voters"), func() bool {
 		c := w.cluster()
 		voters := c.Durability.Voters
-		return c.Durability.Mode == registry.ModeQuorum && len(voters) == len(w.present()) &&
+		return c.Durability.Mode == registry.ModeQuorum && len(voters) == n &&
 			!slices.ContainsFunc(voters, func(v registry.NodeRef) bool { return !w.intact(v) }) &&
 			sleep(ctx, time.Second) // until the Primary knows, too
 	})
@@ -194,6 +265,17 @@ func (x *trap) wait(d time.Duration) { sleep(x.ctx, d) }
 
 // allowElection waits for longer than an election takes, if one is possible.
 func (x *trap) allowElection() { x.wait(20 * time.Second) }
+
+// leaveAlone crashes all other nodes, and gives the elector the chance to choose m.
+func (x *trap) leaveAlone(m *machine) {
+	for _, other := range x.w.nodes {
+		if other != m {
+			other.crash()
+		}
+	}
+	x.isolate(m, false)
+	x.allowElection()
+}
 
 // isolate cuts m off from all other machines, or connects it again. Clients and the bucket still reach it.
 func (x *trap) isolate(m *machine, cut bool) {

@@ -20,6 +20,7 @@ import (
 	"github.com/netsy-io/netsy/internal/history/verify/verifytest"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/test/internal/check"
 )
@@ -48,8 +49,10 @@ type world struct {
 
 	state []check.Event // all keys at the end, by a linearizable read
 
-	mu     sync.Mutex // also guards nodes, while a group adds to them
-	faults []string
+	mu          sync.Mutex // also guards nodes, while a group adds to them
+	faults      []string
+	clusterText string
+	clusterRead registry.Cluster
 }
 
 // result is what a world comes to: pure data, to be judged outside of the bubble.
@@ -171,8 +174,14 @@ func (w *world) present() []*machine {
 
 // cluster reads cluster.json. It returns the zero value if there is none.
 func (w *world) cluster() registry.Cluster {
-	c, _ := registry.New(w.bucket.view(), clusterID).Cluster(context.Background())
-	return c
+	body, _, _ := objectstore.ReadAll(context.Background(), w.bucket.mem, registry.ClusterKey, 1<<20)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if string(body) != w.clusterText { // stories poll, and parsing is slow
+		w.clusterText = string(body)
+		w.clusterRead, _ = registry.New(w.bucket.view(), clusterID).Cluster(context.Background())
+	}
+	return w.clusterRead
 }
 
 // primary is the machine that cluster.json names.

@@ -1,0 +1,194 @@
+package simulation
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/etcdapi"
+	"github.com/netsy-io/netsy/pkg/node"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// play runs a story in a group whose machines have become voters. The group's probes check that writes go on, and the
+// judge that none is lost.
+func play(t *testing.T, name string, size int, story func(*group)) {
+	t.Run(name, func(t *testing.T) {
+		if testing.Short() {
+			t.Skip("TestScalingGroup has faults of the same kinds")
+		}
+		s := groupSwarm(*seed)
+		s.Clients, s.Watchers, s.API = 0, 0, etcdapi.ProfileKubernetes
+		simulate(t, s, asGroup(func(g *group) {
+			g.launch(1) // so that one machine is both Primary and leading elector
+			g.settle()
+			g.launch(size - 1)
+			if g.settle(); !g.failed() {
+				story(g)
+			}
+		}))
+	})
+}
+
+// TestMachinesFail: machines that fail ten seconds apart cost no write and need no person.
+func TestMachinesFail(t *testing.T) {
+	play(t, "down-to-the-last", 5, func(g *group) {
+		for range 2 {
+			g.unplug(g.replicas()[0])
+			g.wait(apart)
+			g.unplug(g.primary())
+			g.wait(apart)
+		}
+		g.kill(g.present()[0])
+	})
+	play(t, "replaced-in-a-row", 3, func(g *group) {
+		for range 6 {
+			g.kill(g.victim())
+			g.launch(1)
+			g.wait(apart)
+		}
+	})
+	for name, o := range map[string]outage{"refuses": outFail, "hangs": outBlack, "loses-answers": outMute} {
+		play(t, "replica-lost-and-bucket-"+name, 3, func(g *group) {
+			g.outage(o, 30*time.Second, func() { g.unplug(g.replicas()[0]) })
+		})
+	}
+	play(t, "flapping", 3, func(g *group) {
+		const flaps = 12 // each would take two swaps
+		m, before := g.replicas()[0], g.cluster().Seq
+		for range flaps {
+			g.setAilment(m, cutOff)
+			g.wait(6 * time.Second)
+			g.setAilment(m, "")
+			g.wait(4 * time.Second)
+		}
+		if swaps := g.cluster().Seq - before; swaps >= flaps {
+			_ = g.fail("%d flaps caused %d swaps of cluster.json", flaps, swaps)
+		}
+	})
+	play(t, "bucket-five-seconds-behind", 3, func(g *group) {
+		for range 3 {
+			rev := g.write(g.primary())
+			g.wait(5500 * time.Millisecond)
+			if end, err := g.logEnd(); int64(end) < rev {
+				_ = g.fail("the object log ends at revision %d, 5.5 s after revision %d was acknowledged: %v", end, rev, err)
+			}
+		}
+	})
+}
+
+// TestMachinesStop: the disk of a node that ends with status 0 may be deleted.
+func TestMachinesStop(t *testing.T) {
+	play(t, "the-last-one", 3, func(g *group) {
+		g.kill(g.replicas()[0])
+		g.wait(apart)
+		g.kill(g.primary())
+		g.wait(apart)
+		g.resize(0)
+	})
+	for name, story := range map[string]func(*group){
+		"all-at-once":       func(g *group) { g.resize(0) },
+		"without-a-primary": func(g *group) { g.unplug(g.primary()); g.resize(0) },
+	} {
+		play(t, name, 5, func(g *group) {
+			g.write(g.primary())
+			story(g)
+		})
+		play(t, name+"-in-an-outage", 3, func(g *group) {
+			g.outage(outBlack, 30*time.Second, func() {
+				g.write(g.primary())
+				story(g)
+			})
+		})
+	}
+	play(t, "the-outage-outlasts-the-stop", 3, func(g *group) {
+		g.excuse(stopWithin + startStall)
+		g.outage(outFail, stopWithin, func() {
+			g.write(g.primary())
+			for _, m := range g.present() {
+				g.stops.Go(func() {
+					if err := m.terminate(); !errors.Is(err, node.ErrDiskNeeded) {
+						_ = g.fail("%s doesn't say that its disk is needed: %v", m.name, err)
+					}
+				})
+			}
+			g.stops.Wait()
+		})
+		for _, m := range g.present() {
+			m.start()
+		}
+	})
+}
+
+// TestGreyFailures: when a machine hangs or is cut off, the others take writes again within 20 s.
+func TestGreyFailures(t *testing.T) {
+	for name, a := range map[string]ailment{"frozen": frozenDisk, "cut-off": cutOff, "deaf": deaf, "mute": mute, "firewalled": firewalled} {
+		play(t, name+"-primary", 3, func(g *group) {
+			m := g.primary()
+			g.afflict(m, a)
+			g.wait(greyStall + apart)
+			g.unplug(m)
+		})
+	}
+	play(t, "frozen-replica-of-two", 2, func(g *group) {
+		g.setAilment(g.replicas()[0], frozenDisk)
+		g.wait(greyStall)
+	})
+	play(t, "laptop-while-the-leader-dies", 3, func(g *group) {
+		g.launchWith(firewalled)
+		g.wait(apart)
+		g.excuse(greyStall)
+		g.kill(g.primary())
+		g.wait(greyStall + apart)
+	})
+	play(t, "laptop-leads-first", 1, func(g *group) {
+		g.afflict(g.primary(), firewalled)
+		g.launch(2)
+		g.wait(greyStall + apart)
+	})
+	play(t, "a-tie-stays", 2, func(g *group) {
+		before := g.cluster()
+		g.afflict(g.replicas()[0], cutOff)
+		g.wait(greyStall + apart)
+		g.write(g.primary())
+		if c := g.cluster(); c.Epoch != before.Epoch {
+			_ = g.fail("the epoch went from %d to %d", before.Epoch, c.Epoch)
+		}
+	})
+}
+
+// TestNothingGrows with the number of machines that have come and gone: in the end no object of the bucket is named
+// after a past machine, and no document mentions one.
+func TestNothingGrows(t *testing.T) {
+	effort.Long(t)
+	play(t, "six-generations", 3, func(g *group) {
+		for range 6 {
+			g.kill(g.victim())
+			g.resize(0)
+			g.stops.Wait()
+			g.launch(3)
+			g.settle()
+		}
+		g.resize(1)
+		g.wait(registry.RememberGone + 5*time.Minute)
+		past := slices.DeleteFunc(slices.Clone(g.nodes), func(m *machine) bool { return m.member.Load() })
+		err := objectstore.ListAll(g.ctx, g.bucket.mem, "", "", func(o objectstore.Info) error {
+			body, _, _ := objectstore.ReadAll(g.ctx, g.bucket.mem, o.Key, 1<<20) // it may just have been deleted
+			name, document := strings.CutSuffix(o.Key, ".json")
+			for _, m := range past {
+				if strings.HasSuffix(name, "/"+m.name) || document && strings.Contains(string(body), `"`+m.name+`"`) {
+					_ = g.fail("%s is left of %s", o.Key, m.name)
+					break
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			_ = g.fail("listing the bucket: %v", err)
+		}
+	})
+}
