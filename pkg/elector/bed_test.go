@@ -16,7 +16,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -84,6 +83,7 @@ type modelNode struct {
 	stuck            bool               // answers no request and sends no heartbeat, as a host that is gone without a word
 	removed          []registry.NodeRef // voters that it was asked to remove, as Primary
 	steppedDown      *peerpb.Resignation
+	code             string // of its readiness
 }
 
 // add registers a new node, healthy and up.
@@ -165,6 +165,7 @@ func (n *modelNode) stateLocked() *peerpb.NodeState {
 		NodeId: n.id, Incarnation: n.incarnation, Health: n.health, PrimaryState: n.primary,
 		StartTimeUnixNano: n.startTime, Tail: &peerpb.Pos{Epoch: int64(n.tail.Epoch), Revision: int64(n.tail.Revision)},
 		PromisedEpoch: n.promised, ServedEpoch: n.served, Leaving: n.leaving, Resigned: n.steppedDown,
+		Readiness: &peerpb.Readiness{Code: n.code},
 	}
 }
 
@@ -184,14 +185,18 @@ func (n *modelNode) activateLocked() {
 type client struct {
 	peerpb.PeerClient // what electors don't call
 
-	n     *modelNode
-	fault func(call string) error
+	n       *modelNode
+	blocked func(nodeID string) bool
+	fault   func(call string) error
 }
 
 var errUnreachable = status.Error(codes.Unavailable, "model node: out of reach")
 
 // enter begins a call: it fails if the node can't be reached.
 func (c *client) enter(ctx context.Context, call string) error {
+	if c.blocked != nil && c.blocked(c.n.id) {
+		return dropped(ctx)
+	}
 	if c.fault != nil {
 		if err := c.fault(call + " " + c.n.id); err != nil {
 			return err
@@ -302,7 +307,7 @@ func (c *client) Heartbeats(ctx context.Context, _ ...grpc.CallOption) (grpc.Bid
 		return nil, err
 	}
 	defer c.n.b.mu.Unlock()
-	return &beats{ctx: ctx, n: c.n, incarnation: c.n.incarnation, sent: map[uint64]time.Time{}}, nil
+	return &beats{ctx: ctx, n: c.n, blocked: c.blocked, incarnation: c.n.incarnation, sent: map[uint64]time.Time{}}, nil
 }
 
 // beats is a heartbeat stream; Recv plays the node's part.
@@ -310,6 +315,7 @@ type beats struct {
 	grpc.ClientStream
 	ctx         context.Context
 	n           *modelNode
+	blocked     func(nodeID string) bool
 	incarnation string
 	seq         uint64
 	sent        map[uint64]time.Time
@@ -328,7 +334,7 @@ func (s *beats) Recv() (*peerpb.Heartbeat, error) {
 		case <-s.changed:
 		}
 	}
-	if err := (&client{n: s.n}).enter(s.ctx, "heartbeat"); err != nil {
+	if err := (&client{n: s.n, blocked: s.blocked}).enter(s.ctx, "heartbeat"); err != nil {
 		return nil, err
 	}
 	defer s.n.b.mu.Unlock()
@@ -361,8 +367,9 @@ func (s *beats) Send(r *peerpb.HeartbeatReply) error {
 
 // dialer reaches the bed's nodes.
 type dialer struct {
-	b     *bed
-	fault func(call string) error
+	b       *bed
+	blocked func(nodeID string) bool // by a firewall, which also stops open streams
+	fault   func(call string) error
 }
 
 func (d *dialer) Dial(_ context.Context, n registry.NodeRef, address string) (peerpb.PeerClient, io.Closer, error) {
@@ -372,7 +379,7 @@ func (d *dialer) Dial(_ context.Context, n registry.NodeRef, address string) (pe
 	if m == nil || m.id != n.NodeID {
 		return nil, nil, fmt.Errorf("nobody at %s", address)
 	}
-	return &client{n: m, fault: d.fault}, io.NopCloser(nil), nil
+	return &client{n: m, fault: d.fault, blocked: d.blocked}, io.NopCloser(nil), nil
 }
 
 // process is a running elector.
@@ -386,7 +393,8 @@ type process struct {
 func (b *bed) elector(id string, change ...func(*Options)) *process {
 	opt := Options{
 		Store: b.store, ClusterID: testCluster, LeaderID: id, AdvertiseAddr: id + ":8443", Quorum: registry.QuorumMajority,
-		LeaseDuration: testLease, Dialer: &dialer{b: b}, ask: b.askElector,
+		LeaseDuration: testLease, Dialer: &dialer{b: b},
+		DialElector: func(address string) peerpb.ElectionClient { return electionClient{b: b, address: address} },
 	}
 	for _, fn := range change {
 		fn(&opt)
@@ -404,16 +412,24 @@ func (b *bed) elector(id string, change ...func(*Options)) *process {
 	return p
 }
 
-// askElector asks the elector at an address whether it leads.
-func (b *bed) askElector(ctx context.Context, h leaderlock.Holder, q leaderlock.Probe) (leaderlock.Answer, error) {
-	b.mu.Lock()
-	p := b.procs[h.Address]
-	b.mu.Unlock()
-	if p == nil {
-		return leaderlock.Answer{}, errUnreachable
+// electionClient is the way to the elector at an address.
+type electionClient struct {
+	b       *bed
+	address string
+	blocked bool
+}
+
+func (c electionClient) ListMembers(ctx context.Context, r *peerpb.ListMembersRequest, _ ...grpc.CallOption) (*peerpb.ListMembersResponse, error) {
+	if c.blocked {
+		return nil, dropped(ctx)
 	}
-	r, err := (&electionService{e: p.Elector}).ListMembers(ctx, &peerpb.ListMembersRequest{Standby: q.Standby, Answer: q.Shown})
-	return leaderlock.Answer{Renewal: r.GetLockWriteId(), ID: r.GetAnswerId()}, err
+	c.b.mu.Lock()
+	p := c.b.procs[c.address]
+	c.b.mu.Unlock()
+	if p == nil {
+		return nil, errUnreachable
+	}
+	return (&electionService{e: p.Elector}).ListMembers(ctx, r)
 }
 
 func (p *process) stop(t *testing.T) {

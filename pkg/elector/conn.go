@@ -40,6 +40,7 @@ type conn struct {
 	lastContact time.Time            // when the last heartbeat came, or reg was first seen
 	leaves      bool                 // the last heartbeat since reg was first seen said that the node stops on purpose
 	pushed      *peerpb.ClusterState // last state the node is known to have taken on this connection
+	shun        shunning
 }
 
 // connect starts a connection that lives until ctx ends or close is called.
@@ -75,7 +76,8 @@ func (c *conn) nudge() {
 func (c *conn) listen(ctx context.Context) {
 	var last string
 	for ctx.Err() == nil {
-		if !c.o.e.lock.MayAct() { // a node serves one elector: it may be a successor by now
+		// Without the lock this elector must not call: a node serves one elector, which may be a successor by now.
+		if !c.o.e.lock.MayAct() || c.shunned() {
 			if sleep.For(ctx, changePause) != nil {
 				return
 			}
@@ -199,6 +201,9 @@ func (c *conn) hear(s *peerpb.NodeState) (lease *peerpb.ReadLease, first bool, e
 	if seq := s.GetHistory().GetSeq(); c.id == l.cluster.Primary.NodeID && seq > l.cluster.Seq && seq != old.GetHistory().GetSeq() {
 		l.pollNow = true // the replicas are to remember the Primary's write, too
 		l.nudge()
+	}
+	if err := c.checkReachable(now); err != nil {
+		return nil, false, err
 	}
 	if l.e.opt.LeaseDuration == 0 || !l.leases.mayGrant(l.e.lock.MayAct(), &l.cluster, s) {
 		return nil, old == nil, nil

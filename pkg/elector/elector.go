@@ -37,7 +37,7 @@ type Elector struct {
 	witness witness // of reg
 	lock    *leaderlock.Lock
 	origin  *bootstrap.Settler     // of whoever leads
-	asker   *asker                 // used by the lock alone; nil: no elector is asked
+	asker   *asker                 // nil: no elector is asked
 	leader  atomic.Pointer[leader] // nil: not leading
 	blocked atomic.Pointer[error]  // see Held; nil: nothing
 	served  atomic.Bool            // has led
@@ -50,7 +50,7 @@ func New(opt Options) (*Elector, error) {
 	}
 	e := &Elector{opt: opt}
 	e.reg = registry.ForServer(opt.Store, opt.ClusterID).WithWitness(&e.witness)
-	ask := opt.ask
+	var ask func(context.Context, leaderlock.Holder, leaderlock.Probe) (leaderlock.Answer, error)
 	if opt.ElectorCredentials != nil || opt.DialElector != nil {
 		e.asker = &asker{creds: opt.ElectorCredentials, given: opt.DialElector}
 		ask = e.asker.ask
@@ -58,7 +58,7 @@ func New(opt Options) (*Elector, error) {
 	lock, err := leaderlock.New(leaderlock.Options{
 		Store: opt.Store, Key: LockKey, ClusterID: opt.ClusterID,
 		LeaderID: opt.LeaderID, Address: opt.AdvertiseAddr, Sole: opt.SoleLeaderID,
-		Ask: ask, RenewEvery: opt.LockRenewEvery, Timeout: opt.LockTimeout, Logger: opt.Logger,
+		Ask: ask, Reach: e.reach, RenewEvery: opt.LockRenewEvery, Timeout: opt.LockTimeout, Logger: opt.Logger,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("elector: %w", err)
@@ -104,6 +104,9 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	wg.Go(func() { e.witnessOnStandby(ctx) })
+	if e.asker != nil {
+		wg.Go(func() { e.watchLeader(ctx) })
+	}
 	for lastLoggedErr := ""; ; {
 		wait := e.opt.RetryEvery
 		err := e.compete(ctx)

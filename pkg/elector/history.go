@@ -106,15 +106,24 @@ func (e *Elector) askRegistered(ctx context.Context) ([]lineage.Report, error) {
 	if err != nil {
 		return nil, err
 	}
+	var reports []lineage.Report
+	for _, s := range e.askEach(ctx, nodes) {
+		reports = append(reports, lineage.ReportOf(s))
+	}
+	return reports, nil
+}
+
+// askEach asks the nodes in parallel, each over a new connection, and returns the states of those that answer.
+func (e *Elector) askEach(ctx context.Context, nodes []registry.Node) []*peerpb.NodeState {
 	ctx, cancel := context.WithTimeout(ctx, askRegisteredTimeout)
 	defer cancel()
-	reports := make([]lineage.Report, len(nodes))
+	states := make([]*peerpb.NodeState, len(nodes))
 	var wg sync.WaitGroup
 	for i, n := range nodes {
-		wg.Go(func() { reports[i] = lineage.ReportOf(e.askOnce(ctx, n)) })
+		wg.Go(func() { states[i] = e.askOnce(ctx, n) })
 	}
 	wg.Wait()
-	return slices.DeleteFunc(reports, func(r lineage.Report) bool { return r.NodeID == "" }), nil
+	return slices.DeleteFunc(states, func(s *peerpb.NodeState) bool { return s == nil })
 }
 
 // askOnce returns a node's state, or nil if it doesn't answer.
@@ -125,7 +134,7 @@ func (e *Elector) askOnce(ctx context.Context, n registry.Node) *peerpb.NodeStat
 	}
 	defer closer.Close()
 	s, err := client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
-	if err != nil {
+	if err != nil || s.GetNodeId() != n.NodeID {
 		return nil
 	}
 	return s

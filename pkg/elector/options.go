@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc/credentials"
 
-	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -75,10 +74,9 @@ type Options struct {
 	Dialer Dialer
 
 	// ElectorCredentials are for asking the elector that has the lock whether it is
-	// leading, while waiting for its place as standby. nil: it isn't asked, and the lock
+	// leading, while waiting for its place as standby. nil: it is neither asked nor challenged, and the lock is
 	// looked at instead, which costs each waiting elector 24 requests a minute instead of one in two minutes.
 	ElectorCredentials credentials.TransportCredentials
-	ask                func(context.Context, leaderlock.Holder, leaderlock.Probe) (leaderlock.Answer, error) // instead, for tests
 
 	// DialElector takes the place of ElectorCredentials on a network that the caller provides.
 	DialElector func(address string) peerpb.ElectionClient

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -43,11 +44,17 @@ func (s *electionService) ListMembers(ctx context.Context, r *peerpb.ListMembers
 		return nil, status.Error(codes.Unavailable, "elector: leading, but the members are not known yet: try again")
 	}
 	a := s.e.lock.Answer(leaderlock.Probe{Standby: r.GetStandby(), Shown: r.GetAnswer()})
-	return &peerpb.ListMembersResponse{Members: l.state.Members, Seq: l.state.Seq, LockWriteId: a.Renewal, AnswerId: a.ID}, nil
+	var unheard []string
+	for id, n := range l.nodes {
+		if n.state == nil {
+			unheard = append(unheard, id)
+		}
+	}
+	return &peerpb.ListMembersResponse{Members: l.state.Members, Unheard: unheard, Seq: l.state.Seq, LockWriteId: a.Renewal, AnswerId: a.ID}, nil
 }
 
 // asker asks the elector that holds the lock whether it leads, over a
-// connection that it keeps. Not for concurrent use.
+// connection that it keeps. Only last is for concurrent use.
 type asker struct {
 	creds credentials.TransportCredentials
 	dial  []grpc.DialOption // more of them, for tests
@@ -55,6 +62,8 @@ type asker struct {
 	conn  *grpc.ClientConn // to addr; nil: none
 
 	given func(address string) peerpb.ElectionClient // see Options.DialElector
+
+	last atomic.Pointer[peerpb.ListMembersResponse] // nil: the last question got no answer
 }
 
 // ask returns the elector's answer if it says that it leads.
@@ -64,6 +73,7 @@ func (a *asker) ask(ctx context.Context, h leaderlock.Holder, q leaderlock.Probe
 		return leaderlock.Answer{}, err
 	}
 	r, err := client.ListMembers(ctx, &peerpb.ListMembersRequest{Standby: q.Standby, Answer: q.Shown})
+	a.last.Store(r)
 	if err == nil {
 		return leaderlock.Answer{Renewal: r.LockWriteId, ID: r.AnswerId}, nil
 	}

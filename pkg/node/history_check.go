@@ -21,6 +21,10 @@ const (
 	checkLeadingEvery    = 25 * time.Second // so that all nodes know within 30 s
 	checkIdleLogEvery    = 100 * time.Second
 	checkLeaderlessEvery = 5 * time.Second
+
+	// No elector tells a Primary that is cut off of its successor. If it is busy, it could win every slot of the log
+	// before the successor's seal does.
+	checkCutOffEvery = 2 * time.Second
 )
 
 // watch checks the bucket whenever that is due, until ctx ends.
@@ -41,8 +45,12 @@ func (h *history) watch(ctx context.Context) error {
 		well := !leaderless && h.n.recentContact()
 		doubted = doubted || wasWell && !well || leaderless && time.Since(checked) >= checkLeaderlessEvery
 		wasWell = well
+		every := checkLeadingEvery
+		if term != nil && term.FlushesImmediately() && !h.n.recentContact() {
+			every = checkCutOffEvery
+		}
 		// During a move the Primary looks at every tick, to stop as soon as the cluster is retired.
-		if !doubted && (term == nil || time.Since(checked) < checkLeadingEvery-watchEvery/2 && !h.n.moving.Load()) {
+		if !doubted && (term == nil || time.Since(checked) < every-watchEvery/2 && !h.n.moving.Load()) {
 			continue
 		}
 		m, _ := h.view()
@@ -51,6 +59,9 @@ func (h *history) watch(ctx context.Context) error {
 			logChecked = checked
 		}
 		h.recheck(ctx, withLog)
+		if seen, _ := h.Seen(); term != nil && seen.Epoch > term.Epoch() {
+			term.End(fmt.Errorf("%w: %s is at epoch %d", primary.ErrDeposed, registry.ClusterKey, seen.Epoch))
+		}
 		if term != nil && h.kind() == lineage.Short { // the next Primary's preflight uploads what is missing
 			term.End(fmt.Errorf("%w: the object log has lost its end", primary.ErrDeposed))
 		}

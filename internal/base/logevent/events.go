@@ -153,6 +153,10 @@ const (
 	ElectorOfficeEnded = "elector_office_ended"
 	// ElectorLeftOffice: Another elector leads.
 	ElectorLeftOffice = "elector_left_office"
+	// ElectorChallenged: This elector reaches more of the cluster than the leading one, and has asked it to hand over.
+	ElectorChallenged = "elector_challenged"
+	// PrimaryOutOfReach: Most nodes can't connect to the Primary, so the elector replaces it.
+	PrimaryOutOfReach = "primary_out_of_reach"
 	// ElectorOfficeFailed: This elector could not begin to lead.
 	ElectorOfficeFailed = "elector_office_failed"
 	// ElectorOriginRefused: The cluster can't begin because of what is in the bucket.
@@ -179,6 +183,8 @@ const (
 	LeaderLockMissed = "leader_lock_missed"
 	// LeaderLockReleased: The lock was given back.
 	LeaderLockReleased = "leader_lock_released"
+	// LeaderLockHandedOver: The lock was given to an elector that reaches more of the cluster.
+	LeaderLockHandedOver = "leader_lock_handed_over"
 	// LeaderLockNotReleased: The lock could not be given back; it expires by itself.
 	LeaderLockNotReleased = "leader_lock_not_released"
 	// LeaderLockRenewalFailed: The lock could not be renewed.

@@ -27,6 +27,8 @@ func (l *Lock) acquire(ctx context.Context) (s seen, sent, vacant time.Time, err
 			return seen{}, time.Time{}, time.Time{}, err
 		case err != nil:
 			l.o.Logger.Warn("can't read the leader lock, trying again", "event", logevent.LeaderLockUnreadable, "key", l.o.Key, "error", err)
+		case l.own(now) && now.Challenger.Session != "":
+			l.handOver(ctx, now)
 		default:
 			w.see(now, time.Now())
 			if vacant, ok := l.free(now, &w, time.Now()); ok {
@@ -48,6 +50,9 @@ func (l *Lock) acquire(ctx context.Context) (s seen, sent, vacant time.Time, err
 // and then, says that it leads, there is little to look for. When it stops saying so
 // the lock is looked at, at once and then less and less often, and in any case when it goes stale.
 func (l *Lock) await(ctx context.Context, w *watch) error {
+	if w.challenger == l.session && l.untilFree(w) > 0 { // the holder hands over at its next renewal
+		return sleep.For(ctx, retryAfter)
+	}
 	h := l.Holder()
 	if l.o.Ask == nil || h.LeaderID == "" || h.Address == "" {
 		w.silent = 0
@@ -111,9 +116,8 @@ func (l *Lock) untilFree(w *watch) time.Duration {
 // free reports whether this process may try to take the lock as it was read just now, and since when nobody else acts as leader.
 func (l *Lock) free(lock seen, w *watch, now time.Time) (vacant time.Time, ok bool) {
 	absent, released := lock.version == "", lock.LeaderID == ""
-	formerSelf := lock.Session == l.session || l.o.Sole && lock.LeaderID == l.o.LeaderID
 	switch {
-	case absent || released || formerSelf:
+	case absent || released || l.own(lock):
 		return now, true
 	case w.standsBy() && mayTakeOver(now, w.answered):
 		return w.answered.Add(touch), true
@@ -121,6 +125,11 @@ func (l *Lock) free(lock seen, w *watch, now time.Time) (vacant time.Time, ok bo
 		return w.since.Add(l.o.Timeout), true
 	}
 	return time.Time{}, false
+}
+
+// own reports whether only this process, or a dead predecessor on its data directory, can have acted under the lock.
+func (l *Lock) own(lock seen) bool {
+	return lock.Session == l.session || l.o.Sole && lock.LeaderID == l.o.LeaderID
 }
 
 // pollAfter is the time to the next look: the renewal interval with jitter, so
@@ -184,11 +193,22 @@ func (l *Lock) take(ctx context.Context, from seen) (seen, time.Time, error) {
 // swap writes the version after from in leader's name. On errors the write it
 // tried is returned too, without version.
 func (l *Lock) swap(ctx context.Context, from seen, leader, standby string) (seen, time.Time, error) {
-	next := seen{body: body{
-		ClusterID: encryption.MarkID(l.o.ClusterID, encryption.Begun(l.o.Store)), HasKey: encryption.Of(l.o.Store) != nil,
-		LeaderID: leader, Address: l.o.Address,
-		UpdatedAt: time.Now().UTC().Round(0), Session: l.session, Seq: from.Seq + 1, WriteID: newWriteID(), Standby: standby,
-	}}
+	b := body{LeaderID: leader, Address: l.o.Address, Session: l.session, Standby: standby, HasKey: encryption.Of(l.o.Store) != nil}
+	if leader != "" && l.o.Reach != nil {
+		b.Reach = l.o.Reach()
+	}
+	next, sent, err := l.write(ctx, from, b)
+	if err == nil && leader == l.o.LeaderID {
+		l.note(Holder{LeaderID: leader, Address: l.o.Address})
+	}
+	return next, sent, err
+}
+
+// write stores b as the version after from, and returns it with the time at which it was sent.
+func (l *Lock) write(ctx context.Context, from seen, b body) (seen, time.Time, error) {
+	b.ClusterID = encryption.MarkID(l.o.ClusterID, encryption.Begun(l.o.Store))
+	b.UpdatedAt, b.Seq, b.WriteID = time.Now().UTC().Round(0), from.Seq+1, newWriteID()
+	next := seen{body: b}
 	cond := objectstore.IfAbsent()
 	if from.version != "" {
 		cond = objectstore.IfMatch(from.version)
@@ -201,9 +221,6 @@ func (l *Lock) swap(ctx context.Context, from seen, leader, standby string) (see
 		return next, sent, fmt.Errorf("leaderlock: writing %s: %w", l.o.Key, err)
 	}
 	next.version = v
-	if leader == l.o.LeaderID {
-		l.note(Holder{LeaderID: leader, Address: l.o.Address})
-	}
 	return next, sent, nil
 }
 
@@ -212,6 +229,9 @@ type watch struct {
 	version objectstore.Version
 	since   time.Time // zero: the lock was never looked at
 	standby string    // whom that version names
+
+	holder     string // the session that holds that version
+	challenger string // the session that has challenged it; "": none
 
 	heard   string // the renewal that the holder named last
 	heardAt time.Time
@@ -247,6 +267,10 @@ func (w *watch) see(v seen, now time.Time) {
 		return
 	}
 	w.version, w.since, w.standby = v.version, now, v.Standby
+	if v.Session != w.holder { // a new holder needs a standby soon, so it doesn't inherit the pauses of a silent one
+		w.silent = min(w.silent, 1)
+	}
+	w.holder, w.challenger = v.Session, v.Challenger.Session
 	if v.WriteID != "" && v.WriteID == w.heard {
 		w.since = w.heardAt
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// maxSize bounds what is read into memory; a lock object has about 300 bytes.
+// maxSize bounds what is read into memory; a lock object has about 500 bytes.
 const maxSize = 16 << 10
 
 // Holder says who leads, for people and for those who want to ask the leader.
@@ -34,6 +34,9 @@ type body struct {
 	WriteID   string    `json:"write_id"`
 	Standby   string    `json:"standby,omitempty"` // the name under which one waits who may take the lock before the timeout
 	HasKey    bool      `json:"has_key,omitempty"` // the writer has opened the keyring
+
+	Reach      *Reach     `json:"reach,omitempty"` // nil: the holder doesn't tell, or is challenged already
+	Challenger challenger `json:"challenger,omitzero"`
 }
 
 // seen is one version of the lock object.
@@ -102,7 +105,10 @@ func ReadVersion(ctx context.Context, store objectstore.Store, key, clusterID st
 type Status struct {
 	Holder
 	objectstore.Info
-	HasKey bool // the process that holds it, or held it last, has a master key
+	HasKey bool   // the process that holds it, or held it last, has a master key
+	Reach  *Reach // nil: the holder doesn't tell, or is challenged already
+
+	seen seen
 }
 
 // ReadStatus is Read, with all that the lock says.
@@ -115,5 +121,5 @@ func ReadStatus(ctx context.Context, store objectstore.Store, key, clusterID str
 	if err != nil {
 		return Status{}, err
 	}
-	return Status{Holder{LeaderID: s.LeaderID, Address: s.Address}, info, s.HasKey}, nil
+	return Status{Holder{LeaderID: s.LeaderID, Address: s.Address}, info, s.HasKey, s.Reach, s}, nil
 }

@@ -56,6 +56,9 @@ type Options struct {
 	// those who wait the looking, and makes them standbys. nil: no holder is asked.
 	Ask func(context.Context, Holder, Probe) (Answer, error)
 
+	// Reach returns what each renewal records of the holder. If it is nil, or returns nil, nobody challenges the holder.
+	Reach func() *Reach
+
 	RenewEvery time.Duration // also how often others look if no holder can be asked
 	Timeout    time.Duration // without renewal, until others take over
 
@@ -94,7 +97,7 @@ type Lock struct {
 	o Options
 
 	// session names this Lock's own writes. One found while competing is left over
-	// from an earlier hold of ours that has ended, or landed late: nobody acts under it.
+	// from an earlier hold of ours that has ended, landed late, or was handed over to us: nobody acts under it.
 	session string
 
 	mu       sync.Mutex

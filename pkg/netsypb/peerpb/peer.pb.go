@@ -1417,6 +1417,7 @@ type ClusterState struct {
 	HistoryId          string                 `protobuf:"bytes,10,opt,name=history_id,json=historyId,proto3" json:"history_id,omitempty"` // empty: cluster.json has none, or the elector is too old to tell
 	Office             int64                  `protobuf:"varint,11,opt,name=office,proto3" json:"office,omitempty"`                       // 0: the elector is too old to tell
 	Objection          string                 `protobuf:"bytes,12,opt,name=objection,proto3" json:"objection,omitempty"`                  // why the nodes' histories hold up elections, for people; empty: they don't
+	Shortage           string                 `protobuf:"bytes,13,opt,name=shortage,proto3" json:"shortage,omitempty"`                    // which voters an election waits for, and what to do, for people; empty: none
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -1510,6 +1511,13 @@ func (x *ClusterState) GetOffice() int64 {
 func (x *ClusterState) GetObjection() string {
 	if x != nil {
 		return x.Objection
+	}
+	return ""
+}
+
+func (x *ClusterState) GetShortage() string {
+	if x != nil {
+		return x.Shortage
 	}
 	return ""
 }
@@ -1729,6 +1737,7 @@ type ListMembersResponse struct {
 	Seq           int64                  `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
 	LockWriteId   string                 `protobuf:"bytes,3,opt,name=lock_write_id,json=lockWriteId,proto3" json:"lock_write_id,omitempty"` // of the elector's last renewal of its lock that is known to have succeeded
 	AnswerId      string                 `protobuf:"bytes,4,opt,name=answer_id,json=answerId,proto3" json:"answer_id,omitempty"`            // names this response, if the request named a standby
+	Unheard       []string               `protobuf:"bytes,5,rep,name=unheard,proto3" json:"unheard,omitempty"`                              // node ids of the members whose heartbeats the elector doesn't get
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1789,6 +1798,13 @@ func (x *ListMembersResponse) GetAnswerId() string {
 		return x.AnswerId
 	}
 	return ""
+}
+
+func (x *ListMembersResponse) GetUnheard() []string {
+	if x != nil {
+		return x.Unheard
+	}
+	return nil
 }
 
 type RemoveVoterRequest struct {
@@ -3608,7 +3624,7 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x05state\x18\x01 \x01(\v2\x18.netsy.peer.v1.NodeStateR\x05state\"D\n" +
 	"\aNodeRef\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12 \n" +
-	"\vincarnation\x18\x02 \x01(\tR\vincarnation\"\xbe\x02\n" +
+	"\vincarnation\x18\x02 \x01(\tR\vincarnation\"\xda\x02\n" +
 	"\fClusterState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x10\n" +
@@ -3621,7 +3637,8 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"history_id\x18\n" +
 	" \x01(\tR\thistoryId\x12\x16\n" +
 	"\x06office\x18\v \x01(\x03R\x06office\x12\x1c\n" +
-	"\tobjection\x18\f \x01(\tR\tobjection\"\x1a\n" +
+	"\tobjection\x18\f \x01(\tR\tobjection\x12\x1a\n" +
+	"\bshortage\x18\r \x01(\tR\bshortage\"\x1a\n" +
 	"\x18PushClusterStateResponse\"\x15\n" +
 	"\x13GetNodeStateRequest\"\xbc\x01\n" +
 	"\x06Member\x12\x17\n" +
@@ -3634,12 +3651,13 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\rlistener_urls\x18\x0f \x03(\tR\flistenerUrls\"F\n" +
 	"\x12ListMembersRequest\x12\x18\n" +
 	"\astandby\x18\x01 \x01(\tR\astandby\x12\x16\n" +
-	"\x06answer\x18\x02 \x01(\tR\x06answer\"\x99\x01\n" +
+	"\x06answer\x18\x02 \x01(\tR\x06answer\"\xb3\x01\n" +
 	"\x13ListMembersResponse\x12/\n" +
 	"\amembers\x18\x01 \x03(\v2\x15.netsy.peer.v1.MemberR\amembers\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x03R\x03seq\x12\"\n" +
 	"\rlock_write_id\x18\x03 \x01(\tR\vlockWriteId\x12\x1b\n" +
-	"\tanswer_id\x18\x04 \x01(\tR\banswerId\"@\n" +
+	"\tanswer_id\x18\x04 \x01(\tR\banswerId\x12\x18\n" +
+	"\aunheard\x18\x05 \x03(\tR\aunheard\"@\n" +
 	"\x12RemoveVoterRequest\x12*\n" +
 	"\x04node\x18\x01 \x01(\v2\x16.netsy.peer.v1.NodeRefR\x04node\"\x15\n" +
 	"\x13RemoveVoterResponse\"E\n" +

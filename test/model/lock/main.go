@@ -90,6 +90,7 @@ var breakages = []struct{ name, what string }{
 	{"version", "a standby takes the lock though the newest version doesn't name it"},
 	{"contactTimeout", "a standby takes the lock as soon as an answer is missing"},
 	{"sure", "an elector that began its term doesn't look whether it is still sure of the lock"},
+	{"challenge", "a challenger takes the lock without waiting for the holder to hand it over"},
 }
 
 // mayAct: the lock was renewed in time, and whoever may be its standby has asked lately.
@@ -105,6 +106,14 @@ func (r rules) successors(w world, s *state, emit emit) {
 		return
 	}
 	emit(tick(*s), "time passes", "")
+	if s.leader != released { // any elector's challenge, however late it lands; a holder of an earlier version ignores it
+		t := *s
+		if t.standby = nobody; r["challenge"] {
+			t.leader = released
+		}
+		t.changed(-1, -1)
+		emit(t, "a challenge lands", "")
+	}
 	for i := range s.e {
 		if s.e[i].leads {
 			r.leading(w, s, i, emit)
@@ -231,6 +240,13 @@ func (r rules) waiting(w world, s *state, i int, emit emit) {
 		t.e[i].seen = 0
 		emit(t, nm(i)+" reads the lock", "")
 		return
+	}
+	if s.leader == uint8(i) { // a hand-over is a release that only the challenger may use
+		t := *s
+		t.e[i].end()
+		t.leader, t.standby = released, nobody
+		t.changed(-1, -1)
+		emit(t, nm(i)+" hands the lock over", "")
 	}
 	k := e.free(w.writes)
 	if k < 0 {

@@ -1,0 +1,58 @@
+package leaderlock
+
+import (
+	"context"
+	"errors"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+)
+
+// A holder that is cut off from its peers can still renew the lock, so no timeout ever replaces it. It records its Reach
+// with each renewal, and a waiting process that would do better challenges it:
+//
+//  1. The challenger adds its name to the lock. The lock stays the holder's, and the challenger gains no right to act.
+//  2. The holder's next renewal fails, which ends its term.
+//  3. The holder, which no longer acts, writes the lock over to the challenger's session.
+//
+// If either process dies on the way, the lock goes stale as usual. Earlier versions record no reach, so they are never
+// challenged.
+
+// Reach is the part of the cluster that an elector can talk to.
+type Reach struct {
+	Nodes    []string `json:"nodes"`     // ids of the nodes that answer and could be elected
+	Serving  bool     `json:"serving"`   // the Primary is among them, and active
+	CanElect bool     `json:"can_elect"` // they are enough for an election
+}
+
+// challenger is a waiting process that has asked for the lock.
+type challenger struct {
+	LeaderID string `json:"leader_id"`
+	Address  string `json:"address"`
+	Session  string `json:"session"`
+}
+
+// Challenge asks the holder to hand the lock over to this process, whose Run then takes it. It fails if the lock has
+// changed since s was read.
+func (l *Lock) Challenge(ctx context.Context, s Status) error {
+	if s.Reach == nil {
+		return errors.New("leaderlock: the holder takes no challenge")
+	}
+	next := s.seen.body
+	next.Standby, next.Reach = "", nil
+	next.Challenger = challenger{LeaderID: l.o.LeaderID, Address: l.o.Address, Session: l.session}
+	_, _, err := l.write(ctx, s.seen, next)
+	return err
+}
+
+// handOver gives a challenged lock, under which this process no longer acts, to the challenger. After a failure the next
+// look at the lock tries again.
+func (l *Lock) handOver(ctx context.Context, from seen) {
+	to := from.Challenger
+	if _, _, err := l.write(ctx, from, body{LeaderID: to.LeaderID, Address: to.Address, Session: to.Session, HasKey: from.HasKey}); err != nil {
+		l.o.Logger.Info("leader lock not handed over", "event", logevent.LeaderLockNotReleased, "key", l.o.Key, "reason", err)
+		return
+	}
+	l.note(Holder{LeaderID: to.LeaderID, Address: to.Address})
+	l.o.Logger.Warn("handed the leadership to an elector that reaches more of the cluster: check this machine's network",
+		"event", logevent.LeaderLockHandedOver, "key", l.o.Key, "leader_id", to.LeaderID)
+}

@@ -1,0 +1,65 @@
+package leaderlock
+
+import (
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/fault"
+)
+
+// The lock goes to the challenger, not to a bystander. Whoever dies on the way, one process leads afterwards, and never two.
+func TestChallenge(t *testing.T) {
+	for _, dies := range []string{"nobody", "holder", "challenger"} {
+		t.Run(dies, func(t *testing.T) {
+			bubble(t, func(t *testing.T, s objectstore.Store) {
+				all := map[string]*contender{}
+				for _, id := range []string{"holder", "bystander", "challenger"} {
+					all[id] = contend(t, s, id, func(o *Options) { o.Reach = func() *Reach { return &Reach{} } })
+					defer all[id].stop(t)
+					time.Sleep(time.Second)
+				}
+				lock, err := ReadStatus(t.Context(), s, key, "c1")
+				if err == nil {
+					err = all["challenger"].Challenge(t.Context(), lock)
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+				if c := all[dies]; c != nil {
+					c.faults.Inject(fault.Fail(objectstore.ErrUnavailable))
+				}
+				var acting []string
+				for range 1500 {
+					time.Sleep(10 * time.Millisecond)
+					acting = nil
+					for id, c := range all {
+						if c.MayAct() {
+							acting = append(acting, id)
+						}
+					}
+					if len(acting) > 1 {
+						t.Fatalf("%v act at once", acting)
+					}
+				}
+				if len(acting) != 1 || acting[0] == dies || dies == "nobody" && acting[0] != "challenger" {
+					t.Errorf("%v leads", acting)
+				}
+			})
+		})
+	}
+}
+
+// A holder of an earlier version records no reach, and wouldn't hand over.
+func TestNoChallengeWithoutReach(t *testing.T) {
+	bubble(t, func(t *testing.T, s objectstore.Store) {
+		a := contend(t, s, "a")
+		defer a.stop(t)
+		<-a.led
+		b := contend(t, s, "b")
+		defer b.stop(t)
+		if lock, err := ReadStatus(t.Context(), s, key, "c1"); err != nil || b.Challenge(t.Context(), lock) == nil {
+			t.Errorf("challenged %+v: %v", lock, err)
+		}
+	})
+}

@@ -1,0 +1,137 @@
+package elector
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+const (
+	// compareEvery is the pause between a waiting elector's comparisons with a leader that it doubts. Each costs two reads.
+	compareEvery = 1500 * time.Millisecond
+	// challengeAfter is how long the comparisons must favour the waiting elector. The leader needs less to connect to a
+	// node that has just started, and to record that in the lock.
+	challengeAfter = 3 * time.Second
+	// compareTimeout bounds one comparison, in case the bucket hangs.
+	compareTimeout = 5 * time.Second
+	// mostReached keeps the list of nodes within the size limit of the lock object.
+	mostReached = 100
+)
+
+// reach returns what this elector records in the lock; nil until it leads and has looked for nodes.
+func (e *Elector) reach() *leaderlock.Reach {
+	l := e.leader.Load()
+	if l == nil {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r := reachOf(&l.cluster, l.heard())
+	if l.members.Seq == 0 || len(r.Nodes) > mostReached {
+		return nil
+	}
+	return &r
+}
+
+// heard returns the last heartbeats of the nodes that are sending them. mu is held.
+func (l *leader) heard() (states []*peerpb.NodeState) {
+	for _, n := range l.nodes {
+		if n.state != nil {
+			states = append(states, n.state)
+		}
+	}
+	return states
+}
+
+// advantage is an unbroken run of comparisons that a waiting elector has won against one leader.
+type advantage struct {
+	over    leaderlock.Holder
+	since   time.Time
+	version objectstore.Version // of the lock at the first comparison
+}
+
+// watchLeader challenges a leader that is on the smaller side of a partition, until ctx ends.
+func (e *Elector) watchLeader(ctx context.Context) {
+	list := &roster{list: e.reg.NewNodeList(), most: e.opt.DiscoverEvery}
+	var ahead advantage
+	for sleep.For(ctx, compareEvery) == nil {
+		if !e.doubtsLeader(ctx) {
+			ahead, list.keep = advantage{}, 0
+			continue
+		}
+		lock, own, err := e.compare(ctx, list)
+		switch {
+		case err != nil || lock.Reach == nil || !outreaches(own, *lock.Reach): // the lock reports trouble with the bucket
+			ahead = advantage{}
+		case ahead.over != lock.Holder:
+			ahead = advantage{over: lock.Holder, since: time.Now(), version: lock.Version}
+		case time.Since(ahead.since) < challengeAfter:
+		case lock.Version == ahead.version: // the leader may be dead, and a challenge would restart the lock's timeout
+		case e.lock.Challenge(ctx, lock) == nil:
+			e.opt.Logger.Warn("the leading elector is cut off from nodes that this one reaches: asking it to hand over",
+				"event", logevent.ElectorChallenged, "leader_id", lock.LeaderID, "leader_reaches", lock.Reach.Nodes, "reaches", own.Nodes)
+		}
+	}
+}
+
+// doubtsLeader reports whether another elector leads, and either doesn't answer this one or misses a node that does.
+// It makes no request to the bucket.
+func (e *Elector) doubtsLeader(ctx context.Context) bool {
+	if e.lock.Leads() || e.lock.Holder().LeaderID == "" || e.Blocked() != nil {
+		return false
+	}
+	answer := e.asker.last.Load()
+	if answer == nil {
+		return true
+	}
+	var unheard []registry.Node
+	for _, m := range answer.Members {
+		if slices.Contains(answer.Unheard, m.NodeId) && len(m.PeerUrls) > 0 {
+			unheard = append(unheard, registry.Node{NodeID: m.NodeId, PeerURLs: m.PeerUrls})
+		}
+	}
+	return len(e.askEach(ctx, unheard)) > 0
+}
+
+// compare returns the lock, which has the leader's reach, and this elector's own reach. It reads the lock last, because
+// a challenge is conditional on that version.
+func (e *Elector) compare(ctx context.Context, list *roster) (lock leaderlock.Status, own leaderlock.Reach, err error) {
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	defer cancel()
+	nodes, err := list.get(ctx)
+	if err != nil {
+		return lock, own, err
+	}
+	states := e.askEach(ctx, nodes)
+	c, err := e.reg.Cluster(ctx)
+	if err != nil {
+		return lock, own, err
+	}
+	lock, err = leaderlock.ReadStatus(ctx, e.opt.Store, LockKey, e.opt.ClusterID)
+	return lock, reachOf(&c, states), err
+}
+
+// roster lists the registered nodes less and less often, because a listing costs as much as twelve reads, and a closed
+// port keeps an elector doubting for ever.
+type roster struct {
+	list       *registry.NodeList
+	nodes      []registry.Node
+	listed     time.Time
+	keep, most time.Duration // how long nodes is good for, and the limit of that time
+}
+
+func (r *roster) get(ctx context.Context) (_ []registry.Node, err error) {
+	if time.Since(r.listed) >= r.keep {
+		if r.nodes, _, err = r.list.Refresh(ctx); err == nil {
+			r.listed, r.keep = time.Now(), min(r.keep+compareEvery, r.most)
+		}
+	}
+	return r.nodes, err
+}

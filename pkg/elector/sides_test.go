@@ -1,0 +1,177 @@
+package elector
+
+import (
+	"context"
+	"fmt"
+	"math/bits"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// Every pair of reaches over five nodes. Each hand-over raises the leader's rank, so the lock can't go round in circles.
+func TestOutreachesExhaustively(t *testing.T) {
+	const nodes = 1<<5 - 1
+	reach := func(code uint) (r leaderlock.Reach, rank int) {
+		for _, n := range refs(code & nodes) {
+			r.Nodes = append(r.Nodes, n.NodeID)
+		}
+		if r.Serving, r.CanElect = code&32 != 0, code&64 != 0; code > nodes {
+			rank = 10
+		}
+		return r, rank + len(r.Nodes)
+	}
+	for w := range uint(128) {
+		for l := range uint(128) {
+			waiting, high := reach(w)
+			leading, low := reach(l)
+			got, stranded, apart := outreaches(waiting, leading), bits.OnesCount(w&^l&nodes), w&l&nodes == 0
+			switch {
+			case got && (high <= low || stranded == 0):
+				t.Fatalf("%+v replaces %+v for no gain", waiting, leading)
+			case got && l > nodes && stranded <= len(leading.Nodes):
+				t.Fatalf("%+v replaces the working %+v for a minority", waiting, leading)
+			case !got && apart && stranded > 0 && high > low:
+				t.Fatalf("%+v leaves the lock to %+v", waiting, leading)
+			}
+		}
+	}
+}
+
+// Up to five nodes, of which n0 is the Primary: whoever connects, was replaced before, or votes.
+func TestOutOfReachExhaustively(t *testing.T) {
+	for n := 1; n <= 5; n++ {
+		for code := range uint(1 << (3 * n)) {
+			all := uint(1<<n - 1)
+			stranded, replaced, voters := code&all&^1, code>>n&all, code>>(2*n)|1
+			c := clusterOf(ref(0))
+			c.Durability.Quorum, c.Durability.Voters = registry.QuorumMajority, refs(voters)
+			var states []*peerpb.NodeState
+			for i := range n {
+				states = append(states, &peerpb.NodeState{NodeId: ref(i).NodeID, Incarnation: ref(i).Incarnation, Health: peerpb.Health_HEALTH_HEALTHY,
+					Readiness: &peerpb.Readiness{Code: []string{"ok", "connecting"}[stranded>>i&1]}})
+			}
+			got := outOfReach(c, states, func(id string) bool { return replaced>>(id[1]-'0')&1 != 0 })
+			if want := bits.OnesCount(stranded&^replaced) > n/2 && voters != 1; got != want {
+				t.Fatalf("%d nodes, stranded %b, replaced %b, voters %b: %t", n, stranded, replaced, voters, got)
+			}
+		}
+	}
+}
+
+// firewall blocks calls between machines. Machine 1 has node-1 and the elector e1, and so on.
+type firewall struct {
+	up     atomic.Bool
+	blocks func(from, to byte) bool
+}
+
+// electorBehind starts the elector of a machine.
+func (b *bed) electorBehind(f *firewall, machine byte, change ...func(*Options)) *process {
+	blocked := func(name string) bool {
+		to := name[len(name)-1]
+		return f.up.Load() && to != machine && f.blocks(machine, to)
+	}
+	return b.elector("e"+string(machine), append(change, func(o *Options) {
+		o.Dialer = &dialer{b: b, blocked: blocked}
+		o.DialElector = func(address string) peerpb.ElectionClient {
+			return electionClient{b, address, blocked(strings.TrimSuffix(address, ":8443"))}
+		}
+	})...)
+}
+
+// Machine 1 is Primary and leading elector when the firewall goes up.
+func TestLargerSideLeads(t *testing.T) {
+	for name, c := range map[string]struct {
+		blocks          func(from, to byte) bool
+		offices, epochs int64 // that begin because of it
+	}{
+		"cut off":                {func(from, to byte) bool { return from == '1' || to == '1' }, 1, 1},
+		"can't call out":         {func(from, _ byte) bool { return from == '1' }, 1, 0}, // the others still reach the Primary
+		"can't be called":        {func(_, to byte) bool { return to == '1' }, 0, 0},
+		"a replica is cut off":   {func(from, to byte) bool { return from == '3' || to == '3' }, 0, 0},
+		"a laptop calls out":     {func(_, to byte) bool { return to == '3' }, 0, 0},
+		"every machine is alone": {func(_, _ byte) bool { return true }, 0, 0},
+	} {
+		for phase := range 5 {
+			t.Run(fmt.Sprint(name, "/", phase), func(t *testing.T) {
+				inBubble(t, func(t *testing.T, b *bed) {
+					f := &firewall{blocks: c.blocks}
+					n1, _, _ := b.three()
+					defer b.electorBehind(f, '1').stop(t)
+					epoch := b.awaitPrimary(n1)
+					defer b.electorBehind(f, '2').stop(t)
+					defer b.electorBehind(f, '3').stop(t)
+					time.Sleep(10*time.Second + time.Duration(phase)*530*time.Millisecond)
+					office := b.cluster().ElectorTerm
+					after := func(d time.Duration) {
+						time.Sleep(d)
+						got := b.cluster()
+						if int64(got.Epoch) != epoch+c.epochs || got.ElectorTerm != office+c.offices || (got.Primary == n1.ref()) != (c.epochs == 0) {
+							t.Fatalf("after %v more: %s in epoch %d and office %d; they were %d and %d", d, got.Primary, got.Epoch, got.ElectorTerm, epoch, office)
+						}
+					}
+					f.up.Store(true)
+					after(17 * time.Second)
+					after(time.Minute)
+					f.up.Store(false)
+					after(20 * time.Second)
+				})
+			})
+		}
+	}
+}
+
+// A firewalled laptop has taken the cluster over while it was stopped, and doesn't even look for new nodes in time.
+func TestLaptopYields(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *bed) {
+		f := &firewall{blocks: func(from, to byte) bool { return from == '9' || to == '9' }}
+		f.up.Store(true)
+		laptop := b.add("node-9")
+		defer b.electorBehind(f, '9').stop(t)
+		epoch := b.awaitPrimary(laptop)
+		time.Sleep(time.Minute)
+		started := time.Now()
+		for _, machine := range []byte("12") {
+			b.add("node-" + string(machine))
+			defer b.electorBehind(f, machine).stop(t)
+		}
+		if next := b.awaitActiveAbove(epoch); next == laptop || time.Since(started) > 18*time.Second {
+			t.Errorf("%s is Primary after %v", next.id, time.Since(started))
+		}
+	})
+}
+
+// The elector reaches all nodes, and no node reaches another: one other Primary is tried, and then it stays.
+func TestPrimaryOutOfReach(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *bed) {
+		n1, n2, n3 := b.three()
+		defer b.elector("e1").stop(t)
+		epoch := b.awaitPrimary(n1)
+		n3.set(func() { n3.code = "connecting" })
+		time.Sleep(time.Minute)
+		if c := b.cluster(); int64(c.Epoch) != epoch {
+			t.Fatalf("one node of three has deposed the Primary: %+v", c)
+		}
+		cut := time.Now()
+		n2.set(func() { n1.code, n2.code = "connecting", "connecting" })
+		if next := b.awaitActiveAbove(epoch); next == n1 || time.Since(cut) > 10*time.Second {
+			t.Errorf("%s is Primary after %v", next.id, time.Since(cut))
+		}
+		b.await("the old Primary is told", func() bool { return n1.primary == replica })
+		time.Sleep(5 * time.Minute)
+		if c := b.cluster(); int64(c.Epoch) != epoch+1 {
+			t.Errorf("epoch %d after %d", c.Epoch, epoch)
+		}
+	})
+}
+
+// dropped waits as a call does whose packets a firewall drops.
+func dropped(ctx context.Context) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
