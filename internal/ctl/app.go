@@ -4,7 +4,6 @@ package ctl
 import (
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -17,7 +16,7 @@ import (
 )
 
 // App assembles the commands. Errors are returned to the caller, never exited with.
-func App() *cli.App {
+func App() Program {
 	app := &cli.App{
 		Name:  "netsyctl",
 		Usage: "administer Netsy clusters",
@@ -30,7 +29,7 @@ func App() *cli.App {
   netsyctl cert ca --cluster-id dev-cluster      make a certificate authority in ./certs
   netsyctl cert node --dns node-1.local node-1   issue node-1's certificate
 
-Each command's --help has examples. Flags go before arguments.`,
+Each command's --help has examples. Flags may stand anywhere.`,
 		Commands: []*cli.Command{
 			devCommand(),
 			statusCommand(),
@@ -74,8 +73,11 @@ Each command's --help has examples. Flags go before arguments.`,
 		Action:               noCommand,
 	}
 	prepare(app.Commands)
-	return app
+	return Program{app}
 }
+
+// olderSpellings is the category of flags and commands that remain for the scripts that use them.
+const olderSpellings = "Older spellings"
 
 // prepare gives every command, however deep, the same manners.
 func prepare(commands []*cli.Command) {
@@ -84,8 +86,8 @@ func prepare(commands []*cli.Command) {
 		if len(c.Subcommands) > 0 && c.Action == nil {
 			c.Action = noCommand
 		}
-		c.Action = refusingKeys(withAdminKey(c.Action))
-		if slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return f.Names()[0] == "config" }) {
+		c.Action = refusingKeys(withTarget(c.Action))
+		if findFlag(c.Flags, "config") != nil {
 			c.Flags = append(c.Flags, bucketFlag(), contextFlag(), masterKeyFlag())
 		}
 		c.Flags = input.Flags(c.Flags)
@@ -137,14 +139,8 @@ func noCommand(c *cli.Context) error {
 	return wrongUse("there is no command %q%s (see %s --help)", name, meant, at)
 }
 
-// oneArg returns the command's only argument. The flag package stops at the first
-// argument, so flags after it would be lost: that is an error rather than a surprise.
+// oneArg returns the command's only argument.
 func oneArg(c *cli.Context, name string) (string, error) {
-	for _, a := range c.Args().Tail() {
-		if strings.HasPrefix(a, "-") {
-			return "", wrongUse("flags go before %s: put %s first", name, a)
-		}
-	}
 	if c.NArg() != 1 {
 		return "", wrongUse("want exactly one argument, %s, got %d (see %s --help)", name, c.NArg(), c.Command.HelpName)
 	}

@@ -63,7 +63,7 @@ func TestWrongUse(t *testing.T) {
 		`no command "stauts" - did you mean "status"? (see netsyctl --help)`:                          {"stauts"},
 		`-ojson - did you mean "-o json"? (see netsyctl cert inspect --help)`:                         {"cert", "inspect", "-ojson", "x"},
 		`Required flag "cluster-id"`:                                                                  {"cert", "ca"},
-		"flags go before NODE_ID: put --dns first":                                                    {"cert", "node", "node-1", "--dns", "x"},
+		"needs an argument: -dns":                                                                     {"cert", "node", "node-1", "--dns"},
 		"exactly one argument, NODE_ID, got 0":                                                        {"cert", "node", "--dns", "x"},
 		"exactly one argument, FILE, got 2":                                                           {"config", "validate", "a", "b"},
 		"want no arguments":                                                                           {"config", "sample", "x"},

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -42,45 +42,24 @@ func destinationFlags(usage string) []cli.Flag {
 	}
 }
 
-// sourceSettings returns the settings of the bucket that the flags name.
-func sourceSettings(c *cli.Context) (*config.Cluster, error) {
-	if dir := c.String("dir"); dir != "" {
-		abs, err := filepath.Abs(dir)
-		if err != nil {
-			return nil, err
-		}
-		return config.ForBucket(abs, "")
-	}
-	x, err := chosen(c)
-	switch {
-	case err != nil:
-		return nil, err
-	case x.Bucket != "":
-		return config.ForBucket(x.Bucket, x.Config)
-	}
-	return config.Load(x.Config)
-}
-
 // copyOptions opens the two buckets. Without --to the destination is the cluster's second bucket, if orSecond is set.
 func copyOptions(c *cli.Context, p *progress, orSecond bool) (o backup.Options, err error) {
 	if err := noArgs(c); err != nil {
 		return o, err
 	}
-	if o.Source, o.ClusterID, err = openSource(c); err != nil {
-		return o, err
-	}
-	settings, err := sourceSettings(c)
+	b, err := openBucket(c)
 	if err != nil {
 		return o, err
 	}
+	o.Source, o.ClusterID = b.store, b.clusterID
 	to := c.String("to")
 	if to == "" && orSecond {
-		to = settings.Backup.Bucket
+		to = b.settings.Backup.Bucket
 	}
 	if to == "" {
 		return o, wrongUse("where to? --to names the other bucket (see %s --help)", c.Command.HelpName)
 	}
-	storage, err := config.ParseSecondBucket(to, settings.Storage)
+	storage, err := config.ParseSecondBucket(to, b.settings.Storage)
 	if err != nil {
 		return o, wrongUse("--to %w", err)
 	}
@@ -92,7 +71,7 @@ func copyOptions(c *cli.Context, p *progress, orSecond bool) (o backup.Options, 
 		return o, err
 	}
 	o.ClusterID, o.Dir, o.Progress = cluster.ClusterID, c.String("temp-dir"), p.at
-	o.Copy, err = openTarget(c, storage.Open())
+	o.Copy, err = target.OpenStore(c.Context, storage.Open(), target.Create)
 	return o, err
 }
 
@@ -147,24 +126,20 @@ func backupBucketFlag() cli.Flag {
 // inspectBackup fills in v.Backup from the second bucket itself: if --backup-bucket names one, or if the cluster file
 // does and no compactor has reported on it.
 func (b *bucket) inspectBackup(ctx context.Context, c *cli.Context, v *clusterview.View) error {
-	settings, err := sourceSettings(c)
-	if err != nil {
-		return err
-	}
 	to := c.String("backup-bucket")
 	if to == "" && v.Backup == nil {
-		to = settings.Backup.Bucket
+		to = b.settings.Backup.Bucket
 	}
 	if to == "" || v.ObjectLog == nil {
 		return nil
 	}
-	storage, err := config.ParseSecondBucket(to, settings.Storage)
+	storage, err := config.ParseSecondBucket(to, b.settings.Storage)
 	if err != nil {
 		return wrongUse("--backup-bucket %w", err)
 	}
 	report := &backup.Report{Store: storage.URL(), Error: "its directory doesn't exist"}
 	if !storage.Open().MissingDir() {
-		if st, err := openExisting(c, storage.Open()); err != nil {
+		if st, err := target.OpenStore(c.Context, storage.Open(), target.Refuse); err != nil {
 			report.Error = objectstore.Message(err)
 		} else {
 			report = backup.Inspect(ctx, backup.Options{Source: b.store, Copy: st, ClusterID: b.clusterID})

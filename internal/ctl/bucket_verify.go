@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/history/verify"
 )
 
@@ -57,12 +58,7 @@ Exit status: 0 sound, perhaps with warnings, 1 errors, 2 unreadable.
 	}
 }
 
-func plural(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
-}
+func plural(n int, what string) string { return format.Plural(n, what) }
 
 // verified is what verify shows.
 type verified struct {

@@ -47,7 +47,7 @@ func (b *bucket) rebuild(c *cli.Context, p *recovery.RebuildPlan) error {
 	}
 	agreed := c.Bool("accept-data-loss") || c.Bool("from-nodes") && len(p.Missing) == 0
 	if !agreed || forPeople(c) { // JSON and YAML are one document: with what was done, if anything is
-		if err := show(c, result, func(w io.Writer) { result.table(w, agreed) }); err != nil {
+		if err := show(c, result, func(w io.Writer) { result.table(c, w, agreed) }); err != nil {
 			return err
 		}
 	}
@@ -80,15 +80,16 @@ func (b *bucket) rebuild(c *cli.Context, p *recovery.RebuildPlan) error {
 	})
 }
 
-func (r *rebuildResult) table(w io.Writer, agreed bool) {
+func (r *rebuildResult) table(c *cli.Context, w io.Writer, agreed bool) {
 	row(w, "cause", r.Cause)
 	row(w, "kept", fmt.Sprintf("everything up to revision %d, from the disk of %s", r.Revision, r.Source))
-	next := "to rebuild the bucket from the nodes: netsyctl cluster recover --from-nodes"
+	next := "to rebuild the bucket from the nodes: " + commandLine(c, "cluster", "recover", "--from-nodes")
 	if len(r.Missing) == 0 {
 		row(w, "at risk", "nothing: all members answer")
 	} else {
 		row(w, "at risk", "later writes that only these members hold: "+strings.Join(r.Missing, ", "))
-		next = "start these with their data directories; to rebuild the bucket without them: netsyctl cluster recover --accept-data-loss"
+		next = "start these with their data directories; to rebuild the bucket without them: " +
+			commandLine(c, "cluster", "recover", "--accept-data-loss")
 	}
 	if !agreed {
 		row(w, "next", next)

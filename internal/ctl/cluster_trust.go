@@ -11,6 +11,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/stranger"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
+	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
@@ -53,7 +54,7 @@ func (b *bucket) changeTrust(ctx context.Context, kind registry.Trust) error {
 		return err
 	}
 	// A handshake shows that a process lives even if it is refused, so this key need not be published.
-	member, err := trust.New(b.store, identity.Identity{ClusterID: b.clusterID, Role: identity.RoleAdmin, Name: adminName()}, identity.Options{})
+	member, err := trust.New(b.store, identity.Identity{ClusterID: b.clusterID, Role: identity.RoleAdmin, Name: target.AdminName()}, identity.Options{})
 	if err != nil {
 		return err
 	}

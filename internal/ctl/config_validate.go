@@ -30,7 +30,7 @@ func configValidateCommand() *cli.Command {
 			if err != nil {
 				return &unjudgedError{err}
 			}
-			if bucket := typed(c, "bucket", ""); bucket != "" {
+			if bucket := c.String("bucket"); bucket != "" {
 				_, err = config.ForBucket(bucket, name)
 			} else {
 				_, err = config.Parse(name, b)

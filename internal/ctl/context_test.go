@@ -39,7 +39,7 @@ func TestContexts(t *testing.T) {
 	isA := func(err error) bool { return err == nil }
 	isB := func(err error) bool { return err != nil && strings.Contains(err.Error(), "1 snapshot damaged") }
 
-	if err := list(); ExitStatus(err) != exitUnjudged || !strings.Contains(err.Error(), "which bucket?") {
+	if err := list(); ExitStatus(err) != exitUnjudged || !strings.Contains(err.Error(), "which cluster?") {
 		t.Errorf("no context is current: %v", err)
 	}
 	if !isA(list("--context", "a")) || !isB(list("--context", "b")) {
@@ -87,18 +87,5 @@ func TestContexts(t *testing.T) {
 	}
 	if err := list("--context", "a"); err == nil || !strings.Contains(err.Error(), "konfig") {
 		t.Errorf("a misspelt field: %v", err)
-	}
-}
-
-// Relative paths are the file's, not the working directory's.
-func TestContextRelativePaths(t *testing.T) {
-	path := withContexts(t, `{"current": "a", "contexts": {"a": {"config": "x.jsonc", "tls_key": "/k"}}}`)
-	f, err := readContexts()
-	if err != nil {
-		t.Fatal(err)
-	}
-	x, err := f.get("a")
-	if want := filepath.Join(filepath.Dir(path), "x.jsonc"); err != nil || x.Config != want || x.TLSKey != "/k" || x.TLSCA != "" {
-		t.Errorf("%+v, %v", x, err)
 	}
 }

@@ -70,7 +70,7 @@ func openDataFile(c *cli.Context, name string) (*dataFile, error) {
 		} else {
 			f.size = fi.Size()
 		}
-		body, keys = file, fileKeys{c, name, givenKey(c)}
+		body, keys = file, fileKeys{c, name, chosen(c).MasterKey()}
 	}
 	f.Closer = body
 	buffered := bufio.NewReaderSize(body, datafile.MaxHeaderSize)

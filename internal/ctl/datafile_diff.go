@@ -24,7 +24,7 @@ damaged or unreadable.
 		Flags: append(datafileFlags(), outputFlag(), &cli.IntFlag{Name: "limit", Value: 100, Usage: "how many differences to show; all are counted"}),
 		Action: func(c *cli.Context) error {
 			if c.NArg() != 2 {
-				return wrongUse("want two arguments, FILE FILE, flags before them (see %s --help)", c.Command.HelpName)
+				return wrongUse("want two arguments, FILE FILE (see %s --help)", c.Command.HelpName)
 			}
 			if c.Int("limit") < 0 {
 				return wrongUse("--limit must be at least 0 (got %d)", c.Int("limit"))

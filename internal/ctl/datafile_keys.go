@@ -10,10 +10,12 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/input"
 	"github.com/netsy-io/netsy/internal/base/textfile"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/objectstore/open"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -48,14 +50,14 @@ func (k fileKeys) Key(id datafile.KeyID) (*datafile.Key, error) {
 		return ring.Key(ctx, id)
 	}
 	if dir := bucketAround(k.path); dir != "" {
-		st, err := openDir(ctx, dir)
+		st, err := open.Open(ctx, open.Config{Provider: open.ProviderFile, Bucket: dir})
 		if err != nil {
 			return nil, err
 		}
 		return encryption.Of(keyring.Visit(ctx, st, k.master)).Key(ctx, id)
 	}
 	st, _, err := openSource(k.c)
-	if errors.As(err, new(*usageFault)) {
+	if errors.As(err, new(*input.UsageError)) {
 		return nil, fmt.Errorf("there is no %s: name the file's keyring with --keyring, or its bucket with --bucket or --config",
 			filepath.Base(k.path)+keyringSuffix)
 	} else if err != nil {

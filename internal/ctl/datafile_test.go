@@ -68,7 +68,7 @@ func TestDatafileStatuses(t *testing.T) {
 	if ExitStatus(err) != exitFailed || !strings.Contains(err.Error(), "2 of 3 files") || len(list) != 3 || !list[0].Sound || list[1].Sound || !strings.Contains(list[2].Problem, "from revision 16 on, under the key of a chunk from revision 18 on") {
 		t.Errorf("%v: %+v", err, list)
 	}
-	if _, err := split(t, "datafile", "verify", "bucket:"+moved); ExitStatus(err) != exitUnjudged || !strings.Contains(err.Error(), "which bucket?") {
+	if _, err := split(t, "datafile", "verify", "bucket:"+moved); ExitStatus(err) != exitUnjudged || !strings.Contains(err.Error(), "which cluster?") {
 		t.Error(err)
 	}
 }

@@ -3,7 +3,6 @@ package ctl
 import (
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 )
@@ -20,11 +19,6 @@ func datafileVerifyCommand() *cli.Command {
 		Action: func(c *cli.Context) error {
 			if c.NArg() == 0 {
 				return wrongUse("want at least one argument, FILE (see %s --help)", c.Command.HelpName)
-			}
-			for _, name := range c.Args().Tail() {
-				if strings.HasPrefix(name, "-") {
-					return wrongUse("flags go before FILE: put %s first", name)
-				}
 			}
 			return verifyDataFiles(c)
 		},

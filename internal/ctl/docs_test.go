@@ -133,7 +133,7 @@ func TestDocsAreCurrent(t *testing.T) {
 	if !ok {
 		t.Fatalf("%s has no place for the commands", path)
 	}
-	want := head + docsMark + reference(App())
+	want := head + docsMark + reference(App().App)
 	for _, m := range regexp.MustCompile("(?m)^### (netsyctl .*)$").FindAllStringSubmatch(want, -1) {
 		if link := "(#" + strings.ReplaceAll(m[1], " ", "-") + ")"; !strings.Contains(head, link) {
 			t.Errorf("%s: the list of commands has no link %s", path, link)

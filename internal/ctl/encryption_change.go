@@ -13,6 +13,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/redact"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -244,24 +245,20 @@ func retireDataKey(c *cli.Context, b *bucket, ring *keyring.Ring, id datafile.Ke
 // copyNeeds reports whether the second bucket needs a data key. It looks into that bucket if it can, and otherwise goes
 // by the copier's report.
 func copyNeeds(c *cli.Context, b *bucket, d *keyring.Document, id datafile.KeyID, scan func(objectstore.Store) (keyring.Use, error)) (bool, error) {
-	settings, err := sourceSettings(c)
-	if err != nil {
-		return false, err
-	}
 	report, err := backup.ReadReport(c.Context, b.store)
 	if err != nil {
 		return false, err
 	}
-	to := cmp.Or(c.String("backup-bucket"), settings.Backup.Bucket)
+	to := cmp.Or(c.String("backup-bucket"), b.settings.Backup.Bucket)
 	if to == "" {
 		return report != nil && report.Keys.Blocks(d, id), nil
 	}
-	storage, err := config.ParseSecondBucket(to, settings.Storage)
+	storage, err := config.ParseSecondBucket(to, b.settings.Storage)
 	if err != nil {
 		return false, wrongUse("--backup-bucket %w", err)
 	}
 	var use keyring.Use
-	second, err := openExisting(c, storage.Open())
+	second, err := target.OpenStore(c.Context, storage.Open(), target.Refuse)
 	if err == nil {
 		use, err = scan(second)
 	}

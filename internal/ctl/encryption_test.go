@@ -11,6 +11,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/open"
 )
 
 func TestKeysCommands(t *testing.T) {
@@ -40,7 +41,7 @@ func TestKeysCommands(t *testing.T) {
 	says(line("", "list"), exitDone, "encryption: off")
 	says(line(first, "rotate"), exitFailed, "not encrypted")
 
-	st, err := openDir(t.Context(), dir)
+	st, err := open.Open(t.Context(), open.Config{Provider: open.ProviderFile, Bucket: dir})
 	check(err)
 	master, err := keyring.ParseMaster(first)
 	check(err)
@@ -72,7 +73,7 @@ func TestKeysCommands(t *testing.T) {
 	history.Seal(1)
 	chunk, err := datafile.EncryptChunk(key, datafile.Header{Epoch: 1}, history.At(0, 1))
 	check(err)
-	copied, err := openDir(t.Context(), second)
+	copied, err := open.Open(t.Context(), open.Config{Provider: open.ProviderFile, Bucket: second})
 	check(err)
 	for words, holder := range map[string]objectstore.Store{"chunks of the log": st, "the second bucket": copied} {
 		_, err = holder.Put(t.Context(), objectlog.ChunkKey(1), chunk, objectstore.IfAbsent())

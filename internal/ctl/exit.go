@@ -2,11 +2,11 @@ package ctl
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/input"
 	"github.com/netsy-io/netsy/internal/base/redact"
 	"github.com/netsy-io/netsy/internal/base/redact/cmdline"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -30,14 +30,7 @@ type unjudgedError struct{ err error }
 func (e *unjudgedError) Error() string { return e.err.Error() }
 func (e *unjudgedError) Unwrap() error { return e.err }
 
-// usageFault: the command line, or the environment or file that completes it, isn't one
-// that the command understands. Nothing was done.
-type usageFault struct{ err error }
-
-func (e *usageFault) Error() string { return e.err.Error() }
-func (e *usageFault) Unwrap() error { return e.err }
-
-func wrongUse(format string, args ...any) error { return &usageFault{fmt.Errorf(format, args...)} }
+func wrongUse(format string, args ...any) error { return input.WrongUse(format, args...) }
 
 // Message returns what a program prints, without secrets, after the command line args returned err.
 func Message(err error, args []string) string {
@@ -52,7 +45,7 @@ func Message(err error, args []string) string {
 // ExitStatus is the status that a program ends with whose command returned err.
 func ExitStatus(err error) int {
 	var unjudged *unjudgedError
-	var usage *usageFault
+	var usage *input.UsageError
 	switch {
 	case err == nil:
 		return exitDone

@@ -62,7 +62,7 @@ kube-apiserver which has seen later revisions lists again. For other clients, gi
 			if err != nil {
 				return err
 			}
-			b, err := openChosen(c, openTarget)
+			b, err := openChosen(c, toFill(c))
 			if err != nil {
 				return err
 			}
@@ -151,7 +151,7 @@ func (im *etcdImport) run(ctx context.Context, open opener) (result importResult
 
 func (im *etcdImport) options() etcdsnap.Options {
 	return etcdsnap.Options{
-		Now: im.now, KeepLeases: im.etcdAPI == config.APIEtcd, Progress: func(n, of int64) { im.at("entries", n, of) },
+		Now: im.now, KeepLeases: im.settings.EtcdAPI == config.APIEtcd, Progress: func(n, of int64) { im.at("entries", n, of) },
 	}
 }
 

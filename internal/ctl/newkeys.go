@@ -75,7 +75,7 @@ func keysLike(c *cli.Context, source objectstore.Store, configured string) (newK
 	case ring.MasterID() == "": // without a master key the source can't be read, whatever the result is to be
 		return newKeys{}, &keyring.WrongKeyError{Needed: ring.Document().Masters}
 	}
-	return chooseKeys(c, ring, givenKey(c), configured)
+	return chooseKeys(c, ring, chosen(c).MasterKey(), configured)
 }
 
 // keysLikeDisk is chooseKeys for a result that is made from a node's disk.
@@ -87,7 +87,7 @@ func keysLikeDisk(c *cli.Context, disk recovery.Disk, configured string) (newKey
 			return newKeys{}, fmt.Errorf("the node's keyring: %w; or give --into-encryption-key", err)
 		}
 	}
-	return chooseKeys(c, ring, masterSetting(c), configured)
+	return chooseKeys(c, ring, chosen(c).GivenKey(), configured)
 }
 
 // String says which master keys open the result, or "" if it is plain.

@@ -6,15 +6,13 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
-	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/history/lookback"
 	"github.com/netsy-io/netsy/internal/history/moment"
@@ -229,24 +227,9 @@ func warnPeople(c *cli.Context, warnings []string) {
 	}
 }
 
-// userText makes a key or value fit for one cell of a table: what a terminal would interpret is escaped as in Go.
-func userText(s string) string {
-	var b strings.Builder
-	for len(s) > 0 {
-		r, size := utf8.DecodeRuneInString(s)
-		if strconv.IsPrint(r) && (r != utf8.RuneError || size > 1) {
-			b.WriteRune(r)
-		} else {
-			quoted := strconv.Quote(s[:size])
-			b.WriteString(quoted[1 : len(quoted)-1])
-		}
-		s = s[size:]
-	}
-	return b.String()
-}
+func userText(s string) string { return format.Text(s) }
 
-// sizeText returns a number of bytes in the largest unit that leaves at least 1.
-func sizeText[T int | int64](n T) string { return humanize.IBytes(uint64(n)) }
+func sizeText[T int | int64](n T) string { return format.Size(n) }
 
 // timeText returns a record's time for a table. Imported records have none.
 func timeText(t time.Time) string {

@@ -15,9 +15,9 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
+	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/history/restore"
 	"github.com/netsy-io/netsy/internal/peer"
-	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -145,17 +145,13 @@ func readDisk(c *cli.Context, p *progress) (disk recovery.Disk, err error) {
 
 // readNode asks whichever node of the certificate's cluster answers at an address. No bucket says who that is.
 func readNode(c *cli.Context, address string) (recovery.Disk, error) {
-	x, err := chosen(c)
-	if err != nil {
-		return recovery.Disk{}, err
-	}
-	if x.TLSCA == "" || x.TLSCert == "" || x.TLSKey == "" {
+	src, err := chosen(c).Certificate()
+	if errors.Is(err, target.ErrNeedsCertificate) {
 		return recovery.Disk{}, wrongUse("without its bucket a node answers only to an admin's certificate (--tls-ca, --tls-cert, --tls-key); " +
 			"if the cluster has no CA, run this on the node's machine with --from-data-dir")
 	}
-	src, err := identity.Open(identity.Options{Files: identity.Files{CA: x.TLSCA, Cert: x.TLSCert, Key: x.TLSKey}})
 	if err != nil {
-		return recovery.Disk{}, fmt.Errorf("reading certificates: %w", err)
+		return recovery.Disk{}, err
 	}
 	address = strings.TrimSuffix(strings.TrimPrefix(address, "https://"), "/")
 	if _, _, err := net.SplitHostPort(address); err != nil {

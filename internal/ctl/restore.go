@@ -16,11 +16,11 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/history/moment"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/history/restore"
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/open"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -199,27 +199,31 @@ func restoreInto(c *cli.Context) (p place, err error) {
 		if err := checkNewDataFile(p.file); err != nil {
 			return p, err
 		}
-	case c.String("into-dir") != "":
-		st, err := openTarget(c, open.Config{Provider: open.ProviderFile, Bucket: c.String("into-dir")})
-		if err != nil {
+	case n > 0:
+		if p, err = openPlace(c); err != nil {
 			return p, err
 		}
-		p.bucket = &bucket{store: st}
-	case c.String("into-bucket") != "":
-		if p.bucket, err = openURL(c, c.String("into-bucket"), openTarget); err != nil {
-			return p, err
-		}
-	case c.String("into-config") != "":
-		b, err := openFile(c, c.String("into-config"), openTarget)
-		if err != nil {
-			return p, err
-		}
-		p.bucket, p.key = b, b.key
 	}
 	if c.Bool("dry-run") { // the place is looked at, and that is all
 		return place{key: p.key}, p.empty(c.Context)
 	}
 	return p, nil
+}
+
+// openPlace opens the bucket that intoFlags name.
+func openPlace(c *cli.Context) (p place, err error) {
+	names := target.Names{Bucket: c.String("into-bucket"), Config: c.String("into-config")}
+	if dir := c.String("into-dir"); dir != "" {
+		if names.Bucket, err = filepath.Abs(dir); err != nil {
+			return p, err
+		}
+	}
+	settings, err := target.Named(names).Settings()
+	if err != nil {
+		return p, err
+	}
+	st, err := target.OpenStore(c.Context, settings.Storage.Open(), toFill(c))
+	return place{bucket: &bucket{store: st}, key: settings.Encryption.Key}, err
 }
 
 // empty refuses a bucket in which there is something.

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/netsy-io/netsy/internal/ctl/target"
 )
 
 // A directory that is mistyped or not mounted is no empty bucket, and only what fills a bucket makes it.
@@ -28,7 +30,7 @@ func TestMissingDirectory(t *testing.T) {
 	} {
 		dir := filepath.Join(t.TempDir(), "missing")
 		out, err := run(t, append(strings.Fields(command), configOf(t, dir))...)
-		if want == refused && !(errors.Is(err, errNoDirectory) && strings.Contains(err.Error(), dir)) || want != refused && err != nil {
+		if want == refused && !(errors.Is(err, target.ErrNoDirectory) && strings.Contains(err.Error(), dir)) || want != refused && err != nil {
 			t.Errorf("%s: %v", command, err)
 		}
 		if strings.HasPrefix(command, "import") && !strings.Contains(out, "file://"+dir) {
@@ -54,7 +56,7 @@ func TestStatusWatchWaitsForTheDirectory(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	if s := <-seen; !strings.Contains(s, errNoDirectory.Error()) {
+	if s := <-seen; !strings.Contains(s, target.ErrNoDirectory.Error()) {
 		t.Errorf("%q", s)
 	}
 	if err := os.Rename(l.path("kept"), l.path("objects")); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/statuspage"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -49,7 +50,7 @@ func runStatus(c *cli.Context) error {
 		return wrongUse("--interval must be at least %s (got %s)", least, d)
 	}
 	look, err := openStatus(c)
-	if c.Bool("watch") && (err == nil || errors.Is(err, errNoDirectory)) {
+	if c.Bool("watch") && (err == nil || errors.Is(err, target.ErrNoDirectory)) {
 		return watchStatus(c, func(ctx context.Context) (err error) {
 			if look == nil { // the first node may have made the directory by now
 				if look, err = openStatus(c); err != nil {
@@ -116,12 +117,8 @@ func (s *statusOutput) trouble() error {
 // mayAsk returns the questions to nodes and the certificate that they are asked with, or nil if
 // there is none: no flag names one, and no key can be published in the bucket.
 func mayAsk(c *cli.Context, clusterID string) (clusterview.Ask, *identity.Source, error) {
-	x, err := chosen(c)
-	if err != nil {
-		return nil, nil, err
-	}
 	d, err := dialer(c, clusterID)
-	if err != nil && !x.namesCertificate() { // the caller reads the bucket next, and reports what is wrong with it
+	if err != nil && !chosen(c).NamesCertificate() { // the caller reads the bucket next, and reports what is wrong with it
 		return nil, nil, nil
 	}
 	if err != nil {

@@ -13,14 +13,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	clientpb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
-
-	clientpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
 // freeze gives every object of a directory the same time.
@@ -104,7 +105,7 @@ func TestStatus(t *testing.T) {
 func TestStatusByContext(t *testing.T) {
 	l := newLab(t)
 	l.start("n1", 1, nil)
-	b, err := json.Marshal(contextFile{Current: "lab", Contexts: map[string]contextOfFiles{
+	b, err := json.Marshal(target.Contexts{Current: "lab", Contexts: map[string]target.Names{
 		"lab": {Config: l.path("cluster.jsonc"), TLSCA: l.path("ca.crt"), TLSCert: l.path("admin-alice.crt"), TLSKey: l.path("admin-alice.key")}}})
 	l.must(err)
 	withContexts(t, string(b))

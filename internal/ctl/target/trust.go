@@ -1,4 +1,4 @@
-package ctl
+package target
 
 import (
 	"context"
@@ -8,8 +8,6 @@ import (
 	"os/user"
 	"strings"
 	"sync"
-
-	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
@@ -22,7 +20,8 @@ import (
 )
 
 var (
-	errNeedsCertificate = errors.New("nodes answer to an admin's certificate: name its files with --tls-ca, --tls-cert and --tls-key, " +
+	// ErrNeedsCertificate means that the nodes can be asked only with a certificate, and none is named.
+	ErrNeedsCertificate = errors.New("nodes answer to an admin's certificate: name its files with --tls-ca, --tls-cert and --tls-key, " +
 		"or in a context (see netsyctl cert admin --help)")
 	errMayNotJoin = errors.New("nodes answer only to those who may write " + trust.Prefix + "admin/ in the bucket, and have its master key if it is encrypted")
 )
@@ -36,29 +35,14 @@ type adminKey struct {
 	stop    func()        // ends member's renewals
 }
 
-type adminKeyKey struct{}
-
-// withAdminKey runs action with an adminKey in its context.
-func withAdminKey(action cli.ActionFunc) cli.ActionFunc {
-	return func(c *cli.Context) error {
-		key := &adminKey{}
-		c.Context = context.WithValue(c.Context, adminKeyKey{}, key)
-		defer key.withdraw(c.Context)
-		return action(c)
-	}
-}
-
-// adminSource returns the command's key. It returns errNeedsCertificate if the chosen cluster has a CA or hasn't begun,
-// and errMayNotJoin if the credentials don't allow publishing a key.
-func adminSource(c *cli.Context) (*identity.Source, error) {
-	k, ok := c.Context.Value(adminKeyKey{}).(*adminKey)
-	if !ok {
-		return nil, errNeedsCertificate
-	}
+// adminSource returns the command's key. It returns ErrNeedsCertificate if the cluster has a CA or hasn't begun, and
+// errMayNotJoin if the credentials don't allow publishing a key.
+func (t *Target) adminSource(ctx context.Context) (*identity.Source, error) {
+	k := &t.admin
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.member == nil && k.refusal == nil {
-		if err := k.publish(c); err != nil {
+		if err := k.publish(ctx, t); err != nil {
 			return nil, err
 		}
 	}
@@ -69,34 +53,34 @@ func adminSource(c *cli.Context) (*identity.Source, error) {
 }
 
 // publish sets member or refusal, or returns an error that may pass.
-func (k *adminKey) publish(c *cli.Context) error {
-	if x, err := chosen(c); err != nil || !x.namesCluster() || c.String("dir") != "" {
-		k.refusal = errNeedsCertificate
+func (k *adminKey) publish(ctx context.Context, t *Target) error {
+	if t.dir {
+		k.refusal = ErrNeedsCertificate
 		return nil
 	}
-	b, err := openBucket(c)
+	st, clusterID, err := t.Open(ctx, Refuse)
 	if err != nil {
 		return err
 	}
-	switch kind, err := b.trust(c.Context); {
+	switch kind, err := kindOfTrust(ctx, st); {
 	case err != nil:
 		return err
 	case kind != registry.TrustBucket:
-		k.refusal = errNeedsCertificate
+		k.refusal = ErrNeedsCertificate
 		return nil
 	}
-	st, err := b.withRing(c.Context)
+	st, err = withRing(ctx, st)
 	if errors.Is(err, objectstore.ErrUnavailable) {
 		return err
 	} else if err != nil {
 		k.refusal = fmt.Errorf("%w: %w", errMayNotJoin, err)
 		return nil
 	}
-	member, err := trust.New(st, identity.Identity{ClusterID: b.clusterID, Role: identity.RoleAdmin, Name: adminName()}, identity.Options{})
+	member, err := trust.New(st, identity.Identity{ClusterID: clusterID, Role: identity.RoleAdmin, Name: AdminName()}, identity.Options{})
 	if err != nil {
 		return err
 	}
-	err = retry.Do(c.Context, retry.Attempts, func(int, error) {}, func() error { return member.Publish(c.Context) })
+	err = retry.Do(ctx, retry.Attempts, func(int, error) {}, func() error { return member.Publish(ctx) })
 	if errors.Is(err, objectstore.ErrPermanent) {
 		k.refusal = fmt.Errorf("%w: %w", errMayNotJoin, err)
 		return nil
@@ -104,12 +88,12 @@ func (k *adminKey) publish(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	_ = member.Tidy(c.Context) // the next command tries again
-	ctx, cancel := context.WithCancel(c.Context)
+	_ = member.Tidy(ctx) // the next command tries again
+	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		if err := member.Run(ctx, func() record.Epoch { return 0 }); err != nil {
-			fmt.Fprintln(c.App.ErrWriter, "netsyctl:", err)
+			t.warn(err)
 		}
 	})
 	k.member, k.stop = member, func() { cancel(); wg.Wait() }
@@ -117,20 +101,28 @@ func (k *adminKey) publish(c *cli.Context) error {
 }
 
 // withRing returns the store with the keyring that authenticates certificates, if there is one.
-func (b *bucket) withRing(ctx context.Context) (objectstore.Store, error) {
-	ring, err := keyring.Of(ctx, b.store)
+func withRing(ctx context.Context, st objectstore.Store) (objectstore.Store, error) {
+	ring, err := keyring.Of(ctx, st)
 	switch {
 	case errors.Is(err, keyring.ErrNoKeyring):
-		return b.store, nil
+		return st, nil
 	case err != nil:
 		return nil, err
 	case ring.Encrypting() && ring.MasterID() == "":
 		return nil, &keyring.WrongKeyError{Needed: ring.Document().Masters}
 	}
-	return encryption.With(b.store, ring), nil
+	return encryption.With(st, ring), nil
 }
 
-func (k *adminKey) withdraw(ctx context.Context) {
+func (k *adminKey) published() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.member != nil
+}
+
+// Close deletes the command's key from the bucket, if it has published one.
+func (t *Target) Close(ctx context.Context) {
+	k := &t.admin
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.member != nil {
@@ -139,22 +131,22 @@ func (k *adminKey) withdraw(ctx context.Context) {
 	}
 }
 
-// trust returns the kind of trust that the bucket's cluster uses. Where cluster.json is lost or damaged, the nodes'
-// certificates tell; without those it returns errNeedsCertificate.
-func (b *bucket) trust(ctx context.Context) (registry.Trust, error) {
-	head, err := registry.ReadHead(ctx, b.store)
+// kindOfTrust returns the kind of trust that the bucket's cluster uses. Where cluster.json is lost or damaged, the nodes'
+// certificates tell; without those it returns ErrNeedsCertificate.
+func kindOfTrust(ctx context.Context, st objectstore.Store) (registry.Trust, error) {
+	head, err := registry.ReadHead(ctx, st)
 	if !errors.Is(err, registry.ErrNotFound) && !errors.As(err, new(*registry.DamagedError)) {
 		return head.Trust, err
 	}
-	page, err := b.store.List(ctx, trust.Key(identity.Identity{Role: identity.RolePeer}), "", 1)
+	page, err := st.List(ctx, trust.Key(identity.Identity{Role: identity.RolePeer}), "", 1)
 	if err != nil || len(page.Objects) == 0 {
-		return "", errNeedsCertificate
+		return "", ErrNeedsCertificate
 	}
 	return registry.TrustBucket, nil
 }
 
-// adminName returns a name that tells the nodes' logs who asked, and that no other command has.
-func adminName() string {
+// AdminName returns a name that tells the nodes' logs who asked, and that no other command has.
+func AdminName() string {
 	const random = 8
 	name := "admin"
 	if u, err := user.Current(); err == nil {

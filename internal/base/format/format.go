@@ -1,0 +1,41 @@
+// Package format writes sizes, counts and users' text for people to read.
+package format
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/dustin/go-humanize"
+)
+
+// Size returns a number of bytes in the largest binary unit that leaves at least 1, such as "1.5 MiB".
+func Size[T int | int64 | float64](n T) string {
+	return humanize.IBytes(uint64(math.Round(float64(max(n, 0)))))
+}
+
+// Plural returns a count with a noun whose plural ends in s.
+func Plural[T int | int64](n T, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+// Text makes a key or value fit for one cell of a table: what a terminal would interpret is escaped as in Go.
+func Text(s string) string {
+	var b strings.Builder
+	for len(s) > 0 {
+		r, size := utf8.DecodeRuneInString(s)
+		if strconv.IsPrint(r) && (r != utf8.RuneError || size > 1) {
+			b.WriteRune(r)
+		} else {
+			quoted := strconv.Quote(s[:size])
+			b.WriteString(quoted[1 : len(quoted)-1])
+		}
+		s = s[size:]
+	}
+	return b.String()
+}

@@ -1,0 +1,29 @@
+package shell
+
+import (
+	"regexp"
+	"strings"
+)
+
+// advised matches the netsyctl commands that messages advise running on the cluster that they are about. It matches
+// quoted text too, so that a user's key in a message is skipped as a whole.
+var advised = regexp.MustCompile(`"(?:\\.|[^"\\])*"|\B'[^']*'(?:\\''[^']*')*|` +
+	`\bnetsyctl (status|history|diff|du|pin (?:list|remove)|cluster (?:show|nodes|step-down|forget|recover|trust)|` +
+	`(?:bucket )?(?:verify|snapshot (?:list|create))|(?:encryption|keys) (?:list|add|rotate|retire))\b( --help)?`)
+
+// Complete adds a cluster's flags to each netsyctl command that a message advises. The code that finds a fault knows the
+// cure, but only the program around it knows how the cluster is reached. flags returns the flags for one command.
+// A message that has those flags already stays as it is.
+func Complete(message string, flags func(command []string) []string) string {
+	return advised.ReplaceAllStringFunc(message, func(match string) string {
+		command, ok := strings.CutPrefix(match, "netsyctl ")
+		if !ok || strings.HasSuffix(match, "--help") {
+			return match
+		}
+		target := Command(flags(strings.Fields(command))...)
+		if strings.Contains(message, target) {
+			return match
+		}
+		return match + " " + target
+	})
+}

@@ -1,0 +1,47 @@
+package ctl
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/base/shell"
+)
+
+// commandLine returns a netsyctl command that acts on the chosen cluster in whichever shell it is pasted. Put "--" before
+// an argument that may begin with a dash.
+func commandLine(c *cli.Context, words ...string) string {
+	end := slices.Index(words, "--")
+	if end < 0 || takesValue(c.App.Commands, strings.TrimPrefix(words[end-1], "--")) {
+		end = len(words)
+	}
+	return shell.Command(slices.Concat([]string{"netsyctl"}, words[:end], targetFlags(c, words), words[end:])...)
+}
+
+// complete adds the chosen cluster to the commands that a message advises.
+func complete(c *cli.Context, message string) string {
+	return shell.Complete(message, func(command []string) []string { return targetFlags(c, command) })
+}
+
+// targetFlags returns the flags that name the chosen cluster to the command with which words begin.
+func targetFlags(c *cli.Context, words []string) []string {
+	command := parseLine(c.App, words).command
+	return chosen(c).Flags(func(name string) bool { return findFlag(command.Flags, name) != nil })
+}
+
+// completedError is an error whose advice names the cluster.
+type completedError struct {
+	cause error
+	text  string
+}
+
+func (e *completedError) Error() string { return e.text }
+func (e *completedError) Unwrap() error { return e.cause }
+
+func completeError(c *cli.Context, err error) error {
+	if err == nil {
+		return nil
+	}
+	return &completedError{err, complete(c, err.Error())}
+}

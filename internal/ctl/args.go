@@ -1,0 +1,118 @@
+package ctl
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+)
+
+// Program is netsyctl. Unlike the cli.App in it, it takes flags in any position.
+type Program struct{ *cli.App }
+
+type typedKey struct{}
+
+// RunContext runs one command line, whose first word is the program's name.
+func (p Program) RunContext(ctx context.Context, args []string) error {
+	p.Setup()
+	l := parseLine(p.App, args[1:])
+	if last := args[len(args)-1]; last == "--generate-bash-completion" { // a shell asks about an unfinished line
+		return p.App.RunContext(ctx, slices.Concat(args[:1], l.path, []string{last}))
+	}
+	return p.App.RunContext(context.WithValue(ctx, typedKey{}, l.typed()), slices.Concat(args[:1], l.ordered(p.App)))
+}
+
+// typedFlags returns the values of the flags on the command line. The CLI library can't tell them from variables.
+func typedFlags(c *cli.Context) map[string]string {
+	typed, _ := c.Context.Value(typedKey{}).(map[string]string)
+	return typed
+}
+
+// parsedLine is a command line, taken apart.
+type parsedLine struct {
+	command   *cli.Command
+	path      []string // the names that lead to command
+	flags     []typedFlag
+	arguments []string
+}
+
+type typedFlag struct {
+	name, value string
+	words       []string
+	leading     bool // it came before the command's name
+	unfinished  bool // the line ended before its value
+}
+
+func parseLine(app *cli.App, words []string) parsedLine {
+	l := parsedLine{command: &cli.Command{Subcommands: app.Commands}}
+	for flagsEnded := false; len(words) > 0; words = words[1:] {
+		switch word := words[0]; {
+		case word == "--" && !flagsEnded:
+			flagsEnded = len(l.command.Subcommands) == 0
+		case len(word) > 1 && word[0] == '-' && !flagsEnded:
+			name, value, joined := strings.Cut(strings.TrimPrefix(word[1:], "-"), "=")
+			f := typedFlag{name: name, value: value, words: words[:1], leading: len(l.path) == 0}
+			if !joined && takesValue([]*cli.Command{l.command}, name) {
+				if f.unfinished = len(words) == 1; !f.unfinished {
+					f.value, f.words, words = words[1], words[:2], words[1:]
+				}
+			}
+			l.flags = append(l.flags, f)
+		case len(l.arguments) == 0 && l.command.Command(word) != nil:
+			l.command, l.path = l.command.Command(word), append(l.path, word)
+		default:
+			l.arguments = append(l.arguments, word)
+		}
+	}
+	return l
+}
+
+func (l parsedLine) typed() map[string]string {
+	values := map[string]string{}
+	for _, f := range l.flags {
+		values[f.name] = f.value
+	}
+	return values
+}
+
+// ordered returns the line as the CLI library wants it: the command, its flags, and then the arguments.
+func (l parsedLine) ordered(app *cli.App) []string {
+	var global, own []string
+	arguments := l.arguments
+	if len(l.command.Subcommands) > 0 && len(arguments) > 0 { // a mistyped command matters more than its flags
+		return slices.Concat(l.path, arguments)
+	}
+	for _, f := range l.flags {
+		help := slices.Contains(cli.HelpFlag.Names(), f.name)
+		if f.leading && !help && findFlag(l.command.Flags, f.name) == nil && findFlag(app.Flags, f.name) != nil {
+			global = append(global, f.words...)
+			continue
+		}
+		own = append(own, f.words...)
+		if f.unfinished || help { // an argument would become the value, or the topic
+			arguments = nil
+		}
+	}
+	if len(arguments) > 0 {
+		own = append(own, "--")
+	}
+	return slices.Concat(global, l.path, own, arguments)
+}
+
+// takesValue reports whether a flag of that name takes a value, in one of the commands or below them.
+func takesValue(commands []*cli.Command, name string) bool {
+	return slices.ContainsFunc(commands, func(c *cli.Command) bool {
+		f, ok := findFlag(c.Flags, name).(cli.DocGenerationFlag)
+		return ok && f.TakesValue() || takesValue(c.Subcommands, name)
+	})
+}
+
+func findFlag(flags []cli.Flag, name string) cli.Flag {
+	for _, f := range flags {
+		if slices.Contains(f.Names(), name) {
+			return f
+		}
+	}
+	return nil
+}

@@ -1,0 +1,142 @@
+package target
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/redact"
+	"github.com/netsy-io/netsy/internal/base/textfile"
+)
+
+// Contexts is ~/.config/netsy/contexts.json.
+type Contexts struct {
+	Current  string           `json:"current,omitempty"`
+	Contexts map[string]Names `json:"contexts"`
+
+	path string
+}
+
+// Names says how one cluster is reached. In Contexts, paths are relative to the file's directory.
+type Names struct {
+	Config  string `json:"config"`
+	Bucket  string `json:"bucket,omitempty"`
+	TLSCA   string `json:"tls_ca,omitempty"`
+	TLSCert string `json:"tls_cert,omitempty"`
+	TLSKey  string `json:"tls_key,omitempty"`
+
+	EncryptionKey string `json:"encryption_key,omitempty"` // as --encryption-key takes it
+}
+
+func (x Names) namesCluster() bool { return x.Config != "" || x.Bucket != "" }
+
+func (x Names) namesCertificate() bool {
+	return x.TLSCA != "" || x.TLSCert != "" || x.TLSKey != ""
+}
+
+// contextsPath is where the contexts are: $NETSY_CONTEXTS, or in the user's configuration.
+func contextsPath() (string, error) {
+	if p := os.Getenv("NETSY_CONTEXTS"); p != "" {
+		return p, nil
+	}
+	dir := os.Getenv("XDG_CONFIG_HOME")
+	if dir == "" {
+		home, err := os.UserHomeDir()
+		if err != nil {
+			return "", err
+		}
+		dir = filepath.Join(home, ".config")
+	}
+	return filepath.Join(dir, "netsy", "contexts.json"), nil
+}
+
+// ReadContexts reads the file; without one there are no contexts.
+func ReadContexts() (*Contexts, error) {
+	path, err := contextsPath()
+	if err != nil {
+		return &Contexts{}, nil // a process without a home has no contexts
+	}
+	f := &Contexts{path: path}
+	b, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return f, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading contexts: %w", err)
+	}
+	if redact.HoldsKey(string(b)) {
+		return nil, input.WrongUse("%s %s", path, redact.KeyGiven)
+	}
+	d := json.NewDecoder(bytes.NewReader(textfile.Decode(b)))
+	d.DisallowUnknownFields()
+	if err := d.Decode(f); err != nil {
+		return nil, input.WrongUse("%s: %w", path, err)
+	}
+	return f, nil
+}
+
+// get returns a context, its paths made absolute.
+func (f *Contexts) get(name string) (Names, error) {
+	x, ok := f.Contexts[name]
+	switch {
+	case !ok:
+		return x, input.WrongUse("%s has no context %q (see netsyctl context list)", f.path, name)
+	case !x.namesCluster():
+		return x, input.WrongUse("%s: context %q names no cluster file: set its config, or its bucket", f.path, name)
+	}
+	if x.Bucket != "" && !strings.Contains(x.Bucket, ":") && !strings.HasPrefix(x.Bucket, "~/") && !filepath.IsAbs(x.Bucket) {
+		x.Bucket = filepath.Join(filepath.Dir(f.path), x.Bucket)
+	}
+	if redact.IsBareKey(x.EncryptionKey) {
+		return x, input.WrongUse("%s: encryption_key of context %q %s", f.path, name, redact.BareKeyGiven)
+	}
+	paths := []*string{&x.Config, &x.TLSCA, &x.TLSCert, &x.TLSKey}
+	if !isSocket(x.EncryptionKey) {
+		paths = append(paths, &x.EncryptionKey)
+	}
+	for _, p := range paths {
+		if *p != "" && !filepath.IsAbs(*p) {
+			*p = filepath.Join(filepath.Dir(f.path), *p)
+		}
+	}
+	return x, nil
+}
+
+// write replaces the file in one step.
+func (f *Contexts) write() error {
+	b, err := json.MarshalIndent(f, "", "  ")
+	if err != nil {
+		return err
+	}
+	t, err := os.CreateTemp(filepath.Dir(f.path), ".contexts-*")
+	if err != nil {
+		return err
+	}
+	_, err = t.Write(append(b, '\n'))
+	err = errors.Join(err, t.Sync(), t.Close())
+	if err == nil {
+		err = os.Rename(t.Name(), f.path)
+	}
+	if err != nil {
+		_ = os.Remove(t.Name()) // the first error says it all
+	}
+	return err
+}
+
+// Use makes a context the current one.
+func (f *Contexts) Use(name string) error {
+	if _, err := f.get(name); err != nil {
+		return err
+	}
+	f.Current = name
+	if err := f.write(); err != nil {
+		return fmt.Errorf("writing contexts: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,176 @@
+// Package target decides which cluster a netsyctl command is about, and opens that cluster's bucket, keys and nodes.
+package target
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// Input is what a command was given, by the names of its flags.
+type Input struct {
+	Typed     map[string]string // on the command line
+	Variables map[string]string // in the environment
+	Warn      func(error)       // reports a failure in the background
+}
+
+// Target is the cluster of one command. Close it when the command ends.
+type Target struct {
+	names Names
+	dir   bool  // names.Bucket is a directory that is read without asking nodes
+	err   error // why the names can't be used
+
+	origin           string // the variable or context that named the cluster; empty: the command line did
+	strayCertificate bool   // the cluster was typed, and the certificate comes from variables that may be another cluster's
+	warn             func(error)
+
+	settings *config.Cluster   // nil until Settings has succeeded
+	store    objectstore.Store // nil until Open has succeeded
+	admin    adminKey
+}
+
+// ErrUnnamed means that no flag, variable or context names a cluster.
+var ErrUnnamed = errors.New("no cluster is named")
+
+// Resolve chooses the cluster. The command line goes first, then NETSY_CONTEXT, then NETSY_BUCKET and NETSY_CONFIG, and
+// last the current context. A mistake is reported when the Target is used, because some commands need no cluster.
+func Resolve(in Input) *Target {
+	t := &Target{warn: in.Warn}
+	t.err = t.chooseCluster(in)
+	t.chooseCredentials(in)
+	return t
+}
+
+// Named returns a Target that takes nothing from the environment, such as the destination of a restore.
+func Named(names Names) *Target { return &Target{names: names} }
+
+func (t *Target) chooseCluster(in Input) (err error) {
+	typed, variables := clusterIn(in.Typed), clusterIn(in.Variables)
+	switch name, dir := in.Typed["context"], in.Typed["dir"]; {
+	case dir != "" && (name != "" || typed.namesCluster()):
+		return input.WrongUse("--dir names a bucket, and so do --bucket, --config and --context: give one")
+	case name != "" && typed.Config != "":
+		return input.WrongUse("--config and --context both name a cluster: give one")
+	case name != "" && typed.Bucket != "":
+		return input.WrongUse("--bucket and --context both name a cluster: give one")
+	case dir != "":
+		t.dir = true
+		t.names.Bucket, err = filepath.Abs(dir)
+	case name != "":
+		_, err = t.useContext(name)
+	case typed.namesCluster():
+		t.names = withPartner(typed, variables)
+	case in.variable("context") != "":
+		t.origin = "NETSY_CONTEXT"
+		_, err = t.useContext(in.variable("context"))
+	case in.variable("bucket") != "":
+		t.origin, t.names = "NETSY_BUCKET", Names{Bucket: variables.Bucket, Config: in.variable("config")}
+	case in.variable("config") != "":
+		t.origin, t.names = "NETSY_CONFIG", Names{Config: variables.Config}
+	default:
+		name, err = t.useContext("")
+		t.origin = fmt.Sprintf("the current context %q", name)
+	}
+	return err
+}
+
+// variable returns the value of a flag's variable. Typing the flag switches the variable off, even with an empty value.
+func (in Input) variable(flag string) string {
+	if _, typed := in.Typed[flag]; typed {
+		return ""
+	}
+	return in.Variables[flag]
+}
+
+func clusterIn(values map[string]string) Names {
+	return Names{Bucket: values["bucket"], Config: values["config"]}
+}
+
+// withPartner handles an environment that names a bucket together with a cluster file that overrides its defaults.
+// Typing just one of the two means that same pair.
+func withPartner(typed, pair Names) Names {
+	if typed == (Names{Bucket: pair.Bucket}) || typed == (Names{Config: pair.Config}) {
+		if _, err := config.ForBucket(pair.Bucket, pair.Config); err == nil {
+			return pair
+		}
+	}
+	return typed
+}
+
+// useContext takes the names from a context, or from the current one if name is empty. It returns the context's name.
+func (t *Target) useContext(name string) (string, error) {
+	f, err := ReadContexts()
+	if err != nil {
+		return "", err
+	}
+	if name = cmp.Or(name, f.Current); name == "" {
+		return "", nil
+	}
+	names, err := f.get(name)
+	if err == nil {
+		t.names = names
+	}
+	return name, err
+}
+
+// chooseCredentials lets flags replace the context's certificate and master key. Variables fill the gaps, and also
+// replace the certificate of a context that was not typed.
+func (t *Target) chooseCredentials(in Input) {
+	x := &t.names
+	x.EncryptionKey = cmp.Or(in.Typed["encryption-key"], x.EncryptionKey, in.variable("encryption-key"))
+	t.strayCertificate = t.origin == ""
+	for flag, file := range map[string]*string{"tls-ca": &x.TLSCA, "tls-cert": &x.TLSCert, "tls-key": &x.TLSKey} {
+		chosen := in.Typed[flag]
+		if t.origin == "" {
+			chosen = cmp.Or(chosen, *file)
+		}
+		t.strayCertificate = t.strayCertificate && chosen == ""
+		*file = cmp.Or(chosen, in.variable(flag), *file)
+	}
+}
+
+// Settings returns the cluster file's settings, or the defaults of the bucket.
+func (t *Target) Settings() (_ *config.Cluster, err error) {
+	switch x := t.names; {
+	case t.settings != nil || t.err != nil:
+		return t.settings, t.err
+	case x.Bucket != "":
+		if _, err := config.ParseBucket(x.Bucket); err != nil {
+			return nil, input.WrongUse("%s: %w", t.withOrigin("the bucket's URL"), err)
+		}
+		t.settings, t.err = config.ForBucket(x.Bucket, x.Config)
+		return t.settings, t.err
+	case x.Config != "":
+		if t.settings, err = config.Load(x.Config); err != nil {
+			t.err = fmt.Errorf("%s: %w (see netsyctl config validate)", x.Config, err)
+		}
+		return t.settings, t.err
+	}
+	return nil, ErrUnnamed
+}
+
+// GivenKey returns the master key that a flag, a context or a variable names, or "".
+func (t *Target) GivenKey() string { return t.names.EncryptionKey }
+
+// MasterKey returns GivenKey, or else the master key in the cluster file.
+func (t *Target) MasterKey() string {
+	if settings, err := t.Settings(); err == nil {
+		return cmp.Or(t.GivenKey(), settings.Encryption.Key)
+	}
+	return t.GivenKey()
+}
+
+// String names the bucket that was opened, and says what chose it unless it was typed.
+func (t *Target) String() string { return t.withOrigin(fmt.Sprint(t.store)) }
+
+func (t *Target) withOrigin(text string) string {
+	if t.origin == "" {
+		return text
+	}
+	return text + " (from " + t.origin + ")"
+}
