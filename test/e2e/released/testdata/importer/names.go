@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"iter"
 	"net/http"
 	"time"
 
@@ -50,12 +51,20 @@ func _(v *compactor.Options) {
 	is[*compactor.Metrics](v.Metrics)
 	is[*snapshot.Metrics](v.SnapshotMetrics)
 	is[*objectlog.Metrics](v.LogMetrics)
+	is[int](v.KeepDaily)
+	is[time.Duration](v.RestoreWindow)
 }
 
 func _(v *compactor.Thresholds) {
 	is[int64](v.Records)
 	is[int64](v.Size)
 	is[time.Duration](v.Age)
+}
+
+func _(v *etcdapi.ListenerOptions) {
+	is[[]string](v.Hosts)
+	is[bool](v.NoGateway)
+	is[[]string](v.Origins)
 }
 
 func _(v *etcdapi.Server) {
@@ -65,6 +74,10 @@ func _(v *etcdapi.Server) {
 	is[func(*grpc.Server)](v.Register)
 	is[func()](v.Wait)
 	is[func() pb.WatchServer](v.Watch)
+	is[func() grpc.ServerOption](v.CountBytes)
+	is[func()](v.EndContenders)
+	is[func(http.Handler, http.Handler, etcdapi.ListenerOptions) http.Handler](v.ListenerHTTP)
+	is[func(http.Handler) http.Handler](v.Probes)
 }
 
 func _(v *mvcc.Snapshot) {
@@ -73,6 +86,8 @@ func _(v *mvcc.Snapshot) {
 	is[func() int](v.Len)
 	is[func() record.Revision](v.Revision)
 	_ = v.Size
+	is[func(string) bool](v.Has)
+	is[func() iter.Seq2[string, int64]](v.Sizes)
 }
 
 func _(v *node.Node) {
@@ -87,6 +102,7 @@ func _(v *node.Node) {
 	is[func() peerpb.PeerServer](v.PeerServer)
 	is[func() node.Readiness](v.Readiness)
 	is[func(context.Context) error](v.Run)
+	is[func() string](v.KeepAwakeReason)
 }
 
 func _(v *node.Readied) {
@@ -141,6 +157,9 @@ func _(v *primary.Reign) {
 	_ = v.TenantUse
 	is[func(context.Context, *pb.TxnRequest) (*pb.TxnResponse, error)](v.Txn)
 	is[func() primary.Unflushed](v.Unflushed)
+	is[func() bool](v.DiskFull)
+	is[func() bool](v.FlushesImmediately)
+	is[func() (registry.Mode, []registry.NodeRef, bool)](v.Status)
 }
 
 func _(v *primary.Unflushed) {
@@ -175,6 +194,7 @@ func _(v *replication.Feed) {
 	is[func(string, peerpb.Peer_FollowServer) error](v.Serve)
 	is[func(record.Revision)](v.Stored)
 	is[func(string)](v.WritesWait)
+	is[func(context.Context) map[string]time.Duration](v.Ping)
 }
 
 func _(v *replication.Follower) {
