@@ -25,7 +25,11 @@ var explainedLoss = append([]harness.Explained{
 // forget the lost objects.
 func TestAcceptedLoss(t *testing.T) {
 	onlyOnNetsy(t)
-	c := startCluster(t, threeNodes, "kubernetes", harness.Options{EventTTL: eventTTL, CompactionInterval: harness.DefaultInterval}, explainedLoss...)
+	store := harness.NewStore(harness.CleanUpLast(t), target, "kubernetes", threeNodes)
+	store.Netsy.Set("replication.chunk_buffer.threshold_age_minutes", 10)
+	c := prepare(t, store, harness.Options{EventTTL: eventTTL, CompactionInterval: harness.DefaultInterval}, explainedLoss...)
+	store.Start()
+	c.startAPI(t)
 	maps := c.client.CoreV1().ConfigMaps(c.namespace(t, "loss"))
 	create := func(name string) uint64 {
 		o, err := maps.Create(t.Context(), configMap(name, ""), metav1.CreateOptions{})
@@ -33,7 +37,7 @@ func TestAcceptedLoss(t *testing.T) {
 		return revisionOf(o)
 	}
 	create("kept")
-	// A Primary that stops uploads everything. The next one then uploads nothing for a minute.
+	// A Primary that stops uploads everything. The next one then uploads nothing for ten minutes.
 	leader := c.leader(t)
 	leader.Stop()
 	leader.Start()
@@ -41,6 +45,7 @@ func TestAcceptedLoss(t *testing.T) {
 		metrics, err := c.leader(t).Metrics(ctx)
 		return strings.Contains(metrics, "\nnetsy_primary_voters 3\n"), err
 	})
+	store.Netsy.AwaitVoters()
 	var seen uint64
 	for i := range 20 {
 		seen = create("lost-" + strconv.Itoa(i))

@@ -48,7 +48,7 @@ func (l *lifetime) live() {
 		l.compact("--once")
 	}
 	primary := l.AwaitReady()
-	l.write(primary, 16) // more than voters keep from the object log for a minute: ask waits for a chunk
+	l.write(primary, 16) // enough to be uploaded at once: ask waits for a chunk
 	l.ask()
 	l.look()
 	l.ctl("operator-admin", keyPrefix, "snapshot", "create")

@@ -76,14 +76,11 @@ func TestPage(t *testing.T) {
 		shoot(t, page, "attention-"+s.name)
 	}
 
-	// The other one dies. If it was Primary, nobody can be elected, and the page says who is
-	// needed; if the server is, it goes on alone by way of object storage.
+	// The other one dies, and the last node goes on alone by way of object storage.
+	await(t, server, "the two that are left are the voters", func(v view) bool { return len(v.Durability.Voters) == 2 })
 	c.Node(others[1]).Kill()
 	awaitText(t, live, "it is said what is left", func(text string) bool {
-		if second == others[0] {
-			return strings.Contains(text, second+" is Primary; 1 of 3 nodes is healthy.") && strings.Contains(text, others[1]+" doesn't answer")
-		}
-		return strings.Contains(text, "An election needs") && strings.Contains(text, "netsyctl cluster recover")
+		return strings.Contains(text, others[0]+" is Primary; 1 of 3 nodes is healthy.") && strings.Contains(text, others[1]+" doesn't answer")
 	})
 	for _, s := range []screen{phone, desk} {
 		page := tab(t, b, s, url)

@@ -177,8 +177,8 @@ func (s *storm) restart() (ill, bool) {
 	return ill{what: "stop: " + m.ID, whose: []*cluster.Member{m}, mend: func() {
 		select {
 		case <-m.Done:
-			if m.State().ExitCode() > 1 { // 1: it says what it could not do
-				s.t.Errorf("%s: exit status %d", m.Name, m.State().ExitCode())
+			if status := m.State().ExitCode(); status > 1 && status != 75 { // 1: it says what it could not do; 75: its disk is needed
+				s.t.Errorf("%s: exit status %d", m.Name, status)
 			}
 		case <-time.After(cluster.FastPriorTimeout):
 			m.Signal(syscall.SIGKILL)
