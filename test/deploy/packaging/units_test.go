@@ -123,16 +123,13 @@ func groupOf(t *testing.T, root, name string) int {
 // A node bounds its own stop; systemd must not cut it short.
 func TestStopIsNotCutShort(t *testing.T) {
 	own := stoptime.Node(t)
-	if own != 18*time.Second {
-		t.Errorf("a node's stop takes up to %v: say so in systemd/netsy-node.service and docs/vms.md, and here", own)
-	}
 	u := unit(t, "netsy-node.service")
 	seconds, err := strconv.Atoi(u.one("Service", "TimeoutStopSec"))
-	if limit := time.Duration(seconds) * time.Second; err != nil || limit < 2*own {
-		t.Errorf("TimeoutStopSec is %v (%v), want at least twice %v", limit, err, own)
+	if limit := time.Duration(seconds) * time.Second; err != nil || limit < own+30*time.Second {
+		t.Errorf("TimeoutStopSec is %v (%v), want %v, and 30 s for the elector and the database", limit, err, own)
 	}
 	guide, err := os.ReadFile("../../../docs/vms.md")
-	if err != nil || !strings.Contains(string(guide), fmt.Sprintf("%d s in all", own/time.Second)) || !strings.Contains(string(guide), fmt.Sprintf("systemd waits %d s", seconds)) {
+	if err != nil || !strings.Contains(string(guide), fmt.Sprintf("keeps trying for %d s", stoptime.Trying(t)/time.Second)) || !strings.Contains(string(guide), fmt.Sprintf("systemd waits %d s", seconds)) {
 		t.Errorf("docs/vms.md tells of other bounds (%v)", err)
 	}
 	for _, name := range services {

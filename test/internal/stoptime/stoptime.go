@@ -13,11 +13,17 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// Node returns the longest time that a node's own shutdown takes: twice drainTimeout for its term to end, once more for
-// open calls, and then leaveTimeout.
+// Trying returns how long a stopping node tries to make the cluster independent of its disk.
+func Trying(t testing.TB) time.Duration {
+	t.Helper()
+	return constant(t, "options.go", "defaultStopTimeout")
+}
+
+// Node returns the longest time that a node's own shutdown takes: [Trying], and then drainTimeout for open calls, and
+// leaveTimeout.
 func Node(t testing.TB) time.Duration {
 	t.Helper()
-	return 3*constant(t, "options.go", "drainTimeout") + constant(t, "leave.go", "leaveTimeout")
+	return Trying(t) + constant(t, "options.go", "drainTimeout") + constant(t, "leave.go", "leaveTimeout")
 }
 
 // constant reads a constant of the form n * time.Second.
