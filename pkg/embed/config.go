@@ -1,0 +1,143 @@
+package embed
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/base/redact"
+	"github.com/netsy-io/netsy/internal/base/suggest"
+	"github.com/netsy-io/netsy/internal/server"
+	"github.com/netsy-io/netsy/pkg/config"
+)
+
+// Config describes a member. Bucket and DataDir are required. The NETSY_ variables of the environment are not read.
+type Config struct {
+	// Bucket is the cluster's home: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, azblob://CONTAINER/PREFIX or a directory.
+	// The provider's SDK finds the credentials.
+	Bucket string
+
+	// DataDir is the directory for the member's copy of the data. It is created if it is missing.
+	DataDir string
+
+	// Name tells the member from the others in its cluster. The default is the machine's host name.
+	Name string
+
+	// PeerAddress is the [host]:port at which the member listens for other members and for netsyctl, with mutual TLS.
+	// Port 0 means any free port. The default is ":2381", or "127.0.0.1:0" if the bucket is a directory.
+	PeerAddress string
+
+	// Flags are further settings of netsy-node, by the names of its flags without the leading dashes, such as
+	// "encryption-key" or "config". The member opens no other port than PeerAddress unless a flag names one.
+	Flags map[string]string
+
+	// Log receives the member's log. If it is nil, nothing is logged.
+	Log io.Writer
+}
+
+// anyLocalPort clashes with no other address.
+const anyLocalPort = "127.0.0.1:0"
+
+func (c Config) serverOptions() (o server.Options, err error) {
+	if err := c.check(); err != nil {
+		return o, err
+	}
+	if storage, _ := config.ParseBucket(c.Bucket); storage.Provider == config.ProviderFile { // resolve reports a wrong URL
+		c.PeerAddress = cmp.Or(c.PeerAddress, anyLocalPort)
+	}
+	if strings.HasSuffix(c.PeerAddress, ":0") { // the member must know its port before it registers
+		if o.Sockets.Peer, err = net.Listen("tcp", c.PeerAddress); err != nil {
+			return o, fmt.Errorf("Config.PeerAddress: %w", err)
+		}
+		c.PeerAddress = o.Sockets.Peer.Addr().String()
+	}
+	// The first pass finds the address that the member advertises.
+	if o.Settings, err = c.resolve("localhost:1"); err == nil {
+		o.Settings, err = c.resolve(o.Settings.AdvertisePeer)
+	}
+	if err != nil {
+		o.Sockets.Close()
+		return o, err
+	}
+	if c.Log == nil {
+		c.Log, o.Settings.LogLevel = io.Discard, "off"
+	}
+	o.Logger = o.Settings.NewLogger("netsy", c.Log)
+	return o, nil
+}
+
+// fields returns the values of the flags that have a field in Config.
+func (c Config) fields() map[string]string {
+	return map[string]string{"bucket": c.Bucket, "data-dir": c.DataDir, "node-id": c.Name, "bind-peer": c.PeerAddress}
+}
+
+func (c Config) check() error {
+	if strings.TrimSpace(c.Bucket) == "" || strings.TrimSpace(c.DataDir) == "" {
+		return errors.New("Config.Bucket and Config.DataDir are required")
+	}
+	var known []string
+	for _, flag := range config.Flags(config.NodeProgram) {
+		if name := flag.Names()[0]; !slices.Contains([]string{"validate", "check", "sleep-after"}, name) { // these end a process
+			known = append(known, name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Flags)) {
+		if _, ok := c.fields()[name]; ok {
+			return fmt.Errorf("Config.Flags: %q has a field of its own in Config: set that instead", name)
+		}
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("Config.Flags: an embedded member has no setting %q%s", name, suggest.Hint(name, known))
+		}
+	}
+	return nil
+}
+
+// resolve returns netsy-node's settings, without the ports that Flags doesn't ask for. The peer port, which others
+// reach at advertised, serves electors and netsyctl in their place.
+func (c Config) resolve(advertised string) (*config.Process, error) {
+	values := c.fields()
+	for _, port := range []string{"client", "election", "health"} {
+		if c.Flags["bind-"+port] == "" {
+			values["bind-"+port], values["advertise-"+port] = anyLocalPort, advertised
+		}
+	}
+	p, err := config.Resolve(config.NodeProgram, func(flag string) string { return cmp.Or(c.Flags[flag], values[flag]) })
+	if err != nil {
+		return nil, err
+	}
+	for flag, address := range map[string]*string{"bind-client": &p.BindClient, "bind-election": &p.BindElection, "bind-health": &p.BindHealth} {
+		if c.Flags[flag] == "" {
+			*address = ""
+		}
+	}
+	if c.Flags[config.ListenClientFlag] == "" {
+		p.Listeners.ClientURLs, p.Listeners.AdvertiseURLs = "", ""
+	}
+	return p, nil
+}
+
+// configTerms replaces netsy-node's names of settings by the fields of Config.
+var configTerms = strings.NewReplacer(
+	"NETSY_BUCKET (--bucket)", "Config.Bucket", "NETSY_BUCKET", "Config.Bucket", "in --bucket", "in Config.Bucket",
+	"NETSY_DATA_DIR (--data-dir)", "Config.DataDir", "NETSY_DATA_DIR", "Config.DataDir",
+	"NETSY_NODE_ID (--node-id)", "Config.Name", "NETSY_NODE_ID", "Config.Name", "--node-id", "Config.Name",
+	"NETSY_BIND_PEER (--bind-peer)", "Config.PeerAddress", "NETSY_BIND_PEER", "Config.PeerAddress",
+)
+
+// inConfigTerms rewords err, which may be nil, for the caller of this package, and keeps secrets out of its text.
+func inConfigTerms(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &reworded{server.InBucketTerms(err)}
+}
+
+type reworded struct{ err error }
+
+func (e *reworded) Error() string { return "netsy: " + configTerms.Replace(redact.Text(e.err.Error())) }
+func (e *reworded) Unwrap() error { return e.err }

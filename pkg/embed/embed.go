@@ -1,0 +1,109 @@
+// Package embed runs a member of a Netsy cluster inside a Go program. The member is the node that
+// "netsy-node --bucket" runs, with its elector and compactor. Members and nodes that share a bucket form one cluster.
+//
+// The program talks to its member with etcd's clientv3, through memory. The package handles no signal, changes no
+// setting of the process and never exits, so a program may run several members. It needs cgo, for SQLite.
+package embed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/test/bufconn"
+
+	"github.com/netsy-io/netsy/internal/server"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/node"
+)
+
+// ErrDiskNeeded is wrapped by the error of a member that has stopped, but whose data directory may hold writes that
+// the cluster still needs. Keep the directory, and start the member again.
+var ErrDiskNeeded = node.ErrDiskNeeded
+
+// Member is a running member of a cluster. Its methods are safe for concurrent use.
+type Member struct {
+	server  *server.Background
+	clients *bufconn.Listener
+}
+
+// connectionBuffer is how many bytes may be under way in each direction of a client's connection.
+const connectionBuffer = 256 << 10
+
+// Start starts a member, and returns once it answers requests. It joins the bucket's cluster, or begins a cluster in
+// an empty bucket. It waits for a bucket that doesn't answer, and for a cluster that can't elect a Primary yet.
+//
+// ctx limits only the start. Call Close to stop the member.
+func Start(ctx context.Context, c Config) (*Member, error) {
+	o, err := c.serverOptions()
+	if err != nil {
+		return nil, inConfigTerms(err)
+	}
+	m, err := start(ctx, o, 0)
+	return m, inConfigTerms(err)
+}
+
+// start is Start. Tests give it a store of their own and a short stopTimeout; 0 is the default.
+func start(ctx context.Context, o server.Options, stopTimeout time.Duration) (_ *Member, err error) {
+	m := &Member{clients: bufconn.Listen(connectionBuffer)}
+	// A start that is given up returns soon, and doesn't wait for the cluster to take the member's data.
+	givenUp := make(chan struct{})
+	commit := context.AfterFunc(ctx, func() { close(givenUp) })
+	defer commit()
+	o.Adjust.Node = func(o *node.Options) {
+		o.Abandon, o.StopTimeout = givenUp, stopTimeout
+		m.serveClients(o)
+	}
+	if m.server, err = server.StartNode(ctx, o); err != nil {
+		return nil, err
+	}
+	if m.server.Node.AwaitLeader(ctx) == nil && commit() {
+		return m, nil
+	}
+	if ctx.Err() != nil {
+		err = fmt.Errorf("%w while the member was %s", context.Cause(ctx), m.server.Node.Readiness().Line())
+	}
+	m.server.Stop()
+	if err = errors.Join(err, m.server.Wait()); err == nil {
+		err = node.ErrRemoved // only a removed member ends unasked and without an error
+	}
+	return nil, err
+}
+
+// serveClients adds the connections through memory to the node's client listeners.
+func (m *Member) serveClients(o *node.Options) {
+	openSockets := o.Listeners.Open
+	options, web := (&identity.Listener{Plain: true, Logger: o.Logger}).Server()
+	o.Listeners.Open = func() ([]node.Listener, error) {
+		sockets, err := openSockets()
+		return append(sockets, node.Listener{Listener: m.clients, Server: options, ServeHTTP: web.Serve}), err
+	}
+}
+
+// ClientConfig returns the argument for clientv3.New that connects a client to this member, through memory.
+// If etcd's authentication is enabled, set its Username and Password.
+func (m *Member) ClientConfig() clientv3.Config {
+	dial := func(ctx context.Context, _ string) (net.Conn, error) { return m.clients.DialContext(ctx) }
+	return clientv3.Config{
+		Endpoints:   []string{"http://embedded.invalid"}, // never resolved
+		DialOptions: []grpc.DialOption{grpc.WithContextDialer(dial)},
+	}
+}
+
+// Done returns a channel that is closed when the member has ended. A member ends by itself if it can't go on, and Close
+// then returns the reason. It also ends, without an error, if it is removed from the cluster.
+func (m *Member) Done() <-chan struct{} { return m.server.Done() }
+
+// Close stops the member. If it returns nil, the bucket or the other members have every acknowledged write, and the
+// data directory may be deleted. After any error, keep the directory.
+//
+// While the bucket doesn't answer, Close keeps trying for about 80 seconds, and then returns ErrDiskNeeded.
+// Further calls return the same result.
+func (m *Member) Close() error {
+	m.server.Stop()
+	return inConfigTerms(m.server.Wait())
+}
