@@ -90,7 +90,9 @@ func silent(p *config.Process) Options { return Options{Settings: p, Logger: hcl
 func (w *world) run(t *testing.T, i int) *running {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	d, err := newProcess(ctx, silent(w.settings(t, i)))
+	o := silent(w.settings(t, i))
+	o.Adjust.Node = func(o *node.Options) { o.StopTimeout = -1 } // a test may end while the bucket is away
+	d, err := newProcess(ctx, o)
 	if err != nil {
 		t.Fatal(err)
 	}
