@@ -313,7 +313,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Objects of Netsy are damaged
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the bucket holds snapshots or chunks that can''t be understood. Run netsyctl verify, bring the object back, and wipe no node meanwhile.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the bucket holds snapshots or chunks that can''t be understood. Run netsyctl bucket verify, bring the object back, and wipe no node meanwhile.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectsdamaged
   - name: netsy-encryption
     rules:

@@ -22,67 +22,31 @@ func App() Program {
 		Usage: "administer Netsy clusters",
 		Description: `Start here:
 
-  netsyctl dev                                   run a local cluster and try it
-  netsyctl --bucket s3://name/prefix status      see how a cluster is
-  netsyctl config sample > cluster.jsonc         write a cluster file, then edit it
-  netsyctl config validate cluster.jsonc         find every mistake in it
-  netsyctl cert ca --cluster-id dev-cluster      make a certificate authority in ./certs
-  netsyctl cert node --dns node-1.local node-1   issue node-1's certificate
+  netsyctl dev                                               run a local cluster and try it
+  netsyctl status --bucket s3://name/prefix                  see how a cluster is
+  netsyctl diff --bucket s3://name/prefix --since "1h ago"   see what has changed
 
-Each command's --help has examples. Flags may stand anywhere.`,
-		Commands: []*cli.Command{
-			devCommand(),
-			statusCommand(),
-			topCommand(),
-			nodesCommand(),
-			membersCommand(),
-			historyCommand(),
-			getCommand(),
-			diffCommand(),
-			duCommand(),
-			undoCommand(),
-			logCommand(),
-			datafileCommand(),
-			dataDirCommand(),
-			certCommand(),
-			configCommand(),
-			clusterCommand(),
-			quotaCommand(),
-			verifyCommand(),
-			snapshotCommand(),
-			pinCommand(),
-			backupCommand(),
-			keysCommand(),
-			restoreCommand(),
-			rescueCommand(),
-			importCommand(),
-			exportCommand(),
-			contextCommand(),
-			costCommand(),
-			completionCommand(),
-			versionCommand(),
-		},
-		Flags:                []cli.Flag{&cli.StringFlag{Name: "bucket", Usage: "the cluster's bucket; it may also follow the command"}},
-		Version:              version.Get().String(),
-		HideHelpCommand:      true,
-		Suggest:              true,
-		EnableBashCompletion: true,
-		ErrWriter:            redact.Writer(os.Stderr),
-		OnUsageError:         usageError,
-		ExitErrHandler:       func(*cli.Context, error) {},
-		Action:               noCommand,
+Each command's --help has examples. Flags may stand anywhere. --at takes a moment, and --into a destination.`,
+		Commands:              commandTree(),
+		CustomAppHelpTemplate: programHelp,
+		Flags:                 []cli.Flag{&cli.StringFlag{Name: "bucket", Usage: "the cluster's bucket; or set NETSY_BUCKET"}},
+		Version:               version.Get().String(),
+		HideHelpCommand:       true,
+		Suggest:               true,
+		EnableBashCompletion:  true,
+		ErrWriter:             redact.Writer(os.Stderr),
+		OnUsageError:          usageError,
+		ExitErrHandler:        func(*cli.Context, error) {},
+		Action:                noCommand,
 	}
 	prepare(app.Commands)
 	return Program{app}
 }
 
-// olderSpellings is the category of flags and commands that remain for the scripts that use them.
-const olderSpellings = "Older spellings"
-
 // prepare gives every command, however deep, the same manners.
 func prepare(commands []*cli.Command) {
 	for _, c := range commands {
-		c.OnUsageError, c.HideHelpCommand = usageError, true
+		c.OnUsageError, c.HideHelpCommand, c.CustomHelpTemplate = usageError, true, commandHelp
 		if len(c.Subcommands) > 0 && c.Action == nil {
 			c.Action = noCommand
 		}
@@ -109,10 +73,10 @@ func usageError(c *cli.Context, err error, _ bool) error {
 	return wrongUse("%w%s (see %s --help)", err, suggest.Flag(err, c.Command.Flags), c.Command.HelpName)
 }
 
-// etcdctlCommands are those that people try here, too, and what they are looking for.
+// etcdctlCommands maps etcdctl's commands that people try here to ours.
 var etcdctlCommands = map[string]string{
-	"snapshot save": "snapshot create", "snapshot status": "snapshot list", "snapshot restore": "restore",
-	"member": "members", "endpoint": "status", "move-leader": "cluster step-down",
+	"snapshot save": "bucket snapshot create", "snapshot status": "bucket snapshot list", "snapshot restore": "restore",
+	"member": "cluster members", "endpoint": "status", "move-leader": "cluster step-down",
 }
 
 // noCommand runs where a subcommand is needed: it shows the help, or says that
@@ -120,6 +84,8 @@ var etcdctlCommands = map[string]string{
 func noCommand(c *cli.Context) error {
 	name, at := c.Args().First(), c.Command.HelpName
 	switch {
+	case name == "" && at == c.App.Name:
+		return cli.ShowAppHelp(c)
 	case name == "":
 		return cli.ShowSubcommandHelp(c)
 	case name == "help" && at == c.App.Name:
@@ -127,7 +93,7 @@ func noCommand(c *cli.Context) error {
 	}
 	path := strings.TrimPrefix(at+" "+name, c.App.Name+" ")
 	meant := ""
-	if known := etcdctlCommands[path]; known != "" {
+	if known := etcdctlCommands[strings.TrimPrefix(path, "bucket ")]; known != "" {
 		meant = fmt.Sprintf(" - did you mean %q?", c.App.Name+" "+known)
 	} else {
 		var names []string

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,8 +28,8 @@ if the command is killed; run it again to go on. verify, restore, history and un
 
 A second S3 account's credentials come from a profile: add ?profile=NAME to the URL.
 
-  netsyctl backup --config cluster.jsonc --to /var/backups/netsy
-  netsyctl backup --bucket s3://prod/netsy --to gs://prod-copy/netsy`,
+  netsyctl backup --config cluster.jsonc --into /var/backups/netsy
+  netsyctl backup --bucket s3://prod/netsy --into gs://prod-copy/netsy`,
 		Flags:  append(sourceFlags(), append(destinationFlags("the second bucket (default: backup.bucket of the cluster file)"), outputFlag())...),
 		Action: runBackup,
 	}
@@ -37,12 +38,13 @@ A second S3 account's credentials come from a profile: add ?profile=NAME to the 
 // destinationFlags are those of the commands that copy into another bucket.
 func destinationFlags(usage string) []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "to", Usage: usage + ": a URL, or a directory"},
+		&cli.StringFlag{Name: "into", Usage: usage + ": a `URL`, or a directory"},
+		olderFlag("to", "into"),
 		&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"},
 	}
 }
 
-// copyOptions opens the two buckets. Without --to the destination is the cluster's second bucket, if orSecond is set.
+// copyOptions opens the two buckets. Without --into the destination is the cluster's second bucket, if orSecond is set.
 func copyOptions(c *cli.Context, p *progress, orSecond bool) (o backup.Options, err error) {
 	if err := noArgs(c); err != nil {
 		return o, err
@@ -52,16 +54,20 @@ func copyOptions(c *cli.Context, p *progress, orSecond bool) (o backup.Options, 
 		return o, err
 	}
 	o.Source, o.ClusterID = b.store, b.clusterID
-	to := c.String("to")
+	flag, err := oneOf(c, "into", "to")
+	if err != nil {
+		return o, err
+	}
+	to := c.String(flag)
 	if to == "" && orSecond {
 		to = b.settings.Backup.Bucket
 	}
 	if to == "" {
-		return o, wrongUse("where to? --to names the other bucket (see %s --help)", c.Command.HelpName)
+		return o, wrongUse("where to? --into names the other bucket (see %s --help)", c.Command.HelpName)
 	}
 	storage, err := config.ParseSecondBucket(to, b.settings.Storage)
 	if err != nil {
-		return o, wrongUse("--to %w", err)
+		return o, wrongUse("--%s %w", cmp.Or(flag, "into"), err)
 	}
 	cluster, err := sourceCluster(c.Context, o.Source, o.ClusterID)
 	if errors.Is(err, registry.ErrNotFound) {
@@ -103,7 +109,7 @@ func runBackup(c *cli.Context) error {
 
 func damagedWarnings(r backup.Result) (warnings []string) {
 	for _, key := range r.Damaged {
-		warnings = append(warnings, key+" is damaged in the source, and was not copied: see netsyctl verify")
+		warnings = append(warnings, key+" is damaged in the source, and was not copied: see netsyctl bucket verify")
 	}
 	return warnings
 }

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,22 +30,22 @@ func logCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "log",
 		Usage: "list the chunks of the object log, and gaps",
-		Description: `Fails if there is a gap or another fault; netsyctl verify looks deeper. Chunks that snapshots have
+		Description: `Fails if there is a gap or another fault; netsyctl bucket verify looks deeper. Chunks that snapshots have
 replaced are "freed".
 
-  netsyctl log --config cluster.jsonc --tail 10
-  netsyctl log --dir /backup/bucket --from 4711 --limit 100`,
+  netsyctl bucket log --config cluster.jsonc --tail 10
+  netsyctl bucket log --bucket /backup/bucket --from 4711 --limit 100`,
 		Flags: append(sourceFlags(), outputFlag(),
 			&cli.Int64Flag{Name: "from", Value: 1, Usage: "begin at this revision"},
-			&cli.IntFlag{Name: "limit", Value: defaultSlots, Usage: fmt.Sprintf("how many objects at most, up to %d", maxSlots)},
-			&cli.IntFlag{Name: "tail", Usage: fmt.Sprintf("instead: only the last so many objects, up to %d", maxSlots)}),
+			&cli.IntFlag{Name: "limit", Value: defaultSlots, Usage: fmt.Sprintf("how many objects at most, up to %d; 0 lists all", maxSlots)},
+			&cli.IntFlag{Name: "tail", Usage: fmt.Sprintf("instead: only this number of objects at the end, up to %d", maxSlots)}),
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
 				return err
 			}
 			from, limit := record.Revision(c.Int64("from")), c.Int("limit")
-			if from < 1 || limit < 1 || limit > maxSlots {
-				return wrongUse("--from must be at least 1, --limit from 1 to %d (got %d and %d)", maxSlots, from, limit)
+			if from < 1 || limit < 0 || limit > maxSlots {
+				return wrongUse("--from must be at least 1, --limit from 0 to %d (got %d and %d)", maxSlots, from, limit)
 			}
 			tail := c.Int("tail")
 			if c.IsSet("tail") && (tail < 1 || tail > maxSlots || c.IsSet("from") || c.IsSet("limit")) {
@@ -111,7 +112,19 @@ type logOutput struct {
 	Next      record.Revision   `json:"next,omitempty"` // where the next page begins
 }
 
+// readLog reads limit objects of the log, or all of them if limit is 0.
 func readLog(ctx context.Context, st objectstore.Store, clusterID string, from record.Revision, limit int) (*logOutput, error) {
+	l, err := readLogPage(ctx, st, clusterID, from, cmp.Or(limit, maxSlots))
+	for err == nil && limit == 0 && l.Next > 0 {
+		earlier := l.Slots
+		if l, err = readLogPage(ctx, st, clusterID, l.Next, maxSlots); err == nil {
+			l.Slots = append(earlier, l.Slots...)
+		}
+	}
+	return l, err
+}
+
+func readLogPage(ctx context.Context, st objectstore.Store, clusterID string, from record.Revision, limit int) (*logOutput, error) {
 	page, err := st.List(ctx, objectlog.ChunkPrefix, objectlog.ChunkKey(from-1), limit+1)
 	if err != nil {
 		return nil, err
@@ -285,7 +298,7 @@ func (l *logOutput) show(c *cli.Context) error {
 		}
 	}
 	if bad > 0 {
-		return fmt.Errorf("%s: %s in the chain; see netsyctl verify", l.Store, plural(bad, "fault"))
+		return fmt.Errorf("%s: %s in the chain; see netsyctl bucket verify", l.Store, plural(bad, "fault"))
 	}
 	return nil
 }

@@ -75,7 +75,7 @@ func TestLog(t *testing.T) {
 	if err := splitJSON(t, &l, "log", "--dir", k.dir, "-o", "json", "--from", "10"); err != nil || kinds(l.Slots) != "chunk 12-12, chunk 13-15, chunk 16-17" {
 		t.Errorf("%v: %s", err, kinds(l.Slots))
 	}
-	for _, args := range [][]string{{"--from", "0"}, {"--limit", "0"}, {"--limit", "1000"}, {"more"}} {
+	for _, args := range [][]string{{"--from", "0"}, {"--limit", "-1"}, {"--limit", "1000"}, {"more"}} {
 		if _, err := split(t, append([]string{"log", "--dir", k.dir}, args...)...); ExitStatus(err) != exitUnjudged {
 			t.Errorf("%v: %v", args, err)
 		}
@@ -109,7 +109,7 @@ func TestLogOfDamage(t *testing.T) {
 			c.do(k)
 			var l logOutput
 			err := splitJSON(t, &l, "log", "--config", k.config, "-o", "json")
-			if got := kinds(l.Slots); got != c.want || ExitStatus(err) != exitFailed || !strings.Contains(err.Error(), "see netsyctl verify") {
+			if got := kinds(l.Slots); got != c.want || ExitStatus(err) != exitFailed || !strings.Contains(err.Error(), "see netsyctl bucket verify") {
 				t.Errorf("%v: got\n%s\nwant\n%s", err, got, c.want)
 			}
 		})

@@ -23,8 +23,8 @@ func snapshotCommand() *cli.Command {
 		Usage: "list, make and verify snapshots",
 		Description: `The compactor makes snapshots by itself; nodes start from the newest one.
 
-  netsyctl snapshot list --config cluster.jsonc
-  netsyctl snapshot verify --config cluster.jsonc --all`,
+  netsyctl bucket snapshot list --config cluster.jsonc
+  netsyctl bucket snapshot verify --config cluster.jsonc --all`,
 		Subcommands: []*cli.Command{snapshotListCommand(), snapshotCreateCommand(), snapshotVerifyCommand()},
 	}
 }
@@ -54,7 +54,7 @@ func snapshotListCommand() *cli.Command {
 		Usage: "list the snapshots",
 		Description: `Fails if a header is damaged.
 
-  netsyctl snapshot list --config cluster.jsonc`,
+  netsyctl bucket snapshot list --config cluster.jsonc`,
 		Flags: append(sourceFlags(), outputFlag()),
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
@@ -113,7 +113,7 @@ func (l *snapshotsOutput) show(c *cli.Context) error {
 		}
 	}
 	if bad > 0 {
-		return fmt.Errorf("%s: %s damaged; see netsyctl verify", l.Store, plural(bad, "snapshot"))
+		return fmt.Errorf("%s: %s damaged; see netsyctl bucket verify", l.Store, plural(bad, "snapshot"))
 	}
 	return nil
 }
@@ -138,7 +138,7 @@ func snapshotCreateCommand() *cli.Command {
 		Description: `It deletes nothing, and may run beside a compactor. Writes that aren't in the bucket yet are left out:
 with a quorum up to a minute's.
 
-  netsyctl snapshot create --config cluster.jsonc`,
+  netsyctl bucket snapshot create --config cluster.jsonc`,
 		Flags: []cli.Flag{clusterFileFlag(), outputFlag(), &cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"}},
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
@@ -190,7 +190,7 @@ func (m *made) create(ctx context.Context, b *bucket, dir string) (err error) {
 	})
 	switch {
 	case errors.Is(err, snapshot.ErrBase):
-		return fmt.Errorf("%w: netsyctl verify says what can be done", err)
+		return fmt.Errorf("%w: netsyctl bucket verify says what can be done", err)
 	case err != nil:
 		return err
 	}
@@ -220,10 +220,10 @@ func snapshotVerifyCommand() *cli.Command {
 		Name:      "verify",
 		Usage:     "read a snapshot to its end and check it",
 		ArgsUsage: "[REVISION]",
-		Description: `netsyctl verify also compares it with the log.
+		Description: `netsyctl bucket verify also compares it with the log.
 
-  netsyctl snapshot verify --config cluster.jsonc 4711
-  netsyctl snapshot verify --config cluster.jsonc --all`,
+  netsyctl bucket snapshot verify --config cluster.jsonc 4711
+  netsyctl bucket snapshot verify --config cluster.jsonc --all`,
 		Flags: append(sourceFlags(), outputFlag(), &cli.BoolFlag{Name: "all", Usage: "every snapshot there is"}),
 		Action: func(c *cli.Context) error {
 			only, err := snapshotArg(c)
@@ -254,7 +254,7 @@ func snapshotArg(c *cli.Context) (record.Revision, error) {
 	}
 	n, err := strconv.ParseInt(arg, 10, 64)
 	if err != nil || n < 1 {
-		return 0, wrongUse("REVISION must be the revision of a snapshot (got %q; see netsyctl snapshot list)", arg)
+		return 0, wrongUse("REVISION must be the revision of a snapshot (got %q; see netsyctl bucket snapshot list)", arg)
 	}
 	return record.Revision(n), nil
 }
@@ -282,7 +282,7 @@ func verifySnapshots(ctx context.Context, st objectstore.Store, only record.Revi
 		list.Snapshots = append(list.Snapshots, s)
 	}
 	if only != 0 && len(list.Snapshots) == 0 {
-		return nil, fmt.Errorf("%s: there is no snapshot at revision %d (see netsyctl snapshot list)", st, only)
+		return nil, fmt.Errorf("%s: there is no snapshot at revision %d (see netsyctl bucket snapshot list)", st, only)
 	}
 	return list, nil
 }

@@ -22,8 +22,8 @@ Without the master key of an encrypted bucket it checks only the documents and t
 
 Exit status: 0 sound, perhaps with warnings, 1 errors, 2 unreadable.
 
-  netsyctl verify --config cluster.jsonc
-  netsyctl verify --dir /backup/bucket`,
+  netsyctl bucket verify --config cluster.jsonc
+  netsyctl bucket verify --bucket /backup/bucket`,
 		Flags: append(sourceFlags(), outputFlag(),
 			&cli.BoolFlag{Name: "recent", Usage: "check only what the cluster needs to run: the two newest snapshots, and the log from the older one on"}),
 		Action: func(c *cli.Context) error {

@@ -32,7 +32,7 @@ func TestCertificatesWork(t *testing.T) {
 		{"elector-e", []string{"elector", "--dir", dir, "e"}, identity.Identity{ClusterID: "dev", Role: identity.RoleElector, Name: "e"}},
 		{"client-kube-apiserver", []string{"client", "--dir", dir, "kube-apiserver"},
 			identity.Identity{ClusterID: "dev", Role: identity.RoleClient, Name: "kube-apiserver"}},
-		{"admin-alice", []string{"admin", "--dir", dir, "--validity", "24h", "alice"},
+		{"admin-alice", []string{"admin", "--dir", dir, "--validity", "1d", "alice"},
 			identity.Identity{ClusterID: "dev", Role: identity.RoleAdmin, Name: "alice"}},
 	} {
 		out := mustRun(t, append([]string{"cert"}, tc.args...)...)

@@ -14,13 +14,16 @@ import (
 func clusterCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "cluster",
-		Usage: "show what the bucket records, hand over, recover, and move",
-		Description: `All but step-down and transfer work when no node runs.
+		Usage: "list the nodes, set quotas, hand over, recover, and move",
+		Description: `All but quota, step-down and transfer work when no node runs.
 
   netsyctl cluster show --config cluster.jsonc
   netsyctl cluster step-down --context prod`,
 		Subcommands: []*cli.Command{
 			clusterShowCommand(),
+			nodesCommand(),
+			membersCommand(),
+			quotaCommand(),
 			clusterStepDownCommand(),
 			clusterTransferCommand(),
 			clusterForgetCommand(),
@@ -40,7 +43,7 @@ func (b *bucket) readCluster(ctx context.Context) (registry.Cluster, error) {
 func (b *bucket) inWords(ctx context.Context, err error) error {
 	if errors.Is(err, registry.ErrNotFound) {
 		if marker, _ := backup.ReadMarker(ctx, b.store); marker != nil {
-			return fmt.Errorf("%s holds a copy of %s, and no cluster: netsyctl verify shows where it ends, and netsyctl restore begins a cluster from it",
+			return fmt.Errorf("%s holds a copy of %s, and no cluster: netsyctl bucket verify shows where it ends, and netsyctl restore begins a cluster from it",
 				b.store, marker.Source)
 		}
 		return fmt.Errorf("%w: cluster.json: no elector has begun work on %s: check storage in the cluster file or --bucket, or start the cluster; "+

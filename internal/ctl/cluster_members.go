@@ -21,7 +21,7 @@ func membersCommand() *cli.Command {
 		Usage: "list the members as etcdctl does, and former ones",
 		Description: `A node keeps its member id forever.
 
-  netsyctl members --config cluster.jsonc`,
+  netsyctl cluster members --config cluster.jsonc`,
 		Flags: []cli.Flag{clusterFileFlag(), outputFlag()},
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {

@@ -20,15 +20,15 @@ func datafileCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "datafile",
 		Usage: "look into chunks and snapshots: files, and objects of a bucket",
-		Description: `FILE is a path or, after bucket:, a key in the bucket that --config, --context or --dir names.
-netsyctl log and netsyctl snapshot list show the keys.
+		Description: `FILE is a path or, after bucket:, a key in the bucket that --bucket, --config or --context names.
+netsyctl bucket log and netsyctl bucket snapshot list show the keys.
 
 An encrypted file needs the master key, and a keyring: for a path, FILE.keyring.json, or that of the
 directory in which it lies as in a bucket, or --keyring, or that of --config. Without them, inspect
 shows the header.
 
-  netsyctl datafile inspect backup/chunks/0000000000000000001.netsy
-  netsyctl datafile cat --config cluster.jsonc bucket:chunks/0000000000000000001.netsy`,
+  netsyctl bucket datafile inspect backup/chunks/0000000000000000001.netsy
+  netsyctl bucket datafile cat --config cluster.jsonc bucket:chunks/0000000000000000001.netsy`,
 		Subcommands: []*cli.Command{datafileInspectCommand(), datafileCatCommand(), datafileVerifyCommand(), datafileDiffCommand()},
 	}
 }

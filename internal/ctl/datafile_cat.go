@@ -3,6 +3,7 @@ package ctl
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -33,10 +34,10 @@ func datafileCatCommand() *cli.Command {
 		Description: `Values are base64, in value_base64; with --values text, those that are UTF-8 are strings, in value. Keys
 that aren't UTF-8 are in key_base64. If the file is damaged, prints the records before the damage.
 
-  netsyctl datafile cat --values text --key-prefix /registry/pods/ snapshot.netsy`,
+  netsyctl bucket datafile cat --values text --prefix /registry/pods/ snapshot.netsy`,
 		Flags: append(datafileFlags(),
 			input.AnyCase(&cli.StringFlag{Name: "values", Value: valuesBase64, Usage: strings.Join(valueStyles, ", ")}),
-			&cli.StringFlag{Name: "key-prefix", Usage: "only records whose key begins with it"}),
+			&cli.StringFlag{Name: "prefix", Usage: "only records whose key begins with it"}, olderFlag("key-prefix", "prefix")),
 		Action: func(c *cli.Context) error {
 			name, err := oneArg(c, "FILE")
 			if err != nil {
@@ -82,7 +83,7 @@ func catDataFile(c *cli.Context, name string) error {
 	w := bufio.NewWriter(c.App.Writer)
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)
-	prefix, values := []byte(c.String("key-prefix")), c.String("values")
+	prefix, values := []byte(cmp.Or(c.String("prefix"), c.String("key-prefix"))), c.String("values")
 	err = f.each(func(r *record.Record) error {
 		if !bytes.HasPrefix(r.Key, prefix) {
 			return c.Context.Err()

@@ -20,7 +20,7 @@ func datafileDiffCommand() *cli.Command {
 compression, uploader and checksums don't count. Exit status: 0 the same, 1 different, 2 one is
 damaged or unreadable.
 
-  netsyctl datafile diff old.netsy new.netsy`,
+  netsyctl bucket datafile diff old.netsy new.netsy`,
 		Flags: append(datafileFlags(), outputFlag(), &cli.IntFlag{Name: "limit", Value: 100, Usage: "how many differences to show; all are counted"}),
 		Action: func(c *cli.Context) error {
 			if c.NArg() != 2 {

@@ -23,8 +23,8 @@ func datafileInspectCommand() *cli.Command {
 		ArgsUsage: "FILE",
 		Description: `If the file is damaged, shows what comes before the damage.
 
-  netsyctl datafile inspect chunk.netsy
-  netsyctl datafile inspect --config cluster.jsonc bucket:snapshots/0000000000000000012.netsy`,
+  netsyctl bucket datafile inspect chunk.netsy
+  netsyctl bucket datafile inspect --config cluster.jsonc bucket:snapshots/0000000000000000012.netsy`,
 		Flags: append(datafileFlags(), outputFlag()),
 		Action: func(c *cli.Context) error {
 			name, err := oneArg(c, "FILE")

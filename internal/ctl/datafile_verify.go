@@ -12,9 +12,9 @@ func datafileVerifyCommand() *cli.Command {
 		Name:      "verify",
 		Usage:     "check that data files are sound",
 		ArgsUsage: "FILE...",
-		Description: `Checks each file by itself; netsyctl verify also checks that they follow each other.
+		Description: `Checks each file by itself; netsyctl bucket verify also checks that they follow each other.
 
-  netsyctl datafile verify chunks/*.netsy`,
+  netsyctl bucket datafile verify chunks/*.netsy`,
 		Flags: append(datafileFlags(), outputFlag()),
 		Action: func(c *cli.Context) error {
 			if c.NArg() == 0 {

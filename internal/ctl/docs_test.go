@@ -21,6 +21,10 @@ func reference(app *cli.App) string {
 	var walk func(path string, list []*cli.Command, fn func(string, *cli.Command))
 	walk = func(path string, list []*cli.Command, fn func(string, *cli.Command)) {
 		for _, c := range list {
+			if c.Category == olderSpellings {
+				continue
+			}
+			c.Flags = slices.DeleteFunc(c.Flags, func(f cli.Flag) bool { return f.(cli.CategorizableFlag).GetCategory() == olderSpellings })
 			fn(path+" "+c.Name, c)
 			walk(path+" "+c.Name, c.Subcommands, fn)
 		}

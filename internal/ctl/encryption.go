@@ -14,14 +14,14 @@ import (
 
 func keysCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "keys",
+		Name:  "encryption",
 		Usage: "list, add, rotate and retire the keys that encrypt the bucket",
 		Description: `Data keys encrypt the files. They are in the bucket's keyring, sealed for every master key: a key file,
 a recovery key or a KMS. To switch encryption on, generate a key and restart each process with it.
 
-  netsyctl keys generate /etc/netsy/master.key
-  netsyctl keys add --context prod --recovery recovery.key
-  netsyctl keys list --context prod`,
+  netsyctl encryption generate /etc/netsy/master.key
+  netsyctl encryption add --context prod --recovery recovery.key
+  netsyctl encryption list --context prod`,
 		Subcommands: []*cli.Command{keysListCommand(), keysGenerateCommand(), keysAddCommand(), keysRotateCommand(), keysRetireCommand()},
 	}
 }
@@ -32,8 +32,8 @@ func keysListCommand() *cli.Command {
 		Usage: "show the master keys, the data keys, and what needs each",
 		Description: `Needs no key. With one, it also proves that the key opens the keyring, and that nobody has forged it.
 
-  netsyctl keys list --bucket s3://name/prefix
-  netsyctl keys list --context prod --encryption-key recovery.key`,
+  netsyctl encryption list --bucket s3://name/prefix
+  netsyctl encryption list --context prod --encryption-key recovery.key`,
 		Flags:  []cli.Flag{clusterFileFlag(), outputFlag()},
 		Action: runKeysList,
 	}
@@ -48,7 +48,7 @@ type keysOutput struct {
 	done       string // for people
 }
 
-var errNotEncrypted = errors.New("the bucket is not encrypted: make a key with netsyctl keys generate, and restart each process with --encryption-key")
+var errNotEncrypted = errors.New("the bucket is not encrypted: make a key with netsyctl encryption generate, and restart each process with --encryption-key")
 
 func runKeysList(c *cli.Context) error {
 	if err := noArgs(c); err != nil {
@@ -140,18 +140,18 @@ func neededBy(u *keyring.Use) string {
 func (o *keysOutput) hints() (hints []string) {
 	switch o.State {
 	case keyring.StateOff:
-		return []string{"to switch it on, run netsyctl keys generate, and restart each process with --encryption-key."}
+		return []string{"to switch it on, run netsyctl encryption generate, and restart each process with --encryption-key."}
 	case keyring.StatePending:
 		hints = append(hints, "restart each process with the master key.")
 	case keyring.StateOn:
 		if len(o.Waiting) > 0 {
 			hints = append(hints, "wait a minute: "+strings.Join(o.Waiting, "; ")+".")
 		} else if o.Status.Key(keyring.KeyActive).Exposed {
-			hints = append(hints, "run netsyctl keys rotate, because a retired master key could read the active data key.")
+			hints = append(hints, "run netsyctl encryption rotate, because a retired master key could read the active data key.")
 		}
 	}
 	if len(o.Masters) == 1 {
-		hints = append(hints, "if the only master key is lost, all data is lost; add another one with netsyctl keys add --recovery FILE.")
+		hints = append(hints, "if the only master key is lost, all data is lost; add another one with netsyctl encryption add --recovery FILE.")
 	}
 	return hints
 }

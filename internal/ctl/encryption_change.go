@@ -30,7 +30,7 @@ func keysGenerateCommand() *cli.Command {
 		Description: `The file holds 32 random bytes in base64, and only its owner can read it. No bucket is touched, and no
 file is overwritten.
 
-  netsyctl keys generate /etc/netsy/master.key`,
+  netsyctl encryption generate /etc/netsy/master.key`,
 		Flags:  []cli.Flag{outputFlag()},
 		Action: runKeysGenerate,
 	}
@@ -47,7 +47,7 @@ func runKeysGenerate(c *cli.Context) error {
 	}
 	return show(c, map[string]string{"key": key.ID(), "file": path}, func(w io.Writer) {
 		fmt.Fprintf(w, "wrote %s\n\nNext: keep a copy away from the cluster, because the data can't be read without it. "+
-			"Give it to each process with --encryption-key; if the cluster is encrypted already, first run netsyctl keys add.\n", key)
+			"Give it to each process with --encryption-key; if the cluster is encrypted already, first run netsyctl encryption add.\n", key)
 	})
 }
 
@@ -73,9 +73,9 @@ func keysAddCommand() *cli.Command {
 		Description: `Takes a master key that opens the keyring already. No data is rewritten. To replace a master key, add the
 new one, restart each process with it, and retire the old one. The same goes after a KMS has rotated its key.
 
-  netsyctl keys add --context prod --recovery recovery.key
-  netsyctl keys add --context prod --encryption-key old.key new.key
-  netsyctl keys add --context prod unix:///run/kms/plugin.sock`,
+  netsyctl encryption add --context prod --recovery recovery.key
+  netsyctl encryption add --context prod --encryption-key old.key new.key
+  netsyctl encryption add --context prod unix:///run/kms/plugin.sock`,
 		Flags: []cli.Flag{clusterFileFlag(), outputFlag(),
 			&cli.BoolFlag{Name: "recovery", Usage: "FILE is a recovery key, to be kept offline; it is generated if it doesn't exist"}},
 		Action: runKeysAdd,
@@ -141,10 +141,10 @@ func keysRotateCommand() *cli.Command {
 		Name:  "rotate",
 		Usage: "encrypt new files with a new data key",
 		Description: `Adds a data key, and waits until every process has read it and uses it: about a minute. The compactor then
-writes two snapshots with it. Older files keep their key until they are deleted; netsyctl keys list shows
+writes two snapshots with it. Older files keep their key until they are deleted; netsyctl encryption list shows
 when that key can be retired. If the command is interrupted, the nodes finish the rotation.
 
-  netsyctl keys rotate --context prod`,
+  netsyctl encryption rotate --context prod`,
 		Flags:  []cli.Flag{clusterFileFlag(), outputFlag(), &cli.BoolFlag{Name: "no-wait", Usage: "add the key, and leave the rest to the nodes"}},
 		Action: runKeysRotate,
 	}
@@ -189,8 +189,8 @@ func keysRetireCommand() *cli.Command {
 a snapshot, a pin or the second bucket needs. After retiring a master key, rotate the data key: the old
 master key then opens no new data. Retiring "plain" has plain files refused at every revision.
 
-  netsyctl keys retire --context prod 3f2a9c0d5e7b8146
-  netsyctl keys retire --context prod plain`,
+  netsyctl encryption retire --context prod 3f2a9c0d5e7b8146
+  netsyctl encryption retire --context prod plain`,
 		Flags:  []cli.Flag{clusterFileFlag(), backupBucketFlag(), outputFlag()},
 		Action: runKeysRetire,
 	}
@@ -204,7 +204,7 @@ func runKeysRetire(c *cli.Context) error {
 	name = strings.ToLower(name)
 	id, err := datafile.ParseKeyID(name)
 	if name != plainKey && (err != nil || id.IsZero()) {
-		return wrongUse("%q is neither the 16 hex digits of a key's id, as netsyctl keys list shows them, nor %q", name, plainKey)
+		return wrongUse("%q is neither the 16 hex digits of a key's id, as netsyctl encryption list shows them, nor %q", name, plainKey)
 	}
 	b, ring, err := openKeyring(c)
 	if err != nil {
@@ -219,7 +219,7 @@ func runKeysRetire(c *cli.Context) error {
 	case d.DataKey(id) != nil:
 		out.done, err = "retired data key "+name, retireDataKey(c, b, ring, id)
 	default:
-		err = fmt.Errorf("the keyring has no key %s: netsyctl keys list shows those that it has", name)
+		err = fmt.Errorf("the keyring has no key %s: netsyctl encryption list shows those that it has", name)
 	}
 	if err != nil {
 		return err

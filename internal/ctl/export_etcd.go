@@ -13,6 +13,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/history/moment"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
@@ -30,26 +31,32 @@ their last writes when they stop. docs/migration.md has all steps.
 		Flags: append(tlsFlags(),
 			clusterFileFlag(),
 			&cli.StringFlag{Name: "out", Required: true, Usage: "the file to write; it must not exist"},
-			&cli.Int64Flag{Name: "to-revision", Usage: "the last revision to write (default: the newest)"},
+			&cli.StringFlag{Name: "at", Usage: "the moment: " + moment.Forms + " (default: now)"},
+			toRevisionFlag(),
 			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"},
 			outputFlag()),
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
 				return err
 			}
-			to := record.Revision(c.Int64("to-revision"))
-			if to < 0 || c.IsSet("to-revision") && to == 0 {
-				return wrongUse("--to-revision must be at least 1 (got %d)", to)
+			at, _, err := givenMoment(c)
+			if err != nil {
+				return err
 			}
 			b, err := openBucket(c)
 			if err != nil {
 				return err
 			}
 			ex := etcdExport{bucket: b, past: pastOf(c, b.store, b.clusterID), dir: c.String("temp-dir")}
+			to, doubts, err := ex.revisionAt(c.Context, at)
+			if err != nil {
+				return err
+			}
 			result, err := ex.run(c.Context, c.String("out"), to)
 			if err != nil {
 				return err
 			}
+			result.Warnings = append(result.Warnings, doubts...)
 			return show(c, result, result.table)
 		},
 	}
@@ -102,6 +109,23 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 		result.Warnings = append(result.Warnings, fmt.Sprintf("%d roles have a quota, which etcd doesn't enforce: the file keeps them for netsyctl import etcd", n))
 	}
 	return result, nil
+}
+
+// revisionAt returns the last revision at a moment, or 0 for now. A time costs an extra reading of the history, because
+// merge has to know its last revision from the start.
+func (ex *etcdExport) revisionAt(ctx context.Context, at moment.Moment) (_ record.Revision, warnings []string, err error) {
+	if at == (moment.Moment{}) {
+		return 0, nil, nil
+	}
+	rev, t, err := at.Resolve(ctx, ex.store)
+	if err != nil || rev > 0 {
+		return rev, nil, err
+	}
+	read, err := replay.Read(ctx, ex.src, replay.Target{Time: t}, replay.Visitor{
+		Reset:  func(replay.Base) error { return nil },
+		Record: func(*record.Record) error { return nil },
+	})
+	return read.At.Revision, readWarnings(read), err
 }
 
 // merge reads the history up to the revision to, and drops what the cluster has compacted.

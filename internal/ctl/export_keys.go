@@ -21,7 +21,7 @@ func exportKeysCommand() *cli.Command {
 		Name:  "keys",
 		Usage: "write the keys of one prefix or namespace to a file, such as those of one tenant",
 		Description: `The file has each key's value at one moment, Secrets too, and is for netsyctl import keys. It has no
-users, roles or quotas. netsyctl datafile cat reads it. Works when all nodes are down.
+users, roles or quotas. netsyctl bucket datafile cat reads it. Works when all nodes are down.
 
 The file of an encrypted cluster is encrypted, too. Keep FILE.keyring.json with it.
 

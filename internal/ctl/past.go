@@ -52,7 +52,7 @@ func selectionOf(c *cli.Context) (lookback.Selection, error) {
 
 func refuseReserved(key string) error {
 	if record.IsReserved([]byte(key)) {
-		return wrongUse("%q is where Netsy keeps its own records of leases and users: netsyctl datafile cat shows them", key)
+		return wrongUse("%q is where Netsy keeps its own records of leases and users: netsyctl bucket datafile cat shows them", key)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func pinCommand() *cli.Command {
 		Description: `A pin is a snapshot of its own in the bucket. Its name serves wherever a command takes a moment.
 
   netsyctl pin add --context prod before-upgrade
-  netsyctl restore --context prod --to-pin before-upgrade --dry-run`,
+  netsyctl restore --context prod --at before-upgrade --dry-run`,
 		Subcommands: []*cli.Command{pinAddCommand(), pinListCommand(), pinRemoveCommand()},
 	}
 }

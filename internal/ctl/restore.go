@@ -42,13 +42,12 @@ The copy in a second bucket is restored to its end, unless you name a moment, an
 
 An encrypted source gives an encrypted result, which the same master keys open.
 
-  netsyctl restore --config cluster.jsonc --to-time "10m ago" --dry-run
-  netsyctl restore --config cluster.jsonc --to-pin before-upgrade --into-config restored.jsonc
-  netsyctl restore --bucket s3://netsy/prod --to-revision 4711 --into-bucket s3://netsy/prod-2`,
+  netsyctl restore --config cluster.jsonc --at "10m ago" --dry-run
+  netsyctl restore --config cluster.jsonc --at before-upgrade --into-config restored.jsonc
+  netsyctl restore --bucket s3://netsy/prod --at 4711 --into s3://netsy/prod-2`,
 		Flags: slices.Concat(sourceFlags(), []cli.Flag{
-			&cli.Int64Flag{Name: "to-revision", Usage: "the last revision to keep"},
-			&cli.StringFlag{Name: "to-time", Usage: `keep what was written by then: "10m ago", "3d ago", "now", or RFC 3339`},
-			&cli.StringFlag{Name: "to-pin", Usage: "the `NAME` of a pin (see netsyctl pin list)"},
+			&cli.StringFlag{Name: "at", Usage: "the last `MOMENT` to keep: " + moment.Forms},
+			toRevisionFlag(), olderFlag("to-time", "at"), olderFlag("to-pin", "at"),
 		}, intoFlags(), jumpFlags(), tlsFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Usage: "show where the result would end, and write nothing"},
 			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"},
@@ -61,10 +60,10 @@ An encrypted source gives an encrypted result, which the same master keys open.
 // intoFlags name the place where a new cluster begins.
 func intoFlags() []cli.Flag {
 	return append([]cli.Flag{
-		&cli.StringFlag{Name: "into-config", Usage: "the cluster file of the new cluster, whose bucket or key prefix is empty"},
-		&cli.StringFlag{Name: "into-bucket", Usage: "the `URL` of an empty bucket or prefix"},
-		&cli.StringFlag{Name: "into-dir", Usage: "an empty or new directory, to be a bucket"},
-		&cli.StringFlag{Name: "into-file", Usage: "a new file for the snapshot alone"},
+		&cli.StringFlag{Name: "into", Usage: "the `URL` of an empty bucket or prefix, or a directory"},
+		&cli.StringFlag{Name: "into-config", Usage: "instead of --into: the cluster file of the new cluster, whose bucket or key prefix is empty"},
+		&cli.StringFlag{Name: "out", Usage: "instead of --into: a new `FILE` for the snapshot alone"},
+		olderFlag("into-bucket", "into"), olderFlag("into-dir", "into"), olderFlag("into-file", "out"),
 	}, newKeysFlags()...)
 }
 
@@ -145,29 +144,15 @@ func runRestore(c *cli.Context) error {
 	return show(c, result, result.table)
 }
 
-func restoreTarget(c *cli.Context) (m moment.Moment, err error) {
-	if whole, err := wholeCopy(c); whole || err != nil {
+func restoreTarget(c *cli.Context) (moment.Moment, error) {
+	m, given, err := givenMoment(c)
+	if given || err != nil {
 		return m, err
 	}
-	given := slices.DeleteFunc([]string{"to-revision", "to-time", "to-pin"}, func(name string) bool { return !c.IsSet(name) })
-	switch {
-	case len(given) != 1:
-		return m, wrongUse("up to where? give --to-revision or --to-time, or --to-pin (see %s --help)", c.Command.HelpName)
-	case given[0] == "to-revision":
-		if m.Revision = record.Revision(c.Int64("to-revision")); m.Revision < 1 {
-			return m, wrongUse("--to-revision must be at least 1 (got %d)", m.Revision)
-		}
-	case given[0] == "to-pin":
-		m.Pin, err = pinName(c.String("to-pin"))
-	default:
-		if m, err = moment.Parse(c.String("to-time")); err != nil {
-			return m, wrongUse("--to-time: %w", err)
-		}
-		if m.Revision > 0 { // it may be meant as seconds since 1970
-			return m, wrongUse("--to-time must be a time, not a number: for a revision, give --to-revision %d", m.Revision)
-		}
+	if isCopy, err := sourceIsCopy(c); isCopy || err != nil { // after a lost region, everybody wants the copy's end
+		return m, err
 	}
-	return m, err
+	return m, wrongUse("up to where? give --at with a moment: %s", moment.Forms)
 }
 
 // targetOf resolves a moment. "now" is the end of the history, even if a Primary's clock is ahead of this machine's.
@@ -181,28 +166,19 @@ func targetOf(ctx context.Context, m moment.Moment, st objectstore.Store) (t res
 
 // restoreInto opens the place that the flags name.
 func restoreInto(c *cli.Context) (p place, err error) {
-	n := 0
-	for _, name := range []string{"into-config", "into-bucket", "into-dir", "into-file"} {
-		if c.String(name) != "" {
-			n++
-		}
-	}
-	switch dry := c.Bool("dry-run"); {
-	case n > 1:
-		return p, wrongUse("give one of --into-config, --into-bucket, --into-dir and --into-file")
-	case n == 0 && !dry:
-		return p, wrongUse("where to? give --into-config, --into-bucket, --into-dir or --into-file, or --dry-run to look only")
-	}
+	flag, err := oneOf(c, "into", "into-config", "out", "into-bucket", "into-dir", "into-file")
 	switch {
-	case c.String("into-file") != "":
-		p.file = c.String("into-file")
-		if err := checkNewDataFile(p.file); err != nil {
-			return p, err
-		}
-	case n > 0:
-		if p, err = openPlace(c); err != nil {
-			return p, err
-		}
+	case err != nil:
+	case flag == "out" || flag == "into-file":
+		p.file = c.String(flag)
+		err = checkNewDataFile(p.file)
+	case flag != "":
+		p, err = openPlace(c, flag)
+	case !c.Bool("dry-run"):
+		err = wrongUse("where to? give --into, --into-config or --out, or --dry-run to look only")
+	}
+	if err != nil {
+		return p, err
 	}
 	if c.Bool("dry-run") { // the place is looked at, and that is all
 		return place{key: p.key}, p.empty(c.Context)
@@ -210,11 +186,14 @@ func restoreInto(c *cli.Context) (p place, err error) {
 	return p, nil
 }
 
-// openPlace opens the bucket that intoFlags name.
-func openPlace(c *cli.Context) (p place, err error) {
-	names := target.Names{Bucket: c.String("into-bucket"), Config: c.String("into-config")}
-	if dir := c.String("into-dir"); dir != "" {
-		if names.Bucket, err = filepath.Abs(dir); err != nil {
+// openPlace opens the bucket that one of intoFlags names.
+func openPlace(c *cli.Context, flag string) (p place, err error) {
+	names := target.Names{Bucket: c.String(flag)}
+	switch flag {
+	case "into-config":
+		names = target.Names{Config: c.String(flag)}
+	case "into-dir": // even if it looks like a URL
+		if names.Bucket, err = filepath.Abs(names.Bucket); err != nil {
 			return p, err
 		}
 	}

@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -11,12 +10,8 @@ import (
 	"github.com/netsy-io/netsy/internal/history/restore"
 )
 
-// wholeCopy reports whether restore was given a copy and no moment. After a lost region, the copy's end is the only
-// moment that anybody wants.
-func wholeCopy(c *cli.Context) (bool, error) {
-	if slices.ContainsFunc([]string{"to-revision", "to-time", "to-pin"}, c.IsSet) || c.String("bucket") == "" && c.String("dir") == "" {
-		return false, nil
-	}
+// sourceIsCopy reports whether the chosen bucket holds a copy of another bucket.
+func sourceIsCopy(c *cli.Context) (bool, error) {
 	st, _, err := openSource(c)
 	if err != nil {
 		return false, err

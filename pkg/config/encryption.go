@@ -21,7 +21,7 @@ const encryptionVariable = "NETSY_ENCRYPTION_KEY"
 var encryptionSettings = []setting{
 	{flag: "encryption-key", env: encryptionVariable, defText: "encryption.key of the cluster file", programs: allPrograms,
 		at: func(p *Process) *string { return &p.EncryptionKey },
-		doc: "The master key with which the data in the bucket is encrypted: a key file (netsyctl keys generate), " +
+		doc: "The master key with which the data in the bucket is encrypted: a key file (netsyctl encryption generate), " +
 			"or unix:///PATH of a KMS v2 plugin's socket."},
 }
 

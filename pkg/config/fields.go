@@ -76,7 +76,7 @@ var fields = []field{
 		"A second bucket, in which the compactor keeps a copy: s3://BUCKET/PREFIX, gs://…, azblob://… or a directory. Options go into the query, as in ?region=eu-west-1&profile=backup. Empty: none."),
 
 	optional("encryption.key", func(c *Cluster) *string { return &c.Encryption.Key }, "", text("the absolute path of a key file, or unix:// and a socket", sharedMasterKey),
-		"The master key with which Netsy encrypts the data in the bucket: a key file (netsyctl keys generate), or unix:///PATH of a KMS v2 plugin's socket. Empty: no encryption. It can't be switched off later."),
+		"The master key with which Netsy encrypts the data in the bucket: a key file (netsyctl encryption generate), or unix:///PATH of a KMS v2 plugin's socket. Empty: no encryption. It can't be switched off later."),
 
 	optional("compaction_interval", func(c *Cluster) *time.Duration { return &c.CompactionInterval }, 5*time.Minute, duration(time.Second, 24*time.Hour, true),
 		"How often the Primary compacts history. \"0\": never, for clients that compact themselves."),

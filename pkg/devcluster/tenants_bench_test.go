@@ -103,7 +103,7 @@ func makeTenants(t testing.TB, a pb.AuthClient) {
 	do(a.AuthEnable(ctx, &pb.AuthEnableRequest{}))
 }
 
-// setQuota asks the Primary, as netsyctl quota does.
+// setQuota asks the Primary, as netsyctl cluster quota does.
 func setQuota(t testing.TB, c *devcluster.Cluster, dir string, q *peerpb.RoleQuota) {
 	t.Helper()
 	certs := filepath.Join(dir, "certs")

@@ -77,7 +77,7 @@ credentials:
 
 # Encrypts all data in the bucket with a master key of yours (docs/encryption.md). Set keySecret or kms.socket.
 encryption:
-  # A Secret whose key "master.key" is a file of netsyctl keys generate. Pods read it when they start, so give
+  # A Secret whose key "master.key" is a file of netsyctl encryption generate. Pods read it when they start, so give
   # a new master key a new Secret.
   keySecret: ""
   kms:

@@ -78,7 +78,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
               summary: 'Objects of Netsy are damaged'
-              description: 'Netsy prod (storage/prod-netsy): the bucket holds snapshots or chunks that can''t be understood. Run netsyctl verify, bring the object back, and wipe no node meanwhile.'
+              description: 'Netsy prod (storage/prod-netsy): the bucket holds snapshots or chunks that can''t be understood. Run netsyctl bucket verify, bring the object back, and wipe no node meanwhile.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectsdamaged'
       - {eval_time: 15m, alertname: NetsyObjectsDamaged, exp_alerts: []}
   - name: 'a chunk is damaged'
@@ -93,7 +93,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
               summary: 'Objects of Netsy are damaged'
-              description: 'Netsy prod (storage/prod-netsy): the bucket holds snapshots or chunks that can''t be understood. Run netsyctl verify, bring the object back, and wipe no node meanwhile.'
+              description: 'Netsy prod (storage/prod-netsy): the bucket holds snapshots or chunks that can''t be understood. Run netsyctl bucket verify, bring the object back, and wipe no node meanwhile.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectsdamaged'
   - name: 'a node meets a damaged snapshot'
     interval: 1m
@@ -107,5 +107,5 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
               summary: 'Objects of Netsy are damaged'
-              description: 'Netsy prod (storage/prod-netsy): the bucket holds snapshots or chunks that can''t be understood. Run netsyctl verify, bring the object back, and wipe no node meanwhile.'
+              description: 'Netsy prod (storage/prod-netsy): the bucket holds snapshots or chunks that can''t be understood. Run netsyctl bucket verify, bring the object back, and wipe no node meanwhile.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectsdamaged'

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/urfave/cli/v2"
 )
@@ -35,6 +36,20 @@ func Flags(flags []cli.Flag) []cli.Flag {
 // AnyCase returns a flag whose value is one of a few words, which the command gets in lower case.
 func AnyCase(f *cli.StringFlag) cli.Flag {
 	return parsedBy(f, f.Value, func(v string) (string, error) { return Word(v), nil })
+}
+
+// DurationOr returns a flag that takes a duration as Go writes it, or else as other reads it.
+func DurationOr(f *cli.DurationFlag, other func(string) (time.Duration, error)) cli.Flag {
+	return parsedBy(f, f.Value, func(v string) (time.Duration, error) {
+		if d, err := Duration(v); err == nil {
+			return d, nil
+		}
+		d, err := other(Clean(v))
+		if err != nil {
+			return 0, fmt.Errorf("must be a duration: %w", err)
+		}
+		return d, nil
+	})
 }
 
 // libraryFlag is what the CLI library's own flags can do.

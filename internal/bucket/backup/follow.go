@@ -253,5 +253,5 @@ func (s *session) skipToSnapshot(ctx context.Context, broken error) error {
 		return nil
 	}
 	return fmt.Errorf("%w; the copy is sound up to revision %d, and goes on once the source is repaired or has a newer snapshot: "+
-		"see netsyctl verify", broken, from.Revision)
+		"see netsyctl bucket verify", broken, from.Revision)
 }

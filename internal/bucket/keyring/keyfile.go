@@ -35,7 +35,7 @@ type KeyFile struct {
 func ReadKeyFile(path string) (Master, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return nil, fmt.Errorf("reading the master key: %w (netsyctl keys generate makes a key file)", err)
+		return nil, fmt.Errorf("reading the master key: %w (netsyctl encryption generate makes a key file)", err)
 	}
 	defer f.Close()
 	b, err := io.ReadAll(io.LimitReader(f, maxKeyFile+1))
@@ -44,7 +44,7 @@ func ReadKeyFile(path string) (Master, error) {
 	}
 	secret, err := parseKey(b)
 	if err != nil {
-		return nil, fmt.Errorf("the key file %s %w; a master key is 32 random bytes in base64 or hex (netsyctl keys generate makes one)", path, err)
+		return nil, fmt.Errorf("the key file %s %w; a master key is 32 random bytes in base64 or hex (netsyctl encryption generate makes one)", path, err)
 	}
 	return newKeyFile(path, secret), nil
 }

@@ -82,7 +82,7 @@ func (r *Ring) Stage(ctx context.Context) (id datafile.KeyID, err error) {
 	err = r.update(ctx, func(d *draft) error {
 		switch id = own; {
 		case !d.Encrypting():
-			return errors.New("encryption has not begun, so there is no data key to replace: netsyctl keys list says what it waits for")
+			return errors.New("encryption has not begun, so there is no data key to replace: netsyctl encryption list says what it waits for")
 		case d.DataKey(own) != nil:
 			return errNoChange
 		case !d.Next.IsZero() && !d.DataKey(d.Next).Exposed:

@@ -155,7 +155,7 @@ func mayRetireData(d *Document, id datafile.KeyID, holders []Holder, use Use) er
 	case !d.Encrypting() || id.IsZero() && d.EncryptedFrom == 0:
 		return fmt.Errorf("%s %w: encryption has not begun yet", what, ErrNeeded)
 	case id == d.Active:
-		return fmt.Errorf("%s %w: it encrypts new files; run netsyctl keys rotate first", what, ErrNeeded)
+		return fmt.Errorf("%s %w: it encrypts new files; run netsyctl encryption rotate first", what, ErrNeeded)
 	case id == d.Next && !id.IsZero():
 		return fmt.Errorf("%s %w: it is about to encrypt new files", what, ErrNeeded)
 	case len(lagging) > 0:

@@ -46,7 +46,7 @@ func (e *UnreachableError) Error() string {
 		s += "\n  possible cause: " + fault
 	}
 	if more := len(e.Faults) - maxFaults; more > 0 {
-		s += fmt.Sprintf("\n  and %d more, which netsyctl verify lists", more)
+		s += fmt.Sprintf("\n  and %d more, which netsyctl bucket verify lists", more)
 	}
 	return s
 }

@@ -126,7 +126,7 @@ func (w *replay) readBase(ctx context.Context, fn func(*record.Record) error) er
 func (w *replay) take(r *record.Record, fn func(*record.Record) error) error {
 	if w.state != nil {
 		if err := w.state.Add(r); err != nil {
-			return noReplay("%w; netsyctl verify tells more", err)
+			return noReplay("%w; netsyctl bucket verify tells more", err)
 		}
 	}
 	if w.read++; w.read%progressEvery == 0 {

@@ -39,7 +39,7 @@ func (c *chain) take(ch *bucket.Chunk) {
 		return
 	case len(ch.Records) == 0:
 		c.add(Finding{Error, KindTombstone, ch.Key, fmt.Sprintf("a tombstone of epoch %d, but no two snapshots are at or above revision %d", ch.Header.Epoch, ch.Revision),
-			"a snapshot was removed by something other than Netsy; keep the ones that are left, and make another with netsyctl snapshot create"})
+			"a snapshot was removed by something other than Netsy; keep the ones that are left, and make another with netsyctl bucket snapshot create"})
 		c.next, c.unsure, c.last = ch.Revision+1, true, record.Pos{}
 		return
 	}

@@ -134,7 +134,7 @@ func (p *pass) skipDeleted(ctx context.Context) error {
 
 func (p *pass) snapshotDamaged(s bucket.File, err error) {
 	p.report.add(Finding{Error, kindOf(err), s.Key, err.Error(),
-		"the cluster uses the snapshot before it, if the chunks since are there; delete this one only once netsyctl snapshot create has made another"})
+		"the cluster uses the snapshot before it, if the chunks since are there; delete this one only once netsyctl bucket snapshot create has made another"})
 }
 
 // kindOf names what is wrong with a file.

@@ -46,7 +46,7 @@ func (s *Store) setAside(ctx context.Context, q querier, after record.Revision) 
 	if err != nil {
 		return fmt.Errorf("mvcc: setting aside the records after revision %d: %w", after, err)
 	}
-	s.log.Warn("set aside records that the cluster's history may lack; netsyctl datafile cat shows them",
+	s.log.Warn("set aside records that the cluster's history may lack; netsyctl bucket datafile cat shows them",
 		"event", logevent.RecordsSetAside, "path", path, "records", header.RecordsCount, "from", footer.First, "to", footer.Last)
 	return nil
 }

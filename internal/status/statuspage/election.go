@@ -38,7 +38,7 @@ func primaryFinding(s *pageData) (f Finding, ok bool) {
 		return electionFinding(s, "There is no Primary: "+wait+" for one."), true
 	case n == nil:
 		return Finding{Trouble, fmt.Sprintf("The Primary, %s, is not among the nodes that are known here.", s.View.Primary.NodeID),
-			"See whether it is registered: `netsyctl nodes`."}, true
+			"See whether it is registered: `netsyctl cluster nodes`."}, true
 	case lostDisk(s.View, n):
 		return electionFinding(s, fmt.Sprintf("There is no Primary: %s was, and has come back with an empty data directory.", n.NodeID)), true
 	case !n.Registered && (s.Remembered || s.Registered.Before(s.Leadership)) && !tooFewVoters(s): // it may be newer than the list

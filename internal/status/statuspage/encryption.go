@@ -27,14 +27,14 @@ func encryptionFindings(s *pageData) (out []Finding) {
 		return out
 	}
 	if e.Plain == nil && !e.PlainRetired {
-		out = append(out, Finding{Note, "The last plain object is gone.", "Run `netsyctl keys retire plain`, so that a forged one is refused at any revision."})
+		out = append(out, Finding{Note, "The last plain object is gone.", "Run `netsyctl encryption retire plain`, so that a forged one is refused at any revision."})
 	}
 	if e.Key(keyring.KeyActive).Exposed && e.Key(keyring.KeyNext) == nil {
-		out = append(out, Finding{Attention, "A master key was retired, and could read the data key that is still in use.", "Run `netsyctl keys rotate`."})
+		out = append(out, Finding{Attention, "A master key was retired, and could read the data key that is still in use.", "Run `netsyctl encryption rotate`."})
 	}
 	for _, k := range e.DataKeys {
 		if k.State == keyring.KeyOld && k.NeededBy == nil && len(e.Waiting) == 0 {
-			out = append(out, Finding{Note, fmt.Sprintf("No object needs data key %s any more.", k.ID), fmt.Sprintf("Run `netsyctl keys retire %s`.", k.ID)})
+			out = append(out, Finding{Note, fmt.Sprintf("No object needs data key %s any more.", k.ID), fmt.Sprintf("Run `netsyctl encryption retire %s`.", k.ID)})
 		}
 	}
 	return out

@@ -68,7 +68,7 @@ func findings(s *pageData) []Finding {
 	out = append(out, encryptionFindings(s)...)
 	out = append(out, listenerFindings(s)...)
 	for _, p := range s.View.Problems {
-		out = append(out, Finding{Attention, "In the bucket: " + p, "Look with `netsyctl verify`; bring the object back from an older version of it or a copy of the bucket."})
+		out = append(out, Finding{Attention, "In the bucket: " + p, "Look with `netsyctl bucket verify`; bring the object back from an older version of it or a copy of the bucket."})
 	}
 	slices.SortStableFunc(out, func(a, b Finding) int { return rank[a.Level] - rank[b.Level] })
 	return out

@@ -76,13 +76,13 @@ var reasons = map[string]map[string]reason{
 		"*": {"clusterview.Look, verify.Run, restore.Make", "netsyctl commands that only read, and the source of a restore"},
 	},
 	"operator-admin": {
-		"keyring.json":  {"keyring.AddMaster, keyring.Fork", "netsyctl keys; and import, restore and rescue with encryption"},
+		"keyring.json":  {"keyring.AddMaster, keyring.Fork", "netsyctl encryption; and import, restore and rescue with encryption"},
 		"trust/admin/*": {"trust.Publish, trust.Tidy", "without a CA: the certificate with which a netsyctl command asks nodes"},
 		"*":             {"clusterview.Look, verify.Run, restore.Make", "as operator-readonly"},
 		"cluster.json":  {"recovery.Recover", "netsyctl cluster recover"},
 		"nodes/*":       {"registry.Deregister, registry.DeleteNode", "netsyctl cluster forget"},
 		"pins/*":        {"snapshot.PublishAs, pin.List", "netsyctl pin add and remove"},
-		"snapshots/*":   {"snapshot.Publish", "netsyctl snapshot create, import, restore, rescue, and cluster recover --from-nodes"},
+		"snapshots/*":   {"snapshot.Publish", "netsyctl bucket snapshot create, import, restore, rescue, and cluster recover --from-nodes"},
 		"probe/*":       {"objectstore.Probe", "netsyctl import and restore try the store first"},
 	},
 }

@@ -1,0 +1,36 @@
+package ctl
+
+import (
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/history/moment"
+)
+
+func toRevisionFlag() cli.Flag {
+	return &cli.Int64Flag{Name: "to-revision", Category: olderSpellings, Usage: "= --at"}
+}
+
+// givenMoment parses --at, or the older spelling that was used in its place.
+func givenMoment(c *cli.Context) (m moment.Moment, given bool, err error) {
+	flags := slices.DeleteFunc([]string{"at", "to-revision", "to-time", "to-pin"}, func(name string) bool { return !c.IsSet(name) })
+	if len(flags) == 0 {
+		return m, false, nil
+	}
+	switch flag, text := flags[0], c.String(flags[0]); {
+	case len(flags) > 1:
+		err = wrongUse("give one of --%s and --%s", flag, flags[1])
+	case flag == "to-pin":
+		m.Pin, err = pinName(text)
+	case flag == "to-revision" && c.Int64(flag) < 1:
+		err = wrongUse("--to-revision must be at least 1 (got %s)", text)
+	default:
+		if m, err = moment.Parse(text); err != nil {
+			err = wrongUse("--%s: %w", flag, err)
+		} else if flag == "to-time" && m.Revision > 0 { // it may be meant as seconds since 1970
+			err = wrongUse("--to-time must be a time, not a number: for a revision, give --at %d", m.Revision)
+		}
+	}
+	return m, true, err
+}

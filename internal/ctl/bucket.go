@@ -1,0 +1,15 @@
+package ctl
+
+import "github.com/urfave/cli/v2"
+
+func bucketCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "bucket",
+		Usage: "verify the bucket, and look into its log, snapshots and files",
+		Description: `These commands work when no node runs.
+
+  netsyctl bucket verify --bucket s3://name/prefix
+  netsyctl bucket log --context prod --tail 10`,
+		Subcommands: []*cli.Command{verifyCommand(), logCommand(), snapshotCommand(), datafileCommand()},
+	}
+}
