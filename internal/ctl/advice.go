@@ -24,6 +24,13 @@ func complete(c *cli.Context, message string) string {
 	return shell.Complete(message, func(command []string) []string { return targetFlags(c, command) })
 }
 
+// completeAll completes each of the warnings in place.
+func completeAll(c *cli.Context, warnings []string) {
+	for i := range warnings {
+		warnings[i] = complete(c, warnings[i])
+	}
+}
+
 // targetFlags returns the flags that name the chosen cluster to the command with which words begin.
 func targetFlags(c *cli.Context, words []string) []string {
 	command := parseLine(c.App, words).command

@@ -104,6 +104,7 @@ func runBackup(c *cli.Context) error {
 		return err
 	}
 	shown := backupResult{o.Source.String(), o.Copy.String(), result, append(onNodesOnly(cluster, "back up"), damagedWarnings(result)...)}
+	completeAll(c, shown.Warnings)
 	return show(c, shown, shown.table)
 }
 
@@ -118,7 +119,7 @@ func (r *backupResult) table(w io.Writer) {
 	row(w, "source", r.Source)
 	row(w, "copy", r.Copy)
 	row(w, "last revision", fmt.Sprint(r.Revision))
-	row(w, "copied now", fmt.Sprintf("%s and %s, %d bytes", plural(r.Chunks, "chunk"), plural(r.Snapshots, "snapshot"), r.Bytes))
+	row(w, "copied now", fmt.Sprintf("%s and %s, %s", plural(r.Chunks, "chunk"), plural(r.Snapshots, "snapshot"), sizeText(r.Bytes)))
 	for _, text := range r.Warnings {
 		row(w, "warning", text)
 	}

@@ -304,7 +304,7 @@ func (l *logOutput) show(c *cli.Context) error {
 }
 
 func (l *logOutput) table(w io.Writer) {
-	row(w, "FIRST", "LAST", "KIND", "RECORDS", "BYTES", "EPOCH", "LEADER", "WRITTEN", "NOTE")
+	row(w, "FIRST", "LAST", "KIND", "RECORDS", "SIZE", "EPOCH", "LEADER", "WRITTEN", "NOTE")
 	for i := range l.Slots {
 		l.Slots[i].row(w)
 	}
@@ -330,6 +330,6 @@ func (s *slotRow) row(w io.Writer) {
 	case slotFreed, slotGap:
 		row(w, first, last, s.Kind, "-", "-", "-", "-", "-", orDash(note))
 	default:
-		row(w, first, last, s.Kind, strconv.FormatInt(s.Records, 10), strconv.FormatInt(s.Size, 10), strconv.FormatInt(int64(s.Epoch), 10), orDash(s.Leader), created, orDash(note))
+		row(w, first, last, s.Kind, strconv.FormatInt(s.Records, 10), sizeText(s.Size), strconv.FormatInt(int64(s.Epoch), 10), orDash(s.Leader), created, orDash(note))
 	}
 }

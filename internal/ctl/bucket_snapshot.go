@@ -119,15 +119,15 @@ func (l *snapshotsOutput) show(c *cli.Context) error {
 }
 
 func (l *snapshotsOutput) table(w io.Writer) {
-	row(w, "REVISION", "EPOCH", "HISTORY FROM", "RECORDS", "BYTES", "AGE", "KEY")
+	row(w, "REVISION", "EPOCH", "HISTORY FROM", "RECORDS", "SIZE", "AGE", "KEY")
 	for _, s := range l.Snapshots {
 		age := l.now.Sub(s.Written).Round(time.Second).String()
 		if s.Problem != "" {
-			row(w, strconv.FormatInt(int64(s.Revision), 10), "-", "-", "-", strconv.FormatInt(s.Size, 10), age, s.Problem)
+			row(w, strconv.FormatInt(int64(s.Revision), 10), "-", "-", "-", sizeText(s.Size), age, s.Problem)
 			continue
 		}
 		row(w, strconv.FormatInt(int64(s.Revision), 10), strconv.FormatInt(int64(s.Epoch), 10), strconv.FormatInt(int64(s.Purged)+1, 10),
-			strconv.FormatInt(s.Records, 10), strconv.FormatInt(s.Size, 10), age, s.Key)
+			strconv.FormatInt(s.Records, 10), sizeText(s.Size), age, s.Key)
 	}
 }
 
@@ -152,7 +152,7 @@ with a quorum up to a minute's.
 			if err := m.create(c.Context, b, c.String("temp-dir")); err != nil {
 				return err
 			}
-			return show(c, m, m.table)
+			return showChange(c, m, m.table)
 		},
 	}
 }
@@ -199,7 +199,7 @@ func (m *made) create(ctx context.Context, b *bucket, dir string) (err error) {
 	if info.Last.Revision == base.Revision {
 		return nil // nothing was written since
 	}
-	m.step("writing %s, %d bytes, and reading it back", info.Key, info.Size)
+	m.step("writing %s, %s, and reading it back", info.Key, sizeText(info.Size))
 	m.Created, err = st.Publish(ctx, d, func(p snapshot.Progress) { m.at("bytes ("+p.Phase+")", p.Bytes, p.OfBytes) })
 	return err
 }
@@ -212,7 +212,7 @@ func (m *made) table(w io.Writer) {
 	row(w, "snapshot", m.Key+" "+what)
 	row(w, "revision", fmt.Sprintf("%d of epoch %d", m.Revision, m.Epoch))
 	row(w, "history from", fmt.Sprintf("revision %d", m.Purged+1))
-	row(w, "contents", fmt.Sprintf("%d records, %d bytes", m.Records, m.Size))
+	row(w, "contents", fmt.Sprintf("%d records, %s", m.Records, sizeText(m.Size)))
 }
 
 func snapshotVerifyCommand() *cli.Command {

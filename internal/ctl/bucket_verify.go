@@ -43,6 +43,9 @@ Exit status: 0 sound, perhaps with warnings, 1 errors, 2 unreadable.
 			if err != nil {
 				return &unjudgedError{err}
 			}
+			for i := range r.Findings {
+				r.Findings[i].Next = complete(c, r.Findings[i].Next)
+			}
 			shown := verified{Store: st.String(), Sound: r.Sound(), Report: r}
 			if err := show(c, shown, shown.table); err != nil {
 				return &unjudgedError{err}
@@ -77,7 +80,7 @@ func (v *verified) table(w io.Writer) {
 	t := v.Totals
 	row(w, "bucket", v.Store)
 	row(w, "cluster", orDash(v.ClusterID))
-	row(w, "objects", fmt.Sprintf("%d, %d bytes", t.Objects, t.Bytes))
+	row(w, "objects", fmt.Sprintf("%d, %s", t.Objects, sizeText(t.Bytes)))
 	row(w, "chunks", fmt.Sprintf("%d, and %s", t.Chunks-t.Tombstones, plural(t.Tombstones, "tombstone")))
 	row(w, "snapshots", fmt.Sprint(t.Snapshots))
 	if v.Unread == "" {

@@ -39,7 +39,7 @@ never with an older copy. It stays a voter. A node that is gone for good needs n
 			if err != nil {
 				return err
 			}
-			return show(c, forgotten{n.NodeID, n.Incarnation}, func(w io.Writer) { row(w, "forgotten", n.Ref().String()) })
+			return showChange(c, forgotten{n.NodeID, n.Incarnation}, func(w io.Writer) { row(w, "forgotten", n.Ref().String()) })
 		},
 	}
 }

@@ -55,7 +55,7 @@ func showLoss(c *cli.Context, f recovery.Findings, done *registry.Cluster) error
 	if done != nil {
 		l.Recovered, l.Epoch = true, done.Epoch
 	}
-	return show(c, l, l.table)
+	return showChange(c, l, l.table)
 }
 
 func lossOf(f recovery.Findings) *loss {

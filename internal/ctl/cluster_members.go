@@ -7,12 +7,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
 func membersCommand() *cli.Command {
@@ -48,6 +47,8 @@ type memberRow struct {
 	Registered bool     `json:"registered"`
 	PeerURLs   []string `json:"peer_urls"`
 	ClientURLs []string `json:"client_urls"`
+
+	ListenerURLs []string `json:"listener_urls,omitempty"`
 }
 
 // members lists them by node id. With damaged registrations it returns the others, and
@@ -65,13 +66,13 @@ func (b *bucket) members(ctx context.Context) ([]memberRow, error) {
 	for id, member := range m.IDs {
 		x := memberRow{MemberID: member, NodeID: id, PeerURLs: []string{}, ClientURLs: []string{}}
 		if i := slices.IndexFunc(nodes, func(n registry.Node) bool { return n.NodeID == id }); i >= 0 {
-			x.Registered, x.PeerURLs, x.ClientURLs = true, nodes[i].PeerURLs, nodes[i].ClientURLs
+			x.Registered, x.PeerURLs, x.ClientURLs, x.ListenerURLs = true, nodes[i].PeerURLs, nodes[i].ClientURLs, nodes[i].ListenerURLs
 		}
 		list = append(list, x)
 	}
 	for _, n := range nodes { // registered, and not given an id yet
 		if _, ok := m.IDs[n.NodeID]; !ok {
-			list = append(list, memberRow{NodeID: n.NodeID, Registered: true, PeerURLs: n.PeerURLs, ClientURLs: n.ClientURLs})
+			list = append(list, memberRow{NodeID: n.NodeID, Registered: true, PeerURLs: n.PeerURLs, ClientURLs: n.ClientURLs, ListenerURLs: n.ListenerURLs})
 		}
 	}
 	slices.SortFunc(list, func(a, b memberRow) int { return cmp.Compare(a.NodeID, b.NodeID) })
@@ -82,15 +83,10 @@ func (b *bucket) members(ctx context.Context) ([]memberRow, error) {
 }
 
 func membersTable(w io.Writer, list []memberRow) {
-	row(w, "MEMBER ID", "NODE", "REGISTERED", "PEER", "CLIENT")
+	var nodes []clusterview.Node
 	for _, m := range list {
-		id, yes := "-", "no"
-		if m.MemberID != 0 {
-			id = strconv.FormatUint(m.MemberID, 16)
-		}
-		if m.Registered {
-			yes = "yes"
-		}
-		row(w, id, m.NodeID, yes, orDash(strings.Join(m.PeerURLs, ",")), orDash(strings.Join(m.ClientURLs, ",")))
+		nodes = append(nodes, clusterview.Node{MemberID: m.MemberID, NodeID: m.NodeID, Registered: m.Registered,
+			PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs, ListenerURLs: m.ListenerURLs})
 	}
+	nodeTable(w, nodes, "MEMBER ID", "NODE", "CLIENT", "PEER")
 }

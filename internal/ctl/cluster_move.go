@@ -74,6 +74,7 @@ func runMove(c *cli.Context) error {
 		return err
 	}
 	r.Warnings = damagedWarnings(m.Result())
+	completeAll(c, r.Warnings)
 	return show(c, r, r.table)
 }
 

@@ -2,8 +2,6 @@ package ctl
 
 import (
 	"io"
-	"strconv"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -43,22 +41,6 @@ func nodesCommand() *cli.Command {
 }
 
 func nodesTable(w io.Writer, v *clusterview.View) {
-	row(w, "NODE", "INCARNATION", "STARTS", "ROLE", "HEALTH", "VERSION", "STARTED", "CLIENT", "PEER")
-	for i := range v.Nodes {
-		n := &v.Nodes[i]
-		health, started := "not asked", "-"
-		switch {
-		case n.State != nil:
-			health, started = n.State.Condition(), showTime(n.State.Started)
-		case !n.Registered:
-			health = "gone"
-		case n.Asleep:
-			health = "asleep"
-		case n.Error != "":
-			health = "unreachable"
-		}
-		row(w, n.NodeID, n.Incarnation, strconv.FormatInt(n.StartCount, 10), roles(n), health, orDash(n.Version), started,
-			orDash(strings.Join(n.ClientURLs, ",")), orDash(strings.Join(n.PeerURLs, ",")))
-	}
+	nodeTable(w, v.Nodes, "NODE", "INCARNATION", "ROLE", "HEALTH", "STARTED", "STARTS", "VERSION", "CLIENT", "PEER", "MEMBER ID")
 	problemRows(w, v.Problems)
 }

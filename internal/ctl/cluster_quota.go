@@ -95,7 +95,7 @@ func setQuota(c *cli.Context, role string) error {
 	if err := b.setQuota(c, primary, q); err != nil {
 		return err
 	}
-	return show(c, q, func(w io.Writer) { quotaTable(w, []clusterview.RoleQuota{q}) })
+	return showChange(c, q, func(w io.Writer) { quotaTable(w, []clusterview.RoleQuota{q}) })
 }
 
 func (b *bucket) setQuota(c *cli.Context, primary *clusterview.Node, q clusterview.RoleQuota) error {

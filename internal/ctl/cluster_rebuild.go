@@ -47,7 +47,7 @@ func (b *bucket) rebuild(c *cli.Context, p *recovery.RebuildPlan) error {
 	}
 	agreed := c.Bool("accept-data-loss") || c.Bool("from-nodes") && len(p.Missing) == 0
 	if !agreed || forPeople(c) { // JSON and YAML are one document: with what was done, if anything is
-		if err := show(c, result, func(w io.Writer) { result.table(c, w, agreed) }); err != nil {
+		if err := showChange(c, result, func(w io.Writer) { result.table(c, w, agreed) }); err != nil {
 			return err
 		}
 	}
@@ -76,7 +76,7 @@ func (b *bucket) rebuild(c *cli.Context, p *recovery.RebuildPlan) error {
 	}
 	result.Epoch = done.Epoch
 	return show(c, result, func(w io.Writer) {
-		fmt.Fprintf(w, "\nDone: the bucket has the history again, and epoch %d begins. Keep the nodes up until one is Primary.\n", done.Epoch)
+		fmt.Fprintf(w, "\nDone: %s has the history again, and epoch %d begins. Keep the nodes up until one is Primary.\n", b.store, done.Epoch)
 	})
 }
 

@@ -101,7 +101,7 @@ func runRecover(c *cli.Context) error {
 	case !forPeople(c):
 		return showLoss(c, f, &done)
 	}
-	_, err = fmt.Fprintf(c.App.Writer, "\nDone: epoch %d begins. The elector now chooses a Primary, once all healthy nodes that answered do so again;\nkeep them up until it has.\n", done.Epoch)
+	_, err = fmt.Fprintf(c.App.Writer, "\nDone: epoch %d begins in %s. The elector now chooses a Primary, once all healthy nodes that answered do so again;\nkeep them up until it has.\n", done.Epoch, b.store)
 	return err
 }
 
@@ -109,7 +109,8 @@ func runRecover(c *cli.Context) error {
 func advise(c *cli.Context, f recovery.Findings) error {
 	err := refusal(f)
 	if err == nil && forPeople(c) {
-		_, err = fmt.Fprintln(c.App.Writer, "\nBring back every node and disk that can be brought back. To give up what is at risk: --accept-data-loss.")
+		_, err = fmt.Fprintln(c.App.Writer, "\nBring back every node and disk that can be brought back. To give up what is at risk:",
+			commandLine(c, "cluster", "recover", "--accept-data-loss"))
 	}
 	return err
 }
@@ -154,9 +155,9 @@ func hints(f recovery.Findings) string {
 	return "mend what is not healthy: " + strings.Join(ill, "; ")
 }
 
-// confirm wants the cluster's id typed.
+// confirm asks the user to type the cluster's id. It names the bucket too, because many clusters have the default id.
 func confirm(c *cli.Context, clusterID string) error {
-	fmt.Fprintf(c.App.ErrWriter, "\nType the cluster's id, %s, to go on: ", clusterID)
+	fmt.Fprintf(c.App.ErrWriter, "\nType the cluster's id, %s, to change %s: ", clusterID, userText(chosen(c).String()))
 	line, err := bufio.NewReader(c.App.Reader).ReadString('\n')
 	if err != nil && !errors.Is(err, io.EOF) {
 		return fmt.Errorf("reading the confirmation: %w", err)

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -68,10 +66,7 @@ func clusterTable(w io.Writer, v *clusterview.View) {
 	row(w, "elector", v.Elector.String())
 	row(w, "object log", v.ObjectLog.String())
 	row(w)
-	row(w, "NODE", "INCARNATION", "ROLE", "STARTS", "VERSION", "CLIENT", "PEER", "MEMBER ID")
-	for i := range v.Nodes {
-		registrationRow(w, &v.Nodes[i])
-	}
+	nodeTable(w, v.Nodes, "NODE", "INCARNATION", "ROLE", "STARTS", "VERSION", "CLIENT", "PEER", "MEMBER ID")
 	problemRows(w, v.Problems)
 }
 
@@ -80,27 +75,6 @@ func problemRows(w io.Writer, problems []string) {
 		row(w)
 		row(w, "PROBLEM", p)
 	}
-}
-
-// roles of a node by cluster.json.
-func roles(n *clusterview.Node) string {
-	var all []string
-	if n.Primary {
-		all = append(all, "primary")
-	}
-	if n.Voter {
-		all = append(all, "voter")
-	}
-	return orDash(strings.Join(all, ","))
-}
-
-func registrationRow(w io.Writer, n *clusterview.Node) {
-	if !n.Registered {
-		row(w, n.NodeID, n.Incarnation, roles(n), "not registered")
-		return
-	}
-	row(w, n.NodeID, n.Incarnation, roles(n), strconv.FormatInt(n.StartCount, 10), orDash(n.Version),
-		strings.Join(n.ClientURLs, ","), strings.Join(n.PeerURLs, ","), strconv.FormatUint(n.MemberID, 16))
 }
 
 // showOrigin says what history the cluster began with.

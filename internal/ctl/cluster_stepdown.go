@@ -86,7 +86,7 @@ func runHandOver(c *cli.Context, to string) error {
 	p := &progress{w: c.App.ErrWriter}
 	done, err := transfer.Run(ctx, transfer.Request{Cluster: now, Nodes: nodes, Successor: to, Dialer: d, Progress: p.step})
 	if done != nil {
-		if serr := show(c, done, func(w io.Writer) { handOverTable(w, done) }); serr != nil {
+		if serr := showChange(c, done, func(w io.Writer) { handOverTable(w, done) }); serr != nil {
 			return serr
 		}
 	}

@@ -43,7 +43,7 @@ nodes and electors, run this, and start them with NETSY_TLS_* (ca), or with --bu
 			if err := b.changeTrust(c.Context, kind); err != nil {
 				return err
 			}
-			return show(c, map[string]string{"trust": word}, func(w io.Writer) { row(w, "trust", word) })
+			return showChange(c, map[string]string{"trust": word}, func(w io.Writer) { row(w, "trust", word) })
 		},
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/input"
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/shell"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
@@ -103,8 +104,9 @@ func runDev(c *cli.Context) error {
 func environment(c *devcluster.Cluster) string {
 	var b strings.Builder
 	set := func(name, value string) {
-		fmt.Fprintf(&b, "export %s='%s'\n", name, strings.ReplaceAll(value, "'", `'\''`))
+		fmt.Fprintf(&b, "export %s=%s\n", name, shell.Command(value))
 	}
+	b.WriteString("unset NETSY_CONTEXT NETSY_BUCKET\n") // they would go before NETSY_CONFIG
 	admin := c.AdminFiles()
 	set("ETCDCTL_ENDPOINTS", strings.Join(c.Endpoints(), ","))
 	set("ETCDCTL_CACERT", admin.CA)
@@ -133,5 +135,6 @@ kube-apiserver:  --etcd-servers=%s \
   --etcd-certfile=%s \
   --etcd-keyfile=%s
 
-`, env, os.Args[0], strings.Join(c.Endpoints(), ","), ca, cert, key)
+`, shell.Command(env), shell.Command(os.Args[0]), strings.Join(c.Endpoints(), ","),
+		shell.Command(ca), shell.Command(cert), shell.Command(key))
 }

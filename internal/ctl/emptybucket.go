@@ -10,6 +10,7 @@ import (
 
 	inbucket "github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -20,6 +21,36 @@ import (
 
 // errNotEmpty means that a new history can't begin where there is something.
 var errNotEmpty = errors.New("there is something in the bucket already")
+
+// fill makes a finished draft the only snapshot of an empty bucket.
+func (b *bucket) fill(ctx context.Context, d *snapshot.Draft, keys newKeys, p *progress) error {
+	if err := b.checkEmpty(ctx); err != nil { // again, because making the draft took time
+		return err
+	}
+	st, err := keys.install(ctx, b.store)
+	if err != nil {
+		return err
+	}
+	info := d.Info()
+	p.step("writing %s into %s, %s, and reading it back", info.Key, b.store, sizeText(info.Size))
+	created, err := snapshot.New(st, snapshot.Options{}).Publish(ctx, d, p.bytes)
+	if err != nil {
+		return err
+	}
+	if there, err := b.soleSnapshot(ctx); err != nil || there != info.Last.Revision || !created {
+		return errors.Join(fmt.Errorf("something else began to write into %s meanwhile: stop it, empty this place, and run the command again", b.store), err)
+	}
+	return nil
+}
+
+// checkEmpty returns errNotEmpty if the bucket holds any trace of a history.
+func (b *bucket) checkEmpty(ctx context.Context) error {
+	rev, err := b.soleSnapshot(ctx)
+	if err == nil && rev != 0 {
+		err = notEmpty(b.store, []string{fmt.Sprintf("a snapshot at revision %d", rev)})
+	}
+	return err
+}
 
 // soleSnapshot says whether there is nothing (0), or nothing but one snapshot, whose revision is
 // returned. Anything else is errNotEmpty, which names it.

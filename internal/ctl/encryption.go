@@ -86,10 +86,10 @@ func (o *keysOutput) show(c *cli.Context, b *bucket) (err error) {
 		}
 		o.Status = &keyring.Status{State: keyring.StateOff, DataKeys: []keyring.DataKeyStatus{}, Masters: []keyring.MasterStatus{}}
 	}
-	return show(c, o, o.table)
+	return showChange(c, o, func(w io.Writer) { o.table(c, w) })
 }
 
-func (o *keysOutput) table(w io.Writer) {
+func (o *keysOutput) table(c *cli.Context, w io.Writer) {
 	if o.done != "" {
 		fmt.Fprintf(w, "%s\n\n", o.done)
 	}
@@ -101,7 +101,7 @@ func (o *keysOutput) table(w io.Writer) {
 		fmt.Fprintf(w, "\nATTENTION: %s\n", fault)
 	}
 	for _, hint := range o.hints() {
-		fmt.Fprintf(w, "\nNext: %s\n", hint)
+		fmt.Fprintf(w, "\nNext: %s\n", complete(c, hint))
 	}
 }
 

@@ -50,7 +50,7 @@ func TestKeysCommands(t *testing.T) {
 	key, err := ring.WriteKey(t.Context())
 	check(err)
 	masterID, dataID := ring.MasterID(), key.ID().String()
-	says(line("", "list"), exitDone, "keys add --recovery")
+	says(line("", "list"), exitDone, "encryption add --bucket "+dir+" --recovery")
 	says(line("", "add", "--recovery", recovery), exitFailed, "key file "+masterID)
 	says(line(first, "add", recovery), exitFailed, "keys generate")
 	says(line(first, "add", strings.Repeat("ab", 32)), exitUnjudged, "holds a key")

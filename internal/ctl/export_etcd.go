@@ -57,6 +57,7 @@ their last writes when they stop. docs/migration.md has all steps.
 				return err
 			}
 			result.Warnings = append(result.Warnings, doubts...)
+			completeAll(c, result.Warnings)
 			return show(c, result, result.table)
 		},
 	}

@@ -234,20 +234,8 @@ func (im *etcdImport) publish(ctx context.Context, f *etcdsnap.File, plan etcdsn
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
 	info := d.Info()
-	if there, err := im.soleSnapshot(ctx); err != nil || there != 0 && there != info.Last.Revision { // converting took its time
-		return result, errors.Join(fmt.Errorf("something else began to write into %s meanwhile: stop it, empty this place, and import again", im.store), err)
-	}
-	im.step("writing %s, %d bytes, and reading it back", info.Key, info.Size)
-	st, err := im.keys.install(ctx, im.store)
-	if err != nil {
+	if err := im.fill(ctx, d, im.keys, im.progress); err != nil {
 		return result, err
-	}
-	created, err := snapshot.New(st, snapshot.Options{}).Publish(ctx, d, im.bytes)
-	if err != nil {
-		return result, err
-	}
-	if there, err := im.soleSnapshot(ctx); err != nil || there != info.Last.Revision || !created {
-		return result, errors.Join(fmt.Errorf("something else began to write into %s meanwhile: stop it, empty this place, and import again", im.store), err)
 	}
 	result.Result, result.Key, result.Size = imported, info.Key, info.Size
 	return result, nil

@@ -53,6 +53,14 @@ func show(c *cli.Context, v any, table func(w io.Writer)) error {
 	return w.Flush()
 }
 
+// showChange is show for a command that changes the chosen cluster: its table begins with the bucket.
+func showChange(c *cli.Context, v any, table func(w io.Writer)) error {
+	return show(c, v, func(w io.Writer) {
+		fmt.Fprintf(w, "In %s:\n", userText(chosen(c).String()))
+		table(w)
+	})
+}
+
 func writeJSON(w io.Writer, v any) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")

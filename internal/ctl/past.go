@@ -222,7 +222,7 @@ func readWarnings(read replay.Result) []string {
 func warnPeople(c *cli.Context, warnings []string) {
 	for _, text := range warnings {
 		if forPeople(c) {
-			fmt.Fprintln(c.App.ErrWriter, "warning:", userText(text))
+			fmt.Fprintln(c.App.ErrWriter, "warning:", complete(c, userText(text)))
 		}
 	}
 }

@@ -77,13 +77,13 @@ func pinsOf(ctx context.Context, st objectstore.Store, pins ...pin.Pin) *pinsOut
 }
 
 func (o *pinsOutput) table(w io.Writer) {
-	row(w, "NAME", "REVISION", "WRITTEN", "EXPIRES", "BYTES")
+	row(w, "NAME", "REVISION", "WRITTEN", "EXPIRES", "SIZE")
 	for _, p := range o.Pins {
 		expires := showTime(p.Expires)
 		if p.Expired {
 			expires = "has expired"
 		}
-		row(w, p.Name, strconv.FormatInt(int64(p.Revision), 10), showTime(p.Time), expires, strconv.FormatInt(p.Size, 10))
+		row(w, p.Name, strconv.FormatInt(int64(p.Revision), 10), showTime(p.Time), expires, sizeText(p.Size))
 	}
 	for _, text := range o.Warnings {
 		row(w, "warning: "+text)
@@ -132,7 +132,8 @@ func runPinAdd(c *cli.Context) error {
 	case err != nil:
 		return err
 	case !old.Expired(moment.Now(c.Context, b.store)):
-		return fmt.Errorf("there is a pin %s already, of revision %d: choose another name, or remove it with netsyctl pin remove", name, old.Revision)
+		return fmt.Errorf("there is a pin %s already, of revision %d: choose another name, or remove it with %s",
+			name, old.Revision, commandLine(c, "pin", "remove", name))
 	}
 	added, warnings, err := b.addPin(c, name, at, lifetime)
 	if err != nil {
@@ -140,7 +141,8 @@ func runPinAdd(c *cli.Context) error {
 	}
 	out := pinsOf(c.Context, b.store, added)
 	out.Warnings = warnings
-	return show(c, out, out.table)
+	completeAll(c, out.Warnings)
+	return showChange(c, out, out.table)
 }
 
 // addPin makes a pin as a restore makes its snapshot. So the pin holds exactly its moment, or there is an error,
@@ -167,7 +169,7 @@ func (b *bucket) addPin(c *cli.Context, name string, at moment.Moment, lifetime 
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
 	key := pin.NewKey(name, made.Last.Revision, made.At.Time, lifetime)
-	p.step("writing %s, %d bytes, and reading it back", key, d.Info().Size)
+	p.step("writing %s, %s, and reading it back", key, sizeText(d.Info().Size))
 	if _, err := snapshot.New(b.store, snapshot.Options{}).PublishAs(ctx, d, key, p.bytes); err != nil {
 		return pin.Pin{}, nil, err
 	}
@@ -234,7 +236,7 @@ func pinRemoveCommand() *cli.Command {
 					return err
 				}
 			}
-			return show(c, pinsOf(c.Context, b.store, pins...), func(w io.Writer) { row(w, "removed the pin "+name) })
+			return showChange(c, pinsOf(c.Context, b.store, pins...), func(w io.Writer) { row(w, "removed the pin "+name) })
 		},
 	}
 }

@@ -141,6 +141,7 @@ func runRestore(c *cli.Context) error {
 		return err
 	}
 	r.jump.warn(c, result.JumpedTo)
+	completeAll(c, result.Warnings)
 	return show(c, result, result.table)
 }
 
@@ -210,11 +211,7 @@ func (p place) empty(ctx context.Context) error {
 	if p.bucket == nil {
 		return nil
 	}
-	rev, err := p.bucket.soleSnapshot(ctx)
-	if err == nil && rev != 0 {
-		err = notEmpty(p.bucket.store, []string{fmt.Sprintf("a snapshot at revision %d", rev)})
-	}
-	return err
+	return p.bucket.checkEmpty(ctx)
 }
 
 func (r *restoring) run(ctx context.Context) (result restoreResult, err error) {
@@ -272,31 +269,17 @@ func (p place) String() string {
 func (p place) put(ctx context.Context, d *snapshot.Draft, progress *progress) error {
 	info, into := d.Info(), p.bucket
 	if p.file != "" {
-		progress.step("writing %s, %d bytes", p.file, info.Size)
+		progress.step("writing %s, %s", p.file, sizeText(info.Size))
 		_, err := p.keys.writeFile(ctx, p.file, d)
 		return err
 	}
 	if into == nil {
 		return nil
 	}
-	if err := into.probe(ctx); err != nil {
+	if err := objectstore.Probe(ctx, into.store); err != nil {
 		return err
 	}
-	if err := p.empty(ctx); err != nil { // reading took its time
-		return err
-	}
-	st, err := p.keys.install(ctx, into.store)
-	if err != nil {
-		return err
-	}
-	progress.step("writing %s into %s, %d bytes, and reading it back", info.Key, into.store, info.Size)
-	if _, err := snapshot.New(st, snapshot.Options{}).Publish(ctx, d, progress.bytes); err != nil {
-		return err
-	}
-	if there, err := into.soleSnapshot(ctx); err != nil || there != info.Last.Revision {
-		return errors.Join(fmt.Errorf("something else began to write into %s meanwhile: stop it, empty this place, and run the command again", into.store), err)
-	}
-	return nil
+	return into.fill(ctx, d, p.keys, progress)
 }
 
 // records reports how far the reading of a history is.
@@ -318,9 +301,6 @@ func nextStep(key string, file, encrypted bool) string {
 	}
 	return "start electors and nodes there, with empty data directories"
 }
-
-// probe proves that the bucket can hold a cluster.
-func (b *bucket) probe(ctx context.Context) error { return objectstore.Probe(ctx, b.store) }
 
 // checkNewDataFile refuses a path under which there is a file, or a keyring that would be taken for the new file's.
 func checkNewDataFile(path string) error {
@@ -387,7 +367,7 @@ func (r *restoreResult) table(w io.Writer) {
 		row(w, "jump", showJump(r.JumpedTo))
 	}
 	row(w, "history from", fmt.Sprintf("revision %d", r.Purged+1))
-	row(w, "snapshot", fmt.Sprintf("%d records, %d bytes", r.Records, r.Size))
+	row(w, "snapshot", fmt.Sprintf("%d records, %s", r.Records, sizeText(r.Size)))
 	if r.Encrypted != "" {
 		row(w, "encrypted", r.Encrypted)
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"time"
 
@@ -94,6 +93,9 @@ func openStatus(c *cli.Context) (look func(context.Context) error, err error) {
 			return err
 		}
 		s := statusOutput{v, append([]statuspage.Finding{}, statuspage.Findings(v, time.Now())...)}
+		for i := range s.Findings {
+			s.Findings[i].Next = complete(c, s.Findings[i].Next)
+		}
 		if err := show(c, s, func(w io.Writer) { statusTable(w, &s) }); err != nil {
 			return err
 		}
@@ -198,10 +200,7 @@ func statusTable(w io.Writer, s *statusOutput) {
 	}
 	row(w, "nodes", answers(v))
 	row(w)
-	row(w, "NODE", "ROLE", "HEALTH", "STATE", "REVISION", "EPOCH", "LAG", "VERSION", "NOTE")
-	for i := range v.Nodes {
-		stateRow(w, &v.Nodes[i])
-	}
+	nodeTable(w, v.Nodes, "NODE", "ROLE", "HEALTH", "STATE", "REVISION", "EPOCH", "LAG", "VERSION", "CLIENT", "NOTE")
 	for _, f := range s.Findings {
 		row(w)
 		fmt.Fprintf(w, "%s: %s", strings.ToUpper(string(f.Level)), f.What)
@@ -220,9 +219,9 @@ func unflushed(v *clusterview.View) string {
 	case *v.Unflushed == 0:
 		return "nothing"
 	case v.OldestUnflushedSeconds != nil && v.Durability.Local != nil:
-		return fmt.Sprintf("%s on %s alone, %d bytes, the oldest for %s", plural(int(*v.Unflushed), "revision"), v.Durability.Voters[0].NodeID, *v.UnflushedBytes, seconds(*v.OldestUnflushedSeconds))
+		return fmt.Sprintf("%s on %s alone, %s, the oldest for %s", plural(int(*v.Unflushed), "revision"), v.Durability.Voters[0].NodeID, sizeText(*v.UnflushedBytes), seconds(*v.OldestUnflushedSeconds))
 	case v.OldestUnflushedSeconds != nil:
-		return fmt.Sprintf("%s, %d bytes, the oldest for %s", plural(int(*v.Unflushed), "revision"), *v.UnflushedBytes, seconds(*v.OldestUnflushedSeconds))
+		return fmt.Sprintf("%s, %s, the oldest for %s", plural(int(*v.Unflushed), "revision"), sizeText(*v.UnflushedBytes), seconds(*v.OldestUnflushedSeconds))
 	case v.ObjectLog == nil || v.ObjectLog.Written == nil:
 		return plural(int(*v.Unflushed), "revision")
 	}
@@ -243,28 +242,4 @@ func answers(v *clusterview.View) string {
 		return fmt.Sprintf("%d registered; not asked: an admin's certificate is needed (--tls-ca, --tls-cert, --tls-key), or without a CA the right to write trust/admin/", registered)
 	}
 	return fmt.Sprintf("%d of %d answer", answer, registered)
-}
-
-// stateRow is a node's line: what it says of itself, or that it says nothing.
-func stateRow(w io.Writer, n *clusterview.Node) {
-	s := n.State
-	switch {
-	case !n.Registered:
-		row(w, n.NodeID, roles(n), "gone", "-", "-", "-", "-", "-", "incarnation "+n.Incarnation+" is not registered any more")
-	case n.Asleep:
-		row(w, n.NodeID, roles(n), "asleep", "-", "-", "-", "-", orDash(n.Version), "the next client starts it")
-	case s == nil && n.Error == "":
-		row(w, n.NodeID, roles(n), "not asked", "-", "-", "-", "-", orDash(n.Version), "-")
-	case s == nil && identity.SaysExpired(n.Error):
-		row(w, n.NodeID, roles(n), "expired", "-", "-", "-", "-", orDash(n.Version), "a certificate has expired")
-	case s == nil:
-		row(w, n.NodeID, roles(n), "unreachable", "-", "-", "-", "-", orDash(n.Version), n.Error)
-	default:
-		note := s.Note()
-		if s.Leaving {
-			note = "leaving " + note
-		}
-		row(w, n.NodeID, roles(n), s.Condition(), s.PrimaryState, strconv.FormatInt(int64(s.Revision), 10), strconv.FormatInt(int64(s.Epoch), 10),
-			strconv.FormatInt(s.Lag, 10), orDash(n.Version), orDash(note))
-	}
 }

@@ -178,7 +178,7 @@ func TestNodesAndMembers(t *testing.T) {
 	l.must(err)
 	out, err := l.top(append([]string{"nodes"}, l.tls()...)...)
 	l.must(err)
-	golden(t, "nodes.txt", out, l.hidden()...)
+	golden(t, "nodes.txt", regexp.MustCompile(`(?m)[0-9a-f]{8,16}$`).ReplaceAllString(out, "ID"), l.hidden()...)
 	out, err = l.top("members")
 	l.must(err)
 	for _, id := range m.IDs {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"os"
 	"slices"
 	"strconv"
@@ -15,11 +14,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/base/input"
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -316,9 +315,9 @@ func escapeTopText(s string) string {
 
 func (r *topReport) table(w io.Writer) {
 	fmt.Fprintf(w, "%s, over %gs, on %d of %d nodes: %s writes/s, %s/s\n",
-		showTime(r.At), r.Seconds, r.Nodes, r.Nodes+len(r.Problems), topRate(r.Total.Writes), topBytes(r.Total.Bytes))
+		showTime(r.At), r.Seconds, r.Nodes, r.Nodes+len(r.Problems), topRate(r.Total.Writes), format.Size(r.Total.Bytes))
 	line := func(name, detail string, x topRates) {
-		row(w, topRate(x.Writes), topRate(x.Deletes), topBytes(x.Bytes), orDash(detail), cmp.Or(name, "(all others)"))
+		row(w, topRate(x.Writes), topRate(x.Deletes), format.Size(x.Bytes), orDash(detail), cmp.Or(name, "(all others)"))
 	}
 	if len(r.Prefixes) > 0 {
 		fmt.Fprintln(w, "\nWRITES/S\tDELETES/S\tBYTES/S\tKIND\tPREFIX")
@@ -341,5 +340,3 @@ func topRate(n float64) string {
 	}
 	return fmt.Sprintf("%.2g", n)
 }
-
-func topBytes(n float64) string { return humanize.Bytes(uint64(math.Round(n))) }

@@ -46,16 +46,16 @@ func TestTopSumsNodes(t *testing.T) {
 	r.At = time.Unix(0, 0)
 	var b bytes.Buffer
 	r.table(&b)
-	want := `1970-01-01T00:00:00Z, over 2s, on 2 of 3 nodes: 48 writes/s, 2.0 MB/s
+	want := `1970-01-01T00:00:00Z, over 2s, on 2 of 3 nodes: 48 writes/s, 1.9 MiB/s
 
 WRITES/S|DELETES/S|BYTES/S|KIND|PREFIX
-40|10|3.0 kB|pods|/registry/pods/
-5|0|2.0 MB|-|\x1b[2J\t\n\xff\u202e
+40|10|2.9 KiB|pods|/registry/pods/
+5|0|1.9 MiB|-|\x1b[2J\t\n\xff\u202e
 3|0|30 B|-|(all others)
 
 WRITES/S|DELETES/S|BYTES/S|ADDRESS|CLIENT
-24|5|1.0 MB|10.0.0.1|api-a
-24|5|1.0 MB|10.0.0.1|api-b
+24|5|978 KiB|10.0.0.1|api-a
+24|5|978 KiB|10.0.0.1|api-b
 
 old is not counted: it runs a version without top, and needs an upgrade
 `

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/shell"
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/bucket/membership"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -27,7 +28,8 @@ func (m *members) mayStart(ctx context.Context) error {
 func (m *members) join(v *membership.View) error {
 	o := m.n.o.Membership
 	if err := v.Join(m.n.o.NodeID, o.PeerURLs); err != nil {
-		return fmt.Errorf("%w: to bring it back, run etcdctl member add %s --peer-urls %s, and start it again", err, o.Name, o.PeerURLs[0])
+		return fmt.Errorf("%w: to bring it back, run %s, and start it again",
+			err, shell.Command("etcdctl", "member", "add", o.Name, "--peer-urls", o.PeerURLs[0]))
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/shell"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -229,21 +230,13 @@ func (t *translator) checkNoEtcdFiles(dir string) {
 	}) {
 		return
 	}
-	target := "--bucket " + shellWord(t.get("bucket"))
+	target := "--bucket " + shell.Command(t.get("bucket"))
 	if t.get("bucket") == "" {
-		target = "--config " + shellWord(t.get("config"))
+		target = "--config " + shell.Command(t.get("config"))
 	}
 	t.refuse(cmp.Or(t.given["data-dir"].source, "--data-dir"), "%s holds etcd's files, which Netsy doesn't read. Stop all of etcd's members "+
 		"in order, and import the data once: netsyctl import etcd --snapshot %s --skip-hash-check %s. Then move %s away on every member",
-		dir, shellWord(filepath.Join(member, "snap", "db")), target, member)
-}
-
-// shellWord quotes text if a shell would not take it as one word.
-func shellWord(text string) string {
-	if !strings.ContainsAny(text, " \t\n'\"\\$&?*;|<>()`#~[]{}!") {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+		dir, shell.Command(filepath.Join(member, "snap", "db")), target, member)
 }
 
 // resolve has package config check Netsy's settings, with the ports that etcd doesn't have left out.

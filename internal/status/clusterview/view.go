@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/lineage"
@@ -292,7 +293,7 @@ func (s *Snapshot) String() string {
 	if s == nil {
 		return "none"
 	}
-	return fmt.Sprintf("revision %d, %d bytes, written %s", s.Revision, s.Size, showTime(s.Written))
+	return fmt.Sprintf("revision %d, %s, written %s", s.Revision, format.Size(s.Size), showTime(s.Written))
 }
 
 func showTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -17,8 +17,8 @@ func TestEncryption(t *testing.T) {
 		"node b has no key":       {State: keyring.StatePending, Waiting: []string{"node b has no key"}},
 		"keep":                    {State: keyring.StateLost, Faults: []string{"keep /private/path out"}},
 		"still plain: pin":        {State: keyring.StateOn, DataKeys: active, Plain: pinned, Masters: []keyring.MasterStatus{{KMSKeyID: "private"}}},
-		"keys retire plain":       {State: keyring.StateOn, DataKeys: active},
-		"keys rotate":             {State: keyring.StateOn, DataKeys: []keyring.DataKeyStatus{{State: keyring.KeyActive, Exposed: true}}},
+		"encryption retire plain": {State: keyring.StateOn, DataKeys: active},
+		"encryption rotate":       {State: keyring.StateOn, DataKeys: []keyring.DataKeyStatus{{State: keyring.KeyActive, Exposed: true}}},
 		"No object needs data":    {State: keyring.StateOn, DataKeys: append([]keyring.DataKeyStatus{{State: keyring.KeyOld}}, active...)},
 		"no plain object is left": {State: keyring.StateOn, PlainRetired: true, DataKeys: append([]keyring.DataKeyStatus{{State: keyring.KeyOld, NeededBy: pinned}}, active...)},
 	} {

@@ -1,0 +1,49 @@
+package ctl
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// TestPastedCommands pastes what netsyctl advises into a shell in another directory, whose variables name another cluster.
+func TestPastedCommands(t *testing.T) {
+	if _, err := exec.LookPath("bash"); err != nil {
+		t.Skip("no bash here")
+	}
+	const odd = `it's "a" $(echo b)`
+	ours, other, self := keep(t), keep(t), orPanic(os.Executable())
+	t.Chdir(filepath.Dir(ours.dir))
+	if err := os.Rename(ours.dir, odd); err != nil {
+		t.Fatal(err)
+	}
+	withContexts(t, fmt.Sprintf(`{"current": "other", "contexts": {"other": {"bucket": %q}}}`, other.dir))
+	mustRun(t, "pin", "add", "kept")
+	t.Setenv("NETSY_BUCKET", odd)
+	if out := mustRun(t, "pin", "add", "kept"); !strings.Contains(out, odd+" (from NETSY_BUCKET)") {
+		t.Errorf("the change doesn't name its bucket:\n%s", out)
+	}
+	for _, step := range []struct{ command, advice, prints string }{
+		{"pin add kept", `remove it with (.*)`, odd + ":\nremoved the pin kept"},
+		{"pin remove kept", `(netsyctl .*) shows the pins`, "SIZE"}, // and no row after the headings
+	} {
+		_, err := run(t, strings.Fields(step.command)...)
+		m := regexp.MustCompile(step.advice).FindStringSubmatch(fmt.Sprint(err))
+		if m == nil {
+			t.Fatalf("%s: %v", step.command, err)
+		}
+		cmd := exec.Command("bash", "-c", `netsyctl() { "$0" "$@"; }; `+m[1], self)
+		cmd.Dir = t.TempDir()
+		cmd.Env = append(os.Environ(), asNetsyctl+"=1", "NETSY_CONTEXT=other", "NETSY_BUCKET="+other.dir, "NETSY_CONFIG="+other.config)
+		if out, err := cmd.CombinedOutput(); err != nil || !strings.HasSuffix(string(out), step.prints+"\n") {
+			t.Errorf("%s: %v\n%s", m[1], err, out)
+		}
+	}
+	if out := mustRun(t, "pin", "list", "--context", "other"); !strings.Contains(out, "kept") {
+		t.Errorf("the other cluster has lost its pin:\n%s", out)
+	}
+}

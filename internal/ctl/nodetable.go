@@ -1,0 +1,84 @@
+package ctl
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/identity"
+)
+
+// nodeTable writes the table of nodes. Each command chooses the columns that it has data for.
+func nodeTable(w io.Writer, nodes []clusterview.Node, columns ...string) {
+	row(w, columns...)
+	for i := range nodes {
+		cells, line := nodeCells(&nodes[i]), make([]string, len(columns))
+		for j, column := range columns {
+			line[j] = orDash(userText(cells[column]))
+		}
+		row(w, line...)
+	}
+}
+
+// nodeCells returns what is known about a node, by the columns' headings.
+func nodeCells(n *clusterview.Node) map[string]string {
+	cells := map[string]string{
+		"NODE": n.NodeID, "INCARNATION": n.Incarnation, "ROLE": roles(n), "VERSION": n.Version,
+		"CLIENT": clientURLs(n), "PEER": strings.Join(n.PeerURLs, ","),
+	}
+	cells["HEALTH"], cells["NOTE"] = nodeHealth(n)
+	if n.MemberID != 0 {
+		cells["MEMBER ID"] = strconv.FormatUint(n.MemberID, 16)
+	}
+	if n.Registered {
+		cells["STARTS"] = fmt.Sprint(n.StartCount)
+	}
+	if s := n.State; s != nil {
+		cells["STATE"], cells["STARTED"] = s.PrimaryState, showTime(s.Started)
+		cells["REVISION"], cells["EPOCH"], cells["LAG"] = fmt.Sprint(s.Revision), fmt.Sprint(s.Epoch), fmt.Sprint(s.Lag)
+	}
+	return cells
+}
+
+// clientURLs returns where etcd's clients reach a node. Client listeners go first, because the client port takes only
+// Netsy's own certificates, and without a CA no client has one.
+func clientURLs(n *clusterview.Node) string {
+	if !n.Registered {
+		return "not registered"
+	}
+	return cmp.Or(strings.Join(n.ListenerURLs, ","), strings.Join(n.ClientURLs, ","))
+}
+
+// nodeHealth returns what a node says about itself, or why it says nothing.
+func nodeHealth(n *clusterview.Node) (health, note string) {
+	switch s := n.State; {
+	case !n.Registered:
+		return "gone", "incarnation " + n.Incarnation + " is not registered any more"
+	case n.Asleep:
+		return "asleep", "the next client starts it"
+	case s != nil && s.Leaving:
+		return s.Condition(), "leaving " + s.Note()
+	case s != nil:
+		return s.Condition(), s.Note()
+	case n.Error == "":
+		return "not asked", ""
+	case identity.SaysExpired(n.Error):
+		return "expired", "a certificate has expired"
+	}
+	return "unreachable", n.Error
+}
+
+// roles returns the roles that cluster.json gives a node.
+func roles(n *clusterview.Node) string {
+	var all []string
+	if n.Primary {
+		all = append(all, "primary")
+	}
+	if n.Voter {
+		all = append(all, "voter")
+	}
+	return orDash(strings.Join(all, ","))
+}

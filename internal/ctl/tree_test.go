@@ -1,0 +1,72 @@
+package ctl
+
+import (
+	"errors"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/ctl/target"
+)
+
+// TestOlderSpellings runs each line as {older|present}, and wants the same output from both.
+func TestOlderSpellings(t *testing.T) {
+	k := keep(t)
+	t.Setenv("NETSY_BUCKET", k.dir)
+	mustRun(t, "pin", "add", "nine", "--at", "9")
+	choice, varying := regexp.MustCompile(`\{(.*?)\|(.*?)\}`), regexp.MustCompile(`(?m)^(snapshot|bytes:) .*$`)
+	for _, line := range []string{
+		"{|cluster} nodes", "{|cluster} members", "{|bucket} verify", "{|bucket} log {|--limit 0}", "{|bucket} snapshot list -o json",
+		"{keys|encryption} list", "pin list {--dir|--bucket} " + k.dir,
+		"{|bucket} datafile cat {--key-prefix|--prefix} d bucket:" + objectlog.SnapshotKey(12),
+		"restore {--to-revision|--at} 9 {--into-bucket|--into} NEW",
+		"restore {--to-pin|--at} nine {--into-dir|--into} NEW",
+		"restore {--to-time|--at} now {--into-file|--out} NEW",
+		"export etcd {--to-revision 9|--at nine} --out NEW",
+		"backup {--to|--into} NEW", "cluster move --prepare {--to|--into} NEW",
+	} {
+		output := func(spelling string) string {
+			place := filepath.Join(t.TempDir(), "new")
+			out, err := split(t, strings.Fields(strings.ReplaceAll(choice.ReplaceAllString(line, spelling), "NEW", place))...)
+			if err != nil || out == "" {
+				t.Errorf("%s: %q, %v", choice.ReplaceAllString(line, spelling), out, err)
+			}
+			return varying.ReplaceAllString(strings.ReplaceAll(out, place, "NEW"), "")
+		}
+		if older, present := output("$1"), output("$2"); older != present {
+			t.Errorf("%s:\n%s\n%s", line, older, present)
+		}
+	}
+	for _, line := range []string{"quota list", "cluster quota list"} { // TestQuota has running nodes
+		if _, err := run(t, strings.Fields(line)...); !errors.Is(err, target.ErrNeedsCertificate) {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+}
+
+func TestExportAtATime(t *testing.T) {
+	t.Setenv("NETSY_BUCKET", keep(t).dir)
+	var nine restoreResult
+	if err := splitJSON(t, &nine, "restore", "--at", "9", "--dry-run", "-o", "json"); err != nil {
+		t.Fatal(err)
+	}
+	var got exportResult
+	err := splitJSON(t, &got, "export", "etcd", "--at", nine.Time.Format(time.RFC3339Nano), "--out", filepath.Join(t.TempDir(), "db"), "-o", "json")
+	if err != nil || got.Revision != 9 {
+		t.Errorf("%+v, %v", got, err)
+	}
+}
+
+func TestTablesShowListeners(t *testing.T) {
+	var b strings.Builder
+	membersTable(&b, []memberRow{
+		{NodeID: "a", Registered: true, ClientURLs: []string{"https://a:2378"}, ListenerURLs: []string{"http://a:2379"}},
+		{NodeID: "b", Registered: true, ClientURLs: []string{"https://b:2378"}},
+	})
+	if !strings.HasSuffix(b.String(), "-\ta\thttp://a:2379\t-\n-\tb\thttps://b:2378\t-\n") {
+		t.Error(b.String())
+	}
+}
