@@ -21,7 +21,7 @@ func TestCodesAreDocumented(t *testing.T) {
 	for _, c := range electorCodes {
 		codes = append(codes, string(c))
 	}
-	for _, c := range append(codes, "pass_failed", "78") {
+	for _, c := range append(codes, "pass_failed", "75", "78") {
 		if !strings.Contains(string(page), "`"+c+"`") && !strings.Contains(string(page), "| "+c+" |") {
 			t.Errorf("docs/health.md doesn't explain %s", c)
 		}

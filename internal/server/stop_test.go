@@ -48,12 +48,16 @@ func TestCompanionsOutliveTheStop(t *testing.T) {
 	}()
 	term, err := b.Node.Active(ctx)
 	must(err)
-	for term.AllLogged() { // until the loss window is in force
+	chunks := func() int {
+		page, err := store.List(ctx, "chunks/", "", 0)
+		must(err)
+		return len(page.Objects)
+	}
+	for before := 0; before != chunks(); time.Sleep(100 * time.Millisecond) { // until a write is only on the disk
+		before = chunks()
 		_, err := term.Put(ctx, &pb.PutRequest{Key: []byte("key")})
 		must(err)
 	}
-	_, err = term.Put(ctx, &pb.PutRequest{Key: []byte("key")})
-	must(err)
 
 	var asked sync.Map
 	store.Inject(func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
