@@ -57,7 +57,7 @@ func (a ailment) ofNetwork() bool { return a != "" && a != frozenDisk && a != sl
 func groupSwarm(seed uint64) swarm {
 	s := newSwarm(seed, 0)
 	return swarm{
-		Seed: seed, Group: true, API: s.API, OneWriteASecond: s.OneWriteASecond, LaxConditions: s.LaxConditions,
+		Seed: seed, Group: true, Encrypted: seed%2 == 0, API: s.API, OneWriteASecond: s.OneWriteASecond, LaxConditions: s.LaxConditions,
 		Clients: 2, Watchers: 1, Keys: s.Keys, Think: 500 * time.Millisecond, Ask: s.Ask,
 		Network: delays{Usual: 2 * time.Millisecond}, Store: delays{Usual: s.Store.Usual},
 	}

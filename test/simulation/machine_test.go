@@ -125,6 +125,7 @@ func (m *machine) crash() {
 	}
 	m.life.stop()
 	m.life = nil
+	m.node.Store(nil)
 }
 
 // terminate sends SIGTERM, and kills a process that takes too long. It returns nil for exit status 0.
@@ -134,6 +135,7 @@ func (m *machine) terminate() error {
 	select {
 	case <-l.done:
 		m.life = nil
+		m.node.Store(nil)
 		return l.exit
 	case <-time.After(stopWithin):
 		m.crash()

@@ -40,14 +40,44 @@ func TestTraps(t *testing.T) {
 			for _, m := range x.w.nodes {
 				x.w.bucket.setOutage(m.name, outChunks)
 			}
+			x.w.bucket.setOutage(x.primary.name, outFail)
 			x.isolate(x.primary, true)
-			x.writeInVain(x.primary, 1)
 			next := x.awaitSuccessor(x.primary)
-			x.wait(5 * time.Second)
+			x.wait(4 * time.Second)
 			x.writeInVain(next, 1)
 			x.wait(time.Second)
-			x.w.bucket.setOutage(x.primary.name, outNone)
+			x.w.bucket.setOutage(x.primary.name, outStale)
+			x.writeInVain(x.primary, 1)
 			x.wait(10 * time.Second)
+		},
+		// The old Primary knows nothing of the next one, and commits a write through the object log.
+		"write-on-a-deposed-primary": func(x *trap) {
+			x.client.writable(x.ctx, x.depose().name)
+			x.writeInVain(x.primary, 1)
+			x.wait(5 * time.Second)
+		},
+		// The old Primary knows nothing of the next one, and is asked to renew a lease that the next one has revoked.
+		"renewal-on-a-deposed-primary": func(x *trap) {
+			held := x.ask(x.primary, check.LeaseOp{Kind: check.Grant, TTL: 20 * time.Second})
+			x.ask(x.depose(), check.LeaseOp{Kind: check.Revoke, ID: held.ID})
+			x.ask(x.primary, check.LeaseOp{Kind: check.Renew, ID: held.ID})
+		},
+		// A Primary that can commit nothing is asked to revoke a lease, and then to renew it. The lease outlives the term.
+		"revocation-not-committed": func(x *trap) {
+			held := x.ask(x.primary, check.LeaseOp{Kind: check.Grant, TTL: 20 * time.Second})
+			x.w.bucket.setOutage(x.primary.name, outChunks)
+			x.a.crash()
+			x.b.crash()
+			revoker, node := x.w.newClient(2), x.primary.name
+			x.background.Go(func() {
+				revoker.ask(x.ctx, check.LeaseOp{Kind: check.Revoke, ID: held.ID}, leaseClient{conn{revoker.party, node}})
+			})
+			x.wait(100 * time.Millisecond)
+			x.ask(x.primary, check.LeaseOp{Kind: check.Renew, ID: held.ID})
+			x.primary.crash()
+			x.a.start()
+			x.b.start()
+			x.ask(x.awaitSuccessor(x.primary), check.LeaseOp{Kind: check.Renew, ID: held.ID})
 		},
 		// The old Primary knows nothing of the next one, and is asked for a key that the next one has written.
 		"read-lease-of-a-deposed-primary": func(x *trap) {
@@ -106,10 +136,13 @@ func TestTraps(t *testing.T) {
 			x.must(x.a.terminate())
 			x.isolate(x.a, false)
 			x.a.start()
-			x.allowElection()
+			x.awaitHealthy(x.a)
+			x.w.bucket.setOutage(x.a.name, outStale)
+			x.wait(5 * time.Second)
 			x.isolate(x.b, true)
 			x.writeInVain(x.primary, 1)
 			x.wait(time.Second)
+			x.w.bucket.mend()
 			x.leaveAlone(x.b)
 		},
 		// Of five voters, only the Primary and one more get a write.
@@ -181,7 +214,7 @@ func TestTraps(t *testing.T) {
 		},
 		// The Primary dies when a lease has lost some of its keys, and the holder renews it at the next Primary.
 		"lease-half-ended": func(x *trap) {
-			held := x.client.ask(x.ctx, check.LeaseOp{Kind: check.Grant, TTL: 10 * time.Second}, leaseClient{conn{x.client.party, x.primary.name}})
+			held := x.ask(x.primary, check.LeaseOp{Kind: check.Grant, TTL: 10 * time.Second})
 			var last check.Op
 			for i := range 100 {
 				key := fmt.Sprint(keyPrefix, i)
@@ -190,7 +223,7 @@ func TestTraps(t *testing.T) {
 			x.must(await(x.ctx, "the lease begins to end", func() bool { return x.a.state().GetCommittedRevision() > last.Rev }))
 			x.primary.crash()
 			next := x.awaitSuccessor(x.primary)
-			x.client.ask(x.ctx, check.LeaseOp{Kind: check.Renew, ID: held.ID}, leaseClient{conn{x.client.party, next.name}})
+			x.ask(next, check.LeaseOp{Kind: check.Renew, ID: held.ID})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -266,6 +299,18 @@ func (x *trap) wait(d time.Duration) { sleep(x.ctx, d) }
 // allowElection waits for longer than an election takes, if one is possible.
 func (x *trap) allowElection() { x.wait(20 * time.Second) }
 
+// depose has another Primary elected, and returns it. The first one can't find that out, but can write the object log.
+func (x *trap) depose() *machine {
+	x.w.bucket.setOutage(x.primary.name, outStale)
+	x.isolate(x.primary, true)
+	return x.awaitSuccessor(x.primary)
+}
+
+func (x *trap) ask(m *machine, o check.LeaseOp) check.LeaseOp {
+	o.Client, o.Node = x.client.name, m.name
+	return x.client.ask(x.ctx, o, leaseClient{conn{x.client.party, m.name}})
+}
+
 // leaveAlone crashes all other nodes, and gives the elector the chance to choose m.
 func (x *trap) leaveAlone(m *machine) {
 	for _, other := range x.w.nodes {
@@ -279,6 +324,9 @@ func (x *trap) leaveAlone(m *machine) {
 
 // isolate cuts m off from all other machines, or connects it again. Clients and the bucket still reach it.
 func (x *trap) isolate(m *machine, cut bool) {
+	if !cut { // or the records that were held up would still arrive
+		x.w.net.breakSome(1, func(from, to string) bool { return from == m.name || to == m.name })
+	}
 	for _, other := range x.w.machines() {
 		if other != m {
 			x.w.net.sever(m.name, other.name, cut)
