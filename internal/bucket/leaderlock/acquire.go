@@ -58,6 +58,9 @@ func (l *Lock) await(ctx context.Context, w *watch) error {
 		w.silent = 0
 		return sleep.For(ctx, l.pollAfter(w))
 	}
+	if h != w.asked { // the last holder's silence says nothing of this one
+		w.asked, w.silent = h, 0
+	}
 	if w.silent > 0 {
 		soon := askEvery / 8 << min(w.silent, 8)
 		if err := sleep.For(ctx, min(soon, l.pollAfter(w))); err != nil {
@@ -240,6 +243,7 @@ type watch struct {
 	shown    string    // the id of the last answer got under that name; "": none
 	answered time.Time // when that was
 
+	asked  Holder
 	silent int // looks since the holder, asked, stopped saying that it leads
 }
 

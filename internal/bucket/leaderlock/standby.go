@@ -32,6 +32,7 @@ type waiter struct {
 	given  time.Time // when that was
 	shown  time.Time // when the newest answer was given that it has shown; zero: none
 	steady time.Time // since when it has been in touch without a break
+	lapsed bool      // it has been out of touch since its first contact
 }
 
 // inTouch is the rule by which a standby counts as heard: it has shown an answer given less than touch ago, at shown.
@@ -69,7 +70,7 @@ func (s *standbys) ask(q Probe, now time.Time) string {
 	}
 	if q.Shown != "" && q.Shown == w.id {
 		if inTouch(now, w.shown) == 0 {
-			w.steady = now
+			w.steady, w.lapsed = now, !w.shown.IsZero()
 		}
 		w.shown = w.given
 	}
@@ -91,11 +92,16 @@ func (s *standbys) sureFor(now time.Time, most time.Duration) time.Duration {
 
 // name picks the standby for the next version of the lock, "" if there is none, and counts it as named from now on:
 // the version may be there as soon as it is sent. It is the one that has been in touch for longest, and for at
-// least so long: one that comes and goes would cost a renewal each time.
+// least so long: one that comes and goes would cost a renewal each time. A waiter that has never lapsed needs
+// only a fifth of that time, so that a new holder has a standby from its first renewal on.
 func (s *standbys) name(now time.Time, atLeast time.Duration) string {
 	best := ""
 	for name, w := range s.waiters {
-		if inTouch(now, w.shown) > 0 && elapsed(w.steady, now) >= atLeast && (best == "" || w.steady.Before(s.waiters[best].steady)) {
+		trial := atLeast
+		if !w.lapsed {
+			trial /= 5
+		}
+		if inTouch(now, w.shown) > 0 && elapsed(w.steady, now) >= trial && (best == "" || w.steady.Before(s.waiters[best].steady)) {
 			best = name
 		}
 	}
