@@ -117,7 +117,11 @@ func (s *Server) PrepareEpoch(ctx context.Context, req *pb.PrepareEpochRequest) 
 
 var errReplaced = errors.New("peerapi: a newer heartbeat stream took over")
 
-// Heartbeats serves one elector's stream until it ends or a newer one begins.
+// unansweredLimit is how much longer than one interval a node waits for an answer to its heartbeats. Then it ends the
+// stream: an elector whose messages don't arrive must not count this node among those that it reaches.
+const unansweredLimit = 2 * time.Second
+
+// Heartbeats serves one elector's stream until it ends, the elector falls silent, or a newer stream begins.
 func (s *Server) Heartbeats(stream grpc.BidiStreamingServer[pb.HeartbeatReply, pb.Heartbeat]) error {
 	ctx, cancel := context.WithCancelCause(stream.Context())
 	defer cancel(nil)
@@ -129,6 +133,8 @@ func (s *Server) Heartbeats(stream grpc.BidiStreamingServer[pb.HeartbeatReply, p
 	s.mu.Unlock()
 
 	h := &heartbeats{node: s.node, sent: map[uint64]sentBeat{}}
+	silence := time.AfterFunc(s.interval+unansweredLimit, func() { cancel(nil) })
+	defer silence.Stop()
 	go func() { // ends with the stream: Recv fails once the handler has returned
 		for {
 			reply, err := stream.Recv()
@@ -136,6 +142,7 @@ func (s *Server) Heartbeats(stream grpc.BidiStreamingServer[pb.HeartbeatReply, p
 				cancel(err)
 				return
 			}
+			silence.Reset(s.interval + unansweredLimit)
 			h.answered(reply)
 		}
 	}()
