@@ -28,6 +28,7 @@ func play(t *testing.T, name string, size int, story func(*group)) {
 			g.settle()
 			g.launch(size - 1)
 			if g.settle(); !g.failed() {
+				g.wait(apart)
 				story(g)
 			}
 		}))
@@ -105,6 +106,14 @@ func TestMachinesStop(t *testing.T) {
 			})
 		})
 	}
+	play(t, "between-two-failures", 3, func(g *group) {
+		others := g.replicas()
+		g.unplug(g.primary())
+		g.wait(1900 * time.Millisecond) // just before the election
+		g.terminate(others[0])
+		g.wait(apart - 1900*time.Millisecond)
+		g.kill(others[1])
+	})
 	play(t, "the-outage-outlasts-the-stop", 3, func(g *group) {
 		g.excuse(stopWithin + startStall)
 		g.outage(outFail, stopWithin, func() {

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
@@ -26,11 +27,13 @@ const (
 // back. There is no operator. A probe writes through each machine, and reports a stall that no promise allows.
 type group struct {
 	*world
-	ctx    context.Context
-	rng    *rand.Rand
-	client *client
-	tasks  sync.WaitGroup // probes
-	stops  sync.WaitGroup // machines that have got SIGTERM
+	ctx     context.Context
+	rng     *rand.Rand
+	client  *client
+	tasks   sync.WaitGroup // probes
+	stops   sync.WaitGroup // machines that have got SIGTERM
+	removed time.Time      // when the last machine left the group
+	stalled atomic.Int64   // when a probe last waited for longer than maxStall, by the world's clock
 
 	mu      sync.Mutex
 	ailing  map[*machine]ailment
@@ -133,7 +136,7 @@ func (g *group) launchWith(a ailment) *machine {
 // kill is kill -9, and deletes the disk. The machine's connections are reset.
 func (g *group) kill(m *machine) {
 	g.note("%s is killed", m.name)
-	m.member.Store(false)
+	g.remove(m)
 	m.crash()
 	g.discard(m)
 }
@@ -149,7 +152,7 @@ func (g *group) unplug(m *machine) {
 func (g *group) terminate(machines ...*machine) {
 	for _, m := range machines {
 		g.note("%s gets SIGTERM", m.name)
-		m.member.Store(false)
+		g.remove(m)
 		g.stops.Go(func() {
 			if err := m.terminate(); err != nil {
 				_ = g.fail("%s did not end with status 0: %v", m.name, err)
@@ -158,6 +161,15 @@ func (g *group) terminate(machines ...*machine) {
 			g.discard(m)
 		})
 	}
+}
+
+// remove takes m out of the group. The shortest stall is promised only if the cluster has got over the last event.
+func (g *group) remove(m *machine) {
+	if time.Since(g.removed) < apart || g.tick()-time.Duration(g.stalled.Load()) < maxStall {
+		g.excuse(greyStall)
+	}
+	g.removed = time.Now()
+	m.member.Store(false)
 }
 
 func (g *group) discard(m *machine) {
@@ -237,6 +249,9 @@ func (g *group) probe(c *client, m *machine) {
 			_ = g.fail("%s has taken no write for %v: %s", m.name, time.Since(since), m.readiness())
 			return
 		}
+		if time.Since(since) > maxStall {
+			g.stalled.Store(int64(g.tick()))
+		}
 		o := c.write(keyPrefix + m.name)
 		o.Client, o.Node = c.name, m.name
 		ctx, cancel := context.WithTimeout(g.ctx, attempt)
@@ -245,7 +260,7 @@ func (g *group) probe(c *client, m *machine) {
 		switch {
 		case o.Outcome == check.Done:
 			g.wait(time.Second)
-			since, due = time.Now(), time.Time{}
+			since = time.Now()
 		case o.Err != nil:
 			g.wait(200 * time.Millisecond)
 		}
