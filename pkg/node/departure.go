@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,7 @@ const (
 	// longer than a Primary takes to drop a voter that it can't hear, because leaving without the Primary ends its term.
 	primaryPatience = 5 * time.Second
 	// releaseTimeout bounds one request to the Primary, and releaseRetry is the pause between attempts.
-	releaseTimeout = 2 * time.Second
+	releaseTimeout = time.Second
 	releaseRetry   = 200 * time.Millisecond
 	// releaseReports is the time between two log lines about a stop that is waiting.
 	releaseReports = 5 * time.Second
@@ -42,6 +43,12 @@ type departure struct {
 	flushed record.Epoch
 	// patientUntil is when the node stops waiting for a Primary. It is zero while the bucket doesn't answer.
 	patientUntil time.Time
+}
+
+// begin starts the wait for a Primary. The time that the node has already been without a Primary counts, because no
+// election may be possible until this voter has left, and the next machine may fail ten seconds after the Primary.
+func (d *departure) begin() {
+	d.patientUntil = cmp.Or(d.n.state.leaderlessSince(), time.Now()).Add(primaryPatience)
 }
 
 // limit returns when a stop that begins now has run out of time, or is over.

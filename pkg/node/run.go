@@ -150,6 +150,7 @@ func (n *Node) shutdown(letClientsGo func(), peer *grpc.Server, endRoles func())
 	n.api.EndContenders()
 	n.state.stop()
 	n.awaitNoTerm()
+	n.departure.begin()
 	if n.alone() {
 		n.state.orphan()
 	}

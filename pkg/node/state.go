@@ -246,6 +246,13 @@ func (s *state) leader() (etcdapi.Primary, <-chan struct{}) {
 	return nil, s.changed
 }
 
+// leaderlessSince returns since when the node has had no Primary, or zero if it has one.
+func (s *state) leaderlessSince() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.leaderless
+}
+
 // withMembers returns the cluster's state if it lists any member, or nil and a channel that is closed at the next change.
 func (s *state) withMembers() (*pb.ClusterState, <-chan struct{}) {
 	s.mu.Lock()
