@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 
@@ -24,7 +25,8 @@ import (
 )
 
 // HealthHandler answers /healthz (the process works), /readyz (it can serve reads
-// and writes; codes named by ?exclude= count as ready) and /metrics. elector, if not nil, says how the elector in the same process is.
+// and writes; codes named by ?exclude= count as ready), /keepz (the machine should not be replaced) and /metrics.
+// elector, if not nil, says how the elector in the same process is.
 func (n *Node) HealthHandler(elector func() any) http.Handler {
 	mux := http.NewServeMux()
 	answer := func(w http.ResponseWriter, ok bool) {
@@ -32,19 +34,28 @@ func (n *Node) HealthHandler(elector func() any) http.Handler {
 		if elector != nil {
 			p.Elector = elector()
 		}
-		w.Header().Set("Content-Type", "application/json")
-		w.Header().Set("Cache-Control", "no-store")
-		if !ok {
-			w.WriteHeader(http.StatusServiceUnavailable)
-		}
-		_ = json.NewEncoder(w).Encode(p) // the reader may have gone; there is nobody to tell
+		writeProbe(w, ok, p)
 	}
+	mux.HandleFunc("GET /keepz", func(w http.ResponseWriter, _ *http.Request) {
+		why := cmp.Or(n.keeper.replace.Load(), &Readied{Code: CodeOK})
+		keep := why.Code == CodeOK
+		writeProbe(w, keep, map[string]any{"ok": keep, "code": why.Code, "reason": why.Reason, "node_id": n.o.NodeID})
+	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, n.fatal() == nil) })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
 		answer(w, n.Readiness().Except(r.URL.Query()["exclude"]...))
 	})
 	mux.Handle("GET /metrics", promhttp.HandlerFor(n.o.Metrics, promhttp.HandlerOpts{}))
 	return mux
+}
+
+func writeProbe(w http.ResponseWriter, ok bool, body any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Cache-Control", "no-store")
+	if !ok {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}
+	_ = json.NewEncoder(w).Encode(body) // the reader may have gone; there is nobody to tell
 }
 
 // page is what /healthz and /readyz say; docs/health.md describes it.

@@ -44,6 +44,7 @@ type Node struct {
 	applier     *replication.Applier
 	state       *state
 	history     history
+	keeper      keeper
 	disk        diskWatch
 	departure   departure
 	witnessed   *registry.Registry // for the Primary: it refuses a cluster.json that contradicts the history

@@ -57,6 +57,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.watchStorage(stop) })
 	g.Go(func() error { return n.tellHealth(stop, clientHealth) })
 	g.Go(func() error { return n.stayRegistered(stop) })
+	g.Go(func() error { n.keeper.run(stop, &n.o, n.witnessed, n.standing); return nil })
 	g.Go(func() error { return n.missElectors(stop) })
 	g.Go(func() error { return n.history.watch(stop) })
 	g.Go(func() error { return n.history.keepSaved(late) })
