@@ -61,6 +61,13 @@ groups:
           summary: The bucket of Netsy was emptied, rolled back or replaced
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the bucket contradicts the history of {{ $value }} of the nodes, which have stopped serving. Their disks hold the data: wipe none. netsyctl status names the cause; netsyctl cluster recover rebuilds the bucket from the nodes.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketlosthistory
+      - alert: NetsyLossAccepted
+        expr: time() - max by (cluster, namespace, job) (netsy_elector_loss_accepted_timestamp_seconds > 0) < 3600
+        labels: {severity: warning}
+        annotations:
+          summary: Netsy may have lost acknowledged writes
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the cluster went on without lost disks within the last hour. Acknowledged writes that only those disks had are gone. netsyctl status names the revisions.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylossaccepted
       - alert: NetsyClusterCannotBegin
         expr: max by (cluster, namespace, job) (netsy_office_origin_refused) == 1
         for: 1m

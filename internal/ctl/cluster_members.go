@@ -18,7 +18,7 @@ func membersCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "members",
 		Usage: "list the members as etcdctl does, and former ones",
-		Description: `A node keeps its member id forever.
+		Description: `A node that returns keeps its member id, unless many others have left too.
 
   netsyctl cluster members --config cluster.jsonc`,
 		Flags: []cli.Flag{clusterFileFlag(), outputFlag()},

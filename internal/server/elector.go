@@ -67,6 +67,7 @@ func (d *process) newElector(leaderID string, sole bool) (*elector.Elector, erro
 		HeartbeatInterval: c.HeartbeatInterval, DegradationCount: c.Elector.DegradationCount,
 		PrimaryPriorTimeout: c.Elector.PrimaryPriorTimeout, LeaseDuration: c.LeaseDuration(),
 		DeregistrationTimeout: c.Elector.DeregistrationTimeout,
+		AcceptQuorumLossAfter: c.Durability.AcceptQuorumLossAfter,
 		Dialer:                d.network(),
 		Logger:                d.log.Named("elector"), Metrics: elector.NewMetrics(d.metrics),
 	}

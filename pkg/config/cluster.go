@@ -70,11 +70,13 @@ type ChunkBuffer struct {
 	ThresholdAgeMinutes int // 0: five seconds
 }
 
-// Durability says how often writes are committed, and what a node that is alone may lose.
+// Durability says how often writes are committed, and which losses are accepted.
 type Durability struct {
 	Window          time.Duration // 0: nothing
 	AcceptLossAfter time.Duration // 0: an operator accepts the loss
 	CommitInterval  time.Duration // 0: as soon as they come
+
+	AcceptQuorumLossAfter time.Duration // like AcceptLossAfter, for the disks of most voters
 }
 
 // Snapshot says when the compactor writes one, and what it keeps. A threshold of 0 is off.

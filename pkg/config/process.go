@@ -25,6 +25,7 @@ type Process struct {
 	Bucket                      string // a URL, see ParseBucket; empty: ConfigFile names the bucket
 	BackupBucket                string // a URL; it replaces Cluster.Backup.Bucket
 	EncryptionKey               string // it replaces Cluster.Encryption.Key
+	AcceptQuorumLossAfter       string // it replaces Cluster.Durability.AcceptQuorumLossAfter
 	ConfigFile, NodeID, DataDir string
 	ValueCacheMB                string // see ValueCache
 	AnswerBudgetMB              string // see AnswerBudget
@@ -103,6 +104,7 @@ func resolve(program Program, get func(flag string) string, environ []string) (*
 	r.checkIdentity()
 	r.checkEndpoint()
 	r.checkBackup()
+	r.checkLoss()
 	r.checkEncryption()
 	r.checkVariables(environ)
 	r.process.Warnings = r.process.Warnings.redacted()

@@ -72,7 +72,7 @@ func (s *setting) label() string { return s.env + " (--" + s.flag + ")" }
 const DefaultValueCacheMB = memory.MinValueCache >> 20
 
 // settings lists them all, in the order of the reference.
-var settings = slices.Concat(processSettings, backupSettings, encryptionSettings, listenerSettings)
+var settings = slices.Concat(processSettings, backupSettings, lossSettings, encryptionSettings, listenerSettings)
 
 var processSettings = []setting{
 	{flag: "bucket", env: "NETSY_BUCKET", programs: allPrograms, at: func(p *Process) *string { return &p.Bucket },

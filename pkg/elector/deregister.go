@@ -18,7 +18,8 @@ type NodeStatus struct {
 	Node registry.Node
 
 	// LastContact is when the last heartbeat came in this elector's term, or when this registration
-	// was first seen in it, whichever is later, by the elector's monotonic clock.
+	// was first seen in it, whichever is later, by the elector's monotonic clock. It is earlier if an earlier
+	// elector has recorded the node as silent.
 	LastContact time.Time
 	Answers     registry.NodeRef // who sends heartbeats from its address now; zero: nobody
 	Leaving     bool             // its last heartbeat under this registration said that it stops on purpose
@@ -34,7 +35,8 @@ func (s *NodeStatus) gone(now time.Time, timeout time.Duration) bool {
 // it is to be asked to remove, over the bridge: of nodes that are gone, and those that are no
 // registered node in that incarnation (a disk was lost) and aren't heard either: a second process
 // under a node's id takes its registration, not its vote. nodes are to be deregistered: those that
-// are gone and, in no incarnation, voters any more, the one gone longest first.
+// are gone and, in no incarnation, voters any more, the one gone longest first. Of the silent nodes that
+// don't vote, only the last mostSilent are given the whole timeout.
 //
 // before is cluster.json as it was read before the registrations were, c as it was
 // read after them. A voter without registration must be in both, for one that
@@ -44,12 +46,20 @@ func Deregistration(before, c *registry.Cluster, nodeStatuses []NodeStatus, now 
 	if c.Primary.IsZero() {
 		return nil, nil
 	}
-	there, gone := map[registry.NodeRef]bool{}, map[string]NodeStatus{}
+	there, gone, silent := map[registry.NodeRef]bool{}, map[string]NodeStatus{}, map[string]NodeStatus{}
 	for _, s := range nodeStatuses {
 		there[s.Node.Ref()], there[s.Answers] = true, true
-		if s.Node.NodeID != c.Primary.NodeID && s.gone(now, timeout) {
-			gone[s.Node.NodeID] = s
+		switch id := s.Node.NodeID; {
+		case id == c.Primary.NodeID:
+		case s.gone(now, timeout):
+			gone[id] = s
+		case s.gone(now, silentAfter):
+			silent[id] = s
 		}
+	}
+	spare := withoutVoters(silent, c.Durability.Voters)
+	for _, n := range spare[:max(len(spare)-mostSilent, 0)] {
+		gone[n.NodeID] = silent[n.NodeID]
 	}
 	for _, v := range c.Durability.Voters {
 		_, left := gone[v.NodeID]
@@ -85,9 +95,9 @@ func withoutVoters(gone map[string]NodeStatus, voters []registry.NodeRef) []regi
 // what start they were at. now is by the wall clock: one that is wrong makes a node that comes back
 // load its copy of the history as a new incarnation, no more.
 func Forgettable(gone []registry.Node, c *registry.Cluster, now time.Time) (out []registry.Node) {
-	for _, n := range gone {
-		voter := slices.ContainsFunc(c.Durability.Voters, func(v registry.NodeRef) bool { return v.NodeID == n.NodeID })
-		if !voter && n.NodeID != c.Primary.NodeID && now.Sub(n.Modified) >= registry.RememberGone {
+	newestFirst := slices.SortedStableFunc(slices.Values(gone), func(a, b registry.Node) int { return b.Modified.Compare(a.Modified) })
+	for i, n := range newestFirst {
+		if age := now.Sub(n.Modified); !named(c, n.NodeID) && (age >= registry.RememberGone || i >= mostGone && age >= leastGone) {
 			out = append(out, n)
 		}
 	}
@@ -137,7 +147,7 @@ func activePrimary(s *peerpb.NodeState, c *registry.Cluster) bool {
 func (l *leader) nodeStatuses() []NodeStatus {
 	var out []NodeStatus
 	for _, n := range l.nodes {
-		s := NodeStatus{Node: n.reg, LastContact: n.lastContact, Leaving: n.leaves}
+		s := NodeStatus{Node: n.reg, LastContact: n.silentSince(), Leaving: n.leaves}
 		if n.state != nil {
 			s.Answers = refOf(n.state)
 		}

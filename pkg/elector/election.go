@@ -253,10 +253,12 @@ func notEnough(what string, d registry.Durability, answers []*peerpb.NodeState, 
 	if ids := awaited(answers); len(ids) > 0 {
 		return transientError{lineage.Errorf(lineage.Short, "the object log has lost its end, which may be on %s", strings.Join(ids, ", "))}
 	}
-	err := fmt.Errorf("elector: not enough nodes %s: %d answer and are healthy, %d needed", what, len(answers), quorum.NeededPromises(d))
-	if d.Mode == registry.ModeQuorum {
-		err = fmt.Errorf("%w of the %d voters (missing: %v)", err, len(d.Voters), quorum.Missing(d, refsOf(answers)))
+	count, voters := len(answers), ""
+	if d.Mode == registry.ModeQuorum { // other nodes don't count
+		missing := quorum.Missing(d, refsOf(answers))
+		count, voters = len(d.Voters)-len(missing), fmt.Sprintf(" of the %d voters (missing: %v)", len(d.Voters), missing)
 	}
+	err := fmt.Errorf("elector: not enough nodes %s: %d answer and are healthy, %d needed%s", what, count, quorum.NeededPromises(d), voters)
 	return transientError{errors.Join(append([]error{err}, silent...)...)}
 }
 
@@ -278,7 +280,7 @@ func (l *leader) collect(ctx context.Context, willing []*conn, w TransferHint) (
 	for i, a := range answers {
 		cs[i] = Candidate{
 			Node:      refOf(a),
-			Tail:      record.Pos{Epoch: record.Epoch(a.GetTail().GetEpoch()), Revision: record.Revision(a.GetTail().GetRevision())},
+			Tail:      tailOf(a),
 			StartTime: a.StartTimeUnixNano,
 		}
 	}
@@ -416,4 +418,8 @@ func refsOf(states []*peerpb.NodeState) []registry.NodeRef {
 		refs[i] = refOf(s)
 	}
 	return refs
+}
+
+func tailOf(s *peerpb.NodeState) record.Pos {
+	return record.Pos{Epoch: record.Epoch(s.GetTail().GetEpoch()), Revision: record.Revision(s.GetTail().GetRevision())}
 }

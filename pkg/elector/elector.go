@@ -178,7 +178,7 @@ func (e *Elector) lead(ctx context.Context) error {
 	l := newLeader(e, c, e.lock.Vacant())
 	e.served.Store(true)
 	e.leader.Store(l)
-	e.opt.Metrics.enter(c.Epoch)
+	e.opt.Metrics.enter(&c)
 	e.opt.Logger.Info("became leader", "event", logevent.ElectorTookOffice, "office", c.ElectorTerm, "epoch", c.Epoch, "primary", c.Primary)
 	defer func() {
 		e.leader.Store(nil)

@@ -215,10 +215,10 @@ func (l *leader) skipTo(ctx context.Context, epoch record.Epoch) error {
 }
 
 // object publishes why the nodes' histories hold up elections, at /readyz and to all nodes: those that lag, or have an
-// empty disk, can't find it out themselves. Any other err clears it.
+// empty disk, can't find it out themselves. It tells the nodes of missing voters too. Any other err clears both.
 func (l *leader) object(err error) {
 	var objection *lineage.Error
-	text := ""
+	text, advice := "", adviceOf(err)
 	if errors.As(err, &objection) {
 		text = objection.Error()
 	} else {
@@ -226,6 +226,10 @@ func (l *leader) object(err error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if advice != l.shortage {
+		l.shortage = advice
+		l.rebuild()
+	}
 	if text != l.objection {
 		l.e.hold(err)
 		l.objection = text

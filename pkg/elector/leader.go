@@ -47,6 +47,7 @@ type leader struct {
 	state     *peerpb.ClusterState // what every node should know; replaced, never changed
 	leases    leaseBook
 	objection string    // see object
+	shortage  string    // see object
 	pollNow   bool      // something asks for a look that needn't wait
 	lookedFor time.Time // see lookFor
 	asking    bool      // a Primary is being asked to remove a voter
@@ -120,6 +121,7 @@ func (l *leader) tick(ctx context.Context) error {
 		}
 	}
 	if l.hasPrimary() && !l.unsettled {
+		l.absent = absence{}
 		return nil
 	}
 	return l.elect(ctx)
@@ -148,10 +150,20 @@ func (l *leader) poll(ctx context.Context, hasPrimary bool) error {
 	if l.pollInterval = min(2*l.pollInterval, l.e.opt.DiscoverEvery); found.changed || !hasPrimary {
 		l.pollInterval = l.e.opt.RetryEvery
 	}
-	if quiet || found.damaged || l.unsettled {
+	if found.damaged || l.unsettled {
 		return nil
 	}
-	return l.deregister(ctx, &before)
+	if !quiet {
+		if err := l.deregister(ctx, &before); err != nil {
+			return err
+		}
+	}
+	if l.hasPrimary() { // an election must not wait for this, nor fail with it
+		if err := l.tidyMembers(ctx); err != nil {
+			l.e.opt.Logger.Debug("members.json not tidied, trying again at the next look", "error", err)
+		}
+	}
+	return nil
 }
 
 // clusterEvery is between two reads of cluster.json under a Primary that doesn't say when it has changed the document.
@@ -221,7 +233,7 @@ type discovery struct {
 
 // ensureMembers assigns member ids at first sight. Only members.json names them, so
 // an elector that has lost the lock and doesn't know it yet does no harm here: ids
-// once given stay.
+// of registered nodes stay.
 // With reread it reads members.json even if every node has an id.
 func (l *leader) ensureMembers(ctx context.Context, ids []string, reread bool) (registry.Members, error) {
 	l.mu.Lock()
@@ -378,7 +390,7 @@ func (l *leader) setCluster(c registry.Cluster) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.cluster = c
-	l.e.opt.Metrics.epoch.Set(float64(c.Epoch))
+	l.e.opt.Metrics.show(&c)
 	l.rebuild()
 }
 
@@ -436,7 +448,7 @@ func condition(s *peerpb.NodeState) string {
 // from the last. mu is held, or o not shared yet.
 func (l *leader) rebuild() {
 	s := clusterState(l.e.opt.ClusterID, &l.cluster, &l.members, l.nodes)
-	s.Objection = l.objection
+	s.Objection, s.Shortage = l.objection, l.shortage
 	if l.state != nil && proto.Equal(l.state, s) {
 		return
 	}

@@ -2,82 +2,162 @@ package elector
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/quorum"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// absence is a lone node that elections wait for, as its disk alone may hold acknowledged writes.
+// absence is a time in which elections wait for missing voters, and the bucket shows no sign of their work.
 type absence struct {
-	node  registry.NodeRef // zero: none
-	since time.Time        // since when it isn't heard, and the object log doesn't grow
-	end   record.Pos       // of the object log by then
+	since time.Time  // zero: there is none
+	seq   int64      // of cluster.json
+	end   record.Pos // of the object log
 }
 
-// mayAcceptLoss is the rule by which an elector gives up a lone node's disk: the operator allowed it, and the node has
-// not been heard for that long.
-func mayAcceptLoss(alone *registry.Local, a absence, now time.Time) bool {
-	return alone != nil && alone.AcceptLossAfter > 0 && a.node == alone.Node && now.Sub(a.since) >= alone.AcceptLossAfter
+// awaitedDisks returns the voters that an election can't do without, and that don't answer with their disks. A voter that
+// answers counts even if it is unhealthy, because its records are not lost.
+func awaitedDisks(d registry.Durability, heard []*peerpb.NodeState) []registry.NodeRef {
+	if d.Mode != registry.ModeQuorum || quorum.EnoughPromises(d, refsOf(heard)) {
+		return nil
+	}
+	return quorum.Missing(d, refsOf(heard))
 }
 
-// acceptLoss is called in an election for which too few nodes answer, because of cause: all read leases are over, and none is
-// granted. If the one that is missing acknowledged from its own disk, and was waited for as long as the
-// operator wants, the next epoch begins without a Primary and without that disk. It returns what holds the
-// election up, nil if nothing does any more.
+// patience returns how long the awaited disks must stay away until they are given up; 0 means for ever. ofQuorum is the
+// operator's setting for a cluster of several voters.
+func patience(d registry.Durability, heard []*peerpb.NodeState, ofQuorum time.Duration) time.Duration {
+	inTerm := func(s *peerpb.NodeState) bool { return s.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_REPLICA }
+	switch {
+	case d.Alone() != nil:
+		return d.Local.AcceptLossAfter
+	case slices.ContainsFunc(heard, inTerm): // a Primary may still upload what it has
+		return 0
+	case len(electable(heard)) == 0: // else the first voter to return after a power cut would find the time used up
+		return 0
+	}
+	return ofQuorum
+}
+
+// survivors returns the nodes that the election after an accepted loss must all ask, so that it keeps what they hold:
+// the healthy voters, and other healthy nodes with records beyond the log's end. held is the last revision that is left.
+func survivors(d registry.Durability, heard []*peerpb.NodeState, end record.Pos) (nodes []registry.NodeRef, held record.Revision) {
+	best := end
+	for _, s := range electable(heard) {
+		tail := tailOf(s)
+		if slices.Contains(d.Voters, refOf(s)) || end.Less(tail) {
+			nodes = append(nodes, refOf(s))
+		}
+		if best.Less(tail) {
+			best = tail
+		}
+	}
+	return nodes, max(best.Revision, end.Revision)
+}
+
+// shortage is the error of an election that waits for disks. The nodes repeat its advice at /readyz.
+type shortage struct {
+	cause  error
+	advice string
+}
+
+func (s *shortage) Error() string { return s.cause.Error() + "; " + s.advice }
+func (s *shortage) Unwrap() error { return s.cause }
+
+// adviceOf returns the advice of the shortage in err, or "".
+func adviceOf(err error) string {
+	if s, ok := errors.AsType[*shortage](err); ok {
+		return s.advice
+	}
+	return ""
+}
+
+func advise(d registry.Durability, missing []registry.NodeRef, wait time.Duration) string {
+	text := fmt.Sprintf("an election needs %d of the %d voters, and these don't answer: %v; bring them back with their disks, "+
+		"or give up what only those have: netsyctl cluster recover", quorum.NeededPromises(d), len(d.Voters), missing)
+	if d.Alone() != nil {
+		text = fmt.Sprintf("%s acknowledged writes from its own disk: bring it back with that disk, "+
+			"or give up what only that has: netsyctl cluster recover", d.Local.Node)
+	}
+	if wait > 0 {
+		text += fmt.Sprintf(" (the elector does so by itself after %v)", wait)
+	}
+	return text
+}
+
+// acceptLoss is called in an election for which too few nodes answer, because of cause: all read leases are over, and
+// none is granted. If the missing disks were awaited for as long as the operator wants, it gives them up. It returns
+// what holds the election up, or nil if nothing does any more.
 func (l *leader) acceptLoss(ctx context.Context, cause error) error {
-	c := l.clusterNow()
-	alone := c.Durability.Alone()
-	if alone == nil || l.hears(alone.Node) {
-		l.absent = absence{}
+	l.mu.Lock()
+	c, heard := l.cluster, l.heard()
+	l.mu.Unlock()
+	was := l.absent
+	l.absent = absence{}
+	missing := awaitedDisks(c.Durability, heard)
+	if len(missing) == 0 {
 		return cause
 	}
-	if l.certificateExpired(alone.Node.NodeID) { // the node runs, so its disk is not to be given up
-		l.absent = absence{}
-		return transientError{fmt.Errorf("%w; %s can't be reached because a certificate has expired: renew it (docs/guides/tls.md#an-expired-certificate)", cause, alone.Node)}
+	if i := slices.IndexFunc(missing, l.certificateExpired); i >= 0 { // the node runs, so its disk is not to be given up
+		return fmt.Errorf("%w; %s can't be reached because a certificate has expired: renew it (docs/guides/tls.md#an-expired-certificate)", cause, missing[i])
 	}
-	cause = transientError{fmt.Errorf("%w; %s acknowledged writes from its own disk: bring it back with that disk, or give up what only that has: netsyctl cluster recover", cause, alone.Node)}
-	if l.absent.node == alone.Node && !mayAcceptLoss(alone, l.absent, time.Now()) {
+	if contradicted(cause) { // the bucket has lost writes too, which is more than the operator has accepted
+		return cause
+	}
+	wait := patience(c.Durability, heard, l.e.opt.AcceptQuorumLossAfter)
+	cause = &shortage{cause, advise(c.Durability, missing, wait)}
+	if wait == 0 {
+		return cause
+	}
+	if l.absent = was; was.seq == c.Seq && time.Since(was.since) < wait {
 		return cause
 	}
 	end, err := bucket.FindEnd(ctx, l.e.opt.Store)
 	if err != nil {
-		return transientError{fmt.Errorf("elector: looking whether %s still writes: %w", alone.Node, err)}
+		return transientError{fmt.Errorf("elector: looking whether %v still write: %w", missing, err)}
 	}
-	if l.absent.node != alone.Node || l.absent.end != end.Last { // it is somewhere, and works
-		l.absent = absence{node: alone.Node, since: time.Now(), end: end.Last}
+	if was.seq != c.Seq || was.end != end.Last { // the absence begins, or the voters are at work somewhere
+		l.absent = absence{since: time.Now(), seq: c.Seq, end: end.Last}
 		return cause
 	}
-	next, err := l.swap(ctx, func(c *registry.Cluster) {
-		c.Epoch++
-		c.Primary = registry.NodeRef{}
-		c.Durability = c.Durability.WithoutDisk(nil)
-	})
+	return l.giveUp(ctx, heard, missing, end.Last)
+}
+
+// giveUp begins the next epoch without a Primary and without the missing disks, as netsyctl cluster recover does.
+func (l *leader) giveUp(ctx context.Context, heard []*peerpb.NodeState, missing []registry.NodeRef, end record.Pos) error {
+	c := l.clusterNow()
+	lost := missing[0]
+	if slices.Contains(missing, c.Primary) {
+		lost = c.Primary
+	}
+	left, held := survivors(c.Durability, heard, end)
+	setting, more := "durability.accept_quorum_loss_after", []any{"missing", fmt.Sprint(missing)}
+	if lone := c.Durability.Alone(); lone != nil {
+		// No survivor becomes a voter, because accept_loss_after would not limit the wait for it.
+		left, held = nil, end.Revision
+		setting, more = "durability.accept_loss_after", []any{"window", lone.Window}
+	}
+	next, err := l.swap(ctx, func(c *registry.Cluster) { c.AcceptLoss(lost, left, held, time.Now()) })
 	if err != nil {
 		return err
 	}
-	l.e.opt.Logger.Warn("a lone node is gone for durability.accept_loss_after: going on without its disk", "event", logevent.LossAccepted,
-		"node", alone.Node, "epoch", next.Epoch, "kept_up_to", end.Last.Revision, "window", alone.Window)
-	l.absent = absence{}
+	l.e.opt.Logger.With(more...).Warn("going on without the disks that have been gone for "+setting+": acknowledged writes may be lost",
+		"event", logevent.LossAccepted, "node", lost, "epoch", next.Epoch, "kept_up_to", held)
 	l.setCluster(next)
 	return nil
 }
 
-// hears reports whether this node, with this disk, sends heartbeats.
-func (l *leader) hears(ref registry.NodeRef) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	n := l.nodes[ref.NodeID]
-	return n != nil && n.state != nil && refOf(n.state) == ref
-}
-
 // certificateExpired reports whether an expired certificate is why a node sends no heartbeats.
-func (l *leader) certificateExpired(nodeID string) bool {
+func (l *leader) certificateExpired(node registry.NodeRef) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	n := l.nodes[nodeID]
+	n := l.nodes[node.NodeID]
 	return n != nil && n.state == nil && n.expired.Load()
 }

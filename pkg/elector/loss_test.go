@@ -3,6 +3,7 @@ package elector
 import (
 	"context"
 	"io"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,23 +16,95 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-func TestMayAcceptLoss(t *testing.T) {
-	x, other := registry.NodeRef{NodeID: "x", Incarnation: "1"}, registry.NodeRef{NodeID: "x", Incarnation: "2"}
-	t0 := time.Unix(1000, 0)
-	for _, wait := range []time.Duration{0, time.Minute} {
-		for _, missing := range []registry.NodeRef{{}, x, other} {
-			for _, gone := range []time.Duration{0, time.Minute - 1, time.Minute, time.Hour} {
-				l := &registry.Local{Node: x, AcceptLossAfter: wait}
-				got := mayAcceptLoss(l, absence{node: missing, since: t0}, t0.Add(gone))
-				if want := wait > 0 && missing == x && gone >= wait; got != want {
-					t.Errorf("after %v, missing %v for %v: %t", wait, missing, gone, got)
-				}
+// Three voters and one other node, each silent, unhealthy, in a term, behind the log or beyond it.
+func TestLossRulesExhaustively(t *testing.T) {
+	const silent, unhealthy, inTerm, behind, beyond = 0, 1, 2, 3, 4
+	d := registry.Durability{Mode: registry.ModeQuorum, Quorum: registry.QuorumMajority, Voters: refs(0b111)}
+	end := record.Pos{Epoch: 1, Revision: behind}
+	for code := range 5 * 5 * 5 * 5 {
+		var heard []*peerpb.NodeState
+		var are [5]uint
+		for i, rest := 0, code; i < 4; i, rest = i+1, rest/5 {
+			s := &peerpb.NodeState{NodeId: ref(i).NodeID, Incarnation: ref(i).Incarnation, Health: peerpb.Health_HEALTH_HEALTHY,
+				PrimaryState: replica, Tail: &peerpb.Pos{Epoch: 1, Revision: int64(rest % 5)}}
+			switch are[rest%5] |= 1 << i; rest % 5 {
+			case silent:
+				continue
+			case unhealthy:
+				s.Health = peerpb.Health_HEALTH_DEGRADED
+			case inTerm:
+				s.PrimaryState = active
 			}
+			heard = append(heard, s)
+		}
+		givesUp := len(awaitedDisks(d, heard)) > 0 && patience(d, heard, time.Minute) > 0
+		want := len(refs(are[silent]&0b111)) >= 2 && are[inTerm] == 0 && are[behind]|are[beyond] != 0
+		if givesUp != want || patience(d, heard, 0) != 0 {
+			t.Fatalf("%04b: gives up: %t", are, givesUp)
+		}
+		if left, held := survivors(d, heard, end); givesUp && (!slices.Equal(left, refs(are[behind]&0b111|are[beyond])) || (held == beyond) != (are[beyond] != 0)) {
+			t.Fatalf("%04b: keeps %v, up to %d", are, left, held)
 		}
 	}
-	if mayAcceptLoss(nil, absence{}, t0) {
-		t.Error("no window, and a loss")
-	}
+}
+
+// Two of three voters are lost at once. An earlier outage and a time without any node don't count towards the wait.
+func TestElectorAcceptsTheLossOfAQuorum(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *bed) {
+		var l logs
+		n1, n2, n3 := b.three()
+		defer b.elector("e1", l.logger, func(o *Options) { o.AcceptQuorumLossAfter = time.Minute }).stop(t)
+		epoch := b.awaitPrimary(n1)
+		n1.set(func() { n1.up, n2.up = false, false })
+		time.Sleep(50 * time.Second)
+		n1.set(func() { n1.up, n2.up = true, true })
+		time.Sleep(20 * time.Second)
+		n1.kill()
+		n2.kill()
+		time.Sleep(50 * time.Second)
+		n3.kill()
+		time.Sleep(2 * time.Minute)
+		n3.set(func() { n3.tail = record.Pos{Epoch: record.Epoch(epoch), Revision: 10} })
+		n3.start()
+		b.add("node-4")
+		started := time.Now()
+		if next, d := b.awaitActiveAbove(epoch), time.Since(started); next != n3 || d < time.Minute || d > 65*time.Second {
+			t.Errorf("%s is Primary after %v", next.id, d)
+		}
+		c := b.cluster()
+		if !slices.Equal(c.Durability.Voters, []registry.NodeRef{n3.ref()}) || c.Loss.Node != n1.ref() || c.Loss.Until != 10+registry.MostAheadByQuorum {
+			t.Errorf("%+v, %+v", c.Durability, c.Loss)
+		}
+		if strings.Count(l.String(), "event=loss_accepted") != 1 {
+			t.Errorf("the log:\n%s", l.String())
+		}
+	})
+}
+
+// By default new machines wait for an operator, and both they and the log say for which command.
+func TestAllDisksLost(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *bed) {
+		var l logs
+		n1, n2, n3 := b.three()
+		for _, n := range []*modelNode{n1, n2, n3} {
+			n.kill()
+			b.add("new-" + n.id)
+		}
+		before, e := b.cluster(), b.elector("e1", l.logger)
+		defer e.stop(t)
+		time.Sleep(5 * time.Minute)
+		const command = "netsyctl cluster recover"
+		if told, log := e.ClusterState().Shortage, l.String(); b.cluster().Epoch != before.Epoch || !strings.Contains(told, command) ||
+			!strings.Contains(log, command) || !strings.Contains(log, "0 answer and are healthy, 2 needed of the 3 voters") {
+			t.Errorf("the nodes are told %q, and the log says:\n%s", told, log)
+		}
+		n1.start()
+		n2.start()
+		b.awaitActiveAbove(0)
+		if told := e.ClusterState().Shortage; told != "" {
+			t.Errorf("with a Primary the nodes are told %q", told)
+		}
+	})
 }
 
 // lostAlone is a Primary that acknowledges from its own disk, with another node that follows it. The Primary is killed.

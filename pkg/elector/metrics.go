@@ -5,7 +5,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/netsy-io/netsy/internal/base/rolemetrics"
-	"github.com/netsy-io/netsy/pkg/record"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
 // Metrics of an elector. Those of netsy_elector_ are shown only while it leads.
@@ -15,6 +15,7 @@ type Metrics struct {
 	refused  prometheus.Gauge
 
 	epoch     prometheus.Gauge
+	lossAt    prometheus.Gauge
 	elections *prometheus.CounterVec
 	duration  prometheus.Histogram
 	contacts  prometheus.Counter
@@ -38,6 +39,8 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		refused: always.NewGauge(prometheus.GaugeOpts{Name: "netsy_office_origin_refused",
 			Help: "1 while the elector can't begin the cluster because of what is in the bucket."}),
 		epoch: f.NewGauge(prometheus.GaugeOpts{Name: "netsy_elector_epoch", Help: "Epoch in cluster.json."}),
+		lossAt: f.NewGauge(prometheus.GaugeOpts{Name: "netsy_elector_loss_accepted_timestamp_seconds",
+			Help: "When the cluster last went on without disks that may have held acknowledged writes; 0: never."}),
 		elections: f.NewCounterVec(prometheus.CounterOpts{Name: "netsy_elector_elections_total",
 			Help: "Attempts at an election, by result: elected, deferred (to the old Primary), waiting (for its read leases to end), failed."}, []string{"result"}),
 		duration: f.NewHistogram(prometheus.HistogramOpts{Name: "netsy_elector_election_duration_seconds",
@@ -58,8 +61,14 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	return m
 }
 
-func (m *Metrics) enter(epoch record.Epoch) {
-	m.epoch.Set(float64(epoch))
+// show sets the metrics that repeat cluster.json.
+func (m *Metrics) show(c *registry.Cluster) {
+	m.epoch.Set(float64(c.Epoch))
+	m.lossAt.Set(float64(max(c.Loss.At.Unix(), 0)))
+}
+
+func (m *Metrics) enter(c *registry.Cluster) {
+	m.show(c)
 	m.held.Set(1)
 	m.isLeader.Enter()
 }

@@ -71,6 +71,10 @@ type Options struct {
 	DiscoverEvery         time.Duration // between looks at nodes/ and cluster.json at peace
 	RequestTimeout        time.Duration // of one request to a node
 
+	// AcceptQuorumLossAfter is how long an election waits for missing voters before it gives up the writes that only
+	// their disks have. 0: until an operator does.
+	AcceptQuorumLossAfter time.Duration
+
 	Dialer Dialer
 
 	// ElectorCredentials are for asking the elector that has the lock whether it is
@@ -102,7 +106,7 @@ func (o *Options) complete() error {
 	switch {
 	case o.Store == nil || o.ClusterID == "" || o.LeaderID == "" || o.Dialer == nil:
 		return errors.New("elector: Store, ClusterID, LeaderID and Dialer are required")
-	case min(o.HeartbeatInterval, o.PrimaryPriorTimeout, o.DeregistrationTimeout, o.RetryEvery, o.DiscoverEvery, o.RequestTimeout) < 0 || o.DegradationCount < 1 || o.LeaseDuration < 0:
+	case min(o.HeartbeatInterval, o.PrimaryPriorTimeout, o.DeregistrationTimeout, o.RetryEvery, o.DiscoverEvery, o.RequestTimeout, o.AcceptQuorumLossAfter) < 0 || o.DegradationCount < 1 || o.LeaseDuration < 0:
 		return errors.New("elector: durations and counts must be positive")
 	case o.DeregistrationTimeout <= o.PrimaryPriorTimeout:
 		return fmt.Errorf("elector: deregistration_timeout %v must be longer than primary_prior_timeout, which is %v", o.DeregistrationTimeout, o.PrimaryPriorTimeout)

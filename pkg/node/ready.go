@@ -114,6 +114,7 @@ type situation struct {
 	told           string // why writes wait on the Primary that it follows; empty: they don't
 	mismatch       string // how the bucket contradicts this node's history; empty: it doesn't
 	objection      string // the same of another node, as the elector tells it
+	shortage       string // which voters an election waits for, as the elector tells it
 	quota          quota.Use
 	diskFull       bool // as Primary it refuses puts, to keep room for deletes and compaction
 	loading        bool
@@ -181,6 +182,10 @@ func readinessOf(s situation) Readiness {
 		return not(CodeTakingOver, "this node was elected and takes the object log over")
 	case s.loading:
 		return not(CodeLoading, "the local copy catches up with the history")
+	case s.shortage != "" && s.sinceContact <= s.contactTimeout && s.lostDisk:
+		return not(CodeNoPrimary, "this node was the Primary and has lost its data directory; %s", s.shortage)
+	case s.shortage != "" && s.sinceContact <= s.contactTimeout:
+		return not(CodeNoPrimary, "%s", s.shortage)
 	case s.lostDisk:
 		return not(CodeNoPrimary, "this node was the Primary and has lost its data directory; if no election follows, netsyctl status says what to do")
 	case s.primary != "" && !s.named:
@@ -242,7 +247,7 @@ func (n *Node) situation() situation {
 	if _, mismatch := n.history.view(); mismatch != nil {
 		s.mismatch = mismatch.Error()
 	}
-	s.objection = cs.Objection
+	s.objection, s.shortage = cs.Objection, cs.Shortage
 	if t := n.state.currentDegradation(); t != nil {
 		s.degradation = t.with
 	}

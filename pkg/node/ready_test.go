@@ -168,3 +168,16 @@ func TestDoubt(t *testing.T) {
 		}
 	}
 }
+
+// The elector's word on missing voters explains why there is no Primary, for as long as that elector is heard.
+func TestReadinessOfShortage(t *testing.T) {
+	each(func(s situation) {
+		want := readinessOf(s)
+		if s.shortage = "netsyctl cluster recover"; s.sinceContact == 0 && (want.Code == CodeFollowing || want.Code == CodeNoPrimary) {
+			want = Readiness{Code: CodeNoPrimary, Reason: s.shortage}
+		}
+		if got := readinessOf(s); got != want {
+			t.Fatalf("%+v: %+v", s, got)
+		}
+	})
+}

@@ -123,6 +123,22 @@ tests:
               description: 'Netsy prod (storage/prod-netsy): no elector has led for 2 minutes. The Primary goes on, but nobody would replace it.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoelector'
       - {eval_time: 12m, alertname: NetsyNoElector, exp_alerts: []}
+  - name: 'a loss is accepted, and then another elector leads'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_elector_loss_accepted_timestamp_seconds{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="elector-1"}', values: '0x4 300x4 stale'}
+      - {series: 'netsy_elector_loss_accepted_timestamp_seconds{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="elector-2"}', values: '_x10 300x60'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: NetsyLossAccepted, exp_alerts: []}
+      - eval_time: 30m
+        alertname: NetsyLossAccepted
+        exp_alerts:
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
+            exp_annotations:
+              summary: 'Netsy may have lost acknowledged writes'
+              description: 'Netsy prod (storage/prod-netsy): the cluster went on without lost disks within the last hour. Acknowledged writes that only those disks had are gone. netsyctl status names the revisions.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylossaccepted'
+      - {eval_time: 66m, alertname: NetsyLossAccepted, exp_alerts: []}
   - name: 'one elector refuses, then the bucket is mended'
     interval: 1m
     input_series:

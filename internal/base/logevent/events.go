@@ -169,7 +169,7 @@ const (
 	ElectionReign = "election_reign"
 	// ElectionDone: An election has made a node Primary.
 	ElectionDone = "election_done"
-	// LossAccepted: The elector has given up the disk of a lone node after durability.accept_loss_after.
+	// LossAccepted: The elector has given up lost disks, after durability.accept_loss_after or durability.accept_quorum_loss_after.
 	LossAccepted = "loss_accepted"
 	// ElectionUntold: A new Primary doesn't know of its election yet.
 	ElectionUntold = "election_untold"

@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// RememberGone is how long the document of a node that was deregistered stays. A node that comes
+// RememberGone is how long the document of a node that was deregistered stays at most. A node that comes
 // back within that time goes on as the incarnation that it was.
 const RememberGone = time.Hour
 

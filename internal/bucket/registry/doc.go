@@ -1,7 +1,7 @@
 // Package registry keeps the three kinds of documents through which Netsy's
 // processes find each other in object storage: cluster.json (who is Primary, by which
 // durability rule, and what history the cluster began with: package origin decides
-// that), members.json (member ids, stable for ever) and nodes/{node_id}.json (where
+// that), members.json (member ids) and nodes/{node_id}.json (where
 // each node is).
 //
 // Every write is conditional, carries over what it doesn't change (fields that

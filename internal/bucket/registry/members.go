@@ -9,23 +9,34 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 // Members is members.json as of one version: the member id of every node that
-// was ever seen. A node keeps its id, unless etcd's member calls give it another: see package membership.
+// is registered, or was not long ago. A node keeps its id, unless etcd's member calls give it another: see package membership.
 type Members struct {
 	ClusterID string
 	Seq       int64
 	WriteID   string
 	IDs       map[string]uint64 // by node id
 	Expected  []Expected
-	Removed   []uint64 // member ids, of nodes that must not come back
+	Removed   []uint64           // member ids, of nodes that must not come back
+	Silent    map[string]Silence // by node id
 
 	version objectstore.Version
 	raw     object
 }
+
+// Silence tells the next leading elector since when a registered node has sent no heartbeat.
+type Silence struct {
+	StartID string    `json:"start_id"` // of the registration; a later start is not meant
+	Since   time.Time `json:"since"`
+}
+
+// Equal reports whether both say the same.
+func (s Silence) Equal(o Silence) bool { return s.StartID == o.StartID && s.Since.Equal(o.Since) }
 
 // Expected is a member that a client has added or updated. Its node has not started since, or it is a learner.
 type Expected struct {
@@ -48,6 +59,7 @@ func parseMembers(b []byte, v objectstore.Version, clusterID string) (Members, e
 	f.get("write_id", &m.WriteID)
 	f.optional("expected", &m.Expected)
 	f.optional("removed", &m.Removed)
+	f.optional("silent", &m.Silent)
 	ids := f.child("members")
 	m.IDs = make(map[string]uint64, len(ids.obj))
 	owner := map[uint64]string{}
@@ -81,6 +93,10 @@ func (m *Members) encode() []byte {
 	if len(m.Removed) > 0 {
 		o.set("removed", m.Removed)
 	}
+	delete(o, "silent")
+	if len(m.Silent) > 0 {
+		o.set("silent", m.Silent)
+	}
 	m.raw = o
 	return o.bytes()
 }
@@ -113,8 +129,7 @@ func (m *Members) used() map[uint64]bool {
 // NewID returns a member id that m doesn't have.
 func (m *Members) NewID() uint64 { return newMemberID(m.used()) }
 
-// newMemberID draws a random id: not zero (etcd's "no member") and not used. Ids
-// of nodes that are gone stay in the document, so none comes back.
+// newMemberID draws a random id: not zero (etcd's "no member") and not used.
 func newMemberID(used map[uint64]bool) uint64 {
 	for {
 		var b [8]byte
@@ -190,5 +205,6 @@ func (r *Registry) putMembers(ctx context.Context, m *Members, cond objectstore.
 // Clone returns a copy whose map and lists may be changed.
 func (m Members) Clone() Members {
 	m.IDs, m.Expected, m.Removed = maps.Clone(m.IDs), slices.Clone(m.Expected), slices.Clone(m.Removed)
+	m.Silent = maps.Clone(m.Silent)
 	return m
 }

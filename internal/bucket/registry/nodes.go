@@ -1,12 +1,15 @@
 package registry
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -22,26 +25,42 @@ type NodeList struct {
 // NewNodeList makes an empty list; Refresh fills it.
 func (r *Registry) NewNodeList() *NodeList { return &NodeList{r: r, nodes: map[string]Node{}} }
 
+// parallelReads keeps the documents of past machines from slowing a start, or a new leader's first election.
+const parallelReads = 16
+
 // Refresh looks again and returns the registered nodes by id, in order. problems are the
 // documents that can't be understood: one damaged registration must not hide the
 // other nodes. After err the list is as it was.
 func (l *NodeList) Refresh(ctx context.Context) (nodes []Node, problems []error, err error) {
-	next := map[string]Node{}
+	type result struct {
+		node Node
+		err  error
+	}
+	var results []*result
+	var reads errgroup.Group
+	reads.SetLimit(parallelReads)
 	err = objectstore.ListAll(ctx, l.r.store, NodesPrefix, "", func(o objectstore.Info) error {
-		n, err := l.look(ctx, o)
-		switch {
-		case errors.Is(err, ErrNotFound): // deleted since the listing
-		case isDocumentProblem(err):
-			problems = append(problems, err)
-		case err != nil:
-			return err
-		default:
-			next[o.Key] = n
-		}
+		r := &result{}
+		results = append(results, r)
+		reads.Go(func() error {
+			r.node, r.err = l.look(ctx, o)
+			if errors.Is(r.err, ErrNotFound) || isDocumentProblem(r.err) { // not found: deleted since the listing
+				return nil
+			}
+			return r.err
+		})
 		return nil
 	})
-	if err != nil {
+	if err := cmp.Or(err, reads.Wait()); err != nil {
 		return nil, nil, fmt.Errorf("registry: listing %s: %w", NodesPrefix, err)
+	}
+	next := map[string]Node{}
+	for _, r := range results {
+		if r.err == nil {
+			next[NodeKey(r.node.NodeID)] = r.node
+		} else if isDocumentProblem(r.err) {
+			problems = append(problems, r.err)
+		}
 	}
 	l.nodes = next
 	return l.sorted(false), problems, nil

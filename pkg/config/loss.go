@@ -1,0 +1,20 @@
+package config
+
+import "github.com/tailscale/hujson"
+
+var lossSettings = []setting{
+	{flag: "accept-quorum-loss-after", env: "NETSY_ACCEPT_QUORUM_LOSS_AFTER", defText: "durability.accept_quorum_loss_after of the cluster file",
+		programs: NodeProgram | ElectorProgram, at: func(p *Process) *string { return &p.AcceptQuorumLossAfter },
+		doc: "How long the elector waits after most voters were lost at once, such as 10m. It then gives up the acknowledged writes that only their disks have. 0: it waits for an operator."},
+}
+
+// checkLoss lets the process's own setting replace that of the cluster file.
+func (r *resolver) checkLoss() {
+	p := r.process
+	if p.AcceptQuorumLossAfter == "" || p.Cluster == nil {
+		return
+	}
+	if err := findField("durability.accept_quorum_loss_after").set(p.Cluster, hujson.String(p.AcceptQuorumLossAfter)); err != nil {
+		r.add("accept-quorum-loss-after", "%v", err)
+	}
+}
