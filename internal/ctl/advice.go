@@ -37,18 +37,6 @@ func targetFlags(c *cli.Context, words []string) []string {
 	return chosen(c).Flags(func(name string) bool { return findFlag(command.Flags, name) != nil })
 }
 
-// completedError is an error whose advice names the cluster.
-type completedError struct {
-	cause error
-	text  string
-}
-
-func (e *completedError) Error() string { return e.text }
-func (e *completedError) Unwrap() error { return e.cause }
-
 func completeError(c *cli.Context, err error) error {
-	if err == nil {
-		return nil
-	}
-	return &completedError{err, complete(c, err.Error())}
+	return shell.CompleteError(err, func(command []string) []string { return targetFlags(c, command) })
 }

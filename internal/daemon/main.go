@@ -120,7 +120,7 @@ func (p Program) app(begins func()) *cli.App {
 				return p.examine(c, proc, err)
 			}
 			if err == nil {
-				err = p.serve(c, proc)
+				err = namingCluster(p.serve(c, proc), proc)
 			}
 			if err != nil && proc.Bucket != "" && proc.ConfigFile == "" {
 				err = server.InBucketTerms(err)

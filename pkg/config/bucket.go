@@ -93,6 +93,21 @@ func (s Storage) URL() string {
 	return strings.TrimSuffix(scheme+"://"+s.BucketName+"/"+s.KeyPrefix, "/")
 }
 
+// FullURL completes given, the URL that s was parsed from, with what the environment has supplied: the working
+// directory, or S3's endpoint.
+func (s Storage) FullURL(given string) string {
+	if s.Provider == ProviderFile {
+		return filepath.Join(s.BucketName, s.KeyPrefix)
+	}
+	path, query, _ := strings.Cut(input.Clean(given), "?")
+	options, _ := url.ParseQuery(query) // ParseBucket has accepted it
+	if s.Endpoint == "" || options.Has("endpoint") {
+		return given
+	}
+	options.Set("endpoint", s.Endpoint)
+	return path + "?" + strings.NewReplacer("%3A", ":", "%2F", "/").Replace(options.Encode())
+}
+
 func (c *Cluster) setBucket(text string) error {
 	if text == "" {
 		return errors.New("is empty: write " + bucketForms)

@@ -8,8 +8,8 @@ import (
 // advised matches the netsyctl commands that messages advise running on the cluster that they are about. It matches
 // quoted text too, so that a user's key in a message is skipped as a whole.
 var advised = regexp.MustCompile(`"(?:\\.|[^"\\])*"|\B'[^']*'(?:\\''[^']*')*|` +
-	`\bnetsyctl (status|history|diff|du|pin (?:list|remove)|cluster (?:show|nodes|step-down|forget|recover|trust)|` +
-	`(?:bucket )?(?:verify|snapshot (?:list|create))|(?:encryption|keys) (?:list|add|rotate|retire))\b( --help)?`)
+	`\bnetsyctl (status|history|diff|du|pin (?:list|remove)|cluster (?:show|nodes|step-down|recover|forget [\w-]+|trust \w+)|` +
+	`(?:bucket )?(?:verify|snapshot (?:list|create))|(?:encryption|keys) (?:list|add|rotate|retire|enable|cancel))\b( --help)?`)
 
 // Complete adds a cluster's flags to each netsyctl command that a message advises. The code that finds a fault knows the
 // cure, but only the program around it knows how the cluster is reached. flags returns the flags for one command.
@@ -27,3 +27,22 @@ func Complete(message string, flags func(command []string) []string) string {
 		return match + " " + target
 	})
 }
+
+// CompleteError is Complete for the text of an error, which may be nil.
+func CompleteError(err error, flags func(command []string) []string) error {
+	if err == nil {
+		return nil
+	}
+	if text := Complete(err.Error(), flags); text != err.Error() {
+		return &completedError{err, text}
+	}
+	return err
+}
+
+type completedError struct {
+	cause error
+	text  string
+}
+
+func (e *completedError) Error() string { return e.text }
+func (e *completedError) Unwrap() error { return e.cause }

@@ -2,13 +2,9 @@ package target
 
 import (
 	"cmp"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
-
-	"github.com/netsy-io/netsy/internal/base/input"
-	"github.com/netsy-io/netsy/pkg/config"
 )
 
 // Flags returns the flags that make another command reach this cluster, whatever its shell's directory, NETSY_ variables
@@ -24,7 +20,7 @@ func (t *Target) Flags(takes func(flag string) bool) (words []string) {
 	}
 	x := t.names
 	if x.Bucket != "" {
-		add("bucket", fullURL(x.Bucket, t.settings.Storage))
+		add("bucket", t.settings.Storage.FullURL(x.Bucket))
 	}
 	if x.Config != "" {
 		add("config", cmp.Or(existing(x.Config), x.Config))
@@ -40,20 +36,6 @@ func (t *Target) Flags(takes func(flag string) bool) (words []string) {
 		add("encryption-key", existing(key))
 	}
 	return words
-}
-
-// fullURL adds to a bucket's URL what the shell has supplied: the working directory, or S3's endpoint.
-func fullURL(given string, s config.Storage) string {
-	if s.Provider == config.ProviderFile {
-		return filepath.Join(s.BucketName, s.KeyPrefix)
-	}
-	path, query, _ := strings.Cut(input.Clean(given), "?")
-	options, _ := url.ParseQuery(query) // config has accepted it
-	if s.Endpoint == "" || options.Has("endpoint") {
-		return given
-	}
-	options.Set("endpoint", s.Endpoint)
-	return path + "?" + strings.NewReplacer("%3A", ":", "%2F", "/").Replace(options.Encode())
 }
 
 // existing returns the absolute path of a file, or "" if there is no such file: the setting may then be a misplaced secret.
