@@ -135,14 +135,12 @@ func readLogPage(ctx context.Context, st objectstore.Store, clusterID string, fr
 	}
 	// Snapshots after the chunks: those that are missing are in these.
 	l := &logOutput{Store: st.String(), Snapshots: []record.Revision{}}
-	err = objectstore.ListAll(ctx, st, objectlog.SnapshotPrefix, "", func(o objectstore.Info) error {
-		if rev, err := objectlog.ParseSnapshotKey(o.Key); err == nil { // verify tells of other keys
-			l.Snapshots = append(l.Snapshots, rev)
-		}
-		return nil
-	})
+	snapshots, err := inbucket.Snapshots(ctx, st)
 	if err != nil {
 		return nil, err
+	}
+	for _, s := range snapshots {
+		l.Snapshots = append(l.Snapshots, s.Revision)
 	}
 	freed, newest := freedUpTo(l.Snapshots, originOf(ctx, st, clusterID)), record.Revision(0)
 	if n := len(l.Snapshots); n > 0 {
