@@ -84,9 +84,14 @@ type Object struct {
 	UID        string
 	Deleting   bool // it has a deletionTimestamp
 	Owners     []Owner
+	Finalizers []string
+	Generation int64  // counts the changes of the spec; 0 for kinds that don't count them
+	Account    string // of a token Secret: the name of its ServiceAccount
 
 	managers []manager
 }
+
+const accountAnnotation = "kubernetes.io/service-account.name"
 
 // Owner is one of an object's ownerReferences.
 type Owner struct {
@@ -137,16 +142,34 @@ func (o *Object) HasController() bool {
 
 // Writer returns the field manager that wrote the object last, such as "kubectl-edit", or "" if the object names none.
 // Managers' times are in whole seconds. Among those of the same second, Writer prefers one that previous, the version
-// before this one, doesn't have yet. previous may be nil.
+// before this one, doesn't have yet, and then the manager of the status if the spec is unchanged. previous may be nil.
 func (o *Object) Writer(previous *Object) string {
-	isOld := func(m manager) bool { return previous != nil && slices.Contains(previous.managers, m) }
+	likelihood := func(m manager) int {
+		switch {
+		case previous == nil || !slices.Contains(previous.managers, m):
+			return 2
+		case (m.subresource == "status") == (o.Generation == previous.Generation):
+			return 1
+		}
+		return 0
+	}
 	var last manager
 	for i, m := range o.managers {
-		if i == 0 || m.time > last.time || m.time == last.time && (isOld(last) || !isOld(m)) {
+		if i == 0 || m.time > last.time || m.time == last.time && likelihood(m) >= likelihood(last) {
 			last = m
 		}
 	}
 	return last.name
+}
+
+// ManagedAt returns the time of the object's newest field manager, or zero.
+func (o *Object) ManagedAt() (at time.Time) {
+	for _, m := range o.managers {
+		if m.time > max(0, at.Unix()) {
+			at = time.Unix(m.time, 0)
+		}
+	}
+	return at
 }
 
 // AsJSON returns an object that is stored as JSON or CBOR in JSON, and nil for any other value.
@@ -178,6 +201,9 @@ func (o *Object) readJSON(value []byte) {
 		APIVersion, Kind string
 		Metadata         struct {
 			UID, DeletionTimestamp string
+			Generation             int64
+			Finalizers             []string
+			Annotations            map[string]string
 			OwnerReferences        []Owner
 			ManagedFields          []struct{ Manager, Subresource, Time string }
 		}
@@ -186,6 +212,7 @@ func (o *Object) readJSON(value []byte) {
 	meta := &doc.Metadata
 	o.APIVersion, o.Kind, o.UID = doc.APIVersion, doc.Kind, meta.UID
 	o.Deleting, o.Owners = meta.DeletionTimestamp != "", meta.OwnerReferences
+	o.Generation, o.Finalizers, o.Account = meta.Generation, meta.Finalizers, meta.Annotations[accountAnnotation]
 	for _, f := range meta.ManagedFields {
 		t, _ := time.Parse(time.RFC3339, f.Time) // an entry without a time is the oldest
 		o.managers = append(o.managers, manager{f.Manager, f.Subresource, t.Unix()})

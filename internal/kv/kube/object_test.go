@@ -54,6 +54,11 @@ func TestWriterWithinOneSecond(t *testing.T) {
 	if first, last := parse("a", "z").Writer(parse("z")), parse("a", "z").Writer(parse("a")); first != "a" || last != "z" {
 		t.Errorf("the writers are %q and %q", first, last)
 	}
+	o, _ := kube.ParseObject([]byte(`{"apiVersion": "v1", "kind": "Pod",
+		"metadata": {"managedFields": [{"manager": "kubelet", "subresource": "status"}, {"manager": "kubectl"}]}}`))
+	if got := o.Writer(&o); got != "kubelet" {
+		t.Errorf("a write that leaves the spec alone is by %q", got)
+	}
 }
 
 // The items are examples from RFC 8949, appendix A, and Kubernetes' form of bytes.
@@ -114,6 +119,13 @@ func FuzzObject(f *testing.F) {
 		f.Add("/one/example.com/widgets/shop/w", []byte(value))
 	}
 	f.Fuzz(func(t *testing.T, key string, value []byte) {
+		if o, _ := kube.ParseObject(kube.WithoutOwners(value)); len(o.Owners) > 0 {
+			t.Errorf("owners are left: %+v", o)
+		}
+		kube.ReservePorts(value, kube.NodePorts(value))
+		if ref, ok := kube.ParseRef(key); ok {
+			ref.Is(string(value))
+		}
 		if k, ok := kube.Recognize(key, value); ok {
 			if again, _ := kube.ParseKeyUnder(k.Prefix, key); again != k {
 				t.Errorf("%+v, and under its own prefix %+v", k, again)

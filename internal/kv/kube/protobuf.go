@@ -15,12 +15,14 @@ const (
 	fieldData                = 2    // of a ConfigMap and of a Secret
 
 	metaUID, metaDeletionTimestamp, metaOwners, metaManagedFields = 5, 9, 13, 17 // ObjectMeta
+	metaGeneration, metaAnnotations, metaFinalizers               = 7, 12, 14    // ObjectMeta
 	ownerKind, ownerName, ownerUID, ownerController               = 1, 3, 4, 6   // OwnerReference
 	managedManager, managedTime, managedSubresource               = 1, 4, 8      // ManagedFieldsEntry
 	timeSeconds                                                   = 1            // Time
 	entryKey, entryValue                                          = 1, 2         // of a map
 
 	servicePorts, serviceClusterIP, serviceHealthNodePort, serviceClusterIPs = 1, 3, 12, 18 // ServiceSpec
+	allocationRange, allocationData                                          = 2, 3         // RangeAllocation
 	portNodePort                                                             = 5            // ServicePort
 	claimVolumeName                                                          = 3            // PersistentVolumeClaimSpec
 	volumeClaimRef, referenceUID                                             = 4, 4         // PersistentVolumeSpec, ObjectReference
@@ -75,6 +77,15 @@ func (o *Object) readProtobuf(value []byte) {
 	o.APIVersion, o.Kind = typeMeta.text(typeAPIVersion), typeMeta.text(typeKind)
 	meta := body(value).field(fieldMetadata)
 	o.UID, o.Deleting = meta.text(metaUID), len(meta.field(metaDeletionTimestamp)) > 0
+	o.Generation = meta.number(metaGeneration)
+	for name := range meta.all(metaFinalizers) {
+		o.Finalizers = append(o.Finalizers, string(name))
+	}
+	for entry := range meta.all(metaAnnotations) {
+		if string(entry.field(entryKey)) == accountAnnotation {
+			o.Account = entry.text(entryValue)
+		}
+	}
 	for m := range meta.all(metaOwners) {
 		o.Owners = append(o.Owners, Owner{m.text(ownerKind), m.text(ownerName), m.text(ownerUID), m.number(ownerController) != 0})
 	}

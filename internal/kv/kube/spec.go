@@ -6,7 +6,26 @@ import (
 )
 
 // ServiceAddresses returns what a Service has to itself in its cluster, as "address 10.96.0.7" and "node port 30080".
-func ServiceAddresses(value []byte) []string {
+func ServiceAddresses(value []byte) (all []string) {
+	ips, ports := serviceAddresses(value)
+	for _, ip := range ips {
+		all = append(all, "address "+ip)
+	}
+	for _, port := range ports {
+		all = append(all, fmt.Sprintf("node port %d", port))
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// NodePorts returns the node ports of a Service.
+func NodePorts(value []byte) []int {
+	_, ports := serviceAddresses(value)
+	slices.Sort(ports)
+	return slices.Compact(ports)
+}
+
+func serviceAddresses(value []byte) (ips []string, ports []int) {
 	type port struct{ NodePort int64 }
 	var doc struct {
 		Spec struct {
@@ -29,19 +48,17 @@ func ServiceAddresses(value []byte) []string {
 	} else {
 		decodeJSON(value, &doc)
 	}
-	var all []string
 	for _, ip := range append(spec.ClusterIPs, spec.ClusterIP) {
 		if ip != "" && ip != "None" {
-			all = append(all, "address "+ip)
+			ips = append(ips, ip)
 		}
 	}
 	for _, p := range append(spec.Ports, port{spec.HealthCheckNodePort}) {
 		if p.NodePort != 0 {
-			all = append(all, fmt.Sprintf("node port %d", p.NodePort))
+			ports = append(ports, int(p.NodePort))
 		}
 	}
-	slices.Sort(all)
-	return slices.Compact(all)
+	return ips, ports
 }
 
 // ClaimedVolume returns the name of the PersistentVolume to which a PersistentVolumeClaim is bound, or "".

@@ -16,6 +16,7 @@ type Object struct {
 	Kind, UID string
 	Deleting  bool
 	Owners    []kube.Owner
+	Finalizer string
 	Managers  []Manager
 	Spec      []byte // the content of protobuf field 2; see Field and Number
 }
@@ -46,6 +47,9 @@ func (o Object) Protobuf() string {
 	if o.Deleting {
 		meta = append(meta, Field(9, Number(1, 1_700_000_000)))
 	}
+	if o.Finalizer != "" {
+		meta = append(meta, Field(14, o.Finalizer))
+	}
 	for _, owner := range o.Owners {
 		controller := Number(6, int64(protowire.EncodeBool(owner.Controller)))
 		meta = append(meta, Field(13, Field(1, owner.Kind), Field(3, owner.Name), Field(4, owner.UID), controller))
@@ -65,6 +69,9 @@ func (o Object) JSON() string {
 	meta := map[string]any{"uid": o.UID, "ownerReferences": o.Owners, "managedFields": managers}
 	if o.Deleting {
 		meta["deletionTimestamp"] = "2023-11-14T22:13:20Z"
+	}
+	if o.Finalizer != "" {
+		meta["finalizers"] = []string{o.Finalizer}
 	}
 	b, err := json.Marshal(map[string]any{"apiVersion": "v1", "kind": o.Kind, "metadata": meta})
 	if err != nil {

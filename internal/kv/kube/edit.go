@@ -1,0 +1,64 @@
+package kube
+
+import (
+	"fmt"
+	"math/big"
+	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// These edits work on the encoded object, so they keep the fields of Kubernetes releases that Netsy doesn't know.
+
+// WithoutOwners returns an object without its ownerReferences, or nil if it is not stored as protobuf.
+func WithoutOwners(value []byte) []byte {
+	if EncodingOf(value) != Protobuf {
+		return nil
+	}
+	return withField(value, fieldMetadata, body(value).field(fieldMetadata).without(metaOwners))
+}
+
+// NodePortsKey returns the key of kube-apiserver's bitmap of the node ports that are in use.
+func NodePortsKey(prefix string) string { return prefix + "/ranges/servicenodeports" }
+
+// ReservePorts returns the value of NodePortsKey with the ports marked as used, or nil if it can't read the value. It
+// skips ports outside the bitmap's range, which kube-apiserver gives to nobody.
+func ReservePorts(value []byte, ports []int) []byte {
+	if EncodingOf(value) != Protobuf {
+		return nil
+	}
+	var first, last uint16
+	if _, err := fmt.Sscanf(body(value).text(allocationRange), "%d-%d", &first, &last); err != nil {
+		return nil
+	}
+	used := new(big.Int).SetBytes(body(value).field(allocationData))
+	for _, port := range ports {
+		if port >= int(first) && port <= int(last) {
+			used.SetBit(used, port-int(first), 1)
+		}
+	}
+	return withField(value, allocationData, used.Bytes())
+}
+
+// withField returns a value in which one field of the object has another content.
+func withField(value []byte, field protowire.Number, content []byte) []byte {
+	envelope := message(value[len(protobufMagic):])
+	return slices.Concat(protobufMagic, envelope.with(unknownRaw, body(value).with(field, content)))
+}
+
+func (m message) with(field protowire.Number, content []byte) []byte {
+	return protowire.AppendBytes(protowire.AppendTag(m.without(field), field, protowire.BytesType), content)
+}
+
+func (m message) without(field protowire.Number) (kept []byte) {
+	for {
+		num, _, n := protowire.ConsumeField(m)
+		if n < 0 {
+			return kept
+		}
+		if num != field {
+			kept = append(kept, m[:n]...)
+		}
+		m = m[n:]
+	}
+}
