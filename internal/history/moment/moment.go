@@ -28,16 +28,9 @@ type Moment struct {
 	Pin      string
 }
 
-// timeLayouts are RFC 3339, and the ways in which netsyctl and other tools print it. All have a zone, because a guessed
-// zone would silently move a restore by hours.
-var timeLayouts = []string{
-	time.RFC3339Nano, "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04Z07:00", "2006-01-02 15:04Z07:00",
-	"2006-01-02 15:04:05 UTC", "2006-01-02 15:04:05 -0700",
-}
-
 var (
 	revisionRE = regexp.MustCompile(`^[-+]?\d+$`)
-	dateRE     = regexp.MustCompile(`^\d{4}-\d\d-\d\d`)
+	dateRE     = regexp.MustCompile(`^\d{4}-\d\d-\d\d|\d:\d\d`)
 )
 
 // Parse reads one of the Forms.
@@ -57,10 +50,8 @@ func Parse(text string) (Moment, error) {
 		}
 		return Moment{Revision: record.Revision(n)}, nil
 	case dateRE.MatchString(s):
-		for _, layout := range timeLayouts {
-			if t, err := time.Parse(layout, strings.ToUpper(s)); err == nil && !t.IsZero() {
-				return Moment{Time: t}, nil
-			}
+		if t, ok := parseTime(s, time.Local); ok {
+			return Moment{Time: t}, nil
 		}
 		return Moment{}, fmt.Errorf("a time must be like 2026-03-01T12:00:00Z or 2026-03-01T12:00:00+01:00, with its zone (got %q)", text)
 	case pin.CheckName(s) == nil:
@@ -72,15 +63,43 @@ func Parse(text string) (Moment, error) {
 	return Moment{}, fmt.Errorf("%q is no moment: write %s", text, Forms)
 }
 
+// timeLayouts are RFC 3339, and the ways in which netsyctl, date, kubectl and git print times. All have a zone, because
+// a guessed zone would silently move a restore by hours.
+var timeLayouts = []string{
+	"2006-01-02T15:04:05ZONE", "2006-01-02 15:04:05ZONE", "2006-01-02T15:04ZONE", "2006-01-02 15:04ZONE",
+	"Mon Jan 2 15:04:05ZONE 2006", "Mon Jan 2 3:04:05 PMZONE 2006", "Mon 2 Jan 15:04:05ZONE 2006",
+	"Mon 2 Jan 2006 15:04:05ZONE", "Mon 2 Jan 2006 3:04:05 PMZONE", "Mon, 2 Jan 2006 15:04:05ZONE", "Mon Jan 2 15:04:05 2006ZONE",
+}
+
+var zoneLayouts = []string{"Z07:00", "Z0700", "Z07", " Z07:00", " Z0700", " Z07", " UTC", " GMT", " MST"}
+
+// parseTime reads a time in one of the timeLayouts. Abbreviations of zones are ambiguous, so beside UTC and GMT it knows
+// only those of the local zone.
+func parseTime(s string, local *time.Location) (time.Time, bool) {
+	for _, layout := range timeLayouts {
+		for _, zone := range zoneLayouts {
+			in := time.UTC
+			if zone == " MST" {
+				in = local
+			}
+			t, err := time.ParseInLocation(strings.Replace(layout, "ZONE", zone, 1), strings.ToUpper(s), in)
+			if err == nil && !t.IsZero() && (zone != " MST" || t.Location() == local) {
+				return t, true
+			}
+		}
+	}
+	return time.Time{}, false
+}
+
 const day = 24 * time.Hour
 
 var (
 	termRE = regexp.MustCompile(`^(\d+(?:\.\d+)?) *([a-z]+) *`)
 	units  = map[string]time.Duration{
 		"ms": time.Millisecond,
-		"s":  time.Second, "sec": time.Second, "second": time.Second, "seconds": time.Second,
-		"m": time.Minute, "min": time.Minute, "minute": time.Minute, "minutes": time.Minute,
-		"h": time.Hour, "hour": time.Hour, "hours": time.Hour,
+		"s":  time.Second, "sec": time.Second, "secs": time.Second, "second": time.Second, "seconds": time.Second,
+		"m": time.Minute, "min": time.Minute, "mins": time.Minute, "minute": time.Minute, "minutes": time.Minute,
+		"h": time.Hour, "hr": time.Hour, "hrs": time.Hour, "hour": time.Hour, "hours": time.Hour,
 		"d": day, "day": day, "days": day,
 		"w": 7 * day, "week": 7 * day, "weeks": 7 * day,
 	}
@@ -122,6 +141,19 @@ func (m Moment) Resolve(ctx context.Context, st objectstore.Store) (record.Revis
 		return p.Revision, time.Time{}, err
 	}
 	return 0, Now(ctx, st).Add(-m.Ago), nil
+}
+
+// Warning returns a warning if the moment is in the future, which most often means a wrong zone, and otherwise "".
+func (m Moment) Warning(ctx context.Context, st objectstore.Store) string {
+	const skew = time.Minute // between the clock that a person has read and this machine's
+	if time.Until(m.Time) < skew {
+		return ""
+	}
+	ahead := m.Time.Sub(Now(ctx, st))
+	if ahead < skew {
+		return ""
+	}
+	return fmt.Sprintf("%s is %v in the future, so it means now: check its time zone", m.Time.Format(time.RFC3339), ahead.Round(time.Minute))
 }
 
 // keptAt returns the revision of the daily snapshot or the pin that netsyctl status shows with the time t, or 0. The

@@ -16,20 +16,27 @@ import (
 func TestParse(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	for text, want := range map[string]Moment{
-		"now":                       {},
-		"10m ago":                   {Ago: 10 * time.Minute},
-		" 2H AGO\r\n":               {Ago: 2 * time.Hour},
-		"3d ago":                    {Ago: 72 * time.Hour},
-		"1.5h ago":                  {Ago: 90 * time.Minute},
-		"1 day 2 hours ago":         {Ago: 26 * time.Hour},
-		"1h30m ago":                 {Ago: 90 * time.Minute},
-		"4711":                      {Revision: 4711},
-		"before-upgrade":            {Pin: "before-upgrade"},
-		"2026-03-01T12:00:00Z":      {Time: noon},
-		"2026-03-01t12:00:00.25z":   {Time: noon.Add(250 * time.Millisecond)},
-		"2026-03-01T13:00:00+01:00": {Time: noon},
-		"2026-03-01 12:00:00 UTC":   {Time: noon},
-		"2026-03-01 12:00Z":         {Time: noon},
+		"now":                             {},
+		"10m ago":                         {Ago: 10 * time.Minute},
+		" 2H AGO\r\n":                     {Ago: 2 * time.Hour},
+		"3d ago":                          {Ago: 72 * time.Hour},
+		"1.5h ago":                        {Ago: 90 * time.Minute},
+		"1 day 2 hours ago":               {Ago: 26 * time.Hour},
+		"1h30m ago":                       {Ago: 90 * time.Minute},
+		"4711":                            {Revision: 4711},
+		"before-upgrade":                  {Pin: "before-upgrade"},
+		"2026-03-01T12:00:00Z":            {Time: noon},
+		"2026-03-01t12:00:00.25z":         {Time: noon.Add(250 * time.Millisecond)},
+		"2026-03-01T13:00:00+01:00":       {Time: noon},
+		"2026-03-01 12:00:00 UTC":         {Time: noon},
+		"2026-03-01 12:00 UTC":            {Time: noon},
+		"2026-03-01T13:00:00+0100":        {Time: noon},
+		"2026-03-01 13:00 +0100":          {Time: noon},
+		"Sun Mar  1 12:00:00 UTC 2026":    {Time: noon},
+		"Sun Mar  1 03:00:00 PM +03 2026": {Time: noon},
+		"Sun, 01 Mar 2026 13:00:00 +0100": {Time: noon},
+		"2 mins ago":                      {Ago: 2 * time.Minute},
+		"2026-03-01 12:00Z":               {Time: noon},
 	} {
 		got, err := Parse(text)
 		if got.Time = got.Time.UTC(); err != nil || got != want {
@@ -52,6 +59,16 @@ func TestParse(t *testing.T) {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: %v; want it to say %q", text, err, says)
 		}
+	}
+}
+
+func TestZoneNames(t *testing.T) {
+	local := time.FixedZone("CET", 3600)
+	if got, ok := parseTime("Sun Mar  1 13:00:00 CET 2026", local); !ok || got.UTC().Hour() != 12 {
+		t.Errorf("the local zone: %v, %v", got, ok)
+	}
+	if got, ok := parseTime("Sun Mar  1 13:00:00 CST 2026", local); ok {
+		t.Errorf("another zone is guessed: %v", got)
 	}
 }
 
