@@ -4,28 +4,31 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/manifest"
 	"github.com/netsy-io/netsy/internal/history/moment"
 	"github.com/netsy-io/netsy/internal/history/replay"
 )
 
 func diffCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "diff",
-		Usage: "list the keys that were created, changed or deleted since a moment",
-		Description: `Compares two moments. A key that has its old value again, or that came and went in between, is not
-listed. Reads the bucket, so it also works when all nodes are down. It shows no values: see netsyctl get.
+		Name:      "diff",
+		Usage:     "list the keys that were created, changed or deleted since a moment",
+		ArgsUsage: "[KEY | TYPE/NAME]",
+		Description: `Compares two moments, and shows the changed fields of Kubernetes' objects. A key that has its old value
+again is not listed. Reads the bucket, so it also works when all nodes are down.
 
   netsyctl diff --config cluster.jsonc --since "10m ago"
   netsyctl diff --config cluster.jsonc --since before-upgrade --namespace shop`,
-		Flags: pastFlags(append(selectionFlags(),
+		Flags: pastFlags(append(selectionFlags(), showSecretsFlag(),
 			&cli.StringFlag{Name: "since", Required: true, Usage: "the first moment: " + moment.Forms},
 			&cli.StringFlag{Name: "until", Usage: "the second moment (default: now)"},
-			&cli.IntFlag{Name: "limit", Value: 1000, Usage: "rows of the table; 0 lists all, as JSON and YAML always do"})...),
+			&cli.IntFlag{Name: "limit", Value: 1000, Usage: "rows of the table, and changes that show their fields; 0: all"})...),
 		Action: runDiff,
 	}
 }
@@ -38,11 +41,12 @@ type changesOutput struct {
 	Deleted  int                   `json:"deleted"`
 	Warnings []string              `json:"warnings,omitempty"`
 	Changes  []lookback.Difference `json:"changes"`
+	Fleeting []lookback.Difference `json:"came_and_went,omitempty"`
 }
 
 func runDiff(c *cli.Context) error {
-	sel, err := selectionOf(c)
-	if err := cmp.Or(noArgs(c), err, notNegative(c, "limit")); err != nil {
+	sel, err := selectionWithObject(c)
+	if err := cmp.Or(err, notNegative(c, "limit")); err != nil {
 		return err
 	}
 	p, err := openPast(c)
@@ -62,19 +66,37 @@ func runDiff(c *cli.Context) error {
 		return err
 	}
 	counts := map[lookback.Change]int{}
-	for i := range changes {
-		counts[changes[i].Change]++
+	var fleeting []lookback.Difference
+	for _, d := range changes {
+		if counts[d.Change]++; d.Change == lookback.Fleeting {
+			fleeting = append(fleeting, d)
+		}
+	}
+	changes = slices.DeleteFunc(changes, func(d lookback.Difference) bool { return d.Change == lookback.Fleeting })
+	if err := p.addFields(read, changes); err != nil {
+		return err
 	}
 	out := changesOutput{
-		Since: read.Since, Until: read.At, Warnings: readWarnings(read), Changes: changes,
+		Since: read.Since, Until: read.At, Warnings: readWarnings(read), Changes: changes, Fleeting: fleeting,
 		Created: counts[lookback.Created], Changed: counts[lookback.Changed], Deleted: counts[lookback.Deleted],
 	}
 	defer warnPeople(c, out.Warnings)
 	return show(c, out, func(w io.Writer) { out.table(w, c.Int("limit")) })
 }
 
+func (p *past) addFields(read replay.Result, changes []lookback.Difference) error {
+	changes, _ = limited(changes, p.c.Int("limit"))
+	err := lookback.AddFields(p.c.Context, p.src, read, changes)
+	for i, d := range changes {
+		if d.Secret && !p.c.Bool("show-secrets") {
+			changes[i].Fields = manifest.Hide(d.Fields)
+		}
+	}
+	return err
+}
+
 func (o *changesOutput) table(w io.Writer, limit int) {
-	changes, more := limited(o.Changes, limit)
+	changes, more := limited(append(o.Changes, o.Fleeting...), limit)
 	if len(changes) > 0 {
 		row(w, "CHANGE", "REVISION", "TIME", "SIZE", "WRITTEN BY", "KIND", "NAMESPACE", "KEY")
 	}
@@ -85,9 +107,14 @@ func (o *changesOutput) table(w io.Writer, limit int) {
 		}
 		if d.Change == lookback.Deleted {
 			size = sizeText(d.SizeBefore)
+		} else if d.Change == lookback.Fleeting {
+			size = "-"
 		}
 		row(w, string(d.Change), revision, timeText(d.Time), size, orDash(userText(d.Writer)),
 			orDash(userText(d.Kind)), orDash(userText(d.Namespace)), userText(d.Key))
+		for _, line := range fieldLines(d.Fields) {
+			row(w, "", "", "", "", "", "", "", "  "+line)
+		}
 	}
 	if more > 0 {
 		fmt.Fprintf(w, "and %d more (see --limit)\n", more)

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/manifest"
 	"github.com/netsy-io/netsy/internal/history/moment"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
@@ -21,17 +22,18 @@ func getCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "get",
 		Usage:     "show a key as it was at some moment",
-		ArgsUsage: "KEY",
-		Description: `Reads the bucket, so it also works when all nodes are down, and after a compaction. Of a Kubernetes
-object that is stored as protobuf it shows the metadata, and the data of a ConfigMap or Secret; --raw
-prints the stored bytes. It fails if the key did not exist at that moment.
+		ArgsUsage: "KEY | TYPE/NAME",
+		Description: `Reads the bucket, so it also works when all nodes are down, and after a compaction. It fails if the key
+did not exist at that moment. --manifest prints a Kubernetes object for kubectl apply: without its
+status, UID and owners.
 
-  netsyctl get --config cluster.jsonc --at "10m ago" /registry/configmaps/shop/settings
+  netsyctl get --config cluster.jsonc --at "10m ago" --manifest deployment/web -n shop > web.yaml
   netsyctl get --config cluster.jsonc --at 4711 --raw /app/config > config.old`,
 		Flags: pastFlags(
 			&cli.StringFlag{Name: "at", Usage: "the moment: " + moment.Forms + " (default: now)"},
 			&cli.BoolFlag{Name: "raw", Usage: "print only the value, byte for byte"},
-			showSecretsFlag()),
+			&cli.BoolFlag{Name: "manifest", Usage: "print only the Kubernetes object, as YAML that kubectl accepts"},
+			objectNamespaceFlag(), showSecretsFlag()),
 		Action: runGet,
 	}
 }
@@ -39,18 +41,21 @@ prints the stored bytes. It fails if the key did not exist at that moment.
 type getOutput struct {
 	lookback.Name
 	versionRow
-	Object   json.RawMessage `json:"object,omitempty"` // a Kubernetes object that is stored as JSON or CBOR
+	Object   json.RawMessage `json:"object,omitempty"` // a Kubernetes object that can be decoded
 	At       replay.Point    `json:"at"`
 	Warnings []string        `json:"warnings,omitempty"`
 }
 
 func runGet(c *cli.Context) error {
-	key, err := keyArg(c)
+	sel, err := objectArg(c)
 	if err != nil {
 		return err
 	}
 	if c.Bool("raw") && !forPeople(c) {
 		return wrongUse("--raw and --output don't go together: give one")
+	}
+	if c.Bool("raw") && c.Bool("manifest") {
+		return wrongUse("--raw and --manifest don't go together: give one")
 	}
 	p, err := openPast(c)
 	if err != nil {
@@ -60,21 +65,34 @@ func runGet(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	name, v, read, err := lookback.Get(c.Context, p.src, key, at)
+	name, v, read, err := lookback.Get(c.Context, p.src, sel, at)
 	defer warnPeople(c, readWarnings(read))
 	if err != nil {
 		return err
 	}
 	out := getOutput{Name: name, versionRow: versionRowOf(v, c.Bool("show-secrets")), At: read.At, Warnings: readWarnings(read)}
-	if c.Bool("raw") {
-		if out.Hidden {
-			return fmt.Errorf("%q is a Secret: add --show-secrets to print it", key)
-		}
+	switch {
+	case out.Hidden && (c.Bool("raw") || c.Bool("manifest")):
+		return fmt.Errorf("%q is a Secret: add --show-secrets to print it", out.Key)
+	case c.Bool("raw"):
 		_, err := c.App.Writer.Write(out.Value)
 		return err
+	case c.Bool("manifest"):
+		return out.printManifest(c)
 	}
-	out.Object = kube.AsJSON(out.Value)
+	out.Object, _ = manifest.JSON(out.Value) // the table says why there is none
 	return show(c, out, out.table)
+}
+
+func (o *getOutput) printManifest(c *cli.Context) error {
+	object, err := manifest.Decode(o.Value)
+	if err != nil {
+		return fmt.Errorf("%q has no manifest, because %w: --raw prints the stored bytes", o.Key, err)
+	}
+	if manifest.ForKubectl(object); c.String("output") == formatJSON {
+		return writeJSON(c.App.Writer, object)
+	}
+	return writeYAML(c.App.Writer, object)
 }
 
 func (o *getOutput) table(w io.Writer) {
@@ -104,11 +122,11 @@ func (o *getOutput) table(w io.Writer) {
 		for _, name := range slices.Sorted(maps.Keys(o.Data)) {
 			valueRows(w, "data "+userText(name)+":", o.Data[name])
 		}
-	case o.Encoding == kube.Protobuf:
-		row(w, "value:", "(protobuf; --raw prints it)")
+	case o.Encoding == kube.Protobuf && o.Object == nil:
+		row(w, "value:", "(protobuf of a kind that netsyctl doesn't know; --raw prints it)")
 	case o.Object != nil:
 		var indented bytes.Buffer
-		_ = json.Indent(&indented, o.Object, "", "  ") // AsJSON returns valid JSON
+		_ = json.Indent(&indented, o.Object, "", "  ") // it is valid JSON
 		valueRows(w, "value:", indented.String())
 	default:
 		valueRows(w, "value:", string(o.Value))

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/manifest"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 )
@@ -18,15 +19,17 @@ func historyCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "history",
 		Usage:     "list the changes of a key, as far back as the bucket has them",
-		ArgsUsage: "KEY",
+		ArgsUsage: "KEY | TYPE/NAME",
 		Description: `Reads the bucket, so it also works when all nodes are down, and after a compaction. For a Kubernetes
-object it shows who wrote each version: the field manager, such as kubectl-edit. Values of up to 1 KiB
-are listed; netsyctl get --at REVISION prints any version.
+object it shows the fields that changed, and who wrote them: the field manager, such as kubectl-edit.
+Values of up to 1 KiB are listed; netsyctl get --at REVISION prints any version.
 
-  netsyctl history --config cluster.jsonc /registry/configmaps/shop/settings`,
-		Flags: pastFlags(&cli.IntFlag{Name: "limit", Value: 10_000, Usage: "list only so many of the newest changes; 0 lists all"}, showSecretsFlag()),
+  netsyctl history --config cluster.jsonc /app/config
+  netsyctl history --config cluster.jsonc deployment/web -n shop`,
+		Flags: pastFlags(objectNamespaceFlag(),
+			&cli.IntFlag{Name: "limit", Value: 10_000, Usage: "list only so many of the newest changes; 0 lists all"}, showSecretsFlag()),
 		Action: func(c *cli.Context) error {
-			key, err := keyArg(c)
+			sel, err := objectArg(c)
 			if err := cmp.Or(err, notNegative(c, "limit")); err != nil {
 				return err
 			}
@@ -34,7 +37,7 @@ are listed; netsyctl get --at REVISION prints any version.
 			if err != nil {
 				return err
 			}
-			h, covered, err := lookback.History(c.Context, p.src, key, c.Int("limit"))
+			h, covered, err := lookback.History(c.Context, p.src, sel, c.Int("limit"))
 			if err != nil {
 				return err
 			}
@@ -75,7 +78,7 @@ type versionRow struct {
 func versionRowOf(v lookback.Version, showSecrets bool) versionRow {
 	r := versionRow{Version: v, Hidden: v.Secret && !showSecrets}
 	if r.Hidden {
-		r.Value = nil
+		r.Value, r.Fields = nil, manifest.Hide(r.Fields)
 	} else if v.Value != nil {
 		r.Text, r.Bytes = textOrBytes(v.Value)
 	}
@@ -100,12 +103,12 @@ func (r *versionRow) preview() string {
 		return "(encrypted)"
 	case r.Hidden:
 		return "(hidden; see --show-secrets)"
+	case r.Encoding == kube.Protobuf && r.Data == nil:
+		return "-"
 	case r.Value == nil:
 		return "(too large to list)"
 	case r.Data != nil:
 		text = strings.TrimPrefix(fmt.Sprint(r.Data), "map")
-	case r.Encoding == kube.Protobuf:
-		return "(protobuf)"
 	case r.Encoding == kube.CBOR:
 		text = string(kube.AsJSON(r.Value))
 	}
@@ -135,7 +138,14 @@ func (o *historyOutput) table(w io.Writer) {
 		if r.Change == lookback.Deleted {
 			size = "-"
 		}
-		row(w, revision, timeText(r.Time), change, size, orDash(userText(r.Writer)), r.preview())
+		lines := fieldLines(r.Fields)
+		if len(lines) == 0 {
+			lines = []string{r.preview()}
+		}
+		row(w, revision, timeText(r.Time), change, size, orDash(userText(r.Writer)), lines[0])
+		for _, line := range lines[1:] {
+			row(w, "", "", "", "", "", line)
+		}
 	}
 	fmt.Fprintln(w)
 	if o.Omitted > 0 {

@@ -57,15 +57,6 @@ func refuseReserved(key string) error {
 	return nil
 }
 
-// keyArg returns the command's only argument, a key.
-func keyArg(c *cli.Context) (string, error) {
-	key, err := oneArg(c, "KEY")
-	if err == nil && key == "" {
-		err = wrongUse("KEY is empty")
-	}
-	return key, errors.Join(err, refuseReserved(key))
-}
-
 func showSecretsFlag() cli.Flag {
 	return &cli.BoolFlag{Name: "show-secrets", Usage: "also show the values of Kubernetes' Secrets"}
 }
@@ -114,10 +105,17 @@ func (p *past) moment(flag string) (t replay.Target, err error) {
 	if err != nil {
 		return t, wrongUse("--%s: %w", flag, err)
 	}
+	warnIfFuture(p.c, m, p.src.Store)
 	if m != (moment.Moment{}) {
 		t.Revision, t.Time, err = m.Resolve(p.c.Context, p.src.Store)
 	}
 	return t, err
+}
+
+func warnIfFuture(c *cli.Context, m moment.Moment, st objectstore.Store) {
+	if text := m.Warning(c.Context, st); text != "" {
+		fmt.Fprintln(c.App.ErrWriter, "warning:", text)
+	}
 }
 
 // nodesTail returns what asks a cluster's nodes for the writes that are not in the bucket yet. It returns nil if there

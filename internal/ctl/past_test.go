@@ -165,7 +165,7 @@ func TestLookingBack(t *testing.T) {
 	l.write(odd, "line\n\x07bell")
 
 	look := func() {
-		l.says(l.run("history", settings), "configmaps shop/settings", "created", "helm", "kubectl-edit", "colour:blue", "deleted")
+		l.says(l.run("history", settings), "configmaps shop/settings", "created", "helm", "kubectl-edit", `data.colour: "red" → "blue"`, "deleted")
 		l.says(l.run("get", "--at", between, settings), "data colour:  red", "u1")
 		l.fails("was deleted in revision", "get", settings)
 		diff := l.run("diff", "--since", first)
@@ -286,6 +286,7 @@ func TestUndoLargeDeletion(t *testing.T) {
 	l.says(l.run("diff", "--since", good, "--limit", "1"), "20 deleted", "and 19 more")
 	l.run("undo", "--prefix", "/k/", "--to-time", good, "--yes", "--limit", "1")
 	l.has(values)
+	l.says(l.run("undo", "--prefix", "/k/"), "/k/0 and 19 more", "20 unchanged")
 }
 
 func TestUndoNamespace(t *testing.T) {
@@ -341,7 +342,7 @@ func TestUndoNamespace(t *testing.T) {
 	if !slices.Equal(keys, back) {
 		t.Errorf("the plan is\n%q, want\n%q", keys, back)
 	}
-	out := l.run("undo", append(to, "--yes")...)
+	out := l.run("undo", append(to, "--yes", "--watch", "1ms")...)
 	l.says(out, "just before that began", "address 10.0.0.2 now belongs to", `volume "pv-1" was deleted`, `its owner, Node "web"`, "4 left out")
 	want := maps.Clone(deleted)
 	for _, key := range back {
@@ -349,7 +350,6 @@ func TestUndoNamespace(t *testing.T) {
 	}
 	l.has(want)
 	l.takeBack(out)
-	deleted[definition] = values[definition] // other namespaces may use it by now
 	l.has(deleted)
 
 	l.write("/two/namespaces/shop", values[namespace])
@@ -376,7 +376,7 @@ func TestUndoLongDeletion(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.write(key, "")
-	l.run("undo", "--prefix", "/registry/", "--to-revision", stuck, "--yes")
+	l.run("undo", "--prefix", "/registry/", "--to-revision", stuck, "--yes", "--watch", "0")
 	l.has(map[string]string{key: intact, "/other": "2"})
 }
 
@@ -399,8 +399,9 @@ func TestPastWrongUse(t *testing.T) {
 	for _, args := range [][]string{
 		{"history"}, {"history", ""}, {"history", "_netsy/auth/x"}, {"history", "--limit", "-1", "a"}, {"get", "--at", "10m", "a"},
 		{"get", "--raw", "-o", "json", "a"}, {"diff"}, {"diff", "--since", "now"}, {"du", "--depth", "0"}, {"du", "--namespace", "a/b"},
-		{"undo", "--to-time", "1m ago"}, {"undo", "--prefix", "/a"}, {"undo", "--prefix", "/a", "--namespace", "", "--to-revision", "3"},
-		{"undo", "--prefix", "/a", "--to-revision", "0"},
+		{"undo", "--to-time", "1m ago"}, {"undo", "--prefix", ""}, {"undo", "--prefix", "/a", "--namespace", "", "--to-revision", "3"},
+		{"undo", "--prefix", "/a", "--to-revision", "0"}, {"undo", "/a", "--delete-new"}, {"undo", "/a", "--at", "3", "--deletion", "4"},
+		{"undo", "/a", "--deletion", "5-4"}, {"undo", "/a", "--take-back", "4"}, {"undo", "--take-back", "4,3"}, {"undo", "--since", "now"},
 	} {
 		if _, err := run(t, slices.Concat(args[:1], []string{"--config", config}, args[1:])...); ExitStatus(err) != exitUnjudged {
 			t.Errorf("%q: %v", args, err)

@@ -154,6 +154,7 @@ func (b *bucket) addPin(c *cli.Context, name string, at moment.Moment, lifetime 
 		return pin.Pin{}, nil, err
 	}
 	o := restore.Options{Source: b.store, Tail: nodesTail(c, b.store, b.clusterID), Dir: c.String("temp-dir"), Progress: p.records}
+	warnIfFuture(c, at, b.store)
 	if o.Target, err = targetOf(ctx, at, b.store); err != nil {
 		return pin.Pin{}, nil, err
 	}

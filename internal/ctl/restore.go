@@ -133,6 +133,7 @@ func runRestore(c *cli.Context) error {
 		return err
 	}
 	r.tail = nodesTail(c, r.source, r.clusterID)
+	warnIfFuture(c, to, r.source)
 	if r.target, err = targetOf(c.Context, to, r.source); err != nil {
 		return err
 	}

@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -13,108 +14,208 @@ import (
 	"github.com/netsy-io/netsy/internal/history/lookback"
 	"github.com/netsy-io/netsy/internal/history/moment"
 	"github.com/netsy-io/netsy/internal/history/undo"
-	"github.com/netsy-io/netsy/pkg/record"
 )
 
 func undoCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "undo",
-		Usage: "bring back a prefix or a Kubernetes namespace as it was, while the cluster runs",
-		Description: `Writes the old values again, at new revisions: nothing stops, watches see the writes, and Kubernetes'
-objects keep their UIDs. It shows a plan, and asks before it writes. By default it only brings back
-what is missing. A key that somebody writes after the plan was made is left alone, and reported.
+		Name:      "undo",
+		Usage:     "bring back what was deleted, while the cluster runs",
+		ArgsUsage: "[KEY | TYPE/NAME]",
+		Description: `Name a namespace, a Kubernetes object, a key or a prefix. Undo finds its latest deletion, and brings back
+what that removed, in the last versions and with the same UIDs. With --at it goes back to that moment
+instead. It shows a plan, and asks before it writes. Without a selection it only lists recent deletions.
 
-It leaves out keys with a lease, and Kubernetes' Events, Leases and Pods that have a controller. If it
-is interrupted, run it again with the plan's revision: it goes on with what is left.
+Undo skips keys with an etcd lease, all Events, all Lease objects, and any Pod that has a controller. If
+it is interrupted, run it again: it writes what is left. See docs/guides/undo.md.
 
-  netsyctl undo --context prod --namespace shop --to-time "10m ago"
-  netsyctl undo --context prod --prefix /tenant-a/ --to-revision 4711 --overwrite --dry-run`,
+  netsyctl undo
+  netsyctl undo --namespace shop
+  netsyctl undo deployment/web -n shop
+  netsyctl undo crd/certificates.cert-manager.io
+  netsyctl undo --prefix /tenant-a/ --at "10m ago" --overwrite --dry-run`,
 		Flags: slices.Concat(selectionFlags(), []cli.Flag{
-			&cli.StringFlag{Name: "to-time", Usage: "the moment to go back to: " + moment.Forms},
-			&cli.Int64Flag{Name: "to-revision", Usage: "the revision to go back to"},
+			&cli.StringFlag{Name: "at", Usage: "go back to this moment: " + moment.Forms},
+			&cli.StringFlag{Name: "deletion", Usage: "undo the deletion that began in these `REVISIONS`, such as 4711 or 4711-4790 (default: the latest)"},
+			&cli.StringFlag{Name: "since", Usage: "list the deletions since this moment (default: an hour ago, or all if that hour has none)"},
+			&cli.StringFlag{Name: "take-back", Usage: "reverse the writes of an undo or an import, by the `REVISIONS` or the @FILE that it printed"},
+			&cli.StringFlag{Name: "to-time", Category: olderSpellings, Usage: "as --at"},
+			&cli.Int64Flag{Name: "to-revision", Category: olderSpellings, Usage: "as --at with a revision"},
 		}, planFlags()),
 		Action: runUndo,
 	}
 }
 
+// undoMode returns the flag that says what undo is to do, or "" if there is none.
+func undoMode(c *cli.Context, selected bool) (string, error) {
+	modes := []string{"at", "to-time", "to-revision", "deletion", "take-back", "since"}
+	given := slices.DeleteFunc(modes, func(flag string) bool { return !c.IsSet(flag) })
+	mode := cmp.Or(given...)
+	isMoment, standsAlone := mode == "at" || mode == "to-time" || mode == "to-revision", mode == "take-back" || mode == "since"
+	switch {
+	case len(given) > 1:
+		return "", wrongUse("--%s and --%s don't go together: give one", given[0], given[1])
+	case selected && standsAlone:
+		return "", wrongUse("--%s takes no key, object, --prefix or --namespace", mode)
+	case !selected && (isMoment || mode == "deletion" || c.IsSet("prefix")):
+		return "", wrongUse("undo what? give a key, an object, --prefix or --namespace (see %s --help)", c.Command.HelpName)
+	case c.Bool("delete-new") && !isMoment:
+		return "", wrongUse("--delete-new needs a moment: add --at")
+	}
+	return mode, nil
+}
+
 func runUndo(c *cli.Context) (err error) {
-	sel, err := selectionOf(c)
-	if err := cmp.Or(noArgs(c), err, notNegative(c, "limit")); err != nil {
+	sel, err := selectionWithObject(c)
+	if err := cmp.Or(err, notNegative(c, "limit")); err != nil {
 		return err
 	}
-	flag := "to-time"
-	switch {
-	case sel == (lookback.Selection{}):
-		return wrongUse("undo what? give --prefix or --namespace (see %s --help)", c.Command.HelpName)
-	case c.IsSet("to-time") == c.IsSet("to-revision"):
-		return wrongUse("back to when? give --to-time or --to-revision (see %s --help)", c.Command.HelpName)
-	case c.IsSet("to-revision"):
-		flag = "to-revision"
+	selected := sel != lookback.Selection{}
+	mode, err := undoMode(c, selected)
+	if err != nil {
+		return err
 	}
 	b, err := openBucket(c)
 	if err != nil {
 		return err
 	}
 	p := pastOf(c, b.store, b.clusterID)
-	to, err := p.moment(flag)
+	var (
+		state *undo.State
+		out   planOutput
+	)
+	switch {
+	case mode == "take-back":
+		state, out, err = p.beforeWrites()
+	case !selected:
+		return p.listDeletions()
+	case mode == "" || mode == "deletion":
+		state, out, err = p.beforeDeletion(sel)
+	default:
+		state, out, err = p.atMoment(sel, mode)
+	}
 	if err != nil {
 		return err
 	}
+	defer func() { err = errors.Join(err, state.Close()) }()
 	w, err := connectWriter(c, b)
 	if err != nil {
 		return err
 	}
 	defer w.close()
+	return w.planAndApply(state, out, "run "+out.Again)
+}
 
-	p.step("reading %v as it was at %v", sel, to)
-	state, err := undo.ReadState(c.Context, p.src, sel, to, c.String("temp-dir"))
-	if err != nil {
-		return err
+func (p *past) beforeDeletion(sel lookback.Selection) (_ *undo.State, out planOutput, err error) {
+	var span undo.Span
+	if p.c.IsSet("deletion") {
+		if span, err = undo.ParseSpan(p.c.String("deletion")); err != nil {
+			return nil, out, wrongUse("--deletion: %w", err)
+		}
 	}
-	defer func() { err = errors.Join(err, state.Close()) }()
+	p.step("looking for the deletion of %v", sel)
+	state, err := undo.ReadDeletion(p.c.Context, p.src, sel, span, p.c.String("temp-dir"))
+	if err != nil {
+		return nil, out, err
+	}
+	for _, d := range deletionRows(p.c, state.Suspects) {
+		state.Warnings = append(state.Warnings, fmt.Sprintf("%s was deleted just afterwards. It is encrypted, so its owner is unknown. "+
+			"To bring it back too: %s", objectText(d.First), d.Command))
+	}
+	const othersShown = 3
+	others, _ := limited(state.Others, othersShown)
+	out.Deletion, out.Others = state.Deletion, deletionRows(p.c, others)
+	out.Again = undoLine(p.c, sel, "--deletion", state.Deletion.Span.String())
+	return state, out, nil
+}
+
+func (p *past) atMoment(sel lookback.Selection, flag string) (_ *undo.State, out planOutput, _ error) {
+	to, err := p.moment(flag)
+	if err != nil {
+		return nil, out, err
+	}
+	p.step("reading %v as it was at %v", sel, to)
+	state, err := undo.ReadState(p.c.Context, p.src, sel, to, p.c.String("temp-dir"))
+	if err != nil {
+		return nil, out, err
+	}
 	at := state.Read.At
 	switch {
 	case state.Read.TailErr != nil:
-		return fmt.Errorf("%v may lie among the writes that are not in the bucket yet, and no node supplied them (%v): "+
+		err = fmt.Errorf("%v may lie among the writes that are not in the bucket yet, and no node supplied them (%v): "+
 			"try again in a minute", to, state.Read.TailErr)
-	case state.Len() == 0 && !c.Bool("delete-new"):
-		return fmt.Errorf("%v had no keys at %s: check the name, or go further back "+
-			"(netsyctl history KEY shows when a key was deleted)", sel, pointText(at))
+	case state.Len() == 0 && !p.c.Bool("delete-new"):
+		err = fmt.Errorf("%v had no keys at %s: check the name, or leave out --%s to undo its latest deletion", sel, pointText(at), flag)
+	}
+	if err != nil {
+		return nil, out, errors.Join(err, state.Close())
 	}
 	state.Warnings = append(state.Warnings, state.Read.Warnings...)
-	again := undoLine(sel, at.Revision, c.Bool("overwrite"), c.Bool("delete-new"))
-	return w.planAndApply(state, planOutput{To: &at}, "run "+again)
+	// The line names a revision, because "10m ago" would be another moment by the time that it is run.
+	return state, planOutput{To: &at, Again: undoLine(p.c, sel, "--at", fmt.Sprintf("%d", at.Revision))}, nil
 }
 
-// undoLine returns a command line, without the flags that name the cluster. It names a revision, because "10m ago" would
-// be another moment by the time that the line is run.
-func undoLine(sel lookback.Selection, to record.Revision, overwrite, deleteNew bool) string {
-	line := "netsyctl undo"
+func (p *past) beforeWrites() (_ *undo.State, out planOutput, _ error) {
+	text := p.c.String("take-back")
+	out.Again = undoLine(p.c, lookback.Selection{}, "--take-back", text)
+	if path, ok := strings.CutPrefix(text, "@"); ok {
+		content, err := os.ReadFile(path)
+		if err != nil {
+			return nil, out, wrongUse("--take-back: %w", err)
+		}
+		text = string(content)
+	}
+	writes, err := undo.ParseRevisions(text)
+	if err != nil {
+		return nil, out, wrongUse("--take-back: %w", err)
+	}
+	state, err := undo.ReadWrites(p.c.Context, p.src, writes, p.c.String("temp-dir"))
+	return state, out, err
+}
+
+// undoLine returns a command that undoes a selection, with this command's --overwrite and --delete-new.
+func undoLine(c *cli.Context, sel lookback.Selection, flags ...string) string {
+	words := []string{"undo"}
+	for _, flag := range []string{"overwrite", "delete-new"} {
+		if c.Bool(flag) {
+			flags = append(flags, "--"+flag)
+		}
+	}
+	if strings.HasPrefix(sel.Object, "-") {
+		flags = append(flags, "--", sel.Object)
+	} else if sel.Object != "" {
+		words = append(words, sel.Object)
+	}
 	if sel.Prefix != "" {
-		line += " --prefix " + shellWord(sel.Prefix)
+		words = append(words, "--prefix", sel.Prefix)
 	}
 	if sel.Namespace != "" {
-		line += " --namespace " + shellWord(sel.Namespace)
+		words = append(words, "--namespace", sel.Namespace)
 	}
-	line += fmt.Sprintf(" --to-revision %d", to)
-	if overwrite {
-		line += " --overwrite"
-	}
-	if deleteNew {
-		line += " --delete-new"
-	}
-	return line
+	return commandLine(c, append(words, flags...)...)
 }
 
-var plainWord = regexp.MustCompile(`^[\w/.:@%+=,-]+$`)
-
-// shellWord quotes s for a shell, if it needs that.
-func shellWord(s string) string {
-	switch {
-	case plainWord.MatchString(s):
-		return s
-	case userText(s) != s:
-		return "$'" + userText(strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(s)) + "'"
+// takeBackLine returns the command that reverses some writes, or "" if there are none. The writes of other clients
+// split the revisions into many spans, so a list that is too long to paste goes into a file.
+func takeBackLine(c *cli.Context, writes undo.Revisions) string {
+	const longest = 2000
+	text := writes.String()
+	if text == "" {
+		return ""
 	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+	if len(text) > longest {
+		if path, err := saveTemporary(c.String("temp-dir"), text); err == nil { // else the long line is better than none
+			text = "@" + path
+		}
+	}
+	return commandLine(c, "undo", "--take-back", text)
+}
+
+func saveTemporary(dir, text string) (string, error) {
+	f, err := os.CreateTemp(dir, "netsy-take-back-*")
+	if err != nil {
+		return "", err
+	}
+	_, writeErr := f.WriteString(text)
+	path, err := filepath.Abs(f.Name())
+	return path, errors.Join(writeErr, f.Close(), err)
 }

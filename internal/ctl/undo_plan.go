@@ -1,16 +1,12 @@
 package ctl
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"math"
-	"slices"
-	"strconv"
-	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/urfave/cli/v2"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -18,7 +14,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/history/lookback"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/history/undo"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -31,6 +26,7 @@ func planFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "overwrite", Usage: "also replace the values of keys that exist and differ"},
 		&cli.BoolFlag{Name: "delete-new", Usage: "also delete the selected keys that did not exist then"},
 		&cli.BoolFlag{Name: "dry-run", Usage: "show the plan, and write nothing"},
+		&cli.DurationFlag{Name: "watch", Value: 10 * time.Second, Usage: "how long to check that Kubernetes' objects stay; 0 doesn't check"},
 		&cli.BoolFlag{Name: "yes", Usage: "don't ask for confirmation"},
 		&cli.IntFlag{Name: "limit", Value: 100, Usage: "rows of the plan's table; 0 lists all, as JSON and YAML always do"},
 		&cli.StringFlag{Name: "temp-dir", Usage: "directory for a temporary file with the selected values (default: the system's)"},
@@ -42,6 +38,7 @@ func planFlags() []cli.Flag {
 type keyWriter struct {
 	c         *cli.Context
 	clusterID string
+	bucket    string
 	cluster   *undo.Cluster
 	conns     []*grpc.ClientConn
 }
@@ -56,7 +53,7 @@ func connectWriter(c *cli.Context, b *bucket) (*keyWriter, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &keyWriter{c: c, clusterID: b.clusterID}
+	w := &keyWriter{c: c, clusterID: b.clusterID, bucket: fmt.Sprint(b.store)}
 	nodes, err := primaryFirst(c.Context, b.reg, cluster)
 	var clients []pb.KVClient
 	for _, n := range nodes {
@@ -86,11 +83,22 @@ func (w *keyWriter) close() {
 }
 
 type planOutput struct {
-	Result string        `json:"result"`       // "dry run", "nothing to do", "done" or "incomplete"
-	To     *replay.Point `json:"to,omitempty"` // of an undo
-	File   string        `json:"file,omitempty"`
+	Result   string         `json:"result"`       // "dry run", "nothing to do", "done" or "incomplete"
+	To       *replay.Point  `json:"to,omitempty"` // of an undo to a moment
+	Bucket   string         `json:"bucket"`
+	Deletion *undo.Deletion `json:"deletion,omitempty"` // that is undone
+	Others   []deletionRow  `json:"other_deletions,omitempty"`
+	File     string         `json:"file,omitempty"`
 	*undo.Plan
 	*undo.Outcome
+	Trouble []undo.LeftOut `json:"trouble,omitempty"` // that the watch has found
+
+	// Commands:
+	Again           string `json:"again,omitempty"`
+	TakeBack        string `json:"take_back,omitempty"`
+	TakeBackEarlier string `json:"take_back_earlier,omitempty"` // the writes of an earlier run
+
+	watched time.Duration
 }
 
 // planAndApply makes the cluster's keys what they are in state. goOn says how to resume after an error.
@@ -98,34 +106,50 @@ func (w *keyWriter) planAndApply(state *undo.State, out planOutput, goOn string)
 	c, p := w.c, &progress{w: w.c.App.ErrWriter}
 	p.step("comparing %s with the cluster", plural(state.Len(), "key"))
 	o := undo.Options{Overwrite: c.Bool("overwrite"), DeleteNew: c.Bool("delete-new"), Progress: p.at}
+	o.Command = func(words ...string) string { return commandLine(c, words...) }
 	if out.Plan, err = undo.MakePlan(c.Context, state, w.cluster, o); err != nil {
 		return err
 	}
+	out.Bucket, out.TakeBackEarlier = w.bucket, takeBackLine(c, out.Earlier())
 	planTable := func(w io.Writer) { out.planTable(w, c.Int("limit")) }
 	if c.Bool("dry-run") || len(out.Steps) == 0 {
-		if out.Result = "nothing to do"; c.Bool("dry-run") {
-			out.Result = dryRun
+		why := "nothing to do"
+		if out.Result = why; c.Bool("dry-run") {
+			out.Result, why = dryRun, "dry run"
 		}
 		return show(c, out, func(w io.Writer) {
 			planTable(w)
-			fmt.Fprintf(w, "\nNothing was written: %s.\n", out.Result)
+			fmt.Fprintf(w, "\nNothing was written: %s.\n", why)
 		})
 	}
 	if err := w.confirmPlan(planTable); err != nil {
 		return err
 	}
-
-	outcome, err := out.Apply(c.Context)
-	out.Result, out.Outcome = "incomplete", &outcome
-	switch {
-	case err != nil:
-		err = fmt.Errorf("%w; %d of %d keys are written; to go on, %s", err, outcome.Written, len(out.Steps), goOn)
-	case len(outcome.Failed) > 0:
-		err = fmt.Errorf("%s could not be written, see above; for a new plan, %s", plural(len(outcome.Failed), "key"), goOn)
-	default:
-		out.Result = "done"
-	}
+	err = out.applyAndWatch(c, p, goOn)
 	return errors.Join(err, show(c, out, func(w io.Writer) { out.outcomeTable(w, c.Int("limit")) }))
+}
+
+func (o *planOutput) applyAndWatch(c *cli.Context, p *progress, goOn string) error {
+	outcome, err := o.Apply(c.Context)
+	o.Result, o.Outcome, o.TakeBack = "incomplete", &outcome, takeBackLine(c, outcome.Writes)
+	if err != nil {
+		return fmt.Errorf("%w; %d of %d keys are written; to go on, %s", err, o.Written, len(o.Steps), goOn)
+	}
+	if n, d := o.Watchable(), c.Duration("watch"); n > 0 && d > 0 {
+		p.step("wrote %s; watching for %v", plural(n, "object"), d)
+		if o.Trouble, err = o.Watch(c.Context, d); err != nil {
+			return fmt.Errorf("the keys are written, but were not checked afterwards: %w", err)
+		}
+		o.watched = d
+	}
+	switch {
+	case len(o.Failed) > 0:
+		return fmt.Errorf("%s could not be written, see above; for a new plan, %s", plural(len(o.Failed), "key"), goOn)
+	case len(o.Trouble) > 0:
+		return fmt.Errorf("trouble with %s, see above; when you have removed the cause, %s", plural(len(o.Trouble), "object"), goOn)
+	}
+	o.Result = "done"
+	return nil
 }
 
 // confirmPlan shows the plan to whoever is there to read it, and asks.
@@ -146,98 +170,4 @@ func (w *keyWriter) confirmPlan(planTable func(io.Writer)) error {
 		return fmt.Errorf("%w (--yes doesn't ask)", err)
 	}
 	return nil
-}
-
-func (o *planOutput) planTable(w io.Writer, limit int) {
-	if o.To != nil {
-		fmt.Fprintf(w, "Plan: bring %v back to %s.\n", o.Selection(), pointText(*o.To))
-	} else {
-		fmt.Fprintf(w, "Plan: import %s.\n", userText(o.File))
-	}
-	steps, more := limited(o.Steps, limit)
-	if len(steps) > 0 {
-		row(w, "\nACTION", "FROM REVISION", "SIZE", "KEY")
-	}
-	for _, s := range steps {
-		from, size := "-", "-"
-		if s.Action != undo.Delete {
-			from, size = strconv.FormatInt(int64(s.From), 10), sizeText(s.Size)
-		}
-		row(w, string(s.Action), from, size, userText(s.Key))
-	}
-	if more > 0 {
-		fmt.Fprintf(w, "and %d more (see --limit)\n", more)
-	}
-	counts := o.actions()
-	fmt.Fprintf(w, "\n%d to create, %d to overwrite, %d to delete; %d unchanged, %d left out.\n",
-		counts[undo.Create], counts[undo.Overwrite], counts[undo.Delete], o.Unchanged, len(o.LeftOut))
-	leftOutTable(w, o.LeftOut)
-	if len(o.Warnings) > 0 {
-		fmt.Fprintln(w)
-	}
-	warnings, more := limited(o.Warnings, limit)
-	for _, text := range warnings {
-		fmt.Fprintln(w, "warning:", userText(text))
-	}
-	if more > 0 {
-		fmt.Fprintf(w, "and %s (see --limit)\n", plural(more, "more warning"))
-	}
-}
-
-func (o *planOutput) actions() map[undo.Action]int {
-	counts := map[undo.Action]int{}
-	for _, s := range o.Steps {
-		counts[s.Action]++
-	}
-	return counts
-}
-
-// leftOutTable has one row for each reason.
-func leftOutTable(w io.Writer, all []undo.LeftOut) {
-	counts, examples := map[string]int{}, map[string]string{}
-	for _, l := range all {
-		counts[l.Reason]++
-		examples[l.Reason] = cmp.Or(examples[l.Reason], l.Key)
-	}
-	if len(all) > 0 {
-		row(w, "\nLEFT OUT", "WHY", "FOR EXAMPLE")
-	}
-	for _, reason := range slices.Sorted(maps.Keys(counts)) {
-		row(w, strconv.Itoa(counts[reason]), reason, userText(examples[reason]))
-	}
-}
-
-func (o *planOutput) outcomeTable(w io.Writer, limit int) {
-	failed, more := limited(o.Failed, limit)
-	if len(failed) > 0 {
-		row(w, "\nNOT WRITTEN", "WHY")
-	}
-	for _, f := range failed {
-		row(w, userText(f.Key), userText(f.Reason))
-	}
-	if more > 0 {
-		fmt.Fprintf(w, "and %d more (see --limit)\n", more)
-	}
-	fmt.Fprintf(w, "\nWrote %d of %s.\n", o.Written, plural(len(o.Steps), "key"))
-	if o.Regenerated > 0 {
-		fmt.Fprintf(w, "Kubernetes' controllers were faster with %d, and have made them anew.\n", o.Regenerated)
-	}
-	sel := o.Selection()
-	if sel == (lookback.Selection{}) {
-		sel.Prefix = o.commonPrefix()
-	}
-	if counts := o.actions(); o.Before > 0 && sel != (lookback.Selection{}) {
-		fmt.Fprintf(w, "To take this back: %s\n", undoLine(sel, o.Before, counts[undo.Overwrite] > 0, counts[undo.Create] > 0))
-	}
-}
-
-// commonPrefix returns the segments with which the keys of all steps begin.
-func (o *planOutput) commonPrefix() string {
-	prefix := o.Steps[0].Key
-	for _, s := range o.Steps {
-		for !strings.HasPrefix(s.Key, prefix) {
-			prefix = prefix[:len(prefix)-1]
-		}
-	}
-	return prefix[:strings.LastIndexByte(prefix, '/')+1]
 }

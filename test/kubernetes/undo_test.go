@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -74,7 +75,7 @@ var lostObjects = []shopObject{
 func TestUndoNamespace(t *testing.T) {
 	effort.Long(t)
 	onlyOnNetsy(t)
-	c, controllers := startWithControllers(t)
+	c, controllers, _ := startWithControllers(t, encryptSecrets, cluster.Nodes(3), cluster.Electors(1))
 	ctx, netsy := t.Context(), c.store.Netsy
 	other := newWitness(t, c.client, c.namespace(t, "bank"), 1)
 	definitions, err := apiextensions.NewForConfig(c.api.Config)
@@ -112,21 +113,12 @@ func TestUndoNamespace(t *testing.T) {
 	})
 	c.create(t, "bank", lostObjects[0])
 
-	says := func(out string, parts ...string) {
-		t.Helper()
-		t.Log("\n" + out)
-		for _, part := range parts {
-			if !strings.Contains(out, part) {
-				t.Errorf("%q is missing in the output above", part)
-			}
-		}
-	}
-	says(netsy.Ctl("history", "/registry/configmaps/shop/settings"), "configmaps shop/settings", "shopkeeper", "deleting", "deleted", "colour:red")
-	says(netsy.Ctl("get", "--at", good, "/registry/secrets/shop/db"), "(encrypted)")
-	says(netsy.Ctl("get", "--at", good, "/registry/test.netsy.dev/lamps/shop/desk"), string(before["lamps/desk"]), `"watts": 7`, "shopkeeper")
-	says(netsy.Ctl("diff", "--since", good, "--namespace", "shop"), "deployments", "lamps.test.netsy.dev")
-	says(netsy.Ctl("du", "--limit", "5"), "clusterroles")
-	says(netsy.Ctl(undo...), "node port 30080 now belongs to", `volume "disk-1" was deleted`, "a Pod that its controller replaces")
+	outputHas(t, netsy.Ctl("history", "/registry/configmaps/shop/settings"), "configmaps shop/settings", "shopkeeper", "deleting", "deleted", "colour:red")
+	outputHas(t, netsy.Ctl("get", "--at", good, "/registry/secrets/shop/db"), "(encrypted)")
+	outputHas(t, netsy.Ctl("get", "--at", good, "/registry/test.netsy.dev/lamps/shop/desk"), string(before["lamps/desk"]), `"watts": 7`, "shopkeeper")
+	outputHas(t, netsy.Ctl("diff", "--since", good, "--namespace", "shop"), "deployments", "lamps.test.netsy.dev")
+	outputHas(t, netsy.Ctl("du", "--limit", "5"), "clusterroles")
+	outputHas(t, netsy.Ctl(undo...), "node port 30080 now belongs to", `volume "disk-1" was deleted`, "a Pod that its controller replaces")
 
 	c.awaitPods(t, "shop", 2)
 	for end := time.Now().Add(undoneFor); ; time.Sleep(10 * time.Second) {
@@ -150,28 +142,35 @@ func TestUndoNamespace(t *testing.T) {
 	}
 }
 
-// startWithControllers starts Kubernetes 1.34 with its controllers and with encrypted Secrets, on three nodes.
-func startWithControllers(t *testing.T) (*controlPlane, *harness.Process) {
+// startWithControllers starts Kubernetes 1.34 with its controllers, and with an encryption configuration unless that is empty.
+func startWithControllers(t *testing.T, encryption string, store ...cluster.Option) (_ *controlPlane, _ *harness.Process, kubeconfig string) {
 	last, dir := harness.CleanUpLast(t), proc.Dir(t)
-	c := prepare(t, harness.On(last, cluster.New(last, cluster.Nodes(3), cluster.Electors(1))), harness.Options{Release: "1.34", EventTTL: time.Hour},
-		harness.Explained{Pattern: regexp.MustCompile(`is not allocated; repairing`), Reason: "that is how a Service gets its address back"})
+	c := prepare(t, harness.On(last, cluster.New(last, store...)), harness.Options{Release: "1.34", EventTTL: time.Hour},
+		harness.Explained{Pattern: regexp.MustCompile(`is not allocated; repairing`), Reason: "that is how a Service gets its address back"},
+		harness.Explained{Pattern: regexp.MustCompile(`node port \d+ may have leaked: flagging`), Reason: "undo reserves a port before it writes the Service"},
+		harness.Explained{Pattern: regexp.MustCompile(`(?i)context canceled|client disconnected|http: Handler timeout|post-timeout activity|Timeout or abort while handling`),
+			Reason: "the controller-manager is killed at the end, with requests under way"})
 	write := func(name, content string) string {
 		check(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
 		return filepath.Join(dir, name)
 	}
-	c.api.Args = append(c.api.Args, "--encryption-provider-config="+write("encryption.yaml", encryptSecrets))
+	if encryption != "" {
+		c.api.Args = append(c.api.Args, "--encryption-provider-config="+write("encryption.yaml", encryption))
+	}
 	c.store.Start()
 	c.startAPI(t)
 	config := c.api.Config
-	kubeconfig := write("kubeconfig", fmt.Sprintf(`{"apiVersion": "v1", "kind": "Config", "current-context": "test",
+	kubeconfig = write("kubeconfig", fmt.Sprintf(`{"apiVersion": "v1", "kind": "Config", "current-context": "test",
 		"clusters": [{"name": "test", "cluster": {"server": %q, "certificate-authority": %q, "tls-server-name": %q}}],
 		"users": [{"name": "test", "user": {"token": %q}}],
 		"contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}`, config.Host, config.CAFile, config.ServerName, config.BearerToken))
+	const keyFlag = "--service-account-key-file="
+	signingKey := c.api.Args[slices.IndexFunc(c.api.Args, func(arg string) bool { return strings.HasPrefix(arg, keyFlag) })][len(keyFlag):]
 	controllers := harness.NewProcess(t, "kube-controller-manager", tools.Path(t, "kube-controller-manager@1.34"), dir,
 		"--kubeconfig="+kubeconfig, "--secure-port=0", "--leader-elect=false", "--root-ca-file="+config.CAFile,
-		"--flex-volume-plugin-dir="+filepath.Join(dir, "plugins"))
+		"--flex-volume-plugin-dir="+filepath.Join(dir, "plugins"), "--service-account-private-key-file="+signingKey)
 	controllers.Start()
-	return c, controllers
+	return c, controllers, kubeconfig
 }
 
 func (o shopObject) in(t *testing.T, c *controlPlane, namespace string, owner types.UID) (dynamic.ResourceInterface, *unstructured.Unstructured) {

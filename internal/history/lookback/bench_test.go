@@ -1,6 +1,7 @@
-package lookback
+package lookback_test
 
 import (
+	"context"
 	"encoding/hex"
 	"flag"
 	"fmt"
@@ -11,9 +12,15 @@ import (
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/history/lookback"
 	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/internal/history/undo"
+	"github.com/netsy-io/netsy/internal/kv/kube/kubetest"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/file"
@@ -30,7 +37,7 @@ func dayKey(i int) string {
 }
 
 // writeDay writes a snapshot of values of 1 KiB, a day of random changes in chunks of a minute at 100 writes a second,
-// and a snapshot ten minutes before the end.
+// and a snapshot ten minutes before the end. Then it deletes the last of the 500 namespaces.
 func writeDay(b *testing.B, st objectstore.Store, keys int) {
 	must := func(err error) {
 		if err != nil {
@@ -69,6 +76,12 @@ func writeDay(b *testing.B, st objectstore.Store, keys int) {
 		written, created[i], modified[i], versions[i] = append(written, i), record.Revision(i+1), record.Revision(i+1), 1
 	}
 	writeSnapshot()
+	writeChunk := func(recs []record.Record) {
+		body, err := datafile.EncodeChunk(datafile.Header{Epoch: 1}, recs)
+		must(err)
+		_, err = st.Put(b.Context(), objectlog.ChunkKey(recs[0].Revision), body, objectstore.IfAbsent())
+		must(err)
+	}
 	for left := keys * 864 / 100 / perChunk; left > 0; left-- {
 		recs := make([]record.Record, perChunk)
 		for n := range recs {
@@ -77,13 +90,45 @@ func writeDay(b *testing.B, st objectstore.Store, keys int) {
 			recs[n] = recordOf(i, record.Revision(len(written)), modified[i])
 			modified[i] = recs[n].Revision
 		}
-		body, err := datafile.EncodeChunk(datafile.Header{Epoch: 1}, recs)
-		must(err)
-		_, err = st.Put(b.Context(), objectlog.ChunkKey(recs[0].Revision), body, objectstore.IfAbsent())
-		if must(err); left == 11 {
+		if writeChunk(recs); left == 11 {
 			writeSnapshot()
 		}
 	}
+	var deletion []record.Record
+	next := record.Revision(len(written) + 1)
+	add := func(key, value string, created, prev record.Revision, version int64) {
+		r := recordOf(0, next+record.Revision(len(deletion)), prev)
+		r.Key, r.Value, r.CreateRevision, r.Version, r.Created, r.Deleted = []byte(key), []byte(value), created, version, version == 1, version == 0
+		deletion = append(deletion, r)
+	}
+	const namespace = "/registry/namespaces/namespace-499"
+	add(namespace, kubetest.Object{Kind: "Namespace"}.Protobuf(), next, 0, 1)
+	add(namespace, kubetest.Object{Kind: "Namespace", Deleting: true}.Protobuf(), next, next, 2)
+	for i := 499; i < keys; i += 500 {
+		add(dayKey(i), "", created[i], modified[i], 0)
+	}
+	add(namespace, "", next, next+1, 0)
+	writeChunk(deletion)
+}
+
+// noKeys stands in for the node that a plan asks for each deleted key.
+type noKeys struct{ pb.KVClient }
+
+func (noKeys) Range(context.Context, *pb.RangeRequest, ...grpc.CallOption) (*pb.RangeResponse, error) {
+	return &pb.RangeResponse{}, nil
+}
+
+func planUndo(ctx context.Context, src replay.Source) error {
+	state, err := undo.ReadDeletion(ctx, src, lookback.Selection{Namespace: "namespace-499"}, undo.Span{}, "")
+	if err != nil {
+		return err
+	}
+	defer state.Close()
+	plan, err := undo.MakePlan(ctx, state, undo.NewCluster(noKeys{}), undo.Options{})
+	if err == nil && len(plan.Steps) != *benchKeys/500+1 {
+		err = fmt.Errorf("the plan has %d steps", len(plan.Steps))
+	}
+	return err
 }
 
 // BenchmarkDay measures the commands on a million keys and a day of 100 writes a second, in a local directory.
@@ -111,7 +156,17 @@ func BenchmarkDay(b *testing.B) {
 			}
 		})
 	}
-	run("history", func() error { _, _, err := History(b.Context(), src, dayKey(7), 0); return err })
-	run("du", func() error { _, _, err := Measure(b.Context(), src, UsageOptions{Depth: 2, Top: 20}); return err })
-	run("diff", func() error { _, _, err := Diff(b.Context(), src, Selection{}, morning, replay.Target{}); return err })
+	run("undo", func() error { return planUndo(b.Context(), src) })
+	run("history", func() error {
+		_, _, err := lookback.History(b.Context(), src, lookback.Selection{Object: dayKey(7)}, 0)
+		return err
+	})
+	run("du", func() error {
+		_, _, err := lookback.Measure(b.Context(), src, lookback.UsageOptions{Depth: 2, Top: 20})
+		return err
+	})
+	run("diff", func() error {
+		_, _, err := lookback.Diff(b.Context(), src, lookback.Selection{}, morning, replay.Target{})
+		return err
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 	"unique"
 
+	"github.com/netsy-io/netsy/internal/history/manifest"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -23,13 +24,19 @@ type Difference struct {
 	SizeBefore int             `json:"size_before"`
 	Size       int             `json:"size"`
 	Writer     string          `json:"written_by,omitempty"`
+
+	// Set by AddFields:
+	Fields []manifest.Field `json:"fields,omitempty"`
+	Secret bool             `json:"secret,omitempty"`
+
+	readable bool // the key ends as a Kubernetes object that is not encrypted
 }
 
-// Diff returns the differences between two moments, ordered by key. A key that has its first value again, or that was
-// created and deleted in between, is not among them.
+// Diff returns the differences between two moments, ordered by key. A key that has its first value again is not among
+// them. Nor is a Fleeting key with a lease, such as a lock or an Event: a day may have millions.
 func Diff(ctx context.Context, src replay.Source, sel Selection, since, until replay.Target) ([]Difference, replay.Result, error) {
-	d := &differ{sel: sel, seed: maphash.MakeSeed()}
-	read, err := readSpan(ctx, src, since, until, replay.Visitor{Reset: d.reset, Record: d.take, Since: d.begin})
+	d := &differ{sel: sel}
+	read, err := ReadSpan(ctx, src, since, until, replay.Visitor{Reset: d.reset, Record: d.take, Since: d.begin})
 	if errors.Is(err, replay.ErrGap) {
 		read, err = d.readBothStates(ctx, src, since, until)
 	}
@@ -41,9 +48,9 @@ func Diff(ctx context.Context, src replay.Source, sel Selection, since, until re
 
 type differ struct {
 	sel   Selection
-	seed  maphash.Seed
 	keys  map[string]*keyDiff
-	begun bool // the state at the span's beginning is complete
+	begun bool            // the state at the span's beginning is complete
+	since record.Revision // of that state, if the records up to it may be read a second time
 }
 
 type keyDiff struct {
@@ -52,7 +59,11 @@ type keyDiff struct {
 	time          int64 // in Unix nanoseconds; 0 if it isn't known
 	writer        unique.Handle[string]
 	kube          kubePrefix
+	leased        bool
 }
+
+// listed reports whether the key is a Difference.
+func (k *keyDiff) listed() bool { return k.before != k.after || !k.before.exists && k.revision > 0 }
 
 // content stands for a value. It is zero if the key doesn't exist.
 type content struct {
@@ -79,28 +90,29 @@ func (d *differ) take(r *record.Record) error {
 	}
 	k := d.keys[string(r.Key)]
 	switch {
-	case r.Deleted && (k == nil || !k.before.exists):
+	case r.Deleted && (k == nil || !k.before.exists && (k.leased || !d.begun || r.Revision <= d.since)):
 		delete(d.keys, string(r.Key))
 		return nil
 	case k == nil:
 		key := string(r.Key)
 		meaning, _ := kube.Recognize(key, r.Value)
-		if !d.sel.Contains(meaning) {
+		if !d.sel.Contains(key, meaning) {
 			return nil
 		}
 		k = &keyDiff{kube: kubePrefixOf(meaning)}
 		d.keys[key] = k
 	}
-	*k = keyDiff{before: k.before, kube: k.kube, revision: r.Revision}
+	*k = keyDiff{before: k.before, kube: k.kube, revision: r.Revision, leased: r.Lease != 0}
 	if !r.CreatedAt.IsZero() {
 		k.time = r.CreatedAt.UnixNano()
 	}
 	if !r.Deleted {
-		k.after = content{maphash.Bytes(d.seed, r.Value), int32(len(r.Value)), true}
+		k.after = content{maphash.Bytes(seed, r.Value), int32(len(r.Value)), true}
 	}
 	if d.begun && k.kube > 0 && k.after != k.before {
-		o, _ := kube.ParseObject(r.Value)
-		k.writer = unique.Make(o.Writer(nil))
+		if o, _ := kube.ParseObject(r.Value); o.Kind != "" {
+			k.writer = unique.Make(recentManager(r, &o, nil))
+		}
 	}
 	return nil
 }
@@ -112,6 +124,7 @@ func (d *differ) readBothStates(ctx context.Context, src replay.Source, since, u
 		return first, err
 	}
 	d.begin()
+	d.since = first.At.Revision
 	forgetSecond := func(replay.Base) error {
 		for _, k := range d.keys {
 			*k = keyDiff{before: k.before, kube: k.kube}
@@ -126,28 +139,31 @@ func (d *differ) readBothStates(ctx context.Context, src replay.Source, since, u
 func (d *differ) differences() []Difference {
 	n := 0
 	for _, k := range d.keys {
-		if d.begun && k.before != k.after {
+		if d.begun && k.listed() {
 			n++
 		}
 	}
 	all := make([]Difference, 0, n)
 	for key, k := range d.keys {
-		if !d.begun || k.before == k.after {
+		if !d.begun || !k.listed() {
 			continue
 		}
 		diff := Difference{
 			Name: k.kube.name(key), Change: Changed, Revision: k.revision, SizeBefore: int(k.before.size), Size: int(k.after.size),
 		}
-		if !k.before.exists {
+		switch {
+		case k.before == k.after:
+			diff.Change = Fleeting
+		case !k.before.exists:
 			diff.Change = Created
-		} else if !k.after.exists {
+		case !k.after.exists:
 			diff.Change = Deleted
 		}
 		if k.time != 0 {
 			diff.Time = time.Unix(0, k.time).UTC()
 		}
 		if k.writer != (unique.Handle[string]{}) {
-			diff.Writer = k.writer.Value()
+			diff.Writer, diff.readable = k.writer.Value(), true
 		}
 		all = append(all, diff)
 	}

@@ -3,50 +3,19 @@
 package lookback
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 	"unicode/utf8"
 
+	"github.com/netsy-io/netsy/internal/history/manifest"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Selection is a set of keys. The zero Selection is all keys that clients can see.
-type Selection struct {
-	Prefix string
-	// Namespace narrows the selection to the objects of one of Kubernetes' namespaces, and the Namespace object itself.
-	Namespace string
-}
-
-// MayContain is a test without allocations that rules out most keys outside the selection.
-func (s Selection) MayContain(key []byte) bool {
-	return len(key) >= len(s.Prefix) && string(key[:len(s.Prefix)]) == s.Prefix &&
-		bytes.Contains(key, []byte(s.Namespace)) && !record.IsReserved(key)
-}
-
-// Contains reports whether the selection has a key for which MayContain is true. k is zero unless the key is Kubernetes'.
-func (s Selection) Contains(k kube.Key) bool {
-	return s.Namespace == "" || k.Namespace == s.Namespace || k.Kind() == "namespaces" && k.Name == s.Namespace
-}
-
-func (s Selection) String() string {
-	switch {
-	case s.Namespace != "" && s.Prefix != "":
-		return fmt.Sprintf("namespace %q under the prefix %q", s.Namespace, s.Prefix)
-	case s.Namespace != "":
-		return fmt.Sprintf("namespace %q", s.Namespace)
-	case s.Prefix != "":
-		return fmt.Sprintf("the prefix %q", s.Prefix)
-	}
-	return "the cluster"
-}
-
-// readSpan is replay.ReadSpan, but since may also be a time before the cluster began.
-func readSpan(ctx context.Context, src replay.Source, since, until replay.Target, v replay.Visitor) (replay.Result, error) {
+// ReadSpan is replay.ReadSpan, but since may also be a time before the cluster began.
+func ReadSpan(ctx context.Context, src replay.Source, since, until replay.Target, v replay.Visitor) (replay.Result, error) {
 	read, err := replay.ReadSpan(ctx, src, since, until, v)
 	var e *replay.UnreachableError
 	if errors.As(err, &e) && e.Above != nil && e.Above.Revision == 1 && e.Target == since {
@@ -99,6 +68,8 @@ const (
 	Created Change = "created"
 	Changed Change = "changed"
 	Deleted Change = "deleted"
+	// Fleeting is a key that was both created and deleted between two moments.
+	Fleeting Change = "came and went"
 )
 
 // Version describes one record of a key.
@@ -112,17 +83,18 @@ type Version struct {
 	After record.Revision `json:"after_revision,omitempty"`
 
 	// Of Kubernetes' objects:
-	Encoding kube.Encoding `json:"encoding,omitempty"`
-	UID      string        `json:"uid,omitempty"`
-	Writer   string        `json:"written_by,omitempty"` // the field manager
-	Deleting bool          `json:"deleting,omitempty"`
-	Secret   bool          `json:"secret,omitempty"`
+	Encoding kube.Encoding    `json:"encoding,omitempty"`
+	UID      string           `json:"uid,omitempty"`
+	Writer   string           `json:"written_by,omitempty"` // the field manager
+	Deleting bool             `json:"deleting,omitempty"`
+	Secret   bool             `json:"secret,omitempty"`
+	Fields   []manifest.Field `json:"fields,omitempty"` // that differ from the version before; only in a KeyHistory
 
 	Value []byte `json:"-"` // nil if it was not kept
 }
 
-// describe returns a record's Version without the value, and its Object. previous is the Object before it, or zero.
-func describe(r *record.Record, k kube.Key, previous *kube.Object) (Version, kube.Object) {
+// describe returns a record's Version without the value. w has followed the key's earlier records.
+func describe(r *record.Record, k kube.Key, w *writers) Version {
 	v := Version{Revision: r.Revision, Time: r.CreatedAt, Change: Changed, Size: len(r.Value), Lease: r.Lease}
 	switch {
 	case r.Deleted:
@@ -131,14 +103,11 @@ func describe(r *record.Record, k kube.Key, previous *kube.Object) (Version, kub
 		v.Change = Created
 	}
 	o, _ := kube.ParseObject(r.Value)
-	v.Encoding, v.UID, v.Writer, v.Deleting = o.Encoding, o.UID, o.Writer(previous), o.Deleting
-	if o.Deleting && previous.Kind != "" && !previous.Deleting {
-		v.Writer = "" // Kubernetes doesn't record who begins a deletion
-	}
+	v.Encoding, v.UID, v.Writer, v.Deleting = o.Encoding, o.UID, w.next(r, o), o.Deleting
 	// The key alone is reason enough to hide a value, even if the value is nothing that Kubernetes would write.
 	if k.Name == "" {
 		k, _ = kube.ParseKey(string(r.Key))
 	}
 	v.Secret = !r.Deleted && (k.Kind() == "secrets" || o.Kind == "Secret")
-	return v, o
+	return v
 }

@@ -56,16 +56,21 @@ func TestGetAndDiffAgainstModel(t *testing.T) {
 			var want, inShop []string
 			for _, key := range slices.Sorted(slices.Values(someKeys)) {
 				old, existed := states[since][key]
-				_, v, _, err := Get(t.Context(), src, key, replay.Target{Revision: since})
+				_, v, _, err := Get(t.Context(), src, Selection{Object: key}, replay.Target{Revision: since})
 				var missing *NotFoundError
 				if errors.As(err, &missing) == existed || existed && (v.Revision != old.Revision || string(v.Value) != string(old.Value)) {
 					t.Fatalf("seed %d: %s at %d: %+v, %v", seed, key, since, v, err)
 				}
 				now, exists := states[40][key]
-				if string(old.Value) == string(now.Value) {
+				seen := since // up to this revision, Diff reads no changes
+				if seed%2 == 0 && since < 22 {
+					seen = 30
+				}
+				fleeting := !existed && slices.ContainsFunc(b.Recs[seen:], func(r record.Record) bool { return string(r.Key) == key })
+				if string(old.Value) == string(now.Value) && !fleeting {
 					continue
 				}
-				change := map[[2]bool]Change{{false, true}: Created, {true, true}: Changed, {true, false}: Deleted}[[2]bool{existed, exists}]
+				change := map[[2]bool]Change{{}: Fleeting, {false, true}: Created, {true, true}: Changed, {true, false}: Deleted}[[2]bool{existed, exists}]
 				if want = append(want, fmt.Sprint(key, change)); strings.HasPrefix(key, "/registry") && strings.Contains(key, "shop") {
 					inShop = append(inShop, fmt.Sprint(key, change))
 				}
@@ -102,7 +107,7 @@ func TestHistoryAgainstModel(t *testing.T) {
 					want = append(want, "deleted in the gap")
 				}
 			}
-			h, _, err := History(t.Context(), replay.Source{Store: b.Store}, key, 0)
+			h, _, err := History(t.Context(), replay.Source{Store: b.Store}, Selection{Object: key}, 0)
 			var got []string
 			for _, v := range h.Versions {
 				if v.After > 0 {
@@ -114,7 +119,7 @@ func TestHistoryAgainstModel(t *testing.T) {
 			if err != nil || !slices.Equal(got, want) {
 				t.Fatalf("seed %d: %s: %q, want %q: %v", seed, key, got, want, err)
 			}
-			if last, _, _ := History(t.Context(), replay.Source{Store: b.Store}, key, 1); len(last.Versions)+last.Omitted != len(want) || len(last.Versions) > 1 {
+			if last, _, _ := History(t.Context(), replay.Source{Store: b.Store}, Selection{Object: key}, 1); len(last.Versions)+last.Omitted != len(want) || len(last.Versions) > 1 {
 				t.Fatalf("seed %d: %s with a limit: %+v", seed, key, last)
 			}
 		}

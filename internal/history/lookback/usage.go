@@ -60,7 +60,7 @@ const defaultTopKeys = 100
 // Measure reports the usage at the end of the history.
 func Measure(ctx context.Context, src replay.Source, o UsageOptions) (Report, replay.Result, error) {
 	m := &meter{o: o}
-	read, err := readSpan(ctx, src, o.Since, replay.Target{}, replay.Visitor{Reset: m.reset, Record: m.take, Since: m.forgetHistory})
+	read, err := ReadSpan(ctx, src, o.Since, replay.Target{}, replay.Visitor{Reset: m.reset, Record: m.take, Since: m.forgetHistory})
 	if err != nil {
 		return Report{}, read, err
 	}
@@ -128,7 +128,7 @@ func (m *meter) take(r *record.Record) error {
 func (m *meter) newKey(r *record.Record) *meteredKey {
 	key := string(r.Key)
 	meaning, _ := kube.Recognize(key, r.Value)
-	if r.Deleted || !m.o.Contains(meaning) {
+	if r.Deleted || !m.o.Contains(key, meaning) {
 		return nil
 	}
 	name := cellName{internal: true}

@@ -9,6 +9,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/internal/base/shell"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 )
 
@@ -64,11 +65,15 @@ func (p *Plan) refuseTerminating(ctx context.Context, containers map[string]stri
 			continue
 		}
 		if present[key], _ = kube.ParseObject(kv.Value); present[key].Deleting {
-			return nil, fmt.Errorf("%s is still terminating, and Kubernetes would delete its objects again: "+
-				"wait until it is gone (kubectl describe shows what holds it up), then run this again", containers[key])
+			return nil, errTerminating(containers[key])
 		}
 	}
 	return present, nil
+}
+
+func errTerminating(what string) error {
+	return fmt.Errorf("%s is still terminating, and Kubernetes would delete its objects again: "+
+		"wait until it is gone (kubectl describe shows what holds it up), then run this again", what)
 }
 
 func (p *Plan) checkContainers(ctx context.Context) error {
@@ -85,7 +90,7 @@ func (p *Plan) checkContainers(ctx context.Context) error {
 	for _, key := range slices.Sorted(maps.Keys(containers)) {
 		if o, exists := present[key]; !exists {
 			p.warn("%s does not exist, and the plan does not create it: "+
-				"bring it back as well, with --namespace or its own prefix", containers[key])
+				"bring it back first, with --namespace NAME or crd/NAME", containers[key])
 		} else if o.Encoding == kube.Encrypted {
 			p.warn("%s is encrypted: check with kubectl that it is not terminating", containers[key])
 		}
@@ -93,46 +98,51 @@ func (p *Plan) checkContainers(ctx context.Context) error {
 	return nil
 }
 
-// checkServices leaves out each Service whose address or node port another Service has now.
-func (p *Plan) checkServices(ctx context.Context) error {
-	holders := map[string]map[string]string{} // for each prefix and address, the key of the Service that has it
-	taken := map[*Step]bool{}
-	for _, s := range p.puts() {
-		if s.Kind != "services" {
-			continue
-		}
-		if s.encrypted {
-			p.warn("Service %q is encrypted: check with kubectl that no other Service has its address", s.Namespace+"/"+s.kube.Name)
-			continue
-		}
-		r, err := p.state.record(s.value)
-		if err == nil && holders[s.kube.Prefix] == nil {
-			holders[s.kube.Prefix], err = p.addressesInUse(ctx, s.kube.Prefix)
-		}
-		if err != nil {
-			return err
-		}
-		for _, address := range kube.ServiceAddresses(r.Value) {
-			if holder := holders[s.kube.Prefix][address]; holder != "" && holder != s.Key && !taken[s] {
-				taken[s] = true
-				p.LeftOut = append(p.LeftOut, LeftOut{s.Name, "its address was given away"})
-				p.warn("Service %q can't come back, because its %s now belongs to %q: create it again with kubectl",
-					s.Namespace+"/"+s.kube.Name, address, holder)
+// checkReplaced warns if somebody, most often a GitOps tool, has created a claim or a Secret anew: the new one lacks the
+// data of the old one.
+func (p *Plan) checkReplaced(ctx context.Context) error {
+	order(p.replaced)
+	for _, s := range p.replaced {
+		switch s.Kind {
+		case "secrets":
+			p.warn("Secret %q was created anew, perhaps with other values. To get the old one back, run this again after: %s",
+				s.Namespace+"/"+s.kube.Name, kubectl("delete", s.kube))
+		case "persistentvolumeclaims":
+			volume, err := p.checkClaim(ctx, s)
+			if err != nil {
+				return err
+			}
+			if volume != "" {
+				p.warn("PersistentVolumeClaim %q was created anew, and the old data is on the volume %q. To get it back, pause whatever "+
+					"creates the claim, stop its Pods, save what the new volume holds, and run this again after: %s",
+					s.Namespace+"/"+s.kube.Name, volume, kubectl("delete", s.kube))
 			}
 		}
 	}
-	p.Steps = slices.DeleteFunc(p.Steps, func(s *Step) bool { return taken[s] })
 	return nil
 }
 
-// addressesInUse returns the addresses of the cluster's Services, each with the key of its Service.
-func (p *Plan) addressesInUse(ctx context.Context, prefix string) (map[string]string, error) {
-	holders := map[string]string{}
-	return holders, p.cluster.read(ctx, prefix+"/services/specs/", func(kv *mvccpb.KeyValue) {
-		for _, address := range kube.ServiceAddresses(kv.Value) {
-			holders[address] = string(kv.Key)
-		}
-	})
+// kubectl returns a command for one object.
+func kubectl(verb string, k kube.Key) string {
+	words := []string{"kubectl", verb, k.Kind() + "/" + k.Name}
+	if k.Namespace != "" {
+		words = append(words, "-n", k.Namespace)
+	}
+	return shell.Command(words...)
+}
+
+// manifestHint says where a person finds the object of a step that is left out.
+func (p *Plan) manifestHint(s *Step) string {
+	if p.state.origin == fromFile {
+		return "The cluster that exported it has its manifest"
+	}
+	at := p.state.Read.At.Revision // the bucket may no longer reach back to the object's own revision
+	if d := p.state.Deletion; d != nil {
+		at = d.Began.Revision - 1
+	} else if w, ok := p.state.writes[s.Key]; ok {
+		at = w.first - 1
+	}
+	return "Its manifest: " + p.o.Command("get", s.Key, "--manifest", "--at", fmt.Sprintf("%d", max(at, s.From)))
 }
 
 // checkVolumes warns about claims whose data may be gone. They are written all the same: without its claim, a
@@ -146,7 +156,7 @@ func (p *Plan) checkVolumes(ctx context.Context) error {
 			p.warn("PersistentVolume %q comes back as an object only: if its disk was deleted, so is its data", s.kube.Name)
 		}
 		if s.Kind == "persistentvolumeclaims" {
-			if err := p.checkClaim(ctx, s); err != nil {
+			if _, err := p.checkClaim(ctx, s); err != nil {
 				return err
 			}
 		}
@@ -154,31 +164,34 @@ func (p *Plan) checkVolumes(ctx context.Context) error {
 	return nil
 }
 
-func (p *Plan) checkClaim(ctx context.Context, s *Step) error {
+// checkClaim returns the name of a claim's volume if that still waits for the claim, and warns if it doesn't.
+func (p *Plan) checkClaim(ctx context.Context, s *Step) (waiting string, _ error) {
 	r, err := p.state.record(s.value)
 	if err != nil {
-		return err
+		return "", err
 	}
 	claim, volume := s.Namespace+"/"+s.kube.Name, kube.ClaimedVolume(r.Value)
 	if s.encrypted {
 		p.warn("PersistentVolumeClaim %q is encrypted: check with kubectl that its volume still exists", claim)
 	}
 	if volume == "" {
-		return nil
+		return "", nil
 	}
 	key := s.kube.Prefix + "/persistentvolumes/" + volume
 	kv, err := p.cluster.get(ctx, key)
 	switch {
 	case err != nil:
-		return err
+		return "", err
 	case kv == nil && p.state.keys[key] != nil: // the plan brings the volume back, with a warning of its own
 	case kv == nil || kube.Deleting(kv.Value):
 		p.warn("the data of PersistentVolumeClaim %q can't come back: its volume %q was deleted. "+
 			"Restore the disk from its own backup", claim, volume)
 	case !slices.Contains([]string{"", s.uid}, kube.VolumeClaimant(kv.Value)):
 		p.warn("the data of PersistentVolumeClaim %q can't come back: its volume %q belongs to another claim now", claim, volume)
+	default:
+		return volume, nil
 	}
-	return nil
+	return "", nil
 }
 
 // checkOwners warns about objects that Kubernetes' garbage collector will delete again, because none of their owners
@@ -193,11 +206,18 @@ func (p *Plan) checkOwners(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	needless := map[*Step]bool{}
 	for _, s := range orphans {
-		if !slices.ContainsFunc(s.owners, func(o kube.Owner) bool { return living.find(s, o) != nil }) {
-			p.warn("Kubernetes will delete %q again, because its owner, %s %q, no longer exists", s.Key, s.owners[0].Kind, s.owners[0].Name)
+		switch {
+		case slices.ContainsFunc(s.owners, func(o kube.Owner) bool { return living.find(s, o) != nil }):
+		case derived(s.kube) && !p.verbatim():
+			needless[s] = true
+		default:
+			p.warn("Kubernetes will delete %q again, because its owner, %s %q, no longer exists: bring the owner back first",
+				s.Key, s.owners[0].Kind, s.owners[0].Name)
 		}
 	}
+	p.leaveOut(needless, reasonNoOwner)
 	return nil
 }
 

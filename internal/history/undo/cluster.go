@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 const (
@@ -126,14 +127,34 @@ func prefixEnd(prefix string) []byte {
 	return []byte{0}
 }
 
-// write carries a step out in the one form of transaction that both profiles accept: one compare and one write.
-func (c *Cluster) write(ctx context.Context, s *Step, value []byte) (*pb.TxnResponse, error) {
-	key := []byte(s.Key)
+// written is the result of a guarded write.
+type written struct {
+	revision record.Revision // 0 if the guard failed
+	repeated bool            // an earlier attempt got no answer, and may be why the guard failed
+}
+
+// write sends the one form of transaction that both profiles accept: one compare and one write. If ctx ends, it still
+// waits for the attempt that is under way, because only a write whose revision is known can be taken back.
+func (c *Cluster) write(ctx context.Context, name string, action Action, ifModRevision int64, value []byte) (w written, _ error) {
+	key := []byte(name)
 	op := &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: key, Value: value}}}
-	if s.Action == Delete {
+	if action == Delete {
 		op.Request = &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: key}}
 	}
-	guard := &pb.Compare{Key: key, Target: pb.Compare_MOD, Result: pb.Compare_EQUAL, TargetUnion: &pb.Compare_ModRevision{ModRevision: s.Guard}}
+	guard := &pb.Compare{Key: key, Target: pb.Compare_MOD, Result: pb.Compare_EQUAL, TargetUnion: &pb.Compare_ModRevision{ModRevision: ifModRevision}}
 	req := &pb.TxnRequest{Compare: []*pb.Compare{guard}, Success: []*pb.RequestOp{op}}
-	return call(ctx, c, func(ctx context.Context, kv pb.KVClient) (*pb.TxnResponse, error) { return kv.Txn(ctx, req) })
+	attempts := 0
+	resp, err := call(ctx, c, func(ctx context.Context, kv pb.KVClient) (*pb.TxnResponse, error) {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		attempts++
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), attemptTimeout)
+		defer cancel()
+		return kv.Txn(ctx, req)
+	})
+	if w.repeated = attempts > 1; err == nil && resp.Succeeded {
+		w.revision = record.Revision(resp.Header.Revision)
+	}
+	return w, err
 }

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/netsy-io/netsy/internal/base/shell"
 	"github.com/netsy-io/netsy/internal/history/lookback"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -24,6 +26,8 @@ type Options struct {
 	Overwrite bool // also put back the values of keys that have changed
 	DeleteNew bool // also delete the keys of the selection that the state doesn't have
 
+	// Command returns a netsyctl command for this cluster, to be named in a warning. It may be nil.
+	Command func(words ...string) string
 	// Progress is told how many of the keys have been compared or written. It may be nil, and is called concurrently.
 	Progress func(what string, n, of int64)
 }
@@ -34,11 +38,16 @@ type Plan struct {
 	LeftOut   []LeftOut `json:"left_out"` // keys that differ and are not written, ordered by key
 	Unchanged int       `json:"unchanged"`
 	Warnings  []string  `json:"warnings,omitempty"`
+	Later     []Later   `json:"later_changes,omitempty"` // ordered by key
+	// NodePorts are the ports that Apply reserves, by the key of kube-apiserver's bitmap.
+	NodePorts map[string][]int `json:"node_ports,omitempty"`
 
-	state   *State
-	cluster *Cluster
-	o       Options
-	mu      sync.Mutex // guards the exported fields while keys are handled concurrently
+	state    *State
+	cluster  *Cluster
+	o        Options
+	replaced []*Step           // left out, because other objects have their names
+	earlier  []record.Revision // see Earlier
+	mu       sync.Mutex        // guards the exported fields while keys are handled concurrently
 }
 
 // Step is one guarded write.
@@ -49,12 +58,17 @@ type Step struct {
 	Size   int             `json:"size"`
 	Guard  int64           `json:"if_mod_revision"` // the key's present one; 0: the key must not exist
 
-	value     spooled
-	kube      kube.Key
-	uid       string
-	encrypted bool
-	owners    []kube.Owner
-	level     int
+	value      spooled
+	kube       kube.Key
+	uid        string
+	encrypted  bool
+	owners     []kube.Owner
+	level      int
+	finalizers []string
+	generation int64
+
+	ahead   record.Revision // of writeAhead
+	written bool
 }
 
 // LeftOut is a key that is not written, and why.
@@ -68,7 +82,13 @@ func MakePlan(ctx context.Context, state *State, cluster *Cluster, o Options) (*
 	if o.Progress == nil {
 		o.Progress = func(string, int64, int64) {}
 	}
-	p := &Plan{Steps: []*Step{}, LeftOut: []LeftOut{}, Warnings: slices.Clone(state.Warnings), state: state, cluster: cluster, o: o}
+	if o.Command == nil {
+		o.Command = func(words ...string) string { return "netsyctl " + shell.Command(words...) }
+	}
+	p := &Plan{
+		Steps: []*Step{}, LeftOut: []LeftOut{}, Warnings: slices.Clone(state.Warnings), NodePorts: map[string][]int{},
+		state: state, cluster: cluster, o: o,
+	}
 	candidates, err := p.candidates(ctx)
 	if err != nil {
 		return nil, err
@@ -81,14 +101,23 @@ func MakePlan(ctx context.Context, state *State, cluster *Cluster, o Options) (*
 	}
 	order(p.Steps)
 	p.checkPrefix()
-	for _, check := range []func(context.Context) error{p.checkContainers, p.checkServices, p.checkVolumes, p.checkOwners} {
+	for _, check := range []func(context.Context) error{
+		p.checkContainers, p.checkLater, p.checkReplaced, p.checkServices, p.checkVolumes, p.checkOwners, p.checkDeletes,
+	} {
 		if err := check(ctx); err != nil {
 			return nil, err
 		}
 	}
-	slices.SortFunc(p.LeftOut, func(a, b LeftOut) int { return strings.Compare(a.Key, b.Key) })
+	sortByKey(p.LeftOut)
 	return p, nil
 }
+
+func sortByKey(all []LeftOut) {
+	slices.SortFunc(all, func(a, b LeftOut) int { return strings.Compare(a.Key, b.Key) })
+}
+
+// Earlier returns the revisions in which keys of a deletion have come back already, as after an undo that was killed.
+func (p *Plan) Earlier() Revisions { return revisionsOf(p.earlier) }
 
 // Selection returns the keys that the plan is about. For a namespace it also names the prefix, unless that is the default.
 func (p *Plan) Selection() lookback.Selection {
@@ -99,30 +128,39 @@ func (p *Plan) Selection() lookback.Selection {
 	return sel
 }
 
-// verbatim reports whether the plan is an import; see transient.
-func (p *Plan) verbatim() bool { return p.state.source == nil }
+// verbatim reports whether the plan is an import or takes writes back; see transient.
+func (p *Plan) verbatim() bool { return p.state.origin == fromFile || p.state.origin == fromWrites }
 
 // candidate is a key that may differ between the state and the cluster.
 type candidate struct {
 	key    string
-	exists bool // in the cluster, when it was listed
+	exists bool // false if a listing of the cluster lacked it
 }
 
-// candidates lists the cluster's keys without their values.
+// candidates returns the keys to compare. Unless the state names a few keys exactly, it lists the cluster's keys.
 func (p *Plan) candidates(ctx context.Context) ([]candidate, error) {
 	var all []candidate
+	if s := p.state; s.origin == fromWrites || s.origin == fromDeletion && s.Len() < keysPerPage {
+		keys := maps.Keys(s.keys)
+		if s.origin == fromWrites {
+			keys = maps.Keys(s.writes)
+		}
+		for key := range keys {
+			all = append(all, candidate{key, true})
+		}
+		return all, nil
+	}
 	sel, listed := p.state.sel, map[*oldKey]bool{}
-	prefix, kubePrefix := sel.Prefix, ""
+	prefix, kubePrefix := sel.Prefix, p.state.kubePrefix()
 	if sel.Namespace != "" {
-		kubePrefix = p.state.kubePrefix()
 		prefix = kubePrefix + "/"
 	}
 	selected := func(key []byte) bool {
-		if p.verbatim() && !p.o.DeleteNew || !sel.MayContain(key) {
+		if p.state.origin != fromMoment && !p.o.DeleteNew || !sel.MayContain(key) {
 			return false
 		}
 		k, _ := kube.ParseKeyUnder(kubePrefix, string(key))
-		return sel.Contains(k)
+		return sel.Contains(string(key), k)
 	}
 	err := p.cluster.list(ctx, prefix, func(kv *mvccpb.KeyValue) {
 		old := p.state.keys[string(kv.Key)]
@@ -152,46 +190,72 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 		present  *mvccpb.KeyValue
 		old, now facts
 	)
-	s := &Step{}
-	if k := p.state.keys[c.key]; k != nil {
-		if s.value = k.last; !p.verbatim() {
-			s.value = cmp.Or(k.intact, k.last)
+	k, value := p.state.keys[c.key], spooled{}
+	if k != nil {
+		if value = k.last; !p.verbatim() {
+			value = cmp.Or(k.intact, k.last)
 		}
-		if before, err = p.state.record(s.value); err != nil {
+		if before, err = p.state.record(value); err != nil {
 			return err
 		}
 		old = factsOf(c.key, before.Value, before.Lease)
 	}
 	if c.exists {
-		if present, err = p.cluster.get(ctx, c.key); err != nil {
+		if now, present, err = p.present(ctx, c.key); err != nil {
 			return err
 		}
 	}
-	if present != nil {
-		now, s.Guard = factsOf(c.key, present.Value, present.Lease), present.ModRevision
+	s := newStep(c.key, old, now)
+	s.value, s.From, s.Size = value, before.Revision, len(before.Value)
+	if now.exists {
+		s.Guard = present.ModRevision
 	}
-	subject := old
-	if !old.exists {
-		subject = now
-	}
-	s.Name, s.From, s.Size = lookback.NameOf(c.key, subject.key), before.Revision, len(before.Value)
-	s.kube, s.uid, s.owners = subject.key, subject.object.UID, subject.object.Owners
-	s.encrypted, s.level = subject.object.Encoding == kube.Encrypted, levelOf(subject.key, subject.object.Encoding)
-
 	var reason string
-	s.Action, reason = decide(old, now, p.o, p.verbatim())
+	if w, ok := p.state.writes[c.key]; ok {
+		s.Action, reason = decideTakeBack(old, now, w.stands(now, record.Revision(s.Guard)), p.o.Overwrite)
+	} else {
+		s.Action, reason = decide(old, now, p.o, p.verbatim())
+	}
+	equal := old.exists && now.exists && bytes.Equal(before.Value, present.Value)
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
-	case !old.exists && !now.exists:
-	case old.exists && now.exists && bytes.Equal(before.Value, present.Value):
+	case !old.exists && !now.exists, old.exists && now.exists && k.dependency:
+	case p.state.origin == fromDeletion && (equal || reason == reasonChanged && s.uid != ""):
+		p.Unchanged++
+		p.earlier = append(p.earlier, record.Revision(present.CreateRevision))
+	case equal:
 		p.Unchanged++
 	case reason != "":
-		p.LeftOut = append(p.LeftOut, LeftOut{s.Name, reason})
+		if p.LeftOut = append(p.LeftOut, LeftOut{s.Name, reason}); reason == reasonOtherObject {
+			p.replaced = append(p.replaced, s)
+		}
 	default:
 		p.Steps = append(p.Steps, s)
 	}
 	return nil
+}
+
+// newStep returns a step for a key's old version or, if it has none, for its present one.
+func newStep(key string, f, now facts) *Step {
+	if !f.exists {
+		f = now
+	}
+	o := &f.object
+	return &Step{
+		Name: lookback.NameOf(key, f.key), kube: f.key, level: levelOf(f.key, o.Encoding), encrypted: o.Encoding == kube.Encrypted,
+		uid: o.UID, owners: o.Owners, finalizers: o.Finalizers, generation: o.Generation,
+	}
+}
+
+// present reads a key from the cluster. Both results are zero if it doesn't exist.
+func (p *Plan) present(ctx context.Context, key string) (facts, *mvccpb.KeyValue, error) {
+	kv, err := p.cluster.get(ctx, key)
+	if kv == nil {
+		return facts{}, nil, err
+	}
+	return factsOf(key, kv.Value, kv.Lease), kv, nil
 }
 
 func factsOf(key string, value []byte, lease int64) facts {
@@ -205,7 +269,7 @@ func factsOf(key string, value []byte, lease int64) facts {
 
 // useIntactVersions makes sure that no step writes an object whose deletion has begun, which Kubernetes would finish.
 func (p *Plan) useIntactVersions(ctx context.Context) error {
-	if p.verbatim() {
+	if p.state.origin != fromMoment {
 		return nil
 	}
 	var unknown []string

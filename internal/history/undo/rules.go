@@ -2,6 +2,7 @@ package undo
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 
@@ -21,16 +22,20 @@ const (
 
 // Reasons for which a key that differs is not written.
 const (
-	reasonChanged     = "changed since (--overwrite puts the old value back)"
-	reasonNew         = "created since (--delete-new deletes it)"
-	reasonLease       = "has an etcd lease, and belongs to the lease's holder"
-	reasonEvent       = "an Event"
-	reasonLeaseObject = "a Lease object, which its holder renews"
-	reasonPod         = "a Pod that its controller replaces"
-	reasonAllocation  = "kube-apiserver's own record of the addresses in use"
-	reasonOtherObject = "another object has this name now (delete it first, to get the old one back)"
-	reasonBeingGone   = "is being deleted now (run this again when it is gone)"
-	reasonNoIntact    = "was being deleted already, and the bucket has no version from before"
+	reasonChanged      = "changed since (--overwrite puts the old value back)"
+	reasonNew          = "created since (--delete-new deletes it)"
+	reasonLease        = "has an etcd lease, and belongs to the lease's holder"
+	reasonEvent        = "an Event"
+	reasonLeaseObject  = "a Lease object, which its holder renews"
+	reasonPod          = "a Pod that its controller replaces"
+	reasonAllocation   = "kube-apiserver's own record of the addresses in use"
+	reasonOtherObject  = "another object has this name now (delete it first, to get the old one back)"
+	reasonBeingGone    = "is being deleted now (run this again when it is gone)"
+	reasonWrittenSince = "somebody has written it since (--overwrite takes it back all the same)"
+	reasonAddressTaken = "its address was given away"
+	reasonOccupied     = "other objects still need it"
+	reasonNoOwner      = "made by a controller for an owner that does not come back"
+	reasonNoIntact     = "was being deleted already, and the bucket has no version from before"
 )
 
 // facts is what the rules know about one version of a key.
@@ -88,18 +93,20 @@ const (
 	levelDefinition = iota * 100
 	levelNamespaceDefault
 	levelNamespace
+	levelAccount
 	levelPlain // configuration, policies, claims, and all keys that are not Kubernetes'
 	levelCustom
 	levelWorkload
 	levelGenerated
 	levelPod
 	levelOpaque
+	levelLast = math.MaxInt32 // deletions count down from here
 )
 
 // levelOf returns the lowest level at which an object may be written. DESIGN.md gives the reasons.
 func levelOf(k kube.Key, encoding kube.Encoding) int {
 	switch kind := k.Kind(); kind {
-	case "customresourcedefinitions.apiextensions.k8s.io":
+	case kube.Definitions:
 		return levelDefinition
 	case "namespaces":
 		return levelNamespace
@@ -115,6 +122,8 @@ func levelOf(k kube.Key, encoding kube.Encoding) int {
 		switch {
 		case kind == "serviceaccounts" && k.Name == "default", kind == "configmaps" && k.Name == "kube-root-ca.crt":
 			return levelNamespaceDefault
+		case kind == "serviceaccounts":
+			return levelAccount
 		case k.Group != "":
 			return levelCustom
 		case encoding == kube.Encrypted:
@@ -165,7 +174,8 @@ func isResourceOf(resource, kind string) bool {
 	return strings.HasPrefix(resource, strings.TrimSuffix(strings.ToLower(kind), "y"))
 }
 
-// order raises each step above the steps of its owners, and sorts the steps by level and key.
+// order raises each step above the steps of its owners, and sorts the steps by level and key. Deletions come last,
+// in the opposite order.
 func order(steps []*Step) {
 	owners := indexOwners(steps)
 	seen := map[*Step]bool{} // also ends a cycle of owners
@@ -185,18 +195,33 @@ func order(steps []*Step) {
 	for _, s := range steps {
 		raise(s)
 	}
+	for _, s := range steps {
+		if s.Action == Delete {
+			s.level = levelLast - s.level
+		}
+	}
 	slices.SortFunc(steps, func(a, b *Step) int { return cmp.Or(cmp.Compare(a.level, b.level), strings.Compare(a.Key, b.Key)) })
 }
 
-// regenerated reports whether it is normal for a controller to write a step's key before the step does. Claims and
-// Secrets are not among those keys: a new one lacks the data of the old one.
-func regenerated(s *Step) bool {
-	controlled := slices.ContainsFunc(s.owners, func(o kube.Owner) bool { return o.Controller })
-	switch s.kube.Kind() {
-	case "endpoints", "endpointslices", "replicasets", "controllerrevisions":
-		return true
-	case "persistentvolumeclaims", "secrets":
-		return false
+// derived reports whether a controller computes all of an object from other objects.
+func derived(k kube.Key) bool {
+	return slices.Contains([]string{"endpoints", "endpointslices", "replicasets", "controllerrevisions"}, k.Kind())
+}
+
+// regenerated reports whether a controller makes an object anew if it is missing. Claims and Secrets don't count: a new
+// one lacks the data of the old one.
+func regenerated(k kube.Key, owners []kube.Owner) bool {
+	controlled := slices.ContainsFunc(owners, func(o kube.Owner) bool { return o.Controller })
+	return derived(k) || controlled && k.Kind() != "persistentvolumeclaims" && k.Kind() != "secrets"
+}
+
+// adoptable reports whether an owner's controller adopts a dependent that has no ownerReferences.
+func adoptable(dependent, owner kube.Key) bool {
+	switch owner.Kind() {
+	case "deployments":
+		return dependent.Kind() == "replicasets"
+	case "statefulsets", "daemonsets":
+		return dependent.Kind() == "controllerrevisions"
 	}
-	return controlled
+	return false
 }

@@ -75,6 +75,7 @@ func TestOrder(t *testing.T) {
 		step("apiextensions.k8s.io/customresourcedefinitions/apps.x.io", "crd"),
 		step("serviceaccounts/n/default", "sa"),
 		step("namespaces/n", "n"),
+		step("serviceaccounts/n/robot", "robot"),
 		step("persistentvolumeclaims/n/data", ""),
 		step("x.io/apps/n/z", "z"),
 		step("x.io/apps/n/a", "a", kube.Owner{UID: "z"}),

@@ -21,17 +21,34 @@ import (
 
 // State is the keys of a selection as they were at one moment. Their values are in a temporary file. Close it.
 type State struct {
-	Read     replay.Result // zero for the state of a file
+	Read     replay.Result // only of a moment's state
 	Warnings []string
 
+	// Of a deletion's state:
+	Deletion *Deletion
+	Others   []Deletion // in the same selection, newest first
+	Suspects []Deletion // of encrypted objects just afterwards, whose owners are unknown
+
+	origin origin
+	writes map[string]ownWrite // that the state takes back
 	sel    lookback.Selection
-	source *replay.Source // nil for the state of a file
+	source *replay.Source // only of a moment's state
 	keys   map[string]*oldKey
 
 	file *os.File
 	buf  *bufio.Writer
 	size int64
 }
+
+// origin is what a State was read from.
+type origin int
+
+const (
+	fromMoment origin = iota
+	fromDeletion
+	fromFile
+	fromWrites
+)
 
 // oldKey is one key of a State.
 type oldKey struct {
@@ -64,8 +81,22 @@ func definitionKey(k kube.Key) string {
 
 func namespaceKey(prefix, name string) string { return prefix + "/namespaces/" + name }
 
+// isContainer reports whether deleting an object makes Kubernetes delete all objects in it.
+func isContainer(k kube.Key) bool { return k.Kind() == "namespaces" || k.Kind() == kube.Definitions }
+
+// containerKeys returns the keys of the Namespace and of the definition that an object needs.
+func containerKeys(k kube.Key) (keys []string) {
+	if k.Namespace != "" {
+		keys = append(keys, namespaceKey(k.Prefix, k.Namespace))
+	}
+	if key := definitionKey(k); key != "" {
+		keys = append(keys, key)
+	}
+	return keys
+}
+
 // newState makes an empty State. Its file in dir has no name, so that it disappears with the process.
-func newState(sel lookback.Selection, dir string) (*State, error) {
+func newState(from origin, sel lookback.Selection, dir string) (*State, error) {
 	f, err := os.CreateTemp(dir, "netsy-undo-*")
 	if err != nil {
 		return nil, fmt.Errorf("making a temporary file (--temp-dir names another place): %w", err)
@@ -73,19 +104,19 @@ func newState(sel lookback.Selection, dir string) (*State, error) {
 	if err := os.Remove(f.Name()); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return &State{sel: sel, keys: map[string]*oldKey{}, file: f, buf: bufio.NewWriterSize(f, 1<<20)}, nil
+	return &State{origin: from, sel: sel, keys: map[string]*oldKey{}, file: f, buf: bufio.NewWriterSize(f, 1<<20)}, nil
 }
 
 // Close removes the temporary file.
 func (s *State) Close() error { return s.file.Close() }
 
 // Len returns the number of keys.
-func (s *State) Len() int { return len(s.keys) }
+func (s *State) Len() int { return max(len(s.keys), len(s.writes)) }
 
 // ReadState reads the state of a selection at a moment. If the selection is a namespace whose deletion had begun by
 // then, it reads the state just before the deletion began. dir is for the temporary file; "" is the system's.
 func ReadState(ctx context.Context, src replay.Source, sel lookback.Selection, at replay.Target, dir string) (*State, error) {
-	s, err := newState(sel, dir)
+	s, err := newState(fromMoment, sel, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -99,12 +130,13 @@ func ReadState(ctx context.Context, src replay.Source, sel lookback.Selection, a
 	return s, nil
 }
 
+func (s *State) reset(replay.Base) error {
+	clear(s.keys)
+	return nil
+}
+
 func (s *State) read(ctx context.Context, at replay.Target) (err error) {
-	reset := func(replay.Base) error {
-		clear(s.keys)
-		return nil
-	}
-	if s.Read, err = replay.Read(ctx, *s.source, at, replay.Visitor{Reset: reset, Record: s.take}); err != nil {
+	if s.Read, err = replay.Read(ctx, *s.source, at, replay.Visitor{Reset: s.reset, Record: s.take}); err != nil {
 		return err
 	}
 	return s.finish()
@@ -123,10 +155,10 @@ func (s *State) take(r *record.Record) error {
 	if k == nil {
 		key := string(r.Key)
 		meaning, _ := kube.Recognize(key, r.Value)
-		if !s.sel.Contains(meaning) && !isDefinition {
+		if !s.sel.Contains(key, meaning) && !isDefinition {
 			return nil
 		}
-		k = &oldKey{kube: meaning, created: r.CreateRevision, dependency: isDefinition}
+		k = &oldKey{kube: meaning, created: r.CreateRevision, dependency: !s.sel.Contains(key, meaning)}
 		s.keys[key] = k
 	}
 	wasIntact := k.intact != spooled{} && !k.deleting()
@@ -173,7 +205,7 @@ func (s *State) finish() error {
 		}
 	}
 	maps.DeleteFunc(s.keys, func(key string, k *oldKey) bool { return k.dependency && !needed[key] })
-	if prefixes := s.kubePrefixes(); s.sel.Namespace != "" && len(prefixes) > 1 {
+	if prefixes := s.kubePrefixes(); (s.sel.Namespace != "" || s.sel.Object != "") && len(prefixes) > 1 {
 		return fmt.Errorf("%d Kubernetes clusters have a %v: choose one with --prefix, from %q", len(prefixes), s.sel, prefixes)
 	}
 	return spoolError(s.buf.Flush())

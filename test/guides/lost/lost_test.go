@@ -47,6 +47,10 @@ var stories = map[string]story{
 		s.put(config, "bad")
 		s.says(run(), "good")
 	}},
+	"Something was deleted, and you don't know what": {tell: func(s *scene, run func(...string) string) {
+		s.delete(config)
+		s.says(run(), "netsyctl undo "+config)
+	}},
 	"Keys were deleted": {tell: func(s *scene, run func(...string) string) {
 		s.delete(config)
 		run("--yes")
@@ -58,9 +62,10 @@ var stories = map[string]story{
 		s.hasData()
 	}},
 	"A Kubernetes namespace was deleted": {tell: func(s *scene, run func(...string) string) {
+		s.put(namespace, strings.Replace(data[namespace], `"uid"`, `"deletionTimestamp":"2026-03-01T12:00:00Z","uid"`, 1))
 		s.delete(configMap)
 		s.delete(namespace)
-		run("--yes")
+		run("--yes", "--watch", "1s")
 		s.hasData()
 	}},
 	"One node's disk is gone, and you have started the node with an empty one": {nodes: 3, tell: func(s *scene, run func(...string) string) {

@@ -25,6 +25,6 @@ func TestUndo(t *testing.T) {
 		Page:   "../../../docs/guides/undo.md",
 		Hidden: "hidden.md",
 		Path:   guide.Programs(t, "etcdctl"),
-		After:  `etcdctl get /registry/configmaps/shop/settings | grep -q helm && etcdctl --endpoints 127.0.0.1:3379 get /tenant-a/x | grep -q hello`,
+		After:  `etcdctl get /registry/deployments/shop/web | grep -q helm && etcdctl --endpoints 127.0.0.1:3379 get /tenant-a/x | grep -q hello`,
 	})
 }

@@ -1,0 +1,84 @@
+package ctl
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/manifest"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+)
+
+// How history, get, diff and undo take the name of an object, and show its fields.
+
+func objectNamespaceFlag() cli.Flag {
+	return &cli.StringFlag{Name: "namespace", Aliases: []string{"n"}, Usage: `the namespace of TYPE/NAME (default: "default")`}
+}
+
+// objectArg returns the selection of the command's only argument, a key or an object.
+func objectArg(c *cli.Context) (lookback.Selection, error) {
+	sel, err := selectionOf(c)
+	if err != nil {
+		return sel, err
+	}
+	if sel.Object, err = oneArg(c, "KEY or TYPE/NAME"); err == nil && sel.Object == "" {
+		err = wrongUse("KEY is empty")
+	}
+	return sel, errors.Join(err, refuseReserved(sel.Object))
+}
+
+// selectionWithObject is selectionOf with an optional argument. "namespace/shop" means all of that namespace.
+func selectionWithObject(c *cli.Context) (lookback.Selection, error) {
+	if !c.Args().Present() {
+		return selectionOf(c)
+	}
+	sel, err := objectArg(c)
+	if ref, ok := kube.ParseRef(sel.Object); ok && ref.Is("namespaces") {
+		sel.Object, sel.Namespace = "", ref.Name
+	}
+	return sel, err
+}
+
+// fieldsShown is the number of changed fields that a table shows for one change.
+const fieldsShown = 20
+
+// fieldLines returns lines such as "spec.replicas: 3 → 0". A status with many changes gets one line, or it would bury
+// what a person has changed.
+func fieldLines(all []manifest.Field) (lines []string) {
+	const statusShown = 2
+	fields := slices.DeleteFunc(slices.Clone(all), func(f manifest.Field) bool { return strings.HasPrefix(f.Path, "status.") })
+	inStatus := len(all) - len(fields)
+	if inStatus <= statusShown {
+		fields = all
+	}
+	fields, more := limited(fields, fieldsShown)
+	for _, f := range fields {
+		change := fieldValue(f.Before) + " → " + fieldValue(f.After)
+		if f.Hidden {
+			change = "(hidden; see --show-secrets)"
+		}
+		lines = append(lines, userText(f.Path+": "+change))
+	}
+	if more > 0 {
+		lines = append(lines, "and "+plural(more, "more field")+" (see -o yaml)")
+	}
+	if inStatus > statusShown {
+		lines = append(lines, "status: "+plural(inStatus, "field")+" (see -o yaml)")
+	}
+	return lines
+}
+
+func fieldValue(v any) string {
+	if v == nil {
+		return "(none)"
+	}
+	var text strings.Builder
+	e := json.NewEncoder(&text)
+	e.SetEscapeHTML(false)
+	_ = e.Encode(v) // v was decoded from JSON
+	return strings.TrimSpace(text.String())
+}

@@ -1,0 +1,91 @@
+package ctl
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/history/undo"
+)
+
+type deletionsOutput struct {
+	Deletions []deletionRow `json:"deletions"` // newest first
+	Routine   int           `json:"routine"`
+	Warnings  []string      `json:"warnings,omitempty"`
+}
+
+type deletionRow struct {
+	undo.Deletion
+	Command string `json:"command"`
+}
+
+func deletionRows(c *cli.Context, deletions []undo.Deletion) []deletionRow {
+	rows := []deletionRow{}
+	for _, d := range deletions {
+		rows = append(rows, deletionRow{d, undoLine(c, d.Selection, "--deletion", d.Span.String())})
+	}
+	return rows
+}
+
+func (p *past) listDeletions() error {
+	since, err := p.moment("since")
+	if err != nil {
+		return err
+	}
+	if p.c.IsSet("since") && since.IsZero() {
+		return wrongUse(`--since must be in the past, such as "3h ago"`)
+	}
+	l, err := undo.List(p.c.Context, p.src, since)
+	if err != nil {
+		return err
+	}
+	shown := l.Deletions
+	if forPeople(p.c) {
+		shown = newestAndLargest(shown, p.c.Int("limit"))
+	}
+	out := deletionsOutput{deletionRows(p.c, shown), l.Routine, append(l.Warnings, tailWarnings(l.TailErr)...)}
+	defer warnPeople(p.c, out.Warnings)
+	return show(p.c, out, func(w io.Writer) {
+		deletionsTable(w, out.Deletions)
+		if more := len(l.Deletions) - len(shown); more > 0 {
+			fmt.Fprintf(w, "and %d more that are older and smaller (see --limit)\n", more)
+		}
+		fmt.Fprintf(w, "\n%s since %v (see --since). Not listed: %s, such as Events, Leases and replaced Pods.\nNothing was changed.\n",
+			plural(len(l.Deletions), "deletion"), l.Since, plural(l.Routine, "routine removal"))
+	})
+}
+
+// newestAndLargest cuts a list to a limit, so that an application's many small deletions don't push out a large one.
+func newestAndLargest(all []undo.Deletion, limit int) []undo.Deletion {
+	if limit == 0 || len(all) <= limit {
+		return all
+	}
+	all = slices.Clone(all)
+	slices.SortStableFunc(all[limit/2:], func(a, b undo.Deletion) int { return b.Keys - a.Keys })
+	slices.SortStableFunc(all[:limit], func(a, b undo.Deletion) int { return cmp.Compare(b.Began.Revision, a.Began.Revision) })
+	return all[:limit]
+}
+
+func deletionsTable(w io.Writer, rows []deletionRow) {
+	if len(rows) > 0 {
+		row(w, "TIME", "DELETED", "KEYS", "SIZE", "TO BRING IT BACK")
+	}
+	for _, d := range rows {
+		row(w, timeText(d.Began.Time), deletionText(d.Deletion), strconv.Itoa(d.Keys), sizeText(d.Size), d.Command)
+	}
+}
+
+func deletionText(d undo.Deletion) string {
+	text := objectText(d.First)
+	if d.Direct > 1 {
+		text += fmt.Sprintf(" and %d more", d.Direct-1)
+	}
+	if d.Terminating {
+		text += " (still terminating)"
+	}
+	return text
+}

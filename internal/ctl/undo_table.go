@@ -1,0 +1,153 @@
+package ctl
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/undo"
+)
+
+// The tables of a plan and of its outcome.
+
+func (o *planOutput) title() string {
+	switch {
+	case o.Deletion != nil:
+		return fmt.Sprintf("undo the deletion of %s, which began in %s", deletionText(*o.Deletion), pointText(o.Deletion.Began))
+	case o.To != nil:
+		return fmt.Sprintf("bring %v back to %s", o.Selection(), pointText(*o.To))
+	case o.File != "":
+		return "import " + userText(o.File)
+	}
+	return "take back the writes of an undo or an import"
+}
+
+func (o *planOutput) planTable(w io.Writer, limit int) {
+	fmt.Fprintf(w, "Plan: %s.\nCluster: %s\n", o.title(), userText(o.Bucket))
+	steps, more := limited(o.Steps, limit)
+	if len(steps) > 0 {
+		row(w, "\nACTION", "FROM REVISION", "SIZE", "KEY")
+	}
+	for _, s := range steps {
+		from, size := "-", "-"
+		if s.Action != undo.Delete {
+			from, size = strconv.FormatInt(int64(s.From), 10), sizeText(s.Size)
+		}
+		row(w, string(s.Action), from, size, userText(s.Key))
+	}
+	if more > 0 {
+		fmt.Fprintf(w, "and %d more (see --limit)\n", more)
+	}
+	counts := o.actions()
+	fmt.Fprintf(w, "\n%d to create, %d to overwrite, %d to delete; %d unchanged, %d left out.\n",
+		counts[undo.Create], counts[undo.Overwrite], counts[undo.Delete], o.Unchanged, len(o.LeftOut))
+	if ports := slices.Concat(slices.Collect(maps.Values(o.NodePorts))...); len(ports) > 0 {
+		slices.Sort(ports)
+		fmt.Fprintf(w, "Node ports to reserve: %v.\n", ports)
+	}
+	if o.TakeBackEarlier != "" {
+		fmt.Fprintf(w, "Some keys are back already. To remove those again: %s\n", o.TakeBackEarlier)
+	}
+	leftOutTable(w, o.LeftOut)
+	laterTable(w, o.Later, limit)
+	if len(o.Others) > 0 {
+		fmt.Fprintln(w, "\nThe latest other deletions, which this plan leaves as they are:")
+		deletionsTable(w, o.Others)
+	}
+	o.warningLines(w, limit)
+}
+
+func (o *planOutput) warningLines(w io.Writer, limit int) {
+	if len(o.Warnings) > 0 {
+		fmt.Fprintln(w)
+	}
+	warnings, more := limited(o.Warnings, limit)
+	for _, text := range warnings {
+		fmt.Fprintln(w, "warning:", userText(text))
+	}
+	if more > 0 {
+		fmt.Fprintf(w, "and %s (see --limit)\n", plural(more, "more warning"))
+	}
+	if len(warnings) > 0 && o.Again != "" {
+		fmt.Fprintf(w, "To run this again later: %s\n", o.Again)
+	}
+}
+
+func (o *planOutput) actions() map[undo.Action]int {
+	counts := map[undo.Action]int{}
+	for _, s := range o.Steps {
+		counts[s.Action]++
+	}
+	return counts
+}
+
+// leftOutTable has one row for each reason.
+func leftOutTable(w io.Writer, all []undo.LeftOut) {
+	counts, examples := map[string]int{}, map[string]string{}
+	for _, l := range all {
+		counts[l.Reason]++
+		examples[l.Reason] = cmp.Or(examples[l.Reason], l.Key)
+	}
+	if len(all) > 0 {
+		row(w, "\nLEFT OUT", "WHY", "FOR EXAMPLE")
+	}
+	for _, reason := range slices.Sorted(maps.Keys(counts)) {
+		row(w, strconv.Itoa(counts[reason]), reason, userText(examples[reason]))
+	}
+}
+
+func laterTable(w io.Writer, all []undo.Later, limit int) {
+	later, more := limited(all, limit)
+	if len(later) > 0 {
+		row(w, "\nLATER CHANGE", "REVISION", "TIME", "KEY")
+	}
+	for _, l := range later {
+		effect := "changed: the older version comes back"
+		if l.Change == lookback.Created {
+			effect = "created: does not come back"
+		}
+		row(w, effect, strconv.FormatInt(int64(l.Revision), 10), timeText(l.Time), userText(l.Key))
+	}
+	if more > 0 {
+		fmt.Fprintf(w, "and %d more (see --limit)\n", more)
+	}
+}
+
+// reasonsTable has one row for each key.
+func reasonsTable(w io.Writer, heading string, all []undo.LeftOut, limit int) {
+	keys, more := limited(all, limit)
+	if len(keys) > 0 {
+		row(w, "\n"+heading, "WHY")
+	}
+	for _, k := range keys {
+		row(w, userText(k.Key), userText(k.Reason))
+	}
+	if more > 0 {
+		fmt.Fprintf(w, "and %d more (see --limit)\n", more)
+	}
+}
+
+func (o *planOutput) outcomeTable(w io.Writer, limit int) {
+	reasonsTable(w, "NOT WRITTEN", o.Failed, limit)
+	reasonsTable(w, "NEEDS A PERSON", o.Trouble, limit)
+	fmt.Fprintf(w, "\nWrote %d of %s.\n", o.Written, plural(len(o.Steps), "key"))
+	if o.Regenerated > 0 {
+		fmt.Fprintf(w, "Kubernetes' controllers were faster with %d, and have made them anew.\n", o.Regenerated)
+	}
+	if o.watched > 0 && len(o.Trouble) == 0 {
+		fmt.Fprintf(w, "No object was removed again within %v.\n", o.watched)
+	}
+	if len(o.Warnings) > 0 {
+		fmt.Fprintf(w, "Read the plan's %s above: more may be left to do.\n", plural(len(o.Warnings), "warning"))
+	}
+	if o.Untraced > 0 {
+		fmt.Fprintf(w, "The answers to %s were lost, so taking this back skips those keys.\n", plural(o.Untraced, "deletion"))
+	}
+	if o.TakeBack != "" {
+		fmt.Fprintf(w, "To take this back: %s\n", o.TakeBack)
+	}
+}

@@ -1,0 +1,154 @@
+package ctl
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/history/undo"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/internal/kv/kube/kubetest"
+	"github.com/netsy-io/netsy/pkg/etcdapi"
+)
+
+const (
+	shopKey   = "/registry/namespaces/shop"
+	secretKey = "/registry/secrets/shop/db"
+	claimKey  = "/registry/persistentvolumeclaims/shop/data"
+)
+
+func secretWith(password string) string {
+	data := slices.Concat(kubetest.Field(1, "password"), kubetest.Field(2, password))
+	return kubetest.Object{Kind: "Secret", UID: "s", Spec: data, Managers: []kubetest.Manager{{Name: "kubectl"}}}.Protobuf()
+}
+
+// deletedShop changes a Secret and creates a claim after the revision early, and then deletes their namespace.
+func deletedShop(t *testing.T) (l *pastLab, early string, before map[string]string) {
+	l = newPastLab(t, 1, etcdapi.ProfileKubernetes)
+	early = l.writeAll(map[string]string{
+		shopKey:   kubetest.Object{Kind: "Namespace", UID: "ns"}.Protobuf(),
+		secretKey: secretWith("old"),
+
+		"/registry/persistentvolumes/disk": kubetest.Object{Kind: "PersistentVolume", UID: "pv"}.Protobuf(),
+	})
+	l.write(secretKey, secretWith("rotated"))
+	l.write(claimKey, kubetest.Object{Kind: "PersistentVolumeClaim", UID: "c", Finalizer: "protection", Spec: kubetest.Field(3, "disk")}.Protobuf())
+	before = l.all()
+	l.write(shopKey, kubetest.Object{Kind: "Namespace", UID: "ns", Deleting: true}.Protobuf())
+	l.writeAll(map[string]string{secretKey: "", claimKey: ""})
+	l.write(shopKey, "")
+	return l, early, before
+}
+
+func TestUndoWithoutMoment(t *testing.T) {
+	l, early, before := deletedShop(t)
+	l.says(l.run("undo", "-n", "shop", "--at", early, "--dry-run"), "the older version comes back", "does not come back", claimKey, "warning")
+	l.says(l.run("diff", "--since", early), "came and went", claimKey)
+	_, warning, _ := l.try("undo", "-n", "shop", "--at", time.Now().Add(5*time.Hour).Format(time.RFC3339))
+	l.says(warning, "in the future")
+
+	var list deletionsOutput
+	if l.json(&list, "undo"); len(list.Deletions) != 1 || list.Deletions[0].Keys != 3 {
+		t.Fatalf("%+v", list)
+	}
+	l.write(shopKey, before[shopKey]) // as by an undo that was killed
+	l.says(l.run("undo", "ns/shop", "--dry-run"), "2 to create", "1 unchanged", "back already")
+	l.says(l.run("undo", append(strings.Fields(list.Deletions[0].Command)[2:], "--yes", "--watch", "1ms")...), "No object was removed again")
+	l.has(before)
+
+	const rotated = "cm90YXRlZA" // in base64, as kubectl shows it
+	for _, args := range [][]string{{"history"}, {"history", "-o", "json"}, {"diff", "--since", early}, {"diff", "--since", early, "-o", "json"}} {
+		args = append(args, "secret/db", "-n", "shop")
+		out := l.run(args[0], args[1:]...)
+		if l.says(out, "data.password", "netsyctl undo"); strings.Contains(out, rotated) || strings.Contains(out, "rotated") {
+			t.Errorf("%q shows a Secret:\n%s", args, out)
+		}
+		l.says(l.run(args[0], append(args[1:], "--show-secrets")...), rotated)
+	}
+	l.fails("--show-secrets", "get", "--manifest", secretKey)
+	l.says(l.run("get", "--manifest", "--show-secrets", secretKey), "kind: Secret", "password: "+rotated)
+}
+
+func TestUndoAfterGitOps(t *testing.T) {
+	l, _, before := deletedShop(t)
+	before[shopKey] = kubetest.Object{Kind: "Namespace", UID: "new"}.Protobuf()
+	l.write(shopKey, before[shopKey])
+	l.write(claimKey, kubetest.Object{Kind: "PersistentVolumeClaim", UID: "empty"}.Protobuf())
+	args := []string{"-n", "shop", "--yes", "--watch", "0"}
+	l.says(l.run("undo", args...), `the old data is on the volume "disk"`, "kubectl delete persistentvolumeclaims/data -n shop")
+	l.write(claimKey, "")
+	l.run("undo", args...)
+	l.has(before)
+}
+
+func TestTakeBackTouchesOnlyItsKeys(t *testing.T) {
+	l, _, _ := deletedShop(t)
+	out := l.run("undo", "-n", "shop", "--yes", "--watch", "0")
+	_, line, _ := strings.Cut(out, "To take this back: netsyctl undo ")
+	plan := l.run("undo", append(strings.Fields(line), "--dry-run")...)
+	if l.says(plan, "3 to delete", `finalizers ["protection"]`); strings.Index(plan, shopKey) < strings.Index(plan, secretKey) {
+		t.Errorf("the Namespace is not deleted last:\n%s", plan)
+	}
+	l.write("/registry/configmaps/shop/theirs", kubetest.Object{Kind: "ConfigMap", UID: "t"}.Protobuf())
+	l.write(secretKey, secretWith("theirs"))
+	want := l.all()
+	delete(want, claimKey)
+	l.takeBack(out)
+	l.has(want)
+}
+
+// whenWatching runs a function when a command says that it begins to watch.
+type whenWatching func()
+
+func (w whenWatching) Write(b []byte) (int, error) {
+	if strings.Contains(string(b), "watching") {
+		w()
+	}
+	return len(b), nil
+}
+
+func TestUndoReportsWhatIsRemovedAgain(t *testing.T) {
+	l, _, _ := deletedShop(t)
+	var out strings.Builder
+	app := App()
+	app.Writer, app.ErrWriter = &out, whenWatching(func() { l.write(secretKey, "") })
+	err := app.RunContext(t.Context(), append([]string{"netsyctl", "undo", "-n", "shop", "--yes", "--watch", "1ms"}, l.flags...))
+	if l.says(out.String(), secretKey+"  removed again"); ExitStatus(err) != exitFailed {
+		t.Error(err)
+	}
+}
+
+// A ReplicaSet is written twice: without its owner ahead of the Deployment, and then as it was.
+func TestUndoOneObject(t *testing.T) {
+	l := newPastLab(t, 1, etcdapi.ProfileKubernetes)
+	const set = "/registry/replicasets/shop/web-1"
+	want := map[string]string{
+		"/registry/deployments/shop/web": kubetest.Object{Kind: "Deployment", UID: "d"}.Protobuf(),
+
+		set: kubetest.Object{Kind: "ReplicaSet", UID: "r", Owners: []kube.Owner{{UID: "d", Controller: true}}}.Protobuf(),
+	}
+	l.writeAll(want)
+	l.write("/registry/deployments/shop/web-prod", kubetest.Object{Kind: "Deployment", UID: "p"}.Protobuf())
+	for _, key := range slices.Sorted(maps.Keys(l.all())) {
+		l.write(key, "")
+	}
+	l.fails("check the name and --namespace", "undo", "deployment/web")
+	out := l.run("undo", "deployment/web", "-n", "shop", "--yes", "--watch", "0")
+	l.has(want)
+	l.says(l.run("history", set), "netsyctl undo", "changed")
+	l.takeBack(out)
+	l.has(nil)
+}
+
+func TestNewestAndLargest(t *testing.T) {
+	var kept []int
+	for _, d := range newestAndLargest([]undo.Deletion{{Keys: 1}, {Keys: 2}, {Keys: 3}, {Keys: 900}}, 2) {
+		kept = append(kept, d.Keys)
+	}
+	if fmt.Sprint(kept) != "[1 900]" {
+		t.Error(kept)
+	}
+}

@@ -1,0 +1,215 @@
+package undo
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/moment"
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+)
+
+const (
+	// aftermath is how long a Namespace's deletion is preferred to later deletions in a new namespace of that name.
+	aftermath = time.Hour
+	// collectorLag is how long after an owner's deletion the garbage collector is suspected of a removal.
+	collectorLag = time.Minute
+)
+
+// ReadDeletion returns the state of the keys that a deletion has removed, from just before it began. The deletion is the
+// one that began in a span of revisions or, if the span is zero, the selection's latest. dir is as for ReadState.
+func ReadDeletion(ctx context.Context, src replay.Source, sel lookback.Selection, span Span, dir string) (*State, error) {
+	s, err := newState(fromDeletion, sel, dir)
+	if err != nil {
+		return nil, err
+	}
+	f := &finder{scan: scan{src: src, wanted: reach(sel), keep: s.spool}, sel: sel, span: span}
+	if err = f.find(ctx); err == nil {
+		f.fill(s)
+		err = s.finish()
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// reach returns a test for the keys that a deletion in a selection may remove, and for the definitions that they need.
+func reach(sel lookback.Selection) func(key []byte) bool {
+	under, inside := lookback.Selection{Prefix: sel.Prefix}, lookback.Selection{Prefix: sel.Prefix, Namespace: sel.Namespace}
+	return func(key []byte) bool {
+		return inside.MayContain(key) || under.MayContain(key) && bytes.Contains(key, []byte(definitions))
+	}
+}
+
+// A finder looks for one deletion.
+type finder struct {
+	scan
+	sel  lookback.Selection
+	span Span
+
+	heads  []*removal // the selection's removals that no other of its removals has caused
+	chosen burst
+}
+
+// find widens the window until it has the beginning of the deletion.
+func (f *finder) find(ctx context.Context) error {
+	recently := replay.Target{Time: moment.Now(ctx, f.src.Store).Add(-2 * aftermath)}
+	for _, w := range []window{{}, {since: recently}, {whole: true}} {
+		if err := f.run(ctx, w); err != nil {
+			return err
+		}
+		if f.tailErr != nil {
+			return fmt.Errorf("the deletion may be among the writes that are not in the bucket yet, and no node supplied them (%v): "+
+				"try again in a minute", f.tailErr)
+		}
+		if f.choose(); f.sawAll() || f.sawBeginning() {
+			break
+		}
+	}
+	return f.check()
+}
+
+func (f *finder) names(r *removal) bool { return f.sel.Names(r.key, r.kube) }
+
+func (f *finder) isHead(r *removal) bool {
+	for c := r.cause; c != nil; c = c.cause {
+		if f.sel.Contains(c.key, c.kube) {
+			return false
+		}
+	}
+	return f.names(r) || f.sel.Contains(r.key, r.kube) && !r.root().routine()
+}
+
+func (f *finder) choose() {
+	f.heads = slices.DeleteFunc(slices.Clone(f.removals), func(r *removal) bool { return !f.isHead(r) })
+	span := f.span
+	if span == (Span{}) {
+		span = f.latest()
+	}
+	f.chosen = nil
+	for _, r := range f.heads {
+		if !span.contains(r.began.Revision) {
+			continue
+		}
+		// A namespace and a definition that terminate together share the objects that are in both.
+		if f.chosen = append(f.chosen, r); f.names(r) && r.empties() {
+			span.Last = max(span.Last, r.gone)
+		}
+	}
+}
+
+// latest returns the span of the deletion that a person who gives none most likely means. It is zero if there is none.
+func (f *finder) latest() Span {
+	all := bursts(f.heads)
+	for _, b := range all {
+		i := slices.IndexFunc(b, f.names)
+		if i < 0 {
+			continue
+		}
+		named, newest := b[i], all[0][0].began
+		if f.sel.Object != "" || newest.Revision < named.gone || named.back > newest.Revision && newest.Time.Sub(named.began.Time) < aftermath {
+			return b.span()
+		}
+		break
+	}
+	if len(all) == 0 || f.sel.Object != "" {
+		return Span{}
+	}
+	return all[0].span()
+}
+
+// sawBeginning reports whether a wider window would lead to the same choice.
+func (f *finder) sawBeginning() bool {
+	first := f.first()
+	if len(f.chosen) == 0 || first.Revision == 0 || f.span != (Span{}) && f.span.First < first.Revision {
+		return false
+	}
+	lead := burstPause
+	if f.sel.Namespace != "" && f.span == (Span{}) && !slices.ContainsFunc(f.chosen, f.names) {
+		lead = aftermath
+	}
+	return f.chosen[0].root().began.Time.Sub(first.Time) > lead
+}
+
+// check refuses a choice that is empty, ambiguous, or can't be undone.
+func (f *finder) check() error {
+	if len(f.chosen) == 0 {
+		first := f.first()
+		where := fmt.Sprintf("since %v", &first)
+		if f.span != (Span{}) {
+			where = fmt.Sprintf("that began in revision %v", f.span)
+		}
+		return fmt.Errorf("the bucket has no deletion of %v %s: check the name and --namespace. Without a selection, this command "+
+			"lists the deletions. For keys that were overwritten, or deleted earlier, give a moment with --at", f.sel, where)
+	}
+	for _, r := range f.heads {
+		chosen := f.chosen[0]
+		otherCluster := f.sel.Namespace != "" && r.kube.Prefix != chosen.kube.Prefix
+		if f.span == (Span{}) && (otherCluster || f.names(r) && f.names(chosen) && r.key != chosen.key) {
+			return fmt.Errorf("%v fits both %q and %q: choose one with --prefix, or give its key", f.sel, chosen.key, r.key)
+		}
+	}
+	for _, r := range f.chosen {
+		switch {
+		case r.gone == notYet && (f.names(r) || r.empties()):
+			return errTerminating(fmt.Sprintf("%q", r.key))
+		case r.encrypted && isContainer(r.kube):
+			return fmt.Errorf("kube-apiserver has encrypted %q, so nothing shows where its deletion began: give a moment with --at", r.key)
+		case !slices.ContainsFunc(f.covered, func(s replay.Segment) bool { return Span{s.First.Revision, s.Last.Revision}.contains(r.began.Revision) }):
+			return fmt.Errorf("the bucket no longer has the moment at which the deletion of %q began: give an earlier one with --at", r.key)
+		}
+	}
+	return nil
+}
+
+// fill puts the chosen deletion into a state.
+func (f *finder) fill(s *State) {
+	effects := effectsOf(f.removals)
+	members := effects.of(f.chosen)
+	if f.sel.Namespace != "" {
+		members = slices.DeleteFunc(members, func(r *removal) bool { return r.kube.Namespace != "" && r.kube.Namespace != f.sel.Namespace })
+	}
+	d := describe(f.chosen, members, f.sel)
+	s.Deletion, s.Warnings = &d, f.warnings
+	for _, r := range members {
+		s.takeRemoval(r, false)
+	}
+	for _, r := range members {
+		if lives := f.byKey[definitionKey(r.kube)]; len(lives) > 0 {
+			s.takeRemoval(lives[len(lives)-1], true)
+		}
+	}
+	others := slices.DeleteFunc(slices.Clone(f.heads), func(r *removal) bool { return d.Span.contains(r.began.Revision) })
+	for _, b := range bursts(others) {
+		s.Others = append(s.Others, describe(b, effects.of(b), f.sel))
+	}
+	for _, r := range f.removals {
+		lag, namespace := r.began.Time.Sub(d.Began.Time), d.First.Namespace
+		if f.sel.Object != "" && r.encrypted && r.cause == nil && s.keys[r.key] == nil && lag >= 0 && lag < collectorLag &&
+			(namespace == "" && d.First.Kind != "" || namespace == r.kube.Namespace) {
+			s.Suspects = append(s.Suspects, describe(burst{r}, effects.of(burst{r}), burst{r}.selection()))
+		}
+	}
+}
+
+// takeRemoval adds a removed key. Of two lives it keeps the first: a controller made the second during the deletion.
+func (s *State) takeRemoval(r *removal, dependency bool) {
+	if k := s.keys[r.key]; len(r.versions) == 0 || k != nil && k.created <= r.created {
+		return
+	}
+	version := r.intact()
+	s.keys[r.key] = &oldKey{kube: r.kube, last: version, intact: version, created: r.created, dependency: dependency}
+	if last := r.versions[len(r.versions)-1].place; last != version.place && !r.encrypted && holdsData(r.kube) {
+		s.Warnings = append(s.Warnings, fmt.Sprintf("%q comes back as it was before the deletion began, without its change in revision %d",
+			r.key, last.Revision))
+	}
+}
+
+// holdsData reports whether an object has no status, so that any change to it is somebody's work.
+func holdsData(k kube.Key) bool { return k.Kind() == "secrets" || k.Kind() == "configmaps" }

@@ -1,0 +1,177 @@
+package undo
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/bucket/buckettest"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/internal/kv/kube/kubetest"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// play writes a history with one word in each second. "KEY" writes an object whose UID is its name, "KEY<OWNER" gives it a
+// controller, "~KEY" begins its deletion, "-KEY" removes it, and "." lets the second pass.
+func play(t *testing.T, script string) *buckettest.Fixture {
+	b := buckettest.New(t)
+	b.Seal(1)
+	for word := range strings.FieldsSeq(script) {
+		key, owner, _ := strings.Cut(strings.TrimLeft(word, "~-"), "<")
+		o := kubetest.Object{Kind: "Any", UID: key[strings.LastIndex(key, "/")+1:], Deleting: word[0] == '~'}
+		if owner != "" {
+			o.Owners = []kube.Owner{{UID: owner, Controller: true}}
+		}
+		if key[0] != '/' {
+			key = "/registry/" + strings.Replace(key, "crd/", definitions[1:], 1)
+		}
+		r := record.Record{Key: []byte(key), Deleted: word[0] == '-'}
+		if !r.Deleted {
+			r.Value = []byte(o.Protobuf())
+		}
+		b.Add(r)
+		b.Flush()
+	}
+	return b
+}
+
+// comesBack returns the names of a deletion's keys with their version numbers, or the error.
+func comesBack(t *testing.T, b *buckettest.Fixture, sel lookback.Selection, span Span) string {
+	s, err := ReadDeletion(t.Context(), replay.Source{Store: b.Store}, sel, span, "")
+	if err != nil {
+		return err.Error()
+	}
+	defer s.Close()
+	var all []string
+	for key, k := range s.keys {
+		r, err := s.record(k.intact)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, fmt.Sprint(key[strings.LastIndex(key, "/")+1:], "@", r.Version))
+	}
+	slices.Sort(all)
+	return fmt.Sprint(all)
+}
+
+// The result must not depend on where the newest snapshot lies.
+func TestReadDeletion(t *testing.T) {
+	type sel = lookback.Selection
+	const web = "deployments/n/web replicasets/n/rs<web "
+	inN := sel{Namespace: "n"}
+	for name, c := range map[string]struct {
+		script string
+		sel    sel
+		want   string
+	}{
+		"the last versions before the deletion began": {
+			"namespaces/n jobs/n/a jobs/n/a ~namespaces/n jobs/n/a . . . ~jobs/n/a -jobs/n/a . . . -namespaces/n", inN, "[a@2 n@1]"},
+		"deleted on purpose, though removed later": {
+			web + "namespaces/n jobs/n/a ~jobs/n/a -deployments/n/web ~namespaces/n -jobs/n/a -replicasets/n/rs -namespaces/n", inN, "[n@1]"},
+		"still terminating": {"namespaces/n jobs/n/a ~namespaces/n -jobs/n/a", inN, "still terminating"},
+		"a namespace that stays": {
+			"jobs/n/old jobs/n/a jobs/n/b pods/n/p<x -jobs/n/old . . -jobs/n/a -jobs/n/b . . -pods/n/p", inN, "[a@1 b@1]"},
+		"a namespace that came back before": {
+			"namespaces/n jobs/n/a ~namespaces/n -jobs/n/a -namespaces/n namespaces/n jobs/n/a jobs/n/a -jobs/n/a", inN, "[a@2]"},
+		"a namespace with its definition": {
+			"crd/as.x.io namespaces/n x.io/as/n/a x.io/as/m/b ~crd/as.x.io ~namespaces/n -x.io/as/n/a -x.io/as/m/b -crd/as.x.io -namespaces/n",
+			inN, "[a@1 as.x.io@1 n@1]"},
+		"in the background": {
+			web + "replicasets/n/old<web -replicasets/n/old -deployments/n/web . . . -replicasets/n/rs",
+			sel{Namespace: "n", Object: "deploy/web"}, "[rs@1 web@1]"},
+		"in the foreground": {
+			web + "~deployments/n/web -replicasets/n/rs -deployments/n/web", sel{Object: "/registry/deployments/n/web"}, "[rs@1 web@1]"},
+		"pruned after its owner came back": {
+			web + "-deployments/n/web deployments/n/web -replicasets/n/rs", sel{Namespace: "n", Object: "deploy/web"}, "[web@1]"},
+		"a definition": {
+			"crd/as.x.io x.io/as/n/old x.io/as/n/a x.io/as/m/b secrets/m/s<b -x.io/as/n/old ~crd/as.x.io -x.io/as/n/a -x.io/as/m/b " +
+				"-crd/as.x.io -secrets/m/s", sel{Object: "crd/as.x.io"}, "[a@1 as.x.io@1 b@1 s@1]"},
+		"one key":      {"/k/a /k/ab -/k/a /k/a /k/a -/k/a -/k/ab", sel{Object: "/k/a"}, "[a@2]"},
+		"a prefix":     {"/k/old /k/a /k/b /k/c /l/d -/k/old . . -/k/a -/l/d -/k/b . -/k/c", sel{Prefix: "/k/"}, "[a@1 b@1 c@1]"},
+		"steady churn": {"/k/a -/k/a /k/b -/k/b /k/c -/k/c", sel{Prefix: "/k/"}, "[c@1]"},
+		"no deletion":  {"/k/a /k/a", sel{Prefix: "/k/"}, "has no deletion"},
+		"two clusters": {"/a/jobs/n/a /b/jobs/n/a -/a/jobs/n/a . . . . -/b/jobs/n/a", inN, "choose one with --prefix"},
+	} {
+		for purged := range record.Revision(len(strings.Fields(c.script)) + 1) {
+			b := play(t, c.script)
+			if purged > 0 {
+				b.Snapshot(purged, purged+1)
+			}
+			if got := comesBack(t, b, c.sel, Span{}); !strings.Contains(got, c.want) {
+				t.Errorf("%s, with a snapshot at %d: %s, want %s", name, purged, got, c.want)
+			}
+		}
+	}
+}
+
+// Half of a deletion must not pass for all of it.
+func TestDeletionThatBeganTooLongAgo(t *testing.T) {
+	b := play(t, "namespaces/n jobs/n/a jobs/n/b ~namespaces/n -jobs/n/a . -jobs/n/b -namespaces/n")
+	b.Snapshot(6, 7)
+	for slot := range record.Revision(7) {
+		b.Remove(objectlog.ChunkKey(slot + 1))
+	}
+	if got := comesBack(t, b, lookback.Selection{Namespace: "n"}, Span{}); !strings.Contains(got, "no longer has the moment") {
+		t.Error(got)
+	}
+}
+
+func TestList(t *testing.T) {
+	b := play(t, "namespaces/n jobs/n/a deployments/m/web replicasets/m/rs<web pods/m/p<rs events/m/e leases/m/l /k/x/a /k/x/b "+
+		"-pods/m/p -events/m/e -leases/m/l ~namespaces/n -deployments/m/web -/k/x/a -jobs/n/a -/k/x/b -replicasets/m/rs -namespaces/n")
+	l, err := List(t.Context(), replay.Source{Store: b.Store}, replay.Target{})
+	var got []string
+	for _, d := range l.Deletions {
+		got = append(got, fmt.Sprint(d.Selection, ": ", d.Keys, " ", comesBack(t, b, d.Selection, d.Span)))
+	}
+	want := []string{`the prefix "/k/x/": 2 [a@1 b@1]`, `"deployments/web" in namespace "m": 2 [rs@1 web@1]`, `namespace "n": 2 [a@1 n@1]`}
+	if err != nil || !slices.Equal(got, want) || l.Routine != 3 {
+		t.Errorf("%q, %d routine, %v", got, l.Routine, err)
+	}
+}
+
+// A key that was deleted on purpose is no part of a range deletion that follows at once.
+func TestRangeDeletionBeginsABurst(t *testing.T) {
+	at := func(rev record.Revision, bulk bool) *removal {
+		return &removal{began: replay.Point{Revision: rev}, bulk: bulk}
+	}
+	if all := bursts([]*removal{at(5, false), at(6, true), at(6, true), at(7, true)}); len(all) != 2 || all[0].span() != (Span{6, 7}) {
+		t.Error(all)
+	}
+}
+
+func TestWriteStands(t *testing.T) {
+	object := func(resource, uid string, generation int64) facts {
+		return facts{exists: true, key: kube.Key{Resource: resource}, object: kube.Object{UID: uid, Generation: generation}}
+	}
+	writes := map[string]ownWrite{"key": {last: 5}, "object": {last: 5, uid: "a", generation: 1}, "deletion": {last: 5, deleted: true}}
+	for name, w := range writes {
+		for change, now := range map[string]facts{
+			"gone": {}, "value": {exists: true}, "status": object("jobs", "a", 1), "spec": object("jobs", "a", 2),
+			"replaced": object("jobs", "b", 1), "data": object("secrets", "a", 1),
+		} {
+			want := name == "deletion" && change == "gone" || name == "object" && change == "status"
+			if w.stands(now, 6) != want || w.stands(now, 5) != (w.deleted != now.exists) {
+				t.Errorf("%s, then %s", name, change)
+			}
+		}
+	}
+}
+
+func FuzzRevisions(f *testing.F) {
+	f.Add(revisionsOf([]record.Revision{9, 3, 4, 5}).String())
+	f.Fuzz(func(t *testing.T, text string) {
+		set, err := ParseRevisions(text)
+		if err != nil {
+			return
+		}
+		again, err := ParseRevisions(set.String())
+		if err != nil || !slices.Equal(set, again) || !set.contains(set[len(set)-1].Last) || set.contains(set[0].First-1) {
+			t.Errorf("%v, then %v: %v", set, again, err)
+		}
+	})
+}

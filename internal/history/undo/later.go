@@ -1,0 +1,97 @@
+package undo
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Later is the last version of a deleted key, which a plan leaves out because it was written after the plan's moment.
+type Later struct {
+	lookback.Name
+	Change   lookback.Change `json:"change"` // Created: the key does not come back. Changed: an older version does.
+	Revision record.Revision `json:"revision"`
+	Time     time.Time       `json:"time,omitzero"`
+}
+
+type laterVersion struct {
+	at      replay.Point
+	kube    kube.Key
+	sum     [sha256.Size]byte
+	deleted bool
+}
+
+// checkLater finds what was written between the state's moment and a deletion.
+func (p *Plan) checkLater(ctx context.Context) error {
+	if p.state.origin != fromMoment {
+		return nil
+	}
+	versions, err := p.state.laterVersions(ctx)
+	if errors.Is(err, replay.ErrGap) || errors.Is(err, replay.ErrUnreachable) {
+		p.warn("whatever was written after that moment does not come back, and the bucket no longer has every change to name it")
+		return nil
+	} else if err != nil {
+		return err
+	}
+	maps.DeleteFunc(versions, func(_ string, v *laterVersion) bool { return !v.deleted })
+	for _, key := range slices.Sorted(maps.Keys(versions)) {
+		v, change := versions[key], lookback.Created
+		if k := p.state.keys[key]; k != nil && k.intact != (spooled{}) {
+			old, err := p.state.record(k.intact)
+			if err != nil {
+				return err
+			}
+			if change = lookback.Changed; sha256.Sum256(old.Value) == v.sum {
+				continue
+			}
+		}
+		p.Later = append(p.Later, Later{lookback.NameOf(key, v.kube), change, v.at.Revision, v.at.Time})
+	}
+	if len(p.Later) > 0 {
+		p.warn("the plan leaves out the later changes of %s. Without a moment, undo brings back the last versions",
+			format.Plural(len(p.Later), "deleted key"))
+	}
+	return nil
+}
+
+// laterVersions returns the last intact version of each selected key that was written after the state's moment, unless
+// Kubernetes maintains the key by itself.
+func (s *State) laterVersions(ctx context.Context) (map[string]*laterVersion, error) {
+	versions, at := map[string]*laterVersion{}, s.Read.At.Revision
+	read, err := replay.ReadSpan(ctx, *s.source, replay.Target{Revision: at}, replay.Target{}, replay.Visitor{
+		Reset: func(replay.Base) error {
+			clear(versions)
+			return nil
+		},
+		Record: func(r *record.Record) error {
+			if r.Revision <= at || !s.sel.MayContain(r.Key) {
+				return nil
+			}
+			key := string(r.Key)
+			if r.Deleted {
+				if v := versions[key]; v != nil {
+					v.deleted = true
+				}
+				return nil
+			}
+			f := factsOf(key, r.Value, r.Lease)
+			if s.sel.Contains(key, f.key) && !f.object.Deleting && transient(f, false) == "" && !derived(f.key) {
+				versions[key] = &laterVersion{at: replay.Point{Revision: r.Revision, Time: r.CreatedAt}, kube: f.key, sum: sha256.Sum256(r.Value)}
+			}
+			return nil
+		},
+	})
+	if err == nil && read.TailErr != nil {
+		err = replay.ErrGap
+	}
+	return versions, err
+}

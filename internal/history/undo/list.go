@@ -1,0 +1,157 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/moment"
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// A Deletion is what one command has deleted, together with what Kubernetes then removed.
+type Deletion struct {
+	Began       replay.Point  `json:"began"`
+	First       lookback.Name `json:"first"`  // of the keys that the command itself has deleted
+	Direct      int           `json:"direct"` // the number of those keys
+	Keys        int           `json:"keys"`   // that an undo would bring back
+	Size        int64         `json:"size"`
+	Terminating bool          `json:"terminating,omitempty"` // Kubernetes has not finished it
+
+	// ReadDeletion finds the deletion again by these two.
+	Selection lookback.Selection `json:"-"`
+	Span      Span               `json:"-"`
+}
+
+// Listing is the deletions since some moment.
+type Listing struct {
+	Since     replay.Target
+	Deletions []Deletion // newest first
+	Routine   int        // removals that are not listed
+	Warnings  []string
+	TailErr   error // see replay.Result
+}
+
+// List finds the deletions since a moment. If since is zero it looks at the last hour or, if that has none, at everything.
+func List(ctx context.Context, src replay.Source, since replay.Target) (Listing, error) {
+	if since.IsZero() {
+		l, err := List(ctx, src, replay.Target{Time: moment.Now(ctx, src.Store).Add(-time.Hour).Truncate(time.Second)})
+		if err != nil || len(l.Deletions) > 0 {
+			return l, err
+		}
+	}
+	s := &scan{src: src, wanted: lookback.Selection{}.MayContain, keep: func(*record.Record) (spooled, error) { return spooled{}, nil }}
+	if err := s.run(ctx, window{since: since, whole: since.IsZero()}); err != nil {
+		return Listing{}, err
+	}
+	l := Listing{Since: since, Warnings: s.warnings, TailErr: s.tailErr}
+	recent := func(p replay.Point) bool { return p.Revision > since.Revision && !p.Time.Before(since.Time) }
+	if first := s.first(); recent(first) {
+		l.Since = replay.Target{Time: first.Time.Truncate(time.Second)}
+	}
+	areas, effects := map[string][]*removal{}, effectsOf(s.removals)
+	for _, r := range s.removals {
+		if root := r.root(); root.routine() && recent(r.began) {
+			l.Routine++
+		} else if r == root && !r.routine() {
+			area := areaOf(r, len(effects[r]) > 0)
+			areas[area] = append(areas[area], r)
+		}
+	}
+	for _, roots := range areas {
+		for _, b := range bursts(roots) {
+			if recent(b.last().began) {
+				l.Deletions = append(l.Deletions, describe(b, effects.of(b), b.selection()))
+			}
+		}
+	}
+	slices.SortFunc(l.Deletions, func(a, b Deletion) int {
+		return cmp.Or(cmp.Compare(b.Span.First, a.Span.First), strings.Compare(a.First.Key, b.First.Key))
+	})
+	return l, nil
+}
+
+// areaOf keeps the simultaneous work of different people apart: by namespace, by kind outside namespaces, and by the first
+// segment for keys that kube-apiserver did not delete.
+func areaOf(r *removal, hasEffects bool) string {
+	switch k := r.kube; {
+	case k.Name == "" || r.bulk:
+		return r.key[:strings.IndexByte(r.key[1:], '/')+2]
+	case k.Namespace != "":
+		return k.Prefix + "/" + k.Namespace
+	case hasEffects:
+		return r.key // a prefix would not select the effects
+	}
+	return r.kube.Prefix + "//" + r.kube.Kind()
+}
+
+// selection returns the narrowest selection that has a burst's keys, in the terms that people use.
+func (b burst) selection() (sel lookback.Selection) {
+	k := b[0].kube
+	if k.Name != "" && k.Prefix != kube.DefaultPrefix {
+		sel.Prefix = k.Prefix + "/"
+	}
+	switch {
+	case len(b) == 1 && k.Name == "":
+		sel.Object = b[0].key
+	case len(b) == 1 && k.Kind() == "namespaces":
+		sel.Namespace = k.Name
+	case len(b) == 1 && k.Kind() == kube.Definitions:
+		sel.Object = "crd/" + k.Name
+	case len(b) == 1:
+		sel.Namespace, sel.Object = k.Namespace, k.Kind()+"/"+k.Name
+	case k.Namespace != "" && !b[0].bulk:
+		sel.Namespace = k.Namespace
+	default:
+		sel.Prefix = b.commonPrefix()
+	}
+	return sel
+}
+
+// commonPrefix returns what all keys of a burst begin with, in whole segments if there are any.
+func (b burst) commonPrefix() string {
+	prefix := b[0].key
+	for _, r := range b {
+		for !strings.HasPrefix(r.key, prefix) {
+			prefix = prefix[:len(prefix)-1]
+		}
+	}
+	return cmp.Or(prefix[:strings.LastIndexByte(prefix, '/')+1], prefix)
+}
+
+// effects has, for each removal, the removals that it has caused.
+type effects map[*removal][]*removal
+
+func effectsOf(all []*removal) effects {
+	e := effects{}
+	for _, r := range all {
+		if r.cause != nil {
+			e[r.cause] = append(e[r.cause], r)
+		}
+	}
+	return e
+}
+
+// of returns a burst's removals, and all that follow from them.
+func (e effects) of(b burst) []*removal {
+	all := slices.Clone(b)
+	for i := 0; i < len(all); i++ {
+		all = append(all, e[all[i]]...)
+	}
+	return all
+}
+
+func describe(b burst, members []*removal, sel lookback.Selection) Deletion {
+	d := Deletion{Began: b[0].began, First: lookback.NameOf(b[0].key, b[0].kube), Direct: len(b), Selection: sel, Span: b.span()}
+	for _, r := range members {
+		if !r.transient {
+			d.Keys, d.Size, d.Terminating = d.Keys+1, d.Size+int64(r.size), d.Terminating || r.gone == notYet
+		}
+	}
+	return d
+}

@@ -1,0 +1,183 @@
+package undo
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sort"
+
+	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// A window is the part of the history that is searched for removals. The zero window begins with the newest snapshot.
+type window struct {
+	since replay.Target
+	whole bool
+}
+
+// A scan finds the removals in a window. A tombstone has no value, so the scan reads the window twice: findEnds learns
+// which keys were removed, and findVersions learns what they held.
+type scan struct {
+	src    replay.Source
+	wanted func(key []byte) bool
+	keep   func(*record.Record) (spooled, error)
+
+	window   window
+	covered  []replay.Segment // not empty
+	warnings []string
+	tailErr  error
+	removals []*removal            // sorted by their beginnings
+	byKey    map[string][]*removal // oldest first
+}
+
+func (s *scan) run(ctx context.Context, w window) error {
+	s.window, s.removals = w, nil
+	err := s.findEnds(ctx)
+	if !w.whole && (errors.Is(err, replay.ErrGap) || errors.Is(err, replay.ErrUnreachable)) {
+		return s.run(ctx, window{whole: true})
+	}
+	if err != nil || len(s.byKey) == 0 {
+		return err
+	}
+	if !w.whole { // the compactor may have written another snapshot meanwhile
+		s.window.since = replay.Target{Revision: s.first().Revision}
+	}
+	if err := s.findVersions(ctx); err != nil {
+		return err
+	}
+	for _, lives := range s.byKey {
+		s.removals = append(s.removals, lives...)
+	}
+	s.removals = slices.DeleteFunc(s.removals, func(r *removal) bool { return r.created == 0 }) // only the tombstone is left
+	linkCauses(s.removals)
+	return nil
+}
+
+// first returns the point from which on the scan has seen every change.
+func (s *scan) first() replay.Point { return s.covered[len(s.covered)-1].First }
+
+// sawAll reports whether no wider window would show more.
+func (s *scan) sawAll() bool { return s.window.whole || s.first().Revision == 1 }
+
+func (s *scan) read(ctx context.Context, v replay.Visitor) (replay.Coverage, error) {
+	if s.window.whole {
+		return replay.Walk(ctx, s.src, v)
+	}
+	read, err := lookback.ReadSpan(ctx, s.src, s.window.since, replay.Target{}, v)
+	return replay.Coverage{Segments: []replay.Segment{{First: read.First, Last: read.At}}, TailErr: read.TailErr}, err
+}
+
+func (s *scan) findEnds(ctx context.Context) error {
+	terminating := map[string]replay.Point{}
+	var previous *removal
+	add := func(key string, began replay.Point, gone record.Revision) *removal {
+		r := &removal{key: key, began: began, gone: gone, back: notYet}
+		s.byKey[key] = append(s.byKey[key], r)
+		return r
+	}
+	covered, err := s.read(ctx, replay.Visitor{
+		Reset: func(replay.Base) error {
+			s.byKey, previous = map[string][]*removal{}, nil
+			clear(terminating)
+			return nil
+		},
+		Gap: func(_, _ record.Revision) { clear(terminating) },
+		Record: func(rec *record.Record) error {
+			if !s.wanted(rec.Key) {
+				return nil
+			}
+			began, begun := terminating[string(rec.Key)]
+			if !begun {
+				began = replay.Point{Revision: rec.Revision, Time: rec.CreatedAt}
+			}
+			if kube.Deleting(rec.Value) {
+				terminating[string(rec.Key)] = began
+			} else if begun {
+				delete(terminating, string(rec.Key))
+			}
+			if rec.Deleted {
+				r := add(string(rec.Key), began, rec.Revision)
+				if previous != nil && previous.gone == r.gone {
+					previous.bulk, r.bulk = true, true
+				}
+				previous = r
+			}
+			return nil
+		},
+	})
+	if err != nil {
+		return err
+	}
+	if len(covered.Segments) == 0 {
+		return errors.New("the bucket has no history that can be read: check the bucket's name, and see netsyctl verify")
+	}
+	for key, began := range terminating {
+		add(key, began, notYet)
+	}
+	s.covered, s.warnings, s.tailErr = covered.Segments, covered.Damage, covered.TailErr
+	return nil
+}
+
+func (s *scan) findVersions(ctx context.Context) error {
+	end := s.covered[len(s.covered)-1].Last.Revision
+	covered, err := s.read(ctx, replay.Visitor{
+		Reset: func(replay.Base) error {
+			for _, lives := range s.byKey {
+				for _, r := range lives {
+					r.created, r.back = 0, notYet
+				}
+			}
+			return nil
+		},
+		Record: func(rec *record.Record) error {
+			if lives := s.byKey[string(rec.Key)]; lives != nil && !rec.Deleted && rec.Revision <= end {
+				return s.takeVersion(rec, lives)
+			}
+			return nil
+		},
+	})
+	if covered.TailErr != nil {
+		s.tailErr = covered.TailErr
+	}
+	return err
+}
+
+// takeVersion adds a record to the life that it belongs to.
+func (s *scan) takeVersion(rec *record.Record, lives []*removal) error {
+	i := sort.Search(len(lives), func(i int) bool { return lives[i].gone > rec.Revision })
+	if i == len(lives) && rec.Version > 1 {
+		return nil
+	}
+	f := factsOf(lives[0].key, rec.Value, rec.Lease)
+	if rec.Version == 1 && f.object.UID != "" {
+		for _, earlier := range lives[:i] {
+			if earlier.uid == f.object.UID {
+				earlier.back = min(earlier.back, rec.Revision)
+			}
+		}
+	}
+	if i == len(lives) {
+		return nil
+	}
+	r := lives[i]
+	if r.created != rec.CreateRevision {
+		r.created, r.versions = rec.CreateRevision, nil
+	}
+	if f.object.Deleting && len(r.versions) > 0 {
+		return nil
+	}
+	r.kube, r.size, r.transient = f.key, len(rec.Value), transient(f, false) != ""
+	r.uid, r.account, r.owners, r.encrypted = f.object.UID, f.object.Account, f.object.Owners, f.object.Encoding == kube.Encrypted
+	if f.object.Deleting {
+		return nil
+	}
+	if r.transient || r.kube.Name == "" {
+		r.versions = r.versions[:0] // only the last version matters
+	}
+	version, err := s.keep(rec)
+	r.versions = append(r.versions, version)
+	return err
+}

@@ -1,0 +1,88 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// ownWrite is what an undo or an import has done to one key.
+type ownWrite struct {
+	first, last record.Revision
+	deleted     bool
+	uid         string
+	generation  int64
+}
+
+// ReadWrites returns the state that takes some writes back: their keys, each as it was just before it was written.
+func ReadWrites(ctx context.Context, src replay.Source, writes Revisions, dir string) (*State, error) {
+	s, err := newState(fromWrites, lookback.Selection{}, dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.readWrites(ctx, src, writes); err != nil {
+		return nil, errors.Join(fmt.Errorf("reading the writes to take back: %w", err), s.Close())
+	}
+	return s, nil
+}
+
+func (s *State) readWrites(ctx context.Context, src replay.Source, writes Revisions) error {
+	since, until := replay.Target{Revision: writes[0].First}, replay.Target{Revision: writes[len(writes)-1].Last}
+	_, err := replay.ReadSpan(ctx, src, since, until, replay.Visitor{
+		Reset: func(replay.Base) error {
+			s.writes = map[string]ownWrite{}
+			return nil
+		},
+		Record: func(r *record.Record) error {
+			if !writes.contains(r.Revision) {
+				return nil
+			}
+			if r.Sub > 0 || r.Lease != 0 || record.IsReserved(r.Key) {
+				return fmt.Errorf("no undo or import has written revision %d: check the revisions and the cluster", r.Revision)
+			}
+			o, _ := kube.ParseObject(r.Value)
+			first := cmp.Or(s.writes[string(r.Key)].first, r.Revision)
+			s.writes[string(r.Key)] = ownWrite{first, r.Revision, r.Deleted, o.UID, o.Generation}
+			return nil
+		},
+	})
+	if err != nil {
+		return err
+	}
+	_, err = replay.ReadSpan(ctx, src, since, until, replay.Visitor{Reset: s.reset, Record: func(r *record.Record) error {
+		if r.Revision < s.writes[string(r.Key)].first {
+			return s.take(r)
+		}
+		return nil
+	}})
+	if err != nil {
+		return err
+	}
+	return s.finish()
+}
+
+// stands reports whether a key still is as the write left it. Kubernetes' controllers update the status of an object as soon
+// as it is back. So for an object, only a change of its spec counts, or of its data if it has no status.
+func (w ownWrite) stands(now facts, modified record.Revision) bool {
+	switch {
+	case w.deleted || !now.exists:
+		return w.deleted && !now.exists
+	case modified == w.last:
+		return true
+	}
+	return w.uid != "" && w.uid == now.object.UID && w.generation == now.object.Generation && !holdsData(now.key)
+}
+
+// decideTakeBack is decide for a key whose write is taken back.
+func decideTakeBack(old, now facts, stands, overwrite bool) (Action, string) {
+	if !stands && !overwrite {
+		return "", reasonWrittenSince
+	}
+	return decide(old, now, Options{Overwrite: true, DeleteNew: true}, true)
+}

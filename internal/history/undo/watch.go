@@ -1,0 +1,55 @@
+package undo
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/sleep"
+)
+
+// watched returns the steps that have written one of Kubernetes' objects. A controller that replaces an EndpointSlice does
+// no harm, so those are not among them.
+func (p *Plan) watched() []*Step {
+	return slices.DeleteFunc(p.puts(), func(s *Step) bool { return !s.written || s.Kind == "endpointslices" })
+}
+
+// Watchable returns the number of objects that Watch would look at.
+func (p *Plan) Watchable() int { return len(p.watched()) }
+
+// Watch gives Kubernetes' controllers some time after Apply. It returns the written objects that did not stay or can't
+// work, each with the next step.
+func (p *Plan) Watch(ctx context.Context, d time.Duration) (trouble []LeftOut, _ error) {
+	if err := sleep.For(ctx, d); err != nil {
+		return nil, err
+	}
+	err := forEach(ctx, p.watched(), readsAtOnce, func() {}, func(ctx context.Context, s *Step) error {
+		now, _, err := p.present(ctx, s.Key)
+		if err == nil && (!now.exists || now.object.Deleting || now.object.UID != s.uid) {
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			trouble = append(trouble, LeftOut{s.Name, "removed again: " + whyRemoved(s)})
+		}
+		return err
+	})
+	if err == nil {
+		err = p.findRivals(ctx, func(s *Step, address, rival string) {
+			trouble = append(trouble, LeftOut{s.Name, fmt.Sprintf("%q has its %s, too: delete one of them, and create it again", rival, address)})
+		})
+	}
+	sortByKey(trouble)
+	return trouble, err
+}
+
+func whyRemoved(s *Step) string {
+	switch {
+	case len(s.owners) > 0:
+		return fmt.Sprintf("check that its owner, %s %q, is back and still wants it", s.owners[0].Kind, s.owners[0].Name)
+	case s.encrypted:
+		return "its owner may be gone, or this version was terminating already; give an earlier moment with --at"
+	case s.Kind == "jobs":
+		return "its ttlSecondsAfterFinished may have passed"
+	}
+	return "stop the controller or the GitOps tool that deletes it (Kubernetes' audit log names it)"
+}
