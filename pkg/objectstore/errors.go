@@ -26,6 +26,10 @@ var (
 	ErrPermanent = errors.New("object storage refused")
 )
 
+// ErrNoCredentials is the cause of an ErrPermanent that time may mend after all: the credentials, or the region, come
+// from a file or a service that isn't there yet. No request was sent to the bucket.
+var ErrNoCredentials = errors.New("no credentials")
+
 // ErrAbandoned is the cause with which a caller cancels a Put because a second Put of the same bytes has succeeded.
 // Metrics don't count such a request as a failure of the store.
 var ErrAbandoned = fmt.Errorf("%w: another request has done the same", context.Canceled)

@@ -283,6 +283,8 @@ const (
 	TLSHostMissing = "tls_host_missing"
 	// TrustPublished: This process wrote its certificate to the bucket's trust/.
 	TrustPublished = "trust_published"
+	// TrustSwept: This node deleted the certificate of a node that has not been registered for a minute.
+	TrustSwept = "trust_swept"
 	// TrustIgnored: An object in trust/ is not the certificate that its key names, and admits nobody.
 	TrustIgnored = "trust_ignored"
 	// IdentityRefused: A certificate was refused, or may not do this.
@@ -317,6 +319,14 @@ const (
 const (
 	// ProcessStarting: A process starts; the line has its version, cluster and settings.
 	ProcessStarting = "process_starting"
+	// AddressChosen: A starting process names the addresses that it tells the others.
+	AddressChosen = "address_chosen"
+	// ProcessReady: A process is ready for the first time since its start.
+	ProcessReady = "process_ready"
+	// CredentialsChanged: The files with the bucket's credentials have changed, and were read again.
+	CredentialsChanged = "credentials_changed"
+	// CredentialsUnusable: The files with the bucket's credentials have changed and can't be used; the earlier ones stay.
+	CredentialsUnusable = "credentials_unusable"
 	// StorageAwaited: A starting process waits for object storage, which is slow or fails; then error says why.
 	StorageAwaited = "storage_awaited"
 	// DeleteRefused: Object storage refuses to delete what each start writes below probe/.

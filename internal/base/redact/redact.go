@@ -9,7 +9,9 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 )
 
 // Mark stands where a secret was.
@@ -46,6 +48,24 @@ var secretVariables = []string{
 // ones, such as "secret" or "minioadmin", are also words of messages and names of buckets.
 const minSecretLen = 12
 
+// added holds the latest secrets of Add. Older credentials have been replaced, and no request carries them any more.
+var added struct {
+	sync.RWMutex
+	secrets []string
+}
+
+const maxAdded = 16
+
+// Add has Text hide a credential that is not in the environment.
+func Add(secret string) {
+	added.Lock()
+	defer added.Unlock()
+	if len(secret) >= minSecretLen {
+		all := append(slices.DeleteFunc(added.secrets, func(s string) bool { return s == secret }), secret)
+		added.secrets = all[max(0, len(all)-maxAdded):]
+	}
+}
+
 // Text returns s with Mark in place of private keys, passwords in URLs, signatures, tokens, and the
 // credentials in this process's environment.
 func Text(s string) string {
@@ -55,6 +75,11 @@ func Text(s string) string {
 				s = strings.ReplaceAll(s, secret, Mark)
 			}
 		}
+		added.RLock()
+		for _, secret := range added.secrets {
+			s = strings.ReplaceAll(s, secret, Mark)
+		}
+		added.RUnlock()
 	}
 	s = withoutKeys(s)
 	for _, r := range rules {

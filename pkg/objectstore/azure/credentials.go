@@ -15,16 +15,29 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
+
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/secrets"
 )
 
 var errNoCredentials = errors.New("no Azure credentials: set AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_KEY, " +
 	"or give the machine or pod an identity")
 
-// connector returns a function that makes clients with the credentials in the environment: a shared access
+// connector returns a function that makes clients with the credentials in dir or the environment: a shared access
 // signature, the account's key, or Microsoft Entra ID (workload identity, managed identity, a client secret).
-func connector(containerURL *url.URL, account string) (func(*container.ClientOptions) (*container.Client, error), error) {
+func connector(containerURL *url.URL, account, dir string) (func(*container.ClientOptions) (*container.Client, error), error) {
 	address := containerURL.String()
-	if token := strings.TrimSpace(os.Getenv("AZURE_STORAGE_SAS_TOKEN")); token != "" {
+	token, key := strings.TrimSpace(os.Getenv(secrets.AzureSAS)), os.Getenv(secrets.AzureKey)
+	if dir != "" {
+		found, err := secrets.Read(dir)
+		if err != nil {
+			return nil, err
+		}
+		if found[secrets.AzureSAS] != "" || found[secrets.AzureKey] != "" {
+			token, key = found[secrets.AzureSAS], found[secrets.AzureKey]
+		}
+	}
+	if token != "" {
 		if strings.Contains(token, "://") || strings.ContainsAny(token, " \t\r\n") {
 			return nil, errors.New("AZURE_STORAGE_SAS_TOKEN must be the token alone: the part of a signed URL after the question mark")
 		}
@@ -32,7 +45,7 @@ func connector(containerURL *url.URL, account string) (func(*container.ClientOpt
 			return container.NewClientWithNoCredential(address+"?"+strings.TrimPrefix(token, "?"), o)
 		}, nil
 	}
-	if key := os.Getenv("AZURE_STORAGE_KEY"); key != "" {
+	if key != "" {
 		cred, err := container.NewSharedKeyCredential(account, key)
 		if err != nil {
 			return nil, fmt.Errorf("AZURE_STORAGE_KEY: %w", err)
@@ -67,7 +80,7 @@ func (e *entraID) GetToken(ctx context.Context, o policy.TokenRequestOptions) (a
 	case err == nil:
 		e.found.Store(true)
 	case !e.found.Load() && ctx.Err() == nil && !errors.As(err, new(*azidentity.AuthenticationFailedError)):
-		err = fmt.Errorf("%w: %w", errNoCredentials, err)
+		err = fmt.Errorf("%w: %w: %w", errNoCredentials, objectstore.ErrNoCredentials, err)
 	}
 	return token, err
 }

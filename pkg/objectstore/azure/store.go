@@ -30,6 +30,9 @@ type Config struct {
 	// empty: that of the account in AZURE_STORAGE_ACCOUNT.
 	Endpoint string
 
+	// CredentialsDir has the file AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_KEY, which goes before those variables.
+	CredentialsDir string
+
 	// Tier is the access tier of new objects (Hot, Cool, Cold), in any case; empty for the account's default.
 	Tier string
 	// EncryptionScope names the encryption scope of new objects; empty: as the container says.
@@ -108,7 +111,7 @@ func open(cfg Config) (*Store, error) {
 		account = accountOf(u)
 	}
 	s := &Store{cfg: cfg, prefix: prefix}
-	connect, err := connector(u.JoinPath(cfg.Container), account)
+	connect, err := connector(u.JoinPath(cfg.Container), account, cfg.CredentialsDir)
 	if err != nil {
 		return nil, err
 	}

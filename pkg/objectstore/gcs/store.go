@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -68,6 +69,10 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 	// The client lives as long as the process: its background work isn't ctx's.
 	client, err := storage.NewClient(context.WithoutCancel(ctx), options...)
 	if err != nil {
+		// Only a file can come later: the library asks once in a process whether there is a metadata server.
+		if os.Getenv("GOOGLE_APPLICATION_CREDENTIALS") != "" {
+			err = fmt.Errorf("%w: %w", objectstore.ErrNoCredentials, err)
+		}
 		return nil, &objectstore.Error{Kind: objectstore.ErrPermanent, Op: "open", Key: cfg.Bucket, Err: err,
 			Hint: "no Google credentials: set GOOGLE_APPLICATION_CREDENTIALS, run gcloud auth application-default login, or give the machine or pod a service account"}
 	}

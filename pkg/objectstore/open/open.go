@@ -45,6 +45,10 @@ type Config struct {
 	PathStyle bool          // s3: the bucket in the path instead of the host name
 	Profile   string        // s3: of AWS's shared files; empty for the environment's credentials
 	Timeout   time.Duration // of each request up to its answer; 0 for the default
+
+	// CredentialsDir has files that take the place of the variables of the same names: AWS_ACCESS_KEY_ID,
+	// AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, or AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_KEY. Empty: none.
+	CredentialsDir string
 }
 
 // MissingDir reports whether the bucket is a directory that isn't there. Open makes it,
@@ -71,6 +75,7 @@ func Open(ctx context.Context, cfg Config) (objectstore.Store, error) {
 		return orNil(s3.Open(ctx, s3.Config{
 			Bucket: cfg.Bucket, Prefix: cfg.Prefix, Region: cfg.Region, Endpoint: cfg.Endpoint, PathStyle: cfg.PathStyle, Profile: cfg.Profile,
 			Class: cfg.Class, KMS: cfg.Encryption == EncryptionKMS, KMSKeyID: cfg.KMSKeyID, Timeout: cfg.Timeout,
+			CredentialsDir: cfg.CredentialsDir,
 		}))
 	case ProviderGCS:
 		return orNil(gcs.Open(ctx, gcs.Config{
@@ -84,7 +89,7 @@ func Open(ctx context.Context, cfg Config) (objectstore.Store, error) {
 		}
 		return orNil(azure.Open(azure.Config{
 			Container: cfg.Bucket, Prefix: cfg.Prefix, Endpoint: cfg.Endpoint,
-			Tier: class, EncryptionScope: cfg.KMSKeyID, Timeout: cfg.Timeout,
+			Tier: class, EncryptionScope: cfg.KMSKeyID, Timeout: cfg.Timeout, CredentialsDir: cfg.CredentialsDir,
 		}))
 	default:
 		return orNil(file.Open(ctx, file.Config{Dir: cfg.Bucket, Prefix: cfg.Prefix}))

@@ -54,6 +54,9 @@ type Config struct {
 	Profile string
 	// Credentials default to the SDK's chain: environment, profile, web identity, instance.
 	Credentials aws.CredentialsProvider
+	// CredentialsDir has the files AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, if need be, AWS_SESSION_TOKEN. They go
+	// before the SDK's chain, and after Profile and Credentials.
+	CredentialsDir string
 	// Timeout bounds each attempt up to its answer, uploads get a second more for
 	// each MiB. Default 15 s: several times what a healthy store needs.
 	Timeout time.Duration
@@ -94,13 +97,18 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, unusable(cfg, err.Error(), err)
 	}
+	if cfg.CredentialsDir != "" && cfg.Credentials == nil && cfg.Profile == "" {
+		if cfg.Credentials, err = credentialsIn(cfg.CredentialsDir); err != nil {
+			return nil, unusable(cfg, err.Error(), err)
+		}
+	}
 	ac, err := loadAWS(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
 	found, err := ac.Credentials.Retrieve(ctx)
 	if err != nil {
-		return nil, unusable(cfg, "no AWS credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, name a profile, or give the machine or pod a role", err)
+		return nil, notFetched(cfg, ac.Credentials, err)
 	}
 	client := s3.NewFromConfig(ac, func(o *s3.Options) {
 		o.UsePathStyle = cfg.PathStyle
@@ -141,7 +149,11 @@ func loadAWS(ctx context.Context, cfg Config) (aws.Config, error) {
 	}
 	ac, err := config.LoadDefaultConfig(ctx, options...)
 	if err != nil {
-		return ac, unusable(cfg, fmt.Sprintf("the AWS configuration can't be used: %v", err), err)
+		hint := fmt.Sprintf("the AWS configuration can't be used: %v", err)
+		if errors.As(err, new(config.SharedConfigProfileNotExistError)) {
+			err = mayCome(err)
+		}
+		return ac, unusable(cfg, hint, err)
 	}
 	if ac.Region == "" {
 		if ac.Region, err = defaultRegion(ctx, ac, cfg.Endpoint); err != nil {
@@ -157,6 +169,9 @@ func defaultRegion(ctx context.Context, ac aws.Config, endpoint string) (string,
 		return "us-east-1", nil
 	}
 	out, err := imds.NewFromConfig(ac).GetRegion(ctx, nil)
+	if err != nil && asksInstance() {
+		err = mayCome(err)
+	}
 	if err != nil {
 		return "", fmt.Errorf("asking the instance for its region: %w", err)
 	}

@@ -1,0 +1,41 @@
+package s3
+
+import (
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
+
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/secrets"
+)
+
+// credentialsIn returns the access key in a directory, or nil if the directory has only another provider's credentials.
+func credentialsIn(dir string) (aws.CredentialsProvider, error) {
+	found, err := secrets.Read(dir)
+	if err != nil || found[secrets.AWSKeyID] == "" {
+		return nil, err
+	}
+	return credentials.StaticCredentialsProvider{Value: aws.Credentials{
+		AccessKeyID: found[secrets.AWSKeyID], SecretAccessKey: found[secrets.AWSSecret], SessionToken: found[secrets.AWSToken],
+		Source: "the files in " + dir,
+	}}, nil
+}
+
+// notFetched describes a provider's failure to give credentials.
+func notFetched(cfg Config, provider aws.CredentialsProvider, err error) error {
+	if !aws.IsCredentialsProvider(provider, (*ec2rolecreds.Provider)(nil)) { // the SDK's last resort
+		return unusable(cfg, fmt.Sprintf("no AWS credentials can be fetched: %v", err), mayCome(err))
+	}
+	if asksInstance() || os.Getenv("AWS_SHARED_CREDENTIALS_FILE") != "" {
+		err = mayCome(err)
+	}
+	return unusable(cfg, "no AWS credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, name a profile, or give the machine or pod a role", err)
+}
+
+func asksInstance() bool { return !strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true") }
+
+func mayCome(err error) error { return fmt.Errorf("%w: %w", objectstore.ErrNoCredentials, err) }
