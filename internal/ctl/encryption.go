@@ -22,7 +22,8 @@ a recovery key or a KMS. To switch encryption on, generate a key and restart eac
   netsyctl encryption generate /etc/netsy/master.key
   netsyctl encryption add --context prod --recovery recovery.key
   netsyctl encryption list --context prod`,
-		Subcommands: []*cli.Command{keysListCommand(), keysGenerateCommand(), keysAddCommand(), keysRotateCommand(), keysRetireCommand()},
+		Subcommands: []*cli.Command{keysListCommand(), keysGenerateCommand(), keysAddCommand(), keysRotateCommand(), keysRetireCommand(),
+			encryptionEnableCommand(), encryptionCancelCommand()},
 	}
 }
 

@@ -73,6 +73,7 @@ type traces struct {
 	cluster   bool   // it has a cluster.json, or a registered node
 	history   bool   // it has data files
 	encrypted string // an object which shows that encryption has begun; empty: none
+	damaged   string // a data file whose header can't be read; empty: none
 }
 
 func findTraces(ctx context.Context, st objectstore.Store) (t traces, err error) {
@@ -87,7 +88,13 @@ func findTraces(ctx context.Context, st objectstore.Store) (t traces, err error)
 	if err != nil {
 		return traces{}, err
 	}
-	t.cluster = t.cluster || len(nodes.Objects) > 0
+	files, err := findFiles(ctx, st)
+	files.cluster = t.cluster || len(nodes.Objects) > 0
+	return files, err
+}
+
+// findFiles returns the traces in data files. Of the chunks it reads the last, because no plain one follows an encrypted one.
+func findFiles(ctx context.Context, st objectstore.Store) (t traces, err error) {
 	files, err := wholeFiles(ctx, st)
 	if err != nil {
 		return traces{}, err
@@ -98,9 +105,11 @@ func findTraces(ctx context.Context, st objectstore.Store) (t traces, err error)
 		files = append(files, objectstore.Info{Key: objectlog.ChunkKey(last)})
 	}
 	t.history = len(files) > 0
-	err = readHeaders(ctx, st, files, func(o objectstore.Info, h datafile.Header, _ error) {
+	err = readHeaders(ctx, st, files, func(o objectstore.Info, h datafile.Header, damage error) {
 		if h.Encrypted() {
 			t.encrypted = o.Key
+		} else if damage != nil {
+			t.damaged = o.Key
 		}
 	})
 	return t, err

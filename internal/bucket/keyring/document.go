@@ -53,6 +53,8 @@ type Document struct {
 	EncryptedFrom record.Revision `json:"encrypted_from"`
 	// PlainRetired says that the bucket has no plain file left, so earlier ones are refused, too.
 	PlainRetired bool `json:"plain_retired"`
+	// Confirmed says that an operator has asked for the encryption that is pending, so new nodes may join with the key.
+	Confirmed bool `json:"confirmed,omitempty"`
 
 	DataKeys []DataKey   `json:"data_keys"`   // oldest first
 	Masters  []MasterKey `json:"master_keys"` // oldest first

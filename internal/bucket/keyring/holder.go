@@ -61,7 +61,8 @@ type processes struct {
 	now       time.Time         // the latest time that the store's clock is known to have reached
 	cluster   *registry.Cluster // nil: there is none; read before the others
 	nodes     []registry.Node
-	unknown   []error // registrations that can't be understood
+	gone      []registry.Node // deregistered
+	unknown   []error         // registrations that can't be understood
 	elector   lock
 	compactor lock
 }
@@ -86,9 +87,11 @@ func readProcesses(ctx context.Context, st objectstore.Store) (p processes, err 
 		return p, err
 	}
 	p.cluster = &c
-	if p.nodes, p.unknown, err = reg.NewNodeList().Refresh(ctx); err != nil {
+	list := reg.NewNodeList()
+	if p.nodes, p.unknown, err = list.Refresh(ctx); err != nil {
 		return p, err
 	}
+	p.gone = list.Gone()
 	for key, l := range map[string]*lock{bucket.ElectorLockKey: &p.elector, bucket.CompactorLockKey: &p.compactor} {
 		if l.Status, err = leaderlock.ReadStatus(ctx, st, key, head.ClusterID); bucket.Gone(err) {
 			continue

@@ -35,6 +35,10 @@ type Options struct {
 // masterTimeout bounds one attempt to open or make the keyring, so that a start can say that a KMS hangs.
 const masterTimeout = 30 * time.Second
 
+// kmsRefusals is in how many attempts in a row a KMS must refuse the keyring before its key counts as wrong. A KMS that
+// fails some of its requests can look like that once.
+const kmsRefusals = 6
+
 // Join opens the keyring for a server, and makes one if the bucket has none. It waits while the master key is
 // unavailable. The caller then calls Run, and Leave when it stops. After an error of object storage Join may be called again.
 func Join(ctx context.Context, o Options) (*Ring, error) {
@@ -49,9 +53,17 @@ func Join(ctx context.Context, o Options) (*Ring, error) {
 		o.Waiting = func(error) {}
 	}
 	const longestWait = 5 * time.Second
+	refusals := 0
 	for wait := longestWait / 16; ; wait = min(2*wait, longestWait) {
 		r, err := join(ctx, o)
-		if !errors.As(err, new(*UnavailableError)) || ctx.Err() != nil {
+		mayMend := errors.As(err, new(*UnavailableError))
+		if wrong, ok := errors.AsType[*WrongKeyError](err); ok && wrong.Cause != nil {
+			refusals++
+			mayMend = refusals < kmsRefusals
+		} else {
+			refusals = 0
+		}
+		if !mayMend || ctx.Err() != nil {
 			o.Waiting(nil)
 			return r, err
 		}

@@ -27,14 +27,29 @@ func (p plugin) Wrap(ctx context.Context, secret []byte) (Wrapped, error) {
 	return Wrapped{KeyID: text.KeyID, Data: text.Data, Annotations: text.Annotations}, err
 }
 
-// Unwrap calls a key wrong only if a healthy plugin refuses it and names another key as its own. A plugin that refuses
-// its own key lacks a permission, or has an outage that its health doesn't show yet, and a start must wait for both.
+// Unwrap calls a key wrong only if the plugin has another key, decrypts with that one, and refuses w both before and
+// afterwards. Plugins give a wrong key and an outage the same code, and the key's id also differs after a rotation.
 func (p plugin) Unwrap(ctx context.Context, w Wrapped) ([]byte, error) {
-	secret, err := p.client.Decrypt(ctx, kms.Ciphertext{KeyID: w.KeyID, Data: w.Data, Annotations: w.Annotations})
-	if errors.Is(err, kms.ErrRefused) {
-		if own, statusErr := p.client.Status(ctx); statusErr == nil && own != w.KeyID {
-			return nil, fmt.Errorf("%w: the plugin has the key %q, and %w", ErrWrongKey, own, err)
-		}
+	text := kms.Ciphertext{KeyID: w.KeyID, Data: w.Data, Annotations: w.Annotations}
+	secret, err := p.client.Decrypt(ctx, text)
+	if !errors.Is(err, kms.ErrRefused) {
+		return secret, err
+	}
+	own, works := p.tryOwnKey(ctx)
+	if !works || own == w.KeyID {
+		return nil, err
+	}
+	if secret, err = p.client.Decrypt(ctx, text); errors.Is(err, kms.ErrRefused) {
+		return nil, fmt.Errorf("%w: the plugin has the key %q, and %w", ErrWrongKey, own, err)
 	}
 	return secret, err
+}
+
+// tryOwnKey returns the id of the plugin's present key, and whether the plugin decrypts what it encrypts.
+func (p plugin) tryOwnKey(ctx context.Context) (keyID string, works bool) {
+	text, err := p.client.Encrypt(ctx, []byte("a test of the key"))
+	if err == nil {
+		_, err = p.client.Decrypt(ctx, text)
+	}
+	return text.KeyID, err == nil
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
 )
@@ -72,14 +73,22 @@ func beginning(t traces) begin {
 // compactorSilence is how long after its last pass a compactor counts as one of the cluster's processes.
 const compactorSilence = 3 * time.Minute
 
+// nodeAbsence is how long a node that has left without a key is expected back, unless an operator has confirmed encryption.
+const nodeAbsence = 3 * time.Minute
+
 // switchOnBlockers returns what keeps encryption from beginning. It is empty if every known process has a key.
-func switchOnBlockers(p processes) (blockers []string) {
+func switchOnBlockers(p processes, confirmed bool) (blockers []string) {
 	if p.cluster == nil {
 		return []string{"no elector has begun the cluster"}
 	}
 	for _, n := range p.nodes {
 		if !n.HasKey {
 			blockers = append(blockers, fmt.Sprintf("node %s has no key", n.NodeID))
+		}
+	}
+	for _, n := range p.gone {
+		if !n.HasKey && !confirmed && p.now.Sub(n.Modified) < nodeAbsence {
+			blockers = append(blockers, fmt.Sprintf("node %s has no key, and left less than %d minutes ago", n.NodeID, nodeAbsence/time.Minute))
 		}
 	}
 	if len(p.unknown) > 0 {
@@ -98,6 +107,20 @@ func switchOnBlockers(p processes) (blockers []string) {
 		blockers = append(blockers, "the compactor has no key")
 	}
 	return blockers
+}
+
+// mayCancel is the rule for deleting the keyring: no file may need it, and no process may be able to write one.
+func mayCancel(files traces, holders []Holder) error {
+	switch {
+	case files.encrypted != "":
+		return fmt.Errorf("%s %w: %s is encrypted. To go back to plain files, use netsyctl restore with --into-plain", Key, ErrNeeded, files.encrypted)
+	case files.damaged != "":
+		return fmt.Errorf("%s %w: %s is damaged, and may be encrypted. See netsyctl verify", Key, ErrNeeded, files.damaged)
+	case len(holders) > 0:
+		return fmt.Errorf("%s %w by %s: stop each, or restart it without the key. A process that was killed counts for up to %d minutes, "+
+			"or until you delete its object in %s", Key, ErrNeeded, names(holders), holderExpiry/time.Minute, bucket.KeyHolderPrefix)
+	}
+	return nil
 }
 
 // stagingTimeout is how long the next data key waits for a process that doesn't report. Such a process is dead, or reads

@@ -72,7 +72,7 @@ func TestBeginning(t *testing.T) {
 }
 
 func TestSwitchOnBlockers(t *testing.T) {
-	allCases(10, func(is []bool) {
+	allCases(13, func(is []bool) {
 		p := processes{now: time.Unix(1e6, 0), nodes: []registry.Node{{NodeID: "a", HasKey: is[0]}, {NodeID: "b", HasKey: is[1]}}}
 		if is[2] {
 			p.cluster = &registry.Cluster{Primary: registry.NodeRef{NodeID: map[bool]string{true: "a", false: "gone"}[is[3]]}}
@@ -87,7 +87,11 @@ func TestSwitchOnBlockers(t *testing.T) {
 			p.compactor.Modified = p.now
 		}
 		want := is[0] && is[1] && is[2] && is[3] && is[4] && is[5] && is[6] && (!is[7] || is[8] || !is[9])
-		if got := switchOnBlockers(p); (len(got) == 0) != want {
+		if p.gone = []registry.Node{{NodeID: "c", HasKey: is[10]}}; is[11] {
+			p.gone[0].Modified = p.now
+		}
+		want = want && (is[10] || !is[11] || is[12])
+		if got := switchOnBlockers(p, is[12]); (len(got) == 0) != want {
 			t.Fatalf("%v: %q", is, got)
 		}
 	})

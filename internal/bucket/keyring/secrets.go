@@ -64,7 +64,7 @@ func (d *draft) stage(secret [secretSize]byte) {
 }
 
 // activate makes the next data key the one that encrypts new files.
-func (d *draft) activate() { d.Active, d.Next = d.Next, datafile.KeyID{} }
+func (d *draft) activate() { d.Active, d.Next, d.Confirmed = d.Next, datafile.KeyID{}, false }
 
 // seal seals the secrets for every master key, and signs the document. It needs no master key.
 func (d *draft) seal() error {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
@@ -45,6 +46,11 @@ func (s *server) wake() {
 // rotating. It returns an error only if the process's master key was retired.
 func (r *Ring) Run(ctx context.Context) error {
 	s := r.server
+	var sweeping sync.WaitGroup
+	defer sweeping.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	sweeping.Go(func() { r.sweepHolders(ctx) })
 	for lastLogged := ""; ; {
 		select {
 		case <-ctx.Done():
@@ -154,7 +160,7 @@ func (r *Ring) switchOn(ctx context.Context) error {
 		return err
 	}
 	if p.cluster == nil || !p.cluster.Encrypted {
-		if blockers := strings.Join(switchOnBlockers(p), "; "); blockers != "" {
+		if blockers := strings.Join(switchOnBlockers(p, r.Document().Confirmed), "; "); blockers != "" {
 			if blockers != r.server.blockers {
 				r.log.Warn("encryption has not begun", "event", logevent.EncryptionPending, "reason", blockers)
 			}

@@ -111,7 +111,7 @@ func statusOf(d *Document, p processes, holders []Holder, useOf func(datafile.Ke
 	s := &Status{State: StateOn, EncryptedFrom: d.EncryptedFrom, PlainRetired: d.PlainRetired}
 	switch lagging := behind(d, holders); {
 	case !d.Encrypting():
-		s.State, s.Waiting = StatePending, switchOnBlockers(p)
+		s.State, s.Waiting = StatePending, switchOnBlockers(p, d.Confirmed)
 	case d.EncryptedFrom == 0:
 		s.State = StateStarting
 	case !d.Next.IsZero():

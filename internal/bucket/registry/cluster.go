@@ -97,7 +97,7 @@ type Cluster struct {
 	ClusterID   string
 	HistoryID   string // random, made with the document; empty in one that only earlier versions have written
 	Trust       Trust
-	Encrypted   bool   // only processes with a master key may work in the bucket; never taken back
+	Encrypted   bool   // only processes with a master key may work in the bucket; it stays once a file is encrypted
 	Seq         int64  // grows by one with each write
 	WriteID     string // random, new with each write
 	ElectorTerm int64  // terms of electors

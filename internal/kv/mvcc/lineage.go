@@ -24,15 +24,19 @@ func (s *Store) SetLineage(seen []byte) error {
 func (s *Store) Lineage(ctx context.Context) (seen []byte, err error) {
 	const op = "read the lineage"
 	err = s.read(ctx, op, func(tx *sql.Tx) error {
-		var tables int
-		err := tx.QueryRowContext(ctx, "SELECT count(*) FROM sqlite_schema WHERE name = 'lineage'").Scan(&tables)
-		if err == nil && tables > 0 {
-			err = tx.QueryRowContext(ctx, "SELECT seen FROM lineage").Scan(&seen)
-		}
-		if err != nil {
+		if seen, err = readLineage(ctx, tx); err != nil {
 			return sqlError(op, err)
 		}
 		return nil
 	})
+	return seen, err
+}
+
+func readLineage(ctx context.Context, tx *sql.Tx) (seen []byte, err error) {
+	var tables int
+	err = tx.QueryRowContext(ctx, "SELECT count(*) FROM sqlite_schema WHERE name = 'lineage'").Scan(&tables)
+	if err == nil && tables > 0 {
+		err = tx.QueryRowContext(ctx, "SELECT seen FROM lineage").Scan(&seen)
+	}
 	return seen, err
 }

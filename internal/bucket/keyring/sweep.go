@@ -1,0 +1,57 @@
+package keyring
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// sweepHolders deletes the holders that killed processes of this one's role have left behind. Only a start adds a holder,
+// so it is enough that each process sweeps from its start until the holders of its predecessors have expired.
+func (r *Ring) sweepHolders(ctx context.Context) {
+	for range holderExpiry/holderRenewal + 3 {
+		left, err := sweep(ctx, r.store, r.server.Role)
+		if err != nil {
+			r.log.Debug("the holders of dead processes stay for now", "error", err)
+		}
+		if err == nil && left <= 1 || sleep.For(ctx, holderRenewal) != nil {
+			return
+		}
+	}
+}
+
+// sweep deletes the holders that no longer count and are due for renewal, so a process that lives after all writes its
+// holder again at its next poll. It returns how many holders of the role are left.
+func sweep(ctx context.Context, st objectstore.Store, role Role) (left int, err error) {
+	var listed []objectstore.Info
+	var now time.Time
+	err = objectstore.ListAll(ctx, st, bucket.KeyHolderPrefix+string(role)+"/", "", func(o objectstore.Info) error {
+		listed, now = append(listed, o), later(now, o.Modified)
+		return nil
+	})
+	left = len(listed)
+	overdue := slices.DeleteFunc(listed, func(o objectstore.Info) bool { return now.Sub(o.Modified) <= holderRenewal })
+	var p processes
+	if err == nil && role == RoleNode && len(overdue) > 0 {
+		p, err = readProcesses(ctx, st)
+	}
+	if err != nil {
+		return left, err
+	}
+	for _, o := range overdue {
+		registered := slices.ContainsFunc(p.nodes, func(n registry.Node) bool { return Holder{Role: role, Name: n.NodeID}.key() == o.Key })
+		if now.Sub(o.Modified) <= holderExpiry && (role != RoleNode || registered) {
+			continue
+		}
+		if err := st.Delete(ctx, o.Key, objectstore.IfMatch(o.Version)); err != nil && !lostRace(err) {
+			return left, err
+		}
+		left--
+	}
+	return left, nil
+}

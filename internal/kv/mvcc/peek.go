@@ -1,0 +1,52 @@
+package mvcc
+
+import (
+	"context"
+	"database/sql"
+	"net/url"
+	"os"
+	"path/filepath"
+)
+
+// Peeked is what a data directory remembers of its cluster.
+type Peeked struct {
+	Used    bool   // its node has promised an epoch, or has loaded the object log
+	Lineage []byte // as Store.Lineage returns it
+}
+
+// Peek reads a data directory that no process has open. Unlike Open it converts nothing and counts no start, so a node
+// that is then refused leaves its database as it was. A directory without a database gives the zero value.
+func Peek(ctx context.Context, dir string) (p Peeked, err error) {
+	const op = "look into the data directory"
+	path, err := filepath.Abs(filepath.Join(dir, dbName))
+	if err != nil || !Exists(dir) {
+		return p, err
+	}
+	lock, err := lockDir(dir)
+	if err != nil {
+		return p, err
+	}
+	defer lock.Close()
+	q := url.Values{"mode": {"ro"}}
+	if _, err := os.Stat(path + "-wal"); err != nil {
+		q.Set("immutable", "1") // or SQLite would create a log
+	}
+	defer os.Remove(path + "-shm") // a read-only connection keeps the log's index in this file, which Open never uses
+	db, err := sql.Open("sqlite3", dsnWith(path, q))
+	if err != nil {
+		return p, sqlError(op, err)
+	}
+	defer db.Close()
+	tx, err := db.BeginTx(ctx, nil)
+	if err != nil {
+		return p, sqlError(op, err)
+	}
+	defer tx.Rollback()
+	if err = tx.QueryRowContext(ctx, "SELECT promised > 0 OR logged_revision > 0 FROM meta").Scan(&p.Used); err == nil {
+		p.Lineage, err = readLineage(ctx, tx)
+	}
+	if err != nil {
+		return Peeked{}, sqlError(op, err)
+	}
+	return p, nil
+}
