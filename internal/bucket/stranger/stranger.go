@@ -48,6 +48,9 @@ func Check(ctx context.Context, store objectstore.Store, clusterID string, diale
 		if head, err = registry.ReadHead(ctx, store); errors.Is(err, objectstore.ErrUnavailable) {
 			return err
 		}
+		if head.Trust == registry.TrustBucket { // no member has a CA, so dead machines need not be waited for
+			return nil
+		}
 		members, err = listMembers(ctx, store, clusterID)
 		return err
 	})

@@ -41,7 +41,7 @@ const (
 	// maxStats is how many objects are looked at one by one. Providers charge about as much for one listing.
 	maxStats = 12
 
-	parallelReads  = 16
+	parallelReads  = 64       // so that the certificates of recently killed machines add no round trip to a handshake
 	maxCertificate = 16 << 10 // ours have about 700 bytes
 )
 

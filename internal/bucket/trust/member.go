@@ -7,6 +7,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,12 +43,16 @@ var (
 )
 
 // Member is one process's part in trust through the bucket: its key, its certificate in the bucket, and its copy of the
-// others' certificates. Its methods must not be called concurrently; its Source may be used from anywhere.
+// others' certificates. Its methods, except Sweep, must not be called concurrently; its Source may be used from anywhere.
 type Member struct {
 	Source *identity.Source
 
 	dir *directory
 	key string
+	own registration // zero: it is no registered node
+
+	published   time.Time         // when Publish last succeeded
+	overwritten *x509.Certificate // the last rival that this process has replaced; nil: none
 }
 
 // New makes a key for id. It sends no request: the Source recognises others at once, and they accept it after Publish.
@@ -76,11 +81,15 @@ func (m *Member) Publish(ctx context.Context) error {
 	cert := m.Source.Certificate()
 	proof := m.dir.macOf(cert)
 	body := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw}), proof.encode()...)
+	if m.isElector() {
+		body = append(body, renewalNote...)
+	}
 	version, err := m.dir.store.Put(ctx, m.key, body, objectstore.Always())
 	if err != nil {
 		return fmt.Errorf("publishing this process's certificate: %w", err)
 	}
 	m.dir.set(m.key, &entry{Info: objectstore.Info{Key: m.key, Version: version}, cert: cert, mac: proof})
+	m.published = time.Now()
 	return nil
 }
 
@@ -93,43 +102,58 @@ func (m *Member) Leave(ctx context.Context) {
 	if !own.hasKeyOf(m.Source.Certificate()) {
 		return
 	}
-	info, err := m.dir.store.Stat(ctx, m.key) // some stores ignore the condition of a delete
-	if err == nil && info.Version == own.Version {
-		err = m.dir.store.Delete(ctx, m.key, objectstore.IfMatch(own.Version))
-	}
-	if err != nil {
+	if err := m.deleteVersion(ctx, own.Info); err != nil {
 		m.dir.log.Debug("this process's certificate stays in the bucket", "key", m.key, "error", err)
 	}
+}
+
+// deleteVersion deletes an object unless it has changed.
+func (m *Member) deleteVersion(ctx context.Context, o objectstore.Info) error {
+	info, err := m.dir.store.Stat(ctx, o.Key) // some stores ignore the condition of a delete
+	if err != nil {
+		return err
+	}
+	if info.Version != o.Version {
+		return objectstore.Errorf(objectstore.ErrPreconditionFailed, "delete", o.Key, "it was replaced")
+	}
+	return m.dir.store.Delete(ctx, o.Key, objectstore.IfMatch(o.Version))
 }
 
 // Tidy deletes the certificates that admins left behind when they were killed. It is called after Publish, because the
 // time of this process's own object tells the store's clock.
 func (m *Member) Tidy(ctx context.Context) error {
-	prefix := Key(identity.Identity{Role: identity.RoleAdmin})
-	page, err := m.dir.store.List(ctx, prefix, "", 0) // what lies beyond one page is left to the next admin
+	stale, err := m.listStale(ctx, identity.RoleAdmin, AdminValidity)
+	for _, o := range stale {
+		if err := m.dir.store.Delete(ctx, o.Key, objectstore.Always()); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// listStale returns the objects of a role that were written more than age before its newest one.
+func (m *Member) listStale(ctx context.Context, role identity.Role, age time.Duration) ([]objectstore.Info, error) {
+	prefix := Key(identity.Identity{Role: role})
+	page, err := m.dir.store.List(ctx, prefix, "", 0) // what lies beyond one page is left to the next call
 	if err != nil {
-		return err
+		return nil, err
 	}
-	var now time.Time
+	var clock storeClock
 	for _, o := range page.Objects {
-		if o.Modified.After(now) {
-			now = o.Modified
-		}
+		clock.saw(o.Modified)
 	}
-	for _, o := range page.Objects {
-		if now.Sub(o.Modified) > AdminValidity && !strings.Contains(strings.TrimPrefix(o.Key, prefix), "/") {
-			if err := m.dir.store.Delete(ctx, o.Key, objectstore.Always()); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return slices.DeleteFunc(page.Objects, func(o objectstore.Info) bool {
+		return clock.now().Sub(o.Modified) <= age || strings.Contains(strings.TrimPrefix(o.Key, prefix), "/")
+	}), nil
 }
 
 // Run follows the bucket's certificates until ctx ends, and then returns nil. It is called after Publish. It returns
 // ErrRevoked or ErrReplaced when the others no longer accept this process. epoch returns the latest epoch that the process
 // knows of, or 0.
 func (m *Member) Run(ctx context.Context, epoch func() record.Epoch) error {
+	if err := m.reclaim(ctx); err != nil {
+		m.dir.log.Debug("this process's certificate is left to the first poll", "key", m.key, "error", err)
+	}
 	for sleep.For(ctx, PollInterval) == nil {
 		m.dir.poll(ctx)
 		err := m.keepPublished(ctx, epoch())
@@ -151,6 +175,8 @@ func (m *Member) keepPublished(ctx context.Context, epoch record.Epoch) error {
 	switch {
 	case found.hasKeyOf(own) && found.mac != m.dir.macOf(found.cert): // the data key was rotated
 		return m.Publish(ctx)
+	case found.hasKeyOf(own) && m.isElector() && time.Since(m.published) >= electorRenewal:
+		return m.Publish(ctx)
 	case found.hasKeyOf(own) && time.Until(found.cert.NotAfter) > AdminValidity*2/3:
 		return nil
 	case found.hasKeyOf(own):
@@ -158,23 +184,47 @@ func (m *Member) keepPublished(ctx context.Context, epoch record.Epoch) error {
 			return err
 		}
 		return m.Publish(ctx)
-	case found == nil:
+	}
+	return m.answerLoss(ctx, found, epoch)
+}
+
+// answerLoss publishes the certificate again, or says why the process must end. found is in its place, and may be nil.
+func (m *Member) answerLoss(ctx context.Context, found *entry, epoch record.Epoch) error {
+	s, written, err := m.standing(ctx)
+	if err != nil {
+		return err
+	}
+	rival := found != nil && found.cert != nil && m.dir.checkMAC(ctx, found) == nil
+	switch {
+	case found == nil && s != deregistered && !m.overdue():
 		lost, err := m.bucketLostData(ctx, epoch)
 		if err != nil {
 			return err
 		}
-		if !lost {
+		if !lost && s == displaced {
+			return m.errReplaced()
+		} else if !lost {
 			return fmt.Errorf("%w: %s was deleted from %s. To let it in again, start it again; to keep it out, take away its access to the bucket",
 				ErrRevoked, m.key, m.dir.store)
 		}
-	case found.cert != nil && later(found.cert, own) && m.dir.checkMAC(ctx, found) == nil:
-		return fmt.Errorf("%w: %s has a newer certificate. Stop one of the two, or give it another NETSY_NODE_ID", ErrReplaced, m.key)
+	// An older rival may be a dead predecessor in an old copy of the bucket. If it lives, it finds its certificate replaced
+	// and publishes it again, so that the next poll here finds a rival once more.
+	case rival && (s == noNode || s == displaced) && later(found.cert, m.Source.Certificate()),
+		rival && s == displaced && found.hasKeyOf(m.overwritten):
+		return m.errReplaced()
 	}
 	if err := m.Publish(ctx); err != nil {
 		return err
 	}
+	if m.own.written = written; rival {
+		m.overwritten = found.cert
+	}
 	m.dir.log.Warn("the bucket had lost this process's certificate, so it was written again", "event", logevent.TrustPublished, "key", m.key)
 	return nil
+}
+
+func (m *Member) errReplaced() error {
+	return fmt.Errorf("%w: %s no longer has its certificate. Stop one of the two, or give it another NETSY_NODE_ID", ErrReplaced, m.key)
 }
 
 // bucketLostData reports whether the bucket was emptied or rolled back. A certificate that vanished with the rest was not

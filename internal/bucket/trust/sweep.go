@@ -1,0 +1,106 @@
+package trust
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+const (
+	// sweepAfter is how long the certificate of a node without a registration stays. A live node that reaches the
+	// bucket registers sooner.
+	sweepAfter = time.Minute
+	sweepEvery = 30 * time.Second
+
+	peerPrefix = Prefix + string(identity.RolePeer) + "/"
+)
+
+// abandoned is the rule for deleting a node's certificate. node is nil if it has no document. All times are the store's.
+func abandoned(published time.Time, node *registry.Node, now time.Time) bool {
+	return now.Sub(published) > sweepAfter && (node == nil || node.Gone && now.Sub(node.Modified) > sweepAfter)
+}
+
+// Sweep deletes the certificates that killed processes of this one's role have left behind. A server calls it after
+// Publish, beside Run. isMember reports whether the elector lists a node.
+func (m *Member) Sweep(ctx context.Context, isMember func(name string) bool) {
+	if m.isElector() {
+		m.sweepElectors(ctx)
+	} else {
+		m.sweepNodes(ctx, isMember)
+	}
+}
+
+// sweepNodes runs until ctx ends. While all certificates are of members, it makes no request after its first listing.
+func (m *Member) sweepNodes(ctx context.Context, isMember func(name string) bool) {
+	suspect := func(key string) bool {
+		name, ofNode := strings.CutPrefix(key, peerPrefix)
+		return ofNode && key != m.key && !isMember(name)
+	}
+	var clock storeClock
+	for due := true; ; {
+		if due || slices.ContainsFunc(slices.Collect(maps.Keys(m.dir.all())), suspect) {
+			found, err := m.sweep(ctx, suspect, &clock)
+			if due = found || err != nil; err != nil {
+				m.dir.log.Debug("the certificates of dead nodes stay for now", "error", err)
+			}
+		}
+		if sleep.For(ctx, sweepEvery) != nil {
+			return
+		}
+	}
+}
+
+// sweep deletes the abandoned certificates among the suspects, and reports whether there was a suspect.
+func (m *Member) sweep(ctx context.Context, suspect func(key string) bool, clock *storeClock) (found bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, sweepEvery)
+	defer cancel()
+	var suspects []objectstore.Info
+	err = objectstore.ListAll(ctx, m.dir.store, peerPrefix, "", func(o objectstore.Info) error {
+		if clock.saw(o.Modified); suspect(o.Key) {
+			suspects = append(suspects, o)
+		}
+		return nil
+	})
+	if err != nil {
+		return false, err
+	}
+	var g errgroup.Group
+	g.SetLimit(parallelReads / 4) // the rest is for handshakes
+	for _, o := range suspects {
+		g.Go(func() error { return m.deleteIfAbandoned(ctx, o, clock.now()) })
+	}
+	return len(suspects) > 0, g.Wait()
+}
+
+func (m *Member) deleteIfAbandoned(ctx context.Context, o objectstore.Info, now time.Time) error {
+	node, err := m.readNode(ctx, strings.TrimPrefix(o.Key, peerPrefix))
+	if err != nil || !abandoned(o.Modified, node, now) {
+		return err
+	}
+	if err := m.deleteVersion(ctx, o); err != nil {
+		return err
+	}
+	m.dir.log.Info("deleted the certificate of a node that is gone", "event", logevent.TrustSwept, "key", o.Key)
+	return nil
+}
+
+// storeClock is a time that the store's clock has certainly reached, whatever this machine's clock says.
+type storeClock struct{ newest, seenAt time.Time }
+
+func (c *storeClock) saw(modified time.Time) {
+	if c.seenAt.IsZero() || modified.After(c.now()) {
+		c.newest, c.seenAt = modified, time.Now()
+	}
+}
+
+func (c *storeClock) now() time.Time { return c.newest.Add(time.Since(c.seenAt)) }
