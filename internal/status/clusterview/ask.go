@@ -31,6 +31,15 @@ type Ask func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error)
 // ErrLives is in the error of a node that runs, but with which no connection can be made because of certificates.
 var ErrLives = errors.New("it runs, but its certificate and the one used here don't accept each other (another CA, or one has expired)")
 
+// CutFromBucket begins the error of a node without a CA that runs, and refuses a certificate that is in the bucket.
+const CutFromBucket = "it runs, but doesn't find this process's certificate in the bucket"
+
+// cutFromBucketError is ErrLives in a cluster without a CA.
+type cutFromBucketError struct{}
+
+func (cutFromBucketError) Error() string { return CutFromBucket }
+func (cutFromBucketError) Unwrap() error { return ErrLives }
+
 // AskBy makes an Ask that connects with d, whose certificate must be of an admin.
 func AskBy(d peer.Dialer) Ask {
 	return func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
@@ -45,7 +54,11 @@ func AskBy(d peer.Dialer) Ask {
 		}
 		switch d.Probe(ctx, n.PeerAddress(), identity.ExpectNode(d.ClusterID, n.NodeID)) {
 		case identity.Stranger, identity.Refused:
-			err = fmt.Errorf("%w: %s", ErrLives, status.Convert(err).Message())
+			cause, said := ErrLives, status.Convert(err).Message()
+			if d.Trust() == registry.TrustBucket && !strings.Contains(said, identity.ErrNotListed.Error()) { // it is not our refusal
+				cause = cutFromBucketError{}
+			}
+			err = fmt.Errorf("%w: %s", cause, said)
 		}
 		return nil, err
 	}

@@ -75,10 +75,10 @@ func (s *pageData) anyExpired(match func(clusterview.Certificate) bool) bool {
 	return slices.ContainsFunc(s.View.Certificates, func(c clusterview.Certificate) bool { return s.Now.After(c.Expires) && match(c) })
 }
 
-// cutOff reports whether an expired certificate keeps this process from asking n. Such a node may well be running, with
-// all its data.
+// cutOff reports whether a certificate that has expired, or that n can't read, keeps this process from asking n. Such a
+// node may well be running, with all its data.
 func (s *pageData) cutOff(n *clusterview.Node) bool {
-	return n.Registered && n.State == nil && s.anyExpired(func(c clusterview.Certificate) bool {
+	return cutFromBucket(n) || n.Registered && n.State == nil && s.anyExpired(func(c clusterview.Certificate) bool {
 		return c.Own || c.Kind == clusterview.OfCA || c.Kind == clusterview.OfNode && c.Name == n.NodeID
 	})
 }

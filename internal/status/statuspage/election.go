@@ -84,6 +84,8 @@ func electionFinding(s *pageData, what string) Finding {
 	switch {
 	case s.anyExpired(func(clusterview.Certificate) bool { return true }):
 		return Finding{Trouble, what, "Renew the expired certificates first: an election needs new connections."}
+	case len(accessFindings(s)) > 0:
+		return Finding{Trouble, what, "An election needs nodes that can read the bucket: see to that first."}
 	case tooFewVoters(s) && d.Local != nil:
 		return loneDiskFinding(s, what)
 	case tooFewVoters(s):

@@ -63,7 +63,7 @@ func findings(s *pageData) []Finding {
 	if f, ok := historyFinding(s.View); ok {
 		return []Finding{f}
 	}
-	out := slices.Concat(certificateFindings(s), bucketFindings(s), writeFindings(s), quotaFindings(s), termFindings(s), nodeFindings(s), logFindings(s), lossFindings(s))
+	out := slices.Concat(certificateFindings(s), accessFindings(s), bucketFindings(s), writeFindings(s), quotaFindings(s), termFindings(s), nodeFindings(s), logFindings(s), lossFindings(s))
 	out = append(out, backupFindings(s)...)
 	out = append(out, encryptionFindings(s)...)
 	out = append(out, listenerFindings(s)...)
@@ -131,7 +131,7 @@ func writeFindings(s *pageData) []Finding {
 		return nil
 	}
 	return []Finding{{Trouble, sentence(from.NodeID + ": " + from.State.ReadyReason),
-		"Mend what object storage complains of: space, quota, credentials, network. Everything goes on by itself then; reads that ask for `serializable` go on meanwhile."}}
+		"Mend what object storage complains of: space, quota, credentials, network. Keep the nodes and their disks. Everything goes on by itself then; reads that ask for `serializable` go on meanwhile."}}
 }
 
 // quotaFindings is what the Primary says of the quota, for all nodes.

@@ -51,6 +51,7 @@ func nameOnly(l *clusterview.Leader) *clusterview.Leader {
 
 // known reasons of a node that doesn't answer, by what its error says.
 var reasons = []struct{ sign, words string }{
+	{clusterview.CutFromBucket, clusterview.CutFromBucket},
 	{"connection refused", "connection refused: nothing listens at its address"},
 	{"no such host", "its address is a name that can't be resolved here"},
 	{"no route to host", "there is no route to its address"},
