@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/reopen"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -41,7 +43,7 @@ func (d *process) newCopier(ctx context.Context, dir string, report bool, metric
 	if err != nil {
 		return nil, err
 	}
-	second, err := open.Open(ctx, storage.Open())
+	second, err := reopen.Open(ctx, withCredentials(storage, d.Process), d.log)
 	if err != nil {
 		return nil, fmt.Errorf("opening the second bucket: %w", err)
 	}
@@ -104,7 +106,9 @@ func newCopyProcess(ctx context.Context, o Options) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := d.masterKey(); err != nil {
+	if _, err := d.masterKey(); errors.Is(err, fs.ErrNotExist) { // the file may yet be delivered
+		return nil, err
+	} else if err != nil {
 		return nil, &Misconfigured{err}
 	}
 	err = d.awaitStorage(ctx, func() error { return d.learnClusterID(ctx) })
@@ -176,7 +180,7 @@ func (c *checks) secondBucket(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
-	second, err := open.Open(ctx, storage.Open())
+	second, err := open.Open(ctx, withCredentials(storage, c.Process))
 	if err == nil {
 		_, err = second.List(ctx, "", "", 1)
 	}

@@ -96,7 +96,7 @@ func (c *checks) bucket(ctx context.Context) objectstore.Store {
 		c.note("bucket "+storage.BucketName+", which doesn't exist yet: a new cluster will begin there", nil)
 		return nil
 	}
-	store, err := open.Open(ctx, storage.Open())
+	store, err := open.Open(ctx, withCredentials(storage, c.Process))
 	if err == nil {
 		err = retry.Probe(ctx, store, c.NewLogger("check", os.Stderr))
 	}

@@ -71,6 +71,9 @@ func RunNode(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return errors.Join(notStarted(err), health.close())
 	}
+	if d.member != nil {
+		d.member.Registered(n.Incarnation(), "https://"+d.AdvertisePeer)
+	}
 	probes.use(n.API())
 	return d.serveNode(ctx, n, health)
 }

@@ -22,6 +22,9 @@ func (d *process) tellManager(ctx context.Context, poll func() (ready bool, line
 	for {
 		ready, line := poll()
 		d.tellStatus(line)
+		if ready && !told && !warned {
+			d.log.Info("ready", "event", logevent.ProcessReady, "state", line)
+		}
 		if ready && !told {
 			err := d.manager.Ready()
 			told = err == nil

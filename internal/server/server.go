@@ -21,6 +21,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/version"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/reopen"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/internal/server/sdnotify"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -104,7 +105,7 @@ func (d *process) openStore(ctx context.Context) (objectstore.Store, error) {
 		return d.options.Store, nil
 	}
 	missing := d.Cluster.Storage.Open().MissingDir()
-	st, err := open.Open(ctx, d.Cluster.Storage.Open())
+	st, err := reopen.Open(ctx, withCredentials(d.Cluster.Storage, d.Process), d.log)
 	if err != nil {
 		return nil, err
 	}
@@ -113,6 +114,13 @@ func (d *process) openStore(ctx context.Context) (objectstore.Store, error) {
 			"event", logevent.BucketCreated, "directory", d.Cluster.Storage.BucketName)
 	}
 	return st, nil
+}
+
+// withCredentials returns how a process opens its bucket, or its second bucket.
+func withCredentials(s config.Storage, p *config.Process) open.Config {
+	cfg := s.Open()
+	cfg.CredentialsDir = p.CredentialsDir
+	return cfg
 }
 
 // sayStart logs what somebody who reads only this log has to know first.

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/bucket/stranger"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -22,31 +22,21 @@ import (
 
 // join opens the keyring. It gives a process without a CA its identity, and publishes it in the bucket. The process calls leave when it has
 // stopped, also after an error.
-func (d *process) join(ctx context.Context, role identity.Role) error {
-	if err := d.awaitHome(ctx); err != nil {
+func (d *process) join(ctx context.Context, role identity.Role) (err error) {
+	if err := d.look(ctx, role); err != nil {
 		return err
 	}
 	holder := keyring.RoleNode
 	if role == identity.RoleElector {
 		holder = keyring.RoleElector
 	}
-	if err := d.openKeys(ctx, holder); err != nil || !d.TrustsBucket() {
+	if err := d.openKeys(ctx, holder); err != nil {
 		return err
 	}
-	var head *registry.Head
-	err := d.awaitStorage(ctx, func() (err error) {
-		head, err = learnCluster(ctx, d.Process, d.store)
-		return err
-	})
-	if err != nil {
+	if err := d.chooseAddresses(); err != nil || !d.TrustsBucket() {
 		return err
 	}
-	if head != nil {
-		if err := stranger.CheckTrust(head.Trust, registry.TrustBucket); err != nil {
-			return err
-		}
-	}
-	id := identity.Identity{ClusterID: d.Cluster.ClusterID, Role: role, Name: d.NodeID}
+	id := d.identityAs(role)
 	if d.member, err = trust.New(d.store, id, identity.Options{Logger: d.log.Named("identity"), Metrics: d.tls}); err != nil {
 		return err
 	}
@@ -63,8 +53,15 @@ func (d *process) join(ctx context.Context, role identity.Role) error {
 	return nil
 }
 
+func (d *process) identityAs(role identity.Role) identity.Identity {
+	return identity.Identity{ClusterID: d.Cluster.ClusterID, Role: role, Name: d.NodeID}
+}
+
 func (d *process) leave(ctx context.Context) {
 	if d.member != nil {
+		if !d.member.OwnsName(ctx) {
+			return
+		}
 		d.member.Leave(ctx)
 	}
 	if d.keys != nil {
@@ -101,30 +98,38 @@ func (d *process) learnClusterID(ctx context.Context) error {
 // predecessorTimeout bounds the wait for a machine that is gone. A live node completes a handshake in milliseconds.
 const predecessorTimeout = time.Second
 
-// succeedPredecessor deals with an earlier registration of this node's id. If that process lives, its certificate must
-// not be replaced. If it doesn't, this node takes its place even at other addresses, as after netsyctl cluster forget:
-// a machine's IP address changes without anybody's doing.
-func (d *process) succeedPredecessor(ctx context.Context) error {
-	reg := registry.New(d.store, d.Cluster.ClusterID)
-	old, err := reg.Node(ctx, d.NodeID)
+// deadPredecessor returns the earlier registration of this node's id, or nil. It fails if that process lives, even with
+// a certificate that a third namesake has replaced for the moment.
+func (d *process) deadPredecessor(ctx context.Context) (*registry.Node, error) {
+	old, err := registry.New(d.store, d.Cluster.ClusterID).Node(ctx, d.NodeID)
 	if errors.Is(err, registry.ErrNotFound) || err == nil && old.Gone {
-		return nil
+		return nil, nil
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	asking, cancel := context.WithTimeout(ctx, predecessorTimeout)
+	ctx, cancel := context.WithTimeout(ctx, predecessorTimeout)
 	defer cancel()
-	if err := d.network().Handshake(asking, old.PeerAddress(), identity.ExpectNode(d.Cluster.ClusterID, d.NodeID)); err == nil {
-		return fmt.Errorf("node %s runs already, and answers at %s: stop it first; or, if two machines have the same host name, "+
+	if d.network().Probe(ctx, old.PeerAddress(), identity.ExpectNode(d.Cluster.ClusterID, d.NodeID)) != identity.Absent {
+		return nil, fmt.Errorf("node %s runs already, and answers at %s: stop it first; or, if two machines have the same host name, "+
 			"give this one another --node-id", d.NodeID, old.PeerAddress())
+	}
+	return &old, nil
+}
+
+// succeedPredecessor takes the place of a dead node with this id, even at other addresses, as after netsyctl cluster
+// forget: a machine's IP address changes without anybody's doing.
+func (d *process) succeedPredecessor(ctx context.Context) error {
+	old, err := d.deadPredecessor(ctx)
+	if old == nil {
+		return err
 	}
 	if slices.Contains(old.PeerURLs, "https://"+d.AdvertisePeer) && slices.Contains(old.ClientURLs, "https://"+d.AdvertiseClient) {
 		return nil
 	}
 	d.log.Info("this node was registered at other addresses, where nobody answers: it moves", "event", logevent.NodeMoved,
 		"registered", old.PeerURLs[0], "address", d.AdvertisePeer)
-	return reg.Deregister(ctx, old)
+	return registry.New(d.store, d.Cluster.ClusterID).Deregister(ctx, *old)
 }
 
 // awaitStorage calls fn until object storage has given it an answer.
@@ -136,7 +141,7 @@ func (d *process) awaitStorage(ctx context.Context, fn func() error) error {
 		if !objectstore.Retryable(err) && !unknown || ctx.Err() != nil {
 			return err
 		}
-		d.log.Warn("waiting for object storage; if this lasts, check the address in --bucket and the network", "event", logevent.StorageAwaited,
+		d.log.Warn("waiting for object storage; if this lasts, check the address in --bucket, the network and the credentials", "event", logevent.StorageAwaited,
 			"store", d.store.String(), "error", &inBucketTerms{err})
 		if cause := sleep.For(ctx, wait); cause != nil {
 			return errors.Join(cause, err)
@@ -147,6 +152,14 @@ func (d *process) awaitStorage(ctx context.Context, fn func() error) error {
 // followTrust follows the bucket's certificates until ctx ends, or the others no longer accept this process. A revoked
 // process must not be restarted by its service manager, because each start publishes a new certificate.
 func (d *process) followTrust(ctx context.Context, known func() *pb.ClusterState) error {
+	var sweeping sync.WaitGroup
+	defer sweeping.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	isMember := func(name string) bool {
+		return slices.ContainsFunc(known().GetMembers(), func(m *pb.Member) bool { return m.NodeId == name })
+	}
+	sweeping.Go(func() { d.member.Sweep(ctx, isMember) })
 	err := d.member.Run(ctx, func() record.Epoch { return record.Epoch(known().GetEpoch()) })
 	if errors.Is(err, trust.ErrRevoked) {
 		return &Misconfigured{err}

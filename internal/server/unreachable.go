@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,9 +30,16 @@ func (d *process) explainIsolation(ctx context.Context, readiness func() node.Re
 	if sleep.For(ctx, explainAfter) != nil || readiness().OK() {
 		return
 	}
-	nodes, _, err := registry.New(d.store, d.Cluster.ClusterID).NewNodeList().Refresh(ctx)
+	reg := registry.New(d.store, d.Cluster.ClusterID)
+	nodes, _, err := reg.NewNodeList().Refresh(ctx)
 	if err != nil {
 		return // the node reports object storage itself
+	}
+	// Machines that have died stay registered for minutes, but soon stop being voters.
+	if c, err := reg.Cluster(ctx); err == nil && !c.Primary.IsZero() {
+		nodes = slices.DeleteFunc(nodes, func(n registry.Node) bool {
+			return n.Ref() != c.Primary && !slices.Contains(c.Durability.Voters, n.Ref())
+		})
 	}
 	var wg sync.WaitGroup
 	for _, n := range nodes {

@@ -81,6 +81,7 @@ func (r *resolver) defaultAdvertise(bind, flag, port string, value *string) {
 			return
 		}
 		host = name
+		r.process.guessed = append(r.process.guessed, net.JoinHostPort(host, port))
 	}
 	*value = net.JoinHostPort(host, port)
 }

@@ -43,7 +43,7 @@ func (r *resolver) takeBucketDefaults() {
 			r.add(flag, "is required with the other NETSY_TLS_ settings: %s, or leave out all three", s.cure)
 		}
 	}
-	r.hostname = r.reachableHost
+	r.hostname = p.reachableHost
 	if p.NodeID == "" && r.program&overTLS != 0 {
 		name, err := os.Hostname()
 		if err != nil || name == "" {
@@ -98,10 +98,10 @@ func usableDataDir(system string) string {
 
 // reachableHost returns the host that the process tells others where no setting names one. A host name often resolves
 // only on its own machine, so it is an IP address, unless the operator has chosen a host for the peer port.
-func (r *resolver) reachableHost() (string, error) {
-	p := r.process
+func (p *Process) reachableHost() (string, error) {
 	for _, chosen := range []string{p.AdvertisePeer, p.BindPeer} {
-		if host, _, err := net.SplitHostPort(chosen); err == nil && !wildcard(host) && !strings.Contains(host, "/") {
+		host, _, err := net.SplitHostPort(chosen)
+		if err == nil && !wildcard(host) && !strings.Contains(host, "/") && !slices.Contains(p.guessed, chosen) {
 			return host, nil
 		}
 	}
@@ -114,4 +114,37 @@ func (r *resolver) reachableHost() (string, error) {
 		endpoint = p.Cluster.Storage.Endpoint
 	}
 	return chooseAddress(addresses, endpoint).String(), nil
+}
+
+// RefreshAddresses chooses the machine's address again for the advertised addresses that no setting names. A server
+// calls it once it has reached its bucket, because the machine may have had no address yet when the process began.
+func (p *Process) RefreshAddresses() error {
+	if p.Bucket == "" || len(p.guessed) == 0 {
+		return nil
+	}
+	host, err := p.reachableHost()
+	if err == nil {
+		p.replaceGuesses(host)
+	}
+	return err
+}
+
+func (p *Process) replaceGuesses(host string) {
+	urls, guessed := List(p.Listeners.AdvertiseURLs), []string(nil)
+	for _, old := range p.guessed {
+		_, port, _ := net.SplitHostPort(old) // made by JoinHostPort
+		address := net.JoinHostPort(host, port)
+		guessed = append(guessed, address)
+		for _, field := range []*string{&p.AdvertiseClient, &p.AdvertisePeer, &p.AdvertiseElection} {
+			if *field == old {
+				*field = address
+			}
+		}
+		for i, url := range urls {
+			if scheme, ok := strings.CutSuffix(url, "://"+old); ok {
+				urls[i] = scheme + "://" + address
+			}
+		}
+	}
+	p.Listeners.AdvertiseURLs, p.guessed = strings.Join(urls, ","), guessed
 }

@@ -349,6 +349,7 @@ func (r *resolver) advertiseListeners() {
 				r.add(flag, "must be given, because this machine's host name can't be found: %v", err)
 			}
 			e.Address = net.JoinHostPort(name, port)
+			r.process.guessed = append(r.process.guessed, e.Address)
 		}
 		urls = append(urls, e.url())
 	}

@@ -26,6 +26,7 @@ type Process struct {
 	BackupBucket                string // a URL; it replaces Cluster.Backup.Bucket
 	EncryptionKey               string // it replaces Cluster.Encryption.Key
 	AcceptQuorumLossAfter       string // it replaces Cluster.Durability.AcceptQuorumLossAfter
+	CredentialsDir              string // see open.Config
 	ConfigFile, NodeID, DataDir string
 	ValueCacheMB                string // see ValueCache
 	AnswerBudgetMB              string // see AnswerBudget
@@ -48,6 +49,8 @@ type Process struct {
 	Cluster *Cluster // the content of ConfigFile, over the defaults of Bucket
 
 	Warnings Problems // what is probably not meant, or not safe, and keeps no process from starting
+
+	guessed []string // the advertised addresses whose host no setting has named
 }
 
 // ClientHost is the host of AdvertiseClient.

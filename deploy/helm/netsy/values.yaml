@@ -71,6 +71,7 @@ tls:
 # machine's says.
 credentials:
   # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (and AWS_SESSION_TOKEN if need be).
+  # To change the key, change this Secret and keep the pods: they read it again.
   s3Secret: ""
   # A Secret with key.json, a Google service account's key or a workload identity configuration.
   gcsSecret: ""

@@ -106,7 +106,7 @@ func (s *Settler) create(ctx context.Context) (registry.Cluster, error) {
 	b.Quorum, b.Trust = s.o.Quorum, s.o.Trust
 	c, err := s.o.Registry.CreateCluster(ctx, b)
 	if err == nil {
-		s.o.Logger.Info("the cluster's first history is fixed", "event", logevent.ClusterOrigin, "source", from, "origin", c.Origin, "epoch", c.Epoch, "compaction_revision", c.CompactionRevision)
+		s.o.Logger.Info("a new cluster begins in this bucket", "event", logevent.ClusterOrigin, "source", from, "origin", c.Origin, "epoch", c.Epoch, "compaction_revision", c.CompactionRevision)
 	}
 	return c, err
 }

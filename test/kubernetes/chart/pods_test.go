@@ -118,9 +118,29 @@ func TestSecretsStaySecret(t *testing.T) {
 		}
 		for component, pod := range objs.pods() {
 			for _, e := range pod.Spec.Containers[0].Env {
-				if secret.MatchString(e.Name) && e.Name != "GOOGLE_APPLICATION_CREDENTIALS" && (e.ValueFrom == nil || e.ValueFrom.SecretKeyRef == nil) {
+				isPath := e.Name == "GOOGLE_APPLICATION_CREDENTIALS" || e.Name == "NETSY_CREDENTIALS_DIR"
+				if secret.MatchString(e.Name) && !isPath && (e.ValueFrom == nil || e.ValueFrom.SecretKeyRef == nil) {
 					t.Errorf("%s: %s isn't from a Secret", component, e.Name)
 				}
+			}
+		}
+	})
+}
+
+// TestAccessKeyIsMounted: the kubelet brings a changed Secret into a running pod only if the whole Secret is mounted.
+func TestAccessKeyIsMounted(t *testing.T) {
+	forExamples(t, func(t *testing.T, _ map[string]any, objs objects) {
+		for component, pod := range objs.pods() {
+			c, env := pod.Spec.Containers[0], map[string]corev1.EnvVar{}
+			for _, e := range c.Env {
+				env[e.Name] = e
+			}
+			key := env["AWS_ACCESS_KEY_ID"].ValueFrom
+			if key != nil && !slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool {
+				v, _ := volume(t, objs, pod.Spec, m.Name)
+				return m.MountPath == env["NETSY_CREDENTIALS_DIR"].Value && m.SubPath == "" && v.Secret != nil && v.Secret.SecretName == key.SecretKeyRef.Name
+			}) {
+				t.Errorf("%s has its access key only in variables", component)
 			}
 		}
 	})

@@ -175,6 +175,11 @@ securityContext:
   value: {{ .root.Values.log.level }}
 - name: NETSY_LOG_FORMAT
   value: {{ .root.Values.log.format }}
+{{- if .root.Values.credentials.s3Secret }}
+- name: NETSY_CREDENTIALS_DIR
+  value: /etc/netsy/credentials
+{{- end }}
+{{- /* The servers follow the files. These variables are for netsyctl in a pod, and for images of earlier versions. */}}
 {{- with .root.Values.credentials.s3Secret }}
 {{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" "AWS_SESSION_TOKEN" }}
 - name: {{ . }}
@@ -207,6 +212,11 @@ securityContext:
   mountPath: /etc/netsy/cluster.jsonc
   subPath: cluster.jsonc
   readOnly: true
+{{- if .root.Values.credentials.s3Secret }}
+- name: s3-credentials
+  mountPath: /etc/netsy/credentials
+  readOnly: true
+{{- end }}
 {{- if .root.Values.credentials.gcsSecret }}
 - name: gcs
   mountPath: /etc/netsy/gcs
@@ -231,6 +241,12 @@ securityContext:
 - name: cluster-file
   configMap:
     name: {{ include "netsy.fullname" .root }}
+{{- with .root.Values.credentials.s3Secret }}
+- name: s3-credentials
+  secret:
+    secretName: {{ . }}
+    defaultMode: 0440
+{{- end }}
 {{- with .root.Values.credentials.gcsSecret }}
 - name: gcs
   secret:

@@ -1,0 +1,27 @@
+package config
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestOnlyGuessedAddressesFollowTheMachine(t *testing.T) {
+	given := map[string]string{"bucket": t.TempDir(), "advertise-election": "127.0.0.1:8443", ListenClientFlag: "http://0.0.0.0:2379"}
+	p, err := Resolve(NodeProgram, func(flag string) string { return given[flag] })
+	if err != nil {
+		t.Fatal(err)
+	}
+	advertised := func() []string {
+		return []string{p.AdvertiseClient, p.AdvertisePeer, p.AdvertiseElection, p.Listeners.AdvertiseURLs}
+	}
+	first := advertised()
+	p.replaceGuesses("127.0.0.1")
+	p.replaceGuesses("2001:db8::1")
+	want := []string{"[2001:db8::1]:2378", "[2001:db8::1]:2381", "127.0.0.1:8443", "http://[2001:db8::1]:2379"}
+	if !slices.Equal(advertised(), want) {
+		t.Errorf("got %q, want %q", advertised(), want)
+	}
+	if err := p.RefreshAddresses(); err != nil || !slices.Equal(advertised(), first) {
+		t.Errorf("got %q, %v, want the machine's own %q", advertised(), err, first)
+	}
+}
