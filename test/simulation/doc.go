@@ -15,5 +15,6 @@
 //
 // world: the cluster and its end. swarm: what a seed chooses. network, bucket, machine:
 // what is simulated. faults: what befalls it. clients, together, leases, watchers: what is asked of it.
+// group: a scaling group of one-command nodes, which must also keep taking writes.
 // terms, and test/internal/check: what must hold.
 package simulation

@@ -39,7 +39,7 @@ var (
 	freeing  = flag.Bool("freeing", false, "compactors that free what they can at once in every world")
 	disks    = flag.String("disks", "", "directory of the nodes' disks; empty: in memory, where that can be had")
 	goOn     = flag.Bool("go-on", false, "go on after a seed that failed")
-	verbose  = flag.Bool("trace", false, "keep the processes' logs at level debug")
+	verbose  = flag.Bool("trace", false, "keep the processes' logs at level debug, also of worlds that pass")
 )
 
 func TestMain(m *testing.M) {
@@ -152,6 +152,8 @@ func simulate(t *testing.T, s swarm, happens func(*world, context.Context)) (r r
 	if len(found) > 0 {
 		t.Errorf("logs: %s", logs.keep(t, s.Seed))
 		t.Errorf("again: %s", again(t, s.Seed))
+	} else if *verbose {
+		t.Logf("logs: %s", logs.keep(t, s.Seed))
 	}
 	return r
 }

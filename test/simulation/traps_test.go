@@ -142,8 +142,27 @@ func TestTraps(t *testing.T) {
 			x.isolate(x.b, true)
 			x.writeInVain(x.primary, 1)
 			x.wait(time.Second)
-			x.w.bucket.mend()
+			x.w.bucket.setOutage(x.w.electors[0].name, outNone)
 			x.leaveAlone(x.b)
+		},
+		// The Primary commits a forwarded write, and the connection breaks before the answer has arrived.
+		"answer-to-a-replica-lost": func(x *trap) {
+			x.write(x.a)
+			x.w.net.sever(x.primary.name, x.a.name, true)
+			x.background.Go(func() {
+				x.wait(100 * time.Millisecond)
+				x.w.net.breakSome(1, func(from, _ string) bool { return from == x.a.name })
+				x.wait(100 * time.Millisecond)
+				x.w.net.mend()
+			})
+			x.write(x.a)
+		},
+		// A replica is asked for a key that the other two voters have committed while it was waiting for its disk.
+		"read-on-a-slow-replica": func(x *trap) {
+			x.a.disk.setDelay(500 * time.Millisecond)
+			x.write(x.primary)
+			x.client.do(x.ctx, check.Op{Client: x.client.name, Node: x.a.name, Kind: check.Read, Key: keyPrefix, End: keyEnd})
+			x.a.disk.setDelay(0)
 		},
 		// Of five voters, only the Primary and one more get a write.
 		"two-of-five": func(x *trap) {
@@ -324,8 +343,8 @@ func (x *trap) leaveAlone(m *machine) {
 
 // isolate cuts m off from all other machines, or connects it again. Clients and the bucket still reach it.
 func (x *trap) isolate(m *machine, cut bool) {
-	if !cut { // or the records that were held up would still arrive
-		x.w.net.breakSome(1, func(from, to string) bool { return from == m.name || to == m.name })
+	if !cut {
+		x.wait(2 * time.Second) // m gives up its streams, or the records that were held up in them would still arrive
 	}
 	for _, other := range x.w.machines() {
 		if other != m {
