@@ -73,7 +73,7 @@ func (e *Elector) watchLeader(ctx context.Context) {
 		case ahead.over != lock.Holder:
 			ahead = advantage{over: lock.Holder, since: time.Now(), version: lock.Version}
 		case time.Since(ahead.since) < challengeAfter:
-		case lock.Version == ahead.version: // the leader may be dead, and a challenge would restart the lock's timeout
+		case lock.Version == ahead.version: // the leader may be dead, and then its lock goes stale anyway
 		case e.lock.Challenge(ctx, lock) == nil:
 			e.opt.Logger.Warn("the leading elector is cut off from nodes that this one reaches: asking it to hand over",
 				"event", logevent.ElectorChallenged, "leader_id", lock.LeaderID, "leader_reaches", lock.Reach.Nodes, "reaches", own.Nodes)

@@ -63,8 +63,12 @@ func (l *Lock) await(ctx context.Context, w *watch) error {
 	}
 	if w.silent > 0 {
 		soon := askEvery / 8 << min(w.silent, 8)
-		if err := sleep.For(ctx, min(soon, l.pollAfter(w))); err != nil {
-			return err
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-l.challenged:
+			return nil
+		case <-time.After(min(soon, l.pollAfter(w))):
 		}
 		w.silent++
 		if l.ask(ctx, h, w) == nil {
@@ -233,7 +237,7 @@ type watch struct {
 	since   time.Time // zero: the lock was never looked at
 	standby string    // whom that version names
 
-	holder     string // the session that holds that version
+	writeID    string // of that version
 	challenger string // the session that has challenged it; "": none
 
 	heard   string // the renewal that the holder named last
@@ -270,11 +274,11 @@ func (w *watch) see(v seen, now time.Time) {
 	if !w.since.IsZero() && v.version == w.version {
 		return
 	}
-	w.version, w.since, w.standby = v.version, now, v.Standby
-	if v.Session != w.holder { // a new holder needs a standby soon, so it doesn't inherit the pauses of a silent one
-		w.silent = min(w.silent, 1)
+	// A challenge is no renewal: the holder's right to act still dates from the version before it.
+	if onlyChallenged := v.Challenger.Session != "" && v.Challenger.Of == w.writeID && !w.since.IsZero(); !onlyChallenged {
+		w.since = now
 	}
-	w.holder, w.challenger = v.Session, v.Challenger.Session
+	w.version, w.writeID, w.standby, w.challenger = v.version, v.WriteID, v.Standby, v.Challenger.Session
 	if v.WriteID != "" && v.WriteID == w.heard {
 		w.since = w.heardAt
 	}

@@ -29,6 +29,7 @@ type challenger struct {
 	LeaderID string `json:"leader_id"`
 	Address  string `json:"address"`
 	Session  string `json:"session"`
+	Of       string `json:"of"` // write id of the version that the challenge replaced
 }
 
 // Challenge asks the holder to hand the lock over to this process, whose Run then takes it. It fails if the lock has
@@ -39,8 +40,12 @@ func (l *Lock) Challenge(ctx context.Context, s Status) error {
 	}
 	next := s.seen.body
 	next.Standby, next.Reach = "", nil
-	next.Challenger = challenger{LeaderID: l.o.LeaderID, Address: l.o.Address, Session: l.session}
+	next.Challenger = challenger{LeaderID: l.o.LeaderID, Address: l.o.Address, Session: l.session, Of: next.WriteID}
 	_, _, err := l.write(ctx, s.seen, next)
+	select {
+	case l.challenged <- struct{}{}:
+	default:
+	}
 	return err
 }
 

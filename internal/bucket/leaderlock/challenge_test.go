@@ -63,3 +63,15 @@ func TestNoChallengeWithoutReach(t *testing.T) {
 		}
 	})
 }
+
+// A challenge doesn't restart the wait for a dead holder, unless the holder has renewed the lock unseen before it.
+func TestChallengeIsNoRenewal(t *testing.T) {
+	first, second := time.Unix(1, 0), time.Unix(2, 0)
+	for c, want := range map[challenger]time.Time{{}: second, {Session: "s", Of: "seen"}: first, {Session: "s", Of: "unseen"}: second} {
+		var w watch
+		w.see(seen{version: "1", body: body{WriteID: "seen"}}, first)
+		if w.see(seen{version: "2", body: body{WriteID: "next", Challenger: c}}, second); !w.since.Equal(want) {
+			t.Errorf("%+v: the wait counts from %v", c, w.since)
+		}
+	}
+}

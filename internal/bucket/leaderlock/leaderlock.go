@@ -100,6 +100,8 @@ type Lock struct {
 	// from an earlier hold of ours that has ended, landed late, or was handed over to us: nobody acts under it.
 	session string
 
+	challenged chan struct{} // capacity 1: this process has challenged the holder, so the lock is worth a look
+
 	mu       sync.Mutex
 	lastSent time.Time // of the renewal last known to have succeeded; zero: not held
 	renewal  string    // its write id
@@ -113,7 +115,7 @@ func New(o Options) (*Lock, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
 	}
-	return &Lock{o: o, session: newWriteID()}, nil
+	return &Lock{o: o, session: newWriteID(), challenged: make(chan struct{}, 1)}, nil
 }
 
 // MayAct reports whether this process may act as leader now, and no other. It asks the clock

@@ -113,6 +113,12 @@ func (r rules) successors(w world, s *state, emit emit) {
 		}
 		t.changed(-1, -1)
 		emit(t, "a challenge lands", "")
+		for i, e := range s.e {
+			if !e.leads {
+				t.e[i].seen = e.seen
+			}
+		}
+		emit(t, "a challenge lands, and the waiting electors go on counting from the version before it", "")
 	}
 	for i := range s.e {
 		if s.e[i].leads {
