@@ -136,7 +136,7 @@ func snapshotCreateCommand() *cli.Command {
 		Name:  "create",
 		Usage: "make a snapshot of the log now, whatever the thresholds say",
 		Description: `It deletes nothing, and may run beside a compactor. Writes that aren't in the bucket yet are left out:
-with a quorum up to a minute's.
+with a quorum those of the last 5 s.
 
   netsyctl bucket snapshot create --config cluster.jsonc`,
 		Flags: []cli.Flag{clusterFileFlag(), outputFlag(), &cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"}},

@@ -20,7 +20,7 @@ func clusterRecoverCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "recover",
 		Usage: "elect without lost voters, or rebuild a lost bucket from the nodes",
-		Description: `For a cluster that can't elect a Primary because too many voters are gone for good. Up to a minute of
+		Description: `For a cluster that can't elect a Primary because too many voters are gone for good. The last seconds of
 acknowledged writes may be on their disks alone: these are lost. Without --accept-data-loss it only
 shows who answers, and what is at risk.
 

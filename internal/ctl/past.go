@@ -208,7 +208,7 @@ func tailWarnings(err error) []string {
 	if err == nil {
 		return nil
 	}
-	return []string{"the writes of the last minute may be missing, because they are not in the bucket yet, " +
+	return []string{"the writes of the last seconds may be missing, because they are not in the bucket yet, " +
 		"and no node supplied them: " + err.Error()}
 }
 

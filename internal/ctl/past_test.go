@@ -197,7 +197,7 @@ func TestLookingBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !strings.Contains(out, "deleted") { // unless a starved machine has made the Primary upload early
-		l.says(warning, "last minute")
+		l.says(warning, "last seconds")
 	}
 	if _, _, err := l.try("get", "--at", first, settings); err != nil {
 		l.says(err.Error(), "asking the nodes")

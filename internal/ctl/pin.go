@@ -38,7 +38,7 @@ func pinAddCommand() *cli.Command {
 		Usage:     "pin the present moment, or an earlier one",
 		ArgsUsage: "NAME",
 		Description: `Writes the data as it was at that moment into one object, and reads it back. The compactor deletes the
-pin once it has expired by the object store's clock. The last minute's writes come from a node, if one
+pin once it has expired by the object store's clock. The newest writes come from a node, if one
 can be asked; otherwise there is a warning.
 
   netsyctl pin add --context prod before-upgrade

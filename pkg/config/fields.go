@@ -35,7 +35,7 @@ var fields = []field{
 	optional("elector.degradation_count", func(c *Cluster) *int { return &c.Elector.DegradationCount }, 2, integer(1, 100),
 		"Missed heartbeats after which a node counts as degraded."),
 	optional("elector.deregistration_timeout", func(c *Cluster) *time.Duration { return &c.Elector.DeregistrationTimeout }, 3*time.Minute, duration(time.Second, 24*time.Hour, false),
-		"How long a node must be gone to be deregistered and stop being a voter. Longer than primary_prior_timeout."),
+		"How long a node must be gone to be deregistered. Longer than primary_prior_timeout."),
 	optional("elector.primary_prior_timeout", func(c *Cluster) *time.Duration { return &c.Elector.PrimaryPriorTimeout }, 2*time.Second, duration(100*time.Millisecond, 5*time.Minute, false),
 		"How long after a Primary's last heartbeat the elector names another: most of the time without writes when a Primary dies. More than heartbeat_interval x (elector.degradation_count + 1) x 10/9."),
 

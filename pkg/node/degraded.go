@@ -58,6 +58,7 @@ func (n *Node) watchDisk(ctx context.Context) {
 		if term, _ := n.state.current(); term == nil || !n.alone() || term.Busy() {
 			n.o.BeforeDiskWrite()
 			scratch.write()
+			n.mvcc.AwaitWrite() // a single request can hang while the rest of the disk works
 		}
 	}, func() {
 		reason := fmt.Sprintf("the disk of %s hangs: a write has not finished in %v", n.o.DataDir, diskHungAfter)

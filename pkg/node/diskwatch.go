@@ -18,10 +18,11 @@ const (
 	diskHungAfter = 10 * time.Second
 )
 
-// diskWatch notices a disk that hangs, which returns no error. It times small writes of its own: the database may be
-// idle, and some of its transactions take long on a sound disk.
+// diskWatch notices a disk that hangs, which returns no error. It times small writes of its own, because the database
+// may be idle.
 type diskWatch struct {
-	began atomic.Pointer[time.Time] // of the write that is under way, or nil
+	began     atomic.Pointer[time.Time] // of the write that is under way, or nil
+	lastStall atomic.Pointer[time.Time] // when the last stalled write ended, or nil
 }
 
 // run calls write regularly until ctx ends. It calls hung for each write that takes diskHungAfter.
@@ -31,6 +32,9 @@ func (w *diskWatch) run(ctx context.Context, write, hung func()) {
 		alarm := time.AfterFunc(diskHungAfter, hung)
 		write()
 		alarm.Stop()
+		if w.stalled() {
+			w.lastStall.Store(new(time.Now()))
+		}
 		w.began.Store(nil)
 	}
 }
@@ -39,6 +43,15 @@ func (w *diskWatch) run(ctx context.Context, write, hung func()) {
 func (w *diskWatch) stalled() bool {
 	began := w.began.Load()
 	return began != nil && time.Since(*began) >= diskStalledAfter
+}
+
+// stalledLately is like stalled, but stays true between the writes to a disk that stalls again and again.
+func (w *diskWatch) stalledLately() bool {
+	if w.stalled() {
+		return true
+	}
+	last := w.lastStall.Load()
+	return last != nil && time.Since(*last) < 3*diskProbeEvery
 }
 
 // scratchFile is a file without a name in a directory, for writes that test the disk.

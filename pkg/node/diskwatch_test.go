@@ -25,7 +25,11 @@ func TestDiskWatch(t *testing.T) {
 		expect(2*time.Second, true, 0)
 		expect(8*time.Second, true, 1)
 		close(thawed)
-		expect(time.Minute, false, 1)
+		for _, want := range []bool{true, false} {
+			if expect(5*time.Second, false, 1); w.stalledLately() != want {
+				t.Errorf("stalledLately is %t", !want)
+			}
+		}
 	})
 }
 

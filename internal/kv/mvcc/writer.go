@@ -84,6 +84,14 @@ func (s *Store) write(op string, fn func(w *writer, next *durable) error) (err e
 	return nil
 }
 
+// AwaitWrite returns when the transaction that is under way has ended, so that a caller can notice one that hangs. It
+// doesn't wait during the load of a snapshot, which takes long on a sound disk.
+func (s *Store) AwaitWrite() {
+	if s.load.Load() == nil && s.lockWriter() == nil {
+		s.unlockWriter()
+	}
+}
+
 // lockWriter waits for the turn to write, if the store takes writes. Without a WAL it waits for readers, too.
 func (s *Store) lockWriter() error {
 	w := s.writer

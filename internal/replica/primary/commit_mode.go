@@ -201,9 +201,10 @@ func (c *committer) settled(w registry.Durability, now time.Time) bool {
 	return !adds && (c.mode.counts() || len(w.Voters) == len(c.recorded.Voters)) || now.Sub(c.since) >= settle
 }
 
-// acksDue is oldestAcksDue, but returns false unless the batches depend on acks alone.
+// acksDue is oldestAcksDue, but returns false unless the batches depend on acks alone. While they wait for the
+// local disk, the object log could not commit them either.
 func (c *committer) acksDue() (time.Time, bool) {
-	if c.mode != byVoters || c.lossWindow() > 0 {
+	if c.mode != byVoters || c.lossWindow() > 0 || c.ledger.stored == c.ledger.acknowledged {
 		return time.Time{}, false
 	}
 	return c.oldestAcksDue()
