@@ -218,7 +218,7 @@ func checkRevisions(r *Report, c *registry.Cluster, b *bucket.Contents, end reco
 		f := Finding{Error, KindDocument, registry.ClusterKey, fmt.Sprintf("says that history is compacted up to revision %d, but the log ends at %d", c.CompactionRevision, end),
 			"the end of the log is missing: see the other findings, and look for lifecycle rules on the bucket"}
 		if c.Durability.Mode == registry.ModeQuorum { // the nodes have what is between
-			f.Severity, f.Next = Note, "the rest of the log is on the nodes, and comes within replication.chunk_buffer.threshold_age_minutes"
+			f.Severity, f.Next = Note, "the rest of the log is on the nodes, and comes with the Primary's next upload"
 		}
 		r.add(f)
 	}

@@ -34,8 +34,8 @@ type Finding struct {
 const (
 	// lapsed is when a lock that was not renewed is nobody's any more, with time for one turn of reading.
 	lapsed = readEvery - time.Second
-	// flushedBy is when the oldest record should be in object storage: thrice the default of
-	// replication.chunk_buffer.threshold_age_minutes.
+	// flushedBy is when the oldest record should be in object storage: it leaves room for a cluster file that
+	// sets replication.chunk_buffer.threshold_age_minutes to 1.
 	flushedBy = 3 * time.Minute
 	// behind is a lag, in revisions, that is none of a moment.
 	behind = 1000
