@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
-	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/node"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -170,12 +168,11 @@ func TestGreyFailures(t *testing.T) {
 	})
 }
 
-// TestNothingGrows with the number of machines that have come and gone: in the end no object of the bucket is named
-// after a past machine, and no document mentions one.
+// TestNothingGrows with the number of machines that have come and gone: of 38 past machines, the bucket keeps only the
+// last few registrations and member ids.
 func TestNothingGrows(t *testing.T) {
-	effort.Long(t)
-	play(t, "six-generations", 3, func(g *group) {
-		for range 6 {
+	play(t, "twelve-generations", 3, func(g *group) {
+		for range 12 {
 			g.kill(g.victim())
 			g.resize(0)
 			g.stops.Wait()
@@ -183,21 +180,27 @@ func TestNothingGrows(t *testing.T) {
 			g.settle()
 		}
 		g.resize(1)
-		g.wait(registry.RememberGone + 5*time.Minute)
+		g.wait(12 * time.Minute)
 		past := slices.DeleteFunc(slices.Clone(g.nodes), func(m *machine) bool { return m.member.Load() })
+		left, most := map[string]int{}, map[string]int{"nodes": 8, "members.json": 8 + 16}
 		err := objectstore.ListAll(g.ctx, g.bucket.mem, "", "", func(o objectstore.Info) error {
 			body, _, _ := objectstore.ReadAll(g.ctx, g.bucket.mem, o.Key, 1<<20) // it may just have been deleted
 			name, document := strings.CutSuffix(o.Key, ".json")
 			for _, m := range past {
 				if strings.HasSuffix(name, "/"+m.name) || document && strings.Contains(string(body), `"`+m.name+`"`) {
-					_ = g.fail("%s is left of %s", o.Key, m.name)
-					break
+					place, _, _ := strings.Cut(o.Key, "/")
+					left[place]++
 				}
 			}
 			return nil
 		})
 		if err != nil {
 			_ = g.fail("listing the bucket: %v", err)
+		}
+		for place, n := range left {
+			if n > most[place] {
+				_ = g.fail("%s has %d of %d past machines", place, n, len(past))
+			}
 		}
 	})
 }

@@ -89,7 +89,7 @@ func TestRebuildWithoutANode(t *testing.T) {
 			m.crash()
 		}
 		lost, err := d.client.until(context.Background(), primary.name, keyPrefix+"lost")
-		primary.crash()
+		primary.halt() // so that its disk records that the log had the write; otherwise the write is set aside
 		d.replace("", nil)
 		for _, m := range others {
 			m.start()
