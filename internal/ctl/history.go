@@ -42,14 +42,14 @@ Values of up to 1 KiB are listed; netsyctl get --at REVISION prints any version.
 				return err
 			}
 			if len(covered.Segments) == 0 {
-				return fmt.Errorf("%s has no history that can be read: check the bucket's name, and see netsyctl verify", p.src.Store)
+				return fmt.Errorf("%s has no history that can be read: check the bucket's name, and see netsyctl bucket verify", p.src.Store)
 			}
 			out := historyOutput{Name: h.Name, Changes: []versionRow{}, Omitted: h.Omitted, Covered: covered.Segments}
 			for _, v := range h.Versions {
 				out.Changes = append(out.Changes, versionRowOf(v, c.Bool("show-secrets")))
 			}
 			for _, damage := range covered.Damage {
-				out.Warnings = append(out.Warnings, damage+" (see netsyctl verify)")
+				out.Warnings = append(out.Warnings, damage+" (see netsyctl bucket verify)")
 			}
 			out.Warnings = append(out.Warnings, tailWarnings(covered.TailErr)...)
 			defer warnPeople(c, out.Warnings)

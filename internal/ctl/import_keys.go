@@ -59,7 +59,7 @@ func runImportKeys(c *cli.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, state.Close()) }()
 	if state.Len() == 0 {
-		return fmt.Errorf("%s has no keys of %v: netsyctl datafile cat lists its keys", path, sel)
+		return fmt.Errorf("%s has no keys of %v: netsyctl bucket datafile cat lists its keys", path, sel)
 	}
 	w, err := connectWriter(c, b)
 	if err != nil {

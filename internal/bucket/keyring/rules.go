@@ -115,7 +115,7 @@ func mayCancel(files traces, holders []Holder) error {
 	case files.encrypted != "":
 		return fmt.Errorf("%s %w: %s is encrypted. To go back to plain files, use netsyctl restore with --into-plain", Key, ErrNeeded, files.encrypted)
 	case files.damaged != "":
-		return fmt.Errorf("%s %w: %s is damaged, and may be encrypted. See netsyctl verify", Key, ErrNeeded, files.damaged)
+		return fmt.Errorf("%s %w: %s is damaged, and may be encrypted. See netsyctl bucket verify", Key, ErrNeeded, files.damaged)
 	case len(holders) > 0:
 		return fmt.Errorf("%s %w by %s: stop each, or restart it without the key. A process that was killed counts for up to %d minutes, "+
 			"or until you delete its object in %s", Key, ErrNeeded, names(holders), holderExpiry/time.Minute, bucket.KeyHolderPrefix)

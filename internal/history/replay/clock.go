@@ -151,16 +151,16 @@ func (c *clockCheck) warnings() (all []string) {
 	stored := func(p *Point) string { return showTime(c.times.storedBy(p.Revision)) }
 	if p := c.keptAhead; p != nil {
 		all = append(all, fmt.Sprintf("%v is kept, because the bucket had it by %s: its Primary's clock was ahead, "+
-			"or the object store's is behind. To end before it, use --to-revision %d", p, stored(p), p.Revision-1))
+			"or the object store's is behind. To end before it, use --at %d", p, stored(p), p.Revision-1))
 	}
 	if p := c.keptBehind; p != nil {
 		all = append(all, fmt.Sprintf("%v is kept, but may have been written after %s: the bucket is only known to have had "+
 			"it by %s. Its Primary's clock was behind, or its upload was late. "+
-			"To end before it, use --to-revision %d", p, showTime(c.target), stored(p), p.Revision-1))
+			"To end before it, use --at %d", p, showTime(c.target), stored(p), p.Revision-1))
 	}
 	if c.cutAhead {
 		all = append(all, fmt.Sprintf("the result ends before %v, but the Primaries' clocks were wrong around there: writes from "+
-			"before %s may be left out. To go further, use --to-revision", c.cut, showTime(c.target)))
+			"before %s may be left out. To go further, use --at with a revision", c.cut, showTime(c.target)))
 	}
 	return all
 }

@@ -28,16 +28,16 @@ func TestWrongClocks(t *testing.T) {
 	}{
 		"right":                                {target: 5.2, want: 5},
 		"a little ahead of the store":          {wrong: 35 * time.Second, target: 5.55, want: 4},
-		"ahead, before the target":             {wrong: day, target: 20, want: 9, warning: "--to-revision 3"},
-		"ahead, at the target":                 {wrong: day, target: 4.7, want: 4, warning: "--to-revision 3"},
+		"ahead, before the target":             {wrong: day, target: 20, want: 9, warning: "--at 3"},
+		"ahead, at the target":                 {wrong: day, target: 4.7, want: 4, warning: "--at 3"},
 		"ahead, and uploaded after it":         {wrong: day, target: 4.2, want: 3, warning: "may be left out"},
 		"ahead, after the target":              {wrong: day, target: 2.2, want: 2},
 		"ahead, and the chunks are gone":       {wrong: 20 * time.Minute, freed: true, target: 8.2, want: 3, warning: "may be left out"},
 		"behind, before the target":            {wrong: -day, target: 8.2, want: 8},
-		"behind, at the target":                {wrong: -day, target: 4.7, want: 6, warning: "--to-revision 4"},
-		"uploaded late, and the chunk is kept": {lag: 3 * time.Minute, kept: true, target: 5.2, want: 5, warning: "--to-revision 3"},
+		"behind, at the target":                {wrong: -day, target: 4.7, want: 6, warning: "--at 4"},
+		"uploaded late, and the chunk is kept": {lag: 3 * time.Minute, kept: true, target: 5.2, want: 5, warning: "--at 3"},
 		"behind, after the target":             {wrong: -day, target: 2.2, want: 2},
-		"behind, and the chunks are gone":      {wrong: -day, freed: true, target: 3.2, want: 6, warning: "--to-revision 3"},
+		"behind, and the chunks are gone":      {wrong: -day, freed: true, target: 3.2, want: 6, warning: "--at 3"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var now time.Time

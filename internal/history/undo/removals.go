@@ -112,7 +112,7 @@ func (s *scan) findEnds(ctx context.Context) error {
 		return err
 	}
 	if len(covered.Segments) == 0 {
-		return errors.New("the bucket has no history that can be read: check the bucket's name, and see netsyctl verify")
+		return errors.New("the bucket has no history that can be read: check the bucket's name, and see netsyctl bucket verify")
 	}
 	for key, began := range terminating {
 		add(key, began, notYet)
