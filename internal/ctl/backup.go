@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/target"
@@ -119,7 +120,7 @@ func (r *backupResult) table(w io.Writer) {
 	row(w, "source", r.Source)
 	row(w, "copy", r.Copy)
 	row(w, "last revision", fmt.Sprint(r.Revision))
-	row(w, "copied now", fmt.Sprintf("%s and %s, %s", plural(r.Chunks, "chunk"), plural(r.Snapshots, "snapshot"), sizeText(r.Bytes)))
+	row(w, "copied now", fmt.Sprintf("%s and %s, %s", format.Plural(r.Chunks, "chunk"), format.Plural(r.Snapshots, "snapshot"), format.Size(r.Bytes)))
 	for _, text := range r.Warnings {
 		row(w, "warning", text)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	inbucket "github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
@@ -296,7 +297,7 @@ func (l *logOutput) show(c *cli.Context) error {
 		}
 	}
 	if bad > 0 {
-		return fmt.Errorf("%s: %s in the chain; see netsyctl bucket verify", l.Store, plural(bad, "fault"))
+		return fmt.Errorf("%s: %s in the chain; see netsyctl bucket verify", l.Store, format.Plural(bad, "fault"))
 	}
 	return nil
 }
@@ -328,6 +329,6 @@ func (s *slotRow) row(w io.Writer) {
 	case slotFreed, slotGap:
 		row(w, first, last, s.Kind, "-", "-", "-", "-", "-", orDash(note))
 	default:
-		row(w, first, last, s.Kind, strconv.FormatInt(s.Records, 10), sizeText(s.Size), strconv.FormatInt(int64(s.Epoch), 10), orDash(s.Leader), created, orDash(note))
+		row(w, first, last, s.Kind, strconv.FormatInt(s.Records, 10), format.Size(s.Size), strconv.FormatInt(int64(s.Epoch), 10), orDash(s.Leader), created, orDash(note))
 	}
 }

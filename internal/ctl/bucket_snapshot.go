@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -113,7 +114,7 @@ func (l *snapshotsOutput) show(c *cli.Context) error {
 		}
 	}
 	if bad > 0 {
-		return fmt.Errorf("%s: %s damaged; see netsyctl bucket verify", l.Store, plural(bad, "snapshot"))
+		return fmt.Errorf("%s: %s damaged; see netsyctl bucket verify", l.Store, format.Plural(bad, "snapshot"))
 	}
 	return nil
 }
@@ -123,11 +124,11 @@ func (l *snapshotsOutput) table(w io.Writer) {
 	for _, s := range l.Snapshots {
 		age := l.now.Sub(s.Written).Round(time.Second).String()
 		if s.Problem != "" {
-			row(w, strconv.FormatInt(int64(s.Revision), 10), "-", "-", "-", sizeText(s.Size), age, s.Problem)
+			row(w, strconv.FormatInt(int64(s.Revision), 10), "-", "-", "-", format.Size(s.Size), age, s.Problem)
 			continue
 		}
 		row(w, strconv.FormatInt(int64(s.Revision), 10), strconv.FormatInt(int64(s.Epoch), 10), strconv.FormatInt(int64(s.Purged)+1, 10),
-			strconv.FormatInt(s.Records, 10), sizeText(s.Size), age, s.Key)
+			strconv.FormatInt(s.Records, 10), format.Size(s.Size), age, s.Key)
 	}
 }
 
@@ -199,7 +200,7 @@ func (m *made) create(ctx context.Context, b *bucket, dir string) (err error) {
 	if info.Last.Revision == base.Revision {
 		return nil // nothing was written since
 	}
-	m.step("writing %s, %s, and reading it back", info.Key, sizeText(info.Size))
+	m.step("writing %s, %s, and reading it back", info.Key, format.Size(info.Size))
 	m.Created, err = st.Publish(ctx, d, func(p snapshot.Progress) { m.at("bytes ("+p.Phase+")", p.Bytes, p.OfBytes) })
 	return err
 }
@@ -212,7 +213,7 @@ func (m *made) table(w io.Writer) {
 	row(w, "snapshot", m.Key+" "+what)
 	row(w, "revision", fmt.Sprintf("%d of epoch %d", m.Revision, m.Epoch))
 	row(w, "history from", fmt.Sprintf("revision %d", m.Purged+1))
-	row(w, "contents", fmt.Sprintf("%d records, %s", m.Records, sizeText(m.Size)))
+	row(w, "contents", fmt.Sprintf("%d records, %s", m.Records, format.Size(m.Size)))
 }
 
 func snapshotVerifyCommand() *cli.Command {

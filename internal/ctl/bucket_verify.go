@@ -51,7 +51,7 @@ Exit status: 0 sound, perhaps with warnings, 1 errors, 2 unreadable.
 				return &unjudgedError{err}
 			}
 			if n := r.Count(verify.Error); n > 0 {
-				return fmt.Errorf("%s is not sound: %s", st, plural(n, "error"))
+				return fmt.Errorf("%s is not sound: %s", st, format.Plural(n, "error"))
 			}
 			if r.Unread != "" {
 				return &unjudgedError{fmt.Errorf("only the documents and the headers in %s were checked: %s", st, r.Unread)}
@@ -60,8 +60,6 @@ Exit status: 0 sound, perhaps with warnings, 1 errors, 2 unreadable.
 		},
 	}
 }
-
-func plural(n int, what string) string { return format.Plural(n, what) }
 
 // verified is what verify shows.
 type verified struct {
@@ -80,8 +78,8 @@ func (v *verified) table(w io.Writer) {
 	t := v.Totals
 	row(w, "bucket", v.Store)
 	row(w, "cluster", orDash(v.ClusterID))
-	row(w, "objects", fmt.Sprintf("%d, %s", t.Objects, sizeText(t.Bytes)))
-	row(w, "chunks", fmt.Sprintf("%d, and %s", t.Chunks-t.Tombstones, plural(t.Tombstones, "tombstone")))
+	row(w, "objects", fmt.Sprintf("%d, %s", t.Objects, format.Size(t.Bytes)))
+	row(w, "chunks", fmt.Sprintf("%d, and %s", t.Chunks-t.Tombstones, format.Plural(t.Tombstones, "tombstone")))
 	row(w, "snapshots", fmt.Sprint(t.Snapshots))
 	if v.Unread == "" {
 		row(w, "records", fmt.Sprintf("%d, of %d keys at the end", t.Records, t.Keys))
@@ -89,7 +87,7 @@ func (v *verified) table(w io.Writer) {
 		row(w, "records", "not read: "+v.Unread)
 	}
 	row(w, "log", fmt.Sprintf("up to revision %d of epoch %d", t.Last, t.LastEpoch))
-	row(w, "verdict", fmt.Sprintf("%s: %s, %s", verdict, plural(v.Count(verify.Error), "error"), plural(v.Count(verify.Warning), "warning")))
+	row(w, "verdict", fmt.Sprintf("%s: %s, %s", verdict, format.Plural(v.Count(verify.Error), "error"), format.Plural(v.Count(verify.Warning), "warning")))
 	for _, f := range v.Findings {
 		row(w)
 		row(w, fmt.Sprintf("%s: %s: %s", f.Severity, f.Kind, f.Key))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
@@ -157,7 +158,7 @@ func hints(f recovery.Findings) string {
 
 // confirm asks the user to type the cluster's id. It names the bucket too, because many clusters have the default id.
 func confirm(c *cli.Context, clusterID string) error {
-	fmt.Fprintf(c.App.ErrWriter, "\nType the cluster's id, %s, to change %s: ", clusterID, userText(chosen(c).String()))
+	fmt.Fprintf(c.App.ErrWriter, "\nType the cluster's id, %s, to change %s: ", clusterID, format.Text(chosen(c).String()))
 	line, err := bufio.NewReader(c.App.Reader).ReadString('\n')
 	if err != nil && !errors.Is(err, io.EOF) {
 		return fmt.Errorf("reading the confirmation: %w", err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -48,7 +49,7 @@ func (b *bucket) view(ctx context.Context, ask clusterview.Ask) (*clusterview.Vi
 // damagedDocuments fails if something couldn't be read, which has been shown.
 func damagedDocuments(v *clusterview.View) error {
 	if n := len(v.Problems); n > 0 {
-		return fmt.Errorf("%s: %s", v.Store, plural(n, "problem"))
+		return fmt.Errorf("%s: %s", v.Store, format.Plural(n, "problem"))
 	}
 	return nil
 }

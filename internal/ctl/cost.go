@@ -15,6 +15,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/base/redact"
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/base/textfile"
@@ -269,7 +270,7 @@ func scrapeAll(ctx context.Context, urls []string) (map[string]*cost.Sample, map
 func (x *costOutput) table(w io.Writer) {
 	row(w, "cluster", x.ClusterID+" in "+x.Store)
 	row(w, "restorable", x.Reach.String())
-	row(w, "keeping that", fmt.Sprintf("%s a month: %s, %s of what is stored", money(x.ForRestores.Cost), plural(x.ForRestores.Objects, "object"), sizeText(x.ForRestores.Bytes)))
+	row(w, "keeping that", fmt.Sprintf("%s a month: %s, %s of what is stored", money(x.ForRestores.Cost), format.Plural(x.ForRestores.Objects, "object"), format.Size(x.ForRestores.Bytes)))
 	row(w, "measured", x.howMeasured())
 	for _, p := range x.Processes {
 		switch {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -169,7 +170,7 @@ func (x *fileOutput) table(w io.Writer) {
 	}
 	if x.Kind != slotTombstone {
 		row(w, "revisions", fmt.Sprintf("%d to %d", x.First, x.Last))
-		row(w, "records", fmt.Sprintf("%d, of them %s", x.Records, plural(int(x.Deletes), "delete")))
+		row(w, "records", fmt.Sprintf("%d, of them %s", x.Records, format.Plural(int(x.Deletes), "delete")))
 		row(w, "contents", fmt.Sprintf("%d bytes of keys and values", x.Contents))
 		row(w, "checksum", orDash(x.CRC))
 	}

@@ -5,6 +5,8 @@ import (
 	"io"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/base/format"
 )
 
 func datafileVerifyCommand() *cli.Command {
@@ -59,7 +61,7 @@ func verifyDataFiles(c *cli.Context) error {
 		}
 	})
 	if err == nil && bad > 0 {
-		err = fmt.Errorf("%d of %s not sound", bad, plural(len(list), "file"))
+		err = fmt.Errorf("%d of %s not sound", bad, format.Plural(len(list), "file"))
 	}
 	return err
 }

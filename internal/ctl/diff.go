@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/history/lookback"
 	"github.com/netsy-io/netsy/internal/history/manifest"
 	"github.com/netsy-io/netsy/internal/history/moment"
@@ -101,17 +102,17 @@ func (o *changesOutput) table(w io.Writer, limit int) {
 		row(w, "CHANGE", "REVISION", "TIME", "SIZE", "WRITTEN BY", "KIND", "NAMESPACE", "KEY")
 	}
 	for _, d := range changes {
-		revision, size := "-", sizeText(d.Size)
+		revision, size := "-", format.Size(d.Size)
 		if d.Revision > 0 {
 			revision = strconv.FormatInt(int64(d.Revision), 10)
 		}
 		if d.Change == lookback.Deleted {
-			size = sizeText(d.SizeBefore)
+			size = format.Size(d.SizeBefore)
 		} else if d.Change == lookback.Fleeting {
 			size = "-"
 		}
-		row(w, string(d.Change), revision, timeText(d.Time), size, orDash(userText(d.Writer)),
-			orDash(userText(d.Kind)), orDash(userText(d.Namespace)), userText(d.Key))
+		row(w, string(d.Change), revision, timeText(d.Time), size, orDash(format.Text(d.Writer)),
+			orDash(format.Text(d.Kind)), orDash(format.Text(d.Namespace)), format.Text(d.Key))
 		for _, line := range fieldLines(d.Fields) {
 			row(w, "", "", "", "", "", "", "", "  "+line)
 		}

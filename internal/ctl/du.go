@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/history/lookback"
 	"github.com/netsy-io/netsy/internal/history/moment"
 	"github.com/netsy-io/netsy/internal/history/replay"
@@ -67,15 +68,15 @@ func runDu(c *cli.Context) error {
 }
 
 func (o *duOutput) table(w io.Writer) {
-	row(w, "live data:", fmt.Sprintf("%s in %s, at %s", sizeText(o.Total.LiveBytes), plural(int(o.Total.Keys), "key"), pointText(o.At)))
+	row(w, "live data:", fmt.Sprintf("%s in %s, at %s", format.Size(o.Total.LiveBytes), format.Plural(int(o.Total.Keys), "key"), pointText(o.At)))
 	row(w, "history:", fmt.Sprintf("%s in %s, since %s",
-		sizeText(o.Total.HistoryBytes), plural(int(o.Total.OldVersions), "old version"), pointText(o.HistorySince)))
+		format.Size(o.Total.HistoryBytes), format.Plural(int(o.Total.OldVersions), "old version"), pointText(o.HistorySince)))
 	if own := o.Internal; own.Keys > 0 {
 		row(w, "Netsy's own:", fmt.Sprintf("%s live and %s of history, for leases, users and terms",
-			sizeText(own.LiveBytes), sizeText(own.HistoryBytes)))
+			format.Size(own.LiveBytes), format.Size(own.HistoryBytes)))
 	}
 	usageRow := func(u lookback.Usage, name string) {
-		row(w, strconv.FormatInt(u.Keys, 10), sizeText(u.LiveBytes), strconv.FormatInt(u.OldVersions, 10), sizeText(u.HistoryBytes), name)
+		row(w, strconv.FormatInt(u.Keys, 10), format.Size(u.LiveBytes), strconv.FormatInt(u.OldVersions, 10), format.Size(u.HistoryBytes), name)
 	}
 	heading := func(rows int, title string) {
 		if rows > 0 {
@@ -85,13 +86,13 @@ func (o *duOutput) table(w io.Writer) {
 	groups := func(title string, all []lookback.Group) {
 		heading(len(all), title)
 		for _, g := range all {
-			usageRow(g.Usage, cmp.Or(userText(g.Name), "(none)"))
+			usageRow(g.Usage, cmp.Or(format.Text(g.Name), "(none)"))
 		}
 	}
 	keys := func(title string, all []lookback.KeyUsage) {
 		heading(len(all), title)
 		for _, k := range all {
-			usageRow(k.Usage, userText(k.Key))
+			usageRow(k.Usage, format.Text(k.Key))
 		}
 	}
 	groups("PREFIX", o.Prefixes)

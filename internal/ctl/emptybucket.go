@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	inbucket "github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -32,7 +33,7 @@ func (b *bucket) fill(ctx context.Context, d *snapshot.Draft, keys newKeys, p *p
 		return err
 	}
 	info := d.Info()
-	p.step("writing %s into %s, %s, and reading it back", info.Key, b.store, sizeText(info.Size))
+	p.step("writing %s into %s, %s, and reading it back", info.Key, b.store, format.Size(info.Size))
 	created, err := snapshot.New(st, snapshot.Options{}).Publish(ctx, d, p.bytes)
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/history/moment"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/history/undo"
@@ -79,7 +80,7 @@ func runExportKeys(c *cli.Context) (err error) {
 	if out.Keys == 0 {
 		return fmt.Errorf("%v has no keys at %s: netsyctl du shows which prefixes and namespaces there are", sel, pointText(out.At))
 	}
-	p.step("writing %s to %s", plural(out.Keys, "key"), path)
+	p.step("writing %s to %s", format.Plural(out.Keys, "key"), path)
 	d, err := state.Export(c.Context, dir)
 	if err != nil {
 		return err
@@ -90,13 +91,13 @@ func runExportKeys(c *cli.Context) (err error) {
 		return err
 	}
 	return show(c, out, func(w io.Writer) {
-		row(w, "exported:", fmt.Sprintf("%v to %s", sel, userText(path)))
+		row(w, "exported:", fmt.Sprintf("%v to %s", sel, format.Text(path)))
 		row(w, "as of:", pointText(out.At))
 		row(w, "keys:", strconv.Itoa(out.Keys))
-		row(w, "size:", sizeText(out.Size))
+		row(w, "size:", format.Size(out.Size))
 		if out.Encrypted != "" {
 			row(w, "encrypted:", out.Encrypted)
-			row(w, "keyring:", userText(path+keyringSuffix))
+			row(w, "keyring:", format.Text(path+keyringSuffix))
 		}
 	})
 }

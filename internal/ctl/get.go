@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/history/lookback"
 	"github.com/netsy-io/netsy/internal/history/manifest"
 	"github.com/netsy-io/netsy/internal/history/moment"
@@ -96,17 +97,17 @@ func (o *getOutput) printManifest(c *cli.Context) error {
 }
 
 func (o *getOutput) table(w io.Writer) {
-	row(w, "key:", userText(o.Key))
+	row(w, "key:", format.Text(o.Key))
 	if o.Kind != "" {
 		row(w, "object:", objectText(o.Name))
 	}
 	row(w, "as of:", pointText(o.At))
 	row(w, "written in:", pointText(replay.Point{Revision: o.Revision, Time: o.Time}))
 	if o.Writer != "" {
-		row(w, "written by:", userText(o.Writer))
+		row(w, "written by:", format.Text(o.Writer))
 	}
 	if o.UID != "" {
-		row(w, "uid:", userText(o.UID))
+		row(w, "uid:", format.Text(o.UID))
 	}
 	if o.Deleting {
 		row(w, "state:", "its deletion has begun")
@@ -114,13 +115,13 @@ func (o *getOutput) table(w io.Writer) {
 	if o.Lease != 0 {
 		row(w, "lease:", fmt.Sprintf("%x", o.Lease))
 	}
-	row(w, "size:", sizeText(o.Size))
+	row(w, "size:", format.Size(o.Size))
 	switch {
 	case o.Hidden || o.Encoding == kube.Encrypted:
 		row(w, "value:", o.preview())
 	case len(o.Data) > 0:
 		for _, name := range slices.Sorted(maps.Keys(o.Data)) {
-			valueRows(w, "data "+userText(name)+":", o.Data[name])
+			valueRows(w, "data "+format.Text(name)+":", o.Data[name])
 		}
 	case o.Encoding == kube.Protobuf && o.Object == nil:
 		row(w, "value:", "(protobuf of a kind that netsyctl doesn't know; --raw prints it)")
@@ -136,7 +137,7 @@ func (o *getOutput) table(w io.Writer) {
 // valueRows writes a value in the second column, so that none of its lines can pass for a row of the table.
 func valueRows(w io.Writer, label, value string) {
 	for line := range strings.SplitSeq(strings.TrimSuffix(value, "\n"), "\n") {
-		row(w, label, userText(line))
+		row(w, label, format.Text(line))
 		label = ""
 	}
 }

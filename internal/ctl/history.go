@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/history/lookback"
 	"github.com/netsy-io/netsy/internal/history/manifest"
 	"github.com/netsy-io/netsy/internal/history/replay"
@@ -112,10 +113,10 @@ func (r *versionRow) preview() string {
 	case r.Encoding == kube.CBOR:
 		text = string(kube.AsJSON(r.Value))
 	}
-	if runes := []rune(userText(text)); len(runes) > previewLength {
+	if runes := []rune(format.Text(text)); len(runes) > previewLength {
 		return string(runes[:previewLength]) + "..."
 	}
-	return userText(text)
+	return format.Text(text)
 }
 
 func (o *historyOutput) table(w io.Writer) {
@@ -123,12 +124,12 @@ func (o *historyOutput) table(w io.Writer) {
 		fmt.Fprintf(w, "%s\n\n", objectText(o.Name))
 	}
 	if len(o.Changes) == 0 {
-		fmt.Fprintf(w, "The bucket has no trace of the key %s. netsyctl diff lists the keys that have changed.\n", userText(o.Key))
+		fmt.Fprintf(w, "The bucket has no trace of the key %s. netsyctl diff lists the keys that have changed.\n", format.Text(o.Key))
 	} else {
 		row(w, "REVISION", "TIME", "CHANGE", "SIZE", "WRITTEN BY", "VALUE")
 	}
 	for _, r := range o.Changes {
-		revision, change, size := strconv.FormatInt(int64(r.Revision), 10), string(r.Change), sizeText(r.Size)
+		revision, change, size := strconv.FormatInt(int64(r.Revision), 10), string(r.Change), format.Size(r.Size)
 		if r.After > 0 {
 			revision = fmt.Sprintf("%d to %s", r.After+1, revision)
 		}
@@ -142,14 +143,14 @@ func (o *historyOutput) table(w io.Writer) {
 		if len(lines) == 0 {
 			lines = []string{r.preview()}
 		}
-		row(w, revision, timeText(r.Time), change, size, orDash(userText(r.Writer)), lines[0])
+		row(w, revision, timeText(r.Time), change, size, orDash(format.Text(r.Writer)), lines[0])
 		for _, line := range lines[1:] {
 			row(w, "", "", "", "", "", line)
 		}
 	}
 	fmt.Fprintln(w)
 	if o.Omitted > 0 {
-		fmt.Fprintf(w, "Not listed: %s (see --limit).\n", plural(o.Omitted, "older change"))
+		fmt.Fprintf(w, "Not listed: %s (see --limit).\n", format.Plural(o.Omitted, "older change"))
 	}
 	for _, s := range o.Covered {
 		fmt.Fprintf(w, "The bucket has every change from %s to %s.\n", pointText(s.First), pointText(s.Last))

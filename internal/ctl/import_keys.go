@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/history/lookback"
 	"github.com/netsy-io/netsy/internal/history/undo"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -49,7 +50,7 @@ func runImportKeys(c *cli.Context) (err error) {
 		return err
 	}
 	defer file.Close() // it is only read
-	fmt.Fprintf(c.App.ErrWriter, "reading %s\n", userText(path))
+	fmt.Fprintf(c.App.ErrWriter, "reading %s\n", format.Text(path))
 	keys := fileKeys{c, path, cmp.Or(c.String("from-encryption-key"), b.key)}
 	state, err := undo.LoadState(c.Context, file, keys, sel, c.String("temp-dir"))
 	if errors.Is(err, datafile.ErrKey) {

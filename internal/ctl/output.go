@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/base/input"
 )
 
@@ -56,7 +57,7 @@ func show(c *cli.Context, v any, table func(w io.Writer)) error {
 // showChange is show for a command that changes the chosen cluster: its table begins with the bucket.
 func showChange(c *cli.Context, v any, table func(w io.Writer)) error {
 	return show(c, v, func(w io.Writer) {
-		fmt.Fprintf(w, "In %s:\n", userText(chosen(c).String()))
+		fmt.Fprintf(w, "In %s:\n", format.Text(chosen(c).String()))
 		table(w)
 	})
 }

@@ -220,14 +220,10 @@ func readWarnings(read replay.Result) []string {
 func warnPeople(c *cli.Context, warnings []string) {
 	for _, text := range warnings {
 		if forPeople(c) {
-			fmt.Fprintln(c.App.ErrWriter, "warning:", complete(c, userText(text)))
+			fmt.Fprintln(c.App.ErrWriter, "warning:", complete(c, format.Text(text)))
 		}
 	}
 }
-
-func userText(s string) string { return format.Text(s) }
-
-func sizeText[T int | int64](n T) string { return format.Size(n) }
 
 // timeText returns a record's time for a table. Imported records have none.
 func timeText(t time.Time) string {
@@ -248,11 +244,11 @@ func pointText(p replay.Point) string {
 func objectText(n lookback.Name) string {
 	switch {
 	case n.Kind == "":
-		return userText(n.Key)
+		return format.Text(n.Key)
 	case n.Namespace == "":
-		return userText(n.Kind + " " + n.Name)
+		return format.Text(n.Kind + " " + n.Name)
 	}
-	return userText(n.Kind + " " + n.Namespace + "/" + n.Name)
+	return format.Text(n.Kind + " " + n.Namespace + "/" + n.Name)
 }
 
 // limited returns the first items, and how many it has left off. A limit of 0 means all.

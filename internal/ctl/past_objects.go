@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/history/lookback"
 	"github.com/netsy-io/netsy/internal/history/manifest"
 	"github.com/netsy-io/netsy/internal/kv/kube"
@@ -61,13 +62,13 @@ func fieldLines(all []manifest.Field) (lines []string) {
 		if f.Hidden {
 			change = "(hidden; see --show-secrets)"
 		}
-		lines = append(lines, userText(f.Path+": "+change))
+		lines = append(lines, format.Text(f.Path+": "+change))
 	}
 	if more > 0 {
-		lines = append(lines, "and "+plural(more, "more field")+" (see -o yaml)")
+		lines = append(lines, "and "+format.Plural(more, "more field")+" (see -o yaml)")
 	}
 	if inStatus > statusShown {
-		lines = append(lines, "status: "+plural(inStatus, "field")+" (see -o yaml)")
+		lines = append(lines, "status: "+format.Plural(inStatus, "field")+" (see -o yaml)")
 	}
 	return lines
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/history/moment"
@@ -83,7 +84,7 @@ func (o *pinsOutput) table(w io.Writer) {
 		if p.Expired {
 			expires = "has expired"
 		}
-		row(w, p.Name, strconv.FormatInt(int64(p.Revision), 10), showTime(p.Time), expires, sizeText(p.Size))
+		row(w, p.Name, strconv.FormatInt(int64(p.Revision), 10), showTime(p.Time), expires, format.Size(p.Size))
 	}
 	for _, text := range o.Warnings {
 		row(w, "warning: "+text)
@@ -170,7 +171,7 @@ func (b *bucket) addPin(c *cli.Context, name string, at moment.Moment, lifetime 
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
 	key := pin.NewKey(name, made.Last.Revision, made.At.Time, lifetime)
-	p.step("writing %s, %s, and reading it back", key, sizeText(d.Info().Size))
+	p.step("writing %s, %s, and reading it back", key, format.Size(d.Info().Size))
 	if _, err := snapshot.New(b.store, snapshot.Options{}).PublishAs(ctx, d, key, p.bytes); err != nil {
 		return pin.Pin{}, nil, err
 	}

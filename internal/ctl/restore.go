@@ -13,6 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -270,7 +271,7 @@ func (p place) String() string {
 func (p place) put(ctx context.Context, d *snapshot.Draft, progress *progress) error {
 	info, into := d.Info(), p.bucket
 	if p.file != "" {
-		progress.step("writing %s, %s", p.file, sizeText(info.Size))
+		progress.step("writing %s, %s", p.file, format.Size(info.Size))
 		_, err := p.keys.writeFile(ctx, p.file, d)
 		return err
 	}
@@ -368,7 +369,7 @@ func (r *restoreResult) table(w io.Writer) {
 		row(w, "jump", showJump(r.JumpedTo))
 	}
 	row(w, "history from", fmt.Sprintf("revision %d", r.Purged+1))
-	row(w, "snapshot", fmt.Sprintf("%d records, %s", r.Records, sizeText(r.Size)))
+	row(w, "snapshot", fmt.Sprintf("%d records, %s", r.Records, format.Size(r.Size)))
 	if r.Encrypted != "" {
 		row(w, "encrypted", r.Encrypted)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
@@ -219,13 +220,13 @@ func unflushed(v *clusterview.View) string {
 	case *v.Unflushed == 0:
 		return "nothing"
 	case v.OldestUnflushedSeconds != nil && v.Durability.Local != nil:
-		return fmt.Sprintf("%s on %s alone, %s, the oldest for %s", plural(int(*v.Unflushed), "revision"), v.Durability.Voters[0].NodeID, sizeText(*v.UnflushedBytes), seconds(*v.OldestUnflushedSeconds))
+		return fmt.Sprintf("%s on %s alone, %s, the oldest for %s", format.Plural(int(*v.Unflushed), "revision"), v.Durability.Voters[0].NodeID, format.Size(*v.UnflushedBytes), seconds(*v.OldestUnflushedSeconds))
 	case v.OldestUnflushedSeconds != nil:
-		return fmt.Sprintf("%s, %s, the oldest for %s", plural(int(*v.Unflushed), "revision"), sizeText(*v.UnflushedBytes), seconds(*v.OldestUnflushedSeconds))
+		return fmt.Sprintf("%s, %s, the oldest for %s", format.Plural(int(*v.Unflushed), "revision"), format.Size(*v.UnflushedBytes), seconds(*v.OldestUnflushedSeconds))
 	case v.ObjectLog == nil || v.ObjectLog.Written == nil:
-		return plural(int(*v.Unflushed), "revision")
+		return format.Plural(int(*v.Unflushed), "revision")
 	}
-	return fmt.Sprintf("%s, since about %s", plural(int(*v.Unflushed), "revision"), showTime(*v.ObjectLog.Written))
+	return fmt.Sprintf("%s, since about %s", format.Plural(int(*v.Unflushed), "revision"), showTime(*v.ObjectLog.Written))
 }
 
 func answers(v *clusterview.View) string {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/history/undo"
 )
 
@@ -55,7 +56,7 @@ func (p *past) listDeletions() error {
 			fmt.Fprintf(w, "and %d more that are older and smaller (see --limit)\n", more)
 		}
 		fmt.Fprintf(w, "\n%s since %v (see --since). Not listed: %s, such as Events, Leases and replaced Pods.\nNothing was changed.\n",
-			plural(len(l.Deletions), "deletion"), l.Since, plural(l.Routine, "routine removal"))
+			format.Plural(len(l.Deletions), "deletion"), l.Since, format.Plural(l.Routine, "routine removal"))
 	})
 }
 
@@ -75,7 +76,7 @@ func deletionsTable(w io.Writer, rows []deletionRow) {
 		row(w, "TIME", "DELETED", "KEYS", "SIZE", "TO BRING IT BACK")
 	}
 	for _, d := range rows {
-		row(w, timeText(d.Began.Time), deletionText(d.Deletion), strconv.Itoa(d.Keys), sizeText(d.Size), d.Command)
+		row(w, timeText(d.Began.Time), deletionText(d.Deletion), strconv.Itoa(d.Keys), format.Size(d.Size), d.Command)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/history/undo"
@@ -104,7 +105,7 @@ type planOutput struct {
 // planAndApply makes the cluster's keys what they are in state. goOn says how to resume after an error.
 func (w *keyWriter) planAndApply(state *undo.State, out planOutput, goOn string) (err error) {
 	c, p := w.c, &progress{w: w.c.App.ErrWriter}
-	p.step("comparing %s with the cluster", plural(state.Len(), "key"))
+	p.step("comparing %s with the cluster", format.Plural(state.Len(), "key"))
 	o := undo.Options{Overwrite: c.Bool("overwrite"), DeleteNew: c.Bool("delete-new"), Progress: p.at}
 	o.Command = func(words ...string) string { return commandLine(c, words...) }
 	if out.Plan, err = undo.MakePlan(c.Context, state, w.cluster, o); err != nil {
@@ -136,7 +137,7 @@ func (o *planOutput) applyAndWatch(c *cli.Context, p *progress, goOn string) err
 		return fmt.Errorf("%w; %d of %d keys are written; to go on, %s", err, o.Written, len(o.Steps), goOn)
 	}
 	if n, d := o.Watchable(), c.Duration("watch"); n > 0 && d > 0 {
-		p.step("wrote %s; watching for %v", plural(n, "object"), d)
+		p.step("wrote %s; watching for %v", format.Plural(n, "object"), d)
 		if o.Trouble, err = o.Watch(c.Context, d); err != nil {
 			return fmt.Errorf("the keys are written, but were not checked afterwards: %w", err)
 		}
@@ -144,9 +145,9 @@ func (o *planOutput) applyAndWatch(c *cli.Context, p *progress, goOn string) err
 	}
 	switch {
 	case len(o.Failed) > 0:
-		return fmt.Errorf("%s could not be written, see above; for a new plan, %s", plural(len(o.Failed), "key"), goOn)
+		return fmt.Errorf("%s could not be written, see above; for a new plan, %s", format.Plural(len(o.Failed), "key"), goOn)
 	case len(o.Trouble) > 0:
-		return fmt.Errorf("trouble with %s, see above; when you have removed the cause, %s", plural(len(o.Trouble), "object"), goOn)
+		return fmt.Errorf("trouble with %s, see above; when you have removed the cause, %s", format.Plural(len(o.Trouble), "object"), goOn)
 	}
 	o.Result = "done"
 	return nil

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/history/lookback"
 	"github.com/netsy-io/netsy/internal/history/undo"
 )
@@ -21,13 +22,13 @@ func (o *planOutput) title() string {
 	case o.To != nil:
 		return fmt.Sprintf("bring %v back to %s", o.Selection(), pointText(*o.To))
 	case o.File != "":
-		return "import " + userText(o.File)
+		return "import " + format.Text(o.File)
 	}
 	return "take back the writes of an undo or an import"
 }
 
 func (o *planOutput) planTable(w io.Writer, limit int) {
-	fmt.Fprintf(w, "Plan: %s.\nCluster: %s\n", o.title(), userText(o.Bucket))
+	fmt.Fprintf(w, "Plan: %s.\nCluster: %s\n", o.title(), format.Text(o.Bucket))
 	steps, more := limited(o.Steps, limit)
 	if len(steps) > 0 {
 		row(w, "\nACTION", "FROM REVISION", "SIZE", "KEY")
@@ -35,9 +36,9 @@ func (o *planOutput) planTable(w io.Writer, limit int) {
 	for _, s := range steps {
 		from, size := "-", "-"
 		if s.Action != undo.Delete {
-			from, size = strconv.FormatInt(int64(s.From), 10), sizeText(s.Size)
+			from, size = strconv.FormatInt(int64(s.From), 10), format.Size(s.Size)
 		}
-		row(w, string(s.Action), from, size, userText(s.Key))
+		row(w, string(s.Action), from, size, format.Text(s.Key))
 	}
 	if more > 0 {
 		fmt.Fprintf(w, "and %d more (see --limit)\n", more)
@@ -67,10 +68,10 @@ func (o *planOutput) warningLines(w io.Writer, limit int) {
 	}
 	warnings, more := limited(o.Warnings, limit)
 	for _, text := range warnings {
-		fmt.Fprintln(w, "warning:", userText(text))
+		fmt.Fprintln(w, "warning:", format.Text(text))
 	}
 	if more > 0 {
-		fmt.Fprintf(w, "and %s (see --limit)\n", plural(more, "more warning"))
+		fmt.Fprintf(w, "and %s (see --limit)\n", format.Plural(more, "more warning"))
 	}
 	if len(warnings) > 0 && o.Again != "" {
 		fmt.Fprintf(w, "To run this again later: %s\n", o.Again)
@@ -96,7 +97,7 @@ func leftOutTable(w io.Writer, all []undo.LeftOut) {
 		row(w, "\nLEFT OUT", "WHY", "FOR EXAMPLE")
 	}
 	for _, reason := range slices.Sorted(maps.Keys(counts)) {
-		row(w, strconv.Itoa(counts[reason]), reason, userText(examples[reason]))
+		row(w, strconv.Itoa(counts[reason]), reason, format.Text(examples[reason]))
 	}
 }
 
@@ -110,7 +111,7 @@ func laterTable(w io.Writer, all []undo.Later, limit int) {
 		if l.Change == lookback.Created {
 			effect = "created: does not come back"
 		}
-		row(w, effect, strconv.FormatInt(int64(l.Revision), 10), timeText(l.Time), userText(l.Key))
+		row(w, effect, strconv.FormatInt(int64(l.Revision), 10), timeText(l.Time), format.Text(l.Key))
 	}
 	if more > 0 {
 		fmt.Fprintf(w, "and %d more (see --limit)\n", more)
@@ -124,7 +125,7 @@ func reasonsTable(w io.Writer, heading string, all []undo.LeftOut, limit int) {
 		row(w, "\n"+heading, "WHY")
 	}
 	for _, k := range keys {
-		row(w, userText(k.Key), userText(k.Reason))
+		row(w, format.Text(k.Key), format.Text(k.Reason))
 	}
 	if more > 0 {
 		fmt.Fprintf(w, "and %d more (see --limit)\n", more)
@@ -134,7 +135,7 @@ func reasonsTable(w io.Writer, heading string, all []undo.LeftOut, limit int) {
 func (o *planOutput) outcomeTable(w io.Writer, limit int) {
 	reasonsTable(w, "NOT WRITTEN", o.Failed, limit)
 	reasonsTable(w, "NEEDS A PERSON", o.Trouble, limit)
-	fmt.Fprintf(w, "\nWrote %d of %s.\n", o.Written, plural(len(o.Steps), "key"))
+	fmt.Fprintf(w, "\nWrote %d of %s.\n", o.Written, format.Plural(len(o.Steps), "key"))
 	if o.Regenerated > 0 {
 		fmt.Fprintf(w, "Kubernetes' controllers were faster with %d, and have made them anew.\n", o.Regenerated)
 	}
@@ -142,10 +143,10 @@ func (o *planOutput) outcomeTable(w io.Writer, limit int) {
 		fmt.Fprintf(w, "No object was removed again within %v.\n", o.watched)
 	}
 	if len(o.Warnings) > 0 {
-		fmt.Fprintf(w, "Read the plan's %s above: more may be left to do.\n", plural(len(o.Warnings), "warning"))
+		fmt.Fprintf(w, "Read the plan's %s above: more may be left to do.\n", format.Plural(len(o.Warnings), "warning"))
 	}
 	if o.Untraced > 0 {
-		fmt.Fprintf(w, "The answers to %s were lost, so taking this back skips those keys.\n", plural(o.Untraced, "deletion"))
+		fmt.Fprintf(w, "The answers to %s were lost, so taking this back skips those keys.\n", format.Plural(o.Untraced, "deletion"))
 	}
 	if o.TakeBack != "" {
 		fmt.Fprintf(w, "To take this back: %s\n", o.TakeBack)
