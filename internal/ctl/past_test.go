@@ -342,7 +342,7 @@ func TestUndoNamespace(t *testing.T) {
 	if !slices.Equal(keys, back) {
 		t.Errorf("the plan is\n%q, want\n%q", keys, back)
 	}
-	out := l.run("undo", append(to, "--yes", "--watch", "1ms")...)
+	out := l.run("undo", append(to, "--yes", "--watch-for", "1ms")...)
 	l.says(out, "just before that began", "address 10.0.0.2 now belongs to", `volume "pv-1" was deleted`, `its owner, Node "web"`, "4 left out")
 	want := maps.Clone(deleted)
 	for _, key := range back {
@@ -376,7 +376,7 @@ func TestUndoLongDeletion(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.write(key, "")
-	l.run("undo", "--prefix", "/registry/", "--to-revision", stuck, "--yes", "--watch", "0")
+	l.run("undo", "--prefix", "/registry/", "--to-revision", stuck, "--yes", "--watch-for", "0")
 	l.has(map[string]string{key: intact, "/other": "2"})
 }
 

@@ -27,7 +27,7 @@ func planFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "overwrite", Usage: "also replace the values of keys that exist and differ"},
 		&cli.BoolFlag{Name: "delete-new", Usage: "also delete the selected keys that did not exist then"},
 		&cli.BoolFlag{Name: "dry-run", Usage: "show the plan, and write nothing"},
-		&cli.DurationFlag{Name: "watch", Value: 10 * time.Second, Usage: "how long to check that Kubernetes' objects stay; 0 doesn't check"},
+		&cli.DurationFlag{Name: "watch-for", Value: 10 * time.Second, Usage: "how long to check that Kubernetes' objects stay; 0 doesn't check"},
 		&cli.BoolFlag{Name: "yes", Usage: "don't ask for confirmation"},
 		&cli.IntFlag{Name: "limit", Value: 100, Usage: "rows of the plan's table; 0 lists all, as JSON and YAML always do"},
 		&cli.StringFlag{Name: "temp-dir", Usage: "directory for a temporary file with the selected values (default: the system's)"},
@@ -136,7 +136,7 @@ func (o *planOutput) applyAndWatch(c *cli.Context, p *progress, goOn string) err
 	if err != nil {
 		return fmt.Errorf("%w; %d of %d keys are written; to go on, %s", err, o.Written, len(o.Steps), goOn)
 	}
-	if n, d := o.Watchable(), c.Duration("watch"); n > 0 && d > 0 {
+	if n, d := o.Watchable(), c.Duration("watch-for"); n > 0 && d > 0 {
 		p.step("wrote %s; watching for %v", format.Plural(n, "object"), d)
 		if o.Trouble, err = o.Watch(c.Context, d); err != nil {
 			return fmt.Errorf("the keys are written, but were not checked afterwards: %w", err)

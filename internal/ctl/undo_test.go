@@ -56,7 +56,7 @@ func TestUndoWithoutMoment(t *testing.T) {
 	}
 	l.write(shopKey, before[shopKey]) // as by an undo that was killed
 	l.says(l.run("undo", "ns/shop", "--dry-run"), "2 to create", "1 unchanged", "back already")
-	l.says(l.run("undo", append(strings.Fields(list.Deletions[0].Command)[2:], "--yes", "--watch", "1ms")...), "No object was removed again")
+	l.says(l.run("undo", append(strings.Fields(list.Deletions[0].Command)[2:], "--yes", "--watch-for", "1ms")...), "No object was removed again")
 	l.has(before)
 
 	const rotated = "cm90YXRlZA" // in base64, as kubectl shows it
@@ -77,7 +77,7 @@ func TestUndoAfterGitOps(t *testing.T) {
 	before[shopKey] = kubetest.Object{Kind: "Namespace", UID: "new"}.Protobuf()
 	l.write(shopKey, before[shopKey])
 	l.write(claimKey, kubetest.Object{Kind: "PersistentVolumeClaim", UID: "empty"}.Protobuf())
-	args := []string{"-n", "shop", "--yes", "--watch", "0"}
+	args := []string{"-n", "shop", "--yes", "--watch-for", "0"}
 	l.says(l.run("undo", args...), `the old data is on the volume "disk"`, "kubectl delete persistentvolumeclaims/data -n shop")
 	l.write(claimKey, "")
 	l.run("undo", args...)
@@ -86,7 +86,7 @@ func TestUndoAfterGitOps(t *testing.T) {
 
 func TestTakeBackTouchesOnlyItsKeys(t *testing.T) {
 	l, _, _ := deletedShop(t)
-	out := l.run("undo", "-n", "shop", "--yes", "--watch", "0")
+	out := l.run("undo", "-n", "shop", "--yes", "--watch-for", "0")
 	_, line, _ := strings.Cut(out, "To take this back: netsyctl undo ")
 	plan := l.run("undo", append(strings.Fields(line), "--dry-run")...)
 	if l.says(plan, "3 to delete", `finalizers ["protection"]`); strings.Index(plan, shopKey) < strings.Index(plan, secretKey) {
@@ -115,7 +115,7 @@ func TestUndoReportsWhatIsRemovedAgain(t *testing.T) {
 	var out strings.Builder
 	app := App()
 	app.Writer, app.ErrWriter = &out, whenWatching(func() { l.write(secretKey, "") })
-	err := app.RunContext(t.Context(), append([]string{"netsyctl", "undo", "-n", "shop", "--yes", "--watch", "1ms"}, l.flags...))
+	err := app.RunContext(t.Context(), append([]string{"netsyctl", "undo", "-n", "shop", "--yes", "--watch-for", "1ms"}, l.flags...))
 	if l.says(out.String(), secretKey+"  removed again"); ExitStatus(err) != exitFailed {
 		t.Error(err)
 	}
@@ -136,7 +136,7 @@ func TestUndoOneObject(t *testing.T) {
 		l.write(key, "")
 	}
 	l.fails("check the name and --namespace", "undo", "deployment/web")
-	out := l.run("undo", "deployment/web", "-n", "shop", "--yes", "--watch", "0")
+	out := l.run("undo", "deployment/web", "-n", "shop", "--yes", "--watch-for", "0")
 	l.has(want)
 	l.says(l.run("history", set), "netsyctl undo", "changed")
 	l.takeBack(out)

@@ -116,7 +116,7 @@ func (s *shop) undoNamespace(mustStay time.Duration) {
 	_, later, _ := strings.Cut(s.ctl("undo -n shop --dry-run --at "+s.early), "LATER CHANGE")
 	s.says(later, "/jobs/shop/migrate", "/secrets/shop/db")
 
-	s.says(s.ctl("undo --namespace shop --yes --limit 5 --watch 3s"), "No object was removed again")
+	s.says(s.ctl("undo --namespace shop --yes --limit 5 --watch-for 3s"), "No object was removed again")
 	refusal, _ := s.try("", "create service nodeport rival --tcp 80 --node-port 30080")
 	s.says(refusal, "already allocated")
 	time.Sleep(mustStay)
@@ -147,7 +147,7 @@ func (s *shop) undoObjects() {
 	await(s.t, "the token is gone", func(context.Context) (bool, error) {
 		return s.kubectl("get secret robot-1 --ignore-not-found") == "", nil
 	})
-	s.says(s.ctl("undo sa/robot-1 -n shop --yes --watch 1s"), "Wrote 2 of 2")
+	s.says(s.ctl("undo sa/robot-1 -n shop --yes --watch-for 1s"), "Wrote 2 of 2")
 	_, takeBack, _ := strings.Cut(s.ctl("undo deployment/web -n shop --yes"), "To take this back: netsyctl ")
 	s.has(before)
 	s.says(s.ctl(takeBack+" --yes"), "Wrote 2 of 2")

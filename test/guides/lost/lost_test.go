@@ -65,7 +65,7 @@ var stories = map[string]story{
 		s.put(namespace, strings.Replace(data[namespace], `"uid"`, `"deletionTimestamp":"2026-03-01T12:00:00Z","uid"`, 1))
 		s.delete(configMap)
 		s.delete(namespace)
-		run("--yes", "--watch", "1s")
+		run("--yes", "--watch-for", "1s")
 		s.hasData()
 	}},
 	"One node's disk is gone, and you have started the node with an empty one": {nodes: 3, tell: func(s *scene, run func(...string) string) {
