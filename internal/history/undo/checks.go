@@ -206,10 +206,13 @@ func (p *Plan) checkOwners(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	needless := map[*Step]bool{}
+	needless, replaced := map[*Step]bool{}, map[*Step]bool{}
 	for _, s := range orphans {
 		switch {
 		case slices.ContainsFunc(s.owners, func(o kube.Owner) bool { return living.find(s, o) != nil }):
+			if s.Kind == "endpointslices" && p.state.origin == fromDeletion {
+				replaced[s] = true // under another name, so each further run would write the stale one again
+			}
 		case derived(s.kube) && !p.verbatim():
 			needless[s] = true
 		default:
@@ -217,6 +220,7 @@ func (p *Plan) checkOwners(ctx context.Context) error {
 				s.Key, s.owners[0].Kind, s.owners[0].Name)
 		}
 	}
+	p.leaveOut(replaced, reasonSlice)
 	p.leaveOut(needless, reasonNoOwner)
 	return nil
 }

@@ -28,6 +28,7 @@ const (
 	reasonEvent        = "an Event"
 	reasonLeaseObject  = "a Lease object, which its holder renews"
 	reasonPod          = "a Pod that its controller replaces"
+	reasonSlice        = "an EndpointSlice that its controller replaces"
 	reasonAllocation   = "kube-apiserver's own record of the addresses in use"
 	reasonOtherObject  = "another object has this name now (delete it first, to get the old one back)"
 	reasonBeingGone    = "is being deleted now (run this again when it is gone)"
