@@ -3,6 +3,7 @@
 package faults
 
 import (
+	"net/http"
 	"time"
 
 	"github.com/netsy-io/netsy/test/internal/cluster"
@@ -109,7 +110,10 @@ func (g *group) restoreBucketAfter(d time.Duration) {
 func (g *group) freezeDisk() {
 	m := g.victim()
 	g.announce(m, "has a frozen disk")
-	g.doWithout(m, m.FailDisk(cluster.FrozenDisk))
+	mend := m.FailDisk(cluster.FrozenDisk)
+	g.serves(cluster.Except(g.Nodes(), m))
+	m.AwaitHealth("/keepz", "asks to be replaced", func(h proc.Health) bool { return h.Status == http.StatusServiceUnavailable })
+	g.killOrMend(m, mend)
 }
 
 func (g *group) slowDisk() {
@@ -138,11 +142,15 @@ func (g *group) cut(m *cluster.Member, what string, links []cluster.Link) {
 	g.doWithout(m, func() { g.Network.Heal(links...) })
 }
 
-// doWithout checks that the other machines go on while a machine is sick. Then that machine recovers, or is killed.
+// doWithout checks that the other machines go on while a machine is sick.
 func (g *group) doWithout(sick *cluster.Member, mend func()) {
 	g.failed = time.Now()
 	g.serves(cluster.Except(g.Nodes(), sick))
 	g.awaitTurn()
+	g.killOrMend(sick, mend)
+}
+
+func (g *group) killOrMend(sick *cluster.Member, mend func()) {
 	if g.rnd.IntN(2) == 0 {
 		g.kill(sick)
 	} else {
