@@ -27,11 +27,11 @@ const (
 
 // TestScalingGroup lets each kind of event happen once, half of them to an encrypted cluster. Nobody types a command,
 // and no disk is used again. After each event every healthy machine takes writes, and in the end none is lost.
+// It doesn't run beside the other tests here, whose load would slow the clusters down, but not the failures.
 func TestScalingGroup(t *testing.T) {
-	t.Parallel()
 	plainAndEncrypted(t, func(g *group, half int) {
 		g.rnd = rand.New(rand.NewPCG(cmp.Or(*seed, 1), uint64(half)))
-		g.limit = proc.EventTimeout // other tests compete for the machine
+		g.limit = proc.EventTimeout // other packages' tests compete for the machine
 		g.play(slices.Clone(groupEvents[half]))
 	})
 }
@@ -58,7 +58,7 @@ func plainAndEncrypted(t *testing.T, run func(g *group, half int)) {
 			}
 			g := &group{site: &site{Cluster: cluster.New(t, opts...), t: t, ctx: t.Context()}}
 			g.u = g.watch(t)
-			g.u.pace = 500 * time.Millisecond
+			g.u.pace = time.Second
 			run(g, half)
 			g.grow(3)
 			g.AwaitVoters()

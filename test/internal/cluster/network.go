@@ -132,6 +132,12 @@ func (n *Network) serve(in *net.TCPConn, to *Member, target string) {
 	ctx, cancel := context.WithCancel(n.ctx)
 	defer cancel()
 	context.AfterFunc(ctx, func() { in.Close() })
+	if n.downForAll(to) { // peers keep dialling dead machines, and finding a connection's source is expensive
+		if n.pass(Link{To: to}) {
+			reset(in)
+		}
+		return
+	}
 	from := n.source(in)
 	if from == nil && n.anyCut() {
 		return // it may come from a member that has just started or ended, and must not slip through
@@ -149,6 +155,23 @@ func (n *Network) serve(in *net.TCPConn, to *Member, target string) {
 	back.Go(func() { n.carry(Link{to, from}, out.(*net.TCPConn), in) })
 	n.carry(Link{from, to}, in, out.(*net.TCPConn))
 	back.Wait()
+}
+
+// downForAll reports whether a member has no process, and none of its links is cut.
+func (n *Network) downForAll(m *Member) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for p, owner := range n.members {
+		if owner == m && p.Running() {
+			return false
+		}
+	}
+	for l, cut := range n.cut {
+		if cut && (l.From == m || l.To == m) {
+			return false
+		}
+	}
+	return true
 }
 
 // source returns the member that made a connection, or nil.
