@@ -4,6 +4,7 @@ package released
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -152,6 +153,15 @@ func (n names) addLists(t *testing.T, kind, page string) {
 
 // addAnswers adds the routes of a node, and the fields of what programs read.
 func (n names) addAnswers(t *testing.T, c *stored) {
+	c.Await("the status page has what it gathers in the background", func(context.Context) error {
+		const document = "GET /status.json"
+		page := c.node.Page("/status.json")
+		n.addFields(t, document, []byte(page))
+		if !n[document+": status_page.usage.rest.keys float64"] || !n[document+": reach.oldest.revision float64"] {
+			return fmt.Errorf("it has only %s", page)
+		}
+		return nil
+	})
 	for _, route := range []string{"/", "/healthz", "/readyz", "/metrics", "/status", "/status.json"} {
 		status, body, err := proc.Page(t.Context(), c.node.HealthAddr, route)
 		if err != nil || status != 200 {
