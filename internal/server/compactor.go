@@ -14,6 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/compactor"
+	"github.com/netsy-io/netsy/pkg/node"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
@@ -90,9 +91,9 @@ func PlanCompaction(ctx context.Context, o Options) (compactor.Plan, error) {
 }
 
 // compactBesideNode runs a compactor in a node's process until ctx ends. The node goes on if the compactor can't.
-func (d *process) compactBesideNode(ctx context.Context) error {
+func (d *process) compactBesideNode(ctx context.Context, n *node.Node) error {
 	o := d.compactorOptions(d.DataDir) // the node has the metrics of snapshots and of the log
-	o.Logger, o.Metrics = d.log.Named("compactor"), compactor.NewMetrics(d.metrics)
+	o.Logger, o.Metrics, o.Revision = d.log.Named("compactor"), compactor.NewMetrics(d.metrics), n.Revision
 	_ = compactor.New(adjusted(o, d.options.Adjust.Compactor)).Run(ctx, compactor.DefaultInterval) // it has logged the pass that failed
 	return nil
 }

@@ -149,7 +149,7 @@ func (d *process) startChores(ctx context.Context, g *errgroup.Group, n *node.No
 		g.Go(func() error { d.explainIsolation(ctx, n.Readiness); return nil })
 	}
 	if d.WithCompactor {
-		g.Go(func() error { return d.compactBesideNode(ctx) })
+		g.Go(func() error { return d.compactBesideNode(ctx, n) })
 		g.Go(func() error { return d.keepCopy(ctx, d.DataDir) })
 	} else if d.BackupBucket != "" {
 		d.log.Warn("no compactor runs in this node, so it keeps no copy: add --with-compactor, or give the setting to netsy-compactor",

@@ -40,6 +40,9 @@ type Options struct {
 	RestoreWindow time.Duration // how far back every moment can be restored
 	KeepDaily     int           // for how many days one snapshot a day is written and kept
 
+	// Revision returns the cluster's revision without a request. If it is set, Run skips passes while little is written.
+	Revision func() record.Revision
+
 	Dir    string       // for the local file of the snapshot in the making; "" = os.TempDir()
 	Logger hclog.Logger // nil = none
 
@@ -138,9 +141,12 @@ func (c *Compactor) Run(ctx context.Context, interval time.Duration) error {
 	if interval <= 0 {
 		return fmt.Errorf("compactor: interval is %v, it must be above 0", interval)
 	}
+	var idle rest
 	for ctx.Err() == nil {
-		if _, err := c.Once(ctx); hopeless(err) {
-			return err
+		if !idle.skips(ctx, &c.o, c.Last()) {
+			if _, err := c.Once(ctx); hopeless(err) {
+				return err
+			}
 		}
 		_ = sleep.For(ctx, interval-rand.N(interval/10+1)) // so that several don't stay in step
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
@@ -149,7 +150,7 @@ func (h *history) appended(c objectlog.ChunkInfo) {
 // since, and end. A position that is lost stays in the memory, so that a restart doesn't hide the hole.
 func (h *history) checkLog(ctx context.Context, end logPos) (*lineage.Error, error) {
 	m, was := h.view()
-	find, starting := h.firstUnlisted, !h.n.state.started()
+	find, starting := h.firstMissing, !h.n.state.started()
 	if starting {
 		find = h.firstUnchained
 	}
@@ -177,33 +178,56 @@ func (h *history) checkLog(ctx context.Context, end logPos) (*lineage.Error, err
 	return nil, nil
 }
 
-// firstUnlisted returns the first chunk that this node has appended since the last check and that a listing doesn't
-// show, or zero.
-func (h *history) firstUnlisted(ctx context.Context) (logPos, error) {
+// firstMissing returns the first chunk that this node has appended since the last check and that the bucket lacks,
+// or zero.
+func (h *history) firstMissing(ctx context.Context) (logPos, error) {
 	h.mu.Lock()
 	won := h.won
 	h.mu.Unlock()
 	if len(won) == 0 {
 		return logPos{}, nil
 	}
-	listed := map[string]bool{}
-	err := objectstore.ListAll(ctx, h.n.o.Store, objectlog.ChunkPrefix, objectlog.ChunkKey(won[0].Slot-1), func(o objectstore.Info) error {
-		listed[o.Key] = true
-		return nil
-	})
+	exist, err := existingChunks(ctx, h.n.o.Store, won)
 	if err != nil {
 		return logPos{}, err
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.won = slices.Clone(h.won[len(won):])
-	if i := slices.IndexFunc(won, func(at logPos) bool { return !listed[objectlog.ChunkKey(at.Slot)] }); i >= 0 {
+	if i := slices.IndexFunc(won, func(at logPos) bool { return !exist[objectlog.ChunkKey(at.Slot)] }); i >= 0 {
 		return won[i], nil
 	}
 	return logPos{}, nil
 }
 
-// firstUnchained is firstUnlisted for a node that was Primary before it restarted, and no longer knows its chunks. It
+// statsPerListing is how many requests for an object's metadata cost as much as one listing, on S3 and GCS.
+const statsPerListing = 12
+
+// existingChunks returns the keys of the chunks that exist, at least among the given ones, which are in order.
+func existingChunks(ctx context.Context, store objectstore.Store, chunks []logPos) (map[string]bool, error) {
+	exist := map[string]bool{}
+	if len(chunks) > statsPerListing {
+		return exist, objectstore.ListAll(ctx, store, objectlog.ChunkPrefix, objectlog.ChunkKey(chunks[0].Slot-1), func(o objectstore.Info) error {
+			exist[o.Key] = true
+			return nil
+		})
+	}
+	errs := make([]error, len(chunks))
+	var wg sync.WaitGroup
+	for i, c := range chunks {
+		wg.Go(func() { _, errs[i] = store.Stat(ctx, objectlog.ChunkKey(c.Slot)) })
+	}
+	wg.Wait()
+	for i, err := range errs {
+		if err != nil && !errors.Is(err, objectstore.ErrNotFound) {
+			return nil, err
+		}
+		exist[objectlog.ChunkKey(chunks[i].Slot)] = err == nil
+	}
+	return exist, nil
+}
+
+// firstUnchained is firstMissing for a node that was Primary before it restarted, and no longer knows its chunks. It
 // follows the chain from the last check on, and returns where that breaks, or zero.
 func (h *history) firstUnchained(ctx context.Context) (logPos, error) {
 	m, _ := h.view()

@@ -312,6 +312,9 @@ func awaitState[T comparable](ctx context.Context, n *Node, get func() (T, <-cha
 // Incarnation is the random id made with the node's SQLite file.
 func (n *Node) Incarnation() string { return n.mvcc.Incarnation() }
 
+// Revision returns the newest revision that this node knows to be committed.
+func (n *Node) Revision() record.Revision { return n.mvcc.Snapshot().Revision() }
+
 // backend is the node as etcd's clients see it.
 type backend struct{ n *Node }
 

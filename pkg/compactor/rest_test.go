@@ -1,0 +1,33 @@
+package compactor
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+func TestRest(t *testing.T) {
+	for name, change := range map[string]func(*rest, *Options, *Result){
+		"nothing":               func(*rest, *Options, *Result) {},
+		"no node beside it":     func(_ *rest, o *Options, _ *Result) { o.Revision = nil },
+		"many revisions":        func(_ *rest, o *Options, _ *Result) { o.Thresholds.Records = 100 },
+		"perhaps many bytes":    func(_ *rest, o *Options, _ *Result) { o.Thresholds.Size = 100 << 20 },
+		"a snapshot by age":     func(_ *rest, o *Options, _ *Result) { o.Thresholds.Age = 5 * time.Minute },
+		"a short retention":     func(_ *rest, o *Options, _ *Result) { o.Retention = 5 * time.Minute },
+		"half an hour":          func(_ *rest, _ *Options, last *Result) { last.At = time.Now().Add(-longestRest) },
+		"a failed pass":         func(_ *rest, _ *Options, last *Result) { last.Err = errors.New("failed") },
+		"another had the lock":  func(_ *rest, _ *Options, last *Result) { last.Report.Outcome = Busy },
+		"a change of data keys": func(r *rest, _ *Options, _ *Result) { r.key = datafile.KeyID{1} },
+	} {
+		r, last := rest{revision: 1000}, Result{Report: Report{Outcome: Done}, At: time.Now().Add(-5 * time.Minute)}
+		o := Options{Store: memstore.New(nil), Retention: time.Hour, Thresholds: Thresholds{Records: 101}, Revision: func() record.Revision { return 1100 }}
+		change(&r, &o, &last)
+		if got := r.skips(t.Context(), &o, &last); got != (name == "nothing") {
+			t.Errorf("%s: skips is %t", name, got)
+		}
+	}
+}
