@@ -34,5 +34,5 @@ func TestMove(t *testing.T) {
 var hosts = guide.NetsyHosts("server-1.example.com=10.0.0.21")
 
 func programs(t *testing.T, more ...string) []string {
-	return guide.Programs(t, append(more, "k3s-datastore", "kube-apiserver", "kubectl@1.34")...)
+	return guide.Programs(t, append(more, "k3s-datastore", "kube-apiserver@1.34", "kubectl@1.34")...)
 }
