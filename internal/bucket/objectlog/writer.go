@@ -19,6 +19,10 @@ import (
 // Writer extends the chain during one term, one slot at a time. It is not safe for concurrent use. After its first
 // error, every later call returns that error.
 type Writer struct {
+	// OutlastRefusal, if set, says whether to send a chunk again that the bucket has been refusing for some time, for
+	// example because of a revoked key. Otherwise the first refusal is final.
+	OutlastRefusal func(waited time.Duration) bool
+
 	log      *Log
 	epoch    record.Epoch
 	leaderID string
@@ -80,7 +84,7 @@ func (w *Writer) append(ctx context.Context, recs []record.Record) (ChunkInfo, e
 	if err != nil {
 		return ChunkInfo{}, fmt.Errorf("objectlog: %w: slot %d: %w", ErrUsage, w.next, err)
 	}
-	a := attempt{log: w.log, key: ChunkKey(w.next), body: body, header: h, latencies: &w.latencies}
+	a := attempt{log: w.log, key: ChunkKey(w.next), body: body, header: h, latencies: &w.latencies, outlast: w.OutlastRefusal}
 	if err := a.win(ctx); err != nil {
 		return ChunkInfo{}, err
 	}
@@ -123,7 +127,8 @@ type attempt struct {
 	header datafile.Header
 	loose  bool // a PUT of body may have taken effect, or may still do so
 
-	latencies *latencies // the writer's
+	latencies *latencies               // the writer's
+	outlast   func(time.Duration) bool // see Writer.OutlastRefusal
 }
 
 // put makes one request that creates the chunk if its slot is empty.
@@ -134,14 +139,16 @@ func (a *attempt) put(ctx context.Context) error {
 
 // win sends the chunk until it knows who won the slot. It returns nil if this chunk did.
 func (a *attempt) win(ctx context.Context) error {
-	for n := 1; ; n++ {
+	for n, began := 1, time.Now(); ; n++ {
 		err := a.send(ctx)
 		switch {
 		case err == nil:
 			return nil
 		case objectstore.Retryable(err): // the PUT had no effect
 		case errors.Is(err, objectstore.ErrPermanent):
-			return a.giveUp(err)
+			if a.outlast == nil || !a.outlast(time.Since(began)) {
+				return a.giveUp(err)
+			}
 		default:
 			// The outcome is unknown, or the PUT was refused. A refusal may answer a client library's retry of our own
 			// successful PUT, so only the slot's contents can tell who won.

@@ -111,6 +111,37 @@ func TestLosingReplicaAndBucketStopsNoWrite(t *testing.T) {
 	})
 }
 
+func TestQuorumOutlastsAShortRefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, m, _, _ := inQuorum(t)
+		for _, refused := range []time.Duration{refusalGrace / 2, 2 * refusalGrace} {
+			m.net.Inject(fault.Fail(objectstore.ErrPermanent))
+			m.mustCreate(refused.String(), "v")
+			time.Sleep(refused)
+			m.net.Heal()
+			time.Sleep(5 * time.Second)
+			if goesOn := m.term.Err() == nil && m.term.Unflushed().Revisions == 0; goesOn != (refused < refusalGrace) {
+				t.Errorf("after a refusal of %v: %v, %+v", refused, m.term.Err(), m.term.Unflushed())
+			}
+		}
+	})
+}
+
+// As in a rolling restart: the only other voter goes just before the next node would have become one.
+func TestVoterLeavesWhileAnotherJoins(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, m, a, b := inQuorum(t)
+		b.gone()
+		time.Sleep(10 * time.Second)
+		m.keepWriting(100*time.Millisecond, 100*time.Millisecond)
+		b = m.follow(b.ref)
+		time.Sleep(settle / 2)
+		a.gone()
+		time.Sleep(5 * time.Second)
+		m.wantRule(registry.ModeQuorum, b)
+	})
+}
+
 func TestFlappingCausesFewSwaps(t *testing.T) {
 	for _, others := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {

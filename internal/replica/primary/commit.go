@@ -54,6 +54,7 @@ type committer struct {
 
 func newCommitter(t *Term, log *objectlog.Writer, feed replicas, d registry.Durability) *committer {
 	at := log.Next() - 1
+	log.OutlastRefusal = t.outlastsRefusal
 	t.allLogged.Store(d.Mode == registry.ModeObjectStorage)
 	return &committer{
 		r: t, feed: feed, log: log,

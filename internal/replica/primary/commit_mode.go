@@ -104,7 +104,7 @@ func (c *committer) decide(now time.Time) {
 // doesn't answer, and the voters do, it cancels the fallback instead. w is the wanted rule.
 func (c *committer) finishFallback(w registry.Durability, now time.Time) {
 	due, waiting := c.oldestAcksDue()
-	acksWork := w.Mode == registry.ModeQuorum && c.lossWindow() == 0 && !now.Before(c.pause) && (!waiting || now.Before(due))
+	acksWork := c.enoughVoters(w) && !now.Before(c.pause) && (!waiting || now.Before(due))
 	switch {
 	case c.leaving != nil || c.swapWindow.isOpen(now):
 		if !acksWork || !c.settled(w, now) {
@@ -177,7 +177,7 @@ func (c *committer) mustFallBack(w registry.Durability, now time.Time) fallbackR
 			return nodeJoins
 		}
 		return ""
-	case w.Mode != registry.ModeQuorum:
+	case !c.enoughVoters(w):
 		c.pause = now.Add(2 * c.r.cfg.QuorumTimeout) // a flapping voter must not cause a swap each time
 		return tooFew
 	}
@@ -192,6 +192,12 @@ func (c *committer) mustFallBack(w registry.Durability, now time.Time) fallbackR
 		return votersChange
 	}
 	return ""
+}
+
+// enoughVoters reports whether other voters answer to commit writes, under the rule in force and under the wanted rule w.
+func (c *committer) enoughVoters(w registry.Durability) bool {
+	s := c.ruleInputs()
+	return w.Mode == registry.ModeQuorum && s.canCommit(*c.ledger.rule)
 }
 
 // settled reports whether w may be recorded now. A rule that adds voters must have been wanted for long enough. So must

@@ -8,6 +8,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -47,6 +48,16 @@ func (c *committer) storageUnavailable(now time.Time) error {
 		return nil
 	}
 	return fmt.Errorf("%w: revision %d waits for the object log since %v", ErrStorageUnavailable, c.ledger.logged+1, c.r.cfg.SlotTimeout)
+}
+
+// refusalGrace is how long a quorum goes on while the bucket refuses its uploads: about the time in which a new key
+// reaches a pod. Then the term ends, because the bucket may accept another node.
+const refusalGrace = time.Minute
+
+// outlastsRefusal reports whether to repeat an upload that the bucket has been refusing for the given time.
+func (t *Term) outlastsRefusal(waited time.Duration) bool {
+	mode, _, _ := t.Status()
+	return mode == registry.ModeQuorum && !t.FlushesImmediately() && waited < refusalGrace
 }
 
 // appendWithin is Append for a starting Primary, which gives up after d.
