@@ -119,6 +119,8 @@ var explainedOutage = []harness.Explained{
 	{Pattern: regexp.MustCompile(`(?i)http: Handler timeout|post-timeout activity`), Reason: "the client gave up on a request that waited for the store"},
 	{Pattern: regexp.MustCompile(`"Timeout or abort while handling".*/kube-system/leases/apiserver-|"Failed to ensure lease exists, will retry".*stream error`),
 		Reason: "the renewal of its own lease waited too long for the store; it is tried again"},
+	{Pattern: regexp.MustCompile(`"Failed to update lease".*leases.coordination.k8s.io \\"apiserver-.*the object has been modified`),
+		Reason: "a renewal of its own lease took effect, and the answer was lost with a node; it reads the lease again"},
 	{Pattern: regexp.MustCompile(`etcdserver: (no leader|leader changed|request timed out(, possibly due to previous leader failure)?)("|$)`),
 		Reason: "no Primary just then: whoever asked is told that it failed, and tries again"},
 }
