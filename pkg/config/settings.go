@@ -79,7 +79,7 @@ var processSettings = []setting{
 		doc: "The cluster's bucket: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, azblob://CONTAINER/PREFIX or a directory; for a compatible server add ?endpoint=URL. With it no other setting is required."},
 	{flag: "config", env: "NETSY_CONFIG", required: allPrograms, cure: "set it to your cluster file (template: netsyctl config sample), or name only the bucket: --bucket s3://BUCKET/PREFIX", programs: allPrograms, at: func(p *Process) *string { return &p.ConfigFile },
 		doc: "The cluster file, the same for every process of a cluster. With NETSY_BUCKET it only overrides defaults."},
-	{flag: "credentials-dir", env: "NETSY_CREDENTIALS_DIR", defText: "none", programs: allPrograms, at: func(p *Process) *string { return &p.CredentialsDir },
+	{flag: "credentials-dir", env: "NETSY_CREDENTIALS_DIR", defText: "the usual places of the provider", programs: allPrograms, at: func(p *Process) *string { return &p.CredentialsDir },
 		doc: "A directory with the bucket's key, in files that are named like the variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. They are read again when they change."},
 	{flag: "node-id", env: "NETSY_NODE_ID", required: overTLS, cure: "set it to this process's name, the one in its certificate, such as node-1", defText: "host name", programs: allPrograms, at: func(p *Process) *string { return &p.NodeID },
 		doc: "This process's name, as in its certificate: lowercase letters, digits, single hyphens, at most 32. A node keeps it for ever. A compactor's is for people only."},
