@@ -89,7 +89,7 @@ func (c *Cluster) AwaitReady() (primary *Member) {
 // disks.
 func (c *Cluster) AwaitVoters() {
 	c.t.Helper()
-	c.Await("all nodes are voters", func(context.Context) error {
+	c.Await("all nodes are voters", func(ctx context.Context) error {
 		s, err := c.State()
 		if err != nil {
 			return err
@@ -104,6 +104,12 @@ func (c *Cluster) AwaitVoters() {
 			}
 			if !slices.Contains(s.Durability.Voters, disk) {
 				return fmt.Errorf("%+v is no voter: %+v", disk, s.Durability)
+			}
+		}
+		// Just after an election, cluster.json still has the rule of the previous Primary.
+		if p := c.members[s.Primary.NodeID]; p != nil && !p.paused {
+			if h, err := proc.AskHealth(ctx, p.HealthAddr, "/readyz"); err == nil && h.Term.Durability != "quorum" {
+				return fmt.Errorf("%s doesn't commit by quorum yet: %+v", p, h)
 			}
 		}
 		return nil
