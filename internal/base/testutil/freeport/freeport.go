@@ -42,7 +42,15 @@ func claim(port int) bool {
 	claims.held = append(claims.held, next)
 	claims.Unlock()
 	l, err := net.Listen("tcp", loopback(port))
-	return err == nil && l.Close() == nil
+	if err != nil || l.Close() != nil {
+		return false
+	}
+	// A child that another test has just forked keeps the listener open until it has started its program.
+	conn, err := net.Dial("tcp", loopback(port))
+	if err == nil {
+		_ = conn.Close()
+	}
+	return err != nil
 }
 
 func loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
