@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -317,27 +318,16 @@ func checkNewDataFile(path string) error {
 }
 
 // writeNew writes a new file, whole or not at all.
-func writeNew(path string, content io.WriterTo) (err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
+func writeNew(path string, content io.WriterTo) error {
+	d, err := fsutil.NewDraft(filepath.Dir(path))
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, ignoreMissing(os.Remove(f.Name()))) }()
-	_, err = content.WriteTo(f)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
+	defer d.Discard()
+	if _, err := content.WriteTo(d); err != nil {
 		return err
 	}
-	return os.Link(f.Name(), path) // fails if somebody was faster
-}
-
-func ignoreMissing(err error) error {
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
+	return d.Create(path)
 }
 
 func isDir(dir string) error {

@@ -1,6 +1,7 @@
 package devcluster
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -14,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/memory"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/server"
@@ -149,7 +151,7 @@ func (c *Cluster) listen(i int) (client, peer net.Listener, err error) {
 	got := [2]int{client.Addr().(*net.TCPAddr).Port, peer.Addr().(*net.TCPAddr).Port}
 	b, err := json.Marshal(got)
 	if err == nil {
-		err = os.WriteFile(file, b, 0o600)
+		err = fsutil.Replace(file, bytes.NewReader(b), 0o600)
 	}
 	if err != nil {
 		return nil, nil, errors.Join(err, client.Close(), peer.Close())

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/lease"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -53,24 +54,25 @@ func Export(ctx context.Context, path string, src Source, o ExportOptions) (s Ex
 		}
 		return s, fmt.Errorf("etcdsnap: %s: %w", path, err)
 	}
-	part, err := partOf(path)
+	draft, err := fsutil.NewDraft(filepath.Dir(path))
 	if err != nil {
-		return s, err
+		return s, fmt.Errorf("etcdsnap: %w", err)
 	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, ignoreMissing(os.Remove(part)))
-		}
-	}()
-	db, err := createDB(part)
+	defer draft.Discard()
+	db, err := createDB(draft.Name())
 	if err != nil {
 		return s, err
 	}
 	if s, err = write(ctx, db, src, o); err != nil {
 		return s, err
 	}
-	s.Size, err = seal(ctx, part, path)
-	return s, err
+	if s.Size, err = appendHash(ctx, draft.File); err == nil {
+		err = draft.Create(path)
+	}
+	if err != nil {
+		return s, fmt.Errorf("etcdsnap: %s: %w", path, err)
+	}
+	return s, nil
 }
 
 // Spool writes what Export does, but for the hash at the end, to a file in dir without a name: it is gone once it is
@@ -111,25 +113,6 @@ func write(ctx context.Context, db *newDB, src Source, o ExportOptions) (ExportS
 	}
 	err := errors.Join(e.all(ctx, src, o.Progress), db.close())
 	return e.summary, err
-}
-
-// partOf makes an empty file beside path, of a name that no other export has.
-func partOf(path string) (string, error) {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".part-")
-	if err != nil {
-		return "", fmt.Errorf("etcdsnap: %w", err)
-	}
-	if err := f.Close(); err != nil {
-		return "", fmt.Errorf("etcdsnap: %w", err)
-	}
-	return f.Name(), nil
-}
-
-func ignoreMissing(err error) error {
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
 }
 
 // export is one run over the records.

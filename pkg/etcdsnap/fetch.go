@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -34,11 +34,11 @@ var ErrWentOn = errors.New("etcdsnap: the server went on")
 // leases has changed the server's keys by the end, or if the server has no Watch to tell. It is ErrIncomplete if fewer keys
 // were read than the server counts.
 func Fetch(ctx context.Context, conn *grpc.ClientConn, o FetchOptions) (_ *File, err error) {
-	tmp, err := os.CreateTemp(o.Dir, "netsy-import-")
+	tmp, err := fsutil.NewDraft(o.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("etcdsnap: %w", err)
 	}
-	defer func() { err = errors.Join(err, os.Remove(tmp.Name())) }() // an open file needs no name
+	defer tmp.Discard() // an open file needs no name
 	if err := tmp.Close(); err != nil {
 		return nil, fmt.Errorf("etcdsnap: %w", err)
 	}

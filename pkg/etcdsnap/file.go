@@ -14,6 +14,8 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
+
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 )
 
 // lockTimeout bounds the wait for the lock of a file that etcd may have open.
@@ -52,11 +54,11 @@ func Open(ctx context.Context, path string, o OpenOptions) (_ *File, err error) 
 	if !bytes.HasPrefix(head, []byte(gzipMagic)) {
 		return openUnpacked(ctx, path, o)
 	}
-	tmp, err := os.CreateTemp(o.Dir, "netsy-import-")
+	tmp, err := fsutil.NewDraft(o.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("etcdsnap: %w", err)
 	}
-	defer func() { err = errors.Join(err, os.Remove(tmp.Name())) }() // an open file needs no name
+	defer tmp.Discard() // an open file needs no name
 	if err := errors.Join(gunzip(ctx, tmp, path), tmp.Close()); err != nil {
 		return nil, err
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -129,25 +128,6 @@ func (d *newDB) close() (err error) {
 	return errors.Join(err, d.db.Close())
 }
 
-// seal appends the hash to the database at part, makes it durable, and gives it its name.
-func seal(ctx context.Context, part, path string) (size int64, err error) {
-	f, err := os.OpenFile(part, os.O_RDWR, 0)
-	if err != nil {
-		return 0, fmt.Errorf("etcdsnap: %w", err)
-	}
-	size, err = appendHash(ctx, f)
-	if err := errors.Join(err, f.Close()); err != nil {
-		return 0, fmt.Errorf("etcdsnap: %s: %w", part, err)
-	}
-	if err := os.Link(part, path); err != nil { // unlike a rename, it replaces nothing
-		return 0, fmt.Errorf("etcdsnap: %w", err)
-	}
-	if err := os.Remove(part); err != nil {
-		return 0, fmt.Errorf("etcdsnap: %w", err)
-	}
-	return size, syncDir(filepath.Dir(path))
-}
-
 func appendHash(ctx context.Context, f *os.File) (size int64, err error) {
 	h := sha256.New()
 	for {
@@ -161,16 +141,5 @@ func appendHash(ctx context.Context, f *os.File) (size int64, err error) {
 		}
 	}
 	n, err := f.Write(h.Sum(nil))
-	return size + int64(n), errors.Join(err, f.Sync())
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return fmt.Errorf("etcdsnap: %w", err)
-	}
-	if err := errors.Join(d.Sync(), d.Close()); err != nil {
-		return fmt.Errorf("etcdsnap: %s: %w", dir, err)
-	}
-	return nil
+	return size + int64(n), err
 }

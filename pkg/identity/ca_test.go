@@ -83,7 +83,7 @@ func TestCAFilesRoundTrip(t *testing.T) {
 	if err := newTestCA(t, testCluster).WriteFiles(cert, key, true); err != nil {
 		t.Error(err)
 	}
-	left, _ := filepath.Glob(filepath.Join(dir, ".netsy-*"))
+	left, _ := filepath.Glob(filepath.Join(dir, "netsy-draft-*"))
 	if len(left) != 0 {
 		t.Errorf("temporary files left: %v", left)
 	}

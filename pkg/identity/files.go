@@ -1,11 +1,14 @@
 package identity
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 )
 
 // ErrExists: a file that must not be overwritten is there.
@@ -42,35 +45,11 @@ func WriteFile(name string, data []byte, mode os.FileMode, replace bool) error {
 }
 
 func writeFile(name string, data []byte, mode os.FileMode, replace bool) error {
-	dir := filepath.Dir(name)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	f, err := os.CreateTemp(dir, ".netsy-*") // mode 0600 from the first byte on
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) //nolint:errcheck // gone already after a rename
-	_, err = f.Write(data)
-	err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
-	if err != nil {
+	if err := fsutil.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		return err
 	}
 	if replace {
-		err = os.Rename(f.Name(), name)
-	} else {
-		err = os.Link(f.Name(), name) // fails if name exists, where rename would not
+		return fsutil.Replace(name, bytes.NewReader(data), mode)
 	}
-	if err != nil {
-		return err
-	}
-	return syncDir(dir)
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return fsutil.Create(name, bytes.NewReader(data), mode)
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/sleep"
 )
 
@@ -63,12 +64,11 @@ type scratchFile struct {
 // write makes one byte durable. It ignores errors: the database reports a disk that fails.
 func (s *scratchFile) write() {
 	if s.file == nil {
-		f, err := os.CreateTemp(s.dir, ".probe-")
+		f, err := fsutil.Scratch(s.dir)
 		if err != nil {
 			return
 		}
 		s.file = f
-		_ = os.Remove(f.Name())
 	}
 	if _, err := s.file.WriteAt([]byte{0}, 0); err == nil {
 		_ = s.file.Sync()

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/pin"
@@ -205,14 +205,11 @@ func (s *session) copySnapshot(ctx context.Context, f bucket.File, check func(*r
 	if s.knownDamaged(f.Info) {
 		return record.Pos{}, nil
 	}
-	file, err := os.CreateTemp(s.o.Dir, "netsy-copy-*")
+	file, err := fsutil.Scratch(s.o.Dir)
 	if err != nil {
 		return record.Pos{}, fmt.Errorf("making a temporary file for %s: %w", f.Key, err)
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	if err := os.Remove(file.Name()); err != nil { // so that it disappears with the process
-		return record.Pos{}, err
-	}
 	what, first := "bytes of "+f.Key, record.Revision(0)
 	err = snapshot.New(s.o.Source, snapshot.Options{Logger: s.o.Logger}).Download(ctx, f.Key, f.Revision, file, func(r *record.Record, p snapshot.Progress) error {
 		first = cmp.Or(first, r.Revision)

@@ -13,10 +13,10 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/textfile"
 )
 
@@ -52,17 +52,14 @@ func ReadKeyFile(path string) (Master, error) {
 // GenerateKeyFile writes a new key to a file that must not exist yet, and that only its owner can read.
 func GenerateKeyFile(path string) (*KeyFile, error) {
 	secret := newSecret()
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	err := fsutil.Create(path, strings.NewReader(base64.StdEncoding.EncodeToString(secret[:])+"\n"), 0o600)
 	if errors.Is(err, os.ErrExist) {
 		return nil, fmt.Errorf("%s exists, and may be the only copy of a key: name another file", path)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := writeAndClose(f, []byte(base64.StdEncoding.EncodeToString(secret[:])+"\n")); err != nil {
-		return nil, errors.Join(err, os.Remove(path))
-	}
-	return newKeyFile(path, secret), syncDir(filepath.Dir(path))
+	return newKeyFile(path, secret), nil
 }
 
 // parseKey never quotes its input in an error.
@@ -138,17 +135,4 @@ func must[T any](v T, err error) T {
 		panic(fmt.Sprintf("keyring: %v", err))
 	}
 	return v
-}
-
-func writeAndClose(f *os.File, b []byte) error {
-	_, err := f.Write(b)
-	return errors.Join(err, f.Sync(), f.Close())
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -35,24 +36,12 @@ const draftBuffer = 1 << 20
 
 // NewDraft begins a draft in dir ("" = os.TempDir()), which needs room for all of it.
 func NewDraft(dir string) (*Draft, error) {
-	f, err := tempFile(dir, "netsy-snapshot-*")
-	if err != nil {
-		return nil, err
-	}
-	buf := bufio.NewWriterSize(f, draftBuffer)
-	return &Draft{file: f, buf: buf, body: datafile.NewBodyWriter(buf)}, nil
-}
-
-// tempFile makes a file without a name.
-func tempFile(dir, pattern string) (*os.File, error) {
-	f, err := os.CreateTemp(dir, pattern)
+	f, err := fsutil.Scratch(dir)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot: making a temporary file: %w", err)
 	}
-	if err := os.Remove(f.Name()); err != nil {
-		return nil, errors.Join(fmt.Errorf("snapshot: removing a temporary file's name: %w", err), f.Close())
-	}
-	return f, nil
+	buf := bufio.NewWriterSize(f, draftBuffer)
+	return &Draft{file: f, buf: buf, body: datafile.NewBodyWriter(buf)}, nil
 }
 
 // Write appends the next record, which it doesn't keep. It refuses (datafile.ErrUsage) what

@@ -10,6 +10,7 @@ import (
 	"github.com/klauspost/compress/s2"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -31,8 +32,8 @@ const spoolBlock = 1 << 20
 
 func (s *diskSpool) add(r *record.Record) (err error) {
 	if s.file == nil {
-		if s.file, err = tempFile(s.dir, "netsy-merge-*"); err != nil {
-			return err
+		if s.file, err = fsutil.Scratch(s.dir); err != nil {
+			return fmt.Errorf("snapshot: making a temporary file: %w", err)
 		}
 		s.out = s2.NewWriter(s.file, s2.WriterConcurrency(1), s2.WriterBlockSize(spoolBlock))
 	}

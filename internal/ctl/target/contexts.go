@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/input"
 	"github.com/netsy-io/netsy/internal/base/redact"
 	"github.com/netsy-io/netsy/internal/base/textfile"
@@ -114,19 +115,7 @@ func (f *Contexts) write() error {
 	if err != nil {
 		return err
 	}
-	t, err := os.CreateTemp(filepath.Dir(f.path), ".contexts-*")
-	if err != nil {
-		return err
-	}
-	_, err = t.Write(append(b, '\n'))
-	err = errors.Join(err, t.Sync(), t.Close())
-	if err == nil {
-		err = os.Rename(t.Name(), f.path)
-	}
-	if err != nil {
-		_ = os.Remove(t.Name()) // the first error says it all
-	}
-	return err
+	return fsutil.Replace(f.path, bytes.NewReader(append(b, '\n')), 0o600)
 }
 
 // Use makes a context the current one.

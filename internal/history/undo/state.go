@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/history/lookback"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
@@ -97,12 +98,9 @@ func containerKeys(k kube.Key) (keys []string) {
 
 // newState makes an empty State. Its file in dir has no name, so that it disappears with the process.
 func newState(from origin, sel lookback.Selection, dir string) (*State, error) {
-	f, err := os.CreateTemp(dir, "netsy-undo-*")
+	f, err := fsutil.Scratch(dir)
 	if err != nil {
 		return nil, fmt.Errorf("making a temporary file (--temp-dir names another place): %w", err)
-	}
-	if err := os.Remove(f.Name()); err != nil {
-		return nil, errors.Join(err, f.Close())
 	}
 	return &State{origin: from, sel: sel, keys: map[string]*oldKey{}, file: f, buf: bufio.NewWriterSize(f, 1<<20)}, nil
 }

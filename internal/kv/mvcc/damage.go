@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -38,12 +39,8 @@ func (s *Store) MarkCorrupt(why error) error {
 	if err := mayMarkCorrupt(s.dir, time.Now()); err != nil {
 		return err
 	}
-	f, err := os.OpenFile(filepath.Join(s.dir, dbName+markedCorrupt), os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
-	if err != nil {
-		return fmt.Errorf("%w: distrust: %w", ErrDisk, err)
-	}
-	_, err = fmt.Fprintf(f, "%s\n%v", s.Incarnation(), why)
-	if err = errors.Join(err, f.Sync(), f.Close(), syncDir(s.dir)); err != nil {
+	note := fmt.Sprintf("%s\n%v", s.Incarnation(), why)
+	if err := fsutil.Replace(filepath.Join(s.dir, dbName+markedCorrupt), strings.NewReader(note), 0o600); err != nil {
 		return fmt.Errorf("%w: distrust: %w", ErrDisk, err)
 	}
 	return nil
@@ -126,7 +123,7 @@ func SetAside(dir string) (path string, err error) {
 	if err := os.Rename(from, to); err != nil {
 		return "", fmt.Errorf("mvcc: set aside: %w", err)
 	}
-	if err := syncDir(dir); err != nil {
+	if err := fsutil.SyncDir(dir); err != nil {
 		return "", fmt.Errorf("mvcc: set aside: %w", err)
 	}
 	for _, suffix := range beside {

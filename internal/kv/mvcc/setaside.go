@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -19,9 +20,6 @@ import (
 // SetAsideDir is the directory, below the data directory, that holds the records which a node had to give up.
 // Netsy never reads or removes its files.
 const SetAsideDir = "set-aside"
-
-// setAsideDraft is the name of a file until it is complete and durable. A draft that a crash left is overwritten.
-const setAsideDraft = "incomplete"
 
 // setAside copies the stored records beyond revision after into a data file, and makes that file durable. It must
 // be called before records are removed that may be missing from the cluster's history. A node can't tell whether
@@ -55,27 +53,26 @@ func (s *Store) setAside(ctx context.Context, q querier, after record.Revision) 
 // records replaces the file, and other records with the same revisions don't.
 func (s *Store) writeSetAside(ctx context.Context, q querier, after record.Revision, h datafile.Header) (string, datafile.Footer, error) {
 	dir := filepath.Join(s.dir, SetAsideDir)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := fsutil.MkdirAll(dir, 0o700); err != nil {
 		return "", datafile.Footer{}, err
 	}
-	f, err := os.OpenFile(filepath.Join(dir, setAsideDraft), os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
+	fsutil.RemoveDrafts(dir)
+	f, err := fsutil.NewDraft(dir)
 	if err != nil {
 		return "", datafile.Footer{}, err
 	}
+	defer f.Discard()
 	buffered := bufio.NewWriter(f)
 	w := datafile.NewWriter(buffered, h)
 	var footer datafile.Footer
 	if err = eachRecord(ctx, q, after+1, maxRevision, w.Write); err == nil {
 		footer, err = w.Close()
 	}
-	if err = errors.Join(err, buffered.Flush(), f.Sync(), f.Close()); err != nil {
-		return "", footer, errors.Join(err, os.Remove(f.Name()))
-	}
-	path := filepath.Join(dir, fmt.Sprintf("%d-%d-%016x.netsy", footer.First, footer.Last, footer.RecordsCRC))
-	if err := os.Rename(f.Name(), path); err != nil {
+	if err = errors.Join(err, buffered.Flush()); err != nil {
 		return "", footer, err
 	}
-	return path, footer, errors.Join(syncDir(dir), syncDir(s.dir))
+	path := filepath.Join(dir, fmt.Sprintf("%d-%d-%016x.netsy", footer.First, footer.Last, footer.RecordsCRC))
+	return path, footer, f.Replace(path)
 }
 
 // setAsideUnshared sets aside the stored records that can't be shown to be part of another copy of the history.

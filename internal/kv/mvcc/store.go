@@ -21,6 +21,7 @@ import (
 	_ "github.com/mattn/go-sqlite3" // the "sqlite3" driver
 	"golang.org/x/sys/unix"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/memory"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -155,7 +156,7 @@ func Open(ctx context.Context, o Options) (_ *Store, err error) {
 			err = errors.Join(err, s.release())
 		}
 	}()
-	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
+	if err := fsutil.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("mvcc: make data directory: %w", err)
 	}
 	if s.lock, err = lockDir(o.Dir); err != nil {
@@ -212,7 +213,7 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	if err := convert.upgrade(ctx, version); err != nil {
 		return err
 	}
-	if err := syncDir(o.Dir); err != nil {
+	if err := fsutil.SyncDir(o.Dir); err != nil {
 		return fmt.Errorf("mvcc: sync data directory: %w", err)
 	}
 	if err := makeWALRoom(path + "-wal"); err != nil {
@@ -307,16 +308,6 @@ func lockDir(dir string) (*os.File, error) {
 		return nil, fmt.Errorf("mvcc: lock %s: %w", path, err)
 	}
 	return f, nil
-}
-
-// syncDir makes the directory's entries durable.
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
 }
 
 // identify checks whose file this is, or makes it this node's, and counts the start. A new

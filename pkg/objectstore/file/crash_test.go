@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -149,7 +150,7 @@ func TestReadsFinishWhatWasLeft(t *testing.T) {
 		if path == filepath.Join(dir, "d") {
 			synced++
 		}
-		return syncDir(path)
+		return fsutil.SyncDir(path)
 	}
 	_, err := s.Put(ctx, "d/k", []byte("x"), objectstore.IfAbsent())
 	mustBe(t, err, objectstore.ErrUnknownOutcome)

@@ -80,25 +80,3 @@ func inheritOwner(path string, chown func(uid, gid int) error) {
 		}
 	}
 }
-
-// createAll is os.MkdirAll that makes what it creates durable. The last parent is
-// synced in any case: an earlier process may have died before it did that.
-func createAll(sys sys, dir string) error {
-	parent := filepath.Dir(dir)
-	if parent == dir {
-		return nil
-	}
-	if _, err := os.Stat(parent); errors.Is(err, fs.ErrNotExist) {
-		if err := createAll(sys, parent); err != nil {
-			return err
-		}
-	}
-	if err := makeDir(dir); err != nil {
-		return err
-	}
-	err := sys.syncDir(parent)
-	if errors.Is(err, fs.ErrPermission) {
-		return nil // a parent that we can't even open is not one in which we created anything
-	}
-	return err
-}

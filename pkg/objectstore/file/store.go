@@ -24,6 +24,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -84,7 +85,7 @@ func open(ctx context.Context, cfg Config, sys sys) (*Store, error) {
 
 // prepare creates the directory and the store's own names in it.
 func (s *Store) prepare() error {
-	if err := createAll(s.sys, s.dir); err != nil {
+	if err := fsutil.MkdirAll(s.dir, 0o700); err != nil {
 		return err
 	}
 	if err := makeDir(filepath.Join(s.dir, tempDir)); err != nil {

@@ -1,6 +1,10 @@
 package file
 
-import "os"
+import (
+	"os"
+
+	"github.com/netsy-io/netsy/internal/base/fsutil"
+)
 
 // sys is the system calls whose failures tests have to produce.
 type sys struct {
@@ -17,16 +21,6 @@ func realSys() sys {
 		rename:   os.Rename,
 		remove:   os.Remove,
 		syncFile: (*os.File).Sync,
-		syncDir:  syncDir,
+		syncDir:  fsutil.SyncDir,
 	}
-}
-
-// syncDir makes the names in a directory durable.
-func syncDir(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
 }
