@@ -25,7 +25,7 @@ var (
 func TestMachinesInARow(t *testing.T) {
 	onlyOnNetsy(t)
 	last := harness.CleanUpLast(t)
-	netsy := cluster.Start(last, cluster.BucketOnly(), cluster.Nodes(3), cluster.Store(cluster.S3(last)))
+	netsy := cluster.Start(last, cluster.Nodes(3), cluster.Store(cluster.S3(last)))
 	store := harness.On(last, netsy)
 	store.Certs = identity.Files{} // plain text
 	c := prepare(t, store, harness.Options{EventTTL: time.Hour, CompactionInterval: harness.DefaultInterval}, explainedOutage...)

@@ -16,7 +16,7 @@ import (
 func TestKnownResources(t *testing.T) {
 	onlyOnNetsy(t)
 	last := harness.CleanUpLast(t)
-	store := harness.On(last, cluster.Start(last, cluster.BucketOnly(), cluster.Nodes(1)))
+	store := harness.On(last, cluster.Start(last, cluster.Nodes(1)))
 	c := &controlPlane{store: store, api: harness.NewAPIServer(store, harness.Options{EventTTL: time.Hour})}
 	c.api.Args = append(c.api.Args, "--runtime-config=api/all=true", "--feature-gates=AllAlpha=true,AllBeta=true")
 	c.startAPI(t)

@@ -82,7 +82,7 @@ type shop struct {
 func openShop(t *testing.T) *shop {
 	onlyOnNetsy(t)
 	s := &shop{t: t}
-	s.controlPlane, _, s.kubeconfig = startWithControllers(t, "", cluster.BucketOnly(), cluster.Nodes(1))
+	s.controlPlane, _, s.kubeconfig = startWithControllers(t, "", cluster.Nodes(1))
 	crd := lampDefinition()
 	crd.APIVersion, crd.Kind = "apiextensions.k8s.io/v1", "CustomResourceDefinition"
 	definition, err := json.Marshal(crd)

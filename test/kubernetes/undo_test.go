@@ -75,7 +75,7 @@ var lostObjects = []shopObject{
 func TestUndoNamespace(t *testing.T) {
 	effort.Long(t)
 	onlyOnNetsy(t)
-	c, controllers, _ := startWithControllers(t, encryptSecrets, cluster.Nodes(3), cluster.Electors(1))
+	c, controllers, _ := startWithControllers(t, encryptSecrets, cluster.WithCA(), cluster.Nodes(3), cluster.Electors(1))
 	ctx, netsy := t.Context(), c.store.Netsy
 	other := newWitness(t, c.client, c.namespace(t, "bank"), 1)
 	definitions, err := apiextensions.NewForConfig(c.api.Config)

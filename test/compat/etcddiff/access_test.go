@@ -109,7 +109,7 @@ func TestSameAccess(t *testing.T) {
 		certs[name] = ca.Issue(t, name)
 	}
 
-	c := cluster.New(t, cluster.EtcdAPI(), cluster.Electors(1))
+	c := cluster.New(t, cluster.WithCA(), cluster.EtcdAPI(), cluster.Electors(1))
 	primary := addNode(t, c, "primary", ca, commonNames)
 	c.StartAll()
 	c.AwaitReady()

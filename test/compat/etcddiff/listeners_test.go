@@ -29,7 +29,7 @@ import (
 func TestListeners(t *testing.T) {
 	t.Parallel()
 	ca := foreignca.New(t, "etcd-ca")
-	c := cluster.New(t, cluster.EtcdAPI(), cluster.Electors(1))
+	c := cluster.New(t, cluster.WithCA(), cluster.EtcdAPI(), cluster.Electors(1))
 	first, second := addNode(t, c, "first", ca, commonNames), addNode(t, c, "second", ca, commonNames)
 	c.StartAll()
 	c.AwaitReady()
@@ -188,7 +188,7 @@ func useEverything(ctx context.Context, t *testing.T, client *clientv3.Client) {
 func TestSnapshotInProfileKubernetes(t *testing.T) {
 	t.Parallel()
 	ca := foreignca.New(t, "etcd-ca")
-	c := cluster.New(t, cluster.NodeArgs("--with-elector"))
+	c := cluster.New(t, cluster.WithCA(), cluster.NodeArgs("--with-elector"))
 	node := addNode(t, c, "node", ca, commonNames)
 	c.StartAll()
 	c.AwaitReady()

@@ -15,7 +15,7 @@ import (
 // also keeps a copy. It encrypts, so that it has the metrics of the keyring.
 func startCluster(t *testing.T, opts ...cluster.Option) *cluster.Cluster {
 	t.Helper()
-	return cluster.Start(t, append(opts,
+	return cluster.Start(t, append(opts, cluster.WithCA(),
 		cluster.Named(clusterID), cluster.Nodes(3), cluster.Electors(2), cluster.Compactors(1), cluster.Encrypted(),
 		cluster.Set("replication.chunk_buffer.threshold_size_mb", 1), cluster.Set("backup.bucket", cluster.Directory(t).URL()))...)
 }

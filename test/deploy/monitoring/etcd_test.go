@@ -141,7 +141,7 @@ func TestEtcdAlerts(t *testing.T) {
 	rules := fasterRules(t)
 	for _, in := range incidents {
 		t.Run(in.name, func(t *testing.T) {
-			c := cluster.New(t, append(in.options, cluster.Nodes(in.nodes), cluster.Electors(1), cluster.EtcdAPI())...)
+			c := cluster.New(t, append(in.options, cluster.WithCA(), cluster.Nodes(in.nodes), cluster.Electors(1), cluster.EtcdAPI())...)
 			var targets []string
 			for _, n := range c.Nodes() {
 				targets = append(targets, freeport.Addr(t))

@@ -19,7 +19,7 @@ const clusterID = "shop-prod"
 // newCluster prepares a cluster of n nodes, each with an elector in its process.
 func newCluster(t *testing.T, n int) *cluster.Cluster {
 	t.Helper()
-	return cluster.New(t, cluster.Named(clusterID), cluster.Nodes(n), cluster.NodeArgs("--with-elector"), cluster.EtcdAPI())
+	return cluster.New(t, cluster.WithCA(), cluster.Named(clusterID), cluster.Nodes(n), cluster.NodeArgs("--with-elector"), cluster.EtcdAPI())
 }
 
 // view is what the tests need of /status.json.

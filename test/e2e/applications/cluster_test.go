@@ -20,7 +20,7 @@ type netsy struct {
 
 func startCluster(t testing.TB) *netsy {
 	t.Helper()
-	c := cluster.Start(t, cluster.Nodes(3), cluster.Electors(1), cluster.EtcdAPI())
+	c := cluster.Start(t, cluster.WithCA(), cluster.Nodes(3), cluster.Electors(1), cluster.EtcdAPI())
 	return &netsy{Cluster: c, t: t, etcd: c.Etcd()}
 }
 

@@ -85,7 +85,7 @@ func TestPatroni(t *testing.T) {
 func TestPatroniWithPassword(t *testing.T) {
 	t.Parallel()
 	patroni, bin, ctx := tools.Path(t, "patroni"), postgresPrograms(t), t.Context()
-	c, addr := &netsy{Cluster: cluster.New(t, cluster.Unverified()), t: t}, freeport.Addr(t)
+	c, addr := &netsy{Cluster: cluster.New(t, cluster.WithCA(), cluster.Unverified()), t: t}, freeport.Addr(t)
 	owner := postgresUser(t, c)
 	must(t, os.Symlink(tools.Path(t, "netsy-node"), c.Path("etcd")))
 	start := func(log string) *proc.Proc {

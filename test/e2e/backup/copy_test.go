@@ -15,7 +15,7 @@ import (
 func TestLostRegion(t *testing.T) {
 	t.Parallel()
 	second := cluster.S3(t)
-	c := cluster.Start(t, cluster.Nodes(1), cluster.BucketOnly(), cluster.NodeArgs("--backup-bucket", second.URL()))
+	c := cluster.Start(t, cluster.Nodes(1), cluster.NodeArgs("--backup-bucket", second.URL()))
 	node := c.Node("node-1")
 	put, err := c.Etcd().Put(t.Context(), "key", "copied")
 	must(t, err)
@@ -60,7 +60,7 @@ func TestLostRegion(t *testing.T) {
 // TestOtherAccount copies with a process that must not write the source, and once with netsyctl.
 func TestOtherAccount(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1), cluster.NodeArgs("--with-elector"), cluster.EtcdAPI(), cluster.Named("named"))
+	c := cluster.Start(t, cluster.WithCA(), cluster.Nodes(1), cluster.NodeArgs("--with-elector"), cluster.EtcdAPI(), cluster.Named("named"))
 	put, err := c.Etcd().Put(t.Context(), "key", "value")
 	must(t, err)
 	second, third := cluster.Directory(t), cluster.Directory(t)

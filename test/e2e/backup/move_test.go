@@ -121,7 +121,7 @@ func move(t *testing.T, c *cluster.Cluster, to *cluster.Bucket, beforeStart func
 // TestMoveQuorum moves three nodes that acknowledge by quorum from S3 to a directory. They keep their disks.
 func TestMoveQuorum(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(3), cluster.Electors(1), cluster.Compactors(1), cluster.Store(cluster.S3(t)), cluster.EtcdAPI())
+	c := cluster.Start(t, cluster.WithCA(), cluster.Nodes(3), cluster.Electors(1), cluster.Compactors(1), cluster.Store(cluster.S3(t)), cluster.EtcdAPI())
 	etcd, old := c.Etcd(), c.Bucket
 	lease, err := etcd.Grant(t.Context(), 600)
 	must(t, err)
@@ -159,7 +159,7 @@ func TestMoveQuorum(t *testing.T) {
 func TestMoveToNewDisks(t *testing.T) {
 	effort.Long(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1), cluster.NodeArgs("--with-elector"), cluster.EtcdAPI(), cluster.Set("durability.window", "10m"))
+	c := cluster.Start(t, cluster.WithCA(), cluster.Nodes(1), cluster.NodeArgs("--with-elector"), cluster.EtcdAPI(), cluster.Set("durability.window", "10m"))
 	etcd := c.Etcd()
 	for i := 0; i < *keys; {
 		var puts []clientv3.Op
@@ -182,7 +182,7 @@ func TestMoveToNewDisks(t *testing.T) {
 func TestMoveBucketOnly(t *testing.T) {
 	effort.Long(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1), cluster.BucketOnly())
+	c := cluster.Start(t, cluster.Nodes(1))
 	w := startWriter(t, c.Etcd())
 	move(t, c, cluster.Directory(t), func(*cluster.Member) {})
 	w.finish(t, c)

@@ -21,7 +21,7 @@ func TestKMS(t *testing.T) {
 	binary, dir := tools.Path(t, "kms-plugin"), ok(os.MkdirTemp("", "kms")) // a socket's path must be short
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	socket := filepath.Join(dir, "plugin.sock")
-	c := cluster.New(t, cluster.Nodes(3), cluster.Electors(1), cluster.EtcdAPI(), cluster.FastFailover())
+	c := cluster.New(t, cluster.WithCA(), cluster.Nodes(3), cluster.Electors(1), cluster.EtcdAPI(), cluster.FastFailover())
 	startPlugin := func(log string) *proc.Proc {
 		return proc.Start(t, proc.Config{Name: "the KMS plugin", Binary: binary, Args: []string{socket}, LogFile: c.Path(log)})
 	}

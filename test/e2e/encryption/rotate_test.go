@@ -18,7 +18,7 @@ import (
 func TestSwitchOnAndRotate(t *testing.T) {
 	t.Parallel()
 	second := cluster.Directory(t)
-	c := cluster.Start(t, cluster.Nodes(3), cluster.BucketOnly())
+	c := cluster.Start(t, cluster.Nodes(3))
 	w := &writer{t: t, c: c}
 	restartAll := func() {
 		for _, m := range c.Nodes() {

@@ -63,7 +63,7 @@ func TestPlainBucketsHoldEverySecret(t *testing.T) {
 
 // takeEveryPath returns, for each bucket that it has filled, the secrets that an object of it showed at any time.
 func takeEveryPath(t *testing.T, opts ...cluster.Option) map[string]map[string]string {
-	c := cluster.New(t, append(opts, cluster.Nodes(1), cluster.Electors(1), cluster.EtcdAPI(), cluster.Set("snapshot.threshold_records", 1))...)
+	c := cluster.New(t, append(opts, cluster.WithCA(), cluster.Nodes(1), cluster.Electors(1), cluster.EtcdAPI(), cluster.Set("snapshot.threshold_records", 1))...)
 	ctx, node := t.Context(), c.Node("node-1")
 	buckets, found := map[string]*cluster.Bucket{"the first bucket": c.Bucket}, map[string]map[string]string{}
 	bucket := func(name string) *cluster.Bucket {

@@ -38,13 +38,13 @@ func awaitEncryption(c *cluster.Cluster) {
 // TestSlips starts nodes in the bucket of a plain cluster that is briefly down, and then follows the cures.
 func TestSlips(t *testing.T) {
 	t.Parallel()
-	prod := cluster.Start(t, cluster.Nodes(1), cluster.BucketOnly())
-	staging := cluster.Start(t, cluster.Nodes(1), cluster.BucketOnly(), cluster.Encrypted())
-	plain := cluster.Start(t, cluster.Nodes(1), cluster.BucketOnly())
+	prod := cluster.Start(t, cluster.Nodes(1))
+	staging := cluster.Start(t, cluster.Nodes(1), cluster.Encrypted())
+	plain := cluster.Start(t, cluster.Nodes(1))
 	w := &writer{t: t, c: prod}
 	w.during(prod.Node("node-1"), func() {})
 
-	namesake := cluster.New(t, cluster.BucketOnly(), cluster.Encrypted(), cluster.Unverified()).Node("node-1")
+	namesake := cluster.New(t, cluster.Encrypted(), cluster.Unverified()).Node("node-1")
 	namesake.Run("--bucket", prod.Bucket.URL())
 	if _, err := keyring.Read(t.Context(), prod.Bucket.Open()); err == nil || !strings.Contains(namesake.Out.String(), "runs already") {
 		t.Fatalf("a live node's namesake with a key was let in, or has left a keyring:\n%s", namesake.Out)
@@ -86,7 +86,7 @@ func TestSlips(t *testing.T) {
 // TestSwitchOnWithEmptyDisk restarts a node as Kubernetes does a pod: with its name, and without its disk.
 func TestSwitchOnWithEmptyDisk(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1), cluster.BucketOnly())
+	c := cluster.Start(t, cluster.Nodes(1))
 	c.StopAll()
 	c.Node("node-1").Wipe()
 	c.UseKey(c.NewKey("master.key"))

@@ -48,7 +48,7 @@ func newCluster(t testing.TB, shape []cluster.Option, opts ...cluster.Option) *s
 func newClusterOn(t testing.TB, bucket *cluster.Bucket, opts []cluster.Option) *site {
 	t.Helper()
 	usual := []cluster.Option{
-		cluster.Store(bucket), cluster.Proxies(), cluster.FastFailover(),
+		cluster.WithCA(), cluster.Store(bucket), cluster.Proxies(), cluster.FastFailover(),
 		cluster.Set("compaction_interval", "0"), cluster.Env("NETSY_LOG_LEVEL", "debug"),
 	}
 	c := &site{t: t, ctx: t.Context(), Cluster: cluster.New(t, append(usual, opts...)...)}

@@ -27,7 +27,7 @@ func awaitPut(c *cluster.Cluster, m *cluster.Member, key string) {
 // TestRevokedNode: the cluster goes on without a Primary whose certificate is deleted.
 func TestRevokedNode(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.BucketOnly(), cluster.Nodes(3))
+	c := cluster.Start(t, cluster.Nodes(3))
 	revoked := c.AwaitPrimary()
 	must(t, c.Bucket.Open().Delete(t.Context(), "trust/peer/"+revoked.ID, objectstore.Always()))
 	if status := revoked.Exit(2 * time.Minute); status != 78 || !strings.Contains(lastLine(revoked.Proc), "this process was revoked") {
@@ -39,7 +39,7 @@ func TestRevokedNode(t *testing.T) {
 // TestAnotherCluster: a copy of the bucket, which every reader can make, is no way into the cluster.
 func TestAnotherCluster(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.BucketOnly(), cluster.Nodes(1))
+	c := cluster.Start(t, cluster.Nodes(1))
 	copied := c.Path("copy")
 	for _, dir := range []string{"nodes", "trust"} {
 		must(t, os.CopyFS(filepath.Join(copied, dir), os.DirFS(filepath.Join(c.Bucket.Dir, dir))))
@@ -60,7 +60,7 @@ func TestAnotherCluster(t *testing.T) {
 // TestKindOfTrust: a cluster keeps its kind of trust, also while it is stopped, until an operator changes it.
 func TestKindOfTrust(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1), cluster.NodeArgs("--with-elector"))
+	c := cluster.Start(t, cluster.WithCA(), cluster.Nodes(1), cluster.NodeArgs("--with-elector"))
 	m := c.Node("node-1")
 	withCA := m.Env
 	withoutCA := map[string]string{
@@ -90,7 +90,7 @@ func TestKindOfTrust(t *testing.T) {
 func TestEmptiedBucket(t *testing.T) {
 	effort.Long(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.BucketOnly(), cluster.Nodes(3), cluster.Store(cluster.S3(t)))
+	c := cluster.Start(t, cluster.Nodes(3), cluster.Store(cluster.S3(t)))
 	awaitPut(c, c.Node("node-1"), "before")
 	store := c.Bucket.Open()
 	must(t, objectstore.ListAll(t.Context(), store, "", "", func(o objectstore.Info) error {

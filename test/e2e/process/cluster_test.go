@@ -28,7 +28,9 @@ func newCluster(t testing.TB, opts ...cluster.Option) *site {
 	if testing.Short() && t.Name() != wholeCluster && t.Name() != manyLeases {
 		t.Skip("-short has only " + wholeCluster + " and " + manyLeases)
 	}
-	usual := []cluster.Option{cluster.FastFailover(), cluster.Set("compaction_interval", "0"), cluster.Env("NETSY_LOG_LEVEL", "debug")}
+	usual := []cluster.Option{
+		cluster.WithCA(), cluster.FastFailover(), cluster.Set("compaction_interval", "0"), cluster.Env("NETSY_LOG_LEVEL", "debug"),
+	}
 	return &site{t: t, Cluster: cluster.New(t, append(usual, opts...)...)}
 }
 

@@ -25,7 +25,7 @@ func TestEncryptedCluster(t *testing.T) {
 	} {
 		t.Run(run.name, func(t *testing.T) {
 			t.Parallel()
-			c := unpack(t, latest+"-encrypted", cluster.BucketOnly())
+			c := unpack(t, latest+"-encrypted")
 			c.UseKey(c.Path(run.key))
 			if !run.withDataDir {
 				must(t, os.RemoveAll(c.node.DataDir))

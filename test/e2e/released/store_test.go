@@ -42,7 +42,7 @@ const (
 // open starts today's node on the stored cluster. The settings are those of the release.
 func open(t *testing.T, release string, withDataDir bool, opts ...cluster.Option) *stored {
 	t.Helper()
-	c := unpack(t, release, opts...)
+	c := unpack(t, release, append(opts, cluster.WithCA(), cluster.EtcdAPI())...)
 	if !withDataDir {
 		must(t, os.RemoveAll(c.node.DataDir))
 	}
@@ -62,7 +62,7 @@ func open(t *testing.T, release string, withDataDir bool, opts ...cluster.Option
 
 func unpack(t *testing.T, release string, opts ...cluster.Option) *stored {
 	t.Helper()
-	c := &stored{Cluster: cluster.New(t, append(opts, cluster.Named(clusterID), cluster.EtcdAPI())...)}
+	c := &stored{Cluster: cluster.New(t, append(opts, cluster.Named(clusterID))...)}
 	if out, err := exec.Command("tar", "-xzf", "testdata/"+release+".tar.gz", "-C", c.Dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -98,7 +98,7 @@ func TestRescuedCluster(t *testing.T) {
 	for _, release := range []string{first, second, latest} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
-			c := unpack(t, release)
+			c := unpack(t, release, cluster.WithCA(), cluster.EtcdAPI())
 			must(t, os.RemoveAll(c.Bucket.Dir))
 			c.Ctl("rescue", "--from-data-dir", c.node.DataDir, "--into-config", c.ConfigFile())
 			must(t, os.RemoveAll(c.node.DataDir))

@@ -23,7 +23,7 @@ import (
 // all nodes must know of begins to work when that node returns, with its data and as this version; nothing else is restarted.
 func TestCapabilities(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, cluster.Nodes(3), cluster.Electors(1), cluster.EtcdAPI())
+	c := newClusterWithCA(t, cluster.Nodes(3), cluster.Electors(1), cluster.EtcdAPI())
 	const ttl = 600 // seconds
 	primary := c.startAll(first)
 	away := cluster.Except(c.Nodes(), primary)[0]

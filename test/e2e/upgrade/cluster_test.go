@@ -30,10 +30,16 @@ func newCluster(t testing.TB, opts ...cluster.Option) *mixed {
 	if why := skip(); why != "" {
 		t.Skip(why)
 	}
-	c := cluster.New(t, append(opts, cluster.FastFailover(), cluster.Env("NETSY_LOG_LEVEL", "debug"))...)
+	c := cluster.New(t, append(opts, cluster.Env("NETSY_LOG_LEVEL", "debug"))...)
 	ctx, cancel := proc.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	return &mixed{Cluster: c, t: t, ctx: ctx, versions: map[*cluster.Member]version{}}
+}
+
+// newClusterWithCA is newCluster for the releases that need a cluster file and certificates.
+func newClusterWithCA(t testing.TB, opts ...cluster.Option) *mixed {
+	t.Helper()
+	return newCluster(t, append(opts, cluster.WithCA(), cluster.FastFailover())...)
 }
 
 func (c *mixed) must(err error) {

@@ -23,7 +23,7 @@ var everything = []byte{0}
 func TestFiles(t *testing.T) { fromEachRelease(t, files) }
 
 func files(t *testing.T, old version) {
-	c := newCluster(t, cluster.NodeArgs("--with-elector"), cluster.EtcdAPI(), cluster.Set("snapshot.threshold_records", 20))
+	c := newClusterWithCA(t, cluster.NodeArgs("--with-elector"), cluster.EtcdAPI(), cluster.Set("snapshot.threshold_records", 20))
 	node := c.as(old, c.Node("node-1")).Start()
 	var lease int64
 	for i, step := range []struct{ writer, reader version }{{old, now}, {now, old}} {

@@ -15,7 +15,7 @@ import (
 // docs/encryption.md describes.
 func TestKeyringInTheWrongBucket(t *testing.T) {
 	t.Parallel()
-	prod, staging := newCluster(t, cluster.BucketOnly(), cluster.Nodes(1)), newCluster(t, cluster.BucketOnly(), cluster.Encrypted())
+	prod, staging := newCluster(t, cluster.Nodes(1)), newCluster(t, cluster.Encrypted())
 	stray := staging.Node("stray")
 	staging.startAll(latest).Stop()
 	node := prod.startAll(latest)

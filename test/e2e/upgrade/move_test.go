@@ -23,7 +23,7 @@ func TestFence(t *testing.T) {
 	if why := skip(); why != "" {
 		t.Skip(why)
 	}
-	c := harness.New(t, harness.Nodes(1), harness.NodeArgs("--with-elector"), harness.EtcdAPI(), harness.Unverified(),
+	c := harness.New(t, harness.WithCA(), harness.Nodes(1), harness.NodeArgs("--with-elector"), harness.EtcdAPI(), harness.Unverified(),
 		harness.Set("snapshot.threshold_records", 1))
 	must := func(err error) {
 		t.Helper()

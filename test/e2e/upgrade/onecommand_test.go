@@ -15,7 +15,7 @@ func TestOneCommandThereAndBack(t *testing.T) {
 	run := func(name string, become func(*use, version), opts ...cluster.Option) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, append(opts, cluster.BucketOnly(), cluster.Named("netsy"), cluster.Nodes(3))...)
+			c := newCluster(t, append(opts, cluster.Named("netsy"), cluster.Nodes(3))...)
 			c.startAll(latest)
 			u := c.use(c.Nodes()...)
 			become(u, now)

@@ -37,7 +37,7 @@ func (c *mixed) become(v version, whileMixed func()) {
 func TestThereAndBack(t *testing.T) { fromEachRelease(t, thereAndBack) }
 
 func thereAndBack(t *testing.T, old version) {
-	c := newCluster(t, cluster.Nodes(3), cluster.Electors(2), cluster.Set("compaction_interval", "0"))
+	c := newClusterWithCA(t, cluster.Nodes(3), cluster.Electors(2), cluster.Set("compaction_interval", "0"))
 	c.startAll(old)
 	u := c.use(c.Nodes()...)
 	whileMixed := func() {

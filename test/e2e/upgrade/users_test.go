@@ -24,7 +24,7 @@ func TestUsers(t *testing.T) {
 	for _, from := range []version{first, beforeUsers} {
 		t.Run(string(from), func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, cluster.Nodes(3), cluster.Electors(1), cluster.EtcdAPI(), cluster.Set("snapshot.threshold_records", 20))
+			c := newClusterWithCA(t, cluster.Nodes(3), cluster.Electors(1), cluster.EtcdAPI(), cluster.Set("snapshot.threshold_records", 20))
 			c.startAll(from)
 			u := c.use(c.Nodes()...)
 			c.become(now, func() {

@@ -14,7 +14,7 @@ import (
 // disk, and a node of the old version finds everything on it.
 func TestLossWindowAndBack(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t)
+	c := newClusterWithCA(t)
 	node, other := c.Node("node-1"), c.Node("node-2")
 	c.as(first, c.Elector("elector-1")).Start().AwaitReady()
 	c.Set("durability.window", "1m") // the old version refuses a setting that it doesn't know

@@ -183,7 +183,7 @@ type scene struct {
 
 func newScene(t *testing.T, nodes int) *scene {
 	s := &scene{t: t, next: cluster.Directory(t)}
-	s.Cluster = cluster.Start(t, cluster.Nodes(nodes), cluster.Electors(1), cluster.EtcdAPI(), cluster.Unverified())
+	s.Cluster = cluster.Start(t, cluster.WithCA(), cluster.Nodes(nodes), cluster.Electors(1), cluster.EtcdAPI(), cluster.Unverified())
 	for key, value := range data {
 		s.put(key, value)
 	}

@@ -78,6 +78,9 @@ func New(t testing.TB, opts ...Option) *Cluster {
 	for _, opt := range opts {
 		opt(&o)
 	}
+	if len(o.settings) > 0 && !o.withCA {
+		t.Fatalf("no member would see the setting %s: only a cluster WithCA reads the cluster file", o.settings[0].name)
+	}
 	c := &Cluster{
 		ID: o.id, Dir: proc.Dir(t), Bucket: o.bucket, CtlEnv: map[string]string{},
 		t: t, opts: o, stalls: watchStalls(t), members: map[string]*Member{}, lost: map[Disk]bool{},

@@ -1,7 +1,8 @@
-// Package cluster runs clusters of real Netsy processes for tests: on loopback, with their own certificates,
-// ports, data directories and bucket. Linux only.
+// Package cluster runs clusters of real Netsy processes for tests: on loopback, Linux only. A node is
+// "netsy-node --bucket" as the README has it, unless the test asks for [WithCA]. Because the members share a machine,
+// each is also told its id, ports and data directory.
 //
-//	c := cluster.Start(t, cluster.Nodes(3), cluster.Electors(2), cluster.Store(cluster.S3(t)))
+//	c := cluster.Start(t, cluster.Nodes(3), cluster.Store(cluster.S3(t)))
 //	old := c.AwaitPrimary()
 //	old.Kill()
 //	c.AwaitNewPrimary(old)

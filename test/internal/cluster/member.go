@@ -30,7 +30,7 @@ type Member struct {
 
 	ClientAddr, PeerAddr, ElectionAddr, HealthAddr string // where it listens
 
-	PlainAddr string // of a node's plain-text listener for clients, which only [BucketOnly] sets
+	PlainAddr string // of a node's plain-text listener for clients; empty [WithCA]
 	DataDir   string
 	Certs     identity.Files
 	Storage   map[string]any // replaces that section of the cluster file, if it isn't nil
@@ -68,7 +68,7 @@ func (c *Cluster) member(id, program string) *Member {
 	case nodeProgram:
 		m.ClientAddr, m.PeerAddr, m.ElectionAddr = freeport.Addr(c.t), freeport.Addr(c.t), freeport.Addr(c.t)
 		m.DataDir, m.Args, m.Certs = c.Path(id), slices.Clone(c.opts.nodeArgs), c.Issue(identity.RolePeer, id)
-		if c.opts.bucketOnly {
+		if !c.opts.withCA {
 			m.PlainAddr = freeport.Addr(c.t)
 		}
 	case electorProgram:
@@ -141,10 +141,10 @@ func (m *Member) launch(extra []string) *proc.Proc {
 		env["NETSY_LISTEN_CLIENT_URLS"] = "http://" + m.PlainAddr
 	}
 	command := slices.Concat(m.Wrapper, []string{m.Binary})
-	if m.c.opts.bucketOnly {
-		command = append(command, "--bucket", m.c.Bucket.urlVia(m.bucketProxy))
-	} else {
+	if m.c.opts.withCA {
 		env = merge(env, fileEnv(m.configFile(), m.Certs))
+	} else {
+		command = append(command, "--bucket", m.c.Bucket.urlVia(m.bucketProxy))
 	}
 	command = slices.Concat(command, m.Args, extra)
 	return m.c.start(m.ID, merge(env, m.Env), proc.Config{

@@ -15,7 +15,7 @@ type options struct {
 	nodeArgs                    []string
 	env                         map[string]string
 	proxies                     bool
-	bucketOnly                  bool
+	withCA                      bool
 	encrypted                   bool
 	unverified                  bool
 	certValidity                time.Duration
@@ -26,7 +26,7 @@ type setting struct {
 	value any
 }
 
-// Nodes adds node-1 to node-n. They need [Electors], or NodeArgs("--with-elector"), or [BucketOnly].
+// Nodes adds node-1 to node-n.
 func Nodes(n int) Option { return func(o *options) { o.nodes = n } }
 
 // Electors adds elector-1 to elector-n.
@@ -47,7 +47,7 @@ func Named(id string) Option { return func(o *options) { o.id = id } }
 // CertificatesLast sets for how long the certificates of members and clients are valid.
 func CertificatesLast(d time.Duration) Option { return func(o *options) { o.certValidity = d } }
 
-// Set changes a setting of the cluster file, as [Cluster.Set] does.
+// Set changes a setting of the cluster file, as [Cluster.Set] does. It needs [WithCA].
 func Set(name string, value any) Option {
 	return func(o *options) { o.settings = append(o.settings, setting{name, value}) }
 }
@@ -77,9 +77,9 @@ func NodeArgs(args ...string) Option {
 // Env gives a variable to every member. For a single member, see [Member.Env].
 func Env(name, value string) Option { return func(o *options) { o.env[name] = value } }
 
-// BucketOnly runs members and netsyctl with the bucket's URL instead of a cluster file and certificates. Because the
-// members share a machine, each is still told its id, ports and data directory. Clients connect in plain text.
-func BucketOnly() Option { return func(o *options) { o.bucketOnly = true } }
+// WithCA runs members and netsyctl with a cluster file and the certificates of a CA, instead of the bucket's URL. Its
+// nodes need [Electors], or NodeArgs("--with-elector").
+func WithCA() Option { return func(o *options) { o.withCA = true } }
 
 // Encrypted calls [Cluster.UseKey] with a new key file.
 func Encrypted() Option { return func(o *options) { o.encrypted = true } }

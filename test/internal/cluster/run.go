@@ -60,7 +60,7 @@ func (c *Cluster) StartCtl(args ...string) *proc.Proc {
 func (c *Cluster) startCtl(stdout io.Writer, args []string) *proc.Proc {
 	c.t.Helper()
 	env := fileEnv(c.ConfigFile(), c.AdminCerts)
-	if c.opts.bucketOnly {
+	if !c.opts.withCA {
 		env = map[string]string{"NETSY_BUCKET": c.Bucket.URL()}
 	}
 	env["HOME"] = c.Dir

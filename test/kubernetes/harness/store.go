@@ -60,7 +60,7 @@ func NewStore(t testing.TB, target, etcdAPI string, shape Shape) *Store {
 	case TargetKine, TargetKinePostgreSQL, TargetKineMariaDB:
 		return newKine(t, target)
 	}
-	return On(t, cluster.New(t, cluster.Nodes(shape.Nodes), cluster.Electors(shape.Electors), cluster.Set("etcd_api", etcdAPI),
+	return On(t, cluster.New(t, cluster.WithCA(), cluster.Nodes(shape.Nodes), cluster.Electors(shape.Electors), cluster.Set("etcd_api", etcdAPI),
 		cluster.Set("compaction_interval", cmp.Or(shape.Compaction, 5*time.Minute).String()),
 		cluster.Set("compaction_retention", shape.Compaction.String())))
 }
