@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"syscall"
+	"time"
 )
 
 // ResendOnReset returns a transport that sends a request again if the server closed the connection while the body was
@@ -30,9 +32,24 @@ func (s resender) RoundTrip(r *http.Request) (*http.Response, error) {
 		again := r.Clone(r.Context())
 		again.Body = io.NopCloser(bytes.NewReader(body))
 		resp, err := s.next.RoundTrip(again)
-		broken := errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)
-		if !broken || sent == maxSends {
+		if !broken(err) || sent == maxSends {
 			return resp, err
 		}
 	}
+}
+
+func broken(err error) bool {
+	return errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)
+}
+
+// patientConn reports a broken pipe late, so that the server's answer is read first. On a busy machine the pipe would
+// otherwise win that race every time.
+type patientConn struct{ net.Conn }
+
+func (c patientConn) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	if broken(err) {
+		time.Sleep(100 * time.Millisecond)
+	}
+	return n, err
 }

@@ -173,7 +173,11 @@ func (s *Server) Client() *awss3.Client {
 func transport(t testing.TB, network, address string) *http.Transport {
 	tr := &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}
 	tr.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, network, address)
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return patientConn{conn}, nil
 	}
 	t.Cleanup(tr.CloseIdleConnections)
 	return tr
