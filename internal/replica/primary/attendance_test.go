@@ -101,9 +101,15 @@ func TestLosingReplicaAndBucketStopsNoWrite(t *testing.T) {
 		m.net.Inject(fault.Fail(objectstore.ErrUnavailable))
 		w.set(func() { w.onSwap = func(registry.Durability) error { return registry.ErrUnknownOutcome } })
 		time.Sleep(10 * time.Second) // idle: nothing waits for the object log, so only the probe holds the swap back
-		m.keepWriting(time.Second, time.Millisecond)
-		time.Sleep(30 * time.Second)
+		for i := range 30 {
+			began := time.Now()
+			if m.mustCreate(fmt.Sprint("outage", i), "v"); time.Since(began) > time.Millisecond {
+				t.Errorf("write %d took %v", i, time.Since(began))
+			}
+			time.Sleep(time.Second)
+		}
 		m.wantRule(registry.ModeQuorum, a, b)
+		m.keepWriting(time.Second, 2*shortestSwapWindow) // once the bucket is back, a write may wait for the swap
 		w.set(func() { w.onSwap = nil })
 		m.net.Heal()
 		time.Sleep(6 * time.Second)
