@@ -18,8 +18,8 @@ import (
 // admit decides whether a call may begin, and returns the context in which it is answered.
 func (s *Server) admit(ctx context.Context, who rule) (context.Context, error) {
 	c := s.caller(ctx)
-	if c == nil {
-		return ctx, nil
+	if c == auth.Trusted {
+		return auth.WithCaller(ctx, c), nil
 	}
 	if err := c.Check(); err != nil {
 		return nil, err
@@ -28,15 +28,15 @@ func (s *Server) admit(ctx context.Context, who rule) (context.Context, error) {
 		return nil, err
 	}
 	if c.Token == "" && c.Right == auth.Keys {
-		return ctx, nil // nothing remains to be judged, also by a Primary that can't
+		c = auth.Trusted // nothing remains to be checked, so a Primary of a version without users can answer, too
 	}
 	ctx = auth.WithCaller(ctx, c)
 	s.useToken(ctx)
 	return ctx, nil
 }
 
-// caller returns who calls, or nil for a caller who may do everything. Every request of every listener, by gRPC or by
-// the gateway, gets its caller here. On the client port, profile kubernetes leaves all decisions to the Policy.
+// caller identifies the sender of a request. Every request of every listener, by gRPC or by the gateway, gets its caller
+// here. On the client port, profile kubernetes leaves all decisions to the Policy.
 func (s *Server) caller(ctx context.Context) *auth.Caller {
 	id, ok := identity.FromContext(ctx)
 	if id.Role == identity.RoleGuest {
@@ -46,7 +46,7 @@ func (s *Server) caller(ctx context.Context) *auth.Caller {
 		return &auth.Caller{Token: tokenIn(ctx), Name: id.Name, Right: auth.UntilEnabled}
 	}
 	if !ok || s.o.Profile != ProfileEtcd {
-		return nil // without an Authorizer, whoever embeds the server decides
+		return auth.Trusted // without an Authorizer, whoever embeds the server decides
 	}
 	c := &auth.Caller{Token: tokenIn(ctx)}
 	switch id.Role {
@@ -54,7 +54,7 @@ func (s *Server) caller(ctx context.Context) *auth.Caller {
 		if c.Right = auth.Everything; s.o.LikeEtcd {
 			c.Right = auth.UntilEnabled
 		} else if c.Token == "" {
-			return nil
+			return auth.Trusted
 		}
 	case identity.RoleClient:
 		c.Right = auth.Keys
@@ -125,11 +125,11 @@ func notNobody(a auth.Access) error {
 	return nil
 }
 
-// reader returns what says whether the caller of ctx may read a range by a state. It is asked again with each state that is read, and looks
-// closely only if users have changed.
+// reader returns a function that checks whether the caller of ctx may read a range in a state. The function repeats the
+// check only if users or roles have changed since its last call.
 func (s *Server) reader(ctx context.Context, key, end []byte) func(*mvcc.Snapshot) error {
 	c := auth.CallerOf(ctx)
-	if c == nil {
+	if c == auth.Trusted {
 		return func(*mvcc.Snapshot) error { return nil }
 	}
 	var authorized *auth.State

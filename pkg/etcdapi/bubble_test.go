@@ -20,6 +20,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/watch"
 	"github.com/netsy-io/netsy/internal/replica/primary"
@@ -74,9 +75,11 @@ func inBubble(t *testing.T, o watch.Options, f func(*bubble)) {
 	})
 }
 
+func (b *bubble) trusted() context.Context { return auth.WithCaller(b.Context(), auth.Trusted) }
+
 func (b *bubble) administer(r *pb.InternalRaftRequest) {
 	b.Helper()
-	_, err := b.term.Administer(b.Context(), r)
+	_, err := b.term.Administer(b.trusted(), r)
 	must(b.T, err)
 }
 

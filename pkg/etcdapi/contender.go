@@ -151,7 +151,8 @@ func (c *contender) entered(resp *pb.TxnResponse) {
 	c.first = resp.Responses[1].GetResponseRange().Kvs[0].CreateRevision == c.created
 }
 
-// awaitTurn waits until no older key is left below c's name. The header is nil if c's own is gone by then.
+// awaitTurn waits until no older key is left below c's name. It returns a nil header if c's key was deleted during
+// the wait.
 func (s *Server) awaitTurn(ctx context.Context, c *contender) (*pb.ResponseHeader, error) {
 	if err := s.awaitOlder(ctx, c.name, c.created); err != nil {
 		return nil, err
@@ -169,7 +170,7 @@ func (s *Server) awaitTurn(ctx context.Context, c *contender) (*pb.ResponseHeade
 // because its user lost a permission. If that takes long, it goes on in the background.
 func (s *Server) withdraw(c *contender) {
 	req := &pb.TxnRequest{Compare: modifiedAt(c.key, c.header.Revision), Success: []*pb.RequestOp{deleteOp(c.key)}}
-	ctx, done := context.WithTimeout(s.contenders.stopped, settleTimeout)
+	ctx, done := context.WithTimeout(auth.WithCaller(s.contenders.stopped, auth.Trusted), settleTimeout)
 	s.contenders.running.Go(func() {
 		defer done()
 		for {

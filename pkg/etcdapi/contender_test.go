@@ -19,7 +19,7 @@ import (
 
 // begin grants a lease if it isn't there, and begins a call. It returns when the call waits, or is done.
 func (b *bubble) begin(id int64, call func() error) <-chan error {
-	if _, err := b.term.GrantLease(b.Context(), &pb.LeaseGrantRequest{ID: id, TTL: 1e6}); !errors.Is(err, lease.ErrLeaseExists) {
+	if _, err := b.term.GrantLease(b.trusted(), &pb.LeaseGrantRequest{ID: id, TTL: 1e6}); !errors.Is(err, lease.ErrLeaseExists) {
 		must(b.T, err)
 	}
 	done := make(chan error, 1)
@@ -43,7 +43,7 @@ func (n *bubbleNode) lock(ctx context.Context, id int64) <-chan error {
 }
 
 func (b *bubble) revoke(id int64) {
-	_, err := b.term.RevokeLease(b.Context(), &pb.LeaseRevokeRequest{ID: id})
+	_, err := b.term.RevokeLease(b.trusted(), &pb.LeaseRevokeRequest{ID: id})
 	must(b.T, err)
 }
 
@@ -70,7 +70,7 @@ func eachCall(t *testing.T, o watch.Options, f func(*bubble, *bubbleNode, conten
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, o, func(b *bubble) {
 				n := b.node()
-				must(b.T, <-call(n, b.Context(), 1))
+				must(b.T, <-call(n, b.trusted(), 1))
 				f(b, n, call)
 			})
 		})
@@ -98,7 +98,7 @@ func TestFailedContenderLeavesNoKey(t *testing.T) {
 				waiting := call(n, ctx, 2)
 				b.wantKeys("k/1", "k/2")
 				fail(b, n, leave)
-				_, err := b.term.DeleteRange(b.Context(), &pb.DeleteRangeRequest{Key: []byte("k/1")})
+				_, err := b.term.DeleteRange(b.trusted(), &pb.DeleteRangeRequest{Key: []byte("k/1")})
 				must(b.T, err)
 				if <-waiting == nil {
 					b.Error("the call didn't fail")
@@ -136,7 +136,7 @@ func TestContenderLeavesDuringItsWrite(t *testing.T) {
 			}
 			return resp, errors.Join(err, ctx.Err())
 		}
-		ctx, cancel := context.WithTimeout(b.Context(), time.Second)
+		ctx, cancel := context.WithTimeout(b.trusted(), time.Second)
 		defer cancel()
 		if <-call(n, ctx, 2) == nil {
 			b.Error("the call didn't fail")
@@ -157,7 +157,7 @@ func TestContenderInDoubt(t *testing.T) {
 			}
 			return resp, err
 		}
-		waiting := call(n, b.Context(), 2)
+		waiting := call(n, b.trusted(), 2)
 		b.wantKeys("k/1", "k/2")
 		b.revoke(1)
 		must(b.T, <-waiting)
@@ -167,13 +167,13 @@ func TestContenderInDoubt(t *testing.T) {
 // TestLateWithdrawalSparesTheNextCall: a client gives up on a node that is cut off, and gets its turn through another.
 func TestLateWithdrawalSparesTheNextCall(t *testing.T) {
 	eachCall(t, watch.Options{}, func(b *bubble, n *bubbleNode, call contendFunc) {
-		ctx, leave := context.WithCancel(b.Context())
+		ctx, leave := context.WithCancel(b.trusted())
 		waiting := call(n, ctx, 2)
 		n.cut.Store(true)
 		leave()
 		<-waiting
 		b.revoke(1)
-		must(b.T, <-call(b.node(), b.Context(), 2))
+		must(b.T, <-call(b.node(), b.trusted(), 2))
 		n.cut.Store(false)
 		b.wantKeys("k/2")
 	})

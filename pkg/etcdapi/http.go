@@ -95,7 +95,7 @@ func (s *Server) unhealthy(r *http.Request, serializable bool) string {
 	if st.LeaderID == 0 && !serializable {
 		return "RAFT NO LEADER"
 	}
-	if _, err := s.KV().Range(r.Context(), probeRange(serializable)); err != nil {
+	if err := s.probeRead(r.Context(), serializable); err != nil {
 		return fmt.Sprintf("RANGE ERROR:%v", err)
 	}
 	return ""

@@ -55,8 +55,8 @@ func (s *maintenanceServer) Status(context.Context, *pb.StatusRequest) (*pb.Stat
 // Alarm lists this node's alarms, or disarms them. They come and go with their cause, so they can't be set, and disarming
 // one ends it only if a put was larger than what is left of the quota: smaller ones are taken again.
 func (s *maintenanceServer) Alarm(ctx context.Context, req *pb.AlarmRequest) (*pb.AlarmResponse, error) {
-	if c := auth.CallerOf(ctx); c != nil && req.Action != pb.AlarmRequest_GET {
-		if err := s.allowed(ctx, c, auth.Access.Root); err != nil {
+	if req.Action != pb.AlarmRequest_GET {
+		if err := s.allowed(ctx, auth.CallerOf(ctx), auth.Access.Root); err != nil {
 			return nil, err
 		}
 	}

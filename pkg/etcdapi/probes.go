@@ -12,6 +12,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/metadata"
+
+	"github.com/netsy-io/netsy/internal/kv/auth"
 )
 
 // Probes answers /livez, /readyz and /health as etcd does (server/etcdserver/api/etcdhttp/health.go), and /metrics by
@@ -110,6 +112,12 @@ func runChecks(w http.ResponseWriter, r *http.Request, checks ...namedCheck) {
 	fmt.Fprintln(w, "ok")
 }
 
+// probeRead reads a key for a health check, which has no login.
+func (s *Server) probeRead(ctx context.Context, serializable bool) error {
+	_, err := s.KV().Range(auth.WithCaller(ctx, auth.Trusted), probeRange(serializable))
+	return err
+}
+
 func probeRange(serializable bool) *pb.RangeRequest {
 	return &pb.RangeRequest{Key: []byte("health"), KeysOnly: true, Limit: 1, Serializable: serializable}
 }
@@ -135,10 +143,7 @@ func (s *Server) readCheck(serializable bool) check {
 		if !serializable || s.o.Backend.Store().Snapshot().Revision() == 0 {
 			ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader))
 		}
-		return rpctypes.Error(s.whileLeader(ctx, func(ctx context.Context) error {
-			_, err := s.KV().Range(ctx, probeRange(serializable))
-			return err
-		}))
+		return rpctypes.Error(s.whileLeader(ctx, func(ctx context.Context) error { return s.probeRead(ctx, serializable) }))
 	}
 }
 

@@ -168,10 +168,7 @@ func stream(name string, who rule, client bool, serve func(*Server, grpc.ServerS
 				return err
 			}
 			defer s.keepToken(ctx)()
-			if ctx != g.Context() {
-				g = &admittedStream{g, ctx}
-			}
-			return serve(s, g)
+			return serve(s, &admittedStream{g, ctx})
 		}})
 	}
 }

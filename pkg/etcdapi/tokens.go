@@ -22,7 +22,7 @@ const (
 // the write fails, the token is still good for the rest of its time, and a later call tries again.
 func (s *Server) useToken(ctx context.Context) {
 	c := auth.CallerOf(ctx)
-	if c == nil || c.Token == "" {
+	if c.Token == "" {
 		return
 	}
 	renewal, user := s.users(ctx, false).Renewal(c.Token, time.Now())
@@ -32,7 +32,7 @@ func (s *Server) useToken(ctx context.Context) {
 	if at, ok := s.renewalFailed.Load(user); ok && time.Since(at.(time.Time)) < renewalPause {
 		return
 	}
-	own, cancel := context.WithTimeout(auth.WithCaller(ctx, nil), renewalTimeout) // the request is Netsy's own
+	own, cancel := context.WithTimeout(auth.WithCaller(ctx, auth.Trusted), renewalTimeout)
 	defer cancel()
 	_, err := onPrimary(own, s, func(ctx context.Context, p Primary) (record.Revision, error) {
 		return p.Administer(ctx, renewal)
@@ -46,7 +46,7 @@ func (s *Server) useToken(ctx context.Context) {
 // bring a new one.
 func (s *Server) keepToken(ctx context.Context) (stop func()) {
 	c := auth.CallerOf(ctx)
-	if c == nil || c.Token == "" {
+	if c.Token == "" {
 		return func() {}
 	}
 	interval := auth.RenewalInterval(c.Token) / 2

@@ -43,7 +43,7 @@ func TestTokenLivesWhileUsed(t *testing.T) {
 			must(n.b.T, d.Streams[0].Handler(nil, &admittedStream{ctx: ctx}))
 		},
 		"a Campaign that waits": func(n *bubbleNode, ctx context.Context) {
-			must(n.b.T, <-n.campaign(n.b.Context(), 1))
+			must(n.b.T, <-n.campaign(n.b.trusted(), 1))
 			waiting := n.campaign(n.admitted(ctx), 2)
 			time.Sleep(long)
 			n.b.revoke(1)

@@ -93,7 +93,7 @@ func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 		return nil, err
 	}
 	if !sn.Auth().CanSign() { // users were imported; the change is Netsy's own, whoever asks
-		if _, err := s.AuthEnable(auth.WithCaller(ctx, nil), &pb.AuthEnableRequest{}); err != nil {
+		if _, err := s.AuthEnable(auth.WithCaller(ctx, auth.Trusted), &pb.AuthEnableRequest{}); err != nil {
 			return nil, err
 		}
 		return s.Authenticate(ctx, r)

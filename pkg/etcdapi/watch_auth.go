@@ -27,7 +27,7 @@ type watched struct {
 
 func (s *WatchServer) watchedBy(ctx context.Context) *watched {
 	caller := auth.CallerOf(ctx)
-	if caller == nil || s.o.Users == nil {
+	if caller == auth.Trusted || s.o.Users == nil {
 		return nil
 	}
 	return &watched{users: s.o.Users, caller: caller, opened: time.Now()}

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -23,8 +24,8 @@ const (
 	firstUnknown Right = 4
 )
 
-// Caller is who sends a request, as far as the node that receives it can tell. Who that is, and what he may do, is up to
-// the state by which the request is answered.
+// Caller holds what the receiving node knows about the sender of a request. The state that answers the request decides
+// which user that is, and what the user may do.
 type Caller struct {
 	Token string // as Authenticate gave it out; empty: there is none
 	Name  string // of a user, by the common name of a certificate
@@ -34,6 +35,13 @@ type Caller struct {
 // Nameless is the Name of a caller whose certificate has no common name.
 const Nameless = "\x00"
 
+// Trusted is the caller of a request that needs no further check: Netsy's own, or that of a client whose certificate has
+// already been found to allow it.
+var Trusted = &Caller{Right: Everything}
+
+// anonymous stands in for a missing caller. Like a client without credentials, it has no rights once Auth is on.
+var anonymous = &Caller{Right: UntilEnabled}
+
 type callerKey struct{}
 
 // WithCaller returns a context for requests of c.
@@ -41,16 +49,16 @@ func WithCaller(ctx context.Context, c *Caller) context.Context {
 	return context.WithValue(ctx, callerKey{}, c)
 }
 
-// CallerOf returns whose request ctx is for; nil: Netsy's own, or of one whose certificate allows Everything.
+// CallerOf returns the caller of the request that ctx belongs to, never nil.
 func CallerOf(ctx context.Context) *Caller {
 	c, _ := ctx.Value(callerKey{}).(*Caller)
-	return c
+	return cmp.Or(c, anonymous)
 }
 
-// ErrOff refuses who is nobody without users.
+// ErrOff refuses a certificate that could only name a user, while Auth is off.
 var ErrOff = status.Error(codes.PermissionDenied, "netsy: the certificate carries no Netsy identity, and etcd's Auth is off, by which its common name could be a user")
 
-// ErrForRoot is for those who aren't users and may use all keys.
+// ErrForRoot refuses an administrative call by a certificate that only allows the use of keys.
 var ErrForRoot = status.Error(codes.PermissionDenied, "netsy: this is for certificates of role admin, and for users with the role root")
 
 // Access is what a caller may do by one state. Its errors are etcd's.
@@ -65,9 +73,6 @@ type Access struct {
 
 // Access returns what c may do at a time.
 func (s *State) Access(c *Caller, now time.Time) Access {
-	if c == nil {
-		return Access{right: Everything}
-	}
 	a := Access{state: s, right: c.Right}
 	switch {
 	case c.Right < Nothing || c.Right >= firstUnknown:

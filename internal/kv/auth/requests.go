@@ -13,7 +13,8 @@ type Leases interface {
 	Bounds(id int64) (first, last string)
 }
 
-// Put returns nil if the caller may do what r says. A lease may only be given to a key by who may write all its keys, since they end together.
+// Put returns nil if the caller may do what r says. To attach a lease, the caller must be allowed to write every key of
+// that lease, because they expire together.
 func (a Access) Put(r *pb.PutRequest, leases Leases) error {
 	if a.All() {
 		return nil

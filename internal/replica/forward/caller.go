@@ -10,13 +10,14 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// ofCaller adds whose request it is, if that matters: the Primary judges by the state at the request's turn.
+// ofCaller adds the caller to a request, so that the Primary can check its rights at the request's turn. A request of
+// auth.Trusted stays bare, which every version understands.
 //
 // gRPC ends a stream on which a message can't be encoded or is too large, and all clients share this stream. The caller is
 // the only part of a request that has strings, or a size that encode hasn't checked, so it is encoded once beforehand.
 func ofCaller(ctx context.Context, req *pb.ForwardRequest) (*pb.ForwardRequest, error) {
 	c := auth.CallerOf(ctx)
-	if c == nil {
+	if c == auth.Trusted {
 		return req, nil
 	}
 	of := &pb.CallerRequest{Token: c.Token, Name: c.Name, Right: int32(c.Right)}
@@ -31,7 +32,7 @@ func ofCaller(ctx context.Context, req *pb.ForwardRequest) (*pb.ForwardRequest, 
 func callerOf(ctx context.Context, req *pb.ForwardRequest) (context.Context, *pb.ForwardRequest) {
 	of := req.GetOfCaller()
 	if of == nil {
-		return ctx, req
+		return auth.WithCaller(ctx, auth.Trusted), req
 	}
 	inner := &pb.ForwardRequest{Id: req.Id, Request: of.GetRequest().GetRequest()}
 	return auth.WithCaller(ctx, &auth.Caller{Token: of.Token, Name: of.Name, Right: auth.Right(of.Right)}), inner

@@ -18,7 +18,7 @@ func (p *fakePrimary) Administer(_ context.Context, req *etcdpb.InternalRaftRequ
 	return record.Revision(len(req.AuthRoleAdd.GetName())), nil
 }
 
-// TestCallers: the Primary learns whose request it is, if it was to be judged, and takes a request as nobody's else.
+// TestCallers: the Primary sees the same caller as the replica, also if the request names none.
 func TestCallers(t *testing.T) {
 	var seen *auth.Caller
 	p := &fakePrimary{txn: func(ctx context.Context, _ *etcdpb.TxnRequest) (*etcdpb.TxnResponse, error) {
@@ -26,7 +26,7 @@ func TestCallers(t *testing.T) {
 		return &etcdpb.TxnResponse{}, nil
 	}}
 	c := dialOpen(t, serveAt(t, "127.0.0.1:0", withPrimary(p)).addr)
-	for _, want := range []*auth.Caller{nil, {Token: "t"}, {Name: "n"}, {Right: auth.Keys, Token: "t"}, {}} {
+	for _, want := range []*auth.Caller{nil, auth.Trusted, {Token: "t"}, {Name: "n"}, {Right: auth.Keys, Token: "t"}, {}} {
 		ctx := t.Context()
 		if want != nil {
 			ctx = auth.WithCaller(ctx, want)
@@ -34,7 +34,7 @@ func TestCallers(t *testing.T) {
 		if _, err := c.Txn(ctx, numbered(1)); err != nil {
 			t.Fatal(err)
 		}
-		if (seen == nil) != (want == nil) || want != nil && *seen != *want {
+		if *seen != *auth.CallerOf(ctx) {
 			t.Errorf("%+v became %+v", want, seen)
 		}
 		rev, err := c.Administer(ctx, &etcdpb.InternalRaftRequest{AuthRoleAdd: &etcdpb.AuthRoleAddRequest{Name: "role"}})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/kv/auth"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -32,6 +33,7 @@ func (c *Client) ReadIndex(ctx context.Context) (ReadIndex, error) {
 func (c *Client) askReadIndex(ctx context.Context) (ReadIndex, error) {
 	ctx, cancel := context.WithTimeout(ctx, questionTimeout)
 	defer cancel()
+	ctx = auth.WithCaller(ctx, auth.Trusted) // one question serves the reads of many clients
 	resp, err := c.ask(ctx, false, &pb.ForwardRequest{Request: &pb.ForwardRequest_ReadIndex{ReadIndex: &pb.ReadIndexRequest{}}})
 	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 		return ReadIndex{}, unanswered(false, true, err)

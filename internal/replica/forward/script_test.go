@@ -127,6 +127,7 @@ func (s *scriptedStream) answer(t *testing.T, i int) {
 }
 
 func answerTo(t *testing.T, req *pb.ForwardRequest) *pb.ForwardResponse {
+	_, req = callerOf(t.Context(), req)
 	a := &pb.ForwardResponse{Id: req.Id}
 	switch r := req.Request.(type) {
 	case *pb.ForwardRequest_LeaseTtl:

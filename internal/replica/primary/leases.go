@@ -89,7 +89,7 @@ func (t *Term) RevokeLease(ctx context.Context, req *pb.LeaseRevokeRequest) (*pb
 
 // expire ends a lease that has run out.
 func (t *Term) expire(ctx context.Context, id int64) error {
-	_, keys, err := t.endLease(ctx, id, true)
+	_, keys, err := t.endLease(auth.WithCaller(ctx, auth.Trusted), id, true)
 	t.leases.Expired(keys)
 	if errors.Is(err, lease.ErrLeaseNotFound) {
 		return nil // gone, or renewed
@@ -105,7 +105,7 @@ func (t *Term) endLease(ctx context.Context, id int64, expired bool) (header *pb
 		return nil, 0, err
 	}
 	for keys = part.keys; !part.last; keys += part.keys {
-		switch part, err = t.endPart(auth.WithCaller(ctx, nil), id, true); {
+		switch part, err = t.endPart(auth.WithCaller(ctx, auth.Trusted), id, true); {
 		case errors.Is(err, lease.ErrLeaseNotFound): // somebody else has done the rest
 			return t.present(), keys, nil
 		case err != nil: // whatever it is, it can't mean that nothing was done

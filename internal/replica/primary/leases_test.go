@@ -373,7 +373,7 @@ func TestLeaseSharesAreTheUsers(t *testing.T) {
 	for _, r := range []*pb.InternalRaftRequest{
 		{AuthUserDelete: &pb.AuthUserDeleteRequest{Name: "joe"}}, {AuthUserAdd: &pb.AuthUserAddRequest{Name: "joe"}},
 	} {
-		if _, err := m.term.Administer(t.Context(), r); err != nil {
+		if _, err := m.term.Administer(trusted(t), r); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -136,7 +136,7 @@ func TestTenantQuotaHoldsForWritesAtOnce(t *testing.T) {
 	m.mustStart()
 	makeUsers(t, m)
 	grant := &pb.AuthRoleGrantPermissionRequest{Name: "r", Perm: &authpb.Permission{Key: []byte("t/"), RangeEnd: []byte("t0"), PermType: authpb.WRITE}}
-	if _, err := m.term.Administer(t.Context(), &pb.InternalRaftRequest{AuthRoleGrantPermission: grant}); err != nil {
+	if _, err := m.term.Administer(trusted(t), &pb.InternalRaftRequest{AuthRoleGrantPermission: grant}); err != nil {
 		t.Fatal(err)
 	}
 	if err := m.term.SetQuota(t.Context(), "r", auth.Quota{Bytes: 10_500}); err != nil {

@@ -13,10 +13,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// authorize has what eval does done only if allowed returns nil for the caller of ctx, by the state at the proposal's turn.
+// authorize wraps eval, so that it runs only if allowed accepts the caller of ctx in the state at the proposal's turn.
 func authorize(ctx context.Context, allowed func(auth.Access) error, eval evaluator) evaluator {
 	caller := auth.CallerOf(ctx)
-	if caller == nil {
+	if caller == auth.Trusted {
 		return eval
 	}
 	return func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
@@ -103,9 +103,9 @@ func (t *Term) countTenants(w *mvcc.Working) {
 	t.tenants.Update(sn.Auth(), sn.Size, func(count func()) { t.goFunc(func(context.Context) { count() }) })
 }
 
-// admitTenant returns once the caller's quotas let him write, or why they don't.
+// admitTenant waits until the caller's quotas allow the write, or returns why they don't.
 func (t *Term) admitTenant(ctx context.Context, values storing) error {
-	if auth.CallerOf(ctx) == nil || !t.tenants.Any() {
+	if auth.CallerOf(ctx) == auth.Trusted || !t.tenants.Any() {
 		return nil
 	}
 	switch a := t.access(ctx); {

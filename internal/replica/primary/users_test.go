@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/authpb"
@@ -15,6 +16,8 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/quota"
 )
+
+func trusted(t *testing.T) context.Context { return auth.WithCaller(t.Context(), auth.Trusted) }
 
 // makeUsers makes root, and joe, who may use the key own, and puts users in force.
 func makeUsers(t *testing.T, m *machine) {
@@ -28,7 +31,7 @@ func makeUsers(t *testing.T, m *machine) {
 		{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: "joe", Role: "r"}},
 		{AuthEnable: &pb.AuthEnableRequest{}},
 	} {
-		if _, err := m.term.Administer(t.Context(), r); err != nil {
+		if _, err := m.term.Administer(trusted(t), r); err != nil {
 			t.Fatalf("%v: %v", r, err)
 		}
 	}
@@ -41,10 +44,10 @@ func authorized(t *testing.T, m *machine) {
 	for key, want := range map[string]error{"own": nil, "other": rpctypes.ErrGRPCPermissionDenied} {
 		id := int64(len(key))
 		op := &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte(key)}}}
-		if _, err := r.GrantLease(t.Context(), &pb.LeaseGrantRequest{ID: id, TTL: 600}); err != nil {
+		if _, err := r.GrantLease(trusted(t), &pb.LeaseGrantRequest{ID: id, TTL: 600}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := r.Put(t.Context(), &pb.PutRequest{Key: []byte(key), Lease: id}); err != nil {
+		if _, err := r.Put(trusted(t), &pb.PutRequest{Key: []byte(key), Lease: id}); err != nil {
 			t.Fatal(err)
 		}
 		for what, do := range map[string]func() (any, error){
@@ -66,7 +69,7 @@ func authorized(t *testing.T, m *machine) {
 		if _, err := r.RevokeLease(ctx, &pb.LeaseRevokeRequest{ID: id}); !errors.Is(err, want) {
 			t.Errorf("end the lease of %s: %v, want %v", key, err, want)
 		}
-		if _, err := r.RevokeLease(t.Context(), &pb.LeaseRevokeRequest{ID: id}); (err == nil) != (want != nil) {
+		if _, err := r.RevokeLease(trusted(t), &pb.LeaseRevokeRequest{ID: id}); (err == nil) != (want != nil) {
 			t.Errorf("end the lease of %s afterwards: %v", key, err)
 		}
 	}
@@ -113,7 +116,7 @@ func TestUsersNeedAllNodes(t *testing.T) {
 	m.mustStart()
 	before := m.st.Tail()
 	add := func(name string) error {
-		_, err := m.term.Administer(t.Context(), &pb.InternalRaftRequest{AuthUserAdd: &pb.AuthUserAddRequest{Name: name}})
+		_, err := m.term.Administer(trusted(t), &pb.InternalRaftRequest{AuthUserAdd: &pb.AuthUserAddRequest{Name: name}})
 		return err
 	}
 	if err := add("joe"); !errors.Is(err, old) || m.st.Tail() != before {
@@ -142,7 +145,7 @@ func TestTenants(t *testing.T) {
 		_, err := m.term.Put(ctx, &pb.PutRequest{Key: []byte("own"), Value: make([]byte, size)})
 		return err
 	}
-	if err := put(t.Context(), 997); err != nil {
+	if err := put(trusted(t), 997); err != nil {
 		t.Fatal(err)
 	}
 	if err := m.term.SetQuota(t.Context(), "r", auth.Quota{Bytes: 2000}); err != nil {
@@ -166,7 +169,7 @@ func TestTenants(t *testing.T) {
 		if err := put(joe, 900); err != nil {
 			t.Error(err)
 		}
-		if err := put(t.Context(), 5000); err != nil {
+		if err := put(trusted(t), 5000); err != nil {
 			t.Errorf("who is no tenant: %v", err)
 		}
 		if _, err := m.term.DeleteRange(joe, &pb.DeleteRangeRequest{Key: []byte("own")}); err != nil {
@@ -187,4 +190,26 @@ func TestTenants(t *testing.T) {
 	if refused = all.Wait(); !errors.Is(refused, ErrTenantWrites) || !errors.Is(refused, ErrQueueFull) {
 		t.Error(refused)
 	}
+}
+
+// A request that names no caller is refused once Auth is on. A lease's expiry is Netsy's own request, and goes through.
+func TestMissingCaller(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, m, _, _ := inQuorum(t)
+		makeUsers(t, m)
+		put := &pb.PutRequest{Key: []byte("k"), Lease: 7}
+		if _, err := m.term.GrantLease(trusted(t), &pb.LeaseGrantRequest{ID: put.Lease, TTL: 5}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := m.term.Put(t.Context(), put); !errors.Is(err, rpctypes.ErrGRPCUserEmpty) {
+			t.Errorf("a put without a caller: %v", err)
+		}
+		if _, err := m.term.Put(trusted(t), put); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		if m.term.HoldsLeases() {
+			t.Error("the lease did not expire")
+		}
+	})
 }
