@@ -286,13 +286,13 @@ func (x *costOutput) table(w io.Writer) {
 		for _, o := range x.Operations {
 			row(w, o.Operation, o.Class, count(o.Measured), count(o.Month), money(o.Cost))
 		}
-		row(w, "bytes written", "-", count(x.WrittenBytes), "-", "-")
-		row(w, "bytes read", "read", count(x.ReadBytes), count(x.ReadMonth), money(x.ReadCost))
+		row(w, "bytes written", "-", format.Size(x.WrittenBytes), "-", "-")
+		row(w, "bytes read", "read", format.Size(x.ReadBytes), format.Size(x.ReadMonth), money(x.ReadCost))
 		row(w)
 	}
-	row(w, "STORED", "OBJECTS", "BYTES", "COST A MONTH")
+	row(w, "STORED", "OBJECTS", "SIZE", "COST A MONTH")
 	for _, s := range x.Stored {
-		row(w, s.Kind, strconv.Itoa(s.Objects), strconv.FormatInt(s.Bytes, 10), money(s.Cost))
+		row(w, s.Kind, strconv.Itoa(s.Objects), format.Size(s.Bytes), money(s.Cost))
 	}
 	if x.Uncounted != "" {
 		row(w, "old versions", "not counted: "+x.Uncounted)

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -177,6 +178,7 @@ func (ex *etcdExport) read(ctx context.Context, out string, r io.Reader) (s etcd
 
 func (r *exportResult) table(w io.Writer) {
 	row(w, "exported:", r.Store, "to", r.File)
+	row(w, "size:", format.Size(r.Size))
 	for _, line := range []struct {
 		what string
 		n    int64
@@ -184,7 +186,6 @@ func (r *exportResult) table(w io.Writer) {
 		{"keys", r.Keys},
 		{"entries", r.Entries},
 		{"leases", r.Leases},
-		{"bytes", r.Size},
 		{"etcd's compaction revision", int64(r.Compacted)},
 		{"etcd starts at revision", int64(r.ExportSummary.Revision)},
 	} {
