@@ -12,18 +12,14 @@ import (
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
-// TestUse is a cluster's ordinary life, without faults.
+// TestUse is a cluster's ordinary life, without faults. TestThreeNodes has the parts in which the nodes must work together.
 func TestUse(t *testing.T) {
 	c := startCluster(t, oneNode, "etcd", harness.Options{EventTTL: eventTTL, CompactionInterval: compactionInterval})
 	t.Run("objects", c.testObjects)
 	t.Run("streamed lists", c.testStreamedLists)
-	t.Run("pages", c.testPages)
-	t.Run("watch", c.testWatch)
-	t.Run("events expire", c.testEventsExpire)
 	t.Run("own endpoints", c.testOwnEndpoints)
 	t.Run("custom resources", c.testCustomResources)
 	t.Run("namespace deletion", c.testNamespaceDeletion)
-	t.Run("compaction", c.testCompaction)
 	t.Run("consistent reads", c.testConsistentReads)
 }
 

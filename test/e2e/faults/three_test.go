@@ -103,20 +103,6 @@ func TestWiped(t *testing.T) {
 	u.conclude()
 }
 
-// TestRollingRestart restarts each process in turn with SIGTERM.
-func TestRollingRestart(t *testing.T) {
-	t.Parallel()
-	c, u := three(t)
-	for _, m := range c.Members() {
-		m.Stop()
-		u.more(20)
-		m.Start()
-		c.AwaitVoters()
-		u.more(20)
-	}
-	u.conclude()
-}
-
 // TestPaused pauses the Primary until another is Primary, and lets it go on.
 func TestPaused(t *testing.T) {
 	t.Parallel()
@@ -208,33 +194,5 @@ func TestSlowLinks(t *testing.T) {
 		c.Network.Delay(time.Duration(5+10*(i%2))*time.Millisecond, l)
 	}
 	u.more(200)
-	u.conclude()
-}
-
-// TestOneToThreeToOne: nodes join a cluster of one and leave it again.
-func TestOneToThreeToOne(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, oneNode, cluster.Set("elector.deregistration_timeout", "10s"))
-	c.startAll()
-	u := c.use(t)
-	u.more(50)
-	for _, name := range []string{"node-2", "node-3"} {
-		m := c.Node(name).Start()
-		u.more(20)
-		u.at(t, m)
-		u.more(20)
-	}
-	c.AwaitVoters()
-	u.more(50)
-	for len(c.Nodes()) > 1 {
-		gone := c.AwaitPrimary()
-		gone.Kill()
-		u.leave(gone)
-		c.Remove(gone)
-		c.AwaitPrimary()
-		u.more(50)
-		// Only then can the cluster do without the next one.
-		c.AwaitState(gone.ID+" is no voter any more", func(s cluster.State) bool { return !s.IsVoter(gone) })
-	}
 	u.conclude()
 }

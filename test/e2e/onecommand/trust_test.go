@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
@@ -88,7 +87,6 @@ func TestKindOfTrust(t *testing.T) {
 
 // TestEmptiedBucket: the nodes publish their certificates again, so that netsyctl can rebuild the bucket from them.
 func TestEmptiedBucket(t *testing.T) {
-	effort.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(3), cluster.Store(cluster.S3(t)))
 	awaitPut(c, c.Node("node-1"), "before")

@@ -13,6 +13,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/netsy-io/netsy/internal/base/testutil/effort"
 	"github.com/netsy-io/netsy/pkg/embed"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
@@ -20,6 +21,18 @@ import (
 // TestEmbedPage builds the program of docs/embed.md in a module outside the checkout, and runs it.
 func TestEmbedPage(t *testing.T) {
 	t.Parallel()
+	embedPage(t)
+}
+
+// TestEmbedPagePlain does so without the Makefile's flags, and therefore compiles every dependency again.
+func TestEmbedPagePlain(t *testing.T) {
+	effort.Long(t)
+	t.Setenv("GOFLAGS", "")
+	t.Setenv("CGO_CFLAGS", "")
+	embedPage(t)
+}
+
+func embedPage(t *testing.T) {
 	root, err := filepath.Abs("../../..")
 	must(t, err)
 	page, err := os.ReadFile(filepath.Join(root, "docs", "embed.md"))

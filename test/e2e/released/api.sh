@@ -17,14 +17,9 @@ apidiff=$(go tool -modfile=tools/go.mod -n apidiff)
 
 "$apidiff" -m -w "$work/today.api" $module
 for commit in "${released[@]}"; do
-  if ! git cat-file -e "$commit^{commit}" 2> /dev/null; then
-    echo "This clone doesn't have the released commit $commit. Fetch it: git fetch --unshallow" >&2
-    exit 1
-  fi
-  mkdir "$work/$commit"
-  git archive "$commit" -- . ':!test' | tar -x -C "$work/$commit"
-  (cd "$work/$commit" && "$apidiff" -m -w released.api $module)
-  "$apidiff" -m -incompatible -allow-internal "$work/$commit/released.api" "$work/today.api" > "$work/changes"
+  source=$(test/e2e/released/source.sh "$commit")
+  (cd "$source" && "$apidiff" -m -w "$work/released.api" $module)
+  "$apidiff" -m -incompatible -allow-internal "$work/released.api" "$work/today.api" > "$work/changes"
   if grep -E "^- (\./|package $module/)pkg/($promised)\b" "$work/changes" | grep -vE "$accepted"; then
     echo "The changes above break programs written against ${commit::7}." >&2
     exit 1

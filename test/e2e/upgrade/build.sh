@@ -8,16 +8,11 @@ for commit in b69de550db27ec7cf02a6f0b4e511f59b40d9d74 49a52301ee3efa53ec93f74d6
   a438b3d654adee0abe5c4779582fa66624e6b160 d3e319c45062099c7910acd942d74e5d485ed27b; do
   dir=$PWD/bin/${commit::7}
   [ ! -x "$dir/netsyctl" ] || continue
-  if ! git cat-file -e "$commit^{commit}" 2> /dev/null; then
-    echo "This clone doesn't have commit $commit, an earlier version. Fetch it: git fetch --unshallow" >&2
-    exit 1
-  fi
-  work=$(mktemp -d "$PWD/bin/.build.XXXXXX") # go ignores a name with a dot, so ./... never meets half a tree
+  source=$(test/e2e/released/source.sh "$commit")
+  work=$(mktemp -d "$PWD/bin/.build.XXXXXX")
   trap 'rm -rf "$work"' EXIT
-  mkdir "$work/source" "$work/programs"
-  git archive "$commit" | tar -x -C "$work/source"
   # The tag is the Makefile's, so that the versions share what they have in common in Go's build cache.
-  (cd "$work/source" && go build -tags disable_grpc_modules -ldflags='-s -w' -o "$work/programs/" ./cmd/netsy-node ./cmd/netsy-elector ./cmd/netsy-compactor ./cmd/netsyctl)
+  go -C "$source" build -buildvcs=false -tags disable_grpc_modules -ldflags='-s -w' -o "$work/programs/" ./cmd/...
   rm -rf "$dir"
   mv "$work/programs" "$dir"
   rm -rf "$work"

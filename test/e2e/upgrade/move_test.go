@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	harness "github.com/netsy-io/netsy/test/internal/cluster"
 )
@@ -19,7 +18,7 @@ import (
 // TestFence moves a cluster of a release while it runs. No program of that release may then extend the old bucket's
 // log or remove its fence, not even after somebody has put the earlier cluster.json back.
 func TestFence(t *testing.T) {
-	effort.Long(t)
+	t.Parallel()
 	if why := skip(); why != "" {
 		t.Skip(why)
 	}
