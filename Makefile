@@ -63,7 +63,7 @@ lint: ## Run gofmt, go vet and staticcheck on all code.
 	  echo "lint $$module"; (cd $$module && go mod tidy -diff && go vet ./... && GOGC=400 $$staticcheck ./...) || status=1; done && exit $$status
 
 generate: ## Generate code from proto/.
-	buf=$$(go -C test run ./internal/tools/get buf) && cd proto && $$buf lint && $$buf generate
+	buf=$$(go -C test run ./internal/tools/get buf) && cd proto && $$buf lint && $$buf generate $(BUFFLAGS)
 
 # Without a limit, the fuzzer spends up to a minute on shrinking each new input, and tries no other meanwhile.
 # Go 1.26 sometimes reports the end of FUZZTIME as a failure (go.dev/issue/75804), with the bare line that grep looks for.

@@ -12,8 +12,12 @@ env:
   GH_TOKEN: ${{ github.token }}
 
 jobs:
+  test:
+    uses: ./.github/workflows/nightly.yml
+
   # SQLite is C, so each platform is built on a machine of its own kind.
   build:
+    needs: test # it pushes images
     strategy:
       matrix:
         include:
