@@ -41,7 +41,7 @@ func RunElector(ctx context.Context, o Options) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	var e *elector.Elector
-	if e, err = d.newElector("elector-"+d.NodeID, false); err != nil {
+	if e, err = d.newElector("elector-"+d.NodeID, nil); err != nil {
 		return errors.Join(err, port.close())
 	}
 	if o.Started != nil {
@@ -59,11 +59,13 @@ func RunElector(ctx context.Context, o Options) error {
 	return g.Wait()
 }
 
-func (d *process) newElector(leaderID string, sole bool) (*elector.Elector, error) {
+// newElector makes an elector that runs beside the node own, or alone if that is nil.
+func (d *process) newElector(leaderID string, own pb.PeerServer) (*elector.Elector, error) {
 	c, measures := d.Cluster, instrumented.NewMetrics(nil)
 	d.electorReach = &measures.Reach
 	o := elector.Options{
-		Store: instrumented.Wrap(d.store, measures), ClusterID: c.ClusterID, LeaderID: leaderID, SoleLeaderID: sole, AdvertiseAddr: d.AdvertiseElection, Quorum: c.Replication.Quorum,
+		Store: instrumented.Wrap(d.store, measures), ClusterID: c.ClusterID, LeaderID: leaderID, SoleLeaderID: own != nil,
+		OwnNode: own, AdvertiseAddr: d.AdvertiseElection, Quorum: c.Replication.Quorum,
 		HeartbeatInterval: c.HeartbeatInterval, DegradationCount: c.Elector.DegradationCount,
 		PrimaryPriorTimeout: c.Elector.PrimaryPriorTimeout, LeaseDuration: c.LeaseDuration(),
 		DeregistrationTimeout: c.Elector.DeregistrationTimeout,

@@ -105,7 +105,7 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 	if d.WithElector {
 		// The data directory is locked, so no other process lives under this name:
 		// after a crash the elector's lock needn't be waited for.
-		if d.elector, err = d.newElector("node-"+d.NodeID+"/"+n.Incarnation(), true); err != nil {
+		if d.elector, err = d.newElector("node-"+d.NodeID+"/"+n.Incarnation(), n.PeerServer()); err != nil {
 			stop() // only Run closes the node
 			return errors.Join(err, n.Run(ctx), health.close())
 		}

@@ -103,7 +103,7 @@ func (w *world) run(t *testing.T, i int) *running {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return r.node.Run(ctx) })
-	e, err := d.newElector("node-"+d.NodeID, true)
+	e, err := d.newElector("node-"+d.NodeID, r.node.PeerServer())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -67,7 +67,7 @@ func (e *Elector) witnessOnStandby(ctx context.Context) {
 // contradicted reports whether err says that the bucket doesn't hold the history that somebody has seen.
 func contradicted(err error) bool { return errors.As(err, new(*lineage.Error)) }
 
-// mayCreate refuses to create cluster.json while a registered node answers that it has promised an epoch.
+// mayCreate refuses to create cluster.json while a node answers that it has promised an epoch.
 func (e *Elector) mayCreate(ctx context.Context) error {
 	reports, err := e.askRegistered(ctx)
 	if err != nil {
@@ -100,14 +100,22 @@ func (e *Elector) historyID(ctx context.Context, c *registry.Cluster) (string, e
 // askRegisteredTimeout bounds the wait for a host that is gone, before an elector has connections of its own.
 const askRegisteredTimeout = time.Second
 
-// askRegistered returns the reports of the registered nodes that answer.
+// askRegistered returns the reports of the registered nodes that answer, and of the elector's own node.
 func (e *Elector) askRegistered(ctx context.Context) ([]lineage.Report, error) {
 	nodes, _, err := e.reg.NewNodeList().Refresh(ctx)
 	if err != nil {
 		return nil, err
 	}
+	states := e.askEach(ctx, nodes)
+	if e.opt.OwnNode != nil {
+		own, err := e.opt.OwnNode.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
+		if err != nil {
+			return nil, err
+		}
+		states = append(states, own)
+	}
 	var reports []lineage.Report
-	for _, s := range e.askEach(ctx, nodes) {
+	for _, s := range states {
 		reports = append(reports, lineage.ReportOf(s))
 	}
 	return reports, nil

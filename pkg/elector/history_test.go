@@ -2,11 +2,13 @@ package elector
 
 import (
 	"bytes"
+	"context"
 	"regexp"
 	"testing"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
@@ -72,6 +74,25 @@ func TestEmptiedBucketAndStandby(t *testing.T) {
 			t.Errorf("%+v, held by %v", c, standby.Blocked())
 		}
 		standby.stop(t)
+	})
+}
+
+// promisedNode is a node that has promised an epoch, and is not registered.
+type promisedNode struct{ peerpb.PeerServer }
+
+func (promisedNode) GetNodeState(context.Context, *peerpb.GetNodeStateRequest) (*peerpb.NodeState, error) {
+	return &peerpb.NodeState{NodeId: "own", PromisedEpoch: 1}, nil
+}
+
+// Nor does an elector that has never seen cluster.json, if the node in its process has.
+func TestEmptiedBucketAndOwnNode(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *bed) {
+		e := b.elector("e1", func(o *Options) { o.OwnNode = promisedNode{} })
+		time.Sleep(30 * time.Second)
+		if c := b.cluster(); c.Seq != 0 || !contradicted(e.Blocked()) {
+			t.Errorf("%+v, held by %v", c, e.Blocked())
+		}
+		e.stop(t)
 	})
 }
 

@@ -77,6 +77,10 @@ type Options struct {
 
 	Dialer Dialer
 
+	// OwnNode is the node in this elector's process, if there is one. It can be asked even if the bucket has lost all
+	// registrations.
+	OwnNode peerpb.PeerServer
+
 	// ElectorCredentials are for asking the elector that has the lock whether it is
 	// leading, while waiting for its place as standby. nil: it is neither asked nor challenged, and the lock is
 	// looked at instead, which costs each waiting elector 24 requests a minute instead of one in two minutes.
