@@ -69,7 +69,7 @@ func runEtcd(ctx context.Context, args []string, stdout io.Writer) error {
 	manager, err := sdnotify.FromEnvironment()
 	if err == nil {
 		err = RunNode(ctx, server.Options{
-			Settings: c.Process, Logger: log, Manager: manager, MustJoin: c.Existing,
+			Settings: c.Process, Logger: log, Manager: manager, Profiles: profiles(c.Process), MustJoin: c.Existing,
 			Adjust: server.Adjust{Node: func(o *node.Options) { applyEtcdSettings(o, c) }},
 		})
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/input"
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/memory"
 	"github.com/netsy-io/netsy/internal/base/redact"
 	"github.com/netsy-io/netsy/internal/base/redact/cmdline"
 	"github.com/netsy-io/netsy/internal/base/suggest"
@@ -75,9 +76,10 @@ func Main(p Program) int {
 	return statusOf(err)
 }
 
-// begin prepares the environment, and returns a context that ends with the first SIGINT or SIGTERM.
+// begin prepares the process, and returns a context that ends with the first SIGINT or SIGTERM.
 func begin() (context.Context, context.CancelFunc) {
 	input.CleanEnvironment()
+	limitHeap(memory.Physical())
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop)
 	return ctx, stop
@@ -140,7 +142,8 @@ func (p Program) serve(c *cli.Context, proc *config.Process) error {
 	if err != nil {
 		return err
 	}
-	return p.Run(c, server.Options{Settings: proc, Logger: proc.NewLogger(p.Settings.String(), os.Stderr), Manager: manager})
+	log := proc.NewLogger(p.Settings.String(), os.Stderr)
+	return p.Run(c, server.Options{Settings: proc, Logger: log, Manager: manager, Profiles: profiles(proc)})
 }
 
 // logged is an error that whoever reads it has been told already.

@@ -36,8 +36,18 @@ func (d *process) openHealth() (*healthPort, error) {
 	var ctx context.Context
 	ctx, p.end = context.WithCancel(context.Background())
 	p.use(d.startingHealth())
-	go func() { p.ended <- serveHTTP(ctx, l, p) }() // ends with p.end
+	go func() { p.ended <- serveHTTP(ctx, l, d.withProfiles(p)) }() // ends with p.end
 	return p, nil
+}
+
+func (d *process) withProfiles(rest http.Handler) http.Handler {
+	if d.options.Profiles == nil {
+		return rest
+	}
+	mux := http.NewServeMux()
+	mux.Handle("/debug/pprof/", d.options.Profiles)
+	mux.Handle("/", rest)
+	return mux
 }
 
 func (p *healthPort) use(h http.Handler) { p.handler.Store(&h) }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"net"
+	"net/http"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -20,6 +21,7 @@ type Options struct {
 	Settings *config.Process
 	Logger   hclog.Logger
 	Manager  *sdnotify.Notifier // nil: there is no service manager
+	Profiles http.Handler       // serves /debug/pprof/ on the health port; may be nil
 
 	// Store is the cluster's bucket. If it is nil, the server opens the bucket that Settings name.
 	Store objectstore.Store

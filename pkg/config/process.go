@@ -37,6 +37,7 @@ type Process struct {
 	BindElection, AdvertiseElection string
 	BindHealth                      string
 	StatusPage                      string // "true" or "false"; empty for a compactor, which has none
+	EnablePprof                     string // "true" or "false"
 
 	Listeners Listeners // a node's, beside its client port
 
@@ -206,6 +207,9 @@ func (r *resolver) checkNames() {
 	}
 	if r.program&overTLS != 0 && !slices.Contains(switches, p.StatusPage) {
 		r.add("status-page", "must be one of %v (got %q)", switches, p.StatusPage)
+	}
+	if !slices.Contains(switches, p.EnablePprof) {
+		r.add("enable-pprof", "must be one of %v (got %q)", switches, p.EnablePprof)
 	}
 }
 

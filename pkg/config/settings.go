@@ -107,6 +107,8 @@ var processSettings = []setting{
 		canonical: canonicalAddress, doc: "Plain HTTP: /healthz, /readyz, /metrics and, on nodes and electors, the status page at /status."},
 	{flag: "status-page", env: "NETSY_STATUS_PAGE", def: "true", programs: overTLS, at: func(p *Process) *string { return &p.StatusPage },
 		canonical: canonicalBool, doc: "true or false: whether there is a status page."},
+	{flag: "enable-pprof", env: "NETSY_ENABLE_PPROF", def: "false", isSwitch: true, programs: allPrograms, at: func(p *Process) *string { return &p.EnablePprof },
+		canonical: canonicalBool, doc: "true or false: whether the health port serves Go's profiles at /debug/pprof/, to anyone who can reach it."},
 	{flag: "tls-ca", env: "NETSY_TLS_CA", required: overTLS, cure: "set it to the CA's certificate (to make one: netsyctl cert ca --help)", programs: overTLS, at: func(p *Process) *string { return &p.TLS.CA },
 		doc: "File of the CAs whose certificates count, PEM or DER."},
 	{flag: "tls-cert", env: "NETSY_TLS_CERT", required: overTLS, cure: "set it to this process's certificate (to make one: netsyctl cert --help)", programs: overTLS, at: func(p *Process) *string { return &p.TLS.Cert },

@@ -80,9 +80,10 @@ func (c Config) check() error {
 	if strings.TrimSpace(c.Bucket) == "" || strings.TrimSpace(c.DataDir) == "" {
 		return errors.New("Config.Bucket and Config.DataDir are required")
 	}
+	wholeProcess := []string{"validate", "check", "sleep-after", "enable-pprof"} // these end or change the host's process
 	var known []string
 	for _, flag := range config.Flags(config.NodeProgram) {
-		if name := flag.Names()[0]; !slices.Contains([]string{"validate", "check", "sleep-after"}, name) { // these end a process
+		if name := flag.Names()[0]; !slices.Contains(wholeProcess, name) {
 			known = append(known, name)
 		}
 	}

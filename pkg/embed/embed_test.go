@@ -172,6 +172,7 @@ func TestMistakes(t *testing.T) {
 		"Config.PeerAddress: must be": func(c *Config) { c.PeerAddress = "2381" },
 		"is already in use":           func(c *Config) { c.PeerAddress = taken.Addr().String() },
 		"encryption-key":              func(c *Config) { c.Flags = map[string]string{"encrypton-key": "file"} },
+		`no setting "enable-pprof"`:   func(c *Config) { c.Flags = map[string]string{"enable-pprof": "true"} },
 		`no setting "sleep-after"`:    func(c *Config) { c.Flags = map[string]string{"sleep-after": "1m"} },
 		"a field of its own":          func(c *Config) { c.Flags = map[string]string{"node-id": "other"} },
 	} {

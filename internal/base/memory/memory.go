@@ -40,8 +40,19 @@ func lowest(machine, cgroup, goLimit uint64) Limit {
 	}
 	consider(machine, "machine")
 	consider(cgroup, "cgroup")
-	consider(goLimit, "GOMEMLIMIT")
+	if goLimit != uint64(low.ForGo()) { // a limit that was derived from the cgroup's must not shrink the defaults
+		consider(goLimit, "GOMEMLIMIT")
+	}
 	return low
+}
+
+// ForGo returns the soft limit for Go's runtime in a container, and 0 elsewhere. It leaves a tenth for the memory that Go
+// doesn't count: SQLite's, the program's code, and the kernel's buffers.
+func (l Limit) ForGo() int64 {
+	if l.Source != "cgroup" {
+		return 0
+	}
+	return l.Bytes - l.Bytes/10
 }
 
 // Share returns the limit of each of n nodes that run in one process.

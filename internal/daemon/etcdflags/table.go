@@ -70,6 +70,8 @@ var table = []row{
 		note: "As in etcd, but by default 5s."},
 	{names: "max-concurrent-streams", apply: (*translator).maxStreams, note: asInEtcd},
 	{names: "grpc-keepalive-min-time grpc-keepalive-interval grpc-keepalive-timeout", apply: (*translator).keepalive, note: asInEtcd},
+	{names: "enable-pprof?", apply: (*translator).pprof,
+		note: "Profiles are served on the health port, not on the client listeners. Set NETSY_BIND_HEALTH to open that port."},
 	{names: "log-level debug?", apply: (*translator).logLevel, note: "As in etcd; panic and fatal count as error."},
 	{names: "log-format", apply: (*translator).logFormat, note: "json, or console, which is the default. The fields are Netsy's."},
 	{names: "log-outputs", apply: (*translator).logOutputs, note: "stderr, stdout and files. default and systemd/journal mean stderr."},
@@ -102,8 +104,8 @@ var table = []row{
 	{treatment: ignored, note: "Netsy has its own log, which it doesn't rotate.",
 		names: "logger log-package-levels enable-log-rotation? log-rotation-config-json warning-apply-duration " +
 			"experimental-warning-apply-duration warning-unary-request-duration experimental-warning-unary-request-duration"},
-	{treatment: ignored, note: "Netsy always has the same metrics, and serves neither profiles nor traces.",
-		names: "metrics enable-pprof? enable-distributed-tracing? distributed-tracing-address distributed-tracing-service-name " +
+	{treatment: ignored, note: "Netsy always has the same metrics, and sends no traces.",
+		names: "metrics enable-distributed-tracing? distributed-tracing-address distributed-tracing-service-name " +
 			"distributed-tracing-instance-id distributed-tracing-sampling-rate experimental-enable-distributed-tracing? " +
 			"experimental-distributed-tracing-address experimental-distributed-tracing-service-name " +
 			"experimental-distributed-tracing-instance-id experimental-distributed-tracing-sampling-rate"},

@@ -159,6 +159,13 @@ func (t *translator) logLevel(name, text string) error {
 	return nil
 }
 
+func (t *translator) pprof(name, text string) error {
+	if text == "true" && t.get("bind-health") == "" {
+		t.ignore(t.given[name].source, "Profiles are served on the health port. Set NETSY_BIND_HEALTH to open it.")
+	}
+	return same(t, name, text)
+}
+
 func (t *translator) logFormat(_, text string) error {
 	format, ok := map[string]string{"json": "json", "console": "text"}[input.Word(text)]
 	if !ok {

@@ -19,7 +19,7 @@ import (
 
 // unused are variables that a program knows and its unit has no use for.
 var unused = map[string][]string{
-	"compactor": {"NETSY_BIND_HEALTH", "NETSY_COMPACTOR_INTERVAL", "NETSY_BACKUP_ONLY", "NETSY_BACKUP_REPORT"}, // of a service; the unit makes one pass
+	"compactor": {"NETSY_BIND_HEALTH", "NETSY_ENABLE_PPROF", "NETSY_COMPACTOR_INTERVAL", "NETSY_BACKUP_ONLY", "NETSY_BACKUP_REPORT"}, // of a service; the unit makes one pass
 }
 
 // foreign are variables of others that the files mention.
