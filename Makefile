@@ -84,7 +84,7 @@ endif
 model: ## Check the model of the protocol: two minutes of it (test/model/README.md has the rest).
 	test/model/run.sh quick
 
-bench: ## Measure Netsy beside etcd, kine and T4 in one run: an hour, or four minutes with BENCHFLAGS=-quick.
+bench: ## Measure Netsy beside etcd, kine and T4 in one run: over an hour, or minutes with BENCHFLAGS=-quick.
 	go -C test/bench run . $(BENCHFLAGS)
 
 microbench: ## Run the micro-benchmarks into bin/microbench/ (BENCH=Tree; BASE=main compares with that commit).

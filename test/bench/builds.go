@@ -32,8 +32,29 @@ func newBuilds(ctx context.Context, dir string, o options) (*builds, error) {
 		return nil, err
 	}
 	b := &builds{dir: dir, profiled: o.profiles != "", programs: map[string]string{}}
+	if o.programs != "" {
+		if err := b.adopt(o.programs); err != nil {
+			return nil, fmt.Errorf("-programs: %w", err)
+		}
+	}
 	_, err = b.netsy(ctx, "netsy-node")
 	return b, err
+}
+
+// adopt takes the programs in dir as built.
+func (b *builds) adopt(dir string) error {
+	files, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, f := range files {
+		path, err := filepath.Abs(filepath.Join(dir, f.Name()))
+		if err := errors.Join(err, uncache(path)); err != nil {
+			return err
+		}
+		b.programs[f.Name()] = path
+	}
+	return nil
 }
 
 // uncache drops a file from the page cache. Programs need that too: what a linker has just written may lie there in pieces
@@ -57,15 +78,7 @@ func (b *builds) netsy(ctx context.Context, program string) (string, error) {
 		return "", err
 	}
 	path := filepath.Join(b.dir, program)
-	args := []string{"build", "-o", path}
-	if b.profiled {
-		overlay, err := b.withProfiles(root)
-		if err != nil {
-			return "", err
-		}
-		args = append(args, "-overlay", overlay)
-	}
-	cmd := exec.CommandContext(ctx, "go", append(args, "./cmd/"+program)...)
+	cmd := exec.CommandContext(ctx, "go", "build", "-o", path, "./cmd/"+program)
 	cmd.Dir, cmd.Stderr = root, progress
 	if err := cmd.Run(); err != nil {
 		return "", fmt.Errorf("building %s: %w", program, err)

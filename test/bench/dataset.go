@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,6 +17,9 @@ type dataset struct {
 	size int     // of each value
 	revs []int64 // the mod revision of each key
 }
+
+// revision returns that of the last write. No worker may write meanwhile.
+func (d *dataset) revision() int64 { return slices.Max(d.revs) }
 
 const dataPrefix = "/registry/data/"
 
@@ -54,6 +58,9 @@ func (t *target) fill(ctx context.Context, keys, size int) error {
 		})
 	})
 }
+
+// ownKey draws a key from this worker's share of the dataset.
+func (w *worker) ownKey(workers int) int { return w.id + workers*w.rng.IntN(len(w.data.revs)/workers) }
 
 // update writes the i-th key of the dataset, which no other worker may write at the same time.
 func (w *worker) update(ctx context.Context, i int) error {
@@ -114,13 +121,15 @@ func (t *target) verify(ctx context.Context) error {
 		return err
 	}
 	defer done()
-	return t.within(ctx, 5*time.Minute, func(ctx context.Context) error {
-		const limit = 5000
-		for first := 0; first < len(t.data.revs); first += limit {
-			if err := ws[0].page(ctx, first, limit, 1); err != nil {
-				return err
-			}
+	return t.within(ctx, 5*time.Minute, func(ctx context.Context) error { return ws[0].allPages(ctx, 5000, 1) })
+}
+
+// allPages reads the whole dataset, one page after another.
+func (w *worker) allPages(ctx context.Context, limit, stride int) error {
+	for first := 0; first < len(w.data.revs); first += limit {
+		if err := w.page(ctx, first, limit, stride); err != nil {
+			return err
 		}
-		return nil
-	})
+	}
+	return nil
 }

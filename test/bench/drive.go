@@ -63,18 +63,34 @@ func (t *target) workers(l load) (ws []*worker, done func(), err error) {
 	return ws, func() { closeAll(conns) }, nil
 }
 
+// connected is workers, with the connections and the values made before a measurement begins.
+func (t *target) connected(ctx context.Context, l load) (ws []*worker, done func(), err error) {
+	if ws, done, err = t.workers(l); err != nil {
+		return nil, nil, err
+	}
+	corpus()
+	err = each(ctx, ws, func(ctx context.Context, w *worker) error {
+		for range t.endpoints { // a lone client has a connection to each member
+			if _, err := w.list(ctx, []byte("/"), nil, 0); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		done()
+		return nil, nil, err
+	}
+	return ws, done, nil
+}
+
 // drive lets every client do one op after another, for the load's duration.
 func drive(ctx context.Context, t *target, l load, k work) (sample, error) {
-	workers, done, err := t.workers(l)
+	workers, done, err := t.connected(ctx, l)
 	if err != nil {
 		return sample{}, err
 	}
 	defer done()
-	corpus() // made, like the connections, before the measurement begins
-	err = each(ctx, workers, func(ctx context.Context, w *worker) error { _, err := w.list(ctx, []byte("/"), nil, 0); return err })
-	if err != nil {
-		return sample{}, err
-	}
 	m, err := begin(ctx, t)
 	if err != nil {
 		return sample{}, err

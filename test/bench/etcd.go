@@ -21,7 +21,7 @@ const etcdQuota = 8 << 30
 // etcdMembers starts an etcd cluster with its defaults but for the quota, and with TLS also between its members.
 func etcdMembers(n int) starter {
 	return func(ctx context.Context, b *builds, t *target) error {
-		bin, err := b.tool("etcd")
+		bin, err := b.tool("etcd@3.7")
 		if err != nil {
 			return err
 		}

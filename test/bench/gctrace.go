@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"os"
 	"regexp"
 	"strconv"
@@ -9,13 +8,7 @@ import (
 )
 
 // withGCTrace makes the nodes log a line for each garbage collection, which costs them nothing that can be measured.
-func withGCTrace(in newStorage) newStorage {
-	return func(ctx context.Context, b *builds, dir string) (storage, error) {
-		s, err := in(ctx, b, dir)
-		s.env = append(s.env, "GODEBUG=gctrace=1")
-		return s, err
-	}
-}
+func withGCTrace(in newStorage) newStorage { return withEnv(in, "GODEBUG=gctrace=1") }
 
 // gcLine matches such a line, and captures the processor time of the collection's phases, in milliseconds.
 // The documentation of package runtime describes the format.

@@ -15,6 +15,8 @@ import (
 type largeRun struct {
 	nodes, keys, size int
 	renewals          renewals
+	window            bool // the lone node has a loss window
+	distinct          bool // the values don't repeat, so the bucket is about as large as the data
 
 	t    *target
 	have int // keys written so far
@@ -32,13 +34,16 @@ const largePrefix = "/registry/large/"
 func largeKey(i int) []byte { return fmt.Appendf(nil, "%s%08x", largePrefix, scatter(i)) }
 
 func (o options) large() *largeRun {
-	return &largeRun{nodes: o.largeNodes, keys: o.largeKeys, size: o.largeSize, renewals: renewals{o.leases, o.renewFor, o.profiles}}
+	return &largeRun{
+		nodes: o.largeNodes, keys: o.largeKeys, size: o.largeSize, window: o.largeNodes == 1,
+		renewals: renewals{o.leases, o.renewFor, o.profiles},
+	}
 }
 
 // cluster is the run with three nodes, which has less data because each node holds a copy.
 func (o options) cluster() *largeRun {
 	l := o.large()
-	l.nodes, l.keys, l.renewals.duration = 3, max(1, l.keys/10), l.renewals.duration/5
+	l.nodes, l.window, l.keys, l.renewals.duration = 3, false, max(1, l.keys/10), l.renewals.duration/5
 	return l
 }
 
@@ -68,13 +73,16 @@ func measureLarge(ctx context.Context, b *builds, o options, r *results) error {
 // growTo returns the steps that are done at each size. The kill comes first, while the node is still busy with the fill.
 func (l *largeRun) growTo(keys int) []step {
 	return []step{
-		{fmt.Sprintf("**fill to %s keys**, %s", grouped(keys), gb(int64(keys*l.size))), func(ctx context.Context) (string, error) {
-			return l.fill(ctx, keys)
-		}},
+		l.fillTo(keys),
 		{"memory and disk of a node", l.footprint},
 		{"start after kill -9", l.restart(killed)},
 		{"start after a clean stop", l.restart(cleanStop)},
 	}
+}
+
+func (l *largeRun) fillTo(keys int) step {
+	what := fmt.Sprintf("**fill to %s keys**, %s", grouped(keys), gb(int64(keys*l.size)))
+	return step{what, func(ctx context.Context) (string, error) { return l.fill(ctx, keys) }}
 }
 
 func (l *largeRun) renew() step {
@@ -86,7 +94,7 @@ func (l *largeRun) run(ctx context.Context, b *builds, o options, r *results, st
 		return err
 	}
 	title, in := nodesText(l.nodes), withGCTrace(inDirectory)
-	if l.nodes == 1 {
+	if l.window {
 		title, in = title+" with a loss window", withWindow(in, "0")
 	}
 	if l.t, err = b.fresh(ctx, kind{"netsy", "Netsy on a directory", netsyNodes(l.nodes, in)}); err != nil {
@@ -162,6 +170,9 @@ func (l *largeRun) fill(ctx context.Context, keys int) (string, error) {
 			}
 			txn := &pb.TxnRequest{}
 			for i := first; i < min(first+puts, keys); i++ {
+				if l.distinct {
+					w.value = valueOf(i, l.size)
+				}
 				txn.Success = append(txn.Success, put(largeKey(i), w.value))
 			}
 			var resp *pb.TxnResponse
@@ -234,19 +245,13 @@ func (l *largeRun) count(ctx context.Context, node int) error {
 
 // awaitIdle waits until the nodes have finished what they do after a start, which would slow the next steps down.
 func (l *largeRun) awaitIdle(ctx context.Context) (string, error) {
-	const interval, timeout = time.Second, 3 * time.Minute
-	for begun := time.Now(); time.Since(begun) < timeout; {
-		before, err := l.t.used()
-		if err := errors.Join(err, pause(ctx, interval)); err != nil {
-			return "", err
-		}
-		after, err := l.t.used()
-		if err != nil {
-			return "", err
-		}
-		if after.servers()-before.servers() < interval/25 {
-			return "ends after " + seconds(max(0, time.Since(begun)-interval)), nil
-		}
+	const timeout = 3 * time.Minute
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	begun := time.Now()
+	idle, err := l.t.awaitIdle(ctx, time.Second)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return "goes on after " + seconds(timeout), nil
 	}
-	return "goes on after " + seconds(timeout), nil
+	return "ends after " + seconds(idle.at.Sub(begun)), err
 }

@@ -130,7 +130,7 @@ func (l *largeRun) listAtOnce(ctx context.Context) (string, error) {
 		}
 		return g.Wait()
 	})
-	figures := fmt.Sprintf("the node's memory goes from %s to at most %s", mib(before), mib(peak()))
+	figures := fmt.Sprintf("the node's memory goes from %s to at most %s", mib(before), mib(peak().RSS))
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", figures, err)
 	}
@@ -138,17 +138,18 @@ func (l *largeRun) listAtOnce(ctx context.Context) (string, error) {
 }
 
 // watchMemory samples the resident memory of a process until the returned function is called, which returns the highest.
-func watchMemory(ctx context.Context, pid int) (peak func() int64) {
+func watchMemory(ctx context.Context, pid int) (peak func() residence) {
 	ctx, stop := context.WithCancel(ctx)
 	var sampler sync.WaitGroup
-	most := int64(0)
+	var most residence
 	sampler.Go(func() {
 		for last := false; !last; {
 			last = pause(ctx, 20*time.Millisecond) != nil
-			most = max(most, residenceOf(pid).RSS)
+			now := residenceOf(pid)
+			most = residence{max(most.RSS, now.RSS), max(most.Anon, now.Anon)}
 		}
 	})
-	return func() int64 {
+	return func() residence {
 		stop()
 		sampler.Wait()
 		return most

@@ -45,7 +45,7 @@ func machineOf(ctx context.Context, dir string) (m machine, err error) {
 		Date: time.Now().UTC().Truncate(time.Second), CPU: string(model), Cores: runtime.NumCPU(), Memory: memoryOfMachine("MemTotal:"),
 		Kernel: strings.TrimSpace(string(kernel)), LoadAvg: string(average), Go: runtime.Version(),
 		Netsy:     output(ctx, "", "git", "describe", "--tags", "--always", "--dirty"),
-		Etcd:      moduleVersion(ctx, "", "go.etcd.io/etcd/server/v3"),
+		Etcd:      moduleVersion(ctx, "../kubernetes", "go.etcd.io/etcd/server/v3"),
 		Kine:      moduleVersion(ctx, "../kubernetes", "github.com/k3s-io/kine"),
 		T4:        moduleVersion(ctx, "../tools/t4", "github.com/t4db/t4"),
 		Versitygw: moduleVersion(ctx, "", "github.com/versity/versitygw"),

@@ -48,6 +48,7 @@ type options struct {
 	cache      int // MiB
 	duration   time.Duration
 	rounds     int
+	updates    int
 
 	largeKeys, largeSize, largeNodes int
 	leases                           int
@@ -56,8 +57,8 @@ type options struct {
 	wearDir string
 	wearFor time.Duration
 
-	dir, json, profiles, beside string
-	out                         io.Writer // receives the tables
+	dir, json, profiles, programs, beside string
+	out                                   io.Writer // receives the tables
 }
 
 func parse(args []string) (o options, err error) {
@@ -94,20 +95,22 @@ func parse(args []string) (o options, err error) {
 	f.StringVar(&o.dir, "dir", "", "`directory` on the disk to measure (default: the temporary directory)")
 	f.StringVar(&o.json, "json", "", "`file` for the samples of every round")
 	f.StringVar(&o.profiles, "profiles", "", "`directory` for profiles of Netsy's nodes; don't quote the figures of such a run")
+	f.StringVar(&o.programs, "programs", "", "`directory` of programs that need no building: netsy-node, netsyctl, etcd@3.7, t4, kine, versitygw")
 
 	names("shapes", "speed: kinds of load (default all)", shapeNames(), &o.shapes)
-	names("peers", "speed: other stores (default etcd, and T4 beside one node)", []string{etcdName, t4Name, kineName}, &o.peers)
-	f.StringVar(&o.beside, "beside", "", "speed, distant: `path` of another netsy-node to compare with")
-	numbers("nodes", "speed, encryption, distant: sizes of the clusters (default 3,1)", &o.nodes)
+	names("peers", "steady, speed: other stores (default etcd and T4; speed has T4 only beside one node)", []string{etcdName, t4Name, kineName}, &o.peers)
+	f.StringVar(&o.beside, "beside", "", "steady, speed, distant: `path` of another netsy-node to compare with")
+	numbers("nodes", "steady, speed, encryption, distant: sizes of the clusters (default 3,1)", &o.nodes)
 	numbers("clients", "speed: concurrent clients, or watchers (default: each shape's own)", &o.clients)
-	number("keys", "speed, encryption, distant: keys that each store is filled with (default 100000)", &o.keys)
-	number("value", "speed, encryption, distant: bytes of a value (default 2048)", &o.size)
-	number("cache", "speed, encryption: MiB of Netsy's value cache (default: a sixteenth of the values)", &o.cache)
+	number("keys", "steady, speed, encryption, distant: keys that each store is filled with (default 100000)", &o.keys)
+	number("value", "steady, speed, encryption, distant: bytes of a value (default 2048)", &o.size)
+	number("cache", "steady, speed, encryption: MiB of Netsy's small value cache (default: a sixteenth of the values)", &o.cache)
+	number("updates", "steady: updates between two compactions (default: a fifth of the keys)", &o.updates)
 	number("rounds", "how often each store is measured under each load (default 5)", &o.rounds)
 	f.DurationVar(&o.duration, "duration", 0, "length of one such measurement (default 1.5s)")
 
-	number("large-keys", "large: keys at the end; cluster has a tenth of them (default 10000000)", &o.largeKeys)
-	number("large-value", "large, cluster: bytes of a value (default 2000)", &o.largeSize)
+	number("large-keys", "large: keys at the end; cluster and join have a tenth of them (default 10000000)", &o.largeKeys)
+	number("large-value", "large, cluster, join: bytes of a value (default 2000)", &o.largeSize)
 	number("large-nodes", "large: nodes, each with a copy of the data (default 1)", &o.largeNodes)
 	number("leases", "large, cluster: Lease objects, each renewed every 10 s (default 130000)", &o.leases)
 	f.DurationVar(&o.renewFor, "renew-for", 0, "large: how long the leases are renewed; cluster takes a fifth of that (default 10m)")
@@ -144,6 +147,7 @@ func (o *options) setDefaults() {
 		}
 	}
 	o.keys, o.size = cmp.Or(o.keys, d.keys), cmp.Or(o.size, 2048)
+	o.updates = cmp.Or(o.updates, o.keys/5)
 	o.duration, o.rounds = cmp.Or(o.duration, d.duration), cmp.Or(o.rounds, d.rounds)
 	o.largeKeys, o.largeSize, o.largeNodes = cmp.Or(o.largeKeys, d.largeKeys), cmp.Or(o.largeSize, 2000), cmp.Or(o.largeNodes, 1)
 	o.leases, o.renewFor, o.wearFor = cmp.Or(o.leases, d.leases), cmp.Or(o.renewFor, d.renewFor), cmp.Or(o.wearFor, d.wearFor)

@@ -16,7 +16,8 @@ func TestRun(t *testing.T) {
 	}
 	dir, samples := t.TempDir(), filepath.Join(t.TempDir(), "json")
 	o, err := parse([]string{
-		"-run", "speed,encryption,cluster,large", "-nodes", "3", "-keys", "600", "-clients", "2", "-duration", "20ms", "-rounds", "2",
+		"-run", "steady,speed,encryption,join,cluster,large", "-peers", "etcd", "-nodes", "3",
+		"-keys", "600", "-clients", "2", "-duration", "20ms", "-rounds", "2",
 		"-large-keys", "1000", "-leases", "1000", "-renew-for", "3s", "-dir", dir, "-json", samples,
 	})
 	if err != nil {
@@ -28,7 +29,8 @@ func TestRun(t *testing.T) {
 		t.Error(err)
 	}
 	wants := []string{
-		"etcd v3.6", "| × etcd |", "× the values", "3 nodes: creates a second",
+		"| netsy × etcd | small-cache × etcd |", "compaction: µs for a record", "**votes after",
+		"etcd v3.7", "| × etcd |", "× the values", "3 nodes: creates a second",
 		"start after kill -9 | ready after", "start after a clean stop | ready after",
 		"in sequence", "the node's memory goes from", "cores** for 100 a second", "start on an empty disk | ready after", "The run took",
 	}

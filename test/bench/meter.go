@@ -24,6 +24,8 @@ type sample struct {
 
 // used is what processors have done so far for those who take part in a measurement.
 type used struct {
+	at      time.Time
+	written []int64 // bytes, by member
 	members []time.Duration
 	s3      time.Duration
 	client  time.Duration
@@ -39,12 +41,17 @@ func (u used) servers() (sum time.Duration) {
 }
 
 func (t *target) used() (u used, err error) {
+	u.at = time.Now()
 	for _, p := range t.procs {
 		d, err := processorTime(p.cmd.Process.Pid)
 		if err != nil {
 			return u, err
 		}
-		u.members = append(u.members, d)
+		n, err := bytesWritten(p.cmd.Process.Pid)
+		if err != nil {
+			return u, err
+		}
+		u.members, u.written = append(u.members, d), append(u.written, n)
 	}
 	if t.s3 != 0 {
 		if u.s3, err = processorTime(t.s3); err != nil {

@@ -60,6 +60,15 @@ func withWindow(in newStorage, commitInterval string) newStorage {
 	}
 }
 
+// withEnv gives the nodes more environment variables.
+func withEnv(in newStorage, env ...string) newStorage {
+	return func(ctx context.Context, b *builds, dir string) (storage, error) {
+		s, err := in(ctx, b, dir)
+		s.env = append(s.env, env...)
+		return s, err
+	}
+}
+
 const benchCluster = "bench"
 
 // netsyNodes starts nodes of this checkout with electors inside, as a user would. They have the defaults, and profile etcd.
@@ -85,32 +94,42 @@ func nodesOf(bin string, n int, in newStorage) starter {
 			return err
 		}
 		t.s3, t.bucket, t.leads = s.server, s.bucket, byStatus
-		if err := errors.Join(s.writeClusterFile(t.dir), t.issueCertificates(ctx, b, n)); err != nil {
+		if err := errors.Join(s.writeClusterFile(t.dir), t.issueCertificates(ctx, b)); err != nil {
 			return err
 		}
-		for i := range n {
-			addrs, err := freeAddrs(5)
-			if err != nil {
+		t.grow = func(ctx context.Context) error { return t.addNode(ctx, b, bin, s.env) }
+		for range n {
+			if err := t.grow(ctx); err != nil {
 				return err
-			}
-			name := nodeName(i)
-			cmd := exec.Command(bin, "--with-elector")
-			cmd.Env = append(append(os.Environ(), s.env...),
-				"NETSY_CONFIG=cluster.json", "NETSY_NODE_ID="+name, "NETSY_DATA_DIR="+t.dataDir(i), "NETSY_LOG_LEVEL=warn",
-				"NETSY_TLS_CA="+t.cert("ca.crt"), "NETSY_TLS_CERT="+t.cert(name+".crt"), "NETSY_TLS_KEY="+t.cert(name+".key"),
-				"NETSY_BIND_CLIENT="+addrs[0], "NETSY_BIND_PEER="+addrs[1], "NETSY_BIND_ELECTION="+addrs[2], "NETSY_BIND_HEALTH="+addrs[3],
-				"NETSY_ADVERTISE_CLIENT="+addrs[0], "NETSY_ADVERTISE_PEER="+addrs[1], "NETSY_ADVERTISE_ELECTION="+addrs[2],
-				profilesEnv+"="+addrs[4])
-			if err := t.add(addrs[0], cmd); err != nil {
-				return err
-			}
-			t.health = append(t.health, "http://"+addrs[3])
-			if b.profiled && filepath.Dir(bin) == b.dir {
-				t.profiles = append(t.profiles, "http://"+addrs[4]+"/debug/pprof")
 			}
 		}
 		return t.await(ctx, time.Minute, t.votersReady)
 	}
+}
+
+// addNode gives the next node a certificate, and starts it.
+func (t *target) addNode(ctx context.Context, b *builds, bin string, env []string) error {
+	i := len(t.procs)
+	name := nodeName(i)
+	if err := t.netsyctl(ctx, b, "cert", "node", "--dns", "localhost", "--ip", "127.0.0.1", name); err != nil {
+		return err
+	}
+	addrs, err := freeAddrs(4)
+	if err != nil {
+		return err
+	}
+	cmd := exec.Command(bin, "--with-elector")
+	cmd.Env = append(append(os.Environ(), env...),
+		"NETSY_CONFIG=cluster.json", "NETSY_NODE_ID="+name, "NETSY_DATA_DIR="+t.dataDir(i), "NETSY_LOG_LEVEL=warn",
+		"NETSY_TLS_CA="+t.cert("ca.crt"), "NETSY_TLS_CERT="+t.cert(name+".crt"), "NETSY_TLS_KEY="+t.cert(name+".key"),
+		"NETSY_BIND_CLIENT="+addrs[0], "NETSY_BIND_PEER="+addrs[1], "NETSY_BIND_ELECTION="+addrs[2], "NETSY_BIND_HEALTH="+addrs[3],
+		"NETSY_ADVERTISE_CLIENT="+addrs[0], "NETSY_ADVERTISE_PEER="+addrs[1], "NETSY_ADVERTISE_ELECTION="+addrs[2])
+	t.health = append(t.health, "http://"+addrs[3])
+	if b.profiled && bin == b.programs["netsy-node"] { // another version may lack the flag
+		cmd.Args = append(cmd.Args, "--enable-pprof")
+		t.profiles = append(t.profiles, t.health[i]+"/debug/pprof")
+	}
+	return t.add(addrs[0], cmd)
 }
 
 func (s storage) writeClusterFile(dir string) error {
@@ -130,20 +149,25 @@ func (s storage) writeClusterFile(dir string) error {
 
 func (t *target) cert(file string) string { return filepath.Join(t.dir, "certs", file) }
 
-func (t *target) issueCertificates(ctx context.Context, b *builds, nodes int) error {
+// netsyctl runs a command in the target's directory.
+func (t *target) netsyctl(ctx context.Context, b *builds, args ...string) error {
 	ctl, err := b.netsy(ctx, "netsyctl")
 	if err != nil {
 		return err
 	}
-	certs := [][]string{{"ca", "--cluster-id", benchCluster}, {"client", "bench"}, {"admin", "bench"}}
-	for i := range nodes {
-		certs = append(certs, []string{"node", "--dns", "localhost", "--ip", "127.0.0.1", nodeName(i)})
+	cmd := exec.CommandContext(ctx, ctl, args...)
+	cmd.Dir = t.dir
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("netsyctl %v: %w\n%s", args, err, out)
 	}
-	for _, args := range certs {
-		cmd := exec.CommandContext(ctx, ctl, append([]string{"cert"}, args...)...)
-		cmd.Dir = t.dir
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("netsyctl cert %v: %w\n%s", args, err, out)
+	return nil
+}
+
+// issueCertificates makes the CA, and the certificates of the clients.
+func (t *target) issueCertificates(ctx context.Context, b *builds) (err error) {
+	for _, args := range [][]string{{"cert", "ca", "--cluster-id", benchCluster}, {"cert", "client", "bench"}, {"cert", "admin", "bench"}} {
+		if err := t.netsyctl(ctx, b, args...); err != nil {
+			return err
 		}
 	}
 	if t.tls, err = clientTLS(t.cert("ca.crt"), t.cert("client-bench.crt"), t.cert("client-bench.key")); err != nil {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -11,35 +10,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 )
-
-// profilesEnv names the address at which a node serves its profiles.
-const profilesEnv = "BENCH_PROFILES"
-
-// profilesFile is built into netsy-node for -profiles: a released node serves none. Profiles have one
-// wait for a lock out of a hundred, and of other waits one each millisecond.
-const profilesFile = `package main
-
-import (
-	"net/http"
-	_ "net/http/pprof"
-	"os"
-	"runtime"
-	"time"
-)
-
-func init() {
-	runtime.SetMutexProfileFraction(100)
-	runtime.SetBlockProfileRate(int(time.Millisecond))
-	go http.ListenAndServe(os.Getenv("` + profilesEnv + `"), nil)
-}
-`
-
-// withProfiles writes what go build -overlay needs to add profilesFile to netsy-node.
-func (b *builds) withProfiles(source string) (string, error) {
-	file, overlay := filepath.Join(b.dir, "profiles.go"), filepath.Join(b.dir, "overlay.json")
-	replace, err := json.Marshal(map[string]any{"Replace": map[string]string{filepath.Join(source, "cmd/netsy-node/profiles.go"): file}})
-	return overlay, errors.Join(err, os.WriteFile(file, []byte(profilesFile), 0o644), os.WriteFile(overlay, replace, 0o644))
-}
 
 // during are the profiles that are of a measurement alone: its processor time, what it
 // allocated, where it waited. The parameter is the seconds.

@@ -209,29 +209,38 @@ func (g *renewing) measure(ctx context.Context, t *target, renewed <-chan struct
 // missing, doubled or out of order. At the mark the writers are done, and revs must equal what they were told.
 func follow(stream watchStream, revs, acknowledged []int64) error {
 	for {
-		resp, err := stream.Recv()
+		events, err := nextEvents(stream)
 		if err != nil {
-			return fmt.Errorf("the watch: %w", err)
+			return err
 		}
-		if resp.Canceled {
-			return fmt.Errorf("the watch was cancelled: compaction at %d; %s", resp.CompactRevision, resp.CancelReason)
-		}
-		for _, e := range resp.Events {
+		for _, e := range events {
 			if string(e.Kv.Key) == leasePrefix+endMark {
 				if !slices.Equal(revs, acknowledged) {
 					return errors.New("the watch lacks acknowledged renewals")
 				}
 				return nil
 			}
-			if err := applyRenewal(revs, e); err != nil {
+			if err := applyUpdate(revs, leasePrefix+leaseName, e); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-func applyRenewal(revs []int64, e *mvccpb.Event) error {
-	i, err := strconv.Atoi(string(e.Kv.Key[min(len(e.Kv.Key), len(leasePrefix+leaseName)):]))
+func nextEvents(stream watchStream) ([]*mvccpb.Event, error) {
+	resp, err := stream.Recv()
+	if err != nil {
+		return nil, fmt.Errorf("the watch: %w", err)
+	}
+	if resp.Canceled {
+		return nil, fmt.Errorf("the watch was cancelled: compaction at %d; %s", resp.CompactRevision, resp.CancelReason)
+	}
+	return resp.Events, nil
+}
+
+// applyUpdate checks that an event follows the last one of its key. A key is the stem and an index into revs.
+func applyUpdate(revs []int64, stem string, e *mvccpb.Event) error {
+	i, err := strconv.Atoi(string(e.Kv.Key[min(len(e.Kv.Key), len(stem)):]))
 	if err != nil || i < 0 || i >= len(revs) {
 		return fmt.Errorf("the watch has an event of %s, which nobody wrote", e.Kv.Key)
 	}

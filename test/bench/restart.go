@@ -22,33 +22,43 @@ const (
 // startTimeout is how long a node may take to become ready.
 const startTimeout = 10 * time.Minute
 
-// restart stops a node of Netsy, drops its files from the page cache, and starts it again. It returns the time from
-// that start until the node is ready.
+// restart is startAgain, and returns the time from the start until the node is ready.
 func (t *target) restart(ctx context.Context, i int, how stopKind) (time.Duration, error) {
-	if how == killed {
-		t.procs[i].kill()
-	} else if err := t.procs[i].stop(); err != nil {
-		return 0, err
-	}
-	if how == emptyDisk {
-		if err := os.RemoveAll(t.dataDir(i)); err != nil {
-			return 0, err
-		}
-	}
-	if err := uncacheAll(t.dataDir(i)); err != nil {
+	if err := t.startAgain(i, how); err != nil {
 		return 0, err
 	}
 	begun := time.Now()
-	p, err := t.procs[i].again()
-	if err != nil {
-		return 0, err
+	err := t.awaitReady(ctx, i)
+	return time.Since(begun), err
+}
+
+// startAgain stops a node of Netsy, drops its files from the page cache, and starts it again.
+func (t *target) startAgain(i int, how stopKind) error {
+	if how == killed {
+		t.procs[i].kill()
+	} else if err := t.procs[i].stop(); err != nil {
+		return err
 	}
-	t.procs[i] = p
-	err = t.await(ctx, startTimeout, func(ctx context.Context) error {
+	if how == emptyDisk {
+		if err := os.RemoveAll(t.dataDir(i)); err != nil {
+			return err
+		}
+	}
+	if err := uncacheAll(t.dataDir(i)); err != nil {
+		return err
+	}
+	p, err := t.procs[i].again()
+	if err == nil {
+		t.procs[i] = p
+	}
+	return err
+}
+
+func (t *target) awaitReady(ctx context.Context, i int) error {
+	return t.await(ctx, startTimeout, func(ctx context.Context) error {
 		_, err := fetchPage(ctx, t.health[i]+"/readyz")
 		return err
 	})
-	return time.Since(begun), err
 }
 
 // replica returns a node that is not the Primary, or the only node.

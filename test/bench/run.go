@@ -12,9 +12,10 @@ import (
 
 // results are what -json keeps of a run.
 type results struct {
-	Machine  machine   `json:"machine"`
-	Loads    []*result `json:"loads,omitempty"`
-	Failures []string  `json:"failures,omitempty"`
+	Machine  machine        `json:"machine"`
+	Steady   []*steadyStore `json:"steady,omitempty"`
+	Loads    []*result      `json:"loads,omitempty"`
+	Failures []string       `json:"failures,omitempty"`
 }
 
 // run runs the studies that are asked for. One that fails doesn't stop the others, but is an error at the end.
@@ -89,6 +90,12 @@ func (r *results) save(path string) error {
 func (o options) room() int64 {
 	// Six members with logs of their own and a bucket; and what a round of writes adds to them at 20,000 a second.
 	need := int64(o.size) * (15*int64(o.keys) + int64(8*20_000*o.duration.Seconds())*int64(o.rounds))
+	if o.runs("steady") { // twelve members, and three buckets that keep every update
+		need = max(need, int64(o.size)*int64(36*o.keys+12*o.updates*o.rounds))
+	}
+	if o.runs("join") {
+		need = max(need, 4*o.join().room()) // two nodes, the object log and a snapshot
+	}
 	if o.runs("cluster") {
 		need = max(need, o.cluster().room())
 	}

@@ -50,11 +50,10 @@ func create(l load) work {
 // update lets each client update random keys of its own share of the dataset.
 func update(l load) work {
 	return work{do: func(ctx context.Context, w *worker) error {
-		share := len(w.data.revs) / l.clients
-		if share == 0 {
+		if len(w.data.revs) < l.clients {
 			return fmt.Errorf("%d clients need at least as many -keys", l.clients)
 		}
-		return w.update(ctx, w.id+l.clients*w.rng.IntN(share))
+		return w.update(ctx, w.ownKey(l.clients))
 	}}
 }
 

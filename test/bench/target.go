@@ -44,6 +44,8 @@ type target struct {
 	leads      leads       // nil: there is one member
 	s3         int         // the S3 server's process id; 0: it uses none
 	bucket     string      // the directory of its bucket
+
+	grow func(context.Context) error // starts one more member; only of Netsy
 }
 
 // fresh starts a target with nothing in it. The caller must call its end.

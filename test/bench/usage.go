@@ -23,6 +23,15 @@ func processorTime(pid int) (time.Duration, error) {
 	return time.Duration(t.Nano()), nil
 }
 
+// bytesWritten is what a process has passed to write(2) and its relatives so far, for files and sockets: proc_pid_io(5).
+func bytesWritten(pid int) (n int64, err error) {
+	page, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
+	if err == nil {
+		_, err = fmt.Sscanf(string(page), "rchar: %d\nwchar: %d", new(int64), &n)
+	}
+	return n, err
+}
+
 // ticks adds up numbers of ticks.
 func ticks(fields [][]byte) (d time.Duration, err error) {
 	for _, b := range fields {

@@ -11,14 +11,15 @@ import (
 )
 
 // The load of the wear study is that of a machine at the edge.
-const wearRate, wearSize = 100, 1 << 10
+const wearRate, wearSize, wearKeys, wearCompactions = 100, 1 << 10, 2000, 3
 
 // measureWear counts the bytes that each store writes to its disk, which flash memory bears only so often.
 func measureWear(ctx context.Context, b *builds, o options, r *results) error {
 	if o.wearDir == "" {
 		return errors.New("it counts all that a disk writes: -wear-dir must name a directory on a disk that nothing else uses")
 	}
-	title := fmt.Sprintf("Wear in %s of %d creates of %d bytes a second", seconds(o.wearFor), wearRate, wearSize)
+	title := fmt.Sprintf("Wear in %s of %d updates a second, among %s values of %s bytes, with %d compactions",
+		seconds(o.wearFor), wearRate, grouped(wearKeys), grouped(wearSize), wearCompactions)
 	table := newTable(o.out, title, "one node", "bytes written to the disk for each byte of values")
 	for _, k := range []kind{
 		{etcdName, "etcd", etcdMembers(1)},
@@ -46,6 +47,9 @@ func wearOf(ctx context.Context, b *builds, o options, k kind) (perByte float64,
 		return 0, err
 	}
 	defer t.end()
+	if err := t.fill(ctx, wearKeys, wearSize); err != nil {
+		return 0, err
+	}
 	// With several clients, a write that is late doesn't hold up the next.
 	l := load{clients: 16, size: wearSize}
 	ws, done, err := t.workers(l)
@@ -53,34 +57,41 @@ func wearOf(ctx context.Context, b *builds, o options, k kind) (perByte float64,
 		return 0, err
 	}
 	defer done()
+	if _, err := t.compactAll(ctx, ws[0]); err != nil {
+		return 0, err
+	}
 	before, err := written(t.dir)
 	if err != nil {
 		return 0, err
 	}
-	begun, writes, creates := time.Now(), max(1, int(o.wearFor.Seconds()*wearRate)), create(l)
+	writes := max(1, int(o.wearFor.Seconds()*wearRate)/wearCompactions) // between two compactions
 	steadily := func(ctx context.Context, w *worker) error {
-		for i := w.id; i < writes; i += len(ws) {
+		for i, begun := w.id, time.Now(); i < writes; i += len(ws) {
 			if err := pause(ctx, time.Duration(i)*time.Second/wearRate-time.Since(begun)); err != nil {
 				return err
 			}
-			if err := creates.do(ctx, w); err != nil {
+			if err := w.update(ctx, w.ownKey(len(ws))); err != nil {
 				return err
 			}
-			w.n++
 		}
 		return nil
 	}
 	err = t.within(ctx, o.wearFor+time.Minute, func(ctx context.Context) error {
-		if err := each(ctx, ws, steadily); err != nil {
-			return err
+		for range wearCompactions {
+			if err := each(ctx, ws, steadily); err != nil {
+				return err
+			}
+			if _, err := t.compactAll(ctx, ws[0]); err != nil {
+				return err
+			}
 		}
-		return creates.check(ctx, ws)
+		return t.verify(ctx)
 	})
 	if err != nil {
 		return 0, err
 	}
 	after, err := written(t.dir)
-	return float64(after-before) / float64(writes*wearSize), err
+	return float64(after-before) / float64(wearCompactions*writes*wearSize), err
 }
 
 // written returns how many bytes the disk of dir has written, the file system's journal included. What Linux counts for
