@@ -134,8 +134,8 @@ func (d *process) succeedPredecessor(ctx context.Context) error {
 
 // awaitStorage calls fn until object storage has given it an answer.
 func (d *process) awaitStorage(ctx context.Context, fn func() error) error {
-	const longestWait = 5 * time.Second
-	for wait := time.Second; ; wait = min(2*wait, longestWait) {
+	backoff := sleep.Backoff{First: time.Second, Longest: 5 * time.Second}
+	for {
 		err := fn()
 		unknown := errors.Is(err, objectstore.ErrUnknownOutcome) || errors.Is(err, registry.ErrUnknownOutcome)
 		if !objectstore.Retryable(err) && !unknown || ctx.Err() != nil {
@@ -143,7 +143,7 @@ func (d *process) awaitStorage(ctx context.Context, fn func() error) error {
 		}
 		d.log.Warn("waiting for object storage; if this lasts, check the address in --bucket, the network and the credentials", "event", logevent.StorageAwaited,
 			"store", d.store.String(), "error", &inBucketTerms{err})
-		if cause := sleep.For(ctx, wait); cause != nil {
+		if cause := backoff.Wait(ctx); cause != nil {
 			return errors.Join(cause, err)
 		}
 	}

@@ -50,7 +50,8 @@ func (w *witness) Contradicted(mismatch *lineage.Error) {
 // would take an emptied bucket, in which no node is registered, for a new one. It returns when the witness knows the
 // document, or ctx ends.
 func (e *Elector) witnessOnStandby(ctx context.Context) {
-	for wait := e.opt.RetryEvery; sleep.For(ctx, wait) == nil; {
+	backoff := sleep.Backoff{First: e.opt.RetryEvery, Longest: time.Minute}
+	for wait := backoff.Next(); sleep.For(ctx, wait) == nil; {
 		if _, known := e.witness.Seen(); known {
 			return
 		}
@@ -60,7 +61,7 @@ func (e *Elector) witnessOnStandby(ctx context.Context) {
 		read, cancel := context.WithTimeout(ctx, e.opt.RequestTimeout)
 		_, _ = e.reg.Cluster(read) // the witness learns of a success, and the leader reports what is wrong
 		cancel()
-		wait = min(2*wait, time.Minute) // a cluster that can't begin shouldn't cost many requests
+		wait = backoff.Next() // a cluster that can't begin shouldn't cost many requests
 	}
 }
 

@@ -83,7 +83,7 @@ func (n *Node) follow(ctx context.Context, l leadership, address string) error {
 	}
 	defer closer.Close()
 	log := n.log.With("epoch", l.epoch, "primary", l.primary)
-	unloaded := backoff{least: followRetry, most: loadRetryMost}
+	unloaded := sleep.Backoff{First: followRetry, Longest: loadRetryMost}
 	if n.mvcc.Tail().Revision == 0 { // nobody has to send what is in object storage anyway
 		if fatal := n.followFailed(n.catchUp(ctx)); fatal != nil {
 			return fatal
@@ -110,9 +110,9 @@ func (n *Node) follow(ctx context.Context, l leadership, address string) error {
 		case errors.Is(err, mvcc.ErrDisk):
 			pause = diskRetry
 		case errors.Is(err, errNotLoaded):
-			pause = unloaded.next()
+			pause = unloaded.Next()
 		default:
-			unloaded.reset()
+			unloaded.Reset()
 		}
 		if sleep.For(ctx, pause) != nil {
 			return nil
@@ -137,16 +137,6 @@ func (n *Node) followOrLoad(ctx context.Context, l leadership, client pb.PeerCli
 	}
 	return err
 }
-
-// backoff gives pauses that double.
-type backoff struct{ least, most, last time.Duration }
-
-func (b *backoff) next() time.Duration {
-	b.last = min(max(2*b.last, b.least), b.most)
-	return b.last
-}
-
-func (b *backoff) reset() { b.last = 0 }
 
 // followOnce follows over one stream.
 func (n *Node) followOnce(ctx context.Context, l leadership, client pb.PeerClient) error {

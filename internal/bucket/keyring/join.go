@@ -54,9 +54,8 @@ func Join(ctx context.Context, o Options) (*Ring, error) {
 	if o.Waiting == nil {
 		o.Waiting = func(error) {}
 	}
-	const longestWait = 5 * time.Second
-	refusals := 0
-	for wait := longestWait / 16; ; wait = min(2*wait, longestWait) {
+	backoff := sleep.Backoff{First: 300 * time.Millisecond, Longest: 5 * time.Second}
+	for refusals := 0; ; {
 		r, err := join(ctx, o)
 		mayMend := errors.As(err, new(*UnavailableError))
 		if wrong, ok := errors.AsType[*WrongKeyError](err); ok && wrong.Cause != nil {
@@ -72,7 +71,7 @@ func Join(ctx context.Context, o Options) (*Ring, error) {
 		o.Waiting(err)
 		o.Logger.Warn("waiting for the master key; check that the KMS plugin runs, and that it reaches its KMS",
 			"event", logevent.MasterKeyAwaited, "error", err)
-		if cause := sleep.For(ctx, wait); cause != nil {
+		if cause := backoff.Wait(ctx); cause != nil {
 			return nil, errors.Join(cause, err)
 		}
 	}

@@ -84,8 +84,8 @@ func (l *lock) reopen(ctx context.Context, replaced func()) error {
 // flock polls, because a blocking flock can't be given up when ctx ends. Between
 // processes the lock is held for a directory sync, a millisecond or so: hence the pace.
 func (l *lock) flock(ctx context.Context) error {
-	const longest = 5 * time.Millisecond
-	for pause := 50 * time.Microsecond; ; pause = min(2*pause, longest) {
+	backoff := sleep.Backoff{First: 50 * time.Microsecond, Longest: 5 * time.Millisecond}
+	for {
 		err := syscall.Flock(int(l.f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 		if err == nil {
 			return nil
@@ -93,7 +93,7 @@ func (l *lock) flock(ctx context.Context) error {
 		if !errors.Is(err, syscall.EWOULDBLOCK) && !errors.Is(err, syscall.EINTR) {
 			return fmt.Errorf("lock %s: %w", l.path, err)
 		}
-		if cause := sleep.For(ctx, pause); cause != nil {
+		if cause := backoff.Wait(ctx); cause != nil {
 			return fmt.Errorf("another process holds %s: %w", l.path, cause)
 		}
 	}

@@ -54,13 +54,14 @@ func Prove(ctx context.Context, s objectstore.Store, log hclog.Logger) error {
 			log.Warn("object storage lets nothing be deleted: each start leaves small objects below probe/", "event", logevent.DeleteRefused, "error", *err)
 		}
 	}()
-	for wait := time.Second; ; wait = min(2*wait, longestWait) {
+	backoff := sleep.Backoff{First: time.Second, Longest: longestWait}
+	for {
 		err := Probe(ctx, watched, log)
 		if !objectstore.Retryable(err) && !errors.Is(err, objectstore.ErrUnknownOutcome) || ctx.Err() != nil {
 			return err
 		}
 		log.Warn("waiting for object storage", "event", logevent.StorageAwaited, "store", s.String(), "error", err)
-		if cause := sleep.For(ctx, wait); cause != nil {
+		if cause := backoff.Wait(ctx); cause != nil {
 			return errors.Join(cause, err)
 		}
 	}

@@ -20,6 +20,7 @@ const (
 // that failed together don't come back together. It returns the context's error if
 // that ends first.
 func Before(ctx context.Context, n int) error {
-	d := min(Longest, First<<min(n-1, 10))
+	backoff := sleep.Backoff{First: First, Longest: Longest}
+	d := backoff.After(n)
 	return sleep.For(ctx, d/2+rand.N(d/2+1))
 }
