@@ -54,7 +54,7 @@ func (b *bucket) changeTrust(ctx context.Context, kind registry.Trust) error {
 		return err
 	}
 	// A handshake shows that a process lives even if it is refused, so this key need not be published.
-	member, err := trust.New(b.store, identity.Identity{ClusterID: b.clusterID, Role: identity.RoleAdmin, Name: target.AdminName()}, identity.Options{})
+	member, err := trust.New(b.store, nil, identity.Identity{ClusterID: b.clusterID, Role: identity.RoleAdmin, Name: target.AdminName()}, identity.Options{})
 	if err != nil {
 		return err
 	}

@@ -40,7 +40,7 @@ func (d *process) lookOnce(ctx context.Context, role identity.Role) error {
 		return err
 	}
 	// The namesake of a live node must not get as far as the keyring. It asks with a certificate that is never published.
-	asker, err := trust.New(d.store, d.identityAs(role), identity.Options{})
+	asker, err := trust.New(d.store, nil, d.identityAs(role), identity.Options{})
 	if err != nil {
 		return err
 	}

@@ -37,7 +37,11 @@ func (d *process) join(ctx context.Context, role identity.Role) (err error) {
 		return err
 	}
 	id := d.identityAs(role)
-	if d.member, err = trust.New(d.store, id, identity.Options{Logger: d.log.Named("identity"), Metrics: d.tls}); err != nil {
+	var keys trust.Keyring
+	if d.keys != nil {
+		keys = d.keys
+	}
+	if d.member, err = trust.New(d.store, keys, id, identity.Options{Logger: d.log.Named("identity"), Metrics: d.tls}); err != nil {
 		return err
 	}
 	d.source = d.member.Source

@@ -106,7 +106,7 @@ func New(o Options) *Compactor {
 	}
 	return &Compactor{
 		o: o, leaderID: o.ID + "-" + randomSuffix(), logger: o.Logger, metrics: o.Metrics, bucket: bucket{o.Store},
-		registry:  registry.ForServer(o.Store, o.ClusterID),
+		registry:  registry.ForServer(o.Store, o.ClusterID, encryption.Of(o.Store)),
 		log:       objectlog.New(o.Store, objectlog.Options{Logger: o.Logger.Named("log"), Metrics: o.LogMetrics}),
 		snapshots: snapshot.New(o.Store, snapshot.Options{Logger: o.Logger.Named("snapshot"), Metrics: o.SnapshotMetrics, Dir: o.Dir}),
 		surveyor:  rekey.New(o.Store),

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 )
 
@@ -36,7 +37,8 @@ func (l quiet) Info(msg string, args ...any) { l.Debug(msg, args...) }
 // nothing in a pass relies on being alone.
 func (c *Compactor) locked(ctx context.Context, p *pass) error {
 	lock, err := leaderlock.New(leaderlock.Options{
-		Store: c.o.Store, Key: LockKey, ClusterID: c.o.ClusterID, LeaderID: c.leaderID, Logger: quiet{c.logger.Named("lock")},
+		Store: c.o.Store, Keys: encryption.Of(c.o.Store), Key: LockKey, ClusterID: c.o.ClusterID,
+		LeaderID: c.leaderID, Logger: quiet{c.logger.Named("lock")},
 	})
 	if err != nil {
 		return err

@@ -48,15 +48,15 @@ func New(opt Options) (*Elector, error) {
 	if err := opt.complete(); err != nil {
 		return nil, err
 	}
-	e := &Elector{opt: opt}
-	e.reg = registry.ForServer(opt.Store, opt.ClusterID).WithWitness(&e.witness)
+	e, keys := &Elector{opt: opt}, encryption.Of(opt.Store)
+	e.reg = registry.ForServer(opt.Store, opt.ClusterID, keys).WithWitness(&e.witness)
 	var ask func(context.Context, leaderlock.Holder, leaderlock.Probe) (leaderlock.Answer, error)
 	if opt.ElectorCredentials != nil || opt.DialElector != nil {
 		e.asker = &asker{creds: opt.ElectorCredentials, given: opt.DialElector}
 		ask = e.asker.ask
 	}
 	lock, err := leaderlock.New(leaderlock.Options{
-		Store: opt.Store, Key: LockKey, ClusterID: opt.ClusterID,
+		Store: opt.Store, Keys: keys, Key: LockKey, ClusterID: opt.ClusterID,
 		LeaderID: opt.LeaderID, Address: opt.AdvertiseAddr, Sole: opt.SoleLeaderID,
 		Ask: ask, Reach: e.reach, RenewEvery: opt.LockRenewEvery, Timeout: opt.LockTimeout, Logger: opt.Logger,
 	})

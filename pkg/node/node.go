@@ -12,6 +12,7 @@ import (
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -82,7 +83,7 @@ func New(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{o: o, log: o.Logger.With("node_id", o.NodeID), started: time.Now(), state: newState(), failedCh: make(chan struct{}), leaving: make(chan struct{}, 1), ahead: make(chan struct{})}
-	n.registry = registry.ForServer(o.Store, o.ClusterID)
+	n.registry = registry.ForServer(o.Store, o.ClusterID, encryption.Of(o.Store))
 	n.history = history{n: n, unsaved: make(chan struct{}, 1), doubted: make(chan struct{}, 1)}
 	n.unregistered = make(chan struct{}, 1)
 	n.witnessed = n.registry.WithWitness(&n.history)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/sleep"
-	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/replica/primary"
@@ -42,7 +41,7 @@ func (n *Node) registration(st *mvcc.Store) registry.Node {
 		ClusterID: n.o.ClusterID, NodeID: n.o.NodeID, Version: n.o.Version,
 		Incarnation: st.Incarnation(), StartCount: st.StartCount(), Member: member,
 		ClientURLs: n.o.AdvertiseClient, PeerURLs: n.o.AdvertisePeer, KnowsLeases: true, KnowsUsers: true, Sleeps: n.o.Sleeps,
-		ListenerURLs: n.o.Listeners.Advertise, PlainText: n.o.Listeners.PlainText, HasKey: encryption.Of(n.o.Store) != nil,
+		ListenerURLs: n.o.Listeners.Advertise, PlainText: n.o.Listeners.PlainText, HasKey: n.registry.HasKey(),
 	}
 }
 

@@ -16,8 +16,11 @@ var ErrKeyNeeded = errors.New("the cluster is encrypted, and this process has no
 	"set --encryption-key (NETSY_ENCRYPTION_KEY, or encryption.key in the cluster file)")
 
 // Begun reports whether st has a keyring that is known to encrypt new files. It makes no request.
-func Begun(st objectstore.Store) bool {
-	ring, ok := Of(st).(interface{ Encrypting() bool })
+func Begun(st objectstore.Store) bool { return Encrypts(Of(st)) }
+
+// Encrypts reports whether keys, which may be nil, are known to encrypt new files. It makes no request.
+func Encrypts(keys Keyring) bool {
+	ring, ok := keys.(interface{ Encrypting() bool })
 	return ok && ring.Encrypting()
 }
 

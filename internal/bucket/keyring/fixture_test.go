@@ -204,13 +204,13 @@ func (f *fixture) register(name string, hasKey bool) {
 // elect has an elector begin the cluster and hold the lock. r is its keyring, or nil. The result stops it.
 func (f *fixture) elect(r *Ring) (stop func()) {
 	f.Helper()
-	st := objectstore.Store(f.store)
+	var keys encryption.Keyring
 	if r != nil {
-		st = encryption.With(st, r)
+		keys = r
 	}
-	_, err := registry.ForServer(st, "c").EnsureCluster(f.ctx, -1)
+	_, err := registry.ForServer(f.store, "c", keys).EnsureCluster(f.ctx, -1)
 	f.ok(err)
-	lock, err := leaderlock.New(leaderlock.Options{Store: st, Key: bucket.ElectorLockKey, ClusterID: "c", LeaderID: "e",
+	lock, err := leaderlock.New(leaderlock.Options{Store: f.store, Keys: keys, Key: bucket.ElectorLockKey, ClusterID: "c", LeaderID: "e",
 		RenewEvery: 20 * time.Second, Timeout: time.Minute})
 	f.ok(err)
 	ctx, cancel := context.WithCancel(f.ctx)

@@ -149,7 +149,7 @@ func TestSwitchOn(t *testing.T) {
 		f.fails(f.readLogWith(a.Ring, objectlog.ChunkKey(4), f.file(nil, 4)), datafile.ErrPlain, objectlog.ChunkKey(4))
 
 		f.fails(CheckPlain(f.ctx, f.store, ""), ErrWrongKey, "")
-		_, err := registry.ForServer(f.store, "c").Cluster(f.ctx)
+		_, err := registry.ForServer(f.store, "c", nil).Cluster(f.ctx)
 		f.fails(err, encryption.ErrKeyNeeded, "")
 		lock, err := leaderlock.New(leaderlock.Options{Store: f.store, Key: bucket.ElectorLockKey, ClusterID: "c", LeaderID: "keyless"})
 		f.ok(err)

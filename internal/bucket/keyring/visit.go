@@ -9,7 +9,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -39,8 +38,6 @@ func Of(ctx context.Context, st objectstore.Store) (*Ring, error) {
 	}
 	return nil, ErrNoKeyring
 }
-
-var _ trust.Keyring = (*Ring)(nil) // package trust finds it by a type assertion
 
 // visitor opens a keyring once there is one, and once its master key works.
 type visitor struct {

@@ -172,7 +172,7 @@ func (l *Lock) look(ctx context.Context) (seen, error) {
 	if err != nil {
 		return seen{}, err
 	}
-	if s.encrypted && encryption.Of(l.o.Store) == nil {
+	if s.encrypted && l.o.Keys == nil {
 		return seen{}, fmt.Errorf("leaderlock: %s: %w", l.o.Key, encryption.ErrKeyNeeded)
 	}
 	l.note(Holder{LeaderID: s.LeaderID, Address: s.Address})
@@ -200,7 +200,7 @@ func (l *Lock) take(ctx context.Context, from seen) (seen, time.Time, error) {
 // swap writes the version after from in leader's name. On errors the write it
 // tried is returned too, without version.
 func (l *Lock) swap(ctx context.Context, from seen, leader, standby string) (seen, time.Time, error) {
-	b := body{LeaderID: leader, Address: l.o.Address, Session: l.session, Standby: standby, HasKey: encryption.Of(l.o.Store) != nil}
+	b := body{LeaderID: leader, Address: l.o.Address, Session: l.session, Standby: standby, HasKey: l.o.Keys != nil}
 	if leader != "" && l.o.Reach != nil {
 		b.Reach = l.o.Reach()
 	}
@@ -213,7 +213,7 @@ func (l *Lock) swap(ctx context.Context, from seen, leader, standby string) (see
 
 // write stores b as the version after from, and returns it with the time at which it was sent.
 func (l *Lock) write(ctx context.Context, from seen, b body) (seen, time.Time, error) {
-	b.ClusterID = encryption.MarkID(l.o.ClusterID, encryption.Begun(l.o.Store))
+	b.ClusterID = encryption.MarkID(l.o.ClusterID, encryption.Encrypts(l.o.Keys))
 	b.UpdatedAt, b.Seq, b.WriteID = time.Now().UTC().Round(0), from.Seq+1, newWriteID()
 	next := seen{body: b}
 	cond := objectstore.IfAbsent()

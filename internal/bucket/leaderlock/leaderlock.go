@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -46,6 +47,9 @@ type Options struct {
 	ClusterID string
 	LeaderID  string // names this process among those that compete
 	Address   string // where the leader can be asked
+
+	// Keys is the keyring of the process. If it is nil, the lock of an encrypted cluster is refused.
+	Keys encryption.Keyring
 
 	// Sole: no other live process can have this LeaderID (it contains the
 	// incarnation of a data directory that this process has locked). A lock left

@@ -22,7 +22,7 @@ func (r *Registry) readCluster(ctx context.Context) (Cluster, error) {
 		return Cluster{}, readError(ClusterKey, err)
 	}
 	c, err := parseCluster(b, info.Version, r.clusterID)
-	if c.Encrypted && r.lacksKey {
+	if c.Encrypted && r.server && !r.HasKey() {
 		return Cluster{}, fmt.Errorf("registry: %s: %w", ClusterKey, encryption.ErrKeyNeeded)
 	}
 	return c, err
@@ -99,7 +99,7 @@ func (r *Registry) SwapCluster(ctx context.Context, from Cluster, fn func(*Clust
 }
 
 func (r *Registry) putCluster(ctx context.Context, c Cluster, cond objectstore.Condition) (Cluster, error) {
-	c.Encrypted = c.Encrypted || encryption.Begun(r.store)
+	c.Encrypted = c.Encrypted || encryption.Encrypts(r.keys)
 	body := c.encode()
 	if err := c.validate(); err != nil {
 		return Cluster{}, fmt.Errorf("registry: refusing to write: %w", err)

@@ -37,7 +37,9 @@ type Registry struct {
 	clusterID string
 	startID   string  // random; tells this process's registrations from another's
 	witness   Witness // nil: cluster.json is taken as it is
-	lacksKey  bool    // see ForServer
+
+	server bool // see ForServer
+	keys   encryption.Keyring
 }
 
 // New makes a Registry for the cluster whose documents are in store.
@@ -45,13 +47,16 @@ func New(store objectstore.Store, clusterID string) *Registry {
 	return &Registry{store: store, clusterID: clusterID, startID: newWriteID()}
 }
 
-// ForServer is New for a node, an elector or a compactor. If store has no keyring, reading the cluster.json of an
-// encrypted cluster fails with encryption.ErrKeyNeeded.
-func ForServer(store objectstore.Store, clusterID string) *Registry {
+// ForServer is New for a node, an elector or a compactor. If keys is nil, reading the cluster.json of an encrypted
+// cluster fails with encryption.ErrKeyNeeded. Once keys encrypt, each write marks that document as encrypted.
+func ForServer(store objectstore.Store, clusterID string, keys encryption.Keyring) *Registry {
 	r := New(store, clusterID)
-	r.lacksKey = encryption.Of(store) == nil
+	r.server, r.keys = true, keys
 	return r
 }
+
+// HasKey reports whether the server has a keyring.
+func (r *Registry) HasKey() bool { return r.keys != nil }
 
 // NodeKey is the key of a node's document.
 func NodeKey(nodeID string) string { return NodesPrefix + nodeID + ".json" }

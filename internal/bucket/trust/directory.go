@@ -20,7 +20,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -83,8 +82,7 @@ type directory struct {
 	entries map[string]*entry // by key
 }
 
-func newDirectory(store objectstore.Store, clusterID string, log hclog.Logger) *directory {
-	keys, _ := encryption.Of(store).(Keyring)
+func newDirectory(store objectstore.Store, keys Keyring, clusterID string, log hclog.Logger) *directory {
 	return &directory{
 		store: store, keys: keys, clusterID: clusterID, log: log, turn: make(chan struct{}, 1), entries: map[string]*entry{},
 	}

@@ -9,13 +9,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
 // ring is a keyring whose data keys are named "1", "2" and so on.
 type ring struct {
-	encryption.Keyring
 	secret          string
 	active, retired atomic.Int32 // keys up to retired don't count
 	encrypting      atomic.Bool
@@ -49,7 +47,7 @@ func (r *ring) VerifyMAC(_ context.Context, keyID string, msg, mac []byte) error
 
 func (f *fixture) holding(r *ring, name string) *Member {
 	id := identity.Identity{ClusterID: "demo", Role: identity.RolePeer, Name: name}
-	m, err := New(encryption.With(f.store, r), id, identity.Options{})
+	m, err := New(f.store, r, id, identity.Options{})
 	f.must(err)
 	f.must(m.Publish(f.Context()))
 	return m

@@ -56,8 +56,8 @@ type Member struct {
 }
 
 // New makes a key for id. It sends no request: the Source recognises others at once, and they accept it after Publish.
-// If the store was given a Keyring by encryption.With, certificates carry its MAC.
-func New(store objectstore.Store, id identity.Identity, o identity.Options) (*Member, error) {
+// Unless keys is nil, certificates carry its MAC.
+func New(store objectstore.Store, keys Keyring, id identity.Identity, o identity.Options) (*Member, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
@@ -65,7 +65,7 @@ func New(store objectstore.Store, id identity.Identity, o identity.Options) (*Me
 	if id.Role.Serves() {
 		validity = serverValidity
 	}
-	dir := newDirectory(store, id.ClusterID, o.Logger)
+	dir := newDirectory(store, keys, id.ClusterID, o.Logger)
 	source, err := identity.SelfSigned(id, validity, dir, o)
 	if err != nil {
 		return nil, err

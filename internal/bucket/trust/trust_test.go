@@ -67,7 +67,7 @@ func (f *fixture) has(key string) bool {
 }
 
 func (f *fixture) unpublished(cluster string, role identity.Role, name string) *Member {
-	m, err := New(f.store, identity.Identity{ClusterID: cluster, Role: role, Name: name}, identity.Options{})
+	m, err := New(f.store, nil, identity.Identity{ClusterID: cluster, Role: role, Name: name}, identity.Options{})
 	f.must(err)
 	return m
 }
@@ -287,7 +287,7 @@ func TestIdleCost(t *testing.T) {
 }
 
 func FuzzParseEntry(f *testing.F) {
-	m, err := New(nil, identity.Identity{ClusterID: "demo", Role: identity.RolePeer, Name: "a"}, identity.Options{})
+	m, err := New(nil, nil, identity.Identity{ClusterID: "demo", Role: identity.RolePeer, Name: "a"}, identity.Options{})
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -76,6 +77,7 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *RebuildPlan) (registry.Clust
 	if len(p.Missing) > 0 {
 		c.RequireJump(registry.NodeRef{NodeID: p.Missing[0]}, log.end.Revision, time.Now())
 	}
+	c.Encrypted = c.Encrypted || encryption.Begun(r.Store)
 	if c, err = r.Registry.ReplaceCluster(ctx, c); err != nil {
 		return registry.Cluster{}, fmt.Errorf("recovery: %w", err)
 	}

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
@@ -69,14 +68,14 @@ func (k *adminKey) publish(ctx context.Context, t *Target) error {
 		k.refusal = ErrNeedsCertificate
 		return nil
 	}
-	st, err = withRing(ctx, st)
+	keys, err := trustKeys(ctx, st)
 	if errors.Is(err, objectstore.ErrUnavailable) {
 		return err
 	} else if err != nil {
 		k.refusal = fmt.Errorf("%w: %w", errMayNotJoin, err)
 		return nil
 	}
-	member, err := trust.New(st, identity.Identity{ClusterID: clusterID, Role: identity.RoleAdmin, Name: AdminName()}, identity.Options{})
+	member, err := trust.New(st, keys, identity.Identity{ClusterID: clusterID, Role: identity.RoleAdmin, Name: AdminName()}, identity.Options{})
 	if err != nil {
 		return err
 	}
@@ -100,18 +99,18 @@ func (k *adminKey) publish(ctx context.Context, t *Target) error {
 	return nil
 }
 
-// withRing returns the store with the keyring that authenticates certificates, if there is one.
-func withRing(ctx context.Context, st objectstore.Store) (objectstore.Store, error) {
+// trustKeys returns the keyring that authenticates certificates, or nil if the bucket has none.
+func trustKeys(ctx context.Context, st objectstore.Store) (trust.Keyring, error) {
 	ring, err := keyring.Of(ctx, st)
 	switch {
 	case errors.Is(err, keyring.ErrNoKeyring):
-		return st, nil
+		return nil, nil
 	case err != nil:
 		return nil, err
 	case ring.Encrypting() && ring.MasterID() == "":
 		return nil, &keyring.WrongKeyError{Needed: ring.Document().Masters}
 	}
-	return encryption.With(st, ring), nil
+	return ring, nil
 }
 
 func (k *adminKey) published() bool {

@@ -28,7 +28,7 @@ func TestLeave(t *testing.T) {
 	}
 	defer store.Close()
 	voters := []registry.NodeRef{{NodeID: "a", Incarnation: "i"}, {NodeID: "b", Incarnation: "i"}, {NodeID: "c", Incarnation: "i"}}
-	reg := registry.ForServer(memstore.New(nil), "c")
+	reg := registry.ForServer(memstore.New(nil), "c", nil)
 	must(reg.EnsureCluster(ctx, registry.QuorumMajority))
 	elect := func() {
 		must(reg.UpdateCluster(ctx, func(c *registry.Cluster) error {
