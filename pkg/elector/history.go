@@ -95,7 +95,7 @@ func (e *Elector) historyID(ctx context.Context, c *registry.Cluster) (string, e
 			return r.Seen.ID, nil
 		}
 	}
-	return registry.NewHistoryID(), err
+	return lineage.LateID(), err
 }
 
 // askRegisteredTimeout bounds the wait for a host that is gone, before an elector has connections of its own.

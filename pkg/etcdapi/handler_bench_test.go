@@ -85,7 +85,7 @@ func newBenchNode(b *testing.B) *benchNode {
 // Primary behind them decides at once.
 func BenchmarkMicroHandler(b *testing.B) {
 	n := newBenchNode(b)
-	kv := New(Options{Backend: n, ClusterID: 7}).KV()
+	kv := New(Options{Backend: n, ClusterID: func() uint64 { return 7 }}).KV()
 	b.Run("txn", func(b *testing.B) { benchTxn(b, &n.term, kv) })
 	b.Run("get", func(b *testing.B) { benchRange(b, kv, &pb.RangeRequest{Key: benchKey(4711)}, 1) })
 	b.Run("list500", func(b *testing.B) {

@@ -95,7 +95,7 @@ const (
 type Options struct {
 	Backend   Backend
 	Profile   Profile
-	ClusterID uint64
+	ClusterID func() uint64 // for response headers; nil: 0
 	Logger    hclog.Logger
 	Metrics   prometheus.Registerer // nil: none are exported
 	Meter     *usage.Meter          // counts writes for netsyctl top; nil: nothing does
@@ -133,6 +133,9 @@ type Server struct {
 
 // New makes a Server.
 func New(o Options) *Server {
+	if o.ClusterID == nil {
+		o.ClusterID = func() uint64 { return 0 }
+	}
 	if o.RequestTimeout == 0 {
 		o.RequestTimeout = 10 * time.Second
 	}
@@ -209,5 +212,5 @@ func (s *Server) header(rev record.Revision) *pb.ResponseHeader {
 // The term is the epoch of the node's data, not the latest epoch that the node has heard of: clients such as Patroni
 // recognize a node with stale data by its lower term.
 func (s *Server) fill(h *pb.ResponseHeader) {
-	h.ClusterId, h.MemberId, h.RaftTerm = s.o.ClusterID, s.o.Backend.MemberID(), uint64(s.o.Backend.Store().Tail().Epoch)
+	h.ClusterId, h.MemberId, h.RaftTerm = s.o.ClusterID(), s.o.Backend.MemberID(), uint64(s.o.Backend.Store().Tail().Epoch)
 }

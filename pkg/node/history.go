@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/lineage"
@@ -36,6 +37,7 @@ type history struct {
 	n       *Node
 	unsaved chan struct{} // of capacity 1: the memory has changed
 	doubted chan struct{} // of capacity 1: there is a reason to check the bucket now
+	number  atomic.Uint64 // the cluster id in response headers, which are made without taking mu
 
 	mu       sync.Mutex
 	memory   memory
@@ -55,6 +57,7 @@ func hasHistory(es mvcc.ElectionState) bool { return es.Promised > 0 || es.Tail.
 
 // load reads the memory from the disk.
 func (h *history) load(ctx context.Context) error {
+	defer h.renumber()
 	b, err := h.n.mvcc.Lineage(ctx)
 	if err != nil || b == nil || !hasHistory(h.n.mvcc.ElectionState()) {
 		return err
@@ -64,6 +67,8 @@ func (h *history) load(ctx context.Context) error {
 	}
 	return nil
 }
+
+func (h *history) renumber() { h.number.Store(lineage.ClusterNumber(h.n.o.ClusterID, h.memory.ID)) }
 
 // keepSaved writes the memory to the disk after each change, until ctx ends.
 func (h *history) keepSaved(ctx context.Context) error {
@@ -112,6 +117,9 @@ func (h *history) remember(change func(*memory)) {
 	}
 	was := h.memory
 	change(&h.memory)
+	if h.memory.ID != was.ID {
+		h.renumber()
+	}
 	if m := &h.memory; m.Mark != was.Mark || m.Checked != was.Checked || !slices.Equal(m.Members, was.Members) {
 		signal(h.unsaved)
 	}

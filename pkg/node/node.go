@@ -113,7 +113,7 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	n.usage = usage.NewServer(meter, usageSource{n})
 	n.api = etcdapi.New(etcdapi.Options{
 		Metrics: n.o.Metrics, Meter: meter,
-		Backend: backend{n}, Profile: o.Profile, LikeEtcd: o.LikeEtcd, ClusterID: numericClusterID(o.ClusterID), Logger: n.log.Named("etcdapi"),
+		Backend: backend{n}, Profile: o.Profile, LikeEtcd: o.LikeEtcd, ClusterID: n.history.number.Load, Logger: n.log.Named("etcdapi"),
 		Limits: o.Limits, AnswerBudget: o.AnswerBudget, Logins: o.Logins, Membership: n.memberChanges(),
 	})
 	n.peers = peerapi.New(peerNode{n}, n.o.HeartbeatInterval)
@@ -209,7 +209,7 @@ func (n *Node) watchOptions() watch.Options {
 		ProgressInterval: n.o.ProgressInterval, Metrics: n.meters.watch,
 		Header: func(rev record.Revision) *etcdpb.ResponseHeader {
 			return &etcdpb.ResponseHeader{
-				ClusterId: numericClusterID(n.o.ClusterID), MemberId: backend{n}.MemberID(),
+				ClusterId: n.history.number.Load(), MemberId: backend{n}.MemberID(),
 				Revision: int64(rev), RaftTerm: uint64(n.mvcc.Tail().Epoch),
 			}
 		},

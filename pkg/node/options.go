@@ -6,8 +6,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
-	"hash/fnv"
 	"io"
 	"net"
 	"net/http"
@@ -158,13 +156,6 @@ func (o *Options) complete() error {
 		return errors.New("node: intervals can't be negative")
 	}
 	return nil
-}
-
-// numericClusterID is the cluster id that etcd's response headers carry.
-func numericClusterID(clusterID string) uint64 {
-	h := fnv.New64a()
-	fmt.Fprint(h, clusterID)
-	return max(h.Sum64(), 1)
 }
 
 // leaderlessGrace is how long watch streams that ask for a leader are spared the

@@ -53,6 +53,3 @@ func (r *Registry) Cluster(ctx context.Context) (Cluster, error) {
 func (c *Cluster) Mark() lineage.Mark {
 	return lineage.Mark{ID: c.HistoryID, Epoch: c.Epoch, Primary: c.Primary.NodeID, ElectorTerm: c.ElectorTerm, Seq: c.Seq}
 }
-
-// NewHistoryID returns a random id for a history.
-func NewHistoryID() string { return newWriteID() }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -71,7 +72,7 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *RebuildPlan) (registry.Clust
 		c.CompactionRevision = max(c.CompactionRevision, log.purged+1)
 	}
 	c.Trust = stranger.TrustOf(r.Dialer) // the nodes have accepted it
-	c.HistoryID = cmp.Or(p.seen.ID, c.HistoryID, registry.NewHistoryID())
+	c.HistoryID = cmp.Or(p.seen.ID, c.HistoryID, lineage.LateID())
 	c.Epoch, c.ElectorTerm, c.Seq = max(p.seen.Epoch, log.end.Epoch)+epochGap, p.seen.ElectorTerm+1, p.seen.Seq
 	c.Primary, c.Durability = registry.NodeRef{}, registry.Durability{}.WithoutDisk(p.Holders)
 	if len(p.Missing) > 0 {
