@@ -168,7 +168,7 @@ func (d *Document) copyTo(ctx context.Context, target objectstore.Store) error {
 }
 
 // Fork makes the keyring of a new history in an empty bucket, and returns it opened. The new keyring has the same master
-// keys and a data key of its own, so files of the two histories can't be swapped. If an earlier, interrupted Fork has
+// keys, and its own data key and signing key, so files of the two histories can't be swapped. If an interrupted Fork has
 // left its keyring there, Fork returns that one.
 func (r *Ring) Fork(ctx context.Context, target objectstore.Store) (*Ring, error) {
 	if r.identity == nil {
@@ -177,6 +177,7 @@ func (r *Ring) Fork(ctx context.Context, target objectstore.Store) (*Ring, error
 	v := r.view.Load()
 	d := draftAfter(v.doc, v.secrets)
 	d.ID, d.Seq, d.DataKeys, d.EncryptedFrom, d.PlainRetired = newID(), 1, nil, 1, true
+	d.branchOff()
 	d.stage(newSecret())
 	d.activate()
 	if err := d.seal(); err != nil {

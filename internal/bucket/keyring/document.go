@@ -93,7 +93,7 @@ func (m MasterKey) String() string {
 	return "key file " + m.ID
 }
 
-// Signer is a key that signs documents. A new one is added whenever a master key is retired.
+// Signer is a key that signs documents. A new one is added whenever a master key is retired, and two in a fork.
 type Signer struct {
 	Public      []byte `json:"public_key"`
 	Endorsement []byte `json:"endorsement,omitempty"` // the previous signer's signature of Public

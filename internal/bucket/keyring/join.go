@@ -118,7 +118,12 @@ func openForServer(ctx context.Context, o Options) (*Ring, error) {
 	case err != nil:
 		return nil, err
 	case found.same(saved) || found.Follows(saved) || !saved.Encrypting():
-		return open(ctx, o.Store, found, o.Master)
+		r, err := open(ctx, o.Store, found, o.Master)
+		if err != nil {
+			return nil, err
+		}
+		known, _ := r.identity.open(saved) // it fails if the master key is newer than the copy
+		return r, refuseFork(found, saved, known.signer)
 	}
 	return nil, fmt.Errorf("%w: it doesn't continue %s, which this node used last. If the bucket was restored or replaced on purpose, "+
 		"start with an empty data directory; if not, copy that file to the bucket", ErrForeign, filepath.Join(o.Dir, Key))

@@ -48,7 +48,11 @@ func draftAfter(d *Document, s secrets) draft {
 
 func (d *draft) addSigner() {
 	seed := newSecret()
-	private := ed25519.NewKeyFromSeed(seed[:])
+	d.endorse(ed25519.NewKeyFromSeed(seed[:]))
+}
+
+// endorse makes private the key that signs the document.
+func (d *draft) endorse(private ed25519.PrivateKey) {
 	s := Signer{Public: private.Public().(ed25519.PublicKey)}
 	if d.signer != nil {
 		s.Endorsement = ed25519.Sign(d.signer, message(signedSigner, s.Public))

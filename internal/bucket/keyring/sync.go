@@ -63,6 +63,9 @@ func (r *Ring) syncInTurn(ctx context.Context) error {
 		r.view.Store(&v)
 		return nil
 	case found.Follows(v.doc):
+		if err := refuseFork(found, v.doc, v.secrets.signer); err != nil {
+			return err
+		}
 		return r.adopt(found)
 	case v.doc.Follows(found):
 		return r.putBack(ctx, objectstore.IfMatch(found.version), errWentBack)
