@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/netsy-io/netsy/internal/bucket/admission"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -68,6 +69,9 @@ func Check(ctx context.Context, p *config.Process, program config.Program, withE
 			return err
 		}
 	}
+	if store != nil && program == config.NodeProgram {
+		c.admitted(ctx, store)
+	}
 	if program == config.CompactorProgram || p.WithCompactor {
 		c.secondBucket(ctx)
 	}
@@ -122,6 +126,15 @@ func (c *checks) masterKey(ctx context.Context, store objectstore.Store) {
 		_, err = master.Wrap(ctx, []byte("check"))
 	}
 	c.note(master.String(), err)
+}
+
+// admitted reports it if a start would be refused for the node's data directory or master key.
+func (c *checks) admitted(ctx context.Context, store objectstore.Store) {
+	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
+	defer cancel()
+	if _, err := admission.Check(ctx, store, applicant(c.Process, keyring.RoleNode)); errors.As(err, new(*admission.RefusedError)) {
+		c.note("this node in this bucket", err)
+	}
 }
 
 // others connects to the cluster's other processes, as far as the bucket names any.

@@ -21,6 +21,10 @@ import (
 // RunCompactor runs a compactor with its health port until ctx ends or it can't go on. dir
 // is for the snapshot in the making.
 func RunCompactor(ctx context.Context, o Options, interval time.Duration, dir string) error {
+	return againWithKey(ctx, o, func() error { return runCompactor(ctx, o, interval, dir) })
+}
+
+func runCompactor(ctx context.Context, o Options, interval time.Duration, dir string) error {
 	d, err := newStoreProcess(ctx, o)
 	if err != nil {
 		return unlessGivenUp(ctx, o.Logger, err)
@@ -29,17 +33,11 @@ func RunCompactor(ctx context.Context, o Options, interval time.Duration, dir st
 	if err != nil {
 		return err
 	}
-	if err := d.awaitHome(ctx); err != nil {
+	defer d.leave(ctx)
+	if err := d.admit(ctx, keyring.RoleCompactor); err != nil {
 		return errors.Join(unlessGivenUp(ctx, o.Logger, err), health.close())
 	}
 	if err := retry.Prove(ctx, d.store, d.log); err != nil {
-		return errors.Join(unlessGivenUp(ctx, o.Logger, err), health.close())
-	}
-	if err := d.awaitStorage(ctx, func() error { return d.learnClusterID(ctx) }); err != nil {
-		return errors.Join(unlessGivenUp(ctx, o.Logger, err), health.close())
-	}
-	defer d.leave(ctx)
-	if err := d.openKeys(ctx, keyring.RoleCompactor); err != nil {
 		return errors.Join(unlessGivenUp(ctx, o.Logger, err), health.close())
 	}
 	c := d.newCompactor(dir)
@@ -58,13 +56,12 @@ func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, 
 	if err != nil {
 		return compactor.Report{}, err
 	}
+	if err := d.admitOnce(ctx); errors.Is(err, errMoveAwaited) {
+		return compactor.Report{Outcome: compactor.NoCluster}, nil
+	} else if err != nil {
+		return compactor.Report{}, err
+	}
 	if err := retry.Probe(ctx, d.store, d.log); err != nil {
-		return compactor.Report{}, err
-	}
-	if err := d.learnClusterID(ctx); err != nil {
-		return compactor.Report{}, err
-	}
-	if err := d.readKeys(ctx); err != nil {
 		return compactor.Report{}, err
 	}
 	report, err := d.newCompactor(dir).Once(ctx)

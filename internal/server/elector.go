@@ -24,6 +24,10 @@ var electionPolicy = identity.Policy{
 
 // RunElector runs an elector with its health port until ctx ends or it can't go on.
 func RunElector(ctx context.Context, o Options) error {
+	return againWithKey(ctx, o, func() error { return runElector(ctx, o) })
+}
+
+func runElector(ctx context.Context, o Options) error {
 	d, err := newProcess(ctx, o)
 	if err != nil {
 		return unlessGivenUp(ctx, o.Logger, err)

@@ -21,7 +21,7 @@ const localKeyringPoll = 2 * time.Second
 // a KMS. The process calls leave when it has stopped, also after an error.
 func (d *process) openKeys(ctx context.Context, role keyring.Role) error {
 	master, err := d.masterKey()
-	if err != nil {
+	if err != nil || d.terms.WithoutKey {
 		return err
 	}
 	o := keyring.Options{
@@ -37,9 +37,6 @@ func (d *process) openKeys(ctx context.Context, role keyring.Role) error {
 	err = d.awaitStorage(ctx, func() (err error) {
 		if master == nil {
 			return keyring.CheckPlain(ctx, d.store, d.DataDir)
-		}
-		if _, err := learnCluster(ctx, d.Process, d.store); err != nil { // no keyring is made in another cluster's bucket
-			return err
 		}
 		d.keys, err = keyring.Join(ctx, adjusted(o, d.options.Adjust.Keyring))
 		return err
@@ -104,6 +101,9 @@ func (d *process) awaitsKey(cause error) {
 
 // followKeys follows the keyring until ctx ends, or the process's master key is retired.
 func (d *process) followKeys(ctx context.Context) error {
+	if d.terms.WithoutKey {
+		return d.awaitKeyring(ctx)
+	}
 	if d.keys == nil {
 		return nil
 	}

@@ -7,58 +7,104 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/admission"
+	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/stranger"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
+	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
-// look decides whether a node or an elector may work in its bucket. It comes before the first write, and only reads.
-func (d *process) look(ctx context.Context, role identity.Role) error {
+// admit is how every node, elector and compactor gets into its bucket: it looks, and then opens the keyring. The process
+// writes nothing before, and calls leave when it has stopped, also after an error.
+func (d *process) admit(ctx context.Context, role keyring.Role) error {
 	if err := d.awaitHome(ctx); err != nil {
 		return err
 	}
-	err := d.awaitStorage(ctx, func() error { return d.lookOnce(ctx, role) })
+	err := d.awaitStorage(ctx, func() error { return d.look(ctx, role) })
 	if errors.As(err, new(*admission.RefusedError)) {
 		return &Misconfigured{err}
-	}
-	return err
-}
-
-func (d *process) lookOnce(ctx context.Context, role identity.Role) error {
-	hasKey := d.Cluster.Encryption.Key != ""
-	if hasKey || d.TrustsBucket() { // any other process has stranger.Check before its first lasting write
-		if err := d.checkHead(ctx); err != nil {
-			return err
-		}
-	}
-	p := admission.Process{ClusterID: d.Cluster.ClusterID, NodeID: d.NodeID, HasKey: hasKey}
-	if role == identity.RolePeer {
-		p.DataDir = d.DataDir
-	}
-	if err := admission.Check(ctx, d.store, p); err != nil || !hasKey || !d.TrustsBucket() || role != identity.RolePeer {
+	} else if err != nil {
 		return err
 	}
-	// The namesake of a live node must not get as far as the keyring. It asks with a certificate that is never published.
-	asker, err := trust.New(d.store, nil, d.identityAs(role), identity.Options{})
+	return d.openKeys(ctx, role)
+}
+
+// errMoveAwaited means that the bucket is the destination of a move, and holds no cluster yet.
+var errMoveAwaited = errors.New("the cluster has not moved here yet")
+
+// admitOnce is admit for a single pass of the compactor. It waits for nothing, and makes no keyring.
+func (d *process) admitOnce(ctx context.Context) error {
+	impatient, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	err := retry.Do(ctx, retry.Attempts, func(int, error) {}, func() error {
+		if err := backup.AwaitHome(impatient, d.store, func() { giveUp(errMoveAwaited) }); err != nil {
+			return err
+		}
+		return d.look(ctx, keyring.RoleCompactor)
+	})
 	if err != nil {
 		return err
 	}
-	d.source = asker.Source
-	_, err = d.deadPredecessor(ctx)
-	return err
+	return d.readKeys(ctx)
 }
 
-// checkHead compares the cluster's id and its kind of trust with the process's own.
-func (d *process) checkHead(ctx context.Context) error {
+// look compares the process with the bucket, with its data directory, and with the members that answer. It only reads.
+func (d *process) look(ctx context.Context, role keyring.Role) error {
 	head, err := learnCluster(ctx, d.Process, d.store)
-	switch {
-	case head == nil:
+	if err != nil {
 		return err
-	case d.TrustsBucket():
-		return stranger.CheckTrust(head.Trust, registry.TrustBucket)
 	}
-	return stranger.CheckTrust(head.Trust, registry.TrustCA)
+	hasPeers := role != keyring.RoleCompactor
+	if hasPeers && head != nil {
+		if err := stranger.CheckTrust(head.Trust, trustOf(d.Process)); err != nil {
+			return err
+		}
+	}
+	p := applicant(d.Process, role)
+	if d.terms, err = admission.Check(ctx, d.store, p); err != nil {
+		return err
+	}
+	if hasPeers && !d.TrustsBucket() {
+		if err := stranger.Check(ctx, d.store, p.ClusterID, d.network()); err != nil {
+			return err
+		}
+	}
+	if role == keyring.RoleNode && p.HasKey {
+		return d.refuseNamesake(ctx)
+	}
+	return nil
+}
+
+func applicant(p *config.Process, role keyring.Role) admission.Process {
+	a := admission.Process{ClusterID: p.Cluster.ClusterID, NodeID: p.NodeID, HasKey: p.Cluster.Encryption.Key != ""}
+	if role == keyring.RoleNode {
+		a.DataDir = p.DataDir
+	}
+	return a
+}
+
+func trustOf(p *config.Process) registry.Trust {
+	if p.TrustsBucket() {
+		return registry.TrustBucket
+	}
+	return registry.TrustCA
+}
+
+// refuseNamesake keeps the namesake of a live node from getting as far as the keyring. A node without a key meets its
+// namesake before it publishes a certificate or registers.
+func (d *process) refuseNamesake(ctx context.Context) error {
+	if d.TrustsBucket() { // it asks with a certificate that is never published
+		asker, err := trust.New(d.store, nil, d.identityAs(identity.RolePeer), identity.Options{})
+		if err != nil {
+			return err
+		}
+		d.source = asker.Source
+	}
+	_, err := d.deadPredecessor(ctx)
+	return err
 }
 
 // chooseAddresses settles what the process tells the others, now that it no longer waits for its network.

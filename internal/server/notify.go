@@ -35,6 +35,9 @@ func (d *process) tellManager(ctx context.Context, poll func() (ready bool, line
 		}
 		select {
 		case <-ctx.Done():
+			if d.terms.WithoutKey && callsForKey(context.Cause(ctx)) {
+				return nil // it starts again, and systemd would kill a service that says it stops and doesn't
+			}
 			d.untold(d.manager.Stopping())
 			d.tellStatus("stopping")
 			return nil

@@ -20,6 +20,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/internal/bucket/admission"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/reopen"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
@@ -43,6 +44,7 @@ type process struct {
 	source  *identity.Source
 	member  *trust.Member // nil: the cluster has a CA
 	keys    *keyring.Ring // nil: the process has no master key
+	terms   admission.Terms
 	tls     *identity.Metrics
 	rpcs    *grpcprom.ServerMetrics
 	manager *sdnotify.Notifier  // the service manager

@@ -20,17 +20,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// join opens the keyring. It gives a process without a CA its identity, and publishes it in the bucket. The process calls leave when it has
-// stopped, also after an error.
+// join is admit for a node or an elector. It also gives a process without a CA its identity, and publishes that in the bucket.
 func (d *process) join(ctx context.Context, role identity.Role) (err error) {
-	if err := d.look(ctx, role); err != nil {
-		return err
-	}
 	holder := keyring.RoleNode
 	if role == identity.RoleElector {
 		holder = keyring.RoleElector
 	}
-	if err := d.openKeys(ctx, holder); err != nil {
+	if err := d.admit(ctx, holder); err != nil {
 		return err
 	}
 	if err := d.chooseAddresses(); err != nil || !d.TrustsBucket() {
@@ -90,7 +86,7 @@ func learnCluster(ctx context.Context, p *config.Process, store objectstore.Stor
 	return &head, nil
 }
 
-// learnClusterID is learnCluster for a compactor, which needs no identity.
+// learnClusterID is learnCluster for a process that only reads the bucket.
 func (d *process) learnClusterID(ctx context.Context) error {
 	if d.Bucket == "" {
 		return nil

@@ -96,9 +96,6 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 	if e.asker != nil {
 		defer func() { err = errors.Join(err, e.asker.close()) }()
 	}
-	if err := e.checkStrangers(ctx); err != nil || ctx.Err() != nil {
-		return err
-	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -126,23 +123,6 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 			}
 		}
 		if sleep.For(ctx, wait) != nil {
-			return nil
-		}
-	}
-}
-
-// checkStrangers refuses to compete in the bucket of a running cluster with another CA. It waits for a bucket that
-// doesn't answer, as the lock would.
-func (e *Elector) checkStrangers(ctx context.Context) error {
-	for {
-		err := stranger.Check(ctx, e.opt.Store, e.opt.ClusterID, e.opt.Dialer)
-		if err == nil || ctx.Err() != nil {
-			return nil
-		}
-		if !transient(err) {
-			return fmt.Errorf("elector: %w", err)
-		}
-		if sleep.For(ctx, e.opt.RetryEvery) != nil {
 			return nil
 		}
 	}
@@ -197,7 +177,7 @@ func (e *Elector) becomeLeader(ctx context.Context) (registry.Cluster, error) {
 	defer e.hold(nil)
 	for conflicts, lastLoggedErr := 0, ""; ; {
 		c, err := e.origin.Settle(ctx)
-		if err == nil { // an elector of the other kind may have begun the cluster since checkStrangers
+		if err == nil { // an elector of the other kind may have begun the cluster since this one started
 			err = stranger.CheckTrust(c.Trust, stranger.TrustOf(e.opt.Dialer))
 		}
 		if err == nil {

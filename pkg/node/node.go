@@ -17,7 +17,6 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
-	"github.com/netsy-io/netsy/internal/bucket/stranger"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/quota"
 	"github.com/netsy-io/netsy/internal/kv/watch"
@@ -94,9 +93,6 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	n.snapshots = snapshot.New(o.Store, snapshot.Options{Logger: n.log.Named("snapshot"), Metrics: n.meters.snapshot})
 	if err := retry.Prove(ctx, o.Store, n.log); err != nil {
 		return nil, err
-	}
-	if err := stranger.Check(ctx, o.Store, o.ClusterID, o.Peers); err != nil {
-		return nil, fmt.Errorf("node: %w", err)
 	}
 	if n.members != nil {
 		if err := n.members.mayStart(ctx); err != nil {

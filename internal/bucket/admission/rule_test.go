@@ -4,34 +4,47 @@ import "testing"
 
 // TestDecide holds the verdict on every combination of facts against what operators are promised.
 func TestDecide(t *testing.T) {
-	for i := range 64 * 4 * 3 {
+	for i := range 1 << 14 {
 		is := func(bit int) bool { return i>>bit&1 == 1 }
 		f := facts{
 			node: is(0), hasKey: is(1), diskEncrypted: is(2), cluster: is(3), records: is(4), knowsName: is(5),
-			disk: disk(i >> 6 % 4), encryption: encryption(i >> 8),
+			otherOwner: is(6), etcdFiles: is(7), unbegun: is(4) && is(8), wentBack: is(9),
+			disk: disk(i >> 10 % 4), encryption: encryption(i >> 12),
 		}
-		blank := f.disk == diskEmpty && !f.diskEncrypted
+		v := decide(f)
+		ours := f.disk != diskEmpty && !f.otherOwner
+		blank := f.disk == diskEmpty && !f.diskEncrypted && !f.otherOwner && (!f.etcdFiles || f.records)
+		unwanted := f.node && f.hasKey && f.cluster && f.encryption < requested
 		for _, promise := range []struct {
 			text           string
 			when, admitted bool
 		}{
-			{"a node restarts in its own bucket", f.disk == diskOwn, true},
-			{"a node runs in an emptied bucket, so that it can be rebuilt", !f.cluster && !f.records, true},
-			{"a node runs beside a history without records", !f.records && !f.hasKey && !f.diskEncrypted, true},
+			{"a node restarts in its own bucket", ours && f.disk == diskOwn && (!f.diskEncrypted || f.encryption != off), true},
+			{"a node runs in a bucket that was rolled back", ours && f.disk == diskOwn && f.wentBack, true},
+			{"a node runs in an emptied bucket", ours && f.disk == diskUnnamed && !f.cluster && !f.records && f.hasKey == f.diskEncrypted, true},
+			{"a node runs beside a history without records", ours && !f.records && !f.hasKey && !f.diskEncrypted, true},
 			{"a new node without a key is left to the keyring", blank && !f.hasKey, true},
-			{"a new node brings its key where encryption is wanted", blank && f.encryption != off, true},
+			{"a new node brings its key where encryption is wanted", blank && f.encryption >= requested, true},
 			{"the first node encrypts an imported history", blank && !f.cluster, true},
 			{"a pod is restarted with a key and an empty disk", blank && f.knowsName, true},
-			{"a node of the first release is upgraded", f.disk == diskUnnamed && f.knowsName && !f.diskEncrypted, true},
+			{"a node restarts after the first release, or in a rebuild", ours && f.disk == diskUnnamed && f.cluster && f.knowsName && !f.diskEncrypted, true},
 			{"electors and compactors get the key first", blank && !f.node, true},
 			{"another cluster's disk stays out", f.disk == diskOther && f.records, false},
+			{"an old disk doesn't keep a restored cluster from beginning", f.disk == diskUnnamed && f.unbegun && !f.knowsName, false},
+			{"another node's disk stays out", f.otherOwner, false},
+			{"no empty cluster begins beside etcd's data", f.etcdFiles && f.disk == diskEmpty && !f.records, false},
 			{"another cluster's keyring stays out", f.diskEncrypted && f.disk != diskOwn && f.encryption != on && (f.cluster || f.records), false},
-			{"a newcomer's key begins nothing", f.node && f.hasKey && f.cluster && f.encryption == off && f.disk != diskOwn && !f.knowsName, false},
-			{"nor does the key of another cluster's namesake", f.node && f.hasKey && f.cluster && f.encryption == off && f.disk == diskOther, false},
+			{"no node brings a keyring home", f.diskEncrypted && f.cluster && f.encryption == off && !f.wentBack, false},
+			{"no plain node makes one elsewhere", f.disk == diskUnnamed && f.hasKey && !f.diskEncrypted && !f.cluster && f.encryption != on, false},
+			{"a newcomer's key begins nothing", unwanted && f.disk != diskOwn && !f.knowsName, false},
+			{"nor does the key of another cluster's namesake", unwanted && f.disk == diskOther, false},
 		} {
-			if promise.when && (decide(f) == admit) != promise.admitted {
-				t.Errorf("%s: verdict %d on %+v", promise.text, decide(f), f)
+			if promise.when && (v == admit || v == admitWithoutKey) != promise.admitted {
+				t.Fatalf("%s: verdict %d on %+v", promise.text, v, f)
 			}
+		}
+		if blank && (v == admitWithoutKey) != (!f.node && f.hasKey && f.cluster && f.encryption == off) {
+			t.Fatalf("only nodes make a plain cluster's keyring: verdict %d on %+v", v, f)
 		}
 	}
 }

@@ -14,11 +14,12 @@ import (
 
 // Encryption can't be switched off, so it begins only in a cluster whose operator has asked for it.
 
-// Survey is what a starting node must know of a bucket before it may bring a key or a keyring there.
+// Survey is what a starting server must know of a bucket before it may bring a key or a keyring there.
 type Survey struct {
 	Cluster   bool // the bucket has a cluster.json, or a node's registration
 	Encrypted bool // encryption has begun, even if the keyring is lost
-	Requested bool // encryption is pending, and a registered node has a key or an operator has confirmed it
+	Pending   bool // it has a keyring that doesn't encrypt yet
+	Requested bool // an operator has confirmed that keyring
 }
 
 // TakeSurvey reads the bucket's Survey. It needs no key.
@@ -37,12 +38,14 @@ func TakeSurvey(ctx context.Context, st objectstore.Store) (Survey, error) {
 	} else if err != nil {
 		return s, err
 	}
-	if s.Encrypted, s.Requested = d.Encrypting(), d.Confirmed; s.Encrypted || s.Requested {
-		return s, nil
-	}
+	s.Encrypted, s.Pending, s.Requested = d.Encrypting(), !d.Encrypting(), d.Confirmed
+	return s, nil
+}
+
+// AnyNodeHasKey reports whether a registered node has a master key.
+func AnyNodeHasKey(ctx context.Context, st objectstore.Store) (bool, error) {
 	p, err := readProcesses(ctx, st)
-	s.Requested = slices.ContainsFunc(p.nodes, func(n registry.Node) bool { return n.HasKey })
-	return s, err
+	return slices.ContainsFunc(p.nodes, func(n registry.Node) bool { return n.HasKey }), err
 }
 
 // EncryptsIn reports whether a data directory has the copy of a keyring that encrypts.

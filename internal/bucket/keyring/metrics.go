@@ -26,3 +26,6 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			"Times that this process put its keyring back in the place of a missing, damaged or older one."))),
 	}
 }
+
+// SetPending is for a process that has a master key, and no keyring to join yet.
+func (m *Metrics) SetPending() { m.pending.Set(1) }

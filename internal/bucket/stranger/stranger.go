@@ -13,7 +13,6 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
 // Prober is a dialer that can tell a process with another CA from one that is down.
@@ -35,30 +34,11 @@ const probeTimeout = 2 * time.Second
 
 // Check returns an *Error if a member that the bucket names lives and has another CA, unless another live member
 // shares ours: then that one is the stranger, and must not keep a cluster's own processes from restarting. With no
-// live member any CA will do, because people lose CAs. A dialer that is no Prober meets no strangers.
-// Before all that, it returns the error of CheckTrust.
-func Check(ctx context.Context, store objectstore.Store, clusterID string, dialer any) error {
-	prober, ok := dialer.(Prober)
-	if !ok {
-		return nil
-	}
-	var members []member
-	var head registry.Head // zero: there is no cluster.json, or it is left to the code that needs it
-	err := retry.Do(ctx, retry.Attempts, func(int, error) {}, func() (err error) {
-		if head, err = registry.ReadHead(ctx, store); errors.Is(err, objectstore.ErrUnavailable) {
-			return err
-		}
-		if head.Trust == registry.TrustBucket { // no member has a CA, so dead machines need not be waited for
-			return nil
-		}
-		members, err = listMembers(ctx, store, clusterID)
-		return err
-	})
+// live member any CA will do, because people lose CAs.
+func Check(ctx context.Context, store objectstore.Store, clusterID string, prober Prober) error {
+	members, err := listMembers(ctx, store, clusterID)
 	if err != nil {
 		return fmt.Errorf("looking who else uses the bucket: %w", err)
-	}
-	if err := CheckTrust(head.Trust, TrustOf(dialer)); err != nil && head.ClusterID == clusterID {
-		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()

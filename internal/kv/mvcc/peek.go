@@ -10,6 +10,8 @@ import (
 
 // Peeked is what a data directory remembers of its cluster.
 type Peeked struct {
+	ClusterID, NodeID string // of its node
+
 	Used    bool   // its node has promised an epoch, or has loaded the object log
 	Lineage []byte // as Store.Lineage returns it
 }
@@ -42,7 +44,8 @@ func Peek(ctx context.Context, dir string) (p Peeked, err error) {
 		return p, sqlError(op, err)
 	}
 	defer tx.Rollback()
-	if err = tx.QueryRowContext(ctx, "SELECT promised > 0 OR logged_revision > 0 FROM meta").Scan(&p.Used); err == nil {
+	row := tx.QueryRowContext(ctx, "SELECT cluster_id, node_id, promised > 0 OR logged_revision > 0 FROM meta")
+	if err = row.Scan(&p.ClusterID, &p.NodeID, &p.Used); err == nil {
 		p.Lineage, err = readLineage(ctx, tx)
 	}
 	if err != nil {
