@@ -70,7 +70,8 @@ func (d *process) readKeys(ctx context.Context) error {
 		case head.Encrypted:
 			return keyring.ErrLost
 		}
-		return fmt.Errorf("a master key is given, but %w, so a snapshot would be plain: start the nodes with the key first", err)
+		return fmt.Errorf("a master key is given, but %w, so a snapshot would be plain: start the nodes with the key first, "+
+			"or leave out --encryption-key (NETSY_ENCRYPTION_KEY)", err)
 	} else if err == nil {
 		d.store = encryption.With(d.store, ring)
 	}

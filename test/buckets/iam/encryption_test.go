@@ -24,6 +24,9 @@ func (l *lifetime) encrypt() {
 		l.ctl("operator-admin", prefix, "pin", "add", "plain")
 	}
 	l.UseKey(l.NewKey("master.key"))
+	for _, prefix := range prefixes[:2] { // a compactor or an elector makes no keyring for a plain cluster
+		l.ctl("operator-admin", prefix, "encryption", "enable")
+	}
 	compactor := l.as("compactor", prefixes[0], l.Compactor("compactor-1")).Start()
 	l.awaitRequest("compactor", "keyholders/compactor/*", nil)
 	compactor.AwaitReady()

@@ -1,0 +1,273 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+)
+
+// slip is a start of the own cluster's machine, in which any setting may be wrong. The values are names in an estate.
+type slip struct{ role, dir, bucket, key, ca string }
+
+func allSlips() (all []slip) {
+	for _, role := range []string{"node", "elector", "compactor", "once"} {
+		for _, dir := range []string{"empty", "own", "third", "etcd"} {
+			for _, bucket := range []string{"empty", "own", "other", "copy", "retired", "moved", "restored"} {
+				for _, key := range []string{"none", "own", "other"} {
+					for _, ca := range []string{"", "ca", "foreign-ca"} {
+						if role == "node" || dir == "empty" && (role == "elector" || ca == "") {
+							all = append(all, slip{role, dir, bucket, key, ca})
+						}
+					}
+				}
+			}
+		}
+	}
+	return all
+}
+
+// cluster returns whose data the bucket holds.
+func (s slip) cluster() string {
+	switch s.bucket {
+	case "empty":
+		return ""
+	case "other":
+		return "other"
+	}
+	return "own"
+}
+
+func (s slip) hasData() bool { return s.dir == "own" || s.dir == "third" }
+
+// TestCrossedSlips crosses data directory, bucket, key, trust and role, in plain and encrypted clusters with both kinds of
+// trust. It follows the cure of each refusal until the process runs.
+func TestCrossedSlips(t *testing.T) {
+	stride := 11 // it divides no dimension, so the sample has every value of each
+	if testing.Short() {
+		stride = 97
+	}
+	crossSlips(t, stride)
+}
+
+func TestAllCrossedSlips(t *testing.T) {
+	effort.Long(t)
+	crossSlips(t, 1)
+}
+
+func crossSlips(t *testing.T, stride int) {
+	n := 0
+	for _, ca := range []string{"", "ca"} {
+		for _, keys := range [][2]string{{"none", "none"}, {"own", "none"}, {"none", "other"}, {"own", "other"}} {
+			t.Run(fmt.Sprintf("%s,keys=%s+%s", cmp.Or(ca, "no-ca"), keys[0], keys[1]), func(t *testing.T) {
+				e, refusals := newEstate(t, ca, keys[0], keys[1]), map[slip]error{}
+				for _, s := range allSlips() {
+					if n++; n%stride == 0 {
+						e.followCures(t, s, refusals)
+					}
+				}
+			})
+		}
+	}
+}
+
+// followCures tries each slip only once. That is enough, because a refusal changes nothing.
+func (e *estate) followCures(t *testing.T, s slip, refusals map[slip]error) {
+	for path := []slip{s}; ; path = append(path, s) {
+		if _, tried := refusals[s]; !tried {
+			t.Run(fmt.Sprint(s), func(t *testing.T) { later(t, func(l *lan) { refusals[s] = e.play(l, s) }) })
+		}
+		refusal := refusals[s]
+		if refusal == nil {
+			return
+		}
+		if s = e.cure(s, refusal.Error()); slices.Contains(path, s) {
+			t.Errorf("%v: no cure works: %v", path, refusal)
+			return
+		}
+	}
+}
+
+// cure does what a message says.
+func (e *estate) cure(s slip, message string) slip {
+	says := func(words string) bool { return strings.Contains(message, words) }
+	switch {
+	case says("name the new bucket"):
+		s.bucket = "moved"
+	case says("use netsyctl restore"):
+		s.bucket = "restored"
+	case says("set NETSY_TLS_CA"), says("use a certificate of its CA"):
+		s.ca = "ca"
+	case says("without NETSY_TLS_"):
+		s.ca = ""
+	case says("Name the bucket of this node's cluster") && s.dir == "own":
+		s.bucket = "own"
+	case says("move the data directory away"), says("name another data directory"):
+		s.dir = "empty"
+	case says("leave out --encryption-key"):
+		s.key = "none"
+	case says(e.keyIDs["own"]) && s.key != "own":
+		s.key = "own"
+	case says(e.keyIDs["other"]):
+		s.key = "other"
+	}
+	return s
+}
+
+// wrong says whether a slip must be refused.
+func (e *estate) wrong(s slip) bool {
+	isNode, hasPeers := s.role == "node", s.role == "node" || s.role == "elector"
+	begun, key := s.bucket != "empty" && s.bucket != "restored", e.keyOf[s.cluster()]
+	switch {
+	case s.bucket == "copy" || s.bucket == "retired":
+		return true
+	case s.bucket == "empty": // it may have been emptied, so a node with data runs there for the rebuild
+		return s.dir == "etcd" || s.hasData() && s.key != e.keyOf[s.dir]
+	case hasPeers && begun && (s.ca == "") != (e.ca == ""), hasPeers && s.bucket == "other" && s.ca != e.ca:
+		return true
+	case s.hasData() && (s.dir != s.cluster() || !begun):
+		return true
+	case key != "none":
+		return s.key != key
+	}
+	member := s.dir == "own" || s.bucket == "own" // a move takes no registration along
+	return s.key != "none" && begun && (isNode && !member || s.role == "once")
+}
+
+// play returns the refusal of a slip, if any, and checks that no cluster is harmed either way.
+func (e *estate) play(l *lan, s slip) error {
+	c := command{role: s.role, name: "a", dir: e.dir(l, s.dir), key: e.keys[s.key], ca: s.ca, store: e.buckets[s.bucket].Clone()}
+	var other *host
+	if s.bucket == "other" {
+		other = l.start(e.home(l, "other"))
+		c.store = other.store
+	}
+	hadKeyring := l.hasKeyring(c.store)
+	h, refusal := l.try(c)
+	if (refusal != nil) != e.wrong(s) {
+		l.Fatalf("it should be refused: %t; its error: %v", e.wrong(s), refusal)
+	}
+	switch {
+	case refusal != nil || s.role != "node":
+	case s.hasData() && s.bucket == "empty":
+		if h.node.Readiness().OK() {
+			l.Error("it serves in an empty bucket")
+		}
+		h.stop()
+		back := e.home(l, s.dir)
+		back.dir = c.dir
+		l.start(back).serves(s.dir)
+	default:
+		h.serves(s.cluster())
+	}
+	h.stop()
+	if other != nil {
+		other.serves("other")
+	}
+	mayEncrypt := s.bucket == "empty" || s.bucket == "restored" || s.role == "node" && s.cluster() == "own"
+	if l.hasKeyring(c.store) && !hadKeyring && !mayEncrypt {
+		l.Error("it has left a keyring")
+	}
+	return refusal
+}
+
+func (l *lan) refuses(c command, says string) {
+	l.Helper()
+	if _, err := l.try(c); err == nil || !strings.Contains(err.Error(), says) {
+		l.Fatalf("got %v, want %q", err, says)
+	}
+}
+
+func TestWrongName(t *testing.T) {
+	for _, ca := range []string{"", "ca"} {
+		e := newEstate(t, ca, "none", "none")
+		later(t, func(l *lan) {
+			c := e.home(l, "own")
+			c.name, c.key = "typo", e.keys["own"]
+			l.refuses(c, "its own data directory")
+
+			other := l.start(e.home(l, "other"))
+			c.name, c.dir, c.store = other.name, e.dir(l, "empty"), other.store
+			l.refuses(c, "runs already")
+			other.serves("other")
+		})
+	}
+}
+
+// A plain cluster's node has picked up a keyring in another bucket, as commit d3e319c4 allows.
+func TestStrayKeyringInTheDataDirectory(t *testing.T) {
+	e := newEstate(t, "", "none", "other")
+	later(t, func(l *lan) {
+		c := e.home(l, "own")
+		stray := filepath.Join(c.dir, keyring.Key)
+		l.must(os.Rename(filepath.Join(e.dir(l, "other"), keyring.Key), stray))
+		for _, c.key = range []string{e.keys["other"], ""} {
+			l.refuses(c, "move that file away")
+		}
+		l.must(os.Remove(stray))
+		l.start(c).serves("own")
+	})
+}
+
+// Electors and compactors get the key first. Nothing comes of it until a node has the key, too.
+func TestRollingRestartWithKey(t *testing.T) {
+	for _, ca := range []string{"", "ca"} {
+		e := newEstate(t, ca, "none", "none")
+		later(t, func(l *lan) {
+			c := e.home(l, "own")
+			c.role = "bare-node"
+			n := l.start(c)
+			beside := func(role, name, key string) *host {
+				return l.start(command{role: role, name: name, dir: e.dir(l, "empty"), key: e.keys[key], ca: ca, store: c.store})
+			}
+			ours := []*host{beside("elector", "leader", "own"), beside("elector", "standby", "own"), beside("compactor", "c", "own")}
+			stray := beside("elector", "stray", "other")
+			time.Sleep(10 * time.Second)
+			if n.serves("own"); l.hasKeyring(c.store) {
+				l.Fatal("there is a keyring before any node has a key")
+			}
+
+			n.stop()
+			c.key = e.keys["own"]
+			n = l.start(c)
+			time.Sleep(30 * time.Second)
+			n.serves("own")
+			d, err := keyring.Read(l.Context(), c.store)
+			l.must(err)
+			holders, err := keyring.Holders(l.Context(), c.store)
+			l.must(err)
+			if !d.Encrypting() || len(holders) != len(ours)+1 || stray.failure() == nil {
+				l.Errorf("encrypting: %t; holders: %v; the stray elector: %v", d.Encrypting(), holders, stray.failure())
+			}
+			for _, h := range ours {
+				l.must(h.failure())
+			}
+		})
+	}
+}
+
+func TestClusterIDs(t *testing.T) {
+	e := newEstate(t, "", "none", "none")
+	later(t, func(l *lan) {
+		idIn := func(bucket, dir string) uint64 {
+			h := l.start(command{role: "node", name: "a", dir: e.dir(l, dir), store: e.buckets[bucket].Clone()})
+			defer h.stop()
+			return h.put("").Header.ClusterId
+		}
+		own := idIn("own", "own")
+		if wiped, moved := idIn("own", "empty"), idIn("moved", "empty"); wiped != own || moved != own {
+			l.Errorf("the id %x is %x on an empty disk, and %x after a move", own, wiped, moved)
+		}
+		ids := []uint64{own, idIn("third", "third"), idIn("restored", "empty"), idIn("empty", "empty"), idIn("empty", "empty")}
+		if len(slices.Compact(slices.Sorted(slices.Values(ids)))) != len(ids) {
+			l.Errorf("unrelated clusters share an id: %x", ids)
+		}
+	})
+}
