@@ -7,7 +7,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// chunkEncoder is what encoding a chunk needs for a moment.
+// chunkEncoder holds the compressor and the buffers that are reused for each chunk.
 type chunkEncoder struct {
 	zstd        *zstd.Encoder
 	body, frame []byte // see Writer

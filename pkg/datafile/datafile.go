@@ -13,7 +13,6 @@ package datafile
 import (
 	"encoding/hex"
 	"fmt"
-	"hash/crc64"
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/netsypb/datafilepb"
@@ -149,8 +148,3 @@ type Footer struct {
 	RecordsCRC  uint64 // over the concatenated record encodings without their crc fields
 	First, Last record.Revision
 }
-
-// crcTable selects CRC-64/XZ, the checksum of data files.
-var crcTable = crc64.MakeTable(crc64.ECMA)
-
-func checksum(b []byte) uint64 { return crc64.Checksum(b, crcTable) }

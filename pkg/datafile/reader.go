@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
-	"hash/crc64"
 	"io"
 	"math"
 	"slices"
@@ -143,9 +142,7 @@ func (r *Reader) decodeRecord() (record.Record, error) {
 		return record.Record{}, err
 	}
 	crc, body, err := cutChecksum(msg)
-	// A ChunkDecoder returns nothing before the footer's checksum over all records and the frame's checksum over all
-	// bytes have matched. A third checksum would find nothing more, and is the largest cost after decompression.
-	if err == nil && (r.arena == nil || r.frame == nil || !r.frame.checksum) {
+	if err == nil {
 		err = verifyChecksum(crc, body)
 	}
 	if err != nil {
@@ -158,7 +155,7 @@ func (r *Reader) decodeRecord() (record.Record, error) {
 	if err != nil {
 		return record.Record{}, err
 	}
-	r.crc = crc64.Update(r.crc, crcTable, body)
+	r.crc = extendChecksum(r.crc, body, crc)
 	return rec, nil
 }
 

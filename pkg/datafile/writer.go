@@ -3,7 +3,6 @@ package datafile
 import (
 	"errors"
 	"fmt"
-	"hash/crc64"
 	"io"
 
 	"github.com/klauspost/compress/zstd"
@@ -102,8 +101,9 @@ func (w *Writer) encode(body, frame []byte, r *record.Record) (bodyOut, frameOut
 		return body, frame, refuse(place(w.count+1, w.header.RecordsCount), err)
 	}
 	w.count++
-	w.crc = crc64.Update(w.crc, crcTable, body)
-	return body, appendChecked(frame, checksum(body), body), nil
+	crc := checksum(body)
+	w.crc = extendChecksum(w.crc, body, crc)
+	return body, appendChecked(frame, crc, body), nil
 }
 
 // Close writes the footer and returns it. It doesn't close the underlying writer. After
