@@ -216,7 +216,7 @@ func BenchmarkAppendWhileReclaiming(b *testing.B) {
 		target := s.Tail().Revision - 1
 		start := time.Now()
 		busy := s.appends(b, func() bool {
-			return s.state.Load().purged >= target && !worthVacuum(*s.size.Load())
+			return s.state.Load().purged >= target && !s.purger.sweeper.due() && !worthVacuum(*s.size.Load(), s.state.Load().slack)
 		})
 		after, inUse := s.Size()
 		b.ReportMetric(time.Since(start).Seconds(), "reclaim-s")
@@ -382,11 +382,11 @@ func BenchmarkMicroValue(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	order := rand.New(rand.NewPCG(1, 2)).Perm(keys)
+	order, value := rand.New(rand.NewPCG(1, 2)).Perm(keys), make([]byte, 2048)
 	for len(order) > 0 {
 		var recs []record.Record
 		for _, i := range order[:1000] {
-			_, ch, err := w.Put(&etcdserverpb.PutRequest{Key: benchKey(i), Value: benchValue}, Stamp{Epoch: 1, LeaderID: "n1", Now: testNow})
+			_, ch, err := w.Put(&etcdserverpb.PutRequest{Key: benchKey(i), Value: value}, Stamp{Epoch: 1, LeaderID: "n1", Now: testNow})
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -403,14 +403,15 @@ func BenchmarkMicroValue(b *testing.B) {
 	for _, n := range []int{1, 500, 10_000} {
 		b.Run(fmt.Sprintf("keys=%d", n), func(b *testing.B) {
 			b.ReportAllocs()
+			before := processorTime()
 			for b.Loop() {
 				from := rand.IntN(keys - n)
 				resp, err := s.Range(b.Context(), s.Snapshot(), &etcdserverpb.RangeRequest{Key: benchKey(from), RangeEnd: benchKey(from + n)})
-				if err != nil || len(resp.Kvs) != n || len(resp.Kvs[n-1].Value) != len(benchValue) {
+				if err != nil || len(resp.Kvs) != n || len(resp.Kvs[n-1].Value) != len(value) {
 					b.Fatal(len(resp.Kvs), err)
 				}
 			}
-			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/float64(n), "ns/value")
+			b.ReportMetric(float64(processorTime()-before)/float64(b.N)/float64(n), "cpu-ns/value")
 		})
 	}
 }

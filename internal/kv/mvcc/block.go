@@ -117,7 +117,7 @@ func newBlockTable(name string, pack func([]block, func(rowPos) bool) ([]block, 
 	all := "SELECT id, last, epoch, kinds, checksum, data FROM " + name
 	return &blockTable{
 		name: name, pack: pack, selectAll: all,
-		selectFrom: all + " WHERE id BETWEEN coalesce((SELECT max(id) FROM " + name + " WHERE id <= ?1), 0) AND ?2 ORDER BY id",
+		selectFrom: all + " WHERE id >= coalesce((SELECT max(id) FROM " + name + " WHERE id <= ?1), 0) ORDER BY id",
 		// After an error the whole transaction is rolled back. OR FAIL spares SQLite the copies with which it could undo
 		// a single statement.
 		insert: "INSERT OR FAIL INTO " + name + " VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
@@ -229,7 +229,7 @@ func (c *blockCursor) seek(pos rowPos) error {
 		c.close()
 		return c.first(c.from(blockID(pos)))
 	}
-	return c.query(c.table.selectFrom, blockID(pos), int64(math.MaxInt64))
+	return c.query(c.table.selectFrom, blockID(pos))
 }
 
 func (c *blockCursor) next() error {
@@ -257,7 +257,7 @@ func (c *blockCursor) close() {
 	if c.rows != nil {
 		c.rows.Close() // next has reported any error of the query
 	}
-	c.rows, c.valid = nil, false
+	c.rows, c.valid, c.block.data = nil, false, nil
 }
 
 // uncopied scans a blob without database/sql's copy. The driver allocates each blob anew.

@@ -52,7 +52,7 @@ func settle(t testing.TB, s *Store) {
 	}
 }
 
-// TestBlocksKeepTheirRecords appends, removes, truncates and repacks at random, with sizes around each boundary.
+// TestBlocksKeepTheirRecords appends, removes, truncates and sweeps at random, with sizes around each boundary.
 func TestBlocksKeepTheirRecords(t *testing.T) {
 	for seed := range uint64(effort.Of(20)) {
 		random := rand.New(rand.NewPCG(seed, 1))
@@ -87,21 +87,17 @@ func TestBlocksKeepTheirRecords(t *testing.T) {
 					gone = append(gone, posOf(r))
 					return true
 				})
-				err = s.write("remove", func(w *writer, next *durable) error { return remove(w.conn, &next.blockCounts, gone) })
+				s.loseKeys(t, gone)
 			case n == 4:
 				rev := want[len(want)-1-random.IntN(min(len(want), 8))].Revision
 				want = slices.DeleteFunc(want, func(r record.Record) bool { return r.Revision > rev })
 				err = s.TruncateAfter(t.Context(), rev)
 			default:
-				sw := sweep{table: liveTables.both()[random.IntN(2)], after: blockID(posOf(want[random.IntN(len(want))]))}
-				err = s.write("repack", func(w *writer, next *durable) error {
-					old, err := sw.table.readAfter(t.Context(), w.conn, sw.after, 1+random.IntN(20))
-					if err != nil || len(old) == 0 {
-						return err
-					}
-					packed, err := sw.table.pack(old, func(rowPos) bool { return false })
-					return errors.Join(err, next.replace(w.conn, sw.table, old, packed))
-				})
+				sw := &sweep{table: liveTables.both()[random.IntN(2)], thorough: random.IntN(2) == 0, next: blockID(posOf(want[random.IntN(len(want))]))}
+				for range 3 {
+					_, failed := s.purger.sweeper.advance(t.Context(), sw, lastOf(maxRevision), 1+random.IntN(20))
+					err = errors.Join(err, failed)
+				}
 			}
 			if err := errors.Join(err, s.checkKeys(t.Context())); err != nil {
 				t.Fatalf("seed %d, step %d: %v", seed, step, err)
@@ -173,18 +169,24 @@ func (p *pods) update(t testing.TB, n int) {
 // compact compacts all history, and takes the purger's steps.
 func (p *pods) compact(t testing.TB) {
 	t.Helper()
+	p.beginCompaction(t)
+	settle(t, p.Store)
+}
+
+// beginCompaction compacts all history, and leaves the purge to the caller.
+func (p *pods) beginCompaction(t testing.TB) {
+	t.Helper()
 	p.SetLogged(1, p.Tail())
 	if err := p.write("compact", func(_ *writer, next *durable) error { next.compact = next.tail.Revision; return nil }); err != nil {
 		t.Fatal(err)
 	}
-	settle(t, p.Store)
 }
 
 // ratio returns so many bytes as a multiple of the present values.
 func (p *pods) ratio(bytes int64) float64 { return float64(bytes) / float64(len(p.last)*p.size) }
 
-// TestDiskIsLittleMoreThanTheValues, also after random updates have been compacted. Free pages are left out, because the
-// 16 MiB that may stay free would outweigh these small files.
+// TestDiskIsLittleMoreThanTheValues, also after random updates have been compacted. This is the size in use, which the quota
+// counts. TestCompactionWritesLittle looks at the whole file.
 func TestDiskIsLittleMoreThanTheValues(t *testing.T) {
 	sizes := []int{256, 2048, 5000}
 	if !testing.Short() {
@@ -204,45 +206,6 @@ func TestDiskIsLittleMoreThanTheValues(t *testing.T) {
 			p.update(t, len(p.last)/share)
 			p.compact(t)
 			check(fmt.Sprintf("after updates of 1/%d", share))
-		}
-	}
-}
-
-// Steps over scattered records are shorter, so that each rewrites about purgeBlocks.
-func TestPurgeStepsAdapt(t *testing.T) {
-	for _, c := range [][3]int{{0, 0, purgeRecords}, {256, 40, purgeRecords}, {256, 3 * 256, purgeBlocks / 3}, {2, 100, minPurgeRecords}} {
-		if got := purgeLength(c[0], c[1]); got != c[2] {
-			t.Errorf("after %d records in %d blocks: %d", c[0], c[1], got)
-		}
-	}
-	p := newPods(t, withoutPurger(openDir(t, t.TempDir())), 1500, 2048)
-	p.update(t, 600)
-	p.SetLogged(1, p.Tail())
-	if err := p.write("compact", func(_ *writer, next *durable) error { next.compact = next.tail.Revision; return nil }); err != nil {
-		t.Fatal(err)
-	}
-	for p.Purged() < 1800 {
-		before := p.Purged()
-		if _, err := p.purgeStep(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		if length := p.Purged() - before; before > 1510 && length > purgeBlocks {
-			t.Errorf("the step after revision %d has %d records", before, length)
-		}
-	}
-}
-
-func TestWorthRepacking(t *testing.T) {
-	for _, c := range []struct {
-		slack, inUse int64
-		asked, want  bool
-	}{
-		{minSlack, 0, true, false}, {minSlack + 1, 0, false, true},
-		{8 << 20, 96 << 20, false, false}, {8<<20 + 1, 96 << 20, false, true},
-		{3 << 20, 96 << 20, true, false}, {3<<20 + 1, 96 << 20, true, true},
-	} {
-		if got := worthRepacking(c.slack, c.inUse, c.asked); got != c.want {
-			t.Errorf("%+v: %v", c, got)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package mvcc
 
 import (
 	"context"
-	"math"
 	"slices"
 
 	"github.com/netsy-io/netsy/pkg/record"
@@ -69,42 +68,78 @@ func (w *blockWriter) append(c execer, recs []record.Record) (keyBlocks int64, e
 // blockCounts are kept in the table meta, and change in the same transaction as the blocks.
 type blockCounts struct {
 	keyBlocks int64 // the rows of the table of keys, so that checkKeys notices a missing one
-	slack     int64 // bytes that deletions have left unused in blocks, and that repackStep may win back
+	slack     int64 // bytes of dead values, which a sweep may win back
 }
 
-// remove deletes the records at the given positions, which ascend.
-func remove(c execer, counts *blockCounts, gone []rowPos) error {
-	drop := func(pos rowPos) bool {
-		_, found := slices.BinarySearch(gone, pos)
+// among returns a function that reports whether a position is one of the given ones, which ascend.
+func among(positions []rowPos) func(rowPos) bool {
+	return func(pos rowPos) bool {
+		_, found := slices.BinarySearch(positions, pos)
 		return found
 	}
-	return eachBlockOf(context.Background(), c, gone, func(t *blockTable, b block) error {
-		return rewrite(c, counts, t, b, drop)
-	})
 }
 
-// eachBlockOf calls fn with the blocks that hold the keys and values at the given positions, which ascend. fn may change
-// its block.
-func eachBlockOf(ctx context.Context, q querier, positions []rowPos, fn func(*blockTable, block) error) error {
-	for _, t := range liveTables.both() {
-		var done rowPos // fn has seen the records below it. The value at it may have a rest in the next block
-		for _, pos := range positions {
-			if pos < done {
-				continue
+// removeKeys deletes the keys at the first positions of gone, which ascend, and counts their values as dead. It stops
+// after about purgeBlocks blocks, but never within a revision above purged. It returns how many positions are done.
+func removeKeys(c execer, counts *blockCounts, gone []rowPos, purged record.Revision) (done int, err error) {
+	runs, done, err := keyBlocksOf(c, gone, purged)
+	if err != nil {
+		return 0, err
+	}
+	gone = gone[:done]
+	for _, old := range runs {
+		packed, err := packEntries(old, func(e *entry) bool {
+			for len(gone) > 0 && gone[0] < e.pos {
+				gone = gone[1:]
 			}
-			blocks, err := t.read(ctx, q, math.MaxInt, t.selectFrom, blockID(pos), blockID(pos)+1)
-			if err != nil {
-				return err
+			drop := len(gone) > 0 && gone[0] == e.pos
+			if drop && e.hasValue() {
+				counts.slack += valueSpace(e.size)
 			}
-			for _, b := range blocks {
-				if err := fn(t, b); err != nil {
-					return err
-				}
-				done = b.last
-			}
+			return drop
+		})
+		if err == nil {
+			err = counts.replace(c, liveTables.keys, old, packed)
+		}
+		if err != nil {
+			return 0, err
 		}
 	}
-	return nil
+	return done, nil
+}
+
+// keyBlocksOf reads the blocks for removeKeys, which hold the first n positions. It returns them in runs of consecutive
+// blocks, because a run can be packed into fewer blocks.
+func keyBlocksOf(q querier, positions []rowPos, purged record.Revision) (runs [][]block, n int, err error) {
+	c := blockCursor{ctx: context.Background(), q: q, table: liveTables.keys}
+	defer c.close()
+	var (
+		blocks  int
+		covered rowPos // the end of the last block in runs; the cursor is on the block after it
+	)
+	for i, pos := range positions {
+		if rev := pos.revision(); blocks >= purgeBlocks && (rev <= purged || rev != positions[i-1].revision()) {
+			return runs, i, nil
+		}
+		if pos <= covered {
+			continue
+		}
+		if !c.valid || pos > c.block.last {
+			if err := c.seek(pos); err != nil || !c.valid {
+				return runs, len(positions), err
+			}
+			runs = append(runs, nil)
+		}
+		runs[len(runs)-1] = append(runs[len(runs)-1], c.block)
+		blocks, covered = blocks+1, c.block.last
+		if err := c.next(); err != nil {
+			return nil, 0, err
+		}
+		if !c.valid {
+			covered = lastOf(maxRevision)
+		}
+	}
+	return runs, len(positions), nil
 }
 
 // removeAfter deletes the records beyond pos.
@@ -133,7 +168,6 @@ func rewrite(c execer, counts *blockCounts, t *blockTable, b block, drop func(ro
 	if err != nil {
 		return err
 	}
-	counts.slack = max(0, counts.slack+slackOf(packed)-slackOf(old))
 	return counts.replace(c, t, old, packed)
 }
 

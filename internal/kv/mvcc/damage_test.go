@@ -265,10 +265,7 @@ func TestReadFailures(t *testing.T) {
 	b.term(t, 1)
 	b.put(t, "a", "1")
 	b.put(t, "b", "1")
-	fails, err := newValueReaders(filepath.Join(o.Dir, "no", "such", "file"), 1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	fails := newValueReaders(filepath.Join(o.Dir, "no", "such", "file"), 1)
 	works := b.values
 	defer fails.close()
 	for round := 1; round <= 2; round++ {

@@ -139,7 +139,7 @@ func TestPurgeOfALargeDeletion(t *testing.T) {
 			t.Fatalf("after step %d: %v", steps, err)
 		}
 	}
-	if stored := b.stored(t); stored != 3 || steps < n/(2*purgeRecords) {
+	if stored := b.stored(t); stored != 3 || steps < 2 {
 		t.Errorf("after %d steps: %d records are stored", steps, stored)
 	}
 }

@@ -74,9 +74,8 @@ func serve(d *durable, e record.Epoch) error {
 	return nil
 }
 
-// mayStore is the promise as it binds storing: records of a term older than the
-// promised one are refused. Records read from the object log are exempt: they are
-// the history whoever is Primary.
+// mayStore returns a PromisedError if a record's epoch is below the promised epoch. Records from the object log are not
+// checked: they are the history whoever is Primary.
 func mayStore(d *durable, recs []record.Record) error {
 	for i := range recs {
 		if recs[i].Epoch < d.promised {

@@ -5,8 +5,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// gathering makes the state of a load while its records are staged. That spares reading the keys back, and leaves
-// as many values in memory as fit.
+// gathering makes the state of a load while its records are staged. That spares reading the keys back.
 type gathering struct {
 	keys   []*item // Netsy's own keys, too: they are checked as others are
 	gone   []*item

@@ -278,9 +278,32 @@ func (s *Store) onWriter(t testing.TB, use func(*sql.Conn) error) {
 // lose removes the records of from..to behind the back of the state.
 func (s *Store) lose(t testing.TB, from, to record.Revision) {
 	t.Helper()
-	gone := s.positions(t, from, to)
-	if err := s.write("lose", func(w *writer, next *durable) error { return remove(w.conn, &next.blockCounts, gone) }); err != nil {
+	err := s.write("lose", func(w *writer, _ *durable) error {
+		old, err := liveTables.values.readAfter(t.Context(), w.conn, 0, 1<<30)
+		if err != nil {
+			return err
+		}
+		packed, err := packValues(old, func(pos rowPos) bool { return firstOf(from) <= pos && pos <= lastOf(to) })
+		return errors.Join(err, liveTables.values.replace(w.conn, old, packed))
+	})
+	if err != nil {
 		t.Fatal(err)
+	}
+	s.loseKeys(t, s.positions(t, from, to))
+}
+
+// loseKeys removes keys as the purge does, and leaves their values dead.
+func (s *Store) loseKeys(t testing.TB, gone []rowPos) {
+	t.Helper()
+	for len(gone) > 0 {
+		err := s.write("lose", func(w *writer, next *durable) error {
+			n, err := removeKeys(w.conn, &next.blockCounts, gone, 0)
+			gone = gone[n:]
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 

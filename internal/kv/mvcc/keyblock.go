@@ -245,11 +245,16 @@ func (p *keyPacker) resume(b block) error {
 
 // packKeys is blockTable.pack for keys.
 func packKeys(blocks []block, drop func(rowPos) bool) ([]block, error) {
+	return packEntries(blocks, func(e *entry) bool { return drop(e.pos) })
+}
+
+// packEntries packs consecutive blocks of keys anew. It calls drop once for each entry, in order.
+func packEntries(blocks []block, drop func(*entry) bool) ([]block, error) {
 	var p keyPacker
 	for _, b := range blocks {
 		d := decoder{rest: b.data}
 		for e := new(entry); d.nextEntry(e); {
-			if !drop(e.pos) {
+			if !drop(e) {
 				p.add(e)
 			}
 		}

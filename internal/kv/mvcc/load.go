@@ -191,6 +191,7 @@ func (l *Load) replace(last record.Pos, purged record.Revision) error {
 	s.announceLocked()
 	s.pins.dropBelow(s.CompactRevision())
 	s.streams.dropBelow(s.CompactRevision())
+	s.purger.sweeper.left.Store(0)
 	s.purger.wake()
 	return nil
 }

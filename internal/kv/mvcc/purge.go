@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -22,8 +23,8 @@ import (
 // Whoever was told ErrCompacted finds it above the revision asked for.
 func (s *Store) CompactRevision() record.Revision { return record.Revision(s.compacted.Load()) }
 
-// Purged is the revision of which the file holds the state, and nothing that was
-// superseded there; 0 if all of the history is stored.
+// Purged is the revision up to which superseded records have been removed; 0 if all of the history is stored. No record
+// above it is missing.
 func (s *Store) Purged() record.Revision { return s.state.Load().purged }
 
 // Compact durably makes rev the oldest revision that can be read: for reads and
@@ -111,37 +112,34 @@ func superseded(span []succession) []rowPos {
 }
 
 const (
-	// purgeRecords bounds a step of the purge: how many records of history it goes
-	// through, so that a writer waits a few milliseconds for it at most. Each takes the place of one at most.
-	purgeRecords = 256
-	// purgeBlocks is how many blocks a step should rewrite at most. Scattered records have two or three blocks each, so
-	// their steps go through fewer records, down to minPurgeRecords.
-	purgeBlocks     = 192
-	minPurgeRecords = 32
+	// planRecords and planBytes bound the history that one plan of the purge covers: its records, and their keys. The
+	// longer a plan is, the more superseded records it finds in each block that it rewrites.
+	planRecords = 64 << 10
+	planBytes   = 8 << 20
+	// purgeBlocks is how many blocks of keys a step rewrites, so that a writer waits only a few milliseconds.
+	purgeBlocks = 48
 	// maxPause bounds the pause after a step: it is as long as the step, so that at least
 	// half of the time is the writers', but a disk that hangs is not waited for twice.
 	maxPause = time.Second
 )
 
-// purger removes superseded records in the background, in small steps. Each step is
-// one transaction that raises the purged revision with the deletions, so that at any
-// moment, after any crash, the file holds exactly the state at the purged
-// revision and all that came after. Only what a revision of many records makes superfluous goes in
-// several transactions, of which the last raises it: see purge.
+// purger removes superseded records in the background, in small steps. Each step is one transaction.
 type purger struct {
-	s      *Store
-	woken  chan struct{}
-	failed atomic.Bool // the last work did: the next wake tries again
-	done   sync.WaitGroup
+	s       *Store
+	sweeper sweeper
+	woken   chan struct{}
+	failed  atomic.Bool // the last work did: the next wake tries again
+	done    sync.WaitGroup
 }
 
-// startPurger starts the purge of what a former process left, and all to come; it
-// ends with the store's context.
-func startPurger(s *Store) *purger {
-	p := &purger{s: s, woken: make(chan struct{}, 1)}
+func newPurger(s *Store) *purger {
+	return &purger{s: s, sweeper: sweeper{s: s}, woken: make(chan struct{}, 1)}
+}
+
+// start begins with the work that an earlier process left. The purger ends with the store's context.
+func (p *purger) start() {
 	p.wake()
-	p.done.Go(func() { p.run(s.ctx) })
-	return p
+	p.done.Go(func() { p.run(p.s.ctx) })
 }
 
 func (p *purger) wake() {
@@ -154,7 +152,7 @@ func (p *purger) wake() {
 // logged wakes the purger if there is something to do now that the object log has what comes before
 // target; the Primary tells of each chunk, so not each time.
 func (p *purger) logged(target, purged record.Revision) {
-	if target > purged || p.failed.Load() {
+	if target > purged || p.failed.Load() || p.sweeper.due() {
 		p.wake()
 	}
 }
@@ -204,7 +202,7 @@ func (p *purger) work(ctx context.Context) error {
 	return nil
 }
 
-// step drops what was discarded, purges, trims, repacks, and when that is done gives space back.
+// step drops what was discarded, purges, trims, sweeps, and when that is done gives space back.
 func (p *purger) step(ctx context.Context) (more bool, err error) {
 	if more, err = p.s.discardStep(ctx); more || err != nil {
 		return more, err
@@ -215,19 +213,65 @@ func (p *purger) step(ctx context.Context) (more bool, err error) {
 	if more, err = p.s.trimStep(ctx); more || err != nil {
 		return more, err
 	}
-	if more, err = p.s.repackStep(ctx); more || err != nil {
+	if more, err = p.sweeper.step(ctx); more || err != nil {
 		return more, err
 	}
 	return p.s.vacuumStep()
 }
 
-// purge is what the purger is about to delete. If it is more than one transaction should, it is of a
-// single revision, and goes in the order of the history. On the way, keys that this revision deletes are missing
-// before it, and some of its tombstones: a state that is read from the file has its effect all the same.
-// The last part has its last tombstone, so the revision never seems to be missing.
+// purge is a plan: the records that a span of the history has superseded. The purger deletes them in the order of the
+// file, so that it rewrites each block once. A record can therefore be gone before the purged revision reaches its
+// successor. That changes no state from revision to on, and clients can't read earlier states.
 type purge struct {
-	from, to record.Revision // the purged revision, before and after
-	gone     []rowPos
+	from, to record.Revision // the purged revision: now, and when the plan is done
+	gone     []rowPos        // ascending
+	tables   int64           // tablesVersion when the plan was made
+}
+
+// tablesVersion returns a number that changes when a load replaces the tables.
+func tablesVersion(q querier) (version int64, err error) {
+	if err := q.QueryRowContext(context.Background(), "PRAGMA schema_version").Scan(&version); err != nil {
+		return 0, sqlError("read the schema's version", err)
+	}
+	return version, nil
+}
+
+// after returns what is left of the plan once its first n records are deleted. The purged revision rises to just below
+// the next record, so no record above it is missing, and no superseded record at or below it is left.
+func (p purge) after(n int) *purge {
+	if p.gone = p.gone[n:]; len(p.gone) == 0 {
+		p.from = p.to
+	} else {
+		p.from = max(p.from, p.gone[0].revision()-1)
+	}
+	return &p
+}
+
+// errStalePlan ends a step whose blocks have changed since it was planned, for instance by a load.
+var errStalePlan = errors.New("mvcc: the history has changed since the step was planned")
+
+// step deletes the plan's first records in one transaction. It returns the rest of the plan, or nil if the plan is done
+// or outdated.
+func (p *purge) step(s *Store) (rest *purge, err error) {
+	err = s.write("purge", func(w *writer, next *durable) error {
+		if tables, err := tablesVersion(w.conn); err != nil || tables != p.tables || next.purged != p.from {
+			return cmp.Or(err, errStalePlan)
+		}
+		n, err := removeKeys(w.conn, &next.blockCounts, p.gone, p.from)
+		rest = p.after(n)
+		next.purged = rest.from
+		return err
+	})
+	if errors.Is(err, errStalePlan) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	s.metrics.purgedRecords.Add(float64(len(p.gone) - len(rest.gone)))
+	if len(rest.gone) == 0 {
+		return nil, nil
+	}
+	return rest, nil
 }
 
 // purgeStep takes a step towards the target; more is false when it has been reached, or the step failed.
@@ -243,49 +287,21 @@ func (s *Store) purgeStep(ctx context.Context) (more bool, err error) {
 			return false, err
 		}
 	}
-	part := p.gone[:min(len(p.gone), 2*purgeRecords)]
-	p.gone = p.gone[len(part):]
-	// Reading the blocks now keeps writers from waiting for the disk while the step rewrites them.
-	blocks := 0
-	if err := eachBlockOf(ctx, s.readDB, part, func(*blockTable, block) error { blocks++; return nil }); err != nil {
+	if p, err = p.step(s); err != nil {
 		return false, err
 	}
-	s.purgeLength.Store(int64(purgeLength(len(part), blocks)))
-	err = s.write("purge", func(w *writer, next *durable) error {
-		if next.purged != p.from {
-			part, p.gone = nil, nil
-			return nil // a load has replaced the history
-		}
-		if err := remove(w.conn, &next.blockCounts, part); err != nil || len(p.gone) > 0 {
-			return err
-		}
-		next.purged = p.to
-		return nil
-	})
-	if err != nil {
-		return false, err
-	}
-	s.metrics.purgedRecords.Add(float64(len(part)))
-	if len(p.gone) > 0 {
-		s.purging.Store(p)
-		return true, nil
-	}
-	return p.to < target, nil
+	s.purging.Store(p)
+	return s.Purged() < target, nil
 }
 
-// purgeLength returns how many records the next step goes through, if the last one removed so many from so many blocks.
-func purgeLength(removed, blocks int) int {
-	if blocks == 0 {
-		return purgeRecords
-	}
-	return min(max(removed*purgeBlocks/blocks, minPurgeRecords), purgeRecords)
-}
-
-// planPurge chooses the end of the step and the records that go.
+// planPurge chooses the end of the next plan and the records that go.
 func (s *Store) planPurge(ctx context.Context, purged, target record.Revision) (*purge, error) {
 	p := &purge{from: purged}
 	err := s.read(ctx, "plan purge", func(tx *sql.Tx) (err error) {
-		if p.to, err = stepEnd(ctx, tx, purged, target, cmp.Or(int(s.purgeLength.Load()), purgeRecords)); err != nil {
+		if p.tables, err = tablesVersion(tx); err != nil {
+			return err
+		}
+		if p.to, err = planEnd(ctx, tx, purged, target); err != nil {
 			return err
 		}
 		p.gone, err = supersededAt(ctx, tx, purged, p.to)
@@ -295,17 +311,17 @@ func (s *Store) planPurge(ctx context.Context, purged, target record.Revision) (
 	return p, err
 }
 
-// stepEnd is the last revision that the step goes through: most records, or one revision. A large deletion is
-// a step of its own.
-func stepEnd(ctx context.Context, tx *sql.Tx, purged, target record.Revision, most int) (record.Revision, error) {
+// planEnd returns the last revision of the plan that begins after purged. A plan has at least one revision, and a large
+// deletion is a plan of its own.
+func planEnd(ctx context.Context, tx *sql.Tx, purged, target record.Revision) (record.Revision, error) {
 	reader := newRecordReader(ctx, tx, liveTables)
 	defer reader.close()
-	records := 0
+	records, size := 0, 0
 	for e, err := range reader.revisions(purged+1, target) {
 		if err != nil {
 			return 0, err
 		}
-		if records++; records > most || len(e.key) == 0 {
+		if records, size = records+1, size+len(e.key); records > planRecords || size > planBytes || len(e.key) == 0 {
 			return max(e.pos.revision()-1, purged+1), nil
 		}
 	}
@@ -319,7 +335,7 @@ func supersededAt(ctx context.Context, tx *sql.Tx, purged, to record.Revision) (
 	defer reader.close()
 	var dangling []succession
 	for purged < to { // a Copy may ask for millions of records, whose keys needn't all be in memory
-		end, err := stepEnd(ctx, tx, purged, to, purgeRecords)
+		end, err := planEnd(ctx, tx, purged, to)
 		if err != nil {
 			return nil, err
 		}
@@ -352,15 +368,53 @@ func readSpan(reader *recordReader, after, to record.Revision) (span []successio
 			return nil, err
 		}
 	}
+	var successors []*succession
 	for i := range span {
-		if r := &span[i]; !r.created {
-			var err error
-			if r.before, err = reader.find(r.prevRevision, r.key); err != nil {
-				return nil, err
-			}
+		if !span[i].created {
+			successors = append(successors, &span[i])
+		}
+	}
+	slices.SortFunc(successors, func(a, b *succession) int { return a.compare(b.prevRevision, b.key) })
+	for len(successors) > 0 {
+		var err error
+		if successors, err = findBefore(reader, successors); err != nil {
+			return nil, err
 		}
 	}
 	return span, nil
+}
+
+// compare compares the record that r names as its predecessor with the record of key in revision rev.
+func (r *succession) compare(rev record.Revision, key []byte) int {
+	if r.prevRevision != rev {
+		return cmp.Compare(r.prevRevision, rev)
+	}
+	return bytes.Compare(r.key, key)
+}
+
+// findBefore finds the predecessors of the first successors, which are sorted by compare, in one pass over a block. It
+// returns the successors whose predecessors lie in later blocks.
+func findBefore(reader *recordReader, successors []*succession) ([]*succession, error) {
+	for e, err := range reader.revisions(successors[0].prevRevision, maxRevision) {
+		if err != nil {
+			return nil, err
+		}
+		rev := e.pos.revision()
+		for successors[0].prevRevision < rev {
+			successors = successors[1:]
+			if len(successors) == 0 || firstOf(successors[0].prevRevision) > reader.keys.block.last {
+				return successors, nil
+			}
+		}
+		if e.deleted || successors[0].prevRevision > rev {
+			continue
+		}
+		i, _ := slices.BinarySearchFunc(successors, e.key, func(r *succession, key []byte) int { return r.compare(rev, key) })
+		for ; i < len(successors) && successors[i].compare(rev, e.key) == 0; i++ {
+			successors[i].before = e.pos
+		}
+	}
+	return nil, nil
 }
 
 // searchBefore looks through all keys for the records that the dangling ones took the place of. These name a record that
@@ -398,7 +452,7 @@ func searchBefore(reader *recordReader, dangling []succession) (before []rowPos,
 // long as reading it.
 const discardPrefix = "records_discarded_"
 
-// discardRows bounds a step of emptying, as purgeRecords bounds a purge.
+// discardRows bounds a step of emptying, as purgeBlocks bounds a purge.
 const discardRows = 512
 
 // discard renames a table, if it is there, so that the background will drop it.
@@ -480,22 +534,20 @@ func shrinkDiscarded(c execer) error {
 
 const (
 	// vacuumPages bounds a step that gives free pages back to the file system, as
-	// purgeRecords bounds a purge: each page may be a page to move.
+	// purgeBlocks bounds a purge: each page may be a page to move.
 	vacuumPages = 128
 	// keepFree: less than this is not worth moving pages for; appends will use it.
 	keepFree = 16 << 20
-	// keepShare is the part of the file, as one in so many, that may be free: history
-	// comes and goes between two compactions, and needs it again.
-	keepShare = 16
 )
 
-// worthVacuum: much of the file is free. Below that, free pages are simply used again.
-func worthVacuum(s fileSize) bool {
+// worthVacuum reports whether to return free pages to the file system. Unless the disk is filling up, free pages and
+// dead values (slack) may take half of the file: the writes until the next sweep will need that space again.
+func worthVacuum(s fileSize, slack int64) bool {
 	free := s.total - s.inUse
-	return free > keepFree && free > s.total/keepShare
+	return free > keepFree && (free+slack > s.total/2 || s.tight())
 }
 
-// Shrink has the purger give back all free pages, once.
+// Shrink has the purger sweep thoroughly and give back all free pages, once.
 func (s *Store) Shrink() {
 	s.shrinkErr.Store(nil)
 	s.shrink.Store(true)
@@ -521,8 +573,11 @@ func (s *Store) vacuumStep() (more bool, err error) {
 	if s.load.Load() != nil { // what is staged is at the end of the file, and would be moved
 		return false, nil
 	}
-	before, all := *s.size.Load(), s.shrink.Load()
-	if !all && !worthVacuum(before) {
+	before, slack, all := *s.size.Load(), s.state.Load().slack, s.shrink.Load()
+	if all && s.purger.sweeper.due() { // Shrink was called after the sweeper had its turn
+		return true, nil
+	}
+	if !all && !worthVacuum(before, slack) {
 		return false, nil
 	}
 	if err := s.write("vacuum", freePages); err != nil {
@@ -533,7 +588,7 @@ func (s *Store) vacuumStep() (more bool, err error) {
 	if all && after.inUse == after.total {
 		s.shrink.Store(false)
 	}
-	return after.inUse < after.total && (all || worthVacuum(after)), nil
+	return after.inUse < after.total && (all || worthVacuum(after, slack)), nil
 }
 
 // freePages steps through the pragma: it frees one page for each row it returns.

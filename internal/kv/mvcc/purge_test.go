@@ -275,12 +275,18 @@ func TestWorthVacuum(t *testing.T) {
 		total, inUse int64
 		want         bool
 	}{
-		{0, 0, false}, {keepFree, 0, false}, {keepFree + 1, 0, true}, {1600 << 20, 1501 << 20, false}, {1600 << 20, 1500 << 20, false}, {1600 << 20, 1499 << 20, true},
-		{60 << 20, 44 << 20, false}, {60 << 20, 44<<20 - 1, true},
+		{0, 0, false}, {keepFree, 0, false}, {keepFree + 1, 0, true}, {1600 << 20, 800 << 20, false}, {1600 << 20, 799 << 20, true},
 	} {
-		if got := worthVacuum(fileSize{total: c.total, inUse: c.inUse}); got != c.want {
+		if got := worthVacuum(fileSize{total: c.total, inUse: c.inUse}, 0); got != c.want {
 			t.Errorf("%d of %d in use: %v", c.inUse, c.total, got)
 		}
+	}
+	size := fileSize{total: 1600 << 20, inUse: 1500 << 20}
+	if worthVacuum(size, 700<<20) || !worthVacuum(size, 701<<20) {
+		t.Error("dead values don't count as free pages do")
+	}
+	if size.disk = (disk{size: 2 << 30, free: 300 << 20}); !worthVacuum(size, 0) {
+		t.Error("a disk that is filling up doesn't get its space back")
 	}
 }
 
@@ -305,13 +311,11 @@ func TestPurgeGivesSpaceBack(t *testing.T) {
 	if err := b.Compact(t.Context(), b.Tail().Revision); err != nil {
 		t.Fatal(err)
 	}
-	purgeAll(t, b.Store)
-	for more := true; more; {
-		var err error
-		if more, err = b.vacuumStep(); err != nil {
-			t.Fatal(err)
-		}
-	}
+	b.purger.wake()
+	awaitPurger(t, func() bool {
+		size := *b.size.Load()
+		return size.inUse < 1<<20 && !worthVacuum(size, 0)
+	})
 	total, inUse := b.Size()
 	if full < 40<<20 || total > keepFree+inUse+vacuumPages*4096 || inUse > 1<<20 {
 		t.Fatalf("%d bytes before, %d after, %d in use", full, total, inUse)
@@ -387,7 +391,7 @@ func sizeNow(t testing.TB, s *Store) int64 {
 // TestPurgeOfManyAtOnce: what a revision of many deletes leaves behind goes in several transactions. Whenever the
 // process ends in between, the next one finds the same state, and finishes.
 func TestPurgeOfManyAtOnce(t *testing.T) {
-	const keys = 3 * purgeRecords // and as many deletes: three parts
+	const keys = 3 * purgeBlocks // a block each: more than three parts
 	for parts := range 3 {
 		dir := t.TempDir()
 		b := &begun{Store: openDir(t, dir), stamp: Stamp{Epoch: 1, LeaderID: "n1", Now: testNow}}
@@ -396,7 +400,7 @@ func TestPurgeOfManyAtOnce(t *testing.T) {
 		b.put(t, "other", "2")
 		var puts []record.Record
 		for i := range keys {
-			ch, err := putChange(b, fmt.Sprintf("k%04d", i), "v")
+			ch, err := putChange(b, fmt.Sprintf("k%04d%s", i, strings.Repeat("k", blockSize/2)), "v")
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -421,13 +425,10 @@ func TestPurgeOfManyAtOnce(t *testing.T) {
 				t.Fatal(more, err)
 			}
 		}
-		for b.Purged() < deleted-1 {
-			step()
-		}
 		for range parts {
 			step()
 		}
-		if b.Purged() != deleted-1 {
+		if b.Purged() >= deleted {
 			t.Fatalf("%d keys went in fewer than %d parts", keys, parts+1)
 		}
 		want := stateOf(t, b.Store, b.Snapshot())

@@ -258,6 +258,8 @@ func TestCompactedWhileReading(t *testing.T) {
 	}
 	b.SetLogged(1, b.Tail())
 	purgeAll(t, b.Store)
+	b.lose(t, 2, 2) // as a sweep would
+
 	before.tree.Scan(func(it *item) bool { it.value.Store(nil); return true }) // it stays in memory as long as a snapshot has it
 	resp, err := b.Range(t.Context(), before, &everyKey)
 	if err != nil || resp.Header.Revision != int64(b.Snapshot().Revision()) || len(resp.Kvs) != 2 || string(resp.Kvs[0].Value) != "2" {

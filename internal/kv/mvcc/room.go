@@ -16,6 +16,12 @@ func diskOf(dir string) disk {
 	return disk{size: int64(st.Blocks) * int64(st.Bsize), free: int64(st.Bavail) * int64(st.Bsize)}
 }
 
+// tight reports whether the disk is filling up, so that the file should keep neither dead values nor free pages. That
+// begins well before the reserve is reached, because a sweep takes time.
+func (f fileSize) tight() bool {
+	return f.disk.size > 0 && f.disk.free < max(2*maxReserve, f.total/4)
+}
+
 // shortOf reports whether storing so many bytes would use up the reserve that deletes and compaction need. A history
 // below minFree gets no reserve, as removing all of it would not make the disk usable again.
 func (f fileSize) shortOf(bytes int64) bool {

@@ -33,7 +33,7 @@ func TestQueriesGoByTheIndexes(t *testing.T) {
 	}{
 		{keys.selectAll + epochStarts.where() + " ORDER BY id", nil, "SCAN key_blocks USING INDEX epoch_starts_1"},
 		{keys.selectAll + leaseRecords.where() + " ORDER BY id", nil, "SCAN key_blocks USING INDEX leases_1"},
-		{keys.selectFrom, []any{1, 2}, "SEARCH key_blocks USING INTEGER PRIMARY KEY (rowid>? AND rowid<?)"},
+		{keys.selectFrom, []any{1}, "SEARCH key_blocks USING INTEGER PRIMARY KEY (rowid>?)"},
 	} {
 		var plan []string
 		rows, err := s.readDB.Query("EXPLAIN QUERY PLAN "+c.query, c.args...)

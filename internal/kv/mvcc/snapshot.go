@@ -105,11 +105,11 @@ func (s *Store) AwaitCompacted(ctx context.Context, rev record.Revision, cancel 
 	return s.await(ctx, cancel, func() bool { return s.CompactRevision() >= rev })
 }
 
-// AwaitPurged returns once what compaction has made superfluous by now is gone from the file, or ctx ends.
+// AwaitPurged returns once what compaction has made superfluous by now is no longer in use, or ctx ends.
 func (s *Store) AwaitPurged(ctx context.Context) error {
 	return s.await(ctx, nil, func() bool {
 		st, target := s.purgeTarget()
-		return st.purged >= target && !s.trimDue(st)
+		return st.purged >= target && !s.trimDue(st) && !s.purger.sweeper.due()
 	})
 }
 

@@ -130,15 +130,12 @@ type Store struct {
 	ctx     context.Context // ends with Close; for work that no caller's context bounds
 	cancel  context.CancelFunc
 	purger  *purger
-	purging atomic.Pointer[purge] // a step that isn't done yet
+	purging atomic.Pointer[purge] // what is left of a plan
 	shrink  atomic.Bool           // see Shrink
-
-	purgeLength atomic.Int64 // records for the next step; 0 before the first
 
 	shrinkErr atomic.Pointer[error] // why the purger failed since Shrink was called
 	trimming  atomic.Pointer[purge] // what is left of a trim
 	trimmed   atomic.Int64          // the compaction revision that has been trimmed
-	sweep     *sweep                // nil unless the purger is repacking; only the purger uses it
 }
 
 // Open locks the data directory, opens or makes the SQLite file, checks that its keys are
@@ -166,7 +163,8 @@ func Open(ctx context.Context, o Options) (_ *Store, err error) {
 		return nil, err
 	}
 	s.published.Store(&Snapshot{tree: newTree()})
-	s.purger = startPurger(s)
+	s.purger = newPurger(s)
+	s.purger.start()
 	return s, nil
 }
 
@@ -235,12 +233,7 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	s.install(&d)
 	s.logged.Store(&d.logged)
 	s.readAhead = readAhead{ctx: s.ctx, file: s.file, memory: memory.Physical().Bytes, size: func() int64 { return s.size.Load().total }}
-	if s.values, err = newValueReaders(path, valueConnections); err != nil {
-		return err
-	}
-	if s.sequenced, err = newValueReaders(path, 1); err != nil {
-		return err
-	}
+	s.values, s.sequenced = newValueReaders(path, valueConnections), newValueReaders(path, 1)
 	return nil
 }
 
@@ -443,6 +436,9 @@ type fileSize struct {
 	disk         disk
 }
 
+// live returns the bytes in use without the dead values. It is never 0, although f and d may be one commit apart.
+func (f fileSize) live(d *durable) int64 { return max(f.inUse-d.slack, blockSize) }
+
 const selectSize = `SELECT page_size * page_count, page_size * (page_count - freelist_count),
 	EXISTS (SELECT 1 FROM sqlite_schema WHERE name GLOB '*_loading' OR name GLOB '` + discardPrefix + `*')
 	FROM pragma_page_size, pragma_page_count, pragma_freelist_count`
@@ -452,10 +448,11 @@ const selectSize = `SELECT page_size * page_count, page_size * (page_count - fre
 const sizeEvery = time.Second
 
 // Size returns the bytes of the SQLite file, and of those in use in it, as of the last write; what was
-// appended in the last second of writing is estimated. The WAL is not counted. It doesn't block.
+// appended in the last second of writing is estimated. Dead values are not in use, and the WAL is not counted. It
+// doesn't block.
 func (s *Store) Size() (total, inUse int64) {
 	size := s.size.Load()
-	return size.total, size.inUse
+	return size.total, size.live(s.state.Load())
 }
 
 // HistorySize is what Size says is in use, or 0 while a part of that is no part of the history: what is being
@@ -465,7 +462,7 @@ func (s *Store) HistorySize() int64 {
 	if size.loading {
 		return 0
 	}
-	return size.inUse
+	return size.live(s.state.Load())
 }
 
 // grow estimates what recs add to the size, until it is measured again.

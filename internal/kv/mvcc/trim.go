@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"errors"
 	"slices"
 
 	"github.com/netsy-io/netsy/pkg/record"
@@ -57,9 +56,6 @@ func (s *Store) trimDue(st *durable) bool {
 	return st.purged > 0 && st.purged == st.compact-1 && s.trimmed.Load() != int64(st.compact)
 }
 
-// errReplaced ends a step whose history a load has replaced.
-var errReplaced = errors.New("mvcc: the history has been replaced")
-
 // trimStep removes some of what the compaction revision took the place of. more is false once there is nothing left.
 func (s *Store) trimStep(ctx context.Context) (more bool, err error) {
 	st := s.state.Load()
@@ -68,8 +64,11 @@ func (s *Store) trimStep(ctx context.Context) (more bool, err error) {
 	}
 	p := s.trimming.Swap(nil)
 	if p == nil || p.from != st.purged {
-		p = &purge{from: st.purged}
+		p = &purge{from: st.purged, to: st.purged}
 		if err := s.read(ctx, "plan trim", func(tx *sql.Tx) (err error) {
+			if p.tables, err = tablesVersion(tx); err != nil {
+				return err
+			}
 			p.gone, _, err = trimmable(ctx, tx, st.compact)
 			return err
 		}); err != nil {
@@ -80,21 +79,7 @@ func (s *Store) trimStep(ctx context.Context) (more bool, err error) {
 		s.trimmed.Store(int64(st.compact))
 		return false, nil
 	}
-	part := p.gone[:min(len(p.gone), 2*purgeRecords)]
-	err = s.write("trim", func(w *writer, next *durable) error {
-		if next.purged != p.from {
-			return errReplaced
-		}
-		return remove(w.conn, &next.blockCounts, part)
-	})
-	if err != nil {
-		if errors.Is(err, errReplaced) {
-			return true, nil
-		}
-		return false, err
-	}
-	s.metrics.purgedRecords.Add(float64(len(part)))
-	p.gone = p.gone[len(part):]
+	p, err = p.step(s)
 	s.trimming.Store(p)
-	return true, nil
+	return err == nil, err
 }

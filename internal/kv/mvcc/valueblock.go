@@ -3,7 +3,6 @@ package mvcc
 import (
 	"bytes"
 	"encoding/binary"
-	"slices"
 )
 
 // fragment is a value, or one of the two parts of a value that was cut at the end of a block. A block of values is a
@@ -119,12 +118,37 @@ func packValues(blocks []block, drop func(rowPos) bool) ([]block, error) {
 	return p.take(), nil
 }
 
+// valueSpace returns the fewest bytes that a value of the given length takes in blocks.
+func valueSpace(length int) int64 { return int64(length) + 2 }
+
+// eachValue calls fn with the position and the length of each value that lies wholly in the consecutive blocks.
+func eachValue(blocks []block, fn func(pos rowPos, length int)) error {
+	var head fragment
+	for _, b := range blocks {
+		d := decoder{rest: b.data}
+		for f := (fragment{pos: b.floor()}); d.nextFragment(&f); {
+			switch {
+			case f.part == wholeValue:
+				fn(f.pos, len(f.bytes))
+			case f.part == headOfValue:
+				head = f
+			case f.pos == head.pos:
+				fn(f.pos, len(head.bytes)+len(f.bytes))
+			}
+		}
+		if err := d.err(&b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // join returns the value that begins with head. next is the fragment after it.
 func join(head, next fragment) ([]byte, error) {
 	if next.pos != head.pos || next.part != restOfValue {
 		return nil, &damageError{head.pos, "the rest of a value is missing"}
 	}
-	return slices.Concat(head.bytes, next.bytes), nil
+	return bytes.Join([][]byte{head.bytes, next.bytes}, nil), nil
 }
 
 // value returns a copy of the value of the record at pos, nil if it is empty. c is a cursor on a table of values. Values
@@ -144,6 +168,8 @@ func (c *blockCursor) value(pos rowPos) (value []byte, found bool, err error) {
 	case f.part == wholeValue:
 		return bytes.Clone(f.bytes), true, nil
 	}
+	var head [blockSize]byte
+	f.bytes = append(head[:0], f.bytes...) // the block may be gone once the cursor has moved
 	var rest fragment
 	if err = c.next(); err == nil && c.valid {
 		rest, err = c.fragment(pos)

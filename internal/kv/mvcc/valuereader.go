@@ -2,63 +2,45 @@ package mvcc
 
 import (
 	"context"
-	"database/sql"
-	"database/sql/driver"
 	"errors"
-	"fmt"
-	"io"
-	"math"
 	"sync"
 
-	"github.com/mattn/go-sqlite3"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/inplace"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// valueReader reads values by their record's position, on a connection of its own. Its statements are the driver's:
-// through database/sql a value takes 15 to 20 % more processor time. BenchmarkMicroValue measures the reads.
+// valueReader reads values by their record's position, on a connection of its own. It verifies each block in SQLite's
+// memory, and copies only the value. BenchmarkMicroValue measures the reads.
 type valueReader struct {
-	conn             *sql.Conn
-	begin, from, end driver.Stmt
-	args             [2]driver.NamedValue
-	blocks           driverBlocks
+	conn             *inplace.Conn
+	begin, from, end *inplace.Stmt
 }
 
-func newValueReader(ctx context.Context, db *sql.DB) (r *valueReader, err error) {
-	r = &valueReader{args: [...]driver.NamedValue{{Ordinal: 1}, {Ordinal: 2, Value: int64(math.MaxInt64)}}}
-	if r.conn, err = db.Conn(ctx); err != nil {
+func newValueReader(path string) (r *valueReader, err error) {
+	r = new(valueReader)
+	// Every commit empties the connection's page cache, so it needs room for little more than one path through the tree.
+	r.conn, err = inplace.Open(dsn(path, false), "PRAGMA busy_timeout = "+busyMillis, "PRAGMA query_only = true", "PRAGMA cache_size = 16")
+	if err != nil {
 		return nil, err
 	}
-	err = r.conn.Raw(func(c any) (err error) {
-		for stmt, text := range map[*driver.Stmt]string{&r.begin: "BEGIN", &r.from: liveTables.values.selectFrom, &r.end: "ROLLBACK"} {
-			if *stmt, err = c.(*sqlite3.SQLiteConn).Prepare(text); err != nil {
-				return err
-			}
+	for stmt, text := range map[**inplace.Stmt]string{&r.begin: "BEGIN", &r.from: liveTables.values.selectFrom, &r.end: "ROLLBACK"} {
+		if *stmt, err = r.conn.Prepare(text); err != nil {
+			return nil, errors.Join(err, r.close())
 		}
-		return nil
-	})
-	if err != nil {
-		return nil, errors.Join(err, r.close())
 	}
 	return r, nil
 }
 
-func (r *valueReader) close() error {
-	var errs []error
-	for _, stmt := range []driver.Stmt{r.begin, r.from, r.end} {
-		if stmt != nil {
-			errs = append(errs, stmt.Close())
-		}
-	}
-	return errors.Join(append(errs, r.conn.Close())...)
-}
+func (r *valueReader) close() error { return r.conn.Close() }
 
 // read calls fn with the value of each of positions that is stored. Ascending positions share the reading of blocks.
 func (r *valueReader) read(positions []rowPos, fn func(rowPos, []byte)) (err error) {
 	if len(positions) > 1 { // SQLite empties its cache at the start of a transaction if anything was written since the last
-		if err := run(r.begin, nil); err != nil {
+		if err := r.begin.Run(); err != nil {
 			return sqlError("read values", err)
 		}
 		defer func() {
-			if failed := run(r.end, nil); err == nil && failed != nil {
+			if failed := r.end.Run(); err == nil && failed != nil {
 				err = sqlError("read values", failed)
 			}
 		}()
@@ -78,45 +60,29 @@ func (r *valueReader) read(positions []rowPos, fn func(rowPos, []byte)) (err err
 }
 
 // blocksFrom is blockCursor.from.
-func (r *valueReader) blocksFrom(id int64) (_ blockRows, err error) {
-	r.args[0].Value = id
-	if r.blocks.Rows, err = query(r.from, r.args[:]); err != nil {
-		return nil, err
-	}
-	return &r.blocks, nil
+func (r *valueReader) blocksFrom(id int64) (blockRows, error) {
+	return borrowedBlocks{r.from}, r.from.Bind(1, id)
 }
 
-// driverBlocks are the driver's rows as blockRows.
-type driverBlocks struct {
-	driver.Rows
-	row [6]driver.Value
+// borrowedBlocks are blockRows whose data is SQLite's memory, and is valid only until the cursor moves.
+type borrowedBlocks struct{ stmt *inplace.Stmt }
+
+func (r borrowedBlocks) next(b *block, checksum *int64) (bool, error) {
+	row, found, err := r.stmt.Step()
+	*b = block{id: row.Ints[0], last: rowPos(row.Ints[1]), epoch: record.Epoch(row.Ints[2]), kinds: recordKinds(row.Ints[3]), data: row.Blob}
+	*checksum = row.Ints[4]
+	return found, err
 }
 
-func (d *driverBlocks) next(b *block, checksum *int64) (bool, error) {
-	if err := d.Next(d.row[:]); errors.Is(err, io.EOF) {
-		return false, nil
-	} else if err != nil {
-		return false, err
-	}
-	var ok bool
-	for i, to := range [...]*int64{&b.id, (*int64)(&b.last), (*int64)(&b.epoch), (*int64)(&b.kinds), checksum} {
-		if *to, ok = d.row[i].(int64); !ok {
-			break
-		}
-	}
-	if ok {
-		b.data, ok = d.row[5].([]byte)
-	}
-	if !ok {
-		return false, fmt.Errorf("%w: a row has columns of the wrong types", ErrCorrupt)
-	}
-	return true, nil
+func (r borrowedBlocks) Close() error {
+	r.stmt.Reset()
+	return nil
 }
 
 // valueReaders are a bounded number of readers of one file, made when they are needed first. The reader that was used
 // last is used next, so there are only as many as have had to wait for the disk at the same time.
 type valueReaders struct {
-	db    *sql.DB
+	path  string
 	turns chan struct{} // a token for each reader that may be used; closed at the end
 	lists chan struct{} // a token for each reader that a list uses or waits for
 
@@ -124,19 +90,16 @@ type valueReaders struct {
 	idle []*valueReader
 }
 
-func newValueReaders(path string, n int) (*valueReaders, error) {
-	db, err := sql.Open("sqlite3", dsn(path, false))
-	if err != nil {
-		return nil, sqlError("open for reading values", err)
-	}
-	v := &valueReaders{db: db, turns: make(chan struct{}, n), lists: make(chan struct{}, n-n/4)}
+func newValueReaders(path string, n int) *valueReaders {
+	v := &valueReaders{path: path, turns: make(chan struct{}, n), lists: make(chan struct{}, n-n/4)}
 	for range n {
 		v.turns <- struct{}{}
 	}
-	return v, nil
+	return v
 }
 
-// read is valueReader.read, with one that is free. Reads of several values leave a quarter of the readers to gets.
+// read waits for a free reader, and reads the values with it. Reads of several values leave a quarter of the readers
+// to gets.
 func (v *valueReaders) read(ctx context.Context, positions []rowPos, fn func(rowPos, []byte)) error {
 	if len(positions) > 1 {
 		select {
@@ -149,7 +112,7 @@ func (v *valueReaders) read(ctx context.Context, positions []rowPos, fn func(row
 	return v.use(ctx, func(r *valueReader) error { return r.read(positions, fn) })
 }
 
-// use runs fn with a reader. One that failed isn't used again.
+// use runs fn with a reader. A reader that failed isn't used again.
 func (v *valueReaders) use(ctx context.Context, fn func(*valueReader) error) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -163,7 +126,7 @@ func (v *valueReaders) use(ctx context.Context, fn func(*valueReader) error) err
 		return ctx.Err()
 	}
 	defer func() { v.turns <- struct{}{} }()
-	r, err := v.take(ctx)
+	r, err := v.take()
 	if err != nil {
 		return sqlError("prepare to read values", err)
 	}
@@ -176,12 +139,12 @@ func (v *valueReaders) use(ctx context.Context, fn func(*valueReader) error) err
 	return nil
 }
 
-func (v *valueReaders) take(ctx context.Context) (*valueReader, error) {
+func (v *valueReaders) take() (*valueReader, error) {
 	v.mu.Lock()
 	last := len(v.idle) - 1
 	if last < 0 {
 		v.mu.Unlock()
-		return newValueReader(ctx, v.db)
+		return newValueReader(v.path)
 	}
 	defer v.mu.Unlock()
 	r := v.idle[last]
@@ -199,5 +162,5 @@ func (v *valueReaders) close() error {
 	for _, r := range v.idle {
 		errs = append(errs, r.close())
 	}
-	return errors.Join(append(errs, v.db.Close())...)
+	return errors.Join(errs...)
 }

@@ -182,7 +182,13 @@ type valueCache struct {
 	bytes          int64
 	newest, oldest *cached
 	hand           *cached // where to go on; nil: at the oldest
+
+	onTrial    []*item // the newest created keys, oldest first; see try
+	trialBytes int64   // of their values
 }
+
+// maxTrialBytes bounds the values of new keys that the cache keeps although nobody has read them.
+const maxTrialBytes = 8 << 20
 
 // whereabouts says whether the cache has a value.
 type whereabouts uint8
@@ -226,9 +232,28 @@ func (v *valueCache) turn(entries []turn) {
 		}
 		if t.new != nil {
 			v.push(t.new.value.Load())
+			if t.old == nil && v.bound > maxTrialBytes {
+				v.try(t.new)
+			}
 		}
 	}
 	v.observe()
+}
+
+// try puts the value of a new key on trial: the cache evicts it unless it is read before maxTrialBytes of newer keys
+// have come. An update needs no trial, because it has read the key's previous value, as the next update will.
+func (v *valueCache) try(it *item) {
+	v.onTrial = append(v.onTrial, it)
+	v.trialBytes += it.size() + cachedOverhead
+	for v.trialBytes > maxTrialBytes {
+		oldest := v.onTrial[0]
+		v.onTrial[0], v.onTrial = nil, v.onTrial[1:]
+		v.trialBytes -= oldest.size() + cachedOverhead
+		if c := oldest.value.Load(); c != nil && c.where == queued && !c.used.Load() {
+			v.unlink(c)
+			v.letGo(c)
+		}
+	}
 }
 
 // clear forgets all, for a tree that shares no item with those before it.
@@ -238,6 +263,7 @@ func (v *valueCache) clear() {
 	for v.oldest != nil {
 		v.unlink(v.oldest)
 	}
+	v.onTrial, v.trialBytes = nil, 0
 	v.observe()
 }
 

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -228,10 +229,7 @@ func TestValueReaders(t *testing.T) {
 	b := begin(t)
 	big := bytes.Repeat([]byte("v"), 10_000)
 	b.put(t, "a", string(big))
-	v, err := newValueReaders(filepath.Join(b.dir, dbName), 2)
-	if err != nil {
-		t.Fatal(err)
-	}
+	v := newValueReaders(filepath.Join(b.dir, dbName), 2)
 	read := func(r *valueReader) error {
 		return r.read([]rowPos{firstOf(2)}, func(_ rowPos, value []byte) {
 			if !bytes.Equal(value, big) {
@@ -240,7 +238,7 @@ func TestValueReaders(t *testing.T) {
 		})
 	}
 	var all []*valueReader
-	err = v.use(t.Context(), func(one *valueReader) error {
+	err := v.use(t.Context(), func(one *valueReader) error {
 		return v.use(t.Context(), func(other *valueReader) error {
 			all = append(all, one, other)
 			ctx, cancel := context.WithCancel(t.Context())
@@ -486,5 +484,42 @@ func TestValueBroughtTooLate(t *testing.T) {
 	cache.turn([]turn{{new: again}, {new: again}})
 	if cache.bytes != cachedOverhead {
 		t.Errorf("%d bytes for one value", cache.bytes)
+	}
+}
+
+// TestUnreadValuesLeaveTheCache, however much room it has. Values that were read or updated stay.
+func TestUnreadValuesLeaveTheCache(t *testing.T) {
+	b := beginBounded(t, 1<<30)
+	get := func(key string) (reads float64) {
+		before := b.reads(t)
+		if resp := b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte(key)}); string(resp.Kvs[0].Value) != key {
+			t.Fatal(resp)
+		}
+		return b.reads(t) - before
+	}
+	for _, key := range []string{"read", "updated", "updated", "unread"} {
+		b.put(t, key, key)
+	}
+	get("read")
+	b.putKeys(t, 0, 24, maxTrialBytes/16)
+	if b.cache.bytes > maxTrialBytes {
+		t.Errorf("the cache has %d bytes", b.cache.bytes)
+	}
+	if got := []float64{get("read"), get("updated"), get("unread"), get("unread")}; !slices.Equal(got, []float64{0, 0, 1, 0}) {
+		t.Errorf("reads from the disk: %v", got)
+	}
+}
+
+// TestListsAllocateLittleMoreThanTheirValues when they read them from the disk.
+func TestListsAllocateLittleMoreThanTheirValues(t *testing.T) {
+	const keys, size = 1000, 2048
+	p := newPods(t, withoutPurger(openDir(t, t.TempDir())), keys, size)
+	publishAt(t, p.Store, keys)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	listed := stateOf(t, p.Store, p.Snapshot())
+	runtime.ReadMemStats(&after)
+	if each := (after.TotalAlloc - before.TotalAlloc) / keys; len(listed) != keys || each < size || each > size*3/2 {
+		t.Errorf("%d values, and %d bytes allocated for each", len(listed), each)
 	}
 }

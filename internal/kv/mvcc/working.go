@@ -71,7 +71,7 @@ func (ch *Change) orNil() *Change {
 	return ch
 }
 
-// The deletes of one revision read previous values from the disk for so many events, and so many bytes, at most.
+// Limits on the previous values that one revision's deletes read from disk: their number, and their total size.
 const (
 	maxPrevious      = 1000
 	maxPreviousBytes = 16 << 20

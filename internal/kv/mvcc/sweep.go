@@ -1,0 +1,232 @@
+package mvcc
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"sync/atomic"
+
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// The purge deletes only the keys of superseded records. Their values are then dead, and stay in their blocks: deleting
+// a single value would rewrite two pages. Once enough values are dead, a sweep goes over both tables, and rewrites the
+// stretches of blocks in which it wins much space. BenchmarkCompaction measures the cost.
+
+const (
+	// sweepPercent is the share of the used pages that dead values may take before a sweep begins.
+	sweepPercent = 50
+	// minSlack is the fewest dead bytes that are worth a sweep.
+	minSlack = 256 << 10
+	// A sweep rewrites a stretch if more than this share of it is waste: usually, and when the sweep is thorough.
+	wastePercent, thoroughWastePercent = 40, 3
+	// stretchPages bounds a step of a sweep.
+	stretchPages = 128
+)
+
+// worthSweeping reports whether a sweep should begin, with slack bytes of dead values in inUse bytes of pages. left is
+// the part of slack that the last thorough sweep found too scattered to remove.
+func worthSweeping(slack, left, inUse int64, thorough bool) bool {
+	if thorough {
+		return slack-left > minSlack
+	}
+	return slack > max(minSlack, inUse*sweepPercent/100)
+}
+
+// sweeper removes dead values, in the purger's goroutine. After a restart, a sweep begins anew if it is still due.
+type sweeper struct {
+	s     *Store
+	sweep *sweep       // nil unless a sweep is under way
+	left  atomic.Int64 // see worthSweeping
+}
+
+// sweep is the progress of one pass over both tables.
+type sweep struct {
+	thorough bool
+	table    *blockTable
+	next     int64  // the id of the block that begins the next stretch
+	judged   rowPos // the values up to here belong to earlier stretches
+	left     int64  // dead bytes in the stretches that were not worth rewriting
+
+	// What the table meta says, unless a purge or a load has come in between.
+	purged record.Revision
+	slack  int64
+}
+
+// thorough reports whether space matters more than writes: an operator has asked for it, or the disk is filling up.
+func (w *sweeper) thorough() bool { return w.s.shrink.Load() || w.s.size.Load().tight() }
+
+// due reports whether a sweep should begin. Any goroutine may call it.
+func (w *sweeper) due() bool {
+	return worthSweeping(w.s.state.Load().slack, w.left.Load(), w.s.size.Load().inUse, w.thorough())
+}
+
+// step takes one step of a sweep, if one is under way or due. more is false when there is nothing to do.
+func (w *sweeper) step(ctx context.Context) (more bool, err error) {
+	st := w.s.state.Load()
+	if w.sweep == nil {
+		if !w.due() {
+			return false, nil
+		}
+		w.sweep = &sweep{thorough: w.thorough(), table: liveTables.values, purged: st.purged, slack: st.slack}
+	}
+	sw := w.sweep
+	switch more, err = w.advance(ctx, sw, lastOf(st.compact), stretchPages); {
+	case more || err != nil:
+	case sw.table == liveTables.values:
+		sw.table, sw.next = liveTables.keys, 0
+	default:
+		err = w.finish(sw)
+	}
+	return err == nil, err
+}
+
+// advance sweeps the next stretch of about the given pages. more is false if it has reached the position end.
+func (w *sweeper) advance(ctx context.Context, sw *sweep, end rowPos, pages int) (more bool, err error) {
+	var st *stretch
+	err = w.s.read(ctx, "plan a sweep", func(tx *sql.Tx) (err error) {
+		st, err = sw.plan(ctx, tx, end, pages)
+		return err
+	})
+	if err != nil || len(st.old) == 0 {
+		return false, err
+	}
+	last := st.old[len(st.old)-1]
+	if st.rewrite {
+		if err := w.s.write("sweep", st.store); errors.Is(err, errStalePlan) {
+			return true, nil
+		} else if err != nil {
+			return false, err
+		}
+		sw.slack = max(0, sw.slack-st.dead)
+		if len(st.packed) > 0 {
+			last = st.packed[len(st.packed)-1]
+		}
+	} else {
+		sw.left += st.dead
+	}
+	sw.next, sw.judged = last.id, st.judged
+	return len(st.old) > 1, nil
+}
+
+// finish ends a sweep. An undisturbed sweep has seen all dead values, and corrects their count: an earlier release
+// counts the gaps in blocks there.
+func (w *sweeper) finish(sw *sweep) error {
+	w.sweep = nil
+	return w.s.write("end a sweep", func(_ *writer, next *durable) error {
+		w.left.Store(0)
+		if next.purged == sw.purged && next.slack == sw.slack {
+			next.slack = sw.left
+		}
+		if sw.thorough {
+			w.left.Store(min(sw.left, next.slack))
+		}
+		return nil
+	})
+}
+
+// stretch is consecutive blocks, and what a sweep makes of them. Its last block also begins the next stretch, so both
+// parts of a value that was cut lie in one stretch, and are removed together.
+type stretch struct {
+	table  *blockTable
+	old    []block
+	dead   int64  // bytes of dead values, as valueSpace counts them
+	judged rowPos // the last value that ends in the stretch
+
+	rewrite bool
+	packed  []block
+	planned string // the fingerprint when old was read
+}
+
+// plan reads the next stretch, and packs it anew if that is worth it. It holds no lock, so writes go on.
+func (sw *sweep) plan(ctx context.Context, tx *sql.Tx, end rowPos, pages int) (st *stretch, err error) {
+	st = &stretch{table: sw.table, judged: sw.judged}
+	if err := st.read(ctx, tx, sw.next, blockID(end)+1, pages); err != nil || len(st.old) == 0 {
+		return st, err
+	}
+	var (
+		dead        []rowPos
+		waste, size int64
+	)
+	if st.table == liveTables.keys {
+		waste, size = slackOf(st.old)-blockSize, int64(pagesOf(st.old))*blockSize // the last block has a gap in any case
+	} else {
+		if dead, size, err = st.judge(ctx, tx); err != nil {
+			return nil, err
+		}
+		waste = st.dead
+	}
+	percent := int64(wastePercent)
+	if sw.thorough {
+		percent = thoroughWastePercent
+	}
+	if st.rewrite = waste*100 > size*percent; !st.rewrite {
+		return st, nil
+	}
+	if st.packed, err = st.table.pack(st.old, among(dead)); err != nil {
+		return nil, err
+	}
+	st.planned, err = st.fingerprint(tx)
+	return st, err
+}
+
+// read reads the first block with an id in from..to, and further blocks until those take the given pages.
+func (st *stretch) read(ctx context.Context, q querier, from, to int64, pages int) error {
+	c := blockCursor{ctx: ctx, q: q, table: st.table}
+	defer c.close()
+	err := c.query(c.table.selectAll+" WHERE id BETWEEN ? AND ? ORDER BY id", from, to)
+	for ; err == nil && c.valid && pages > 0; err = c.next() {
+		if st.old = append(st.old, c.block); len(st.old) > 1 {
+			pages -= c.block.pages()
+		}
+	}
+	return err
+}
+
+// judge looks up the keys of the values that lie wholly in the stretch, beyond st.judged. It returns the positions of
+// the values that have no key, and the size of all values.
+func (st *stretch) judge(ctx context.Context, q querier) (dead []rowPos, size int64, err error) {
+	reader := newRecordReader(ctx, q, liveTables)
+	defer reader.close()
+	var live []rowPos
+	for e, err := range reader.entries(max(st.judged, st.old[0].floor()), st.old[len(st.old)-1].last) {
+		if err != nil {
+			return nil, 0, err
+		}
+		live = append(live, e.pos)
+	}
+	isLive := among(live)
+	err = eachValue(st.old, func(pos rowPos, length int) {
+		if pos <= st.judged {
+			return
+		}
+		st.judged, size = pos, size+valueSpace(length)
+		if !isLive(pos) {
+			dead, st.dead = append(dead, pos), st.dead+valueSpace(length)
+		}
+	})
+	return dead, size, err
+}
+
+// fingerprint changes when an append or a truncation changes the stretch's blocks, and when a load replaces the tables.
+func (st *stretch) fingerprint(q querier) (fingerprint string, err error) {
+	tables, err := tablesVersion(q)
+	if err != nil {
+		return "", err
+	}
+	query := "SELECT concat(?, ':', group_concat(checksum)) FROM " + st.table.name + " WHERE id BETWEEN ? AND ?"
+	err = q.QueryRowContext(context.Background(), query, tables, st.old[0].id, st.old[len(st.old)-1].id).Scan(&fingerprint)
+	return fingerprint, err
+}
+
+// store replaces the stretch's blocks, in a transaction of the writer's.
+func (st *stretch) store(w *writer, next *durable) error {
+	switch now, err := st.fingerprint(w.conn); {
+	case err != nil:
+		return err
+	case now != st.planned:
+		return errStalePlan
+	}
+	next.slack = max(0, next.slack-st.dead)
+	return next.replace(w.conn, st.table, st.old, st.packed)
+}
