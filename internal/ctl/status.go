@@ -16,7 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
-	"github.com/netsy-io/netsy/internal/status/statuspage"
+	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
@@ -93,7 +93,7 @@ func openStatus(c *cli.Context) (look func(context.Context) error, err error) {
 		if err := b.inspectBackup(ctx, c, v); err != nil {
 			return err
 		}
-		s := statusOutput{v, append([]statuspage.Finding{}, statuspage.Findings(v, time.Now())...)}
+		s := statusOutput{v, append([]findings.Finding{}, findings.Fresh(v, time.Now()).Diagnose()...)}
 		for i := range s.Findings {
 			s.Findings[i].Next = complete(c, s.Findings[i].Next)
 		}
@@ -107,11 +107,11 @@ func openStatus(c *cli.Context) (look func(context.Context) error, err error) {
 // statusOutput is what is shown.
 type statusOutput struct {
 	*clusterview.View
-	Findings []statuspage.Finding `json:"findings"` // the worst first
+	Findings []findings.Finding `json:"findings"` // the worst first
 }
 
 func (s *statusOutput) trouble() error {
-	if len(s.Findings) > 0 && s.Findings[0].Level == statuspage.Trouble {
+	if len(s.Findings) > 0 && s.Findings[0].Level == findings.Trouble {
 		return errTrouble
 	}
 	return nil

@@ -7,7 +7,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
-	"github.com/netsy-io/netsy/internal/status/statuspage"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/node"
 )
@@ -41,7 +40,7 @@ func TestCertificateExpires(t *testing.T) {
 			t.Fatal(err)
 		}
 		v.Certificates = clusterview.Certificates(t.Context(), admin, v)
-		for _, f := range statuspage.Findings(v, time.Now()) {
+		for _, f := range findings.Fresh(v, time.Now()).Diagnose() {
 			text += string(f.Level) + ": " + f.What + "\n"
 		}
 		return text

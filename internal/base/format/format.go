@@ -39,3 +39,14 @@ func Text(s string) string {
 	}
 	return b.String()
 }
+
+// Grouped is n with spaces between groups of three digits; they don't break.
+func Grouped(n int64) string { return strings.ReplaceAll(humanize.Comma(n), ",", "\u202f") }
+
+// IsAre returns the verb for n things.
+func IsAre(n int) string {
+	if n == 1 {
+		return "is"
+	}
+	return "are"
+}

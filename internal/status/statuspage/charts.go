@@ -5,6 +5,8 @@ import (
 	"math"
 	"strings"
 	"time"
+
+	"github.com/netsy-io/netsy/internal/base/format"
 )
 
 // usageSection is a usage as the template shows it.
@@ -73,7 +75,7 @@ func sizeChart(periods []period) chart {
 		return strings.Replace(size(int64(n)), ".0 ", " ", 1)
 	})
 	c.Class, c.Name, c.Value = "size", "Size, with history", size(last)
-	switch span := age(covered(periods)); {
+	switch span := format.Age(covered(periods)); {
 	case last > first:
 		c.Detail = "up by " + size(last-first) + " in " + span
 	case last < first:
@@ -92,7 +94,7 @@ func writesChart(periods []period) chart {
 	}
 	c := draw(periods, perSecond, rate)
 	c.Class, c.Name, c.Value = "writes", "Writes", rate(perSecond(periods[len(periods)-1]))+" a second"
-	c.Detail = plural(total, "revision") + " in " + age(covered(periods))
+	c.Detail = plural(total, "revision") + " in " + format.Age(covered(periods))
 	return c
 }
 
@@ -121,7 +123,7 @@ func draw(periods []period, value func(period) float64, label func(float64) stri
 	}
 	line.WriteString("H100")
 	return chart{
-		Top: label(top), Middle: label(top / 2), From: age(covered(periods)) + " ago",
+		Top: label(top), Middle: label(top / 2), From: format.Age(covered(periods)) + " ago",
 		Line: line.String(), Area: line.String() + "V100H0Z",
 	}
 }
@@ -140,7 +142,7 @@ func roundUp(n float64) float64 {
 // rate formats a number of events a second.
 func rate(n float64) string {
 	if n == 0 || n >= 10 {
-		return grouped(int64(math.Round(n)))
+		return format.Grouped(int64(math.Round(n)))
 	}
 	return fmt.Sprintf("%.2g", n)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -14,19 +15,11 @@ import (
 // that hangs must not keep back what the nodes say.
 const viewerTimeout = 2 * time.Second
 
-// pageData is what is known at one moment, and how old it is. It is the viewer's own.
+// pageData is what is known at one moment. It is the viewer's own.
 type pageData struct {
-	View  *clusterview.View
-	Now   time.Time
-	Asked time.Time // when the nodes were asked; zero: never
-	seen
-	// Oldest is how long the oldest record waits for object storage; 0: none does; nil: the Primary didn't say.
-	Oldest *time.Duration
-	Usage  *usage // nil: no node has told
+	findings.Observation
+	Usage *usage // nil: no node has told
 }
-
-// termKnown reports whether anything says who is Primary, or that nobody is.
-func (s *pageData) termKnown() bool { return !s.Leadership.IsZero() || s.Remembered }
 
 // look waits for what is too old to be read again, as long as is reasonable, and returns what is known then.
 func (p *Page) look(ctx context.Context) pageData {
@@ -47,7 +40,7 @@ func (p *Page) look(ctx context.Context) pageData {
 	}
 	v := b.parts.View(p.o.ClusterID, p.o.Store.String())
 	v.Certificates = a.certificates
-	s := pageData{View: v, Now: time.Now(), Asked: a.at, Oldest: oldest(v), Usage: a.usage, seen: b.seen}
+	s := pageData{findings.Observation{View: v, Now: time.Now(), Asked: a.at, Oldest: findings.Oldest(v), Seen: b.seen}, a.usage}
 	if s.Oldest == nil {
 		v.Unflushed = nil // what follows from the log's end is as old as that
 	}
@@ -81,13 +74,4 @@ func (p *Page) known() bucket {
 	registered.Nodes = nodes
 	b.parts.Registered = &registered
 	return b
-}
-
-// oldest is how long the oldest record waits for object storage, by the Primary's word; nil: it didn't say.
-func oldest(v *clusterview.View) *time.Duration {
-	if v.OldestUnflushedSeconds == nil {
-		return nil
-	}
-	d := time.Duration(*v.OldestUnflushedSeconds * float64(time.Second))
-	return &d
 }

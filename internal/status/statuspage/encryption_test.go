@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
-	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
 func TestEncryption(t *testing.T) {
@@ -22,11 +21,12 @@ func TestEncryption(t *testing.T) {
 		"No object needs data":    {State: keyring.StateOn, DataKeys: append([]keyring.DataKeyStatus{{State: keyring.KeyOld}}, active...)},
 		"no plain object is left": {State: keyring.StateOn, PlainRetired: true, DataKeys: append([]keyring.DataKeyStatus{{State: keyring.KeyOld, NeededBy: pinned}}, active...)},
 	} {
-		s := &pageData{View: &clusterview.View{Encryption: &e}}
+		s := well()
+		s.View.Encryption = &e
 		publicEncryption(s.View)
 		b, _ := json.Marshal(s.View)
-		shown := fmt.Sprint(encryptionFacts(s), encryptionFindings(s))
-		if e.PlainRetired && len(encryptionFindings(s)) > 0 {
+		shown := fmt.Sprint(encryptionFacts(s), s.Diagnose())
+		if e.PlainRetired && len(s.Diagnose()) > 0 {
 			t.Errorf("nothing is to be done: %s", shown)
 		}
 		if !strings.Contains(shown, want) || strings.Contains(shown+string(b), "private") {

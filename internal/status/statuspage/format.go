@@ -3,34 +3,9 @@ package statuspage
 import (
 	"fmt"
 	"strings"
-	"time"
 
-	"github.com/dustin/go-humanize"
+	"github.com/netsy-io/netsy/internal/base/format"
 )
-
-// age is a duration for people: one unit, rounded down.
-func age(d time.Duration) string {
-	switch d = max(d, 0); {
-	case d < 2*time.Minute:
-		return fmt.Sprintf("%d s", d/time.Second)
-	case d < 2*time.Hour:
-		return fmt.Sprintf("%d min", d/time.Minute)
-	case d < 48*time.Hour:
-		return fmt.Sprintf("%d h", d/time.Hour)
-	}
-	return fmt.Sprintf("%d days", d/(24*time.Hour))
-}
-
-// ago is how long before now t was.
-func ago(now, t time.Time) string {
-	if t.IsZero() {
-		return "never"
-	}
-	return age(now.Sub(t)) + " ago"
-}
-
-// grouped is n with spaces between groups of three digits; they don't break.
-func grouped(n int64) string { return strings.ReplaceAll(humanize.Comma(n), ",", "\u202f") }
 
 // size is a number of bytes for people.
 func size(n int64) string {
@@ -49,7 +24,7 @@ func plural(n int64, what string) string {
 	if n == 1 {
 		return "1 " + what
 	}
-	return grouped(n) + " " + what + "s"
+	return format.Grouped(n) + " " + what + "s"
 }
 
 // short is enough of an incarnation to tell two apart.

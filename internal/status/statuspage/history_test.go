@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/bucket/lineage"
+	"github.com/netsy-io/netsy/internal/status/findings"
 )
 
 // A bucket that was emptied is the only finding, not "the cluster hasn't begun". One stray disk beside a Primary that
@@ -12,12 +13,12 @@ import (
 func TestHistoryFinding(t *testing.T) {
 	s := nothing()
 	s.View.Mismatch = lineage.Gone(lineage.Mark{Epoch: 4})
-	if f := findings(s); len(f) != 1 || f[0].Level != Trouble || !strings.Contains(f[0].What, "emptied") || !strings.Contains(f[0].Next, "cluster recover") {
+	if f := s.Diagnose(); len(f) != 1 || f[0].Level != findings.Trouble || !strings.Contains(f[0].What, "emptied") || !strings.Contains(f[0].Next, "cluster recover") {
 		t.Errorf("emptied: %+v", f)
 	}
 	s = well()
 	s.View.Mismatch = lineage.Errorf(lineage.Other, "another id")
-	if f, ok := historyFinding(s.View); ok {
+	if f := s.Diagnose(); len(f) > 0 {
 		t.Errorf("a stray disk: %+v", f)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -145,22 +146,22 @@ type document struct {
 
 // about says who looked, when, and what to make of it. A time that is null: never.
 type about struct {
-	Process        string     `json:"process"`
-	At             time.Time  `json:"at"`
-	NodesAsked     *time.Time `json:"nodes_asked_at"`
-	LeadershipRead *time.Time `json:"cluster_json_read_at"`
-	NodesRead      *time.Time `json:"registrations_read_at"`
-	LogRead        *time.Time `json:"object_log_read_at"`
-	SnapshotRead   *time.Time `json:"snapshots_read_at"`
-	Findings       []Finding  `json:"findings"`
-	Usage          *usage     `json:"usage"` // null: no node tells
+	Process        string             `json:"process"`
+	At             time.Time          `json:"at"`
+	NodesAsked     *time.Time         `json:"nodes_asked_at"`
+	LeadershipRead *time.Time         `json:"cluster_json_read_at"`
+	NodesRead      *time.Time         `json:"registrations_read_at"`
+	LogRead        *time.Time         `json:"object_log_read_at"`
+	SnapshotRead   *time.Time         `json:"snapshots_read_at"`
+	Findings       []findings.Finding `json:"findings"`
+	Usage          *usage             `json:"usage"` // null: no node tells
 }
 
 func (p *Page) serveJSON(w http.ResponseWriter, r *http.Request) {
 	s := p.look(r.Context())
 	d := document{s.View, about{
 		Process: p.o.Role + " " + p.o.Name, At: s.Now.UTC(), NodesAsked: moment(s.Asked), LeadershipRead: moment(s.Leadership),
-		NodesRead: moment(s.Registered), LogRead: moment(s.End), SnapshotRead: moment(s.Snapshots), Findings: append([]Finding{}, findings(&s)...),
+		NodesRead: moment(s.Registered), LogRead: moment(s.End), SnapshotRead: moment(s.Snapshots), Findings: append([]findings.Finding{}, s.Diagnose()...),
 		Usage: s.Usage,
 	}}
 	for i, f := range d.StatusPage.Findings {

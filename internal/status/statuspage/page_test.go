@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"go.uber.org/goleak"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
@@ -178,7 +179,7 @@ func TestHangs(t *testing.T) {
 				look(t, p, viewerTimeout/2)
 			}
 			body := look(t, p, viewerTimeout/2)
-			old := age(time.Since(begin))
+			old := format.Age(time.Since(begin))
 			says(t, body, "Object storage doesn&#39;t answer this process; what is shown of the bucket is "+old+" old.", "node-1 is Primary; 1 of 1 node is healthy.",
 				"cluster.json was read "+old+" ago")
 			w.set(func() { w.storage = nil })

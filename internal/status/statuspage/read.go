@@ -7,6 +7,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
 )
 
 // How often is read, while somebody looks.
@@ -60,20 +61,7 @@ func (p *Page) ask(ctx context.Context, last answers, keep func(answers)) {
 // bucket is what was read of it.
 type bucket struct {
 	parts clusterview.Parts
-	seen  seen
-}
-
-// seen says how the bucket was seen: when each part was last read (zero: never), and what follows.
-type seen struct {
-	Leadership, Registered, End, Snapshots, Backup, Encryption, Reach time.Time
-
-	// Renewed is since when the elector's lock has been seen as it is. It is older than the lock's
-	// lifetime only if nobody renews it.
-	Renewed time.Time
-	// Trouble is why the bucket could not be read; nil: it could.
-	Trouble error
-	// Remembered: the term is what an elector told this process, newer than cluster.json as it was read.
-	Remembered bool
+	seen  findings.Seen
 }
 
 // read reads what is due of the bucket. It logs what is wrong with that once: the page has it
@@ -93,7 +81,7 @@ func (p *Page) read(ctx context.Context, b bucket, keep func(bucket)) {
 func (p *Page) readParts(ctx context.Context, b *bucket, keep func(bucket)) error {
 	r, before := p.reader, b.parts.Leadership
 	if err := part(ctx, &b.parts.Leadership, &b.seen.Leadership, 0, r.Leadership); err != nil {
-		if notBegun(err) { // the bucket may have been emptied, which only the nodes can tell
+		if findings.NotBegun(err) { // the bucket may have been emptied, which only the nodes can tell
 			_ = part(ctx, &b.parts.Registered, &b.seen.Registered, 0, r.Registered) // err says more than a second failure
 		}
 		return err

@@ -4,7 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
 )
 
 // recoveryFacts say how far back the cluster can be restored, and what would be left without its bucket.
@@ -19,7 +21,7 @@ func anyMomentFact(s *pageData) fact {
 	case r.Since == nil:
 		f.Value, f.Detail = "nothing yet", "the object log is empty"
 	default:
-		f.Value, f.Detail = "the last "+age(s.Now.Sub(r.Since.Time)), "since "+r.Since.Time.UTC().Format("2 Jan 15:04 UTC")
+		f.Value, f.Detail = "the last "+format.Age(s.Now.Sub(r.Since.Time)), "since "+r.Since.Time.UTC().Format("2 Jan 15:04 UTC")
 	}
 	return f
 }
@@ -44,7 +46,7 @@ func earlierFact(s *pageData) fact {
 	if len(kept) == 0 {
 		kept = []string{"no earlier snapshot, no pin"}
 	}
-	f.Value, f.Detail = ago(s.Now, r.Oldest.Time), strings.Join(kept, ", ")
+	f.Value, f.Detail = format.Ago(s.Now, r.Oldest.Time), strings.Join(kept, ", ")
 	return f
 }
 
@@ -59,15 +61,15 @@ func copyFact(s *pageData) fact {
 	case b.Revision == 0:
 		f.Value, f.Detail = "empty", "nothing has been copied yet"
 	case b.LagRevisions == 0:
-		f.Value, f.Detail = "up to date", "to revision "+grouped(int64(b.Revision))
+		f.Value, f.Detail = "up to date", "to revision "+format.Grouped(int64(b.Revision))
 	default:
-		f.Value, f.Detail = age(b.Lag())+" behind", plural(b.LagRevisions, "revision")+" of the object log to go"
+		f.Value, f.Detail = format.Age(b.Lag())+" behind", plural(b.LagRevisions, "revision")+" of the object log to go"
 	}
 	if b.Error != "" {
 		f.Detail = "copying fails"
 	}
-	if b.Error != "" || b.Lag() > backupLate {
-		f.Level = Attention
+	if b.Error != "" || b.Lag() > findings.BackupLate {
+		f.Level = findings.Attention
 	}
 	return f
 }
@@ -83,4 +85,18 @@ func publicReach(v *clusterview.View) {
 		r.Pins[i].Name = ""
 	}
 	v.Reach = &r
+}
+
+// publicBackup leaves of the second bucket, and of a move's destination, only the provider.
+func publicBackup(v *clusterview.View) {
+	v.MovingTo, _, _ = strings.Cut(v.MovingTo, ":")
+	if v.Backup == nil {
+		return
+	}
+	b := *v.Backup
+	b.Store, _, _ = strings.Cut(b.Store, ":")
+	if b.Error != "" {
+		b.Error = "the cause is in the compactor's log"
+	}
+	v.Backup = &b
 }

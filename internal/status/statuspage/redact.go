@@ -6,6 +6,7 @@ import (
 	"unicode"
 
 	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
 )
 
 // The page is for whoever reaches the health port and for whom they show it to, so it says less
@@ -76,11 +77,8 @@ func unreachable(err string) string {
 			return r.words
 		}
 	}
-	return noAnswer
+	return findings.NoAnswer
 }
-
-// noAnswer stands for a reason that has no words here.
-const noAnswer = "it does not answer"
 
 // maxReason bounds what a node says of itself, in characters: room for the longest of our own advice.
 const maxReason = 500

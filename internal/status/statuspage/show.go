@@ -6,8 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -18,10 +20,10 @@ const maxNodes = 100
 type page struct {
 	Title     string // of the browser's tab
 	Cluster   string
-	Process   string // who shows it
-	Taken     string // when, for machines
-	TakenTime string // and for people
-	Level     Level  // empty: all is well
+	Process   string         // who shows it
+	Taken     string         // when, for machines
+	TakenTime string         // and for people
+	Level     findings.Level // empty: all is well
 	Verdict   string
 	Summary   string
 	Findings  []findingRow
@@ -35,7 +37,7 @@ type page struct {
 }
 
 type findingRow struct {
-	Level Level
+	Level findings.Level
 	Word  string
 	What  []piece
 	Next  []piece
@@ -44,7 +46,7 @@ type findingRow struct {
 // fact is one thing about the cluster, with what qualifies it.
 type fact struct {
 	Name, Value, Detail string
-	Level               Level
+	Level               findings.Level
 }
 
 // nodeRow is a node's line.
@@ -62,7 +64,7 @@ type nodeRow struct {
 
 func (o *Options) show(s *pageData) *page {
 	v := s.View
-	found := findings(s)
+	found := s.Diagnose()
 	p := &page{
 		Cluster: v.ClusterID, Process: o.Role + " " + o.Name, Refresh: 5,
 		Taken: s.Now.UTC().Format(time.RFC3339), TakenTime: s.Now.UTC().Format("15:04:05 UTC"),
@@ -85,21 +87,21 @@ func (o *Options) show(s *pageData) *page {
 	return p
 }
 
-var levelWords = map[Level]string{Trouble: "Trouble", Attention: "Attention", Note: "Note"}
+var levelWords = map[findings.Level]string{findings.Trouble: "Trouble", findings.Attention: "Attention", findings.Note: "Note"}
 
 // judge sets what everybody reads first.
-func (p *page) judge(found []Finding, s *pageData) {
+func (p *page) judge(found []findings.Finding, s *pageData) {
 	sign := "✓"
 	p.Verdict, p.Summary = "All is well", summary(s)
-	if len(found) == 0 && !s.termKnown() {
-		sign, p.Level, p.Verdict = "…", Note, "Nothing is known yet"
+	if len(found) == 0 && !s.TermKnown() {
+		sign, p.Level, p.Verdict = "…", findings.Note, "Nothing is known yet"
 	}
 	if len(found) > 0 {
 		p.Level = found[0].Level
 		switch p.Level {
-		case Trouble:
+		case findings.Trouble:
 			sign, p.Verdict = "✕", "Something is wrong"
-		case Attention:
+		case findings.Attention:
 			sign, p.Verdict = "!", "Working, and needs attention"
 		default:
 			sign, p.Verdict = "…", "Working; something is under way"
@@ -121,23 +123,23 @@ func summary(s *pageData) string {
 		}
 	}
 	var leads string
-	switch n := namedPrimary(v); {
-	case !s.termKnown() && registered == 0:
+	switch n := findings.NamedPrimary(v); {
+	case !s.TermKnown() && registered == 0:
 		return "Neither the Primary nor any node is known here."
-	case !s.termKnown():
+	case !s.TermKnown():
 		leads = "The Primary is not known here"
-	case v.Primary == nil, n != nil && lostDisk(v, n):
+	case v.Primary == nil, n != nil && findings.LostDisk(v, n):
 		leads = "There is no Primary"
 	case n != nil && n.State == nil && n.Error != "":
 		leads = n.NodeID + " is named Primary and doesn't answer"
 	case n != nil && n.State != nil && n.State.PrimaryState == "replica":
 		leads = n.NodeID + " is named Primary and isn't"
-	case n != nil && !n.Registered && tooFewVoters(s):
+	case n != nil && !n.Registered && s.TooFewVoters():
 		leads = "There is no Primary"
 	default:
 		leads = v.Primary.NodeID + " is Primary"
 	}
-	verb := isAre(healthy)
+	verb := format.IsAre(healthy)
 	if registered == 1 {
 		verb = "is" // also of none
 	}
@@ -169,9 +171,9 @@ func quotaFact(q *clusterview.Quota) fact {
 	f := fact{Name: "Quota", Value: size(q.InUse) + " in use", Detail: "of " + size(q.Limit)}
 	switch {
 	case q.Reached:
-		f.Level = Trouble
+		f.Level = findings.Trouble
 	case q.Near:
-		f.Level = Attention
+		f.Level = findings.Attention
 	}
 	return f
 }
@@ -179,11 +181,11 @@ func quotaFact(q *clusterview.Quota) fact {
 func primaryFact(s *pageData) fact {
 	v := s.View
 	f := fact{Name: "Primary", Value: unknown}
-	switch n := namedPrimary(v); {
-	case !s.termKnown():
+	switch n := findings.NamedPrimary(v); {
+	case !s.TermKnown():
 		return f
-	case v.Primary == nil, n != nil && lostDisk(v, n):
-		f.Value, f.Level = "none", Trouble
+	case v.Primary == nil, n != nil && findings.LostDisk(v, n):
+		f.Value, f.Level = "none", findings.Trouble
 	default:
 		f.Value = v.Primary.NodeID
 	}
@@ -206,27 +208,17 @@ func electorFact(s *pageData) fact {
 	case s.Leadership.IsZero():
 		return f
 	case e == nil:
-		f.Value, f.Level = "none leads", Attention
+		f.Value, f.Level = "none leads", findings.Attention
 		return f
 	}
-	f.Value, f.Detail = electorName(e), fmt.Sprintf("elector term %d", s.View.ElectorTerm)
+	f.Value, f.Detail = findings.ElectorName(e), fmt.Sprintf("elector term %d", s.View.ElectorTerm)
 	if strings.Contains(e.LeaderID, "/") {
 		f.Detail += ", within the node"
 	}
-	if silent := s.Leadership.Sub(s.Renewed); silent >= lapsed {
-		f.Detail, f.Level = fmt.Sprintf("not renewed for %s", age(silent)), Attention
+	if silent := s.Leadership.Sub(s.Renewed); silent >= findings.Lapsed {
+		f.Detail, f.Level = fmt.Sprintf("not renewed for %s", format.Age(silent)), findings.Attention
 	}
 	return f
-}
-
-// electorName is its name for people: that of its own process, or of the node that it is within, whose
-// leader id names the incarnation, too.
-func electorName(e *clusterview.Leader) string {
-	id, _, within := strings.Cut(e.LeaderID, "/")
-	if within {
-		return strings.TrimPrefix(id, "node-")
-	}
-	return strings.TrimPrefix(id, "elector-")
 }
 
 func durabilityFact(r *clusterview.Rule) fact {
@@ -235,7 +227,7 @@ func durabilityFact(r *clusterview.Rule) fact {
 	case registry.ModeQuorum:
 		f.Detail = fmt.Sprintf("%s; an election needs %d", plural(int64(len(r.Voters)), "voter"), r.Promises)
 	case registry.ModeLocal:
-		f.Detail = "the last " + age(lossWindow(r)) + " of writes may be on the Primary's disk alone"
+		f.Detail = "the last " + format.Age(lossWindow(r)) + " of writes may be on the Primary's disk alone"
 	case registry.ModeObjectStorage:
 		f.Detail = "each write is in the bucket before it is acknowledged"
 	default:
@@ -253,7 +245,7 @@ func revisionFact(v *clusterview.View) fact {
 		}
 	}
 	if newest > 0 {
-		f.Value, f.Detail = grouped(int64(newest)), "the newest that is committed"
+		f.Value, f.Detail = format.Grouped(int64(newest)), "the newest that is committed"
 	}
 	return f
 }
@@ -272,12 +264,12 @@ func unflushedFact(s *pageData) fact {
 	f.Value = plural(*n, "revision")
 	switch {
 	case s.Oldest == nil:
-		f.Detail = "as of " + ago(s.Now, s.End)
-	case *s.Oldest > flushedBy:
-		f.Level = Attention
+		f.Detail = "as of " + format.Ago(s.Now, s.End)
+	case *s.Oldest > findings.FlushedBy:
+		f.Level = findings.Attention
 		fallthrough
 	default:
-		f.Detail = "the oldest waits for " + age(*s.Oldest)
+		f.Detail = "the oldest waits for " + format.Age(*s.Oldest)
 	}
 	return f
 }
@@ -289,10 +281,10 @@ func logFact(s *pageData) fact {
 	case l == nil:
 		return f
 	case l.Written == nil:
-		f.Value, f.Detail = "empty", "as of "+ago(s.Now, s.End)
+		f.Value, f.Detail = "empty", "as of "+format.Ago(s.Now, s.End)
 		return f
 	}
-	f.Value, f.Detail = "to revision "+grouped(int64(l.Revision)), "written "+ago(s.Now, *l.Written)
+	f.Value, f.Detail = "to revision "+format.Grouped(int64(l.Revision)), "written "+format.Ago(s.Now, *l.Written)
 	return f
 }
 
@@ -303,7 +295,7 @@ func snapshotFact(s *pageData) fact {
 	case n == nil:
 		f.Value, f.Detail = "none", "the whole log is read at a node's first start"
 	default:
-		f.Value, f.Detail = "revision "+grouped(int64(n.Revision)), ago(s.Now, n.Written)+", "+size(n.Size)
+		f.Value, f.Detail = "revision "+format.Grouped(int64(n.Revision)), format.Ago(s.Now, n.Written)+", "+size(n.Size)
 	}
 	return f
 }
@@ -311,11 +303,11 @@ func snapshotFact(s *pageData) fact {
 func compactedFact(s *pageData) fact {
 	f := fact{Name: "Compacted to", Value: unknown}
 	switch r := s.View.CompactionRevision; {
-	case !s.termKnown():
+	case !s.TermKnown():
 	case r == 0:
 		f.Value, f.Detail = "nothing", "all history is there"
 	default:
-		f.Value, f.Detail = "revision "+grouped(int64(r)), "history before it is gone"
+		f.Value, f.Detail = "revision "+format.Grouped(int64(r)), "history before it is gone"
 	}
 	return f
 }
@@ -332,19 +324,6 @@ func compactorFact(s *pageData) fact {
 	return f
 }
 
-// condition of a node, in a word.
-func condition(n *clusterview.Node) string {
-	switch {
-	case !n.Registered:
-		return "gone"
-	case n.State != nil:
-		return n.State.Condition()
-	case n.Error == "":
-		return "not asked yet"
-	}
-	return "unreachable"
-}
-
 // looks of a condition. What isn't here is a colour of trouble.
 var looks = map[string]struct{ sign, class string }{
 	"healthy": {"✓", "ok"}, "loading": {"…", "note"}, "degraded": {"!", "attention"}, "not ready": {"!", "attention"},
@@ -354,14 +333,14 @@ var looks = map[string]struct{ sign, class string }{
 func row(s *pageData, n *clusterview.Node) nodeRow {
 	const none = "–"
 	r := nodeRow{
-		Name: n.NodeID, Incarnation: short(n.Incarnation), Condition: condition(n), Sign: "✕", Class: "trouble", State: none, Revision: none, Lag: none,
+		Name: n.NodeID, Incarnation: short(n.Incarnation), Condition: findings.Condition(n), Sign: "✕", Class: "trouble", State: none, Revision: none, Lag: none,
 		Up: none, Version: n.Version, Note: n.Error,
 	}
 	if r.Version == "" {
 		r.Version = none
 	}
 	switch {
-	case n.Primary && lostDisk(s.View, n):
+	case n.Primary && findings.LostDisk(s.View, n):
 		r.Roles = append(r.Roles, "former Primary")
 	case n.Primary:
 		r.Roles = append(r.Roles, "Primary")
@@ -369,19 +348,19 @@ func row(s *pageData, n *clusterview.Node) nodeRow {
 	if n.Voter {
 		r.Roles = append(r.Roles, "voter")
 	}
-	if lostDisk(s.View, n) {
+	if findings.LostDisk(s.View, n) {
 		r.Note = "its earlier data directory"
 	}
 	if l, ok := looks[r.Condition]; ok {
 		r.Sign, r.Class = l.sign, l.class
 	}
 	if st := n.State; st != nil {
-		r.State, r.Revision, r.Lag, r.Note = st.PrimaryState, grouped(int64(st.Revision)), grouped(st.Lag), st.Note()
+		r.State, r.Revision, r.Lag, r.Note = st.PrimaryState, format.Grouped(int64(st.Revision)), format.Grouped(st.Lag), st.Note()
 		if st.Leaving {
 			r.State += ", leaving"
 		}
 		if !st.Started.IsZero() {
-			r.Up = age(s.Now.Sub(st.Started))
+			r.Up = format.Age(s.Now.Sub(st.Started))
 		}
 	}
 	return r
@@ -396,8 +375,16 @@ func ages(s *pageData) string {
 		{"pins", s.Reach}}
 	var out []string
 	for _, x := range seen {
-		out = append(out, x.what+" "+ago(s.Now, x.at))
+		out = append(out, x.what+" "+format.Ago(s.Now, x.at))
 	}
 	out[0] = "Nodes" + strings.TrimPrefix(out[0], "nodes")
 	return strings.Join(slices.Clip(out), ", ") + "."
+}
+
+// lossWindow of mode local.
+func lossWindow(r *clusterview.Rule) time.Duration {
+	if r.Local == nil {
+		return 0
+	}
+	return time.Duration(r.Local.Window * float64(time.Second))
 }

@@ -13,8 +13,10 @@ import (
 
 	"golang.org/x/net/html"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -45,8 +47,8 @@ func well() *pageData {
 		}
 		v.Nodes = append(v.Nodes, n)
 	}
-	return &pageData{View: v, Now: t0, Asked: t0.Add(-time.Second), Oldest: &oldest, seen: seen{Leadership: t0.Add(-5 * time.Second), Renewed: t0.Add(-5 * time.Second),
-		Registered: t0.Add(-30 * time.Second), End: t0.Add(-30 * time.Second), Snapshots: t0.Add(-30 * time.Second)}}
+	return &pageData{Observation: findings.Observation{View: v, Now: t0, Asked: t0.Add(-time.Second), Oldest: &oldest, Seen: findings.Seen{Leadership: t0.Add(-5 * time.Second), Renewed: t0.Add(-5 * time.Second),
+		Registered: t0.Add(-30 * time.Second), End: t0.Add(-30 * time.Second), Snapshots: t0.Add(-30 * time.Second)}}}
 }
 
 // lone makes it a node that acknowledges from its own disk.
@@ -83,7 +85,7 @@ func cutOff(s *pageData, places ...int) {
 
 // nothing is what is known before anything was read.
 func nothing() *pageData {
-	return &pageData{View: &clusterview.View{ClusterID: "shop", Durability: clusterview.Rule{Voters: []clusterview.Ref{}}, Nodes: []clusterview.Node{}}, Now: t0}
+	return &pageData{Observation: findings.Observation{View: &clusterview.View{ClusterID: "shop", Durability: clusterview.Rule{Voters: []clusterview.Ref{}}, Nodes: []clusterview.Node{}}, Now: t0}}
 }
 
 const hostile = "<script>alert(1)</script>\"'`&<img src=x onerror=alert(1)>"
@@ -245,11 +247,12 @@ func TestStates(t *testing.T) {
 
 // Each state that isn't well says so first, in words, and most say what to do next.
 func TestFindings(t *testing.T) {
+	rank := map[findings.Level]int{findings.Trouble: 0, findings.Attention: 1, findings.Note: 2}
 	fine := map[string]bool{"well": true, "local": true, "storage-mode": true, "many-nodes": true, "nothing-known": true, "remembered": true}
 	for name, change := range states {
 		s := well()
 		change(s)
-		found := findings(s)
+		found := s.Diagnose()
 		if (len(found) == 0) != (fine[name] || strings.HasPrefix(name, "usage")) {
 			t.Errorf("%s: %+v", name, found)
 		}
@@ -257,7 +260,7 @@ func TestFindings(t *testing.T) {
 			if f.What == "" || strings.Count(f.What+f.Next, "`")%2 != 0 && name != "hostile" || i > 0 && rank[found[i-1].Level] > rank[f.Level] {
 				t.Errorf("%s: %+v", name, found)
 			}
-			if f.Level != Note && f.Next == "" {
+			if f.Level != findings.Note && f.Next == "" {
 				t.Errorf("%s says no next step: %+v", name, f)
 			}
 		}
@@ -276,7 +279,7 @@ func TestOneCauseOneFinding(t *testing.T) {
 	} {
 		s := well()
 		states[name](s)
-		if f := findings(s); len(f) != 1 || f[0].Level != Trouble || !strings.Contains(f[0].What, want.what) || !strings.Contains(f[0].Next, want.next) {
+		if f := s.Diagnose(); len(f) != 1 || f[0].Level != findings.Trouble || !strings.Contains(f[0].What, want.what) || !strings.Contains(f[0].Next, want.next) {
 			t.Errorf("%s: %+v", name, f)
 		}
 	}
@@ -303,7 +306,7 @@ func TestFindingsAgree(t *testing.T) {
 			s := well()
 			change(s)
 			c.change(s)
-			if found := fmt.Sprint(findings(s)); strings.Contains(found, c.never) {
+			if found := fmt.Sprint(s.Diagnose()); strings.Contains(found, c.never) {
 				t.Errorf("%s and %s: %s", name, other, found)
 			}
 		}
@@ -316,10 +319,10 @@ func TestSleepIsFine(t *testing.T) {
 	s.View.Elector, s.View.Unflushed, s.Oldest, s.View.Nodes = nil, nil, nil, s.View.Nodes[1:2]
 	n := &s.View.Nodes[0]
 	n.State, n.Error, n.Asleep = nil, "connection refused", true
-	if found := findings(s); len(found) != 1 || found[0].Level != Note || !strings.Contains(found[0].What, "sleeps") {
+	if found := s.Diagnose(); len(found) != 1 || found[0].Level != findings.Note || !strings.Contains(found[0].What, "sleeps") {
 		t.Errorf("%+v", found)
 	}
-	if n.Asleep = false; findings(s)[0].Level != Trouble {
+	if n.Asleep = false; s.Diagnose()[0].Level != findings.Trouble {
 		t.Error("a Primary that is gone is fine, too")
 	}
 }
@@ -373,12 +376,12 @@ func TestWordsBesideColours(t *testing.T) {
 
 func TestWords(t *testing.T) {
 	for d, want := range map[time.Duration]string{-time.Second: "0 s", 119 * time.Second: "119 s", 2 * time.Minute: "2 min", 119 * time.Minute: "119 min", 2 * time.Hour: "2 h", 47 * time.Hour: "47 h", 72 * time.Hour: "3 days"} {
-		if got := age(d); got != want {
+		if got := format.Age(d); got != want {
 			t.Errorf("%s: %q", d, got)
 		}
 	}
 	for n, want := range map[int64]string{0: "0", 999: "999", 1000: "1 000", -1234567: "-1 234 567", 9223372036854775807: "9 223 372 036 854 775 807"} {
-		if got := strings.ReplaceAll(grouped(n), "\u202f", " "); got != want {
+		if got := strings.ReplaceAll(format.Grouped(n), "\u202f", " "); got != want {
 			t.Errorf("%d: %q", n, got)
 		}
 	}

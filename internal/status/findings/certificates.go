@@ -1,4 +1,4 @@
-package statuspage
+package findings
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
@@ -13,7 +14,7 @@ import (
 const expiryWarning = 14 * 24 * time.Hour
 
 // certificateFindings reports the certificates that have expired, and those that soon will.
-func certificateFindings(s *pageData) []Finding {
+func certificateFindings(s *Observation) []Finding {
 	const (
 		renew = "Issue new certificates (`netsyctl cert --help`) and replace the files. No restart is needed, and no data is lost: see docs/guides/tls.md#renewal."
 		broke = "no new connection can be made, so clients fail as soon as they reconnect."
@@ -46,7 +47,7 @@ func certificateFindings(s *pageData) []Finding {
 }
 
 // expirySentence names the owners of some certificates, and the earliest of their dates.
-func expirySentence(s *pageData, list []clusterview.Certificate, one, several string) string {
+func expirySentence(s *Observation, list []clusterview.Certificate, one, several string) string {
 	var names []string
 	for _, c := range list {
 		if c.Kind == clusterview.OfElector {
@@ -62,22 +63,22 @@ func expirySentence(s *pageData, list []clusterview.Certificate, one, several st
 }
 
 // when gives a moment both by its distance and by its date.
-func when(s *pageData, t time.Time) string {
-	distance := "in " + age(t.Sub(s.Now))
+func when(s *Observation, t time.Time) string {
+	distance := "in " + format.Age(t.Sub(s.Now))
 	if t.Before(s.Now) {
-		distance = ago(s.Now, t)
+		distance = format.Ago(s.Now, t)
 	}
 	return distance + ", at " + t.UTC().Format("2006-01-02 15:04 UTC")
 }
 
 // anyExpired reports whether a certificate for which match is true has expired.
-func (s *pageData) anyExpired(match func(clusterview.Certificate) bool) bool {
+func (s *Observation) anyExpired(match func(clusterview.Certificate) bool) bool {
 	return slices.ContainsFunc(s.View.Certificates, func(c clusterview.Certificate) bool { return s.Now.After(c.Expires) && match(c) })
 }
 
 // cutOff reports whether a certificate that has expired, or that n can't read, keeps this process from asking n. Such a
 // node may well be running, with all its data.
-func (s *pageData) cutOff(n *clusterview.Node) bool {
+func (s *Observation) cutOff(n *clusterview.Node) bool {
 	return cutFromBucket(n) || n.Registered && n.State == nil && s.anyExpired(func(c clusterview.Certificate) bool {
 		return c.Own || c.Kind == clusterview.OfCA || c.Kind == clusterview.OfNode && c.Name == n.NodeID
 	})

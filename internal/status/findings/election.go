@@ -1,4 +1,4 @@
-package statuspage
+package findings
 
 import (
 	"fmt"
@@ -6,12 +6,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
 // electorFinding reports that no elector is at work.
-func electorFinding(s *pageData) (f Finding, ok bool) {
+func electorFinding(s *Observation) (f Finding, ok bool) {
 	const (
 		effect = ": no Primary can be elected when one is needed."
 		next   = "Start one (`netsy-elector`, or `netsy-node --with-elector`), or see in its log why it doesn't lead."
@@ -21,27 +22,27 @@ func electorFinding(s *pageData) (f Finding, ok bool) {
 	case s.Leadership.IsZero(), held(s.View) != nil: // none can hold its leadership without object storage
 	case e == nil:
 		return Finding{Attention, "No elector leads" + effect, next}, true
-	case silent >= lapsed && s.Trouble == nil:
-		return Finding{Attention, fmt.Sprintf("The elector %s has not renewed its leadership for %s%s", electorName(e), age(silent), effect), next}, true
+	case silent >= Lapsed && s.Trouble == nil:
+		return Finding{Attention, fmt.Sprintf("The elector %s has not renewed its leadership for %s%s", ElectorName(e), format.Age(silent), effect), next}, true
 	}
 	return f, false
 }
 
 // primaryFinding reports that no Primary is at work, and what the next one waits for.
-func primaryFinding(s *pageData) (f Finding, ok bool) {
+func primaryFinding(s *Observation) (f Finding, ok bool) {
 	const wait = "writes, and reads that must be current, wait"
-	n := namedPrimary(s.View)
+	n := NamedPrimary(s.View)
 	switch {
-	case !s.termKnown(), len(s.View.Nodes) == 0: // nodeFindings says that there are none
+	case !s.TermKnown(), len(s.View.Nodes) == 0: // nodeFindings says that there are none
 		return f, false
 	case s.View.Primary == nil:
 		return electionFinding(s, "There is no Primary: "+wait+" for one."), true
 	case n == nil:
 		return Finding{Trouble, fmt.Sprintf("The Primary, %s, is not among the nodes that are known here.", s.View.Primary.NodeID),
 			"See whether it is registered: `netsyctl cluster nodes`."}, true
-	case lostDisk(s.View, n):
+	case LostDisk(s.View, n):
 		return electionFinding(s, fmt.Sprintf("There is no Primary: %s was, and has come back with an empty data directory.", n.NodeID)), true
-	case !n.Registered && (s.Remembered || s.Registered.Before(s.Leadership)) && !tooFewVoters(s): // it may be newer than the list
+	case !n.Registered && (s.Remembered || s.Registered.Before(s.Leadership)) && !s.TooFewVoters(): // it may be newer than the list
 		return Finding{Note, fmt.Sprintf("The Primary, %s, is not among the registrations that were last read here.", n.NodeID),
 			"They are read once a minute. If this stays, see `netsyctl status`."}, true
 	case !n.Registered && s.View.Asked:
@@ -60,24 +61,24 @@ func primaryFinding(s *pageData) (f Finding, ok bool) {
 	return electionFinding(s, n.NodeID+" is named Primary and isn't: "+wait+"."), true
 }
 
-// namedPrimary returns the node that cluster.json names, or nil.
-func namedPrimary(v *clusterview.View) *clusterview.Node {
+// NamedPrimary returns the node that cluster.json names, or nil.
+func NamedPrimary(v *clusterview.View) *clusterview.Node {
 	if i := slices.IndexFunc(v.Nodes, func(n clusterview.Node) bool { return n.Primary }); i >= 0 {
 		return &v.Nodes[i]
 	}
 	return nil
 }
 
-// lostDisk reports whether another data directory has registered under n's id. One that fails to answer doesn't count:
+// LostDisk reports whether another data directory has registered under n's id. One that fails to answer doesn't count:
 // the registrations may be a minute old, so n may be the newer of the two.
-func lostDisk(v *clusterview.View, n *clusterview.Node) bool {
+func LostDisk(v *clusterview.View, n *clusterview.Node) bool {
 	return !n.Registered && slices.ContainsFunc(v.Nodes, func(other clusterview.Node) bool {
 		return other.Registered && other.NodeID == n.NodeID && other.Incarnation != "" && other.Error == ""
 	})
 }
 
 // electionFinding adds to what, a sentence that says that a Primary is needed, what keeps one from being elected.
-func electionFinding(s *pageData, what string) Finding {
+func electionFinding(s *Observation, what string) Finding {
 	d := s.View.Durability
 	fit, missing := voters(s)
 	_, noElector := electorFinding(s)
@@ -86,11 +87,11 @@ func electionFinding(s *pageData, what string) Finding {
 		return Finding{Trouble, what, "Renew the expired certificates first: an election needs new connections."}
 	case len(accessFindings(s)) > 0:
 		return Finding{Trouble, what, "An election needs nodes that can read the bucket: see to that first."}
-	case tooFewVoters(s) && d.Local != nil:
+	case s.TooFewVoters() && d.Local != nil:
 		return loneDiskFinding(s, what)
-	case tooFewVoters(s):
+	case s.TooFewVoters():
 		return Finding{Trouble,
-			fmt.Sprintf("%s An election needs %d of the %d voters, and %d %s fit. Missing: %s.", what, d.Promises, len(d.Voters), fit, isAre(fit), strings.Join(missing, ", ")),
+			fmt.Sprintf("%s An election needs %d of the %d voters, and %d %s fit. Missing: %s.", what, d.Promises, len(d.Voters), fit, format.IsAre(fit), strings.Join(missing, ", ")),
 			"Bring these nodes back with their disks, and nothing is lost. If disks are gone for good: `netsyctl cluster recover`."}
 	case s.Trouble != nil, held(s.View) != nil:
 		return Finding{Trouble, what, "An election needs object storage: see to that first."}
@@ -103,7 +104,7 @@ func electionFinding(s *pageData, what string) Finding {
 }
 
 // loneDiskFinding is for a node that acknowledged writes from its own disk alone: nobody is elected without that disk.
-func loneDiskFinding(s *pageData, what string) Finding {
+func loneDiskFinding(s *Observation, what string) Finding {
 	d := s.View.Durability
 	node, after := d.Voters[0].NodeID, ""
 	if s.View.ObjectLog != nil {
@@ -111,9 +112,9 @@ func loneDiskFinding(s *pageData, what string) Finding {
 	}
 	giveUp := "If the disk is gone for good: `netsyctl cluster recover`."
 	if wait := time.Duration(d.Local.AcceptLossAfter * float64(time.Second)); wait > 0 {
-		giveUp += " The elector gives the disk up by itself once it has been gone for " + age(wait) + "."
+		giveUp += " The elector gives the disk up by itself once it has been gone for " + format.Age(wait) + "."
 	}
-	if slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Voter && lostDisk(s.View, &n) }) {
+	if slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Voter && LostDisk(s.View, &n) }) {
 		return Finding{Trouble,
 			fmt.Sprintf("%s has lost its disk and runs with an empty data directory. No Primary is elected, because writes%s may be on the old disk alone.", node, after),
 			fmt.Sprintf("If the old disk still exists, restart %s with it, and nothing is lost. %s", node, giveUp)}
@@ -122,22 +123,22 @@ func loneDiskFinding(s *pageData, what string) Finding {
 		fmt.Sprintf("Start %s with that disk, and nothing is lost. %s", node, giveUp)}
 }
 
-// tooFewVoters reports whether an election would have to wait for voters.
-func tooFewVoters(s *pageData) bool {
+// TooFewVoters reports whether an election would have to wait for voters.
+func (s *Observation) TooFewVoters() bool {
 	fit, _ := voters(s)
 	d := s.View.Durability
 	return (d.Mode == registry.ModeQuorum || d.Mode == registry.ModeLocal) && fit < d.Promises
 }
 
 // voters returns how many voters may take part in an election, and names the others.
-func voters(s *pageData) (fit int, missing []string) {
+func voters(s *Observation) (fit int, missing []string) {
 	for _, n := range s.View.Nodes {
 		switch {
 		case !n.Voter:
-		case lostDisk(s.View, &n):
+		case LostDisk(s.View, &n):
 			missing = append(missing, n.NodeID+" (its disk is lost)")
 		case !n.Registered && !s.Registered.IsZero(), !mayBeElected(&n):
-			missing = append(missing, n.NodeID+" ("+condition(&n)+")")
+			missing = append(missing, n.NodeID+" ("+Condition(&n)+")")
 		default:
 			fit++
 		}
@@ -151,4 +152,27 @@ func mayBeElected(n *clusterview.Node) bool {
 		return n.Error == ""
 	}
 	return n.State.Health == "healthy"
+}
+
+// ElectorName is its name for people: that of its own process, or of the node that it is within, whose
+// leader id names the incarnation, too.
+func ElectorName(e *clusterview.Leader) string {
+	id, _, within := strings.Cut(e.LeaderID, "/")
+	if within {
+		return strings.TrimPrefix(id, "node-")
+	}
+	return strings.TrimPrefix(id, "elector-")
+}
+
+// Condition of a node, in a word.
+func Condition(n *clusterview.Node) string {
+	switch {
+	case !n.Registered:
+		return "gone"
+	case n.State != nil:
+		return n.State.Condition()
+	case n.Error == "":
+		return "not asked yet"
+	}
+	return "unreachable"
 }

@@ -1,4 +1,4 @@
-package statuspage
+package findings
 
 import (
 	"slices"
@@ -11,7 +11,7 @@ import (
 
 func TestPlainTextIsNoted(t *testing.T) {
 	v := &clusterview.View{Nodes: []clusterview.Node{{NodeID: "a", PlainText: true}, {NodeID: "b"}, {NodeID: "c", PlainText: true}}}
-	found := Findings(v, time.Now())
+	found := Fresh(v, time.Now()).Diagnose()
 	if !slices.ContainsFunc(found, func(f Finding) bool { return f.Level == Note && strings.Contains(f.What, "plain text at a, c:") }) {
 		t.Errorf("got %+v", found)
 	}

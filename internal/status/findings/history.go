@@ -1,4 +1,4 @@
-package statuspage
+package findings
 
 import (
 	"slices"

@@ -1,4 +1,4 @@
-package statuspage
+package findings
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -32,11 +33,11 @@ type Finding struct {
 }
 
 const (
-	// lapsed is when a lock that was not renewed is nobody's any more, with time for one turn of reading.
-	lapsed = readEvery - time.Second
-	// flushedBy is when the oldest record should be in object storage: it leaves room for a cluster file that
+	// Lapsed is when a lock that was not renewed is nobody's any more, just under the 10 s between two reads of the status page.
+	Lapsed = 9 * time.Second
+	// FlushedBy is when the oldest record should be in object storage: it leaves room for a cluster file that
 	// sets replication.chunk_buffer.threshold_age_minutes to 1.
-	flushedBy = 3 * time.Minute
+	FlushedBy = 3 * time.Minute
 	// behind is a lag, in revisions, that is none of a moment.
 	behind = 1000
 	// longLog is how many revisions beyond the newest snapshot a new node would have to read one
@@ -46,20 +47,8 @@ const (
 	lossShown = 7 * 24 * time.Hour
 )
 
-// Findings are those of a View that was just made.
-func Findings(v *clusterview.View, now time.Time) []Finding {
-	s := &pageData{View: v, Now: now, Oldest: oldest(v), seen: seen{Leadership: now, Renewed: now, Registered: now, End: now}}
-	if v.Asked {
-		s.Asked = now
-	}
-	if v.Snapshot != nil || len(v.Problems) == 0 { // else it may not have been found
-		s.Snapshots = now
-	}
-	return findings(s)
-}
-
-// findings says what is wrong, the worst first. It is a function of s alone.
-func findings(s *pageData) []Finding {
+// Diagnose says what is wrong, the worst first. It is a function of s alone.
+func (s *Observation) Diagnose() []Finding {
 	if f, ok := historyFinding(s.View); ok {
 		return []Finding{f}
 	}
@@ -74,13 +63,13 @@ func findings(s *pageData) []Finding {
 	return out
 }
 
-func bucketFindings(s *pageData) []Finding {
+func bucketFindings(s *Observation) []Finding {
 	err := s.Trouble
 	next := "Look at this process's log (`status_page_blind`) and at `storage` in the cluster file."
 	switch {
 	case err == nil:
 		return nil
-	case notBegun(err):
+	case NotBegun(err):
 		return []Finding{{Trouble, "The cluster hasn't begun: there is no `cluster.json`.",
 			"Start an elector: `netsy-elector`, or `netsy-node --with-elector`. If one runs, its `/readyz` says what holds it up."}}
 	case damaged(err):
@@ -95,8 +84,8 @@ func bucketFindings(s *pageData) []Finding {
 	return []Finding{{Trouble, "Object storage doesn't answer this process" + known(s) + ".", unavailableNext(mode)}}
 }
 
-// notBegun: there is no cluster.json.
-func notBegun(err error) bool { return errors.Is(err, registry.ErrNotFound) }
+// NotBegun: there is no cluster.json.
+func NotBegun(err error) bool { return errors.Is(err, registry.ErrNotFound) }
 
 // refused: it isn't that object storage is away.
 func refused(err error) bool { return errors.Is(err, objectstore.ErrPermanent) }
@@ -104,11 +93,11 @@ func refused(err error) bool { return errors.Is(err, objectstore.ErrPermanent) }
 // damaged: a document can't be understood, or is another cluster's.
 func damaged(err error) bool { return registry.Permanent(err) && !refused(err) }
 
-func known(s *pageData) string {
+func known(s *Observation) string {
 	if s.Leadership.IsZero() {
 		return "; nothing of the bucket was read yet"
 	}
-	return fmt.Sprintf("; what is shown of the bucket is %s old", age(s.Now.Sub(s.Leadership)))
+	return fmt.Sprintf("; what is shown of the bucket is %s old", format.Age(s.Now.Sub(s.Leadership)))
 }
 
 func unavailableNext(m registry.Mode) string {
@@ -125,7 +114,7 @@ func unavailableNext(m registry.Mode) string {
 
 // writeFindings is why writes wait for object storage, said once: the Primary's word goes first, as others
 // have it from there.
-func writeFindings(s *pageData) []Finding {
+func writeFindings(s *Observation) []Finding {
 	from := held(s.View)
 	if from == nil {
 		return nil
@@ -135,7 +124,7 @@ func writeFindings(s *pageData) []Finding {
 }
 
 // quotaFindings is what the Primary says of the quota, for all nodes.
-func quotaFindings(s *pageData) []Finding {
+func quotaFindings(s *Observation) []Finding {
 	const next = "Delete what isn't needed; there is room once history is compacted. Or raise `quota_mb` in the cluster file, and restart the nodes one after the other."
 	switch q := s.View.Quota; {
 	case q == nil:
@@ -174,8 +163,8 @@ const storageAway = "storage_away"
 const quotaWarning = "quota"
 
 // termFindings reports what is wrong with the elector and the Primary.
-func termFindings(s *pageData) []Finding {
-	if s.termKnown() && slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Asleep }) {
+func termFindings(s *Observation) []Finding {
+	if s.TermKnown() && slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Asleep }) {
 		return []Finding{{Note, "The cluster sleeps, as nobody was connected: the next client starts it.", ""}}
 	}
 	var out []Finding
@@ -188,7 +177,7 @@ func termFindings(s *pageData) []Finding {
 	return out
 }
 
-func nodeFindings(s *pageData) []Finding {
+func nodeFindings(s *Observation) []Finding {
 	if s.Asked.IsZero() && (len(s.View.Nodes) > 0 || s.Registered.IsZero()) {
 		return nil
 	}
@@ -211,7 +200,7 @@ func nodeFindings(s *pageData) []Finding {
 
 // explained reports whether the cause of what is wrong with n has a finding of its own. A second finding about its
 // effect would send the reader the wrong way.
-func explained(s *pageData, n *clusterview.Node) bool {
+func explained(s *Observation, n *clusterview.Node) bool {
 	_, noPrimary := primaryFinding(s)
 	_, noElector := electorFinding(s)
 	switch st := n.State; {
@@ -254,7 +243,7 @@ func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
 	case st.Warning != "" && st.WarningCode != quotaWarning:
 		return Finding{Attention, sentence(n.NodeID + " serves requests, but " + st.Warning), "Its log has more, and the elector's."}, true
 	case st.Lag > behind && !n.Primary:
-		return Finding{Attention, fmt.Sprintf("%s lacks the last %s revisions.", n.NodeID, grouped(st.Lag)), "If that grows, look at its disk and its network."}, true
+		return Finding{Attention, fmt.Sprintf("%s lacks the last %s revisions.", n.NodeID, format.Grouped(st.Lag)), "If that grows, look at its disk and its network."}, true
 	}
 	return f, false
 }
@@ -268,21 +257,21 @@ func because(st *clusterview.State) string {
 
 // silence ends a sentence about a node that was asked and didn't answer.
 func silence(n *clusterview.Node) string {
-	if n.Error == noAnswer {
+	if n.Error == NoAnswer {
 		return "doesn't answer this process."
 	}
 	return sentence("doesn't answer this process: " + n.Error)
 }
 
-func logFindings(s *pageData) []Finding {
+func logFindings(s *Observation) []Finding {
 	var out []Finding
 	v := s.View
-	if s.Oldest != nil && *s.Oldest > flushedBy {
+	if s.Oldest != nil && *s.Oldest > FlushedBy {
 		where := "a quorum of voters' disks"
 		if v.Durability.Mode == registry.ModeLocal {
 			where = "the Primary's disk alone"
 		}
-		out = append(out, Finding{Attention, fmt.Sprintf("The oldest record that isn't in object storage has waited for %s.", age(*s.Oldest)),
+		out = append(out, Finding{Attention, fmt.Sprintf("The oldest record that isn't in object storage has waited for %s.", format.Age(*s.Oldest)),
 			"It is on " + where + " meanwhile. See whether the Primary reaches object storage: its log, and `netsy_objectstore_*` in its metrics."})
 	}
 	var snapshot int64
@@ -290,33 +279,21 @@ func logFindings(s *pageData) []Finding {
 		snapshot = int64(v.Snapshot.Revision)
 	}
 	if v.ObjectLog != nil && !s.Snapshots.IsZero() && int64(v.ObjectLog.Revision)-snapshot > longLog {
-		out = append(out, Finding{Attention, fmt.Sprintf("The object log goes %s revisions beyond the newest snapshot: a new node reads them one by one.", grouped(int64(v.ObjectLog.Revision)-snapshot)),
+		out = append(out, Finding{Attention, fmt.Sprintf("The object log goes %s revisions beyond the newest snapshot: a new node reads them one by one.", format.Grouped(int64(v.ObjectLog.Revision)-snapshot)),
 			"Run `netsy-compactor`, or see in its log why it makes none."})
 	}
 	return out
 }
 
 // lossFindings is what an accepted loss may have taken.
-func lossFindings(s *pageData) []Finding {
+func lossFindings(s *Observation) []Finding {
 	l := s.View.Loss
 	if l == nil || s.Now.Sub(l.At) > lossShown {
 		return nil
 	}
-	return []Finding{{Attention, fmt.Sprintf("%s ago the disk of %s was given up: %s.", age(s.Now.Sub(l.At)), l.NodeID, l),
+	return []Finding{{Attention, fmt.Sprintf("%s ago the disk of %s was given up: %s.", format.Age(s.Now.Sub(l.At)), l.NodeID, l),
 		"See what clients miss, and write it again. This is shown for a week."}}
 }
 
-// lossWindow of mode local.
-func lossWindow(r *clusterview.Rule) time.Duration {
-	if r.Local == nil {
-		return 0
-	}
-	return time.Duration(r.Local.Window * float64(time.Second))
-}
-
-func isAre(n int) string {
-	if n == 1 {
-		return "is"
-	}
-	return "are"
-}
+// NoAnswer stands for a reason that has no words here.
+const NoAnswer = "it does not answer"

@@ -1,15 +1,16 @@
-package statuspage
+package findings
 
 import (
 	"fmt"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
 // accessFindings reports the nodes that run and can't read the bucket, as after their access key was revoked. The
 // obvious cure, to replace them by nodes with the new key, would lose the writes that only they hold.
-func accessFindings(s *pageData) []Finding {
+func accessFindings(s *Observation) []Finding {
 	var names []string
 	for _, n := range s.View.Nodes {
 		if cutFromBucket(&n) {
@@ -20,7 +21,7 @@ func accessFindings(s *pageData) []Finding {
 		return nil
 	}
 	return []Finding{{Trouble,
-		fmt.Sprintf("%s %s running, but can't read new certificates from the bucket, so no new node can join.", strings.Join(names, ", "), isAre(len(names))),
+		fmt.Sprintf("%s %s running, but can't read new certificates from the bucket, so no new node can join.", strings.Join(names, ", "), format.IsAre(len(names))),
 		"Keep these nodes running, and stop any rollout: their disks may hold the only copies of the latest writes. Their logs say why the bucket fails. " +
 			"If their access key was revoked, enable it again, or put the new one into their file of credentials (docs/buckets.md#credentials)."}}
 }

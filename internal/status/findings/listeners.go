@@ -1,4 +1,4 @@
-package statuspage
+package findings
 
 import (
 	"fmt"
@@ -7,7 +7,7 @@ import (
 
 // listenerFindings names the nodes that take plain text from other machines. It names no address, because the status
 // page shows none.
-func listenerFindings(s *pageData) []Finding {
+func listenerFindings(s *Observation) []Finding {
 	var nodes []string
 	for i := range s.View.Nodes {
 		if n := &s.View.Nodes[i]; n.PlainText {
