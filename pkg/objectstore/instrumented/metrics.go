@@ -46,6 +46,9 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 
 func (m *Metrics) observe(op string, start time.Time, err error) {
 	m.Reach.note(time.Now(), op, err)
+	if op == opCreate {
+		op = "put" // the metrics have one label for both
+	}
 	if e, ok := errors.AsType[*objectstore.Error](err); ok && m.Log != nil && answered(err) != nil {
 		m.Log.Debug("a request to object storage failed", "op", op, "error", e.Detail())
 	}

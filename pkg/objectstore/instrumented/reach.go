@@ -16,6 +16,7 @@ import (
 type Reach struct {
 	mu            sync.Mutex
 	reads, writes Outage // apart: a full bucket still answers reads
+	createFailed  bool   // in the outage of writes, which only a new object ends then
 }
 
 // Outage is that requests fail: the first and the last of them since one succeeded. How often
@@ -75,6 +76,10 @@ func answered(err error) error {
 // has tried another: an elector that another has replaced writes no more.
 const forgetWrites = 15 * time.Second
 
+// opCreate is a put that needs the key to be free. A bucket at its limit of objects takes none, and so no chunk, while
+// the elector goes on replacing its lock.
+const opCreate = "create"
+
 // note takes the outcome of a request. An answer alone is no write that was taken; what the caller
 // gave up says nothing.
 func (r *Reach) note(now time.Time, op string, err error) {
@@ -83,17 +88,17 @@ func (r *Reach) note(now time.Time, op string, err error) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	put := op == "put" // a full bucket takes deletes
+	put := op == "put" || op == opCreate // a full bucket takes deletes
 	if answered(err) == nil {
 		r.reads = Outage{}
-		if put && err == nil || now.Sub(r.writes.Last) >= forgetWrites {
-			r.writes = Outage{}
+		if put && err == nil && (op == opCreate || !r.createFailed) || now.Sub(r.writes.Last) >= forgetWrites {
+			r.writes, r.createFailed = Outage{}, false
 		}
 		return
 	}
 	o := &r.reads
 	if put {
-		o = &r.writes
+		o, r.createFailed = &r.writes, r.createFailed || op == opCreate
 	}
 	if o.Err == nil {
 		o.Since, o.Writes = now, put

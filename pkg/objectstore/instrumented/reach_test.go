@@ -51,6 +51,10 @@ func TestReach(t *testing.T) {
 		{25, "get", nil, 20, false, "takes no writes"},
 		{34, "get", nil, 20, false, "takes no writes"},
 		{35, "get", nil, 0, false, ""}, // nobody has written again
+		{40, opCreate, unknown, 40, false, "takes no writes"},
+		{42, "put", nil, 40, false, "takes no writes"}, // objects are still replaced
+		{43, opCreate, unknown, 40, true, "takes no writes"},
+		{44, opCreate, nil, 0, false, ""},
 	} {
 		now := time.Unix(int64(c.at), 0)
 		r.note(now, c.op, c.err)

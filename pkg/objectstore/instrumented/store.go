@@ -58,19 +58,23 @@ func (s *store) Put(ctx context.Context, key string, body []byte, cond objectsto
 		s.m.Operations.WithLabelValues("put", "abandoned").Inc()
 		return v, err
 	}
-	s.written(start, int64(len(body)), err)
+	s.written(start, cond, int64(len(body)), err)
 	return v, err
 }
 
 func (s *store) PutStream(ctx context.Context, key string, body io.ReadSeeker, size int64, cond objectstore.Condition) (objectstore.Version, error) {
 	start := time.Now()
 	v, err := s.inner.PutStream(ctx, key, body, size, cond)
-	s.written(start, size, err)
+	s.written(start, cond, size, err)
 	return v, err
 }
 
-func (s *store) written(start time.Time, size int64, err error) {
-	s.m.observe("put", start, err)
+func (s *store) written(start time.Time, cond objectstore.Condition, size int64, err error) {
+	op := "put"
+	if cond.IsAbsent() {
+		op = opCreate
+	}
+	s.m.observe(op, start, err)
 	if err == nil {
 		s.m.Bytes.WithLabelValues("put").Add(float64(size))
 	}
