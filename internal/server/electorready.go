@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/netsy-io/netsy/internal/base/shell"
 	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
 	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
@@ -65,5 +66,7 @@ func (d *process) electorReadiness(e *elector.Elector) electorReadiness {
 			return electorReadiness{Code: ElectorExpired, Reason: err.Error(), IsLeader: e.IsLeader()}
 		}
 	}
-	return classifyElector(e.IsLeader(), e.Blocked(), d.electorReach.Away())
+	r := classifyElector(e.IsLeader(), e.Blocked(), d.electorReach.Away())
+	r.Reason = shell.Complete(r.Reason, shell.Flags(d.ClusterFlags()...))
+	return r
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/memory"
+	"github.com/netsy-io/netsy/internal/base/shell"
 	"github.com/netsy-io/netsy/internal/base/version"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/replica/primary"
@@ -156,7 +157,10 @@ func (d *process) startChores(ctx context.Context, g *errgroup.Group, n *node.No
 			"event", logevent.SettingDoubtful, "setting", "NETSY_BACKUP_BUCKET")
 	}
 	g.Go(func() error {
-		return d.tellManager(ctx, func() (bool, string) { r := n.Readiness(); return r.OK(), r.Line() })
+		return d.tellManager(ctx, func() (bool, string) {
+			r := n.Readiness()
+			return r.OK(), shell.Complete(r.Line(), shell.Flags(d.ClusterFlags()...))
+		})
 	})
 }
 
@@ -177,7 +181,7 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 		Quota:              int64(d.Cluster.QuotaMB) << 20,
 		FlushAge:           time.Duration(d.Cluster.Replication.ChunkBuffer.ThresholdAgeMinutes) * time.Minute,
 		CompactionInterval: interval, CompactionWindow: retention, ProgressInterval: progressInterval,
-		Logger: d.log, Metrics: d.metrics,
+		Logger: d.log, Metrics: d.metrics, ClusterFlags: d.ClusterFlags(),
 	}
 	if d.Bucket != "" {
 		o.Membership = &node.Membership{Name: o.NodeID, PeerURLs: o.AdvertisePeer}

@@ -1,11 +1,13 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/input"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/memory"
+	"github.com/netsy-io/netsy/internal/base/shell"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
@@ -290,7 +293,20 @@ func settingOf(flag string) *setting {
 
 // NewLogger makes the process's logger as the settings say.
 func (p *Process) NewLogger(name string, w io.Writer) hclog.Logger {
-	return logevent.NewLogger(&hclog.LoggerOptions{
+	return logevent.NewLoggerFor(&hclog.LoggerOptions{
 		Name: name, Level: hclog.LevelFromString(p.LogLevel), JSONFormat: p.LogFormat == "json", Output: w,
-	})
+	}, shell.Flags(p.ClusterFlags()...))
+}
+
+// ClusterFlags returns the flags that name the process's cluster to netsyctl, in any directory and environment. They
+// include no credentials, which are the operator's own.
+func (p *Process) ClusterFlags() (flags []string) {
+	if p.Bucket != "" && p.Cluster != nil {
+		flags = append(flags, "--bucket", p.Cluster.Storage.FullURL(p.Bucket))
+	}
+	if p.ConfigFile != "" {
+		abs, _ := filepath.Abs(p.ConfigFile)
+		flags = append(flags, "--config", cmp.Or(abs, p.ConfigFile))
+	}
+	return flags
 }

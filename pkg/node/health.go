@@ -11,6 +11,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/metric"
 	"github.com/netsy-io/netsy/internal/base/rolemetrics"
+	"github.com/netsy-io/netsy/internal/base/shell"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -85,6 +86,7 @@ type termPage struct {
 
 func (n *Node) page(ok bool) page {
 	r, s := n.Readiness(), n.situation()
+	r.Reason = shell.Complete(r.Reason, shell.Flags(n.o.ClusterFlags...))
 	_, _, role, cs := n.state.view()
 	p := page{
 		OK: ok, Code: r.Code, Reason: r.Reason, NodeID: n.o.NodeID, Health: s.health.String(), PrimaryState: role.String(),

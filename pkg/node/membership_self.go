@@ -1,9 +1,12 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/shell"
@@ -29,9 +32,20 @@ func (m *members) join(v *membership.View) error {
 	o := m.n.o.Membership
 	if err := v.Join(m.n.o.NodeID, o.PeerURLs); err != nil {
 		return fmt.Errorf("%w: to bring it back, run %s, and start it again",
-			err, shell.Command("etcdctl", "member", "add", o.Name, "--peer-urls", o.PeerURLs[0]))
+			err, shell.Command("etcdctl", "member", "add", o.Name, "--peer-urls", o.PeerURLs[0], "--endpoints", endpointsBeside(v, m.n.o.NodeID)))
 	}
 	return nil
+}
+
+// endpointsBeside returns where clients reach the other nodes, or a placeholder if none is registered.
+func endpointsBeside(v *membership.View, self string) string {
+	var urls []string
+	for _, n := range v.Nodes {
+		if all := slices.Concat(n.ListenerURLs, n.ClientURLs); n.NodeID != self && len(all) > 0 {
+			urls = append(urls, all[0])
+		}
+	}
+	return cmp.Or(strings.Join(urls, ","), "URL")
 }
 
 // register registers a node that starts, under the member id that is expected at its peer URLs, if there is one.

@@ -99,6 +99,9 @@ type Options struct {
 
 	Logger  hclog.Logger
 	Metrics *prometheus.Registry // served at /metrics of HealthHandler
+
+	// ClusterFlags name the cluster in the netsyctl commands that /readyz advises.
+	ClusterFlags []string
 }
 
 // Dialer connects to nodes' peer ports; peer.Dialer in life.

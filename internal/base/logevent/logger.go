@@ -9,19 +9,28 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/redact"
+	"github.com/netsy-io/netsy/internal/base/shell"
 )
 
 // NewLogger returns hclog's logger with three differences. A field has the same text in JSON as in
 // the text format, where hclog writes a duration as a number and a store as {}. And an entry
 // is one line: hclog spreads an error of several lines over as many, which cuts it in half for grep.
 // Secrets are removed from messages and fields.
-func NewLogger(o *hclog.LoggerOptions) hclog.Logger { return logger{hclog.New(o)} }
+func NewLogger(o *hclog.LoggerOptions) hclog.Logger { return NewLoggerFor(o, nil) }
 
-type logger struct{ hclog.Logger }
+// NewLoggerFor is NewLogger for a process of a cluster. It adds that cluster to the commands that entries advise.
+func NewLoggerFor(o *hclog.LoggerOptions, cluster shell.Target) hclog.Logger {
+	return logger{hclog.New(o), cluster}
+}
+
+type logger struct {
+	hclog.Logger
+	cluster shell.Target
+}
 
 func (l logger) Log(level hclog.Level, msg string, args ...any) {
 	if level >= l.GetLevel() {
-		l.Logger.Log(level, oneLine(msg), plain(args)...)
+		l.Logger.Log(level, l.oneLine(msg), l.plain(args)...)
 	}
 }
 
@@ -31,31 +40,35 @@ func (l logger) Info(msg string, args ...any)  { l.Log(hclog.Info, msg, args...)
 func (l logger) Warn(msg string, args ...any)  { l.Log(hclog.Warn, msg, args...) }
 func (l logger) Error(msg string, args ...any) { l.Log(hclog.Error, msg, args...) }
 
-func (l logger) With(args ...any) hclog.Logger       { return logger{l.Logger.With(plain(args)...)} }
-func (l logger) Named(name string) hclog.Logger      { return logger{l.Logger.Named(name)} }
-func (l logger) ResetNamed(name string) hclog.Logger { return logger{l.Logger.ResetNamed(name)} }
+func (l logger) With(args ...any) hclog.Logger {
+	return logger{l.Logger.With(l.plain(args)...), l.cluster}
+}
+func (l logger) Named(name string) hclog.Logger { return logger{l.Logger.Named(name), l.cluster} }
+func (l logger) ResetNamed(name string) hclog.Logger {
+	return logger{l.Logger.ResetNamed(name), l.cluster}
+}
 
 // plain returns a copy of args, with keys and values converted so that text and JSON logs show them alike.
-func plain(args []any) []any {
+func (l logger) plain(args []any) []any {
 	out := make([]any, len(args))
 	for i, v := range args {
-		out[i] = plainValue(v)
+		out[i] = l.plainValue(v)
 	}
 	return out
 }
 
 // plainValue leaves numbers, booleans and nil as they are. Lists stay lists; everything
 // else becomes a string of one line.
-func plainValue(v any) any {
+func (l logger) plainValue(v any) any {
 	switch v := v.(type) {
 	case nil:
 		return nil
 	case string:
-		return oneLine(v)
+		return l.oneLine(v)
 	case time.Time:
 		return v.Format(time.RFC3339Nano)
 	case error, fmt.Stringer:
-		return oneLine(fmt.Sprint(v))
+		return l.oneLine(fmt.Sprint(v))
 	}
 	switch r := reflect.ValueOf(v); r.Kind() {
 	case reflect.Bool, reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64, reflect.Float32, reflect.Float64,
@@ -64,7 +77,7 @@ func plainValue(v any) any {
 	case reflect.Slice:
 		list := make([]string, r.Len())
 		for i := range list {
-			x := plainValue(r.Index(i).Interface())
+			x := l.plainValue(r.Index(i).Interface())
 			s, ok := x.(string)
 			if !ok {
 				return v // of numbers
@@ -73,12 +86,12 @@ func plainValue(v any) any {
 		}
 		return list
 	}
-	return oneLine(fmt.Sprint(v))
+	return l.oneLine(fmt.Sprint(v))
 }
 
-// oneLine removes secrets from s and joins its lines, which errors.Join and lists of problems have.
-func oneLine(s string) string {
-	s = redact.Text(s)
+// oneLine completes the commands in s, removes its secrets, and joins its lines, which errors.Join and lists of problems have.
+func (l logger) oneLine(s string) string {
+	s = redact.Text(shell.Complete(s, l.cluster))
 	if !strings.ContainsAny(s, "\r\n") {
 		return s
 	}

@@ -2,19 +2,37 @@ package shell
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
 // advised matches the netsyctl commands that messages advise running on the cluster that they are about. It matches
 // quoted text too, so that a user's key in a message is skipped as a whole.
 var advised = regexp.MustCompile(`"(?:\\.|[^"\\])*"|\B'[^']*'(?:\\''[^']*')*|` +
-	`\bnetsyctl (status|history|diff|du|pin (?:list|remove)|cluster (?:show|nodes|step-down|recover|forget [\w-]+|trust \w+)|` +
+	`\bnetsyctl (status|history|diff|du|top|pin (?:list|remove)|cluster (?:show|nodes|step-down|recover|forget [\w-]+|trust \w+)|` +
 	`(?:bucket )?(?:verify|snapshot (?:list|create))|(?:encryption|keys) (?:list|add|rotate|retire|enable|cancel))\b( --help)?`)
 
+// Target returns the flags that name one cluster to a netsyctl command. A nil Target names none.
+type Target func(command []string) []string
+
+// Flags returns the Target that gives every command the same flags.
+func Flags(flags ...string) Target { return func([]string) []string { return flags } }
+
+// Netsyctl returns a netsyctl command that acts on the cluster in whichever shell it is pasted.
+func (t Target) Netsyctl(words ...string) string {
+	if t != nil {
+		words = slices.Concat(words, t(words))
+	}
+	return "netsyctl " + Command(words...)
+}
+
 // Complete adds a cluster's flags to each netsyctl command that a message advises. The code that finds a fault knows the
-// cure, but only the program around it knows how the cluster is reached. flags returns the flags for one command.
+// cure, but only the program around it knows how the cluster is reached.
 // A message that has those flags already stays as it is.
-func Complete(message string, flags func(command []string) []string) string {
+func Complete(message string, flags Target) string {
+	if flags == nil || !strings.Contains(message, "netsyctl ") {
+		return message
+	}
 	return advised.ReplaceAllStringFunc(message, func(match string) string {
 		command, ok := strings.CutPrefix(match, "netsyctl ")
 		if !ok || strings.HasSuffix(match, "--help") {
@@ -29,7 +47,7 @@ func Complete(message string, flags func(command []string) []string) string {
 }
 
 // CompleteError is Complete for the text of an error, which may be nil.
-func CompleteError(err error, flags func(command []string) []string) error {
+func CompleteError(err error, flags Target) error {
 	if err == nil {
 		return nil
 	}

@@ -6,6 +6,8 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/base/shell"
 )
 
 // Error refuses a request that goes beyond a limit. Nothing was changed.
@@ -31,18 +33,17 @@ func (e *Error) Error() string {
 // GRPCStatus returns what the client gets.
 func (e *Error) GRPCStatus() *status.Status { return status.New(codes.InvalidArgument, e.Error()) }
 
+// advice gives the arguments of each delete, and no whole command. Only the client knows by which endpoint and as which
+// user it came, and a pasted etcdctl without those would delete the keys of whichever cluster its shell names.
 func (e *Error) advice() string {
-	format, separator := "etcdctl del -- '%s' '%s'", " && "
-	for _, p := range e.Parts {
-		if strings.ContainsFunc(p.Key+p.End, unsafeInQuotes) {
-			format, separator = "the keys from %+q up to %+q", ", then "
-		}
-	}
 	var steps []string
 	size := 0
 	for _, p := range e.Parts {
-		step := fmt.Sprintf(format, p.Key, p.End)
-		if size += len(step); size > maxAdvice {
+		step := shell.Command("del", "--", p.Key, p.End)
+		if strings.Contains(p.Key+p.End, "\x00") { // no argument can hold it
+			step = fmt.Sprintf("the keys from %+q up to %+q", p.Key, p.End)
+		}
+		if size += len(step) + len(separator); size > maxAdvice {
 			break
 		}
 		steps = append(steps, step)
@@ -53,5 +54,4 @@ func (e *Error) advice() string {
 	return "delete these parts first, then repeat the request: " + strings.Join(steps, separator)
 }
 
-// unsafeInQuotes reports whether c can't be pasted into a shell between single quotes.
-func unsafeInQuotes(c rune) bool { return c < ' ' || c > '~' || c == '\'' || c == '\\' }
+const separator = " and then "

@@ -72,9 +72,9 @@ func TestAdvice(t *testing.T) {
 	const first = "delete these parts first, then repeat the request: "
 	for want, parts := range map[string][]Range{
 		"advice": {{strings.Repeat("k", maxAdvice), "l"}},
-		first + `etcdctl del -- '-a' '$b c' && etcdctl del -- '$b c' 'd'`:               {{"-a", "$b c"}, {"$b c", "d"}},
-		first + `the keys from "a" up to "b'"`:                                          {{"a", "b'"}},
-		first + `the keys from "a" up to "b", then the keys from "b" up to "c\x00\xff"`: {{"a", "b"}, {"b", "c\x00\xff"}},
+		first + `del -- -a '$b c' and then del -- '$b c' d`:               {{"-a", "$b c"}, {"$b c", "d"}},
+		first + `del -- a 'b'\'''`:                                        {{"a", "b'"}},
+		first + `del -- a b and then the keys from "b" up to "c\x00\xff"`: {{"a", "b"}, {"b", "c\x00\xff"}},
 	} {
 		if got := (&Error{Cause: "cause", Advice: "advice", Parts: parts}).GRPCStatus().Message(); got != before+want {
 			t.Errorf("got  %s\nwant %s", got, before+want)

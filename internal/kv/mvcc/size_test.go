@@ -142,7 +142,7 @@ func TestDeleteInParts(t *testing.T) {
 				if err == nil {
 					break
 				}
-				if refusals++; !errors.As(err, &refusal) || !strings.Contains(err.Error(), "etcdctl del") || refusals > 2 {
+				if refusals++; !errors.As(err, &refusal) || !strings.Contains(err.Error(), "del -- ") || refusals > 2 {
 					t.Fatalf("%s, refusal %d: %v", name, refusals, err)
 				}
 				for _, p := range refusal.Parts {
