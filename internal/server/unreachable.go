@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/node"
@@ -41,17 +44,41 @@ func (d *process) explainIsolation(ctx context.Context, readiness func() node.Re
 			return n.Ref() != c.Primary && !slices.Contains(c.Durability.Voters, n.Ref())
 		})
 	}
+	lock := sync.OnceValue(func() *leaderlock.Status { return d.renewedLock(ctx) })
 	var wg sync.WaitGroup
 	for _, n := range nodes {
 		if n.NodeID != d.NodeID {
 			wg.Go(func() {
-				if why := d.whyUnreachable(ctx, n.NodeID, n.PeerAddress()); why != "" && ctx.Err() == nil {
+				why := d.whyUnreachable(ctx, n.NodeID, n.PeerAddress())
+				if why != "" && !vouchesFor(lock(), n.NodeID) {
+					why = fmt.Sprintf("node %s doesn't answer at %s, and no elector hears it, so its machine is probably down: see netsyctl status",
+						n.NodeID, n.PeerAddress())
+				}
+				if why != "" && ctx.Err() == nil {
 					d.log.Warn(why, "event", logevent.PeerUnreachable, "node_id", n.NodeID, "address", n.PeerAddress())
 				}
 			})
 		}
 	}
 	wg.Wait()
+}
+
+// renewedLock waits for the leading elector to write its lock, and returns nil if none does.
+func (d *process) renewedLock(ctx context.Context) *leaderlock.Status {
+	ctx, cancel := context.WithTimeout(ctx, leaderlock.DefaultTimeout)
+	defer cancel()
+	first, _ := leaderlock.ReadStatus(ctx, d.store, bucket.ElectorLockKey, d.Cluster.ClusterID) // a failure leaves no version
+	for sleep.For(ctx, time.Second) == nil {
+		if now, err := leaderlock.ReadStatus(ctx, d.store, bucket.ElectorLockKey, d.Cluster.ClusterID); err == nil && now.Version != first.Version {
+			return &now
+		}
+	}
+	return nil
+}
+
+// vouchesFor reports whether a renewed lock shows that a node runs. Only then is the network to blame for its silence.
+func vouchesFor(lock *leaderlock.Status, nodeID string) bool {
+	return lock != nil && (strings.HasPrefix(lock.LeaderID, "node-"+nodeID+"/") || lock.Reach != nil && slices.Contains(lock.Reach.Nodes, nodeID))
 }
 
 // whyUnreachable returns the cause and the cure if the node doesn't answer at its address, else "".
@@ -69,8 +96,8 @@ func (d *process) whyUnreachable(ctx context.Context, nodeID, address string) st
 	case dial != nil && dial.Op == "dial":
 		_, peer, _ := net.SplitHostPort(d.AdvertisePeer)
 		_, election, _ := net.SplitHostPort(d.AdvertiseElection)
-		return fmt.Sprintf("can't reach node %s at %s (%v): if it runs, open TCP ports %s and %s between the machines, or %s",
+		return fmt.Sprintf("can't reach node %s at %s (%v): open TCP ports %s and %s between the machines, or %s",
 			nodeID, address, dial.Err, peer, election, otherAddress)
 	}
-	return fmt.Sprintf("node %s doesn't answer at %s (%v): if it runs, %s", nodeID, address, err, otherAddress)
+	return fmt.Sprintf("node %s doesn't answer at %s (%v): %s", nodeID, address, err, otherAddress)
 }
