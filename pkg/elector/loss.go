@@ -46,20 +46,11 @@ func patience(d registry.Durability, heard []*peerpb.NodeState, ofQuorum time.Du
 	return ofQuorum
 }
 
-// survivors returns the nodes that the election after an accepted loss must all ask, so that it keeps what they hold:
-// the healthy voters, and other healthy nodes with records beyond the log's end. held is the last revision that is left.
-func survivors(d registry.Durability, heard []*peerpb.NodeState, end record.Pos) (nodes []registry.NodeRef, held record.Revision) {
-	best := end
+func healthyCopies(heard []*peerpb.NodeState) (copies []quorum.Copy) {
 	for _, s := range electable(heard) {
-		tail := tailOf(s)
-		if slices.Contains(d.Voters, refOf(s)) || end.Less(tail) {
-			nodes = append(nodes, refOf(s))
-		}
-		if best.Less(tail) {
-			best = tail
-		}
+		copies = append(copies, quorum.Copy{Node: refOf(s), Tail: tailOf(s)})
 	}
-	return nodes, max(best.Revision, end.Revision)
+	return copies
 }
 
 // shortage is the error of an election that waits for disks. The nodes repeat its advice at /readyz.
@@ -132,19 +123,16 @@ func (l *leader) acceptLoss(ctx context.Context, cause error) error {
 
 // giveUp begins the next epoch without a Primary and without the missing disks, as netsyctl cluster recover does.
 func (l *leader) giveUp(ctx context.Context, heard []*peerpb.NodeState, missing []registry.NodeRef, end record.Pos) error {
-	c := l.clusterNow()
-	lost := missing[0]
-	if slices.Contains(missing, c.Primary) {
-		lost = c.Primary
-	}
-	left, held := survivors(c.Durability, heard, end)
+	c, healthy := l.clusterNow(), healthyCopies(heard)
 	setting, more := "durability.accept_quorum_loss_after", []any{"missing", fmt.Sprint(missing)}
 	if lone := c.Durability.Alone(); lone != nil {
 		// No survivor becomes a voter, because accept_loss_after would not limit the wait for it.
-		left, held = nil, end.Revision
+		healthy = nil
 		setting, more = "durability.accept_loss_after", []any{"window", lone.Window}
 	}
-	next, err := l.swap(ctx, func(c *registry.Cluster) { c.AcceptLoss(lost, left, held, time.Now()) })
+	var lost registry.NodeRef
+	var held record.Revision
+	next, err := l.swap(ctx, func(c *registry.Cluster) { lost, held = quorum.GiveUp(c, missing, healthy, end, time.Now()) })
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -42,7 +43,7 @@ func TestLossRulesExhaustively(t *testing.T) {
 		if givesUp != want || patience(d, heard, 0) != 0 {
 			t.Fatalf("%04b: gives up: %t", are, givesUp)
 		}
-		if left, held := survivors(d, heard, end); givesUp && (!slices.Equal(left, refs(are[behind]&0b111|are[beyond])) || (held == beyond) != (are[beyond] != 0)) {
+		if left, held := quorum.Survivors(d, healthyCopies(heard), end); givesUp && (!slices.Equal(left, refs(are[behind]&0b111|are[beyond])) || (held == beyond) != (are[beyond] != 0)) {
 			t.Fatalf("%04b: keeps %v, up to %d", are, left, held)
 		}
 	}

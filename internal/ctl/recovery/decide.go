@@ -33,10 +33,7 @@ type Decision struct {
 	Answering []registry.NodeRef // voters that answer, in the incarnation that is a voter
 	Missing   []registry.NodeRef // voters that don't
 
-	// Successors are the healthy ones of Answering, and Best if it is: what they hold is
-	// what is left. The election after a recovery asks all of them, so that none that
-	// holds more is passed over for being slow.
-	Successors []registry.NodeRef
+	Healthy []quorum.Copy // of all healthy nodes that answer
 
 	Best     registry.NodeRef // of all that answer, whose tail is highest; zero: none answers
 	BestTail record.Pos
@@ -55,10 +52,8 @@ func Decide(d registry.Durability, answers []clusterview.Answer) Decision {
 		if dec.Best.IsZero() || dec.BestTail.Less(a.Tail) {
 			dec.Best, dec.BestTail = a.Node, a.Tail
 		}
-	}
-	for _, a := range answers {
-		if a.Health == peerpb.Health_HEALTH_HEALTHY && (a.Node == dec.Best || slices.Contains(d.Voters, a.Node)) {
-			dec.Successors = append(dec.Successors, a.Node)
+		if a.Health == peerpb.Health_HEALTH_HEALTHY {
+			dec.Healthy = append(dec.Healthy, quorum.Copy{Node: a.Node, Tail: a.Tail})
 		}
 	}
 	if d.Mode == registry.ModeQuorum {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/quorum"
 )
 
 // ErrNotNeeded: the findings don't call for it.
@@ -15,9 +15,9 @@ var ErrNotNeeded = errors.New("recovery: not needed")
 
 // Recover gives up what only nodes that don't answer hold. It makes one
 // compare-and-swap from exactly the cluster.json that was looked at: as voters the
-// successors, with a rule by which an election needs them all (quorum 0: no acks ever
+// survivors, with a rule by which an election needs them all (quorum 0: no acks ever
 // commit under it, so no voter is too many to ask); and the next epoch without a Primary,
-// so that the lost term can't swap anything any more. Without successors there is only the
+// so that the lost term can't swap anything any more. Without survivors there is only the
 // object log, and any node may be elected. The elector does the rest, and the next
 // Primary jumps over the revisions that may be lost (registry.Loss) and records its own rule.
 //
@@ -28,20 +28,11 @@ func Recover(ctx context.Context, reg *registry.Registry, f Findings) (registry.
 		return registry.Cluster{}, ErrNotNeeded
 	}
 	c, err := reg.SwapCluster(ctx, f.Cluster, func(c *registry.Cluster) error {
-		c.AcceptLoss(f.lost(), f.Decision.Successors, max(f.End.Last.Revision, f.Held().Revision), time.Now())
+		quorum.GiveUp(c, f.Decision.Missing, f.Decision.Healthy, f.End.Last, time.Now())
 		return nil
 	})
 	if err != nil {
 		return registry.Cluster{}, fmt.Errorf("recovery: %w", err)
 	}
 	return c, nil
-}
-
-// lost returns the voter that a loss is named after: the Primary if it is among those that don't answer.
-func (f *Findings) lost() registry.NodeRef {
-	missing := f.Decision.Missing
-	if len(missing) == 0 || slices.Contains(missing, f.Cluster.Primary) {
-		return f.Cluster.Primary
-	}
-	return missing[0]
 }

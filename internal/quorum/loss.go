@@ -1,0 +1,43 @@
+package quorum
+
+import (
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Copy is the copy of the data on a healthy node.
+type Copy struct {
+	Node registry.NodeRef
+	Tail record.Pos
+}
+
+// Survivors returns the nodes that the election after an accepted loss must all ask, so that it keeps what they hold:
+// the healthy voters, and other healthy nodes with records beyond the log's end. held is the last revision that is left.
+func Survivors(d registry.Durability, healthy []Copy, end record.Pos) (nodes []registry.NodeRef, held record.Revision) {
+	best := end
+	for _, c := range healthy {
+		if slices.Contains(d.Voters, c.Node) || end.Less(c.Tail) {
+			nodes = append(nodes, c.Node)
+		}
+		if best.Less(c.Tail) {
+			best = c.Tail
+		}
+	}
+	return nodes, max(best.Revision, end.Revision)
+}
+
+// GiveUp begins c's next epoch without a Primary and without the missing voters, for an elector or an operator that
+// accepts their loss. It returns the voter that the loss is named after, which is the Primary if that is missing, and
+// the last revision that is left.
+func GiveUp(c *registry.Cluster, missing []registry.NodeRef, healthy []Copy, end record.Pos, now time.Time) (registry.NodeRef, record.Revision) {
+	lost := c.Primary
+	if len(missing) > 0 && !slices.Contains(missing, lost) {
+		lost = missing[0]
+	}
+	survivors, held := Survivors(c.Durability, healthy, end)
+	c.AcceptLoss(lost, survivors, held, now)
+	return lost, held
+}
