@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -50,7 +51,7 @@ type askedRow struct {
 }
 
 // showLoss prints the findings, and what was done if something was.
-func showLoss(c *cli.Context, f recovery.Findings, done *registry.Cluster) error {
+func showLoss(c *cli.Context, f recovery.Survey, done *registry.Cluster) error {
 	l := lossOf(f)
 	if done != nil {
 		l.Recovered, l.Epoch = true, done.Epoch
@@ -58,8 +59,8 @@ func showLoss(c *cli.Context, f recovery.Findings, done *registry.Cluster) error
 	return showChange(c, l, l.table)
 }
 
-func lossOf(f recovery.Findings) *loss {
-	l := &loss{ClusterID: f.Cluster.ClusterID, Needed: f.Decision.Verdict == recovery.Needed, Epoch: f.Cluster.Epoch,
+func lossOf(f recovery.Survey) *loss {
+	l := &loss{ClusterID: f.Cluster.ClusterID, Needed: f.Decision.Verdict == findings.Needed, Epoch: f.Cluster.Epoch,
 		Durability: clusterview.RuleOf(f.Cluster.Durability), ObjectLog: clusterview.LogEndOf(f.End), Nodes: []askedRow{}, Problems: []string{}}
 	for _, p := range f.Problems {
 		l.Problems = append(l.Problems, p.Error())

@@ -11,6 +11,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -29,7 +30,7 @@ func (b *bucket) recoverWithoutCluster(c *cli.Context, ask clusterview.Ask, notF
 	if err != nil {
 		return err
 	}
-	plan, err := recovery.PlanRebuild(nil, record.Pos{}, clusterview.AskAll(c.Context, registered, ask))
+	plan, err := findings.PlanRebuild(nil, record.Pos{}, clusterview.AskAll(c.Context, registered, ask))
 	switch {
 	case err != nil:
 		return err
@@ -40,7 +41,7 @@ func (b *bucket) recoverWithoutCluster(c *cli.Context, ask clusterview.Ask, notF
 }
 
 // rebuild shows the plan, and carries it out if the flags say so.
-func (b *bucket) rebuild(c *cli.Context, p *recovery.RebuildPlan) error {
+func (b *bucket) rebuild(c *cli.Context, p *findings.RebuildPlan) error {
 	result := rebuildResult{
 		Cause: p.Cause.Kind.Cause() + ": " + p.Cause.Detail, Source: p.Source.Registered.NodeID, Revision: p.Source.Answer.Tail.Revision,
 		Missing: append([]string{}, p.Missing...),

@@ -13,6 +13,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
@@ -72,12 +73,12 @@ func runRecover(c *cli.Context) error {
 			return fmt.Errorf("%s: %w", n.Registered.NodeID, n.Err)
 		}
 	}
-	if plan, err := recovery.PlanRebuild(&f.Cluster, f.End.Last, f.Nodes); err != nil {
+	if plan, err := findings.PlanRebuild(&f.Cluster, f.End.Last, f.Nodes); err != nil {
 		return err
 	} else if plan != nil {
 		return b.rebuild(c, plan)
 	}
-	accepted := c.Bool("accept-data-loss") && f.Decision.Verdict == recovery.Needed
+	accepted := c.Bool("accept-data-loss") && f.Decision.Verdict == findings.Needed
 	if !accepted || forPeople(c) { // JSON and YAML are one document: with what was done, if anything is
 		if err := showLoss(c, f, nil); err != nil {
 			return err
@@ -107,7 +108,7 @@ func runRecover(c *cli.Context) error {
 }
 
 // advise says how to go on, or why there is nothing to recover.
-func advise(c *cli.Context, f recovery.Findings) error {
+func advise(c *cli.Context, f recovery.Survey) error {
 	err := refusal(f)
 	if err == nil && forPeople(c) {
 		_, err = fmt.Fprintln(c.App.Writer, "\nBring back every node and disk that can be brought back. To give up what is at risk:",
@@ -117,33 +118,33 @@ func advise(c *cli.Context, f recovery.Findings) error {
 }
 
 // refusal says why there is nothing to recover; nil if there is.
-func refusal(f recovery.Findings) error {
+func refusal(f recovery.Survey) error {
 	for _, n := range f.Nodes {
-		if a := n.Answer; a != nil && a.History.Mismatch != nil && f.Decision.Verdict != recovery.Needed && f.Decision.Primary.IsZero() {
+		if a := n.Answer; a != nil && a.History.Mismatch != nil && f.Decision.Verdict != findings.Needed && f.Decision.Primary.IsZero() {
 			return fmt.Errorf("%s: %w. To go on with the nodes' history instead, start them on an empty prefix and run this there", a.Node.NodeID, a.History.Mismatch)
 		}
 	}
 	d := f.Decision
 	switch d.Verdict {
-	case recovery.Unneeded:
+	case findings.Unneeded:
 		return fmt.Errorf("nothing to recover: durability mode is %q, so everything acknowledged is in the object log and any healthy node can be elected; if none is, start one, and see the elector's log",
 			f.Cluster.Durability.Mode)
-	case recovery.PrimaryAnswers:
+	case findings.PrimaryAnswers:
 		for _, n := range f.Nodes {
 			if n.Answer != nil && n.Answer.Node == d.Primary {
 				return fmt.Errorf("nothing to recover: %s answers and says it is %s Primary of epoch %d; if it shouldn't be, stop it first", d.Primary, clusterview.PrimaryStateName(n.Answer.PrimaryState), n.Answer.ServedEpoch)
 			}
 		}
-	case recovery.EnoughAnswer:
+	case findings.EnoughAnswer:
 		return fmt.Errorf("nothing to recover: %d voters answer and an election needs %d; %s", len(d.Answering), d.Promises, hints(f))
-	case recovery.Needed:
+	case findings.Needed:
 		return nil
 	}
 	return recovery.ErrNotNeeded // never reached: each verdict is above
 }
 
 // hints says why there is no Primary although enough voters answer.
-func hints(f recovery.Findings) string {
+func hints(f recovery.Survey) string {
 	var ill []string
 	for _, n := range f.Nodes {
 		if n.Answer != nil && n.Answer.Health != peerpb.Health_HEALTH_HEALTHY {

@@ -139,3 +139,25 @@ func TestWhatIsDamage(t *testing.T) {
 		}
 	}
 }
+
+// TestDoubt: an idle node asks object storage nothing, unless there is a reason.
+func TestDoubt(t *testing.T) {
+	for _, c := range []struct {
+		failing      bool
+		waiting      time.Duration
+		sinceContact bool
+		tried        time.Duration
+		want         bool
+	}{
+		{false, 0, false, time.Hour, false},
+		{false, writesTake, false, time.Hour, false},
+		{false, writesTake + 1, false, 0, true},
+		{true, 0, false, 0, true},
+		{false, 0, true, calmEvery - 1, false},
+		{false, 0, true, calmEvery, true},
+	} {
+		if doubt(c.failing, c.waiting, c.sinceContact, c.tried) != c.want {
+			t.Errorf("%+v", c)
+		}
+	}
+}

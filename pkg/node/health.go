@@ -89,8 +89,8 @@ func (n *Node) page(ok bool) page {
 	r.Reason = shell.Complete(r.Reason, shell.Flags(n.o.ClusterFlags...))
 	_, _, role, cs := n.state.view()
 	p := page{
-		OK: ok, Code: r.Code, Reason: r.Reason, NodeID: n.o.NodeID, Health: s.health.String(), PrimaryState: role.String(),
-		Primary: s.primary, Epoch: record.Epoch(cs.Epoch), HasLeader: s.hasLeader, Revision: n.mvcc.Snapshot().Revision(), Draining: s.stopping || s.handsOver,
+		OK: ok, Code: r.Code, Reason: r.Reason, NodeID: n.o.NodeID, Health: s.Health.String(), PrimaryState: role.String(),
+		Primary: s.Primary, Epoch: record.Epoch(cs.Epoch), HasLeader: s.HasLeader, Revision: n.mvcc.Snapshot().Revision(), Draining: s.Stopping || s.HandsOver,
 	}
 	if r.Warning.Code != "" {
 		p.Warning = &r.Warning

@@ -42,9 +42,9 @@ func whyReplace(s standing) Readied {
 	case s.cluster == nil || mayHoldOnlyCopy(s.cluster, s.self, s.tail):
 		return Readied{}
 	case s.ready.Code == CodeDisk:
-		return Readied{CodeDisk, s.ready.Reason}
+		return Readied{Code: CodeDisk, Reason: s.ready.Reason}
 	case s.isolated && s.leftOut >= cutOffAfter:
-		return Readied{codeCutOff, "the cluster works without this node, which is cut off from it: " + s.ready.Reason}
+		return Readied{Code: codeCutOff, Reason: "the cluster works without this node, which is cut off from it: " + s.ready.Reason}
 	}
 	return Readied{}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/quota"
 	"github.com/netsy-io/netsy/internal/replica/primary"
+	"github.com/netsy-io/netsy/internal/status/findings"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
@@ -56,9 +57,6 @@ func (p peerNode) SetQuota(ctx context.Context, role string, q auth.Quota) error
 	return nil
 }
 
-const diskFullAdvice = "puts are refused: the Primary's disk is nearly full; " +
-	"delete what isn't needed and compact at the present revision, or enlarge the disk"
-
 // logQuota logs, on the Primary, that the quota is reached or the disk nearly full, or that there is room again. was: what it returned last.
 // The metrics of tenants' quotas are brought up to date.
 func (n *Node) logQuota(was bool) (reached bool) {
@@ -71,7 +69,7 @@ func (n *Node) logQuota(was bool) (reached bool) {
 	diskFull := r.DiskFull()
 	switch reached = use.Reached() || diskFull; {
 	case diskFull && !was:
-		n.log.Error(diskFullAdvice, "event", logevent.QuotaReached, "in_use", use.InUse, "quota", use.Limit)
+		n.log.Error(findings.DiskFullAdvice, "event", logevent.QuotaReached, "in_use", use.InUse, "quota", use.Limit)
 	case reached && !was:
 		n.log.Error("puts are refused: the data has reached the quota", "event", logevent.QuotaReached, "in_use", use.InUse, "quota", use.Limit)
 	case was && !reached:

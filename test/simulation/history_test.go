@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
 	"github.com/netsy-io/netsy/internal/history/verify"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node"
@@ -369,7 +370,7 @@ func (d *drill) rebuild(missing int) error {
 	if err != nil {
 		return err
 	}
-	plan, err := recovery.PlanRebuild(cluster, f.End.Last, f.Nodes)
+	plan, err := findings.PlanRebuild(cluster, f.End.Last, f.Nodes)
 	if err != nil || plan == nil || len(plan.Missing) != missing {
 		return fmt.Errorf("the plan is %+v: %w", plan, err)
 	}

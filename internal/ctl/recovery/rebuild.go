@@ -19,6 +19,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/bucket/stranger"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -40,8 +41,8 @@ type Rebuilder struct {
 // Rebuild makes the bucket whole again. Unless the object log holds all that the nodes do, it writes a snapshot of the
 // source's disk, with which the history then begins. Then it writes a cluster.json of a later epoch, whose election
 // needs all holders; if members are missing, revisions jump. It deletes nothing, and can be run again after any error.
-func (r *Rebuilder) Rebuild(ctx context.Context, p *RebuildPlan) (registry.Cluster, error) {
-	c, tail := p.cluster, p.Source.Answer.Tail
+func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (registry.Cluster, error) {
+	c, tail := p.Cluster, p.Source.Answer.Tail
 	log, err := r.readLog(ctx)
 	if err != nil {
 		return registry.Cluster{}, err
@@ -72,8 +73,8 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *RebuildPlan) (registry.Clust
 		c.CompactionRevision = max(c.CompactionRevision, log.purged+1)
 	}
 	c.Trust = stranger.TrustOf(r.Dialer) // the nodes have accepted it
-	c.HistoryID = cmp.Or(p.seen.ID, c.HistoryID, lineage.LateID())
-	c.Epoch, c.ElectorTerm, c.Seq = max(p.seen.Epoch, log.end.Epoch)+epochGap, p.seen.ElectorTerm+1, p.seen.Seq
+	c.HistoryID = cmp.Or(p.Seen.ID, c.HistoryID, lineage.LateID())
+	c.Epoch, c.ElectorTerm, c.Seq = max(p.Seen.Epoch, log.end.Epoch)+epochGap, p.Seen.ElectorTerm+1, p.Seen.Seq
 	c.Primary, c.Durability = registry.NodeRef{}, registry.Durability{}.WithoutDisk(p.Holders)
 	if len(p.Missing) > 0 {
 		c.RequireJump(registry.NodeRef{NodeID: p.Missing[0]}, log.end.Revision, time.Now())

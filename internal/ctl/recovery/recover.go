@@ -8,6 +8,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/quorum"
+	"github.com/netsy-io/netsy/internal/status/findings"
 )
 
 // ErrNotNeeded: the findings don't call for it.
@@ -23,8 +24,8 @@ var ErrNotNeeded = errors.New("recovery: not needed")
 //
 // registry.ErrConflict: something changed since the look; most likely nothing was done.
 // registry.ErrUnknownOutcome: it may have been done, or may be yet.
-func Recover(ctx context.Context, reg *registry.Registry, f Findings) (registry.Cluster, error) {
-	if f.Decision.Verdict != Needed {
+func Recover(ctx context.Context, reg *registry.Registry, f Survey) (registry.Cluster, error) {
+	if f.Decision.Verdict != findings.Needed {
 		return registry.Cluster{}, ErrNotNeeded
 	}
 	c, err := reg.SwapCluster(ctx, f.Cluster, func(c *registry.Cluster) error {

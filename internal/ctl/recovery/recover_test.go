@@ -3,15 +3,18 @@ package recovery
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
 
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/quorum"
+	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
@@ -73,7 +76,7 @@ func (b *bed) ask(_ context.Context, n registry.Node) (*peerpb.NodeState, error)
 	return nil, errSilent
 }
 
-func (b *bed) look(t *testing.T) Findings {
+func (b *bed) look(t *testing.T) Survey {
 	t.Helper()
 	f, err := Look(t.Context(), b.store, b.reg, b.ask)
 	if err != nil {
@@ -85,7 +88,7 @@ func (b *bed) look(t *testing.T) Findings {
 func TestRecover(t *testing.T) {
 	b := newBed(t)
 	f := b.look(t)
-	if f.Decision.Verdict != Needed || f.Held() != (record.Pos{Epoch: 4, Revision: 7}) || f.End.Last.Revision != 5 {
+	if f.Decision.Verdict != findings.Needed || f.Held() != (record.Pos{Epoch: 4, Revision: 7}) || f.End.Last.Revision != 5 {
 		t.Fatalf("%+v", f)
 	}
 	if len(f.Nodes) != 3 || !errors.Is(f.Nodes[0].Err, errSilent) || f.Nodes[1].Answer == nil || f.Nodes[2].Answer != nil {
@@ -107,7 +110,7 @@ func TestRecover(t *testing.T) {
 	if _, err := b.reg.UpdateAsPrimary(t.Context(), 4, ref(1, "1"), func(*registry.Cluster) error { return nil }); !errors.Is(err, registry.ErrDeposed) {
 		t.Errorf("the lost Primary: %v", err)
 	}
-	if f := b.look(t); f.Decision.Verdict != EnoughAnswer {
+	if f := b.look(t); f.Decision.Verdict != findings.EnoughAnswer {
 		t.Errorf("afterwards: %+v", f.Decision)
 	}
 }
@@ -212,7 +215,7 @@ func TestStrangersAnswer(t *testing.T) {
 	b.states["n1"] = &peerpb.NodeState{NodeId: "n7", Incarnation: "1"}
 	b.states["n3"] = &peerpb.NodeState{NodeId: "n3"}
 	f := b.look(t)
-	if f.Nodes[0].Err == nil || f.Nodes[2].Err == nil || f.Decision.Verdict != Needed {
+	if f.Nodes[0].Err == nil || f.Nodes[2].Err == nil || f.Decision.Verdict != findings.Needed {
 		t.Errorf("%+v", f)
 	}
 	if !slices.Equal(f.Decision.Answering, []registry.NodeRef{ref(2, "1")}) {
@@ -252,4 +255,20 @@ func TestElectionAfterRecoveryAsksEverySuccessor(t *testing.T) {
 	if !quorum.EnoughPromises(registry.Durability{}.WithoutDisk(nil), []registry.NodeRef{ref(1, "1")}) {
 		t.Error("without successors any node will do")
 	}
+}
+
+func TestHeld(t *testing.T) {
+	f := Survey{End: bucket.LogEnd{Last: record.Pos{Epoch: 3, Revision: 20}}}
+	for _, tail := range []record.Pos{{Epoch: 3, Revision: 19}, {Epoch: 2, Revision: 50}, {}} {
+		if f.Decision.BestTail = tail; f.Held() != f.End.Last {
+			t.Errorf("%s is beyond the log's %s", tail, f.End.Last)
+		}
+	}
+	if f.Decision.BestTail = (record.Pos{Epoch: 3, Revision: 21}); f.Held().Revision != 21 {
+		t.Error("the survivor's tail doesn't count")
+	}
+}
+
+func ref(i int, incarnation string) registry.NodeRef {
+	return registry.NodeRef{NodeID: fmt.Sprintf("n%d", i), Incarnation: incarnation}
 }

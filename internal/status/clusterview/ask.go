@@ -138,6 +138,16 @@ func AskAll(ctx context.Context, nodes []registry.Node, ask Ask) []Asked {
 	return out
 }
 
+// Answers returns the answers of the nodes that gave one.
+func Answers(asked []Asked) (answers []Answer) {
+	for _, n := range asked {
+		if n.Answer != nil {
+			answers = append(answers, *n.Answer)
+		}
+	}
+	return answers
+}
+
 func answerOf(s *peerpb.NodeState) *Answer {
 	a := &Answer{
 		Node:   registry.NodeRef{NodeID: s.NodeId, Incarnation: s.Incarnation},

@@ -141,7 +141,7 @@ func quotaFindings(s *Observation) []Finding {
 func held(v *clusterview.View) (from *clusterview.Node) {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
-		if n.State != nil && n.State.ReadyCode == storageAway && (from == nil || n.Primary) {
+		if n.State != nil && Code(n.State.ReadyCode) == CodeStorage && (from == nil || n.Primary) {
 			from = n
 		}
 	}
@@ -155,12 +155,6 @@ func sentence(text string) string {
 	}
 	return strings.TrimSuffix(text, ".") + "."
 }
-
-// storageUnavailable is the code of nodes on which writes wait for object storage.
-const storageAway = "storage_away"
-
-// quotaWarning is the code of nodes that warn of the quota, which quotaFindings does for them.
-const quotaWarning = "quota"
 
 // termFindings reports what is wrong with the elector and the Primary.
 func termFindings(s *Observation) []Finding {
@@ -211,15 +205,15 @@ func explained(s *Observation, n *clusterview.Node) bool {
 	case st.Leaving || st.Health != "healthy":
 		return false
 	}
-	switch n.State.ReadyCode {
-	case storageAway:
+	switch Code(n.State.ReadyCode) {
+	case CodeStorage:
 		return true
-	case "connecting", "no_primary", "taking_over":
+	case CodeFollowing, CodeNoPrimary, CodeTakingOver:
 		return noPrimary
-	case "no_elector":
+	case CodeNoElector:
 		return noElector
 	}
-	return n.State.WarningCode == "no_elector" && noElector
+	return Code(n.State.WarningCode) == CodeNoElector && noElector
 }
 
 func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
@@ -235,24 +229,17 @@ func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
 	case st.Leaving:
 		return Finding{Note, n.NodeID + " is stopping on purpose.", ""}, true
 	case st.Health == "loading":
-		return Finding{Note, sentence(n.NodeID + " is loading" + because(st)), "Its log says how far it is."}, true
+		return Finding{Note, sentence(n.NodeID + " is loading" + colon(st.Reason)), "Its log says how far it is."}, true
 	case st.Health != "healthy":
-		return Finding{Attention, sentence(n.NodeID + " is " + st.Health + because(st)), "Its log has more. It goes on by itself once the cause is mended."}, true
+		return Finding{Attention, sentence(n.NodeID + " is " + st.Health + colon(st.Reason)), "Its log has more. It goes on by itself once the cause is mended."}, true
 	case !st.Healthy():
 		return Finding{Attention, sentence(n.NodeID + " isn't ready: " + st.ReadyReason), "If this stays, its log says why."}, true
-	case st.Warning != "" && st.WarningCode != quotaWarning:
+	case st.Warning != "" && Code(st.WarningCode) != CodeQuota:
 		return Finding{Attention, sentence(n.NodeID + " serves requests, but " + st.Warning), "Its log has more, and the elector's."}, true
 	case st.Lag > behind && !n.Primary:
 		return Finding{Attention, fmt.Sprintf("%s lacks the last %s revisions.", n.NodeID, format.Grouped(st.Lag)), "If that grows, look at its disk and its network."}, true
 	}
 	return f, false
-}
-
-func because(st *clusterview.State) string {
-	if st.Reason == "" {
-		return ""
-	}
-	return ": " + st.Reason
 }
 
 // silence ends a sentence about a node that was asked and didn't answer.

@@ -7,14 +7,11 @@ import (
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
-// historyMismatch is the code of nodes whose bucket was emptied, rolled back or replaced.
-const historyMismatch = "history"
-
 // historyFinding is the one finding of a cluster that has stopped because its bucket contradicts the nodes. All else
 // that looks wrong then follows from it. While a Primary serves, such a node is one that isn't ready, and no more.
 func historyFinding(v *clusterview.View) (f Finding, ok bool) {
 	serves := func(n clusterview.Node) bool {
-		return n.State != nil && n.State.PrimaryState == "active" && n.State.ReadyCode != historyMismatch
+		return n.State != nil && n.State.PrimaryState == "active" && Code(n.State.ReadyCode) != CodeHistory
 	}
 	mismatch := v.Mismatch
 	if mismatch == nil || !mismatch.Kind.StopsCluster() && slices.ContainsFunc(v.Nodes, serves) {

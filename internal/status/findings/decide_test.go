@@ -1,11 +1,10 @@
-package recovery
+package findings
 
 import (
 	"fmt"
 	"math/bits"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -132,14 +131,5 @@ func TestBestTail(t *testing.T) {
 	}
 	if got := Decide(d, nil); !got.Best.IsZero() || got.Verdict != Needed {
 		t.Errorf("%+v", got)
-	}
-	f := Findings{End: bucket.LogEnd{Last: record.Pos{Epoch: 3, Revision: 20}}}
-	for _, tail := range []record.Pos{{Epoch: 3, Revision: 19}, {Epoch: 2, Revision: 50}, {}} {
-		if f.Decision.BestTail = tail; f.Held() != f.End.Last {
-			t.Errorf("%s is beyond the log's %s", tail, f.End.Last)
-		}
-	}
-	if f.Decision.BestTail = (record.Pos{Epoch: 3, Revision: 21}); f.Held().Revision != 21 {
-		t.Error("the survivor's tail doesn't count")
 	}
 }

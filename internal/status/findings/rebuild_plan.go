@@ -1,4 +1,4 @@
-package recovery
+package findings
 
 import (
 	"cmp"
@@ -20,8 +20,8 @@ type RebuildPlan struct {
 	Holders []registry.NodeRef // the nodes that answer with a part of that history, Source among them
 	Missing []string           // ids of members that don't: acknowledged writes may be on their disks alone
 
-	cluster registry.Cluster // as it was read; zero: there is none
-	seen    lineage.Mark     // the highest of each field that anybody has seen or promised
+	Cluster registry.Cluster // as it was read; zero: there is none
+	Seen    lineage.Mark     // the highest of each field that anybody has seen or promised
 }
 
 // PlanRebuild decides whether the bucket must be rebuilt; the plan is nil if not. c is cluster.json, nil if there is
@@ -31,8 +31,8 @@ func PlanRebuild(c *registry.Cluster, end record.Pos, nodes []clusterview.Asked)
 	var mark *lineage.Mark
 	if c != nil {
 		m := c.Mark()
-		p.cluster, mark = *c, &m
-		p.seen = lineage.Mark{Epoch: c.Epoch, ElectorTerm: c.ElectorTerm, Seq: c.Seq}
+		p.Cluster, mark = *c, &m
+		p.Seen = lineage.Mark{Epoch: c.Epoch, ElectorTerm: c.ElectorTerm, Seq: c.Seq}
 	}
 	// An elector that saw no node may have begun a new history in the emptied bucket. While that has no record,
 	// replacing it loses nothing.
@@ -50,9 +50,9 @@ func PlanRebuild(c *registry.Cluster, end record.Pos, nodes []clusterview.Asked)
 		}
 		p.Cause = cmp.Or(p.Cause, h.Mismatch, h.Objection(mark))
 		members = append(members, h.Members...)
-		p.seen = lineage.Mark{
-			ID: cmp.Or(p.seen.ID, h.Seen.ID), Epoch: max(p.seen.Epoch, h.Seen.Epoch, h.Promised),
-			ElectorTerm: max(p.seen.ElectorTerm, h.Seen.ElectorTerm), Seq: max(p.seen.Seq, h.Seen.Seq),
+		p.Seen = lineage.Mark{
+			ID: cmp.Or(p.Seen.ID, h.Seen.ID), Epoch: max(p.Seen.Epoch, h.Seen.Epoch, h.Promised),
+			ElectorTerm: max(p.Seen.ElectorTerm, h.Seen.ElectorTerm), Seq: max(p.Seen.Seq, h.Seen.Seq),
 		}
 		if a.Tail.Revision > 0 {
 			p.Holders = append(p.Holders, a.Node)
@@ -81,9 +81,9 @@ func (p *RebuildPlan) check(nodes []clusterview.Asked) error {
 		case a == nil || !slices.Contains(p.Holders, a.Node):
 		case a.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_REPLICA:
 			return fmt.Errorf("%s is still Primary, and notices within 30 s: run the command again then", a.Node.NodeID)
-		case a.History.Seen.ID != "" && a.History.Seen.ID != p.seen.ID:
+		case a.History.Seen.ID != "" && a.History.Seen.ID != p.Seen.ID:
 			return fmt.Errorf("the nodes hold different histories, %s and %s (%s): stop those that don't belong to this cluster",
-				p.seen.ID, a.History.Seen.ID, a.Node.NodeID)
+				p.Seen.ID, a.History.Seen.ID, a.Node.NodeID)
 		}
 	}
 	return nil

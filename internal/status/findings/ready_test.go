@@ -1,0 +1,161 @@
+package findings
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/kv/quota"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// each calls f with every situation that can be.
+func each(f func(Situation)) {
+	bools := []bool{false, true}
+	texts := []string{"", "the bucket is full"}
+	for _, failure := range []error{nil, errors.New("broken")} {
+		for i := range 4 {
+			for _, health := range []pb.Health{pb.Health_HEALTH_LOADING, pb.Health_HEALTH_HEALTHY, pb.Health_HEALTH_DEGRADED} {
+				for _, degradation := range []string{"", "disk", "storage"} {
+					for role := range pb.PrimaryState_name {
+						for _, leader := range bools {
+							for _, commits := range []Commits{NotHere, ByLog, ByVoters, ByDisk, Refuses} {
+								for j := range 32 {
+									s := Situation{
+										Failure: failure, Stopping: i&1 != 0, HandsOver: i&2 != 0, Health: health, Reason: "reason", ByStorage: degradation == "storage",
+										Role: pb.PrimaryState(role), HasLeader: leader, Commits: commits, Unavailable: texts[j&1], Told: texts[j>>1&1], Loading: j&4 != 0,
+										Primary: []string{"", "node-2"}[j>>3&1], SinceContact: time.Duration(j>>4) * time.Minute, ContactTimeout: time.Second,
+									}
+									for _, use := range []quota.Use{{InUse: 99}, {InUse: 90, Limit: 100}, {InUse: 90, Limit: 100, Wanted: 11}} {
+										s.Quota = use
+										switch {
+										case (degradation != "") != (health == pb.Health_HEALTH_DEGRADED && !s.Stopping): // trouble makes it degraded, and stopping without one
+										case commits != NotHere && !leader, s.Told != "" && (commits != NotHere || !leader):
+										default:
+											f(s)
+										}
+									}
+								}
+							}
+						}
+					}
+				}
+			}
+		}
+	}
+}
+
+// A node whose history the bucket contradicts says so before all that follows from it. The elector's word on another
+// node explains why there is no Primary, and means nothing while there is one.
+func TestReadinessOfHistory(t *testing.T) {
+	each(func(s Situation) {
+		runs := s.Failure == nil && !s.Stopping && s.Health != pb.Health_HEALTH_LOADING
+		own, told := s, s
+		own.Mismatch, told.Objection = "emptied", "emptied"
+		if r := ReadinessOf(own); (r.Code == CodeHistory && r.Reason == "emptied") != runs {
+			t.Fatalf("%+v: %+v", own, r)
+		}
+		if r := ReadinessOf(told); (r.Code == CodeHistory) != (runs && !s.HasLeader && ReadinessOf(s).Code != CodeDisk) {
+			t.Fatalf("%+v: %+v", told, r)
+		}
+	})
+}
+
+// TestReadiness tries every situation: it is ready exactly if reads and writes are served, and what is
+// said comes of what is.
+func TestReadiness(t *testing.T) {
+	count := map[Code]int{}
+	each(func(s Situation) {
+		r := ReadinessOf(s)
+		count[r.Code]++
+		count[r.Warning.Code]++
+		works := s.Failure == nil && !s.Stopping && (s.Health == pb.Health_HEALTH_HEALTHY || s.ByStorage)
+		unavailable := s.Unavailable != "" || s.ByStorage
+		writesWait := s.Told != "" || s.Commits == Refuses || s.Commits == ByLog && unavailable
+		if want := works && s.HasLeader && !writesWait; r.OK() != want {
+			t.Errorf("%+v: %+v", s, r)
+		}
+		// What is only object storage's fault is said to be: a node that is left out for it serves
+		// reads as well as any other.
+		if want := works && (writesWait || !s.HasLeader && unavailable); (r.Code == CodeStorage) != want || r.Except(string(CodeStorage)) != (r.OK() || want) {
+			t.Errorf("%+v: %+v", s, r)
+		}
+		if s.Unavailable != "" && (r.Code == CodeStorage || r.Warning.Code == CodeStorage) && s.Told == "" && !strings.HasSuffix(r.Reason+r.Warning.Reason, ": "+s.Unavailable) {
+			t.Errorf("%+v: the cause isn't named: %+v", s, r)
+		}
+		var warning Code
+		switch {
+		case !r.OK():
+		case s.Quota.Reached():
+			warning = CodeQuota
+		case unavailable:
+			warning = CodeStorage
+		case s.HandsOver:
+			warning = CodeHandingOver
+		case s.SinceContact > s.ContactTimeout:
+			warning = CodeNoElector
+		case s.Quota.Near():
+			warning = CodeQuota
+		}
+		if r.OK() != (r.Reason == "") || r.Warning.Code != warning || (warning == "") != (r.Warning.Reason == "") {
+			t.Errorf("%+v: %+v", s, r)
+		}
+	})
+	each(func(s Situation) {
+		s.Expired = errors.New("the certificate expired")
+		r := ReadinessOf(s)
+		if count[r.Code]++; r.OK() || s.Failure == nil && !s.Stopping && (r.Code != CodeExpired || r.Reason != s.Expired.Error()) {
+			t.Errorf("%+v: %+v", s, r)
+		}
+	})
+	for _, c := range Codes {
+		if count[c] == 0 && c != CodeCertificate && c != CodeHistory { // each has a test of its own
+			t.Errorf("%s is never said", c)
+		}
+	}
+}
+
+// A node that cluster.json still names as Primary doesn't say that it has yet to follow itself.
+func TestFormerPrimaryFollowsNobody(t *testing.T) {
+	for _, lost := range []bool{false, true} {
+		r := ReadinessOf(Situation{Health: pb.Health_HEALTH_HEALTHY, Primary: "node-1", Named: true, LostDisk: lost})
+		if r.Code != CodeNoPrimary || strings.Contains(r.Reason, "lost its data directory") != lost {
+			t.Errorf("lost its disk: %v: %+v", lost, r)
+		}
+	}
+}
+
+// TestReadyWarnsOfTheCertificate, unless there is something more urgent to say.
+func TestReadyWarnsOfTheCertificate(t *testing.T) {
+	refused := errors.New("valid for localhost")
+	warned := Readied{Code: CodeCertificate, Reason: "valid for localhost"}
+	unavailable := Readied{Code: CodeStorage, Reason: "x"}
+	for _, tc := range []struct {
+		have Readiness
+		err  error
+		want Readiness
+	}{
+		{Readiness{Code: CodeOK}, nil, Readiness{Code: CodeOK}},
+		{Readiness{Code: CodeOK}, refused, Readiness{Code: CodeOK, Warning: warned}},
+		{Readiness{Code: CodeOK, Warning: unavailable}, refused, Readiness{Code: CodeOK, Warning: unavailable}},
+		{Readiness{Code: CodeDisk}, refused, Readiness{Code: CodeDisk}},
+	} {
+		if got := tc.have.UnlessRefused(tc.err); got != tc.want {
+			t.Errorf("%+v with %v: %+v, want %+v", tc.have, tc.err, got, tc.want)
+		}
+	}
+}
+
+// The elector's word on missing voters explains why there is no Primary, for as long as that elector is heard.
+func TestReadinessOfShortage(t *testing.T) {
+	each(func(s Situation) {
+		want := ReadinessOf(s)
+		if s.Shortage = "netsyctl cluster recover"; s.SinceContact == 0 && (want.Code == CodeFollowing || want.Code == CodeNoPrimary) {
+			want = Readiness{Code: CodeNoPrimary, Reason: s.Shortage}
+		}
+		if got := ReadinessOf(s); got != want {
+			t.Fatalf("%+v: %+v", s, got)
+		}
+	})
+}
