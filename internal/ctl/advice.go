@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -38,5 +39,8 @@ func targetFlags(c *cli.Context, words []string) []string {
 }
 
 func completeError(c *cli.Context, err error) error {
+	if errors.As(err, new(*diagnosedError)) {
+		return err
+	}
 	return shell.CompleteError(err, func(command []string) []string { return targetFlags(c, command) })
 }

@@ -43,11 +43,11 @@ func (b *bucket) readCluster(ctx context.Context) (registry.Cluster, error) {
 func (b *bucket) inWords(ctx context.Context, err error) error {
 	if errors.Is(err, registry.ErrNotFound) {
 		if marker, _ := backup.ReadMarker(ctx, b.store); marker != nil {
-			return fmt.Errorf("%s holds a copy of %s, and no cluster: netsyctl bucket verify shows where it ends, and netsyctl restore begins a cluster from it",
+			return fmt.Errorf("%s holds a copy of %s, and no cluster: netsyctl status says how to go on",
 				b.store, marker.Source)
 		}
 		return fmt.Errorf("%w: cluster.json: no elector has begun work on %s: check storage in the cluster file or --bucket, or start the cluster; "+
-			"if the bucket was emptied, start the nodes with their data directories and run netsyctl cluster recover", registry.ErrNotFound, b.store)
+			"if the bucket was emptied, netsyctl status says how to go on", registry.ErrNotFound, b.store)
 	}
 	return err
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
-	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -22,22 +21,6 @@ type rebuildResult struct {
 	Revision record.Revision `json:"revision"`
 	Missing  []string        `json:"missing"`   // members that don't answer with their data
 	Epoch    record.Epoch    `json:"new_epoch"` // 0: nothing was done
-}
-
-// recoverWithoutCluster is cluster recover for a bucket without cluster.json. notFound is the error of reading it.
-func (b *bucket) recoverWithoutCluster(c *cli.Context, ask clusterview.Ask, notFound error) error {
-	registered, _, err := b.reg.NewNodeList().Refresh(c.Context)
-	if err != nil {
-		return err
-	}
-	plan, err := findings.PlanRebuild(nil, record.Pos{}, clusterview.AskAll(c.Context, registered, ask))
-	switch {
-	case err != nil:
-		return err
-	case plan == nil:
-		return notFound
-	}
-	return b.rebuild(c, plan)
 }
 
 // rebuild shows the plan, and carries it out if the flags say so.

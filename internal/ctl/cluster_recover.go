@@ -6,23 +6,28 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
+	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/identity"
-	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
 func clusterRecoverCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "recover",
 		Usage: "elect without lost voters, or rebuild a lost bucket from the nodes",
-		Description: `For a cluster that can't elect a Primary because too many voters are gone for good. The last seconds of
+		Description: `netsyctl status prints this command with the flags that a cluster needs.
+
+For a cluster that can't elect a Primary because too many voters are gone for good. The last seconds of
 acknowledged writes may be on their disks alone: these are lost. Without --accept-data-loss it only
 shows who answers, and what is at risk.
 
@@ -38,6 +43,7 @@ nodes. Nothing is lost if all of them answer; otherwise it takes --accept-data-l
 		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag(),
 			&cli.BoolFlag{Name: "accept-data-loss", Usage: "do it"},
 			&cli.BoolFlag{Name: "from-nodes", Usage: "rebuild a bucket that was emptied or rolled back, if nothing is lost by that"},
+			&cli.StringFlag{Name: "move-strays", Usage: "move the objects that Netsy didn't make, and that are in its way, into this local `DIRECTORY`"},
 			&cli.BoolFlag{Name: "yes", Usage: "don't ask for confirmation"}),
 		Action: runRecover,
 	}
@@ -51,32 +57,79 @@ func runRecover(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	o, err := b.awaitMembers(c)
+	if err != nil {
+		return err
+	}
+	if dir := c.String("move-strays"); dir != "" {
+		return b.moveStrays(c, o.View.Strays, dir)
+	}
+	if err := o.mayRecover(); err != nil {
+		return err
+	}
+	switch plan, err := o.RebuildPlan(); {
+	case err != nil:
+		return err
+	case plan != nil:
+		return b.rebuild(c, plan)
+	}
+	return b.giveUpVoters(c, o.Diagnose())
+}
+
+// noticedWithin is how long running nodes take to notice an emptied bucket, and to put their registrations and
+// certificates back. Until then they can't be found.
+const noticedWithin = 35 * time.Second
+
+// awaitMembers observes the cluster. For --from-nodes it waits until all members have noticed what happened to the bucket.
+func (b *bucket) awaitMembers(c *cli.Context) (observation, error) {
+	tell := sync.OnceFunc(func() {
+		fmt.Fprintf(c.App.ErrWriter, "waiting up to %v for all nodes to show themselves in the bucket\n", noticedWithin)
+	})
+	for began := time.Now(); ; {
+		o, err := b.observe(c)
+		if err != nil || !c.Bool("from-nodes") || time.Since(began) > noticedWithin {
+			return o, err
+		}
+		plan, obstacle := o.RebuildPlan()
+		empty := findings.NotBegun(o.Trouble) && o.Copy == nil
+		if !empty && obstacle == nil && (plan == nil || len(plan.Missing) == 0) {
+			return o, nil
+		}
+		tell()
+		if err := sleep.For(c.Context, time.Second); err != nil {
+			return o, err
+		}
+	}
+}
+
+// mayRecover returns an error unless every node that runs was heard.
+func (o observation) mayRecover() error {
+	switch n := o.Unheard(); {
+	case o.Trouble != nil && (o.unasked == nil || errors.Is(o.unasked, target.ErrNeedsCertificate) || !findings.NotBegun(o.Trouble)):
+		return &diagnosedError{o.Diagnose()[0]}
+	case n == nil:
+		return o.unasked
+	case identity.SaysExpired(n.Err.Error()):
+		return fmt.Errorf("nothing was done: %s runs, perhaps with all its data, and can't be asked because its certificate has expired: "+
+			"renew that first (docs/guides/tls.md#an-expired-certificate)", n.Registered.NodeID)
+	default:
+		return fmt.Errorf("%s: %w", n.Registered.NodeID, n.Err)
+	}
+}
+
+// giveUpVoters shows what is at risk, and gives it up if the flags say so. If no voter is lost, it shows what else was found.
+func (b *bucket) giveUpVoters(c *cli.Context, found []findings.Finding) error {
 	ask, err := asker(c, b.clusterID)
 	if err != nil {
 		return err
 	}
-	if _, err := b.readCluster(c.Context); errors.Is(err, registry.ErrNotFound) {
-		return b.recoverWithoutCluster(c, ask, err)
-	} else if err != nil {
-		return err
-	}
+	// Unlike a status, this look fails unless it can authenticate the end of the log.
 	f, err := recovery.Look(c.Context, b.store, b.reg, ask)
+	if forPeople(c) && (err != nil || f.Decision.Verdict != findings.Needed) {
+		defer findingsTable(c.App.Writer, found)
+	}
 	if err != nil {
 		return err
-	}
-	for _, n := range f.Nodes {
-		if n.Err != nil && identity.SaysExpired(n.Err.Error()) {
-			return fmt.Errorf("nothing was done: %s runs, perhaps with all its data, and can't be asked because its certificate has expired: "+
-				"renew that first (docs/guides/tls.md#an-expired-certificate)", n.Registered.NodeID)
-		}
-		if errors.Is(n.Err, clusterview.ErrLives) { // it must not be given up for dead
-			return fmt.Errorf("%s: %w", n.Registered.NodeID, n.Err)
-		}
-	}
-	if plan, err := findings.PlanRebuild(&f.Cluster, f.End.Last, f.Nodes); err != nil {
-		return err
-	} else if plan != nil {
-		return b.rebuild(c, plan)
 	}
 	accepted := c.Bool("accept-data-loss") && f.Decision.Verdict == findings.Needed
 	if !accepted || forPeople(c) { // JSON and YAML are one document: with what was done, if anything is
@@ -119,15 +172,10 @@ func advise(c *cli.Context, f recovery.Survey) error {
 
 // refusal says why there is nothing to recover; nil if there is.
 func refusal(f recovery.Survey) error {
-	for _, n := range f.Nodes {
-		if a := n.Answer; a != nil && a.History.Mismatch != nil && f.Decision.Verdict != findings.Needed && f.Decision.Primary.IsZero() {
-			return fmt.Errorf("%s: %w. To go on with the nodes' history instead, start them on an empty prefix and run this there", a.Node.NodeID, a.History.Mismatch)
-		}
-	}
 	d := f.Decision
 	switch d.Verdict {
 	case findings.Unneeded:
-		return fmt.Errorf("nothing to recover: durability mode is %q, so everything acknowledged is in the object log and any healthy node can be elected; if none is, start one, and see the elector's log",
+		return fmt.Errorf("nothing to recover: durability mode is %q, so everything acknowledged is in the object log and any healthy node can be elected",
 			f.Cluster.Durability.Mode)
 	case findings.PrimaryAnswers:
 		for _, n := range f.Nodes {
@@ -136,25 +184,11 @@ func refusal(f recovery.Survey) error {
 			}
 		}
 	case findings.EnoughAnswer:
-		return fmt.Errorf("nothing to recover: %d voters answer and an election needs %d; %s", len(d.Answering), d.Promises, hints(f))
+		return fmt.Errorf("nothing to recover: %d voters answer and an election needs %d", len(d.Answering), d.Promises)
 	case findings.Needed:
 		return nil
 	}
 	return recovery.ErrNotNeeded // never reached: each verdict is above
-}
-
-// hints says why there is no Primary although enough voters answer.
-func hints(f recovery.Survey) string {
-	var ill []string
-	for _, n := range f.Nodes {
-		if n.Answer != nil && n.Answer.Health != peerpb.Health_HEALTH_HEALTHY {
-			ill = append(ill, fmt.Sprintf("%s is %s: %s", n.Answer.Node.NodeID, clusterview.HealthName(n.Answer.Health), orDash(n.Answer.HealthReason)))
-		}
-	}
-	if len(ill) == 0 {
-		return "see the elector's log, and that one runs"
-	}
-	return "mend what is not healthy: " + strings.Join(ill, "; ")
 }
 
 // confirm asks the user to type the cluster's id. It names the bucket too, because many clusters have the default id.

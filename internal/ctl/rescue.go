@@ -30,13 +30,14 @@ func rescueCommand() *cli.Command {
 		Name:  "rescue",
 		Usage: "make a new bucket from one node's disk, when the old bucket is gone",
 		Description: `Copies all that one node holds, with leases, users and quotas, into an empty bucket or prefix; a cluster
-that you start there begins with it. It needs nothing of the old bucket, and changes nothing on the node.
+that you start there begins with it. It needs no data of the old bucket, and changes nothing on the node.
 
 Writes that this node had not received are missing. If several disks are left, look at each with
 --dry-run, and take the one with the highest epoch, and among those the highest revision. Revisions
 jump far above all that clients have seen, so kube-apiserver may keep running.
 
---from-node needs an admin's certificate. --from-data-dir needs only permission to read the directory,
+--from-node needs an admin's certificate, or without a CA the node's bucket, which may be empty.
+--from-data-dir needs only permission to read the directory,
 whose node may be stopped, or running without a bucket. If all nodes still run, netsyctl cluster recover
 rebuilds the old bucket in place, and loses nothing.
 
@@ -48,8 +49,7 @@ A node's disk is not encrypted. If its bucket was, give the master key: the new 
 			&cli.StringFlag{Name: "from-data-dir", Usage: "a node's data `DIRECTORY`, or a copy of it"},
 			&cli.StringFlag{Name: "from-node", Usage: "the peer port of a running node, as `HOST:PORT`"},
 		}, intoFlags(), tlsFlags(), []cli.Flag{
-			contextFlag(),
-			masterKeyFlag(),
+			clusterFileFlag(),
 			aboveRevisionFlag(),
 			&cli.BoolFlag{Name: "dry-run", Usage: "show what the disk holds, and write nothing"},
 			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of three times the size of the data (default: the system's)"},
@@ -144,13 +144,33 @@ func readDisk(c *cli.Context, p *progress) (disk recovery.Disk, err error) {
 	return disk, nil
 }
 
-// readNode asks whichever node of the certificate's cluster answers at an address. No bucket says who that is.
-func readNode(c *cli.Context, address string) (recovery.Disk, error) {
-	src, err := chosen(c).Certificate()
-	if errors.Is(err, target.ErrNeedsCertificate) {
-		return recovery.Disk{}, wrongUse("without its bucket a node answers only to an admin's certificate (--tls-ca, --tls-cert, --tls-key); " +
-			"if the cluster has no CA, run this on the node's machine with --from-data-dir")
+// rescueDialer connects with an admin's certificate, which needs no bucket. Without a CA the node must find the
+// command's key in its bucket, even if that is empty otherwise.
+func rescueDialer(c *cli.Context) (d peer.Dialer, err error) {
+	if chosen(c).NamesCertificate() {
+		if d.Source, err = chosen(c).Certificate(); err == nil {
+			d.ClusterID = d.Source.Identity().ClusterID
+		}
+		return d, err
 	}
+	b, err := openBucket(c)
+	if err == nil {
+		d, err = dialer(c, b.clusterID)
+	}
+	if err == nil {
+		return d, nil
+	}
+	cause := ""
+	if !errors.Is(err, target.ErrNeedsCertificate) {
+		cause = fmt.Sprintf(" (%v)", err)
+	}
+	return d, wrongUse("a node without a CA recognizes netsyctl only through its bucket%s. Run this on the node's machine with --from-data-dir; "+
+		"or create the bucket again, wait 30 s, and name it with --bucket. With a CA, give --tls-ca, --tls-cert and --tls-key", cause)
+}
+
+// readNode asks whichever node of the cluster answers at an address.
+func readNode(c *cli.Context, address string) (recovery.Disk, error) {
+	d, err := rescueDialer(c)
 	if err != nil {
 		return recovery.Disk{}, err
 	}
@@ -158,7 +178,7 @@ func readNode(c *cli.Context, address string) (recovery.Disk, error) {
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		address = net.JoinHostPort(strings.Trim(address, "[]"), defaultPeerPort)
 	}
-	client, conn, err := peer.Dialer{Source: src, ClusterID: src.Identity().ClusterID}.Dial(c.Context, registry.NodeRef{}, address)
+	client, conn, err := d.Dial(c.Context, registry.NodeRef{}, address)
 	if err != nil {
 		return recovery.Disk{}, err
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -25,16 +24,19 @@ func statusCommand() *cli.Command {
 		Name:  "status",
 		Usage: "show the Primary, the nodes, the log's end, and what is wrong",
 		Description: `It asks every registered node if it can: with an admin's certificate, or in a cluster without a CA with
-the right to write to the bucket. Otherwise it only reads the bucket. What is wrong comes last, with the next step.
+the right to write to the bucket. Otherwise it only reads the bucket. What is wrong comes last: the cause,
+what is at risk, and the command that cures it.
 
 Exit status: 0 requests are served, 1 it failed, or a document can't be understood, 2 wrong use,
 3 requests fail or wait.
 
   netsyctl status --bucket s3://name/prefix
+  netsyctl status --bucket s3://name/prefix --data-dir /var/lib/netsy
   netsyctl status --config cluster.jsonc --tls-ca certs/ca.crt \
     --tls-cert certs/admin-alice.crt --tls-key certs/admin-alice.key
   netsyctl status --context prod --watch`,
 		Flags: append(tlsFlags(), clusterFileFlag(), backupBucketFlag(), outputFlag(),
+			&cli.StringFlag{Name: "data-dir", Usage: "also compare the data `DIRECTORY` of a stopped node with the bucket"},
 			&cli.BoolFlag{Name: "watch", Usage: "repeat until Ctrl-C"},
 			&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, DefaultText: "2s", Usage: "how long --watch pauses"}),
 		Action: runStatus,
@@ -49,65 +51,50 @@ func runStatus(c *cli.Context) error {
 	if d := c.Duration("interval"); d < least {
 		return wrongUse("--interval must be at least %s (got %s)", least, d)
 	}
-	look, err := openStatus(c)
-	if c.Bool("watch") && (err == nil || errors.Is(err, target.ErrNoDirectory)) {
-		return watchStatus(c, func(ctx context.Context) (err error) {
-			if look == nil { // the first node may have made the directory by now
-				if look, err = openStatus(c); err != nil {
-					return err
-				}
-			}
-			return look(ctx)
-		})
+	b, err := openBucket(c)
+	if err == nil {
+		_, _, err = mayAsk(c, b.clusterID) // a wrong certificate is a mistake, and no reason to leave the nodes unasked
 	}
+	switch {
+	case c.Bool("watch") && (err == nil || errors.Is(err, target.ErrNoDirectory)): // the first node may make the directory
+		return watchStatus(c, func(context.Context) error { return showStatus(c) })
+	case err != nil:
+		return err
+	}
+	return showStatus(c)
+}
+
+// showStatus shows the status once.
+func showStatus(c *cli.Context) error {
+	b, err := openBucket(c)
 	if err != nil {
 		return err
 	}
-	return look(c.Context)
-}
-
-// openStatus returns a function that shows the status once.
-func openStatus(c *cli.Context) (look func(context.Context) error, err error) {
-	b, err := openBucket(c)
+	o, err := b.observe(c)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	ask, source, err := mayAsk(c, b.clusterID)
-	if err != nil {
-		return nil, err
+	if dir := c.String("data-dir"); dir != "" {
+		if o.Disk, err = observeDisk(c.Context, dir); err != nil {
+			return err
+		}
 	}
-	return func(ctx context.Context) error {
-		if ask == nil && c.Bool("watch") { // a cluster without a CA may have begun by now
-			ask, source, _ = mayAsk(c, b.clusterID)
-		}
-		v, err := b.view(ctx, ask)
-		if err != nil {
-			return err
-		}
-		if source != nil {
-			if err := source.CheckExpiry(); err != nil { // while --watch ran; all nodes would look dead
-				return fmt.Errorf("netsyctl's own certificate: %w", err)
-			}
-			v.Certificates = clusterview.Certificates(ctx, source, v)
-		}
-		if err := b.inspectBackup(ctx, c, v); err != nil {
-			return err
-		}
-		s := statusOutput{v, append([]findings.Finding{}, findings.Fresh(v, time.Now()).Diagnose()...)}
-		for i := range s.Findings {
-			s.Findings[i].Next = complete(c, s.Findings[i].Next)
-		}
-		if err := show(c, s, func(w io.Writer) { statusTable(w, &s) }); err != nil {
-			return err
-		}
-		return cmp.Or(damagedDocuments(v), s.trouble())
-	}, nil
+	if err := b.inspectBackup(c.Context, c, o.View); err != nil {
+		return err
+	}
+	s := statusOutput{o.View, o.Diagnose(), o.unasked}
+	if o.Trouble != nil { // there is no cluster to show, so people get only the finding
+		return cmp.Or[error](show(c, s, func(io.Writer) {}), &diagnosedError{s.Findings[0]})
+	}
+	return cmp.Or(show(c, s, func(w io.Writer) { statusTable(w, &s) }), damagedDocuments(o.View), s.trouble())
 }
 
 // statusOutput is what is shown.
 type statusOutput struct {
 	*clusterview.View
 	Findings []findings.Finding `json:"findings"` // the worst first
+
+	unasked error
 }
 
 func (s *statusOutput) trouble() error {
@@ -199,17 +186,10 @@ func statusTable(w io.Writer, s *statusOutput) {
 	if v.Users != nil {
 		row(w, "users", v.Users.String())
 	}
-	row(w, "nodes", answers(v))
+	row(w, "nodes", answers(v, s.unasked))
 	row(w)
 	nodeTable(w, v.Nodes, "NODE", "ROLE", "HEALTH", "STATE", "REVISION", "EPOCH", "LAG", "VERSION", "CLIENT", "NOTE")
-	for _, f := range s.Findings {
-		row(w)
-		fmt.Fprintf(w, "%s: %s", strings.ToUpper(string(f.Level)), f.What)
-		if f.Next != "" {
-			fmt.Fprintf(w, " Next: %s", f.Next)
-		}
-		row(w)
-	}
+	findingsTable(w, s.Findings)
 }
 
 // unflushed says what is acknowledged and not in the object log yet.
@@ -229,7 +209,7 @@ func unflushed(v *clusterview.View) string {
 	return fmt.Sprintf("%s, since about %s", format.Plural(int(*v.Unflushed), "revision"), showTime(*v.ObjectLog.Written))
 }
 
-func answers(v *clusterview.View) string {
+func answers(v *clusterview.View, unasked error) string {
 	answer, registered := 0, 0
 	for i := range v.Nodes {
 		if v.Nodes[i].Registered {
@@ -238,6 +218,9 @@ func answers(v *clusterview.View) string {
 		if v.Nodes[i].State != nil {
 			answer++
 		}
+	}
+	if unasked != nil && !errors.Is(unasked, target.ErrNeedsCertificate) {
+		return fmt.Sprintf("%d registered; not asked: %v", registered, unasked)
 	}
 	if !v.Asked {
 		return fmt.Sprintf("%d registered; not asked: an admin's certificate is needed (--tls-ca, --tls-cert, --tls-key), or without a CA the right to write trust/admin/", registered)

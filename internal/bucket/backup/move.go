@@ -341,7 +341,7 @@ func AwaitHome(ctx context.Context, st objectstore.Store, waiting func()) error 
 			return nil // the process finds out itself what else is wrong
 		}
 		// A move that ends creates cluster.json, and then removes the marker before its own note. So the note is asked for first.
-		moving, err := listed(ctx, st, bucket.CopyMoveKey)
+		moving, err := AwaitsMove(ctx, st)
 		if err != nil {
 			return err
 		}
@@ -359,6 +359,11 @@ func AwaitHome(ctx context.Context, st objectstore.Store, waiting func()) error 
 			return err
 		}
 	}
+}
+
+// AwaitsMove reports whether a move has chosen the copy in st as the cluster's next home.
+func AwaitsMove(ctx context.Context, st objectstore.Store) (bool, error) {
+	return listed(ctx, st, bucket.CopyMoveKey)
 }
 
 // listed reports whether a key exists. The policies of nodes and electors let them list every key, but not read it.

@@ -2,6 +2,7 @@ package target
 
 import (
 	"cmp"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,7 +21,7 @@ func (t *Target) Flags(takes func(flag string) bool) (words []string) {
 	}
 	x := t.names
 	if x.Bucket != "" {
-		add("bucket", t.settings.Storage.FullURL(x.Bucket))
+		add("bucket", t.URL())
 	}
 	if x.Config != "" {
 		add("config", cmp.Or(existing(x.Config), x.Config))
@@ -36,6 +37,21 @@ func (t *Target) Flags(takes func(flag string) bool) (words []string) {
 		add("encryption-key", existing(key))
 	}
 	return words
+}
+
+// URL returns the opened bucket as --bucket takes it, also if a cluster file has named it.
+func (t *Target) URL() string {
+	s := t.settings.Storage
+	if t.names.Bucket != "" {
+		return s.FullURL(t.names.Bucket)
+	}
+	options := url.Values{}
+	for name, value := range map[string]string{"region": s.Region, "profile": s.Profile} {
+		if value != "" {
+			options.Set(name, value)
+		}
+	}
+	return s.FullURL(strings.TrimSuffix(s.URL()+"?"+options.Encode(), "?"))
 }
 
 // existing returns the absolute path of a file, or "" if there is no such file: the setting may then be a misplaced secret.

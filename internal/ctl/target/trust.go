@@ -22,6 +22,9 @@ var (
 	// ErrNeedsCertificate means that the nodes can be asked only with a certificate, and none is named.
 	ErrNeedsCertificate = errors.New("nodes answer to an admin's certificate: name its files with --tls-ca, --tls-cert and --tls-key, " +
 		"or in a context (see netsyctl cert admin --help)")
+	// errNeedsKey means that the cluster has no CA and is encrypted, and that its master key is not named.
+	errNeedsKey = errors.New("nodes answer only to those who have the cluster's master key (--encryption-key)")
+
 	errMayNotJoin = errors.New("nodes answer only to those who may write " + trust.Prefix + "admin/ in the bucket, and have its master key if it is encrypted")
 )
 
@@ -71,6 +74,9 @@ func (k *adminKey) publish(ctx context.Context, t *Target) error {
 	keys, err := trustKeys(ctx, st)
 	if errors.Is(err, objectstore.ErrUnavailable) {
 		return err
+	} else if errors.As(err, new(*keyring.WrongKeyError)) {
+		k.refusal = fmt.Errorf("%w: %w", errNeedsKey, err)
+		return nil
 	} else if err != nil {
 		k.refusal = fmt.Errorf("%w: %w", errMayNotJoin, err)
 		return nil

@@ -3,6 +3,7 @@ package clusterview
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"google.golang.org/grpc/status"
@@ -47,6 +48,10 @@ func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) 
 	wrong = append(wrong, problems(err, objectstore.ErrPermanent)...) // an older IAM policy may not grant that key
 	if p.Encryption, err = r.Encryption(ctx); p.UsesKeys() {          // else an older IAM policy may not grant that key
 		wrong = append(wrong, problems(err, nil)...)
+	}
+	degraded := func(a Answer) bool { return a.Health == peerpb.Health_HEALTH_DEGRADED }
+	if len(wrong)+len(p.Registered.Problems) > 0 || slices.ContainsFunc(Answers(p.Asked), degraded) {
+		p.Strays = r.Strays(ctx)
 	}
 	v := p.View(clusterID, st.String())
 	if v.Mismatch == nil && objectionTo(&p.Leadership.Cluster, p.Asked) != nil {

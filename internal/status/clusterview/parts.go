@@ -25,6 +25,7 @@ type Parts struct {
 	Reach      *Reach
 	Backup     *Backup
 	Encryption *keyring.Status
+	Strays     []string
 	Asked      []Asked // nil: nobody was asked
 }
 
@@ -148,7 +149,7 @@ func (p *Parts) View(clusterID, store string) *View {
 	v := &View{ClusterID: clusterID, Store: store, Durability: Rule{Voters: []Ref{}}, Nodes: []Node{}, Problems: []string{}, Asked: p.Asked != nil}
 	var c registry.Cluster
 	if o := p.Leadership; o != nil {
-		c = o.Cluster
+		c, v.Cluster = o.Cluster, &o.Cluster
 		v.Seq, v.ElectorTerm, v.Epoch, v.Primary, v.Durability = c.Seq, c.ElectorTerm, c.Epoch, refOf(c.Primary), RuleOf(c.Durability)
 		v.CompactionRevision, v.Origin, v.Elector = c.CompactionRevision, c.Origin, o.Elector
 		v.Loss, v.MovingTo = lossOf(c.Loss), c.Move.To
@@ -160,7 +161,7 @@ func (p *Parts) View(clusterID, store string) *View {
 		v.addNodes(&c, r.Nodes, r.Members)
 	}
 	v.addStates(p.Asked)
-	v.Mismatch = mismatchOf(p.Asked)
+	v.Answers, v.Mismatch, v.Strays = p.Asked, mismatchOf(p.Asked), p.Strays
 	if p.End != nil {
 		v.ObjectLog = LogEndOf(*p.End)
 	}

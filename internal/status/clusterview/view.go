@@ -59,6 +59,12 @@ type View struct {
 
 	// Mismatch is how a node has found the bucket to contradict its history, the gravest of them; nil: none has.
 	Mismatch *lineage.Error `json:"-"`
+
+	Strays []string `json:"strays,omitempty"` // keys among Netsy's own that it didn't make
+
+	// What the view was made from, for the rules that cluster recover acts by.
+	Cluster *registry.Cluster `json:"-"` // nil: not read, or missing
+	Answers []Asked           `json:"-"`
 }
 
 // Loss is what was given up with the disk of a lone node, or the disks of a quorum: some or all writes acknowledged at revisions

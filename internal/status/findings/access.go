@@ -20,10 +20,10 @@ func accessFindings(s *Observation) []Finding {
 	if len(names) == 0 {
 		return nil
 	}
-	return []Finding{{Trouble,
+	return []Finding{trouble(
 		fmt.Sprintf("%s %s running, but can't read new certificates from the bucket, so no new node can join.", strings.Join(names, ", "), format.IsAre(len(names))),
-		"Keep these nodes running, and stop any rollout: their disks may hold the only copies of the latest writes. Their logs say why the bucket fails. " +
-			"If their access key was revoked, enable it again, or put the new one into their file of credentials (docs/buckets.md#credentials)."}}
+		"Keep these nodes running, and stop any rollout: their disks may hold the only copies of the latest writes. Their logs say why the bucket fails. "+
+			"If their access key was revoked, enable it again, or put the new one into their file of credentials (docs/buckets.md#credentials).")}
 }
 
 func cutFromBucket(n *clusterview.Node) bool {

@@ -15,15 +15,15 @@ func backupFindings(s *Observation) (out []Finding) {
 	switch b := s.View.Backup; {
 	case b == nil:
 	case b.Error != "":
-		out = append(out, Finding{Attention, sentence("Copying to the second bucket fails: " + b.Error),
-			"What the copy has stays sound, and copying goes on by itself once the cause is gone. See `backup_failed` in the compactor's log."})
+		out = append(out, attention(sentence("Copying to the second bucket fails: "+b.Error),
+			"What the copy has stays sound, and copying goes on by itself once the cause is gone. See `backup_failed` in the compactor's log."))
 	case b.Lag() > BackupLate:
-		out = append(out, Finding{Attention, fmt.Sprintf("The copy in the second bucket is %s behind the object log.", format.Age(b.Lag())),
-			"See that a compactor with `backup.bucket` runs. If the copy is no longer wanted, delete `backup.json` from the cluster's bucket."})
+		out = append(out, attention(fmt.Sprintf("The copy in the second bucket is %s behind the object log.", format.Age(b.Lag())),
+			"See that a compactor with `backup.bucket` runs. If the copy is no longer wanted, delete `backup.json` from the cluster's bucket."))
 	}
 	if s.View.MovingTo != "" {
-		out = append(out, Finding{Attention, "A move to another bucket has begun: every write waits for object storage.",
-			"If `netsyctl cluster move` is no longer running, run it again, or give the move up with `--abort`."})
+		out = append(out, attention("A move to another bucket has begun: every write waits for object storage.",
+			"If the move is no longer running, finish it, or add `--abort` to give it up.").curedBy(s.moveTo(s.View.MovingTo), "Nothing."))
 	}
 	return out
 }

@@ -25,12 +25,12 @@ func certificateFindings(s *Observation) []Finding {
 		switch left := c.Expires.Sub(s.Now); {
 		case left > expiryWarning:
 		case c.Kind == clusterview.OfCA && left < 0: // renewing the others wouldn't help
-			return []Finding{{Trouble, fmt.Sprintf("The CA's certificate expired %s: %s", when(s, c.Expires), broke),
-				"Make a new CA (`netsyctl cert ca`) and new certificates from it, and replace the files of every process and client. " +
-					"No data is lost: see docs/guides/tls.md#an-expired-certificate."}}
+			return []Finding{trouble(fmt.Sprintf("The CA's certificate expired %s: %s", when(s, c.Expires), broke),
+				"Make a new CA (`netsyctl cert ca`) and new certificates from it, and replace the files of every process and client. "+
+					"No data is lost: see docs/guides/tls.md#an-expired-certificate.")}
 		case c.Kind == clusterview.OfCA:
-			out = append(out, Finding{Attention, fmt.Sprintf("The CA's certificate expires %s.", when(s, c.Expires)),
-				"Change to a new CA before then, while the cluster runs: see docs/guides/tls.md#another-ca."})
+			out = append(out, attention(fmt.Sprintf("The CA's certificate expires %s.", when(s, c.Expires)),
+				"Change to a new CA before then, while the cluster runs: see docs/guides/tls.md#another-ca."))
 		case left < 0:
 			expired = append(expired, c)
 		default:
@@ -38,10 +38,10 @@ func certificateFindings(s *Observation) []Finding {
 		}
 	}
 	if len(expired) > 0 {
-		out = append(out, Finding{Trouble, expirySentence(s, expired, "expired", "expired") + " No new connection can be made to such a process, or by it.", renew})
+		out = append(out, trouble(expirySentence(s, expired, "expired", "expired")+" No new connection can be made to such a process, or by it.", renew))
 	}
 	if len(expiring) > 0 {
-		out = append(out, Finding{Attention, expirySentence(s, expiring, "expires", "expire soon"), renew})
+		out = append(out, attention(expirySentence(s, expiring, "expires", "expire soon"), renew))
 	}
 	return out
 }

@@ -8,7 +8,9 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // electorFinding reports that no elector is at work.
@@ -21,9 +23,9 @@ func electorFinding(s *Observation) (f Finding, ok bool) {
 	switch silent := s.Leadership.Sub(s.Renewed); {
 	case s.Leadership.IsZero(), held(s.View) != nil: // none can hold its leadership without object storage
 	case e == nil:
-		return Finding{Attention, "No elector leads" + effect, next}, true
+		return attention("No elector leads"+effect, next), true
 	case silent >= Lapsed && s.Trouble == nil:
-		return Finding{Attention, fmt.Sprintf("The elector %s has not renewed its leadership for %s%s", ElectorName(e), format.Age(silent), effect), next}, true
+		return attention(fmt.Sprintf("The elector %s has not renewed its leadership for %s%s", ElectorName(e), format.Age(silent), effect), next), true
 	}
 	return f, false
 }
@@ -38,13 +40,13 @@ func primaryFinding(s *Observation) (f Finding, ok bool) {
 	case s.View.Primary == nil:
 		return electionFinding(s, "There is no Primary: "+wait+" for one."), true
 	case n == nil:
-		return Finding{Trouble, fmt.Sprintf("The Primary, %s, is not among the nodes that are known here.", s.View.Primary.NodeID),
-			"See whether it is registered: `netsyctl cluster nodes`."}, true
+		return trouble(fmt.Sprintf("The Primary, %s, is not among the nodes that are known here.", s.View.Primary.NodeID),
+			"See whether it is registered: `netsyctl cluster nodes`."), true
 	case LostDisk(s.View, n):
 		return electionFinding(s, fmt.Sprintf("There is no Primary: %s was, and has come back with an empty data directory.", n.NodeID)), true
 	case !n.Registered && (s.Remembered || s.Registered.Before(s.Leadership)) && !s.TooFewVoters(): // it may be newer than the list
-		return Finding{Note, fmt.Sprintf("The Primary, %s, is not among the registrations that were last read here.", n.NodeID),
-			"They are read once a minute. If this stays, see `netsyctl status`."}, true
+		return note(fmt.Sprintf("The Primary, %s, is not among the registrations that were last read here.", n.NodeID),
+			"They are read once a minute. If this stays, see `netsyctl status`."), true
 	case !n.Registered && s.View.Asked:
 		return electionFinding(s, fmt.Sprintf("There is no Primary: %s was, and is not registered any more.", n.NodeID)), true
 	case n.State == nil && n.Error == "", s.cutOff(n): // nothing is known of it
@@ -54,9 +56,9 @@ func primaryFinding(s *Observation) (f Finding, ok bool) {
 	case n.State.PrimaryState == "active":
 		return f, false
 	case n.State.PrimaryState == "starting":
-		return Finding{Note, n.NodeID + " is becoming Primary: it catches up with the object log.", "If this stays, its log says what it waits for."}, true
+		return note(n.NodeID+" is becoming Primary: it catches up with the object log.", "If this stays, its log says what it waits for."), true
 	case n.State.PrimaryState == "draining":
-		return Finding{Note, n.NodeID + " is handing over: it brings everything into the object log, and another becomes Primary.", ""}, true
+		return note(n.NodeID+" is handing over: it brings everything into the object log, and another becomes Primary.", ""), true
 	}
 	return electionFinding(s, n.NodeID+" is named Primary and isn't: "+wait+"."), true
 }
@@ -84,23 +86,43 @@ func electionFinding(s *Observation, what string) Finding {
 	_, noElector := electorFinding(s)
 	switch {
 	case s.anyExpired(func(clusterview.Certificate) bool { return true }):
-		return Finding{Trouble, what, "Renew the expired certificates first: an election needs new connections."}
+		return trouble(what, "Renew the expired certificates first: an election needs new connections.")
 	case len(accessFindings(s)) > 0:
-		return Finding{Trouble, what, "An election needs nodes that can read the bucket: see to that first."}
+		return trouble(what, "An election needs nodes that can read the bucket: see to that first.")
 	case s.TooFewVoters() && d.Local != nil:
-		return loneDiskFinding(s, what)
+		return withLossCure(s, loneDiskFinding(s, what))
 	case s.TooFewVoters():
-		return Finding{Trouble,
+		return withLossCure(s, trouble(
 			fmt.Sprintf("%s An election needs %d of the %d voters, and %d %s fit. Missing: %s.", what, d.Promises, len(d.Voters), fit, format.IsAre(fit), strings.Join(missing, ", ")),
-			"Bring these nodes back with their disks, and nothing is lost. If disks are gone for good: `netsyctl cluster recover`."}
+			"Bring these nodes back with their disks, and nothing is lost."))
 	case s.Trouble != nil, held(s.View) != nil:
-		return Finding{Trouble, what, "An election needs object storage: see to that first."}
+		return trouble(what, "An election needs object storage: see to that first.")
 	case noElector:
-		return Finding{Trouble, what, "An election needs an elector: start one."}
+		return trouble(what, "An election needs an elector: start one.")
 	case s.View.Asked && !slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Registered && mayBeElected(&n) }):
-		return Finding{Trouble, what, "An election needs a healthy node, and none answers: see whether `netsy-node` runs, and look at its log."}
+		return trouble(what, "An election needs a healthy node, and none answers: see whether `netsy-node` runs, and look at its log.")
 	}
-	return Finding{Trouble, what, "If a Primary is gone, an election takes a few seconds. If this stays, the elector's log says what holds it up (`elector_held_up`)."}
+	return trouble(what, "If a Primary is gone, an election takes a few seconds. If this stays, the elector's log says what holds it up (`elector_held_up`).")
+}
+
+// withLossCure adds the command that gives up the missing voters, unless cluster recover would refuse it.
+func withLossCure(s *Observation, f Finding) Finding {
+	v := s.View
+	if v.Cluster == nil || !v.Asked {
+		f.Next += " If a disk is gone for good, see what is at risk."
+		return f.curedBy(s.recoverWith(), "")
+	}
+	d := Decide(v.Cluster.Durability, clusterview.Answers(v.Answers))
+	if d.Verdict != Needed || s.Unheard() != nil {
+		return f
+	}
+	risk := "Acknowledged writes that are only on the missing disks."
+	if log := v.ObjectLog; log != nil {
+		_, held := quorum.Survivors(v.Cluster.Durability, d.Healthy, record.Pos{Epoch: log.Epoch, Revision: log.Revision})
+		risk += fmt.Sprintf(" Everything up to revision %d is kept.", held)
+	}
+	f.Next += " Give up only disks that are gone for good, and whose machines are off."
+	return f.curedBy(s.recoverWith("--accept-data-loss"), risk)
 }
 
 // loneDiskFinding is for a node that acknowledged writes from its own disk alone: nobody is elected without that disk.
@@ -110,17 +132,17 @@ func loneDiskFinding(s *Observation, what string) Finding {
 	if s.View.ObjectLog != nil {
 		after = fmt.Sprintf(" after revision %d", s.View.ObjectLog.Revision)
 	}
-	giveUp := "If the disk is gone for good: `netsyctl cluster recover`."
+	giveUp := ""
 	if wait := time.Duration(d.Local.AcceptLossAfter * float64(time.Second)); wait > 0 {
-		giveUp += " The elector gives the disk up by itself once it has been gone for " + format.Age(wait) + "."
+		giveUp = " The elector gives the disk up by itself once it has been gone for " + format.Age(wait) + "."
 	}
 	if slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Voter && LostDisk(s.View, &n) }) {
-		return Finding{Trouble,
+		return trouble(
 			fmt.Sprintf("%s has lost its disk and runs with an empty data directory. No Primary is elected, because writes%s may be on the old disk alone.", node, after),
-			fmt.Sprintf("If the old disk still exists, restart %s with it, and nothing is lost. %s", node, giveUp)}
+			fmt.Sprintf("If the old disk still exists, restart %s with it, and nothing is lost.%s", node, giveUp))
 	}
-	return Finding{Trouble, fmt.Sprintf("%s An election waits for %s with its disk: writes%s may be nowhere else.", what, node, after),
-		fmt.Sprintf("Start %s with that disk, and nothing is lost. %s", node, giveUp)}
+	return trouble(fmt.Sprintf("%s An election waits for %s with its disk: writes%s may be nowhere else.", what, node, after),
+		fmt.Sprintf("Start %s with that disk, and nothing is lost.%s", node, giveUp))
 }
 
 // TooFewVoters reports whether an election would have to wait for voters.
@@ -175,4 +197,29 @@ func Condition(n *clusterview.Node) string {
 		return "not asked yet"
 	}
 	return "unreachable"
+}
+
+// termFindings reports what is wrong with the elector and the Primary.
+func termFindings(s *Observation) []Finding {
+	if s.TermKnown() && slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Asleep }) {
+		return []Finding{note("The cluster sleeps, as nobody was connected: the next client starts it.", "")}
+	}
+	var out []Finding
+	if f, ok := electorFinding(s); ok {
+		out = append(out, f)
+	}
+	if f, ok := primaryFinding(s); ok {
+		out = append(out, f)
+	}
+	return out
+}
+
+// lossFindings is what an accepted loss may have taken.
+func lossFindings(s *Observation) []Finding {
+	l := s.View.Loss
+	if l == nil || s.Now.Sub(l.At) > lossShown {
+		return nil
+	}
+	return []Finding{attention(fmt.Sprintf("%s ago the disk of %s was given up: %s.", format.Age(s.Now.Sub(l.At)), l.NodeID, l),
+		"See what clients miss, and write it again. This is shown for a week.")}
 }

@@ -14,25 +14,28 @@ func encryptionFindings(s *Observation) (out []Finding) {
 		return nil
 	}
 	for _, fault := range e.Faults {
-		out = append(out, Finding{Attention, sentence("The keyring is not as it should be: " + fault),
-			"Keep the processes running, because they hold the keys, and copy `keyring.json` from a node's data directory to a safe place. See docs/encryption.md."})
+		out = append(out, attention(sentence("The keyring is not as it should be: "+fault),
+			"Keep the processes running, because they hold the keys, and copy `keyring.json` from a node's data directory to a safe place. See docs/encryption.md."))
 	}
 	if e.State == keyring.StatePending && len(e.Waiting) > 0 {
-		out = append(out, Finding{Attention, sentence("Encryption has not begun, and files are still plain: " + strings.Join(e.Waiting, "; ")),
-			"Restart each process with the master key."})
+		out = append(out, attention(sentence("Encryption has not begun, and files are still plain: "+strings.Join(e.Waiting, "; ")),
+			"Restart each process with the master key."))
 	}
 	if e.State != keyring.StateOn {
 		return out
 	}
 	if e.Plain == nil && !e.PlainRetired {
-		out = append(out, Finding{Note, "The last plain object is gone.", "Run `netsyctl encryption retire plain`, so that a forged one is refused at any revision."})
+		out = append(out, note("The last plain object is gone.", "Retire plain objects, so that a forged one is refused at any revision.").
+			curedBy(s.Target.Netsyctl("encryption", "retire", "plain"), ""))
 	}
 	if e.Key(keyring.KeyActive).Exposed && e.Key(keyring.KeyNext) == nil {
-		out = append(out, Finding{Attention, "A master key was retired, and could read the data key that is still in use.", "Run `netsyctl encryption rotate`."})
+		out = append(out, attention("A master key was retired, and could read the data key that is still in use.", "Change to a new data key.").
+			curedBy(s.Target.Netsyctl("encryption", "rotate"), ""))
 	}
 	for _, k := range e.DataKeys {
 		if k.State == keyring.KeyOld && k.NeededBy == nil && len(e.Waiting) == 0 {
-			out = append(out, Finding{Note, fmt.Sprintf("No object needs data key %s any more.", k.ID), fmt.Sprintf("Run `netsyctl encryption retire %s`.", k.ID)})
+			out = append(out, note(fmt.Sprintf("No object needs data key %s any more.", k.ID), "Retire it.").
+				curedBy(s.Target.Netsyctl("encryption", "retire", fmt.Sprint(k.ID)), ""))
 		}
 	}
 	return out

@@ -1,23 +1,145 @@
 package findings
 
 import (
-	"slices"
+	"fmt"
+	"math"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// historyFinding is the one finding of a cluster that has stopped because its bucket contradicts the nodes. All else
-// that looks wrong then follows from it. While a Primary serves, such a node is one that isn't ready, and no more.
-func historyFinding(v *clusterview.View) (f Finding, ok bool) {
-	serves := func(n clusterview.Node) bool {
-		return n.State != nil && n.State.PrimaryState == "active" && Code(n.State.ReadyCode) != CodeHistory
+// RebuildPlan returns how the nodes can rebuild a bucket that contradicts them. It returns nil if there is no need, or
+// if the bucket has records of another history. An error says why the plan can't be carried out now.
+func (s *Observation) RebuildPlan() (*RebuildPlan, error) {
+	v := s.View
+	if v.Mismatch == nil {
+		return nil, nil
 	}
-	mismatch := v.Mismatch
-	if mismatch == nil || !mismatch.Kind.StopsCluster() && slices.ContainsFunc(v.Nodes, serves) {
-		return f, false
+	end := record.Pos{Revision: math.MaxInt64} // a log that can't be read must not pass for an unused one
+	if v.ObjectLog != nil {
+		end = record.Pos{Epoch: v.ObjectLog.Epoch, Revision: v.ObjectLog.Revision}
 	}
-	return Finding{Trouble, sentence(capital(mismatch.Kind.Cause()) + ": " + mismatch.Detail), sentence(capital(mismatch.Kind.Rescue()))}, true
+	return PlanRebuild(v.Cluster, end, v.Answers)
+}
+
+// historyFindings are about running nodes whose bucket was emptied, rolled back or replaced.
+func historyFindings(s *Observation) []Finding {
+	mismatch := s.View.Mismatch
+	plan, obstacle := s.RebuildPlan()
+	switch {
+	case mismatch == nil, mismatch.Kind == lineage.Short && s.serves():
+		return nil
+	case mismatch.Kind == lineage.Other && plan == nil:
+		return otherHistoryFindings(s)
+	}
+	f := trouble(sentence(capital(mismatch.Kind.Cause())+": "+mismatch.Detail),
+		"Keep the nodes running, with their data directories. If the bucket's name is right and its newest version can't be put back, rebuild it from the nodes.")
+	switch {
+	case plan == nil || s.Unheard() != nil:
+		f.Command = s.recoverWith("--from-nodes") // which waits for all members, and never loses a write
+	case obstacle != nil:
+		f.Next = sentence("Keep the data directories. The bucket can't be rebuilt yet: " + obstacle.Error())
+	case len(plan.Missing) > 0:
+		missing := strings.Join(plan.Missing, ", ")
+		f.Next = fmt.Sprintf("Keep the nodes running. Start %s with the old data, and look again after 30 s. "+
+			"Only if that data is gone for good, rebuild the bucket without it.", missing)
+		f = f.curedBy(s.recoverWith("--accept-data-loss"), fmt.Sprintf("Writes after revision %d that are only on %s.", plan.Source.Answer.Tail.Revision, missing))
+	case mismatch.Kind == lineage.Short:
+		f.Next = "Keep all nodes running: the next Primary uploads what is missing."
+	default:
+		f = f.curedBy(s.recoverWith("--from-nodes"), "Nothing: all members answer.")
+	}
+	return []Finding{f}
+}
+
+// The two ways in which a bucket comes to hold another history than a disk. Only a restore, a rescue or an import
+// begins a history at an origin.
+const (
+	wasRestored = "The bucket holds another history than %s: it was filled by a restore, a rescue or an import."
+	beganAnew   = "The bucket holds another history than %s: it is the wrong bucket, or it was emptied and a new cluster has begun in it."
+
+	rescueNext = "If the bucket's name is wrong, correct it. Otherwise copy the old data into an unused prefix, and start the nodes there with empty data directories."
+	rescueRisk = "Writes that this disk had not received, and those of the new cluster, which stay in this bucket."
+)
+
+// otherHistoryFindings are about running nodes in a bucket that has records of another history.
+func otherHistoryFindings(s *Observation) []Finding {
+	var names []string
+	var best clusterview.Asked
+	for _, n := range s.View.Answers {
+		if a := n.Answer; a != nil && a.History.Mismatch != nil && a.History.Mismatch.Kind == lineage.Other {
+			if names = append(names, a.Node.NodeID); best.Answer == nil || best.Answer.Tail.Less(a.Tail) {
+				best = n
+			}
+		}
+	}
+	if best.Answer == nil {
+		return nil
+	}
+	who, log := strings.Join(names, ", "), s.View.ObjectLog
+	f := trouble(fmt.Sprintf(wasRestored, who), "To go on with the bucket's history, stop each such node, move its data directory away, and start it again.")
+	if s.View.Origin == 0 {
+		f = trouble(fmt.Sprintf(beganAnew, who), rescueNext).curedBy(s.rescue("--from-node", best.Registered.PeerAddress()), rescueRisk)
+	}
+	// A forgotten disk is no trouble of a cluster that serves, unless that cluster began from nothing and has less.
+	if s.serves() && (s.View.Origin > 0 || log != nil && log.Revision >= best.Answer.Tail.Revision) {
+		f.Level = Attention
+	}
+	return []Finding{f}
+}
+
+// diskFindings compare the data directory of a stopped node with the bucket. A node that refuses a bucket leaves no
+// trace there, so nothing else can show this.
+func diskFindings(s *Observation) []Finding {
+	d, c := s.Disk, s.View.Cluster
+	if d == nil || c == nil && !NotBegun(s.Trouble) {
+		return nil
+	}
+	mismatch := lineage.Gone(d.Seen)
+	if c != nil {
+		mismatch = lineage.Compare(d.Seen, c.Mark())
+	} else if s.Filled {
+		mismatch.Kind = lineage.Other
+	}
+	rescue := s.rescue("--from-data-dir", d.Dir)
+	switch {
+	case mismatch == nil:
+		return []Finding{note(d.Dir+" belongs to this cluster.", "")}
+	case mismatch.Kind != lineage.Other:
+		return []Finding{trouble(sentence(capital(mismatch.Kind.Cause())+": "+mismatch.Detail),
+			"Start all nodes with their data directories, and look again: together they lose nothing. "+
+				"If only this disk is left, copy it into an unused prefix, and start nodes there with empty data directories.").
+			curedBy(rescue, "Writes that this disk had not received.")}
+	case !s.Filled && c.Origin == 0:
+		return []Finding{trouble(fmt.Sprintf(beganAnew, d.Dir), rescueNext).curedBy(rescue, rescueRisk)}
+	}
+	return []Finding{trouble(fmt.Sprintf(wasRestored, d.Dir), "If the bucket is the right one, move the directory away, and start the node again.").
+		curedBy(shell.Command("mv", d.Dir, d.Dir+s.Now.UTC().Format(".2006-01-02-150405")), "Nothing is deleted: writes that the bucket lacks stay in the moved directory.")}
+}
+
+// rescue returns the command that copies a disk into a prefix beside the bucket's own. A cluster at the top of its
+// bucket has no such place, so the operator must choose one.
+func (s *Observation) rescue(flag, from string) string {
+	path, query, hasQuery := strings.Cut(s.URL, "?")
+	path = strings.TrimSuffix(path, "/")
+	scheme, rest, remote := strings.Cut(path, "://")
+	switch {
+	case s.URL == "":
+		return s.Target.Netsyctl("status")
+	case !remote:
+		path, hasQuery = s.URL+"-rescued", false
+	case strings.Contains(rest, "/"):
+		path += "-rescued"
+	default:
+		path = scheme + "://NEW_BUCKET"
+	}
+	if hasQuery {
+		path += "?" + query
+	}
+	return s.Target.Netsyctl("rescue", flag, from, "--into", path)
 }
 
 // capital returns text, which begins with an ASCII letter, with that letter in upper case.

@@ -1,9 +1,14 @@
 package findings
 
 import (
+	"errors"
+	"slices"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/identity"
 )
 
 // Observation is what is known of a cluster at one moment, and how old each part is.
@@ -14,6 +19,46 @@ type Observation struct {
 	Seen
 	// Oldest is how long the oldest record waits for object storage; 0: none does; nil: the Primary didn't say.
 	Oldest *time.Duration
+
+	Filled bool  // the bucket has no cluster yet, and only the snapshot of a restore, a rescue or an import
+	Copy   *Copy // nil: the bucket is no copy of another one, or that is not known
+	Disk   *Disk // nil: no data directory was looked at
+
+	Target shell.Target // names the cluster in commands
+	URL    string       // of the bucket, as --bucket takes it; empty: no command may show a bucket or an address
+}
+
+// Copy describes a bucket that holds a copy of another one, and no cluster.
+type Copy struct {
+	Source string // the other bucket's name for people
+	Moving bool   // a move has chosen it as the cluster's next home
+}
+
+// Disk is the data directory of a stopped node that has a history.
+type Disk struct {
+	Dir  string       // absolute
+	Seen lineage.Mark // the last cluster.json that the node saw
+}
+
+// serves reports whether an active Primary answers.
+func (s *Observation) serves() bool {
+	return slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool {
+		return n.State != nil && n.State.PrimaryState == "active" && Code(n.State.ReadyCode) != CodeHistory
+	})
+}
+
+// Unheard returns a node that runs, but can't be asked because of certificates, or nil. Its disk must not be given up.
+func (s *Observation) Unheard() *clusterview.Asked {
+	for i, n := range s.View.Answers {
+		if n.Err != nil && (errors.Is(n.Err, clusterview.ErrLives) || identity.SaysExpired(n.Err.Error())) {
+			return &s.View.Answers[i]
+		}
+	}
+	return nil
+}
+
+func (s *Observation) recoverWith(flags ...string) string {
+	return s.Target.Netsyctl(append([]string{"cluster", "recover"}, flags...)...)
 }
 
 // Seen says how the bucket was seen: when each part was last read (zero: never), and what follows.

@@ -48,10 +48,10 @@ func showUsage(u *usage) *usageSection {
 	for _, g := range u.Largest {
 		total.Keys, total.Bytes, widest = total.Keys+g.Keys, total.Bytes+g.Bytes, max(widest, g.Bytes)
 	}
-	s.Total = size(total.Bytes) + " in " + plural(total.Keys, "key")
+	s.Total = format.Size(total.Bytes) + " in " + plural(total.Keys, "key")
 	add := func(name string, g keyGroup) {
 		width := fmt.Sprintf("%.1f%%", max(100*float64(g.Bytes)/float64(widest), 0.5))
-		s.Groups = append(s.Groups, groupRow{name, size(g.Bytes), plural(g.Keys, "key"), g.Kind != "", width})
+		s.Groups = append(s.Groups, groupRow{name, format.Size(g.Bytes), plural(g.Keys, "key"), g.Kind != "", width})
 	}
 	letter := 'A'
 	for _, g := range u.Largest {
@@ -71,15 +71,15 @@ func showUsage(u *usage) *usageSection {
 
 func sizeChart(periods []period) chart {
 	first, last := periods[0].InUse, periods[len(periods)-1].InUse
-	c := draw(periods, func(p period) float64 { return float64(p.InUse) }, func(n float64) string {
-		return strings.Replace(size(int64(n)), ".0 ", " ", 1)
+	c := draw(periods, func(p period) float64 { return float64(p.InUse) }, roundUpSize, func(n float64) string {
+		return strings.Replace(format.Size(int64(n)), ".0 ", " ", 1)
 	})
-	c.Class, c.Name, c.Value = "size", "Size, with history", size(last)
+	c.Class, c.Name, c.Value = "size", "Size, with history", format.Size(last)
 	switch span := format.Age(covered(periods)); {
 	case last > first:
-		c.Detail = "up by " + size(last-first) + " in " + span
+		c.Detail = "up by " + format.Size(last-first) + " in " + span
 	case last < first:
-		c.Detail = "down by " + size(first-last) + " in " + span
+		c.Detail = "down by " + format.Size(first-last) + " in " + span
 	default:
 		c.Detail = "the same as " + span + " ago"
 	}
@@ -92,7 +92,7 @@ func writesChart(periods []period) chart {
 	for _, p := range periods {
 		total += p.Revisions
 	}
-	c := draw(periods, perSecond, rate)
+	c := draw(periods, perSecond, roundUp, rate)
 	c.Class, c.Name, c.Value = "writes", "Writes", rate(perSecond(periods[len(periods)-1]))+" a second"
 	c.Detail = plural(total, "revision") + " in " + format.Age(covered(periods))
 	return c
@@ -107,12 +107,12 @@ func covered(periods []period) time.Duration {
 }
 
 // draw returns the axes and the paths of a chart. Each value lies in the middle of its period.
-func draw(periods []period, value func(period) float64, label func(float64) string) chart {
+func draw(periods []period, value func(period) float64, round func(float64) float64, label func(float64) string) chart {
 	var most, width float64
 	for _, p := range periods {
 		most, width = max(most, value(p)), width+p.Seconds
 	}
-	top := roundUp(most)
+	top := round(most)
 	y := func(p period) float64 { return 100 - 100*value(p)/top }
 	var line strings.Builder
 	fmt.Fprintf(&line, "M0 %.1f", y(periods[0]))
@@ -137,6 +137,15 @@ func roundUp(n float64) float64 {
 			}
 		}
 	}
+}
+
+// roundUpSize is roundUp for bytes, which are shown in binary units.
+func roundUpSize(n float64) float64 {
+	unit := 1.0
+	for n >= 1000*unit {
+		unit *= 1024
+	}
+	return roundUp(n/unit) * unit
 }
 
 // rate formats a number of events a second.

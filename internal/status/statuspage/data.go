@@ -40,7 +40,7 @@ func (p *Page) look(ctx context.Context) pageData {
 	}
 	v := b.parts.View(p.o.ClusterID, p.o.Store.String())
 	v.Certificates = a.certificates
-	s := pageData{findings.Observation{View: v, Now: time.Now(), Asked: a.at, Oldest: findings.Oldest(v), Seen: b.seen}, a.usage}
+	s := pageData{findings.Observation{View: v, Now: time.Now(), Asked: a.at, Oldest: findings.Oldest(v), Seen: b.seen, Target: unnamed}, a.usage}
 	if s.Oldest == nil {
 		v.Unflushed = nil // what follows from the log's end is as old as that
 	}

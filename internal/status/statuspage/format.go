@@ -1,24 +1,10 @@
 package statuspage
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/base/format"
 )
-
-// size is a number of bytes for people.
-func size(n int64) string {
-	switch {
-	case n < 1000:
-		return fmt.Sprintf("%d bytes", n)
-	case n < 1000_000:
-		return fmt.Sprintf("%.1f kB", float64(n)/1e3)
-	case n < 1000_000_000:
-		return fmt.Sprintf("%.1f MB", float64(n)/1e6)
-	}
-	return fmt.Sprintf("%.1f GB", float64(n)/1e9)
-}
 
 func plural(n int64, what string) string {
 	if n == 1 {

@@ -13,7 +13,7 @@ import (
 func TestHistoryFinding(t *testing.T) {
 	s := nothing()
 	s.View.Mismatch = lineage.Gone(lineage.Mark{Epoch: 4})
-	if f := s.Diagnose(); len(f) != 1 || f[0].Level != findings.Trouble || !strings.Contains(f[0].What, "emptied") || !strings.Contains(f[0].Next, "cluster recover") {
+	if f := s.Diagnose(); len(f) != 1 || f[0].Level != findings.Trouble || !strings.Contains(f[0].What, "emptied") || !strings.Contains(f[0].Command, "cluster recover") {
 		t.Errorf("emptied: %+v", f)
 	}
 	s = well()

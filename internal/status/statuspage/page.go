@@ -161,7 +161,7 @@ func (p *Page) serveJSON(w http.ResponseWriter, r *http.Request) {
 	s := p.look(r.Context())
 	d := document{s.View, about{
 		Process: p.o.Role + " " + p.o.Name, At: s.Now.UTC(), NodesAsked: moment(s.Asked), LeadershipRead: moment(s.Leadership),
-		NodesRead: moment(s.Registered), LogRead: moment(s.End), SnapshotRead: moment(s.Snapshots), Findings: append([]findings.Finding{}, s.Diagnose()...),
+		NodesRead: moment(s.Registered), LogRead: moment(s.End), SnapshotRead: moment(s.Snapshots), Findings: s.Diagnose(),
 		Usage: s.Usage,
 	}}
 	for i, f := range d.StatusPage.Findings {

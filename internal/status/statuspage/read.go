@@ -2,10 +2,12 @@ package statuspage
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
 )
@@ -70,6 +72,11 @@ func (p *Page) read(ctx context.Context, b bucket, keep func(bucket)) {
 	bounded, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	err := p.readParts(bounded, &b, keep)
+	if b.parts.Strays = nil; errors.Is(err, objectlog.ErrForeignKey) {
+		if b.parts.Strays = p.reader.Strays(bounded); len(b.parts.Strays) > 0 {
+			err = nil // they have a finding of their own
+		}
+	}
 	if old := b.seen.Trouble; err != nil && (old == nil || old.Error() != err.Error()) && ctx.Err() == nil {
 		p.o.Logger.Warn("the status page can't read the bucket", "event", logevent.StatusPageBlind, "error", err)
 	}

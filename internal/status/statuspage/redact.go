@@ -2,9 +2,11 @@ package statuspage
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 
+	"github.com/netsy-io/netsy/internal/base/shell"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
 )
@@ -15,6 +17,10 @@ import (
 // reasons are errors as they came, with buckets and addresses, though never credentials. Why a node
 // or object storage doesn't answer is said in words of its own, never in those of an
 // error, which may quote anything.
+
+// unnamed stands for the cluster in the page's commands. Pasted as it is, such a command fails, where a command
+// without --bucket would act on whichever cluster the shell names.
+var unnamed = shell.Flags("--bucket", "BUCKET")
 
 // public leaves in v what everybody may see. v must be the caller's own.
 func public(v *clusterview.View) {
@@ -32,7 +38,7 @@ func public(v *clusterview.View) {
 		}
 		if n.State != nil {
 			for _, text := range []*string{&n.State.Reason, &n.State.ReadyReason, &n.State.Warning} {
-				*text = redact(*text)
+				*text = shell.Complete(redact(*text), unnamed)
 			}
 		}
 	}
@@ -41,6 +47,11 @@ func public(v *clusterview.View) {
 		problems[i] = redact(p)
 	}
 	v.Problems = problems
+	v.Strays = slices.Clone(v.Strays)
+	for i, key := range v.Strays { // their names are people's own words
+		folder, _, _ := strings.Cut(key, "/")
+		v.Strays[i] = folder + "/…"
+	}
 }
 
 func nameOnly(l *clusterview.Leader) *clusterview.Leader {

@@ -41,6 +41,8 @@ type findingRow struct {
 	Word  string
 	What  []piece
 	Next  []piece
+
+	Risk, Command string
 }
 
 // fact is one thing about the cluster, with what qualifies it.
@@ -74,7 +76,7 @@ func (o *Options) show(s *pageData) *page {
 		p.Process += ", " + o.Status()
 	}
 	for _, f := range found {
-		p.Findings = append(p.Findings, findingRow{f.Level, levelWords[f.Level], pieces(f.What), pieces(f.Next)})
+		p.Findings = append(p.Findings, findingRow{f.Level, levelWords[f.Level], pieces(f.What), pieces(f.Next), f.Risk, f.Command})
 	}
 	for i := range v.Nodes {
 		if i == maxNodes {
@@ -168,7 +170,7 @@ func facts(s *pageData) []fact {
 }
 
 func quotaFact(q *clusterview.Quota) fact {
-	f := fact{Name: "Quota", Value: size(q.InUse) + " in use", Detail: "of " + size(q.Limit)}
+	f := fact{Name: "Quota", Value: format.Size(q.InUse) + " in use", Detail: "of " + format.Size(q.Limit)}
 	switch {
 	case q.Reached:
 		f.Level = findings.Trouble
@@ -295,7 +297,7 @@ func snapshotFact(s *pageData) fact {
 	case n == nil:
 		f.Value, f.Detail = "none", "the whole log is read at a node's first start"
 	default:
-		f.Value, f.Detail = "revision "+format.Grouped(int64(n.Revision)), format.Ago(s.Now, n.Written)+", "+size(n.Size)
+		f.Value, f.Detail = "revision "+format.Grouped(int64(n.Revision)), format.Ago(s.Now, n.Written)+", "+format.Size(n.Size)
 	}
 	return f
 }

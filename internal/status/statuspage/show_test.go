@@ -47,7 +47,7 @@ func well() *pageData {
 		}
 		v.Nodes = append(v.Nodes, n)
 	}
-	return &pageData{Observation: findings.Observation{View: v, Now: t0, Asked: t0.Add(-time.Second), Oldest: &oldest, Seen: findings.Seen{Leadership: t0.Add(-5 * time.Second), Renewed: t0.Add(-5 * time.Second),
+	return &pageData{Observation: findings.Observation{View: v, Now: t0, Asked: t0.Add(-time.Second), Oldest: &oldest, Target: unnamed, Seen: findings.Seen{Leadership: t0.Add(-5 * time.Second), Renewed: t0.Add(-5 * time.Second),
 		Registered: t0.Add(-30 * time.Second), End: t0.Add(-30 * time.Second), Snapshots: t0.Add(-30 * time.Second)}}}
 }
 
@@ -279,7 +279,7 @@ func TestOneCauseOneFinding(t *testing.T) {
 	} {
 		s := well()
 		states[name](s)
-		if f := s.Diagnose(); len(f) != 1 || f[0].Level != findings.Trouble || !strings.Contains(f[0].What, want.what) || !strings.Contains(f[0].Next, want.next) {
+		if f := s.Diagnose(); len(f) != 1 || f[0].Level != findings.Trouble || !strings.Contains(f[0].What, want.what) || !strings.Contains(f[0].Next+f[0].Command, want.next) {
 			t.Errorf("%s: %+v", name, f)
 		}
 	}
@@ -382,11 +382,6 @@ func TestWords(t *testing.T) {
 	}
 	for n, want := range map[int64]string{0: "0", 999: "999", 1000: "1 000", -1234567: "-1 234 567", 9223372036854775807: "9 223 372 036 854 775 807"} {
 		if got := strings.ReplaceAll(format.Grouped(n), "\u202f", " "); got != want {
-			t.Errorf("%d: %q", n, got)
-		}
-	}
-	for n, want := range map[int64]string{0: "0 bytes", 1500: "1.5 kB", 2_500_000: "2.5 MB", 3_500_000_000: "3.5 GB"} {
-		if got := size(n); got != want {
 			t.Errorf("%d: %q", n, got)
 		}
 	}

@@ -15,8 +15,9 @@ var (
 	style     = embedded("style.css")
 	script    = embedded("live.js")
 	templates = template.Must(template.New("").Funcs(template.FuncMap{
-		"style":  func() template.CSS { return template.CSS(style) },
-		"script": func() template.JS { return template.JS(script) },
+		"netsyctl": unnamed.Netsyctl,
+		"style":    func() template.CSS { return template.CSS(style) },
+		"script":   func() template.JS { return template.JS(script) },
 	}).ParseFS(files, "page.html"))
 )
 

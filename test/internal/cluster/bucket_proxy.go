@@ -24,6 +24,7 @@ const (
 	Down        Fault = "down"         // every connection is closed without an answer
 	Throttling  Fault = "throttling"   // half of the requests get 503 SlowDown
 	LostReplies Fault = "lost replies" // a third of the requests are carried out, but not answered
+	NoCreates   Fault = "no creates"   // requests to create an object get 503, and all others work
 	Slow        Fault = "slow"         // each request takes up to a second
 	Hanging     Fault = "hanging"      // requests wait until the fault ends; those that were given up are dropped
 	Late        Fault = "late"         // like Hanging, but requests that were given up are carried out all the same
@@ -85,7 +86,7 @@ func (p *bucketProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case fault == Down:
 		hangUp(w)
 		return
-	case fault == Throttling && rand.IntN(2) == 0:
+	case fault == Throttling && rand.IntN(2) == 0, fault == NoCreates && r.Header.Get("If-None-Match") == "*":
 		w.Header().Set("Content-Type", "application/xml")
 		w.WriteHeader(http.StatusServiceUnavailable)
 		_, _ = io.WriteString(w, "<Error><Code>SlowDown</Code><Message>Please reduce your request rate.</Message></Error>")

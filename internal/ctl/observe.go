@@ -1,0 +1,100 @@
+package ctl
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
+)
+
+// observation is what status, verify and recover give to the diagnosis.
+type observation struct {
+	*findings.Observation
+	unasked error // why the nodes were not asked; nil: they were
+}
+
+// observe reads the bucket's documents, and asks the nodes if it may. A bucket without a cluster is no error.
+func (b *bucket) observe(c *cli.Context) (o observation, err error) {
+	var ask clusterview.Ask
+	d, unasked := dialer(c, b.clusterID)
+	if unasked == nil {
+		if err := d.Source.CheckExpiry(); err != nil { // all nodes would look dead
+			return o, fmt.Errorf("netsyctl's own certificate: %w", err)
+		}
+		ask = clusterview.AskBy(d)
+	}
+	v, err := clusterview.Look(c.Context, b.store, b.clusterID, ask)
+	switch {
+	case findings.NotBegun(err) || registry.Retired(err):
+		o.Observation = &findings.Observation{View: new(clusterview.Parts).View(b.clusterID, b.store.String()), Now: time.Now()}
+		o.Trouble, o.Copy = err, b.asCopy(c.Context)
+		o.Filled = b.lacks(c.Context, objectlog.ChunkPrefix) && !b.lacks(c.Context, objectlog.SnapshotPrefix)
+	case err != nil:
+		return o, err
+	default:
+		if ask != nil {
+			v.Certificates = clusterview.Certificates(c.Context, d.Source, v)
+		}
+		o.Observation = findings.Fresh(v, time.Now())
+	}
+	o.unasked, o.URL = unasked, chosen(c).URL()
+	o.Target = func(command []string) []string { return targetFlags(c, command) }
+	return o, nil
+}
+
+// lacks reports whether a listing shows no key with the prefix.
+func (b *bucket) lacks(ctx context.Context, prefix string) bool {
+	page, _ := b.store.List(ctx, prefix, "", 1)
+	return len(page.Objects) == 0
+}
+
+// asCopy returns nil unless the bucket is known to be a copy of another one.
+func (b *bucket) asCopy(ctx context.Context) *findings.Copy {
+	marker, _ := backup.ReadMarker(ctx, b.store)
+	if marker == nil {
+		return nil
+	}
+	moving, _ := backup.AwaitsMove(ctx, b.store)
+	return &findings.Copy{Source: marker.Source, Moving: moving}
+}
+
+// observeDisk reads what the data directory of a stopped node remembers of its bucket.
+func observeDisk(ctx context.Context, dir string) (d *findings.Disk, err error) {
+	d = &findings.Disk{}
+	if d.Dir, err = filepath.Abs(dir); err != nil {
+		return nil, err
+	}
+	switch peeked, err := mvcc.Peek(ctx, dir); {
+	case errors.Is(err, mvcc.ErrLocked):
+		return nil, fmt.Errorf("%w: its node runs and can be asked, so leave out --data-dir", err)
+	case err != nil:
+		return nil, err
+	case !peeked.Used || json.Unmarshal(peeked.Lineage, &d.Seen) != nil:
+		return nil, fmt.Errorf("%s remembers no cluster: name the directory that the node has as --data-dir", dir)
+	}
+	return d, nil
+}
+
+func findingsTable(w io.Writer, found []findings.Finding) {
+	for _, f := range found {
+		fmt.Fprintf(w, "\n%s: %s\n", strings.ToUpper(string(f.Level)), f)
+	}
+}
+
+// diagnosedError is the error of a command that can't go on because of a finding.
+type diagnosedError struct{ findings.Finding }
+
+func (e *diagnosedError) Error() string { return e.String() }

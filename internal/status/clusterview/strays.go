@@ -1,0 +1,38 @@
+package clusterview
+
+import (
+	"context"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// Strays returns the keys among snapshots, registrations and chunks that Netsy didn't make, as far as they can be listed.
+// It leaves out the chunks that the newest snapshot covers, which may be millions. It costs three listings or more, so
+// it is for a bucket that has shown a problem.
+func (r *Reader) Strays(ctx context.Context) (keys []string) {
+	list := func(prefix, after string, own func(key string) bool) {
+		_ = objectstore.ListAll(ctx, r.store, prefix, after, func(o objectstore.Info) error { // the other parts report a failure
+			if !own(o.Key) {
+				keys = append(keys, o.Key)
+			}
+			return nil
+		})
+	}
+	covered := ""
+	list(objectlog.SnapshotPrefix, "", func(key string) bool {
+		rev, err := objectlog.ParseSnapshotKey(key)
+		if err == nil {
+			covered = objectlog.ChunkKey(rev)
+		}
+		return err == nil
+	})
+	list(objectlog.ChunkPrefix, covered, func(key string) bool {
+		_, err := objectlog.ParseChunkKey(key)
+		return err == nil
+	})
+	list(registry.NodesPrefix, "", func(key string) bool { return strings.HasSuffix(key, ".json") && strings.Count(key, "/") == 1 })
+	return keys
+}

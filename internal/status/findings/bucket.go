@@ -1,0 +1,144 @@
+package findings
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+func bucketFindings(s *Observation) []Finding {
+	err := s.Trouble
+	next := "Look at this process's log (`status_page_blind`) and at `storage` in the cluster file."
+	switch {
+	case err == nil:
+		return nil
+	case s.Filled:
+		return []Finding{trouble(fmt.Sprintf("%s was filled by a restore, a rescue or an import, and no elector has begun work on it.", s.View.Store),
+			"Start the nodes there, with empty data directories.")}
+	case NotBegun(err) && s.URL != "": // netsyctl, unlike a node, may be looking at a bucket in which nothing runs
+		return []Finding{trouble(fmt.Sprintf("There is no `cluster.json`: no elector has begun work on %s, or the bucket was emptied.", s.View.Store),
+			"Check `--bucket` or `storage` in the cluster file, or start the cluster. If the bucket was emptied, start no node with an empty disk: "+
+				"run the old nodes with their data directories, and rebuild it from them. A cluster with a CA needs `--tls-ca`, `--tls-cert` and `--tls-key` for that.").curedBy(s.recoverWith("--from-nodes"), "")}
+	case NotBegun(err):
+		return []Finding{trouble("The cluster hasn't begun: there is no `cluster.json`.",
+			"Start an elector: `netsy-elector`, or `netsy-node --with-elector`. If one runs, its `/readyz` says what holds it up.")}
+	case objectlog.Damaged(err):
+		return []Finding{attention("The end of the object log is damaged.", "Check the whole bucket, which names the cure.").
+			curedBy(s.Target.Netsyctl("bucket", "verify"), "")}
+	case damaged(err):
+		return []Finding{trouble("A document in the bucket can't be understood, or is another cluster's.", next)}
+	case refused(err):
+		return []Finding{trouble("Object storage refuses this process"+known(s)+".", "Check the credentials, permissions and name of the bucket. "+next)}
+	}
+	mode := s.View.Durability.Mode
+	if _, noPrimary := primaryFinding(s); noPrimary {
+		mode = "" // no writes go on, in any mode
+	}
+	return []Finding{trouble("Object storage doesn't answer this process"+known(s)+".", unavailableNext(mode))}
+}
+
+// NotBegun: there is no cluster.json.
+func NotBegun(err error) bool { return errors.Is(err, registry.ErrNotFound) }
+
+// refused: it isn't that object storage is away.
+func refused(err error) bool { return errors.Is(err, objectstore.ErrPermanent) }
+
+// damaged: a document can't be understood, or is another cluster's.
+func damaged(err error) bool { return registry.Permanent(err) && !refused(err) }
+
+func known(s *Observation) string {
+	if s.Leadership.IsZero() {
+		return "; nothing of the bucket was read yet"
+	}
+	return fmt.Sprintf("; what is shown of the bucket is %s old", format.Age(s.Now.Sub(s.Leadership)))
+}
+
+func unavailableNext(m registry.Mode) string {
+	switch m {
+	case registry.ModeQuorum:
+		return "Reads and writes go on until 64 MB wait for it; no Primary can be elected meanwhile. Check the network and the provider's status."
+	case registry.ModeLocal:
+		return "Writes go on until `durability.window` has passed, and then wait for it. Check the network and the provider's status."
+	case registry.ModeObjectStorage:
+		return "Writes wait for it. Check the network and the provider's status; everything goes on by itself once it answers."
+	}
+	return "Check the network, `storage` in the cluster file, and the provider's status; everything goes on by itself once it answers."
+}
+
+// writeFindings is why writes wait for object storage, said once: the Primary's word goes first, as others
+// have it from there.
+func writeFindings(s *Observation) []Finding {
+	from := held(s.View)
+	if from == nil {
+		return nil
+	}
+	return []Finding{trouble(sentence(from.NodeID+": "+from.State.ReadyReason),
+		"Mend what object storage complains of: space, quota, credentials, network. Keep the nodes and their disks. Everything goes on by itself then; reads that ask for `serializable` go on meanwhile.")}
+}
+
+// held is a node on which writes wait for object storage, the Primary if it is one; nil: there is none.
+func held(v *clusterview.View) (from *clusterview.Node) {
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if n.State != nil && Code(n.State.ReadyCode) == CodeStorage && (from == nil || n.Primary) {
+			from = n
+		}
+	}
+	return from
+}
+
+func logFindings(s *Observation) []Finding {
+	var out []Finding
+	v := s.View
+	if s.Oldest != nil && *s.Oldest > FlushedBy {
+		where := "a quorum of voters' disks"
+		if v.Durability.Mode == registry.ModeLocal {
+			where = "the Primary's disk alone"
+		}
+		out = append(out, attention(fmt.Sprintf("The oldest record that isn't in object storage has waited for %s.", format.Age(*s.Oldest)),
+			"It is on "+where+" meanwhile. See whether the Primary reaches object storage: its log, and `netsy_objectstore_*` in its metrics."))
+	}
+	var snapshot int64
+	if v.Snapshot != nil {
+		snapshot = int64(v.Snapshot.Revision)
+	}
+	if v.ObjectLog != nil && !s.Snapshots.IsZero() && int64(v.ObjectLog.Revision)-snapshot > longLog {
+		out = append(out, attention(fmt.Sprintf("The object log goes %s revisions beyond the newest snapshot: a new node reads them one by one.", format.Grouped(int64(v.ObjectLog.Revision)-snapshot)),
+			"Run `netsy-compactor`, or see in its log why it makes none."))
+	}
+	return out
+}
+
+// strayFindings are about objects that somebody has put among Netsy's own.
+func strayFindings(s *Observation) []Finding {
+	strays := s.View.Strays
+	if len(strays) == 0 {
+		return nil
+	}
+	f := attention(fmt.Sprintf("The bucket has %s that Netsy didn't make: %q.", format.Plural(len(strays), "object"), strays[:min(len(strays), 3)]),
+		"Move such objects out of the bucket. Among chunks or snapshots they stop elections, new nodes and the compactor.")
+	inLog := slices.ContainsFunc(strays, func(key string) bool { return !strings.HasPrefix(key, registry.NodesPrefix) })
+	if inLog && !s.serves() && held(s.View) != nil {
+		f.Level = Trouble
+	}
+	return []Finding{f.curedBy(s.recoverWith("--move-strays", "netsy-strays"), "Nothing: the command keeps them in a local directory.")}
+}
+
+// problemFindings are about the objects that could not be read, other than strays.
+func problemFindings(s *Observation) (out []Finding) {
+	for _, p := range s.View.Problems {
+		about := func(key string) bool { return strings.Contains(p, key) || strings.Contains(p, fmt.Sprintf("%q", key)) }
+		if !slices.ContainsFunc(s.View.Strays, about) {
+			out = append(out, attention(sentence("In the bucket: "+p), "Check the whole bucket, which names the cure for each object.").
+				curedBy(s.Target.Netsyctl("bucket", "verify"), ""))
+		}
+	}
+	return out
+}

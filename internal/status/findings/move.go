@@ -1,0 +1,70 @@
+package findings
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+)
+
+// homeFindings are about a bucket in which no cluster may run: a retired one, or a copy.
+func homeFindings(s *Observation) []Finding {
+	retired, _ := errors.AsType[*registry.RetiredError](s.Trouble)
+	switch {
+	case retired != nil:
+		to := "another bucket"
+		if s.URL != "" {
+			to = retired.Cluster.Move.To
+		}
+		return []Finding{trouble(fmt.Sprintf("This bucket is retired: the cluster has moved to %s.", to),
+			"Name the new bucket in `--bucket`, or under `storage` in the cluster file. If the move was interrupted, finish it first.").
+			curedBy(s.moveTo(to), "Nothing.")}
+	case s.Copy == nil:
+		return nil
+	case s.Copy.Moving:
+		return []Finding{trouble(fmt.Sprintf("A move from %s to this bucket was prepared or interrupted, so no cluster can run here yet.", s.Copy.Source),
+			"Finish the move, which retires the old bucket. Restore from this copy only if the old bucket is lost.").
+			curedBy(inBucket(s.Target, urlOf(s.Copy.Source)).Netsyctl("cluster", "move", "--into", s.URL), "Nothing.")}
+	}
+	return []Finding{trouble(fmt.Sprintf("%s holds a copy of %s, and no cluster.", s.View.Store, s.Copy.Source),
+		"If that bucket and all disks are lost, restore the copy into it or into another empty bucket, and start nodes there.").
+		curedBy(s.Target.Netsyctl("restore", "--into", urlOf(s.Copy.Source)), "Writes that had not been copied, normally those of the last minute.")}
+}
+
+// moveTo returns the command that finishes a move to the named store.
+func (s *Observation) moveTo(store string) string {
+	if s.URL == "" {
+		return s.Target.Netsyctl("status")
+	}
+	return s.Target.Netsyctl("cluster", "move", "--into", urlOf(store))
+}
+
+// urlOf turns a store's name for people, which is all that documents record of another bucket, into its URL.
+func urlOf(store string) string {
+	if dir, ok := strings.CutPrefix(store, "file://"); ok {
+		return dir
+	}
+	if rest, ok := strings.CutPrefix(store, "azure://"); ok {
+		store = "azblob://" + rest
+	}
+	if i := strings.LastIndex(store, "/ at http"); i >= 0 {
+		return store[:i] + "?endpoint=" + store[i+len("/ at "):]
+	}
+	return strings.TrimSuffix(store, "/")
+}
+
+// inBucket returns the target that has t's credentials, and another bucket.
+func inBucket(t shell.Target, url string) shell.Target {
+	return func(command []string) []string {
+		flags := []string{"--bucket", url}
+		for pair := range slices.Chunk(t(command), 2) {
+			if pair[0] != "--bucket" && pair[0] != "--config" {
+				flags = append(flags, pair...)
+			}
+		}
+		return flags
+	}
+}

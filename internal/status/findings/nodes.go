@@ -1,0 +1,92 @@
+package findings
+
+import (
+	"fmt"
+
+	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+)
+
+func nodeFindings(s *Observation) []Finding {
+	if s.Asked.IsZero() && (len(s.View.Nodes) > 0 || s.Registered.IsZero()) {
+		return nil
+	}
+	var out []Finding
+	for i := range s.View.Nodes {
+		n := &s.View.Nodes[i]
+		if f, ok := nodeFinding(n); ok && !explained(s, n) {
+			out = append(out, f)
+		}
+	}
+	switch {
+	case len(s.View.Nodes) > 0, s.Trouble != nil:
+	case s.Registered.IsZero():
+		out = append(out, note("No node is known here yet: the bucket is being read.", ""))
+	default:
+		out = append(out, trouble("No node is registered.", "Start `netsy-node`."))
+	}
+	return out
+}
+
+// explained reports whether the cause of what is wrong with n has a finding of its own. A second finding about its
+// effect would send the reader the wrong way.
+func explained(s *Observation, n *clusterview.Node) bool {
+	_, noPrimary := primaryFinding(s)
+	_, noElector := electorFinding(s)
+	switch st := n.State; {
+	case !n.Registered:
+		return noPrimary || s.Registered.IsZero()
+	case st == nil:
+		return n.Asleep || n.Primary || s.cutOff(n)
+	case Code(st.ReadyCode) == CodeHistory && len(historyFindings(s)) > 0:
+		return true
+	case st.Leaving || st.Health != "healthy":
+		return false
+	}
+	switch Code(n.State.ReadyCode) {
+	case CodeStorage:
+		return true
+	case CodeFollowing, CodeNoPrimary, CodeTakingOver:
+		return noPrimary
+	case CodeNoElector:
+		return noElector
+	}
+	return Code(n.State.WarningCode) == CodeNoElector && noElector
+}
+
+func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
+	st := n.State
+	switch {
+	case !n.Registered && n.Voter:
+		return attention(fmt.Sprintf("%s is a voter with a data directory that is not registered any more: its disk is lost, or it is gone.", n.NodeID),
+			"The Primary removes this voter by itself."), true
+	case !n.Registered, st == nil && n.Error == "": // the second was not asked yet
+		return f, false
+	case st == nil:
+		return attention(n.NodeID+" "+silence(n), "See whether `netsy-node` runs there, and look at its log."), true
+	case st.Leaving:
+		return note(n.NodeID+" is stopping on purpose.", ""), true
+	case st.Health == "loading":
+		return note(sentence(n.NodeID+" is loading"+colon(st.Reason)), "Its log says how far it is."), true
+	case st.Health != "healthy":
+		return attention(sentence(n.NodeID+" is "+st.Health+colon(st.Reason)), "Its log has more. It goes on by itself once the cause is mended."), true
+	case !st.Healthy():
+		return attention(sentence(n.NodeID+" isn't ready: "+st.ReadyReason), "If this stays, its log says why."), true
+	case st.Warning != "" && Code(st.WarningCode) != CodeQuota:
+		return attention(sentence(n.NodeID+" serves requests, but "+st.Warning), "Its log has more, and the elector's."), true
+	case st.Lag > behind && !n.Primary:
+		return attention(fmt.Sprintf("%s lacks the last %s revisions.", n.NodeID, format.Grouped(st.Lag)), "If that grows, look at its disk and its network."), true
+	}
+	return f, false
+}
+
+// NoAnswer stands for a reason that has no words here.
+const NoAnswer = "it does not answer"
+
+// silence ends a sentence about a node that was asked and didn't answer.
+func silence(n *clusterview.Node) string {
+	if n.Error == NoAnswer {
+		return "doesn't answer this process."
+	}
+	return sentence("doesn't answer this process: " + n.Error)
+}
