@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/netsy-io/netsy/internal/base/shell"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/lineage"
@@ -66,7 +67,8 @@ func explain(v verdict, st objectstore.Store, dir string) string {
 	saved, member := filepath.Join(dir, keyring.Key), filepath.Join(dir, etcdMemberDir)
 	switch v {
 	case refuseHistory:
-		return fmt.Sprintf("the bucket holds another history: %s is not the home of the data in %s. %s", st, dir, otherBucket)
+		return fmt.Sprintf("the bucket holds another history: %s is not the home of the data in %s. %s. "+
+			"If the bucket was emptied, keep the directory, and see %s", st, dir, otherBucket, shell.Command("netsyctl", "status", "--data-dir", dir))
 	case refuseEtcdFiles:
 		return fmt.Sprintf("%s holds etcd's data, which a node doesn't read, and an empty cluster would begin in %s. "+
 			"Import a snapshot of etcd first (see netsyctl import etcd --help); or, to begin empty, name another data directory", member, st)

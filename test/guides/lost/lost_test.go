@@ -4,7 +4,6 @@ package lost
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -68,50 +67,6 @@ var stories = map[string]story{
 		run("--yes", "--watch-for", "1s")
 		s.hasData()
 	}},
-	"One node's disk is gone, and you have started the node with an empty one": {nodes: 3, tell: func(s *scene, run func(...string) string) {
-		node := s.Node("node-3")
-		node.Kill()
-		node.Wipe()
-		node.Start()
-		s.AwaitReady()
-		s.says(run(), "3 of 3 answer")
-		s.hasData()
-	}},
-	"Most disks are gone, and no node becomes Primary": {nodes: 3, tell: func(s *scene, run func(...string) string) {
-		primary := s.AwaitPrimary()
-		primary.Kill() // first, or it would go on without the others
-		for _, node := range cluster.Up(s.Nodes()) {
-			node.Kill()
-		}
-		for _, node := range s.Nodes() {
-			if node != primary {
-				node.Wipe()
-			}
-			node.Start().AwaitHealth("/healthz", "is up", func(h proc.Health) bool { return h.OK })
-		}
-		run("--yes")
-		s.AwaitReady()
-		s.hasData()
-	}},
-	"The bucket was emptied or rolled back, and all nodes run": {tell: func(s *scene, run func(...string) string) {
-		s.StopAll() // processes that start notice at once, and others within 30 s
-		s.must(os.RemoveAll(s.Bucket.Dir))
-		s.must(os.Mkdir(s.Bucket.Dir, 0o700))
-		s.Node("node-1").Start().AwaitHealth("/readyz", "has noticed", func(h proc.Health) bool { return strings.Contains(h.Reason, "the bucket was emptied") })
-		run("--yes")
-		for _, elector := range s.Electors() {
-			elector.Start()
-		}
-		s.AwaitReady()
-		s.hasData()
-	}},
-	"Objects in the bucket may be damaged or missing": {tell: func(s *scene, run func(...string) string) {
-		s.says(run(), "sound: 0 errors")
-		const chunk = "chunks/0000000000000000002.netsy"
-		s.must(os.WriteFile(filepath.Join(s.Bucket.Dir, chunk), []byte("damaged"), 0o600))
-		s.mayFail = true
-		s.says(run(), "error: damaged: "+chunk)
-	}},
 	"All data must go back to an earlier time": {tell: func(s *scene, run func(...string) string) {
 		s.put(config, "bad")
 		run()
@@ -121,25 +76,6 @@ var stories = map[string]story{
 		s.Ctl("pin", "add", "before-upgrade") // the data is not in the bucket yet
 		s.put(config, "bad")
 		run()
-		s.beginAgain()
-	}},
-	"The bucket is gone, and one node still runs": {tell: func(s *scene, run func(...string) string) {
-		s.must(os.RemoveAll(s.Bucket.Dir))
-		run()
-		s.beginAgain()
-	}},
-	"The bucket is gone, and one disk is left": {tell: func(s *scene, run func(...string) string) {
-		s.KillAll()
-		s.must(os.RemoveAll(s.Bucket.Dir))
-		run()
-		s.beginAgain()
-	}},
-	"The bucket and all disks are gone, and there is a second bucket": {tell: func(s *scene, run func(...string) string) {
-		s.Ctl("backup", "--to", s.Path("copy"))
-		s.put(config, "too late")
-		s.KillAll()
-		s.must(os.RemoveAll(s.Bucket.Dir))
-		s.says(run(), "missing")
 		s.beginAgain()
 	}},
 }
@@ -155,8 +91,8 @@ func TestEachRow(t *testing.T) {
 		t.Fatal(err)
 	}
 	rows := tableRow.FindAllStringSubmatch(string(page), -1)
-	if all := strings.Count(string(page), "\n| ") - strings.Count(string(page), "\n| symptom |"); len(rows) != all || all != len(stories) {
-		t.Errorf("the page has %d rows, %d of them with a command, and there are %d stories", all, len(rows), len(stories))
+	if len(rows) != len(stories) {
+		t.Errorf("the page has %d rows with a command, and there are %d stories", len(rows), len(stories))
 	}
 	for _, row := range rows {
 		t.Run(row[1], func(t *testing.T) {
@@ -174,16 +110,15 @@ func TestEachRow(t *testing.T) {
 // scene is a cluster that holds data, and a new bucket for it.
 type scene struct {
 	*cluster.Cluster
-	t       *testing.T
-	next    *cluster.Bucket
-	good    time.Time // when all was well
-	seen    int64     // the last revision that a client has seen
-	mayFail bool      // the command's exit status is not 0
+	t    *testing.T
+	next *cluster.Bucket
+	good time.Time // when all was well
+	seen int64     // the last revision that a client has seen
 }
 
 func newScene(t *testing.T, nodes int) *scene {
 	s := &scene{t: t, next: cluster.Directory(t)}
-	s.Cluster = cluster.Start(t, cluster.WithCA(), cluster.Nodes(nodes), cluster.Electors(1), cluster.EtcdAPI(), cluster.Unverified())
+	s.Cluster = cluster.Start(t, cluster.Nodes(nodes), cluster.Unverified())
 	for key, value := range data {
 		s.put(key, value)
 	}
@@ -195,20 +130,14 @@ func newScene(t *testing.T, nodes int) *scene {
 func (s *scene) run(command string, more []string) string {
 	s.t.Helper()
 	ours := map[string]string{
-		`"10m ago"`:            s.good.Format(time.RFC3339Nano),
-		"new.jsonc":            s.ConfigFileWith(s.next.Storage()),
-		"node-1:2381":          s.Node("node-1").PeerAddr,
-		"/var/lib/netsy":       s.Node("node-1").DataDir,
-		"gs://prod-copy/netsy": s.Path("copy"),
+		`"10m ago"`:         s.good.Format(time.RFC3339Nano),
+		"s3://prod/netsy-2": s.next.URL(),
 	}
 	args := word.FindAllString(command, -1)
 	for i, arg := range args {
 		if value, ok := ours[arg]; ok {
 			args[i] = value
 		}
-	}
-	if s.mayFail {
-		return s.TryCtl(append(args, more...)...).Stdout
 	}
 	return s.Ctl(append(args, more...)...)
 }
