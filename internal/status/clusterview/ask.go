@@ -97,6 +97,7 @@ type Answer struct {
 	Quota        quota.Use // of the active Primary; the zero value: there is none
 	Users        *Users    // nil: there were never any
 	History      lineage.Report
+	Copy         *peerpb.Copy // nil: the node is too old to tell
 }
 
 // Readiness is what a node's /readyz says; the zero value: it is too old to tell.
@@ -157,6 +158,7 @@ func answerOf(s *peerpb.NodeState) *Answer {
 		Readiness: Readiness{s.GetReadiness().GetCode(), s.GetReadiness().GetReason(), s.GetReadiness().GetWarning(), s.GetReadiness().GetWarningCode()},
 		Quota:     quota.Of(s.Quota),
 		History:   lineage.ReportOf(s),
+		Copy:      s.Copy,
 	}
 	if u := s.Users; u != nil {
 		a.Users = &Users{Enabled: u.Enabled, Users: u.Users, Roles: u.Roles, Quotas: []RoleQuota{}}

@@ -139,6 +139,7 @@ func stateOf(a *Answer) *State {
 	return &State{Health: HealthName(a.Health), Reason: a.HealthReason, PrimaryState: PrimaryStateName(a.PrimaryState), ServedEpoch: a.ServedEpoch,
 		Revision: a.Tail.Revision, Epoch: a.Tail.Epoch, Committed: a.Committed, Started: a.Started, Leaving: a.Leaving, unflushed: a.Unflushed,
 		ReadyCode: a.Readiness.Code, ReadyReason: a.Readiness.Reason, Warning: a.Readiness.Warning, WarningCode: a.Readiness.WarningCode,
+		Copy: a.Copy.GetState(), SetAside: a.Copy.GetSetAsideCommitted(),
 		quota: a.Quota, users: a.Users}
 }
 

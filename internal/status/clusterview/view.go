@@ -200,6 +200,9 @@ type State struct {
 	Warning     string `json:"warning,omitempty"`
 	WarningCode string `json:"warning_code,omitempty"`
 
+	Copy     string `json:"copy,omitempty"`                // how its data compares with the others'; empty: not compared yet
+	SetAside int64  `json:"set_aside_committed,omitempty"` // committed records that it has set aside since its start
+
 	unflushed *Unflushed // shown once, in View
 	quota     quota.Use  // as that
 	users     *Users     // as that

@@ -72,6 +72,14 @@ func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
 		return attention(sentence(n.NodeID+" is "+st.Health+colon(st.Reason)), "Its log has more. It goes on by itself once the cause is mended."), true
 	case !st.Healthy():
 		return attention(sentence(n.NodeID+" isn't ready: "+st.ReadyReason), "If this stays, its log says why."), true
+	case st.Copy == "different":
+		return attention(n.NodeID+" has other data than the bucket, and no node that agrees with the bucket is known.",
+			"Keep its disk, and check the bucket with `netsyctl bucket verify`."), true
+	case st.Copy == "disputed":
+		return note(n.NodeID+" has other data than a peer. The node that differs from the bucket will load its copy again.", ""), true
+	case st.SetAside > 0:
+		return attention(fmt.Sprintf("%s has set aside %s that the cluster's history lacks.", n.NodeID, format.Plural(st.SetAside, "committed record")),
+			"Write again what you need of them: see docs/guides/something-is-lost.md#records-that-were-set-aside."), true
 	case st.Warning != "" && Code(st.WarningCode) != CodeQuota:
 		return attention(sentence(n.NodeID+" serves requests, but "+st.Warning), "Its log has more, and the elector's."), true
 	case st.Lag > behind && !n.Primary:

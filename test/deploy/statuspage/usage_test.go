@@ -89,7 +89,7 @@ func TestUsageAndRecovery(t *testing.T) {
 			}
 		}
 	}
-	look("usage", "All is well", "Size, with history", "6 revisions in ", "1.1 MB in 6 keys", "secrets", "684 KiB", longKind, "prefix A", "137 KiB",
+	look("usage", "All is well", "Size, with history", "6 revisions in ", "1.1 MiB in 6 keys", "secrets", "684 KiB", longKind, "prefix A", "137 KiB",
 		"Can go back to any moment of\nthe last ", "1 pin", "Copy in a second bucket\nup to date")
 
 	client := node.Etcd()

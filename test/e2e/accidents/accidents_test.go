@@ -31,7 +31,7 @@ var accidents = []accident{
 		primary := s.AwaitPrimary()
 		s.KillAll()
 		for _, n := range cluster.Except(s.Nodes(), primary) {
-			n.Wipe()
+			s.Remove(n)
 		}
 		s.StartAll()
 		s.follow("and 1 is fit")
@@ -39,13 +39,6 @@ var accidents = []accident{
 	{"the bucket was emptied a moment ago", 2, func(s *scene) {
 		s.whilePaused(s.emptyBucket)
 		s.follow("--from-nodes")
-	}},
-	{"the bucket and a machine are lost", 2, func(s *scene) {
-		s.KillAll()
-		s.emptyBucket()
-		s.Remove(s.Node("node-2"))
-		s.StartAll()
-		s.follow("only on node-2")
 	}},
 	{"a move was interrupted, seen from the old bucket", 1, func(s *scene) {
 		next := s.interruptMove()
@@ -74,6 +67,14 @@ var accidents = []accident{
 		s.must(os.Rename(s.Path("old"), s.Bucket.Dir))
 		s.StartAll()
 		s.follow("old copy")
+	}},
+	// Far from the first accident, because both jump over 100,000 revisions, which takes processor time.
+	{"the bucket and a machine are lost", 2, func(s *scene) {
+		s.KillAll()
+		s.emptyBucket()
+		s.Remove(s.Node("node-2"))
+		s.StartAll()
+		s.follow("only on node-2")
 	}},
 	{"the bucket is lost, and a disk is left", 1, func(s *scene) {
 		s.KillAll()
@@ -118,7 +119,7 @@ var accidents = []accident{
 }
 
 // atOnce bounds the clusters that run together. They mostly wait, so it is above go test's own limit.
-const atOnce = 8
+const atOnce = 6
 
 func TestStatusCuresEveryAccident(t *testing.T) {
 	t.Parallel()
@@ -179,7 +180,7 @@ func TestRenamedChunkStays(t *testing.T) {
 	s.must(err)
 	s.putObject("chunks/renamed", string(chunk))
 	s.must(says(s.TryCtl("cluster", "recover", "--move-strays", s.cwd, "--yes").Stderr, "give it its name back"))
-	s.awaitFinding("chunks/renamed")
+	s.must(says(s.TryCtl("status").Stdout, "chunks/renamed"))
 }
 
 func TestBucketCreatesNoObjects(t *testing.T) {
