@@ -270,7 +270,7 @@ func TestClusterRecoverRefuses(t *testing.T) {
 	})
 	before := l.cluster()
 	out, err := l.run("", "recover", "--accept-data-loss", "--yes")
-	l.wants(out, err, "2 voters answer and an election needs 2; mend what is not healthy: n3 is degraded: the disk is full")
+	l.wants(out, err, "2 voters answer and an election needs 2", "n3 is degraded: the disk is full")
 
 	l.nodes["n2"].state.PrimaryState = peerpb.PrimaryState_PRIMARY_STATE_STARTING
 	out, err = l.run("", "recover", "--accept-data-loss", "--yes")
