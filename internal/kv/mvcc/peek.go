@@ -30,7 +30,10 @@ func Peek(ctx context.Context, dir string) (p Peeked, err error) {
 	}
 	defer lock.Close()
 	q := url.Values{"mode": {"ro"}}
-	if _, err := os.Stat(path + "-wal"); err != nil {
+	if _, err := os.Stat(path + "-journal"); err == nil {
+		// A crash during a load has left half a transaction in the file, which can't be read until SQLite rolls it back.
+		q = url.Values{"mode": {"rw"}, "_synchronous": {"EXTRA"}}
+	} else if _, err := os.Stat(path + "-wal"); err != nil {
 		q.Set("immutable", "1") // or SQLite would create a log
 	}
 	defer os.Remove(path + "-shm") // a read-only connection keeps the log's index in this file, which Open never uses
