@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/tailscale/hujson"
@@ -35,8 +34,9 @@ var schemeForm = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+]*)(:/*|//)`)
 // azblob://container/prefix, file:///directory, or the path of a directory. The query may set endpoint, region,
 // path_style, profile, class, encryption and kms_key_id, as in the cluster file.
 //
-// Without an endpoint in the query, S3's comes from AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL. With an endpoint that
-// isn't Amazon's, path_style is true unless the query says otherwise, because most compatible servers need it.
+// Without an endpoint in the query, S3's comes from AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or endpoint_url in the AWS
+// profile. With an endpoint that isn't Amazon's, path_style is true unless the query says otherwise, because most
+// compatible servers need it.
 //
 // An error reads well after the name of the flag that gave the URL.
 func ParseBucket(bucketURL string) (Storage, error) {
@@ -172,7 +172,7 @@ func (c *Cluster) setBucketOptions(query string) error {
 		return nil
 	}
 	if !options.Has("endpoint") {
-		if s.Endpoint, err = endpointFromEnvironment(); err != nil {
+		if s.Endpoint, err = endpointFromEnvironment(s.Profile); err != nil {
 			return err
 		}
 	}
@@ -203,21 +203,4 @@ func (c *Cluster) setBucketOption(name string, values []string) error {
 		return fmt.Errorf("%s %w", name, err)
 	}
 	return nil
-}
-
-// endpointFromEnvironment returns the endpoint that the AWS SDK would take from its variables. The store has to know it
-// too, because a compatible server needs no region, and other requests than Amazon's.
-func endpointFromEnvironment() (string, error) {
-	if ignore, _ := strconv.ParseBool(os.Getenv("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS")); ignore {
-		return "", nil
-	}
-	for _, name := range []string{"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"} {
-		if v := input.Clean(os.Getenv(name)); v != "" {
-			if err := endpoint(v); err != nil {
-				return "", fmt.Errorf("takes its endpoint from %s, which %w", name, err)
-			}
-			return v, nil
-		}
-	}
-	return "", nil
 }

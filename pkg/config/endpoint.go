@@ -1,0 +1,55 @@
+package config
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"strconv"
+
+	awsconfig "github.com/aws/aws-sdk-go-v2/config"
+
+	"github.com/netsy-io/netsy/internal/base/input"
+)
+
+// endpointFromEnvironment returns the endpoint that the AWS SDK would take from its variables or from a profile ("" is
+// the environment's). The store has to know it too, because a compatible server needs no region, and other requests
+// than Amazon's.
+func endpointFromEnvironment(profile string) (string, error) {
+	ignore, err := strconv.ParseBool(os.Getenv("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"))
+	if ignore {
+		return "", nil
+	}
+	profileMayIgnore := err != nil // the variable is not set
+	for _, name := range []string{"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"} {
+		if v := input.Clean(os.Getenv(name)); v != "" {
+			return checkedEndpoint(v, name)
+		}
+	}
+	p := readProfile(profile)
+	ofS3, _, _ := p.GetServiceBaseEndpoint(context.Background(), "S3")
+	ignore, _, _ = p.GetIgnoreConfiguredEndpoints(context.Background())
+	url := cmp.Or(ofS3, p.BaseEndpoint)
+	if url == "" || ignore && profileMayIgnore {
+		return "", nil
+	}
+	return checkedEndpoint(url, fmt.Sprintf("endpoint_url in the AWS profile %q", p.Profile))
+}
+
+func checkedEndpoint(url, source string) (string, error) {
+	if err := endpoint(url); err != nil {
+		return "", fmt.Errorf("takes its endpoint from %s, which %w", source, err)
+	}
+	return url, nil
+}
+
+// readProfile reads a profile from AWS's shared files. It returns an empty profile if that fails: the store reports why.
+func readProfile(name string) awsconfig.SharedConfig {
+	env, _ := awsconfig.NewEnvConfig()
+	name = cmp.Or(name, env.SharedConfigProfile, awsconfig.DefaultSharedConfigProfile)
+	p, _ := awsconfig.LoadSharedConfigProfile(context.Background(), name, func(o *awsconfig.LoadSharedConfigOptions) {
+		o.ConfigFiles = []string{cmp.Or(env.SharedConfigFile, awsconfig.DefaultSharedConfigFilename())}
+		o.CredentialsFiles = []string{cmp.Or(env.SharedCredentialsFile, awsconfig.DefaultSharedCredentialsFilename())}
+	})
+	return p
+}
