@@ -40,7 +40,8 @@ func (p plugin) Unwrap(ctx context.Context, w Wrapped) ([]byte, error) {
 		return nil, err
 	}
 	if secret, err = p.client.Decrypt(ctx, text); errors.Is(err, kms.ErrRefused) {
-		return nil, fmt.Errorf("%w: the plugin has the key %q, and %w", ErrWrongKey, own, err)
+		return nil, fmt.Errorf("%w: the plugin has the key %q, and %w; if the key's version was changed in the plugin, "+
+			"set the old version again until netsyctl encryption add has added the new one (docs/encryption.md)", ErrWrongKey, own, err)
 	}
 	return secret, err
 }

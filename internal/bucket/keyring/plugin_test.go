@@ -8,9 +8,12 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	kmsapi "k8s.io/kms/apis/v2"
+
+	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
 // rotatedKMS is a healthy plugin whose key has gone from version 1 to 2.
@@ -34,20 +37,59 @@ func (k *rotatedKMS) Decrypt(_ context.Context, r *kmsapi.DecryptRequest) (*kmsa
 	return &kmsapi.DecryptResponse{Plaintext: r.Ciphertext}, nil
 }
 
-func TestKMSHiccupAfterRotation(t *testing.T) {
-	f := &fixture{T: t}
+// plugin serves a plugin until the test ends, and returns it as a master key.
+func (f *fixture) plugin(service kmsapi.KeyManagementServiceServer) Master {
 	dir, err := os.MkdirTemp("", "kms") // t.TempDir can be too long for a socket
 	f.ok(err)
-	defer os.RemoveAll(dir)
+	f.Cleanup(func() { os.RemoveAll(dir) })
 	l, err := net.Listen("unix", filepath.Join(dir, "s"))
 	f.ok(err)
-	service, server := &rotatedKMS{}, grpc.NewServer()
+	server := grpc.NewServer()
 	kmsapi.RegisterKeyManagementServiceServer(server, service)
 	go server.Serve(l)
-	defer server.Stop()
+	f.Cleanup(server.Stop)
 	master, err := ParseMaster("unix://" + l.Addr().String())
 	f.ok(err)
+	return master
+}
 
+// pinnedKMS is a plugin that knows one version of its key, like Azure's.
+type pinnedKMS struct {
+	kmsapi.UnimplementedKeyManagementServiceServer
+	keyID string
+}
+
+func (k *pinnedKMS) Status(context.Context, *kmsapi.StatusRequest) (*kmsapi.StatusResponse, error) {
+	return &kmsapi.StatusResponse{Version: "v2", Healthz: "ok", KeyId: k.keyID}, nil
+}
+
+func (k *pinnedKMS) Encrypt(_ context.Context, r *kmsapi.EncryptRequest) (*kmsapi.EncryptResponse, error) {
+	return &kmsapi.EncryptResponse{Ciphertext: r.Plaintext, KeyId: k.keyID}, nil
+}
+
+func (k *pinnedKMS) Decrypt(_ context.Context, r *kmsapi.DecryptRequest) (*kmsapi.DecryptResponse, error) {
+	if r.KeyId != k.keyID {
+		return nil, errors.New("another key")
+	}
+	return &kmsapi.DecryptResponse{Plaintext: r.Ciphertext}, nil
+}
+
+func TestKMSPinnedToOneVersion(t *testing.T) {
+	f := &fixture{T: t, ctx: t.Context(), store: memstore.New(time.Now)}
+	old, next := f.plugin(&pinnedKMS{keyID: "key/1"}), f.plugin(&pinnedKMS{keyID: "key/2"})
+	f.write(f.create(old))
+	_, err := Open(f.ctx, f.store, next)
+	f.fails(err, ErrWrongKey, "set the old version again")
+
+	f.add(f.open(old), next, KindKMS)
+	f.ok(f.readLog(f.open(old)))
+	changed := f.plugin(&pinnedKMS{keyID: "key/2"}) // a node's own plugin, at another socket
+	f.ok(f.readLog(f.open(changed)))
+}
+
+func TestKMSHiccupAfterRotation(t *testing.T) {
+	f, service := &fixture{T: t}, &rotatedKMS{}
+	master := f.plugin(service)
 	for failures := range int64(5) {
 		service.failures.Store(failures)
 		_, err := master.Unwrap(t.Context(), Wrapped{KeyID: "key/1", Data: []byte("secret")})
@@ -56,7 +98,7 @@ func TestKMSHiccupAfterRotation(t *testing.T) {
 		}
 	}
 	service.failures.Store(0)
-	_, err = master.Unwrap(t.Context(), Wrapped{KeyID: "another/1", Data: []byte("secret")})
+	_, err := master.Unwrap(t.Context(), Wrapped{KeyID: "another/1", Data: []byte("secret")})
 	f.fails(err, ErrWrongKey, "key/2")
 }
 
