@@ -72,12 +72,14 @@ var programs = map[string]source{
 
 	"curl":     debian("curl"),
 	"envsubst": debian("gettext-base"),
-	"ip":       debian("iproute2"),
-	"jq":       debian("jq"),
-	"npm":      debian("npm"),
-	"nsenter":  debian("util-linux"),
-	"openssl":  debian("openssl"),
-	"pgrep":    debian("procps"),
+
+	"fusermount3": debian("fuse3"),
+	"ip":          debian("iproute2"),
+	"jq":          debian("jq"),
+	"npm":         debian("npm"),
+	"nsenter":     debian("util-linux"),
+	"openssl":     debian("openssl"),
+	"pgrep":       debian("procps"),
 
 	"python3@datafile": python("cryptography zstandard"),
 }
