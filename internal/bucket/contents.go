@@ -11,7 +11,6 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
-	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // Keys that have no constant of their own elsewhere.
@@ -21,14 +20,11 @@ const (
 	BootstrapKey     = "bootstrap.netsy"
 	KeyringKey       = "keyring.json"
 	KeyHolderPrefix  = "keyholders/"
-	probePrefix      = "probe/" // scratch keys of a process that is just starting
+	probePrefix      = "probe/" // scratch keys of a process that is just starting, and the records of package scrub
 )
 
 // File is a chunk or a snapshot as a listing shows it. Nothing says yet that it is sound.
-type File struct {
-	Revision record.Revision // a chunk's first, a snapshot's last
-	objectstore.Info
-}
+type File = objectlog.File
 
 // Contents is what is in a bucket. Chunks and snapshots ascend by revision.
 type Contents struct {
@@ -50,8 +46,15 @@ func (c *Contents) Has(key string) bool {
 // List lists the bucket. The snapshots are listed first: so, of each that is shown, the
 // chunks that it was made of are shown too, unless they have been freed.
 func List(ctx context.Context, st objectstore.Store) (c Contents, err error) {
-	if c.Snapshots, err = listSnapshots(ctx, st, &c); err != nil {
+	listed, err := listSnapshots(ctx, st)
+	if err != nil {
 		return Contents{}, err
+	}
+	for _, f := range listed.Files {
+		c.add(f.Info)
+	}
+	for _, o := range listed.Foreign {
+		c.add(o)
 	}
 	snapshots := c
 	err = retry.Do(ctx, retry.Attempts, quietly, func() error {
@@ -101,20 +104,16 @@ func ListRecent(ctx context.Context, st objectstore.Store) (Contents, error) {
 
 // Snapshots lists the snapshots alone, ascending; keys that Netsy doesn't make are left out.
 func Snapshots(ctx context.Context, st objectstore.Store) ([]File, error) {
-	return listSnapshots(ctx, st, &Contents{})
+	listed, err := listSnapshots(ctx, st)
+	return listed.Files, err
 }
 
-func listSnapshots(ctx context.Context, st objectstore.Store, c *Contents) ([]File, error) {
-	var found Contents
-	err := retry.Do(ctx, retry.Attempts, quietly, func() error {
-		found = Contents{}
-		return objectstore.ListAll(ctx, st, objectlog.SnapshotPrefix, "", func(o objectstore.Info) error {
-			found.add(o)
-			return nil
-		})
+func listSnapshots(ctx context.Context, st objectstore.Store) (listed objectlog.Snapshots, err error) {
+	err = retry.Do(ctx, retry.Attempts, quietly, func() error {
+		listed, err = objectlog.ListSnapshots(ctx, st)
+		return err
 	})
-	c.Foreign, c.Objects, c.Bytes = found.Foreign, found.Objects, found.Bytes
-	return found.Snapshots, err
+	return listed, err
 }
 
 // add sorts one object in.
@@ -123,12 +122,12 @@ func (c *Contents) add(o objectstore.Info) {
 	switch {
 	case strings.HasPrefix(o.Key, objectlog.SnapshotPrefix):
 		if rev, err := objectlog.ParseSnapshotKey(o.Key); err == nil {
-			c.Snapshots = append(c.Snapshots, File{rev, o})
+			c.Snapshots = append(c.Snapshots, File{Revision: rev, Info: o})
 			return
 		}
 	case strings.HasPrefix(o.Key, objectlog.ChunkPrefix):
 		if rev, err := objectlog.ParseChunkKey(o.Key); err == nil {
-			c.Chunks = append(c.Chunks, File{rev, o})
+			c.Chunks = append(c.Chunks, File{Revision: rev, Info: o})
 			return
 		}
 	case strings.HasPrefix(o.Key, pin.Prefix):

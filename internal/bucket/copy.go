@@ -99,14 +99,9 @@ func ChunksAfter(ctx context.Context, st objectstore.Store, after record.Revisio
 
 // Slots lists every slot above a revision that holds an object, ascending.
 func Slots(ctx context.Context, st objectstore.Store, after record.Revision) (files []File, err error) {
-	err = retry.Do(ctx, retry.Attempts, quietly, func() error {
-		files = nil
-		return objectstore.ListAll(ctx, st, objectlog.ChunkPrefix, objectlog.ChunkKey(after), func(o objectstore.Info) error {
-			if rev, err := objectlog.ParseChunkKey(o.Key); err == nil {
-				files = append(files, File{rev, o})
-			}
-			return nil
-		})
+	err = objectlog.EachPage(ctx, st, after, func(page []File) (bool, error) {
+		files = append(files, page...)
+		return true, nil
 	})
 	return files, err
 }

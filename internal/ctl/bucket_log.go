@@ -143,7 +143,7 @@ func readLogPage(ctx context.Context, st objectstore.Store, clusterID string, fr
 	for _, s := range snapshots {
 		l.Snapshots = append(l.Snapshots, s.Revision)
 	}
-	freed, newest := freedUpTo(l.Snapshots, originOf(ctx, st, clusterID)), record.Revision(0)
+	freed, newest := objectlog.FreedUpTo(snapshots, originOf(ctx, st, clusterID)), record.Revision(0)
 	if n := len(l.Snapshots); n > 0 {
 		newest = l.Snapshots[n-1]
 	}
@@ -157,22 +157,6 @@ func readLogPage(ctx context.Context, st objectstore.Store, clusterID string, fr
 		}
 	}
 	return l, nil
-}
-
-// freedUpTo is the revision up to which slots may have been freed: with two snapshots above
-// them, or before the cluster's beginning. origin is negative if it isn't known: a lone
-// snapshot is then taken for what the cluster began with.
-func freedUpTo(snapshots []record.Revision, origin record.Revision) record.Revision {
-	switch n := len(snapshots); {
-	case n >= 2:
-		return snapshots[n-2]
-	case origin >= 0:
-		return origin
-	case n == 1:
-		return snapshots[0]
-	default:
-		return 0
-	}
 }
 
 // originOf is what cluster.json says that the history begins behind; -1 if it can't be asked:

@@ -90,7 +90,7 @@ func PlanCompaction(ctx context.Context, o Options) (compactor.Plan, error) {
 // compactBesideNode runs a compactor in a node's process until ctx ends. The node goes on if the compactor can't.
 func (d *process) compactBesideNode(ctx context.Context, n *node.Node) error {
 	o := d.compactorOptions(d.DataDir) // the node has the metrics of snapshots and of the log
-	o.Logger, o.Metrics, o.Revision = d.log.Named("compactor"), compactor.NewMetrics(d.metrics), n.Revision
+	o.Logger, o.Metrics, o.Node = d.log.Named("compactor"), compactor.NewMetrics(d.metrics), n
 	_ = compactor.New(adjusted(o, d.options.Adjust.Compactor)).Run(ctx, compactor.DefaultInterval) // it has logged the pass that failed
 	return nil
 }

@@ -40,8 +40,8 @@ type Options struct {
 	RestoreWindow time.Duration // how far back every moment can be restored
 	KeepDaily     int           // for how many days one snapshot a day is written and kept
 
-	// Revision returns the cluster's revision without a request. If it is set, Run skips passes while little is written.
-	Revision func() record.Revision
+	// Node tells the cluster's revision without a request. If it is set, Run skips passes while little is written.
+	Node interface{ Revision() record.Revision }
 
 	Dir    string       // for the local file of the snapshot in the making; "" = os.TempDir()
 	Logger hclog.Logger // nil = none

@@ -13,6 +13,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/pin"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -91,8 +92,21 @@ func (f *freeing) page(ctx context.Context, page []slot) error {
 		return err
 	}
 	f.bad += len(bad)
-	f.problems = append(f.problems, bad...)
+	f.problems = append(f.problems, f.unreported(ctx, bad)...)
 	return f.steps(ctx, func() []Step { return f.limits.freeChunks(page, known) })
+}
+
+// unreported leaves out the damaged chunks that the bucket's check has reported. They stay for good, and must not make
+// every later pass fail.
+func (f *freeing) unreported(ctx context.Context, bad []error) []error {
+	if len(bad) == 0 {
+		return nil
+	}
+	reported, _ := scrub.Read(ctx, f.o.Store, scrub.Key) // without the record, the pass reports them all
+	return slices.DeleteFunc(bad, func(err error) bool {
+		var damaged *damagedError
+		return errors.As(err, &damaged) && reported.Lists(damaged.key)
+	})
 }
 
 // steps carries out what plan says, which is asked again once the limits are proven.

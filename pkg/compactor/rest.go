@@ -28,13 +28,13 @@ type rest struct {
 
 // skips reports whether the pass whose turn has come can be left out.
 func (r *rest) skips(ctx context.Context, o *Options, last *Result) bool {
-	if o.Revision == nil {
+	if o.Node == nil {
 		return false
 	}
 	if key, err := encryption.WriteKey(ctx, o.Store, 1); err == nil && key.ID() != r.key {
 		r.key, r.keyChanged = key.ID(), time.Now()
 	}
-	revision := o.Revision()
+	revision := o.Node.Revision()
 	if last != nil && last.Err == nil && last.Report.Outcome == Done && time.Since(r.keyChanged) >= rekeyTime {
 		since, written := time.Since(last.At), int64(revision-r.revision)
 		if since < min(longestRest, o.Retention) && o.Thresholds.due(Beyond{Records: written, Size: written * largeRevision, Age: since}) == "" {

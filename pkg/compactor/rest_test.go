@@ -13,7 +13,7 @@ import (
 func TestRest(t *testing.T) {
 	for name, change := range map[string]func(*rest, *Options, *Result){
 		"nothing":               func(*rest, *Options, *Result) {},
-		"no node beside it":     func(_ *rest, o *Options, _ *Result) { o.Revision = nil },
+		"no node beside it":     func(_ *rest, o *Options, _ *Result) { o.Node = nil },
 		"many revisions":        func(_ *rest, o *Options, _ *Result) { o.Thresholds.Records = 100 },
 		"perhaps many bytes":    func(_ *rest, o *Options, _ *Result) { o.Thresholds.Size = 100 << 20 },
 		"a snapshot by age":     func(_ *rest, o *Options, _ *Result) { o.Thresholds.Age = 5 * time.Minute },
@@ -24,10 +24,14 @@ func TestRest(t *testing.T) {
 		"a change of data keys": func(r *rest, _ *Options, _ *Result) { r.key = datafile.KeyID{1} },
 	} {
 		r, last := rest{revision: 1000}, Result{Report: Report{Outcome: Done}, At: time.Now().Add(-5 * time.Minute)}
-		o := Options{Store: memstore.New(nil), Retention: time.Hour, Thresholds: Thresholds{Records: 101}, Revision: func() record.Revision { return 1100 }}
+		o := Options{Store: memstore.New(nil), Retention: time.Hour, Thresholds: Thresholds{Records: 101}, Node: nodeAt(1100)}
 		change(&r, &o, &last)
 		if got := r.skips(t.Context(), &o, &last); got != (name == "nothing") {
 			t.Errorf("%s: skips is %t", name, got)
 		}
 	}
 }
+
+type nodeAt record.Revision
+
+func (n nodeAt) Revision() record.Revision { return record.Revision(n) }

@@ -14,6 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/shell"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/watch"
@@ -111,6 +112,7 @@ type meters struct {
 	watch     *watch.Metrics
 	objectLog *objectlog.Metrics
 	snapshot  *snapshot.Metrics
+	scrub     *scrub.Metrics
 	loading   *catchup.Metrics
 	primary   *primary.Metrics
 
@@ -134,6 +136,7 @@ func newMeters(reg prometheus.Registerer) meters {
 		primaryRole: terms, replicaRole: follows, snapshots: newSnapshotGauges(terms),
 		mvcc: mvcc.NewMetrics(reg), watch: watch.NewMetrics(reg),
 		objectLog: objectlog.NewMetrics(reg), snapshot: snapshot.NewMetrics(reg), loading: catchup.NewMetrics(reg),
+		scrub:   scrub.NewMetrics(reg, "netsy_bucket_", "the bucket"),
 		primary: primary.NewMetrics(terms), replication: replication.NewMetrics(terms, follows),
 		forward: forward.NewMetrics(follows),
 	}

@@ -60,6 +60,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { n.keeper.run(stop, &n.o, n.witnessed, n.standing); return nil })
 	g.Go(func() error { return n.missElectors(stop) })
 	g.Go(func() error { return n.history.watch(stop) })
+	g.Go(func() error { return n.history.scrubBucket(stop) })
 	g.Go(func() error { return n.history.keepSaved(late) })
 	g.Go(func() error { return n.loadAhead(stop) })
 	g.Go(func() error { n.usage.Run(stop); return nil })

@@ -267,6 +267,12 @@ const (
 	SnapshotWritten = "snapshot_written"
 	// SnapshotCorrupt: A snapshot is corrupt; the one before it is used.
 	SnapshotCorrupt = "snapshot_corrupt"
+	// BucketDamaged: A check has found an object of the bucket, or of its copy, missing or damaged.
+	BucketDamaged = "bucket_damaged"
+	// BucketMended: A snapshot of a node's disk has made the present restorable again.
+	BucketMended = "bucket_mended"
+	// BucketCheckFailed: A check or repair of the bucket, or of its copy, could not be finished, and is tried again.
+	BucketCheckFailed = "bucket_check_failed"
 	// VerifyAgain: Snapshots changed while a bucket was verified; begun again.
 	VerifyAgain = "verify_again"
 )

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -37,25 +38,30 @@ func (d *Draft) Each(fn func(*record.Record) error) error {
 
 // Reduced returns a new finished draft in dir, which the caller closes. It holds d's records followed by more, with
 // all history before the last revision reduced to the state. Revisions may be left out between d and more.
-func (d *Draft) Reduced(dir string, more []record.Record) (_ *Draft, err error) {
+func (d *Draft) Reduced(dir string, more []record.Record) (*Draft, error) {
+	return d.reduced(dir, more, math.MaxInt64)
+}
+
+// reduced is Reduced for the history before a compaction revision.
+func (d *Draft) reduced(dir string, more []record.Record, compaction record.Revision) (*Draft, error) {
 	out, err := NewDraft(dir)
 	if err != nil {
 		return nil, err
 	}
 	spool := &diskSpool{dir: dir}
-	err = d.reduceInto(out, spool, more)
+	err = d.reduceInto(out, spool, more, compaction)
 	if err = errors.Join(err, spool.close()); err != nil {
 		return nil, errors.Join(err, out.Close())
 	}
 	return out, nil
 }
 
-func (d *Draft) reduceInto(out *Draft, spool spool, more []record.Record) error {
+func (d *Draft) reduceInto(out *Draft, spool spool, more []record.Record, compaction record.Revision) error {
 	last := d.info.Last.Revision
 	if len(more) > 0 {
 		last = more[len(more)-1].Revision
 	}
-	r := newReducer(d.info.Purged, last, last, spool, out.Write)
+	r := newReducer(d.info.Purged, compaction, last, spool, out.Write)
 	r.keys.vague = d.info.Last.Revision // a copy of a node's disk may lack records that its newer ones replaced
 	if err := d.Each(r.add); err != nil {
 		return err

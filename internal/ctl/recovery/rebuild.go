@@ -163,6 +163,11 @@ func (r *Rebuilder) putKeyringBack(ctx context.Context, document []byte) error {
 // receive writes a node's records into a draft. It returns up to where they are reduced to the state, and the node's
 // keyring if it has one.
 func receive(ctx context.Context, client peerpb.PeerClient, draft *snapshot.Draft) (purged record.Revision, keys []byte, err error) {
+	return eachRecord(ctx, client, func(r *record.Record, _ record.Revision) error { return draft.Write(r) })
+}
+
+// eachRecord is receive for a function, as snapshot.DiskRecords calls it.
+func eachRecord(ctx context.Context, client peerpb.PeerClient, fn func(*record.Record, record.Revision) error) (purged record.Revision, keys []byte, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := client.CopyRecords(ctx, &peerpb.CopyRecordsRequest{})
@@ -184,7 +189,7 @@ func receive(ctx context.Context, client peerpb.PeerClient, draft *snapshot.Draf
 		for _, b := range msg.Records {
 			rec, err := datafile.DecodeRecord(b)
 			if err == nil {
-				err = draft.Write(&rec)
+				err = fn(&rec, purged)
 			}
 			if err != nil {
 				return 0, nil, err

@@ -35,7 +35,7 @@ func (c *chain) take(ch *bucket.Chunk) {
 	}
 	switch {
 	case ch.Err != nil: // told elsewhere; how far it went isn't known
-		c.next, c.unsure = ch.Revision+1, true
+		c.next, c.unsure, c.last = ch.Revision+1, true, record.Pos{}
 		return
 	case len(ch.Records) == 0:
 		c.add(Finding{Error, KindTombstone, ch.Key, fmt.Sprintf("a tombstone of epoch %d, but no two snapshots are at or above revision %d", ch.Header.Epoch, ch.Revision),

@@ -80,7 +80,7 @@ func (v *verifier) checkHeaders(ctx context.Context, c *bucket.Contents, docs *d
 			r.Totals.Last, r.Totals.LastEpoch = h.Last, h.Epoch
 		}
 	}
-	checkSlots(&r, headers[:len(c.Chunks)], freedUpTo(docs.origin(c), c.Snapshots))
+	checkSlots(&r, headers[:len(c.Chunks)], objectlog.FreedUpTo(c.Snapshots, docs.origin(c)))
 	checkPresence(&r, docs, c)
 	checkForeign(&r, c)
 	return r, nil

@@ -46,29 +46,13 @@ type pass struct {
 func newPass(v *verifier, c bucket.Contents, docs *documents, damaged map[record.Revision]error) *pass {
 	p := &pass{v: v, contents: c, damaged: damaged, report: Report{Findings: []Finding{}}}
 	p.origin = docs.origin(&c)
-	p.freed = freedUpTo(p.origin, c.Snapshots)
+	p.freed = objectlog.FreedUpTo(c.Snapshots, p.origin)
 	p.chain = newChain(p.freed, p.report.add)
 	p.done = Progress{Phase: "history", OfObjects: len(c.Chunks) + len(c.Snapshots)}
 	for _, f := range append(c.Chunks[:len(c.Chunks):len(c.Chunks)], c.Snapshots...) {
 		p.done.OfBytes += f.Size
 	}
 	return p
-}
-
-// freedUpTo is the revision up to which slots may be empty: that of the second-newest
-// snapshot, or of the one that the cluster began with.
-func freedUpTo(origin record.Revision, snapshots []bucket.File) record.Revision {
-	n := len(snapshots)
-	switch {
-	case n >= 2:
-		return max(snapshots[n-2].Revision, origin) // older snapshots lie before the origin of a rebuilt bucket
-	case origin >= 0:
-		return origin
-	case n == 1: // without cluster.json nobody knows: take it for what the cluster began with
-		return snapshots[0].Revision
-	default:
-		return 0
-	}
 }
 
 func (p *pass) run(ctx context.Context) error {

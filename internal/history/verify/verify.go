@@ -14,6 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -127,6 +128,11 @@ func (v *verifier) checkContents(ctx context.Context, contents bucket.Contents, 
 	checkForeign(&r, &contents)
 	if err := v.checkPins(ctx, &r, &contents); err != nil {
 		return r, false, err
+	}
+	if !h.broken && contents.Has(scrub.Key) {
+		if err := v.excuse(ctx, &r); err != nil {
+			return r, false, fmt.Errorf("verify: %w", err)
+		}
 	}
 	if v.o.Recent {
 		now = now[max(len(now)-2, 0):]

@@ -69,10 +69,11 @@ func CatchUp(ctx context.Context, cfg Config) (objectlog.End, error) {
 	defer cfg.Metrics.began()()
 	for attempt := 1; ; attempt++ {
 		end, err := l.once(ctx)
-		if err == nil || attempt == maxAttempts || !worthAnotherLook(err) {
+		damaged := objectlog.Damaged(err) && !errors.Is(err, errSnapshotDamaged) && !l.metGap // a snapshot may bridge that chunk
+		if err == nil || attempt == maxAttempts || !damaged && !worthAnotherLook(err) {
 			return end, err
 		}
-		l.metGap = l.metGap || errors.Is(err, objectlog.ErrGap)
+		l.metGap = l.metGap || damaged || errors.Is(err, objectlog.ErrGap)
 		l.Logger.Info("looking again where to load from", "event", logevent.LoadingAgain, "attempt", attempt, "reason", err)
 	}
 }
@@ -94,7 +95,7 @@ type loader struct {
 	Config
 	damaged map[record.Revision]bool // snapshots that can't be read
 
-	// metGap: reading on from the position remembered as logged leads nowhere. In a bucket that was rebuilt from a
+	// metGap: reading on from the position remembered as logged leads nowhere. In a bucket that was rebuilt or mended from a
 	// node, only the newest snapshot bridges the gap.
 	metGap bool
 }

@@ -1,0 +1,188 @@
+package scrub
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Options of a Checker. Store and ClusterID are required.
+type Options struct {
+	Store     objectstore.Store // the cluster's bucket, with its keys
+	ClusterID string
+	Copy      objectstore.Store // if set, this copy of Store is checked instead
+	ReadOnly  bool              // the record is kept in memory, and not in Store
+
+	Dir     string       // for a snapshot in the making; "" = os.TempDir()
+	Logger  hclog.Logger // nil = none
+	Metrics *Metrics     // nil = not registered
+}
+
+// Depth says how much a check reads.
+type Depth int
+
+const (
+	Changes Depth = iota // of what a new node needs, the objects that are new to this Checker
+	Present              // all that a new node needs
+	Whole                // also what is kept for restores
+)
+
+// Checker checks one bucket. It is not safe for concurrent use.
+type Checker struct {
+	o         Options
+	checked   objectstore.Store
+	key       string // of the record
+	schedule  Schedule
+	snapshots *snapshot.Store
+
+	record Record
+	stored Record           // as the bucket last had it
+	sound  map[string]sound // by key, of what a new node needs
+	end    logEnd
+
+	due, wholeDue time.Time
+}
+
+// sound is an object that was read, and found intact.
+type sound struct {
+	version objectstore.Version
+	size    int64
+	holds   Span
+	epoch   record.Epoch // of a chunk's last record
+}
+
+func (s sound) is(f bucket.File) bool { return s.version == f.Version && s.size == f.Size }
+
+// New makes a Checker.
+func New(o Options) *Checker {
+	if o.Logger == nil {
+		o.Logger = hclog.NewNullLogger()
+	}
+	if o.Metrics == nil {
+		o.Metrics = NewMetrics(nil, "", "")
+	}
+	c := &Checker{o: o, checked: o.Store, key: Key, schedule: OfBucket, due: time.Now().Add(firstAfter)}
+	if o.Copy != nil {
+		c.checked, c.key, c.schedule = o.Copy, CopyKey, OfCopy
+	}
+	c.snapshots = snapshot.New(c.checked, snapshot.Options{Logger: o.Logger})
+	return c
+}
+
+// Check reads the bucket, and returns the last record with what it has found. It writes nothing. An error says nothing
+// about the objects: the store didn't answer, a key is missing, or a later version wrote them.
+func (c *Checker) Check(ctx context.Context, depth Depth) (*Record, error) {
+	c.load(ctx)
+	if err := c.check(ctx, depth); err != nil {
+		return nil, fmt.Errorf("checking %s: %w", c.checked, err)
+	}
+	r := c.record
+	return &r, nil
+}
+
+func (c *Checker) check(ctx context.Context, depth Depth) error {
+	began := time.Now().UTC()
+	p, err := c.confirmedPresent(ctx, depth)
+	if err != nil {
+		return err
+	}
+	damaged, lost := c.record.before(p.base)
+	if depth == Whole {
+		if damaged, lost, err = c.readPast(ctx, p.base.To); err != nil {
+			return err
+		}
+		c.record.ReadWhole = began
+	}
+	if reach := p.reach(p.base.To); reach < max(c.end.snapshot, c.end.slot) {
+		lost = append(lost, Span{From: reach + 1})
+	}
+	damaged = append(damaged, p.damaged...)
+	slices.SortFunc(damaged, func(a, b Damage) int { return cmp.Or(cmp.Compare(a.Revision, b.Revision), cmp.Compare(a.Key, b.Key)) })
+	damaged = newest(damaged, mostListed)
+	for _, d := range damaged {
+		if !c.record.Lists(d.Key) {
+			c.o.Logger.Error("an object is missing or damaged", "event", logevent.BucketDamaged, "store", c.checked.String(),
+				"key", d.Key, "problem", d.Problem, "restorable", !p.broken)
+		}
+	}
+	r := &c.record
+	r.Checked, r.Broken, r.Damaged, r.Lost = began, p.broken, damaged, newest(lost, mostListed)
+	return nil
+}
+
+// newest returns the last n elements.
+func newest[T any](all []T, n int) []T { return all[max(len(all)-n, 0):] }
+
+// isDamage is stricter than objectlog.Damaged: a format of a later version is no reason for a repair.
+func isDamage(err error) bool {
+	return objectlog.Damaged(err) && !errors.Is(err, datafile.ErrUnsupported)
+}
+
+// note keeps err if it means that f is damaged. It returns any other error, except that f is gone.
+func (h *holdings) note(f bucket.File, err error) error {
+	switch {
+	case isDamage(err):
+		h.damaged = append(h.damaged, Damage{f.Key, f.Revision, f.Version, fmt.Sprintf("%.500s", err)})
+	case !bucket.Gone(err):
+		return err
+	}
+	return nil
+}
+
+// load takes over the bucket's record if another process has written it. The checks go on without one that can't be read.
+func (c *Checker) load(ctx context.Context) {
+	if c.o.ReadOnly {
+		return
+	}
+	switch r, err := Read(ctx, c.o.Store, c.key); {
+	case err != nil:
+		c.o.Logger.Debug("the last check is unknown", "error", err)
+	case r == nil:
+		c.stored = Record{}
+	case !r.sameNews(&c.stored):
+		c.record, c.stored = *r, *r
+	}
+}
+
+// save writes the record if it has news, or the stored one is old.
+func (c *Checker) save(ctx context.Context) error {
+	if c.o.ReadOnly || c.record.sameNews(&c.stored) && c.record.Checked.Sub(c.stored.Checked).Abs() < refreshEvery {
+		return nil
+	}
+	if _, err := c.cluster(ctx); err != nil {
+		return err
+	}
+	body, err := json.MarshalIndent(c.record, "", "  ")
+	if err != nil {
+		return err
+	}
+	err = retry.Do(ctx, retry.Attempts, func(int, error) {}, func() error {
+		_, err := c.o.Store.Put(ctx, c.key, body, objectstore.Always())
+		return err
+	})
+	if err == nil {
+		c.stored = c.record
+	}
+	return err
+}
+
+// cluster reads cluster.json. It comes before each write, so that an emptied or retired bucket stays as it is.
+func (c *Checker) cluster(ctx context.Context) (registry.Cluster, error) {
+	return registry.New(c.o.Store, c.o.ClusterID).Cluster(ctx)
+}

@@ -1,0 +1,92 @@
+// Package scrub checks a bucket while its cluster runs, and mends it from a node's disk. DESIGN.md has the reasons; the
+// rules are in rules.go.
+package scrub
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// The records of the last checks. Both lie in the cluster's own bucket.
+const (
+	Key     = "probe/check.json"
+	CopyKey = "probe/check-copy.json" // of the copy in a second bucket
+)
+
+const (
+	mostListed = 100 // damaged objects in a record, and lost spans; the newest are kept
+	maxRecord  = 1 << 20
+	// refreshEvery is how often a record is written although it has no news.
+	refreshEvery = time.Hour
+)
+
+// Record is what the checks of one bucket have found. No deletion and no election rests on it, so it may be lost.
+type Record struct {
+	Checked   time.Time `json:"checked_at,omitzero"`    // by the checker's clock; a stored record may be an hour behind
+	ReadWhole time.Time `json:"read_whole_at,omitzero"` // when every object was last read to its end
+
+	Broken  bool            `json:"broken"`            // the present can't be restored, and a new node can't load it
+	Damaged []Damage        `json:"damaged,omitempty"` // ascending
+	Lost    []Span          `json:"lost,omitempty"`    // ascending
+	Mended  record.Revision `json:"mended,omitempty"`  // the newest snapshot that was made from a node's disk
+	Error   string          `json:"error,omitempty"`   // why the last check or repair failed
+}
+
+// Damage is a chunk, a snapshot or a pin that is missing or can't be decoded.
+type Damage struct {
+	Key      string              `json:"key"`
+	Revision record.Revision     `json:"revision"` // the one in its key
+	Version  objectstore.Version `json:"version,omitempty"`
+	Problem  string              `json:"problem"`
+}
+
+// Span is the revisions from one to another, both included. A To of 0 means the present.
+type Span struct {
+	From record.Revision `json:"from"`
+	To   record.Revision `json:"to,omitempty"`
+}
+
+func (s Span) String() string {
+	switch s.To {
+	case 0:
+		return fmt.Sprintf("revisions from %d on", s.From)
+	case s.From:
+		return fmt.Sprintf("revision %d", s.From)
+	}
+	return fmt.Sprintf("revisions %d to %d", s.From, s.To)
+}
+
+// Stale reports whether no check has succeeded for hours.
+func (r *Record) Stale(now time.Time) bool { return now.Sub(r.Checked) > 3*refreshEvery }
+
+// Lists reports whether the record, which may be nil, names an object as damaged.
+func (r *Record) Lists(key string) bool {
+	return r != nil && slices.ContainsFunc(r.Damaged, func(d Damage) bool { return d.Key == key })
+}
+
+// sameNews reports whether two records differ in nothing but the time of the check.
+func (r *Record) sameNews(o *Record) bool {
+	return r.ReadWhole.Equal(o.ReadWhole) && r.Broken == o.Broken && r.Mended == o.Mended && r.Error == o.Error &&
+		slices.Equal(r.Damaged, o.Damaged) && slices.Equal(r.Lost, o.Lost)
+}
+
+// Read returns the record under Key or CopyKey. It returns nil if there is none, or one that can't be decoded, which the
+// next check replaces.
+func Read(ctx context.Context, st objectstore.Store, key string) (*Record, error) {
+	body, _, err := objectstore.ReadAll(ctx, st, key, maxRecord)
+	if err != nil && !bucket.Gone(err) {
+		return nil, fmt.Errorf("reading the result of the last check: %w", err)
+	}
+	r := &Record{}
+	if json.Unmarshal(body, r) != nil {
+		return nil, nil
+	}
+	return r, nil
+}

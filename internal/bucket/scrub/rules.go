@@ -1,0 +1,119 @@
+package scrub
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/pin"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// The rules of what can be restored, and of where a repair may end. They are pure.
+
+// holdings is what was found in a part of a bucket. All lists ascend.
+type holdings struct {
+	snapshots []Span // of each sound snapshot: from its first revision that is not reduced, to its last
+	runs      []Span // of sound chunks that follow each other
+	damaged   []Damage
+}
+
+// addChunk notes the next sound chunk.
+func (h *holdings) addChunk(c Span) {
+	if n := len(h.runs); n > 0 && h.runs[n-1].To+1 == c.From {
+		h.runs[n-1].To = c.To
+		return
+	}
+	h.runs = append(h.runs, c)
+}
+
+// reach returns how far the chunks lead from the state at a revision.
+func (h *holdings) reach(from record.Revision) record.Revision {
+	for _, r := range h.runs {
+		if r.From <= from+1 && from < r.To {
+			return r.To
+		}
+	}
+	return from
+}
+
+// lost returns the revisions within a span that no snapshot holds, and to which no chunks lead.
+func (h *holdings) lost(within Span) []Span {
+	restorable := []Span{{1, h.reach(0)}}
+	for _, s := range h.snapshots {
+		restorable = append(restorable, Span{s.From, h.reach(s.To)})
+	}
+	slices.SortFunc(restorable, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
+	return without(within, restorable)
+}
+
+// noteGaps adds the chunks that are missing within a span in which none may have been freed.
+func (h *holdings) noteGaps(within Span) {
+	for _, gap := range without(within, h.runs) {
+		key := objectlog.ChunkKey(gap.From)
+		if !slices.ContainsFunc(h.damaged, func(d Damage) bool { return d.Key == key }) {
+			h.damaged = append(h.damaged, Damage{Key: key, Revision: gap.From, Problem: "it is missing"})
+		}
+	}
+}
+
+// without returns what is left of a span without the parts, which ascend by From.
+func without(s Span, parts []Span) (left []Span) {
+	for _, p := range parts {
+		if before := (Span{s.From, min(p.From-1, s.To)}); before.From <= before.To {
+			left = append(left, before)
+		}
+		s.From = max(s.From, p.To+1)
+	}
+	if s.From <= s.To {
+		left = append(left, s)
+	}
+	return left
+}
+
+// before returns what a record says of the past: of the pins, and of the history up to the sound snapshot base.
+func (r *Record) before(base Span) (damaged []Damage, lost []Span) {
+	for _, d := range r.Damaged {
+		if d.Revision <= base.To && d.Key != objectlog.SnapshotKey(base.To) || strings.HasPrefix(d.Key, pin.Prefix) {
+			damaged = append(damaged, d)
+		}
+	}
+	for _, s := range r.Lost {
+		if s.From < base.From {
+			lost = append(lost, Span{s.From, min(cmp.Or(s.To, base.From), base.From-1)})
+		}
+	}
+	return damaged, lost
+}
+
+// logEnd is how the log ends after the snapshot that a new node would load.
+type logEnd struct {
+	snapshot record.Revision // the newest listed one, sound or not
+	slot     record.Revision // the last listed one
+	last     record.Pos      // of the chunk in that slot; zero if the chunk is damaged
+}
+
+var (
+	errNoPlace = errors.New("the log has no chunk after the newest snapshot, so a new snapshot has no place: write any key, and try again")
+	errShort   = errors.New("the log ends earlier than it did, as in a bucket that was rolled back: see netsyctl status")
+	errBehind  = errors.New("the node doesn't have the end of the log yet: try again, or with the Primary")
+)
+
+// mendAt returns where a snapshot from a node's disk must end. Only the end of a chunk will do: the records up to there
+// are committed, and readers go on at the next slot. logged is the end of the newest chunk that the node knew before
+// the log was listed.
+func (e logEnd) mendAt(logged record.Pos) (record.Pos, error) {
+	switch sound := e.last.Revision > 0; {
+	case e.slot <= e.snapshot:
+		return record.Pos{}, errNoPlace
+	case sound && logged.Revision > e.last.Revision:
+		return record.Pos{}, errShort
+	case sound:
+		return e.last, nil
+	case logged.Revision < e.slot:
+		return record.Pos{}, errBehind
+	}
+	return logged, nil
+}

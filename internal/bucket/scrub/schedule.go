@@ -1,0 +1,73 @@
+package scrub
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// Schedule says how often a bucket is checked at each depth.
+type Schedule struct{ Changes, Whole time.Duration }
+
+var (
+	// OfBucket leaves time for the reading within ten minutes, and within a day.
+	OfBucket = Schedule{Changes: 8 * time.Minute, Whole: 23 * time.Hour}
+	// OfCopy is slower, because each byte that is read from another region costs money.
+	OfCopy = Schedule{Changes: time.Hour, Whole: 7 * 24 * time.Hour}
+)
+
+const (
+	// firstAfter keeps the reading away from a process's start, and from a process that keeps restarting.
+	firstAfter = 5 * time.Minute
+	// wholeRetry is the pause after a reading of the whole bucket that failed.
+	wholeRetry = 4 * time.Hour
+	// TickEvery is how often Tick should be called.
+	TickEvery = 20 * time.Second
+)
+
+// Tick makes the checks that are due, calls repair if the present can't be restored, and reports the result in the
+// record, the metrics and the log. A process that is not responsible for the checks just now makes no request.
+func (c *Checker) Tick(ctx context.Context, responsible bool, repair func(context.Context) error) {
+	if !responsible {
+		c.o.Metrics.show(&Record{})
+		return
+	}
+	now := time.Now()
+	if now.Before(c.due) {
+		return
+	}
+	c.due = now.Add(c.schedule.Changes)
+	c.load(ctx)
+	err := c.checkAndRepair(ctx, Changes, repair)
+	if err == nil && now.Sub(c.record.ReadWhole).Abs() >= c.schedule.Whole && !now.Before(c.wholeDue) {
+		c.wholeDue = now.Add(wholeRetry)
+		err = c.checkAndRepair(ctx, Whole, repair)
+	}
+	if ctx.Err() != nil {
+		return
+	}
+	if c.record.Error = ""; err != nil {
+		c.record.Error = objectstore.Message(err)
+	}
+	if err = errors.Join(err, c.save(ctx)); err != nil {
+		c.o.Logger.Warn("a check or repair failed, and will be tried again", "event", logevent.BucketCheckFailed,
+			"store", c.checked.String(), "error", err)
+		c.o.Metrics.failures.Inc()
+	}
+	c.o.Metrics.show(&c.record)
+}
+
+func (c *Checker) checkAndRepair(ctx context.Context, depth Depth, repair func(context.Context) error) error {
+	if err := c.check(ctx, depth); err != nil || !c.record.Broken {
+		return err
+	}
+	c.o.Metrics.show(&c.record)
+	_ = c.save(ctx) // a repair may take long; Tick saves again, and reports a failure then
+	if err := repair(ctx); err != nil {
+		return err
+	}
+	return c.check(ctx, Changes)
+}

@@ -1,0 +1,62 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// DiskRecords passes the records of a node's disk to fn in order, each with the revision up to which the disk's history
+// is reduced to the state. It stops at fn's first error, and returns that.
+type DiskRecords func(ctx context.Context, fn func(r *record.Record, purged record.Revision) error) error
+
+var errBeyondEnd = errors.New("snapshot: the record is beyond the end")
+
+// FromDisk returns a finished draft in dir, which the caller closes, of a node's records up to end. It fails unless
+// the node has that very position, and each record agrees with the one before it of the same key.
+func FromDisk(ctx context.Context, dir, nodeID string, records DiskRecords, end record.Pos) (*Draft, error) {
+	d, err := NewDraft(dir)
+	if err != nil {
+		return nil, err
+	}
+	trimmed, err := d.copyDisk(ctx, nodeID, records, end)
+	if err == nil && !trimmed {
+		return d, nil
+	}
+	defer d.Close()
+	if err != nil {
+		return nil, err
+	}
+	return d.reduced(dir, nil, d.info.Purged+2)
+}
+
+// copyDisk fills and finishes the draft. trimmed reports that the disk has dropped the records that the revision after
+// its state replaced, as it does with large ones. The state is then complete only one revision later.
+func (d *Draft) copyDisk(ctx context.Context, nodeID string, records DiskRecords, end record.Pos) (trimmed bool, err error) {
+	keys, last := newKeys(0), record.Pos{}
+	err = records(ctx, func(r *record.Record, purged record.Revision) error {
+		if keys.purged, keys.vague = purged, purged+1; r.Revision > end.Revision {
+			return errBeyondEnd
+		}
+		last = r.Pos()
+		trimmed = trimmed || r.Revision == purged+1 && !r.Created && keys.newest(r.Key) == record.Place{}
+		if err := keys.follow(r); err != nil {
+			return err
+		}
+		return d.Write(r)
+	})
+	switch {
+	case err != nil && !errors.Is(err, errBeyondEnd):
+		return false, err
+	case keys.purged >= end.Revision, trimmed && keys.purged+1 == end.Revision:
+		return false, fmt.Errorf("snapshot: the node has compacted revision %d: try again after the next write", end.Revision)
+	case last != end:
+		return false, fmt.Errorf("snapshot: the node's records lead to %v, and not to %v", last, end)
+	}
+	_, err = d.Finish(datafile.Header{LeaderID: nodeID, CreatedAt: time.Now().UTC(), Purged: keys.purged})
+	return trimmed, err
+}

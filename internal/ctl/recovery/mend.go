@@ -1,0 +1,35 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/netsy-io/netsy/internal/bucket/lineage"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// DiskOf returns the disk of a node that has answered, for scrub.Checker.Mend.
+func DiskOf(dialer clusterview.Dialer, node clusterview.Asked) scrub.Disk {
+	return scrub.Disk{
+		NodeID: node.Registered.NodeID,
+		Records: func(ctx context.Context, fn func(*record.Record, record.Revision) error) error {
+			client, conn, err := clusterview.Dial(ctx, dialer, node.Registered)
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			_, _, err = eachRecord(ctx, client, fn)
+			return err
+		},
+		Vouch: func(c *registry.Cluster) error {
+			history := node.Answer.History
+			if mismatch := cmp.Or(history.Mismatch, lineage.Compare(history.Seen, c.Mark())); mismatch != nil {
+				return mismatch
+			}
+			return nil
+		},
+	}
+}

@@ -1,0 +1,47 @@
+package verify
+
+import (
+	"context"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
+)
+
+// excuse turns errors into notes where the cluster's own checks know of the damage, and a snapshot has bridged it.
+// Damaged objects are kept, so a mended bucket would otherwise never be sound again.
+func (v *verifier) excuse(ctx context.Context, r *Report) error {
+	var known *scrub.Record
+	err := again(ctx, func() (err error) {
+		known, err = scrub.Read(ctx, v.o.Store, scrub.Key)
+		return err
+	})
+	if known == nil {
+		return err
+	}
+	for i := range r.Findings {
+		if f := &r.Findings[i]; f.Severity == Error && bridged(f, known) {
+			f.Severity, f.Next = Note, "the cluster knows of it, and a later snapshot stands in for it; leave it as it is"
+		}
+	}
+	for _, s := range known.Lost {
+		if s.To > 0 {
+			r.add(Finding{Warning, KindGap, objectlog.ChunkPrefix, s.String() + " can't be restored, says the cluster's last check",
+				"later moments can; to restore one of these, use a copy of the bucket"})
+		}
+	}
+	return nil
+}
+
+// bridged reports whether a finding in a bucket whose present can be loaded is about damage that the record knows.
+func bridged(f *Finding, known *scrub.Record) bool {
+	slot, _ := objectlog.ParseChunkKey(f.Key)
+	last, _ := objectlog.ParseSnapshotKey(f.Key)
+	mended := max(slot, last) > 0 && slot <= known.Mended && last < known.Mended
+	switch f.Kind {
+	case KindDamaged, KindMisplaced:
+		return known.Lists(f.Key) && (slot > 0 || mended)
+	case KindGap, KindTombstone, KindSnapshot:
+		return mended
+	}
+	return false
+}
