@@ -29,6 +29,14 @@ const (
 	DataSetAside = "data_set_aside"
 	// RecordsSetAside: Records that the cluster's history may lack were copied to a file before their removal.
 	RecordsSetAside = "records_set_aside"
+	// CommittedSetAside: Records that were set aside had been committed, so the cluster has lost acknowledged writes.
+	CommittedSetAside = "committed_set_aside"
+	// CopyCompared: The comparison of the local copy with the other nodes' copies has a new result.
+	CopyCompared = "copy_compared"
+	// CopyReloading: The node starts again with an empty copy, because its copy was damaged, full or different.
+	CopyReloading = "copy_reloading"
+	// AsideEmptied: A damaged file that had been set aside was emptied, because the disk is full.
+	AsideEmptied = "aside_emptied"
 	// NewIncarnation: The data directory may be an older copy: the node joins as a new voter.
 	NewIncarnation = "new_incarnation"
 	// HistoryMismatch: The bucket was emptied, rolled back or replaced; nothing is served until that is mended.

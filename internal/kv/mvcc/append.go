@@ -68,9 +68,7 @@ func (w *writer) insert(counts *blockCounts, recs []record.Record) (err error) {
 			return err
 		}
 	}
-	added, err := w.blocks.append(w.conn, rangedel.Pack(recs))
-	counts.keyBlocks += added
-	return err
+	return w.blocks.append(w.conn, counts, rangedel.Pack(recs))
 }
 
 // checkOrder returns an error unless recs continue the history after tail. The first record must begin a new revision.

@@ -56,13 +56,16 @@ func (b *block) checksum() int64 {
 	return int64(crc32.Update(crc32.Checksum(columns, castagnoli), castagnoli, b.data))
 }
 
-// damageError reports that a block is not what the store wrote.
+// damageError reports that a part of the file is not what the store wrote.
 type damageError struct {
-	near rowPos
+	near rowPos // 0: the damage is not in a block
 	what string
 }
 
 func (e *damageError) Error() string {
+	if e.near == 0 {
+		return fmt.Sprintf("%v: %s", ErrCorrupt, e.what)
+	}
 	return fmt.Sprintf("%v: near revision %d, %s", ErrCorrupt, e.near.revision(), e.what)
 }
 

@@ -3,6 +3,7 @@ package mvcc
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"iter"
 
 	"github.com/netsy-io/netsy/pkg/record"
@@ -41,14 +42,29 @@ func (r *recordReader) revisions(from, to record.Revision) iter.Seq2[*entry, err
 	return r.entries(firstOf(from), lastOf(to))
 }
 
-// entriesOf yields all entries of one kind.
+// entriesOf yields all entries of one kind. It ends with an error if the index has left a block out.
 func (r *recordReader) entriesOf(kind recordKinds) iter.Seq2[*entry, error] {
 	return func(yield func(*entry, error) bool) {
 		defer r.keys.close() // seek must not go on with this query
-		err := r.keys.query(r.keys.table.selectAll + kind.where() + " ORDER BY id")
+		stored, err := readDurable(r.keys.ctx, r.keys.q)
+		if err == nil {
+			err = r.keys.query(r.keys.table.selectAll + kind.where() + " ORDER BY id")
+		}
+		var blocks, lastID int64
+		more := true
 		r.scan(err, 0, lastOf(maxRevision), func(e *entry, err error) bool {
-			return err == nil && kindOf(e.key) != kind || yield(e, err)
+			if err == nil && kindOf(e.key) != kind {
+				return true
+			}
+			if id := r.keys.block.id; id != lastID {
+				blocks, lastID = blocks+1, id
+			}
+			more = yield(e, err) && err == nil
+			return more
 		})
+		if want := *stored.of(kind); more && blocks != want {
+			yield(nil, &damageError{what: fmt.Sprintf("an index lists %d blocks of keys, and should list %d", blocks, want)})
+		}
 	}
 }
 

@@ -41,12 +41,12 @@ func openBlock(q querier, t *blockTable) ([]block, error) {
 	return slices.DeleteFunc(last, func(b block) bool { return len(b.data) >= blockSize }), err
 }
 
-// append stores recs, which follow the stored records. It returns by how many rows the table of keys has grown.
-func (w *blockWriter) append(c execer, recs []record.Record) (keyBlocks int64, err error) {
+// append stores recs, which follow the stored records, and adds the new blocks to counts.
+func (w *blockWriter) append(c execer, counts *blockCounts, recs []record.Record) error {
 	for i := range recs {
 		e, err := entryOf(&recs[i])
 		if err != nil {
-			return 0, err
+			return err
 		}
 		w.keys.add(&e)
 		if e.hasValue() {
@@ -55,20 +55,38 @@ func (w *blockWriter) append(c execer, recs []record.Record) (keyBlocks int64, e
 	}
 	keys, values := w.keys.take(), w.values.take()
 	if err := w.tables.keys.replace(c, w.storedKeys, keys); err != nil {
-		return 0, err
+		return err
 	}
 	if err := w.tables.values.replace(c, w.storedValues, values); err != nil {
-		return 0, err
+		return err
 	}
-	keyBlocks = int64(len(keys) - len(w.storedKeys))
+	counts.replacedKeys(w.storedKeys, keys)
 	w.storedKeys, w.storedValues = w.keys.opened(), w.values.opened()
-	return keyBlocks, nil
+	return nil
 }
 
 // blockCounts are kept in the table meta, and change in the same transaction as the blocks.
 type blockCounts struct {
 	keyBlocks int64 // the rows of the table of keys, so that checkKeys notices a missing one
 	slack     int64 // bytes of dead values, which a sweep may win back
+
+	epochBlocks, leaseBlocks int64 // the rows that the two indexes must list, which have no checksums
+}
+
+// of returns the count of the blocks with records of one kind.
+func (counts *blockCounts) of(kind recordKinds) *int64 {
+	if kind == epochStarts {
+		return &counts.epochBlocks
+	}
+	return &counts.leaseBlocks
+}
+
+// replacedKeys notes that blocks of keys have taken the place of others.
+func (counts *blockCounts) replacedKeys(old, packed []block) {
+	counts.keyBlocks += int64(len(packed) - len(old))
+	for _, kind := range indexedKinds {
+		*counts.of(kind) += kind.countIn(packed) - kind.countIn(old)
+	}
 }
 
 // among returns a function that reports whether a position is one of the given ones, which ascend.
@@ -174,7 +192,7 @@ func rewrite(c execer, counts *blockCounts, t *blockTable, b block, drop func(ro
 // replace is t.replace, and keeps the count of blocks.
 func (counts *blockCounts) replace(c execer, t *blockTable, old, packed []block) error {
 	if t == liveTables.keys {
-		counts.keyBlocks += int64(len(packed) - len(old))
+		counts.replacedKeys(old, packed)
 	}
 	return t.replace(c, old, packed)
 }

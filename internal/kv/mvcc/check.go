@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/sleep"
 )
 
-// Every read verifies the blocks that it uses. This file has the two checks that look for damage before a read meets it.
+// Every read verifies the blocks that it uses. This file has the checks that look for damage before a read meets it.
 
 const (
 	// checkers is how many connections checkKeys reads with. The blocks of keys are scattered among those of values, so
@@ -45,11 +45,11 @@ func (s *Store) checkKeys(ctx context.Context) error {
 	if err != nil {
 		return sqlError("check the keys", err)
 	}
-	g, ctx := errgroup.WithContext(ctx)
+	g, checking := errgroup.WithContext(ctx)
 	g.SetLimit(checkers)
 	for _, span := range spans {
 		g.Go(func() error {
-			c := blockCursor{ctx: ctx, q: s.readDB, table: liveTables.keys}
+			c := blockCursor{ctx: checking, q: s.readDB, table: liveTables.keys}
 			defer c.close()
 			err := c.query(c.table.selectAll+" WHERE id BETWEEN ? AND ? ORDER BY id", span.low, span.high)
 			for ; err == nil && c.valid; err = c.next() {
@@ -63,6 +63,38 @@ func (s *Store) checkKeys(ctx context.Context) error {
 	}
 	if read.Load() != want {
 		return fmt.Errorf("%w: it has %d blocks of keys, and should have %d", ErrCorrupt, read.Load(), want)
+	}
+	return checkTree(ctx, s.readDB)
+}
+
+// checkTree verifies that SQLite's tree leads to every block of keys. The tree has no checksums. A value that its tree
+// hides needs no such check, because its key says that it must be there.
+func checkTree(ctx context.Context, q querier) error {
+	var result string
+	var hidden int64
+	err := q.QueryRowContext(ctx, `SELECT (SELECT * FROM pragma_quick_check('key_blocks')),
+		coalesce((SELECT key_block_count FROM meta), 0) - (SELECT count(*) FROM key_blocks)`).Scan(&result, &hidden)
+	switch {
+	case err != nil:
+		return sqlError("check the table of keys", err)
+	case result != "ok":
+		return &damageError{what: result}
+	case hidden != 0:
+		return &damageError{what: fmt.Sprintf("%d blocks of keys are missing", hidden)}
+	}
+	return nil
+}
+
+// checkIndexes verifies the indexes of the table of keys. q must see one moment of the file.
+func checkIndexes(ctx context.Context, q querier) error {
+	r := newRecordReader(ctx, q, liveTables)
+	defer r.close()
+	for _, kind := range indexedKinds {
+		for _, err := range r.entriesOf(kind) {
+			if err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
@@ -111,6 +143,11 @@ func (s *Store) Scrub(ctx context.Context) {
 		if sleep.For(ctx, scrubInterval) != nil {
 			return
 		}
+		// Open has checked these for the first pass. read reports their damage.
+		_ = s.read(ctx, "check the local copy", func(tx *sql.Tx) error {
+			_, err := verifyMeta(ctx, tx)
+			return errors.Join(err, checkTree(ctx, tx), checkIndexes(ctx, tx))
+		})
 	}
 }
 
@@ -134,9 +171,9 @@ func (s *Store) scrub(ctx context.Context, t *blockTable) error {
 	}
 }
 
-// reportDamage tells the store's owner if err is about a damaged block. It returns err.
+// reportDamage tells the store's owner if err is about damage. It returns err.
 func (s *Store) reportDamage(err error) error {
-	if err != nil && errors.As(err, new(*damageError)) {
+	if err != nil && (errors.As(err, new(*damageError)) || malformed(err)) {
 		s.readFailed(err)
 	}
 	return err

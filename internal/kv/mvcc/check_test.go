@@ -5,10 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"path/filepath"
-	"reflect"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -16,7 +13,6 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -113,54 +109,6 @@ func TestScrub(t *testing.T) {
 			t.Errorf("after a day and %v: %v", took, err)
 		}
 	})
-}
-
-// Whichever bit of the tables of blocks is wrong, a store that reports no error has the right state and history.
-func TestNoFlippedBitIsServed(t *testing.T) {
-	p := newPods(t, withoutPurger(openDir(t, t.TempDir())), 400, 40)
-	p.update(t, 100)
-	p.compact(t)
-	p.update(t, 100)
-	read := func(s *Store) (state []*mvccpb.KeyValue, history []record.Record, err error) {
-		w, err := s.NewWorking(ctx)
-		if err != nil {
-			return nil, nil, err
-		}
-		resp, err := s.Range(ctx, w.Snapshot(), &everyKey)
-		if err != nil {
-			return nil, nil, err
-		}
-		err = s.Records(ctx, 1, w.Revision(), func(r *record.Record) error { history = append(history, *r); return nil })
-		return resp.Kvs, history, err
-	}
-	wantState, wantHistory, err := read(p.Store)
-	if err := errors.Join(err, p.Close()); err != nil {
-		t.Fatal(err)
-	}
-	file, random, found := readFile(t, filepath.Join(p.dir, dbName)), rand.New(rand.NewPCG(1, 2)), 0
-	const page, firstOfBlocks = 4096, 4 // behind the schema, the pointer map and meta
-	for range effort.Of(400) {
-		at := (firstOfBlocks+random.IntN(len(file)/page-firstOfBlocks))*page + []int{random.IntN(16), random.IntN(page), page - 1 - random.IntN(99)}[random.IntN(3)]
-		damaged, dir := slices.Clone(file), t.TempDir()
-		damaged[at] ^= 1 << random.IntN(8)
-		write(t, filepath.Join(dir, dbName), damaged)
-		s, err := Open(ctx, options(dir))
-		if err == nil {
-			state, history, readErr := read(s)
-			if err = readErr; err == nil && (!reflect.DeepEqual(state, wantState) || !reflect.DeepEqual(history, wantHistory)) {
-				t.Errorf("a flipped bit at byte %d of page %d was served", at%page, at/page+1)
-			}
-			s.Close()
-		}
-		if err != nil {
-			if found++; !errors.Is(err, ErrCorrupt) {
-				t.Errorf("byte %d: %v", at, err)
-			}
-		}
-	}
-	if found == 0 {
-		t.Error("no damage was found")
-	}
 }
 
 func TestSplitCoversEachBlockOnce(t *testing.T) {

@@ -90,11 +90,11 @@ func upgradeStep(tx *sql.Tx) (record.Revision, error) {
 	if err != nil {
 		return 0, err
 	}
-	added, err := w.append(tx, recs)
-	if err != nil {
+	var added blockCounts
+	if err := w.append(tx, &added, recs); err != nil {
 		return 0, err
 	}
-	_, err = tx.Exec("UPDATE meta SET key_block_count = key_block_count + ?", added)
+	_, err = tx.Exec("UPDATE meta SET key_block_count = key_block_count + ?", added.keyBlocks)
 	return last.Revision, err
 }
 
@@ -146,6 +146,9 @@ func Downgrade(ctx context.Context, dir string, progress func(reached, end recor
 	if err != nil {
 		return false, err
 	}
+	if _, err := checkWAL(ctx, path); err != nil {
+		return false, err
+	}
 	db, err := sql.Open("sqlite3", dsn(path, true))
 	if err != nil {
 		return false, sqlError("open", err)
@@ -157,6 +160,9 @@ func Downgrade(ctx context.Context, dir string, progress func(reached, end recor
 	}
 	defer conn.Close()
 	if version, err := readSchemaVersion(ctx, conn); err != nil || version < schemaVersion {
+		return false, err
+	}
+	if err := removeChecksum(ctx, conn); err != nil {
 		return false, err
 	}
 	c := converter{conn: conn, dir: dir, progress: progress}

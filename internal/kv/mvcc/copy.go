@@ -102,6 +102,9 @@ func (c *Copy) read(ctx context.Context) func(*sql.Tx) error {
 		}
 		p, err := readPiece(ctx, tx, c.next, c.Revision, everything)
 		c.piece, c.next = p.records, p.next
+		if err == nil && c.next > c.Revision { // a hidden block of the state at Base leaves no gap
+			return checkTree(ctx, tx)
+		}
 		return err
 	}
 }
@@ -125,10 +128,8 @@ func (c *Copy) Close() {
 }
 
 func purgedAt(ctx context.Context, tx *sql.Tx) (purged record.Revision, err error) {
-	if err := tx.QueryRowContext(ctx, "SELECT purged_revision FROM meta").Scan(&purged); err != nil {
-		return 0, sqlError("read the purged revision", err)
-	}
-	return purged, nil
+	stored, err := readDurable(ctx, tx)
+	return stored.purged, err
 }
 
 // copies are those that are being read.

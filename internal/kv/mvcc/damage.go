@@ -39,6 +39,7 @@ func (s *Store) MarkCorrupt(why error) error {
 	if err := mayMarkCorrupt(s.dir, time.Now()); err != nil {
 		return err
 	}
+	useSpareRoom(s.lock)
 	note := fmt.Sprintf("%s\n%v", s.Incarnation(), why)
 	if err := fsutil.Replace(filepath.Join(s.dir, dbName+markedCorrupt), strings.NewReader(note), 0o600); err != nil {
 		return fmt.Errorf("%w: distrust: %w", ErrDisk, err)
@@ -203,8 +204,9 @@ func (s *Store) CheckDisk(ctx context.Context) error {
 	if err := s.checkReadable(ctx); err != nil {
 		return err
 	}
-	return s.write("check", func(w *writer, _ *durable) error {
-		return w.exec("UPDATE meta SET start_count = start_count")
+	return s.write("check", func(_ *writer, next *durable) error {
+		next.changes++
+		return nil
 	})
 }
 
@@ -221,8 +223,8 @@ func checkFree(dir string) error {
 		return fmt.Errorf("%w: looking at the free space of %s: %w", ErrDisk, dir, err)
 	}
 	if free := st.Bavail * uint64(st.Bsize); free < minFree {
-		return fmt.Errorf("%w: %s has %d bytes free, at least %d are needed; make room, enlarge the disk, "+
-			"or move the data directory to a larger one", ErrDisk, dir, free, minFree)
+		return fmt.Errorf("%w: %w: %s has %d bytes free, at least %d are needed; make room, enlarge the disk, "+
+			"or move the data directory to a larger one", ErrDisk, unix.ENOSPC, dir, free, minFree)
 	}
 	return nil
 }

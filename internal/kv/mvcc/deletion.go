@@ -64,3 +64,20 @@ func (r *recordReader) each(from, to record.Revision, fn func(*entry) error) err
 	}
 	return nil
 }
+
+// eachWithoutGap is like each, for revisions that must all be stored. Damage to SQLite's tree can hide sound blocks.
+func (r *recordReader) eachWithoutGap(from, to record.Revision, fn func(*entry) error) error {
+	last := lastOf(from - 1)
+	missing := func() error { return &damageError{last, "records are missing"} }
+	err := r.each(from, to, func(e *entry) error {
+		if e.pos != last+1 && e.pos != firstOf(last.revision()+1) {
+			return missing()
+		}
+		last = e.pos
+		return fn(e)
+	})
+	if err == nil && last.revision() < to {
+		return missing()
+	}
+	return err
+}

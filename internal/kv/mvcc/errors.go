@@ -143,6 +143,12 @@ func sqlError(op string, err error) error {
 	return fmt.Errorf("mvcc: %s: %w", op, err)
 }
 
+// malformed reports whether SQLite itself has found the file damaged.
+func malformed(err error) bool {
+	var se sqlite3.Error
+	return errors.As(err, &se) && (se.Code == sqlite3.ErrCorrupt || se.Code == sqlite3.ErrNotADB)
+}
+
 // misread: a row is missing or of another shape. (database/sql has no type for the latter.)
 func misread(err error) bool {
 	return errors.Is(err, sql.ErrNoRows) || strings.HasPrefix(err.Error(), "sql: Scan error")

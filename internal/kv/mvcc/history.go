@@ -104,13 +104,15 @@ func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys k
 		if err := s.checkCompacted(ctx, tx, from); err != nil {
 			return err
 		}
-		p, err := readPiece(ctx, tx, from, to, keys)
+		reader := newRecordReader(ctx, tx, liveTables)
+		defer reader.close()
+		p, err := reader.piece(reader.eachWithoutGap, from, to, keys)
 		if err != nil {
 			return err
 		}
 		var before map[*record.Record]*record.Record
 		if previous {
-			if before, err = recordsBefore(ctx, tx, &p); err != nil {
+			if before, err = recordsBefore(ctx, tx, &p, s.CompactRevision()); err != nil {
 				return err
 			}
 		}
@@ -136,11 +138,11 @@ func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys k
 
 // recordsBefore returns the record that each of p's records took the place of, where there is one. Once these have
 // pieceBytes, it cuts p short before the next revision.
-func recordsBefore(ctx context.Context, tx *sql.Tx, p *piece) (map[*record.Record]*record.Record, error) {
+func recordsBefore(ctx context.Context, tx *sql.Tx, p *piece, compacted record.Revision) (map[*record.Record]*record.Record, error) {
 	reader := newRecordReader(ctx, tx, liveTables)
 	defer reader.close()
 	before := map[*record.Record]*record.Record{}
-	size := 0
+	size, missing := 0, false
 	for i, r := range p.records {
 		if size >= pieceBytes && r.Revision != p.records[i-1].Revision {
 			p.records, p.next = p.records[:i], r.Revision
@@ -156,6 +158,10 @@ func recordsBefore(ctx context.Context, tx *sql.Tx, p *piece) (map[*record.Recor
 		if prev != nil {
 			before[r], size = prev, size+prev.Size()
 		}
+		missing = missing || prev == nil && r.Revision > compacted
+	}
+	if missing { // only another program's history may lack such a record
+		return before, checkTree(ctx, tx)
 	}
 	return before, nil
 }
@@ -260,12 +266,12 @@ func endRead(conn *sql.Conn) {
 // checkCompacted refuses revisions below the compaction revision, as of the moment
 // that the transaction sees: superseded records are only gone where this shows it.
 func (s *Store) checkCompacted(ctx context.Context, tx *sql.Tx, rev record.Revision) error {
-	var compact record.Revision
-	if err := tx.QueryRowContext(ctx, "SELECT compact_revision FROM meta").Scan(&compact); err != nil {
-		return sqlError("read the compaction revision", err)
+	stored, err := readDurable(ctx, tx)
+	if err != nil {
+		return err
 	}
-	s.sawCompacted(compact) // a commit shows here before its writer can install it
-	if rev < compact {
+	s.sawCompacted(stored.compact) // a commit shows here before its writer can install it
+	if rev < stored.compact {
 		return ErrCompacted
 	}
 	return nil
@@ -284,8 +290,13 @@ var everything = keyRange{open: true}
 func readPiece(ctx context.Context, q querier, from, to record.Revision, keys keyRange) (piece, error) {
 	reader := newRecordReader(ctx, q, liveTables)
 	defer reader.close()
+	return reader.piece(reader.each, from, to, keys)
+}
+
+// piece is readPiece with the given way to walk the entries.
+func (r *recordReader) piece(each func(from, to record.Revision, fn func(*entry) error) error, from, to record.Revision, keys keyRange) (piece, error) {
 	p, size := piece{next: to + 1}, 0
-	err := reader.each(from, to, func(e *entry) error {
+	err := each(from, to, func(e *entry) error {
 		if !keys.contains(e.key) {
 			return nil
 		}
@@ -294,9 +305,9 @@ func readPiece(ctx context.Context, q querier, from, to record.Revision, keys ke
 			p.next = e.pos.revision()
 			return errPieceFull
 		}
-		r, err := reader.record(e)
+		rec, err := r.record(e)
 		if err == nil {
-			p.records, size = append(p.records, r), size+r.Size()
+			p.records, size = append(p.records, rec), size+rec.Size()
 		}
 		return err
 	})

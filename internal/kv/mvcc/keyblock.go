@@ -90,6 +90,17 @@ const (
 	leaseRecords
 )
 
+var indexedKinds = [...]recordKinds{epochStarts, leaseRecords}
+
+func (k recordKinds) countIn(blocks []block) (n int64) {
+	for i := range blocks {
+		if blocks[i].kinds&k != 0 {
+			n++
+		}
+	}
+	return n
+}
+
 // where returns the SQL condition for blocks that have records of kind k. Queries with it use the index.
 func (k recordKinds) where() string { return fmt.Sprintf(" WHERE kinds & %d != 0", k) }
 

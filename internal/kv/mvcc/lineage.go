@@ -11,7 +11,8 @@ const createLineage = "CREATE TABLE IF NOT EXISTS lineage (id INTEGER PRIMARY KE
 
 // SetLineage durably stores what the node has seen of its bucket. The store doesn't interpret the bytes.
 func (s *Store) SetLineage(seen []byte) error {
-	return s.write("store the lineage", func(w *writer, _ *durable) error {
+	return s.write("store the lineage", func(w *writer, next *durable) error {
+		next.lineageSum = sumOf(seen)
 		if _, err := w.conn.ExecContext(context.Background(), createLineage); err != nil {
 			return err
 		}
@@ -27,16 +28,17 @@ func (s *Store) Lineage(ctx context.Context) (seen []byte, err error) {
 		if seen, err = readLineage(ctx, tx); err != nil {
 			return sqlError(op, err)
 		}
-		return nil
+		_, err := verifyMeta(ctx, tx)
+		return err
 	})
 	return seen, err
 }
 
-func readLineage(ctx context.Context, tx *sql.Tx) (seen []byte, err error) {
+func readLineage(ctx context.Context, q querier) (seen []byte, err error) {
 	var tables int
-	err = tx.QueryRowContext(ctx, "SELECT count(*) FROM sqlite_schema WHERE name = 'lineage'").Scan(&tables)
+	err = q.QueryRowContext(ctx, "SELECT count(*) FROM sqlite_schema WHERE name = 'lineage'").Scan(&tables)
 	if err == nil && tables > 0 {
-		err = tx.QueryRowContext(ctx, "SELECT seen FROM lineage").Scan(&seen)
+		err = q.QueryRowContext(ctx, "SELECT seen FROM lineage").Scan(&seen)
 	}
 	return seen, err
 }

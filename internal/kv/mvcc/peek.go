@@ -19,7 +19,6 @@ type Peeked struct {
 // Peek reads a data directory that no process has open. Unlike Open it converts nothing and counts no start, so a node
 // that is then refused leaves its database as it was. A directory without a database gives the zero value.
 func Peek(ctx context.Context, dir string) (p Peeked, err error) {
-	const op = "look into the data directory"
 	path, err := filepath.Abs(filepath.Join(dir, dbName))
 	if err != nil || !Exists(dir) {
 		return p, err
@@ -29,6 +28,25 @@ func Peek(ctx context.Context, dir string) (p Peeked, err error) {
 		return p, err
 	}
 	defer lock.Close()
+	err = peek(ctx, path, func(tx *sql.Tx) (err error) {
+		if _, err := verifyMeta(ctx, tx); err != nil {
+			return err
+		}
+		row := tx.QueryRowContext(ctx, "SELECT cluster_id, node_id, promised > 0 OR logged_revision > 0 FROM meta")
+		if err = row.Scan(&p.ClusterID, &p.NodeID, &p.Used); err == nil {
+			p.Lineage, err = readLineage(ctx, tx)
+		}
+		return err
+	})
+	if err != nil {
+		return Peeked{}, err
+	}
+	return p, nil
+}
+
+// peek runs fn on the database at path, and changes neither the database nor its WAL.
+func peek(ctx context.Context, path string, fn func(*sql.Tx) error) error {
+	const op = "look into the data directory"
 	q := url.Values{"mode": {"ro"}}
 	if _, err := os.Stat(path + "-journal"); err == nil {
 		// A crash during a load has left half a transaction in the file, which can't be read until SQLite rolls it back.
@@ -39,20 +57,16 @@ func Peek(ctx context.Context, dir string) (p Peeked, err error) {
 	defer os.Remove(path + "-shm") // a read-only connection keeps the log's index in this file, which Open never uses
 	db, err := sql.Open("sqlite3", dsnWith(path, q))
 	if err != nil {
-		return p, sqlError(op, err)
+		return sqlError(op, err)
 	}
 	defer db.Close()
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
-		return p, sqlError(op, err)
+		return sqlError(op, err)
 	}
 	defer tx.Rollback()
-	row := tx.QueryRowContext(ctx, "SELECT cluster_id, node_id, promised > 0 OR logged_revision > 0 FROM meta")
-	if err = row.Scan(&p.ClusterID, &p.NodeID, &p.Used); err == nil {
-		p.Lineage, err = readLineage(ctx, tx)
+	if err := fn(tx); err != nil {
+		return sqlError(op, err)
 	}
-	if err != nil {
-		return Peeked{}, sqlError(op, err)
-	}
-	return p, nil
+	return nil
 }

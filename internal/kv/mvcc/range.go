@@ -417,7 +417,7 @@ func (o *oldState) changedSince(ctx context.Context, keys keyRange, upTo record.
 		return nil, err
 	}
 	c := &changes{first: map[string]record.Revision{}}
-	return c, o.records.each(o.at+1, upTo, func(e *entry) error {
+	return c, o.records.eachWithoutGap(o.at+1, upTo, func(e *entry) error {
 		switch {
 		case !keys.contains(e.key):
 		case e.created:

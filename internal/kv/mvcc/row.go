@@ -5,6 +5,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"io"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
@@ -102,6 +103,9 @@ func queryInts(stmt driver.Stmt, to []int64) error {
 	}
 	row := make([]driver.Value, len(to))
 	if err := rows.Next(row); err != nil {
+		if err == io.EOF {
+			err = fmt.Errorf("%w: a row is missing", ErrCorrupt)
+		}
 		return errors.Join(err, rows.Close())
 	}
 	for i, v := range row {

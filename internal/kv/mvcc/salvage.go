@@ -37,6 +37,9 @@ func Salvage(ctx context.Context, from, temp string) (_ *Salvaged, err error) {
 		return nil, err
 	}
 	s := &Salvaged{}
+	if _, err := checkWAL(ctx, filepath.Join(dir, dbName)); errors.Is(err, ErrCorrupt) {
+		s.Damage = "SQLite's log is damaged, so the last writes are missing"
+	}
 	if s.ClusterID, s.NodeID, err = readIdentity(ctx, dir); err != nil {
 		return nil, err
 	}

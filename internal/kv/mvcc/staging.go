@@ -142,9 +142,7 @@ func (st *staging) addDirectly(ctx context.Context, recs []record.Record) error 
 }
 
 func (st *staging) insert(recs []record.Record) error {
-	added, err := st.blocks.append(st.conn, recs)
-	st.counts.keyBlocks += added
-	return err
+	return st.blocks.append(st.conn, &st.counts, recs)
 }
 
 // parts cuts recs into parts whose rows take at most limit bytes, or that are one record.

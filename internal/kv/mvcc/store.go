@@ -107,6 +107,9 @@ type Store struct {
 	incarnation atomic.Pointer[string]
 	startCount  int64
 
+	watermark         watermarkFile
+	committedSetAside atomic.Int64
+
 	state      atomic.Pointer[durable]   // as last committed
 	logged     atomic.Pointer[loggedPos] // may be ahead of state.logged
 	compacted  atomic.Int64              // see CompactRevision
@@ -159,9 +162,12 @@ func Open(ctx context.Context, o Options) (_ *Store, err error) {
 	if s.lock, err = lockDir(o.Dir); err != nil {
 		return nil, err
 	}
+	s.watermark.file = s.lock
+	useSpareRoom(s.lock)
 	if err := s.openFile(ctx, o); err != nil {
 		return nil, err
 	}
+	keepSpareRoom(s.lock)
 	s.published.Store(&Snapshot{tree: newTree()})
 	s.purger = newPurger(s)
 	s.purger.start()
@@ -174,6 +180,11 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 		return fmt.Errorf("mvcc: data directory: %w", err)
 	}
 	if err := dropStale(path); err != nil {
+		return err
+	}
+	makePrivate(path)
+	hadWAL, err := checkWAL(ctx, path)
+	if err != nil {
 		return err
 	}
 	if s.writeDB, err = sql.Open("sqlite3", dsn(path, true)); err != nil {
@@ -199,6 +210,13 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	s.readDB.SetMaxOpenConns(readers) // only the check may have more
+	verified, err := verifyMeta(ctx, conn)
+	if verified && version == schemaVersion {
+		err = s.watermark.check(ctx, conn, hadWAL)
+	}
+	if err != nil {
+		return err
+	}
 	if err := s.identify(ctx, conn, o); err != nil {
 		return err
 	}
@@ -213,6 +231,23 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	}
 	if err := fsutil.SyncDir(o.Dir); err != nil {
 		return fmt.Errorf("mvcc: sync data directory: %w", err)
+	}
+	// After a checkpoint the WAL begins anew, so checkWAL never sees the torn frames of an earlier crash.
+	if hadWAL {
+		if err := s.writer.exec("PRAGMA wal_checkpoint(PASSIVE)"); err != nil && !commitRefused(err) {
+			return sqlError("checkpoint", err)
+		}
+	}
+	return s.beginUse(ctx, conn, path)
+}
+
+// beginUse prepares a file that has been checked and converted.
+func (s *Store) beginUse(ctx context.Context, conn *sql.Conn, path string) error {
+	if err := addChecksum(ctx, conn); err != nil {
+		return err
+	}
+	if err := checkIndexes(ctx, conn); err != nil {
+		return err
 	}
 	if err := makeWALRoom(path + "-wal"); err != nil {
 		return err
@@ -230,6 +265,7 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	if err := discardStaged(conn); err != nil { // of a load that a crash ended
 		return sqlError("drop a half load", err)
 	}
+	s.watermark.mark.incarnation, s.watermark.mark.start = sumOf([]byte(s.Incarnation())), s.startCount
 	s.install(&d)
 	s.logged.Store(&d.logged)
 	s.readAhead = readAhead{ctx: s.ctx, file: s.file, memory: memory.Physical().Bytes, size: func() int64 { return s.size.Load().total }}
@@ -278,6 +314,19 @@ func dropStale(path string) error {
 		}
 	}
 	return nil
+}
+
+// makePrivate lets only the owner read the database, and creates it if need be. SQLite gives a new WAL the database's
+// mode. Errors don't matter: some volumes have no modes, and SQLite reports a file that it can't create.
+func makePrivate(path string) {
+	if f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600); err == nil {
+		f.Close()
+	}
+	for _, name := range []string{path, path + "-wal"} {
+		if info, err := os.Stat(name); err == nil && info.Mode().Perm()&0o077 != 0 {
+			_ = os.Chmod(name, info.Mode()&^0o077)
+		}
+	}
 }
 
 // minFileSize is SQLite's smallest page; it takes anything below it for a new file.

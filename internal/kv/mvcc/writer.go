@@ -6,6 +6,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -25,6 +26,10 @@ type durable struct {
 	purged           record.Revision // physical: superseded records at or below it are gone
 	logged           loggedPos
 	blockCounts
+
+	ownerSum   int64 // of cluster id, node id, incarnation and start count
+	lineageSum int64 // of the table lineage
+	changes    int64 // counts the commits that did more than raise the tail
 }
 
 // loggedPos is the newest position known to be in the object log, and the first
@@ -117,6 +122,9 @@ func (s *Store) unlockWriter() {
 // it isn't what memory says, some other process writes this file.
 func (s *Store) transact(w *writer, op string, fn func(*writer, *durable) error) (*durable, error) {
 	stored, err := w.stored()
+	if errors.Is(err, ErrCorrupt) {
+		return nil, s.poison(err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -135,7 +143,8 @@ func (s *Store) transact(w *writer, op string, fn func(*writer, *durable) error)
 	}
 	before := stored
 	before.tail = next.tail // follows from the records
-	if before != next {
+	if before != next || next.tail.Revision < stored.tail.Revision {
+		next.changes++
 		if err := run(w.update, next.updateArgs()); err != nil {
 			return nil, err
 		}
@@ -148,6 +157,11 @@ func (s *Store) install(d *durable) {
 	s.state.Store(d)
 	s.sawCompacted(d.compact)
 	s.metrics.observeState(d)
+	if lost := s.watermark.stored(d); lost > 0 {
+		s.committedSetAside.Add(int64(lost))
+		s.log.Error("the cluster has lost committed writes; this node has set them aside", "event", logevent.CommittedSetAside,
+			"from", d.tail.Revision+1, "to", d.tail.Revision+lost, "directory", filepath.Join(s.dir, SetAsideDir))
+	}
 }
 
 // rollback undoes the open transaction (SQLite may have done so itself) and returns
@@ -249,11 +263,11 @@ func (w *writer) close() error {
 
 // stored reads the state beside the records, as the transaction sees it.
 func (w *writer) stored() (d durable, err error) {
-	var row [durableColumns]int64
-	if err := queryInts(w.meta, row[:]); err != nil {
+	row := make([]int64, durableColumns)
+	if err := queryInts(w.meta, row); err != nil {
 		return durable{}, err
 	}
-	return durableOf(row), nil
+	return durableOf(row)
 }
 
 func (w *writer) exec(query string) error {
@@ -276,51 +290,4 @@ func autoCommit(conn *sql.Conn) bool {
 		return nil
 	})
 	return err == nil && auto
-}
-
-const (
-	selectDurable = `SELECT promised, served, compact_revision, purged_revision, logged_first, logged_epoch, logged_revision,
-	coalesce((SELECT last FROM key_blocks ORDER BY id DESC LIMIT 1), 0), coalesce((SELECT epoch FROM key_blocks ORDER BY id DESC LIMIT 1), 0),
-	key_block_count, slack FROM meta`
-	updateDurable = `UPDATE meta SET promised=?, served=?, compact_revision=?, purged_revision=?, logged_first=?, logged_epoch=?, logged_revision=?,
-	key_block_count=?, slack=?`
-)
-
-// durableColumns is the number of selectDurable's columns, all integers.
-const durableColumns = 11
-
-func durableOf(row [durableColumns]int64) durable {
-	return durable{
-		promised: record.Epoch(row[0]), served: record.Epoch(row[1]),
-		compact: record.Revision(row[2]), purged: record.Revision(row[3]),
-		logged: loggedPos{first: record.Revision(row[4]), pos: record.Pos{Epoch: record.Epoch(row[5]), Revision: record.Revision(row[6])}},
-		tail:   record.Pos{Epoch: record.Epoch(row[8]), Revision: rowPos(row[7]).revision()},
-
-		blockCounts: blockCounts{keyBlocks: row[9], slack: row[10]},
-	}
-}
-
-func readDurable(ctx context.Context, q interface {
-	QueryRowContext(context.Context, string, ...any) *sql.Row
-}) (durable, error) {
-	var row [durableColumns]int64
-	dest := make([]any, durableColumns)
-	for i := range row {
-		dest[i] = &row[i]
-	}
-	if err := q.QueryRowContext(ctx, selectDurable).Scan(dest...); err != nil {
-		return durable{}, sqlError("read the stored state", err)
-	}
-	return durableOf(row), nil
-}
-
-func (d *durable) updateArgs() []driver.NamedValue {
-	var args []driver.NamedValue
-	for i, v := range []int64{
-		int64(d.promised), int64(d.served), int64(d.compact), int64(d.purged),
-		int64(d.logged.first), int64(d.logged.pos.Epoch), int64(d.logged.pos.Revision), d.keyBlocks, d.slack,
-	} {
-		args = append(args, driver.NamedValue{Ordinal: i + 1, Value: v})
-	}
-	return args
 }

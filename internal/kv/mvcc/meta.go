@@ -1,0 +1,208 @@
+package mvcc
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strings"
+)
+
+// The table meta has one row, which holds a durable. This file reads and writes that row, and its checksum.
+//
+// Earlier versions change the row without knowing of the checksum. But every version first counts its start, and a
+// trigger in the file then replaces the checksum by noChecksum. Open writes a new one at its end.
+
+// noChecksum differs in many bits from every checksum, so damage doesn't produce it.
+const noChecksum = -0x4e5453594e545359
+
+var (
+	// addedColumns are those that addChecksum adds to the schema.
+	addedColumns = []string{"owner_sum", "lineage_sum", "changes", "epoch_block_count", "lease_block_count", "slack_copy", "checksum"}
+	// checkedColumns are those of durable.checked, and their checksum.
+	checkedColumns = slices.Concat([]string{
+		"promised", "served", "compact_revision", "purged_revision", "logged_first", "logged_epoch", "logged_revision",
+	}, addedColumns)
+	// countColumns are those of durable.counts.
+	countColumns = []string{"key_block_count", "slack"}
+
+	selectChecked = "SELECT " + strings.Join(checkedColumns, ", ") + " FROM meta"
+	selectDurable = "SELECT " + strings.Join(slices.Concat(checkedColumns, countColumns), ", ") + `,
+	coalesce((SELECT last FROM key_blocks ORDER BY id DESC LIMIT 1), 0), coalesce((SELECT epoch FROM key_blocks ORDER BY id DESC LIMIT 1), 0) FROM meta`
+	updateDurable = "UPDATE meta SET " + strings.Join(slices.Concat(checkedColumns, countColumns), "=?, ") + "=?"
+
+	durableColumns = len(checkedColumns) + len(countColumns) + 2 // of selectDurable
+)
+
+// checked returns the fields that the checksum covers.
+func (d *durable) checked() []*int64 {
+	return []*int64{
+		(*int64)(&d.promised), (*int64)(&d.served), (*int64)(&d.compact), (*int64)(&d.purged),
+		(*int64)(&d.logged.first), (*int64)(&d.logged.pos.Epoch), (*int64)(&d.logged.pos.Revision),
+		&d.ownerSum, &d.lineageSum, &d.changes, &d.epochBlocks, &d.leaseBlocks, &d.slack,
+	}
+}
+
+// counts returns the fields whose columns an earlier version's downgrade changes or drops, without counting a start. The
+// number of blocks is compared with the table, and the slack has a second column among the checked ones.
+func (d *durable) counts() []*int64 { return []*int64{&d.keyBlocks, &d.slack} }
+
+func (d *durable) checksum() int64 {
+	b := make([]byte, 0, 8*len(checkedColumns))
+	for _, field := range d.checked() {
+		b = binary.LittleEndian.AppendUint64(b, uint64(*field))
+	}
+	return sumOf(b)
+}
+
+func sumOf(b []byte) int64 { return int64(crc32.Checksum(b, castagnoli)) }
+
+// parseDurable takes a row of selectDurable or of selectChecked, and doesn't verify it.
+func parseDurable(row []int64) (d durable, checksum int64) {
+	var last rowPos
+	fields := slices.Concat(d.checked(), []*int64{&checksum}, d.counts(), []*int64{(*int64)(&last), (*int64)(&d.tail.Epoch)})
+	for i, v := range row {
+		*fields[i] = v
+	}
+	d.tail.Revision = last.revision()
+	return d, checksum
+}
+
+// durableOf is parseDurable for a row that must match its checksum.
+func durableOf(row []int64) (durable, error) {
+	d, checksum := parseDurable(row)
+	if checksum != d.checksum() {
+		return durable{}, &damageError{what: "the table meta doesn't match its checksum"}
+	}
+	return d, nil
+}
+
+// readDurable returns the verified state, as q sees it.
+func readDurable(ctx context.Context, q querier) (durable, error) {
+	row, err := readInts(ctx, q, selectDurable, durableColumns)
+	if err != nil {
+		return durable{}, err
+	}
+	return durableOf(row)
+}
+
+func readInts(ctx context.Context, q querier, query string, columns int) ([]int64, error) {
+	row, dest := make([]int64, columns), make([]any, columns)
+	for i := range row {
+		dest[i] = &row[i]
+	}
+	if err := q.QueryRowContext(ctx, query).Scan(dest...); err != nil {
+		return nil, sqlError("read the stored state", err)
+	}
+	return row, nil
+}
+
+// updateArgs returns the arguments of updateDurable.
+func (d *durable) updateArgs() []driver.NamedValue {
+	args := make([]driver.NamedValue, 0, durableColumns)
+	for i, field := range slices.Concat(d.checked(), []*int64{new(d.checksum())}, d.counts()) {
+		args = append(args, driver.NamedValue{Ordinal: i + 1, Value: *field})
+	}
+	return args
+}
+
+// readSums computes what durable.ownerSum and durable.lineageSum must be.
+func readSums(ctx context.Context, q querier) (ownerSum, lineageSum int64, err error) {
+	var cluster, node, incarnation, starts string
+	var seen []byte
+	err = q.QueryRowContext(ctx, "SELECT cluster_id, node_id, incarnation, start_count FROM meta").Scan(&cluster, &node, &incarnation, &starts)
+	if err == nil {
+		seen, err = readLineage(ctx, q)
+	}
+	if err != nil {
+		return 0, 0, sqlError("read the identity and the lineage", err)
+	}
+	return sumOf([]byte(strings.Join([]string{cluster, node, incarnation, starts}, "\x00"))), sumOf(seen), nil
+}
+
+func hasChecksumColumn(ctx context.Context, q querier) (bool, error) {
+	row, err := readInts(ctx, q, "SELECT count(*) FROM pragma_table_info('meta') WHERE name = 'checksum'", 1)
+	return err == nil && row[0] > 0, err
+}
+
+// verifyMeta verifies the tables meta and lineage in a file of any schema. It returns false if they have no checksum.
+func verifyMeta(ctx context.Context, q querier) (verified bool, err error) {
+	if there, err := hasChecksumColumn(ctx, q); !there {
+		return false, err
+	}
+	row, err := readInts(ctx, q, selectChecked, len(checkedColumns))
+	if err != nil || row[len(row)-1] == noChecksum {
+		return false, err
+	}
+	d, err := durableOf(row)
+	if err != nil {
+		return false, err
+	}
+	ownerSum, lineageSum, err := readSums(ctx, q)
+	if err == nil && (ownerSum != d.ownerSum || lineageSum != d.lineageSum) {
+		err = &damageError{what: "the node's identity or the table lineage doesn't match its checksum"}
+	}
+	return err == nil, err
+}
+
+// addChecksum gives meta a checksum for what the file holds now.
+func addChecksum(ctx context.Context, c *sql.Conn) error {
+	return transaction(c, "store the checksum of meta", func(tx *sql.Tx) error {
+		if err := addColumns(ctx, tx); err != nil {
+			return err
+		}
+		row, err := readInts(ctx, tx, selectDurable, durableColumns)
+		if err != nil {
+			return err
+		}
+		d, _ := parseDurable(row)
+		if d.ownerSum, d.lineageSum, err = readSums(ctx, tx); err != nil {
+			return err
+		}
+		err = tx.QueryRowContext(ctx, "SELECT count(*) FILTER ("+epochStarts.where()+"), count(*) FILTER ("+leaseRecords.where()+
+			") FROM key_blocks NOT INDEXED").Scan(&d.epochBlocks, &d.leaseBlocks)
+		if err != nil {
+			return err
+		}
+		var args []any
+		for _, arg := range d.updateArgs() {
+			args = append(args, arg.Value)
+		}
+		_, err = tx.Exec(updateDurable, args...)
+		return err
+	})
+}
+
+// addColumns adds addedColumns and the trigger, unless the file has them.
+func addColumns(ctx context.Context, tx *sql.Tx) error {
+	if there, err := hasChecksumColumn(ctx, tx); there || err != nil {
+		return err
+	}
+	for _, column := range addedColumns {
+		if _, err := tx.Exec("ALTER TABLE meta ADD COLUMN " + column + " INTEGER"); err != nil {
+			return err
+		}
+	}
+	_, err := tx.Exec(fmt.Sprintf(`UPDATE meta SET %s = 0;
+		CREATE TRIGGER start_voids_checksum AFTER UPDATE OF start_count ON meta BEGIN UPDATE meta SET checksum = %d; END`,
+		strings.Join(addedColumns, " = 0, "), int64(noChecksum)))
+	return err
+}
+
+// removeChecksum verifies meta one last time, and undoes addColumns.
+func removeChecksum(ctx context.Context, c *sql.Conn) error {
+	return transaction(c, "remove the checksum of meta", func(tx *sql.Tx) error {
+		if there, err := hasChecksumColumn(ctx, tx); !there {
+			return err
+		}
+		if _, err := verifyMeta(ctx, tx); err != nil {
+			return err
+		}
+		const drop = "; ALTER TABLE meta DROP COLUMN "
+		_, err := tx.Exec("DROP TRIGGER start_voids_checksum" + drop + strings.Join(addedColumns, drop))
+		return err
+	})
+}
