@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 
+	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/server"
 	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/node"
@@ -23,7 +24,13 @@ func RunNode(ctx context.Context, o server.Options) (err error) {
 	if err != nil {
 		return err
 	}
-	if err = server.RunNode(ctx, o); err == nil && errors.Is(context.Cause(ctx), errAsleep) {
+	err = server.RunNode(ctx, o)
+	// A socket of the service manager is closed by now, so the manager has to restart that node.
+	for errors.Is(err, node.ErrReload) && ctx.Err() == nil && o.Sockets.Client == nil {
+		o.Logger.Warn("starting again, to load a new copy from the bucket", "event", logevent.CopyReloading, "reason", err)
+		err = server.RunNode(ctx, o)
+	}
+	if err == nil && errors.Is(context.Cause(ctx), errAsleep) {
 		_ = o.Manager.Status(errAsleep.Error()) // only people read it
 	}
 	return err

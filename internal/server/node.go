@@ -93,8 +93,8 @@ func (d *process) openNode(ctx context.Context, members node.MembersFunc) (*node
 
 // serveNode runs n and its companions. If one of them fails, the node stops as it does when ctx ends.
 func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPort) error {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
 	g, ctx := errgroup.WithContext(ctx)
 	// A stopping node hands its data over. For that it needs the elector, and its peers' latest certificates and keys.
 	untilStopped, stopped := context.WithCancel(context.WithoutCancel(ctx))
@@ -107,7 +107,7 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 		// The data directory is locked, so no other process lives under this name:
 		// after a crash the elector's lock needn't be waited for.
 		if d.elector, err = d.newElector("node-"+d.NodeID+"/"+n.Incarnation(), n.PeerServer()); err != nil {
-			stop() // only Run closes the node
+			stop(nil) // only Run closes the node
 			return errors.Join(err, n.Run(ctx), health.close())
 		}
 	}
@@ -132,8 +132,10 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 	})
 	d.startChores(ctx, g, n)
 
-	err = n.Run(ctx)
-	stop()
+	if err = n.Run(ctx); errors.Is(err, node.ErrReload) {
+		stop(errReloading)
+	}
+	stop(nil)
 	if errors.Is(err, node.ErrRemoved) && !errors.Is(err, node.ErrDiskNeeded) {
 		err = nil // the process ends as it does on SIGTERM
 	}

@@ -2,6 +2,8 @@ package server
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
@@ -10,6 +12,9 @@ import (
 // pollInterval is how often a process looks at itself for its service manager: a state that
 // nothing tells of shows within a second.
 const pollInterval = time.Second
+
+// errReloading ends the companions of a node that will start again in the same process.
+var errReloading = fmt.Errorf("the node reloads its copy: %w", context.Canceled)
 
 // tellManager tells the service manager, if there is one, when the process is ready for the
 // first time, how it is, and that it stops when ctx ends. look says how the process is.
@@ -35,7 +40,7 @@ func (d *process) tellManager(ctx context.Context, poll func() (ready bool, line
 		}
 		select {
 		case <-ctx.Done():
-			if d.terms.WithoutKey && callsForKey(context.Cause(ctx)) {
+			if cause := context.Cause(ctx); errors.Is(cause, errReloading) || d.terms.WithoutKey && callsForKey(cause) {
 				return nil // it starts again, and systemd would kill a service that says it stops and doesn't
 			}
 			d.untold(d.manager.Stopping())

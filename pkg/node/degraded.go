@@ -44,6 +44,9 @@ func (n *Node) storeFailed(err error) error {
 	case errors.Is(err, mvcc.ErrDisk):
 		n.log.Error("the local disk fails; stepping back until it works", "event", logevent.StoreDegraded, "error", err)
 		n.state.degrade(degradation{disk, err.Error()})
+		if mvcc.IsFull(err) {
+			signal(n.diskFull)
+		}
 	}
 	return nil
 }
@@ -74,16 +77,6 @@ func beyondUse(err error) bool { return errors.Is(err, mvcc.ErrPoisoned) || dama
 // first may come of the second.
 func damaged(err error) bool {
 	return errors.Is(err, mvcc.ErrCorrupt) && !errors.Is(err, mvcc.ErrDisk)
-}
-
-// closeStore closes the data directory of a node that ends for err. A file that is damaged is
-// set aside by the next start, which might not find the damage by itself.
-func (n *Node) closeStore(err error) error {
-	var noted error
-	if damaged(err) {
-		noted = n.mvcc.MarkCorrupt(err)
-	}
-	return errors.Join(err, noted, n.mvcc.Close())
 }
 
 // termFailed looks at why a term ended or didn't begin. Where neither a later term nor
@@ -168,6 +161,9 @@ func (n *Node) recoverLoop(ctx context.Context) error {
 		if err := n.check(ctx, t.with); err != nil {
 			if beyondUse(err) { // it was the disk, and is worse by now
 				n.storeFailed(err)
+			}
+			if t.with == disk && mvcc.IsFull(err) {
+				signal(n.diskFull)
 			}
 			n.log.Debug("still degraded", "trouble", t.with, "error", err)
 			continue

@@ -110,7 +110,7 @@ func (d *departure) release() error {
 		switch {
 		case err == nil, registry.Retired(err): // a cluster moves only with all its writes in the object log
 			return nil
-		case errors.As(err, new(*lineage.Error)):
+		case errors.As(err, new(*lineage.Error)), beyondUse(err):
 			return d.diskNeeded(err)
 		case d.ctx.Err() == nil:
 			cause = err

@@ -157,6 +157,15 @@ func (n *Node) registerMetrics() {
 	gauge("netsy_node_history_mismatch", "1 while the node is not ready because the bucket was emptied, rolled back or replaced.", func() float64 {
 		return metric.Bool(n.Readiness().Code == CodeHistory)
 	})
+	gauge("netsy_node_copy_disputed", "1 while the node's copy differs from another node's, and the bucket has not shown it to be right.", func() float64 {
+		return metric.Bool(n.CopyDisputed())
+	})
+	gauge("netsy_node_copy_compared_timestamp_seconds", "When the node's copy last matched the other nodes' copies; 0 if it has not yet.", func() float64 {
+		return float64(n.healer.Report().ComparedUnixNano) / 1e9
+	})
+	gauge("netsy_node_committed_revisions_set_aside", "Committed revisions that the cluster has lost, and that the node has set aside since its start.", func() float64 {
+		return float64(n.mvcc.CommittedSetAside())
+	})
 	gauge("netsy_node_has_primary", "1 if the node is the Primary or follows it.", func() float64 { return metric.Bool(n.state.HasLeader()) })
 	gauge("netsy_node_epoch", "Epoch that the node last heard of.", func() float64 {
 		_, _, _, cs := n.state.view()

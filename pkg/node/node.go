@@ -20,6 +20,7 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/quota"
 	"github.com/netsy-io/netsy/internal/kv/watch"
+	"github.com/netsy-io/netsy/internal/replica/heal"
 	"github.com/netsy-io/netsy/internal/replica/peerapi"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	"github.com/netsy-io/netsy/internal/replica/replication"
@@ -45,6 +46,7 @@ type Node struct {
 	state       *state
 	history     history
 	keeper      keeper
+	healer      *heal.Healer
 	disk        diskWatch
 	departure   departure
 	witnessed   *registry.Registry // for the Primary: it refuses a cluster.json that contradicts the history
@@ -63,6 +65,7 @@ type Node struct {
 	lastContact atomic.Int64              // when an elector last answered a heartbeat: nanoseconds after started
 
 	unregistered chan struct{} // of capacity 1: the registration may be gone
+	diskFull     chan struct{} // of capacity 1: wakes the healer
 
 	loadsAhead bool // see mayLoadAhead
 
@@ -85,6 +88,7 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	n.registry = registry.ForServer(o.Store, o.ClusterID, encryption.Of(o.Store))
 	n.history = history{n: n, unsaved: make(chan struct{}, 1), doubted: make(chan struct{}, 1)}
 	n.unregistered = make(chan struct{}, 1)
+	n.diskFull = make(chan struct{}, 1)
 	n.witnessed = n.registry.WithWitness(&n.history)
 	n.others = n.registry.NewNodeList()
 	n.members = newMembers(n)
@@ -156,6 +160,7 @@ func (n *Node) open(ctx context.Context) (err error) {
 		return err
 	}
 	n.mvcc.Preload()
+	n.healer = newHealer(n)
 	n.hub = watch.NewHub(n.mvcc, n.mvcc.Snapshot().Revision(), n.watchOptions())
 	n.applier = replication.NewApplier(n.mvcc, n.hub)
 	if err := n.readCluster(ctx); err != nil {

@@ -97,6 +97,7 @@ func (n *Node) nodeState(es mvcc.ElectionState) *pb.NodeState {
 		Quota:   n.quotaOfTerm(),
 		Users:   users,
 		History: n.history.report(),
+		Copy:    n.healer.Report(),
 	}
 }
 

@@ -54,6 +54,8 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.recoverLoop(stop) })
 	g.Go(func() error { n.watchDisk(stop); return nil })
 	g.Go(func() error { n.mvcc.Scrub(stop); return nil })
+	g.Go(func() error { n.mvcc.NoteCommitted(late); return nil })
+	g.Go(func() error { n.healer.Run(stop); return nil })
 	g.Go(func() error { return n.watchStorage(stop) })
 	g.Go(func() error { return n.tellHealth(stop, clientHealth) })
 	g.Go(func() error { return n.stayRegistered(stop) })
@@ -160,8 +162,12 @@ func (n *Node) shutdown(letClientsGo func(), peer *grpc.Server, endRoles func())
 	letClientsGo()
 	n.state.orphan()
 	endRoles()
-	if n.fatal() == nil && n.o.StopTimeout > 0 {
+	switch {
+	case n.o.StopTimeout <= 0:
+	case n.fatal() == nil:
 		err = n.departure.release()
+	case givesUpCopy(n.fatal()):
+		_ = n.departure.release() // if it fails, elections treat the disk as lost, and a damaged file is kept
 	}
 	n.takeLeave()
 	peer.Stop() // the elector's streams never end by themselves

@@ -18,6 +18,7 @@ type state struct {
 	health      pb.Health
 	reason      string       // why it is not healthy
 	degradation *degradation // why it is degraded and what will mend it; nil if it isn't, or for good
+	diskAdvice  string       // what to do about a full disk; empty: nothing is known
 	role        pb.PrimaryState
 	term        *primary.Term // not nil only while role is active or draining
 	remote      *remote       // not nil only while this node follows another's term
@@ -114,6 +115,8 @@ func (s *state) degrade(t degradation) {
 		s.health, s.reason, s.degradation = pb.Health_HEALTH_DEGRADED, t.reason, &t
 	})
 }
+
+func (s *state) setDiskAdvice(advice string) { s.update(func(s *state) { s.diskAdvice = advice }) }
 
 // recovered makes the node healthy, if t is still all that is wrong with it.
 func (s *state) recovered(t *degradation) (ok bool) {
@@ -273,7 +276,11 @@ func (s *state) started() bool {
 func (s *state) view() (health pb.Health, reason string, role pb.PrimaryState, cluster *pb.ClusterState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.health, s.reason, s.role, s.cluster
+	reason = s.reason
+	if s.diskAdvice != "" && s.degradation != nil && s.degradation.with == disk {
+		reason += "; " + s.diskAdvice
+	}
+	return s.health, reason, s.role, s.cluster
 }
 
 // ClusterState is what an elector last told this node; its Seq is 0 if none has. Nobody may change

@@ -1,0 +1,159 @@
+package heal
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+const (
+	// firstAfter leaves the disk to a start's own work.
+	firstAfter = time.Minute
+	// askEvery is how often a node asks its peers for their sums.
+	askEvery = 10 * time.Second
+	// sumEvery is the shortest time between two of the Primary's sums.
+	sumEvery = 5 * time.Minute
+	// restFactor: after a sum, a node rests a hundred times as long as the sum took. See BenchmarkSum.
+	restFactor = 100
+	// bucketRetry is the pause after a failed attempt to sum the bucket, which may have read a whole snapshot.
+	bucketRetry = 10 * time.Minute
+)
+
+// result is the node's last sum, and what is known of its copy.
+type result struct {
+	revision      record.Revision
+	sum           uint64
+	state, detail string
+	matched       time.Time // when the last sum was made that proved right
+}
+
+func (r result) doubted() bool { return r.state == Disputed || r.state == Different }
+
+// comparer is the state of keepComparing's goroutine.
+type comparer struct {
+	Config
+	result
+	publish func(result)
+
+	summed, restUntil time.Time
+	bucketSum         *uint64 // at the result's revision; nil: not read
+	bucketFailed      time.Time
+}
+
+func (h *Healer) keepComparing(ctx context.Context) {
+	c := comparer{Config: h.cfg, publish: func(r result) {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.result = r
+	}}
+	for pause := firstAfter; sleep.For(ctx, pause) == nil; pause = askEvery {
+		peers := c.Peers(ctx)
+		if rev := c.due(peers); rev > 0 {
+			c.sumAt(ctx, rev)
+		}
+		if c.revision > 0 && c.compare(ctx, peers) == reload {
+			c.GiveUp(fmt.Errorf("%w: %s", mvcc.ErrCorrupt, c.detail))
+			return
+		}
+	}
+}
+
+// due returns the revision at which to sum the copy now, or 0. The Primary chooses it, and the replicas follow.
+func (c *comparer) due(peers []*pb.NodeState) record.Revision {
+	published, old := c.Store.Snapshot().Revision(), time.Since(c.summed) >= sumEvery
+	chosen := record.Revision(primaryAmong(peers).GetCopy().GetRevision())
+	switch {
+	case time.Now().Before(c.restUntil), c.state == Disputed && !c.uploaded():
+	case c.Leads():
+		if old && (len(peers) > 0 || c.doubted()) {
+			return published
+		}
+	case chosen != c.revision, old && chosen == published: // in an idle cluster the revision stays the same
+		return chosen
+	}
+	return 0
+}
+
+func (c *comparer) uploaded() bool {
+	_, logged, _ := c.Store.Logged()
+	return logged.Revision >= c.revision
+}
+
+func (c *comparer) sumAt(ctx context.Context, rev record.Revision) {
+	began := time.Now()
+	sum, err := sumOfCopy(ctx, c.Store, rev)
+	c.restUntil = time.Now().Add(restFactor * time.Since(began))
+	if err != nil { // the node is behind, or has compacted since. The store itself reports damage
+		c.Logger.Debug("the local copy can't be summed", "revision", rev, "error", err)
+		return
+	}
+	if rev != c.revision {
+		c.bucketSum = nil
+	}
+	c.revision, c.sum, c.summed = rev, sum, began
+	c.publish(c.result)
+}
+
+// compare judges the last sum, and reads the bucket if the nodes disagree.
+func (c *comparer) compare(ctx context.Context, peers []*pb.NodeState) verdict {
+	var sums []peerSum
+	for _, p := range peers {
+		if p.Copy.GetRevision() == int64(c.revision) {
+			sums = append(sums, peerSum{p.Copy.Sum, healthy(p)})
+		}
+	}
+	v := judge(c.sum, sums, c.bucketSum, c.doubted())
+	switch v {
+	case agrees:
+		c.matched = c.summed
+		c.become(Agrees, "")
+	case askBucket:
+		if !c.doubted() {
+			c.become(Disputed, fmt.Sprintf("the nodes' copies differ at revision %d, and the bucket has not decided yet", c.revision))
+		}
+		if c.readBucket(ctx) {
+			return c.compare(ctx, c.Peers(ctx))
+		}
+	case stay:
+		c.become(Different, fmt.Sprintf("this copy differs from the bucket at revision %d, and stays because no healthy node matches the bucket", c.revision))
+	case reload:
+		c.become(Different, fmt.Sprintf("this copy differs from the bucket and from another node at revision %d", c.revision))
+	}
+	return v
+}
+
+// readBucket tries to set bucketSum, and reports whether it has.
+func (c *comparer) readBucket(ctx context.Context) bool {
+	if !c.uploaded() || time.Since(c.bucketFailed) < bucketRetry {
+		return false
+	}
+	if _, err := c.Cluster(ctx); err != nil { // a bucket with another history decides nothing
+		return false
+	}
+	sum, err := sumOfBucket(ctx, c.Bucket, c.revision)
+	if err != nil {
+		c.bucketFailed = time.Now()
+		c.become(c.state, fmt.Sprintf("the nodes' copies differ, and the bucket can't be read at revision %d: %v", c.revision, err))
+		return false
+	}
+	c.bucketSum = &sum
+	return true
+}
+
+func (c *comparer) become(state, detail string) {
+	switch {
+	case state == c.state && detail == c.detail:
+	case state == Agrees:
+		c.Logger.Info("the local copy has passed the comparison", "event", logevent.CopyCompared, "state", state, "revision", c.revision)
+	default:
+		c.Logger.Error("the local copy has not passed the comparison", "event", logevent.CopyCompared, "state", state, "reason", detail)
+	}
+	c.state, c.detail = state, detail
+	c.publish(c.result)
+}
