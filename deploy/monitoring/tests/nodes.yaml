@@ -137,3 +137,31 @@ tests:
       - {series: 'netsy_identity_refusals_total{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", side="handshake", reason="wrong_role"}', values: '0+1x30'}
     alert_rule_test:
       - {eval_time: 20m, alertname: NetsyConnectionsRefused, exp_alerts: []}
+  - name: 'the copies differ'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_node_copy_disputed{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '0x5 1x25'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: NetsyCopiesDiffer, exp_alerts: []}
+      - eval_time: 25m
+        alertname: NetsyCopiesDiffer
+        exp_alerts:
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical, instance: node-1}
+            exp_annotations:
+              summary: 'The copy at node-1 of Netsy may be wrong'
+              description: 'Netsy prod (storage/prod-netsy): the data at node-1 differs from that of another node, and the bucket has not shown it to be right. Keep all data directories.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycopiesdiffer'
+  - name: 'a node returns with lost writes'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_node_committed_revisions_set_aside{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '0x5 1x25'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: NetsyCommittedWritesLost, exp_alerts: []}
+      - eval_time: 25m
+        alertname: NetsyCommittedWritesLost
+        exp_alerts:
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical, instance: node-1}
+            exp_annotations:
+              summary: 'node-1 of Netsy holds writes that the cluster has lost'
+              description: 'Netsy prod (storage/prod-netsy): node-1 has set aside committed writes that the cluster lacks. Its data directory may hold their only copy.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycommittedwriteslost'

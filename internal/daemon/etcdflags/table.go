@@ -90,7 +90,7 @@ var table = []row{
 			"experimental-bootstrap-defrag-threshold-megabytes experimental-stop-grpc-service-on-defrag? compaction-batch-limit " +
 			"experimental-compaction-batch-limit compaction-sleep-interval experimental-compaction-sleep-interval " +
 			"experimental-txn-mode-write-with-shared-buffer?"},
-	{treatment: ignored, note: "Every record has a checksum, which is always checked.",
+	{treatment: ignored, note: "Checksums are always checked, and the nodes always compare their copies.",
 		names: "experimental-initial-corrupt-check? corrupt-check-time experimental-corrupt-check-time compact-hash-check-time " +
 			"experimental-compact-hash-check-time experimental-compact-hash-check-enabled?"},
 	{treatment: ignored, note: "Netsy has none of etcd's feature gates, lease checkpoints and downgrades.",

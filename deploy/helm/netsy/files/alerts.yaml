@@ -352,6 +352,21 @@ groups:
           summary: 'Watches at {{ $labels.instance }} of Netsy don''t keep up'
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value }} watches at {{ $labels.instance }} have been catching up for 15 minutes. Their clients read too slowly, or the node is overloaded.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyslowwatchers
+      - alert: NetsyCopiesDiffer
+        expr: netsy_node_copy_disputed > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The copy at {{ $labels.instance }} of Netsy may be wrong'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the data at {{ $labels.instance }} differs from that of another node, and the bucket has not shown it to be right. Keep all data directories.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycopiesdiffer
+      - alert: NetsyCommittedWritesLost
+        expr: netsy_node_committed_revisions_set_aside > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} of Netsy holds writes that the cluster has lost'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} has set aside committed writes that the cluster lacks. Its data directory may hold their only copy.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycommittedwriteslost
       - alert: NetsyLocalStoreErrors
         expr: |-
           sum by (cluster, namespace, job, instance) (increase(netsy_mvcc_append_errors_total[10m])) > 0

@@ -1,0 +1,149 @@
+//go:build linux
+
+package faults
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/record"
+	"github.com/netsy-io/netsy/test/internal/cluster"
+	"github.com/netsy-io/netsy/test/internal/proc"
+)
+
+// healingSite is three nodes of the one command. Nothing restarts their processes.
+type healingSite struct {
+	*site
+	victim *cluster.Member // has a disk of 40 MiB
+	etcd   *clientv3.Client
+}
+
+func newHealingSite(t *testing.T) *healingSite {
+	c := &healingSite{site: &site{t: t, ctx: t.Context(), Cluster: cluster.New(t, cluster.Nodes(3))}}
+	if c.victim = c.Node("node-3"); !c.smallDisk(c.victim, 40<<20) {
+		t.Skip("disks can't be filled here")
+	}
+	c.Node("node-1").Start().AwaitActive()
+	c.startAll()
+	c.AwaitVoters()
+	c.etcd = c.Node("node-1").Etcd()
+	return c
+}
+
+func (c *healingSite) put(key, value string) (revision int64) {
+	c.Await("a put succeeds", func(ctx context.Context) error {
+		resp, err := c.etcd.Put(ctx, key, value)
+		if err == nil {
+			revision = resp.Header.Revision
+		}
+		return err
+	})
+	return revision
+}
+
+func (c *healingSite) putMegabytes(n int) {
+	for i := range n {
+		c.put(fmt.Sprint("big/", i), strings.Repeat("v", 1<<20))
+	}
+}
+
+func (c *healingSite) awaitValue(want string) {
+	etcd := c.victim.Etcd()
+	c.Await("the victim has the value", func(ctx context.Context) error {
+		resp, err := etcd.Get(ctx, "key")
+		if err == nil && (len(resp.Kvs) != 1 || string(resp.Kvs[0].Value) != want) {
+			c.t.Fatalf("it answers %v", resp.Kvs)
+		}
+		return err
+	})
+}
+
+func TestFullReplicaReloads(t *testing.T) {
+	t.Parallel()
+	c := newHealingSite(t)
+	c.putMegabytes(42)
+	isFull := func(h proc.Health) bool { return h.Status == 503 && strings.Contains(h.Reason, "would not fit") }
+	c.victim.AwaitHealth("/readyz", "says why it keeps its copy", isFull)
+	c.victim.Kill()
+	c.victim.Start().AwaitHealth("/readyz", "has started on its full disk", isFull)
+
+	c.Await("the large keys are deleted and compacted", func(ctx context.Context) error {
+		_, err := c.etcd.Delete(ctx, "big/", clientv3.WithPrefix())
+		if err == nil {
+			_, err = c.etcd.Compact(ctx, c.put("key", "small"), clientv3.WithCompactPhysical())
+		}
+		return err
+	})
+	c.Await("a snapshot lets the victim reload", func(context.Context) error {
+		c.put("key", "small")
+		c.TryCtl("bucket", "snapshot", "create") // of what has been uploaded by now
+		time.Sleep(2 * time.Second)
+		if !strings.Contains(c.victim.Proc.Output(), logevent.CopyReloading) {
+			return fmt.Errorf("%s keeps its copy", c.victim)
+		}
+		return nil
+	})
+	c.awaitValue("small")
+}
+
+// The disk has no room for both the damaged file and a new one.
+func TestDamagedReplicaReloadsOnAHalfFullDisk(t *testing.T) {
+	t.Parallel()
+	c, value := newHealingSite(t), rand.Text()
+	c.put("key", value)
+	c.putMegabytes(20)
+	c.awaitValue(value)
+	c.victim.Stop()
+	path := filepath.Join(c.victim.DataDir, "netsy.db")
+	file, err := os.ReadFile(path)
+	c.must(err)
+	c.must(os.WriteFile(path, bytes.ReplaceAll(file, []byte(value), []byte(rand.Text())), 0o600))
+	c.victim.Start().AwaitOutput(logevent.AsideEmptied)
+	c.awaitValue(value)
+	c.victim.AwaitReady()
+}
+
+// The victim's file has right checksums and a wrong value, as a fault in the memory or in Netsy would leave it.
+func TestDifferentReplicaReloads(t *testing.T) {
+	effort.Long(t)
+	t.Parallel()
+	c := newHealingSite(t)
+	_, err := c.etcd.Grant(c.ctx, 3600)
+	c.must(err)
+	_, err = c.etcd.UserAdd(c.ctx, "user", "password")
+	c.must(err)
+	rev := record.Revision(c.put("key", "right"))
+	c.awaitValue("right")
+	c.victim.Stop()
+	store, err := mvcc.Salvage(c.ctx, c.victim.DataDir, t.TempDir())
+	c.must(err)
+	defer store.Close()
+	c.must(store.Records(c.ctx, rev, rev, func(r *record.Record) error {
+		r.Value = []byte("wrong")
+		c.must(store.TruncateAfter(c.ctx, rev-1))
+		return store.AppendLogged(c.ctx, []record.Record{*r})
+	}))
+	c.must(store.Store.Close())
+	c.victim.DataDir = store.Dir()
+	c.victim.Start()
+	c.awaitValue("wrong")
+	time.Sleep(time.Minute) // until the first comparison
+	c.victim.AwaitOutput(logevent.CopyReloading)
+	c.awaitValue("right")
+	for _, m := range cluster.Except(c.Nodes(), c.victim) {
+		m.AwaitOutput("has passed the comparison")
+	}
+	c.victim.Stop()
+}
