@@ -78,6 +78,8 @@ func TestFullReplicaReloads(t *testing.T) {
 	c.victim.AwaitHealth("/readyz", "says why it keeps its copy", isFull)
 	c.victim.Kill()
 	c.victim.Start().AwaitHealth("/readyz", "has started on its full disk", isFull)
+	full, err := c.victim.Disk()
+	c.must(err)
 
 	c.Await("the large keys are deleted and compacted", func(ctx context.Context) error {
 		_, err := c.etcd.Delete(ctx, "big/", clientv3.WithPrefix())
@@ -90,7 +92,7 @@ func TestFullReplicaReloads(t *testing.T) {
 		c.put("key", "small")
 		c.TryCtl("bucket", "snapshot", "create") // of what has been uploaded by now
 		time.Sleep(2 * time.Second)
-		if !strings.Contains(c.victim.Proc.Output(), logevent.CopyReloading) {
+		if now, err := c.victim.Disk(); err != nil || now == full {
 			return fmt.Errorf("%s keeps its copy", c.victim)
 		}
 		return nil
