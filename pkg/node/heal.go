@@ -49,9 +49,6 @@ func askOthers(ctx context.Context, members []*pb.Member, self string, ask func(
 	return slices.DeleteFunc(states, func(s *pb.NodeState) bool { return s == nil })
 }
 
-// CopyDisputed reports whether the node's copy has failed a comparison with other nodes, and may be wrong.
-func (n *Node) CopyDisputed() bool { return n.healer.Doubted() }
-
 // givesUpCopy reports whether a node that ends for err will start with an empty copy.
 func givesUpCopy(err error) bool { return damaged(err) || errors.As(err, new(*heal.FullError)) }
 

@@ -158,7 +158,7 @@ func (n *Node) registerMetrics() {
 		return metric.Bool(n.Readiness().Code == CodeHistory)
 	})
 	gauge("netsy_node_copy_disputed", "1 while the node's copy differs from another node's, and the bucket has not shown it to be right.", func() float64 {
-		return metric.Bool(n.CopyDisputed())
+		return metric.Bool(n.healer.Doubted())
 	})
 	gauge("netsy_node_copy_compared_timestamp_seconds", "When the node's copy last matched the other nodes' copies; 0 if it has not yet.", func() float64 {
 		return float64(n.healer.Report().ComparedUnixNano) / 1e9

@@ -37,6 +37,9 @@ func (h *history) vouch(c *registry.Cluster) error {
 	if seen, known := h.Seen(); !known || h.kind() != "" || lineage.Compare(seen, c.Mark()) != nil {
 		return errors.New("the bucket doesn't hold the history that the node remembers: see netsyctl status")
 	}
+	if h.n.healer.Doubted() {
+		return errors.New("the node's copy differs from another node's, and may be wrong")
+	}
 	return nil
 }
 
