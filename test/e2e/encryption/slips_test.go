@@ -38,8 +38,9 @@ func awaitEncryption(c *cluster.Cluster) {
 // TestSlips starts nodes in the bucket of a plain cluster that is briefly down, and then follows the cures.
 func TestSlips(t *testing.T) {
 	t.Parallel()
-	prod := cluster.Start(t, cluster.Nodes(1))
+	// Staging comes first, so that its key file still exists when prod's bucket is verified at the end.
 	staging := cluster.Start(t, cluster.Nodes(1), cluster.Encrypted())
+	prod := cluster.Start(t, cluster.Nodes(1))
 	plain := cluster.Start(t, cluster.Nodes(1))
 	w := &writer{t: t, c: prod}
 	w.during(prod.Node("node-1"), func() {})
