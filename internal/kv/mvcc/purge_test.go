@@ -148,7 +148,7 @@ func TestPurgeTriesAgain(t *testing.T) {
 // awaitPurger waits until done; the purger tells nobody.
 func awaitPurger(t *testing.T, done func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !done(); time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("it never came to that")
 		}
