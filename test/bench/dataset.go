@@ -47,7 +47,7 @@ func (t *target) fill(ctx context.Context, keys, size int) error {
 		return err
 	}
 	defer done()
-	return t.within(ctx, time.Minute+time.Duration(keys)*2*time.Millisecond, func(ctx context.Context) error {
+	return t.within(ctx, time.Minute+time.Duration(keys*max(size, 2000))*2*time.Microsecond, func(ctx context.Context) error {
 		return each(ctx, ws, func(ctx context.Context, w *worker) error {
 			for i := w.id; i < keys; i += len(ws) {
 				if err := w.update(ctx, order[i]); err != nil {

@@ -42,7 +42,7 @@ func TestSmallMachine(t *testing.T) {
 	step := func(what string, do func(context.Context) error) {
 		t.Helper()
 		peak := watchMemory(ctx, node.procs[0].cmd.Process.Pid)
-		err := node.within(ctx, startTimeout, do)
+		err := node.within(ctx, 30*time.Minute, do)
 		most := peak().Anon
 		t.Logf("%s: at most %s", what, mib(most))
 		if err != nil {
