@@ -8,6 +8,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/history/verify"
+	"github.com/netsy-io/netsy/internal/status/findings"
 )
 
 func verifyCommand() *cli.Command {
@@ -47,6 +48,9 @@ Exit status: 0 sound, perhaps with warnings, 1 errors, 2 unreadable.
 				r.Findings[i].Next = complete(c, r.Findings[i].Next)
 			}
 			shown := verified{Store: st.String(), Sound: r.Sound(), Report: r}
+			if r.Count(verify.Error) > 0 {
+				shown.Diagnosis = diagnoseObjects(c)
+			}
 			if err := show(c, shown, shown.table); err != nil {
 				return &unjudgedError{err}
 			}
@@ -66,6 +70,7 @@ type verified struct {
 	Store string `json:"store"`
 	Sound bool   `json:"sound"`
 	verify.Report
+	Diagnosis []findings.Finding `json:"diagnosis,omitempty"` // of the errors, as status gives it
 }
 
 func (v *verified) table(w io.Writer) {
@@ -96,4 +101,5 @@ func (v *verified) table(w io.Writer) {
 			row(w, "  next: "+f.Next)
 		}
 	}
+	findingsTable(w, v.Diagnosis)
 }

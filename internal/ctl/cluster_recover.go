@@ -14,6 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
 	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
@@ -35,14 +36,15 @@ Before: bring back every node and disk that you can, and switch the others off, 
 serve clients. After: keep all nodes that answered running until one is Primary.
 
 For a bucket that was emptied or rolled back, --from-nodes copies the history back from the running
-nodes. Nothing is lost if all of them answer; otherwise it takes --accept-data-loss.
+nodes. Nothing is lost if all of them answer; otherwise it takes --accept-data-loss. If objects are damaged,
+--from-nodes adds a snapshot of a node's disk while the cluster runs.
 
   netsyctl cluster recover --context prod
   netsyctl cluster recover --context prod --from-nodes
   netsyctl cluster recover --context prod --accept-data-loss`,
 		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag(),
 			&cli.BoolFlag{Name: "accept-data-loss", Usage: "do it"},
-			&cli.BoolFlag{Name: "from-nodes", Usage: "rebuild a bucket that was emptied or rolled back, if nothing is lost by that"},
+			&cli.BoolFlag{Name: "from-nodes", Usage: "rebuild a bucket that was emptied, rolled back or damaged, if nothing is lost by that"},
 			&cli.StringFlag{Name: "move-strays", Usage: "move the objects that Netsy didn't make, and that are in its way, into this local `DIRECTORY`"},
 			&cli.BoolFlag{Name: "yes", Usage: "don't ask for confirmation"}),
 		Action: runRecover,
@@ -72,6 +74,15 @@ func runRecover(c *cli.Context) error {
 		return err
 	case plan != nil:
 		return b.rebuild(c, plan)
+	}
+	if c.Bool("from-nodes") {
+		checker := b.checker()
+		if o.View.Checks.Bucket, err = checker.Check(c.Context, scrub.Present); err != nil {
+			return err
+		}
+		if o.View.Checks.Bucket.Broken {
+			return b.mend(c, checker, o.View.Answers)
+		}
 	}
 	return b.giveUpVoters(c, o.Diagnose())
 }

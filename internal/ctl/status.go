@@ -13,6 +13,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
@@ -28,7 +29,7 @@ the right to write to the bucket. Otherwise it only reads the bucket. What is wr
 what is at risk, and the command that cures it.
 
 Exit status: 0 requests are served, 1 it failed, or a document can't be understood, 2 wrong use,
-3 requests fail or wait.
+3 requests fail or wait, or the present can't be restored.
 
   netsyctl status --bucket s3://name/prefix
   netsyctl status --bucket s3://name/prefix --data-dir /var/lib/netsy
@@ -37,6 +38,7 @@ Exit status: 0 requests are served, 1 it failed, or a document can't be understo
   netsyctl status --context prod --watch`,
 		Flags: append(tlsFlags(), clusterFileFlag(), backupBucketFlag(), outputFlag(),
 			&cli.StringFlag{Name: "data-dir", Usage: "also compare the data `DIRECTORY` of a stopped node with the bucket"},
+			&cli.BoolFlag{Name: "check", Usage: "download and check all that a new node would load, instead of trusting the cluster's last check"},
 			&cli.BoolFlag{Name: "watch", Usage: "repeat until Ctrl-C"},
 			&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, DefaultText: "2s", Usage: "how long --watch pauses"}),
 		Action: runStatus,
@@ -73,6 +75,11 @@ func showStatus(c *cli.Context) error {
 	o, err := b.observe(c)
 	if err != nil {
 		return err
+	}
+	if c.Bool("check") && o.Trouble == nil {
+		if o.View.Checks.Bucket, err = b.checker().Check(c.Context, scrub.Present); err != nil {
+			return err
+		}
 	}
 	if dir := c.String("data-dir"); dir != "" {
 		if o.Disk, err = observeDisk(c.Context, dir); err != nil {
@@ -168,7 +175,8 @@ func statusTable(w io.Writer, s *statusOutput) {
 	row(w, "object log", v.ObjectLog.String())
 	row(w, "not in it", unflushed(v))
 	row(w, "snapshot", v.Snapshot.String())
-	row(w, "restorable", v.Reach.String())
+	row(w, "restorable", restorable(v))
+	row(w, "read whole", readWhole(v.Checks.Bucket))
 	row(w, "compacted", fmt.Sprintf("to revision %d", v.CompactionRevision))
 	row(w, "compactor", v.Compactor.String())
 	if v.Encryption != nil || len(v.Problems) == 0 { // else it may not have been read
@@ -176,6 +184,7 @@ func statusTable(w io.Writer, s *statusOutput) {
 	}
 	if v.Backup != nil {
 		row(w, "second bucket", v.Backup.String())
+		row(w, "copy read", readWhole(v.Checks.Copy))
 	}
 	if v.Loss != nil {
 		row(w, "lost", v.Loss.String())
@@ -190,6 +199,25 @@ func statusTable(w io.Writer, s *statusOutput) {
 	row(w)
 	nodeTable(w, v.Nodes, "NODE", "ROLE", "HEALTH", "STATE", "REVISION", "EPOCH", "LAG", "VERSION", "CLIENT", "NOTE")
 	findingsTable(w, s.Findings)
+}
+
+func restorable(v *clusterview.View) string {
+	switch r := v.Checks.Bucket; {
+	case r == nil || len(r.Lost) == 0:
+		return v.Reach.String()
+	case r.Broken:
+		return "NOT the present: the bucket has lost " + clusterview.LostIn(r)
+	default:
+		return v.Reach.String() + "; except " + clusterview.LostIn(r)
+	}
+}
+
+// readWhole says when a check last read every object.
+func readWhole(r *scrub.Record) string {
+	if r == nil || r.ReadWhole.IsZero() {
+		return "not yet"
+	}
+	return showTime(r.ReadWhole)
 }
 
 // unflushed says what is acknowledged and not in the object log yet.

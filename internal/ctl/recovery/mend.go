@@ -3,6 +3,7 @@ package recovery
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -13,8 +14,10 @@ import (
 
 // DiskOf returns the disk of a node that has answered, for scrub.Checker.Mend.
 func DiskOf(dialer clusterview.Dialer, node clusterview.Asked) scrub.Disk {
+	logged := node.Answer.Copy.GetLogged()
 	return scrub.Disk{
 		NodeID: node.Registered.NodeID,
+		Logged: record.Pos{Epoch: record.Epoch(logged.GetEpoch()), Revision: record.Revision(logged.GetRevision())},
 		Records: func(ctx context.Context, fn func(*record.Record, record.Revision) error) error {
 			client, conn, err := clusterview.Dial(ctx, dialer, node.Registered)
 			if err != nil {
@@ -25,6 +28,9 @@ func DiskOf(dialer clusterview.Dialer, node clusterview.Asked) scrub.Disk {
 			return err
 		},
 		Vouch: func(c *registry.Cluster) error {
+			if state := node.Answer.Copy.GetState(); state == "disputed" || state == "different" {
+				return errors.New("its data differs from a peer's, or from the bucket")
+			}
 			history := node.Answer.History
 			if mismatch := cmp.Or(history.Mismatch, lineage.Compare(history.Seen, c.Mark())); mismatch != nil {
 				return mismatch

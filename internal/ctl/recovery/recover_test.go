@@ -121,7 +121,7 @@ func TestRebuildJumpsOnlyWithoutAMember(t *testing.T) {
 		b := newBed(t)
 		b.answer(ref(2, "1"), record.Pos{Epoch: 4, Revision: 5})
 		f := b.look(t)
-		plan := &RebuildPlan{Source: f.Nodes[1], Holders: []registry.NodeRef{ref(2, "1")}, Missing: missing, cluster: f.Cluster}
+		plan := &findings.RebuildPlan{Source: f.Nodes[1], Holders: []registry.NodeRef{ref(2, "1")}, Missing: missing, Cluster: f.Cluster}
 		c, err := (&Rebuilder{Store: b.store, Registry: b.reg}).Rebuild(t.Context(), plan)
 		if err != nil {
 			t.Fatal(err)

@@ -49,6 +49,8 @@ func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) 
 	if p.Encryption, err = r.Encryption(ctx); p.UsesKeys() {          // else an older IAM policy may not grant that key
 		wrong = append(wrong, problems(err, nil)...)
 	}
+	p.Checks, err = r.Checks(ctx, p.Backup != nil)
+	wrong = append(wrong, problems(err, objectstore.ErrPermanent)...)
 	degraded := func(a Answer) bool { return a.Health == peerpb.Health_HEALTH_DEGRADED }
 	if len(wrong)+len(p.Registered.Problems) > 0 || slices.ContainsFunc(Answers(p.Asked), degraded) {
 		p.Strays = r.Strays(ctx)

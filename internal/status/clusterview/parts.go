@@ -25,6 +25,7 @@ type Parts struct {
 	Reach      *Reach
 	Backup     *Backup
 	Encryption *keyring.Status
+	Checks     *Checks
 	Strays     []string
 	Asked      []Asked // nil: nobody was asked
 }
@@ -167,6 +168,9 @@ func (p *Parts) View(clusterID, store string) *View {
 	}
 	if p.Snapshots != nil {
 		v.Snapshot = p.Snapshots.Newest
+	}
+	if p.Checks != nil {
+		v.Checks = *p.Checks
 	}
 	v.Reach = p.Reach
 	v.Backup, v.Encryption = p.Backup, p.Encryption

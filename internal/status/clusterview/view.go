@@ -60,6 +60,7 @@ type View struct {
 	// Mismatch is how a node has found the bucket to contradict its history, the gravest of them; nil: none has.
 	Mismatch *lineage.Error `json:"-"`
 
+	Checks Checks   `json:"checks"`
 	Strays []string `json:"strays,omitempty"` // keys among Netsy's own that it didn't make
 
 	// What the view was made from, for the rules that cluster recover acts by.

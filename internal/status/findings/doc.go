@@ -3,7 +3,7 @@
 //
 //   - /readyz observes one node (Situation, ReadinessOf).
 //   - The status page adds every node's readiness, and the bucket's documents (Observation, Diagnose).
-//   - netsyctl status can add the data directory of a stopped node.
-//   - netsyctl bucket verify adds what it has found by reading every object.
+//   - netsyctl status can add the data directory of a stopped node, and a check of its own.
+//   - netsyctl bucket verify asks no node, and checks the objects (DiagnoseObjects).
 //   - netsyctl cluster recover observes as status does. It acts by the rules that chose the command (Decide, PlanRebuild).
 package findings

@@ -14,7 +14,7 @@ import (
 type Level string
 
 const (
-	Trouble   Level = "trouble"   // requests fail or wait, or something can't be known
+	Trouble   Level = "trouble"   // requests fail or wait, the present can't be restored, or something can't be known
 	Attention Level = "attention" // requests work, with less safety than they should have
 	Note      Level = "note"      // passes by itself, or may be so on purpose
 )
@@ -90,8 +90,8 @@ func causes(s *Observation) []Finding {
 			return out
 		}
 	}
-	return append(out, slices.Concat(certificateFindings(s), accessFindings(s), bucketFindings(s), writeFindings(s), quotaFindings(s),
-		termFindings(s), nodeFindings(s), logFindings(s), lossFindings(s), backupFindings(s), encryptionFindings(s),
+	return append(out, slices.Concat(certificateFindings(s), accessFindings(s), damageFindings(s), bucketFindings(s), writeFindings(s),
+		quotaFindings(s), termFindings(s), nodeFindings(s), logFindings(s), lossFindings(s), backupFindings(s), encryptionFindings(s),
 		listenerFindings(s), problemFindings(s))...)
 }
 

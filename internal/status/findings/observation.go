@@ -63,7 +63,7 @@ func (s *Observation) recoverWith(flags ...string) string {
 
 // Seen says how the bucket was seen: when each part was last read (zero: never), and what follows.
 type Seen struct {
-	Leadership, Registered, End, Snapshots, Backup, Encryption, Reach time.Time
+	Leadership, Registered, End, Snapshots, Backup, Encryption, Reach, Checks time.Time
 
 	// Renewed is since when the elector's lock has been seen as it is. It is older than the lock's
 	// lifetime only if nobody renews it.

@@ -2,14 +2,14 @@ package statuspage
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 // How often is read, while somebody looks.
@@ -72,7 +72,7 @@ func (p *Page) read(ctx context.Context, b bucket, keep func(bucket)) {
 	bounded, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	err := p.readParts(bounded, &b, keep)
-	if b.parts.Strays = nil; errors.Is(err, objectlog.ErrForeignKey) {
+	if b.parts.Strays = nil; err != nil && !findings.NotBegun(err) && !registry.Permanent(err) && !objectstore.Retryable(err) {
 		if b.parts.Strays = p.reader.Strays(bounded); len(b.parts.Strays) > 0 {
 			err = nil // they have a finding of their own
 		}
@@ -98,6 +98,10 @@ func (p *Page) readParts(ctx context.Context, b *bucket, keep func(bucket)) erro
 	}
 	if err := part(ctx, &b.parts.Registered, &b.seen.Registered, listEvery, r.Registered); err != nil {
 		return err
+	}
+	checks := func(ctx context.Context) (*clusterview.Checks, error) { return r.Checks(ctx, b.parts.Backup != nil) }
+	if part(ctx, &b.parts.Checks, &b.seen.Checks, listEvery, checks) != nil { // before the log's end, which may be the damaged part
+		b.seen.Checks = time.Now()
 	}
 	keep(*b) // the first search for the log's end may take seconds
 	if err := part(ctx, &b.parts.End, &b.seen.End, listEvery, r.End); err != nil {

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/bucket/pin"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
 )
@@ -22,6 +24,9 @@ func anyMomentFact(s *pageData) fact {
 		f.Value, f.Detail = "nothing yet", "the object log is empty"
 	default:
 		f.Value, f.Detail = "the last "+format.Age(s.Now.Sub(r.Since.Time)), "since "+r.Since.Time.UTC().Format("2 Jan 15:04 UTC")
+	}
+	if lost := clusterview.LostIn(s.View.Checks.Bucket); lost != "" {
+		f.Detail, f.Level = "except "+lost, findings.Attention
 	}
 	return f
 }
@@ -99,4 +104,48 @@ func publicBackup(v *clusterview.View) {
 		b.Error = "the cause is in the compactor's log"
 	}
 	v.Backup = &b
+}
+
+// checkFacts say when the bucket and its copy were last read whole.
+func checkFacts(s *pageData) []fact {
+	of := func(name string, r *scrub.Record) fact {
+		f := fact{Name: name, Value: "not yet"}
+		if s.Checks.IsZero() {
+			f.Value = unknown
+		}
+		if r == nil {
+			return f
+		}
+		if !r.ReadWhole.IsZero() {
+			f.Value = format.Ago(s.Now, r.ReadWhole)
+		}
+		if f.Detail = "no damage was found"; len(r.Damaged) > 0 || r.Broken {
+			f.Detail, f.Level = plural(int64(len(r.Damaged)), "object")+" missing or damaged", findings.Attention
+		}
+		return f
+	}
+	facts := []fact{of("Bucket was read whole", s.View.Checks.Bucket)}
+	if s.View.Backup != nil {
+		facts = append(facts, of("Copy was read whole", s.View.Checks.Copy))
+	}
+	return facts
+}
+
+// publicCheck leaves out the texts of errors, and the names of pins.
+func publicCheck(shared *scrub.Record) *scrub.Record {
+	if shared == nil {
+		return nil
+	}
+	r := *shared
+	r.Damaged = nil
+	for _, d := range shared.Damaged {
+		if strings.HasPrefix(d.Key, pin.Prefix) {
+			d.Key = pin.Prefix + "…"
+		}
+		r.Damaged = append(r.Damaged, scrub.Damage{Key: d.Key, Revision: d.Revision})
+	}
+	if r.Error != "" {
+		r.Error = "the cause is in the log of the process that checks"
+	}
+	return &r
 }

@@ -1,10 +1,13 @@
 package statuspage
 
 import (
+	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
@@ -49,5 +52,25 @@ func TestPinsHaveNoNames(t *testing.T) {
 	v := &clusterview.View{Reach: shared}
 	if public(v); v.Reach.Pins[0].Name != "" || shared.Pins[0].Name == "" {
 		t.Errorf("shown: %+v, cached: %+v", v.Reach.Pins, shared.Pins)
+	}
+}
+
+func TestChecksAreShown(t *testing.T) {
+	damaged := []scrub.Damage{{Key: "pins/private/1", Problem: "private"}}
+	broken := &scrub.Record{Checked: t0, Broken: true, Damaged: damaged, Lost: []scrub.Span{{From: 4}}, Error: "private"}
+	for want, checks := range map[string]clusterview.Checks{
+		"17 h ago":                        {Bucket: &scrub.Record{Checked: t0, ReadWhole: t0.Add(-17 * time.Hour)}},
+		"last checked 24 h ago":           {Bucket: &scrub.Record{Checked: t0.Add(-day)}},
+		"except revisions 4 to 9":         {Bucket: &scrub.Record{Checked: t0, Damaged: damaged, Lost: []scrub.Span{{From: 4, To: 9}}}},
+		"recover --from-nodes":            {Bucket: broken},
+		"restored from the second bucket": {Copy: broken},
+	} {
+		s := well()
+		s.View.Checks = checks
+		public(s.View)
+		asJSON, _ := json.Marshal(s.View)
+		if page := render(t, "fragment", s); !strings.Contains(page, want) || strings.Contains(page+string(asJSON), "private") {
+			t.Errorf("want %q in\n%s", want, page)
+		}
 	}
 }

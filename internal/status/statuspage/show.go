@@ -70,7 +70,7 @@ func (o *Options) show(s *pageData) *page {
 	p := &page{
 		Cluster: v.ClusterID, Process: o.Role + " " + o.Name, Refresh: 5,
 		Taken: s.Now.UTC().Format(time.RFC3339), TakenTime: s.Now.UTC().Format("15:04:05 UTC"),
-		Facts: append(facts(s), encryptionFacts(s)...), Recovery: recoveryFacts(s), Usage: showUsage(s.Usage), Ages: ages(s),
+		Facts: append(facts(s), encryptionFacts(s)...), Recovery: append(recoveryFacts(s), checkFacts(s)...), Usage: showUsage(s.Usage), Ages: ages(s),
 	}
 	if o.Status != nil {
 		p.Process += ", " + o.Status()

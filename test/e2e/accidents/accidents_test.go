@@ -105,6 +105,13 @@ var accidents = []accident{
 		s.follow("holds a copy", "--bucket", s.Path("copy"))
 		s.beginIn(s.Bucket.Dir)
 	}},
+	{"a chunk is damaged", 1, func(s *scene) {
+		s.putObject(objectlog.ChunkKey(3), "junk")
+		s.must(says(s.TryCtl("bucket", "verify").Stdout, "Run: netsyctl cluster recover --from-nodes"))
+		s.follow("can't be restored", "--check") // the cluster's own check is minutes away
+		s.must(says(s.Ctl("status"), "damage in its past: "+objectlog.ChunkKey(3)))
+		s.Node("node-2").Start()
+	}},
 	{"stray objects stop the election", 1, func(s *scene) {
 		s.StopAll()
 		for _, key := range []string{"chunks/notes.txt", "snapshots/notes", "nodes/notes"} {

@@ -1,0 +1,65 @@
+package ctl
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
+	"github.com/netsy-io/netsy/internal/ctl/recovery"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
+)
+
+func (b *bucket) checker() *scrub.Checker {
+	return scrub.New(scrub.Options{Store: b.store, ClusterID: b.clusterID})
+}
+
+// mend is cluster recover --from-nodes for a bucket with damaged objects. It tries the nodes until one has what is needed.
+func (b *bucket) mend(c *cli.Context, checker *scrub.Checker, nodes []clusterview.Asked) error {
+	d, err := dialer(c, b.clusterID)
+	if err != nil {
+		return err
+	}
+	if !c.Bool("yes") {
+		fmt.Fprintln(c.App.ErrWriter, "The present can't be restored. A snapshot of a node's disk will be added, and nothing deleted.")
+		if err := confirm(c, b.clusterID); err != nil {
+			return err
+		}
+	}
+	failures := []error{errors.New("no node could mend the bucket: start the nodes with their data directories, and run the command again")}
+	for _, n := range nodes {
+		if n.Answer == nil {
+			continue
+		}
+		r, err := checker.Mend(c.Context, recovery.DiskOf(d, n))
+		if err == nil && !r.Broken {
+			return showChange(c, r, func(w io.Writer) {
+				row(w, "result", "the present can be restored again, from the disk of "+n.Registered.NodeID)
+				row(w, "not restorable", orDash(clusterview.LostIn(r)))
+			})
+		}
+		failures = append(failures, err)
+	}
+	return errors.Join(failures...)
+}
+
+// diagnoseObjects returns the cures for a bucket that verify has found unsound. It writes nothing, and asks no node.
+// It returns nil if the bucket holds no readable cluster, which verify reports itself.
+func diagnoseObjects(c *cli.Context) []findings.Finding {
+	b, err := openBucket(c)
+	if err != nil {
+		return nil
+	}
+	v, err := b.view(c.Context, nil)
+	if err != nil {
+		return nil
+	}
+	v.Checks.Bucket, _ = b.checker().Check(c.Context, scrub.Present) // a stray object can fail it, and has its own finding
+	o := findings.Fresh(v, time.Now())
+	o.Target = func(command []string) []string { return targetFlags(c, command) }
+	return o.DiagnoseObjects()
+}

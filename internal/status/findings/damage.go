@@ -1,0 +1,64 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+)
+
+// DiagnoseObjects is the part of Diagnose that is about the bucket's objects, for an observer that asks no node.
+func (s *Observation) DiagnoseObjects() []Finding {
+	return slices.Concat(strayFindings(s), damageFindings(s))
+}
+
+// damageFindings are what the last checks of the bucket and of its copy have found.
+func damageFindings(s *Observation) (out []Finding) {
+	const findCause = "Look for lifecycle rules, and for other programs that write there."
+	if r := s.View.Checks.Bucket; r != nil && r.Broken {
+		out = append(out, trouble("The present can't be restored from the bucket, and no new node can load it: "+damageIn(r),
+			"Keep the nodes running, with their disks, and mend the bucket from one of them. "+findCause).
+			curedBy(s.recoverWith("--from-nodes"), "Until then only the nodes have "+clusterview.LostIn(r)+"."))
+	}
+	if r := s.View.Checks.Copy; r != nil && r.Broken {
+		out = append(out, attention("The present can't be restored from the second bucket: "+damageIn(r),
+			"If this stays, name an empty prefix in `backup.bucket`. "+findCause))
+	}
+	return slices.Concat(out, checkFindings(s, "bucket", s.View.Checks.Bucket), checkFindings(s, "second bucket", s.View.Checks.Copy))
+}
+
+// checkFindings are about damage in a bucket's past, and about checks that fail or have stopped.
+func checkFindings(s *Observation, bucket string, r *scrub.Record) (out []Finding) {
+	if r == nil {
+		return nil
+	}
+	if lost := clusterview.LostIn(r); !r.Broken && (lost != "" || len(r.Damaged) > 0) {
+		f := note(fmt.Sprintf("The %s has damage in its past: %s", bucket, damageIn(r)), "Leave the objects as they are: the present can be restored.")
+		if lost != "" {
+			f.Level, f.Risk = Attention, "No restore can reach "+lost+"."
+		}
+		out = append(out, f)
+	}
+	switch {
+	case r.Error != "":
+		out = append(out, attention(sentence(fmt.Sprintf("The last check or repair of the %s failed: %s", bucket, r.Error)), "Mend that cause. The check is repeated."))
+	case r.Stale(s.Now) && s.serves():
+		out = append(out, note(fmt.Sprintf("The %s was last checked %s.", bucket, format.Ago(s.Now, r.Checked)),
+			"Checks begin some minutes after a start. Earlier versions make none."))
+	}
+	return out
+}
+
+// damageIn ends a sentence with the damaged objects of a record.
+func damageIn(r *scrub.Record) string {
+	switch n := len(r.Damaged); n {
+	case 0:
+		return "objects are missing."
+	case 1:
+		return r.Damaged[0].Key + " is missing or damaged."
+	default:
+		return fmt.Sprintf("%s and %d more are missing or damaged.", r.Damaged[n-1].Key, n-1)
+	}
+}
