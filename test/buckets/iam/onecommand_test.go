@@ -86,9 +86,9 @@ func TestGCSOneCommand(t *testing.T) {
 func runOneCommand(t *testing.T, g *gate, scheme string, grants []Grant) {
 	c := &site{t: t, Cluster: cluster.New(t)}
 	node := c.Node("node-1")
-	node.Env["NETSY_BUCKET"] = scheme + "://" + bucketName + "/" + keyPrefix + "?endpoint=" + g.front(oneCommand, keyPrefix, grants)
+	url := scheme + "://" + bucketName + "/" + keyPrefix + "?endpoint=" + g.front(oneCommand, keyPrefix, grants)
 	for range 2 {
-		node.Start()
+		node.Start("--bucket", url)
 		c.write(c.AwaitReady(), 2)
 		node.Stop()
 	}
