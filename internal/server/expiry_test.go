@@ -7,6 +7,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/node"
 )
@@ -33,7 +34,7 @@ func TestCertificateExpires(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	findings := func() (text string) {
+	diagnose := func() (text string) {
 		id := w.cluster.ClusterID
 		v, err := clusterview.Look(t.Context(), r.store, id, clusterview.AskBy(peer.Dialer{Source: admin, ClusterID: id}))
 		if err != nil {
@@ -46,13 +47,13 @@ func TestCertificateExpires(t *testing.T) {
 		return text
 	}
 	awaitCode(node.CodeOK)
-	if got := findings(); !strings.Contains(got, "attention: The certificate of node-1 expires in") || !strings.Contains(got, "attention: The CA's certificate expires in") {
+	if got := diagnose(); !strings.Contains(got, "attention: The certificate of node-1 expires in") || !strings.Contains(got, "attention: The CA's certificate expires in") {
 		t.Errorf("no warning:\n%s", got)
 	}
 
 	r.until(t, "takes a certificate that is about to expire", func(map[string]int) bool { return renew(time.Second) })
 	awaitCode(node.CodeExpired)
-	if got := findings(); !strings.HasPrefix(got, "trouble: The certificate of node-1 expired") || strings.Count(got, "trouble") != 1 {
+	if got := diagnose(); !strings.HasPrefix(got, "trouble: The certificate of node-1 expired") || strings.Count(got, "trouble") != 1 {
 		t.Errorf("want the expiry, and no other trouble:\n%s", got)
 	}
 
