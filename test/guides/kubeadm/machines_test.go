@@ -24,18 +24,18 @@ func TestMachines(t *testing.T) {
 	})
 }
 
-// TestStacked runs Netsy as the stacked etcd of three control planes, on an S3 server. Then stacked/after.sh deletes the
-// Primary's machine with its disk, and resets another.
+// TestStacked runs Netsy as the stacked etcd of three control planes, on an S3 server, and upgrades it. Then
+// stacked/after.sh deletes the Primary's machine with its disk, and resets another.
 func TestStacked(t *testing.T) {
 	guide.Run(t, guide.Options{
-		Env:  append(machines(t, "cp-1", "cp-2", "cp-3"), "OTHERS=2 3", "ETCD_IMAGE=registry.example.com/netsy/etcd:v1.2.3"),
+		Env:  append(machines(t, "cp-1", "cp-2", "cp-3"), "OTHERS=2 3", "ETCD_IMAGE=registry.example.com/netsy/etcd"),
 		Page: root + "/docs/guides/kubeadm-stacked.md", Path: programs(t, append(withKubelets, "etcdctl", "versitygw")...), Own: []string{"/var"},
 		Hosts: []guide.Host{
 			{Name: "s3.example.com", IP: "10.0.0.10"}, {Name: "k8s.example.com", IP: "10.0.0.20"}, {Name: "cp-1", IP: "10.0.0.21"},
 		},
 		Hidden: "stacked/hidden.md",
 		Before: "mkdir logs\n" + guide.Script(t, "machines/before.sh") + guide.Script(t, "stacked/before.sh"),
-		After:  guide.Script(t, "stacked/after.sh"), Timeout: 20 * time.Minute,
+		After:  guide.Script(t, "stacked/after.sh"), Timeout: 30 * time.Minute,
 	})
 }
 

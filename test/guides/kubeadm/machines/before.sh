@@ -29,6 +29,13 @@ kubeadm() {
         args+=("$a")
       done
       for n in $OTHERS; do on "cp-$n" kubeadm "${args[@]}" --ignore-preflight-errors=$ignored; done ;;
+    upgrade)
+      ignored+=,CreateJob,ControlPlaneNodesReady # these need a pod network
+      if [ "$2" = node ]; then
+        for n in $OTHERS; do on "cp-$n" kubeadm "$@" --ignore-preflight-errors=$ignored; done
+      else
+        command kubeadm "$@" --ignore-preflight-errors=$ignored
+      fi ;;
     *) command kubeadm "$@" ;;
   esac
 }

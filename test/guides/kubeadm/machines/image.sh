@@ -16,7 +16,7 @@ echo 'int main(void) { signal(SIGTERM, _exit); for (;;) pause(); }' | cc -x c -i
 ln "$bin/pause" "$bin/kube-proxy"
 [ -z "${ETCD_IMAGE:-}" ] || ln -s netsy-node "$bin/etcd"
 tar -C "$dir/layer" -cf "$dir/layer.tar" .
-names=$(kubeadm config images list --kubernetes-version "$(kubeadm version -o short)" | grep -v /etcd: | sed 's/.*/"&"/' | paste -sd,)${ETCD_IMAGE:+,\"$ETCD_IMAGE\"}
+names=$(kubeadm config images list --kubernetes-version "$(kubeadm version -o short)" | grep -v /etcd: | sed 's/.*/"&"/' | paste -sd,)${ETCD_IMAGE:+,\"$ETCD_IMAGE:v1.2.3\",\"$ETCD_IMAGE:v1.2.4\"}
 cat > "$dir/config.json" << END
 {"os": "linux", "architecture": "$(go env GOARCH)", "config": {"Env": ["PATH=/usr/local/bin", "AWS_EC2_METADATA_DISABLED=true"], "Entrypoint": ["pause"]},
  "rootfs": {"type": "layers", "diff_ids": ["sha256:$(sha256sum "$dir/layer.tar" | cut -d' ' -f1)"]}}

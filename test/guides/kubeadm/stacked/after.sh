@@ -1,13 +1,4 @@
 # The Primary's machine is deleted with its disk, and another is reset. The one that is left has every write.
-export KUBECONFIG=/etc/kubernetes/admin.conf
-# await COMMAND: tries it for some minutes.
-await() {
-  for _ in $(seq 200); do
-    "$@" > /dev/null 2>&1 && return
-    sleep 1
-  done
-  "$@"
-}
 etcd_at() { etcdctl --endpoints "https://10.0.0.2$1:2379" --dial-timeout 20s --command-timeout 20s "${@:2}"; }
 id_of() { etcd_at 1 member list | grep ", $1," | cut -d, -f1; }
 members() { etcd_at 1 member list | cut -d, -f3 | paste -sd '' | grep -x " $1"; }
