@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 
@@ -67,6 +68,9 @@ kube-apiserver which has seen later revisions lists again. For other clients, gi
 				return err
 			}
 			im := etcdImport{bucket: b, progress: &progress{w: c.App.ErrWriter}, now: time.Now(), dir: c.String("temp-dir"), dryRun: c.Bool("dry-run"), jump: jump}
+			if c.Bool("skip-hash-check") {
+				im.memberFile = c.String("snapshot")
+			}
 			if im.keys.master, err = keyring.ParseMaster(b.key); err != nil {
 				return err
 			}
@@ -90,7 +94,8 @@ type etcdImport struct {
 	jump   jumpChoice
 	keys   newKeys
 
-	kubernetes bool // convert has seen a key of Kubernetes
+	memberFile string // the source, if it may be a member's own database
+	kubernetes bool   // convert has seen a key of Kubernetes
 }
 
 // What became of an import.
@@ -125,6 +130,12 @@ func (im *etcdImport) run(ctx context.Context, open opener) (result importResult
 		return result, err
 	}
 	defer f.Close()
+	var doubts []string
+	if im.memberFile != "" {
+		if doubts, err = f.CheckMember(ctx, im.memberFile); err != nil {
+			return result, err
+		}
+	}
 	plan, err := f.Plan(ctx)
 	if err != nil {
 		return result, err
@@ -145,7 +156,7 @@ func (im *etcdImport) run(ctx context.Context, open opener) (result importResult
 	if there == 0 {
 		result.Encrypted = im.keys.String()
 	}
-	result.Store, result.Warnings = im.store.String(), append(warnings(&result.Summary), f.LeftOut()...)
+	result.Store, result.Warnings = im.store.String(), slices.Concat(warnings(&result.Summary), f.LeftOut(), doubts)
 	return result, nil
 }
 

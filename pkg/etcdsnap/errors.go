@@ -17,6 +17,9 @@ var (
 	// ErrInUse means that a running etcd has the file open.
 	ErrInUse = errors.New("etcdsnap: the file is in use")
 
+	// ErrBehindWAL means that a member's own database may lack writes that its write-ahead log has.
+	ErrBehindWAL = errors.New("etcdsnap: the database is behind its WAL")
+
 	// ErrUnsupported means that the contents are sound, but can't be taken over.
 	ErrUnsupported = errors.New("etcdsnap: not supported")
 )

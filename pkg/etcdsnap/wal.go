@@ -1,0 +1,149 @@
+package etcdsnap
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	bolt "go.etcd.io/bbolt"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// CheckMember is for a member's own database, which was opened from path. etcd acknowledges a write once its write-ahead
+// log (WAL) has it, and saves the database later. The error is ErrBehindWAL if the WAL beside the file has more.
+// Otherwise doubts says, in sentences for people, what the file may still lack.
+func (f *File) CheckMember(ctx context.Context, path string) (doubts []string, err error) {
+	if info, err := os.Stat(path); err != nil || hasHash(info.Size()) {
+		return nil, err
+	}
+	var applied uint64
+	err = f.view(func(tx *bolt.Tx) error {
+		if v := tx.Bucket(bucketMeta).Get(metaConsistentIndex); len(v) == 8 {
+			applied = binary.BigEndian.Uint64(v)
+		}
+		if b := tx.Bucket([]byte("members")); b != nil && b.Stats().KeyN > 1 {
+			doubts = append(doubts, "the file is of one of several members, and lacks what the others acknowledged after that one "+
+				"had stopped: unless the clients were stopped first, import the file of the member that stopped last")
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	dir := filepath.Join(filepath.Dir(path), "..", "wal")
+	pending, err := pendingInDir(ctx, dir, applied)
+	const cure = "start etcd again, and import the file of `etcdctl snapshot save`; or, to do without the WAL, import a copy of " +
+		"the database from another directory"
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		doubts = append(doubts, "there is no WAL beside the file: if etcd was killed, its last acknowledged writes may be missing")
+	case errors.Is(err, errTornWAL):
+		return nil, &Error{Class: ErrBehindWAL, At: dir, Err: fmt.Errorf("%w: %s", err, cure)}
+	case err != nil:
+		return nil, fmt.Errorf("etcdsnap: reading the WAL: %w", err)
+	case len(pending) > 0:
+		return nil, &Error{Class: ErrBehindWAL, At: dir, Err: fmt.Errorf("writes that etcd may have acknowledged are only there (%d): %s", len(pending), cure)}
+	}
+	return doubts, nil
+}
+
+// pendingInDir returns the Raft indexes above applied at which a WAL has writes.
+func pendingInDir(ctx context.Context, dir string, applied uint64) (pending []uint64, err error) {
+	files, err := os.ReadDir(dir) // sorted by name, which is their order
+	if err != nil {
+		return nil, err
+	}
+	for _, file := range files {
+		if filepath.Ext(file.Name()) != ".wal" {
+			continue
+		}
+		segment, err := os.ReadFile(filepath.Join(dir, file.Name())) // about 64 MB
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return nil, err
+		}
+		if pending, err = appendPending(pending, segment, applied); err != nil {
+			return nil, err
+		}
+	}
+	return pending, nil
+}
+
+var errTornWAL = errors.New("the WAL can't be read to its end")
+
+// appendPending reads one file of a WAL. Each record follows 8 bytes whose lower seven are its length, and is padded
+// to a multiple of 8. Zeros fill the rest of the file.
+func appendPending(pending []uint64, segment []byte, applied uint64) ([]uint64, error) {
+	const (
+		recordType, recordData           = 1, 3    // fields of walpb.Record
+		entryType, entryIndex, entryData = 1, 3, 4 // fields of raftpb.Entry
+		holdsEntry, normalEntry          = 2, 0    // values of the two types
+	)
+	for len(segment) >= 8 {
+		size := binary.LittleEndian.Uint64(segment) << 8 >> 8
+		padded := (size + 7) &^ 7
+		if segment = segment[8:]; size == 0 {
+			break
+		} else if padded > uint64(len(segment)) {
+			return nil, errTornWAL
+		}
+		rec, err := parseFields(segment[:size])
+		if segment = segment[padded:]; err != nil {
+			return nil, err
+		} else if rec[recordType].number != holdsEntry {
+			continue
+		}
+		e, err := parseFields(rec[recordData].bytes)
+		if err != nil {
+			return nil, err
+		}
+		index := e[entryIndex].number
+		kept, _ := slices.BinarySearch(pending, index) // a new leader's entry replaces those from its index on
+		if pending = pending[:kept]; index > applied && e[entryType].number == normalEntry && isWrite(e[entryData].bytes) {
+			pending = append(pending, index)
+		}
+	}
+	return pending, nil
+}
+
+type wireField struct {
+	number uint64
+	bytes  []byte
+}
+
+// parseFields returns the first fields of a protobuf message, by their numbers.
+func parseFields(b []byte) (fields [5]wireField, err error) {
+	for len(b) > 0 {
+		num, kind, length := protowire.ConsumeField(b)
+		if length < 0 {
+			return fields, errTornWAL
+		}
+		_, _, tag := protowire.ConsumeTag(b)
+		switch {
+		case int(num) >= len(fields):
+		case kind == protowire.VarintType:
+			fields[num].number, _ = protowire.ConsumeVarint(b[tag:])
+		case kind == protowire.BytesType:
+			fields[num].bytes, _ = protowire.ConsumeBytes(b[tag:])
+		}
+		b = b[length:]
+	}
+	return fields, nil
+}
+
+// isWrite reports whether a Raft entry may change keys, leases, users or roles.
+func isWrite(data []byte) bool {
+	var r pb.InternalRaftRequest
+	if r.Unmarshal(data) != nil { // a request of the v2 API
+		return false
+	}
+	return r.Put != nil || r.DeleteRange != nil || r.Txn != nil || r.LeaseGrant != nil || r.LeaseRevoke != nil ||
+		r.AuthEnable != nil || r.AuthDisable != nil || r.AuthUserAdd != nil || r.AuthUserDelete != nil ||
+		r.AuthUserChangePassword != nil || r.AuthUserGrantRole != nil || r.AuthUserRevokeRole != nil ||
+		r.AuthRoleAdd != nil || r.AuthRoleDelete != nil || r.AuthRoleGrantPermission != nil || r.AuthRoleRevokePermission != nil
+}
