@@ -66,6 +66,9 @@ func ForBucket(bucketURL, file string) (*Cluster, error) {
 	if file == "" {
 		return c, nil
 	}
+	if slices.Contains(unitFiles, file) && c.takeEditsOfSample(file) {
+		return c, nil
+	}
 	if c, err = load(file, c); err != nil {
 		return nil, err
 	}

@@ -78,6 +78,25 @@ func isSample(file string) bool {
 	return err == nil && *c == *sample
 }
 
+// takeEditsOfSample reports whether a cluster file still has the sample's storage. Only the operator's changes are then
+// meant, so c takes the file's settings without the sample's bucket, cluster id and profile.
+func (c *Cluster) takeEditsOfSample(file string) bool {
+	edited, err := Load(file)
+	sample, _ := Parse("sample", []byte(Sample()))
+	if err != nil || edited.Storage != sample.Storage {
+		return false
+	}
+	edited.Storage = c.Storage
+	if edited.ClusterID == sample.ClusterID {
+		edited.ClusterID = c.ClusterID
+	}
+	if edited.EtcdAPI == sample.EtcdAPI {
+		edited.EtcdAPI = c.EtcdAPI
+	}
+	*c = *edited
+	return true
+}
+
 // usableDataDir returns system if this user may write or create that directory, else one in the user's home.
 func usableDataDir(system string) string {
 	err := unix.Access(system, unix.W_OK)
