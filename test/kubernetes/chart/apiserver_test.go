@@ -83,6 +83,7 @@ func TestServerSideDryRun(t *testing.T) {
 	if _, err := core.CoreV1().Pods(namespace).Create(t.Context(), bad, dryRun); err == nil || !strings.Contains(err.Error(), "PodSecurity") {
 		t.Errorf("a pod without a security context: %v", err)
 	}
+	t.Run("the page's upgrades", func(t *testing.T) { followThePage(t, cfg) })
 }
 
 // missing is a volume of the name, if the pod has none.

@@ -1,4 +1,14 @@
 {{- $args := dict "root" . "values" .Values.nodes "component" "node" -}}
+{{- $name := include "netsy.fullname" . -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+  {{- if and $.Values.nodes.persistence.enabled (not .spec.volumeClaimTemplates) -}}
+    {{- fail (printf "Kubernetes can't add volume claims to a StatefulSet. Follow \"Disks\" in docs/kubernetes-deployment.md, which begins with: kubectl -n %s delete statefulset %s --cascade=orphan" $.Release.Namespace $name) -}}
+  {{- end -}}
+{{- end -}}
+{{- $needsTmp := true -}}
+{{- range .Values.nodes.extraVolumeMounts -}}
+  {{- if eq (clean .mountPath) "/tmp" }}{{ $needsTmp = false }}{{ end -}}
+{{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -124,6 +134,10 @@ spec:
             {{- end }}
             - name: data
               mountPath: /var/lib/netsy
+            {{- if $needsTmp }}
+            - name: netsyctl-tmp
+              mountPath: /tmp
+            {{- end }}
         {{- with .Values.nodes.extraContainers }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -135,6 +149,10 @@ spec:
         {{- $svc := printf "%s.%s.svc" (include "netsy.fullname" .) .Release.Namespace -}}
         {{- $names := printf "%s,%s,%s.%s,localhost" $dns $svc $svc .Values.clusterDomain -}}
         {{- include "netsy.tlsVolume" (dict "root" . "role" "peer" "identity" "${POD_NAME}" "secret" .Values.tls.nodesSecret "dnsNames" $names) | nindent 8 }}
+        {{- end }}
+        {{- if $needsTmp }}
+        - name: netsyctl-tmp # without a size limit, at which the kubelet would evict the node
+          emptyDir: {}
         {{- end }}
         {{- if not .Values.nodes.persistence.enabled }}
         - name: data
