@@ -53,6 +53,9 @@ func runEtcd(ctx context.Context, args []string, stdout io.Writer) error {
 	case err != nil:
 		return err
 	}
+	if err := checkNoOtherData(ctx, c); err != nil {
+		return err
+	}
 	out, closeOut, err := openLogOutputs(c.LogOutputs)
 	if err != nil {
 		return err
@@ -69,7 +72,7 @@ func runEtcd(ctx context.Context, args []string, stdout io.Writer) error {
 	manager, err := sdnotify.FromEnvironment()
 	if err == nil {
 		err = RunNode(ctx, server.Options{
-			Settings: c.Process, Logger: log, Manager: manager, Profiles: profiles(c.Process), MustJoin: c.Existing,
+			Settings: c.Process, Logger: log, Manager: manager, Profiles: profiles(c.Process), Initial: &c.Initial,
 			Adjust: server.Adjust{Node: func(o *node.Options) { applyEtcdSettings(o, c) }},
 		})
 	}
@@ -112,6 +115,9 @@ func applyEtcdSettings(o *node.Options, c *etcdflags.Config) {
 	}
 	open := o.Listeners.Open
 	o.Listeners.Open = func() ([]node.Listener, error) {
+		if err := c.MarkDataDir(); err != nil { // only now, because a node that is refused must leave nothing
+			return nil, fmt.Errorf("--data-dir: %w", err)
+		}
 		listeners, err := open()
 		for i := range listeners {
 			listeners[i].Server = append(listeners[i].Server, grpc.MaxConcurrentStreams(c.MaxStreams), grpc.KeepaliveParams(c.Keepalive),

@@ -81,7 +81,7 @@ func RunNode(ctx context.Context, o Options) (err error) {
 
 // openNode is the part of a node's start that may wait for the bucket.
 func (d *process) openNode(ctx context.Context, members node.MembersFunc) (*node.Node, error) {
-	if err := d.checkExisting(ctx); err != nil {
+	if err := d.checkInitial(ctx); err != nil {
 		return nil, err
 	}
 	if err := d.join(ctx, identity.RolePeer); err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/internal/bucket/admission"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/server/sdnotify"
 	"github.com/netsy-io/netsy/pkg/compactor"
@@ -32,8 +33,8 @@ type Options struct {
 	Sockets Sockets
 	Adjust  Adjust
 
-	// MustJoin keeps a new node from beginning a cluster.
-	MustJoin bool
+	// Initial is what etcd's flags say of a new node's cluster; nil unless the node runs in etcd's place.
+	Initial *admission.Initial
 
 	// Started, if set, is called with the server's node and elector just before they run. Either may be nil.
 	Started func(*node.Node, *elector.Elector)

@@ -27,6 +27,8 @@ type Membership struct {
 	// Name and PeerURLs stand in the member list, as the operator gave them.
 	Name     string
 	PeerURLs []string
+	// TokenHash stands for etcd's --initial-cluster-token. New members compare theirs with it.
+	TokenHash string
 	// NoOthers, if not empty, says why no member can be added.
 	NoOthers string
 }

@@ -35,7 +35,7 @@ const (
 func (n *Node) registration(st *mvcc.Store) registry.Node {
 	var member *registry.Member
 	if m := n.o.Membership; m != nil {
-		member = &registry.Member{Name: m.Name, PeerURLs: m.PeerURLs}
+		member = &registry.Member{Name: m.Name, PeerURLs: m.PeerURLs, TokenHash: m.TokenHash}
 	}
 	return registry.Node{
 		ClusterID: n.o.ClusterID, NodeID: n.o.NodeID, Version: n.o.Version,

@@ -47,6 +47,8 @@ const (
 	NodeDisplaced = "node_displaced"
 	// NodeMoved: A node without a CA starts at other addresses than it was registered at.
 	NodeMoved = "node_moved"
+	// PeersElsewhere: A new node in etcd's place waits, because members of --initial-cluster run and don't use its bucket.
+	PeersElsewhere = "peers_elsewhere"
 	// PeerUnreachable: A node with --bucket isn't ready soon after its start, and can't reach another node.
 	PeerUnreachable = "peer_unreachable"
 	// NoElector: No elector reaches this node, and writes aren't served.

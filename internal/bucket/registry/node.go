@@ -54,6 +54,8 @@ type Node struct {
 type Member struct {
 	Name     string   `json:"name"`
 	PeerURLs []string `json:"peer_urls"`
+
+	TokenHash string `json:"token_hash,omitempty"` // of etcd's --initial-cluster-token
 }
 
 // start is how often an incarnation was started when it was last registered.

@@ -73,7 +73,13 @@ func (t *translator) parseFile(path string, text []byte) (values, error) {
 		return nil, fmt.Errorf("%s has more than %d bytes, so it is no configuration file of etcd", path, maxFileSize)
 	}
 	var document map[string]any
-	if err := yaml.Unmarshal(textfile.Decode(text), &document); err != nil {
+	var tree yaml.Node
+	err := yaml.Unmarshal(textfile.Decode(text), &tree)
+	if err == nil {
+		t.dropRepeatedKeys(path, &tree)
+		err = tree.Decode(&document)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%s must be YAML with etcd's settings as its keys, such as name: infra1 (%w)", path, err)
 	}
 	flat := map[string]string{}
@@ -107,6 +113,27 @@ func (t *translator) parseFile(path string, text []byte) (values, error) {
 		}
 	}
 	return given, nil
+}
+
+// dropRepeatedKeys keeps the last value of each key, as etcd does.
+func (t *translator) dropRepeatedKeys(path string, n *yaml.Node) {
+	if n.Kind == yaml.MappingNode {
+		var kept []*yaml.Node
+		at := map[string]int{}
+		for pair := range slices.Chunk(n.Content, 2) {
+			key := pair[0].Value
+			if i, repeated := at[key]; repeated {
+				t.warn(path+": "+key, "is set more than once: as in etcd, the last value counts")
+				copy(kept[i:], pair)
+			} else {
+				at[key], kept = len(kept), append(kept, pair...)
+			}
+		}
+		n.Content = kept
+	}
+	for _, child := range n.Content {
+		t.dropRepeatedKeys(path, child)
+	}
 }
 
 var (

@@ -2,12 +2,18 @@ package etcdflags
 
 import (
 	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
 	"net"
 	"net/url"
 	"os"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/bucket/admission"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
@@ -40,7 +46,12 @@ func (t *translator) peers() {
 		host, _ := os.Hostname() // without one, package config asks for the address
 		reach.Host = net.JoinHostPort(host, listen.Port())
 	}
-	t.byDefault("advertise-peer", reach.Host)
+	if len(t.Initial.Peers) > 0 || t.get("advertise-peer") != "" || isLoopback(&reach) || resolves(reach.Hostname()) {
+		t.byDefault("advertise-peer", reach.Host)
+	} else { // a lone etcd never looks its name up
+		t.unresolved = reach.Host
+		t.warn("--initial-advertise-peer-urls", "the name %s doesn't resolve, so this machine's address is used", reach.Hostname())
+	}
 
 	if len(advertised) == 0 {
 		advertised = []*url.URL{&reach}
@@ -50,9 +61,38 @@ func (t *translator) peers() {
 	}
 }
 
+// resolves is a variable so that tests ask no name server.
+var resolves = func(host string) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	_, err := net.DefaultResolver.LookupHost(ctx, host)
+	return err == nil
+}
+
+// initialCluster reads the settings that describe a new member's cluster.
+func (t *translator) initialCluster(self string) {
+	switch state := t.given["initial-cluster-state"]; input.Word(state.text) {
+	case "existing":
+		t.Initial.Existing = true
+	case "new", "":
+	default:
+		t.refuse(state.source, "must be new or existing (got %q)", state.text)
+	}
+	if token, ok := t.given["initial-cluster-token"]; ok {
+		t.Initial.TokenHash = fmt.Sprintf("%.8x", sha256.Sum256([]byte(token.text)))
+		t.Membership.TokenHash = t.Initial.TokenHash
+	}
+	for _, member := range config.List(t.given["initial-cluster"].text) {
+		name, text, _ := strings.Cut(member, "=")
+		if u, err := url.Parse(withoutIPv4Brackets(text)); err == nil && u.Port() != "" && name != self {
+			t.Initial.Peers = append(t.Initial.Peers, admission.Peer{Name: name, Address: u.Host})
+		}
+	}
+}
+
 func (t *translator) peerURLs(name string) []*url.URL {
 	var urls []*url.URL
-	for _, text := range config.List(t.given[name].text) {
+	for _, text := range config.List(withoutIPv4Brackets(t.given[name].text)) {
 		u, err := url.Parse(strings.TrimSuffix(text, "/"))
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" || u.Path != "" || u.User != nil {
 			t.refuse(t.given[name].source, "must have URLs with http:// or https://, a host and a port, such as https://10.0.0.1:2380")

@@ -76,6 +76,9 @@ func readFlags(args []string) (values, error) {
 			define = set.BoolFunc
 		}
 		define(s.name, "", func(text string) error {
+			if s.isSwitch && input.Clean(text) == "" { // most likely a variable that was not set
+				return errors.New("must be true or false")
+			}
 			if given[s.name] = (value{input.Clean(text), "--" + s.name}); given[s.name].text == "" {
 				delete(given, s.name)
 			}
@@ -127,10 +130,12 @@ func (t *translator) readVariables() values {
 		on, _ := input.Bool(t.env[name])
 		switch {
 		case !strings.HasPrefix(name, "ETCD_") || known[name] || t.env[name] == "" || serviceVariable.MatchString(name):
-		// The start script of Bitnami's image acts on these two. Without it the store would be open, or empty.
+		// The start script of Bitnami's image acts on these. Without it the store would be open, or empty.
 		case name == "ETCD_ROOT_PASSWORD" || name == "ETCD_ROOT_PASSWORD_FILE":
-			t.refuse(name, "is for the start script of another image, and would protect nothing here: remove it, and once the node "+
-				"runs, run etcdctl user add root and etcdctl auth enable")
+			t.refuse(name, "is for the start script of another image, and would protect nothing here: remove it (in Bitnami's chart, set "+
+				"auth.rbac.create=false), and once the node runs, run etcdctl user add root and etcdctl auth enable")
+		case strings.HasPrefix(name, "ETCD_CFG_") && (securityKey.MatchString(strings.ToLower(name)) || name == "ETCD_CFG_DATA_DIR"):
+			t.refuse(name, "is for the start script of another image: write %s", strings.Replace(name, "_CFG", "", 1))
 		case name == "ETCD_START_FROM_SNAPSHOT" && on:
 			t.refuse(name, "is for the start script of another image: remove it, and first run netsyctl import etcd")
 		default:

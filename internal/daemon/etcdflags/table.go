@@ -34,16 +34,19 @@ const (
 
 // table has every flag of etcd 3.4 to 3.7. docs/replace-etcd.md and --help are made from it.
 var table = []row{
-	{names: "name", note: "The name in the member list. The node id is made from it."},
-	{names: "data-dir", note: "The node's copy of the data; by default NAME.etcd. It must not hold etcd's files."},
+	{names: "name", note: "The name in the member list. The node id is made from it at the first start."},
+	{names: "data-dir", note: "The node's copy of the data; by default NAME.etcd, or /bitnami/etcd/data if /bitnami/etcd exists. " +
+		"It must not hold etcd's files."},
 	{names: "config-file", note: "As in etcd: with it, flags and ETCD_ variables have no effect."},
 	{names: "listen-client-urls listen-client-http-urls advertise-client-urls listen-metrics-urls enable-grpc-gateway?",
 		apply: same, note: asInEtcd},
 	{names: "listen-peer-urls", note: "The one port for everything but etcd's clients, with TLS even for http://. " +
 		"Of several URLs one is used: the advertised one, or else the first that is not loopback."},
 	{names: "initial-advertise-peer-urls", note: "The peer URLs in the member list. Other nodes connect to the first. " +
-		"By default the listening address."},
-	{names: "initial-cluster", note: "Only checked: several members need NETSY_BUCKET, in which they find each other."},
+		"By default those that were last given, or else the listening address."},
+	{names: "initial-cluster", note: "Members find each other in NETSY_BUCKET. A new node waits while named members answer, " +
+		"and its bucket knows none of them."},
+	{names: "initial-cluster-token", note: "A new node with the state new refuses a bucket whose members have another token."},
 	{names: "initial-cluster-state", note: "With existing, a new node refuses an empty bucket. With new, it joins or begins the " +
 		"bucket's cluster."},
 	{names: "cert-file key-file trusted-ca-file client-cert-auth? auto-tls? client-crl-file client-cert-allowed-hostname " +
@@ -81,7 +84,7 @@ var table = []row{
 			"snapshot-count snapshot-catchup-entries experimental-snapshot-catchup-entries max-snapshots max-wals wal-dir " +
 			"experimental-wait-cluster-ready-timeout"},
 	{treatment: ignored, note: "Members find each other in the bucket, and any number may join at once.",
-		names: "initial-cluster-token strict-reconfig-check? max-learners experimental-max-learners discovery discovery-srv " +
+		names: "strict-reconfig-check? max-learners experimental-max-learners discovery discovery-srv " +
 			"discovery-srv-name discovery-token discovery-endpoints discovery-fallback discovery-proxy discovery-dial-timeout " +
 			"discovery-request-timeout discovery-keepalive-time discovery-keepalive-timeout"},
 	{treatment: ignored, note: "Netsy has no bbolt database. It frees space by itself, while it serves.",

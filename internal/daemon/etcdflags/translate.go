@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/netsy-io/netsy/internal/base/input"
-	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/bucket/admission"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -27,7 +27,7 @@ type Config struct {
 	// ports. The first two are then served on the peer port.
 	Process    *config.Process
 	Membership node.Membership
-	Existing   bool // a new node must not begin a cluster
+	Initial    admission.Initial
 
 	Limits              etcdapi.Limits
 	Logins              etcdapi.Logins
@@ -42,6 +42,8 @@ type Config struct {
 
 	LogOutputs []string // "stderr", "stdout" or paths
 	Notes      []Note
+
+	givenPeerURLs string
 }
 
 // Note is a line for the log about a setting that doesn't do what it does in etcd.
@@ -57,6 +59,8 @@ type translator struct {
 	netsy    map[string]string // values for Netsy's settings, by flag
 	problems config.Problems
 	warnings config.Problems
+
+	unresolved string // the advertised peer address, if the machine's own must take its place
 }
 
 // Translate reads etcd's command line, without the program's name, and the environment. An error is ErrHelp, ErrVersion
@@ -73,10 +77,11 @@ func Translate(args, environ []string) (*Config, error) {
 	t.applyTable()
 	name := cmp.Or(t.given["name"].text, "default")
 	t.Membership.Name = name
-	t.byDefault("node-id", identity.NameFrom(name))
 	t.byDefault("listen-client-urls", "http://localhost:2379")
 	t.byDefault("cors", "*")
 	t.storage(name)
+	t.byDefault("node-id", identity.NameFrom(name))
+	t.initialCluster(name)
 	t.peers()
 	retention := t.compaction()
 	withElector, withCompactor := t.isOn("with-elector"), t.isOn("with-compactor")
@@ -171,26 +176,19 @@ func (t *translator) byDefault(flag, text string) bool {
 
 // storage chooses the data directory and the bucket.
 func (t *translator) storage(name string) {
-	dir, err := filepath.Abs(cmp.Or(t.given["data-dir"].text, t.get("data-dir"), name+".etcd"))
+	dir, err := filepath.Abs(cmp.Or(t.given["data-dir"].text, t.get("data-dir"), defaultDataDir(name)))
 	if err != nil {
 		t.refuse("--data-dir", "%v", err)
 	}
 	t.netsy["data-dir"] = dir
 	if !t.namesBucket() {
-		t.netsy["bucket"] = filepath.Join(dir, "bucket")
+		t.netsy["bucket"] = filepath.Join(dir, OwnBucket)
 		t.Membership.NoOthers = "the bucket is a directory below --data-dir; several members need a shared bucket in NETSY_BUCKET"
 		t.warn("NETSY_BUCKET", "no bucket is named, so the directory %s serves as the bucket: the data is on this disk alone, "+
 			"and no other member can join", t.netsy["bucket"])
 		t.checkAlone()
 	}
-	switch state := t.given["initial-cluster-state"]; input.Word(state.text) {
-	case "existing":
-		t.Existing = true
-	case "new", "":
-	default:
-		t.refuse(state.source, "must be new or existing (got %q)", state.text)
-	}
-	t.checkNoEtcdFiles(dir)
+	t.recall(dir)
 }
 
 // namesBucket reports whether the operator has named a bucket, by its URL or in a cluster file.
@@ -221,37 +219,25 @@ func (t *translator) checkAlone() {
 	}
 }
 
-// checkNoEtcdFiles keeps a node from starting empty beside etcd's data.
-func (t *translator) checkNoEtcdFiles(dir string) {
-	member := filepath.Join(dir, "member")
-	if !slices.ContainsFunc([]string{"snap", "wal"}, func(name string) bool {
-		_, err := os.Stat(filepath.Join(member, name))
-		return err == nil || errors.Is(err, os.ErrPermission)
-	}) {
-		return
-	}
-	target := "--bucket " + shell.Command(t.get("bucket"))
-	if t.get("bucket") == "" {
-		target = "--config " + shell.Command(t.get("config"))
-	}
-	t.refuse(cmp.Or(t.given["data-dir"].source, "--data-dir"), "%s holds etcd's files, which Netsy doesn't read. Stop all of etcd's members "+
-		"in order, and import the data once: netsyctl import etcd --snapshot %s --skip-hash-check %s. Then move %s away on every member",
-		dir, shell.Command(filepath.Join(member, "snap", "db")), target, member)
-}
-
 // resolve has package config check Netsy's settings, with the ports that etcd doesn't have left out.
 func (t *translator) resolve() error {
 	const unused = "127.0.0.1:0" // clashes with no other address
 	noClient, noElection, noHealth := t.byDefault("bind-client", unused), t.byDefault("bind-election", unused), t.byDefault("bind-health", unused)
+	peer := cmp.Or(t.get("advertise-peer"), t.unresolved)
 	if noClient {
-		t.byDefault("advertise-client", t.get("advertise-peer"))
+		t.byDefault("advertise-client", peer)
 	}
 	if noElection {
-		t.byDefault("advertise-election", t.get("advertise-peer"))
+		t.byDefault("advertise-election", peer)
 	}
 	p, err := config.Resolve(config.NodeProgram, t.get)
 	if err != nil {
 		return err
+	}
+	for _, address := range []*string{&p.AdvertiseClient, &p.AdvertiseElection} {
+		if *address == peer {
+			*address = p.AdvertisePeer
+		}
 	}
 	if noClient {
 		p.BindClient = ""

@@ -15,6 +15,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
+func init() { resolves = func(host string) bool { return host != "nowhere" } }
+
 // translate takes flags and NAME=value variables in one line. It runs in an empty directory.
 func translate(t *testing.T, line string) (*Config, error) {
 	t.Helper()
@@ -97,6 +99,8 @@ func TestValues(t *testing.T) {
 		{"--force-new-cluster=false --proxy=off ETCD_NAME= ETCD_PORT=tcp://10.0.0.1:2379", func(c *Config) any { return len(c.Notes) }, 0},
 		{"--listen-peer-urls=http://0.0.0.0:7 --initial-advertise-peer-urls=http://etcd:7", peers, "0.0.0.0:7 localhost:7 [http://etcd:7]"},
 		{"NETSY_BUCKET=b --listen-peer-urls=http://0.0.0.0:7 --initial-advertise-peer-urls=http://etcd:7", peers, "0.0.0.0:7 etcd:7 [http://etcd:7]"},
+		{"NETSY_BUCKET=b --listen-peer-urls=http://[192.0.2.1]:7 --initial-advertise-peer-urls=http://nowhere:7",
+			func(c *Config) any { return fmt.Sprint(peers(c), " ", c.Process.AdvertiseElection) }, "192.0.2.1:7 192.0.2.1:7 [http://nowhere:7] 192.0.2.1:7"},
 		{"NETSY_BUCKET=b --listen-peer-urls=http://127.0.0.1:7,https://[fd00::1]:7", peers, "[fd00::1]:7 [fd00::1]:7 [https://[fd00::1]:7]"},
 	} {
 		if got := c.get(accepted(t, c.line)); got != c.want {
@@ -110,32 +114,32 @@ func TestValues(t *testing.T) {
 
 func TestRefusals(t *testing.T) {
 	t.Chdir(t.TempDir())
-	write(t, "old/member/snap/db", "")
 	write(t, "name.yaml", "name: a")
 	write(t, "typo.yaml", "client-transport-security: {client-certs-auth: true}")
 	write(t, "list.yaml", "- a")
 	for line, want := range map[string]string{
-		"--nmae=a":                                          `did you mean "--name"`,
-		"grpc-proxy start":                                  "etcd's own program",
-		"--auto-tls true":                                   "equals sign",
-		"--name=a ETCD_NAME=b":                              "ETCD_NAME: is set as well as --name",
-		"ETCD_AUTO_TLS=maybe":                               "ETCD_AUTO_TLS: must be true or false",
-		"--force-new-cluster":                               "netsyctl cluster recover",
-		"ETCD_ROOT_PASSWORD=hunter2":                        "etcdctl auth enable",
-		"--discovery-password=hunter2":                      "No discovery service",
-		"--auth-token=jwt,pub-key=k":                        "another issuer",
-		"--max-txn-ops=0":                                   "at least 1",
-		"--listen-peer-urls=unix://a":                       "--listen-peer-urls: must have URLs",
-		"--listen-peer-urls=http://localhost:2379":          "--listen-client-urls: http://localhost:2379 overlaps with an address of --listen-peer-urls",
-		"--auto-compaction-retention=-1":                    "number of hours",
-		"--auto-compaction-mode=daily":                      "periodic or revision",
-		"--initial-cluster=a=http://a:1,b=http://b:1":       "set NETSY_BUCKET",
-		"--discovery-srv=example.com":                       "set NETSY_BUCKET",
-		"--client-cert-auth":                                "--client-cert-auth: would protect nothing",
-		"--data-dir=old NETSY_BUCKET=s3://abc/p?region=r-1": "/old/member/snap/db --skip-hash-check --bucket 's3://abc/p?region=r-1'",
-		"--config-file=name.yaml --client-cert-auth":        "is about security",
-		"--config-file=typo.yaml":                           "client-certs-auth: is no setting",
-		"--config-file=list.yaml":                           "must be YAML",
+		"--nmae=a":                                    `did you mean "--name"`,
+		"grpc-proxy start":                            "etcd's own program",
+		"--auto-tls true":                             "equals sign",
+		"--name=a ETCD_NAME=b":                        "ETCD_NAME: is set as well as --name",
+		"ETCD_AUTO_TLS=maybe":                         "ETCD_AUTO_TLS: must be true or false",
+		"--force-new-cluster":                         "netsyctl cluster recover",
+		"ETCD_ROOT_PASSWORD=hunter2":                  "etcdctl auth enable",
+		"--discovery-password=hunter2":                "No discovery service",
+		"--auth-token=jwt,pub-key=k":                  "another issuer",
+		"--max-txn-ops=0":                             "at least 1",
+		"--listen-peer-urls=unix://a":                 "--listen-peer-urls: must have URLs",
+		"--listen-peer-urls=http://localhost:2379":    "--listen-client-urls: http://localhost:2379 overlaps with an address of --listen-peer-urls",
+		"--auto-compaction-retention=-1":              "number of hours",
+		"--auto-compaction-mode=daily":                "periodic or revision",
+		"--initial-cluster=a=http://a:1,b=http://b:1": "set NETSY_BUCKET",
+		"--discovery-srv=example.com":                 "set NETSY_BUCKET",
+		"--client-cert-auth":                          "--client-cert-auth: would protect nothing",
+		"--client-cert-auth=":                         "must be true or false",
+		"ETCD_CFG_CLIENT_CERT_AUTH=true":              "write ETCD_CLIENT_CERT_AUTH",
+		"--config-file=name.yaml --client-cert-auth":  "is about security",
+		"--config-file=typo.yaml":                     "client-certs-auth: is no setting",
+		"--config-file=list.yaml":                     "must be YAML",
 	} {
 		_, err := translate(t, line)
 		var problems config.Problems
@@ -187,6 +191,7 @@ func TestTable(t *testing.T) {
 
 const sampleFile = "\ufeffname: 'infra1'\r\n" + `
 data-dir:
+listen-client-urls: http://localhost:1
 Quota-Backend-Bytes: 8.589934592e+09
 watch-progress-notify-interval: 2000000000
 initial-cluster: >
@@ -226,6 +231,21 @@ func TestClusterFile(t *testing.T) {
 	c := accepted(t, "NETSY_CONFIG=tuning.jsonc --auto-compaction-retention=1h")
 	if c.Process.Cluster.CompactionInterval != time.Second || c.Membership.NoOthers == "" {
 		t.Errorf("%+v", c.Process.Cluster)
+	}
+}
+
+// APISIX's compose file mounts a volume for Bitnami's image, and names no data directory.
+func TestBitnamisVolume(t *testing.T) {
+	t.Chdir(t.TempDir())
+	defer func(old string) { bitnamiVolume = old }(bitnamiVolume)
+	bitnamiVolume = t.TempDir()
+	const compose = "ETCD_ENABLE_V2=true ETCD_ADVERTISE_CLIENT_URLS=http://etcd:2379 ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379"
+	if dir := accepted(t, compose).Process.DataDir; dir != bitnamiVolume+"/data" {
+		t.Errorf("the data is in %s, outside the volume", dir)
+	}
+	write(t, "default.etcd/bucket/cluster.json", "")
+	if dir := accepted(t, compose).Process.DataDir; filepath.Base(dir) != "default.etcd" {
+		t.Errorf("a member that has run in default.etcd now uses %s", dir)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -20,9 +21,14 @@ import (
 
 // same passes a value to Netsy's setting of the same name.
 func same(t *translator, name, text string) error {
-	t.netsy[name] = text
+	t.netsy[name] = withoutIPv4Brackets(text)
 	return nil
 }
+
+var bracketedIPv4 = regexp.MustCompile(`://\[([0-9.]+)\]`)
+
+// withoutIPv4Brackets mends URLs from templates that put any address in brackets, as Cilium's does. Go's URL parser refuses them.
+func withoutIPv4Brackets(urls string) string { return bracketedIPv4.ReplaceAllString(urls, "://$1") }
 
 func number(text string, least, most int64) (int64, error) {
 	n, err := input.Int(text)

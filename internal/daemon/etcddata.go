@@ -1,0 +1,121 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/daemon/etcdflags"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/internal/server"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/objectstore/open"
+)
+
+// lookTimeout bounds checkNoOtherData, which asks a bucket only if the data directory holds other data.
+const lookTimeout = 20 * time.Second
+
+// checkNoOtherData keeps a node in etcd's place from starting empty beside etcd's files, or beside its earlier bucket.
+func checkNoOtherData(ctx context.Context, c *etcdflags.Config) error {
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	p := c.Process
+	member, own := filepath.Join(p.DataDir, etcdflags.MemberDir), filepath.Join(p.DataDir, etcdflags.OwnBucket)
+	switch {
+	case present(filepath.Join(member, "snap")) || present(filepath.Join(member, "wal")):
+		return refusal("%s holds etcd's files, which Netsy doesn't read. %s", p.DataDir, adviseImport(ctx, c, member))
+	case p.Bucket == own && !present(own) && mvcc.Exists(p.DataDir):
+		return refusal("the node in %s has run with a bucket, and now none is named: set NETSY_BUCKET again. If its bucket was %s, "+
+			"create that directory, and rebuild it as in docs/guides/lost-bucket.md", p.DataDir, own)
+	case p.Bucket == own || !isHome(ctx, own):
+		return nil
+	}
+	if filled, err := holdsHistory(ctx, p.Cluster.Storage, p.CredentialsDir); err != nil || filled {
+		return err // the node compares the two histories
+	}
+	return refusal("the data is in %s, which has served as the bucket, and %s holds no cluster. Keep the data directory. If the member "+
+		"has never run, start it once without NETSY_BUCKET. Move the data with: %s. Then start the member again", own, p.Cluster.Storage.URL(),
+		shell.Command("netsyctl", "cluster", "move", "--bucket", own, "--into", bucketURL(p)))
+}
+
+func refusal(format string, args ...any) error {
+	return &server.Misconfigured{Err: fmt.Errorf(format, args...)}
+}
+
+func present(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil || errors.Is(err, fs.ErrPermission)
+}
+
+func bucketURL(p *config.Process) string {
+	if p.Bucket == "" {
+		return p.Cluster.Storage.FullURL(p.Cluster.Storage.URL())
+	}
+	return p.Cluster.Storage.FullURL(p.Bucket)
+}
+
+// adviseImport says how etcd's files in the directory member get into a bucket.
+func adviseImport(ctx context.Context, c *etcdflags.Config, member string) string {
+	p := c.Process
+	command := func(target ...string) string {
+		words := []string{"netsyctl", "import", "etcd", "--snapshot", filepath.Join(member, "snap", "db"), "--skip-hash-check"}
+		if key := p.Cluster.Encryption.Key; key != "" {
+			words = append(words, "--encryption-key", key)
+		}
+		return shell.Command(slices.Concat(words, target)...)
+	}
+	target := []string{"--bucket", bucketURL(p)}
+	if p.Bucket == "" {
+		target = []string{"--config", p.ConfigFile}
+	}
+	if filled, _ := holdsHistory(ctx, p.Cluster.Storage, p.CredentialsDir); filled { // the import reports a bucket that fails
+		path, query, _ := strings.Cut(bucketURL(p), "?")
+		if path = strings.TrimSuffix(path, "/"); p.Cluster.Storage.KeyPrefix == "" && p.Cluster.Storage.Provider != config.ProviderFile {
+			path += "-restored/netsy" // a cluster at a bucket's root leaves no prefix free
+		}
+		fresh := strings.TrimSuffix(path+time.Now().UTC().Format("-20060102-150405")+"?"+query, "?")
+		return fmt.Sprintf("%s has data already. If you have imported it from this etcd, only move %s away. If these files are a restored "+
+			"snapshot, import them into an empty prefix: %s. Then start every member with that NETSY_BUCKET and an empty data directory",
+			p.Cluster.Storage.URL(), member, command("--bucket", fresh))
+	}
+	return fmt.Sprintf("Stop etcd's clients, then all of its members, and import the data once, on the member that stopped last: %s. "+
+		"Then move %s away on every member", command(target...), member)
+}
+
+// isHome reports whether a directory is a bucket with data that has not been moved elsewhere.
+func isHome(ctx context.Context, dir string) bool {
+	s := config.Storage{Provider: config.ProviderFile, BucketName: dir}
+	if filled, _ := holdsHistory(ctx, s, ""); !filled {
+		return false
+	}
+	st, err := open.Open(ctx, s.Open())
+	return err == nil && backup.AwaitHome(ctx, st, func() {}) == nil
+}
+
+// holdsHistory reports whether a cluster has begun in a bucket, or has a snapshot there to begin with. It creates no directory.
+func holdsHistory(ctx context.Context, s config.Storage, credentialsDir string) (bool, error) {
+	cfg := s.Open()
+	if cfg.CredentialsDir = credentialsDir; cfg.MissingDir() {
+		return false, nil
+	}
+	st, err := open.Open(ctx, cfg)
+	if err != nil {
+		return false, err
+	}
+	for _, prefix := range []string{registry.ClusterKey, objectlog.SnapshotPrefix} {
+		if page, err := st.List(ctx, prefix, "", 1); err != nil || len(page.Objects) > 0 {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
