@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/bucket/age"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -106,6 +107,19 @@ func ListRecent(ctx context.Context, st objectstore.Store) (Contents, error) {
 func Snapshots(ctx context.Context, st objectstore.Store) ([]File, error) {
 	listed, err := listSnapshots(ctx, st)
 	return listed.Files, err
+}
+
+// DatedSnapshots is Snapshots with the times at which they were first stored, also if that was in another bucket.
+func DatedSnapshots(ctx context.Context, st objectstore.Store) ([]File, error) {
+	files, err := Snapshots(ctx, st)
+	if err != nil || len(files) == 0 {
+		return nil, err
+	}
+	notes, err := age.List(ctx, st)
+	for i, f := range files {
+		files[i].Modified = notes.Stored(f.Key, f.Modified)
+	}
+	return files, err
 }
 
 func listSnapshots(ctx context.Context, st objectstore.Store) (listed objectlog.Snapshots, err error) {

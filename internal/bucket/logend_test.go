@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"math"
-	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -22,51 +20,6 @@ func put(t testing.TB, s objectstore.Store, key string, b []byte) {
 	t.Helper()
 	if _, err := s.Put(t.Context(), key, b, objectstore.Always()); err != nil {
 		t.Fatal(err)
-	}
-}
-
-// The last key is found wherever the keys are, and in few listings.
-func TestLastKey(t *testing.T) {
-	rng := rand.New(rand.NewPCG(1, 2))
-	sets := [][]record.Revision{nil, {1}, {2}, {1, 2}, {1, 2, 3}, {math.MaxInt64}, {1, math.MaxInt64}, {math.MaxInt64 - 1}, {1 << 62, 1<<62 + 1}}
-	dense := make([]record.Revision, 3000)
-	for i := range dense {
-		dense[i] = record.Revision(i + 1)
-	}
-	sets = append(sets, dense)
-	for range 200 {
-		var set []record.Revision
-		for rev, n := record.Revision(0), rng.IntN(40); n > 0; n-- {
-			rev += 1 + record.Revision(rng.IntN(2000))
-			set = append(set, rev)
-		}
-		sets = append(sets, set)
-	}
-	for _, set := range sets {
-		var trace fault.Trace
-		s := fault.New(memstore.New(time.Now))
-		var want record.Revision
-		for _, rev := range set {
-			put(t, s, objectlog.ChunkKey(rev), nil)
-			want = rev
-		}
-		put(t, s, "chunkz", nil) // beyond the prefix
-		s.Inject(trace.Fault())
-		got, err := lastKey(t.Context(), s, chunks, 0)
-		if err != nil || got != want {
-			t.Fatalf("%v: %d, %v", set, got, err)
-		}
-		listings := strings.Count(trace.String(), "\n")
-		if listings > 140 {
-			t.Errorf("%v: %d listings", set, listings)
-		}
-		got, err = lastKey(t.Context(), s, chunks, want) // which is known
-		if err != nil || got != want {
-			t.Fatalf("%v, from its last: %d, %v", set, got, err)
-		}
-		if n := strings.Count(trace.String(), "\n") - listings; n > 2 {
-			t.Errorf("%v, from its last: %d listings", set, n)
-		}
 	}
 }
 
@@ -103,7 +56,7 @@ func TestFindEnd(t *testing.T) {
 	s := memstore.New(func() time.Time { return now })
 	check := func(name string, want record.Pos, key string, at time.Time) {
 		t.Helper()
-		end, err := FindEnd(t.Context(), s)
+		end, err := objectlog.FindEnd(t.Context(), s)
 		if err != nil || end.Last != want || end.Key != key || !end.Written.Equal(at) {
 			t.Errorf("%s: %+v, %v", name, end, err)
 		}
@@ -121,7 +74,7 @@ func TestFindEnd(t *testing.T) {
 	plant(t, s, 3, 15, 1)
 	check("more", record.Pos{Epoch: 3, Revision: 15}, objectlog.ChunkKey(15), now)
 	put(t, s, "chunks/zzz", nil)
-	if _, err := FindEnd(t.Context(), s); err == nil || !strings.Contains(err.Error(), "chunks/zzz") {
+	if _, err := objectlog.FindEnd(t.Context(), s); err == nil || !strings.Contains(err.Error(), "chunks/zzz") {
 		t.Errorf("a foreign key: %v", err)
 	}
 }
@@ -130,13 +83,13 @@ func TestFindEnd(t *testing.T) {
 func TestFindEndAgain(t *testing.T) {
 	var trace fault.Trace
 	s := fault.New(memstore.New(time.Now))
-	var known LogEnd
+	var known objectlog.LogEnd
 	check := func(name string, want record.Revision, listings int) {
 		t.Helper()
 		before := strings.Count(trace.String(), "list")
-		end, err := FindEndAgain(t.Context(), s, known)
+		end, err := objectlog.FindEndAgain(t.Context(), s, known)
 		n := strings.Count(trace.String(), "list") - before
-		if all, allErr := FindEnd(t.Context(), s); err != nil || allErr != nil || end != all || end.Last.Revision != want {
+		if all, allErr := objectlog.FindEnd(t.Context(), s); err != nil || allErr != nil || end != all || end.Last.Revision != want {
 			t.Errorf("%s: %+v, %v; looked for anew: %+v, %v", name, end, err, all, allErr)
 		}
 		if n > listings {
@@ -161,9 +114,9 @@ func TestFindEndAgain(t *testing.T) {
 		}
 	}
 	check("freed", 4003, 8)
-	known = LogEnd{Key: objectlog.ChunkKey(9000)}
+	known = objectlog.LogEnd{Key: objectlog.ChunkKey(9000)}
 	check("known from another bucket", 4003, 60)
-	known = LogEnd{Key: "chunks/what"}
+	known = objectlog.LogEnd{Key: "chunks/what"}
 	check("nothing is known", 4003, 60)
 }
 
@@ -172,7 +125,7 @@ func TestFindEndOfGrowingLog(t *testing.T) {
 	s := fault.New(memstore.New(time.Now))
 	plant(t, s, 1, 1, 1)
 	s.Inject(fault.Once(fault.Ops(snapshots, "list"), fault.Hook(func(*fault.Request) { plant(t, s, 1, 2, 3) })))
-	if end, err := FindEnd(t.Context(), s); err != nil || end.Last.Revision != 4 || end.Key != objectlog.ChunkKey(2) {
+	if end, err := objectlog.FindEnd(t.Context(), s); err != nil || end.Last.Revision != 4 || end.Key != objectlog.ChunkKey(2) {
 		t.Errorf("%+v, %v", end, err)
 	}
 }
@@ -187,7 +140,7 @@ func TestFindEndOfDamagedLog(t *testing.T) {
 	}
 	b[len(b)/2] ^= 1
 	put(t, s, objectlog.ChunkKey(1), b)
-	if _, err := FindEnd(t.Context(), s); !errors.Is(err, datafile.ErrCorrupt) {
+	if _, err := objectlog.FindEnd(t.Context(), s); !errors.Is(err, datafile.ErrCorrupt) {
 		t.Errorf("%v", err)
 	}
 }

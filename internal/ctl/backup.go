@@ -100,7 +100,11 @@ func runBackup(c *cli.Context) error {
 		return err
 	}
 	p.step("copying %s into %s", o.Source, o.Copy)
-	result, err := backup.New(o).Once(c.Context)
+	copier := backup.New(o)
+	result, err := copier.Once(c.Context)
+	if err == nil {
+		err = copier.Prove(c.Context)
+	}
 	if err != nil {
 		return err
 	}

@@ -94,13 +94,12 @@ func tailFrom(ctx context.Context, st objectstore.Store, n int) (record.Revision
 
 // lastSlots returns the last n slots after a revision, or all of them if there are fewer.
 func lastSlots(ctx context.Context, st objectstore.Store, after record.Revision, n int) (last []record.Revision, err error) {
-	err = objectstore.ListAll(ctx, st, objectlog.ChunkPrefix, objectlog.ChunkKey(after), func(o objectstore.Info) error {
-		if rev, err := objectlog.ParseChunkKey(o.Key); err == nil {
-			if last = append(last, rev); len(last) > n {
-				last = last[1:]
-			}
+	err = objectlog.EachPage(ctx, st, after, func(page []objectlog.File) (bool, error) {
+		for _, f := range page {
+			last = append(last, f.Revision)
 		}
-		return nil
+		last = last[max(len(last)-n, 0):]
+		return true, nil
 	})
 	return last, err
 }

@@ -80,8 +80,13 @@ func listSnapshots(ctx context.Context, st objectstore.Store) (*snapshotsOutput,
 	if err != nil {
 		return nil, err
 	}
+	notes, err := age.List(ctx, st)
+	if err != nil {
+		return nil, err
+	}
 	out := &snapshotsOutput{Store: st.String(), Snapshots: []snapshotRow{}, now: time.Now()}
 	for _, l := range all {
+		l.Modified = notes.Stored(objectlog.SnapshotKey(l.Revision), l.Modified)
 		s := snapshotRow{Key: objectlog.SnapshotKey(l.Revision), Revision: l.Revision, Size: l.Size, Written: l.Modified}
 		h, err := snapshots.Header(ctx, l.Revision)
 		if errors.Is(err, datafile.ErrKey) { // a header can be read without its key, though not authenticated

@@ -21,7 +21,7 @@ twice, which may cost money. Most of that is kept only for restores; --recent le
 
 Without the master key of an encrypted bucket it checks only the documents and the files' headers.
 
-Exit status: 0 sound, perhaps with warnings, 1 errors, 2 unreadable.
+Exit status: 0 sound, perhaps with warnings, 1 errors or no data at all, 2 unreadable.
 
   netsyctl bucket verify --config cluster.jsonc
   netsyctl bucket verify --bucket /backup/bucket`,
@@ -38,7 +38,7 @@ Exit status: 0 sound, perhaps with warnings, 1 errors, 2 unreadable.
 			warnIfUnproven(c, st)
 			p := &progress{w: c.App.ErrWriter}
 			p.step("reading %s", st)
-			r, err := verify.Run(c.Context, verify.Options{Store: st, ClusterID: clusterID, Recent: c.Bool("recent"), Progress: func(at verify.Progress) {
+			r, err := verify.Run(c.Context, verify.Options{Store: st, ClusterID: clusterID, NeedsData: true, Recent: c.Bool("recent"), Progress: func(at verify.Progress) {
 				p.at("bytes", at.Bytes, at.OfBytes)
 			}})
 			if err != nil {

@@ -1,8 +1,11 @@
 package ctl
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"path/filepath"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -54,6 +57,9 @@ func runMove(c *cli.Context) error {
 	if c.Bool("prepare") && c.Bool("abort") {
 		return wrongUse("give one of --prepare and --abort")
 	}
+	if err := checkMeansDirectory(c); err != nil {
+		return err
+	}
 	p := &progress{w: c.App.ErrWriter}
 	o, err := copyOptions(c, p, false)
 	if err != nil {
@@ -78,9 +84,30 @@ func runMove(c *cli.Context) error {
 	return show(c, r, r.table)
 }
 
+// checkMeansDirectory refuses to move several nodes into a directory whose name looks like a bucket without its scheme.
+func checkMeansDirectory(c *cli.Context) error {
+	to := cmp.Or(c.String("into"), c.String("to"))
+	if to == "" || c.Bool("abort") || strings.Contains(to, "://") || strings.HasPrefix(to, ".") || filepath.IsAbs(to) {
+		return nil
+	}
+	b, err := openBucket(c)
+	if err != nil {
+		return err
+	}
+	nodes, _, err := b.reg.NewNodeList().Refresh(c.Context)
+	if err != nil || len(nodes) < 2 {
+		return err
+	}
+	return wrongUse("%q is a directory on this machine, and the cluster has several nodes: for a bucket write %q; "+
+		"to confirm the directory, write %q", to, "s3://"+to, "./"+to)
+}
+
 func (r *moveResult) move(c *cli.Context, m *backup.Mover, clusterID string) error {
 	if !c.Bool("yes") {
 		fmt.Fprintf(c.App.ErrWriter, "The cluster in %s will stop, and can go on only in %s.\n", r.From, r.To)
+		if strings.HasPrefix(r.To, "file://") {
+			fmt.Fprintln(c.App.ErrWriter, "That is a directory: nodes on other machines can't follow.")
+		}
 		if err := confirm(c, clusterID); err != nil {
 			return fmt.Errorf("%w (scripts pass --yes)", err)
 		}

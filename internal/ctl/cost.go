@@ -74,7 +74,8 @@ type costOutput struct {
 	cost.Estimate
 
 	Reach       *clusterview.Reach `json:"reach"`
-	ForRestores cost.Stored        `json:"for_restores"` // a part of what is stored
+	ForRestores cost.Stored        `json:"for_restores"`      // a part of what is stored
+	Checks      float64            `json:"checks_cost_month"` // a part of the requests and reads, if a day was measured
 }
 
 type processRow struct {
@@ -125,6 +126,7 @@ func runCost(c *cli.Context) error {
 	}
 	x.Estimate = cost.Reckon(did, append(cost.ByKind(contents), retained...), prices)
 	x.Reach, x.ForRestores = v.Reach, cost.ForRestores(contents, prices)
+	x.Checks = cost.Checks(contents, prices)
 	return show(c, x, x.table)
 }
 
@@ -271,6 +273,7 @@ func (x *costOutput) table(w io.Writer) {
 	row(w, "cluster", x.ClusterID+" in "+x.Store)
 	row(w, "restorable", x.Reach.String())
 	row(w, "keeping that", fmt.Sprintf("%s a month: %s, %s of what is stored", money(x.ForRestores.Cost), format.Plural(x.ForRestores.Objects, "object"), format.Size(x.ForRestores.Bytes)))
+	row(w, "checking it", "about "+money(x.Checks)+" a month, of which a window shorter than a day misses most")
 	row(w, "measured", x.howMeasured())
 	for _, p := range x.Processes {
 		switch {

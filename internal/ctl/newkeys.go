@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
+	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
@@ -123,7 +124,7 @@ func (k newKeys) install(ctx context.Context, st objectstore.Store) (objectstore
 }
 
 // keyringSuffix, after the name of an encrypted data file that lies outside a bucket, names the file's keyring.
-const keyringSuffix = "." + keyring.Key
+const keyringSuffix = target.KeyringSuffix
 
 // writeFile writes a draft to a new file, and its keyring beside it. It returns the size of the file.
 func (k newKeys) writeFile(ctx context.Context, path string, d *snapshot.Draft) (size int64, err error) {

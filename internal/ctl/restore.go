@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -22,6 +23,7 @@ import (
 	"github.com/netsy-io/netsy/internal/history/moment"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/history/restore"
+	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -41,6 +43,7 @@ longer reaches the point that you want, the message names the nearest ones left.
 If the history holds Kubernetes' keys, the new cluster's revisions jump far above all that clients have
 seen, so that kube-apiserver may keep running. For other clients that watch, give --bump-revision.
 The copy in a second bucket is restored to its end, unless you name a moment, and jumps by default.
+--bucket also takes a file that --out has written.
 
 An encrypted source gives an encrypted result, which the same master keys open.
 
@@ -205,8 +208,16 @@ func openPlace(c *cli.Context, flag string) (p place, err error) {
 	if err != nil {
 		return p, err
 	}
+	if source, err := chosen(c).Settings(); err == nil && inside(settings.Storage, source.Storage) {
+		return p, wrongUse("%s lies inside the cluster's own bucket and prefix, %s: name a place beside it", settings.Storage.URL(), source.Storage.URL())
+	}
 	st, err := target.OpenStore(c.Context, settings.Storage.Open(), toFill(c))
 	return place{bucket: &bucket{store: st}, key: settings.Encryption.Key}, err
+}
+
+// inside reports whether the objects of one bucket would be listed among those of another, under longer keys.
+func inside(inner, outer config.Storage) bool {
+	return inner.Endpoint == outer.Endpoint && strings.HasPrefix(inner.URL(), outer.URL()+"/")
 }
 
 // empty refuses a bucket in which there is something.

@@ -7,17 +7,18 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/history/restore"
 )
 
-// sourceIsCopy reports whether the chosen bucket holds a copy of another bucket.
+// sourceIsCopy reports whether the chosen bucket holds a copy of another bucket, or is the file of an earlier restore.
 func sourceIsCopy(c *cli.Context) (bool, error) {
-	st, _, err := openSource(c)
+	b, err := openBucket(c)
 	if err != nil {
 		return false, err
 	}
-	marker, err := backup.ReadMarker(c.Context, st)
-	return marker != nil, err
+	marker, err := backup.ReadMarker(c.Context, b.store)
+	return marker != nil || target.IsSnapshotFile(b.settings.Storage.Open()), err
 }
 
 // fromCopy returns the marker of a source that is a copy, or nil. Clients have seen revisions that a copy lacks, so its

@@ -38,7 +38,7 @@ func (d *process) awaitHome(ctx context.Context) error {
 }
 
 // newCopier opens the second bucket. The copy is tidied by the cluster's own retention settings.
-func (d *process) newCopier(ctx context.Context, dir string, report bool, metrics *backup.Metrics) (*backup.Copier, error) {
+func (d *process) newCopier(ctx context.Context, dir string, report bool, metrics *backup.Metrics, checks func() bool) (*backup.Copier, error) {
 	storage, err := config.ParseBucket(d.Cluster.Backup.Bucket)
 	if err != nil {
 		return nil, err
@@ -52,7 +52,7 @@ func (d *process) newCopier(ctx context.Context, dir string, report bool, metric
 	rules.Store, rules.Logger = keyring.WithKeysOf(d.store, second), log
 	return backup.New(backup.Options{
 		Source: d.store, Copy: second, ClusterID: d.Cluster.ClusterID, Report: report, Dir: dir, Logger: log, Metrics: metrics,
-		Tidy: compactor.New(rules).Tidy,
+		Tidy: compactor.New(rules).Tidy, Checks: checks,
 	}), nil
 }
 
@@ -60,13 +60,14 @@ func (d *process) newCopier(ctx context.Context, dir string, report bool, metric
 const reopenEvery = 15 * time.Second
 
 // keepCopy runs a copier beside a compactor until ctx ends, if there is a second bucket. No failure ends the process.
-func (d *process) keepCopy(ctx context.Context, dir string) error {
+// checks is as in backup.Options.
+func (d *process) keepCopy(ctx context.Context, dir string, checks func() bool) error {
 	if d.Cluster.Backup.Bucket == "" {
 		return nil
 	}
 	metrics := backup.NewMetrics(d.metrics) // the lag grows from here on, also if the bucket can't be opened
 	for logged := ""; ; {
-		c, err := d.newCopier(ctx, dir, true, metrics)
+		c, err := d.newCopier(ctx, dir, true, metrics, checks)
 		if err == nil {
 			c.Run(ctx)
 			return nil
@@ -86,7 +87,7 @@ func (d *process) copyOnce(ctx context.Context, dir string, report bool) (backup
 	if d.Cluster.Backup.Bucket == "" {
 		return backup.Result{}, nil
 	}
-	c, err := d.newCopier(ctx, dir, report, nil)
+	c, err := d.newCopier(ctx, dir, report, nil, nil)
 	if err != nil {
 		return backup.Result{}, err
 	}
@@ -132,7 +133,7 @@ func RunCopier(ctx context.Context, o Options, dir string, report bool) error {
 	if err != nil {
 		return unlessGivenUp(ctx, o.Logger, err)
 	}
-	c, err := d.newCopier(ctx, dir, report, backup.NewMetrics(d.metrics))
+	c, err := d.newCopier(ctx, dir, report, backup.NewMetrics(d.metrics), nil)
 	if err != nil {
 		return unlessGivenUp(ctx, o.Logger, err)
 	}
@@ -171,8 +172,7 @@ func (d *process) copierHealth(c *backup.Copier) http.Handler {
 	return mux
 }
 
-// secondBucket checks that the second bucket can be listed. It doesn't probe: a bucket with a retention lock would keep
-// the probe's objects.
+// secondBucket checks that the second bucket can be listed. The copier probes it, because that leaves objects there.
 func (c *checks) secondBucket(ctx context.Context) {
 	storage, err := config.ParseBucket(c.Cluster.Backup.Bucket)
 	if err != nil || storage.Open().MissingDir() { // there is none, or it will be made

@@ -44,7 +44,7 @@ func runCompactor(ctx context.Context, o Options, interval time.Duration, dir st
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return d.followKeys(ctx) })
 	g.Go(func() error { return c.Run(ctx, interval) })
-	g.Go(func() error { return d.keepCopy(ctx, dir) })
+	g.Go(func() error { return d.keepCopy(ctx, dir, nil) })
 	g.Go(func() error { return d.tellManager(ctx, func() (bool, string) { return true, compactorLine(c) }) })
 	g.Go(func() error { return health.serve(ctx, d.compactorHealth(c)) })
 	return g.Wait()

@@ -153,7 +153,8 @@ func (d *process) startChores(ctx context.Context, g *errgroup.Group, n *node.No
 	}
 	if d.WithCompactor {
 		g.Go(func() error { return d.compactBesideNode(ctx, n) })
-		g.Go(func() error { return d.keepCopy(ctx, d.DataDir) })
+		isPrimary := func() bool { return n.ClusterState().GetPrimary().GetNodeId() == d.NodeID }
+		g.Go(func() error { return d.keepCopy(ctx, d.DataDir, isPrimary) })
 	} else if d.BackupBucket != "" {
 		d.log.Warn("no compactor runs in this node, so it keeps no copy: add --with-compactor, or give the setting to netsy-compactor",
 			"event", logevent.SettingDoubtful, "setting", "NETSY_BACKUP_BUCKET")

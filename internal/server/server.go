@@ -112,7 +112,8 @@ func (d *process) openStore(ctx context.Context) (objectstore.Store, error) {
 		return nil, err
 	}
 	if missing {
-		d.log.Warn("the bucket's directory did not exist and was created: a NEW, EMPTY cluster begins in it. If yours is elsewhere, stop, and correct --bucket or storage.bucket_name",
+		d.log.Warn("the bucket's directory did not exist and was created: a NEW, EMPTY cluster begins in it. If yours is elsewhere, stop, and correct --bucket or storage.bucket_name. "+
+			"A bucket in object storage begins with s3://, gs:// or azblob://",
 			"event", logevent.BucketCreated, "directory", d.Cluster.Storage.BucketName)
 	}
 	return st, nil

@@ -15,6 +15,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/age"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -70,6 +71,8 @@ type Compactor struct {
 	// tombs are the tombstones met so far, so that they aren't read in each pass. There
 	// is at most one for each term, 40 bytes each.
 	tombs map[record.Revision]objectstore.Version
+	// ages are of the snapshots that a move has brought. They are listed once, because a cluster's home gets no more.
+	ages age.Notes
 	// surveyor knows which snapshots are under the current data key.
 	surveyor *rekey.Surveyor
 	// pinsListed is when a pass last looked for expired pins, by the store's clock.

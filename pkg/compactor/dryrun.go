@@ -49,11 +49,10 @@ func (c *Compactor) Plan(ctx context.Context) (Plan, error) {
 	if err != nil {
 		return Plan{}, err
 	}
-	listed, err := c.snapshots.List(ctx)
+	list, err := c.list(ctx)
 	if err != nil {
 		return Plan{}, err
 	}
-	list := c.classifySnapshots(listed)
 	plan := Plan{Snapshots: []record.Revision{}, Steps: []Step{}}
 	for _, s := range list {
 		plan.Snapshots = append(plan.Snapshots, s.Revision)

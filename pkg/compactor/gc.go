@@ -91,8 +91,9 @@ func (f *freeing) page(ctx context.Context, page []slot) error {
 	if err != nil {
 		return err
 	}
+	bad = f.unreported(ctx, bad)
 	f.bad += len(bad)
-	f.problems = append(f.problems, f.unreported(ctx, bad)...)
+	f.problems = append(f.problems, bad...)
 	return f.steps(ctx, func() []Step { return f.limits.freeChunks(page, known) })
 }
 

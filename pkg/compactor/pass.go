@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/age"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -52,12 +53,20 @@ func overtook(err error) bool {
 }
 
 // list lists the snapshots with what is known of them, and forgets what isn't there.
-func (p *pass) list(ctx context.Context) ([]classified, error) {
-	listed, err := p.snapshots.List(ctx)
+func (c *Compactor) list(ctx context.Context) ([]classified, error) {
+	listed, err := c.snapshots.List(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("listing snapshots: %w", err)
 	}
-	return p.classifySnapshots(listed), nil
+	if c.ages == nil && len(listed) > 0 {
+		if c.ages, err = age.List(ctx, c.o.Store); err != nil {
+			return nil, err
+		}
+	}
+	for i, l := range listed {
+		listed[i].Modified = c.ages.Stored(objectlog.SnapshotKey(l.Revision), l.Modified)
+	}
+	return c.classifySnapshots(listed), nil
 }
 
 func (c *Compactor) classifySnapshots(listed []snapshot.Listed) []classified {

@@ -95,7 +95,7 @@ func TestKeptChunksCostNoRequests(t *testing.T) {
 		var trace fault.Trace
 		st := fault.New(w.mem, trace.Fault())
 		w.once(w.compactor(func(o *Options) { withReach(o); o.Store, o.Thresholds = st, Thresholds{Records: 1000} }))
-		_, err := inbucket.FindEnd(t.Context(), st)
+		_, err := objectlog.FindEnd(t.Context(), st)
 		w.must(err)
 		_, err = objectlog.New(st, objectlog.Options{}).Read(t.Context(), w.end()-1, func(objectlog.Chunk) error { return nil })
 		w.must(err)

@@ -20,6 +20,7 @@ func (c *Compactor) Tidy(ctx context.Context) error {
 	if err := c.o.check(); err != nil {
 		return fmt.Errorf("%w: %w", errOptions, err)
 	}
+	c.ages = nil // a copy keeps getting snapshots
 	p := &pass{Compactor: c}
 	list, err := p.list(ctx)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -110,7 +110,7 @@ func (l *leader) acceptLoss(ctx context.Context, cause error) error {
 	if l.absent = was; was.seq == c.Seq && time.Since(was.since) < wait {
 		return cause
 	}
-	end, err := bucket.FindEnd(ctx, l.e.opt.Store)
+	end, err := objectlog.FindEnd(ctx, l.e.opt.Store)
 	if err != nil {
 		return transientError{fmt.Errorf("elector: looking whether %v still write: %w", missing, err)}
 	}

@@ -8,9 +8,11 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/age"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -236,7 +238,24 @@ func (s *session) copySnapshot(ctx context.Context, f bucket.File, check func(*r
 	if err != nil {
 		return record.Pos{}, fmt.Errorf("copying %s: %w", f.Key, err)
 	}
+	if err := s.noteAge(ctx, f); err != nil {
+		return record.Pos{}, err
+	}
 	return last, s.upload(ctx, f.Key, body, note)
+}
+
+// freshFor is the age up to which a snapshot is copied without a note. So a copier that keeps up leaves no notes behind.
+const freshFor = 10 * time.Minute
+
+// noteAge records in the copy when a snapshot or pin was first stored.
+func (s *session) noteAge(ctx context.Context, f bucket.File) error {
+	notes, err := age.List(ctx, s.o.Source)
+	stored := notes.Stored(f.Key, f.Modified)
+	if err != nil || stored.IsZero() || time.Since(stored) < freshFor && !strings.HasPrefix(f.Key, pin.Prefix) {
+		return err
+	}
+	_, err = s.createObject(ctx, age.NoteKey(f.Key, stored), emptyNote)
+	return err
 }
 
 // progressRecords is how many records go by between two reports of progress.

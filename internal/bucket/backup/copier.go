@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -37,6 +38,8 @@ type Options struct {
 	Report bool
 	// Tidy frees what the retention rules no longer keep in the copy. Run calls it every hour. nil: everything stays.
 	Tidy func(context.Context) error
+	// Checks reports whether this Copier is the one of several that reads the copy back. nil: it always is.
+	Checks func() bool
 
 	Dir      string                            // for one snapshot at a time; "" = os.TempDir()
 	Progress func(what string, done, of int64) // nil = nobody is told
@@ -49,6 +52,8 @@ type Options struct {
 type Copier struct {
 	o        Options
 	registry *registry.Registry
+	probed   atomic.Bool
+	refill   atomic.Bool // a check has found that the copy can't be restored
 
 	mu       sync.Mutex
 	end      tip                            // of the copy, as last found
@@ -168,6 +173,8 @@ func (c *Copier) create(ctx context.Context, key string, put func() (objectstore
 			return true, nil
 		case errors.Is(err, objectstore.ErrPreconditionFailed):
 			return false, nil
+		case errors.Is(err, errors.ErrUnsupported):
+			return false, c.unfit(fmt.Errorf("it refuses conditional writes (If-None-Match): %s", objectstore.Message(err)))
 		case errors.Is(err, objectstore.ErrPermanent):
 			// A bucket that lets nothing be replaced may say so before it looks at the condition.
 			if there, _ := exists(ctx, c.o.Copy, key); there {

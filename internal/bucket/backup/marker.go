@@ -73,6 +73,9 @@ func (c *Copier) begin(ctx context.Context) (*session, error) {
 	if err := s.matches(ctx, &cluster); err != nil {
 		return nil, err
 	}
+	if err := c.probe(ctx); err != nil {
+		return nil, err
+	}
 	return s, s.takeKeyring(ctx)
 }
 

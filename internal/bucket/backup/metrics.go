@@ -6,6 +6,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
 )
 
 // The stages of copying, which fail independently.
@@ -20,6 +22,7 @@ type Metrics struct {
 	revision  prometheus.Gauge
 	bytes     prometheus.Counter
 	failures  *prometheus.CounterVec
+	checks    *scrub.Metrics
 	currentAt atomic.Pointer[time.Time]
 }
 
@@ -30,6 +33,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		return prometheus.Opts{Namespace: "netsy", Subsystem: "backup", Name: n, Help: help}
 	}
 	m := &Metrics{
+		checks:   scrub.NewMetrics(reg, "netsy_backup_", "the second bucket"),
 		revision: f.NewGauge(prometheus.GaugeOpts(name("revision", "The last revision in the second bucket."))),
 		bytes:    f.NewCounter(prometheus.CounterOpts(name("copied_bytes_total", "Bytes uploaded to the second bucket."))),
 		failures: f.NewCounterVec(prometheus.CounterOpts(name("failures_total",

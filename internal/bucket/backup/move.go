@@ -87,8 +87,10 @@ func (m *Mover) prepare(ctx context.Context) (registry.Move, error) {
 		return move, err
 	}
 	m.Step("copying %s; the cluster goes on working", m.o.Source)
-	_, err = m.Once(ctx)
-	return move, err
+	if _, err := m.Once(ctx); err != nil {
+		return move, err
+	}
+	return move, m.Prove(ctx)
 }
 
 // mayRetire tries the permissions that are needed during the pause, by requests that change nothing.
@@ -156,7 +158,7 @@ func (m *Mover) finished(ctx context.Context) (end record.Revision, done bool, e
 	if err != nil || now.Epoch <= old.Epoch || old.HistoryID != "" && now.HistoryID != old.HistoryID {
 		return 0, false, err
 	}
-	log, err := bucket.FindEnd(ctx, m.o.Source)
+	log, err := objectlog.FindEnd(ctx, m.o.Source)
 	return log.Last.Revision, true, err
 }
 

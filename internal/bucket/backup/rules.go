@@ -65,8 +65,7 @@ func (t tip) foundIn(source objectlog.Lookup) error {
 // trusted reports whether the source's slots after the tip can't have been freed, and so can't hold the chunk of a
 // deposed Primary. snapshots must have been listed after those slots were read.
 func (t tip) trusted(snapshots []bucket.File) bool {
-	n := len(snapshots)
-	return n < 2 || snapshots[n-2].Revision <= t.Revision
+	return objectlog.FreedUpTo(snapshots, 0) <= t.Revision
 }
 
 // newest returns the revision of the last of the snapshots, or 0.

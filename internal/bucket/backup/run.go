@@ -31,6 +31,7 @@ func (c *Copier) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { c.keepArchiving(ctx, followed) })
+	wg.Go(func() { c.keepChecking(ctx) })
 	failures, reports := failureLog{Copier: c, stage: stageLog}, reporter{Copier: c}
 	for checked := (time.Time{}); ; {
 		var err error
@@ -99,7 +100,7 @@ func (c *Copier) keepArchiving(ctx context.Context, followed <-chan struct{}) {
 		if c.Err() != nil {
 			continue
 		}
-		err := c.archive(ctx, false)
+		err := c.archive(ctx, c.refill.Swap(false))
 		if ctx.Err() != nil {
 			return
 		}

@@ -99,7 +99,7 @@ func findFiles(ctx context.Context, st objectstore.Store) (t traces, err error) 
 	if err != nil {
 		return traces{}, err
 	}
-	if last, err := bucket.LastSlot(ctx, st); err != nil {
+	if last, err := objectlog.LastSlot(ctx, st); err != nil {
 		return traces{}, err
 	} else if last > 0 {
 		files = append(files, objectstore.Info{Key: objectlog.ChunkKey(last)})

@@ -11,7 +11,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/metric"
-	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -213,7 +212,7 @@ func (r *Ring) keepFence(ctx context.Context) error {
 // refusePlain records a revision from which on the log is encrypted. Any encrypted chunk will do, because no plain chunk
 // follows one.
 func (r *Ring) refusePlain(ctx context.Context) error {
-	slot, err := bucket.LastSlot(ctx, r.store)
+	slot, err := objectlog.LastSlot(ctx, r.store)
 	if err != nil || slot == 0 {
 		return err
 	}

@@ -76,20 +76,19 @@ func (l *Log) listPage(ctx context.Context, prefix string, after record.Revision
 
 // snapshots lists the revisions of all snapshots, ascending. There are few.
 func (l *Log) snapshots(ctx context.Context) (revs []record.Revision, err error) {
-	var after record.Revision
-	for {
-		slots, more, err := l.listPage(ctx, SnapshotPrefix, after, 0, readAttempts)
-		if err != nil {
-			return nil, err
-		}
-		for _, s := range slots {
-			revs = append(revs, s.first)
-			after = s.first
-		}
-		if !more {
-			return revs, nil
-		}
+	var listed Snapshots
+	err = l.retry(ctx, "list", readAttempts, func() (err error) {
+		listed, err = ListSnapshots(ctx, l.store)
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
+	files, err := listed.Strict()
+	for _, f := range files {
+		revs = append(revs, f.Revision)
+	}
+	return revs, err
 }
 
 // locateSpan is the number of revisions below its target that locate looks at first:

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/age"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -34,7 +35,7 @@ type Pin struct {
 	Name     string
 	Revision record.Revision
 	Time     time.Time     // when that revision was written, in whole seconds
-	Lifetime time.Duration // in whole seconds, from the moment at which the object was stored
+	Lifetime time.Duration // in whole seconds, from the moment at which the object was first stored, in whichever bucket
 	objectstore.Info
 }
 
@@ -97,8 +98,15 @@ func List(ctx context.Context, st objectstore.Store) (all []Pin, err error) {
 			return nil
 		})
 	})
+	var notes age.Notes
+	if err == nil && len(all) > 0 {
+		notes, err = age.List(ctx, st)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("listing pins: %w", err)
+	}
+	for i, p := range all {
+		all[i].Modified = notes.Stored(p.Key, p.Modified)
 	}
 	slices.SortStableFunc(all, func(a, b Pin) int { return a.Modified.Compare(b.Modified) })
 	return all, nil

@@ -117,6 +117,7 @@ func (c *Checker) check(ctx context.Context, depth Depth) error {
 	damaged = newest(damaged, mostListed)
 	for _, d := range damaged {
 		if !c.record.Lists(d.Key) {
+			c.o.Metrics.found.Inc()
 			c.o.Logger.Error("an object is missing or damaged", "event", logevent.BucketDamaged, "store", c.checked.String(),
 				"key", d.Key, "problem", d.Problem, "restorable", !p.broken)
 		}

@@ -10,7 +10,7 @@ import (
 // Metrics of the checks of one bucket. The gauges are 0 in a process that is not responsible for the checks.
 type Metrics struct {
 	broken, damaged, readWhole prometheus.Gauge
-	failures                   prometheus.Counter
+	found, failures            prometheus.Counter
 }
 
 // NewMetrics makes the metrics, and registers them unless reg is nil. bucket names the bucket in their help.
@@ -23,6 +23,9 @@ func NewMetrics(reg prometheus.Registerer, prefix, bucket string) *Metrics {
 		broken:    gauge("unrestorable", "1 if this process has found that the present can't be restored from "+bucket+"."),
 		damaged:   gauge("damaged_objects", "Objects of "+bucket+" that are known to be missing or damaged, up to 100."),
 		readWhole: gauge("read_whole_timestamp_seconds", "When "+bucket+" was last read whole; 0 unless this process checks it."),
+		found: f.NewCounter(prometheus.CounterOpts{
+			Name: prefix + "damage_found_total", Help: "Objects of " + bucket + " that were newly found missing or damaged.",
+		}),
 		failures: f.NewCounter(prometheus.CounterOpts{
 			Name: prefix + "check_failures_total", Help: "Checks and repairs of " + bucket + " that could not be finished.",
 		}),

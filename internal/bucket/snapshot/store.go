@@ -68,18 +68,19 @@ type Listed struct {
 // List returns all snapshots, ascending by revision. An object with a name that Netsy
 // doesn't make is an error (objectlog.ErrForeignKey): its message says what to do.
 func (s *Store) List(ctx context.Context) (all []Listed, err error) {
-	err = s.retry(ctx, "list", func() error {
-		all = nil
-		return objectstore.ListAll(ctx, s.store, objectlog.SnapshotPrefix, "", func(o objectstore.Info) error {
-			rev, err := objectlog.ParseSnapshotKey(o.Key)
-			all = append(all, Listed{Revision: rev, Size: o.Size, Modified: o.Modified, Version: o.Version})
-			return err
-		})
+	var listed objectlog.Snapshots
+	err = s.retry(ctx, "list", func() (err error) {
+		listed, err = objectlog.ListSnapshots(ctx, s.store)
+		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return all, nil
+	files, err := listed.Strict()
+	for _, f := range files {
+		all = append(all, Listed{Revision: f.Revision, Size: f.Size, Modified: f.Modified, Version: f.Version})
+	}
+	return all, err
 }
 
 // Header reads the header of the snapshot at rev with one small range read. The rest may

@@ -3,7 +3,7 @@ package recovery
 import (
 	"context"
 
-	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
@@ -16,7 +16,7 @@ type Survey struct {
 	Cluster  registry.Cluster
 	Nodes    []clusterview.Asked // by node id
 	Problems []error             // registrations that can't be understood
-	End      bucket.LogEnd
+	End      objectlog.LogEnd
 	Decision findings.Decision
 }
 
@@ -35,7 +35,7 @@ func Look(ctx context.Context, store objectstore.Store, reg *registry.Registry, 
 	f.Problems = problems
 	f.Nodes = clusterview.AskAll(ctx, nodes, ask)
 	// The end is read after the questions, so that it isn't older than the answers.
-	if f.End, err = bucket.FindEnd(ctx, store); err != nil {
+	if f.End, err = objectlog.FindEnd(ctx, store); err != nil {
 		return f, err
 	}
 	f.Decision = findings.Decide(f.Cluster.Durability, clusterview.Answers(f.Nodes))

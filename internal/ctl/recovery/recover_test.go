@@ -10,8 +10,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/internal/status/findings"
@@ -258,7 +258,7 @@ func TestElectionAfterRecoveryAsksEverySuccessor(t *testing.T) {
 }
 
 func TestHeld(t *testing.T) {
-	f := Survey{End: bucket.LogEnd{Last: record.Pos{Epoch: 3, Revision: 20}}}
+	f := Survey{End: objectlog.LogEnd{Last: record.Pos{Epoch: 3, Revision: 20}}}
 	for _, tail := range []record.Pos{{Epoch: 3, Revision: 19}, {Epoch: 2, Revision: 50}, {}} {
 		if f.Decision.BestTail = tail; f.Held() != f.End.Last {
 			t.Errorf("%s is beyond the log's %s", tail, f.End.Last)

@@ -70,13 +70,16 @@ func (t *Target) readClusterID(ctx context.Context, st objectstore.Store) error 
 // OpenStore opens a bucket without its keys.
 func OpenStore(ctx context.Context, cfg open.Config, missing IfMissing) (objectstore.Store, error) {
 	switch {
+	case missing == Refuse && IsSnapshotFile(cfg):
+		return openSnapshotFile(cfg.Bucket)
 	case missing == Create || !cfg.MissingDir():
 		return open.Open(ctx, cfg)
 	case missing == Pretend:
 		dir, err := filepath.Abs(filepath.Join(cfg.Bucket, cfg.Prefix))
 		return unmade{memstore.New(time.Now), dir}, err
 	}
-	return nil, fmt.Errorf("%s: %w: check --bucket or storage.bucket_name in the cluster file, mount its disk, or start the cluster",
+	return nil, fmt.Errorf("%s: %w: check --bucket or storage.bucket_name in the cluster file, mount its disk, or start the cluster; "+
+		"a bucket in object storage begins with s3://, gs:// or azblob://",
 		cfg.Bucket, ErrNoDirectory)
 }
 

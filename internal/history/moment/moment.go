@@ -159,7 +159,7 @@ func (m Moment) Warning(ctx context.Context, st objectstore.Store) string {
 // keptAt returns the revision of the daily snapshot or the pin that netsyctl status shows with the time t, or 0. The
 // chunks after such a moment are gone, so a reader could not tell from the records that it is the last one before t.
 func keptAt(ctx context.Context, st objectstore.Store, t time.Time) (record.Revision, error) {
-	snapshots, err := bucket.Snapshots(ctx, st)
+	snapshots, err := bucket.DatedSnapshots(ctx, st)
 	if err != nil {
 		return 0, err
 	}

@@ -22,7 +22,7 @@ type extent struct {
 }
 
 // furthest returns the extent of a bucket, and the present time by this machine's clock or the
-// store's, whichever is further on. Unlike bucket.FindEnd it accepts gaps and damage: they are reasons to restore.
+// store's, whichever is further on. Unlike objectlog.FindEnd it accepts gaps and damage: they are reasons to restore.
 func furthest(ctx context.Context, st objectstore.Store) (end extent, now time.Time, err error) {
 	snapshots, err := bucket.Snapshots(ctx, st)
 	if err != nil {

@@ -30,6 +30,8 @@ type Options struct {
 
 	// Recent leaves out what is kept only for restores: pins, and all before the second-newest snapshot.
 	Recent bool
+	// NeedsData makes it an error that the bucket holds no history at all.
+	NeedsData bool
 }
 
 // Progress says how far Run is.
@@ -126,6 +128,10 @@ func (v *verifier) checkContents(ctx context.Context, contents bucket.Contents, 
 	r.Totals.Objects, r.Totals.Bytes = contents.Objects, contents.Bytes
 	checkDocuments(&r, docs, later, &contents, h)
 	checkForeign(&r, &contents)
+	if v.o.NeedsData && len(contents.Chunks)+len(contents.Snapshots) == 0 && !contents.Has(bucket.BootstrapKey) {
+		r.add(Finding{Error, KindState, objectlog.ChunkPrefix, "there is no chunk and no snapshot: nothing to verify, and nothing to restore",
+			"check the bucket's name and prefix; if they are right, it was emptied, or no cluster has written to it yet"})
+	}
 	if err := v.checkPins(ctx, &r, &contents); err != nil {
 		return r, false, err
 	}

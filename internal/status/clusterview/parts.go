@@ -20,7 +20,7 @@ import (
 type Parts struct {
 	Leadership *Leadership
 	Registered *Registered
-	End        *bucket.LogEnd
+	End        *objectlog.LogEnd
 	Snapshots  *Snapshots
 	Reach      *Reach
 	Backup     *Backup
@@ -57,7 +57,7 @@ type Reader struct {
 	clusterID string
 	reg       *registry.Registry
 	list      *registry.NodeList
-	end       bucket.LogEnd
+	end       objectlog.LogEnd
 	origin    record.Revision // as cluster.json had it last
 }
 
@@ -101,11 +101,11 @@ const attempts = 3
 
 // End finds the end of the object log: eight requests if it hasn't moved since the last
 // time, and some 2 x log2(revisions) the first time.
-func (r *Reader) End(ctx context.Context) (*bucket.LogEnd, error) {
-	var end bucket.LogEnd
+func (r *Reader) End(ctx context.Context) (*objectlog.LogEnd, error) {
+	var end objectlog.LogEnd
 	var err error
 	for range attempts {
-		end, err = bucket.FindEndToShow(ctx, r.store, r.end)
+		end, err = objectlog.FindEndToShow(ctx, r.store, r.end)
 		if !errors.Is(err, objectlog.ErrSuperseded) && !errors.Is(err, objectlog.ErrGap) {
 			break
 		}

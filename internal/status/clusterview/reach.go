@@ -40,9 +40,9 @@ type Pin struct {
 	Expires time.Time `json:"expires_at"` // by the store's clock
 }
 
-// Reach costs two listings, and up to 2 x log2(snapshots) + 2 small reads. It comes after Leadership.
+// Reach costs up to four listings, and up to 2 x log2(snapshots) + 2 small reads. It comes after Leadership.
 func (r *Reader) Reach(ctx context.Context) (*Reach, error) {
-	snapshots, err := bucket.Snapshots(ctx, r.store)
+	snapshots, err := bucket.DatedSnapshots(ctx, r.store)
 	if err != nil {
 		return nil, err
 	}

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/lineage"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/quota"
 	"github.com/netsy-io/netsy/internal/quorum"
@@ -274,7 +274,7 @@ type LogEnd struct {
 }
 
 // LogEndOf describes an end.
-func LogEndOf(e bucket.LogEnd) *LogEnd {
+func LogEndOf(e objectlog.LogEnd) *LogEnd {
 	l := &LogEnd{Revision: e.Last.Revision, Epoch: e.Last.Epoch, Key: e.Key}
 	if e.Key != "" {
 		l.Written = &e.Written

@@ -1,4 +1,4 @@
-package bucket
+package objectlog
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -21,27 +20,21 @@ type LogEnd struct {
 	Written time.Time  // when that object was written, by the store's clock
 }
 
-const (
-	chunks    = objectlog.ChunkPrefix
-	snapshots = objectlog.SnapshotPrefix
-	suffix    = ".netsy"
-)
-
 // FindEnd finds the end of the object log in some 2 x log2(revisions since the newest snapshot) listings of
 // one key, instead of listing them all, and verifies what it ends with.
 func FindEnd(ctx context.Context, store objectstore.Store) (LogEnd, error) {
-	page, err := store.List(ctx, snapshots, "", 0)
+	listed, err := ListSnapshots(ctx, store)
 	if err != nil {
-		return LogEnd{}, fmt.Errorf("bucket: listing %s: %w", snapshots, err)
+		return LogEnd{}, fmt.Errorf("objectlog: listing %s: %w", SnapshotPrefix, err)
 	}
-	if len(page.Objects) == 0 { // the last chunk is never freed, so a bucket without either is empty
-		if _, found, err := firstBeyond(ctx, store, chunks, 0); err != nil || !found {
+	if len(listed.Files)+len(listed.Foreign) == 0 { // the last chunk is never freed, so a bucket without either is empty
+		if _, found, err := firstBeyond(ctx, store, ChunkPrefix, 0); err != nil || !found {
 			return LogEnd{}, err
 		}
 	}
 	var newest record.Revision
-	for _, o := range page.Objects {
-		newest = max(newest, keyRevision(o.Key))
+	for _, f := range listed.Files {
+		newest = f.Revision
 	}
 	return findEnd(ctx, store, newest)
 }
@@ -57,7 +50,7 @@ func FindEndAgain(ctx context.Context, store objectstore.Store, before LogEnd) (
 
 // LastSlot returns the last slot of the log that holds an object, or 0. It reads no object, so it needs no key.
 func LastSlot(ctx context.Context, store objectstore.Store) (record.Revision, error) {
-	return lastKey(ctx, store, chunks, 0)
+	return lastKey(ctx, store, ChunkPrefix, 0)
 }
 
 // FindEndToShow is FindEndAgain for a status, which must work without a master key. If the last file can't be decrypted,
@@ -67,7 +60,7 @@ func FindEndToShow(ctx context.Context, store objectstore.Store, before LogEnd) 
 	if !errors.Is(err, datafile.ErrKey) {
 		return end, err
 	}
-	h, headerErr := objectlog.ReadHeader(ctx, store, end.Key)
+	h, headerErr := ReadHeader(ctx, store, end.Key)
 	info, statErr := store.Stat(ctx, end.Key)
 	if headerErr != nil || statErr != nil || !h.Encrypted() {
 		return LogEnd{}, err
@@ -77,7 +70,7 @@ func FindEndToShow(ctx context.Context, store objectstore.Store, before LogEnd) 
 
 // keyRevision is the revision in the key of a chunk or a snapshot; 0 if it is neither's.
 func keyRevision(key string) record.Revision {
-	name := strings.TrimPrefix(strings.TrimPrefix(key, chunks), snapshots)
+	name := strings.TrimPrefix(strings.TrimPrefix(key, ChunkPrefix), SnapshotPrefix)
 	rev, err := record.ParseRevisionKey(strings.TrimSuffix(name, suffix))
 	if err != nil {
 		return 0
@@ -88,12 +81,12 @@ func keyRevision(key string) record.Revision {
 // findEnd finds the end among the keys at or above from. If there are none, what was there
 // is gone, and it looks at all. If the last file can't be read, the result has only its Key.
 func findEnd(ctx context.Context, store objectstore.Store, from record.Revision) (LogEnd, error) {
-	chunk, err := lastKey(ctx, store, chunks, from)
+	chunk, err := lastKey(ctx, store, ChunkPrefix, from)
 	if err != nil {
 		return LogEnd{}, err
 	}
 	// Snapshots after chunks: the chunks below one are deleted only once it is there.
-	snapshot, err := lastKey(ctx, store, snapshots, from)
+	snapshot, err := lastKey(ctx, store, SnapshotPrefix, from)
 	if err != nil {
 		return LogEnd{}, err
 	}
@@ -104,20 +97,20 @@ func findEnd(ctx context.Context, store objectstore.Store, from record.Revision)
 		return LogEnd{}, nil
 	}
 	// A snapshot is named after its last revision, a chunk after its first.
-	after, key := chunk-1, objectlog.ChunkKey(chunk)
+	after, key := chunk-1, ChunkKey(chunk)
 	if chunk <= snapshot {
-		after, key = snapshot, objectlog.SnapshotKey(snapshot)
+		after, key = snapshot, SnapshotKey(snapshot)
 	}
-	end, err := objectlog.New(store, objectlog.Options{}).Read(ctx, after, func(objectlog.Chunk) error { return nil })
+	end, err := New(store, Options{}).Read(ctx, after, func(Chunk) error { return nil })
 	if err != nil {
-		return LogEnd{Key: key}, fmt.Errorf("bucket: reading the end of the object log: %w", err)
+		return LogEnd{Key: key}, fmt.Errorf("objectlog: reading the end of the object log: %w", err)
 	}
 	if end.Chunk.Key != "" {
 		key = end.Chunk.Key // a chunk may have been added, or reach beyond the snapshot
 	}
 	info, err := store.Stat(ctx, key)
 	if err != nil {
-		return LogEnd{}, fmt.Errorf("bucket: looking at the end of the object log: %w", err)
+		return LogEnd{}, fmt.Errorf("objectlog: looking at the end of the object log: %w", err)
 	}
 	return LogEnd{Last: end.Last, Key: key, Written: info.Modified}, nil
 }
@@ -154,7 +147,7 @@ func half(r record.Revision) record.Revision { return max(r/2, 1) }
 func firstBeyond(ctx context.Context, store objectstore.Store, prefix string, after record.Revision) (record.Revision, bool, error) {
 	page, err := store.List(ctx, prefix, prefix+after.Key()+suffix, 1)
 	if err != nil {
-		return 0, false, fmt.Errorf("bucket: listing %s: %w", prefix, err)
+		return 0, false, fmt.Errorf("objectlog: listing %s: %w", prefix, err)
 	}
 	if len(page.Objects) == 0 {
 		return 0, false, nil
@@ -162,7 +155,7 @@ func firstBeyond(ctx context.Context, store objectstore.Store, prefix string, af
 	key := page.Objects[0].Key
 	rev, err := record.ParseRevisionKey(strings.TrimSuffix(strings.TrimPrefix(key, prefix), suffix))
 	if err != nil {
-		return 0, false, fmt.Errorf("bucket: %q is not a name of Netsy's: %w", key, err)
+		return 0, false, fmt.Errorf("objectlog: %q is not a name of Netsy's: %w", key, err)
 	}
 	return rev, true, nil
 }

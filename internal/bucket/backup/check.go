@@ -1,0 +1,106 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// probePrefix holds the objects of probe. They stay, because a second bucket need not let anything be deleted.
+const probePrefix = bucket.CopyPrefix + "probe/"
+
+// probeNames are created in this order, which is not that of a listing.
+var probeNames = []string{"3", "0", "4", "1", "2"}
+
+// probe proves once that the second bucket has what a copy rests on: it creates an object only if that is absent, and it
+// lists in order. objectstore.Probe would ask for more, and leave new objects under a retention lock at every start.
+func (c *Copier) probe(ctx context.Context) error {
+	if c.probed.Load() {
+		return nil
+	}
+	listed, err := c.listProbes(ctx, "")
+	if err != nil {
+		return err
+	}
+	for i, name := range probeNames {
+		if slices.Contains(listed, name) {
+			continue
+		}
+		if i == len(probeNames)-1 { // so the last object records that this test was passed
+			if again, err := c.createObject(ctx, probePrefix+probeNames[0], emptyNote); err != nil {
+				return err
+			} else if again {
+				return c.unfit(objectstore.ErrNoConditionalWrites)
+			}
+		}
+		if _, err := c.createObject(ctx, probePrefix+name, emptyNote); err != nil {
+			return err
+		}
+	}
+	want := slices.Sorted(slices.Values(probeNames))
+	if listed, err = c.listProbes(ctx, probePrefix+want[0]); err != nil {
+		return err
+	}
+	if !slices.Equal(listed, want[1:]) {
+		return c.unfit(objectstore.ErrUnordered)
+	}
+	c.probed.Store(true)
+	return nil
+}
+
+func (c *Copier) listProbes(ctx context.Context, after string) (names []string, err error) {
+	err = retrying(ctx, func() error {
+		names = nil
+		return objectstore.ListAll(ctx, c.o.Copy, probePrefix, after, func(o objectstore.Info) error {
+			names = append(names, strings.TrimPrefix(o.Key, probePrefix))
+			return nil
+		})
+	})
+	return names, err
+}
+
+func (c *Copier) unfit(lack error) error {
+	return fmt.Errorf("%s can't hold a copy: %w; use a store that docs/buckets.md lists", c.o.Copy, lack)
+}
+
+func (c *Copier) newChecker() *scrub.Checker {
+	return scrub.New(scrub.Options{
+		Store: c.o.Source, Copy: c.o.Copy, ClusterID: c.o.ClusterID, ReadOnly: !c.o.Report, Logger: c.o.Logger, Metrics: c.o.Metrics.checks,
+	})
+}
+
+// Prove reads all that a restore of the copy's end needs, and fails unless that is sound. Copying alone doesn't notice
+// that an object of an earlier run has been damaged since.
+func (c *Copier) Prove(ctx context.Context) error {
+	if c.lastEnd().Revision == 0 {
+		return nil // the source has no record yet
+	}
+	r, err := c.newChecker().Check(ctx, scrub.Present)
+	if err != nil || !r.Broken {
+		return err
+	}
+	var keys []string
+	for _, d := range r.Damaged {
+		keys = append(keys, d.Key)
+	}
+	return fmt.Errorf("the copy in %s can't be restored (missing or damaged there: %s): run netsyctl bucket snapshot create, "+
+		"and then this command again; or name an empty prefix", c.o.Copy, strings.Join(keys, ", "))
+}
+
+// keepChecking checks the copy until ctx ends. If it can't be restored, all that it lacks is copied again.
+func (c *Copier) keepChecking(ctx context.Context) {
+	checker := c.newChecker()
+	for sleep.For(ctx, scrub.TickEvery) == nil {
+		responsible := c.lastEnd().Revision > 0 && (c.o.Checks == nil || c.o.Checks())
+		checker.Tick(ctx, responsible, func(context.Context) error {
+			c.refill.Store(true)
+			return nil
+		})
+	}
+}

@@ -1,0 +1,41 @@
+package cost
+
+import (
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Checks estimates what a month of the Primary's checks costs, if the bucket stays as large as it is, and grows as it
+// did on its last day. A measurement of less than a day misses most of that.
+func Checks(c bucket.Contents, p Prices) float64 {
+	const (
+		page      = 1000    // keys in a listing
+		rangeSize = 8 << 20 // bytes in one read of a snapshot
+	)
+	read := func(objects int, size int64) float64 {
+		return (float64(objects)+float64(size)/rangeSize)/1000*p.GetPer1000 + float64(size)/gb*p.ReadGB
+	}
+	list := func(requests int) float64 { return float64(requests) / 1000 * p.ListPer1000 }
+	times := func(every time.Duration) float64 { return monthSeconds / every.Seconds() }
+
+	var newest record.Revision
+	for _, f := range c.Snapshots {
+		newest = f.Revision
+	}
+	tail, fresh := 0, 0.0
+	for _, f := range slices.Concat(c.Chunks, c.Snapshots) {
+		if f.Revision > newest {
+			tail++
+		}
+		if time.Since(f.Modified) < 24*time.Hour {
+			fresh += read(1, f.Size)
+		}
+	}
+	return times(scrub.OfBucket.Changes)*(list(2+tail/page)+read(2, 0)) +
+		times(scrub.OfBucket.Whole)*(list(6+len(c.Chunks)/page)+read(c.Objects, c.Bytes)) +
+		times(24*time.Hour)*fresh + times(time.Hour)*p.PutPer1000/1000
+}

@@ -1,0 +1,42 @@
+package simulation
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// TestBucketIsMended: a chunk is damaged while a replica is down. Nobody acts. The replica then leads alone, and has
+// every write.
+func TestBucketIsMended(t *testing.T) {
+	s := calmSwarm(2)
+	s.Quorum = 0
+	script(t, s, func(d *drill) {
+		ctx := context.Background()
+		d.write()
+		primary := d.primary()
+		replica := d.nodes[1-slices.Index(d.nodes, primary)]
+		replica.halt()
+		d.write()
+		slot, _ := objectlog.LastSlot(ctx, d.bucket.mem)
+		key := objectlog.ChunkKey(slot)
+		sound, _, _ := objectstore.ReadAll(ctx, d.bucket.mem, key, datafile.MaxChunkSize)
+		put := func(body []byte) { _, _ = d.bucket.mem.Put(ctx, key, body, objectstore.Always()) }
+		put([]byte("junk"))
+		defer put(sound) // for the judge, which reads every chunk
+		time.Sleep(6 * time.Minute)
+		if r, err := scrub.Read(ctx, d.bucket.mem, scrub.Key); !r.Lists(key) || r.Broken || r.Mended < slot {
+			_ = d.fail("the record is %+v (%v)", r, err)
+		}
+		primary.halt()
+		replica.start()
+		d.nodes = []*machine{replica}
+		d.expectAllWrites()
+	})
+}
