@@ -208,7 +208,8 @@ func openPlace(c *cli.Context, flag string) (p place, err error) {
 	if err != nil {
 		return p, err
 	}
-	if source, err := chosen(c).Settings(); err == nil && inside(settings.Storage, source.Storage) {
+	// A rescue reads no bucket, and may go into one whose cluster is lost.
+	if source, err := chosen(c).Settings(); err == nil && c.Command.Name != "rescue" && inside(settings.Storage, source.Storage) {
 		return p, wrongUse("%s lies inside the cluster's own bucket and prefix, %s: name a place beside it", settings.Storage.URL(), source.Storage.URL())
 	}
 	st, err := target.OpenStore(c.Context, settings.Storage.Open(), toFill(c))

@@ -310,6 +310,30 @@ groups:
           summary: The second bucket of Netsy is not kept in order
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the copier has failed at the stage "{{ $labels.stage }}" for two hours. The copy stays sound, but lacks snapshots or pins, or grows. The copier''s log names the cause.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybackupfailing
+      - alert: NetsyBucketUnrestorable
+        expr: max by (cluster, namespace, job) (netsy_bucket_unrestorable) > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: The bucket of Netsy cannot be restored
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): objects are missing or damaged, and the nodes have not mended that. Keep the disk of every node, and run netsyctl status.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketunrestorable
+      - alert: NetsyBackupUnrestorable
+        expr: max by (cluster, namespace, job) (netsy_backup_unrestorable) > 0
+        for: 90m
+        labels: {severity: warning}
+        annotations:
+          summary: The second bucket of Netsy cannot be restored
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): objects of the copy are missing or damaged, and copying again has not mended that.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybackupunrestorable
+      - alert: NetsyBucketUnchecked
+        expr: sum by (cluster, namespace, job) (increase(netsy_bucket_check_failures_total[5h])) > 0
+        for: 8h
+        labels: {severity: warning}
+        annotations:
+          summary: The bucket of Netsy is not being checked
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): checks of the bucket keep failing, so damage may go unnoticed. The event bucket_check_failed names the cause.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketunchecked
       - alert: NetsyObjectsDamaged
         expr: |-
           max by (cluster, namespace, job) (netsy_compactor_snapshots_corrupt) > 0
@@ -317,6 +341,8 @@ groups:
           max by (cluster, namespace, job) (netsy_compactor_chunks_damaged) > 0
           or
           sum by (cluster, namespace, job) (increase(netsy_loading_damaged_snapshots_total[1h])) > 0
+          or
+          sum by (cluster, namespace, job) (increase(netsy_bucket_damage_found_total[1h])) > 0
         labels: {severity: critical}
         annotations:
           summary: Objects of Netsy are damaged

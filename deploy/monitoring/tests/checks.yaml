@@ -1,0 +1,46 @@
+# Unit tests of ../alerts.yaml: promtool test rules.
+rule_files: [../alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: 'The bucket of Netsy cannot be restored'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_bucket_unrestorable{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '0x10 1x30'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: NetsyBucketUnrestorable, exp_alerts: []}
+      - eval_time: 25m
+        alertname: NetsyBucketUnrestorable
+        exp_alerts:
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
+            exp_annotations:
+              summary: 'The bucket of Netsy cannot be restored'
+              description: 'Netsy prod (storage/prod-netsy): objects are missing or damaged, and the nodes have not mended that. Keep the disk of every node, and run netsyctl status.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketunrestorable'
+  - name: 'The second bucket of Netsy cannot be restored'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_backup_unrestorable{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '0x10 1x120'}
+    alert_rule_test:
+      - {eval_time: 70m, alertname: NetsyBackupUnrestorable, exp_alerts: []}
+      - eval_time: 110m
+        alertname: NetsyBackupUnrestorable
+        exp_alerts:
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
+            exp_annotations:
+              summary: 'The second bucket of Netsy cannot be restored'
+              description: 'Netsy prod (storage/prod-netsy): objects of the copy are missing or damaged, and copying again has not mended that.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybackupunrestorable'
+  - name: 'The bucket of Netsy is not being checked'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_bucket_check_failures_total{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '0+1x520'}
+    alert_rule_test:
+      - {eval_time: 300m, alertname: NetsyBucketUnchecked, exp_alerts: []}
+      - eval_time: 500m
+        alertname: NetsyBucketUnchecked
+        exp_alerts:
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
+            exp_annotations:
+              summary: 'The bucket of Netsy is not being checked'
+              description: 'Netsy prod (storage/prod-netsy): checks of the bucket keep failing, so damage may go unnoticed. The event bucket_check_failed names the cause.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketunchecked'
