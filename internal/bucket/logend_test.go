@@ -124,7 +124,7 @@ func TestFindEndAgain(t *testing.T) {
 func TestFindEndOfGrowingLog(t *testing.T) {
 	s := fault.New(memstore.New(time.Now))
 	plant(t, s, 1, 1, 1)
-	s.Inject(fault.Once(fault.Ops(snapshots, "list"), fault.Hook(func(*fault.Request) { plant(t, s, 1, 2, 3) })))
+	s.Inject(fault.Once(fault.Ops(objectlog.SnapshotPrefix, "list"), fault.Hook(func(*fault.Request) { plant(t, s, 1, 2, 3) })))
 	if end, err := objectlog.FindEnd(t.Context(), s); err != nil || end.Last.Revision != 4 || end.Key != objectlog.ChunkKey(2) {
 		t.Errorf("%+v, %v", end, err)
 	}

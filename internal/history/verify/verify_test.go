@@ -68,6 +68,16 @@ func TestSoundBeginnings(t *testing.T) {
 			b.Flush()
 			b.Documents("demo", 1, 0)
 		},
+		"chunks before the origin of a rebuilt bucket": func(b *bed) {
+			*b = bed{buckettest.New(b.t), b.t}
+			b.Write("a", "b", "a")
+			b.Snapshot(2, 3)
+			b.Sent = 3
+			b.Seal(1)
+			b.Documents("demo", 1, 0)
+			b.origin(3)
+			b.Chunk(1, b.Recs[:2])
+		},
 		"origin": func(b *bed) {
 			b.Seal(5)
 			b.Write("a", "b", "a")
@@ -332,16 +342,6 @@ var damages = []damage{
 		b.flip(snapshotKey(12))
 		b.origin(12)
 	}, KindState, "snapshots/", []Kind{KindDamaged}},
-	{"chunk before the origin", func(b *bed) {
-		*b = bed{buckettest.New(b.t), b.t}
-		b.Write("a", "b", "a")
-		b.Snapshot(2, 3)
-		b.Sent = 3
-		b.Seal(1)
-		b.Documents("demo", 1, 0)
-		b.origin(3)
-		b.Chunk(1, b.Recs[:2])
-	}, KindForeign, chunkKey(1), nil},
 	{"origin gone", func(b *bed) {
 		b.Put("cluster.json", bytes.Replace(b.Get("cluster.json"), []byte(`"origin": 0`), []byte(`"origin": 4`), 1))
 		b.Remove(snapshotKey(7))
