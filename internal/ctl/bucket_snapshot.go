@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/bucket/age"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/datafile"
