@@ -60,6 +60,6 @@ func (c *Checker) publish(ctx context.Context, from Disk) error {
 	}
 	c.record.Mended = end.Revision
 	c.o.Logger.Warn("a snapshot of a node's disk has made the present restorable again", "event", logevent.BucketMended,
-		"key", draft.Info().Key, "from", from.NodeID)
+		"key", draft.Info().Key)
 	return nil
 }
