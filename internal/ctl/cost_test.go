@@ -49,7 +49,7 @@ func TestCostOfBucket(t *testing.T) {
 	if !strings.Contains(out[:i], "no process answers") || strings.Count(out[:i], "left out") != 1 { // all are on one host
 		t.Errorf("%s", out)
 	}
-	varies := regexp.MustCompile(`(documents +\d+ +)\d+ +\S+|(a month +)\S+`) // with what the documents say of time
+	varies := regexp.MustCompile(`(documents +\d+ +)\d+ B +\S+|(a month +)\S+`) // with what the documents say of time
 	golden(t, "cost_bucket.txt", varies.ReplaceAllString(out[i:], "${1}${2}SOME"))
 	for _, bad := range [][]string{
 		{"--window", "1ms"}, {"--metrics", "ftp://x"}, {"--prices", l.path("none.json")}, {"--prices", prices(t, `{"x": 1}`)}, {"--price-read-gb", "-1"}, {"argument"},

@@ -37,7 +37,7 @@ func TestMoveWithoutScheme(t *testing.T) {
 	t.Chdir(t.TempDir())
 	l.register("one")
 	l.register("two")
-	_, err := l.run("", "move", "--yes", "--into", "new/prod")
+	_, err := run(t, "cluster", "move", "--config", l.path("cluster.jsonc"), "--yes", "--into", "new/prod")
 	if err == nil || !strings.Contains(err.Error(), "s3://new/prod") || isDir("new") == nil {
 		t.Errorf("it was not refused, or too late: %v", err)
 	}

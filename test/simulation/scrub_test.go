@@ -23,6 +23,7 @@ func TestBucketIsMended(t *testing.T) {
 		primary := d.primary()
 		replica := d.nodes[1-slices.Index(d.nodes, primary)]
 		replica.halt()
+		d.nodes = []*machine{primary}
 		d.write()
 		slot, _ := objectlog.LastSlot(ctx, d.bucket.mem)
 		key := objectlog.ChunkKey(slot)
