@@ -109,7 +109,7 @@ func TestWhoMay(t *testing.T) {
 		caller  *Caller
 		off, on answers
 	}{
-		{"Netsy itself", nil, answers{}, answers{}},
+		{"Netsy itself", Trusted, answers{}, answers{}},
 		{"admin", &Caller{Right: Everything}, answers{}, answers{}},
 		{"admin with joe's token", &Caller{Right: Everything, Token: tokenOf("joe")}, answers{}, joe},
 		{"admin with a bad token", &Caller{Right: Everything, Token: "x"}, answers{}, same(invalid)},
