@@ -51,6 +51,16 @@ func (k *keys) follow(r *record.Record) error {
 	return nil
 }
 
+// vagueUpTo returns the last revision of the snapshot at end whose records may lack their predecessors. A snapshot that
+// doesn't say how far it is reduced may lack any. One that was rebuilt from a node's disk may lack those that the
+// compaction revision replaced, because nodes trim them.
+func vagueUpTo(end, purged record.Revision) record.Revision {
+	if purged == 0 {
+		return end
+	}
+	return min(purged+1, end)
+}
+
 // check compares a record with its key's record before it. Records without an epoch are
 // other writers', who may count otherwise; only that a state has each key once holds for
 // them as well.

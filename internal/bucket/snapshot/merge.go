@@ -92,8 +92,7 @@ func (m *merge) read(ctx context.Context) error {
 	return m.readChain(ctx)
 }
 
-// begin begins with a base that is reduced to purged. vague is its end, if it doesn't say
-// what it leaves out.
+// begin begins with a base that is reduced to purged. For vague, see vagueUpTo.
 func (m *merge) begin(purged, vague record.Revision) {
 	m.spool.seen = func(n int64) { report(m.o.Progress, Progress{Phase: PhaseReduce, Records: n, OfRecords: m.spool.n}) }
 	m.reducer = newReducer(purged, m.o.Compaction, m.o.To, m.spool, m.draft.Write)
@@ -111,11 +110,7 @@ func (m *merge) readBase(ctx context.Context) error {
 	if m.o.To > 0 && m.o.To <= m.base.Purged {
 		err = &UnreachableError{To: m.o.To, Above: m.base.Purged + 1, Err: fmt.Errorf("the snapshot at %d holds the state at %d and what came after it", m.o.Base, m.base.Purged)}
 	} else {
-		vague := m.o.Base
-		if m.base.Purged > 0 {
-			vague = 0
-		}
-		m.begin(m.base.Purged, vague)
+		m.begin(m.base.Purged, vagueUpTo(m.o.Base, m.base.Purged))
 		err = m.takeBase(r)
 	}
 	return errors.Join(err, r.Close())

@@ -120,6 +120,21 @@ func TestMergeOfOneEqualsAnothers(t *testing.T) {
 	}
 }
 
+// A bucket that was rebuilt from a trimmed disk begins with such a snapshot. A predecessor that is missing later is damage.
+func TestMergeOfATrimmedDisk(t *testing.T) {
+	for purged, want := range map[record.Revision]error{3: nil, 2: ErrInconsistent} {
+		st := memstore.New(nil)
+		plantSnapshot(t, st, purged, []record.Record{
+			{Revision: 3, Epoch: 1, Key: []byte("a"), Created: true, CreateRevision: 3, Version: 1},
+			{Revision: 4, Epoch: 1, Key: []byte("b"), CreateRevision: 2, PrevRevision: 2, Version: 2},
+			{Revision: 5, Epoch: 1, Key: []byte("c"), Created: true, CreateRevision: 5, Version: 1},
+		})
+		if _, _, err := merged(t, st, MergeOptions{Base: 5, Compaction: 5}); !errors.Is(err, want) {
+			t.Errorf("reduced to %d: %v, want %v", purged, err, want)
+		}
+	}
+}
+
 // free deletes the chunks that end at or below rev.
 func free(t *testing.T, st objectstore.Store, rev record.Revision) {
 	err := objectstore.ListAll(t.Context(), st, "chunks/", "", func(o objectstore.Info) error {

@@ -26,9 +26,7 @@ func NewReduction(dir string, purged record.Revision, o MergeOptions) (*Reductio
 	r := &Reduction{o: o, draft: d, spool: &diskSpool{dir: dir}}
 	r.spool.seen = func(n int64) { report(o.Progress, Progress{Phase: PhaseReduce, Records: n, OfRecords: r.spool.n}) }
 	r.reducer = newReducer(purged, o.Compaction, o.To, r.spool, d.Write)
-	if purged == 0 {
-		r.reducer.keys.vague = o.Base
-	}
+	r.reducer.keys.vague = vagueUpTo(o.Base, purged)
 	return r, nil
 }
 
