@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,23 +45,28 @@ func (d *process) explainIsolation(ctx context.Context, readiness func() node.Re
 			return n.Ref() != c.Primary && !slices.Contains(c.Durability.Voters, n.Ref())
 		})
 	}
-	lock := sync.OnceValue(func() *leaderlock.Status { return d.renewedLock(ctx) })
+	reasons := make([]string, len(nodes))
 	var wg sync.WaitGroup
-	for _, n := range nodes {
+	for i, n := range nodes {
 		if n.NodeID != d.NodeID {
-			wg.Go(func() {
-				why := d.whyUnreachable(ctx, n.NodeID, n.PeerAddress())
-				if why != "" && !vouchesFor(lock(), n.NodeID) {
-					why = fmt.Sprintf("node %s doesn't answer at %s, and no elector hears it, so its machine is probably down: see netsyctl status",
-						n.NodeID, n.PeerAddress())
-				}
-				if why != "" && ctx.Err() == nil {
-					d.log.Warn(why, "event", logevent.PeerUnreachable, "node_id", n.NodeID, "address", n.PeerAddress())
-				}
-			})
+			wg.Go(func() { reasons[i] = d.whyUnreachable(ctx, n.NodeID, n.PeerAddress()) })
 		}
 	}
-	wg.Wait()
+	if wg.Wait(); cmp.Or(reasons...) == "" {
+		return
+	}
+	lock := d.renewedLock(ctx)
+	for i, n := range nodes {
+		why := reasons[i]
+		if why == "" || ctx.Err() != nil {
+			continue
+		}
+		if !vouchesFor(lock, n.NodeID) {
+			why = fmt.Sprintf("node %s doesn't answer at %s, and no elector hears it, so its machine is probably down: see netsyctl status",
+				n.NodeID, n.PeerAddress())
+		}
+		d.log.Warn(why, "event", logevent.PeerUnreachable, "node_id", n.NodeID, "address", n.PeerAddress())
+	}
 }
 
 // renewedLock waits for the leading elector to write its lock, and returns nil if none does.
