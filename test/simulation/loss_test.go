@@ -49,8 +49,7 @@ func TestAcceptedLosses(t *testing.T) {
 				end, err := l.w.logEnd()
 				return err == nil && int64(end) > l.seen
 			})
-			l.wipeAll()
-			l.accept()
+			l.wipeAll() // these disks have acknowledged nothing, so there is no second loss to accept
 			l.watch(l.w.nodes...)
 			l.goesOn(l.w.nodes...)
 		},
