@@ -73,14 +73,18 @@ func (e *damageError) Unwrap() error { return ErrCorrupt }
 
 // packer collects blocks as they fill.
 type packer struct {
-	full []block
-	open block // has no data until begin is called
+	full  []block
+	open  block  // has no data until begin is called
+	spare []byte // memory for the next block, from drain
 }
 
 // begin opens a block with the given id, unless one is open.
 func (p *packer) begin(id int64) {
 	if p.open.data == nil {
-		p.open = block{id: id, last: rowPos(id >> 1), data: make([]byte, 0, blockSize)}
+		if p.spare == nil {
+			p.spare = make([]byte, 0, blockSize)
+		}
+		p.open, p.spare = block{id: id, last: rowPos(id >> 1), data: p.spare}, nil
 	}
 }
 
@@ -97,6 +101,15 @@ func (p *packer) take() []block {
 	blocks := append(p.full, p.opened()...)
 	p.full = nil
 	return blocks
+}
+
+// drain returns the blocks that have filled since the last call. They are valid only until p is used again.
+func (p *packer) drain() []block {
+	full := p.full
+	if len(full) > 0 {
+		p.full, p.spare = full[:0], full[0].data[:0]
+	}
+	return full
 }
 
 // opened returns the open block, unless it is empty.

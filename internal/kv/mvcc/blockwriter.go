@@ -7,12 +7,29 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
+// recordPacker packs records into blocks of both kinds.
+type recordPacker struct {
+	keys   keyPacker
+	values valuePacker
+}
+
+func (p *recordPacker) add(r *record.Record) error {
+	e, err := entryOf(r)
+	if err != nil {
+		return err
+	}
+	p.keys.add(&e)
+	if e.hasValue() {
+		p.values.add(e.pos, r.Value)
+	}
+	return nil
+}
+
 // blockWriter appends records to a history. It keeps the last block of each table in memory, so it must be discarded
 // after an error or a rollback, and when something else has changed the tables.
 type blockWriter struct {
 	tables tables
-	keys   keyPacker
-	values valuePacker
+	recordPacker
 
 	storedKeys, storedValues []block // the open block as the table has it, if it does
 }
@@ -44,13 +61,8 @@ func openBlock(q querier, t *blockTable) ([]block, error) {
 // append stores recs, which follow the stored records, and adds the new blocks to counts.
 func (w *blockWriter) append(c execer, counts *blockCounts, recs []record.Record) error {
 	for i := range recs {
-		e, err := entryOf(&recs[i])
-		if err != nil {
+		if err := w.add(&recs[i]); err != nil {
 			return err
-		}
-		w.keys.add(&e)
-		if e.hasValue() {
-			w.values.add(e.pos, recs[i].Value)
 		}
 	}
 	keys, values := w.keys.take(), w.values.take()

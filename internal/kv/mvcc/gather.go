@@ -5,12 +5,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// gathering makes the state of a load while its records are staged. That spares reading the keys back.
+// gathering makes the state of a load while its records are staged. That spares reading the keys back. As after
+// a start, no value is in memory.
 type gathering struct {
-	keys   []*item // Netsy's own keys, too: they are checked as others are
-	gone   []*item
-	values entering
-	auth   *auth.State
+	keys []*item // Netsy's own keys, too: they are checked as others are
+	gone []*item
+	auth *auth.State
 }
 
 func (g *gathering) add(recs []record.Record) error {
@@ -21,24 +21,14 @@ func (g *gathering) add(recs []record.Record) error {
 				return &LoadError{Revision: r.Revision, Why: err.Error()}
 			}
 		}
-		pos, err := packPos(r.Revision, r.Sub)
+		e, err := entryOf(r)
 		if err != nil {
 			return err
 		}
-		if r.Deleted {
-			it := itemOf(r.Key)
-			it.pos = pos
-			g.gone = append(g.gone, it)
-			continue
-		}
-		kv := keyValue(r)
-		if len(kv.Value) == 0 {
-			kv.Value = nil
-		}
-		it, _ := newItem(pos, kv)
-		g.keys = append(g.keys, it)
-		if !record.IsReserved(it.key()) {
-			g.values.add(turn{new: it})
+		if e.deleted {
+			g.gone = append(g.gone, e.item(nil))
+		} else {
+			g.keys = append(g.keys, e.item(nil))
 		}
 	}
 	return nil
@@ -46,7 +36,6 @@ func (g *gathering) add(recs []record.Record) error {
 
 // finish returns the state at the end, or a *LoadError if what is at or below purged isn't a state.
 func (g *gathering) finish(purged record.Revision) (*tree, error) {
-	defer g.values.flush()
 	t, items := newTree(), g.keys
 	sortItems(items)
 	for i, it := range items {
@@ -54,7 +43,6 @@ func (g *gathering) finish(purged record.Revision) (*tree, error) {
 			if next := items[i+1].pos.revision(); next <= purged {
 				return nil, notAState(next)
 			}
-			g.values.add(turn{old: it})
 		} else if !record.IsReserved(it.key()) {
 			t.Load(it)
 		}
@@ -65,14 +53,10 @@ func (g *gathering) finish(purged record.Revision) (*tree, error) {
 		}
 		if it := find(t, tombstone.key()); it != nil && it.pos < tombstone.pos {
 			t.Delete(it)
-			g.values.add(turn{old: it})
 		}
 	}
 	return t, nil
 }
-
-// drop forgets what was gathered.
-func (g *gathering) drop() { g.values.cache.clear() }
 
 func notAState(rev record.Revision) error {
 	return &LoadError{Revision: rev, Why: "it is at or below the purged revision, but not a key's only record there, or a tombstone"}

@@ -26,7 +26,7 @@ type Load struct {
 
 	mu    sync.Mutex // Store.Close ends it, too
 	stage *staging   // nil once it has ended
-	state *gathering // nil: there is a published state, whose readers need the room for values
+	state *gathering // nil: there is a published state, and no room for a second one
 }
 
 // BeginLoad begins a load: what a former one left is dropped. There is one at a time
@@ -46,21 +46,21 @@ func (s *Store) BeginLoad(ctx context.Context) (*Load, error) {
 		return nil, ErrClosed
 	}
 	s.dropPreload() // of the history that is about to go
-	stage, err := s.beginStaging(ctx)
+	stage, err := s.beginStaging()
 	if err != nil {
 		s.load.Store(nil)
 		return nil, err
 	}
 	l.stage = stage
 	if s.Snapshot().rev == 0 {
-		l.state = &gathering{values: entering{cache: s.cache}, auth: auth.New()}
+		l.state = &gathering{auth: auth.New()}
 	}
 	return l, nil
 }
 
 // Add stages records that follow those added before, ascending by revision and sub, gaps
-// allowed (*OrderError). They are neither visible nor, before Commit, durable. Their values may be
-// kept, and must not be changed afterwards. After an error the load can only be aborted.
+// allowed (*OrderError). They are neither visible nor, before Commit, durable. Add keeps none of
+// their memory. After an error the load can only be aborted.
 func (l *Load) Add(ctx context.Context, recs []record.Record) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -117,8 +117,8 @@ func (l *Load) Commit(ctx context.Context, last record.Pos, purged record.Revisi
 	if err := l.replace(last, purged); err != nil {
 		return err
 	}
+	l.s.cache.lossy.Store(true) // the values stay on the disk
 	l.s.loaded.Store(state)
-	l.state = nil
 	l.s.metrics.observeLoad(time.Since(l.start))
 	return l.release()
 }
@@ -130,6 +130,9 @@ func (l *Load) finish(ctx context.Context, purged record.Revision) (*loadedState
 	defer stop()
 	defer context.AfterFunc(l.s.ctx, stop)() // Close doesn't wait for it
 	if err := l.s.resumeWAL(); err != nil {
+		return nil, err
+	}
+	if err := l.stage.flush(); err != nil {
 		return nil, err
 	}
 	if l.state == nil {
@@ -221,10 +224,7 @@ func (l *Load) usable(ctx context.Context) error {
 // release ends the load; what it staged, if it is there still, is a former load's.
 func (l *Load) release() error {
 	stage := l.stage
-	l.stage = nil
-	if l.state != nil {
-		l.state.drop()
-	}
+	l.stage, l.state = nil, nil
 	err := stage.close()
 	l.s.load.Store(nil)
 	l.s.purger.wake() // what it has waited with

@@ -46,12 +46,26 @@ func loadAll(t testing.TB, s *Store, recs []record.Record, last record.Pos, purg
 	}()
 	for len(recs) > 0 { // in two parts
 		n := (len(recs) + 1) / 2
-		if err := l.Add(t.Context(), recs[:n]); err != nil {
+		if err := addLent(t, l, recs[:n]); err != nil {
 			return err
 		}
 		recs = recs[n:]
 	}
 	return l.Commit(t.Context(), last, purged)
+}
+
+// addLent adds copies of recs and then overwrites them, as the reader of a snapshot does.
+func addLent(t testing.TB, l *Load, recs []record.Record) error {
+	lent := slices.Clone(recs)
+	for i, r := range recs {
+		lent[i].Key, lent[i].Value = slices.Clone(r.Key), slices.Clone(r.Value)
+	}
+	err := l.Add(t.Context(), lent)
+	for _, r := range lent {
+		clear(r.Key)
+		clear(r.Value)
+	}
+	return err
 }
 
 func keysOf(t testing.TB, s *Store, sn *Snapshot) (all string) {

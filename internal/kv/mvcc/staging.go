@@ -2,14 +2,12 @@ package mvcc
 
 import (
 	"context"
-	"database/sql"
 	"errors"
-	"fmt"
 	"iter"
 	"net/url"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/netsy-io/netsy/internal/base/fsutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/inplace"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -29,11 +27,12 @@ const (
 // writer's settings, on which promises rest, are never touched.
 type staging struct {
 	s      *Store
-	db     *sql.DB
-	conn   *sql.Conn
-	since  int // bytes staged since the last checkpoint
-	blocks *blockWriter
+	conn   *inplace.Conn
+	since  int          // bytes staged since the last checkpoint
+	packer recordPacker // its open blocks are not in the tables yet
 	counts blockCounts
+
+	insertKeys, insertValues *inplace.Stmt
 }
 
 // throughWAL are the settings for staging through the WAL. DESIGN.md says why it may be synced less. Checkpoints come
@@ -43,11 +42,8 @@ const throughWAL = "PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0"
 // directly are those without a WAL: pages go to the file while the processor still has them in its cache.
 const directly = "PRAGMA synchronous = EXTRA; PRAGMA cache_size = -256"
 
-func (s *Store) beginStaging(ctx context.Context) (_ *staging, err error) {
-	st := &staging{s: s, blocks: &blockWriter{tables: stagedTables}}
-	if st.db, err = sql.Open("sqlite3", dsnWith(s.file.Name(), url.Values{})); err != nil {
-		return nil, sqlError("open for loading", err)
-	}
+func (s *Store) beginStaging() (_ *staging, err error) {
+	st := &staging{s: s}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, st.close())
@@ -68,23 +64,27 @@ func (s *Store) beginStaging(ctx context.Context) (_ *staging, err error) {
 			return nil, err
 		}
 	}
-	return st, st.connect(ctx)
+	return st, st.connect()
 }
 
 // connect reads the schema, which without a WAL can't be done beside a write.
-func (st *staging) connect(ctx context.Context) (err error) {
+func (st *staging) connect() (err error) {
 	if err := st.s.lockWriter(); err != nil {
 		return err
 	}
 	defer st.s.unlockWriter()
-	if st.conn, err = st.db.Conn(ctx); err != nil {
-		return sqlError("open for loading", err)
-	}
 	settings := throughWAL
 	if st.s.withoutWAL.Load() {
 		settings = directly
 	}
-	if err := st.exec(settings); err != nil {
+	st.conn, err = inplace.Open(dsnWith(st.s.file.Name(), url.Values{}), "PRAGMA busy_timeout = "+busyMillis, settings)
+	if err == nil {
+		st.insertKeys, err = st.conn.Prepare(stagedTables.keys.insert)
+	}
+	if err == nil {
+		st.insertValues, err = st.conn.Prepare(stagedTables.values.insert)
+	}
+	if err != nil {
 		return sqlError("open for loading", err)
 	}
 	return nil
@@ -125,24 +125,57 @@ func (st *staging) addDirectly(ctx context.Context, recs []record.Record) error 
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return st.write(func() (err error) {
-		var syncing errgroup.Group
-		syncing.SetLimit(1)
+	return st.write(func() error {
 		for part := range parts(recs, stageBytes) {
-			syncing.TryGo(st.s.file.Sync)
-			if err = st.insert(part); err != nil {
-				break
+			if err := st.insert(part); err != nil {
+				return err
 			}
+			fsutil.StartWriteback(st.s.file)
 		}
-		if syncErr := syncing.Wait(); syncErr != nil { // some systems tell only the first who asks, so SQLite may not hear of it
-			return fmt.Errorf("%w: stage records: %w", ErrDisk, syncErr)
-		}
-		return err
+		return nil
 	})
 }
 
+// insert packs recs, and stores each block as soon as it is full.
 func (st *staging) insert(recs []record.Record) error {
-	return st.blocks.append(st.conn, &st.counts, recs)
+	for i := range recs {
+		if err := st.packer.add(&recs[i]); err != nil {
+			return err
+		}
+		if err := st.store(st.packer.keys.drain(), st.packer.values.drain()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// flush stores the blocks that are not full.
+func (st *staging) flush() error {
+	counts := st.counts
+	if err := st.write(func() error { return st.store(st.packer.keys.opened(), st.packer.values.opened()) }); err != nil {
+		st.counts = counts // Commit may be tried again
+		return err
+	}
+	st.packer = recordPacker{}
+	return nil
+}
+
+func (st *staging) store(keys, values []block) error {
+	st.counts.replacedKeys(nil, keys)
+	if err := putBlocks(st.insertKeys, keys); err != nil {
+		return err
+	}
+	return putBlocks(st.insertValues, values)
+}
+
+func putBlocks(insert *inplace.Stmt, blocks []block) error {
+	for _, b := range blocks {
+		columns := [...]int64{b.id, int64(b.last), int64(b.epoch), int64(b.kinds), b.checksum()}
+		if err := insert.Put(inplace.Row{Ints: columns, Blob: b.data}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // parts cuts recs into parts whose rows take at most limit bytes, or that are one record.
@@ -169,7 +202,7 @@ func rowSize(r *record.Record) int { return r.Size() + 100 }
 // checkState returns a *LoadError unless each key has at most one record at or below purged, which is no tombstone. It
 // takes about a second for a million records, and keeps nobody from writing.
 func (st *staging) checkState(ctx context.Context, purged record.Revision) error {
-	reader := newRecordReader(ctx, st.conn, stagedTables)
+	reader := newRecordReader(ctx, st.s.readDB, stagedTables) // they don't change meanwhile, so it needs no transaction
 	defer reader.close()
 	state := stateBuilder{purged: purged, refuse: notAState}
 	err := reader.each(1, purged, state.add)
@@ -212,17 +245,17 @@ func (st *staging) write(fn func() error) error {
 		return err
 	}
 	defer st.s.unlockWriter()
-	if err := st.exec("BEGIN IMMEDIATE"); err != nil {
+	if err := st.conn.Exec("BEGIN IMMEDIATE"); err != nil {
 		return sqlError(op+": begin", err)
 	}
 	err := fn()
 	if err == nil {
-		if err = st.exec("COMMIT"); err != nil && !commitRefused(err) {
+		if err = st.conn.Exec("COMMIT"); err != nil && !commitRefused(err) {
 			return st.s.poison(sqlError(op+": commit", err))
 		}
 	}
 	if err != nil {
-		st.exec("ROLLBACK") // SQLite may have done so itself; the table is thrown away in any case
+		st.conn.Exec("ROLLBACK") // SQLite may have done so itself; the table is thrown away in any case
 		if isSQL(err) {
 			return sqlError(op, err)
 		}
@@ -230,15 +263,9 @@ func (st *staging) write(fn func() error) error {
 	return err
 }
 
-func (st *staging) exec(query string) error {
-	_, err := st.conn.ExecContext(context.Background(), query)
-	return err
-}
-
-func (st *staging) close() error {
-	var errs []error
+func (st *staging) close() (err error) {
 	if st.conn != nil {
-		errs = append(errs, st.conn.Close())
+		err = st.conn.Close()
 	}
-	return errors.Join(append(errs, st.db.Close(), st.s.resumeWAL())...)
+	return errors.Join(err, st.s.resumeWAL())
 }

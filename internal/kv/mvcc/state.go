@@ -63,8 +63,6 @@ func (w *Working) rebuild(reader *recordReader, purged, to record.Revision) erro
 
 // replay applies the records of w.rev+1..to to the present state.
 func (w *Working) replay(reader *recordReader, to record.Revision) error {
-	replaced := entering{cache: w.store.cache}
-	defer replaced.flush()
 	return w.scan(reader, w.rev+1, to, func(e *entry) error {
 		var t turn
 		if e.deleted {
@@ -72,7 +70,9 @@ func (w *Working) replay(reader *recordReader, to record.Revision) error {
 		} else {
 			t.old, _ = w.tree.Set(e.item(nil))
 		}
-		replaced.add(t)
+		if t.old != nil {
+			w.store.cache.turn([]turn{t})
+		}
 		return nil
 	})
 }
@@ -184,29 +184,4 @@ func (b *stateBuilder) fold() error {
 	}
 	clear(all[len(b.items):])
 	return nil
-}
-
-// entering tells the value cache of what is loaded as it comes, so that it takes hardly more
-// memory than it may.
-type entering struct {
-	cache *valueCache
-	turns []turn
-	bytes int64
-}
-
-const enteringBytes = 1 << 20
-
-func (e *entering) add(t turn) {
-	if t.new != nil {
-		e.bytes += t.new.value.Load().size()
-	}
-	if e.turns = append(e.turns, t); len(e.turns) == pieceRecords || e.bytes >= enteringBytes {
-		e.flush()
-	}
-}
-
-func (e *entering) flush() {
-	e.cache.turn(e.turns)
-	clear(e.turns)
-	e.turns, e.bytes = e.turns[:0], 0
 }

@@ -346,27 +346,6 @@ func TestPinnedPagesHoldNoValues(t *testing.T) {
 	}
 }
 
-// TestLoadTellsTheCacheInTime: large values don't pile up in memory until there are many of them.
-func TestLoadTellsTheCacheInTime(t *testing.T) {
-	const bound = 1 << 20
-	e := entering{cache: &valueCache{bound: bound, metrics: NewMetrics(nil)}}
-	var all []*item
-	for i := range 20 {
-		it, _ := newItem(firstOf(record.Revision(1+i)), &mvccpb.KeyValue{Key: []byte{byte(i)}, Value: make([]byte, enteringBytes/4)})
-		e.add(turn{new: it})
-		all = append(all, it)
-		var held int64
-		for _, it := range all {
-			if c := it.value.Load(); c != nil {
-				held += c.size()
-			}
-		}
-		if held > bound+enteringBytes {
-			t.Fatalf("%d bytes in memory", held)
-		}
-	}
-}
-
 // sieve is SIEVE as its paper has it, on a slice: oldest first, and the hand an index.
 type sieve struct {
 	queue []*item

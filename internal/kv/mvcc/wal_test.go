@@ -123,7 +123,7 @@ func TestLoadWithoutWALTakesTurnsWithReaders(t *testing.T) {
 func TestDiskFullInALoadWithoutWAL(t *testing.T) {
 	s := openDir(t, t.TempDir())
 	l := beginLoad(t, s)
-	if err := l.stage.exec("PRAGMA max_page_count = 150"); err != nil { // more than SQLite's cache holds
+	if err := l.stage.conn.Exec("PRAGMA max_page_count = 150"); err != nil { // more than SQLite's cache holds
 		t.Fatal(err)
 	}
 	recs := crashLoad(1)

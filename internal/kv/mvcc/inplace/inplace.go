@@ -1,8 +1,9 @@
-// Package inplace reads rows of an SQLite database without copying their blobs.
+// Package inplace reads and writes rows of an SQLite database without copying their blobs.
 //
 // The driver copies each blob to Go's heap. For a caller that wants only a part of the blob, collecting that garbage
-// costs more than the read (BenchmarkMicroValue in package mvcc). This package calls the SQLite library that the driver
-// has linked into the program, so its connections share their locks with the driver's.
+// costs more than the read (BenchmarkMicroValue in package mvcc). To write a row, the driver copies the blob, too, and
+// calls into C once for each column (BenchmarkLoadSnapshot). This package calls the SQLite library that the driver has
+// linked into the program, so its connections share their locks with the driver's.
 package inplace
 
 /*
@@ -15,9 +16,13 @@ typedef struct sqlite3_stmt sqlite3_stmt;
 int sqlite3_open_v2(const char *, sqlite3 **, int, const char *);
 int sqlite3_close(sqlite3 *);
 int sqlite3_extended_errcode(sqlite3 *);
+int sqlite3_system_errno(sqlite3 *);
 const char *sqlite3_errmsg(sqlite3 *);
 int sqlite3_prepare_v2(sqlite3 *, const char *, int, sqlite3_stmt **, const char **);
 int sqlite3_bind_int64(sqlite3_stmt *, int, long long);
+int sqlite3_bind_blob(sqlite3_stmt *, int, const void *, int, void (*)(void *));
+int sqlite3_clear_bindings(sqlite3_stmt *);
+int sqlite3_exec(sqlite3 *, const char *, int (*)(void *, int, char **, char **), void *, char **);
 int sqlite3_step(sqlite3_stmt *);
 int sqlite3_reset(sqlite3_stmt *);
 int sqlite3_finalize(sqlite3_stmt *);
@@ -43,12 +48,25 @@ static row step(sqlite3_stmt *s) {
 	}
 	return r;
 }
+
+// put runs s with r as its parameters. The blob is Go's memory, so SQLite must forget it before put returns.
+static int put(sqlite3_stmt *s, row r) {
+	int status = sqlite3_bind_blob(s, INTS + 1, r.size ? r.blob : "", r.size, NULL);
+	for (int i = 0; i < INTS && status == OK; i++) status = sqlite3_bind_int64(s, i + 1, r.ints[i]);
+	if (status == OK) {
+		status = sqlite3_step(s);
+		sqlite3_reset(s);
+	}
+	sqlite3_clear_bindings(s);
+	return status;
+}
 */
 import "C"
 
 import (
 	"errors"
 	"fmt"
+	"syscall"
 	"unsafe"
 
 	"github.com/mattn/go-sqlite3"
@@ -71,15 +89,18 @@ func Open(uri string, pragmas ...string) (*Conn, error) {
 		return nil, errors.Join(err, c.Close())
 	}
 	for _, pragma := range pragmas {
-		s, err := c.Prepare(pragma)
-		if err == nil {
-			err = s.Run()
-		}
-		if err != nil {
+		if err := c.Exec(pragma); err != nil {
 			return nil, errors.Join(err, c.Close())
 		}
 	}
 	return c, nil
+}
+
+// Exec runs statements that have no parameters, and ignores their rows.
+func (c *Conn) Exec(statements string) error {
+	text := C.CString(statements)
+	defer C.free(unsafe.Pointer(text))
+	return c.check(C.sqlite3_exec(c.db, text, nil, nil, nil))
 }
 
 // Close closes the connection and its statements.
@@ -98,7 +119,10 @@ func (c *Conn) check(status C.int) error {
 		return nil
 	}
 	code := sqlite3.Error{Code: sqlite3.ErrNo(status), ExtendedCode: sqlite3.ErrNoExtended(C.sqlite3_extended_errcode(c.db))}
-	if detail := C.GoString(C.sqlite3_errmsg(c.db)); detail != code.Error() {
+	if code.Code == sqlite3.ErrIoErr || code.Code == sqlite3.ErrCantOpen { // after other errors, the number is an old one
+		code.SystemErrno = syscall.Errno(C.sqlite3_system_errno(c.db))
+	}
+	if detail := C.GoString(C.sqlite3_errmsg(c.db)); detail != code.Code.Error() {
 		return fmt.Errorf("%w: %s", code, detail)
 	}
 	return code
@@ -131,7 +155,7 @@ func (s *Stmt) Bind(n int, value int64) error {
 // Row is a row of five integers and a blob. SQLite converts columns of other types.
 type Row struct {
 	Ints [5]int64
-	// Blob is SQLite's memory. It must not be changed, nor used after the statement's next Step or Reset.
+	// From Step, Blob is SQLite's memory. It must not be changed, nor used after the statement's next Step or Reset.
 	Blob []byte
 }
 
@@ -154,4 +178,13 @@ func (s *Stmt) Reset() {
 func (s *Stmt) Run() error {
 	defer s.Reset()
 	return s.conn.check(C.sqlite3_step(s.stmt))
+}
+
+// Put runs a statement whose six parameters are the columns of row. It doesn't keep the blob.
+func (s *Stmt) Put(row Row) error {
+	r := C.row{blob: unsafe.Pointer(unsafe.SliceData(row.Blob)), size: C.int(len(row.Blob))}
+	for i, n := range row.Ints {
+		r.ints[i] = C.longlong(n)
+	}
+	return s.conn.check(C.put(s.stmt, r))
 }

@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"errors"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/mattn/go-sqlite3"
@@ -28,6 +29,9 @@ func TestRowsAndErrors(t *testing.T) {
 	}
 	_, err := inplace.Open(uri)
 	failsWith(err, sqlite3.ErrCantOpen)
+	if got, _ := errors.AsType[sqlite3.Error](err); got.SystemErrno != syscall.ENOENT {
+		t.Errorf("%v lacks the system's error", err)
+	}
 
 	db, err := sql.Open("sqlite3", uri)
 	must(err)
@@ -53,6 +57,18 @@ func TestRowsAndErrors(t *testing.T) {
 	write, err := c.Prepare("DELETE FROM t")
 	must(err)
 	failsWith(write.Run(), sqlite3.ErrReadonly)
+
+	must(c.Exec("PRAGMA query_only = false; CREATE TABLE u (a PRIMARY KEY, b, c, d, e, data NOT NULL)"))
+	insert, err := c.Prepare("INSERT INTO u VALUES (?, ?, ?, ?, ?, ?)")
+	must(err)
+	must(insert.Put(inplace.Row{Ints: [5]int64{1, 2, -3, 4, 1 << 32}, Blob: []byte("a\x00b")}))
+	failsWith(insert.Put(inplace.Row{Ints: [5]int64{1}}), sqlite3.ErrConstraint)
+	must(insert.Put(inplace.Row{Ints: [5]int64{2}}))
+	var stored string
+	must(db.QueryRow("SELECT group_concat(concat_ws(' ', a, b, c, d, e, quote(data))) FROM u").Scan(&stored))
+	if want := "1 2 -3 4 4294967296 X'610062',2 0 0 0 0 X''"; stored != want {
+		t.Errorf("the driver reads %s, want %s", stored, want)
+	}
 	must(c.Close())
 	failsWith(s.Run(), sqlite3.ErrMisuse)
 }

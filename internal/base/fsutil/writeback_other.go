@@ -1,0 +1,8 @@
+//go:build !linux
+
+package fsutil
+
+import "os"
+
+// StartWriteback does nothing, because only Linux has the system call.
+func StartWriteback(*os.File) {}
