@@ -162,7 +162,7 @@ func decodeChunk(b []byte, keys Keys, a *arena, recs []record.Record) (Header, [
 	}
 }
 
-// arena hands out memory from blocks that it keeps for the next chunk.
+// arena hands out memory from blocks that it keeps for the next chunk or batch.
 type arena struct {
 	blocks [][]byte
 	used   int // blocks

@@ -26,7 +26,8 @@ type Reader struct {
 	zstd   *zstd.Decoder // nil = not compressed, or given back
 	pooled bool          // zstd is one of decoders
 	frame  *frameReader
-	arena  *arena // of a ChunkDecoder; nil = each message has memory of its own
+	arena  *arena // of a ChunkDecoder or a Batch; nil = each message has memory of its own
+	leader string // of the last record, whose memory the next one can usually share
 	count  int64
 	crc    uint64
 	budget int64 // bytes of records that may still come
@@ -68,7 +69,7 @@ func newReader(src io.Reader, keys Keys, buffer int) (*Reader, error) {
 	} else if keys != nil {
 		r.encryptedFrom = keys.EncryptedFrom()
 	}
-	r.order = newOrder(&r.header)
+	r.order, r.leader = newOrder(&r.header), r.header.LeaderID
 	if r.header.Compression == Zstd {
 		r.frame = &frameReader{src: r.src}
 		r.zstd, r.pooled = takeDecoder()
@@ -151,11 +152,11 @@ func (r *Reader) decodeRecord() (record.Record, error) {
 		}
 		return record.Record{}, err
 	}
-	rec, err := parseRecord(body, r.header.LeaderID)
+	rec, err := parseRecord(body, r.leader)
 	if err != nil {
 		return record.Record{}, err
 	}
-	r.crc = extendChecksum(r.crc, body, crc)
+	r.crc, r.leader = extendChecksum(r.crc, body, crc), rec.LeaderID
 	return rec, nil
 }
 

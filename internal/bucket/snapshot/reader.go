@@ -13,8 +13,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// What is decoded ahead of the consumer: as much as a load stores at a time, so that neither side waits,
-// and little against what is downloaded ahead. A batch ends with whichever comes first.
+// What is decoded ahead of Reader.Next, which is little against what is downloaded ahead. A batch ends with whichever
+// comes first.
 const (
 	batchRecords = 1024
 	batchBytes   = 1 << 20
@@ -50,12 +50,17 @@ type batch struct {
 // Open begins to read the snapshot at rev; its header is verified. ctx is for all of the
 // reading: the Reader's goroutines end when it does, when all is read, and by Close.
 func (s *Store) Open(ctx context.Context, rev record.Revision) (*Reader, error) {
-	r := &Reader{key: s.key(rev), rev: rev, batches: make(chan batch, batchesAhead)}
+	return s.open(ctx, rev, batchesAhead, (*Reader).fill)
+}
+
+// open starts a Reader whose batches are made by fill. Up to queued of them wait for the consumer.
+func (s *Store) open(ctx context.Context, rev record.Revision, queued int, fill func(*Reader) batch) (*Reader, error) {
+	r := &Reader{key: s.key(rev), rev: rev, batches: make(chan batch, queued)}
 	r.ctx, r.cancel = context.WithCancel(ctx)
 	if err := r.begin(s); err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
-	r.wg.Go(r.decode)
+	r.wg.Go(func() { r.decode(fill) })
 	return r, nil
 }
 
@@ -86,9 +91,20 @@ func (r *Reader) Header() datafile.Header { return r.header }
 // the whole snapshot was read, is sound, and ends with the revision that its key says:
 // only then may one rely on what it left out.
 func (r *Reader) Next() (record.Record, error) {
+	if err := r.await(); err != nil {
+		return record.Record{}, err
+	}
+	rec := r.batch[0]
+	r.batch = r.batch[1:]
+	r.count++
+	return rec, nil
+}
+
+// await waits until r.batch has a record, or returns why none will come.
+func (r *Reader) await() error {
 	for len(r.batch) == 0 {
 		if r.err != nil {
-			return record.Record{}, r.err
+			return r.err
 		}
 		b, ok := <-r.batches
 		if !ok {
@@ -96,10 +112,7 @@ func (r *Reader) Next() (record.Record, error) {
 		}
 		r.batch, r.err = b.records, b.err
 	}
-	rec := r.batch[0]
-	r.batch = r.batch[1:]
-	r.count++
-	return rec, nil
+	return nil
 }
 
 // stopped is why there are no batches any more although none said so.
@@ -126,11 +139,17 @@ func (r *Reader) Close() error {
 }
 
 // decode decodes to the end, ahead of Next.
-func (r *Reader) decode() {
+func (r *Reader) decode(fill func(*Reader) batch) {
 	defer close(r.batches)
 	defer r.file.Close()
 	for {
-		b := r.fill()
+		b := fill(r)
+		if n := len(b.records); n > 0 {
+			r.last = b.records[n-1].Pos()
+		}
+		if b.err != nil {
+			b.err = r.ended(b.err)
+		}
 		r.ranges.store.metrics.readRecords.Add(float64(len(b.records)))
 		select {
 		case <-r.ctx.Done():
@@ -148,12 +167,11 @@ func (r *Reader) fill() (b batch) {
 	for size := 0; len(b.records) < batchRecords && size < batchBytes; {
 		rec, err := r.file.Next()
 		if err != nil {
-			b.err = r.ended(err)
+			b.err = err
 			return b
 		}
 		b.records = append(b.records, rec)
 		size += rec.Size()
-		r.last = rec.Pos()
 	}
 	return b
 }

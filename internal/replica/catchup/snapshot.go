@@ -45,7 +45,7 @@ func (l *loader) load(ctx context.Context, rev record.Revision) error {
 }
 
 func (l *loader) copySnapshot(ctx context.Context, rev record.Revision) (n int64, err error) {
-	r, err := l.Snapshots.Open(ctx, rev)
+	r, err := l.Snapshots.OpenBatches(ctx, rev, loadBatch, loadBatchBytes)
 	if err != nil {
 		return 0, err
 	}
@@ -64,31 +64,21 @@ func (l *loader) copySnapshot(ctx context.Context, rev record.Revision) (n int64
 }
 
 // stage copies all records. Nothing of them shows until they are committed.
-func (l *loader) stage(ctx context.Context, r *snapshot.Reader, into *mvcc.Load) (last record.Pos, n int64, err error) {
-	batch, size := make([]record.Record, 0, min(loadBatch, r.Header().RecordsCount)), 0
-	flush := func() error {
-		err := into.Add(ctx, batch)
-		l.Metrics.records.Add(float64(len(batch)))
-		batch, size = batch[:0], 0
-		return err
-	}
+func (l *loader) stage(ctx context.Context, r *snapshot.BatchReader, into *mvcc.Load) (last record.Pos, n int64, err error) {
 	said := time.Now()
 	for {
-		rec, err := r.Next()
+		recs, err := r.Next()
 		if err == io.EOF {
-			return last, n, flush()
+			return last, n, nil
 		}
 		if err != nil {
 			return last, n, err
 		}
-		batch, last, size = append(batch, rec), rec.Pos(), size+rec.Size()
-		n++
-		if len(batch) < loadBatch && size < loadBatchBytes {
-			continue
-		}
-		if err := flush(); err != nil {
+		if err := into.Add(ctx, recs); err != nil {
 			return last, n, err
 		}
+		last, n = recs[len(recs)-1].Pos(), n+int64(len(recs))
+		l.Metrics.records.Add(float64(len(recs)))
 		if time.Since(said) >= progressEvery {
 			said = time.Now()
 			l.Logger.Info("loading a snapshot", "event", logevent.SnapshotLoading, "records", n, "of", r.Header().RecordsCount)

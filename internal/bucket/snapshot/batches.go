@@ -1,0 +1,41 @@
+package snapshot
+
+import (
+	"context"
+
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// BatchReader is a Reader for a consumer that keeps no record. It decodes the next batch while the consumer works on the
+// present one, and uses the memory of those two for the whole snapshot. Close it.
+type BatchReader struct{ r *Reader }
+
+// OpenBatches is Open for a BatchReader. records and bytes, both positive, bound a batch as in datafile.Batch.Fill.
+func (s *Store) OpenBatches(ctx context.Context, rev record.Revision, records, bytes int) (*BatchReader, error) {
+	lent, next := new(datafile.Batch), new(datafile.Batch)
+	// No batch is queued. So the decoder goes on only when the consumer has taken a batch, and is done with the other.
+	r, err := s.open(ctx, rev, 0, func(r *Reader) batch {
+		err := next.Fill(r.file, records, bytes)
+		lent, next = next, lent
+		return batch{lent.Records, err}
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &BatchReader{r}, nil
+}
+
+// Header is the snapshot's verified header.
+func (b *BatchReader) Header() datafile.Header { return b.r.Header() }
+
+// Next returns one or more records, which with their keys and values are valid until the next call. Its errors are
+// those of Reader.Next.
+func (b *BatchReader) Next() (recs []record.Record, err error) {
+	err = b.r.await()
+	recs, b.r.batch = b.r.batch, nil
+	return recs, err
+}
+
+// Close is Reader.Close.
+func (b *BatchReader) Close() error { return b.r.Close() }
