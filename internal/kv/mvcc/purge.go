@@ -178,22 +178,25 @@ func (p *purger) run(ctx context.Context) {
 	}
 }
 
-// work takes steps until there is none left.
+// work takes steps until there is none left. While records are being appended, it makes way for them after each step:
+// it checkpoints, so that no append has to, and it rests.
 func (p *purger) work(ctx context.Context) error {
+	tail := p.s.Tail()
 	for n := 1; ctx.Err() == nil; n++ {
-		start := time.Now()
+		start, before := time.Now(), tail
 		more, err := p.step(ctx)
-		if err != nil {
+		switch {
+		case err != nil, !more && n == 1:
 			return err
+		case !more:
+			return p.s.checkpoint(ctx)
 		}
 		took := time.Since(start)
-		if more || n > 1 { // else a commit would soon find a thousand pages in the WAL, and have to wait for a checkpoint
-			if err := p.s.checkpoint(ctx); err != nil {
-				return err
-			}
+		if tail = p.s.Tail(); tail == before && !p.s.size.Load().tight() { // a tight disk may lack the room for a longer WAL
+			continue
 		}
-		if !more {
-			return nil
+		if err := p.s.checkpoint(ctx); err != nil {
+			return err
 		}
 		_ = sleep.For(ctx, min(took, maxPause)) // the loop looks at ctx
 	}

@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"errors"
 	"io"
+	"os"
 	"reflect"
 	"slices"
 	"testing"
@@ -58,6 +59,26 @@ func TestCompactionWritesLittle(t *testing.T) {
 	}
 	if total/rounds > 12_000 {
 		t.Errorf("%d bytes written for each record", total/rounds)
+	}
+}
+
+// An idle purger leaves the checkpoints to its own commits, which must keep the WAL within its room.
+func TestIdleSweepKeepsTheWALShort(t *testing.T) {
+	p := newPods(t, withoutPurger(openDir(t, t.TempDir())), 4000, 2048)
+	p.update(t, 2000)
+	wal := p.file.Name() + "-wal"
+	before, err := os.Stat(wal)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.Shrink()
+	if _, written, _ := p.churn(t, 1, 1); written < 2*before.Size() {
+		t.Fatalf("the sweep wrote %d bytes, too few to fill a WAL of %d", written, before.Size())
+	}
+	if after, err := os.Stat(wal); err != nil {
+		t.Fatal(err)
+	} else if after.Size() > before.Size() {
+		t.Errorf("the WAL has grown from %d to %d bytes", before.Size(), after.Size())
 	}
 }
 
