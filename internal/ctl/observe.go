@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	inbucket "github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -41,7 +42,7 @@ func (b *bucket) observe(c *cli.Context) (o observation, err error) {
 	case findings.NotBegun(err) || registry.Retired(err):
 		o.Observation = &findings.Observation{View: new(clusterview.Parts).View(b.clusterID, b.store.String()), Now: time.Now()}
 		o.Trouble, o.Copy = err, b.asCopy(c.Context)
-		o.Filled = b.lacks(c.Context, objectlog.ChunkPrefix) && !b.lacks(c.Context, objectlog.SnapshotPrefix)
+		o.Filled = b.onlySnapshots(c.Context)
 	case err != nil:
 		return o, err
 	default:
@@ -55,10 +56,13 @@ func (b *bucket) observe(c *cli.Context) (o observation, err error) {
 	return o, nil
 }
 
-// lacks reports whether a listing shows no key with the prefix.
-func (b *bucket) lacks(ctx context.Context, prefix string) bool {
-	page, _ := b.store.List(ctx, prefix, "", 1)
-	return len(page.Objects) == 0
+// onlySnapshots reports whether the bucket is known to have a snapshot and no log, as an import or a restore leaves it.
+func (b *bucket) onlySnapshots(ctx context.Context) bool {
+	if logged, err := inbucket.HoldsAny(ctx, b.store, objectlog.ChunkPrefix); err != nil || logged {
+		return false
+	}
+	found, _ := inbucket.HoldsAny(ctx, b.store, objectlog.SnapshotPrefix)
+	return found
 }
 
 // asCopy returns nil unless the bucket is known to be a copy of another one.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -112,10 +113,5 @@ func holdsHistory(ctx context.Context, s config.Storage, credentialsDir string) 
 	if err != nil {
 		return false, err
 	}
-	for _, prefix := range []string{registry.ClusterKey, objectlog.SnapshotPrefix} {
-		if page, err := st.List(ctx, prefix, "", 1); err != nil || len(page.Objects) > 0 {
-			return err == nil, err
-		}
-	}
-	return false, nil
+	return bucket.HoldsAny(ctx, st, registry.ClusterKey, objectlog.SnapshotPrefix)
 }

@@ -279,7 +279,7 @@ func (c *client) PushClusterState(ctx context.Context, s *peerpb.ClusterState, _
 	return &peerpb.PushClusterStateResponse{}, nil
 }
 
-// RemoveVoter is the bridge: object-storage mode, and a rule without the voter.
+// RemoveVoter enters object-storage mode, and writes a rule without the voter.
 func (c *client) RemoveVoter(ctx context.Context, r *peerpb.RemoveVoterRequest, _ ...grpc.CallOption) (*peerpb.RemoveVoterResponse, error) {
 	if err := c.enter(ctx, "remove"); err != nil {
 		return nil, err

@@ -31,12 +31,13 @@ func (s *NodeStatus) gone(now time.Time, timeout time.Duration) bool {
 	return s.Answers.IsZero() && (s.Leaving || now.Sub(s.LastContact) >= timeout)
 }
 
-// Deregistration says what is due under a Primary at work. voters are those that
-// it is to be asked to remove, over the bridge: of nodes that are gone, and those that are no
-// registered node in that incarnation (a disk was lost) and aren't heard either: a second process
-// under a node's id takes its registration, not its vote. nodes are to be deregistered: those that
-// are gone and, in no incarnation, voters any more, the one gone longest first. Of the silent nodes that
-// don't vote, only the last mostSilent are given the whole timeout.
+// Deregistration returns the voters that an active Primary should remove, and the nodes to deregister.
+//
+// A voter is removed if its node is gone, or if it is silent and no longer registered in that incarnation, as after the
+// loss of a disk. A second process under a node's id takes its registration, not its vote.
+//
+// A node is deregistered once it is gone and votes in no incarnation, the one gone longest first. Of the silent nodes
+// that don't vote, only the last mostSilent are given the whole timeout.
 //
 // before is cluster.json as it was read before the registrations were, c as it was
 // read after them. A voter without registration must be in both, for one that

@@ -100,7 +100,7 @@ func (b *bed) orderly(f *faulty) {
 	}
 }
 
-// A voter goes over the bridge first, one at a time, and only while a Primary is active.
+// A voter loses its vote before its registration, one at a time, and only while a Primary is active.
 func TestGoneVoterGoesOverTheBridge(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3, n4 := b.add("node-1"), b.add("node-2"), b.add("node-3"), b.add("node-4")
@@ -367,7 +367,7 @@ func TestRemovalThatFails(t *testing.T) {
 	})
 }
 
-// A bridge that takes its time is asked for once, and an election doesn't wait for it.
+// A removal that takes its time is asked for once, and an election doesn't wait for it.
 func TestSlowRemoval(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()

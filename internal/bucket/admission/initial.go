@@ -29,7 +29,7 @@ var ErrPeersElsewhere = errors.New("the other members don't use this bucket")
 // CheckInitial compares a new node's bucket with its flags, and only reads. live are the peers that answered before the call.
 func CheckInitial(ctx context.Context, st objectstore.Store, clusterID string, in Initial, live []Peer) error {
 	if in.Existing {
-		found, err := holdsAny(ctx, st, registry.ClusterKey, objectlog.SnapshotPrefix, bucket.BootstrapKey)
+		found, err := bucket.HoldsAny(ctx, st, registry.ClusterKey, objectlog.SnapshotPrefix, bucket.BootstrapKey)
 		if err != nil {
 			return err
 		}

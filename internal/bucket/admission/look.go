@@ -127,14 +127,14 @@ func (f *facts) compareDisk(ctx context.Context, reg *registry.Registry, peeked 
 }
 
 func (f *facts) listBucket(ctx context.Context, st objectstore.Store, nodeID string) (err error) {
-	if f.knowsName, err = holdsAny(ctx, st, registry.NodeKey(nodeID)); err != nil {
+	if f.knowsName, err = bucket.HoldsAny(ctx, st, registry.NodeKey(nodeID)); err != nil {
 		return err
 	}
-	f.records, err = holdsAny(ctx, st, objectlog.ChunkPrefix, objectlog.SnapshotPrefix, bucket.BootstrapKey)
+	f.records, err = bucket.HoldsAny(ctx, st, objectlog.ChunkPrefix, objectlog.SnapshotPrefix, bucket.BootstrapKey)
 	if err != nil || !f.records || f.disk != diskUnnamed {
 		return err
 	}
-	begun, err := holdsAny(ctx, st, registry.ClusterKey, registry.MembersKey, objectlog.ChunkPrefix)
+	begun, err := bucket.HoldsAny(ctx, st, registry.ClusterKey, registry.MembersKey, objectlog.ChunkPrefix)
 	f.unbegun = !begun
 	return err
 }
@@ -157,14 +157,4 @@ func (f *facts) surveyKeys(ctx context.Context, st objectstore.Store) error {
 		f.encryption = pending
 	}
 	return err
-}
-
-// holdsAny reports whether the key of some object begins with one of the prefixes.
-func holdsAny(ctx context.Context, st objectstore.Store, prefixes ...string) (bool, error) {
-	for _, prefix := range prefixes {
-		if page, err := st.List(ctx, prefix, "", 1); err != nil || len(page.Objects) > 0 {
-			return err == nil, err
-		}
-	}
-	return false, nil
 }
