@@ -89,6 +89,8 @@ func (l *leader) attempt(ctx context.Context) (outcome, error) {
 		return failed, err
 	}
 	best, _ := Choose(candidates, hint) // there is a candidate, because the promises were enough
+	// Nothing holds the election up any more, and no state may say otherwise beside the new Primary.
+	l.object(nil)
 	return elected, l.crown(ctx, best, hint)
 }
 

@@ -108,6 +108,34 @@ func TestAllDisksLost(t *testing.T) {
 	})
 }
 
+// The shortage is withdrawn before any node hears of the new Primary, so no state names both.
+func TestShortageEndsBeforeTheNextEpoch(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *bed) {
+		n1, n2, _ := b.three()
+		n1.kill()
+		n2.kill()
+		before, pushes := b.cluster().Epoch, make(chan struct{})
+		d := &dialer{b: b, fault: func(call string) error {
+			if strings.HasPrefix(call, "push") && b.cluster().Epoch > before {
+				<-pushes
+			}
+			return nil
+		}}
+		e := b.elector("e1", func(o *Options) { o.Dialer = d })
+		defer e.stop(t)
+		defer close(pushes)
+		time.Sleep(time.Minute)
+		if e.ClusterState().Shortage == "" {
+			t.Fatal("no shortage with one voter of three")
+		}
+		n1.start()
+		time.Sleep(time.Minute)
+		if epoch, told := b.cluster().Epoch, e.ClusterState().Shortage; epoch != before+1 || told != "" {
+			t.Errorf("in epoch %d after %d the nodes are told %q", epoch, before, told)
+		}
+	})
+}
+
 // lostAlone is a Primary that acknowledges from its own disk, with another node that follows it. The Primary is killed.
 func (b *bed) lostAlone(wait time.Duration, change ...func(*Options)) (gone, other *modelNode, e *process) {
 	b.t.Helper()
