@@ -29,7 +29,8 @@ With a cluster file and a CA (netsyctl cert --help), each role runs only where i
 Called as etcd, through a link, it takes etcd's flags and variables instead (etcd --help).
 
 It stops on SIGTERM or Ctrl-C, after answering what it has taken. Exit status 0
-after such a stop, 78 if a setting or the cluster file is wrong, 1 after any other failure.`
+after such a stop means that its disk may be deleted, and 75 that the cluster may still need it.
+The status is 78 if a setting or the cluster file is wrong, and 1 after any other failure.`
 
 func main() {
 	if daemon.CalledAsEtcd() {

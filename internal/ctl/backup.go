@@ -29,7 +29,7 @@ if the command is killed; run it again to go on. verify, restore, history and un
 
 A second S3 account's credentials come from a profile: add ?profile=NAME to the URL.
 
-  netsyctl backup --config cluster.jsonc --into /var/backups/netsy
+  netsyctl backup --bucket s3://prod/netsy --into /var/backups/netsy
   netsyctl backup --bucket s3://prod/netsy --into gs://prod-copy/netsy`,
 		Flags:  append(sourceFlags(), append(destinationFlags("the second bucket (default: backup.bucket of the cluster file)"), outputFlag())...),
 		Action: runBackup,

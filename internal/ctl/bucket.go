@@ -9,7 +9,7 @@ func bucketCommand() *cli.Command {
 		Description: `These commands work when no node runs.
 
   netsyctl bucket verify --bucket s3://name/prefix
-  netsyctl bucket log --context prod --tail 10`,
+  netsyctl bucket log --bucket s3://prod/netsy --tail 10`,
 		Subcommands: []*cli.Command{verifyCommand(), logCommand(), snapshotCommand(), datafileCommand()},
 	}
 }

@@ -34,7 +34,7 @@ func logCommand() *cli.Command {
 		Description: `Fails if there is a gap or another fault; netsyctl bucket verify looks deeper. Chunks that snapshots have
 replaced are "freed".
 
-  netsyctl bucket log --config cluster.jsonc --tail 10
+  netsyctl bucket log --bucket s3://prod/netsy --tail 10
   netsyctl bucket log --bucket /backup/bucket --from 4711 --limit 100`,
 		Flags: append(sourceFlags(), outputFlag(),
 			&cli.Int64Flag{Name: "from", Value: 1, Usage: "begin at this revision"},

@@ -25,8 +25,8 @@ func snapshotCommand() *cli.Command {
 		Usage: "list, make and verify snapshots",
 		Description: `The compactor makes snapshots by itself; nodes start from the newest one.
 
-  netsyctl bucket snapshot list --config cluster.jsonc
-  netsyctl bucket snapshot verify --config cluster.jsonc --all`,
+  netsyctl bucket snapshot list --bucket s3://prod/netsy
+  netsyctl bucket snapshot verify --bucket s3://prod/netsy --all`,
 		Subcommands: []*cli.Command{snapshotListCommand(), snapshotCreateCommand(), snapshotVerifyCommand()},
 	}
 }
@@ -56,7 +56,7 @@ func snapshotListCommand() *cli.Command {
 		Usage: "list the snapshots",
 		Description: `Fails if a header is damaged.
 
-  netsyctl bucket snapshot list --config cluster.jsonc`,
+  netsyctl bucket snapshot list --bucket s3://prod/netsy`,
 		Flags: append(sourceFlags(), outputFlag()),
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
@@ -145,7 +145,7 @@ func snapshotCreateCommand() *cli.Command {
 		Description: `It deletes nothing, and may run beside a compactor. Writes that aren't in the bucket yet are left out:
 with a quorum those of the last 5 s.
 
-  netsyctl bucket snapshot create --config cluster.jsonc`,
+  netsyctl bucket snapshot create --bucket s3://prod/netsy`,
 		Flags: []cli.Flag{clusterFileFlag(), outputFlag(), &cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"}},
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
@@ -229,8 +229,8 @@ func snapshotVerifyCommand() *cli.Command {
 		ArgsUsage: "[REVISION]",
 		Description: `netsyctl bucket verify also compares it with the log.
 
-  netsyctl bucket snapshot verify --config cluster.jsonc 4711
-  netsyctl bucket snapshot verify --config cluster.jsonc --all`,
+  netsyctl bucket snapshot verify --bucket s3://prod/netsy 4711
+  netsyctl bucket snapshot verify --bucket s3://prod/netsy --all`,
 		Flags: append(sourceFlags(), outputFlag(), &cli.BoolFlag{Name: "all", Usage: "every snapshot there is"}),
 		Action: func(c *cli.Context) error {
 			only, err := snapshotArg(c)

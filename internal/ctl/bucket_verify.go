@@ -23,7 +23,7 @@ Without the master key of an encrypted bucket it checks only the documents and t
 
 Exit status: 0 sound, perhaps with warnings, 1 errors or no data at all, 2 unreadable.
 
-  netsyctl bucket verify --config cluster.jsonc
+  netsyctl bucket verify --bucket s3://prod/netsy
   netsyctl bucket verify --bucket /backup/bucket`,
 		Flags: append(sourceFlags(), outputFlag(),
 			&cli.BoolFlag{Name: "recent", Usage: "check only what the cluster needs to run: the two newest snapshots, and the log from the older one on"}),

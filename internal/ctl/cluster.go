@@ -17,8 +17,8 @@ func clusterCommand() *cli.Command {
 		Usage: "list the nodes, set quotas, hand over, recover, and move",
 		Description: `All but quota, step-down and transfer work when no node runs.
 
-  netsyctl cluster show --config cluster.jsonc
-  netsyctl cluster step-down --context prod`,
+  netsyctl cluster show --bucket s3://prod/netsy
+  netsyctl cluster step-down --bucket s3://prod/netsy`,
 		Subcommands: []*cli.Command{
 			clusterShowCommand(),
 			nodesCommand(),

@@ -20,7 +20,7 @@ func clusterForgetCommand() *cli.Command {
 		Description: `Stop the node, forget it, and start it at its new addresses with its data directory or an empty one,
 never with an older copy. It stays a voter. A node that is gone for good needs no command.
 
-  netsyctl cluster forget --context prod node-3`,
+  netsyctl cluster forget --bucket s3://prod/netsy node-3`,
 		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag()),
 		Action: func(c *cli.Context) error {
 			id, err := oneArg(c, "NODE_ID")

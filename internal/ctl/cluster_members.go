@@ -20,7 +20,7 @@ func membersCommand() *cli.Command {
 		Usage: "list the members as etcdctl does, and former ones",
 		Description: `A node that returns keeps its member id, unless many others have left too.
 
-  netsyctl cluster members --config cluster.jsonc`,
+  netsyctl cluster members --bucket s3://prod/netsy`,
 		Flags: []cli.Flag{clusterFileFlag(), outputFlag()},
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {

@@ -26,8 +26,8 @@ nodes take to start on the new bucket, with their data directories or with empty
 first. Then name the new bucket in the processes' settings, for their service manager to restart them
 with; or start new processes there, which wait for the move.
 
-  netsyctl cluster move --config old.jsonc --into gs://new/netsy --prepare
-  netsyctl cluster move --config old.jsonc --into gs://new/netsy`,
+  netsyctl cluster move --bucket s3://old/netsy --into gs://new/netsy --prepare
+  netsyctl cluster move --bucket s3://old/netsy --into gs://new/netsy`,
 		Flags: append(destinationFlags("the new bucket"), clusterFileFlag(), outputFlag(),
 			&cli.BoolFlag{Name: "prepare", Usage: "only test the new bucket and copy the history; the cluster isn't disturbed"},
 			&cli.BoolFlag{Name: "abort", Usage: "give up a move that has not retired the old bucket yet"},

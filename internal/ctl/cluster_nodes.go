@@ -14,7 +14,7 @@ func nodesCommand() *cli.Command {
 		Usage: "list the nodes, with addresses and state",
 		Description: `With an admin's certificate it also asks each node. Lists voters that aren't registered, too.
 
-  netsyctl cluster nodes --context prod`,
+  netsyctl cluster nodes --bucket s3://prod/netsy`,
 		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag()),
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {

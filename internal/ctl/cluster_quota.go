@@ -24,13 +24,13 @@ func quotaCommand() *cli.Command {
 		Usage: "bound what a tenant stores, and how fast it writes",
 		Description: `A tenant is a role of etcd's Auth: its quota is for all who have the role, and for the keys that it may write.
 
-  netsyctl cluster quota set --context prod --mb 2048 --writes 500 tenant-a
-  netsyctl cluster quota list --context prod`,
+  netsyctl cluster quota set --bucket s3://prod/netsy --mb 2048 --writes 500 tenant-a
+  netsyctl cluster quota list --bucket s3://prod/netsy`,
 		Subcommands: []*cli.Command{
 			{
 				Name:        "list",
 				Usage:       "list the roles that have a quota, with what they take of it",
-				Description: "  netsyctl cluster quota list --context prod",
+				Description: "  netsyctl cluster quota list --bucket s3://prod/netsy",
 				Flags:       append(tlsFlags(), clusterFileFlag(), outputFlag()),
 				Action: func(c *cli.Context) error {
 					if err := noArgs(c); err != nil {
@@ -50,7 +50,7 @@ func quotaCommand() *cli.Command {
 				Description: `Puts beyond --mb are refused, as etcd refuses them without space; deletes aren't. Writes beyond --writes wait their turn.
 What you don't name stays as it is; 0 takes the bound away.
 
-  netsyctl cluster quota set --context prod --mb 2048 --writes 500 tenant-a`,
+  netsyctl cluster quota set --bucket s3://prod/netsy --mb 2048 --writes 500 tenant-a`,
 				Flags: append(tlsFlags(), clusterFileFlag(), outputFlag(),
 					&cli.Int64Flag{Name: "mb", Usage: "MB that the tenant's keys and their present values may take"},
 					&cli.Int64Flag{Name: "writes", Usage: "writes that its users may make a second"}),

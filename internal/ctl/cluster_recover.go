@@ -39,9 +39,9 @@ For a bucket that was emptied or rolled back, --from-nodes copies the history ba
 nodes. Nothing is lost if all of them answer; otherwise it takes --accept-data-loss. If objects are damaged,
 --from-nodes adds a snapshot of a node's disk while the cluster runs.
 
-  netsyctl cluster recover --context prod
-  netsyctl cluster recover --context prod --from-nodes
-  netsyctl cluster recover --context prod --accept-data-loss`,
+  netsyctl cluster recover --bucket s3://prod/netsy
+  netsyctl cluster recover --bucket s3://prod/netsy --from-nodes
+  netsyctl cluster recover --bucket s3://prod/netsy --accept-data-loss`,
 		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag(),
 			&cli.BoolFlag{Name: "accept-data-loss", Usage: "do it"},
 			&cli.BoolFlag{Name: "from-nodes", Usage: "rebuild a bucket that was emptied, rolled back or damaged, if nothing is lost by that"},

@@ -18,7 +18,7 @@ func clusterShowCommand() *cli.Command {
 		Usage: "show what the bucket records: Primary, voters, nodes, end of the log",
 		Description: `netsyctl status also asks the nodes.
 
-  netsyctl cluster show --config cluster.jsonc`,
+  netsyctl cluster show --bucket s3://prod/netsy`,
 		Flags: []cli.Flag{clusterFileFlag(), outputFlag()},
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {

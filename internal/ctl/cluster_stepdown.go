@@ -30,7 +30,7 @@ func clusterStepDownCommand() *cli.Command {
 another one. Writes wait meanwhile, usually well under a second; watches stay open. Nothing changes if
 no other node could take over, or if object storage doesn't take everything within 5 s.
 
-  netsyctl cluster step-down --context prod`,
+  netsyctl cluster step-down --bucket s3://prod/netsy`,
 		Flags: handOverFlags(),
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
@@ -49,7 +49,7 @@ func clusterTransferCommand() *cli.Command {
 		Description: `As step-down, but the Primary first waits until NODE has everything. The command fails if another node is
 elected after all. Nothing changes if NODE isn't a healthy voter that has caught up.
 
-  netsyctl cluster transfer --context prod node-2`,
+  netsyctl cluster transfer --bucket s3://prod/netsy node-2`,
 		Flags: handOverFlags(),
 		Action: func(c *cli.Context) error {
 			to, err := oneArg(c, "NODE")

@@ -44,8 +44,8 @@ The default prices are S3's in us-east-1, in US dollars. A file of prices is JSO
 objects count where the credentials may list them (s3:ListBucketVersions). Not counted: uploads in parts,
 retries, minimum sizes and terms of storage classes, KMS, and traffic between zones.
 
-  netsyctl cost --config cluster.jsonc --window 1h
-  netsyctl cost --context prod --since-start --prices prices.json`,
+  netsyctl cost --bucket s3://prod/netsy --window 1h
+  netsyctl cost --bucket s3://prod/netsy --since-start --prices prices.json`,
 		Flags: []cli.Flag{clusterFileFlag(), outputFlag(),
 			&cli.DurationFlag{Name: "window", Value: time.Minute, DefaultText: "1m0s", Usage: "how long to watch the counters"},
 			&cli.BoolFlag{Name: "since-start", Usage: "instead: count since each process's start"},

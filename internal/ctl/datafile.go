@@ -28,7 +28,7 @@ directory in which it lies as in a bucket, or --keyring, or that of --config. Wi
 shows the header.
 
   netsyctl bucket datafile inspect backup/chunks/0000000000000000001.netsy
-  netsyctl bucket datafile cat --config cluster.jsonc bucket:chunks/0000000000000000001.netsy`,
+  netsyctl bucket datafile cat --bucket s3://prod/netsy bucket:chunks/0000000000000000001.netsy`,
 		Subcommands: []*cli.Command{datafileInspectCommand(), datafileCatCommand(), datafileVerifyCommand(), datafileDiffCommand()},
 	}
 }

@@ -25,7 +25,7 @@ func datafileInspectCommand() *cli.Command {
 		Description: `If the file is damaged, shows what comes before the damage.
 
   netsyctl bucket datafile inspect chunk.netsy
-  netsyctl bucket datafile inspect --config cluster.jsonc bucket:snapshots/0000000000000000012.netsy`,
+  netsyctl bucket datafile inspect --bucket s3://prod/netsy bucket:snapshots/0000000000000000012.netsy`,
 		Flags: append(datafileFlags(), outputFlag()),
 		Action: func(c *cli.Context) error {
 			name, err := oneArg(c, "FILE")

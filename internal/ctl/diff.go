@@ -24,8 +24,8 @@ func diffCommand() *cli.Command {
 		Description: `Compares two moments, and shows the changed fields of Kubernetes' objects. A key that has its old value
 again is not listed. Reads the bucket, so it also works when all nodes are down.
 
-  netsyctl diff --config cluster.jsonc --since "10m ago"
-  netsyctl diff --config cluster.jsonc --since before-upgrade --namespace shop`,
+  netsyctl diff --bucket s3://prod/netsy --since "10m ago"
+  netsyctl diff --bucket s3://prod/netsy --since before-upgrade --namespace shop`,
 		Flags: pastFlags(append(selectionFlags(), showSecretsFlag(),
 			&cli.StringFlag{Name: "since", Required: true, Usage: "the first moment: " + moment.Forms},
 			&cli.StringFlag{Name: "until", Usage: "the second moment (default: now)"},

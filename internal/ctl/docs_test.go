@@ -76,7 +76,7 @@ func reference(app *cli.App) string {
 // markdown makes paragraphs of the help text of a command, and code of what is indented in it. It leaves out an example
 // that shows no more than the command's name. A group has no name here: its examples are those of its commands.
 func markdown(help, name string) string {
-	plain := regexp.MustCompile(`^  ` + name + `( --(config|context) \S+)?$`)
+	plain := regexp.MustCompile(`^  ` + name + `( --(bucket|config|context) \S+)?$`)
 	var b strings.Builder
 	for _, part := range strings.Split(help, "\n\n") {
 		switch {

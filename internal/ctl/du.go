@@ -22,8 +22,8 @@ func duCommand() *cli.Command {
 or deleted. By default it counts as far back as the newest snapshot has it, which is about what the
 nodes' disks hold; --since counts from another moment. Works when all nodes are down.
 
-  netsyctl du --config cluster.jsonc
-  netsyctl du --config cluster.jsonc --since "12h ago" --prefix /registry/ --depth 1`,
+  netsyctl du --bucket s3://prod/netsy
+  netsyctl du --bucket s3://prod/netsy --since "12h ago" --prefix /registry/ --depth 1`,
 		Flags: pastFlags(append(selectionFlags(),
 			&cli.StringFlag{Name: "since", Usage: "count history from this moment on: " + moment.Forms},
 			&cli.IntFlag{Name: "depth", Value: 2, Usage: "how many segments of a key, after --prefix, make its prefix"},

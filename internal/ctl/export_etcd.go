@@ -28,7 +28,7 @@ func exportEtcdCommand() *cli.Command {
 		Description: `For etcdutl snapshot restore (etcd 3.5 or 3.6). First stop what writes, then the nodes, which upload
 their last writes when they stop. docs/migration.md has all steps.
 
-  netsyctl export etcd --out backup.db --config cluster.jsonc`,
+  netsyctl export etcd --out backup.db --bucket s3://prod/netsy`,
 		Flags: append(tlsFlags(),
 			clusterFileFlag(),
 			&cli.StringFlag{Name: "out", Required: true, Usage: "the file to write; it must not exist"},

@@ -26,8 +26,8 @@ users, roles or quotas. netsyctl bucket datafile cat reads it. Works when all no
 
 The file of an encrypted cluster is encrypted, too. Keep FILE.keyring.json with it.
 
-  netsyctl export keys --context prod --prefix /tenant-a/ --out tenant-a.netsy
-  netsyctl export keys --context prod --namespace shop --at "1h ago" --out shop.netsy`,
+  netsyctl export keys --bucket s3://prod/netsy --prefix /tenant-a/ --out tenant-a.netsy
+  netsyctl export keys --bucket s3://prod/netsy --namespace shop --at "1h ago" --out shop.netsy`,
 		Flags: pastFlags(append(slices.Concat(selectionFlags(), newKeysFlags()),
 			&cli.StringFlag{Name: "out", Required: true, Usage: "the file to write; it must not exist"},
 			&cli.StringFlag{Name: "at", Usage: "the moment: " + moment.Forms + " (default: now)"},

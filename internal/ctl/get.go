@@ -28,8 +28,8 @@ func getCommand() *cli.Command {
 did not exist at that moment. --manifest prints a Kubernetes object for kubectl apply: without its
 status, UID and owners.
 
-  netsyctl get --config cluster.jsonc --at "10m ago" --manifest deployment/web -n shop > web.yaml
-  netsyctl get --config cluster.jsonc --at 4711 --raw /app/config > config.old`,
+  netsyctl get --bucket s3://prod/netsy --at "10m ago" --manifest deployment/web -n shop > web.yaml
+  netsyctl get --bucket s3://prod/netsy --at 4711 --raw /app/config > config.old`,
 		Flags: pastFlags(
 			&cli.StringFlag{Name: "at", Usage: "the moment: " + moment.Forms + " (default: now)"},
 			&cli.BoolFlag{Name: "raw", Usage: "print only the value, byte for byte"},

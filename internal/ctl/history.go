@@ -25,8 +25,8 @@ func historyCommand() *cli.Command {
 object it shows the fields that changed, and who wrote them: the field manager, such as kubectl-edit.
 Values of up to 1 KiB are listed; netsyctl get --at REVISION prints any version.
 
-  netsyctl history --config cluster.jsonc /app/config
-  netsyctl history --config cluster.jsonc deployment/web -n shop`,
+  netsyctl history --bucket s3://prod/netsy /app/config
+  netsyctl history --bucket s3://prod/netsy deployment/web -n shop`,
 		Flags: pastFlags(objectNamespaceFlag(),
 			&cli.IntFlag{Name: "limit", Value: 10_000, Usage: "list only so many of the newest changes; 0 lists all"}, showSecretsFlag()),
 		Action: func(c *cli.Context) error {

@@ -34,9 +34,9 @@ docs/migration.md has all steps, and what is kept.
 If the data holds Kubernetes' keys, the cluster's revisions jump far above the old server's, so that a
 kube-apiserver which has seen later revisions lists again. For other clients, give --bump-revision.
 
-  netsyctl import etcd --snapshot backup.db --config cluster.jsonc
-  netsyctl import etcd --from https://old:2379 --cacert ca.crt --cert client.crt --key client.key --config cluster.jsonc
-  netsyctl import etcd --from unix:///run/kine.sock --config cluster.jsonc`,
+  netsyctl import etcd --snapshot backup.db --bucket s3://prod/netsy
+  netsyctl import etcd --from https://old:2379 --cacert ca.crt --cert client.crt --key client.key --bucket s3://prod/netsy
+  netsyctl import etcd --from unix:///run/kine.sock --bucket s3://prod/netsy`,
 		Flags: append([]cli.Flag{
 			clusterFileFlag(),
 			&cli.StringFlag{Name: "snapshot", Usage: "the file of etcdctl snapshot save; it may be compressed with gzip"},

@@ -24,8 +24,8 @@ func importKeysCommand() *cli.Command {
 it only creates the keys that are missing. Keys keep their names, because Kubernetes binds encrypted
 values to them. Keys with a lease are left out. If it is interrupted, run it again.
 
-  netsyctl import keys --context staging tenant-a.netsy
-  netsyctl import keys --context staging --overwrite --dry-run tenant-a.netsy`,
+  netsyctl import keys --bucket s3://staging/netsy tenant-a.netsy
+  netsyctl import keys --bucket s3://staging/netsy --overwrite --dry-run tenant-a.netsy`,
 		Flags: slices.Concat(selectionFlags(), planFlags(), []cli.Flag{keyringFlag(),
 			&cli.StringFlag{Name: "from-encryption-key", Usage: "the master key of an encrypted file: a key `FILE` or unix://SOCKET (default: the cluster's)"}}),
 		Action: runImportKeys,

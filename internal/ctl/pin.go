@@ -27,8 +27,8 @@ func pinCommand() *cli.Command {
 		Usage: "keep a moment under a name, for longer than other history",
 		Description: `A pin is a snapshot of its own in the bucket. Its name serves wherever a command takes a moment.
 
-  netsyctl pin add --context prod before-upgrade
-  netsyctl restore --context prod --at before-upgrade --dry-run`,
+  netsyctl pin add --bucket s3://prod/netsy before-upgrade
+  netsyctl restore --bucket s3://prod/netsy --at before-upgrade --dry-run`,
 		Subcommands: []*cli.Command{pinAddCommand(), pinListCommand(), pinRemoveCommand()},
 	}
 }
@@ -42,8 +42,8 @@ func pinAddCommand() *cli.Command {
 pin once it has expired by the object store's clock. The newest writes come from a node, if one
 can be asked; otherwise there is a warning.
 
-  netsyctl pin add --context prod before-upgrade
-  netsyctl pin add --context prod --at "2h ago" --expires-in 90d incident-4711`,
+  netsyctl pin add --bucket s3://prod/netsy before-upgrade
+  netsyctl pin add --bucket s3://prod/netsy --at "2h ago" --expires-in 90d incident-4711`,
 		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag(),
 			&cli.StringFlag{Name: "at", Value: "now", Usage: "the `MOMENT`: " + moment.Forms},
 			&cli.StringFlag{Name: "expires-in", Value: "30d", Usage: "how long the pin is kept, such as 12h or 90d"},
@@ -190,7 +190,7 @@ func pinListCommand() *cli.Command {
 	return &cli.Command{
 		Name:        "list",
 		Usage:       "list the pins",
-		Description: `  netsyctl pin list --context prod`,
+		Description: `  netsyctl pin list --bucket s3://prod/netsy`,
 		Flags:       append(sourceFlags(), outputFlag()),
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
@@ -215,7 +215,7 @@ func pinRemoveCommand() *cli.Command {
 		Name:        "remove",
 		Usage:       "delete a pin before it expires",
 		ArgsUsage:   "NAME",
-		Description: `  netsyctl pin remove --context prod before-upgrade`,
+		Description: `  netsyctl pin remove --bucket s3://prod/netsy before-upgrade`,
 		Flags:       []cli.Flag{clusterFileFlag(), outputFlag()},
 		Action: func(c *cli.Context) error {
 			name, err := pinArg(c)

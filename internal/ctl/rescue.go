@@ -44,7 +44,7 @@ rebuilds the old bucket in place, and loses nothing.
 A node's disk is not encrypted. If its bucket was, give the master key: the new bucket is encrypted, too.
 
   netsyctl rescue --from-data-dir /var/lib/netsy --into s3://netsy-2/prod
-  netsyctl rescue --context prod --from-node node-2:2381 --into-config new.jsonc`,
+  netsyctl rescue --bucket s3://prod/netsy --from-node node-2:2381 --into s3://prod/netsy-2`,
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "from-data-dir", Usage: "a node's data `DIRECTORY`, or a copy of it"},
 			&cli.StringFlag{Name: "from-node", Usage: "the peer port of a running node, as `HOST:PORT`"},

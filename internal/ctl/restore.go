@@ -47,8 +47,8 @@ The copy in a second bucket is restored to its end, unless you name a moment, an
 
 An encrypted source gives an encrypted result, which the same master keys open.
 
-  netsyctl restore --config cluster.jsonc --at "10m ago" --dry-run
-  netsyctl restore --config cluster.jsonc --at before-upgrade --into-config restored.jsonc
+  netsyctl restore --bucket s3://prod/netsy --at "10m ago" --dry-run
+  netsyctl restore --bucket s3://prod/netsy --at before-upgrade --into s3://prod/netsy-2
   netsyctl restore --bucket s3://netsy/prod --at 4711 --into s3://netsy/prod-2`,
 		Flags: slices.Concat(sourceFlags(), []cli.Flag{
 			&cli.StringFlag{Name: "at", Usage: "the last `MOMENT` to keep: " + moment.Forms},

@@ -35,9 +35,9 @@ Kubernetes' keys are grouped by kind. A client is named by its user, or else by 
 
 In a terminal the table refreshes until Ctrl-C. In a pipe, and with -o json, top counts once.
 
-  netsyctl top --context prod
-  netsyctl top --context prod --prefix /registry/configmaps/     one kind, by namespace
-  netsyctl top --context prod --interval 1m --sort bytes -o json`,
+  netsyctl top --bucket s3://prod/netsy
+  netsyctl top --bucket s3://prod/netsy --prefix /registry/configmaps/     one kind, by namespace
+  netsyctl top --bucket s3://prod/netsy --interval 1m --sort bytes -o json`,
 		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag(),
 			&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, DefaultText: "2s", Usage: "how long to count for one table"},
 			&cli.IntFlag{Name: "count", DefaultText: "0 in a terminal, else 1", Usage: "how many tables to show; 0: until Ctrl-C"},

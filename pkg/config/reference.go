@@ -30,23 +30,19 @@ const referenceHead = `# Configuration
 
 <!-- Written from the tables in pkg/config by its test: go test ./pkg/config -update -->
 
-With [--bucket](guides/one-command.md) every setting has a default. Otherwise a cluster has one file, the same for all its processes:
-
-` + "```jsonc" + `
-{
-  "cluster_id": "prod",
-  "storage": {"provider": "s3", "bucket_name": "my-netsy-bucket", "region": "eu-central-1"}
-}
-` + "```" + `
-
-Each process also has its own [environment variables or flags](#environment-variables-and-flags). To check them:
+With [--bucket](guides/one-command.md) no other setting is required. A node's own settings are [flags or environment variables](#environment-variables-and-flags).
+Those of the whole cluster go into [a file](#the-cluster-file), which is the same on every machine, and needs only the fields that you change:
 
 ` + "```sh" + `
-netsyctl config validate cluster.jsonc    # the file
-netsy-node --validate                     # the file, the environment and the certificate
-netsy-node --check                        # these, and whether bucket, ports and other processes can be reached
-netsyctl config explain replication       # this page, in the terminal
+echo '{"compaction_retention": "1h", "quota_mb": 8192}' > cluster.jsonc
+export NETSY_BUCKET=s3://my-bucket/prod NETSY_CONFIG=cluster.jsonc
+netsy-node --validate                  # checks the settings
+netsy-node --check                     # also tries the bucket, the ports and the other processes
+netsyctl config explain replication    # shows a part of this page
 ` + "```" + `
+
+The tables show the defaults of a process without --bucket, and **required** applies only to such a process. With --bucket,
+[some defaults differ](guides/one-command.md#what-it-sets-up): above all, ` + "`etcd_api` is `\"etcd\"`" + `, and clients connect at 127.0.0.1:2379.
 
 To change settings of a running cluster, see [operations](nodes.md#stopping-restarting-upgrading).
 
@@ -65,7 +61,7 @@ Spaces, quotes and a carriage return around a value are ignored. Levels, formats
 `
 
 const settingsTail = `
-` + "`netsy-node --with-elector` (`NETSY_WITH_ELECTOR=true`)" + ` runs an elector inside the node, with the node's certificate. ` + "`netsy-compactor`" + ` also
+` + "`--with-elector` (`NETSY_WITH_ELECTOR`) and `--with-compactor` (`NETSY_WITH_COMPACTOR`)" + ` run those roles inside a node. Both are on with --bucket. ` + "`netsy-compactor`" + ` also
 has ` + "`--interval` (`NETSY_COMPACTOR_INTERVAL`), `--dir` (`NETSY_COMPACTOR_DIR`), `--backup-only` (`NETSY_BACKUP_ONLY`), `--backup-report` (`NETSY_BACKUP_REPORT`), `--once` and `--dry-run`" + `: see [the compactor](compactor.md#the-compactor).
 `
 

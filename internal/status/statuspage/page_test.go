@@ -96,7 +96,7 @@ func get(p *Page, method, path string) *httptest.ResponseRecorder {
 	return w
 }
 
-// A hundred viewers cost what one does; a page that stays open costs what docs/status-page.md says, and
+// A hundred viewers cost what one does; a page that stays open costs what docs/monitoring.md says, and
 // one that nobody looks at nothing.
 func TestCost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
