@@ -25,7 +25,7 @@ DIR ?= dev-data
 TESTFLAGS ?=
 MODULES := . test test/kubernetes test/tools/coredns deploy/packages
 
-.PHONY: help build dev test test-long test-suite programs lint generate fuzz simulate model bench microbench packages release clean
+.PHONY: help build dev test test-long test-suite programs lint generate fuzz simulate model soak bench microbench packages release clean
 
 help: ## List the targets.
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
@@ -83,6 +83,9 @@ endif
 
 model: ## Check the model of the protocol: two minutes of it (test/model/README.md has the rest).
 	test/model/run.sh quick
+
+soak: ## Run Kubernetes on Netsy for two hours, into bin/soak/, and check that nothing grows (SOAKFLAGS="-duration 8h -pods 5000").
+	go -C test/kubernetes/soak test -v -timeout 0 -run '^Test(Soak|Samples)$$' -out '$(CURDIR)/bin/soak' $(SOAKFLAGS)
 
 bench: ## Measure Netsy beside etcd, kine and T4 in one run: over an hour, or minutes with BENCHFLAGS=-quick.
 	go -C test/bench run . $(BENCHFLAGS)

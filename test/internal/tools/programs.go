@@ -34,6 +34,7 @@ var programs = map[string]source{
 	"k3s-datastore":                compiled{"test/kubernetes", "./standin/k3s"},
 	"cert-manager-issue":           compiled{"test/kubernetes", "./standin/certmanager"},
 	"kms-plugin":                   compiled{"test/kubernetes", "./standin/kms"},
+	"kwok":                         compiled{"test/tools/kwok", "sigs.k8s.io/kwok/cmd/kwok"},
 
 	"versitygw":    compiled{"test", "github.com/versity/versitygw/cmd/versitygw"},
 	"weed":         conda("seaweedfs=4.18"),
