@@ -165,3 +165,32 @@ tests:
               summary: 'node-1 of Netsy holds writes that the cluster has lost'
               description: 'Netsy prod (storage/prod-netsy): node-1 has set aside committed writes that the cluster lacks. Its data directory may hold their only copy.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycommittedwriteslost'
+  - name: 'only the certificate of the client listeners expires, and its renewal is unusable'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_tls_certificate_not_after_timestamp_seconds{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '700000x100'}
+      - {series: 'netsy_tls_files_unusable{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '0x100'}
+      - {series: 'netsy_tls_listener_certificate_not_after_timestamp_seconds{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", file="server.crt"}', values: '18000x100'}
+      - {series: 'netsy_tls_listener_file_unusable{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", file="server.crt"}', values: '1x100'}
+    alert_rule_test:
+      - eval_time: 90m
+        alertname: NetsyCertificateExpiring
+        exp_alerts:
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-1, file: server.crt}
+            exp_annotations:
+              summary: 'The certificate of node-1 of Netsy expires soon'
+              description: 'Netsy prod (storage/prod-netsy): the certificate of node-1 expires in 3h 30m 0s. (With certificates of less than a week, lower this limit.)'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycertificateexpiring'
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical, instance: node-1, file: server.crt}
+            exp_annotations:
+              summary: 'The certificate of node-1 of Netsy expires within a day'
+              description: 'Netsy prod (storage/prod-netsy): the certificate of node-1 expires in 3h 30m 0s. After that nobody talks to it.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycertificateexpiring'
+      - eval_time: 90m
+        alertname: NetsyTLSFilesUnusable
+        exp_alerts:
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-1, file: server.crt}
+            exp_annotations:
+              summary: 'The TLS files of node-1 of Netsy can''t be used'
+              description: 'Netsy prod (storage/prod-netsy): the files on node-1''s disk are no certificate, key and CA that fit; it goes on with the last good ones until they expire. Its log says what is wrong.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytlsfilesunusable'

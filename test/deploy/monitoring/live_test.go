@@ -28,6 +28,9 @@ var unseen = map[string]bool{
 
 	"netsy_primary_tenant_in_use_bytes": true, // no role has a quota
 	"netsy_primary_tenant_quota_bytes":  true,
+
+	"netsy_tls_listener_certificate_not_after_timestamp_seconds": true, // no client listener has TLS
+	"netsy_tls_listener_file_unusable":                           true,
 }
 
 // mayBeEmpty are queries that have no answer while all is well, by what they ask for.

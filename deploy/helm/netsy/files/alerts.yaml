@@ -404,7 +404,7 @@ groups:
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} couldn''t write its SQLite file. Its disk is full or fails.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylocalstoreerrors
       - alert: NetsyCertificateExpiring
-        expr: netsy_tls_certificate_not_after_timestamp_seconds - time() < 7 * 86400
+        expr: (netsy_tls_certificate_not_after_timestamp_seconds or netsy_tls_listener_certificate_not_after_timestamp_seconds) - time() < 7 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -412,7 +412,7 @@ groups:
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. (With certificates of less than a week, lower this limit.)'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycertificateexpiring
       - alert: NetsyCertificateExpiring
-        expr: netsy_tls_certificate_not_after_timestamp_seconds - time() < 86400
+        expr: (netsy_tls_certificate_not_after_timestamp_seconds or netsy_tls_listener_certificate_not_after_timestamp_seconds) - time() < 86400
         for: 10m
         labels: {severity: critical}
         annotations:
@@ -428,7 +428,7 @@ groups:
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the last certificate in the CA file of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. After that it trusts nobody.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycaexpiring
       - alert: NetsyTLSFilesUnusable
-        expr: netsy_tls_files_unusable == 1
+        expr: (netsy_tls_files_unusable or netsy_tls_listener_file_unusable) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
