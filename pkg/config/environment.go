@@ -2,6 +2,7 @@ package config
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/xrash/smetrics"
@@ -26,6 +27,8 @@ const typoDistance = 2
 // serviceForm is what Kubernetes sets in every container for a service named netsy or netsy-…
 var serviceForm = regexp.MustCompile(`_SERVICE_(HOST|PORT(_.+)?)$|_PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$`)
 
+var certFileForm = regexp.MustCompile(`^NETSY_CERT_FILE=.`)
+
 // checkVariables looks for variables that begin like Netsy's and are none. It refuses those that
 // are surely typos: nearly a setting of this program that isn't given. Others may be
 // somebody's own, or a newer version's.
@@ -41,6 +44,10 @@ func (r *resolver) checkVariables(environ []string) {
 		known[name] = programs
 	}
 	misspelt := MisspeltEncryption(environ)
+	if r.given["cert-file"] || slices.ContainsFunc(environ, certFileForm.MatchString) {
+		// Beside a certificate, this variable is that certificate's key, and no attempt to name a master key.
+		misspelt = slices.DeleteFunc(misspelt, func(p Problem) bool { return p.Path == settingOf("key-file").env })
+	}
 	r.problems = append(r.problems, misspelt...)
 	for _, p := range misspelt {
 		known[p.Path] = 0 // it has its problem

@@ -63,6 +63,19 @@ func TestVariables(t *testing.T) {
 	}
 }
 
+func TestNoSettingIsTakenForATypo(t *testing.T) {
+	var environ []string
+	for i := range settings {
+		environ = append(environ, settings[i].env+"=x")
+	}
+	for _, program := range []Program{NodeProgram, ElectorProgram, CompactorProgram} {
+		r := &resolver{program: program, process: &Process{}}
+		if r.checkVariables(environ); len(r.problems)+len(r.process.Warnings) > 0 {
+			t.Errorf("%s: refused %v, warned of %v", program, r.problems, r.process.Warnings)
+		}
+	}
+}
+
 // TestVariablesAreKnown: no program reads a variable that this package would warn of.
 func TestVariablesAreKnown(t *testing.T) {
 	read := regexp.MustCompile(`(?:EnvVars: \[\]string\{|Getenv\(|LookupEnv\()"(NETSY_[A-Z_]+)"`)
