@@ -17,7 +17,7 @@ var destructive = regexp.MustCompile(`\b(p?kill|killall) +-|systemctl +kill|\brm
 
 // A page that people open in trouble doesn't write to their data either, or overwrite a file to show what happens.
 var (
-	runbooks = []string{"troubleshooting.md", "backup-restore.md", "lost-bucket.md", "something-is-lost.md", "tls.md", "health.md", "disk-space.md", "compactor.md", "nodes.md", "failure-scenarios.md"}
+	runbooks = []string{"troubleshooting.md", "restore.md", "lost-disks.md", "lost-bucket.md", "something-is-lost.md", "tls.md", "health.md", "disk-space.md", "compactor.md", "replace-machine.md", "failure-scenarios.md"}
 	meddling = regexp.MustCompile(`\b(p?kill|killall|rm)\b|etcdctl\b.* (put|txn) |> */etc/|\bcp +\S*client\S*\.key +\S*node`)
 )
 

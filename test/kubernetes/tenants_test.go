@@ -140,7 +140,7 @@ func (s *shared) startAPIs(t *testing.T) {
 	}
 }
 
-// restore begins a new cluster, as docs/guides/backup-restore.md does: an empty bucket and empty data directories.
+// restore begins a new cluster, as docs/guides/restore.md does: an empty bucket and empty data directories.
 func (s *shared) restore(t *testing.T) {
 	t.Helper()
 	s.stop()

@@ -49,7 +49,7 @@ func startS3(t *testing.T, m *machine) {
 	m.sh(t, "systemctl daemon-reload; systemctl enable --now s3")
 }
 
-// settle is docs/guides/three-vms.md for one machine, with the CA on this very machine and an elector
+// settle is docs/guides/own-ca.md for one machine, with the CA on this very machine and an elector
 // of its own instead of one inside the node.
 func settle(t *testing.T, m *machine) {
 	t.Helper()

@@ -49,7 +49,7 @@ func sleeps(t *testing.T, m *machine) {
 	serves(t, m, "before-sleep", "7")
 }
 
-// asAdmin is docs/vms.md's way to netsyctl on a node's machine.
+// asAdmin is docs/guides/own-ca.md's way to netsyctl on a node's machine.
 const asAdmin = "set -a; . /etc/netsy/node.env; set +a; export NETSY_CONFIG=/etc/netsy/cluster.jsonc" +
 	" NETSY_TLS_CA=/etc/netsy/tls/ca.crt NETSY_TLS_CERT=/etc/netsy/tls/node.crt NETSY_TLS_KEY=/etc/netsy/tls/node.key; "
 

@@ -12,28 +12,26 @@ func NetsyHosts(others ...string) []Host {
 	return hosts
 }
 
-// ThreeNodes is for Options.Before: a cluster "prod" of three nodes on NetsyHosts, on the
-// ports that are usual, as docs/guides/three-vms.md makes it. The CA is in ./certs.
+// ThreeNodes is for Options.Before: three nodes on NetsyHosts, with the clients' port and the encryption of
+// docs/guides/production.md. The clients' CA is in ./certs, and a directory stands in for s3://my-bucket/prod.
 const ThreeNodes = ThreeStoppedNodes + "start_nodes\n"
 
 // ThreeStoppedNodes leaves the bucket empty until the script calls start_nodes.
 const ThreeStoppedNodes = `
-netsyctl cert ca --cluster-id prod > /dev/null
 mkdir -p objects logs /etc/netsy
-cat > /etc/netsy/cluster.jsonc <<END
-{"cluster_id": "prod", "storage": {"provider": "file", "bucket_name": "$PWD/objects"}}
-END
+netsyctl cert ca --cluster-id netsy > /dev/null
+netsyctl cert node --dns '*.example.com' server > /dev/null
+netsyctl encryption generate /etc/netsy/master.key > /dev/null
 nodes_dir=$PWD
+netsyctl() { command netsyctl "${@/#s3:\/\/my-bucket\/prod/$nodes_dir/objects}"; }
 start_nodes() (
   cd "$nodes_dir"
   for i in 1 2 3; do
-    host=node-$i.example.com
-    netsyctl cert node --dns $host --ip 10.0.0.1$i node-$i > /dev/null
-    NETSY_CONFIG=/etc/netsy/cluster.jsonc NETSY_NODE_ID=node-$i NETSY_DATA_DIR=$PWD/data-$i \
-    NETSY_TLS_CA=certs/ca.crt NETSY_TLS_CERT=certs/node-$i.crt NETSY_TLS_KEY=certs/node-$i.key \
-    NETSY_BIND_CLIENT=$host:2378 NETSY_BIND_PEER=$host:2381 NETSY_BIND_ELECTION=$host:8443 NETSY_BIND_HEALTH=$host:8080 \
-    NETSY_ADVERTISE_CLIENT=$host:2378 NETSY_ADVERTISE_PEER=$host:2381 NETSY_ADVERTISE_ELECTION=$host:8443 \
-      netsy-node --with-elector > logs/node-$i.log 2>&1 &
+    ip=10.0.0.1$i
+    netsy-node --bucket ./objects --encryption-key /etc/netsy/master.key --node-id node-$i --data-dir data-$i \
+      --listen-client-urls https://$ip:2379 --advertise-client-urls https://node-$i.example.com:2379 \
+      --cert-file certs/server.crt --key-file certs/server.key --trusted-ca-file certs/ca.crt --client-cert-auth \
+      --bind-client $ip:2378 --bind-peer $ip:2381 --bind-election $ip:8443 --bind-health $ip:8080 > logs/node-$i.log 2>&1 &
     echo $! > logs/node-$i.pid
   done
   for i in 1 2 3; do

@@ -24,4 +24,4 @@ wait $apiserver
 if grep -E '^[EF][0-9]{4}' logs/kube-apiserver.log | grep -iE 'etcd|compact|storage|watch'; then exit 1; fi
 
 # The keys of both are in one Netsy: what k3s keeps beside what kube-apiserver keeps.
-netsyctl log --config /etc/netsy/cluster.jsonc | tail -3
+netsyctl log --bucket s3://my-bucket/prod | tail -3

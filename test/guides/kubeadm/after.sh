@@ -12,13 +12,14 @@ await() {
 }
 
 # The check of the external etcd is the only one that counts here: a node that has a
-# control plane's certificate passes, one that has an elector's doesn't.
+# control plane's certificate passes, one that has another CA's doesn't.
 preflight() { kubeadm init phase preflight --config "$1" --ignore-preflight-errors=all > preflight.log 2>&1 || true; }
 preflight $config
 grep -q 'Running pre-flight checks' preflight.log
 if grep ExternalEtcd preflight.log; then exit 1; fi
-netsyctl cert elector elector-1
-sed -e "s,/etc/kubernetes/pki/apiserver-etcd-client,$PWD/certs/elector-elector-1," $config > wrong.yaml
+netsyctl cert ca --dir other --cluster-id other
+netsyctl cert client --dir other stranger
+sed -e "s,/etc/kubernetes/pki/apiserver-etcd-client,$PWD/other/client-stranger," $config > wrong.yaml
 preflight wrong.yaml
 grep ExternalEtcdVersion preflight.log
 
@@ -65,7 +66,7 @@ kubectl apply -f - <<END
 {apiVersion: v1, kind: Node, metadata: {name: cp-1}}
 END
 kubeadm init phase upload-config all --config $config --kubeconfig $KUBECONFIG
-kubectl -n kube-system get configmap kubeadm-config -o jsonpath='{.data.ClusterConfiguration}' | grep -F https://node-3.example.com:2378
+kubectl -n kube-system get configmap kubeadm-config -o jsonpath='{.data.ClusterConfiguration}' | grep -F https://node-3.example.com:2379
 key=$(kubeadm certs certificate-key)
 sed "/^kind: InitConfiguration/a certificateKey: $key" $config > upload.yaml
 kubeadm init phase upload-certs --upload-certs --config upload.yaml --kubeconfig $KUBECONFIG

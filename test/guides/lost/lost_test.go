@@ -131,7 +131,7 @@ func (s *scene) run(command string, more []string) string {
 	s.t.Helper()
 	ours := map[string]string{
 		`"10m ago"`:         s.good.Format(time.RFC3339Nano),
-		"s3://prod/netsy-2": s.next.URL(),
+		"s3://new-bucket/prod": s.next.URL(),
 	}
 	args := word.FindAllString(command, -1)
 	for i, arg := range args {

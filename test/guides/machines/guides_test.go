@@ -5,9 +5,17 @@ import (
 	"testing"
 
 	"github.com/netsy-io/netsy/test/guides/guide"
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-func TestThreeVMs(t *testing.T) { run(t, world(t, "three-vms.md")) }
+func TestProduction(t *testing.T) {
+	o := world(t, "production.md")
+	o.Path = []string{tools.Dir(t, "promtool")}
+	o.After = guide.Script(t, "hidden/production.sh")
+	run(t, o)
+}
+
+func TestOwnCA(t *testing.T) { run(t, world(t, "own-ca.md")) }
 
 func TestOneCommand(t *testing.T) { run(t, world(t, "one-command.md")) }
 
@@ -15,7 +23,9 @@ func TestReplaceMachine(t *testing.T) { run(t, installed(t, "replace-machine.md"
 
 func TestTroubleshooting(t *testing.T) { run(t, installed(t, "troubleshooting.md")) }
 
-func TestBackupRestore(t *testing.T) { run(t, installed(t, "backup-restore.md")) }
+func TestRestore(t *testing.T) { run(t, installed(t, "restore.md")) }
+
+func TestLostDisks(t *testing.T) { run(t, installed(t, "lost-disks.md")) }
 
 func TestLostBucket(t *testing.T) { run(t, installed(t, "lost-bucket.md")) }
 
@@ -23,8 +33,8 @@ func TestSecondBucket(t *testing.T) { run(t, installed(t, "second-bucket.md")) }
 
 func TestMoveBucket(t *testing.T) { run(t, installed(t, "move-bucket.md")) }
 
-func TestTwoMachines(t *testing.T) {
-	o := world(t, "two-machines.md")
+func TestSmallClusters(t *testing.T) {
+	o := world(t, "small-clusters.md")
 	o.Before += "NODES='1 2'\n" + install(t, "node-3")
 	run(t, o)
 }
@@ -32,7 +42,7 @@ func TestTwoMachines(t *testing.T) {
 // TestSizing logs its measurements, which the page quotes.
 func TestSizing(t *testing.T) { t.Log(run(t, installed(t, "sizing.md"))) }
 
-// installed is the world of a page that continues with the cluster of three-vms.md.
+// installed is the world of a page that continues with the cluster of production.md.
 func installed(t *testing.T, page string) guide.Options {
 	t.Helper()
 	o := world(t, page)
@@ -40,9 +50,9 @@ func installed(t *testing.T, page string) guide.Options {
 	return o
 }
 
-// install returns the commands of three-vms.md, for all its machines but those in without.
+// install returns the commands of production.md, for all its machines but those in without.
 func install(t *testing.T, without ...string) string {
 	t.Helper()
-	commands := guide.Commands(t, guide.Options{Page: pages + "three-vms.md", Hidden: "hidden/three-vms.md"}, without...)
-	return strings.ReplaceAll(commands, "apt-get install -y", "dpkg -i") // which is seconds faster
+	commands := guide.Commands(t, guide.Options{Page: pages + "production.md", Hidden: "hidden/production.md"}, without...)
+	return strings.NewReplacer("scp netsy.deb", "scp", "apt-get install -y ./netsy.deb", "link-package").Replace(commands)
 }

@@ -5,12 +5,23 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 )
 
-// earlier is the oldest commit that is supported. The cluster is upgraded from it, and goes back to it.
-const earlier = "b69de550db27ec7cf02a6f0b4e511f59b40d9d74"
+// earlier is the first release with --bucket. The cluster is upgraded from it, and goes back to it.
+// Package test/e2e/upgrade does the same with the older releases.
+const earlier = "d3e319c45062099c7910acd942d74e5d485ed27b"
+
+// asEarlier fits production.md to that release, which has no /keepz, and refuses the variable NETSY_KEY_FILE.
+var asEarlier = strings.NewReplacer(
+	"link-package", "dpkg -i netsy-old.deb",
+	"/keepz", "/healthz",
+	"https://", "http://",
+	"NETSY_CERT_FILE", "#", "NETSY_KEY_FILE", "#", "NETSY_TRUSTED_CA_FILE", "#", "NETSY_CLIENT_CERT_AUTH", "#",
+	"export ETCDCTL_CACERT", "#",
+)
 
 func TestUpgrade(t *testing.T) {
 	o := world(t, "upgrade.md")
@@ -29,7 +40,7 @@ func TestUpgrade(t *testing.T) {
 			t.Fatalf("lab/old.sh: %v", err)
 		}
 	}
-	o.Before += `cp "$LAB_TOOLS/netsy-old.deb" netsy.deb` + "\n" + install(t)
+	o.Before += `for n in $NODES; do scp "$LAB_TOOLS/netsy-old.deb" node-$n:; done` + "\n" + asEarlier.Replace(install(t))
 	o.Timeout = max(o.Timeout, 15*time.Minute)
 	run(t, o)
 }

@@ -14,7 +14,6 @@ const root = "../../.."
 func TestQuickStart(t *testing.T) {
 	guide.Run(t, guide.Options{
 		Page: root + "/docs/guides/quick-start.md", Hidden: "hidden.md",
-		Env:  []string{"AWS_EC2_METADATA_DISABLED=true"},
-		Path: guide.Programs(t, "versitygw", "etcdctl"),
+		Path: guide.Programs(t, "etcdctl"),
 	})
 }

@@ -41,10 +41,11 @@ logs=$(echo /var/log/pods/kube-system_kube-apiserver-cp-1_*/kube-apiserver/*.log
 grep -q ' I[0-9]' $logs
 if grep -E ' [EF][0-9]{4} ' $logs | grep -iE 'etcd|compact|storage'; then exit 1; fi
 
-# The page's table: kubeadm refuses the certificate of an elector.
-netsyctl cert elector elector-1
-sed -e "s,/etc/kubernetes/pki/apiserver-etcd-client,$PWD/certs/elector-elector-1," /etc/kubernetes/kubeadm-config.yaml > wrong.yaml
-command kubeadm init phase preflight --config wrong.yaml --ignore-preflight-errors=all 2>&1 | grep "ExternalEtcdVersion.*invalid character 'e' in literal null"
+# The page's table: kubeadm refuses a certificate of another CA.
+netsyctl cert ca --dir other --cluster-id other
+netsyctl cert client --dir other stranger
+sed -e "s,/etc/kubernetes/pki/apiserver-etcd-client,$PWD/other/client-stranger," /etc/kubernetes/kubeadm-config.yaml > wrong.yaml
+command kubeadm init phase preflight --config wrong.yaml --ignore-preflight-errors=all 2>&1 | grep "ExternalEtcdVersion.*remote error: tls"
 
 # Through both, something is written all the time, while the Primary is lost with its disk. An error may come after the write.
 write() { "$1" -n guide create configmap "$2" || "$1" -n guide get configmap "$2"; }
@@ -52,7 +53,7 @@ writes() { for i in $(seq 10); do await write "$1" "$1-$i"; done; }
 writes kubectl & one=$!
 writes second & two=$!
 await kubectl -n guide get configmaps kubectl-3 second-3
-primary=$(netsyctl cluster show --config /etc/netsy/cluster.jsonc | sed -n 's,^primary *\([^/ ]*\)/.*,\1,p')
+primary=$(netsyctl cluster show --bucket s3://my-bucket/prod | sed -n 's,^primary *\([^/ ]*\)/.*,\1,p')
 kill -9 "$(cat "logs/$primary.pid")"
 rm -rf "data-${primary#node-}"
 wait $one

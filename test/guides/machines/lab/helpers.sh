@@ -47,11 +47,22 @@ lose() {
 stop_all() { local n; for n in $NODES; do ssh "node-$n" systemctl stop netsy-node; done; }
 start_all() { local n; for n in $NODES; do ssh "node-$n" systemctl start --no-block netsy-node; done; }
 
-# new_bucket NAME FILE makes a bucket, and a cluster file that names it.
-new_bucket() {
-  ssh s3 mkdir "/srv/s3/$1"
-  sed "s/netsy-prod/$1/" cluster.jsonc > "$2"
+# copied waits until the second bucket has every write so far.
+copied() { await_json ".backup.revision >= $(etcdctl get any -w json | jq .header.revision)" status; }
+
+# begin_in URL starts the stopped nodes with empty disks on a bucket that was filled, as restore.md does.
+begin_in() {
+  local n
+  for n in $NODES; do
+    ssh "node-$n" "rm -rf /var/lib/netsy; sed -i -e '/^NETSY_BUCKET=/c NETSY_BUCKET=$1' -e '/^NETSY_BACKUP_BUCKET=/s/$/-next/' /etc/netsy/node.env"
+  done
+  export NETSY_BUCKET=$1
+  start_all
+  settled
 }
+
+# fails COMMAND... ends the test if the command succeeds, which "!" alone doesn't.
+fails() { ! "$@"; }
 
 # netsyctl types the cluster's id if the command asks for it. EXAMPLES maps the examples in a page's commands, such as
 # a time, to the values that the test needs.
@@ -62,5 +73,5 @@ netsyctl() {
     [ -z "$arg" ] || arg=${EXAMPLES[$arg]:-$arg}
     args+=("$arg")
   done
-  command netsyctl "${args[@]}" <<< prod
+  command netsyctl "${args[@]}" <<< netsy
 }

@@ -13,7 +13,7 @@ mkdir -p "$__disks" /run/lab
 mount -t tmpfs -o size=4g tmpfs "$__disks"
 mount -t tmpfs tmpfs /run/lab
 mkdir /run/lab/bin
-install "$LAB/ssh" "$LAB/scp" "$LAB_TOOLS/etcdctl" "$LAB_TOOLS/fill" "$LAB_TOOLS/netsyctl" /run/lab/bin/
+ln -s "$LAB/ssh" "$LAB/scp" "$LAB_TOOLS/etcdctl" "$LAB_TOOLS/fill" "$LAB_TOOLS/netsyctl" /run/lab/bin/
 export PATH=/run/lab/bin:$PATH
 # The pages use Amazon S3 and the machines' roles. These variables, which every process gets, stand in for both.
 cat > /run/lab/cloud.env <<END
@@ -38,9 +38,10 @@ __machine() {
   local d=$__disks/$1 shell pid=
   mkdir -p "$d"/{upper,work,root}
   mount -t overlay overlay -o "lowerdir=/,upperdir=$d/upper,workdir=$d/work" "$d/root"
-  mkdir -p "$d/root/usr/local/bin"
+  mkdir -p "$d/root/usr/local/bin" "$d/root/opt/netsy"
+  mount --bind -o ro "$LAB_TOOLS/unpacked" "$d/root/opt/netsy"
   __hosts > "$d/root/etc/hosts"
-  install "$LAB/systemctl" "$LAB/journalctl" "$d/root/usr/local/bin/"
+  install "$LAB/systemctl" "$LAB/journalctl" "$LAB/link-package" "$d/root/usr/local/bin/"
   unshare --net --uts --mount --pid --fork --kill-child -- bash -c '
     hostname "$1"; cd "$2"
     mount -t proc proc proc; mount --rbind /dev dev
@@ -59,10 +60,10 @@ __machine() {
 
 for __n in 1 2 3 4; do __machine "node-$__n" "10.0.0.$__n"; done
 
-# The S3 server. Its bucket is a directory of the machine s3.
+# The S3 server. Its buckets are directories of the machine s3.
 __machine s3 10.0.0.9
-install "$LAB_TOOLS/versitygw" "$LAB_TOOLS/netsyctl" "$__disks/s3/root/usr/local/bin/"
-ssh s3 'mkdir -p /srv/s3/netsy-prod; setsid versitygw --quiet --port :7070 --access lab --secret lab-secret --region us-east-1 posix /srv/s3 < /dev/null > /root/s3.log 2>&1 &'
+install "$LAB_TOOLS/versitygw" "$__disks/s3/root/usr/local/bin/"
+ssh s3 'mkdir -p /srv/s3/{my-bucket,my-copy,new-bucket}; setsid versitygw --quiet --port :7070 --access lab --secret lab-secret --region us-east-1 posix /srv/s3 < /dev/null > /root/s3.log 2>&1 &'
 until curl -s -o /dev/null "$AWS_ENDPOINT_URL"; do sleep 0.1; done
 
 # What the nodes say is what one wants to see when a page isn't true.
@@ -75,6 +76,6 @@ __logs() {
 }
 trap __logs EXIT
 
-cp "$LAB_TOOLS/netsy.deb" .
+ln -s "$LAB_TOOLS/netsy.deb" .
 NODES="1 2 3"
 . "$LAB/helpers.sh"

@@ -1,0 +1,24 @@
+# What docs/guides/production.md promises beyond the output that it shows.
+trap 'echo "failed: $BASH_COMMAND"' ERR
+
+# Each node serves the client, and nobody without a certificate.
+for n in $NODES; do
+  ETCDCTL_ENDPOINTS=https://node-$n.example.com:2379 etcdctl get color | grep -x blue
+  fails curl -s --cacert certs/ca.crt "https://node-$n.example.com:2379/version"
+done
+
+# A renewed certificate is served without a restart, and the alert's metric follows it.
+expiry() { curl -s node-1:8080/metrics | grep ^netsy_tls_listener_certificate_not_after; }
+before=$(expiry)
+netsyctl cert node --force --validity 400d --dns '*.example.com' server
+scp certs/server.crt certs/server.key node-1:/etc/netsy/tls/
+while [ "$(expiry)" = "$before" ]; do etcdctl endpoint health; done
+
+# Both buckets have the write, which the recovery key alone reads.
+for bucket in s3://my-bucket/prod s3://my-copy/prod; do
+  until netsyctl get --bucket $bucket --encryption-key recovery.key color | grep blue; do sleep 1; done
+  NETSY_ENCRYPTION_KEY='' fails netsyctl get --bucket $bucket color
+done
+
+cp "$LAB/../../../../deploy/monitoring/alerts.yaml" .
+promtool check config prometheus.yml
