@@ -3,5 +3,5 @@
 // connection that the tests can cut, hold and slow down. Processes are killed, paused,
 // wiped and starved of disk; clients write, read and watch all the while; at the end
 // the judge (test/internal/check) compares what they were told with the object log and
-// every node's copy. README.md says what is run and what it has found. Linux only.
+// every node's copy. README.md says what is run and how it is judged. Linux only.
 package faults

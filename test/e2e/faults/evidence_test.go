@@ -31,6 +31,8 @@ type use struct {
 	gone    []*load.Watcher // of nodes that have left
 	begun   int
 	pace    time.Duration // of the loads that begin from now on
+
+	startWatch func(t testing.TB, c *load.Client, from int64) *load.Watcher
 }
 
 // use starts the clients.
@@ -47,7 +49,10 @@ func (c *site) use(t testing.TB) *use {
 // watch starts the watches only: who writes is the caller's choice.
 func (c *site) watch(t testing.TB) *use {
 	t.Helper()
-	u := &use{c: c, pace: pace, h: check.NewHistory(), watches: map[*cluster.Member]*load.Watcher{}, clients: map[*cluster.Member]*load.Client{}}
+	u := &use{
+		c: c, pace: pace, h: check.NewHistory(), startWatch: load.Watch,
+		watches: map[*cluster.Member]*load.Watcher{}, clients: map[*cluster.Member]*load.Client{},
+	}
 	for _, m := range c.Nodes() {
 		u.see(t, m)
 	}
@@ -57,7 +62,7 @@ func (c *site) watch(t testing.TB) *use {
 func (u *use) see(t testing.TB, m *cluster.Member) {
 	t.Helper()
 	u.clients[m] = m.Client()
-	u.watches[m] = load.Watch(t, u.clients[m], 1)
+	u.watches[m] = u.startWatch(t, u.clients[m], 1)
 }
 
 // at adds the clients of one node.
@@ -96,7 +101,7 @@ func (u *use) unanswered() (ops []check.Op) {
 
 // conclude ends the run: when all members run and nothing is cut, each node shows the
 // same history; then all are stopped, and it is what is in the bucket and on the disks.
-func (u *use) conclude() {
+func (u *use) conclude() check.Evidence {
 	t, c := u.c.t, u.c
 	t.Helper()
 	c.AwaitPrimary()
@@ -110,7 +115,7 @@ func (u *use) conclude() {
 		load.ReadAll(t, c.ctx, u.h, u.clients[m]) // judged as any read
 	}
 	for _, m := range c.Nodes() {
-		fresh := load.Watch(t, u.clients[m], max(1, e.End/2))
+		fresh := u.startWatch(t, u.clients[m], max(1, e.End/2))
 		e.Watches = append(e.Watches, u.watches[m].Through(t, c.ctx, e.End), fresh.Through(t, c.ctx, e.End))
 		fresh.Stop()
 	}
@@ -133,6 +138,7 @@ func (u *use) conclude() {
 		t.Error(check.Broken, fault)
 	}
 	u.report(e)
+	return e
 }
 
 func (u *use) report(e check.Evidence) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/testutil/effort"
 	"github.com/netsy-io/netsy/test/internal/cluster"
+	"github.com/netsy-io/netsy/test/internal/etcdcheck"
 	"github.com/netsy-io/netsy/test/internal/load"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
@@ -23,11 +24,15 @@ const (
 	failureGap   = 10 * time.Second // failures that are so far apart cost no write and need no person
 	recoveryTime = 20 * time.Second // after which every healthy machine takes writes again
 	largestGroup = 5
+
+	// longestValidated is the longest -duration for etcd's model, whose memory grows with the square of a run's length.
+	longestValidated = 5 * time.Minute
 )
 
 // TestScalingGroup lets each kind of event happen once, half of them to an encrypted cluster. Nobody types a command,
 // and no disk is used again. After each event every healthy machine takes writes, and in the end none is lost.
-// It doesn't run beside the other tests here, whose load would slow the clusters down, but not the failures.
+// Our checker judges the history, and then etcd's validators do.
+// The test doesn't run beside the other tests here, whose load would slow the clusters down, but not the failures.
 func TestScalingGroup(t *testing.T) {
 	plainAndEncrypted(t, func(g *group, half int) {
 		g.rnd = rand.New(rand.NewPCG(cmp.Or(*seed, 1), uint64(half)))
@@ -58,11 +63,17 @@ func plainAndEncrypted(t *testing.T, run func(g *group, half int)) {
 			}
 			g := &group{site: &site{Cluster: cluster.New(t, opts...), t: t, ctx: t.Context()}}
 			g.u = g.watch(t)
-			g.u.pace = time.Second
+			g.u.pace, g.u.startWatch = time.Second, load.RecordWatch
 			run(g, half)
 			g.grow(3)
 			g.AwaitVoters()
-			g.u.conclude()
+			evidence := g.u.conclude()
+			t.Run("etcd validators", func(t *testing.T) {
+				if *duration > longestValidated {
+					t.Skipf("the history is too long for etcd's model: use -duration %v, and -count for more runs", longestValidated)
+				}
+				etcdcheck.Validate(t, evidence)
+			})
 		})
 	}
 }

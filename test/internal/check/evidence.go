@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -38,6 +40,13 @@ type Watch struct {
 	Key, End string // as in etcd's API
 	From, To int64  // first revision asked for; last revision that must have come
 	Events   []Event
+	Streams  []Stream // only for package etcdcheck
+}
+
+// Stream is every response on one stream of a watch of all keys, with previous values.
+type Stream struct {
+	From      int64 // first revision asked for
+	Responses []*pb.WatchResponse
 }
 
 // Copy is what one node holds, in the order of the history.

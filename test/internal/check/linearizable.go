@@ -36,6 +36,12 @@ func (v *verdict) linearizable(ops []Op, log []Event, patience time.Duration) {
 	}
 }
 
+// SettledOps returns the answered ops, and as Done the writes in doubt that the object log has.
+func (e Evidence) SettledOps() []Op {
+	log := new(verdict).chain(e.Chunks, e.End) // its faults are for Faults to report
+	return indexOf(changes(log)).settle(e.Ops)
+}
+
 // settle leaves out what tells nothing: reads without an answer, and writes that the
 // log says never happened. Those in doubt that did happen become Done, at a time that
 // nobody knows the end of. Of several that may have made one deletion the first is as

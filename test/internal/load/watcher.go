@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -20,14 +21,15 @@ const askProgress = 200 * time.Millisecond
 // Watcher watches everything from a revision on. When its stream breaks it goes on, on
 // a new one, behind the last event that it has.
 type Watcher struct {
-	name string
-	from int64
+	name   string
+	from   int64
+	record bool // see RecordWatch
 
 	mu       sync.Mutex
 	events   []check.Event
 	promised int64 // by a progress notification: nothing up to here is still to come
 	faults   []string
-	streams  int
+	streams  []check.Stream
 	wake     chan struct{}
 
 	cancel context.CancelFunc
@@ -35,10 +37,15 @@ type Watcher struct {
 }
 
 // Watch starts a watcher. It ends with the test at the latest.
-func Watch(t testing.TB, c *Client, from int64) *Watcher {
+func Watch(t testing.TB, c *Client, from int64) *Watcher { return watch(t, c, from, false) }
+
+// RecordWatch is like Watch, but also asks for previous values, and keeps every response as it came.
+func RecordWatch(t testing.TB, c *Client, from int64) *Watcher { return watch(t, c, from, true) }
+
+func watch(t testing.TB, c *Client, from int64, record bool) *Watcher {
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &Watcher{
-		name: fmt.Sprintf("the watch of %s from revision %d", c.Node, from), from: from,
+		name: fmt.Sprintf("the watch of %s from revision %d", c.Node, from), from: from, record: record,
 		cancel: cancel, ended: make(chan struct{}), wake: make(chan struct{}),
 	}
 	go func() { // ends with Stop
@@ -83,13 +90,13 @@ func (w *Watcher) stream(ctx context.Context, c *Client) error {
 		from = w.events[n-1].Rev + 1
 	}
 	err = s.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{
-		Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: from,
+		Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: from, PrevKv: w.record,
 	}}})
 	if err != nil {
 		return err
 	}
 	w.mu.Lock()
-	w.streams++
+	w.streams = append(w.streams, check.Stream{From: from})
 	w.mu.Unlock()
 	asking.Go(func() {
 		for rest(ctx, askProgress); ctx.Err() == nil; rest(ctx, askProgress) {
@@ -115,6 +122,10 @@ func (w *Watcher) take(r *pb.WatchResponse, from int64) error {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if w.record {
+		s := &w.streams[len(w.streams)-1]
+		s.Responses = append(s.Responses, r)
+	}
 	for i, e := range r.Events {
 		ev := check.EventOf(e)
 		last := int64(0)
@@ -189,7 +200,11 @@ func (w *Watcher) Seen(rev int64) check.Watch {
 	for len(events) > 0 && events[len(events)-1].Rev > rev {
 		events = events[:len(events)-1]
 	}
-	return check.Watch{Name: w.name, Key: "\x00", End: "\x00", From: w.from, To: rev, Events: events}
+	seen := check.Watch{Name: w.name, Key: "\x00", End: "\x00", From: w.from, To: rev, Events: events}
+	if w.record {
+		seen.Streams = slices.Clone(w.streams)
+	}
+	return seen
 }
 
 // Faults returns what the server did wrong on the wire.
@@ -203,5 +218,5 @@ func (w *Watcher) Faults() []string {
 func (w *Watcher) Streams() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.streams
+	return len(w.streams)
 }

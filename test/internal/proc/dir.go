@@ -19,6 +19,8 @@ func Dir(t testing.TB) string {
 	parent := keep
 	if parent == "" {
 		parent = memoryDir()
+	} else if err := os.MkdirAll(keep, 0o700); err != nil {
+		t.Fatal(err)
 	}
 	dir, err := os.MkdirTemp(parent, "netsy-"+strings.ReplaceAll(t.Name(), "/", "-")+"-")
 	if err != nil {
