@@ -14,7 +14,8 @@ import (
 )
 
 // Every relative link of every Markdown file leads to a file, and its anchor to a heading of it. Pages that other files name
-// (in an error text, a unit, an alert) are there, too.
+// (in an error text, a unit, an alert) are there, too. One such file is testdata/released-links.txt, so the links of
+// released versions keep arriving.
 func TestLinks(t *testing.T) {
 	repo := os.DirFS("..")
 	pages := map[string]*page{} // by path from the repository's root
@@ -166,7 +167,7 @@ func walk(t *testing.T, repo fs.FS, read func(file, text string)) {
 			return nil
 		}
 		switch filepath.Ext(name) {
-		case ".md", ".go", ".yaml", ".yml", ".json", ".jsonc", ".env", ".service", ".timer", ".sh", ".txt", ".tpl", ".proto":
+		case ".md", ".go", ".yaml", ".yml", ".json", ".jsonc", ".env", ".service", ".timer", ".sh", ".txt", ".tpl", ".proto", ".socket", ".html":
 		default:
 			return nil
 		}

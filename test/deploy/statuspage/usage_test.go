@@ -18,7 +18,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-var picture = flag.String("picture", "", "draw the picture of docs/status-page.md into this PNG")
+var picture = flag.String("picture", "", "draw the picture of docs/monitoring.md into this PNG")
 
 // longKind is as long as kinds get in practice.
 const longKind = "validatingwebhookconfigurationtemplates.admission.platform.example.com"
