@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -160,7 +159,7 @@ func script(t *testing.T, s swarm, f func(*drill)) {
 	dir, logs := diskDir(t), &tail{}
 	fmt.Printf("simulation: seed %d begins\n", s.Seed)
 	var w *world
-	synctest.Test(t, func(*testing.T) {
+	inBubble(t, s.Seed, func(*testing.T) {
 		w = newWorld(s, dir, hclog.New(&hclog.LoggerOptions{Output: logs, TimeFormat: "04:05.000000"}))
 		all := w.machines()
 		for _, m := range all {

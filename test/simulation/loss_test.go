@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -61,7 +60,7 @@ func TestAcceptedLosses(t *testing.T) {
 			s := threeVoters()
 			s.FlushAge = time.Hour
 			dir, logs := diskDir(t), &tail{}
-			synctest.Test(t, func(t *testing.T) {
+			inBubble(t, s.Seed, func(t *testing.T) {
 				w := newWorld(s, dir, hclog.New(&hclog.LoggerOptions{Output: logs}))
 				l := &loss{t: t, w: w, client: w.newClient(0)}
 				defer l.end()

@@ -13,7 +13,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -133,7 +132,7 @@ func simulate(t *testing.T, s swarm, happens func(*world, context.Context)) (r r
 	}
 	fmt.Printf("simulation: seed %d begins\n", s.Seed) // a panic names no test
 	began := time.Now()
-	synctest.Test(t, func(*testing.T) {
+	inBubble(t, s.Seed, func(*testing.T) {
 		log := hclog.New(&hclog.LoggerOptions{Output: logs, Level: level, TimeFormat: "04:05.000000"})
 		w := newWorld(s, dir, log)
 		r = w.live(func(ctx context.Context) { happens(w, ctx) })
