@@ -441,7 +441,8 @@ func (p *process) stop(t *testing.T) {
 }
 
 // await waits until cond holds, looking whenever a node changed; by the fake clock
-// it gives up after an hour.
+// it gives up after an hour. It then lets the electors finish what they do in that instant:
+// a node is told of its election before the elector publishes and counts it.
 func (b *bed) await(what string, cond func() bool) {
 	b.t.Helper()
 	deadline := time.NewTimer(time.Hour)
@@ -451,6 +452,7 @@ func (b *bed) await(what string, cond func() bool) {
 		ok, changed := cond(), b.changed
 		b.mu.Unlock()
 		if ok {
+			synctest.Wait()
 			return
 		}
 		select {

@@ -19,7 +19,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
@@ -113,9 +112,9 @@ func TestCloseWithoutBucket(t *testing.T) {
 	}
 	m, client := begin(time.Second)
 	for ctx := patience(t); ; time.Sleep(20 * time.Millisecond) {
-		cluster, err := registry.New(store, config.DefaultClusterID).Cluster(ctx)
-		must(t, err)
-		if cluster.Durability.Mode != registry.ModeObjectStorage {
+		term, err := m.server.Node.Active(ctx)
+		must(t, errors.Join(err, ctx.Err()))
+		if mode, _, _ := term.Status(); mode != registry.ModeObjectStorage { // cluster.json says so a moment too early
 			break
 		}
 	}

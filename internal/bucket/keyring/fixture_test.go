@@ -226,4 +226,7 @@ func (f *fixture) elect(r *Ring) (stop func()) {
 }
 
 // settle lets every process read the keyring, and act on it.
-func settle() { time.Sleep(3 * time.Minute) }
+func settle() {
+	time.Sleep(3 * time.Minute)
+	synctest.Wait()
+}

@@ -2,6 +2,7 @@ package leaderlock
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -32,6 +33,7 @@ func TestChallenge(t *testing.T) {
 				var acting []string
 				for range 1500 {
 					time.Sleep(10 * time.Millisecond)
+					synctest.Wait() // or the lock could change hands between two of these questions
 					acting = nil
 					for id, c := range all {
 						if c.MayAct() {

@@ -47,6 +47,7 @@ func TestProbation(t *testing.T) {
 // wantRule fails unless cluster.json has the mode, and the Primary and the others as its voters.
 func (m *machine) wantRule(mode registry.Mode, others ...*puppet) {
 	m.w.t.Helper()
+	synctest.Wait()
 	want := []registry.NodeRef{m.term.cfg.Self}
 	for _, p := range others {
 		want = append(want, p.ref)

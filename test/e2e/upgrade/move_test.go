@@ -33,17 +33,17 @@ func TestFence(t *testing.T) {
 	node, compactor, ctx, store := c.Node("node-1"), c.Compactor("compactor-1"), t.Context(), c.Bucket.Open()
 	node.Binary, compactor.Binary = second.binary(t, "netsy-node"), second.binary(t, "netsy-compactor")
 	node.Start().AwaitActive()
-	put := func(key, value string) error {
-		ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	put := func(key, value string, within time.Duration) error {
+		ctx, cancel := context.WithTimeout(ctx, within)
 		defer cancel()
 		_, err := node.Etcd().Put(ctx, key, value)
 		return err
 	}
 	for i := range 3 {
-		must(put("key", fmt.Sprint("before ", i)))
+		must(put("key", fmt.Sprint("before ", i), patience))
 		compactor.Run("--once")
 	}
-	must(put("key", "last"))
+	must(put("key", "last", patience))
 	earlier, _, err := objectstore.ReadAll(ctx, store, "cluster.json", 1<<20)
 	must(err)
 	slots := func() map[string]objectstore.Version {
@@ -57,7 +57,7 @@ func TestFence(t *testing.T) {
 	fenced := slots()
 	tryAll := func(when string) {
 		t.Helper()
-		if put("late", when) == nil { // its outcome is unknown, so the node may commit it in the new bucket
+		if put("late", when, 3*time.Second) == nil { // its outcome is unknown, so the node may commit it in the new bucket
 			t.Errorf("%s the old node acknowledges a write", when)
 		}
 		if compactor.Run("--once") == 0 && when == "after the move" {
