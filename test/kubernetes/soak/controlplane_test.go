@@ -109,6 +109,6 @@ func (c *controlPlane) measure(s sample) {
 	}
 	s["checks.pods"] = metric(page, checks, `status="success"`, `resource="pods"`)
 	s["api.requests"] = metric(page, requests)
-	s["api.errors"] = metric(page, requests, `code="5`) // 5xx
+	s["api.errors"] = metric(page, requests, `code="5`, `component="apiserver"`) // 5xx, but not of /readyz
 	s["pods_scheduled"] = metric(page, requests, `subresource="binding"`, `code="201"`)
 }
