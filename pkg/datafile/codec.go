@@ -57,8 +57,8 @@ func newStreamEncoder(w io.Writer) *zstd.Encoder {
 	return must(zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedDefault), zstd.WithEncoderConcurrency(1)))
 }
 
-// idleDecoders bounds the decoders that are kept: each holds tables and windows, up to
-// some 16 MiB, that cost far more to make than a small chunk costs to decode.
+// idleDecoders bounds the decoders that are kept: each holds tables and a window
+// that cost far more to make than a small chunk costs to decode.
 const idleDecoders = 4
 
 // decoders are those that nobody uses. All were made with the package, not in a test's
@@ -76,8 +76,12 @@ func newDecoder() *zstd.Decoder {
 	return must(zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxWindow)))
 }
 
-// takeDecoder returns an idle decoder, to be put back; or, if none is, one for this use alone.
-func takeDecoder() (d *zstd.Decoder, putBack bool) {
+// takeDecoder returns an idle decoder, to be put back, or a new one for this use alone. A snapshot always gets a new
+// one, because an idle decoder would keep the snapshot's window of 8 MiB for as long as the process lives.
+func takeDecoder(kind Kind) (d *zstd.Decoder, putBack bool) {
+	if kind == Snapshot {
+		return newDecoder(), false
+	}
 	select {
 	case d = <-decoders:
 		return d, true

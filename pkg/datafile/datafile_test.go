@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/klauspost/compress/zstd"
 	"go.uber.org/goleak"
 
 	"github.com/netsy-io/netsy/pkg/record"
@@ -184,5 +185,21 @@ func TestTombstone(t *testing.T) {
 	}
 	if full := testHeader(Chunk, None, 1); full.Tombstone() {
 		t.Error("a chunk of one record is no tombstone")
+	}
+}
+
+// An idle decoder that had read a snapshot would keep its large window.
+func TestOnlyChunksBorrowADecoder(t *testing.T) {
+	defer func(shared chan *zstd.Decoder) { decoders = shared }(decoders)
+	recs := testRecords(10)
+	for kind, idle := range map[Kind]int{Chunk: 0, Snapshot: 1} {
+		decoders = make(chan *zstd.Decoder, 1)
+		decoders <- newDecoder()
+		if _, err := NewReader(bytes.NewReader(writeStream(t, testHeader(kind, Zstd, len(recs)), recs))); err != nil {
+			t.Fatal(err)
+		}
+		if len(decoders) != idle {
+			t.Errorf("%d decoders are idle while a %v is read, want %d", len(decoders), kind, idle)
+		}
 	}
 }

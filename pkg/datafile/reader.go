@@ -72,7 +72,7 @@ func newReader(src io.Reader, keys Keys, buffer int) (*Reader, error) {
 	r.order, r.leader = newOrder(&r.header), r.header.LeaderID
 	if r.header.Compression == Zstd {
 		r.frame = &frameReader{src: r.src}
-		r.zstd, r.pooled = takeDecoder()
+		r.zstd, r.pooled = takeDecoder(r.header.Kind)
 		if err := r.zstd.Reset(r.frame); err != nil {
 			return nil, at("header", r.readError(err))
 		}
