@@ -25,7 +25,7 @@ DIR ?= dev-data
 TESTFLAGS ?=
 MODULES := . test test/kubernetes test/tools/coredns deploy/packages
 
-.PHONY: help build dev test test-long test-suite programs lint generate fuzz simulate model soak bench microbench packages release clean
+.PHONY: help build dev test test-long test-suite integration programs lint generate fuzz simulate model soak bench microbench packages release clean
 
 help: ## List the targets.
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
@@ -53,6 +53,9 @@ test-suite: ## Run the suites in folders of test/ (SUITE="compat/etcddiff bucket
 	status=0; for suite in $(SUITE); do \
 	  packages=$$(go -C test/$$suite list ./... | grep -v -e '^$$' $(EXCEPT:%=-e /test/%)) && \
 	  go -C test/$$suite test -count=1 -timeout 60m $$packages $(TESTFLAGS) || status=1; done; exit $$status
+
+integration: ## Run Kubernetes' own integration tests with Netsy as their etcd (INTEGRATIONFLAGS="-run Cascading garbagecollector").
+	go -C test/kubernetes run ./integration $(INTEGRATIONFLAGS)
 
 programs: ## Build or install programs that the suites run, ahead of time (PROGRAMS="etcd kube-apiserver").
 	go -C test run ./internal/tools/get $(PROGRAMS)

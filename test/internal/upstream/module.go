@@ -47,6 +47,12 @@ func copyModule(ctx context.Context, name string) (string, error) {
 	return tree, nil
 }
 
+// ModuleDir returns the directory of a module, at the version in go.mod, in the module cache.
+func ModuleDir(ctx context.Context, name string) (string, error) {
+	m, err := download(ctx, name)
+	return m.Dir, err
+}
+
 // download finds a module in the module cache, verified against go.sum.
 func download(ctx context.Context, name string) (module, error) {
 	var m module
