@@ -130,7 +130,7 @@ func newScene(t *testing.T, nodes int) *scene {
 func (s *scene) run(command string, more []string) string {
 	s.t.Helper()
 	ours := map[string]string{
-		`"10m ago"`:         s.good.Format(time.RFC3339Nano),
+		`"10m ago"`:            s.good.Format(time.RFC3339Nano),
 		"s3://new-bucket/prod": s.next.URL(),
 	}
 	args := word.FindAllString(command, -1)
