@@ -153,7 +153,7 @@ func Downgrade(ctx context.Context, dir string, progress func(reached, end recor
 	if err != nil {
 		return false, sqlError("open", err)
 	}
-	defer func() { err = errors.Join(err, db.Close()) }()
+	defer func() { err = errors.Join(err, closeDB(db)) }()
 	conn, err := db.Conn(ctx)
 	if err != nil {
 		return false, sqlError("open", err)

@@ -59,7 +59,7 @@ func peek(ctx context.Context, path string, fn func(*sql.Tx) error) error {
 	if err != nil {
 		return sqlError(op, err)
 	}
-	defer db.Close()
+	defer closeDB(db)
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
 		return sqlError(op, err)

@@ -131,7 +131,7 @@ func readIdentity(ctx context.Context, dir string) (clusterID, nodeID string, er
 	db, err := sql.Open("sqlite3", dsn(path, true))
 	if err == nil {
 		err = db.QueryRowContext(ctx, "SELECT cluster_id, node_id FROM meta").Scan(&clusterID, &nodeID)
-		err = errors.Join(err, db.Close())
+		err = errors.Join(err, closeDB(db))
 	}
 	if err != nil {
 		return "", "", sqlError("read whose the file is", err)

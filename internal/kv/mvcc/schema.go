@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+	"time"
 )
 
 const (
@@ -88,6 +89,17 @@ func dsnWith(path string, q url.Values) string {
 	q.Set("_busy_timeout", busyMillis)
 	q.Set("_stmt_cache_size", "16") // preparing a statement takes longer than reading a block
 	return (&url.URL{Scheme: "file", OmitHost: true, Path: path, RawQuery: q.Encode()}).String()
+}
+
+// closeDB closes db, and waits for the connections that sql.DB.Close leaves open: those in use, and those of cancelled
+// transactions, which end in the background. The last connection deletes the WAL by its name, so it must be gone before
+// another database can get that name.
+func closeDB(db *sql.DB) error {
+	err := db.Close()
+	for db.Stats().OpenConnections > 0 {
+		time.Sleep(time.Millisecond)
+	}
+	return err
 }
 
 // readSchemaVersion returns the file's schema, or 0 for a new file. It refuses a foreign file and a later schema.

@@ -405,7 +405,7 @@ func (s *Store) Incarnation() string { return *s.incarnation.Load() }
 // StartCount counts the times this incarnation was opened, from 1.
 func (s *Store) StartCount() int64 { return s.startCount }
 
-// Close stops the background work, stores what was kept lazily and releases the
+// Close stops the background work, stores what was kept lazily, waits for the reads under way, and releases the
 // directory. Snapshots stay readable.
 func (s *Store) Close() error {
 	if s.closed.Load() {
@@ -434,13 +434,13 @@ func (s *Store) release() error {
 		}
 	}
 	if s.readDB != nil {
-		errs = append(errs, s.readDB.Close())
+		errs = append(errs, closeDB(s.readDB))
 	}
 	if s.writer != nil {
 		errs = append(errs, s.writer.close())
 	}
 	if s.writeDB != nil {
-		errs = append(errs, s.writeDB.Close())
+		errs = append(errs, closeDB(s.writeDB))
 	}
 	for _, f := range []*os.File{s.file, s.lock} {
 		if f != nil {

@@ -1,10 +1,14 @@
 package mvcc
 
 import (
+	"database/sql"
 	"errors"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -181,5 +185,30 @@ func TestClosedStoreRefusesWrites(t *testing.T) {
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// The last connection to close deletes the WAL by its name. After Close, that name may belong to the next store.
+func TestNoConnectionOutlivesClose(t *testing.T) {
+	for _, reads := range []int{1, 2, readers + 1} {
+		synctest.Test(t, func(t *testing.T) {
+			b := begin(t)
+			b.put(t, "/a", "1")
+			var reading sync.WaitGroup
+			defer reading.Wait()
+			for i := range reads {
+				reading.Go(func() {
+					_ = b.read(ctx, "test", func(tx *sql.Tx) error {
+						defer time.Sleep(time.Duration(i+1) * time.Second)
+						return checkTree(ctx, tx)
+					})
+				})
+			}
+			synctest.Wait()
+			noErrors(t, b.Close())
+			if _, err := os.Stat(filepath.Join(b.dir, walName)); !errors.Is(err, os.ErrNotExist) {
+				t.Errorf("%d reads: the WAL is still in use: %v", reads, err)
+			}
+		})
 	}
 }
