@@ -2,10 +2,13 @@ package soak
 
 import (
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/s3server"
 )
@@ -37,10 +40,20 @@ func (b *bucket) measure(s sample, name string) {
 		if strings.HasPrefix(key, ".") { // the server's own files
 			return
 		}
-		s[name+".objects"]++
 		s[name+".bytes"] += size
+		if strings.HasPrefix(key, "chunks/") && isTombstone(filepath.Join(b.Dir, key)) {
+			s[name+".tombstones"]++
+			return
+		}
+		s[name+".objects"]++
 		if folder, _, ok := strings.Cut(key, "/"); ok {
 			s[name+".objects."+folder]++
 		}
 	})
+}
+
+func isTombstone(path string) bool {
+	chunk, _ := os.ReadFile(path) // it may have been freed meanwhile
+	header, err := datafile.DecodeHeader(chunk)
+	return err == nil && header.Tombstone()
 }

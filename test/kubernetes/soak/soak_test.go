@@ -13,9 +13,9 @@ import (
 var (
 	out          = flag.String("out", "", "the `directory` for samples, picture, logs and buckets; without it there is no soak")
 	duration     = flag.Duration("duration", 2*time.Hour, "how long the soak lasts")
-	nodes        = flag.Int("nodes", 20, "how many Kubernetes nodes kwok simulates")
-	pods         = flag.Int("pods", 2000, "how many pods run on them, in Deployments of 20")
-	rolloutEvery = flag.Duration("rollout-every", 45*time.Second, "how often a Deployment is rolled out")
+	nodes        = flag.Int("nodes", 50, "how many Kubernetes nodes kwok simulates")
+	pods         = flag.Int("pods", 5000, "how many pods run on them, in Deployments of 20")
+	rolloutEvery = flag.Duration("rollout-every", 30*time.Second, "how often a Deployment is rolled out")
 	replaceEvery = flag.Duration("replace-every", 3*time.Minute, "how often one of Netsy's machines is replaced")
 )
 

@@ -33,7 +33,7 @@ func panelsOf(samples []sample) []panel {
 		{"Resident memory, MiB", mib, trend.levelsOff, nodes("memory")},
 		{"Goroutines", 1, trend.levelsOff, nodes("goroutines")},
 		{"Open files", 1, trend.levelsOff, nodes("files")},
-		{"Objects", 1, trend.levelsOff, buckets(of("bucket.objects"), of("copy.objects"))},
+		{"Objects but tombstones", 1, trend.levelsOff, buckets(of("bucket.objects"), of("copy.objects"))},
 		{"Stored, MiB", mib, trend.levelsOff, buckets(of("bucket.bytes"), of("copy.bytes"))},
 		{"Requests a second", 1, trend.levelsOff, buckets(of("bucket.requests").rate(), of("copy.requests").rate())},
 	}
@@ -41,6 +41,10 @@ func panelsOf(samples []sample) []panel {
 
 // shortestSoak, in seconds, lets the buckets fill within the first third.
 const shortestSoak = 80 * 60
+
+// tombstonesPerEpoch bounds the only objects that stay for ever. A new Primary leaves one tombstone for the records of
+// its predecessor that were not in the bucket yet, and one for its own first record.
+const tombstonesPerEpoch = 2
 
 // TestSamples draws and judges the samples of TestSoak. Run alone, it takes those of an earlier or a running soak.
 func TestSamples(t *testing.T) {
@@ -60,6 +64,11 @@ func TestSamples(t *testing.T) {
 	if n := total("checks.failure"); n > 0 {
 		t.Errorf("%.0f checks found a watch cache different from the store", n)
 	}
+	tombstones, epochs := max(total("bucket.tombstones"), total("copy.tombstones")), total("survivor.epoch")
+	t.Logf("%.0f tombstones after %.0f epochs", tombstones, epochs)
+	if tombstones > tombstonesPerEpoch*epochs {
+		t.Errorf("that is more than %d for each epoch", tombstonesPerEpoch)
+	}
 	if end < shortestSoak {
 		t.Skipf("GROWTH NOT CHECKED: that takes at least %d minutes", shortestSoak/60)
 	}
@@ -70,7 +79,7 @@ func TestSamples(t *testing.T) {
 	if total("primaries_replaced") == 0 {
 		t.Error("no Primary was replaced")
 	}
-	t.Logf("%-38s %12s %12s", "mean", "middle third", "last third")
+	t.Logf("%-39s %12s %12s", "mean", "middle third", "last third")
 	for _, p := range panels {
 		for _, l := range p.lines {
 			got, verdict := l.trend(end), "ok"
@@ -78,7 +87,7 @@ func TestSamples(t *testing.T) {
 				verdict = "NOT LEVEL"
 				t.Fail()
 			}
-			t.Logf("%-21s %-16s %12.1f %12.1f  %s", p.title, l.label, got.middle/p.unit, got.last/p.unit, verdict)
+			t.Logf("%-22s %-16s %12.1f %12.1f  %s", p.title, l.label, got.middle/p.unit, got.last/p.unit, verdict)
 		}
 	}
 }
