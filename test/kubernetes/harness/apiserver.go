@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
@@ -98,13 +99,14 @@ func (a *APIServer) Start() {
 	a.AwaitReady()
 }
 
-// AwaitReady waits until /readyz says so.
+// AwaitReady waits until /readyz says so, and the Service "kubernetes" is complete. kube-apiserver creates that Service
+// once it is ready, in several writes. A fault or a restore between them leaves it without the Service for minutes.
 func (a *APIServer) AwaitReady() {
 	a.t.Helper()
 	ctx, cancel := proc.WithTimeout(a.t.Context(), readyTimeout)
 	defer cancel()
 	for {
-		err := a.readyz(ctx)
+		err := a.checkReady(ctx)
 		if err == nil {
 			return
 		}
@@ -115,13 +117,17 @@ func (a *APIServer) AwaitReady() {
 	}
 }
 
-func (a *APIServer) readyz(ctx context.Context) error {
+func (a *APIServer) checkReady(ctx context.Context) error {
 	// Its certificate is there once it has made it.
 	client, err := kubernetes.NewForConfig(a.Config)
 	if err != nil {
 		return err
 	}
-	return client.RESTClient().Get().AbsPath("/readyz").Do(ctx).Error()
+	if err := client.RESTClient().Get().AbsPath("/readyz").Do(ctx).Error(); err != nil {
+		return err
+	}
+	_, err = client.DiscoveryV1().EndpointSlices(metav1.NamespaceDefault).Get(ctx, "kubernetes", metav1.GetOptions{})
+	return err
 }
 
 func writeServiceAccountKey(path string) error {
