@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -89,7 +90,7 @@ func (c *conn) listen(ctx context.Context) {
 			return
 		}
 		c.expired.Store(identity.SaysExpired(err.Error()))
-		if s := err.Error(); s != last { // a lasting failure is logged once
+		if s := failureKind(err); s != last { // a lasting failure is logged once
 			last = s
 			c.o.e.opt.Logger.Info("node is out of reach", "event", logevent.ElectorNodeLost, "node_id", c.id, "reason", err)
 		}
@@ -98,6 +99,11 @@ func (c *conn) listen(ctx context.Context) {
 		}
 	}
 }
+
+// failureKind returns the text of err without the connection's local port, which is new at each attempt.
+func failureKind(err error) string { return localPort.ReplaceAllString(err.Error(), "->") }
+
+var localPort = regexp.MustCompile(`:\d+->`) // as net.OpError prints it
 
 // lost forgets what was heard: a node that isn't heard counts as gone.
 func (c *conn) lost() {
