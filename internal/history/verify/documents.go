@@ -187,7 +187,7 @@ func checkDocuments(r *Report, was, now *documents, c *bucket.Contents, h *pass)
 
 // checkPresence says which documents are missing.
 func checkPresence(r *Report, d *documents, c *bucket.Contents) {
-	begun := len(c.Chunks) > 0 || len(d.nodes) > 0 || d.members != nil
+	begun := len(c.Chunks) > 0 || d.members != nil // as in origin.Begin: nodes register before a cluster begins
 	switch {
 	case d.cluster != nil || d.unreadable[registry.ClusterKey]:
 	case c.IsCopy():

@@ -10,8 +10,10 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -551,5 +553,13 @@ func TestCompactorMeanwhile(t *testing.T) {
 				t.Errorf("%v, %v", err, r.Findings)
 			}
 		})
+	}
+}
+
+func TestRegisteredNodesAreNoLostCluster(t *testing.T) {
+	var r Report
+	checkPresence(&r, &documents{nodes: make([]registry.Node, 1)}, &bucket.Contents{})
+	if len(r.Findings) != 1 || r.Findings[0].Kind != KindBootstrap {
+		t.Errorf("%+v", r.Findings)
 	}
 }
