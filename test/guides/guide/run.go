@@ -7,6 +7,7 @@ import (
 	"context"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -95,7 +96,9 @@ func run(ctx context.Context, o Options, script string) (output string, err erro
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-c", script)
-	cmd.Env = append(os.Environ(), o.Env...)
+	// Netsy's programs would obey the developer's own variables, and warn about those of the tests.
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "NETSY_") })
+	cmd.Env = append(cmd.Env, o.Env...)
 	cmd.Env = append(cmd.Env, "PATH="+strings.Join(append(o.Path, os.Getenv("PATH")), ":"))
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID,

@@ -1,6 +1,6 @@
 # The machines of the page: this shell is on cp-1, and beside it is cp-N for each N in OTHERS, by default cp-2.
 trap 'echo "failed: $BASH_COMMAND"' ERR
-trap '[ $? = 0 ] || tail -n 30 "$work"/logs/*cp-?.log' EXIT
+trap '[ $? = 0 ] || tail -n 30 "$work"/logs/*cp-?.log /var/log/pods/*/*/*.log' EXIT
 work=$PWD
 "$MACHINES/image.sh"
 "$MACHINES/services.sh" cp-1

@@ -10,7 +10,8 @@ mkdir -p "$bin"
 for program in kube-apiserver kube-controller-manager kube-scheduler ${ETCD_IMAGE:+netsy-node}; do
   path=$(command -v $program)
   cp "$path" "$bin/"
-  for lib in $(ldd "$path" | grep -o '/[^ :]*\.so[^ :]*'); do install -D "$lib" "$dir/layer$lib"; done
+  # A program without libraries may still need the dynamic loader, which only readelf names then.
+  for lib in $({ ldd "$path"; readelf -l "$path"; } | grep -o '/[^] :]*\.so[^] :]*'); do install -D "$lib" "$dir/layer$lib"; done
 done
 echo 'int main(void) { signal(SIGTERM, _exit); for (;;) pause(); }' | cc -x c -include signal.h -include unistd.h -static -o "$bin/pause" -
 ln "$bin/pause" "$bin/kube-proxy"

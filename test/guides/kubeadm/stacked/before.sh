@@ -1,5 +1,4 @@
 # The bucket of the page, and its credentials on each machine.
-trap '[ $? = 0 ] || tail -n 30 "$work"/logs/*cp-?.log /var/log/pods/kube-system_etcd-*/etcd/*.log' EXIT
 mkdir -p s3/my-bucket
 versitygw --quiet --port 10.0.0.10:7070 --access test-key --secret test-secret posix "$PWD/s3" > logs/s3.log 2>&1 &
 printf '[default]\naws_access_key_id = test-key\naws_secret_access_key = test-secret\n' > credentials
