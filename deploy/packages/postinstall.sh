@@ -1,5 +1,5 @@
 #!/bin/sh
-# After installation and upgrade. It makes the user and the directory of certificates, and starts,
+# After installation and upgrade. It makes the user and its directories, and starts,
 # enables and restarts nothing: a cluster is upgraded one node after the other, by whoever watches it.
 set -e
 systemd-sysusers netsy.conf

@@ -57,8 +57,8 @@ func install(t *testing.T, m *machine, deb string) {
 		t.Error(out)
 	}
 	m.sh(t, "systemd-analyze security --threshold=11 --no-pager "+units)
-	if out := m.sh(t, "stat -c '%U:%G %a' /etc/netsy/tls; getent passwd netsy; stat -c %a /etc/netsy/node.env"); !regexp.MustCompile(
-		`(?m)\Aroot:netsy 750\nnetsy:x:\d+:\d+:Netsy:/var/lib/netsy:/usr/sbin/nologin\n600\n\z`).MatchString(out) {
+	if out := m.sh(t, "stat -c '%U:%G %a' /etc/netsy/tls /var/lib/netsy; getent passwd netsy; stat -c %a /etc/netsy/node.env"); !regexp.MustCompile(
+		`(?m)\Aroot:netsy 750\nnetsy:netsy 700\nnetsy:x:\d+:\d+:Netsy:/var/lib/netsy:/usr/sbin/nologin\n600\n\z`).MatchString(out) {
 		t.Error(out)
 	}
 }
