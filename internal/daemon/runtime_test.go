@@ -27,13 +27,13 @@ func TestLimitHeap(t *testing.T) {
 		source, variable string
 		want             int64
 	}{
-		{"cgroup", "", 9 << 30},
+		{"cgroup", "", 7 << 30},
 		{"cgroup", "off", math.MaxInt64},
 		{"machine", "", math.MaxInt64},
 	} {
 		debug.SetMemoryLimit(math.MaxInt64)
 		t.Setenv("GOMEMLIMIT", c.variable)
-		limitHeap(memory.Limit{Bytes: 10 << 30, Source: c.source})
+		limitHeap(memory.Limit{Bytes: 8 << 30, Source: c.source})
 		if got := debug.SetMemoryLimit(-1); got != c.want {
 			t.Errorf("%+v: got %d", c, got)
 		}

@@ -46,13 +46,13 @@ func lowest(machine, cgroup, goLimit uint64) Limit {
 	return low
 }
 
-// ForGo returns the soft limit for Go's runtime in a container, and 0 elsewhere. It leaves a tenth for the memory that Go
+// ForGo returns the soft limit for Go's runtime in a container, and 0 elsewhere. It leaves an eighth for the memory that Go
 // doesn't count: SQLite's, the program's code, and the kernel's buffers.
 func (l Limit) ForGo() int64 {
 	if l.Source != "cgroup" {
 		return 0
 	}
-	return l.Bytes - l.Bytes/10
+	return l.Bytes - l.Bytes/8
 }
 
 // Share returns the limit of each of n nodes that run in one process.

@@ -20,8 +20,8 @@ func TestLowest(t *testing.T) {
 		{8 * gib, math.MaxUint64, 0, Limit{8 * gib, "machine"}},
 		{8 * gib, 2 * gib, gib, Limit{gib, "GOMEMLIMIT"}},
 		{8 * gib, 2 * gib, 4 * gib, Limit{2 * gib, "cgroup"}},
-		{64 * gib, 10 * gib, 9 * gib, Limit{10 * gib, "cgroup"}},
-		{10 * gib, 0, 9 * gib, Limit{9 * gib, "GOMEMLIMIT"}},
+		{64 * gib, 8 * gib, 7 * gib, Limit{8 * gib, "cgroup"}},
+		{8 * gib, 0, 7 * gib, Limit{7 * gib, "GOMEMLIMIT"}},
 		{0, 2 * gib, math.MaxInt64, Limit{2 * gib, "cgroup"}},
 	} {
 		if got := lowest(c.machine, c.cgroup, c.goLimit); got != c.want {
