@@ -87,7 +87,7 @@ endif
 model: ## Check the model of the protocol: two minutes of it (test/model/README.md has the rest).
 	test/model/run.sh quick
 
-soak: ## Run Kubernetes on Netsy for two hours, into bin/soak/, and check that nothing grows (SOAKFLAGS="-duration 8h -pods 5000").
+soak: ## Run Kubernetes on Netsy for two hours, into bin/soak/, and check that nothing grows (SOAKFLAGS="-duration 8h -pods 10000").
 	go -C test/kubernetes/soak test -v -timeout 0 -run '^Test(Soak|Samples)$$' -out '$(CURDIR)/bin/soak' $(SOAKFLAGS)
 
 bench: ## Measure Netsy beside etcd, kine and T4 in one run: over an hour, or minutes with BENCHFLAGS=-quick.
