@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -40,6 +41,8 @@ type lan struct {
 }
 
 func inLAN(t *testing.T, test func(*lan)) {
+	// Go's race detector can crash when two threads run timers of one bubble at once (go.dev/issue/78156).
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, func(t *testing.T) { test(&lan{T: t}) })
 }
 
