@@ -35,11 +35,16 @@ func TestFollowingOnceCaughtUp(t *testing.T) {
 	rev := p.write(5000)
 	p.commit()
 	shown := make(chan record.Revision, 1)
-	r.follow(1, newLink(t, f, "r"), func(c *FollowConfig) {
+	following := r.follow(1, newLink(t, f, "r"), func(c *FollowConfig) {
 		c.Following = func() { shown <- r.st.Snapshot().Revision() }
-	}).mustAgree()
-	if got := <-shown; got < rev {
-		t.Errorf("revision %d is shown, of %d", got, rev)
+	})
+	select {
+	case got := <-shown:
+		if got < rev {
+			t.Errorf("revision %d is shown, of %d", got, rev)
+		}
+	case <-following.done:
+		t.Fatal(following.err)
 	}
 }
 

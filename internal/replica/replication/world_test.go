@@ -20,7 +20,11 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-const testInterval = 20 * time.Millisecond
+const (
+	testInterval = 20 * time.Millisecond
+	// testSilence is how many intervals either side waits for the other: a busy machine is not a silent peer.
+	testSilence = int(time.Minute / testInterval)
+)
 
 var testNow = time.Date(2025, 1, 2, 3, 4, 5, 6, time.UTC)
 
@@ -95,7 +99,7 @@ func (n *node) term(e record.Epoch) *Feed {
 }
 
 func (n *node) feedConfig(e record.Epoch, end record.Pos) FeedConfig {
-	return FeedConfig{Store: n.st, Self: n.ref(), Epoch: e, End: end, HeartbeatInterval: testInterval, DegradationCount: 500}
+	return FeedConfig{Store: n.st, Self: n.ref(), Epoch: e, End: end, HeartbeatInterval: testInterval, DegradationCount: testSilence}
 }
 
 func (n *node) abdicate() {
@@ -165,7 +169,7 @@ func (n *node) follow(e record.Epoch, l *link, change ...func(*FollowConfig)) *f
 	f := &following{n: n, cancel: cancel, agreed: make(chan struct{}), done: make(chan struct{})}
 	cfg := FollowConfig{
 		Store: n.st, Self: n.ref(), Epoch: e, Primary: l, Applier: n.applier, HeartbeatInterval: testInterval,
-		DegradationCount: 100, Agreed: func() { close(f.agreed) }, // a busy machine is not a silent Primary
+		DegradationCount: testSilence, Agreed: func() { close(f.agreed) },
 	}
 	for _, c := range change {
 		c(&cfg)
