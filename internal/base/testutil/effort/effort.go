@@ -17,7 +17,7 @@ func Of[T ~int | ~int64 | ~uint64](n T) T {
 // Long skips a test that takes too long for the gate, unless NETSY_TEST_ALL is true, as in ".ci/run all".
 func Long(t testing.TB) {
 	t.Helper()
-	if os.Getenv("NETSY_TEST_ALL") != "true" {
-		t.Skip("a long test: set NETSY_TEST_ALL=true to run it")
+	if os.Getenv("NETSY_TEST_ALL") != "true" || testing.Short() { // the race detector runs with -short, and would time out
+		t.Skip("a long test: set NETSY_TEST_ALL=true, without -short, to run it")
 	}
 }
