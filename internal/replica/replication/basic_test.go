@@ -38,6 +38,7 @@ func TestFollowingOnceCaughtUp(t *testing.T) {
 	following := r.follow(1, newLink(t, f, "r"), func(c *FollowConfig) {
 		c.Following = func() { shown <- r.st.Snapshot().Revision() }
 	})
+	following.mustAgree()
 	select {
 	case got := <-shown:
 		if got < rev {
