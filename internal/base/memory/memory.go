@@ -46,7 +46,7 @@ func lowest(machine, cgroup, goLimit uint64) Limit {
 	return low
 }
 
-// ForGo returns the soft limit for Go's runtime in a container, and 0 elsewhere. The other eighth is for a busy heap,
+// ForGo returns the soft limit for Go's runtime in a container, and 0 elsewhere. It leaves an eighth for a busy heap,
 // which overshoots that limit, and for what Go doesn't count: SQLite, the program's code, and the kernel's buffers.
 func (l Limit) ForGo() int64 {
 	if l.Source != "cgroup" {
