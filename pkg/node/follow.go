@@ -100,7 +100,7 @@ func (n *Node) follow(ctx context.Context, l leadership, address string) error {
 		if err != nil && err.Error() != last { // a lasting failure is logged once
 			last = err.Error()
 			level := hclog.Warn
-			if status.Code(errors.Unwrap(err)) == codes.FailedPrecondition {
+			if saysNotPrimary(err) {
 				level = hclog.Debug // it is still starting, or no longer Primary: news will come
 			}
 			log.Log(level, "not following the Primary, trying again", "event", logevent.FollowFailed, "error", err)
@@ -147,7 +147,7 @@ func (n *Node) followOnce(ctx context.Context, l leadership, client pb.PeerClien
 	defer n.quotaTold.Store(nil)
 	defer n.loading.Store(false)
 	defer over()
-	return replication.Follow(ctx, replication.FollowConfig{
+	err := replication.Follow(ctx, replication.FollowConfig{
 		Store: n.mvcc, Self: n.ref(), Epoch: l.epoch, Primary: client, Applier: n.applier,
 		HeartbeatInterval: n.o.HeartbeatInterval, DegradationCount: n.o.DegradationCount,
 		Agreed: func() { n.loading.Store(true) },
@@ -161,6 +161,15 @@ func (n *Node) followOnce(ctx context.Context, l leadership, client pb.PeerClien
 		QuotaUse:   func(u quota.Use) { n.quotaTold.Store(&u) },
 		Logger:     n.log.Named("follow"), Metrics: n.meters.replication,
 	})
+	if saysNotPrimary(err) {
+		fwd.TermOver()
+	}
+	return err
+}
+
+// saysNotPrimary reports whether replication.Follow ended because the other node said that it is not the Primary.
+func saysNotPrimary(err error) bool {
+	return status.Code(errors.Unwrap(err)) == codes.FailedPrecondition
 }
 
 // catchUp brings the local copy to the end of the object log: the Primary's memory and

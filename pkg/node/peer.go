@@ -118,6 +118,9 @@ func (p peerNode) Follow(peer string, stream pb.Peer_FollowServer) error {
 func (p peerNode) Forward(stream pb.Peer_ForwardServer) error {
 	p.n.forwards.add(1)
 	defer p.n.forwards.add(-1)
+	if r, _ := p.n.state.current(); r == nil && p.n.state.isStopping() {
+		return primary.ErrNotPrimary // takeLeave may have stopped waiting for streams, so this one could break in mid-request
+	}
 	return forward.Serve(stream, func(context.Context) (forward.Primary, error) {
 		r, _ := p.n.state.current()
 		if r == nil {

@@ -32,16 +32,19 @@ type Client struct {
 	reads   *coalesce.Group[ReadIndex]
 
 	ctx    context.Context
-	cancel context.CancelFunc
+	cancel context.CancelCauseFunc
 	over   chan struct{} // closed when nothing runs any more
 }
 
-var errClosed = errors.New("forward: closed: another node may be Primary")
+var (
+	errClosed   = errors.New("forward: closed: another node may be Primary")
+	errTermOver = errors.New("forward: the Primary has ended its term")
+)
 
 // NewClient makes a client of the node at peer. Close it.
 func NewClient(peer pb.PeerClient, log hclog.Logger, metrics *Metrics) *Client {
 	c := &Client{peer: peer, log: log, metrics: metrics, queue: make(chan *call, maxWaiting), over: make(chan struct{})}
-	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.ctx, c.cancel = context.WithCancelCause(context.Background())
 	c.reads = coalesce.New(c.askReadIndex)
 	asked := make(chan struct{})
 	go func() { // Close ends it
@@ -60,9 +63,13 @@ func NewClient(peer pb.PeerClient, log hclog.Logger, metrics *Metrics) *Client {
 // answers every call, and waits until nothing runs any more. Later calls return
 // primary.ErrNotPrimary.
 func (c *Client) Close() {
-	c.cancel()
+	c.cancel(nil)
 	<-c.over
 }
+
+// TermOver tells the client, before Close, that the Primary itself has announced the end of its term. The client sends nothing
+// more, and Close waits up to a second for the missing answers.
+func (c *Client) TermOver() { c.cancel(errTermOver) }
 
 // run opens a stream when there is something to send, and again after it broke.
 func (c *Client) run() {

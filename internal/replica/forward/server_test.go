@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/netsy-io/netsy/internal/kv/lease"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
@@ -120,6 +121,10 @@ func serveAt(tb testing.TB, addr string, primaryOf PrimaryFunc, opts ...grpc.Ser
 	if err != nil {
 		tb.Fatal(err)
 	}
+	return serveOn(tb, l, primaryOf, opts...)
+}
+
+func serveOn(tb testing.TB, l net.Listener, primaryOf PrimaryFunc, opts ...grpc.ServerOption) *server {
 	s := &server{primaryOf: primaryOf, ended: make(chan error, 10), addr: l.Addr().String()}
 	s.grpc = grpc.NewServer(append([]grpc.ServerOption{grpc.MaxRecvMsgSize(peer.MaxMessageBytes), grpc.WaitForHandlers(true)}, opts...)...)
 	pb.RegisterPeerServer(s.grpc, s)
@@ -140,10 +145,10 @@ func dial(tb testing.TB, addr string) *Client {
 	return c
 }
 
-func dialPeer(tb testing.TB, addr string) pb.PeerClient {
+func dialPeer(tb testing.TB, addr string, opts ...grpc.DialOption) pb.PeerClient {
 	tb.Helper()
-	conn, err := grpc.NewClient("passthrough:///"+addr, grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(peer.MaxMessageBytes)))
+	conn, err := grpc.NewClient("passthrough:///"+addr, append(opts, grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(peer.MaxMessageBytes)))...)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -326,6 +331,45 @@ func TestServerKilled(t *testing.T) {
 	}
 }
 
+// slowListener's connections write late, as on a busy machine.
+type (
+	slowListener struct{ net.Listener }
+	slowConn     struct{ net.Conn }
+)
+
+func (l slowListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	return slowConn{c}, err
+}
+
+func (c slowConn) Write(b []byte) (int, error) {
+	time.Sleep(time.Millisecond)
+	return c.Conn.Write(b)
+}
+
+// The replica turns away with a write under way, and the busy Primary exits as soon as the stream has ended.
+func TestStoppingPrimaryLosesNoAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, asked := bufconn.Listen(1<<16), make(chan struct{})
+		s := serveOn(t, slowListener{l}, func(context.Context) (Primary, error) {
+			close(asked)
+			time.Sleep(lingerAfterTerm / 2)
+			return &fakePrimary{}, nil
+		})
+		c := newClient(dialPeer(t, s.addr, grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.DialContext(ctx) })))
+		var g sync.WaitGroup
+		g.Go(func() { <-asked; c.TermOver(); c.Close() })
+		g.Go(func() { <-s.ended; s.down() })
+		begun := time.Now()
+		if err := asking(t.Context(), c, true, 0); err != nil {
+			t.Error(err)
+		}
+		if g.Wait(); time.Since(begun) >= lingerAfterTerm {
+			t.Error("the stream stayed open after the last answer")
+		}
+	})
+}
+
 // A server that doesn't take the stream has seen nothing.
 func TestRefusedStream(t *testing.T) {
 	s := serveAt(t, "127.0.0.1:0", nil, grpc.StreamInterceptor(
@@ -428,7 +472,7 @@ func TestSendFails(t *testing.T) {
 	}
 }
 
-// A client that will send no more gets its answers, also those that take a while.
+// Replicas of earlier versions close their side of the stream, and still get their answers, also those that take a while.
 func TestHalfClosed(t *testing.T) {
 	release := make(chan struct{})
 	p := &fakePrimary{read: func(ctx context.Context) (record.Revision, error) {

@@ -19,10 +19,11 @@ import (
 // shorter than any client's patience, so that callers can go to another Primary.
 const openTimeout = 3 * time.Second
 
-// lingerFor is how long an ended client still hears answers: a Primary that hands over has
-// answered everything by then, and what it answers is then known rather than in doubt. It
-// holds up following the next Primary, so it is short.
-const lingerFor = 100 * time.Millisecond
+// A closed client still hears answers for a while, so that their outcome is known. That holds up following the next Primary.
+const (
+	lingerFor       = 100 * time.Millisecond // the Primary may be gone
+	lingerAfterTerm = time.Second            // the Primary has announced the end of its term, so its answers are on their way
+)
 
 // severalKey is in the metadata by which each side says, as the stream opens, that it takes several
 // requests or answers in a message. Versions that don't are sent one at a time.
@@ -31,12 +32,13 @@ const severalKey = "netsy-forward-several"
 type stream = grpc.BidiStreamingClient[pb.ForwardRequest, pb.ForwardResponse]
 
 // session is one stream, from its opening until it breaks. One goroutine sends and one
-// receives; waiting is all that they share.
+// receives; they share only waiting and heard.
 type session struct {
 	stream  stream
 	cancel  context.CancelFunc // ends the stream
 	seq     uint64             // of the last request
 	several bool               // the Primary takes several requests in a message
+	heard   chan struct{}      // of capacity 1; signalled after each message of answers
 
 	mu      sync.Mutex
 	waiting map[uint64]*call // handed to the stream and not answered
@@ -73,7 +75,10 @@ func open(ctx context.Context, peer pb.PeerClient) (*session, error) {
 		cancel(err)
 		return nil, err
 	}
-	return &session{stream: s, cancel: func() { cancel(nil) }, several: len(header.Get(severalKey)) > 0, waiting: map[uint64]*call{}}, nil
+	return &session{
+		stream: s, cancel: func() { cancel(nil) }, several: len(header.Get(severalKey)) > 0,
+		heard: make(chan struct{}, 1), waiting: map[uint64]*call{},
+	}, nil
 }
 
 // taken waits for the header that Serve sends first. gRPC returns neither header nor
@@ -99,11 +104,18 @@ func (s *session) run(ctx context.Context, first *call, queue <-chan *call) erro
 		defer close(broken)
 		received = s.receive()
 	}()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(lingerFor, s.cancel) })() // whatever hangs
+	defer context.AfterFunc(ctx, func() { // whatever hangs
+		d := lingerFor
+		if errors.Is(context.Cause(ctx), errTermOver) {
+			d = lingerAfterTerm
+		}
+		time.AfterFunc(d, s.cancel)
+	})()
 	err := s.send(ctx, first, queue, broken)
-	if !errors.Is(err, errClosed) || !s.awaits() || s.stream.CloseSend() != nil {
-		s.cancel()
+	if errors.Is(err, errClosed) {
+		s.linger(broken)
 	}
+	s.cancel()
 	<-broken
 	if err == nil || errors.Is(received, errUnasked) {
 		err = received
@@ -112,6 +124,18 @@ func (s *session) run(ctx context.Context, first *call, queue <-chan *call) erro
 		k.fail(true, err)
 	}
 	return err
+}
+
+// linger waits for the missing answers, or until broken is closed. It leaves the stream open in both directions: a stopping
+// Primary exits when its streams have ended, and gRPC then discards the answers that it has not sent yet.
+func (s *session) linger(broken <-chan struct{}) {
+	for s.awaits() {
+		select {
+		case <-s.heard:
+		case <-broken:
+			return
+		}
+	}
 }
 
 // send returns nil when broken is closed, errClosed when ctx ends, and otherwise why
@@ -198,6 +222,10 @@ func (s *session) receive() error {
 			if err := s.answered(a); err != nil {
 				return err
 			}
+		}
+		select {
+		case s.heard <- struct{}{}:
+		default:
 		}
 	}
 }
