@@ -108,6 +108,9 @@ func (w *keyWriter) planAndApply(state *undo.State, out planOutput, goOn string)
 	p.step("comparing %s with the cluster", format.Plural(state.Len(), "key"))
 	o := undo.Options{Overwrite: c.Bool("overwrite"), DeleteNew: c.Bool("delete-new"), Progress: p.at}
 	o.Command = func(words ...string) string { return commandLine(c, words...) }
+	o.Waiting = func(d time.Duration) {
+		p.step("the definitions are back; waiting %v until Kubernetes watches their kinds", d)
+	}
 	if out.Plan, err = undo.MakePlan(c.Context, state, w.cluster, o); err != nil {
 		return err
 	}

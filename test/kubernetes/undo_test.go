@@ -142,6 +142,42 @@ func TestUndoNamespace(t *testing.T) {
 	}
 }
 
+// TestUndoChainOfOwners brings back a Lamp that has an owner and a dependent. The garbage collector remembers that the owner
+// was deleted, and has lost its watch of Lamps with their definition.
+func TestUndoChainOfOwners(t *testing.T) {
+	effort.Long(t)
+	onlyOnNetsy(t)
+	c, _, _ := startWithControllers(t, "", cluster.Nodes(1))
+	ctx, desk := t.Context(), shopObjects[0]
+	definitions, err := apiextensions.NewForConfig(c.api.Config)
+	check(t, err)
+	crds := definitions.ApiextensionsV1().CustomResourceDefinitions()
+	crd, err := crds.Create(ctx, lampDefinition(), metav1.CreateOptions{})
+	check(t, err)
+	c.namespace(t, "shop")
+	c.create(t, "shop", desk,
+		shopObject{desk.resource, `{"apiVersion": "test.netsy.dev/v1", "kind": "Lamp", "metadata": {"name": "spare",
+			"ownerReferences": [{"apiVersion": "test.netsy.dev/v1", "kind": "Lamp", "name": "desk", "uid": "OWNER"}]}}`},
+		shopObject{coreResource("configmaps"), `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "settings",
+			"ownerReferences": [{"apiVersion": "test.netsy.dev/v1", "kind": "Lamp", "name": "spare", "uid": "OWNER"}]}}`})
+	good := time.Now().Format(time.RFC3339Nano)
+
+	lamps, _ := desk.in(t, c, "shop", "")
+	check(t, lamps.Delete(ctx, "desk", metav1.DeleteOptions{}))
+	await(t, "the garbage collector has deleted the chain", func(ctx context.Context) (bool, error) {
+		_, err := c.client.CoreV1().ConfigMaps("shop").Get(ctx, "settings", metav1.GetOptions{})
+		return apierrors.IsNotFound(err), nil
+	})
+	check(t, crds.Delete(ctx, crd.Name, metav1.DeleteOptions{}))
+	await(t, "the definition is gone", func(ctx context.Context) (bool, error) {
+		_, err := crds.Get(ctx, crd.Name, metav1.GetOptions{})
+		return apierrors.IsNotFound(err), nil
+	})
+	time.Sleep(20 * time.Second) // the collector's attempts to watch Lamps become rare
+
+	outputHas(t, c.store.Netsy.Ctl("undo", "--namespace", "shop", "--to-time", good, "--yes"), "Wrote 4 of 4", "No object was removed again")
+}
+
 // startWithControllers starts Kubernetes 1.34 with its controllers, and with an encryption configuration unless that is empty.
 func startWithControllers(t *testing.T, encryption string, store ...cluster.Option) (_ *controlPlane, _ *harness.Process, kubeconfig string) {
 	last, dir := harness.CleanUpLast(t), proc.Dir(t)

@@ -16,12 +16,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-const (
-	// contendedAttempts bounds the writes to a key that Kubernetes keeps changing.
-	contendedAttempts = 10
-	// cacheLag is the time that Kubernetes' watch caches get to learn of an object on which the next level depends.
-	cacheLag = time.Second
-)
+// contendedAttempts bounds the writes to a key that Kubernetes keeps changing.
+const contendedAttempts = 10
 
 // Outcome says what Apply has done, also if it was interrupted.
 type Outcome struct {
@@ -67,27 +63,34 @@ func (a *applier) run(ctx context.Context) error {
 			return err
 		}
 	}
-	done, adoptees := a.progress("keys written", len(a.Steps)), a.adoptees()
+	done, adoptees, pauseBefore := a.progress("keys written", len(a.Steps)), a.adoptees(), pauses(a.puts())
 	for rest := a.Steps; len(rest) > 0; {
 		level := rest[0].level
 		n := slices.IndexFunc(rest, func(s *Step) bool { return s.level != level })
 		if n < 0 {
 			n = len(rest)
 		}
+		a.pause(ctx, pauseBefore[level])
 		if early := adoptees[level]; len(early) > 0 {
 			if err := forEach(ctx, early, writesAtOnce(early), func() {}, a.writeAhead); err != nil {
 				return err
 			}
-			_ = sleep.For(ctx, cacheLag) // forEach reports the end of ctx
+			a.pause(ctx, cacheLag)
 		}
 		if err := forEach(ctx, rest[:n], writesAtOnce(rest[:n]), done, a.apply); err != nil {
 			return err
 		}
-		if rest = rest[n:]; level == levelDefinition && len(rest) > 0 {
-			_ = sleep.For(ctx, cacheLag) // likewise
-		}
+		rest = rest[n:]
 	}
 	return nil
+}
+
+// pause waits for Kubernetes. It returns early if ctx ends, which the next forEach reports.
+func (a *applier) pause(ctx context.Context, d time.Duration) {
+	if d > cacheLag {
+		a.o.Waiting(d)
+	}
+	_ = sleep.For(ctx, d)
 }
 
 // adoptees returns the steps for writeAhead, by the levels of their owners.

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"golang.org/x/sync/errgroup"
@@ -30,6 +31,8 @@ type Options struct {
 	Command func(words ...string) string
 	// Progress is told how many of the keys have been compared or written. It may be nil, and is called concurrently.
 	Progress func(what string, n, of int64)
+	// Waiting is told that Apply waits so long for Kubernetes to watch the kinds whose definitions are back. It may be nil.
+	Waiting func(time.Duration)
 }
 
 // Plan is the writes that make a cluster's keys what they are in a State.
@@ -81,6 +84,9 @@ type LeftOut struct {
 func MakePlan(ctx context.Context, state *State, cluster *Cluster, o Options) (*Plan, error) {
 	if o.Progress == nil {
 		o.Progress = func(string, int64, int64) {}
+	}
+	if o.Waiting == nil {
+		o.Waiting = func(time.Duration) {}
 	}
 	if o.Command == nil {
 		o.Command = func(words ...string) string { return "netsyctl " + shell.Command(words...) }

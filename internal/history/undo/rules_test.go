@@ -61,29 +61,31 @@ func TestTransient(t *testing.T) {
 	}
 }
 
-func TestOrder(t *testing.T) {
-	step := func(key, uid string, owners ...kube.Owner) *Step {
-		s := &Step{uid: uid, encrypted: uid == "", owners: owners}
-		s.Key = "/registry/" + key
-		s.kube, _ = kube.ParseKey(s.Key)
-		if s.level = levelOf(s.kube, kube.Protobuf); s.encrypted {
-			s.level = levelOf(s.kube, kube.Encrypted)
-		}
-		return s
+// creation returns the step that creates an object. Without a UID, the object is encrypted.
+func creation(key, uid string, owners ...kube.Owner) *Step {
+	s := &Step{Action: Create, uid: uid, encrypted: uid == "", owners: owners}
+	s.Key = "/registry/" + key
+	s.kube, _ = kube.ParseKey(s.Key)
+	if s.level = levelOf(s.kube, kube.Protobuf); s.encrypted {
+		s.level = levelOf(s.kube, kube.Encrypted)
 	}
+	return s
+}
+
+func TestOrder(t *testing.T) {
 	want := []*Step{
-		step("apiextensions.k8s.io/customresourcedefinitions/apps.x.io", "crd"),
-		step("serviceaccounts/n/default", "sa"),
-		step("namespaces/n", "n"),
-		step("serviceaccounts/n/robot", "robot"),
-		step("persistentvolumeclaims/n/data", ""),
-		step("x.io/apps/n/z", "z"),
-		step("x.io/apps/n/a", "a", kube.Owner{UID: "z"}),
-		step("configmaps/n/of-a", "c", kube.Owner{UID: "a"}, kube.Owner{UID: "elsewhere"}),
-		step("statefulsets/n/db", "db"),
-		step("pods/n/bare", "p"),
-		step("secrets/n/s", ""),
-		step("configmaps/n/of-secret", "d", kube.Owner{Kind: "Secret", Name: "s", UID: "unknown"}),
+		creation("apiextensions.k8s.io/customresourcedefinitions/apps.x.io", "crd"),
+		creation("serviceaccounts/n/default", "sa"),
+		creation("namespaces/n", "n"),
+		creation("serviceaccounts/n/robot", "robot"),
+		creation("persistentvolumeclaims/n/data", ""),
+		creation("x.io/apps/n/z", "z"),
+		creation("x.io/apps/n/a", "a", kube.Owner{UID: "z"}),
+		creation("configmaps/n/of-a", "c", kube.Owner{UID: "a"}, kube.Owner{UID: "elsewhere"}),
+		creation("statefulsets/n/db", "db"),
+		creation("pods/n/bare", "p"),
+		creation("secrets/n/s", ""),
+		creation("configmaps/n/of-secret", "d", kube.Owner{Kind: "Secret", Name: "s", UID: "unknown"}),
 	}
 	got := slices.Clone(want)
 	slices.Reverse(got)
@@ -93,5 +95,5 @@ func TestOrder(t *testing.T) {
 			t.Errorf("step %d is %s at level %d, want %s", i, got[i].Key, got[i].level, want[i].Key)
 		}
 	}
-	order([]*Step{step("jobs/n/a", "a", kube.Owner{UID: "b"}), step("jobs/n/b", "b", kube.Owner{UID: "a"})}) // a cycle ends
+	order([]*Step{creation("jobs/n/a", "a", kube.Owner{UID: "b"}), creation("jobs/n/b", "b", kube.Owner{UID: "a"})}) // a cycle ends
 }

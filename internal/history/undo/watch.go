@@ -43,11 +43,12 @@ func (p *Plan) Watch(ctx context.Context, d time.Duration) (trouble []LeftOut, _
 }
 
 func whyRemoved(s *Step) string {
+	const remembered = "restart kube-controller-manager, which remembers deleted owners"
 	switch {
 	case len(s.owners) > 0:
-		return fmt.Sprintf("check that its owner, %s %q, is back and still wants it", s.owners[0].Kind, s.owners[0].Name)
+		return fmt.Sprintf("if its owner, %s %q, is back and still wants it, %s", s.owners[0].Kind, s.owners[0].Name, remembered)
 	case s.encrypted:
-		return "its owner may be gone, or this version was terminating already; give an earlier moment with --at"
+		return "if it has an owner, bring that back and " + remembered + "; if it was terminating already, give an earlier moment with --at"
 	case s.Kind == "jobs":
 		return "its ttlSecondsAfterFinished may have passed"
 	}
