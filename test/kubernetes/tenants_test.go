@@ -113,6 +113,7 @@ func (s *shared) setUp(t *testing.T, names []string) {
 	cmd.Env = []string{
 		"PATH=" + tools.Dir(t, "etcdctl", "netsyctl"), "ETCDCTL_ENDPOINTS=" + strings.Join(s.store.Endpoints, ","),
 		"ETCDCTL_CACERT=" + netsy.AdminCerts.CA, "ETCDCTL_CERT=" + netsy.AdminCerts.Cert, "ETCDCTL_KEY=" + netsy.AdminCerts.Key,
+		"ETCDCTL_DIAL_TIMEOUT=1m", "ETCDCTL_COMMAND_TIMEOUT=1m",
 	}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("the commands of docs/users.md: %v\n%s", err, out)

@@ -168,7 +168,8 @@ func TestEtcdctlLocks(t *testing.T) {
 func etcdctl(t *testing.T, a access) func(ctx context.Context, args ...string) *exec.Cmd {
 	t.Helper()
 	path := tools.Path(t, "etcdctl")
-	flags := []string{"--endpoints=" + strings.Join(a.Endpoints, ",")}
+	// By default a login gets two seconds, which a busy machine may need for the password's hash alone.
+	flags := []string{"--endpoints=" + strings.Join(a.Endpoints, ","), "--dial-timeout=1m", "--command-timeout=1m"}
 	if a.CA != "" {
 		flags = append(flags, "--cacert="+a.CA, "--cert="+a.Cert, "--key="+a.Key)
 	}
