@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/pkg/node"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 // TestStartGivenUp: who stops a start is told of no failure, but of one that is another's.
@@ -30,6 +31,18 @@ func TestStartGivenUp(t *testing.T) {
 	} {
 		if got := unlessGivenUp(c.ctx, hclog.NewNullLogger(), c.err); got != c.want {
 			t.Errorf("%v is %v, want %v", c.err, got, c.want)
+		}
+	}
+}
+
+// A request that a stop interrupts may report the bucket's outage, and not the stop.
+func TestStopDuringFailingRequest(t *testing.T) {
+	d, broken := &process{log: hclog.NewNullLogger()}, errors.New("no such bucket")
+	for answer, want := range map[error]error{objectstore.ErrUnavailable: nil, objectstore.ErrUnknownOutcome: nil, broken: broken} {
+		ctx, stop := context.WithCancel(t.Context())
+		err := d.awaitStorage(ctx, func() error { stop(); return answer })
+		if got := unlessGivenUp(ctx, d.log, err); got != want {
+			t.Errorf("after %q the start ends with %v, want %v", answer, got, want)
 		}
 	}
 }

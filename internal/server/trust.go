@@ -138,8 +138,11 @@ func (d *process) awaitStorage(ctx context.Context, fn func() error) error {
 	for {
 		err := fn()
 		unknown := errors.Is(err, objectstore.ErrUnknownOutcome) || errors.Is(err, registry.ErrUnknownOutcome)
-		if !objectstore.Retryable(err) && !unknown || ctx.Err() != nil {
+		if !objectstore.Retryable(err) && !unknown {
 			return err
+		}
+		if ctx.Err() != nil {
+			return errors.Join(context.Cause(ctx), err)
 		}
 		d.log.Warn("waiting for object storage; if this lasts, check the address in --bucket, the network and the credentials", "event", logevent.StorageAwaited,
 			"store", d.store.String(), "error", &inBucketTerms{err})
