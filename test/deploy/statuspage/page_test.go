@@ -211,10 +211,9 @@ func worksWithoutScript(t *testing.T, b context.Context, url, primary string) {
 			t.Fatal("it doesn't refresh itself")
 		}
 	}
-	call(t, page, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: false})
-	if html := run(t, page, chromedp.OuterHTML("html")); !strings.Contains(html, primary+" is Primary; 3 of 3") {
-		t.Errorf("without JavaScript it shows\n%s", html)
-	}
+	awaitText(t, page, "it shows the cluster without JavaScript", func(text string) bool { // a refresh may interrupt one look
+		return strings.Contains(text, primary+" is Primary; 3 of 3")
+	})
 }
 
 // awaitText waits until what a person sees is what cond wants. Nothing but the page itself

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -83,6 +84,10 @@ func TestFence(t *testing.T) {
 		t.Errorf("the old node starts in the retired bucket:\n%s", node.Out)
 	}
 
+	// Each failed start makes the node promise another epoch, which the new bucket doesn't know. So this try gets a copy of the disk.
+	disk := node.DataDir
+	node.DataDir = c.Path("copied-disk")
+	must(os.CopyFS(node.DataDir, os.DirFS(disk)))
 	_, err = store.Put(ctx, "cluster.json", earlier, objectstore.Always())
 	must(err)
 	node.Start().AwaitOutput("could not become active")
@@ -90,6 +95,7 @@ func TestFence(t *testing.T) {
 	node.Kill()
 
 	c.UseBucket(to)
+	node.DataDir = disk
 	node.Start().AwaitActive()
 	if got, err := node.Etcd().Get(ctx, "key"); err != nil || len(got.Kvs) != 1 || string(got.Kvs[0].Value) != "last" {
 		t.Errorf("the release on the new bucket has %v (%v)", got, err)
