@@ -78,11 +78,7 @@ func TestUndoNamespace(t *testing.T) {
 	c, controllers, _ := startWithControllers(t, encryptSecrets, cluster.WithCA(), cluster.Nodes(3), cluster.Electors(1))
 	ctx, netsy := t.Context(), c.store.Netsy
 	other := newWitness(t, c.client, c.namespace(t, "bank"), 1)
-	definitions, err := apiextensions.NewForConfig(c.api.Config)
-	check(t, err)
-	crds := definitions.ApiextensionsV1().CustomResourceDefinitions()
-	crd, err := crds.Create(ctx, lampDefinition(), metav1.CreateOptions{})
-	check(t, err)
+	deleteDefinition := c.defineLamps(t)
 	c.namespace(t, "shop")
 	c.create(t, "shop", shopObjects...)
 	c.create(t, "shop", lostObjects...)
@@ -100,17 +96,13 @@ func TestUndoNamespace(t *testing.T) {
 	if r := netsy.TryCtl(undo...); r.Status != 1 || !strings.Contains(r.Stderr, "still terminating") {
 		t.Fatalf("while the namespace is terminating: %+v", r)
 	}
-	_, err = settings.Patch(ctx, "settings", types.MergePatchType, []byte(`{"metadata": {"finalizers": null}}`), metav1.PatchOptions{})
+	_, err := settings.Patch(ctx, "settings", types.MergePatchType, []byte(`{"metadata": {"finalizers": null}}`), metav1.PatchOptions{})
 	check(t, err)
 	await(t, "the namespace is gone", func(ctx context.Context) (bool, error) {
 		_, err := c.client.CoreV1().Namespaces().Get(ctx, "shop", metav1.GetOptions{})
 		return apierrors.IsNotFound(err), nil
 	})
-	check(t, crds.Delete(ctx, crd.Name, metav1.DeleteOptions{}))
-	await(t, "the definition is gone", func(ctx context.Context) (bool, error) {
-		_, err := crds.Get(ctx, crd.Name, metav1.GetOptions{})
-		return apierrors.IsNotFound(err), nil
-	})
+	deleteDefinition()
 	c.create(t, "bank", lostObjects[0])
 
 	outputHas(t, netsy.Ctl("history", "/registry/configmaps/shop/settings"), "configmaps shop/settings", "shopkeeper", "deleting", "deleted", "colour:red")
@@ -149,11 +141,7 @@ func TestUndoChainOfOwners(t *testing.T) {
 	onlyOnNetsy(t)
 	c, _, _ := startWithControllers(t, "", cluster.Nodes(1))
 	ctx, desk := t.Context(), shopObjects[0]
-	definitions, err := apiextensions.NewForConfig(c.api.Config)
-	check(t, err)
-	crds := definitions.ApiextensionsV1().CustomResourceDefinitions()
-	crd, err := crds.Create(ctx, lampDefinition(), metav1.CreateOptions{})
-	check(t, err)
+	deleteDefinition := c.defineLamps(t)
 	c.namespace(t, "shop")
 	c.create(t, "shop", desk,
 		shopObject{desk.resource, `{"apiVersion": "test.netsy.dev/v1", "kind": "Lamp", "metadata": {"name": "spare",
@@ -168,14 +156,27 @@ func TestUndoChainOfOwners(t *testing.T) {
 		_, err := c.client.CoreV1().ConfigMaps("shop").Get(ctx, "settings", metav1.GetOptions{})
 		return apierrors.IsNotFound(err), nil
 	})
-	check(t, crds.Delete(ctx, crd.Name, metav1.DeleteOptions{}))
-	await(t, "the definition is gone", func(ctx context.Context) (bool, error) {
-		_, err := crds.Get(ctx, crd.Name, metav1.GetOptions{})
-		return apierrors.IsNotFound(err), nil
-	})
+	deleteDefinition()
 	time.Sleep(20 * time.Second) // the collector's attempts to watch Lamps become rare
 
 	outputHas(t, c.store.Netsy.Ctl("undo", "--namespace", "shop", "--to-time", good, "--yes"), "Wrote 4 of 4", "No object was removed again")
+}
+
+// defineLamps creates the definition of Lamps. The function that it returns deletes the definition, and waits until it is gone.
+func (c *controlPlane) defineLamps(t *testing.T) func() {
+	ctx := t.Context()
+	definitions, err := apiextensions.NewForConfig(c.api.Config)
+	check(t, err)
+	crds := definitions.ApiextensionsV1().CustomResourceDefinitions()
+	crd, err := crds.Create(ctx, lampDefinition(), metav1.CreateOptions{})
+	check(t, err)
+	return func() {
+		check(t, crds.Delete(ctx, crd.Name, metav1.DeleteOptions{}))
+		await(t, "the definition is gone", func(ctx context.Context) (bool, error) {
+			_, err := crds.Get(ctx, crd.Name, metav1.GetOptions{})
+			return apierrors.IsNotFound(err), nil
+		})
+	}
 }
 
 // startWithControllers starts Kubernetes 1.34 with its controllers, and with an encryption configuration unless that is empty.
