@@ -19,7 +19,9 @@ const (
 	// challengeAfter is how long the comparisons must favour the waiting elector. The leader needs less to connect to a
 	// node that has just started, and to record that in the lock.
 	challengeAfter = 3 * time.Second
-	// compareTimeout bounds one comparison, in case the bucket hangs.
+	// challengeAgainAfter is the pause after a challenge that the bucket didn't take.
+	challengeAgainAfter = 350 * time.Millisecond
+	// compareTimeout bounds one comparison or challenge, in case the bucket hangs.
 	compareTimeout = 5 * time.Second
 	// mostReached keeps the list of nodes within the size limit of the lock object.
 	mostReached = 100
@@ -74,9 +76,32 @@ func (e *Elector) watchLeader(ctx context.Context) {
 			ahead = advantage{over: lock.Holder, since: time.Now(), version: lock.Version}
 		case time.Since(ahead.since) < challengeAfter:
 		case lock.Version == ahead.version: // the leader may be dead, and then its lock goes stale anyway
-		case e.lock.Challenge(ctx, lock) == nil:
+		default:
+			e.challenge(ctx, lock, own)
+		}
+	}
+}
+
+// challenge asks the leader to hand over. The write may collide with a renewal, so it is repeated across one renewal
+// interval. The next comparison is no substitute: it can fall on the same moment of every interval.
+func (e *Elector) challenge(ctx context.Context, lock leaderlock.Status, own leaderlock.Reach) {
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	defer cancel()
+	leader, began := lock.Holder, time.Now()
+	for lock.Holder == leader && lock.Reach != nil && outreaches(own, *lock.Reach) {
+		err := e.lock.Challenge(ctx, lock)
+		if err == nil {
 			e.opt.Logger.Warn("the leading elector is cut off from nodes that this one reaches: asking it to hand over",
 				"event", logevent.ElectorChallenged, "leader_id", lock.LeaderID, "leader_reaches", lock.Reach.Nodes, "reaches", own.Nodes)
+			return
+		}
+		if time.Since(began) < leaderlock.DefaultRenewEvery && sleep.For(ctx, challengeAgainAfter) == nil {
+			lock, err = leaderlock.ReadStatus(ctx, e.opt.Store, LockKey, e.opt.ClusterID)
+		}
+		if err != nil {
+			e.opt.Logger.Warn("can't ask the leading elector to hand over, trying again",
+				"event", logevent.ElectorHeldUp, "leader_id", leader.LeaderID, "error", err)
+			return
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
 // Every pair of reaches over five nodes. Each hand-over raises the leader's rank, so the lock can't go round in circles.
@@ -120,6 +121,34 @@ func TestLargerSideLeads(t *testing.T) {
 					after(time.Minute)
 					f.up.Store(false)
 					after(20 * time.Second)
+				})
+			})
+		}
+	}
+}
+
+// The store refuses a challenge for a second after each renewal, and a slow challenge loses to the next renewal.
+// Comparisons with a silent leader come as often as renewals, so each would meet the same refusal.
+func TestChallengeGetsBetweenRenewals(t *testing.T) {
+	for name, quirk := range map[string]func() fault.Fault{
+		"throttled": fault.OneWriteASecond,
+		"slow":      func() fault.Fault { return fault.Hook(func(*fault.Request) { time.Sleep(400 * time.Millisecond) }) },
+	} {
+		for phase := time.Duration(0); phase < leaderlock.DefaultRenewEvery; phase += 210 * time.Millisecond {
+			t.Run(fmt.Sprint(name, "/", phase), func(t *testing.T) {
+				inBubble(t, func(t *testing.T, b *bed) {
+					b.store = fault.New(b.store, fault.If(fault.Puts(LockKey), quirk()))
+					f := &firewall{blocks: func(from, to byte) bool { return from == '1' || to == '1' }}
+					n1, _, _ := b.three()
+					defer b.electorBehind(f, '1').stop(t)
+					b.awaitPrimary(n1)
+					defer b.electorBehind(f, '2').stop(t)
+					time.Sleep(10*time.Second + phase)
+					f.up.Store(true)
+					time.Sleep(19 * time.Second)
+					if b.cluster().Primary == n1.ref() {
+						t.Error("the node that is cut off is still the Primary")
+					}
 				})
 			})
 		}

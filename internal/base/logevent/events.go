@@ -173,7 +173,7 @@ const (
 	ElectorOriginRefused = "elector_origin_refused"
 	// ElectorBootstrapLate: bootstrap.netsy isn't used: the cluster has a history.
 	ElectorBootstrapLate = "elector_bootstrap_late"
-	// ElectorHeldUp: The leading elector can't do what is due.
+	// ElectorHeldUp: An elector can't do what is due.
 	ElectorHeldUp = "elector_held_up"
 	// ElectionReign: An election has begun a new epoch.
 	ElectionReign = "election_reign"
