@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -17,14 +18,20 @@ type Misconfigured struct{ Err error }
 func (m *Misconfigured) Error() string { return m.Err.Error() }
 func (m *Misconfigured) Unwrap() error { return m.Err }
 
-// unlessGivenUp is err of a service's start, nil if ctx's end is all that it is about: who
-// stops a service while it starts has stopped it.
+// unlessGivenUp returns the error of a service's start, or nil if the start was stopped and the error is no fault. An
+// outage of the bucket is none: the start would have waited it out, and a request that a stop interrupts may report it.
 func unlessGivenUp(ctx context.Context, log hclog.Logger, err error) error {
-	if err == nil || ctx.Err() == nil || !errors.Is(err, context.Canceled) && !errors.Is(err, context.Cause(ctx)) {
+	stopped := ctx.Err() != nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.Cause(ctx)) || isOutage(err))
+	if !stopped {
 		return err
 	}
 	log.Info("stopped during the start", "event", logevent.StartGivenUp, "error", err)
 	return nil
+}
+
+// isOutage reports whether err is a failure of the bucket that may pass.
+func isOutage(err error) bool {
+	return objectstore.Retryable(err) || errors.Is(err, objectstore.ErrUnknownOutcome) || errors.Is(err, registry.ErrUnknownOutcome)
 }
 
 // InBucketTerms rewords err for a process that has no cluster file, whose fields would mean nothing to the reader.

@@ -25,24 +25,15 @@ func TestStartGivenUp(t *testing.T) {
 		{stopped, nil, nil},
 		{stopped, cancelled, nil},
 		{stopped, fmt.Errorf("asking again: %w", context.Cause(stopped)), nil},
+		{stopped, objectstore.ErrUnavailable, nil},
+		{stopped, objectstore.ErrUnknownOutcome, nil},
+		{t.Context(), objectstore.ErrUnavailable, objectstore.ErrUnavailable},
 		{stopped, broken, broken},
 		{t.Context(), broken, broken},
 		{t.Context(), cancelled, cancelled}, // not on request
 	} {
 		if got := unlessGivenUp(c.ctx, hclog.NewNullLogger(), c.err); got != c.want {
 			t.Errorf("%v is %v, want %v", c.err, got, c.want)
-		}
-	}
-}
-
-// A request that a stop interrupts may report the bucket's outage, and not the stop.
-func TestStopDuringFailingRequest(t *testing.T) {
-	d, broken := &process{log: hclog.NewNullLogger()}, errors.New("no such bucket")
-	for answer, want := range map[error]error{objectstore.ErrUnavailable: nil, objectstore.ErrUnknownOutcome: nil, broken: broken} {
-		ctx, stop := context.WithCancel(t.Context())
-		err := d.awaitStorage(ctx, func() error { stop(); return answer })
-		if got := unlessGivenUp(ctx, d.log, err); got != want {
-			t.Errorf("after %q the start ends with %v, want %v", answer, got, want)
 		}
 	}
 }

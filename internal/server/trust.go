@@ -137,12 +137,8 @@ func (d *process) awaitStorage(ctx context.Context, fn func() error) error {
 	backoff := sleep.Backoff{First: time.Second, Longest: 5 * time.Second}
 	for {
 		err := fn()
-		unknown := errors.Is(err, objectstore.ErrUnknownOutcome) || errors.Is(err, registry.ErrUnknownOutcome)
-		if !objectstore.Retryable(err) && !unknown {
+		if !isOutage(err) || ctx.Err() != nil {
 			return err
-		}
-		if ctx.Err() != nil {
-			return errors.Join(context.Cause(ctx), err)
 		}
 		d.log.Warn("waiting for object storage; if this lasts, check the address in --bucket, the network and the credentials", "event", logevent.StorageAwaited,
 			"store", d.store.String(), "error", &inBucketTerms{err})
