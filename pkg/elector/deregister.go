@@ -60,7 +60,9 @@ func Deregistration(before, c *registry.Cluster, nodeStatuses []NodeStatus, now 
 	}
 	spare := withoutVoters(silent, c.Durability.Voters)
 	for _, n := range spare[:max(len(spare)-mostSilent, 0)] {
-		gone[n.NodeID] = silent[n.NodeID]
+		if s := silent[n.NodeID]; s.gone(now, leastSilent) {
+			gone[n.NodeID] = s
+		}
 	}
 	for _, v := range c.Durability.Voters {
 		_, left := gone[v.NodeID]

@@ -14,8 +14,9 @@ import (
 const (
 	// silentAfter is how long this leader must have missed a node before it counts as silent.
 	silentAfter = 3 * time.Second
-	// mostSilent nodes stay registered until their timeout: all peers of a leader that is cut off in a cluster of five.
-	mostSilent = 4
+	// mostSilent nodes stay registered until their timeout, and the older ones for leastSilent.
+	mostSilent  = 4
+	leastSilent = 20 * time.Second // a leader that is itself cut off has handed over by then
 	// mostGone documents of deregistered nodes stay for registry.RememberGone, and the older ones for leastGone.
 	mostGone  = 8
 	leastGone = 5 * time.Minute // a start recognises a node that has just lost its disk by its document

@@ -75,6 +75,20 @@ func TestMachinesComeAndGo(t *testing.T) {
 	})
 }
 
+// A leader that is cut off misses every node, and must leave them registered for its successor.
+func TestSilentNodesOutlastAHandOver(t *testing.T) {
+	now, c := time.Now(), clusterOf(ref(0))
+	for silence, want := range map[time.Duration]int{silentAfter: 0, leastSilent - 1: 0, leastSilent: 2} {
+		var nodes []NodeStatus
+		for i := range mostSilent + 2 {
+			nodes = append(nodes, NodeStatus{Node: registry.Node{NodeID: fmt.Sprint("silent-", i)}, LastContact: now.Add(-silence)})
+		}
+		if _, gone := Deregistration(c, c, nodes, now, time.Hour); len(gone) != want {
+			t.Errorf("after %v, %d nodes are deregistered, want %d", silence, len(gone), want)
+		}
+	}
+}
+
 func TestFormerMembers(t *testing.T) {
 	m := &registry.Members{
 		IDs:      map[string]uint64{"n0": 1, "n1": 2, "present": 3, "expected": 4, "removed": 5},
