@@ -1,6 +1,8 @@
 package leaderlock
 
 import (
+	"context"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -46,6 +48,10 @@ func TestChallenge(t *testing.T) {
 				}
 				if len(acting) != 1 || acting[0] == dies || dies == "nobody" && acting[0] != "challenger" {
 					t.Errorf("%v leads", acting)
+				}
+				want := `leaderlock: the lock is lost: "challenger" has asked for ` + key
+				if why := context.Cause(<-all["holder"].led); dies != "holder" && fmt.Sprint(why) != want {
+					t.Errorf("the holder's term ended with: %v", why)
 				}
 			})
 		})

@@ -62,7 +62,10 @@ func (r *renewal) loop(ctx context.Context) {
 		switch err = r.renew(ctx); {
 		case err == nil:
 			err = r.rest(ctx)
-		case errors.Is(err, ErrLost) || hopeless(err):
+		case errors.Is(err, ErrLost):
+			r.end(err)
+			return
+		case hopeless(err):
 			r.end(fmt.Errorf("%w: %w", ErrLost, err))
 			return
 		default:
@@ -114,9 +117,11 @@ func (r *renewal) resolve(ctx context.Context, cause error) error {
 		return nil
 	case unchanged:
 		return cause
-	default:
-		return fmt.Errorf("%w: %s is held by %q", ErrLost, r.l.o.Key, now.LeaderID)
 	}
+	if now.Challenger.Session != "" {
+		return fmt.Errorf("%w: %q has asked for %s", ErrLost, now.Challenger.LeaderID, r.l.o.Key)
+	}
+	return fmt.Errorf("%w: %s is held by %q", ErrLost, r.l.o.Key, now.LeaderID)
 }
 
 type verdict int
