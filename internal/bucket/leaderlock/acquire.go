@@ -179,9 +179,9 @@ func (l *Lock) look(ctx context.Context) (seen, error) {
 	return s, nil
 }
 
-// take tries once to get the lock away from what was seen.
+// take tries to get the lock away from what was seen.
 func (l *Lock) take(ctx context.Context, from seen) (seen, time.Time, error) {
-	s, sent, err := l.swap(ctx, from, l.o.LeaderID, "")
+	s, sent, err := l.changeHolder(ctx, from, l.o.LeaderID)
 	if err == nil || errors.Is(err, objectstore.ErrUnavailable) || hopeless(err) {
 		return s, sent, err
 	}
@@ -195,6 +195,24 @@ func (l *Lock) take(ctx context.Context, from seen) (seen, time.Time, error) {
 		return now, sent, nil
 	}
 	return seen{}, time.Time{}, err
+}
+
+// Some stores refuse any write to an object for a second after the last one. These repeats outlast that second.
+const (
+	refusedRepeats = 3
+	refusedPause   = 350 * time.Millisecond
+)
+
+// changeHolder takes the lock for leader, or releases it if leader is empty. It repeats a write that the store has
+// refused, because giving up can leave the lock unused for the whole timeout. Each repeat is conditional on the same
+// version, so to the others it looks like one write that lands late.
+func (l *Lock) changeHolder(ctx context.Context, from seen, leader string) (seen, time.Time, error) {
+	for left := refusedRepeats; ; left-- {
+		s, sent, err := l.swap(ctx, from, leader, "")
+		if !errors.Is(err, objectstore.ErrUnavailable) || left == 0 || sleep.For(ctx, refusedPause) != nil {
+			return s, sent, err
+		}
+	}
 }
 
 // swap writes the version after from in leader's name. On errors the write it

@@ -193,3 +193,38 @@ func TestWatch(t *testing.T) {
 		}
 	}
 }
+
+// Some stores refuse writes for a second after a renewal. That must not cost the successor the whole timeout.
+func TestRefusedWriteIsRepeated(t *testing.T) {
+	refuse := func(c *contender, d time.Duration) {
+		c.faults.Inject(fault.If(fault.Puts(key), fault.Fail(objectstore.ErrUnavailable)))
+		time.AfterFunc(d, c.faults.Heal)
+	}
+	t.Run("the standby's take", func(t *testing.T) {
+		bubble(t, func(t *testing.T, s objectstore.Store) {
+			p := askedPair(t, s, true)
+			time.Sleep(time.Minute)
+			p.a.faults.Inject(fault.Fail(objectstore.ErrUnavailable))
+			p.hang.Store(true)
+			refuse(p.b, standbyTimeout+touch)
+			gone := time.Now()
+			<-p.b.led
+			if d := time.Since(gone); d > standbyTimeout+time.Second || p.a.MayAct() {
+				t.Errorf("taken over after %v; the old holder acts: %v", d, p.a.MayAct())
+			}
+			<-p.term.Done()
+			p.stop(t)
+		})
+	})
+	t.Run("a release", func(t *testing.T) {
+		bubble(t, func(t *testing.T, s objectstore.Store) {
+			a := contend(t, s, "a")
+			<-a.led
+			refuse(a, time.Second)
+			a.stop(t)
+			if h, err := Read(t.Context(), s, key, "c1"); err != nil || h.LeaderID != "" {
+				t.Errorf("the lock is held by %q: %v", h.LeaderID, err)
+			}
+		})
+	})
+}

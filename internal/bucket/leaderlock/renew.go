@@ -159,7 +159,7 @@ func (l *Lock) release(ctx context.Context, r *renewal) {
 			from = now
 		}
 	}
-	if _, _, err := l.swap(ctx, from, "", ""); err != nil {
+	if _, _, err := l.changeHolder(ctx, from, ""); err != nil {
 		l.o.Logger.Info("leader lock not released, it will go stale", "event", logevent.LeaderLockNotReleased, "key", l.o.Key, "reason", err)
 		return
 	}
