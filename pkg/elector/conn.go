@@ -38,6 +38,7 @@ type conn struct {
 	client      peerpb.PeerClient    // nil while there is none
 	state       *peerpb.NodeState    // as of the last heartbeat; nil while none is heard
 	word        *peerpb.NodeState    // as of the last heartbeat, also after the stream ended; nil before the first
+	missing     bool                 // a session has failed, and no heartbeat has come since
 	lastContact time.Time            // when the last heartbeat came, or reg was first seen
 	leaves      bool                 // the last heartbeat since reg was first seen said that the node stops on purpose
 	pushed      *peerpb.ClusterState // last state the node is known to have taken on this connection
@@ -109,7 +110,7 @@ var localPort = regexp.MustCompile(`:\d+->`) // as net.OpError prints it
 func (c *conn) lost() {
 	c.o.mu.Lock()
 	heard := c.state != nil
-	c.client, c.state, c.pushed = nil, nil, nil
+	c.client, c.state, c.pushed, c.missing = nil, nil, nil, true
 	c.o.pollNow = c.o.pollNow || heard && c.leaves
 	c.o.mu.Unlock()
 	if heard {
@@ -200,7 +201,7 @@ func (c *conn) hear(s *peerpb.NodeState) (lease *peerpb.ReadLease, first bool, e
 		return nil, false, fmt.Errorf("the heartbeat is of node %q, not of %q: check advertise addresses", s.GetNodeId(), c.id)
 	}
 	old, now := c.state, time.Now()
-	c.state, c.word, c.lastContact, c.leaves = s, s, now, s.Leaving
+	c.state, c.word, c.lastContact, c.leaves, c.missing = s, s, now, s.Leaving, false
 	if old == nil || old.Health != s.Health || old.PrimaryState != s.PrimaryState || old.Incarnation != s.Incarnation {
 		l.nudge()
 	}

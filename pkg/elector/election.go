@@ -225,6 +225,8 @@ func (l *leader) survey(ctx context.Context, w *TransferHint, said *testimony) (
 	next := c.Epoch + 1
 	enough := enoughFor(c.Durability)
 	answers, silent := l.askAll(ctx, l.all(), both(enough, w.met), func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
+		ctx, cancel := context.WithTimeout(ctx, l.surveyTimeout(n))
+		defer cancel()
 		s, err := n.askState(ctx)
 		if err != nil {
 			return nil, err
@@ -248,6 +250,18 @@ func (l *leader) survey(ctx context.Context, w *TransferHint, said *testimony) (
 		}
 	}
 	return willing, nil
+}
+
+// surveyTimeout returns how long the survey waits for a node. A missing node gets little time even if its answer is
+// needed: a stopping voter may meanwhile lower the number of answers needed, which only the next attempt sees. If the
+// node comes back, its first heartbeat starts another attempt.
+func (l *leader) surveyTimeout(n *conn) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if n.missing {
+		return lateGrace
+	}
+	return l.e.opt.RequestTimeout
 }
 
 // notEnough returns the error for an election with too few answers. The error says which nodes are needed.

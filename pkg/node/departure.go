@@ -23,8 +23,9 @@ var ErrDiskNeeded = errors.New("the cluster may still need this node's data dire
 
 const (
 	// primaryPatience is how long a stopping voter waits, while the bucket answers, for a Primary to drop it. It is
-	// longer than a Primary takes to drop a voter that it can't hear, because leaving without the Primary ends its term.
-	primaryPatience = 5 * time.Second
+	// longer than a Primary normally takes to drop a voter that it can't hear, because leaving without the Primary ends
+	// its term. If the Primary is lost, this wait, an election and a change of the voters must fit into ten seconds.
+	primaryPatience = 4 * time.Second
 	// releaseTimeout bounds one request to the Primary, and releaseRetry is the pause between attempts.
 	releaseTimeout = time.Second
 	releaseRetry   = 200 * time.Millisecond
@@ -127,7 +128,11 @@ func (d *departure) release() error {
 func (d *departure) attempt(voter *parting.Voter) error {
 	n := d.n
 	if l, address, ok := n.toFollow(); ok {
-		ctx, cancel := context.WithTimeout(d.ctx, releaseTimeout)
+		timeout := releaseTimeout
+		if left := time.Until(d.patientUntil); left > 0 {
+			timeout = min(timeout, left)
+		}
+		ctx, cancel := context.WithTimeout(d.ctx, timeout)
 		defer cancel()
 		if removeVoter(ctx, n.o.Peers, l.primary, address, n.ref()) == nil {
 			return nil
@@ -145,7 +150,7 @@ func (d *departure) attempt(voter *parting.Voter) error {
 	case d.patientUntil.IsZero():
 		d.patientUntil = time.Now().Add(primaryPatience)
 	}
-	if !c.Primary.IsZero() && c.Primary.NodeID != n.o.NodeID && time.Now().Before(d.patientUntil) {
+	if !c.Primary.IsZero() && c.Primary.NodeID != n.o.NodeID && time.Until(d.patientUntil) > releaseRetry {
 		return fmt.Errorf("the Primary, %s, has not dropped this voter yet", c.Primary.NodeID)
 	}
 	if err := voter.Leave(d.ctx, c); err != nil {

@@ -15,11 +15,14 @@ import (
 // play runs a story in a group whose machines have become voters. The group's probes check that writes go on, and the
 // judge that none is lost.
 func play(t *testing.T, name string, size int, story func(*group)) {
+	playIn(t, groupSwarm(*seed), name, size, story)
+}
+
+func playIn(t *testing.T, s swarm, name string, size int, story func(*group)) {
 	t.Run(name, func(t *testing.T) {
 		if testing.Short() {
 			t.Skip("TestScalingGroup has faults of the same kinds")
 		}
-		s := groupSwarm(*seed)
 		s.Clients, s.Watchers, s.API = 0, 0, etcdapi.ProfileKubernetes
 		simulate(t, s, asGroup(func(g *group) {
 			g.launch(1) // so that one machine is both Primary and leading elector
@@ -104,13 +107,15 @@ func TestMachinesStop(t *testing.T) {
 			})
 		})
 	}
-	play(t, "between-two-failures", 3, func(g *group) {
-		others := g.replicas()
-		g.unplug(g.primary())
-		g.wait(1900 * time.Millisecond) // just before the election
-		g.terminate(others[0])
-		g.wait(apart - 1900*time.Millisecond)
-		g.kill(others[1])
+	play(t, "cut-off-from-a-working-primary", 3, func(g *group) {
+		m, before := g.replicas()[0], g.cluster()
+		g.afflict(m, cutOff)
+		g.wait(2 * time.Second)
+		g.terminate(m)
+		g.wait(apart)
+		if c := g.cluster(); c.Epoch != before.Epoch {
+			_ = g.fail("the epoch went from %d to %d", before.Epoch, c.Epoch)
+		}
 	})
 	play(t, "the-outage-outlasts-the-stop", 3, func(g *group) {
 		g.excuse(stopWithin + startStall)
@@ -129,6 +134,23 @@ func TestMachinesStop(t *testing.T) {
 			m.start()
 		}
 	})
+}
+
+// TestStopBetweenTwoFailures: a voter that stops before the Primary's successor is elected holds the election up. The
+// last machine may still fail ten seconds after the Primary, also on a store that takes only one write a second.
+func TestStopBetweenTwoFailures(t *testing.T) {
+	s := groupSwarm(*seed)
+	s.OneWriteASecond = true
+	for after := time.Second; after < 3*time.Second; after += 300 * time.Millisecond {
+		playIn(t, s, after.String(), 3, func(g *group) {
+			others := g.replicas()
+			g.unplug(g.primary())
+			g.wait(after)
+			g.terminate(others[0])
+			g.wait(apart - after)
+			g.kill(others[1])
+		})
+	}
 }
 
 // TestGreyFailures: when a machine hangs or is cut off, the others take writes again within 20 s.
