@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/transfer"
@@ -113,7 +114,7 @@ func TestStepDownOfOther(t *testing.T) {
 	}
 	// It has stepped down, and nobody takes its place; then another than was wished for does.
 	l.nodes["n1"].refusal = nil
-	out, err := l.run("", "transfer", "--timeout", "300ms", "n2")
+	out, err := l.transferTimesOut("n2", "it has stepped down at")
 	if !errors.Is(err, transfer.ErrNobody) || !strings.Contains(out, "nobody yet") {
 		t.Error(err, out)
 	}
@@ -133,10 +134,19 @@ func TestStepDownOfOther(t *testing.T) {
 		t.Error(err, out)
 	}
 	l.nodes["n3"].state.ServedEpoch = 4
-	if out, err = l.run("", "transfer", "--timeout", "300ms", "n3"); !errors.Is(err, transfer.ErrUnknown) {
+	if out, err = l.transferTimesOut("n3", "no clear answer"); !errors.Is(err, transfer.ErrUnknown) {
 		t.Error(err, out)
 	}
 	if _, err = l.run("", "step-down", "--timeout", "0s"); ExitStatus(err) != exitUnjudged {
 		t.Error(err)
 	}
+}
+
+// transferTimesOut runs a transfer whose time ends after the command has printed progress. The timeout also covers connecting
+// and asking, so a busy machine needs a longer one.
+func (l *lab) transferTimesOut(to, progress string) (out string, err error) {
+	for timeout := 100 * time.Millisecond; timeout < handOverWait && !strings.Contains(out, progress); timeout *= 2 {
+		out, err = l.run("", "transfer", "--timeout", timeout.String(), to)
+	}
+	return out, err
 }
