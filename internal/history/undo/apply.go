@@ -55,7 +55,8 @@ type applier struct {
 
 func (a *applier) run(ctx context.Context) error {
 	// A person may have looked at the plan for a long time.
-	if _, err := a.refuseTerminating(ctx, a.containers()); err != nil {
+	containers, err := a.refuseTerminating(ctx, a.containers())
+	if err != nil {
 		return err
 	}
 	for key, ports := range a.NodePorts {
@@ -63,7 +64,7 @@ func (a *applier) run(ctx context.Context) error {
 			return err
 		}
 	}
-	done, adoptees, pauseBefore := a.progress("keys written", len(a.Steps)), a.adoptees(), pauses(a.puts())
+	done, adoptees, pauseBefore := a.progress("keys written", len(a.Steps)), a.adoptees(), pauses(a.puts(), containers)
 	for rest := a.Steps; len(rest) > 0; {
 		level := rest[0].level
 		n := slices.IndexFunc(rest, func(s *Step) bool { return s.level != level })

@@ -54,8 +54,8 @@ func (p *Plan) containers() map[string]string {
 }
 
 // refuseTerminating fails while Kubernetes is deleting one of the containers. It returns their present versions.
-func (p *Plan) refuseTerminating(ctx context.Context, containers map[string]string) (map[string]kube.Object, error) {
-	present := map[string]kube.Object{}
+func (p *Plan) refuseTerminating(ctx context.Context, containers map[string]string) (map[string]*mvccpb.KeyValue, error) {
+	present := map[string]*mvccpb.KeyValue{}
 	for _, key := range slices.Sorted(maps.Keys(containers)) {
 		kv, err := p.cluster.get(ctx, key)
 		if err != nil {
@@ -64,9 +64,10 @@ func (p *Plan) refuseTerminating(ctx context.Context, containers map[string]stri
 		if kv == nil {
 			continue
 		}
-		if present[key], _ = kube.ParseObject(kv.Value); present[key].Deleting {
+		if kube.Deleting(kv.Value) {
 			return nil, errTerminating(containers[key])
 		}
+		present[key] = kv
 	}
 	return present, nil
 }
@@ -88,10 +89,10 @@ func (p *Plan) checkContainers(ctx context.Context) error {
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(containers)) {
-		if o, exists := present[key]; !exists {
+		if kv := present[key]; kv == nil {
 			p.warn("%s does not exist, and the plan does not create it: "+
 				"bring it back first, with --namespace NAME or crd/NAME", containers[key])
-		} else if o.Encoding == kube.Encrypted {
+		} else if o, _ := kube.ParseObject(kv.Value); o.Encoding == kube.Encrypted {
 			p.warn("%s is encrypted: check with kubectl that it is not terminating", containers[key])
 		}
 	}

@@ -3,6 +3,8 @@ package undo
 import (
 	"slices"
 	"time"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
 // The pauses in which Kubernetes learns of the objects that are back. DESIGN.md says why the order alone is not enough.
@@ -15,8 +17,9 @@ const (
 	kindLag = 65 * time.Second
 )
 
-// pauses returns how long to wait before each level. The steps are those of Plan.puts, in their order.
-func pauses(steps []*Step) map[int]time.Duration {
+// pauses returns how long to wait before each level. The steps are those of Plan.puts, in their order, and present has
+// the definitions that exist in the cluster.
+func pauses(steps []*Step, present map[string]*mvccpb.KeyValue) map[int]time.Duration {
 	before, defined := map[int]time.Duration{}, map[string]bool{}
 	first := slices.IndexFunc(steps, func(s *Step) bool { return s.level >= levelNamespaceDefault })
 	for _, definition := range steps[:max(first, 0)] {
@@ -28,7 +31,7 @@ func pauses(steps []*Step) map[int]time.Duration {
 			return
 		}
 		before[level] = max(before[level], cacheLag)
-		if defined[definitionKey(owner.kube)] {
+		if key := definitionKey(owner.kube); defined[key] || createdAfter(present[key], owner) {
 			// Before any owner is back, or its controller would use the time to create new dependents.
 			before[steps[first].level] = kindLag
 		}
@@ -44,6 +47,12 @@ func pauses(steps []*Step) map[int]time.Duration {
 		}
 	}
 	return before
+}
+
+// createdAfter reports whether a definition is younger than the object that a step puts back. It was then deleted, and may have
+// come back only a moment ago, as after an interrupted undo.
+func createdAfter(definition *mvccpb.KeyValue, s *Step) bool {
+	return definition != nil && definition.CreateRevision > int64(s.From)
 }
 
 // mustBeSeenFirst reports whether the garbage collector may delete something if it sees an owner's dependents before the owner.

@@ -5,7 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
 	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 func TestPauses(t *testing.T) {
@@ -51,8 +54,20 @@ func TestPauses(t *testing.T) {
 		},
 	} {
 		order(tt.steps)
-		if got := pauses(tt.steps); !maps.Equal(got, tt.want) {
+		if got := pauses(tt.steps, nil); !maps.Equal(got, tt.want) {
 			t.Errorf("%s: the pauses are %v, want %v", name, got, tt.want)
+		}
+	}
+
+	present := map[string]*mvccpb.KeyValue{"/registry/" + crd: {CreateRevision: 10, ModRevision: 20}}
+	for from, want := range map[record.Revision]time.Duration{9: kindLag, 11: 0} {
+		steps := chain()
+		for _, s := range steps {
+			s.From = from
+		}
+		order(steps)
+		if got := pauses(steps, present)[levelCustom]; got != want {
+			t.Errorf("a chain of revision %d, with a definition of revision 10: the pause is %v, want %v", from, got, want)
 		}
 	}
 }

@@ -2,10 +2,12 @@ package undo
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -49,7 +51,7 @@ func (f *faultyKV) Txn(_ context.Context, req *pb.TxnRequest, _ ...grpc.CallOpti
 	applied, err := f.fault(f.writes)
 	if applied {
 		f.writes++
-		f.keys[string(put.Key)] = &mvccpb.KeyValue{Key: put.Key, Value: put.Value, ModRevision: 1000 + f.writes}
+		f.keys[string(put.Key)] = &mvccpb.KeyValue{Key: put.Key, Value: put.Value, CreateRevision: 1000 + f.writes, ModRevision: 1000 + f.writes}
 	}
 	return &pb.TxnResponse{Succeeded: true, Header: &pb.ResponseHeader{Revision: 1000 + f.writes}}, err
 }
@@ -90,6 +92,38 @@ func TestResume(t *testing.T) {
 		plan, outcome, err := run()
 		if err != nil || plan.Unchanged != 7 || outcome.Written != 13 || len(outcome.Failed) > 0 || outcome.Before != 1007 || kv.writes != 20 {
 			t.Errorf("the second run: %d unchanged, %+v, %d writes, %v", plan.Unchanged, outcome, kv.writes, err)
+		}
+	})
+}
+
+// A run that is interrupted in its long pause has written only the definition. The next run must wait all the same.
+func TestResumeInThePause(t *testing.T) {
+	b := play(t, "crd/as.x.io x.io/as/n/a x.io/as/n/b<a configmaps/n/c<b")
+	state, err := ReadState(t.Context(), replay.Source{Store: b.Store}, lookback.Selection{Prefix: "/registry/"}, replay.Target{}, t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer state.Close()
+	synctest.Test(t, func(t *testing.T) {
+		kv := &faultyKV{keys: map[string]*mvccpb.KeyValue{}, fault: func(int64) (bool, error) { return true, nil }}
+		run := func(timeout time.Duration) {
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			plan, err := MakePlan(ctx, state, NewCluster(kv), Options{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := plan.Apply(ctx); !errors.Is(err, ctx.Err()) {
+				t.Fatal(err)
+			}
+		}
+		for i := range 2 {
+			if run(kindLag / 3); kv.writes != 1 {
+				t.Fatalf("%d keys are written after run %d, want only the definition", kv.writes, i+1)
+			}
+		}
+		if run(2 * kindLag); kv.writes != 4 {
+			t.Errorf("%d keys are written at the end, want 4", kv.writes)
 		}
 	})
 }
