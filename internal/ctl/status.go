@@ -178,7 +178,11 @@ func statusTable(w io.Writer, s *statusOutput) {
 	row(w, "restorable", restorable(v))
 	row(w, "read whole", readWhole(v.Checks.Bucket))
 	row(w, "compacted", fmt.Sprintf("to revision %d", v.CompactionRevision))
-	row(w, "compactor", v.Compactor.String())
+	if v.Compactor == nil { // normal between two passes
+		row(w, "compactor", "none at work")
+	} else {
+		row(w, "compactor", v.Compactor.String())
+	}
 	if v.Encryption != nil || len(v.Problems) == 0 { // else it may not have been read
 		row(w, "encryption", v.Encryption.String())
 	}
