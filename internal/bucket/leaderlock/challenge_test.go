@@ -2,6 +2,7 @@ package leaderlock
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -80,6 +81,39 @@ func TestChallengeIsNoRenewal(t *testing.T) {
 		w.see(seen{version: "1", body: body{WriteID: "seen"}}, first)
 		if w.see(seen{version: "2", body: body{WriteID: "next", Challenger: c}}, second); !w.since.Equal(want) {
 			t.Errorf("%+v: the wait counts from %v", c, w.since)
+		}
+	}
+}
+
+// If the challenger dies, the holder that it found to be cut off gets the lock back only if nobody else wants it.
+func TestDeposedHolderComesLast(t *testing.T) {
+	for _, ids := range [][]string{{"holder"}, {"holder", "bystander"}} {
+		for phase := 100 * time.Millisecond; phase < DefaultRenewEvery; phase += 200 * time.Millisecond {
+			t.Run(fmt.Sprint(ids, phase), func(t *testing.T) {
+				bubble(t, func(t *testing.T, s objectstore.Store) {
+					var last *contender
+					for _, id := range ids {
+						last = contend(t, s, id, func(o *Options) {
+							o.Reach = func() *Reach { return &Reach{} }
+							o.Ask = func(context.Context, Holder, Probe) (Answer, error) { return Answer{}, errors.New("no route") }
+						})
+						defer last.stop(t)
+						time.Sleep(10*time.Second + phase)
+					}
+					challenger := contend(t, s, "challenger")
+					defer challenger.stop(t)
+					synctest.Wait()
+					lock, err := ReadStatus(t.Context(), s, key, "c1")
+					if err := errors.Join(err, challenger.Challenge(t.Context(), lock)); err != nil {
+						t.Fatal(err)
+					}
+					challenger.faults.Inject(fault.Fail(objectstore.ErrUnavailable))
+					time.Sleep(14 * time.Second)
+					if !last.MayAct() {
+						t.Errorf("%s leads, want %s", last.Holder().LeaderID, ids[len(ids)-1])
+					}
+				})
+			})
 		}
 	}
 }
