@@ -222,7 +222,14 @@ func (n *Node) readCluster(ctx context.Context) error {
 	if err := n.history.load(ctx); err != nil {
 		return fmt.Errorf("node: %w", err)
 	}
-	c, err := n.history.check(ctx, true)
+	var c *registry.Cluster
+	waiting := func(_ int, err error) {
+		n.log.Warn("waiting for object storage", "event", logevent.StorageAwaited, "store", n.o.Store.String(), "error", err)
+	}
+	err := retry.Do(ctx, 0, waiting, func() (err error) {
+		c, err = n.history.check(ctx, true)
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("node: %w", err)
 	}

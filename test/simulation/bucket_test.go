@@ -33,6 +33,7 @@ type bucket struct {
 	rates   storeRates
 	delay   delays
 	outages map[string]outage // by party's name; "" is everybody's
+	grace   map[string]int    // by party's name: how many more requests its outage lets through
 	closed  chan struct{}     // when the world ends: late writes are dropped
 
 	clusters []clusterDoc // every version of cluster.json
@@ -69,7 +70,8 @@ const latest = time.Minute
 func newBucket(rng *rand.Rand, d delays, quirks ...fault.Fault) *bucket {
 	return &bucket{
 		mem: memstore.New(time.Now), quirks: quirks, rng: rng, delay: d,
-		outages: map[string]outage{}, closed: make(chan struct{}), archive: archive{chunks: map[string][]byte{}},
+		outages: map[string]outage{}, grace: map[string]int{},
+		closed: make(chan struct{}), archive: archive{chunks: map[string][]byte{}},
 	}
 }
 
@@ -130,6 +132,13 @@ func (b *bucket) setOutage(name string, o outage) {
 	b.outages[name] = o
 }
 
+// failAfter lets so many of name's requests through, and then begins an outage for name.
+func (b *bucket) failAfter(name string, requests int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.outages[name], b.grace[name] = outFail, requests
+}
+
 func (b *bucket) mend() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -137,9 +146,14 @@ func (b *bucket) mend() {
 	clear(b.outages)
 }
 
+// outage returns the outage that a request of name meets, and counts the request.
 func (b *bucket) outage(name string) outage {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if b.grace[name] > 0 {
+		b.grace[name]--
+		return b.outages[""]
+	}
 	return max(b.outages[name], b.outages[""])
 }
 

@@ -153,6 +153,26 @@ func TestStopBetweenTwoFailures(t *testing.T) {
 	}
 }
 
+// TestOutageDuringStart: a node waits for the bucket, whichever request of its start is the first to fail.
+func TestOutageDuringStart(t *testing.T) {
+	const outage = 15 * time.Second // longer than a bounded retry
+	s := groupSwarm(*seed)
+	s.Encrypted = true // adds the keyring's requests
+	playIn(t, s, "each-request", 1, func(g *group) {
+		for requests, started := 0, false; !started && !g.failed(); requests++ {
+			g.excuse(outage + greyStall)
+			m := g.launchWith("")
+			g.bucket.failAfter(m.name, requests)
+			g.wait(outage)
+			started = m.node.Load() != nil
+			g.bucket.setOutage(m.name, outNone)
+			g.write(m)
+			g.terminate(m)
+			g.stops.Wait()
+		}
+	})
+}
+
 // TestGreyFailures: when a machine hangs or is cut off, the others take writes again within 20 s.
 func TestGreyFailures(t *testing.T) {
 	for name, a := range map[string]ailment{"frozen": frozenDisk, "cut-off": cutOff, "deaf": deaf, "mute": mute, "firewalled": firewalled} {

@@ -128,9 +128,9 @@ func (w *world) failed() bool {
 }
 
 // endedByItself: a process may end when it finds its object store away as it starts,
-// not for what it found there or on its disk, which nobody has damaged.
+// not for what it found there or on its disk, which nobody has damaged. A scaling group's node waits for its store.
 func (w *world) endedByItself(name string, err error) {
-	if err == nil || errors.Is(err, mvcc.ErrCorrupt) || errors.Is(err, mvcc.ErrPoisoned) || registry.Permanent(err) {
+	if w.swarm.Group || err == nil || errors.Is(err, mvcc.ErrCorrupt) || errors.Is(err, mvcc.ErrPoisoned) || registry.Permanent(err) {
 		_ = w.fail("%s ended by itself: %v", name, err)
 	}
 }
