@@ -99,8 +99,6 @@ func Follow(ctx context.Context, cfg FollowConfig) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	r := &replica{cfg: cfg, cancel: cancel, wakeAck: make(chan struct{}, 1), wakeApply: make(chan struct{}, 1), queue: make(chan entry, queuedAppends)}
-	r.alive = time.AfterFunc(r.silenceTimeout(), func() { cancel(fmt.Errorf("%w: more than %v", ErrSilent, r.silenceTimeout())) })
-	defer r.alive.Stop()
 	err := r.follow(ctx)
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
@@ -115,8 +113,7 @@ type replica struct {
 	rpc    peerpb.Peer_FollowClient
 	id     uint64 // of the agreement
 	cancel context.CancelCauseFunc
-	alive  *time.Timer // ends the stream when nothing is heard
-	queue  chan entry  // from receive to store
+	queue  chan entry // from receive to store
 
 	wakeAck, wakeApply chan struct{} // of capacity 1
 
@@ -135,18 +132,16 @@ type entry struct {
 	size int
 }
 
-// silenceTimeout is how long the Primary may say nothing.
-func (r *replica) silenceTimeout() time.Duration {
-	return time.Duration(r.cfg.DegradationCount+1) * r.cfg.HeartbeatInterval
-}
-
 func (r *replica) follow(ctx context.Context) error {
 	state := r.cfg.Store.ElectionState()
 	if state.Promised > r.cfg.Epoch {
 		return &mvcc.PromisedError{Promised: state.Promised, Epoch: r.cfg.Epoch}
 	}
 	var err error
-	if r.rpc, err = r.cfg.Primary.Follow(ctx, grpc.MaxCallRecvMsgSize(maxMessage)); err != nil {
+	opened := r.expect()
+	r.rpc, err = r.cfg.Primary.Follow(ctx, grpc.MaxCallRecvMsgSize(maxMessage))
+	opened()
+	if err != nil {
 		return err
 	}
 	agreed, err := r.agree(ctx, state.Tail)
@@ -163,8 +158,6 @@ func (r *replica) follow(ctx context.Context) error {
 
 // begin takes the store to the agreement point and says so: the first ack.
 func (r *replica) begin(ctx context.Context, agreed record.Pos) error {
-	r.alive.Stop() // nothing is sent before the first ack
-	defer func() { r.alive.Reset(r.silenceTimeout()) }()
 	tail := r.cfg.Store.Tail()
 	err := r.cfg.Store.Follow(ctx, r.cfg.Epoch, agreed)
 	var conflict *mvcc.TruncateError
@@ -202,13 +195,14 @@ func (r *replica) run(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// recv is the next message; each shows that the Primary is alive.
+// recv returns the next message.
 func (r *replica) recv() (*peerpb.FollowResponse, error) {
+	arrived := r.expect()
 	msg, err := r.rpc.Recv()
+	arrived()
 	if err != nil {
 		return nil, err
 	}
-	r.alive.Reset(r.silenceTimeout())
 	if msg.GetBehind() != nil {
 		return nil, ErrBehind
 	}
@@ -243,13 +237,11 @@ func (r *replica) receive(ctx context.Context) error {
 		if len(e.recs) == 0 {
 			continue
 		}
-		r.alive.Stop() // waiting for the disk is not the Primary's silence
 		select {
 		case r.queue <- e:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
-		r.alive.Reset(r.silenceTimeout())
 	}
 }
 

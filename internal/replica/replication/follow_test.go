@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -456,34 +455,6 @@ func TestRounds(t *testing.T) {
 	if err := <-got; err == nil {
 		t.Error("a round of a closed feed")
 	}
-}
-
-// TestSilentPrimary: a stream on which nothing comes is given up.
-func TestSilentPrimary(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newNode(t, "r")
-		began := time.Now()
-		l := primary(t, 1, func(s peerpb.Peer_FollowServer, seen func() *peerpb.Receipt) error {
-			for n := 0; seen() != nil; n++ {
-				if n == 2 { // the last word, two seconds after the agreement
-					if err := s.Send(appendOf(0, 0)); err != nil {
-						return err
-					}
-				}
-			}
-			return nil
-		})
-		following := r.follow(1, l, func(c *FollowConfig) { c.HeartbeatInterval, c.DegradationCount = time.Second, 2 })
-		if err := following.ended(); !errors.Is(err, ErrSilent) {
-			t.Error(err)
-		}
-		if d := time.Since(began); d != 5*time.Second {
-			t.Errorf("after %v", d)
-		}
-		if why := reason(following.err); why != "silent" {
-			t.Error(why)
-		}
-	})
 }
 
 // TestRefusedAtTheFirstAck: what the Primary says as it ends the stream comes through

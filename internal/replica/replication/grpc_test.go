@@ -26,6 +26,10 @@ type peerServer struct {
 
 func (s peerServer) Follow(stream peerpb.Peer_FollowServer) error { return s.feed.Serve("r", stream) }
 
+func (s peerServer) GetNodeState(context.Context, *peerpb.GetNodeStateRequest) (*peerpb.NodeState, error) {
+	return &peerpb.NodeState{PrimaryState: peerpb.PrimaryState_PRIMARY_STATE_ACTIVE, ServedEpoch: int64(s.feed.cfg.Epoch)}, nil
+}
+
 // serveGRPC serves a feed on the loopback and returns a client of it.
 func serveGRPC(t testing.TB, f *Feed) peerpb.PeerClient {
 	t.Helper()

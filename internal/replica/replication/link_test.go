@@ -27,6 +27,8 @@ type link struct {
 	// up and down see each message as it leaves; an error cuts the stream. Both may be nil.
 	up   func(*peerpb.FollowRequest) error
 	down func(*peerpb.FollowResponse) error
+	// state answers GetNodeState. If it is nil, that call fails.
+	state func(context.Context) (*peerpb.NodeState, error)
 
 	wg sync.WaitGroup
 }
@@ -37,6 +39,13 @@ func newLink(t *testing.T, f *Feed, peer string) *link {
 	l := &link{t: t, serve: f.Serve, peer: peer, window: 16}
 	t.Cleanup(l.wg.Wait)
 	return l
+}
+
+func (l *link) GetNodeState(ctx context.Context, _ *peerpb.GetNodeStateRequest, _ ...grpc.CallOption) (*peerpb.NodeState, error) {
+	if l.state == nil {
+		return nil, errCut
+	}
+	return l.state(ctx)
 }
 
 // pipe is one stream.
