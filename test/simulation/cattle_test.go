@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -151,6 +152,41 @@ func TestStopBetweenTwoFailures(t *testing.T) {
 			g.kill(others[1])
 		})
 	}
+}
+
+// TestNewLeaderFails: an elector that has only just taken the lock has no standby yet, so this is the slowest failover.
+// Its machine is the Primary's, and the next machine may still fail ten seconds later.
+func TestNewLeaderFails(t *testing.T) {
+	s := groupSwarm(*seed)
+	s.Store.Usual = 100 * time.Millisecond
+	for _, s.OneWriteASecond = range []bool{false, true} {
+		for _, after := range []time.Duration{0, time.Second, 2600 * time.Millisecond} { // the first renewal is at 2.5 s
+			playIn(t, s, fmt.Sprintf("after=%v,throttled=%t", after, s.OneWriteASecond), 4, func(g *group) {
+				for g.stopLeader() != g.primary() && !g.failed() {
+					g.launch(1)
+					g.wait(apart)
+				}
+				g.wait(after)
+				g.unplug(g.primary())
+				g.wait(apart)
+				g.kill(g.present()[0])
+			})
+		}
+	}
+}
+
+// stopLeader terminates the leading elector's machine, and returns the machine that takes the lock.
+func (g *group) stopLeader() *machine {
+	old := g.leader()
+	g.terminate(old)
+	for range stopWithin / (10 * time.Millisecond) {
+		if m := g.leader(); m != nil && m != old {
+			return m
+		}
+		g.wait(10 * time.Millisecond)
+	}
+	_ = g.fail("no elector has taken the lock from %s", old.name)
+	return nil
 }
 
 // TestOutageDuringStart: a node waits for the bucket, whichever request of its start is the first to fail.

@@ -33,10 +33,11 @@ func (l *Lock) acquire(ctx context.Context) (s seen, sent, vacant time.Time, err
 			w.see(now, time.Now())
 			if vacant, ok := l.free(now, &w, time.Now()); ok {
 				w.retire()
-				s, sent, err := l.take(ctx, now)
+				s, sent, err := l.changeHolder(ctx, now, l.o.LeaderID)
 				if err == nil || ctx.Err() != nil || hopeless(err) {
 					return s, sent, vacant, err
 				}
+				w.see(s, time.Now()) // the winner has no standby yet, so its timeout must count from now
 				l.o.Logger.Info("did not get the leader lock", "event", logevent.LeaderLockMissed, "key", l.o.Key, "reason", err)
 			}
 		}
@@ -179,38 +180,36 @@ func (l *Lock) look(ctx context.Context) (seen, error) {
 	return s, nil
 }
 
-// take tries to get the lock away from what was seen.
-func (l *Lock) take(ctx context.Context, from seen) (seen, time.Time, error) {
-	s, sent, err := l.changeHolder(ctx, from, l.o.LeaderID)
-	if err == nil || errors.Is(err, objectstore.ErrUnavailable) || hopeless(err) {
-		return s, sent, err
-	}
-	// Refused, or no reply: a client library that retried may have won all the
-	// same. If the write lands after this look, the next round finds it by its session.
-	now, rerr := l.look(ctx)
-	if rerr != nil {
-		return seen{}, time.Time{}, fmt.Errorf("%w; reading it back: %w", err, rerr)
-	}
-	if now.version != "" && now.WriteID == s.WriteID {
-		return now, sent, nil
-	}
-	return seen{}, time.Time{}, err
-}
-
 // Some stores refuse any write to an object for a second after the last one. These repeats outlast that second.
 const (
-	refusedRepeats = 3
-	refusedPause   = 350 * time.Millisecond
+	refusedRepeats = 6
+	refusedEvery   = 200 * time.Millisecond
 )
 
-// changeHolder takes the lock for leader, or releases it if leader is empty. It repeats a write that the store has
-// refused, because giving up can leave the lock unused for the whole timeout. Each repeat is conditional on the same
-// version, so to the others it looks like one write that lands late.
+// changeHolder takes the lock for leader, or releases it if leader is empty. It returns the newest version that it knows,
+// also with an error.
+//
+// It repeats a write that the store has refused, because giving up can leave the lock unused for the whole timeout. Each
+// repeat is conditional on the same version, so to the others it looks like one write that lands late.
 func (l *Lock) changeHolder(ctx context.Context, from seen, leader string) (seen, time.Time, error) {
 	for left := refusedRepeats; ; left-- {
-		s, sent, err := l.swap(ctx, from, leader, "")
-		if !errors.Is(err, objectstore.ErrUnavailable) || left == 0 || sleep.For(ctx, refusedPause) != nil {
-			return s, sent, err
+		next, sent, err := l.swap(ctx, from, leader, "")
+		if err == nil {
+			return next, sent, nil
+		}
+		refused := errors.Is(err, objectstore.ErrUnavailable)
+		// Another process may have won, or this one after all, if its client library retried. If the write lands after
+		// this look, the next round finds it by its session.
+		switch now, rerr := l.look(ctx); {
+		case rerr != nil:
+			err = fmt.Errorf("%w; reading it back: %w", err, rerr)
+		case now.WriteID == next.WriteID:
+			return now, sent, nil
+		case now.version != from.version:
+			return now, sent, err
+		}
+		if !refused || left == 0 || sleep.For(ctx, refusedEvery-time.Since(sent)) != nil {
+			return from, sent, err
 		}
 	}
 }

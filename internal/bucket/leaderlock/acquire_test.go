@@ -228,3 +228,31 @@ func TestRefusedWriteIsRepeated(t *testing.T) {
 		})
 	})
 }
+
+// A holder may die as soon as it has won the lock. The loser of that race must count the timeout from when it lost.
+func TestLoserOfARaceCountsAtOnce(t *testing.T) {
+	for name, faults := range map[string][]fault.Fault{"conflict": nil, "one write a second": {fault.OneWriteASecond()}} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T, s objectstore.Store) {
+				s = fault.New(s, faults...)
+				winner, err := New(Options{Store: s, Key: key, ClusterID: "c1", LeaderID: "a"})
+				if err != nil {
+					t.Fatal(err)
+				}
+				overtaken := func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
+					if _, _, err := winner.swap(ctx, seen{}, "a", ""); err != nil {
+						t.Error(err)
+					}
+					return next(ctx, r)
+				}
+				lost := time.Now()
+				b := contend(t, fault.New(s, fault.Once(fault.Puts(key), overtaken)), "b")
+				<-b.led
+				if d := time.Since(lost); d != DefaultTimeout {
+					t.Errorf("taken over after %v, want %v", d, DefaultTimeout)
+				}
+				b.stop(t)
+			})
+		})
+	}
+}
