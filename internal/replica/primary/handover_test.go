@@ -119,13 +119,15 @@ func TestHandOverRefused(t *testing.T) {
 			t.Error(err)
 		}
 		m.mustCreate("k", "v")
+		// The voters are compared while b follows: a Primary without a quorum drops the missing ones at once.
+		synctest.Wait()
+		if now := m.w.rule(); !slices.Equal(rule.Voters, now.Voters) {
+			t.Error(now)
+		}
 		c.gone() // before b: were it the last one left, it would become a voter
 		b.gone()
 		if err := handOverWithin(t, m, "", time.Second); !errors.Is(err, ErrNoSuccessor) {
 			t.Error(err)
-		}
-		if now := m.w.rule(); !slices.Equal(rule.Voters, now.Voters) {
-			t.Error(now)
 		}
 		m.mustCreate("k2", "v")
 	})
