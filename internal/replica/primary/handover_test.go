@@ -119,12 +119,13 @@ func TestHandOverRefused(t *testing.T) {
 			t.Error(err)
 		}
 		m.mustCreate("k", "v")
-		// The voters are compared while b follows: a Primary without a quorum drops the missing ones at once.
-		synctest.Wait()
+		c.gone() // or it would become a voter
+		// Leave time for a swap, but not for dropping the silent voter. Follower b must stay
+		// until then, because a Primary without a quorum drops missing voters at once.
+		time.Sleep(silenceLimit - rollCallEvery)
 		if now := m.w.rule(); !slices.Equal(rule.Voters, now.Voters) {
 			t.Error(now)
 		}
-		c.gone() // before b: were it the last one left, it would become a voter
 		b.gone()
 		if err := handOverWithin(t, m, "", time.Second); !errors.Is(err, ErrNoSuccessor) {
 			t.Error(err)
