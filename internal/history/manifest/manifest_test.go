@@ -3,25 +3,39 @@ package manifest
 import (
 	"encoding/json"
 	"fmt"
-	"os/exec"
 	"strings"
 	"testing"
-
-	appsv1 "k8s.io/api/apps/v1"
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/netsy-io/netsy/internal/kv/kube/kubetest"
 )
 
-func deployment(t testing.TB, replicas int32, containers ...corev1.Container) []byte {
-	var d appsv1.Deployment
-	d.Generation, d.Spec.Replicas, d.Spec.Template.Spec.Containers = int64(replicas), &replicas, containers
-	raw, err := d.Marshal()
-	if err != nil {
-		t.Fatal(err)
+func stored(apiVersion, kind string, fields ...[]byte) []byte {
+	typeMeta := kubetest.Field(1, kubetest.Field(1, apiVersion), kubetest.Field(2, kind))
+	return fmt.Appendf(nil, "k8s\x00%s%s", typeMeta, kubetest.Field(2, fields...))
+}
+
+func deployment(replicas int64, image string) []byte {
+	container := kubetest.Field(2, kubetest.Field(1, "web"), kubetest.Field(2, image))
+	generation, template := kubetest.Number(7, replicas), kubetest.Field(3, kubetest.Field(2, container))
+	return stored("apps/v1", "Deployment", kubetest.Field(1, generation), kubetest.Field(2, kubetest.Number(1, replicas), template))
+}
+
+// test/kubernetes/schema compares well-formed objects of every kind with Kubernetes' own JSON.
+func TestUnusualProtobuf(t *testing.T) {
+	name := kubetest.Field(1, kubetest.Field(1, "a"))
+	for want, value := range map[string][]byte{
+		`"metadata":{"name":"a"}}`:          stored("v1", "Secret", name, kubetest.Field(999, "from a later Kubernetes")),
+		`"metadata":{"name":"a","uid":"b"}`: stored("v1", "Secret", name, kubetest.Field(1, kubetest.Field(5, "b"))),
+		`no schema for "Pod" of "v9"`:       stored("v9", "Pod"),
+		"malformed Secret: unexpected EOF":  stored("v1", "Secret", name[:3]),
+		"field 1 has the wrong wire type":   stored("v1", "Secret", kubetest.Number(1, 1)),
+		"is neither JSON nor":               stored("apps/v1", "ControllerRevision", kubetest.Field(2, kubetest.Field(1, `1,"a":2`))),
+		"its envelope is malformed":         []byte("k8s\x00\x0a\x7f"),
+	} {
+		if text, err := JSON(value); !strings.Contains(fmt.Sprint(string(text), err), want) {
+			t.Errorf("got %s, %v, want %s", text, err, want)
+		}
 	}
-	kind := kubetest.Field(1, kubetest.Field(1, "apps/v1"), kubetest.Field(2, "Deployment"))
-	return fmt.Appendf(nil, "k8s\x00%s%s", kind, kubetest.Field(2, raw))
 }
 
 func TestChanges(t *testing.T) {
@@ -31,11 +45,8 @@ func TestChanges(t *testing.T) {
 		before, after []byte
 		want          string
 	}{
-		{deployment(t, 3), deployment(t, 0), "spec.replicas 3 0;"},
-		{
-			deployment(t, 1, corev1.Container{Name: "web", Image: "a"}), deployment(t, 1, corev1.Container{Name: "web", Image: "b"}),
-			"spec.template.spec.containers[web].image a b;",
-		},
+		{deployment(3, "a"), deployment(0, "a"), "spec.replicas 3 0;"},
+		{deployment(1, "a"), deployment(1, "b"), "spec.template.spec.containers[web].image a b;"},
 		{custom(`[{"name": "b"}]`), custom(`[{"name": "a"}, {"name": "b"}]`), "spec[a].name <nil> a;"},
 		{custom(`[{"name": "a"}, {"name": "b"}]`), custom(`[{"name": "b"}, {"name": "a"}]`), "spec [map[name:a] map[name:b]] [map[name:b] map[name:a]];"},
 		{custom(`{"a.b": [1]}`), custom(`{"a.b": [1, 9007199254740993]}`), `spec["a.b"] [1] [1 9007199254740993];`},
@@ -68,19 +79,14 @@ func TestForKubectl(t *testing.T) {
 	}
 }
 
-func TestOnlyNetsyctlLinksKubernetes(t *testing.T) {
-	const users = `{{range .Deps}}{{if eq . "k8s.io/apimachinery/pkg/runtime"}}{{$.ImportPath}}{{end}}{{end}}`
-	out, err := exec.Command("go", "list", "-f", users, "../../../cmd/...", "../../../pkg/...").Output()
-	if err != nil || strings.TrimSpace(string(out)) != "github.com/netsy-io/netsy/cmd/netsyctl" {
-		t.Errorf("Kubernetes' types are linked by:\n%s%v", out, err)
-	}
-}
-
 func FuzzChanges(f *testing.F) {
-	f.Add(deployment(f, 1), []byte(storedDefinition))
+	f.Add(deployment(1, "a"), []byte(storedDefinition))
 	f.Fuzz(func(t *testing.T, a, b []byte) {
 		if len(Changes(a, a)) > 0 || len(Changes(a, b)) != len(Changes(b, a)) {
 			t.Errorf("%v, and the other way round %v", Changes(a, b), Changes(b, a))
+		}
+		if text, err := JSON(a); err == nil && !json.Valid(text) {
+			t.Errorf("invalid JSON: %s", text)
 		}
 		o, _ := Decode(b)
 		ForKubectl(o)

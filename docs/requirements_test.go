@@ -1,0 +1,26 @@
+package docs
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// Go raises the modules of a program to the versions in Netsy's go.mod, whichever package the program imports, and
+// Kubernetes' modules work only in matching versions. So go.mod may require nothing newer than Kubernetes 1.34 does.
+func TestRequirementsLeaveKubernetesAlone(t *testing.T) {
+	file, err := os.ReadFile("../go.mod")
+	if err != nil {
+		t.Fatal(err)
+	}
+	allowed := regexp.MustCompile(`k8s\.io/kms v0\.34\.0 |go\.etcd\.io/etcd/\S+ v3\.6\.`)
+	for line := range strings.SplitSeq(string(file), "\n") {
+		if (strings.Contains(line, "k8s.io/") || strings.Contains(line, "go.etcd.io/etcd/")) && !allowed.MatchString(line) {
+			t.Errorf("go.mod forces %s on every program that imports Netsy", strings.TrimSpace(line))
+		}
+		if strings.HasPrefix(line, "replace") || strings.HasPrefix(line, "exclude") {
+			t.Errorf("go install PACKAGE@VERSION refuses a go.mod with %q", line)
+		}
+	}
+}
