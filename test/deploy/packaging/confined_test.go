@@ -104,7 +104,7 @@ func TestServicesWorkConfined(t *testing.T) {
 func TestBucketAloneWorksConfined(t *testing.T) {
 	tools.Path(t, "systemd-analyze")
 	if _, err := os.Stat("/etc/netsy"); err == nil {
-		t.Skip("Netsy is installed on this machine")
+		tools.Unable(t, "Netsy is installed on this machine")
 	}
 	s, health := newSite(t), freeport.Addr(t)
 	env := []string{"NETSY_BUCKET=" + filepath.Join(s.dir, "bucket"), "NETSY_BIND_HEALTH=" + health, "NETSY_LISTEN_CLIENT_URLS=none"}

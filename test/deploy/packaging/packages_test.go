@@ -188,7 +188,7 @@ func TestProgramsAreStatic(t *testing.T) {
 func TestDpkgUnpacks(t *testing.T) {
 	tools.Path(t, "dpkg")
 	if os.Getuid() != 0 {
-		t.Skip("SKIPPED, NOTHING CHECKED: dpkg wants root")
+		tools.Unable(t, "dpkg wants root")
 	}
 	root := t.TempDir()
 	for _, f := range []string{"status", "available", "info/format", "updates/.d", "triggers/.d"} {

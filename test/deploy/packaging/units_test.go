@@ -76,7 +76,7 @@ func TestUserAndDirectories(t *testing.T) {
 	tools.Path(t, "systemd-sysusers")
 	tools.Path(t, "systemd-tmpfiles")
 	if os.Getuid() != 0 {
-		t.Skip("SKIPPED, NOTHING CHECKED: users and owners are root's to make")
+		tools.Unable(t, "only root can create users and change owners")
 	}
 	root := machine(t)
 	write(t, root+"/etc/netsy/tls/node.key", "a key", 0o666)

@@ -21,6 +21,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // healingSite is three nodes of the one command. Nothing restarts their processes.
@@ -32,8 +33,9 @@ type healingSite struct {
 
 func newHealingSite(t *testing.T) *healingSite {
 	c := &healingSite{site: &site{t: t, ctx: t.Context(), Cluster: cluster.New(t, cluster.Nodes(3))}}
-	if c.victim = c.Node("node-3"); !c.smallDisk(c.victim, 40<<20) {
-		t.Skip("disks can't be filled here")
+	c.victim = c.Node("node-3")
+	if err := c.victim.MountDisk(40 << 20); err != nil {
+		tools.Unable(t, "%v", err)
 	}
 	c.Node("node-1").Start().AwaitActive()
 	c.startAll()

@@ -48,7 +48,10 @@ func TestStorm(t *testing.T) {
 	}
 	s := &storm{site: c, rnd: rnd, small: map[*cluster.Member]bool{}, counted: map[string]int{}}
 	for _, m := range c.Nodes() {
-		s.small[m] = c.smallDisk(m, 512<<20)
+		err := m.MountDisk(512 << 20)
+		if s.small[m] = err == nil; err != nil {
+			t.Logf("the storm won't fill this disk: %v", err)
+		}
 	}
 	c.startAll()
 	c.AwaitVoters()
@@ -351,7 +354,7 @@ func (s *storm) fullDisk() (ill, bool) {
 	if !ok || !s.small[m] {
 		return ill{}, false
 	}
-	ballast, err := fill(m.DataDir)
+	ballast, err := m.FillDisk()
 	s.must(err)
 	return ill{what: "full disk: " + m.ID, whose: []*cluster.Member{m}, mend: func() {
 		s.must(ballast())

@@ -19,6 +19,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/check"
 	"github.com/netsy-io/netsy/test/internal/load"
 	"github.com/netsy-io/netsy/test/internal/proc"
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // smallDisk puts a file system of its own, of so many bytes, under the node's data
@@ -28,7 +29,7 @@ func (c *site) smallDisk(id string, size int, flags uintptr) string {
 	dir := c.Node(id).DataDir
 	c.must(os.MkdirAll(dir, 0o755))
 	if err := unix.Mount("netsy-process", dir, "tmpfs", flags, fmt.Sprintf("size=%d", size)); err != nil {
-		c.t.Skipf("no file system of its own for the data directory: mount: %v", err)
+		tools.Unable(c.t, "no file system of its own for the data directory: mount: %v", err)
 	}
 	c.t.Cleanup(func() { // before the directory is removed; after the node is dead, or soon
 		c.must(unix.Unmount(dir, unix.MNT_DETACH))

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // controlGroup makes a control group that has these children, until the test ends, and returns its path in the hierarchy: in all
@@ -27,7 +29,7 @@ func controlGroup(t *testing.T, children ...string) string {
 		t.Cleanup(func() { removeGroup(t, h+group) })
 		for _, child := range children {
 			if err := os.MkdirAll(filepath.Join(h, group, child), 0o755); err != nil {
-				t.Skipf("SKIPPED, NOTHING CHECKED: containers need control groups: %v", err)
+				tools.Unable(t, "containers need control groups: %v", err)
 			}
 		}
 	}
@@ -35,7 +37,7 @@ func controlGroup(t *testing.T, children ...string) string {
 	for _, parent := range []string{mount, mount + group} {
 		for c := range strings.FieldsSeq(string(controllers)) {
 			if err := os.WriteFile(parent+"/cgroup.subtree_control", []byte("+"+c), 0); err != nil {
-				t.Skipf("SKIPPED, NOTHING CHECKED: containers need the controller %s: %v", c, err)
+				tools.Unable(t, "containers need the controller %s: %v", c, err)
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/test/guides/guide"
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 const pages = "../../../docs/guides/"
@@ -49,7 +50,7 @@ func TestMain(m *testing.M) {
 func world(t *testing.T, page string) guide.Options {
 	t.Helper()
 	if os.Geteuid() != 0 {
-		t.Skip("only root can make machines of namespaces")
+		tools.Unable(t, "only root can make machines of namespaces")
 	}
 	t.Parallel()
 	dir, err := labTools()

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // earlier is the first release with --bucket. The cluster is upgraded from it, and goes back to it.
@@ -35,7 +37,7 @@ func TestUpgrade(t *testing.T) {
 		cmd.Stderr = os.Stderr
 		if err := cmd.Run(); err != nil {
 			if e := (*exec.ExitError)(nil); errors.As(err, &e) && e.ExitCode() == 3 {
-				t.Skipf("this clone doesn't have commit %s, to upgrade from (a shallow one? git fetch --unshallow)", earlier)
+				tools.Unable(t, "this clone doesn't have commit %s, to upgrade from (a shallow one? git fetch --unshallow)", earlier)
 			}
 			t.Fatalf("lab/old.sh: %v", err)
 		}
