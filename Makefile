@@ -23,6 +23,8 @@ NODES ?= 1
 DIR ?= dev-data
 # Flags for go test, such as -race or -run Watch.
 TESTFLAGS ?=
+# go test, followed by a list of the skipped tests and their reasons, which go test alone prints only with -v.
+GOTEST = "$$(go -C '$(CURDIR)' tool -modfile=tools/go.mod -n gotestsum)" --format standard-$(if $(filter -v,$(TESTFLAGS)),verbose,quiet) --
 MODULES := . test test/kubernetes test/tools/coredns deploy/packages
 
 .PHONY: help build dev test test-long test-suite integration programs lint generate fuzz simulate model soak bench microbench packages release clean
@@ -42,17 +44,17 @@ LONG_TESTS := ^(TestStorm|TestManyConnections|TestRangeStreamIsRange|TestFollowR
 PACKAGES_AT_ONCE := -p $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
 
 test: ## Run the quick tests of the packages, some with whole clusters.
-	go test -short -skip '$(LONG_TESTS)' $(PACKAGES_AT_ONCE) $(TESTFLAGS) $$(go list ./pkg/... ./internal/... ./docs | grep -v /devcluster)
+	$(GOTEST) -short -skip '$(LONG_TESTS)' $(PACKAGES_AT_ONCE) $(TESTFLAGS) $$(go list ./pkg/... ./internal/... ./docs | grep -v /devcluster)
 
 test-long: ## Run all tests of the packages (PACKAGES=./pkg/elector, TESTFLAGS=-race).
-	go test -timeout 30m $(TESTFLAGS) $(or $(PACKAGES),./...)
+	$(GOTEST) -timeout 30m $(TESTFLAGS) $(or $(PACKAGES),./...)
 
 # The suites run programs, of which go test's cache knows nothing.
 test-suite: ## Run the suites in folders of test/ (SUITE="compat/etcddiff buckets", SUITE=e2e EXCEPT=e2e/faults).
 	@test -n "$(SUITE)" || { echo "SUITE names folders of test/, such as SUITE=e2e/faults. CONTRIBUTING.md lists them."; exit 1; }
 	status=0; for suite in $(SUITE); do \
 	  packages=$$(go -C test/$$suite list ./... | grep -v -e '^$$' $(EXCEPT:%=-e /test/%)) && \
-	  go -C test/$$suite test -count=1 -timeout 60m $$packages $(TESTFLAGS) || status=1; done; exit $$status
+	  (cd test/$$suite && $(GOTEST) -count=1 -timeout 60m $$packages $(TESTFLAGS)) || status=1; done; exit $$status
 
 integration: ## Run Kubernetes' own integration tests with Netsy as their etcd (INTEGRATIONFLAGS="-run Cascading garbagecollector").
 	go -C test/kubernetes run ./integration $(INTEGRATIONFLAGS)

@@ -11,11 +11,6 @@ permissions:
 
 jobs:
   all:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 360
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          fetch-depth: 0 # the tests build the released commits
-      - uses: ./.github/actions/setup
-      - run: sudo --preserve-env env "PATH=$PATH" .ci/run all
+    uses: ./.github/workflows/ci.yml
+    with:
+      long: true

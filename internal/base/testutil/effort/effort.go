@@ -1,4 +1,4 @@
-// Package effort lets tests do less under go test -short, and keeps the longest ones out of the gate.
+// Package effort lets tests do less under go test -short, and leaves the longest ones to the nightly run.
 package effort
 
 import (
@@ -14,7 +14,7 @@ func Of[T ~int | ~int64 | ~uint64](n T) T {
 	return n
 }
 
-// Long skips a test that takes too long for the gate, unless NETSY_TEST_ALL is true, as in ".ci/run all".
+// Long skips a test that takes too long for a pull request, unless NETSY_TEST_ALL is true, as in ".ci/run all".
 func Long(t testing.TB) {
 	t.Helper()
 	if os.Getenv("NETSY_TEST_ALL") != "true" || testing.Short() { // the race detector runs with -short, and would time out
