@@ -9,9 +9,15 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// TestEncryptedCluster opens what netsy-node --bucket of the latest release stored: first in plain, then with master.key,
+// TestEncryptedCluster opens what netsy-node --bucket of a release stored: first in plain, then with master.key,
 // and then with a rotated data key. It has a recovery key, a pin and a second bucket. The keys protect nothing else.
 func TestEncryptedCluster(t *testing.T) {
+	for _, release := range []string{third, latest} {
+		t.Run(release, func(t *testing.T) { openEncrypted(t, release) })
+	}
+}
+
+func openEncrypted(t *testing.T, release string) {
 	for _, run := range []struct {
 		name, key, want string
 		withDataDir     bool
@@ -25,7 +31,7 @@ func TestEncryptedCluster(t *testing.T) {
 	} {
 		t.Run(run.name, func(t *testing.T) {
 			t.Parallel()
-			c := unpack(t, latest+"-encrypted")
+			c := unpack(t, release+"-encrypted")
 			c.UseKey(c.Path(run.key))
 			if !run.withDataDir {
 				must(t, os.RemoveAll(c.node.DataDir))

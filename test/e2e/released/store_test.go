@@ -35,8 +35,9 @@ const (
 // The released commits. Each has left an archive in testdata.
 const (
 	first  = "b69de55"
-	second = "a438b3d" // from here on with transactions of many keys, a large deletion, users and a role, and ended by kill -9
-	latest = "d3e319c4"
+	second = "a438b3d"  // from here on with transactions of many keys, a large deletion, users and a role, and ended by kill -9
+	third  = "d3e319c4" // from here on with a second archive, of an encrypted cluster
+	latest = "7a3d4743"
 )
 
 // open starts today's node on the stored cluster. The settings are those of the release.
@@ -77,7 +78,7 @@ func TestStoredCluster(t *testing.T) {
 	for _, run := range []struct {
 		release     string
 		withDataDir bool
-	}{{first, true}, {first, false}, {second, true}, {second, false}, {latest, true}, {latest, false}} {
+	}{{first, true}, {first, false}, {second, true}, {second, false}, {third, true}, {third, false}, {latest, true}, {latest, false}} {
 		t.Run(fmt.Sprintf("%s, with its data directory: %v", run.release, run.withDataDir), func(t *testing.T) {
 			t.Parallel()
 			c := open(t, run.release, run.withDataDir)
@@ -95,7 +96,7 @@ func TestStoredCluster(t *testing.T) {
 
 // TestRescuedCluster: a released version's data directory alone is enough for a new bucket.
 func TestRescuedCluster(t *testing.T) {
-	for _, release := range []string{first, second, latest} {
+	for _, release := range []string{first, second, third, latest} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			c := unpack(t, release, cluster.WithCA(), cluster.EtcdAPI())

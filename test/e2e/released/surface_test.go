@@ -162,7 +162,7 @@ func (n names) addAnswers(t *testing.T, c *stored) {
 		}
 		return nil
 	})
-	for _, route := range []string{"/", "/healthz", "/readyz", "/metrics", "/status", "/status.json"} {
+	for _, route := range []string{"/", "/healthz", "/readyz", "/keepz", "/metrics", "/status", "/status.json"} {
 		status, body, err := proc.Page(t.Context(), c.node.HealthAddr, route)
 		if err != nil || status != 200 {
 			continue
