@@ -36,6 +36,7 @@ it is interrupted, run it again: it writes what is left. See docs/guides/undo.md
 		Flags: slices.Concat(selectionFlags(), []cli.Flag{
 			&cli.StringFlag{Name: "at", Usage: "go back to this moment: " + moment.Forms},
 			&cli.StringFlag{Name: "deletion", Usage: "undo the deletion that began in these `REVISIONS`, such as 4711 or 4711-4790 (default: the latest)"},
+			&cli.BoolFlag{Name: "cancel-deletion", Usage: "also stop the deletion of objects that are still terminating"},
 			&cli.StringFlag{Name: "since", Usage: "list the deletions since this moment (default: an hour ago, or all if that hour has none)"},
 			&cli.StringFlag{Name: "take-back", Usage: "reverse the writes of an undo or an import, by the `REVISIONS` or the @FILE that it printed"},
 			&cli.StringFlag{Name: "to-time", Category: olderSpellings, Usage: "as --at"},
@@ -56,7 +57,7 @@ func undoMode(c *cli.Context, selected bool) (string, error) {
 		return "", wrongUse("--%s and --%s don't go together: give one", given[0], given[1])
 	case selected && standsAlone:
 		return "", wrongUse("--%s takes no key, object, --prefix or --namespace", mode)
-	case !selected && (isMoment || mode == "deletion" || c.IsSet("prefix")):
+	case !selected && (isMoment || mode == "deletion" || c.IsSet("prefix") || c.Bool("cancel-deletion")):
 		return "", wrongUse("undo what? give a key, an object, --prefix or --namespace (see %s --help)", c.Command.HelpName)
 	case c.Bool("delete-new") && !isMoment:
 		return "", wrongUse("--delete-new needs a moment: add --at")
@@ -172,10 +173,10 @@ func (p *past) beforeWrites() (_ *undo.State, out planOutput, _ error) {
 	return state, out, err
 }
 
-// undoLine returns a command that undoes a selection, with this command's --overwrite and --delete-new.
+// undoLine returns a command that undoes a selection, with this command's options for the plan.
 func undoLine(c *cli.Context, sel lookback.Selection, flags ...string) string {
 	words := []string{"undo"}
-	for _, flag := range []string{"overwrite", "delete-new"} {
+	for _, flag := range []string{"overwrite", "delete-new", "cancel-deletion"} {
 		if c.Bool(flag) {
 			flags = append(flags, "--"+flag)
 		}

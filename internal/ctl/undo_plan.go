@@ -106,7 +106,7 @@ type planOutput struct {
 func (w *keyWriter) planAndApply(state *undo.State, out planOutput, goOn string) (err error) {
 	c, p := w.c, &progress{w: w.c.App.ErrWriter}
 	p.step("comparing %s with the cluster", format.Plural(state.Len(), "key"))
-	o := undo.Options{Overwrite: c.Bool("overwrite"), DeleteNew: c.Bool("delete-new"), Progress: p.at}
+	o := undo.Options{Overwrite: c.Bool("overwrite"), DeleteNew: c.Bool("delete-new"), CancelDeletion: c.Bool("cancel-deletion"), Progress: p.at}
 	o.Command = func(words ...string) string { return commandLine(c, words...) }
 	o.Waiting = func(d time.Duration) {
 		p.step("the definitions are back; waiting %v until Kubernetes watches their kinds", d)

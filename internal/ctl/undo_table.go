@@ -46,6 +46,9 @@ func (o *planOutput) planTable(w io.Writer, limit int) {
 	counts := o.actions()
 	fmt.Fprintf(w, "\n%d to create, %d to overwrite, %d to delete; %d unchanged, %d left out.\n",
 		counts[undo.Create], counts[undo.Overwrite], counts[undo.Delete], o.Unchanged, len(o.LeftOut))
+	if n := counts[undo.Cancel]; n > 0 {
+		fmt.Fprintf(w, "%s to cancel.\n", format.Plural(n, "pending deletion"))
+	}
 	if ports := slices.Concat(slices.Collect(maps.Values(o.NodePorts))...); len(ports) > 0 {
 		slices.Sort(ports)
 		fmt.Fprintf(w, "Node ports to reserve: %v.\n", ports)

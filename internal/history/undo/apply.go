@@ -88,7 +88,7 @@ func (a *applier) run(ctx context.Context) error {
 
 // pause waits for Kubernetes. It returns early if ctx ends, which the next forEach reports.
 func (a *applier) pause(ctx context.Context, d time.Duration) {
-	if d > cacheLag {
+	if d == kindLag {
 		a.o.Waiting(d)
 	}
 	_ = sleep.For(ctx, d)
@@ -135,6 +135,9 @@ func (a *applier) apply(ctx context.Context, s *Step) (err error) {
 			return err
 		}
 	}
+	if s.retain {
+		old.Value = kube.Retained(old.Value)
+	}
 	_, done, err := a.write(ctx, s, old.Value)
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -146,7 +149,9 @@ func (a *applier) apply(ctx context.Context, s *Step) (err error) {
 	case done || s.ahead > 0:
 		a.out.Written++
 		s.written = true
-	case regenerated(s.kube, s.owners):
+	case s.Action == Cancel && isContainer(s.kube):
+		return fmt.Errorf("the deletion of %q was not cancelled: it has finished, or the object keeps changing", s.Key)
+	case s.Action != Cancel && regenerated(s.kube, s.owners):
 		a.out.Regenerated++
 	default:
 		a.out.Failed = append(a.out.Failed, LeftOut{s.Name, "somebody wrote it after the plan was made"})
@@ -169,8 +174,8 @@ func (a *applier) write(ctx context.Context, s *Step, value []byte) (_ record.Re
 		if err != nil {
 			return 0, false, err
 		}
-		if s.Action == Delete && s.generation > 0 && now.object.UID == s.uid && now.object.Generation == s.generation {
-			guard = kv.ModRevision // deleting the object's dependents has changed its status
+		if s.stillApplies(now.object) {
+			guard = kv.ModRevision
 			continue
 		}
 		since, done := s.doneSince(now, kv, value)
@@ -180,6 +185,11 @@ func (a *applier) write(ctx context.Context, s *Step, value []byte) (_ record.Re
 		return 0, done, nil
 	}
 	return 0, false, nil
+}
+
+// stillApplies reports whether a step may take a new guard. The removal of an object's dependents changes its status.
+func (s *Step) stillApplies(now kube.Object) bool {
+	return now.UID == s.uid && (s.Action == Cancel && now.Deleting || s.Action == Delete && s.generation > 0 && now.Generation == s.generation)
 }
 
 // doneSince reports whether a key is as a step wants it although the guard has failed, and since which revision, if it exists.

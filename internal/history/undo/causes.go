@@ -27,8 +27,9 @@ type removal struct {
 	kube    kube.Key // zero unless the key is Kubernetes'
 	created record.Revision
 	began   replay.Point    // the first version with a deletionTimestamp, or else the tombstone
-	gone    record.Revision // the tombstone, or notYet
-	back    record.Revision // when the object was created again with its UID, or notYet
+	gone    record.Revision // the tombstone or the cancellation, or notYet
+	back    record.Revision // when the object came back with its UID, or notYet
+	kept    bool            // the removal ended without a tombstone
 	bulk    bool            // the tombstone's revision deletes other keys, too
 
 	versions []spooled // from before began, oldest first

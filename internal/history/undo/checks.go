@@ -53,30 +53,6 @@ func (p *Plan) containers() map[string]string {
 	return all
 }
 
-// refuseTerminating fails while Kubernetes is deleting one of the containers. It returns their present versions.
-func (p *Plan) refuseTerminating(ctx context.Context, containers map[string]string) (map[string]*mvccpb.KeyValue, error) {
-	present := map[string]*mvccpb.KeyValue{}
-	for _, key := range slices.Sorted(maps.Keys(containers)) {
-		kv, err := p.cluster.get(ctx, key)
-		if err != nil {
-			return nil, err
-		}
-		if kv == nil {
-			continue
-		}
-		if kube.Deleting(kv.Value) {
-			return nil, errTerminating(containers[key])
-		}
-		present[key] = kv
-	}
-	return present, nil
-}
-
-func errTerminating(what string) error {
-	return fmt.Errorf("%s is still terminating, and Kubernetes would delete its objects again: "+
-		"wait until it is gone (kubectl describe shows what holds it up), then run this again", what)
-}
-
 func (p *Plan) checkContainers(ctx context.Context) error {
 	containers := p.containers()
 	present, err := p.refuseTerminating(ctx, containers)
@@ -104,20 +80,22 @@ func (p *Plan) checkContainers(ctx context.Context) error {
 func (p *Plan) checkReplaced(ctx context.Context) error {
 	order(p.replaced)
 	for _, s := range p.replaced {
-		switch s.Kind {
-		case "secrets":
-			p.warn("Secret %q was created anew, perhaps with other values. To get the old one back, run this again after: %s",
-				s.Namespace+"/"+s.kube.Name, kubectl("delete", s.kube))
-		case "persistentvolumeclaims":
-			volume, err := p.checkClaim(ctx, s)
-			if err != nil {
-				return err
-			}
-			if volume != "" {
-				p.warn("PersistentVolumeClaim %q was created anew, and the old data is on the volume %q. To get it back, pause whatever "+
-					"creates the claim, stop its Pods, save what the new volume holds, and run this again after: %s",
-					s.Namespace+"/"+s.kube.Name, volume, kubectl("delete", s.kube))
-			}
+		if s.Kind != "secrets" && s.Kind != "persistentvolumeclaims" {
+			continue
+		}
+		command, err := p.deleteCommand(ctx, s)
+		if err != nil {
+			return err
+		}
+		name := s.Namespace + "/" + s.kube.Name
+		if s.Kind == "secrets" {
+			p.warn("Secret %q was created anew, perhaps with other values. To get the old one back, save the new one, "+
+				"and run this again after: %s", name, command)
+		} else if volume, err := p.checkClaim(ctx, s); err != nil {
+			return err
+		} else if volume != "" {
+			p.warn("PersistentVolumeClaim %q was created anew, and the old data is on the volume %q. To get it back, pause whatever "+
+				"creates the claim, stop its Pods, and run this again after: %s", name, volume, command)
 		}
 	}
 	return nil
@@ -144,55 +122,6 @@ func (p *Plan) manifestHint(s *Step) string {
 		at = w.first - 1
 	}
 	return "Its manifest: " + p.o.Command("get", s.Key, "--manifest", "--at", fmt.Sprintf("%d", max(at, s.From)))
-}
-
-// checkVolumes warns about claims whose data may be gone. They are written all the same: without its claim, a
-// StatefulSet would silently start on an empty volume.
-func (p *Plan) checkVolumes(ctx context.Context) error {
-	for _, s := range p.puts() {
-		if s.Action != Create {
-			continue
-		}
-		if s.Kind == "persistentvolumes" && !p.verbatim() {
-			p.warn("PersistentVolume %q comes back as an object only: if its disk was deleted, so is its data", s.kube.Name)
-		}
-		if s.Kind == "persistentvolumeclaims" {
-			if _, err := p.checkClaim(ctx, s); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// checkClaim returns the name of a claim's volume if that still waits for the claim, and warns if it doesn't.
-func (p *Plan) checkClaim(ctx context.Context, s *Step) (waiting string, _ error) {
-	r, err := p.state.record(s.value)
-	if err != nil {
-		return "", err
-	}
-	claim, volume := s.Namespace+"/"+s.kube.Name, kube.ClaimedVolume(r.Value)
-	if s.encrypted {
-		p.warn("PersistentVolumeClaim %q is encrypted: check with kubectl that its volume still exists", claim)
-	}
-	if volume == "" {
-		return "", nil
-	}
-	key := s.kube.Prefix + "/persistentvolumes/" + volume
-	kv, err := p.cluster.get(ctx, key)
-	switch {
-	case err != nil:
-		return "", err
-	case kv == nil && p.state.keys[key] != nil: // the plan brings the volume back, with a warning of its own
-	case kv == nil || kube.Deleting(kv.Value):
-		p.warn("the data of PersistentVolumeClaim %q can't come back: its volume %q was deleted. "+
-			"Restore the disk from its own backup", claim, volume)
-	case !slices.Contains([]string{"", s.uid}, kube.VolumeClaimant(kv.Value)):
-		p.warn("the data of PersistentVolumeClaim %q can't come back: its volume %q belongs to another claim now", claim, volume)
-	default:
-		return volume, nil
-	}
-	return "", nil
 }
 
 // checkOwners warns about objects that Kubernetes' garbage collector will delete again, because none of their owners
@@ -231,8 +160,8 @@ func (p *Plan) checkOwners(ctx context.Context) error {
 func (p *Plan) livingOwners(ctx context.Context, steps []*Step) (ownerIndex, error) {
 	wanted, prefixes := map[objectName]bool{}, map[string]bool{}
 	for _, s := range steps {
-		prefixes[s.kube.Prefix] = true
 		for _, o := range s.owners {
+			prefixes[s.kube.Prefix] = true
 			wanted[objectName{s.kube.Prefix, s.Namespace, o.Name}], wanted[objectName{s.kube.Prefix, "", o.Name}] = true, true
 		}
 	}
@@ -252,8 +181,7 @@ func (p *Plan) livingOwners(ctx context.Context, steps []*Step) (ownerIndex, err
 	err := forEach(ctx, found, readsAtOnce, func() {}, func(ctx context.Context, s *Step) error {
 		kv, err := p.cluster.get(ctx, s.Key)
 		if kv != nil {
-			o, _ := kube.ParseObject(kv.Value)
-			s.uid, s.encrypted = o.UID, o.Encoding == kube.Encrypted
+			*s = *stepOf(kv)
 		}
 		return err
 	})

@@ -2,6 +2,7 @@ package undo
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -20,19 +21,24 @@ func (p *Plan) checkDeletes(ctx context.Context) error {
 		if deletes[s.Key] = s; isContainer(s.kube) {
 			prefixes[s.kube.Prefix] = true
 		}
-		if len(s.finalizers) > 0 {
-			p.warn("%q is deleted without running its finalizers %q. To run them, first: %s", s.Key, s.finalizers, kubectl("delete", s.kube))
-		}
-		if s.Kind == "persistentvolumeclaims" {
-			p.warn("deleting the claim %q destroys its volume, unless the volume's reclaim policy is Retain", s.Namespace+"/"+s.kube.Name)
-		}
 	}
 	for prefix := range prefixes {
 		if err := p.keepOccupied(ctx, prefix, deletes); err != nil {
 			return err
 		}
 	}
-	return nil
+	steps := slices.DeleteFunc(slices.Clone(p.Steps), func(s *Step) bool { return deletes[s.Key] == nil })
+	for _, s := range steps {
+		if len(s.finalizers) > 0 {
+			p.warn("%q is deleted without running its finalizers %q, so whatever they would clean up stays", s.Key, s.finalizers)
+		}
+	}
+	volumes, err := p.volumesLostWith(ctx, steps...)
+	if len(volumes) > 0 && p.state.origin == fromWrites { // undo prints this command itself, so a warning is not enough
+		return fmt.Errorf("taking this back would remove PersistentVolumeClaims, so nothing was written.\n%s", retainAdvice(volumes...))
+	}
+	p.endangered = append(p.endangered, volumes...)
+	return err
 }
 
 // keepOccupied leaves out the deletion of each container in which an object would stay behind.
@@ -59,7 +65,7 @@ func (p *Plan) keepOccupied(ctx context.Context, prefix string, deletes map[stri
 			collected := container.Kind == "namespaces" && regenerated(f.key, f.object.Owners)
 			if f.exists && !collected {
 				occupied[container] = true
-				p.warn("%q stays, because %q needs it. To delete it with all its objects: %s", container.Key, key, kubectl("delete", container.kube))
+				p.warn("%q stays, because %q needs it", container.Key, key)
 				break
 			}
 		}

@@ -157,8 +157,6 @@ func (f *finder) check() error {
 	}
 	for _, r := range f.chosen {
 		switch {
-		case r.gone == notYet && (f.names(r) || r.empties()):
-			return errTerminating(fmt.Sprintf("%q", r.key))
 		case r.encrypted && isContainer(r.kube):
 			return fmt.Errorf("kube-apiserver has encrypted %q, so nothing shows where its deletion began: give a moment with --at", r.key)
 		case !slices.ContainsFunc(f.covered, func(s replay.Segment) bool { return Span{s.First.Revision, s.Last.Revision}.contains(r.began.Revision) }):

@@ -72,7 +72,8 @@ func TestReadDeletion(t *testing.T) {
 			"namespaces/n jobs/n/a jobs/n/a ~namespaces/n jobs/n/a . . . ~jobs/n/a -jobs/n/a . . . -namespaces/n", inN, "[a@2 n@1]"},
 		"deleted on purpose, though removed later": {
 			web + "namespaces/n jobs/n/a ~jobs/n/a -deployments/n/web ~namespaces/n -jobs/n/a -replicasets/n/rs -namespaces/n", inN, "[n@1]"},
-		"still terminating": {"namespaces/n jobs/n/a ~namespaces/n -jobs/n/a", inN, "still terminating"},
+		"still terminating": {"namespaces/n jobs/n/a ~namespaces/n -jobs/n/a", inN, "[a@1 n@1]"},
+		"cancelled":         {"namespaces/n jobs/n/a ~namespaces/n -jobs/n/a namespaces/n", inN, "[a@1 n@1]"},
 		"a namespace that stays": {
 			"jobs/n/old jobs/n/a jobs/n/b pods/n/p<x -jobs/n/old . . -jobs/n/a -jobs/n/b . . -pods/n/p", inN, "[a@1 b@1]"},
 		"a namespace that came back before": {

@@ -15,6 +15,8 @@ const (
 	// kindLag is the time that the garbage collector gets to watch a kind whose definition is back. Its informer retries after
 	// at most a minute.
 	kindLag = 65 * time.Second
+	// sweepLag is the time that a controller gets to finish its pass through a container whose deletion is cancelled.
+	sweepLag = 5 * time.Second
 )
 
 // pauses returns how long to wait before each level. The steps are those of Plan.puts, in their order, and present has
@@ -45,6 +47,13 @@ func pauses(steps []*Step, present map[string]*mvccpb.KeyValue) map[int]time.Dur
 		if opaque { // anything may own an encrypted object
 			awaitOwner(s, levelOpaque)
 		}
+	}
+	sweeping := false
+	for i, s := range steps {
+		if sweeping && s.level > steps[i-1].level {
+			before[s.level], sweeping = max(before[s.level], sweepLag), false
+		}
+		sweeping = sweeping || s.Action == Cancel && isContainer(s.kube)
 	}
 	return before
 }

@@ -26,6 +26,8 @@ import (
 type Options struct {
 	Overwrite bool // also put back the values of keys that have changed
 	DeleteNew bool // also delete the keys of the selection that the state doesn't have
+	// CancelDeletion also puts back the old versions of objects that are still terminating.
+	CancelDeletion bool
 
 	// Command returns a netsyctl command for this cluster, to be named in a warning. It may be nil.
 	Command func(words ...string) string
@@ -45,12 +47,15 @@ type Plan struct {
 	// NodePorts are the ports that Apply reserves, by the key of kube-apiserver's bitmap.
 	NodePorts map[string][]int `json:"node_ports,omitempty"`
 
-	state    *State
-	cluster  *Cluster
-	o        Options
-	replaced []*Step           // left out, because other objects have their names
-	earlier  []record.Revision // see Earlier
-	mu       sync.Mutex        // guards the exported fields while keys are handled concurrently
+	state       *State
+	cluster     *Cluster
+	o           Options
+	replaced    []*Step                // left out, because other objects have their names
+	terminating []*Step                // left out, because their deletion is under way
+	volumes     map[string]volumeIndex // by prefix; see volumesLostWith
+	endangered  []string               // volumes that need the policy Retain
+	earlier     []record.Revision      // see Earlier
+	mu          sync.Mutex             // guards the exported fields while keys are handled concurrently
 }
 
 // Step is one guarded write.
@@ -69,6 +74,7 @@ type Step struct {
 	level      int
 	finalizers []string
 	generation int64
+	retain     bool // see Plan.retains
 
 	ahead   record.Revision // of writeAhead
 	written bool
@@ -93,7 +99,7 @@ func MakePlan(ctx context.Context, state *State, cluster *Cluster, o Options) (*
 	}
 	p := &Plan{
 		Steps: []*Step{}, LeftOut: []LeftOut{}, Warnings: slices.Clone(state.Warnings), NodePorts: map[string][]int{},
-		state: state, cluster: cluster, o: o,
+		state: state, cluster: cluster, o: o, volumes: map[string]volumeIndex{},
 	}
 	candidates, err := p.candidates(ctx)
 	if err != nil {
@@ -108,12 +114,13 @@ func MakePlan(ctx context.Context, state *State, cluster *Cluster, o Options) (*
 	order(p.Steps)
 	p.checkPrefix()
 	for _, check := range []func(context.Context) error{
-		p.checkContainers, p.checkLater, p.checkReplaced, p.checkServices, p.checkVolumes, p.checkOwners, p.checkDeletes,
+		p.checkContainers, p.checkTerminating, p.checkLater, p.checkReplaced, p.checkServices, p.checkVolumes, p.checkOwners, p.checkDeletes,
 	} {
 		if err := check(ctx); err != nil {
 			return nil, err
 		}
 	}
+	p.warnFirst()
 	sortByKey(p.LeftOut)
 	return p, nil
 }
@@ -175,7 +182,7 @@ func (p *Plan) candidates(ctx context.Context) ([]candidate, error) {
 		}
 		switch {
 		case old != nil && old.dependency:
-		case old != nil && !p.verbatim() && kv.ModRevision == int64(old.last.place.Revision):
+		case old != nil && !p.verbatim() && !old.deleting() && kv.ModRevision == int64(old.last.place.Revision):
 			p.Unchanged++
 		case old != nil || selected(kv.Key):
 			all = append(all, candidate{string(kv.Key), true})
@@ -216,6 +223,9 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 	if now.exists {
 		s.Guard = present.ModRevision
 	}
+	if s.retain = p.retains(s, before.Value, present); s.retain {
+		before.Value = kube.Retained(before.Value)
+	}
 	var reason string
 	if w, ok := p.state.writes[c.key]; ok {
 		s.Action, reason = decideTakeBack(old, now, w.stands(now, record.Revision(s.Guard)), p.o.Overwrite)
@@ -230,12 +240,16 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 	case !old.exists && !now.exists, old.exists && now.exists && k.dependency:
 	case p.state.origin == fromDeletion && (equal || reason == reasonChanged && s.uid != ""):
 		p.Unchanged++
-		p.earlier = append(p.earlier, record.Revision(present.CreateRevision))
+		if created := record.Revision(present.CreateRevision); created > s.From { // else its deletion was cancelled
+			p.earlier = append(p.earlier, created)
+		}
 	case equal:
 		p.Unchanged++
 	case reason != "":
 		if p.LeftOut = append(p.LeftOut, LeftOut{s.Name, reason}); reason == reasonOtherObject {
 			p.replaced = append(p.replaced, s)
+		} else if reason == reasonTerminating {
+			p.terminating = append(p.terminating, s)
 		}
 	default:
 		p.Steps = append(p.Steps, s)
@@ -253,6 +267,11 @@ func newStep(key string, f, now facts) *Step {
 		Name: lookback.NameOf(key, f.key), kube: f.key, level: levelOf(f.key, o.Encoding), encrypted: o.Encoding == kube.Encrypted,
 		uid: o.UID, owners: o.Owners, finalizers: o.Finalizers, generation: o.Generation,
 	}
+}
+
+// stepOf describes one of the cluster's present objects. The step has no action.
+func stepOf(kv *mvccpb.KeyValue) *Step {
+	return newStep(string(kv.Key), facts{}, factsOf(string(kv.Key), kv.Value, kv.Lease))
 }
 
 // present reads a key from the cluster. Both results are zero if it doesn't exist.

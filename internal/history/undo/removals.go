@@ -97,6 +97,9 @@ func (s *scan) findEnds(ctx context.Context) error {
 				terminating[string(rec.Key)] = began
 			} else if begun {
 				delete(terminating, string(rec.Key))
+				if !rec.Deleted && kube.EncodingOf(rec.Value) != kube.Encrypted {
+					add(string(rec.Key), began, rec.Revision).kept = true // an interrupted undo must find it again
+				}
 			}
 			if rec.Deleted {
 				r := add(string(rec.Key), began, rec.Revision)
@@ -148,11 +151,12 @@ func (s *scan) findVersions(ctx context.Context) error {
 // takeVersion adds a record to the life that it belongs to.
 func (s *scan) takeVersion(rec *record.Record, lives []*removal) error {
 	i := sort.Search(len(lives), func(i int) bool { return lives[i].gone > rec.Revision })
-	if i == len(lives) && rec.Version > 1 {
+	returns := rec.Version == 1 || i > 0 && lives[i-1].kept && lives[i-1].back == notYet
+	if i == len(lives) && !returns {
 		return nil
 	}
 	f := factsOf(lives[0].key, rec.Value, rec.Lease)
-	if rec.Version == 1 && f.object.UID != "" {
+	if returns && f.object.UID != "" {
 		for _, earlier := range lives[:i] {
 			if earlier.uid == f.object.UID {
 				earlier.back = min(earlier.back, rec.Revision)

@@ -18,6 +18,7 @@ const (
 	Create    Action = "create"
 	Overwrite Action = "overwrite"
 	Delete    Action = "delete"
+	Cancel    Action = "cancel" // overwrite a terminating object
 )
 
 // Reasons for which a key that differs is not written.
@@ -30,8 +31,9 @@ const (
 	reasonPod          = "a Pod that its controller replaces"
 	reasonSlice        = "an EndpointSlice that its controller replaces"
 	reasonAllocation   = "kube-apiserver's own record of the addresses in use"
-	reasonOtherObject  = "another object has this name now (delete it first, to get the old one back)"
-	reasonBeingGone    = "is being deleted now (run this again when it is gone)"
+	reasonOtherObject  = "another object has this name now"
+	reasonTerminating  = "is still terminating (see the warnings)"
+	reasonCancelled    = "its deletion was cancelled, and taking back does not resume it"
 	reasonWrittenSince = "somebody has written it since (--overwrite takes it back all the same)"
 	reasonAddressTaken = "its address was given away"
 	reasonOccupied     = "other objects still need it"
@@ -79,10 +81,12 @@ func decide(old, now facts, o Options, verbatim bool) (Action, string) {
 		return Delete, ""
 	case !old.exists:
 		return "", reasonNew
-	case now.object.Deleting:
-		return "", reasonBeingGone
 	case old.object.UID != now.object.UID && old.object.UID != "" && now.object.UID != "":
 		return "", reasonOtherObject
+	case now.object.Deleting && o.CancelDeletion && cancellable(now.key):
+		return Cancel, ""
+	case now.object.Deleting:
+		return "", reasonTerminating
 	case o.Overwrite:
 		return Overwrite, ""
 	}

@@ -17,9 +17,9 @@ func TestDecide(t *testing.T) {
 	versions := map[string]facts{
 		"absent": {}, "same": factsOf(key, object("1", false), 0), "other": factsOf(key, object("2", false), 0),
 		"deleting": factsOf(key, object("1", true), 0), "leased": factsOf(key, object("1", false), 7),
-		"opaque": factsOf(key, []byte("k8s:enc:"), 0),
+		"other, deleting": factsOf(key, object("2", true), 0), "opaque": factsOf(key, []byte("k8s:enc:"), 0),
 	}
-	for _, o := range []Options{{}, {Overwrite: true}, {DeleteNew: true}, {Overwrite: true, DeleteNew: true}} {
+	for _, o := range []Options{{}, {Overwrite: true}, {DeleteNew: true}, {CancelDeletion: true}, {Overwrite: true, DeleteNew: true}} {
 		for _, old := range []string{"absent", "same", "leased"} {
 			for now := range versions {
 				var want Action
@@ -30,6 +30,8 @@ func TestDecide(t *testing.T) {
 					want = Create
 				case old == "same" && (now == "same" || now == "opaque") && o.Overwrite:
 					want = Overwrite
+				case old == "same" && now == "deleting" && o.CancelDeletion:
+					want = Cancel
 				case old == "absent" && now != "leased" && o.DeleteNew:
 					want = Delete
 				}

@@ -81,6 +81,9 @@ func (w ownWrite) stands(now facts, modified record.Revision) bool {
 
 // decideTakeBack is decide for a key whose write is taken back.
 func decideTakeBack(old, now facts, stands, overwrite bool) (Action, string) {
+	if old.object.Deleting && now.exists {
+		return "", reasonCancelled
+	}
 	if !stands && !overwrite {
 		return "", reasonWrittenSince
 	}

@@ -35,7 +35,7 @@ func (p *Plan) Watch(ctx context.Context, d time.Duration) (trouble []LeftOut, _
 	})
 	if err == nil {
 		err = p.findRivals(ctx, func(s *Step, address, rival string) {
-			trouble = append(trouble, LeftOut{s.Name, fmt.Sprintf("%q has its %s, too: delete one of them, and create it again", rival, address)})
+			trouble = append(trouble, LeftOut{s.Name, fmt.Sprintf("%q has its %s, too: save the manifest of one of them, and create it again without that", rival, address)})
 		})
 	}
 	sortByKey(trouble)
@@ -45,6 +45,8 @@ func (p *Plan) Watch(ctx context.Context, d time.Duration) (trouble []LeftOut, _
 func whyRemoved(s *Step) string {
 	const remembered = "restart kube-controller-manager, which remembers deleted owners"
 	switch {
+	case s.Kind == "persistentvolumeclaims":
+		return retainAdvice(unknownVolume)
 	case len(s.owners) > 0:
 		return fmt.Sprintf("if its owner, %s %q, is back and still wants it, %s", s.owners[0].Kind, s.owners[0].Name, remembered)
 	case s.encrypted:

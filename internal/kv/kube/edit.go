@@ -3,6 +3,7 @@ package kube
 import (
 	"fmt"
 	"math/big"
+	"regexp"
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -16,6 +17,17 @@ func WithoutOwners(value []byte) []byte {
 		return nil
 	}
 	return withField(value, fieldMetadata, body(value).field(fieldMetadata).without(metaOwners))
+}
+
+// reclaimPolicyField matches no text inside a JSON string, where quotes are escaped.
+var reclaimPolicyField = regexp.MustCompile(`("persistentVolumeReclaimPolicy"\s*:\s*)"\w*"`)
+
+// Retained returns a PersistentVolume for which Reclaimed is true with the reclaim policy Retain.
+func Retained(value []byte) []byte {
+	if EncodingOf(value) == Protobuf {
+		return withField(value, fieldSpec, body(value).field(fieldSpec).with(volumeReclaimPolicy, []byte("Retain")))
+	}
+	return reclaimPolicyField.ReplaceAll(value, []byte(`$1"Retain"`))
 }
 
 // NodePortsKey returns the key of kube-apiserver's bitmap of the node ports that are in use.

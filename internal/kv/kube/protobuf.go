@@ -25,6 +25,7 @@ const (
 	allocationRange, allocationData                                          = 2, 3         // RangeAllocation
 	portNodePort                                                             = 5            // ServicePort
 	claimVolumeName                                                          = 3            // PersistentVolumeClaimSpec
+	volumeReclaimPolicy                                                      = 5            // PersistentVolumeSpec
 	volumeClaimRef, referenceUID                                             = 4, 4         // PersistentVolumeSpec, ObjectReference
 )
 

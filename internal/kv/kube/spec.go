@@ -83,6 +83,20 @@ func VolumeClaimant(value []byte) string {
 	return doc.Spec.ClaimRef.UID
 }
 
+// Reclaimed reports whether Kubernetes deletes or wipes a PersistentVolume's disk once its claim is gone.
+func Reclaimed(value []byte) bool {
+	var doc struct {
+		Spec struct{ PersistentVolumeReclaimPolicy string }
+	}
+	policy := &doc.Spec.PersistentVolumeReclaimPolicy
+	if EncodingOf(value) == Protobuf {
+		*policy = body(value).field(fieldSpec).text(volumeReclaimPolicy)
+	} else {
+		decodeJSON(value, &doc)
+	}
+	return *policy == "Delete" || *policy == "Recycle"
+}
+
 // Data returns the field "data" of a ConfigMap or a Secret that is stored as protobuf, and nil for any other value.
 func Data(value []byte) map[string][]byte {
 	o, _ := ParseObject(value)
