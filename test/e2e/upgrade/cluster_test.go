@@ -53,7 +53,7 @@ func (c *mixed) must(err error) {
 // converted first, as the guide says.
 func (c *mixed) as(v version, m *cluster.Member) *cluster.Member {
 	c.t.Helper()
-	if m.Program == "netsy-node" && c.versions[m] == now && v != now && v != latest && mvcc.Exists(m.DataDir) {
+	if m.Program == "netsy-node" && c.versions[m] == now && slices.Contains([]version{first, beforeUsers, second}, v) && mvcc.Exists(m.DataDir) {
 		c.Ctl("data-dir", "downgrade", m.DataDir)
 	}
 	c.versions[m], m.Binary = v, v.binary(c.t, m.Program)

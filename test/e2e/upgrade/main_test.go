@@ -20,7 +20,8 @@ type version string
 const (
 	first       version = "b69de55" // the first release
 	second      version = "a438b3d" // the last release that can't move, and has the earlier layout of the data directory
-	latest      version = "d3e319c" // the latest release
+	third       version = "d3e319c" // the first release with --bucket
+	latest      version = "7a3d474" // the latest release
 	beforeUsers version = "49a5230" // the last one that knows no users and roles
 	now         version = "this version"
 )
@@ -42,7 +43,7 @@ func TestMain(m *testing.M) {
 // fromEachRelease runs a test once for each release that a cluster may be upgraded from.
 func fromEachRelease(t *testing.T, test func(t *testing.T, old version)) {
 	t.Parallel()
-	for _, old := range []version{latest, second, first} {
+	for _, old := range []version{latest, third, second, first} {
 		t.Run(string(old), func(t *testing.T) {
 			t.Parallel()
 			test(t, old)

@@ -12,14 +12,21 @@ import (
 // and once, with encryption, as a scaling group does it.
 func TestOneCommandThereAndBack(t *testing.T) {
 	t.Parallel()
+	for _, old := range []version{latest, third} {
+		t.Run(string(old), func(t *testing.T) { oneCommandThereAndBack(t, old) })
+	}
+}
+
+func oneCommandThereAndBack(t *testing.T, old version) {
+	t.Parallel()
 	run := func(name string, become func(*use, version), opts ...cluster.Option) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, append(opts, cluster.Named("netsy"), cluster.Nodes(3))...)
-			c.startAll(latest)
+			c.startAll(old)
 			u := c.use(c.Nodes()...)
 			become(u, now)
-			become(u, latest)
+			become(u, old)
 			u.conclude()
 		})
 	}
