@@ -103,9 +103,10 @@ type Cluster struct {
 	ctx    context.Context
 	wg     sync.WaitGroup
 
-	mu    sync.Mutex
-	nodes []*member
-	err   error
+	mu       sync.Mutex
+	nodes    []*member
+	reserved []string // the addresses that reserve has been called for
+	err      error
 }
 
 // Start starts the cluster, and returns once it has an active Primary. ctx limits only the start. Call Close to stop

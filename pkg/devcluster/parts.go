@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -153,8 +154,43 @@ func (c *Cluster) listen(i int) (client, peer net.Listener, err error) {
 	if err == nil {
 		err = fsutil.Replace(file, bytes.NewReader(b), 0o600)
 	}
+	if err == nil {
+		err = errors.Join(c.reserve(client), c.reserve(peer))
+	}
 	if err != nil {
 		return nil, nil, errors.Join(err, client.Close(), peer.Close())
 	}
 	return client, peer, nil
+}
+
+// reserve keeps the kernel from assigning a listener's port to another socket while its node is stopped. It holds an
+// idle connection to the port until the cluster stops. Unlike an open listener, that lets clients be refused meanwhile.
+func (c *Cluster) reserve(l net.Listener) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	addr := l.Addr().String()
+	if slices.Contains(c.reserved, addr) {
+		return nil
+	}
+	out, err := net.Dial("tcp", addr)
+	if err != nil {
+		return err
+	}
+	for {
+		in, err := l.Accept()
+		if err != nil {
+			return errors.Join(err, out.Close())
+		}
+		if in.RemoteAddr().String() != out.LocalAddr().String() {
+			in.Close() // a client that came before the node has started
+			continue
+		}
+		c.reserved = append(c.reserved, addr)
+		c.wg.Go(func() {
+			<-c.ctx.Done()
+			in.Close()
+			out.Close()
+		})
+		return nil
+	}
 }
