@@ -26,6 +26,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/base/testutil/effort"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/history/restore"
@@ -267,7 +268,7 @@ func (m *mixed) write(tenant string, ops ...*pb.RequestOp) {
 		req.Success = append(req.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestTxn{RequestTxn: &pb.TxnRequest{Success: some}}})
 	}
 	after, size, stores := m.predict(ops)
-	wanted := int64(req.Size())
+	wanted := int64(etcdmsg.Size(req))
 	for _, key := range m.keys.below(tenant) {
 		wanted += int64(len(key) + len(m.keys[key].value))
 	}

@@ -25,6 +25,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/netsy-io/netsy/internal/base/connection"
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/kv/watch"
 )
 
@@ -122,7 +123,7 @@ func (u unread) read() (bytes int, err error) {
 		} else if err != nil {
 			return bytes, err
 		}
-		bytes += m.Size()
+		bytes += etcdmsg.Size(&m)
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 )
 
 const (
@@ -51,20 +53,22 @@ func (p *pieces) cut() {
 	}
 }
 
-// finish returns the message.
-func (p *pieces) finish() mem.BufferSlice {
-	p.cut()
-	return p.out
+// finish returns the encoding of m. The pieces are too short if m has a field that this file doesn't know, and m is then
+// encoded whole.
+func (p *pieces) finish(m etcdmsg.Message) (mem.BufferSlice, error) {
+	if p.cut(); p.out.Len() != etcdmsg.Size(m) {
+		return marshal(m)
+	}
+	return p.out, nil
 }
 
 // message adds m, copied.
-func (p *pieces) message(m message) error {
-	size := m.Size()
+func (p *pieces) message(m etcdmsg.Message) error {
+	size := etcdmsg.Size(m)
 	p.reserve(size)
 	n := len(p.scratch)
 	p.scratch = p.scratch[:n+size]
-	_, err := m.MarshalToSizedBuffer(p.scratch[n:])
-	return err
+	return etcdmsg.MarshalTo(p.scratch[n:], m)
 }
 
 // small is more than what a key-value or an event takes beside its key and value.
@@ -79,8 +83,8 @@ func (p *pieces) prefix(field protowire.Number, size int) {
 
 // keyValue adds a field that is a key-value.
 func (p *pieces) keyValue(field protowire.Number, kv *mvccpb.KeyValue) error {
-	p.prefix(field, kv.Size())
-	if len(kv.Value) < byReference || len(kv.XXX_unrecognized) != 0 { // what isn't known comes last, after the lease
+	p.prefix(field, etcdmsg.Size(kv))
+	if len(kv.Value) < byReference {
 		return p.message(kv)
 	}
 	p.reserve(small + len(kv.Key))
@@ -111,10 +115,7 @@ func (p *pieces) bytes(field protowire.Number, b []byte) {
 
 // event adds a field that is an event.
 func (p *pieces) event(field protowire.Number, e *mvccpb.Event) error {
-	p.prefix(field, e.Size())
-	if len(e.XXX_unrecognized) != 0 {
-		return p.message(e)
-	}
+	p.prefix(field, etcdmsg.Size(e))
 	p.varint(1, int64(e.Type))
 	for i, kv := range [...]*mvccpb.KeyValue{e.Kv, e.PrevKv} {
 		if kv == nil {
@@ -146,9 +147,6 @@ func (c *inReference) count() int {
 
 func largeRange(r *pb.RangeResponse) int {
 	var c inReference
-	if len(r.XXX_unrecognized) != 0 {
-		return 0 // it would have to come last
-	}
 	for _, kv := range r.Kvs {
 		c.add(kv)
 	}
@@ -160,13 +158,13 @@ func rangePieces(r *pb.RangeResponse, n int) (mem.BufferSlice, error) {
 	if err := p.rangeResponse(r); err != nil {
 		return nil, err
 	}
-	return p.finish(), nil
+	return p.finish(r)
 }
 
 // largePart and partPieces are for parts of a RangeStream; see partOf.
 func largePart(m *pb.ResponseOp) int {
 	r := m.GetResponseRange()
-	if r == nil || len(m.XXX_unrecognized) != 0 {
+	if r == nil {
 		return 0
 	}
 	return largeRange(r)
@@ -174,11 +172,11 @@ func largePart(m *pb.ResponseOp) int {
 
 func partPieces(m *pb.ResponseOp, n int) (mem.BufferSlice, error) {
 	p, r := newPieces(n), m.GetResponseRange()
-	p.prefix(1, r.Size())
+	p.prefix(1, etcdmsg.Size(r))
 	if err := p.rangeResponse(r); err != nil {
 		return nil, err
 	}
-	return p.finish(), nil
+	return p.finish(m)
 }
 
 func (p *pieces) rangeResponse(r *pb.RangeResponse) error {
@@ -195,9 +193,6 @@ func (p *pieces) rangeResponse(r *pb.RangeResponse) error {
 
 func largeWatch(r *pb.WatchResponse) int {
 	var c inReference
-	if len(r.XXX_unrecognized) != 0 {
-		return 0
-	}
 	for _, e := range r.Events {
 		c.add(e.Kv)
 		c.add(e.PrevKv)
@@ -208,8 +203,10 @@ func largeWatch(r *pb.WatchResponse) int {
 // watchPieces relies on the events being the last field.
 func watchPieces(r *pb.WatchResponse, n int) (mem.BufferSlice, error) {
 	p := newPieces(n)
-	head := *r
-	head.Events = nil
+	head := pb.WatchResponse{
+		Header: r.Header, WatchId: r.WatchId, Created: r.Created, Canceled: r.Canceled,
+		CompactRevision: r.CompactRevision, CancelReason: r.CancelReason, Fragment: r.Fragment,
+	}
 	if err := p.message(&head); err != nil {
 		return nil, err
 	}
@@ -218,5 +215,5 @@ func watchPieces(r *pb.WatchResponse, n int) (mem.BufferSlice, error) {
 			return nil, err
 		}
 	}
-	return p.finish(), nil
+	return p.finish(r)
 }

@@ -13,8 +13,11 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/mem"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/base/testutil/effort"
 )
+
+type message = etcdmsg.Message
 
 // sample makes messages of all shapes, sizes around every threshold among them.
 type sample struct{ *rand.Rand }
@@ -39,29 +42,33 @@ func (r sample) number() int64 {
 	return []int64{0, 0, 1, 127, 128, 1 << 32, -1, r.Int64()}[r.IntN(8)]
 }
 
-// unknown is fields that a later version might have.
-func (r sample) unknown() []byte {
-	if r.IntN(20) > 0 {
-		return nil
+// addUnknown sometimes adds a field that a later version might have.
+func (r sample) addUnknown(m message) {
+	if r.IntN(40) > 0 {
+		return
 	}
-	return []byte{0xf8, 0x07, byte(r.IntN(128))}
+	if err := etcdmsg.Unmarshal([]byte{0xf8, 0x07, byte(r.IntN(128))}, m); err != nil {
+		panic(err)
+	}
 }
 
 func (r sample) kv() *mvccpb.KeyValue {
-	return &mvccpb.KeyValue{
+	kv := &mvccpb.KeyValue{
 		Key: r.bytes(), CreateRevision: r.number(), ModRevision: r.number(), Version: r.number(), Value: r.bytes(), Lease: r.number(),
-		XXX_unrecognized: r.unknown(),
 	}
+	r.addUnknown(kv)
+	return kv
 }
 
 func (r sample) event() *mvccpb.Event {
-	e := &mvccpb.Event{Type: mvccpb.Event_EventType(r.IntN(2)), XXX_unrecognized: r.unknown()}
+	e := &mvccpb.Event{Type: mvccpb.Event_EventType(r.IntN(2))}
 	if r.IntN(10) > 0 {
 		e.Kv = r.kv()
 	}
 	if r.IntN(2) > 0 {
 		e.PrevKv = r.kv()
 	}
+	r.addUnknown(e)
 	return e
 }
 
@@ -73,27 +80,29 @@ func (r sample) header() *pb.ResponseHeader {
 }
 
 func (r sample) rangeResponse() *pb.RangeResponse {
-	resp := &pb.RangeResponse{Header: r.header(), More: r.IntN(2) == 0, Count: r.number(), XXX_unrecognized: r.unknown()}
+	resp := &pb.RangeResponse{Header: r.header(), More: r.IntN(2) == 0, Count: r.number()}
 	for range r.IntN(30) {
 		resp.Kvs = append(resp.Kvs, r.kv())
 	}
+	r.addUnknown(resp)
 	return resp
 }
 
 func (r sample) part() *pb.ResponseOp {
 	part := partOf(r.rangeResponse())
-	part.XXX_unrecognized = r.unknown()
+	r.addUnknown(part)
 	return part
 }
 
 func (r sample) watchResponse() *pb.WatchResponse {
 	resp := &pb.WatchResponse{
 		Header: r.header(), WatchId: r.number(), Created: r.IntN(2) == 0, Canceled: r.IntN(2) == 0, CompactRevision: r.number(),
-		CancelReason: []string{"", "why"}[r.IntN(2)], Fragment: r.IntN(2) == 0, XXX_unrecognized: r.unknown(),
+		CancelReason: []string{"", "why"}[r.IntN(2)], Fragment: r.IntN(2) == 0,
 	}
 	for range r.IntN(15) {
 		resp.Events = append(resp.Events, r.event())
 	}
+	r.addUnknown(resp)
 	return resp
 }
 
@@ -163,20 +172,16 @@ func TestCodecEncodesAsGRPC(t *testing.T) {
 func inAnyPieces(t testing.TB, m message) {
 	switch m := m.(type) {
 	case *pb.RangeResponse:
-		if m.XXX_unrecognized == nil {
-			got, err := rangePieces(m, 1)
-			sameEncoding(t, got, err, encoded(t, m))
-		}
+		got, err := rangePieces(m, 1)
+		sameEncoding(t, got, err, encoded(t, m))
 	case *pb.ResponseOp:
-		if r := m.GetResponseRange(); r != nil && r.XXX_unrecognized == nil && m.XXX_unrecognized == nil {
+		if m.GetResponseRange() != nil {
 			got, err := partPieces(m, 1)
 			sameEncoding(t, got, err, encoded(t, m))
 		}
 	case *pb.WatchResponse:
-		if m.XXX_unrecognized == nil {
-			got, err := watchPieces(m, 1)
-			sameEncoding(t, got, err, encoded(t, m))
-		}
+		got, err := watchPieces(m, 1)
+		sameEncoding(t, got, err, encoded(t, m))
 	}
 }
 
@@ -202,7 +207,7 @@ func decodesAlike(t testing.TB, like message, b []byte) {
 	t.Helper()
 	typ := reflect.TypeOf(like).Elem()
 	want, got := reflect.New(typ).Interface(), reflect.New(typ).Interface()
-	if err := got.(message).Unmarshal(encoded(t, like)); err != nil {
+	if err := etcdmsg.Unmarshal(encoded(t, like), got.(message)); err != nil {
 		t.Fatal(err)
 	}
 	data := mem.BufferSlice{mem.SliceBuffer(bytes.Clone(b[:len(b)/2])), mem.SliceBuffer(bytes.Clone(b[len(b)/2:]))}
@@ -247,7 +252,7 @@ func FuzzCodec(f *testing.F) {
 		if left := maxTxnTotal; txn && measureTxn(b, 0, &left) != nil {
 			return // too large, or malformed: etcd's decoder would overlook some of that
 		}
-		if err := m.Unmarshal(bytes.Clone(b)); err != nil {
+		if err := etcdmsg.Unmarshal(bytes.Clone(b), m); err != nil {
 			decodesAlike(t, reflect.New(reflect.TypeOf(m).Elem()).Interface().(message), b)
 			return
 		}

@@ -70,6 +70,9 @@ func (g *gateway) add(m protoreflect.MethodDescriptor) {
 		return
 	}
 	rule, _ := proto.GetExtension(m.Options(), annotations.E_Http).(*annotations.HttpRule)
+	if rule == nil { // RangeStream of etcd 3.7
+		return
+	}
 	for _, r := range slices.Concat(rule.GetAdditionalBindings(), []*annotations.HttpRule{rule}) {
 		g.routes[r.GetPost()] = route{
 			method:  fmt.Sprintf("/%s/%s", m.Parent().FullName(), m.Name()),

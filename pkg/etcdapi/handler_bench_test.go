@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/mem"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -161,11 +162,11 @@ func BenchmarkMicroCodec(b *testing.B) {
 		b.Fatal(err)
 	}
 	b.Run("encode-list500", func(b *testing.B) {
-		b.SetBytes(int64(page.Size()))
+		b.SetBytes(int64(etcdmsg.Size(page)))
 		b.ReportAllocs()
 		for b.Loop() {
-			if size := encode(b, page); size != page.Size() {
-				b.Fatalf("%d bytes of %d", size, page.Size())
+			if size := encode(b, page); size != etcdmsg.Size(page) {
+				b.Fatalf("%d bytes of %d", size, etcdmsg.Size(page))
 			}
 		}
 	})

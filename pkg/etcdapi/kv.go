@@ -17,7 +17,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-type kvServer struct{ *Server }
+type kvServer struct {
+	pb.UnimplementedKVServer
+	*Server
+}
 
 // Range answers a read: of the local state if the client asks for serializable,
 // else of a state proven to be current.

@@ -13,7 +13,10 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/lease"
 )
 
-type leaseServer struct{ *Server }
+type leaseServer struct {
+	pb.UnimplementedLeaseServer
+	*Server
+}
 
 // LeaseGrant makes a lease. In profile kubernetes, where none is kept alive, nothing is stored of it, and its id can't be chosen.
 func (s *leaseServer) LeaseGrant(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -37,8 +38,8 @@ func (l Limits) txnOps() int       { return cmp.Or(l.TxnOps, maxTxnOps) }
 // little too large gets etcd's error.
 func (l Limits) messageBytes() int { return l.requestBytes() + grpcOverheadBytes }
 
-func (l Limits) checkSize(req interface{ Size() int }) error {
-	if req.Size() > l.requestBytes() {
+func (l Limits) checkSize(req etcdmsg.Message) error {
+	if etcdmsg.Size(req) > l.requestBytes() {
 		return rpctypes.ErrGRPCRequestTooLarge
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
@@ -73,9 +74,9 @@ func TestRequestLimits(t *testing.T) {
 func sized(t *testing.T, key string, n int) *pb.PutRequest {
 	t.Helper()
 	r := &pb.PutRequest{Key: []byte(key), Value: make([]byte, n-100)} // close enough for the lengths to take as many bytes
-	r.Value = make([]byte, n-(r.Size()-len(r.Value)))
-	if r.Size() != n {
-		t.Fatalf("made %d bytes, want %d", r.Size(), n)
+	r.Value = make([]byte, n-(etcdmsg.Size(r)-len(r.Value)))
+	if etcdmsg.Size(r) != n {
+		t.Fatalf("made %d bytes, want %d", etcdmsg.Size(r), n)
 	}
 	return r
 }
@@ -96,10 +97,10 @@ func putSizes(t *testing.T, kv pb.KVClient) {
 func txnSizes(t *testing.T, kv pb.KVClient) {
 	txn := func(key string, n int) *pb.TxnRequest {
 		r := &pb.TxnRequest{Success: []*pb.RequestOp{put(key, make([]byte, n))}}
-		over := r.Size() - n
+		over := etcdmsg.Size(r) - n
 		r.Success[0] = put(key, make([]byte, n-over))
-		if r.Size() != n {
-			t.Fatalf("made %d bytes, want %d", r.Size(), n)
+		if etcdmsg.Size(r) != n {
+			t.Fatalf("made %d bytes, want %d", etcdmsg.Size(r), n)
 		}
 		return r
 	}
@@ -164,7 +165,7 @@ func txnShapes(t *testing.T, kv pb.KVClient) {
 			Failure: []*pb.RequestOp{delRange("a", "c"), put("b", nil)}}, want: rpctypes.ErrGRPCDuplicateKey},
 		{name: "nested", txn: deep(127)},
 		{name: "nested too deep", txn: deep(129), want: rpctypes.ErrGRPCTooManyOps},
-		{name: "nested without a body", txn: &pb.TxnRequest{Success: []*pb.RequestOp{nested(nil)}}, code: codes.InvalidArgument},
+		{name: "nested and empty", txn: deep(1)},
 		{name: "empty operation", txn: &pb.TxnRequest{Success: []*pb.RequestOp{{}}}, want: rpctypes.ErrGRPCKeyNotFound},
 		{name: "empty key in a put", txn: &pb.TxnRequest{Success: []*pb.RequestOp{put("", nil)}}, want: rpctypes.ErrGRPCEmptyKey},
 		{name: "empty key in a compare", txn: &pb.TxnRequest{Compare: []*pb.Compare{{}}}, want: rpctypes.ErrGRPCEmptyKey},

@@ -6,6 +6,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 )
 
 // Decoding a message takes hundreds of times its size if it nests deeply, or has little but empty operations. So
@@ -39,7 +41,7 @@ func (l Limits) unmarshalTxn(encoded []byte, txn *pb.TxnRequest) error {
 	case err != nil:
 		return err
 	}
-	return txn.Unmarshal(encoded)
+	return etcdmsg.Unmarshal(encoded, txn)
 }
 
 // Field numbers in etcd's rpc.proto.

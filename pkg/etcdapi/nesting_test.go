@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/mem"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/kv/limit"
 	"github.com/netsy-io/netsy/internal/peer"
 )
@@ -21,7 +22,7 @@ func tree(t testing.TB, widths ...int) []byte {
 		op := &pb.RequestOp{Request: &pb.RequestOp_RequestTxn{RequestTxn: txn}}
 		txn = &pb.TxnRequest{Failure: slices.Repeat([]*pb.RequestOp{op}, n)}
 	}
-	b, err := txn.Marshal()
+	b, err := etcdmsg.Marshal(txn)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,8 +44,8 @@ func TestTransactionsAreMeasuredBeforeDecoding(t *testing.T) {
 		if err := newCodec(Limits{}).Unmarshal(mem.BufferSlice{mem.SliceBuffer(c.encoded)}, &txn); err != nil {
 			t.Fatal(err)
 		}
-		if err := (Limits{}).checkTxn(&txn, ProfileEtcd); !errors.Is(err, c.want) || (txn.Size() == len(c.encoded)) != (c.want == nil) {
-			t.Errorf("%s: %d of %d bytes were decoded: %v", name, txn.Size(), len(c.encoded), err)
+		if err := (Limits{}).checkTxn(&txn, ProfileEtcd); !errors.Is(err, c.want) || (etcdmsg.Size(&txn) == len(c.encoded)) != (c.want == nil) {
+			t.Errorf("%s: %d of %d bytes were decoded: %v", name, etcdmsg.Size(&txn), len(c.encoded), err)
 		}
 	}
 }
@@ -57,7 +58,7 @@ func FuzzUnmarshalTxn(f *testing.F) {
 		if (Limits{}).unmarshalTxn(b, &got) != nil || errors.Is((Limits{}).checkTxn(&got, ProfileEtcd), rpctypes.ErrGRPCTooManyOps) {
 			return
 		}
-		if err := want.Unmarshal(b); err != nil || got.String() != want.String() {
+		if err := etcdmsg.Unmarshal(b, &want); err != nil || got.String() != want.String() {
 			t.Errorf("got %v, want %v, %v", &got, &want, err)
 		}
 	})

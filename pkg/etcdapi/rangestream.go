@@ -9,8 +9,9 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 )
 
-// RangeStream answers a read in parts. A slow client holds up only its own stream.
-func (s *kvServer) RangeStream(req *pb.RangeRequest, g grpc.ServerStream) error {
+// rangeStream answers a read in parts. A slow client holds up only its own stream. It can't have the RPC's name, because
+// etcd 3.7's KVServer declares that method with a type that 3.6 lacks.
+func (s *kvServer) rangeStream(req *pb.RangeRequest, g grpc.ServerStream) error {
 	if err := checkRangeStream(req); err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/reflection/grpc_reflection_v1"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
@@ -52,8 +53,8 @@ func (s partStream) rest() (*pb.RangeResponse, int, error) {
 		if err != nil {
 			return nil, parts, err
 		}
-		b, err := part.Marshal()
-		if err = errors.Join(err, all.Unmarshal(b)); err != nil {
+		b, err := etcdmsg.Marshal(part)
+		if err = errors.Join(err, etcdmsg.Unmarshal(b, &all)); err != nil {
 			return nil, parts, err
 		}
 	}

@@ -160,7 +160,7 @@ func (s *Server) Wait() {
 }
 
 // KV, Watch and Lease are the services by themselves, for who embeds the server.
-func (s *Server) KV() pb.KVServer       { return &kvServer{s} }
+func (s *Server) KV() pb.KVServer       { return &kvServer{Server: s} }
 func (s *Server) Watch() pb.WatchServer { return s.watch }
 func (s *Server) Lease() pb.LeaseServer { return &leaseServer{Server: s} }
 

@@ -32,13 +32,13 @@ var (
 // services are etcd's, with who may call what. An RPC that isn't here can't be called. The generated code has no place for the rules, and lacks
 // RangeStream, which is 3.7's.
 func (s *Server) services() []grpc.ServiceDesc {
-	kv, lease, watch := &kvServer{s}, &leaseServer{Server: s}, s.watch
+	kv, lease, watch := &kvServer{Server: s}, &leaseServer{Server: s}, s.watch
 	cluster, maintenance, users := &clusterServer{Server: s}, &maintenanceServer{Server: s}, &authServer{s}
 	lock, election := &lockServer{s}, &electionServer{s}
 	return []grpc.ServiceDesc{
 		s.service("etcdserverpb.KV", "rpc.proto",
 			unary("Range", byKeys, kv.Range),
-			serverStream[pb.RangeRequest, pb.ResponseOp]("RangeStream", byKeys, kv.RangeStream),
+			serverStream[pb.RangeRequest, pb.ResponseOp]("RangeStream", byKeys, kv.rangeStream),
 			unary("Put", byKeys, kv.Put),
 			unary("DeleteRange", byKeys, kv.DeleteRange),
 			unary("Txn", byKeys, kv.Txn),

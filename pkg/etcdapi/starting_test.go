@@ -28,7 +28,7 @@ func TestStreamsWhileStarting(t *testing.T) {
 	s := New(Options{Backend: &starting{}, Profile: ProfileEtcd})
 	for name, err := range map[string]error{
 		"Watch":          s.watch.Watch(nil),
-		"LeaseKeepAlive": (&leaseServer{s}).LeaseKeepAlive(silent{}),
+		"LeaseKeepAlive": (&leaseServer{Server: s}).LeaseKeepAlive(silent{}),
 	} {
 		if status.Code(err) != codes.Unavailable {
 			t.Errorf("%s: %v", name, err)

@@ -32,6 +32,7 @@ type WatchOptions struct {
 // WatchServer serves etcd's Watch. What is sent, and in which order, is the hub's
 // business; here it meets gRPC.
 type WatchServer struct {
+	pb.UnimplementedWatchServer
 	o       WatchOptions
 	running sync.WaitGroup // the two goroutines of each stream
 }

@@ -7,6 +7,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -35,7 +36,7 @@ func (f *File) entries(ctx context.Context, to record.Revision, fn func(*entry) 
 			return errStop
 		}
 		e = entry{place: p, filler: len(v) == 0}
-		if err := e.kv.Unmarshal(v); err != nil {
+		if err := etcdmsg.Unmarshal(v, &e.kv); err != nil {
 			return corrupt(p.String(), "its value: %w", err)
 		}
 		if err := e.check(); err != nil {

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -59,7 +60,7 @@ func (f *fetch) keys(ctx context.Context, from, to string) error {
 		counted = max(counted, resp.Count) // later pages count only the rest
 		before, size := len(f.taken), 0
 		for _, kv := range resp.Kvs {
-			size += kv.Size()
+			size += etcdmsg.Size(kv)
 			if err := f.take(kv); err != nil {
 				return err
 			}

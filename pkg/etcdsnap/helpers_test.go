@@ -11,6 +11,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -34,7 +35,7 @@ func (d *database) write(t testing.TB) string {
 	for _, e := range d.entries {
 		var v []byte
 		if !e.filler {
-			v, err = e.kv.Marshal()
+			v, err = etcdmsg.Marshal(&e.kv)
 			check(t, err)
 		}
 		check(t, db.put(bucketKey, e.bytes(), v))

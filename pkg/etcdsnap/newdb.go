@@ -10,6 +10,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -81,7 +82,7 @@ func (d *newDB) put(bucket, k, v []byte) error {
 }
 
 func (d *newDB) putEntry(e *entry) error {
-	v, err := e.kv.Marshal()
+	v, err := etcdmsg.Marshal(&e.kv)
 	if err != nil {
 		return fmt.Errorf("etcdsnap: %v: %w", e.place, err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -102,11 +103,11 @@ func (e *export) writeUsers() error {
 	if e.users.Enabled() {
 		on = []byte{1}
 	}
-	put := func(bucket []byte, name string, m interface{ Marshal() ([]byte, error) }) error {
+	put := func(bucket []byte, name string, m etcdmsg.Message) error {
 		if len(name) > bolt.MaxKeySize { // earlier versions took such names
 			return unsupported("", "the user or role %.50q… has a name of %d bytes, and etcd's files hold at most %d: delete it", name, len(name), bolt.MaxKeySize)
 		}
-		b, err := m.Marshal()
+		b, err := etcdmsg.Marshal(m)
 		if err != nil {
 			return err
 		}

@@ -6,14 +6,15 @@ import (
 
 	"go.etcd.io/etcd/api/v3/authpb"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // TestUsersGoBothWays: users and roles that are exported and imported are the same, but for the secret, which etcd has none of.
 func TestUsersGoBothWays(t *testing.T) {
-	encoded := func(m interface{ Marshal() ([]byte, error) }) []byte {
-		b, err := m.Marshal()
+	encoded := func(m etcdmsg.Message) []byte {
+		b, err := etcdmsg.Marshal(m)
 		check(t, err)
 		return b
 	}
@@ -52,7 +53,7 @@ func TestUsersGoBothWays(t *testing.T) {
 
 // TestQuotasGoBothWays: etcd has no quotas, but its file carries them from one Netsy to the next.
 func TestQuotasGoBothWays(t *testing.T) {
-	role, err := (&authpb.Role{Name: []byte("tenant")}).Marshal()
+	role, err := etcdmsg.Marshal(&authpb.Role{Name: []byte("tenant")})
 	check(t, err)
 	recs, err := auth.Import(2, false, 3, nil, map[string][]byte{"tenant": role})
 	check(t, err)

@@ -13,6 +13,8 @@ import (
 	bolt "go.etcd.io/bbolt"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 )
 
 // CheckMember is for a member's own database, which was opened from path. etcd acknowledges a write once its write-ahead
@@ -139,7 +141,7 @@ func parseFields(b []byte) (fields [5]wireField, err error) {
 // isWrite reports whether a Raft entry may change keys, leases, users or roles.
 func isWrite(data []byte) bool {
 	var r pb.InternalRaftRequest
-	if r.Unmarshal(data) != nil { // a request of the v2 API
+	if etcdmsg.Unmarshal(data, &r) != nil { // a request of the v2 API
 		return false
 	}
 	return r.Put != nil || r.DeleteRange != nil || r.Txn != nil || r.LeaseGrant != nil || r.LeaseRevoke != nil ||

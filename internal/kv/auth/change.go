@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -90,13 +91,13 @@ func (c *change) delete(key string) {
 }
 
 func (c *change) putUser(u *authpb.User) error {
-	b, err := u.Marshal()
+	b, err := etcdmsg.Marshal(u)
 	c.put(usersPrefix+string(u.Name), b)
 	return err
 }
 
 func (c *change) putRole(r *authpb.Role) error {
-	b, err := r.Marshal()
+	b, err := etcdmsg.Marshal(r)
 	c.put(rolesPrefix+string(r.Name), b)
 	return err
 }

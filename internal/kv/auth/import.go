@@ -5,6 +5,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/authpb"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -13,12 +14,12 @@ import (
 func Import(at record.Revision, enabled bool, revision uint64, users, roles map[string][]byte) ([]record.Record, error) {
 	c := &change{State: New()}
 	for name, b := range users {
-		if err := new(authpb.User).Unmarshal(b); err != nil {
+		if err := etcdmsg.Unmarshal(b, new(authpb.User)); err != nil {
 			return nil, fmt.Errorf("user %q: %w", name, err)
 		}
 	}
 	for name, b := range roles {
-		if err := new(authpb.Role).Unmarshal(b); err != nil {
+		if err := etcdmsg.Unmarshal(b, new(authpb.Role)); err != nil {
 			return nil, fmt.Errorf("role %q: %w", name, err)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/authpb"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -98,12 +99,12 @@ func (s *State) Apply(r *record.Record) error {
 	return nil
 }
 
-func apply[T interface{ Unmarshal([]byte) error }](to map[string]T, name string, r *record.Record, v T) error {
+func apply[T etcdmsg.Message](to map[string]T, name string, r *record.Record, v T) error {
 	if r.Deleted {
 		delete(to, name)
 		return nil
 	}
-	if err := v.Unmarshal(r.Value); err != nil {
+	if err := etcdmsg.Unmarshal(r.Value, v); err != nil {
 		return err
 	}
 	to[name] = v

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -40,8 +41,8 @@ func TestSizesAreUpperBounds(t *testing.T) {
 	answer := pb.RangeResponse{Kvs: []*mvccpb.KeyValue{{
 		Key: put.Key, Value: put.Value, CreateRevision: lastRevision, ModRevision: lastRevision, Version: math.MaxInt64, Lease: -1,
 	}}}
-	if got := KeyValueSize(int64(len(put.Key)), int64(len(put.Value))); got < int64(answer.Size()) {
-		t.Errorf("an answer of %d bytes counts for %d", answer.Size(), got)
+	if got := KeyValueSize(int64(len(put.Key)), int64(len(put.Value))); got < int64(etcdmsg.Size(&answer)) {
+		t.Errorf("an answer of %d bytes counts for %d", etcdmsg.Size(&answer), got)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"pgregory.net/rapid"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -318,10 +319,10 @@ func (m *machine) recorded(t *rapid.T, v modelVersion, sub int32, r record.Recor
 }
 
 // same compares messages by what they mean on the wire.
-func same(t *rapid.T, what string, got, want interface{ Marshal() ([]byte, error) }) {
+func same(t *rapid.T, what string, got, want etcdmsg.Message) {
 	t.Helper()
-	g, err1 := got.Marshal()
-	w, err2 := want.Marshal()
+	g, err1 := etcdmsg.Marshal(got)
+	w, err2 := etcdmsg.Marshal(want)
 	if err := errors.Join(err1, err2); err != nil {
 		t.Fatal(err)
 	}

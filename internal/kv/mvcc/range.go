@@ -200,8 +200,8 @@ func withoutValues(kvs []*mvccpb.KeyValue) []*mvccpb.KeyValue {
 	bare := make([]mvccpb.KeyValue, len(kvs))
 	out := make([]*mvccpb.KeyValue, len(kvs))
 	for i, kv := range kvs {
-		bare[i] = *kv
-		bare[i].Value = nil
+		// With etcd 3.7, copying the whole struct would race with other answers, whose encoding writes to kv.
+		bare[i] = mvccpb.KeyValue{Key: kv.Key, CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version, Lease: kv.Lease}
 		out[i] = &bare[i]
 	}
 	return out

@@ -11,6 +11,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/kv/limit"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -104,16 +105,16 @@ func TestAcceptedWritesAreWithinLimits(t *testing.T) {
 		stamp.Admit = func(bytes int64) error { admitted = bytes; return nil }
 		_, ch, err = b.w.Txn(req, stamp)
 		switch {
-		case err == nil && (!size.within(most) || resp.Size() > answer):
-			t.Fatalf("accepted a revision of %+v with an answer of %d bytes: %v", size, resp.Size(), req)
+		case err == nil && (!size.within(most) || etcdmsg.Size(resp) > answer):
+			t.Fatalf("accepted a revision of %+v with an answer of %d bytes: %v", size, etcdmsg.Size(resp), req)
 		case err == nil && admitted >= 0 && admitted != size.records:
 			t.Fatalf("a revision of %d bytes was admitted as %d", size.records, admitted)
 		case err == nil:
 			if outcomes["accepted"]++; ch != nil {
 				b.commit(t, ch.Records...)
 			}
-		case !tooLarge(err) || size.within(most) && resp.Size() < answer/2:
-			t.Fatalf("refused a revision of %+v with an answer of %d bytes: %v", size, resp.Size(), err)
+		case !tooLarge(err) || size.within(most) && etcdmsg.Size(resp) < answer/2:
+			t.Fatalf("refused a revision of %+v with an answer of %d bytes: %v", size, etcdmsg.Size(resp), err)
 		case b.w.Revision() != before.rev || !reflect.DeepEqual(b.w.tree.Items(), before.tree.Items()):
 			t.Fatalf("a refusal changed the state: %v", req)
 		default:

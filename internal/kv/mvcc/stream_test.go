@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"pgregory.net/rapid"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -28,12 +29,12 @@ func (m *merged) add(part *etcdserverpb.RangeResponse) error {
 	if last := part.Header != nil; !last && (part.More || part.Count != 0) || len(part.Kvs) == 0 && (!last || m.parts > 0) {
 		return fmt.Errorf("part %d is %v", m.parts, part)
 	}
-	b, err := part.Marshal()
+	b, err := etcdmsg.Marshal(part)
 	if err != nil {
 		return err
 	}
 	m.parts++
-	return m.Unmarshal(b)
+	return etcdmsg.Unmarshal(b, &m.RangeResponse)
 }
 
 // streamOnce compares the stream of a request with what Range answered.
@@ -78,7 +79,7 @@ func TestStreamIsBounded(t *testing.T) {
 	var got merged
 	before := b.reads(t)
 	err := b.RangeStream(t.Context(), b.Snapshot(), &everyKey, func(part *etcdserverpb.RangeResponse) error {
-		if n := part.Size(); n > defaultBounds.part+100 || n < defaultBounds.part/2 && part.Header == nil {
+		if n := etcdmsg.Size(part); n > defaultBounds.part+100 || n < defaultBounds.part/2 && part.Header == nil {
 			t.Errorf("a part has %d bytes", n)
 		}
 		if err := got.add(part); err != nil {

@@ -232,7 +232,7 @@ func Open(b []byte) (Deletion, error) {
 	}
 	d := decoder{rest: body}
 	out := Deletion{encoding: b, First: record.Record{
-		Epoch: record.Epoch(d.number(1 << 62)), Revision: record.Revision(d.number(1 << 62)), Sub: int32(d.number(1 << 30)), Deleted: true,
+		Epoch: record.Epoch(d.number64(1 << 62)), Revision: record.Revision(d.number64(1 << 62)), Sub: int32(d.number(1 << 30)), Deleted: true,
 	}}
 	out.Len, out.keys = d.number(min(maxRecords, len(body)/4)), d.number(maxKeyBytes) // a record takes four bytes or more
 	out.First.LeaderID = string(d.bytes())
@@ -299,14 +299,16 @@ type decoder struct {
 	failed bool
 }
 
-func (d *decoder) number(most int) int {
+func (d *decoder) number(most int) int { return int(d.number64(int64(most))) }
+
+func (d *decoder) number64(most int64) int64 {
 	v, n := binary.Uvarint(d.rest)
 	if n <= 0 || v > uint64(most) {
 		d.failed = true
 		return 0
 	}
 	d.rest = d.rest[n:]
-	return int(v)
+	return int64(v)
 }
 
 func (d *decoder) signed() int64 {

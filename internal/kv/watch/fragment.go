@@ -4,24 +4,26 @@ import (
 	"math/bits"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 )
 
 // fragments splits r so that each part is below limit bytes, unless a single event
 // is larger. All parts but the last say that more follows. r is returned as it is
 // if it is small enough.
 func fragments(r *pb.WatchResponse, limit int) []*pb.WatchResponse {
-	if r.Size() < limit || len(r.Events) < 2 {
+	if etcdmsg.Size(r) < limit || len(r.Events) < 2 {
 		return []*pb.WatchResponse{r}
 	}
 	part := func() *pb.WatchResponse {
 		return &pb.WatchResponse{Header: r.Header, WatchId: r.WatchId, Fragment: true}
 	}
 	cur := part()
-	empty := cur.Size()
+	empty := etcdmsg.Size(cur)
 	size := empty
 	var out []*pb.WatchResponse
 	for _, ev := range r.Events {
-		n := ev.Size()
+		n := etcdmsg.Size(ev)
 		n += 1 + varintLen(n) // tag and length prefix of the repeated field
 		if len(cur.Events) > 0 && size+n >= limit {
 			out = append(out, cur)

@@ -7,6 +7,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"pgregory.net/rapid"
+
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 )
 
 func TestFragmentsAddUp(t *testing.T) {
@@ -22,8 +24,8 @@ func TestFragmentsAddUp(t *testing.T) {
 			if p.Fragment != (i < len(parts)-1) {
 				t.Fatalf("part %d of %d says fragment=%v", i, len(parts), p.Fragment)
 			}
-			if p.Size() >= limit && len(p.Events) > 1 {
-				t.Fatalf("part of %d events has %d bytes, limit %d", len(p.Events), p.Size(), limit)
+			if etcdmsg.Size(p) >= limit && len(p.Events) > 1 {
+				t.Fatalf("part of %d events has %d bytes, limit %d", len(p.Events), etcdmsg.Size(p), limit)
 			}
 			if p.Header != r.Header || p.WatchId != r.WatchId {
 				t.Fatal("a part isn't labelled as the whole")
@@ -33,7 +35,7 @@ func TestFragmentsAddUp(t *testing.T) {
 		if !slices.Equal(back, r.Events) {
 			t.Fatal("the parts are not the whole")
 		}
-		if r.Size() < limit && len(parts) != 1 {
+		if etcdmsg.Size(r) < limit && len(parts) != 1 {
 			t.Fatal("split without need")
 		}
 	})

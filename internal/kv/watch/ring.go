@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
@@ -19,7 +20,7 @@ type event struct {
 }
 
 func newEvent(ev *mvccpb.Event) event {
-	e := event{full: ev, bare: ev, size: ev.Size()}
+	e := event{full: ev, bare: ev, size: etcdmsg.Size(ev)}
 	if ev.PrevKv != nil {
 		e.bare = &mvccpb.Event{Type: ev.Type, Kv: ev.Kv}
 	} else {

@@ -8,6 +8,7 @@ import (
 
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -53,7 +54,7 @@ func answer(ctx context.Context, req *pb.ForwardRequest, primaryOf PrimaryFunc) 
 		return done(ctx, req, false, r.Leases, &etcdpb.LeaseLeasesRequest{}, p.Leases)
 	case *pb.ForwardRequest_Users:
 		var change etcdpb.InternalRaftRequest
-		if err := change.Unmarshal(r.Users); err != nil {
+		if err := etcdmsg.Unmarshal(r.Users, &change); err != nil {
 			return refusal(req, fmt.Errorf("%w: %w", errBadRequest, err))
 		}
 		rev, err := p.Administer(ctx, &change)
@@ -85,18 +86,18 @@ func answer(ctx context.Context, req *pb.ForwardRequest, primaryOf PrimaryFunc) 
 }
 
 // done decodes a request, has it done and encodes the response. write: it changes something.
-func done[Req unmarshaler, Resp marshaler](ctx context.Context, req *pb.ForwardRequest, write bool, body []byte, in Req, do func(context.Context, Req) (Resp, error)) *pb.ForwardResponse {
-	if err := in.Unmarshal(body); err != nil {
+func done[Req, Resp etcdmsg.Message](ctx context.Context, req *pb.ForwardRequest, write bool, body []byte, in Req, do func(context.Context, Req) (Resp, error)) *pb.ForwardResponse {
+	if err := etcdmsg.Unmarshal(body, in); err != nil {
 		return refusal(req, fmt.Errorf("%w: %w", errBadRequest, err))
 	}
 	out, err := do(ctx, in)
 	if err != nil {
 		return failure(req, err, write)
 	}
-	if n := out.Size(); n > peer.MaxMessageBytes-framing {
+	if n := etcdmsg.Size(out); n > peer.MaxMessageBytes-framing {
 		return failure(req, fmt.Errorf("%w: forward: the response has %d bytes, at most %d can be forwarded", primary.ErrUnknownOutcome, n, peer.MaxMessageBytes-framing), true)
 	}
-	b, err := out.Marshal()
+	b, err := etcdmsg.Marshal(out)
 	if err != nil {
 		return failure(req, fmt.Errorf("%w: forward: encoding the response: %w", primary.ErrUnknownOutcome, err), true)
 	}

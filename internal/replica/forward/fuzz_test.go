@@ -7,6 +7,7 @@ import (
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
@@ -22,7 +23,7 @@ func FuzzAnswer(f *testing.F) {
 		}
 		f.Add(b)
 	}
-	body, err := (&etcdpb.TxnResponse{Succeeded: true, Header: &etcdpb.ResponseHeader{Revision: 7}}).Marshal()
+	body, err := etcdmsg.Marshal(&etcdpb.TxnResponse{Succeeded: true, Header: &etcdpb.ResponseHeader{Revision: 7}})
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -59,7 +60,7 @@ func FuzzAnswer(f *testing.F) {
 // FuzzRequest has a server answer any bytes. It answers what it was asked, in a message
 // that can be sent and read.
 func FuzzRequest(f *testing.F) {
-	body, err := numbered(3).Marshal()
+	body, err := etcdmsg.Marshal(numbered(3))
 	if err != nil {
 		f.Fatal(err)
 	}

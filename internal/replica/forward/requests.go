@@ -8,6 +8,7 @@ import (
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -103,7 +104,7 @@ func (c *Client) LeaseGrant(ctx context.Context, ttl int64) (id, granted int64, 
 }
 
 // forward forwards a request, and reads its response into resp. write: it changes something.
-func forward[Req marshaler, Resp unmarshaler](ctx context.Context, c *Client, write bool, req Req, resp Resp, in func([]byte) *pb.ForwardRequest) (none Resp, _ error) {
+func forward[Req etcdmsg.Message, Resp etcdmsg.Message](ctx context.Context, c *Client, write bool, req Req, resp Resp, in func([]byte) *pb.ForwardRequest) (none Resp, _ error) {
 	b, err := encode(req)
 	if err != nil {
 		return none, err
@@ -120,21 +121,12 @@ func forward[Req marshaler, Resp unmarshaler](ctx context.Context, c *Client, wr
 	return resp, nil
 }
 
-// etcd's messages bring their own, faster encoding.
-type (
-	marshaler interface {
-		Size() int
-		Marshal() ([]byte, error)
-	}
-	unmarshaler interface{ Unmarshal([]byte) error }
-)
-
 // encode refuses what is too large here: gRPC's refusal would end the stream, for all.
-func encode(req marshaler) ([]byte, error) {
-	if req.Size() > MaxRequestBytes-framing {
+func encode(req etcdmsg.Message) ([]byte, error) {
+	if etcdmsg.Size(req) > MaxRequestBytes-framing {
 		return nil, rpctypes.ErrGRPCRequestTooLarge
 	}
-	return req.Marshal()
+	return etcdmsg.Marshal(req)
 }
 
 // errBadAnswer: the Primary answered something that can't be an answer to what was
@@ -149,10 +141,10 @@ func asUnknown(err error) error {
 	return err
 }
 
-func decodeResponse(a *pb.ForwardResponse, resp unmarshaler) error {
+func decodeResponse(a *pb.ForwardResponse, resp etcdmsg.Message) error {
 	switch x := a.GetAnswer().(type) {
 	case *pb.ForwardResponse_Response:
-		if err := resp.Unmarshal(x.Response); err != nil {
+		if err := etcdmsg.Unmarshal(x.Response, resp); err != nil {
 			return fmt.Errorf("%w: %w", errBadAnswer, err)
 		}
 		return nil

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
@@ -126,10 +127,10 @@ func answerTo(t *testing.T, req *pb.ForwardRequest) *pb.ForwardResponse {
 		a.Answer = &pb.ForwardResponse_Lease{Lease: &pb.LeaseGranted{Id: r.LeaseTtl, Ttl: r.LeaseTtl}}
 	case *pb.ForwardRequest_Txn:
 		in := &etcdpb.TxnRequest{}
-		if err := in.Unmarshal(r.Txn); err != nil {
+		if err := etcdmsg.Unmarshal(r.Txn, in); err != nil {
 			t.Error(err)
 		}
-		b, err := (&etcdpb.TxnResponse{Header: &etcdpb.ResponseHeader{Revision: in.Compare[0].GetCreateRevision()}}).Marshal()
+		b, err := etcdmsg.Marshal(&etcdpb.TxnResponse{Header: &etcdpb.ResponseHeader{Revision: in.Compare[0].GetCreateRevision()}})
 		if err != nil {
 			t.Error(err)
 		}

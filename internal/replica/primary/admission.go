@@ -1,6 +1,7 @@
 package primary
 
 import (
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/limit"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
@@ -12,7 +13,7 @@ import (
 // can make far larger than the request.
 
 // storing is a request that may store values. Only such are refused for lack of room.
-type storing interface{ Size() int }
+type storing etcdmsg.Message
 
 // admit returns why values of so many bytes can't be stored now: too much waits for the object log, the disk is nearly
 // full, or the quota is reached. Deletes can't go on for ever either, as each needs a key that is there.
@@ -39,7 +40,7 @@ func (t *Term) tenantHasRoom(p *proposal, w *mvcc.Working, s mvcc.Stamp) bool {
 	if p.values == nil || !t.tenants.Any() {
 		return true
 	}
-	return t.tenants.Room(w.Auth().Access(auth.CallerOf(p.ctx), s.Now), int64(p.values.Size()))
+	return t.tenants.Room(w.Auth().Access(auth.CallerOf(p.ctx), s.Now), int64(etcdmsg.Size(p.values)))
 }
 
 // diskShortOf reports whether the rest of the disk must be kept for deletes and compaction. If other files have filled

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 )
 
@@ -23,7 +24,7 @@ func (t *Term) propose(ctx context.Context, values storing, keys iter.Seq[[]byte
 		return nil, t.cfg.Metrics.refuse(ErrDraining)
 	}
 	if values != nil {
-		if err := t.admit(int64(values.Size())); err != nil {
+		if err := t.admit(int64(etcdmsg.Size(values))); err != nil {
 			return nil, t.cfg.Metrics.refuse(err)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/quota"
@@ -109,7 +110,7 @@ func (t *Term) admitTenant(ctx context.Context, values storing) error {
 		return nil
 	}
 	switch a := t.access(ctx); {
-	case values != nil && !t.tenants.Room(a, int64(values.Size())):
+	case values != nil && !t.tenants.Room(a, int64(etcdmsg.Size(values))):
 		return ErrTenantQuota
 	case !t.tenants.Wait(ctx, a, t.over):
 		return ErrTenantWrites
