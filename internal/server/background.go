@@ -4,7 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
 
+	"github.com/netsy-io/netsy/internal/base/shell"
 	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/node"
 )
@@ -13,9 +17,10 @@ import (
 type Background struct {
 	Node *node.Node
 
-	stop context.CancelFunc
-	done chan struct{}
-	err  error // of RunNode, once done is closed
+	process atomic.Pointer[process] // nil until the bucket is open
+	stop    context.CancelFunc
+	done    chan struct{}
+	err     error // of RunNode, once done is closed
 }
 
 // StartNode calls RunNode in the background, and returns once the node is registered. ctx limits only the start.
@@ -24,6 +29,7 @@ func StartNode(ctx context.Context, o Options) (*Background, error) {
 	running, stop := context.WithCancel(context.Background())
 	b, started := &Background{stop: stop, done: make(chan struct{})}, make(chan *node.Node, 1)
 	o.Started = func(n *node.Node, _ *elector.Elector) { started <- n }
+	o.created = b.process.Store
 	go func() {
 		defer close(b.done)
 		defer stop()
@@ -35,9 +41,37 @@ func StartNode(ctx context.Context, o Options) (*Background, error) {
 	case <-b.done:
 		return nil, cmp.Or(b.err, node.ErrRemoved) // only a removed node ends unasked and without an error
 	case <-ctx.Done():
+		err := fmt.Errorf("%w: %s", context.Cause(ctx), b.WhyWaiting())
 		b.Stop()
-		return nil, errors.Join(context.Cause(ctx), b.Wait())
+		return nil, errors.Join(err, b.Wait())
 	}
+}
+
+// diagnosisTimeout bounds WhyWaiting, whose caller may have run out of time already.
+const diagnosisTimeout = time.Second
+
+// WhyWaiting explains why a node that is starting doesn't answer requests yet.
+func (b *Background) WhyWaiting() string {
+	d := b.process.Load()
+	if d == nil {
+		return "the bucket's credentials have not been obtained yet"
+	}
+	if b.Node == nil {
+		if outage := d.reach.Away(); outage.Err != nil {
+			return fmt.Sprintf("%s: %s; check the bucket's address, the network and the credentials", d.store, outage.Describe())
+		}
+		return fmt.Sprintf("still %s (%s)", *d.status.Load(), d.store)
+	}
+	r := b.Node.Readiness()
+	if r.Code == node.CodeFollowing || r.Code == node.CodeNoElector {
+		ctx, cancel := context.WithTimeout(context.Background(), diagnosisTimeout)
+		defer cancel()
+		if p, ok := d.unreachablePrimary(ctx); ok {
+			r.Reason = fmt.Sprintf("the Primary %s doesn't answer at %s: if it is running, let the members reach each other, or stop it",
+				p.NodeID, p.PeerAddress())
+		}
+	}
+	return shell.Complete(r.Line(), shell.Flags(d.ClusterFlags()...))
 }
 
 // Stop asks the node to stop, as SIGTERM does. It doesn't wait.

@@ -47,6 +47,7 @@ func (d *process) newCopier(ctx context.Context, dir string, report bool, metric
 	if err != nil {
 		return nil, fmt.Errorf("opening the second bucket: %w", err)
 	}
+	d.opened = append(d.opened, second)
 	log := d.log.Named("backup")
 	rules := d.compactorOptions(dir)
 	rules.Store, rules.Logger = keyring.WithKeysOf(d.store, second), log

@@ -46,6 +46,7 @@ func Check(ctx context.Context, p *config.Process, program config.Program, withE
 	c := &checks{Process: p, out: out}
 	if program == config.NodeProgram {
 		c.note("data directory "+p.DataDir, checkDataDir(p.DataDir, unix.Access))
+		recallNodeID(ctx, p)
 	}
 	for _, l := range []port{
 		{"NETSY_BIND_CLIENT", p.BindClient}, {"NETSY_BIND_PEER", p.BindPeer}, {"NETSY_BIND_ELECTION", p.BindElection}, {"NETSY_BIND_HEALTH", p.BindHealth},

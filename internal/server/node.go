@@ -44,6 +44,7 @@ func RunNode(ctx context.Context, o Options) (err error) {
 	if err := checkDataDir(o.Settings.DataDir, unix.Access); err != nil {
 		return err
 	}
+	recallNodeID(ctx, o.Settings)
 	hadData := mvcc.Exists(o.Settings.DataDir)
 	notStarted := func(err error) error {
 		if err = unlessGivenUp(ctx, o.Logger, err); err == nil && hadData {
@@ -55,6 +56,10 @@ func RunNode(ctx context.Context, o Options) (err error) {
 	d, err := newProcess(ctx, o)
 	if err != nil {
 		return notStarted(err)
+	}
+	defer d.closeStores()
+	if o.created != nil {
+		o.created(d)
 	}
 	electors := &electorClient{d: d}
 	defer func() { err = errors.Join(err, electors.close()) }()
@@ -142,14 +147,22 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 	if d.elector != nil && err == nil {
 		d.elector.SeeOut(electing, d.NodeID)
 	}
+	// Only the leading elector has heard that the node left, and it deregisters nobody while there is no Primary.
+	wasLeading := d.elector != nil && d.elector.IsLeader()
 	stopped()
-	return errors.Join(g.Wait(), err)
+	if err = errors.Join(g.Wait(), err); err == nil && wasLeading && d.Bucket != "" {
+		n.Deregister(context.WithoutCancel(ctx))
+	}
+	return err
 }
 
 // startChores starts the work beside a node that ends as soon as the node is asked to stop.
 func (d *process) startChores(ctx context.Context, g *errgroup.Group, n *node.Node) {
 	if d.Bucket != "" {
 		g.Go(func() error { d.explainIsolation(ctx, n.Readiness); return nil })
+	}
+	if d.options.ExitIfSuperseded {
+		g.Go(func() error { return d.awaitSuccessor(ctx, n) })
 	}
 	if d.WithCompactor {
 		g.Go(func() error { return d.compactBesideNode(ctx, n) })

@@ -52,7 +52,10 @@ func (d *process) tellManager(ctx context.Context, poll func() (ready bool, line
 }
 
 // tellStatus shows a line in the service manager.
-func (d *process) tellStatus(line string) { d.untold(d.manager.Status(line)) }
+func (d *process) tellStatus(line string) {
+	d.status.Store(&line)
+	d.untold(d.manager.Status(line))
+}
 
 // untold notes that the service manager didn't hear what it needn't.
 func (d *process) untold(err error) {

@@ -38,6 +38,11 @@ type Options struct {
 
 	// Started, if set, is called with the server's node and elector just before they run. Either may be nil.
 	Started func(*node.Node, *elector.Elector)
+
+	// ExitIfSuperseded stops a lone node with ErrSuperseded once a node that it can't reach has become Primary.
+	ExitIfSuperseded bool
+
+	created func(*process) // set by StartNode
 }
 
 // Sockets are a node's ports that are already open. RunNode closes them, and opens the missing ones.

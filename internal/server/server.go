@@ -56,6 +56,9 @@ type process struct {
 	electorReach *instrumented.Reach   // by what its elector asks
 
 	keyAwaited atomic.Pointer[string] // why the start waits for the master key; nil: it doesn't
+	status     atomic.Pointer[string] // the last line of tellStatus
+
+	opened []objectstore.Store // the buckets to close
 }
 
 func newProcess(ctx context.Context, o Options) (*process, error) {
@@ -111,12 +114,19 @@ func (d *process) openStore(ctx context.Context) (objectstore.Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	d.opened = append(d.opened, st)
 	if missing {
 		d.log.Warn("the bucket's directory did not exist and was created: a NEW, EMPTY cluster begins in it. If yours is elsewhere, stop, and correct --bucket or storage.bucket_name. "+
 			"A bucket in object storage begins with s3://, gs:// or azblob://",
 			"event", logevent.BucketCreated, "directory", d.Cluster.Storage.BucketName)
 	}
 	return st, nil
+}
+
+func (d *process) closeStores() {
+	for _, st := range d.opened {
+		reopen.Close(st)
+	}
 }
 
 // withCredentials returns how a process opens its bucket, or its second bucket.

@@ -111,8 +111,8 @@ func (d *process) deadPredecessor(ctx context.Context) (*registry.Node, error) {
 	ctx, cancel := context.WithTimeout(ctx, predecessorTimeout)
 	defer cancel()
 	if d.network().Probe(ctx, old.PeerAddress(), identity.ExpectNode(d.Cluster.ClusterID, d.NodeID)) != identity.Absent {
-		return nil, fmt.Errorf("node %s runs already, and answers at %s: stop it first; or, if two machines have the same host name, "+
-			"give this one another --node-id", d.NodeID, old.PeerAddress())
+		return nil, fmt.Errorf("node %s runs already, and answers at %s: stop it first; or, if two machines have the same host name or a cloned disk, "+
+			"give this one another --node-id and an empty data directory", d.NodeID, old.PeerAddress())
 	}
 	return &old, nil
 }

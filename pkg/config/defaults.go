@@ -49,7 +49,7 @@ func (r *resolver) takeBucketDefaults() {
 		if err != nil || name == "" {
 			r.add("node-id", "must be given, because this machine's host name can't be found: %v", err)
 		}
-		p.NodeID = identity.NameFrom(name)
+		p.NodeID, p.NodeIDFromHost = identity.NameFrom(name), p.TrustsBucket() // else checkIdentity takes the certificate's
 	}
 	if r.program != NodeProgram {
 		return

@@ -47,6 +47,9 @@ type Process struct {
 	TLS                 identity.Files
 	LogLevel, LogFormat string
 
+	// NodeIDFromHost is true if NodeID is derived from the host name. A node then prefers the id in its data directory.
+	NodeIDFromHost bool
+
 	// Which other roles a node's process takes. Resolve sets both if there is a Bucket.
 	WithElector, WithCompactor bool
 

@@ -5,12 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"net"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/redact"
+	"github.com/netsy-io/netsy/internal/base/shell"
 	"github.com/netsy-io/netsy/internal/base/suggest"
 	"github.com/netsy-io/netsy/internal/server"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -25,7 +31,8 @@ type Config struct {
 	// DataDir is the directory for the member's copy of the data. It is created if it is missing.
 	DataDir string
 
-	// Name tells the member from the others in its cluster. The default is the machine's host name.
+	// Name tells the member from the others in its cluster. The default is the name stored in DataDir, and for a new
+	// directory the machine's host name.
 	Name string
 
 	// PeerAddress is the [host]:port at which the member listens for other members and for netsyctl, with mutual TLS.
@@ -36,9 +43,35 @@ type Config struct {
 	// "encryption-key" or "config". The member opens no other port than PeerAddress unless a flag names one.
 	Flags map[string]string
 
-	// Log receives the member's log. If it is nil, nothing is logged.
+	// Log receives the member's log in netsy-node's format. Without Log and Logger, nothing is logged.
 	Log io.Writer
+
+	// Logger receives the log instead of Log. Its handler decides the level and the format.
+	Logger *slog.Logger
+
+	// Durability decides when a write is acknowledged. The Primary's value applies, so give all members the same.
+	// The default is DurabilityQuorum, or what a cluster file in Flags says.
+	Durability Durability
+
+	// HistoryRetention is how long overwritten and deleted values stay available to watches and to reads at an earlier
+	// revision. It is at least a second. By default they stay until a client calls Compact, so the data grows with each write.
+	HistoryRetention time.Duration
+
+	// Registerer receives the metrics whose names begin with netsy_, until Close. It may be nil.
+	Registerer prometheus.Registerer
 }
+
+// Durability is where a write must be stored before it is acknowledged.
+type Durability string
+
+const (
+	// DurabilityQuorum acknowledges a write once most members have it on their disks, and uploads it seconds later. A lone
+	// member uploads it first. If most members lose their disks at once, the cluster waits for an operator.
+	DurabilityQuorum Durability = "quorum"
+
+	// DurabilityBucket acknowledges a write once it is in the bucket. All members may lose their disks at once.
+	DurabilityBucket Durability = "bucket"
+)
 
 // anyLocalPort clashes with no other address.
 const anyLocalPort = "127.0.0.1:0"
@@ -64,11 +97,34 @@ func (c Config) serverOptions() (o server.Options, err error) {
 		o.Sockets.Close()
 		return o, err
 	}
-	if c.Log == nil {
-		c.Log, o.Settings.LogLevel = io.Discard, "off"
+	c.override(o.Settings.Cluster)
+	switch {
+	case c.Logger != nil:
+		o.Logger = logevent.ToSlog(c.Logger, "netsy", shell.Flags(o.Settings.ClusterFlags()...))
+	case c.Log != nil:
+		o.Logger = o.Settings.NewLogger("netsy", c.Log)
+	default:
+		o.Logger = logevent.ToSlog(slog.New(slog.DiscardHandler), "netsy", nil)
 	}
-	o.Logger = o.Settings.NewLogger("netsy", c.Log)
+	o.ExitIfSuperseded = true
 	return o, nil
+}
+
+// override applies the fields that stand for settings of the cluster file.
+func (c Config) override(cluster *config.Cluster) {
+	switch c.Durability {
+	case DurabilityQuorum:
+		cluster.Replication.Quorum = config.QuorumMajority
+	case DurabilityBucket:
+		cluster.Replication.Quorum = 0
+	}
+	if c.Durability != "" { // a loss window would break the promise of either value
+		cluster.Durability.Window, cluster.Durability.AcceptLossAfter = 0, 0
+	}
+	if c.HistoryRetention > 0 {
+		interval := cmp.Or(cluster.CompactionInterval, config.Defaults().CompactionInterval)
+		cluster.CompactionRetention, cluster.CompactionInterval = c.HistoryRetention, min(interval, c.HistoryRetention)
+	}
 }
 
 // fields returns the values of the flags that have a field in Config.
@@ -77,8 +133,15 @@ func (c Config) fields() map[string]string {
 }
 
 func (c Config) check() error {
-	if strings.TrimSpace(c.Bucket) == "" || strings.TrimSpace(c.DataDir) == "" {
+	switch {
+	case strings.TrimSpace(c.Bucket) == "" || strings.TrimSpace(c.DataDir) == "":
 		return errors.New("Config.Bucket and Config.DataDir are required")
+	case c.Log != nil && c.Logger != nil:
+		return errors.New("Config.Log and Config.Logger are both set: choose one")
+	case c.Durability != "" && c.Durability != DurabilityQuorum && c.Durability != DurabilityBucket:
+		return fmt.Errorf("Config.Durability: must be %q or %q (got %q)", DurabilityQuorum, DurabilityBucket, c.Durability)
+	case c.HistoryRetention != 0 && c.HistoryRetention < time.Second:
+		return fmt.Errorf("Config.HistoryRetention: must be 0 or at least 1s (got %v)", c.HistoryRetention)
 	}
 	wholeProcess := []string{"validate", "check", "sleep-after", "enable-pprof"} // these end or change the host's process
 	var known []string

@@ -10,12 +10,17 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/server"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/node"
@@ -25,31 +30,53 @@ import (
 // the cluster still needs. Keep the directory, and start the member again.
 var ErrDiskNeeded = node.ErrDiskNeeded
 
+// ErrSuperseded is wrapped by the error of a member that ran alone, and has stopped because a member that it can't reach
+// has taken over, for example while the program was frozen.
+var ErrSuperseded = server.ErrSuperseded
+
 // Member is a running member of a cluster. Its methods are safe for concurrent use.
 type Member struct {
-	server  *server.Background
-	clients *bufconn.Listener
+	server       *server.Background
+	clients      *bufconn.Listener
+	closeMetrics func()
 }
 
-// connectionBuffer is how many bytes may be under way in each direction of a client's connection.
-const connectionBuffer = 256 << 10
+const (
+	// connectionBuffer is how many bytes may be under way in each direction of a client's connection.
+	connectionBuffer = 256 << 10
+	// endpoint stands for the connections through memory. It is never resolved.
+	endpoint = "http://embedded.invalid"
+	// waitReports is the time between two log lines about a start that is waiting.
+	waitReports = 10 * time.Second
+)
 
 // Start starts a member, and returns once it answers requests. It joins the bucket's cluster, or begins a cluster in
 // an empty bucket. It waits for a bucket that doesn't answer, and for a cluster that can't elect a Primary yet.
 //
-// ctx limits only the start. Call Close to stop the member.
+// ctx limits only the start. Give it a deadline, because some waits need an operator: the error then names the cause,
+// as the log does meanwhile. Call Close to stop the member.
 func Start(ctx context.Context, c Config) (*Member, error) {
 	o, err := c.serverOptions()
 	if err != nil {
 		return nil, inConfigTerms(err)
 	}
-	m, err := start(ctx, o, 0)
+	m, err := start(ctx, o, c.Registerer, 0)
 	return m, inConfigTerms(err)
 }
 
 // start is Start. Tests give it a store of their own and a short stopTimeout; 0 is the default.
-func start(ctx context.Context, o server.Options, stopTimeout time.Duration) (_ *Member, err error) {
-	m := &Member{clients: bufconn.Listen(connectionBuffer)}
+func start(ctx context.Context, o server.Options, registerer prometheus.Registerer, stopTimeout time.Duration) (_ *Member, err error) {
+	metrics, err := newExporter(registerer)
+	if err != nil {
+		o.Sockets.Close()
+		return nil, err
+	}
+	m := &Member{clients: bufconn.Listen(connectionBuffer), closeMetrics: sync.OnceFunc(metrics.close)}
+	defer func() {
+		if err != nil {
+			m.closeMetrics()
+		}
+	}()
 	// A start that is given up returns soon, and doesn't wait for the cluster to take the member's data.
 	givenUp := make(chan struct{})
 	commit := context.AfterFunc(ctx, func() { close(givenUp) })
@@ -57,15 +84,16 @@ func start(ctx context.Context, o server.Options, stopTimeout time.Duration) (_ 
 	o.Adjust.Node = func(o *node.Options) {
 		o.Abandon, o.StopTimeout = givenUp, stopTimeout
 		m.serveClients(o)
+		metrics.source.Store(o.Metrics)
 	}
 	if m.server, err = server.StartNode(ctx, o); err != nil {
 		return nil, err
 	}
-	if m.server.Node.AwaitLeader(ctx) == nil && commit() {
+	if m.awaitPrimary(ctx, o.Logger) == nil && commit() {
 		return m, nil
 	}
 	if ctx.Err() != nil {
-		err = fmt.Errorf("%w while the member was %s", context.Cause(ctx), m.server.Node.Readiness().Line())
+		err = fmt.Errorf("%w while the member was %s", context.Cause(ctx), m.server.WhyWaiting())
 	}
 	m.server.Stop()
 	if err = errors.Join(err, m.server.Wait()); err == nil {
@@ -74,14 +102,43 @@ func start(ctx context.Context, o server.Options, stopTimeout time.Duration) (_ 
 	return nil, err
 }
 
+func (m *Member) awaitPrimary(ctx context.Context, log hclog.Logger) error {
+	for {
+		round, cancel := context.WithTimeout(ctx, waitReports)
+		err := m.server.Node.AwaitLeader(round)
+		again := err != nil && round.Err() != nil && ctx.Err() == nil
+		cancel()
+		if !again {
+			return err
+		}
+		log.Warn("the start is waiting", "event", logevent.StartWaits, "reason", m.server.WhyWaiting())
+	}
+}
+
 // serveClients adds the connections through memory to the node's client listeners.
 func (m *Member) serveClients(o *node.Options) {
 	openSockets := o.Listeners.Open
 	options, web := (&identity.Listener{Plain: true, Logger: o.Logger}).Server()
-	o.Listeners.Open = func() ([]node.Listener, error) {
-		sockets, err := openSockets()
+	options = append(options, grpc.ChainUnaryInterceptor(listEndpoint))
+	o.Listeners.Open = func() (sockets []node.Listener, err error) {
+		if openSockets != nil {
+			sockets, err = openSockets()
+		}
 		return append(sockets, node.Listener{Listener: m.clients, Server: options, ServeHTTP: web.Serve}), err
 	}
+}
+
+// listEndpoint gives this member a client URL in the member lists that the program gets, because clientv3's Sync replaces
+// its endpoints with the listed URLs. Other clients must not see it: they can't connect to it.
+func listEndpoint(ctx context.Context, request any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+	response, err := next(ctx, request)
+	list, _ := response.(*pb.MemberListResponse)
+	for _, member := range list.GetMembers() {
+		if member.ID == list.Header.MemberId && len(member.ClientURLs) == 0 {
+			member.ClientURLs = []string{endpoint}
+		}
+	}
+	return response, err
 }
 
 // ClientConfig returns the argument for clientv3.New that connects a client to this member, through memory.
@@ -89,7 +146,7 @@ func (m *Member) serveClients(o *node.Options) {
 func (m *Member) ClientConfig() clientv3.Config {
 	dial := func(ctx context.Context, _ string) (net.Conn, error) { return m.clients.DialContext(ctx) }
 	return clientv3.Config{
-		Endpoints:   []string{"http://embedded.invalid"}, // never resolved
+		Endpoints:   []string{endpoint},
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(dial)},
 	}
 }
@@ -104,6 +161,7 @@ func (m *Member) Done() <-chan struct{} { return m.server.Done() }
 // While the bucket doesn't answer, Close keeps trying for about 80 seconds, and then returns ErrDiskNeeded.
 // Further calls return the same result.
 func (m *Member) Close() error {
+	defer m.closeMetrics()
 	m.server.Stop()
 	return inConfigTerms(m.server.Wait())
 }

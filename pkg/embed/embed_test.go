@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -105,7 +106,7 @@ func TestCloseWithoutBucket(t *testing.T) {
 		o, err := c.serverOptions()
 		must(t, err)
 		o.Store, o.Settings.Cluster.Durability.Window = store, 10*time.Minute
-		m, err := start(patience(t), o, stopTimeout)
+		m, err := start(patience(t), o, nil, stopTimeout)
 		must(t, err)
 		t.Cleanup(func() { m.Close() })
 		return m, connect(t, m.ClientConfig())
@@ -173,6 +174,9 @@ func TestMistakes(t *testing.T) {
 		"encryption-key":              func(c *Config) { c.Flags = map[string]string{"encrypton-key": "file"} },
 		`no setting "enable-pprof"`:   func(c *Config) { c.Flags = map[string]string{"enable-pprof": "true"} },
 		`no setting "sleep-after"`:    func(c *Config) { c.Flags = map[string]string{"sleep-after": "1m"} },
+		"Config.Durability: must be":  func(c *Config) { c.Durability = "disk" },
+		"Config.HistoryRetention: ":   func(c *Config) { c.HistoryRetention = 60 },
+		"Config.Logger are both set":  func(c *Config) { c.Log, c.Logger = os.Stderr, slog.Default() },
 		"a field of its own":          func(c *Config) { c.Flags = map[string]string{"node-id": "other"} },
 	} {
 		c := Config{Bucket: first.Bucket, DataDir: t.TempDir(), Name: "second"}
@@ -195,7 +199,7 @@ func TestStartGivesUp(t *testing.T) {
 	o.Store = fault.New(memstore.New(time.Now), fault.Fail(objectstore.ErrUnavailable))
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if _, err := start(ctx, o, 0); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := start(ctx, o, nil, 0); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v, want the context's error", err)
 	}
 	if err := o.Sockets.Peer.Close(); !errors.Is(err, net.ErrClosed) {

@@ -90,6 +90,23 @@ func (n *Node) register(ctx context.Context, st *mvcc.Store) error {
 	}
 }
 
+// Deregister marks the node as gone, so that a successor neither lists it nor waits for it. Call it only after Run has
+// returned nil. If it fails, the next elector deregisters the node after its timeout.
+func (n *Node) Deregister(ctx context.Context) {
+	if n.o.Sleeps || n.o.StopTimeout <= 0 { // the next client starts it again, or it has not given up its vote
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
+	defer cancel()
+	self, err := n.registry.Node(ctx, n.o.NodeID)
+	if err == nil && !self.Gone && self.StartID == n.registry.StartID() {
+		err = n.registry.Deregister(ctx, self)
+	}
+	if err != nil {
+		n.log.Debug("the node stays registered", "error", err)
+	}
+}
+
 // stayRegistered looks at the registration when an elector says that it is another process's, when
 // no elector hears this node, and while the bucket contradicts the node's history.
 func (n *Node) stayRegistered(ctx context.Context) error {

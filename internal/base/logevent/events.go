@@ -357,6 +357,8 @@ const (
 	BucketCreated = "bucket_created"
 	// ProcessFailed: A process can't go on, and ends.
 	ProcessFailed = "process_failed"
+	// StartWaits: An embedded member doesn't answer requests yet, so Start has not returned.
+	StartWaits = "start_waits"
 	// StartGivenUp: A process was told to stop during its start, and ends.
 	StartGivenUp = "start_given_up"
 	// ManagerUntold: The service manager can't be told of readiness.

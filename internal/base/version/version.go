@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"sync"
 )
 
@@ -39,7 +40,13 @@ var Get = sync.OnceValue(func() Info {
 // pseudoVersion is what Go calls a commit without a tag: v0.0.0-20260102030405-0123456789ab.
 var pseudoVersion = regexp.MustCompile(`\d{14}-([0-9a-f]{12})(\+|$)`)
 
+const modulePath = "github.com/netsy-io/netsy"
+
 func infoOf(b *debug.BuildInfo, version, commit string) Info {
+	// In a program that imports Netsy, the main module and the commit are that program's.
+	if i := slices.IndexFunc(b.Deps, func(m *debug.Module) bool { return m.Path == modulePath }); i >= 0 {
+		b = &debug.BuildInfo{GoVersion: b.GoVersion, Main: *cmp.Or(b.Deps[i].Replace, b.Deps[i])}
+	}
 	if version == "" && b.Main.Version != "(devel)" {
 		version = b.Main.Version
 	}

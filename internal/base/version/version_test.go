@@ -11,6 +11,10 @@ func TestInfo(t *testing.T) {
 	installed := func(version string) *debug.BuildInfo {
 		return &debug.BuildInfo{GoVersion: "go1.26.8", Main: debug.Module{Version: version}}
 	}
+	imported := func(replace *debug.Module) *debug.BuildInfo {
+		netsy := &debug.Module{Path: modulePath, Version: "v1.2.3", Replace: replace}
+		return &debug.BuildInfo{Main: debug.Module{Version: "v9.0.0"}, Settings: vcs.Settings, Deps: []*debug.Module{netsy}}
+	}
 	for _, c := range []struct {
 		b               *debug.BuildInfo
 		version, commit string // the linker's
@@ -22,6 +26,8 @@ func TestInfo(t *testing.T) {
 		{&debug.BuildInfo{GoVersion: "go1.26.8"}, "v1", "", "v1 (commit unknown, go1.26.8, ", "unknown"},
 		{&debug.BuildInfo{}, "v1", "feed", "v1 (commit feed, go1", "feed"},
 		{&debug.BuildInfo{}, "", "", "dev (commit unknown, go1", "unknown"},
+		{imported(nil), "", "", "v1.2.3 (commit unknown, go1", "unknown"},
+		{imported(&debug.Module{Path: "../netsy", Version: "(devel)"}), "", "", "dev (commit unknown, go1", "unknown"},
 		{installed("(devel)"), "", "", "dev (commit unknown, go1", "unknown"},
 		{installed("v1.2.3"), "", "", "v1.2.3 (commit unknown, go1", "unknown"},
 		{installed("v0.0.0-20260102030405-0123456789ab"), "", "", "v0.0.0-20260102030405-0123456789ab (commit 0123456789ab, go1", "0123456789ab"},

@@ -20,7 +20,8 @@ const RememberGone = time.Hour
 // with the same n is right.
 //
 // The leading elector calls it, for a node that cluster.json names neither as Primary nor as
-// voter, and an operator for a node that moves. The member id stays in members.json.
+// voter, a node that has stopped together with that elector, and an operator for a node that moves.
+// The member id stays in members.json.
 func (r *Registry) Deregister(ctx context.Context, n Node) error {
 	if n.version == "" {
 		return fmt.Errorf("registry: deregistering %s: the registration was never read", n.NodeID)

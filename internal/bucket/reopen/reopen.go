@@ -157,3 +157,12 @@ func (s *store) String() string {
 	}
 	return s.cfg.Provider + "://" + path.Join(s.cfg.Bucket, s.cfg.Prefix)
 }
+
+// Close closes the connections of a store that Open has returned, where the provider's library allows that.
+func Close(st objectstore.Store) {
+	if s, ok := st.(*store); ok {
+		if c, ok := s.state.Load().store.(io.Closer); ok {
+			_ = c.Close() // connections also close when they have been idle
+		}
+	}
+}

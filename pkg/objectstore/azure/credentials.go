@@ -102,6 +102,12 @@ var httpClient = func() *http.Client {
 	return &http.Client{Transport: t}
 }()
 
+// Close closes the idle connections, which all stores of the process share.
+func (*Store) Close() error {
+	httpClient.CloseIdleConnections()
+	return nil
+}
+
 // hideQuery removes the query, which holds the shared access signature, from the URL that net/http
 // puts into the error of a request without an answer.
 type hideQuery struct{}

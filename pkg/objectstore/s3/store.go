@@ -70,6 +70,7 @@ type Store struct {
 	cfg         Config
 	prefix      string
 	client      *s3.Client
+	connections connections
 	credentials string       // where they come from, for people
 	renewed     bool         // the credentials are, by themselves
 	etags       atomic.Int32 // the etagForm that the server takes in If-Match
@@ -102,7 +103,8 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 			return nil, unusable(cfg, err.Error(), err)
 		}
 	}
-	ac, err := loadAWS(ctx, cfg)
+	conns := newConnections()
+	ac, err := loadAWS(ctx, cfg, conns)
 	if err != nil {
 		return nil, err
 	}
@@ -124,16 +126,16 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 		o.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired
 		o.DisableLogOutputChecksumValidationSkipped = true
 	})
-	return &Store{cfg: cfg, prefix: prefix, client: client, credentials: found.Source, renewed: found.CanExpire}, nil
+	return &Store{cfg: cfg, prefix: prefix, client: client, connections: conns, credentials: found.Source, renewed: found.CanExpire}, nil
 }
 
 func unusable(cfg Config, hint string, err error) error {
 	return &objectstore.Error{Kind: objectstore.ErrPermanent, Op: "open", Key: cfg.Bucket, Err: err, Hint: hint}
 }
 
-func loadAWS(ctx context.Context, cfg Config) (aws.Config, error) {
+func loadAWS(ctx context.Context, cfg Config, conns connections) (aws.Config, error) {
 	options := []func(*config.LoadOptions) error{
-		config.WithHTTPClient(httpClient()),
+		config.WithHTTPClient(httpClient().WithTransportOptions(conns.track)),
 		config.WithRetryer(func() aws.Retryer {
 			return retry.NewStandard(func(o *retry.StandardOptions) { o.MaxAttempts = readAttempts })
 		}),

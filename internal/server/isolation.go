@@ -1,0 +1,52 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/node"
+)
+
+// ErrSuperseded is the result of a node with Options.ExitIfSuperseded whose place another node has taken.
+var ErrSuperseded = errors.New("another member has taken over")
+
+// successorInterval is the pause between checks for a successor. They make no request to the bucket while the node works.
+const successorInterval = 2 * time.Second
+
+// awaitSuccessor returns ErrSuperseded if n has served without ever reaching a peer, and a Primary that it can't reach
+// is now running. That happens on platforms that freeze instances and don't connect them. A node that has reached a peer
+// is only partitioned, and keeps waiting for the network.
+func (d *process) awaitSuccessor(ctx context.Context, n *node.Node) error {
+	reachable := func(m *pb.Member) bool {
+		return m.NodeId != d.NodeID && len(m.PeerUrls) > 0 && d.whyUnreachable(ctx, m.NodeId, registry.Address(m.PeerUrls[0])) == ""
+	}
+	for err := n.AwaitLeader(ctx); err == nil; err = sleep.For(ctx, successorInterval) {
+		if slices.ContainsFunc(n.ClusterState().GetMembers(), reachable) {
+			break
+		}
+		if r := n.Readiness(); r.OK() && r.Warning.Code != node.CodeNoElector {
+			continue
+		}
+		if p, ok := d.unreachablePrimary(ctx); ok && vouchesFor(d.renewedLock(ctx), p.NodeID) {
+			return fmt.Errorf("%w: %s is the Primary, and can't be reached at %s", ErrSuperseded, p.NodeID, p.PeerAddress())
+		}
+	}
+	return nil
+}
+
+// unreachablePrimary returns the Primary that the bucket names, if it is another node and doesn't answer.
+func (d *process) unreachablePrimary(ctx context.Context) (p registry.Node, ok bool) {
+	reg := registry.New(d.store, d.Cluster.ClusterID)
+	c, err := reg.Cluster(ctx)
+	if err != nil || c.Primary.IsZero() || c.Primary.NodeID == d.NodeID {
+		return p, false
+	}
+	p, err = reg.Node(ctx, c.Primary.NodeID)
+	return p, err == nil && !p.Gone && d.whyUnreachable(ctx, p.NodeID, p.PeerAddress()) != ""
+}
