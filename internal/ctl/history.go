@@ -110,7 +110,7 @@ func (r *versionRow) preview() string {
 		return "(too large to list)"
 	case r.Data != nil:
 		text = strings.TrimPrefix(fmt.Sprint(r.Data), "map")
-	case r.Encoding == kube.CBOR:
+	case r.Encoding == kube.CBOR || r.Encoding == kube.JSON:
 		text = string(kube.AsJSON(r.Value))
 	}
 	if runes := []rune(format.Text(text)); len(runes) > previewLength {

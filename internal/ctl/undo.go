@@ -125,6 +125,9 @@ func (p *past) beforeDeletion(sel lookback.Selection) (_ *undo.State, out planOu
 	const othersShown = 3
 	others, _ := limited(state.Others, othersShown)
 	out.Deletion, out.Others = state.Deletion, deletionRows(p.c, others)
+	if out.Related = deletionRows(p.c, state.Related); len(out.Related) > 0 {
+		out.WithRelated = undoLine(p.c, state.Whole.Selection, "--deletion", state.Whole.Span.String())
+	}
 	out.Again = undoLine(p.c, sel, "--deletion", state.Deletion.Span.String())
 	return state, out, nil
 }

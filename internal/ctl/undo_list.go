@@ -82,11 +82,19 @@ func deletionsTable(w io.Writer, rows []deletionRow) {
 
 func deletionText(d undo.Deletion) string {
 	text := objectText(d.First)
+	if d.Release != "" {
+		text = "Helm release " + format.Text(d.Release)
+	}
 	if d.Direct > 1 {
 		text += fmt.Sprintf(" and %d more", d.Direct-1)
 	}
-	if d.Terminating {
+	switch {
+	case d.Undone:
+		text += " (undone)"
+	case d.Terminating:
 		text += " (still terminating)"
+	case d.PartlyUndone:
+		text += " (partly undone)"
 	}
 	return text
 }

@@ -89,6 +89,7 @@ type planOutput struct {
 	Bucket   string         `json:"bucket"`
 	Deletion *undo.Deletion `json:"deletion,omitempty"` // that is undone
 	Others   []deletionRow  `json:"other_deletions,omitempty"`
+	Related  []deletionRow  `json:"related_deletions,omitempty"` // that the same command seems to have made
 	File     string         `json:"file,omitempty"`
 	*undo.Plan
 	*undo.Outcome
@@ -96,6 +97,7 @@ type planOutput struct {
 
 	// Commands:
 	Again           string `json:"again,omitempty"`
+	WithRelated     string `json:"with_related,omitempty"`
 	TakeBack        string `json:"take_back,omitempty"`
 	TakeBackEarlier string `json:"take_back_earlier,omitempty"` // the writes of an earlier run
 

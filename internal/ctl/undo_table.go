@@ -58,6 +58,14 @@ func (o *planOutput) planTable(w io.Writer, limit int) {
 	}
 	leftOutTable(w, o.LeftOut)
 	laterTable(w, o.Later, limit)
+	if related, more := limited(o.Related, limit); len(related) > 0 {
+		fmt.Fprintln(w, "\nThe same command seems to have deleted more, which this plan does not bring back:")
+		deletionsTable(w, related)
+		if more > 0 {
+			fmt.Fprintf(w, "and %d more (see --limit)\n", more)
+		}
+		fmt.Fprintf(w, "To bring back all of it: %s\n", o.WithRelated)
+	}
 	if len(o.Others) > 0 {
 		fmt.Fprintln(w, "\nThe latest other deletions, which this plan leaves as they are:")
 		deletionsTable(w, o.Others)
@@ -147,6 +155,9 @@ func (o *planOutput) outcomeTable(w io.Writer, limit int) {
 	}
 	if len(o.Warnings) > 0 {
 		fmt.Fprintf(w, "Read the plan's %s above: more may be left to do.\n", format.Plural(len(o.Warnings), "warning"))
+	}
+	if o.WithRelated != "" {
+		fmt.Fprintf(w, "To bring back what was deleted at the same time: %s\n", o.WithRelated)
 	}
 	if o.Untraced > 0 {
 		fmt.Fprintf(w, "The answers to %s were lost, so taking this back skips those keys.\n", format.Plural(o.Untraced, "deletion"))

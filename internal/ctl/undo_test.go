@@ -152,3 +152,15 @@ func TestNewestAndLargest(t *testing.T) {
 		t.Error(kept)
 	}
 }
+
+func TestUndoCompressed(t *testing.T) {
+	l := newPastLab(t, 1, etcdapi.ProfileKubernetes)
+	want := map[string]string{secretKey: kubetest.Compress(secretWith("old"))}
+	l.writeAll(want)
+	l.write(secretKey, kubetest.Compress(kubetest.Object{Kind: "Secret", UID: "s", Deleting: true}.Protobuf()))
+	l.write(secretKey, "")
+	l.run("undo", secretKey, "--yes", "--watch-for", "0")
+	l.has(want)
+	l.says(l.run("get", "--manifest", "--show-secrets", secretKey), "password: b2xk")
+	l.says(l.run("undo"), "secrets shop/db (undone)")
+}

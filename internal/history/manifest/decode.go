@@ -26,7 +26,7 @@ func Decode(value []byte) (o Object, _ error) {
 
 // JSON returns a stored object as JSON.
 func JSON(value []byte) ([]byte, error) {
-	switch kube.EncodingOf(value) {
+	switch value = kube.Decompress(value); kube.EncodingOf(value) {
 	case kube.Encrypted:
 		return nil, errors.New("kube-apiserver has encrypted it")
 	case kube.Protobuf:

@@ -19,6 +19,10 @@ const (
 	notYet = record.Revision(math.MaxInt64)
 	// burstPause is the longest pause between the removals of one command, such as kubectl delete -f.
 	burstPause = 2 * time.Second
+	// finalizerLag and deletionGrowth bound the write that is taken for the deletionTimestamp of an encrypted object: how long
+	// before the tombstone it comes, and how many bytes it adds. The fields take 32 bytes in protobuf, and about 110 in JSON.
+	finalizerLag   = 10 * time.Second
+	deletionGrowth = 128
 )
 
 // A removal is the end of one life of a key.
@@ -32,15 +36,30 @@ type removal struct {
 	kept    bool            // the removal ended without a tombstone
 	bulk    bool            // the tombstone's revision deletes other keys, too
 
-	versions []spooled // from before began, oldest first
+	versions []version // from before began, oldest first
 	size     int       // of the last value
 
 	uid, account string
 	owners       []kube.Owner
 	encrypted    bool
 	transient    bool
+	automatic    bool // a Job whose TTL has passed, or a Helm hook
+
+	release    string // the Helm release of an object or of a record
+	lastRecord bool   // the release has no other record left
+	uninstall  bool   // helm uninstall has marked this record
+
+	commandBegan record.Revision // of a chosen removal: the beginning of its burst
 
 	cause *removal // that made Kubernetes remove this object; it began earlier
+}
+
+// A version is one value of a removed key.
+type version struct {
+	spooled
+	at     replay.Point
+	length int
+	sum    uint64
 }
 
 // empties reports whether r is of a Namespace or a CustomResourceDefinition that Kubernetes has emptied first.
@@ -61,22 +80,50 @@ func (r *removal) routine() bool {
 		return true
 	case r.bulk || isContainer(r.kube):
 		return false
-	case kind == "certificatesigningrequests" || kind == "volumeattachments" || kind == "pods" && r.encrypted:
+	case r.automatic || kind == "certificatesigningrequests" || kind == "volumeattachments" || kind == "pods" && r.encrypted:
 		return true
 	}
 	return regenerated(r.kube, r.owners)
 }
 
-// intact returns the last version from before the root's deletion began. An object that was created after that has only
-// later versions, and intact returns the first of them.
-func (r *removal) intact() (version spooled) {
-	began := r.root().began.Revision
-	for i, v := range r.versions {
-		if i == 0 || v.place.Revision < began {
-			version = v
+// automatic reports whether an object was removed because its work was done. A hook that came back would run again.
+func automatic(f facts, value []byte, removed time.Time) bool {
+	switch f.key.Kind() {
+	case "secrets", "persistentvolumeclaims": // charts create these in hooks to keep them
+		return false
+	case "jobs":
+		const clockSkew = 2 * time.Second
+		if expiry := kube.JobExpiry(value); !expiry.IsZero() && expiry.Sub(removed) <= clockSkew {
+			return true
 		}
 	}
-	return version
+	return f.object.Helm.Hook
+}
+
+// intact returns the last version from before the command began. An object that was created after that has only
+// later versions, and intact returns the first of them.
+func (r *removal) intact() (last spooled) {
+	versions, root := r.versions, r.root()
+	if r.seemsMarked() {
+		versions = versions[:len(versions)-1]
+	}
+	for i, v := range versions {
+		if i == 0 || v.at.Revision < cmp.Or(root.commandBegan, root.began.Revision) {
+			last = v.spooled
+		}
+	}
+	return last
+}
+
+// seemsMarked reports whether the last version of an encrypted object probably has a deletionTimestamp, as after a deletion
+// in the foreground. A removal with a cause needs no such guess.
+func (r *removal) seemsMarked() bool {
+	n := len(r.versions)
+	if !r.encrypted || r.cause != nil || r.uninstall || r.bulk || n < 2 {
+		return false
+	}
+	growth := r.versions[n-1].length - r.versions[n-2].length
+	return growth > 0 && growth <= deletionGrowth && r.began.Time.Sub(r.versions[n-1].at.Time) <= finalizerLag
 }
 
 // linkCauses sorts removals by their beginnings, and sets their causes.
@@ -84,12 +131,15 @@ func linkCauses(all []*removal) {
 	slices.SortFunc(all, func(a, b *removal) int {
 		return cmp.Or(cmp.Compare(a.began.Revision, b.began.Revision), strings.Compare(a.key, b.key))
 	})
-	byUID, byKey := map[string]*removal{}, map[string]*removal{}
+	byUID, byKey, uninstalls := map[string]*removal{}, map[string]*removal{}, map[scope]*removal{}
 	for _, r := range all {
 		if r.kube.Name == "" {
 			continue
 		}
-		r.cause = causeOf(r, byUID, byKey)
+		r.cause = causeOf(r, byUID, byKey, uninstalls[r.scope()])
+		if r.uninstall {
+			uninstalls[r.scope()], uninstalls[scope{prefix: r.kube.Prefix, namespace: r.kube.Namespace}] = r, r
+		}
 		if byKey[r.key] = r; r.uid != "" {
 			byUID[r.uid] = r
 		}
@@ -98,7 +148,7 @@ func linkCauses(all []*removal) {
 
 // causeOf looks for r's cause among the latest earlier removals. An owner counts before a container, so that the
 // dependents of an object that was deleted on purpose don't come back with their namespace.
-func causeOf(r *removal, byUID, byKey map[string]*removal) (cause *removal) {
+func causeOf(r *removal, byUID, byKey map[string]*removal, uninstall *removal) (cause *removal) {
 	at := r.began.Revision
 	for _, o := range r.owners {
 		if owner := byUID[o.UID]; owner != nil && at < owner.back && (cause == nil || owner.began.Revision > cause.began.Revision) {
@@ -110,6 +160,9 @@ func causeOf(r *removal, byUID, byKey map[string]*removal) (cause *removal) {
 	}
 	if owner := byKey[impliedOwner(r)]; owner != nil && r.created < owner.gone && at < owner.back {
 		return owner
+	}
+	if uninstall != nil && at < uninstall.gone {
+		cause = uninstall
 	}
 	for _, key := range containerKeys(r.kube) {
 		if c := byKey[key]; c != nil && c.empties() && at < c.gone && (cause == nil || c.began.Revision < cause.began.Revision) {
@@ -143,7 +196,7 @@ func (b burst) takes(r *removal) bool {
 	switch {
 	case r.began.Revision == b.last().began.Revision:
 		return true
-	case r.empties() || first.empties():
+	case r.empties() || first.empties() || r.uninstall || first.uninstall:
 		return false
 	case r.bulk:
 		return first.bulk

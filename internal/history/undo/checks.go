@@ -25,6 +25,16 @@ func (p *Plan) checkPrefix() {
 	}
 }
 
+// checkSkipped names the later versions of encrypted objects, in case they were somebody's work.
+func (p *Plan) checkSkipped() {
+	for _, s := range p.puts() {
+		if revision := p.state.keys[s.Key].skipped; revision > 0 {
+			p.warn("%q is encrypted, and comes back without its last write, which seems to be part of its deletion. "+
+				"If that write was a change of its data: %s", s.Key, p.o.Command("undo", s.Key, "--at", fmt.Sprintf("%d", revision), "--overwrite"))
+		}
+	}
+}
+
 // puts returns the steps that put back one of Kubernetes' objects.
 func (p *Plan) puts() (all []*Step) {
 	for _, s := range p.Steps {

@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/internal/history/moment"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 const (
@@ -28,7 +29,13 @@ func ReadDeletion(ctx context.Context, src replay.Source, sel lookback.Selection
 	if err != nil {
 		return nil, err
 	}
-	f := &finder{scan: scan{src: src, wanted: reach(sel), keep: s.spool}, sel: sel, span: span}
+	keep := func(rec *record.Record, r *removal) (spooled, error) {
+		if sel.Namespace != "" && r.kube.Namespace != sel.Namespace && !sel.Names(r.key, r.kube) && (r.transient || r.kube.Name == "") {
+			return spooled{}, nil // no plan writes it
+		}
+		return s.spool(rec)
+	}
+	f := &finder{scan: scan{src: src, wanted: reach(sel), keep: keep}, sel: sel, span: span}
 	if err = f.find(ctx); err == nil {
 		f.fill(s)
 		err = s.finish()
@@ -39,11 +46,17 @@ func ReadDeletion(ctx context.Context, src replay.Source, sel lookback.Selection
 	return s, nil
 }
 
-// reach returns a test for the keys that a deletion in a selection may remove, and for the definitions that they need.
+// reach returns a test for the keys that a deletion in a selection may remove. One command may delete objects anywhere in
+// its cluster, so only other namespaces' Events are ruled out, because they are so many.
 func reach(sel lookback.Selection) func(key []byte) bool {
-	under, inside := lookback.Selection{Prefix: sel.Prefix}, lookback.Selection{Prefix: sel.Prefix, Namespace: sel.Namespace}
+	under := lookback.Selection{Prefix: sel.Prefix}
 	return func(key []byte) bool {
-		return inside.MayContain(key) || under.MayContain(key) && bytes.Contains(key, []byte(definitions))
+		if sel.Namespace != "" && bytes.Contains(key, []byte("/events/")) {
+			if k, _ := kube.ParseKey(string(key)); k.Kind() == "events" && k.Namespace != sel.Namespace {
+				return false
+			}
+		}
+		return under.MayContain(key)
 	}
 }
 
@@ -130,8 +143,9 @@ func (f *finder) sawBeginning() bool {
 	if len(f.chosen) == 0 || first.Revision == 0 || f.span != (Span{}) && f.span.First < first.Revision {
 		return false
 	}
-	lead := burstPause
-	if f.sel.Namespace != "" && f.span == (Span{}) && !slices.ContainsFunc(f.chosen, f.names) {
+	lead := finalizerLag
+	mayBeUninstall := slices.ContainsFunc(f.chosen, func(r *removal) bool { return r.encrypted && r.lastRecord })
+	if mayBeUninstall || f.sel.Namespace != "" && f.span == (Span{}) && !slices.ContainsFunc(f.chosen, f.names) {
 		lead = aftermath
 	}
 	return f.chosen[0].root().began.Time.Sub(first.Time) > lead
@@ -171,7 +185,14 @@ func (f *finder) fill(s *State) {
 	effects := effectsOf(f.removals)
 	members := effects.of(f.chosen)
 	if f.sel.Namespace != "" {
-		members = slices.DeleteFunc(members, func(r *removal) bool { return r.kube.Namespace != "" && r.kube.Namespace != f.sel.Namespace })
+		members = slices.DeleteFunc(members, func(r *removal) bool {
+			return r.kube.Namespace != "" && r.kube.Namespace != f.sel.Namespace && !r.root().uninstall
+		})
+	}
+	for _, b := range bursts(f.chosen) {
+		for _, r := range b {
+			r.commandBegan = b[0].began.Revision
+		}
 	}
 	d := describe(f.chosen, members, f.sel)
 	s.Deletion, s.Warnings = &d, f.warnings
@@ -183,6 +204,7 @@ func (f *finder) fill(s *State) {
 			s.takeRemoval(lives[len(lives)-1], true)
 		}
 	}
+	f.relate(s, effects)
 	others := slices.DeleteFunc(slices.Clone(f.heads), func(r *removal) bool { return d.Span.contains(r.began.Revision) })
 	for _, b := range bursts(others) {
 		s.Others = append(s.Others, describe(b, effects.of(b), f.sel))
@@ -198,12 +220,20 @@ func (f *finder) fill(s *State) {
 
 // takeRemoval adds a removed key. Of two lives it keeps the first: a controller made the second during the deletion.
 func (s *State) takeRemoval(r *removal, dependency bool) {
-	if k := s.keys[r.key]; len(r.versions) == 0 || k != nil && k.created <= r.created {
+	intact := r.intact()
+	if k := s.keys[r.key]; intact == (spooled{}) || k != nil && k.created <= r.created {
 		return
 	}
-	version := r.intact()
-	s.keys[r.key] = &oldKey{kube: r.kube, last: version, intact: version, created: r.created, dependency: dependency}
-	if last := r.versions[len(r.versions)-1].place; last != version.place && !r.encrypted && holdsData(r.kube) {
+	k := &oldKey{kube: r.kube, last: intact, intact: intact, created: r.created, dependency: dependency}
+	s.keys[r.key] = k
+	switch last := r.versions[len(r.versions)-1].place; {
+	case r.encrypted && r.lastRecord && r.cause == nil:
+		s.Warnings = append(s.Warnings, fmt.Sprintf("the record of Helm release %q is encrypted. If helm history shows its last revision "+
+			"as uninstalling afterwards, helm rollback to that revision repairs it", r.release))
+	case last == intact.place || !holdsData(r.kube):
+	case r.encrypted && r.cause == nil:
+		k.skipped = last.Revision
+	case !r.encrypted:
 		s.Warnings = append(s.Warnings, fmt.Sprintf("%q comes back as it was before the deletion began, without its change in revision %d",
 			r.key, last.Revision))
 	}

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,27 +17,51 @@ import (
 )
 
 // play writes a history with one word in each second. "KEY" writes an object whose UID is its name, "KEY<OWNER" gives it a
-// controller, "~KEY" begins its deletion, "-KEY" removes it, and "." lets the second pass.
+// controller, "~KEY" begins its deletion, "-KEY" removes it, and "." lets the second pass. "KEY=NAME" writes one of the values below.
 func play(t *testing.T, script string) *buckettest.Fixture {
 	b := buckettest.New(t)
 	b.Seal(1)
 	for word := range strings.FieldsSeq(script) {
+		word, value, _ := strings.Cut(word, "=")
 		key, owner, _ := strings.Cut(strings.TrimLeft(word, "~-"), "<")
 		o := kubetest.Object{Kind: "Any", UID: key[strings.LastIndex(key, "/")+1:], Deleting: word[0] == '~'}
 		if owner != "" {
 			o.Owners = []kube.Owner{{UID: owner, Controller: true}}
 		}
+		key = strings.Replace(key, "record/", "secrets/n/"+kube.ReleaseRecordPrefix+"app.", 1)
 		if key[0] != '/' {
 			key = "/registry/" + strings.Replace(key, "crd/", definitions[1:], 1)
 		}
 		r := record.Record{Key: []byte(key), Deleted: word[0] == '-'}
 		if !r.Deleted {
-			r.Value = []byte(o.Protobuf())
+			r.Value = []byte(cmp.Or(strings.Replace(values[value], "UID", key, 1), o.Protobuf()))
 		}
 		b.Add(r)
 		b.Flush()
 	}
 	return b
+}
+
+var values = map[string]string{
+	"app":          objectWith(`"annotations": {"meta.helm.sh/release-name": "app", "meta.helm.sh/release-namespace": "n"}`),
+	"hook":         objectWith(`"annotations": {"helm.sh/hook": "pre-delete"}`),
+	"deployed":     objectWith(`"labels": {"owner": "helm", "status": "deployed"}`),
+	"uninstalling": objectWith(`"labels": {"owner": "helm", "status": "uninstalling"}`),
+	"uninstalled":  objectWith(`"labels": {"owner": "helm", "status": "uninstalled"}`),
+	"enc":          "k8s:enc:",
+	"longer":       "k8s:enc:" + strings.Repeat("x", 32),
+	"expired":      finishedJob(0),
+	"finished":     finishedJob(3600),
+}
+
+func objectWith(metadata string) string {
+	return `{"apiVersion": "v1", "kind": "Any", "metadata": {"uid": "UID", ` + metadata + `}}`
+}
+
+// finishedJob returns a Job that has finished when a script begins.
+func finishedJob(ttl int) string {
+	return fmt.Sprintf(`{"apiVersion": "batch/v1", "kind": "Job", "spec": {"ttlSecondsAfterFinished": %d},
+		"status": {"conditions": [{"type": "Complete", "status": "True", "lastTransitionTime": "2023-11-14T22:13:20Z"}]}}`, ttl)
 }
 
 // comesBack returns the names of a deletion's keys with their version numbers, or the error.
@@ -52,7 +77,7 @@ func comesBack(t *testing.T, b *buckettest.Fixture, sel lookback.Selection, span
 		if err != nil {
 			t.Fatal(err)
 		}
-		all = append(all, fmt.Sprint(key[strings.LastIndex(key, "/")+1:], "@", r.Version))
+		all = append(all, fmt.Sprint(strings.TrimPrefix(key[strings.LastIndex(key, "/")+1:], kube.ReleaseRecordPrefix), "@", r.Version))
 	}
 	slices.Sort(all)
 	return fmt.Sprint(all)
@@ -91,6 +116,24 @@ func TestReadDeletion(t *testing.T) {
 		"a definition": {
 			"crd/as.x.io x.io/as/n/old x.io/as/n/a x.io/as/m/b secrets/m/s<b -x.io/as/n/old ~crd/as.x.io -x.io/as/n/a -x.io/as/m/b " +
 				"-crd/as.x.io -secrets/m/s", sel{Object: "crd/as.x.io"}, "[a@1 as.x.io@1 b@1 s@1]"},
+		"changed by the same command":  {"jobs/n/a jobs/n/b -jobs/n/a jobs/n/b -jobs/n/b", inN, "[a@1 b@1]"},
+		"a Job's TTL":                  {"jobs/n/a=finished jobs/n/b=expired -jobs/n/a . . ~jobs/n/b -jobs/n/b", inN, "[a@1]"},
+		"encrypted, in the foreground": {"secrets/n/s=enc secrets/n/s=longer -secrets/n/s", sel{Namespace: "n", Object: "secret/s"}, "[s@1]"},
+		"encrypted, and just rotated":  {"secrets/n/s=enc secrets/n/s=enc -secrets/n/s", inN, "[s@2]"},
+		"encrypted, and grown earlier": {"secrets/n/s=enc secrets/n/s=longer . . . . . . . . . . -secrets/n/s", inN, "[s@2]"},
+		"helm uninstall": {
+			"record/v1 record/v2=deployed clusterroles/c=app roles/m/r=app clusterroles/other record/v2=uninstalling jobs/n/h=hook " +
+				"-jobs/n/h -clusterroles/other -clusterroles/c . . -roles/m/r -record/v1 -record/v2", inN, "[app.v1@1 app.v2@1 c@1 r@1]"},
+		"helm uninstall --keep-history": {
+			"record/v1=deployed clusterroles/c=app record/v1=uninstalling -clusterroles/c record/v1=uninstalled", inN, "[app.v1@1 c@1]"},
+		"helm uninstall, encrypted": {
+			"record/v1=enc clusterroles/c=app secrets/n/s=enc record/v1=enc record/v1=enc -secrets/n/s -clusterroles/c record/v1=enc . . -record/v1",
+			inN, "[app.v1@2 c@1 s@1]"},
+		"an encrypted record that an upgrade prunes": {
+			"clusterroles/c=app record/v1=enc record/v1=enc record/v2=enc record/v1=enc -clusterroles/c -record/v1", inN, "[app.v1@3]"},
+		"an encrypted release with its namespace": {
+			"namespaces/n record/v1=enc roles/n/r=app record/v1=enc record/v1=longer ~namespaces/n -roles/n/r -record/v1 -namespaces/n",
+			inN, "[app.v1@3 n@1 r@1]"},
 		"one key":      {"/k/a /k/ab -/k/a /k/a /k/a -/k/a -/k/ab", sel{Object: "/k/a"}, "[a@2]"},
 		"a prefix":     {"/k/old /k/a /k/b /k/c /l/d -/k/old . . -/k/a -/l/d -/k/b . -/k/c", sel{Prefix: "/k/"}, "[a@1 b@1 c@1]"},
 		"steady churn": {"/k/a -/k/a /k/b -/k/b /k/c -/k/c", sel{Prefix: "/k/"}, "[c@1]"},
@@ -132,6 +175,42 @@ func TestList(t *testing.T) {
 	want := []string{`the prefix "/k/x/": 2 [a@1 b@1]`, `"deployments/web" in namespace "m": 2 [rs@1 web@1]`, `namespace "n": 2 [a@1 n@1]`}
 	if err != nil || !slices.Equal(got, want) || l.Routine != 3 {
 		t.Errorf("%q, %d routine, %v", got, l.Routine, err)
+	}
+}
+
+func TestListMarksUndone(t *testing.T) {
+	const kept = "record/v1=deployed record/v1=uninstalling record/v1=uninstalled"
+	for script, want := range map[string][2]bool{
+		"jobs/n/a jobs/n/b -jobs/n/a -jobs/n/b jobs/n/a jobs/n/b": {true, false},
+		"jobs/n/a jobs/n/b -jobs/n/a -jobs/n/b jobs/n/a":          {false, true},
+		"jobs/n/a -jobs/n/a jobs/n/a=app":                         {},
+		"jobs/n/a ~jobs/n/a jobs/n/a":                             {true, false},
+		"secrets/n/s=enc -secrets/n/s secrets/n/s=enc":            {true, false},
+		"secrets/n/s=enc -secrets/n/s secrets/n/s=longer":         {},
+		kept:                         {},
+		kept + " record/v1=deployed": {true, false},
+	} {
+		l, err := List(t.Context(), replay.Source{Store: play(t, script).Store}, replay.Target{})
+		if err != nil || len(l.Deletions) != 1 || [2]bool{l.Deletions[0].Undone, l.Deletions[0].PartlyUndone} != want {
+			t.Errorf("%s: %+v, %v", script, l.Deletions, err)
+		}
+	}
+}
+
+func TestRestOfTheCommand(t *testing.T) {
+	b := play(t, "clusterroles/early clusterroles/c jobs/n/a roles/m/r /k/x clusterroles/late "+
+		"-clusterroles/early . . -clusterroles/c -jobs/n/a -/k/x -roles/m/r . . -clusterroles/late")
+	s, err := ReadDeletion(t.Context(), replay.Source{Store: b.Store}, lookback.Selection{Namespace: "n"}, Span{}, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	var got []string
+	for _, d := range append(s.Related, *s.Deletion, s.Whole) {
+		got = append(got, comesBack(t, b, d.Selection, d.Span))
+	}
+	if want := []string{"[r@1]", "[c@1]", "[a@1]", "[a@1 c@1 r@1]"}; !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
 	}
 }
 

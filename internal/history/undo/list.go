@@ -16,12 +16,15 @@ import (
 
 // A Deletion is what one command has deleted, together with what Kubernetes then removed.
 type Deletion struct {
-	Began       replay.Point  `json:"began"`
-	First       lookback.Name `json:"first"`  // of the keys that the command itself has deleted
-	Direct      int           `json:"direct"` // the number of those keys
-	Keys        int           `json:"keys"`   // that an undo would bring back
-	Size        int64         `json:"size"`
-	Terminating bool          `json:"terminating,omitempty"` // Kubernetes has not finished it
+	Began        replay.Point  `json:"began"`
+	First        lookback.Name `json:"first"`  // of the keys that the command itself has deleted
+	Direct       int           `json:"direct"` // the number of those keys
+	Keys         int           `json:"keys"`   // that an undo would bring back
+	Size         int64         `json:"size"`
+	Terminating  bool          `json:"terminating,omitempty"` // Kubernetes has not finished it
+	Undone       bool          `json:"undone,omitempty"`      // its keys have come back since
+	PartlyUndone bool          `json:"partly_undone,omitempty"`
+	Release      string        `json:"helm_release,omitempty"` // that was uninstalled, as NAMESPACE/NAME
 
 	// ReadDeletion finds the deletion again by these two.
 	Selection lookback.Selection `json:"-"`
@@ -45,7 +48,7 @@ func List(ctx context.Context, src replay.Source, since replay.Target) (Listing,
 			return l, err
 		}
 	}
-	s := &scan{src: src, wanted: lookback.Selection{}.MayContain, keep: func(*record.Record) (spooled, error) { return spooled{}, nil }}
+	s := &scan{src: src, wanted: lookback.Selection{}.MayContain, keep: func(*record.Record, *removal) (spooled, error) { return spooled{}, nil }}
 	if err := s.run(ctx, window{since: since, whole: since.IsZero()}); err != nil {
 		return Listing{}, err
 	}
@@ -54,26 +57,37 @@ func List(ctx context.Context, src replay.Source, since replay.Target) (Listing,
 	if first := s.first(); recent(first) {
 		l.Since = replay.Target{Time: first.Time.Truncate(time.Second)}
 	}
-	areas, effects := map[string][]*removal{}, effectsOf(s.removals)
+	var roots []*removal
 	for _, r := range s.removals {
 		if root := r.root(); root.routine() && recent(r.began) {
 			l.Routine++
 		} else if r == root && !r.routine() {
-			area := areaOf(r, len(effects[r]) > 0)
-			areas[area] = append(areas[area], r)
+			roots = append(roots, r)
 		}
 	}
-	for _, roots := range areas {
-		for _, b := range bursts(roots) {
-			if recent(b.last().began) {
-				l.Deletions = append(l.Deletions, describe(b, effects.of(b), b.selection()))
-			}
+	effects := effectsOf(s.removals)
+	for _, b := range burstsByArea(roots, effects) {
+		if recent(b.last().began) {
+			l.Deletions = append(l.Deletions, describe(b, effects.of(b), b.selection()))
 		}
 	}
-	slices.SortFunc(l.Deletions, func(a, b Deletion) int {
-		return cmp.Or(cmp.Compare(b.Span.First, a.Span.First), strings.Compare(a.First.Key, b.First.Key))
-	})
 	return l, nil
+}
+
+// burstsByArea groups removals without a cause. The burst that begins last comes first.
+func burstsByArea(roots []*removal, e effects) (all []burst) {
+	areas := map[string][]*removal{}
+	for _, r := range roots {
+		area := areaOf(r, len(e[r]) > 0)
+		areas[area] = append(areas[area], r)
+	}
+	for _, area := range areas {
+		all = append(all, bursts(area)...)
+	}
+	slices.SortFunc(all, func(a, b burst) int {
+		return cmp.Or(cmp.Compare(b.span().First, a.span().First), strings.Compare(a[0].key, b[0].key))
+	})
+	return all
 }
 
 // areaOf keeps the simultaneous work of different people apart: by namespace, by kind outside namespaces, and by the first
@@ -97,6 +111,8 @@ func (b burst) selection() (sel lookback.Selection) {
 		sel.Prefix = k.Prefix + "/"
 	}
 	switch {
+	case b[0].uninstall:
+		sel.Namespace = k.Namespace
 	case len(b) == 1 && k.Name == "":
 		sel.Object = b[0].key
 	case len(b) == 1 && k.Kind() == "namespaces":
@@ -148,10 +164,18 @@ func (e effects) of(b burst) []*removal {
 
 func describe(b burst, members []*removal, sel lookback.Selection) Deletion {
 	d := Deletion{Began: b[0].began, First: lookback.NameOf(b[0].key, b[0].kube), Direct: len(b), Selection: sel, Span: b.span()}
+	if b[0].uninstall {
+		d.Release = b[0].release
+	}
+	var back, missing bool
 	for _, r := range members {
+		if !r.routine() { // controllers may have replaced the others
+			back, missing = back || r.back != notYet, missing || r.back == notYet
+		}
 		if !r.transient {
 			d.Keys, d.Size, d.Terminating = d.Keys+1, d.Size+int64(r.size), d.Terminating || r.gone == notYet
 		}
 	}
+	d.Undone, d.PartlyUndone = back && !missing, back && missing
 	return d
 }

@@ -71,3 +71,11 @@ func TestPauses(t *testing.T) {
 		}
 	}
 }
+
+func TestPauseAfterCancelledNamespace(t *testing.T) {
+	steps := []*Step{creation("namespaces/n", "n"), creation("configmaps/n/c", "c"), creation("deployments/n/d", "d")}
+	steps[0].Action = Cancel
+	if got := pauses(steps, nil); len(got) != 1 || got[levelPlain] != sweepLag {
+		t.Error(got)
+	}
+}

@@ -113,6 +113,7 @@ func MakePlan(ctx context.Context, state *State, cluster *Cluster, o Options) (*
 	}
 	order(p.Steps)
 	p.checkPrefix()
+	p.checkSkipped()
 	for _, check := range []func(context.Context) error{
 		p.checkContainers, p.checkTerminating, p.checkLater, p.checkReplaced, p.checkServices, p.checkVolumes, p.checkOwners, p.checkDeletes,
 	} {
@@ -230,7 +231,9 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 	if w, ok := p.state.writes[c.key]; ok {
 		s.Action, reason = decideTakeBack(old, now, w.stands(now, record.Revision(s.Guard)), p.o.Overwrite)
 	} else {
-		s.Action, reason = decide(old, now, p.o, p.verbatim())
+		o := p.o
+		o.Overwrite = o.Overwrite || p.state.origin == fromDeletion && now.object.Helm.Status == kube.Uninstalled
+		s.Action, reason = decide(old, now, o, p.verbatim())
 	}
 	equal := old.exists && now.exists && bytes.Equal(before.Value, present.Value)
 
@@ -288,6 +291,7 @@ func factsOf(key string, value []byte, lease int64) facts {
 	var isKube bool
 	if f.key, isKube = kube.Recognize(key, value); isKube {
 		f.object, _ = kube.ParseObject(value)
+		f.object.Deleting = f.object.Deleting || f.object.Helm.Status == kube.Uninstalling
 	}
 	return f
 }

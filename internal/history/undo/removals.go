@@ -1,8 +1,10 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"hash/maphash"
 	"slices"
 	"sort"
 
@@ -11,6 +13,8 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/record"
 )
+
+var seed = maphash.MakeSeed()
 
 // A window is the part of the history that is searched for removals. The zero window begins with the newest snapshot.
 type window struct {
@@ -23,7 +27,7 @@ type window struct {
 type scan struct {
 	src    replay.Source
 	wanted func(key []byte) bool
-	keep   func(*record.Record) (spooled, error)
+	keep   func(*record.Record, *removal) (spooled, error)
 
 	window   window
 	covered  []replay.Segment // not empty
@@ -52,7 +56,9 @@ func (s *scan) run(ctx context.Context, w window) error {
 		s.removals = append(s.removals, lives...)
 	}
 	s.removals = slices.DeleteFunc(s.removals, func(r *removal) bool { return r.created == 0 }) // only the tombstone is left
-	linkCauses(s.removals)
+	if linkCauses(s.removals); inferUninstalls(s.removals) {
+		linkCauses(s.removals)
+	}
 	return nil
 }
 
@@ -71,7 +77,7 @@ func (s *scan) read(ctx context.Context, v replay.Visitor) (replay.Coverage, err
 }
 
 func (s *scan) findEnds(ctx context.Context) error {
-	terminating := map[string]replay.Point{}
+	terminating, records := map[string]replay.Point{}, releaseRecords{}
 	var previous *removal
 	add := func(key string, began replay.Point, gone record.Revision) *removal {
 		r := &removal{key: key, began: began, gone: gone, back: notYet}
@@ -82,6 +88,7 @@ func (s *scan) findEnds(ctx context.Context) error {
 		Reset: func(replay.Base) error {
 			s.byKey, previous = map[string][]*removal{}, nil
 			clear(terminating)
+			clear(records)
 			return nil
 		},
 		Gap: func(_, _ record.Revision) { clear(terminating) },
@@ -93,7 +100,7 @@ func (s *scan) findEnds(ctx context.Context) error {
 			if !begun {
 				began = replay.Point{Revision: rec.Revision, Time: rec.CreatedAt}
 			}
-			if kube.Deleting(rec.Value) {
+			if ending(rec) {
 				terminating[string(rec.Key)] = began
 			} else if begun {
 				delete(terminating, string(rec.Key))
@@ -101,8 +108,9 @@ func (s *scan) findEnds(ctx context.Context) error {
 					add(string(rec.Key), began, rec.Revision).kept = true // an interrupted undo must find it again
 				}
 			}
-			if rec.Deleted {
+			if lastRecord := records.track(rec); rec.Deleted {
 				r := add(string(rec.Key), began, rec.Revision)
+				r.lastRecord = lastRecord
 				if previous != nil && previous.gone == r.gone {
 					previous.bulk, r.bulk = true, true
 				}
@@ -149,14 +157,18 @@ func (s *scan) findVersions(ctx context.Context) error {
 }
 
 // takeVersion adds a record to the life that it belongs to.
-func (s *scan) takeVersion(rec *record.Record, lives []*removal) error {
+func (s *scan) takeVersion(rec *record.Record, lives []*removal) (err error) {
 	i := sort.Search(len(lives), func(i int) bool { return lives[i].gone > rec.Revision })
 	returns := rec.Version == 1 || i > 0 && lives[i-1].kept && lives[i-1].back == notYet
 	if i == len(lives) && !returns {
 		return nil
 	}
 	f := factsOf(lives[0].key, rec.Value, rec.Lease)
-	if returns && f.object.UID != "" {
+	v := version{at: replay.Point{Revision: rec.Revision, Time: rec.CreatedAt}, length: len(rec.Value), sum: maphash.Bytes(seed, rec.Value)}
+	if returns && f.object.UID == "" && i > 0 && slices.ContainsFunc(lives[i-1].versions, func(old version) bool { return old.sum == v.sum }) {
+		lives[i-1].back = rec.Revision
+	}
+	if returns && f.object.UID != "" && f.object.Helm.Status != kube.Uninstalled {
 		for _, earlier := range lives[:i] {
 			if earlier.uid == f.object.UID {
 				earlier.back = min(earlier.back, rec.Revision)
@@ -170,18 +182,20 @@ func (s *scan) takeVersion(rec *record.Record, lives []*removal) error {
 	if r.created != rec.CreateRevision {
 		r.created, r.versions = rec.CreateRevision, nil
 	}
+	r.uninstall = f.object.Helm.Status == kube.Uninstalling && f.key.RecordedRelease() != ""
 	if f.object.Deleting && len(r.versions) > 0 {
 		return nil
 	}
 	r.kube, r.size, r.transient = f.key, len(rec.Value), transient(f, false) != ""
 	r.uid, r.account, r.owners, r.encrypted = f.object.UID, f.object.Account, f.object.Owners, f.object.Encoding == kube.Encrypted
+	r.release, r.automatic = cmp.Or(f.key.RecordedRelease(), f.object.Helm.Release), automatic(f, rec.Value, r.began.Time)
 	if f.object.Deleting {
 		return nil
 	}
 	if r.transient || r.kube.Name == "" {
 		r.versions = r.versions[:0] // only the last version matters
 	}
-	version, err := s.keep(rec)
-	r.versions = append(r.versions, version)
+	v.spooled, err = s.keep(rec, r)
+	r.versions = append(r.versions, v)
 	return err
 }

@@ -28,6 +28,8 @@ type State struct {
 	// Of a deletion's state:
 	Deletion *Deletion
 	Others   []Deletion // in the same selection, newest first
+	Related  []Deletion // that the same command seems to have made, newest first
+	Whole    Deletion   // Deletion and Related as one
 	Suspects []Deletion // of encrypted objects just afterwards, whose owners are unknown
 
 	origin origin
@@ -58,7 +60,8 @@ type oldKey struct {
 	intact     spooled         // the last version before the object's deletion began; zero if it was not seen
 	began      record.Revision // of the version after intact
 	created    record.Revision
-	dependency bool // the key is outside the selection, which needs it
+	skipped    record.Revision // a later version of an encrypted object; see removal.seemsMarked
+	dependency bool            // the key is outside the selection, which needs it
 }
 
 // spooled is the place of a record in the history and in the State's file.
@@ -162,7 +165,7 @@ func (s *State) take(r *record.Record) error {
 	wasIntact := k.intact != spooled{} && !k.deleting()
 	var err error
 	switch k.last, err = s.spool(r); {
-	case k.kube.Name == "" || !kube.Deleting(r.Value):
+	case k.kube.Name == "" || !ending(r):
 		k.intact, k.began = k.last, 0
 	case wasIntact:
 		k.began = r.Revision
@@ -271,7 +274,7 @@ func (s *State) findIntact(ctx context.Context, keys []string) error {
 		Record: func(r *record.Record) (err error) {
 			switch k := wanted[string(r.Key)]; {
 			case k == nil || r.CreateRevision != k.created || r.Revision > k.last.place.Revision:
-			case !kube.Deleting(r.Value):
+			case !ending(r):
 				k.intact, err = s.spool(r)
 				k.began = 0
 			case r.PrevRevision == k.intact.place.Revision:

@@ -27,7 +27,7 @@ func Retained(value []byte) []byte {
 	if EncodingOf(value) == Protobuf {
 		return withField(value, fieldSpec, body(value).field(fieldSpec).with(volumeReclaimPolicy, []byte("Retain")))
 	}
-	return reclaimPolicyField.ReplaceAll(value, []byte(`$1"Retain"`))
+	return reclaimPolicyField.ReplaceAll(Decompress(value), []byte(`$1"Retain"`))
 }
 
 // NodePortsKey returns the key of kube-apiserver's bitmap of the node ports that are in use.
@@ -54,8 +54,7 @@ func ReservePorts(value []byte, ports []int) []byte {
 
 // withField returns a value in which one field of the object has another content.
 func withField(value []byte, field protowire.Number, content []byte) []byte {
-	envelope := message(value[len(protobufMagic):])
-	return slices.Concat(protobufMagic, envelope.with(unknownRaw, body(value).with(field, content)))
+	return slices.Concat(protobufMagic, envelope(value).with(unknownRaw, body(value).with(field, content)))
 }
 
 func (m message) with(field protowire.Number, content []byte) []byte {

@@ -26,7 +26,7 @@ var (
 
 // EncodingOf returns the encoding of a value that looks like one of Kubernetes' objects, and "" for any other value.
 func EncodingOf(value []byte) Encoding {
-	switch {
+	switch value = Decompress(value); {
 	case bytes.HasPrefix(value, protobufMagic):
 		return Protobuf
 	case bytes.HasPrefix(value, encryptedMagic):
@@ -87,6 +87,7 @@ type Object struct {
 	Finalizers []string
 	Generation int64  // counts the changes of the spec; 0 for kinds that don't count them
 	Account    string // of a token Secret: the name of its ServiceAccount
+	Helm       Helm
 
 	managers []manager
 }
@@ -109,6 +110,7 @@ type manager struct {
 
 // ParseObject reads an object's metadata. It returns false if value is not one of Kubernetes' objects.
 func ParseObject(value []byte) (o Object, ok bool) {
+	value = Decompress(value)
 	switch o.Encoding = EncodingOf(value); o.Encoding {
 	case Encrypted:
 		return o, true
@@ -125,7 +127,7 @@ func ParseObject(value []byte) (o Object, ok bool) {
 
 // Deleting reports whether value is an object whose deletion has begun. It is faster than ParseObject.
 func Deleting(value []byte) bool {
-	if EncodingOf(value) == Protobuf {
+	if value = Decompress(value); EncodingOf(value) == Protobuf {
 		return len(body(value).field(fieldMetadata).field(metaDeletionTimestamp)) > 0
 	}
 	if !bytes.Contains(value, []byte("deletionTimestamp")) {
@@ -174,7 +176,7 @@ func (o *Object) ManagedAt() (at time.Time) {
 
 // AsJSON returns an object that is stored as JSON or CBOR in JSON, and nil for any other value.
 func AsJSON(value []byte) []byte {
-	switch EncodingOf(value) {
+	switch value = Decompress(value); EncodingOf(value) {
 	case JSON:
 		if json.Valid(value) {
 			return value
@@ -190,7 +192,7 @@ func AsJSON(value []byte) []byte {
 
 // decodeJSON fills v from an object that is stored as JSON or CBOR. A field of an unexpected type stays zero.
 func decodeJSON(value []byte, v any) {
-	if EncodingOf(value) == CBOR {
+	if value = Decompress(value); EncodingOf(value) == CBOR {
 		value = AsJSON(value)
 	}
 	_ = json.Unmarshal(value, v)
@@ -203,7 +205,7 @@ func (o *Object) readJSON(value []byte) {
 			UID, DeletionTimestamp string
 			Generation             int64
 			Finalizers             []string
-			Annotations            map[string]string
+			Labels, Annotations    map[string]string
 			OwnerReferences        []Owner
 			ManagedFields          []struct{ Manager, Subresource, Time string }
 		}
@@ -213,6 +215,7 @@ func (o *Object) readJSON(value []byte) {
 	o.APIVersion, o.Kind, o.UID = doc.APIVersion, doc.Kind, meta.UID
 	o.Deleting, o.Owners = meta.DeletionTimestamp != "", meta.OwnerReferences
 	o.Generation, o.Finalizers, o.Account = meta.Generation, meta.Finalizers, meta.Annotations[accountAnnotation]
+	o.Helm = helmOf(func(name string) string { return meta.Labels[name] }, func(name string) string { return meta.Annotations[name] })
 	for _, f := range meta.ManagedFields {
 		t, _ := time.Parse(time.RFC3339, f.Time) // an entry without a time is the oldest
 		o.managers = append(o.managers, manager{f.Manager, f.Subresource, t.Unix()})

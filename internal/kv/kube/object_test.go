@@ -115,7 +115,7 @@ func TestServiceAddresses(t *testing.T) {
 }
 
 func FuzzObject(f *testing.F) {
-	for _, value := range []string{pod.Protobuf(), pod.JSON(), podCBOR} {
+	for _, value := range []string{pod.Protobuf(), pod.JSON(), podCBOR, kubetest.Compress(pod.Protobuf())} {
 		f.Add("/one/example.com/widgets/shop/w", []byte(value))
 	}
 	f.Fuzz(func(t *testing.T, key string, value []byte) {
@@ -134,6 +134,8 @@ func FuzzObject(f *testing.F) {
 		kube.ParseObject(value)
 		kube.Deleting(value)
 		kube.Data(value)
+		kube.JobExpiry(value)
+		kube.Reclaimed(kube.Retained(value))
 		kube.ServiceAddresses(value)
 		kube.ClaimedVolume(value)
 		kube.VolumeClaimant(value)

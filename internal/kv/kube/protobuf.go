@@ -11,20 +11,22 @@ const (
 	unknownTypeMeta, unknownRaw = 1, 2 // runtime.Unknown, the envelope
 	typeAPIVersion, typeKind    = 1, 2 // runtime.TypeMeta
 
-	fieldMetadata, fieldSpec = 1, 2 // of every object
-	fieldData                = 2    // of a ConfigMap and of a Secret
+	fieldMetadata, fieldSpec, fieldStatus = 1, 2, 3 // of every object
+	fieldData                             = 2       // of a ConfigMap and of a Secret
 
-	metaUID, metaDeletionTimestamp, metaOwners, metaManagedFields = 5, 9, 13, 17 // ObjectMeta
-	metaGeneration, metaAnnotations, metaFinalizers               = 7, 12, 14    // ObjectMeta
-	ownerKind, ownerName, ownerUID, ownerController               = 1, 3, 4, 6   // OwnerReference
-	managedManager, managedTime, managedSubresource               = 1, 4, 8      // ManagedFieldsEntry
-	timeSeconds                                                   = 1            // Time
-	entryKey, entryValue                                          = 1, 2         // of a map
+	metaUID, metaDeletionTimestamp, metaOwners, metaManagedFields = 5, 9, 13, 17  // ObjectMeta
+	metaGeneration, metaLabels, metaAnnotations, metaFinalizers   = 7, 11, 12, 14 // ObjectMeta
+	ownerKind, ownerName, ownerUID, ownerController               = 1, 3, 4, 6    // OwnerReference
+	managedManager, managedTime, managedSubresource               = 1, 4, 8       // ManagedFieldsEntry
+	timeSeconds                                                   = 1             // Time
+	entryKey, entryValue                                          = 1, 2          // of a map
 
 	servicePorts, serviceClusterIP, serviceHealthNodePort, serviceClusterIPs = 1, 3, 12, 18 // ServiceSpec
 	allocationRange, allocationData                                          = 2, 3         // RangeAllocation
 	portNodePort                                                             = 5            // ServicePort
 	claimVolumeName                                                          = 3            // PersistentVolumeClaimSpec
+	jobTTL, jobConditions                                                    = 8, 1         // JobSpec, JobStatus
+	conditionType, conditionStatus, conditionTransition                      = 1, 2, 4      // JobCondition
 	volumeReclaimPolicy                                                      = 5            // PersistentVolumeSpec
 	volumeClaimRef, referenceUID                                             = 4, 4         // PersistentVolumeSpec, ObjectReference
 )
@@ -70,11 +72,26 @@ func (m message) number(num protowire.Number) int64 {
 	return int64(v)
 }
 
-// body returns the object inside the envelope of a value whose encoding is Protobuf.
-func body(value []byte) message { return message(value[len(protobufMagic):]).field(unknownRaw) }
+// lookup returns a function that reads the entries of a map field.
+func (m message) lookup(field protowire.Number) func(key string) string {
+	return func(key string) string {
+		for entry := range m.all(field) {
+			if string(entry.field(entryKey)) == key {
+				return entry.text(entryValue)
+			}
+		}
+		return ""
+	}
+}
+
+// envelope returns the outer message of a value whose encoding is Protobuf.
+func envelope(value []byte) message { return Decompress(value)[len(protobufMagic):] }
+
+// body returns the object inside a value's envelope.
+func body(value []byte) message { return envelope(value).field(unknownRaw) }
 
 func (o *Object) readProtobuf(value []byte) {
-	typeMeta := message(value[len(protobufMagic):]).field(unknownTypeMeta)
+	typeMeta := envelope(value).field(unknownTypeMeta)
 	o.APIVersion, o.Kind = typeMeta.text(typeAPIVersion), typeMeta.text(typeKind)
 	meta := body(value).field(fieldMetadata)
 	o.UID, o.Deleting = meta.text(metaUID), len(meta.field(metaDeletionTimestamp)) > 0
@@ -82,11 +99,8 @@ func (o *Object) readProtobuf(value []byte) {
 	for name := range meta.all(metaFinalizers) {
 		o.Finalizers = append(o.Finalizers, string(name))
 	}
-	for entry := range meta.all(metaAnnotations) {
-		if string(entry.field(entryKey)) == accountAnnotation {
-			o.Account = entry.text(entryValue)
-		}
-	}
+	annotation := meta.lookup(metaAnnotations)
+	o.Account, o.Helm = annotation(accountAnnotation), helmOf(meta.lookup(metaLabels), annotation)
 	for m := range meta.all(metaOwners) {
 		o.Owners = append(o.Owners, Owner{m.text(ownerKind), m.text(ownerName), m.text(ownerUID), m.number(ownerController) != 0})
 	}

@@ -3,6 +3,7 @@ package kube
 import (
 	"fmt"
 	"slices"
+	"time"
 )
 
 // ServiceAddresses returns what a Service has to itself in its cluster, as "address 10.96.0.7" and "node port 30080".
@@ -95,6 +96,34 @@ func Reclaimed(value []byte) bool {
 		decodeJSON(value, &doc)
 	}
 	return *policy == "Delete" || *policy == "Recycle"
+}
+
+// JobExpiry returns when Kubernetes deletes a finished Job because of its ttlSecondsAfterFinished, or zero if it doesn't.
+func JobExpiry(value []byte) time.Time {
+	type condition struct {
+		Type, Status       string
+		LastTransitionTime time.Time
+	}
+	var doc struct {
+		Spec   struct{ TTLSecondsAfterFinished *int64 }
+		Status struct{ Conditions []condition }
+	}
+	if EncodingOf(value) != Protobuf {
+		decodeJSON(value, &doc)
+	} else if job := body(value); job.field(fieldSpec).field(jobTTL) != nil {
+		ttl := job.field(fieldSpec).number(jobTTL)
+		doc.Spec.TTLSecondsAfterFinished = &ttl
+		for c := range job.field(fieldStatus).all(jobConditions) {
+			since := time.Unix(c.field(conditionTransition).number(timeSeconds), 0)
+			doc.Status.Conditions = append(doc.Status.Conditions, condition{c.text(conditionType), c.text(conditionStatus), since})
+		}
+	}
+	for _, c := range doc.Status.Conditions {
+		if ttl := doc.Spec.TTLSecondsAfterFinished; ttl != nil && c.Status == "True" && (c.Type == "Complete" || c.Type == "Failed") {
+			return c.LastTransitionTime.Add(time.Duration(*ttl) * time.Second)
+		}
+	}
+	return time.Time{}
 }
 
 // Data returns the field "data" of a ConfigMap or a Secret that is stored as protobuf, and nil for any other value.

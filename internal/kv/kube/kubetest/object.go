@@ -3,6 +3,9 @@
 package kubetest
 
 import (
+	"bytes"
+	"compress/flate"
+	"encoding/binary"
 	"encoding/json"
 	"time"
 
@@ -78,4 +81,13 @@ func (o Object) JSON() string {
 		panic(err)
 	}
 	return string(b)
+}
+
+// Compress returns a value in a frame of kube-apiserver's storage compression.
+func Compress(value string) string {
+	frame := bytes.NewBuffer(binary.AppendUvarint([]byte("\x00k8s\x01"), uint64(len(value))))
+	w, _ := flate.NewWriter(frame, flate.BestSpeed) // the level is valid, and a buffer takes every write
+	_, _ = w.Write([]byte(value))
+	_ = w.Close()
+	return frame.String()
 }

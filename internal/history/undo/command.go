@@ -1,0 +1,46 @@
+package undo
+
+import (
+	"slices"
+
+	"github.com/netsy-io/netsy/internal/history/lookback"
+)
+
+// One command, such as kubectl delete -f, may also delete objects outside a selection. Only their timing links them to
+// it, and a ClusterRoleBinding that somebody else has revoked must not come back unasked. So they are named, not restored.
+
+// sameCommand returns the removals that somebody asked for without a pause before, between or after the chosen ones. They
+// include the roots of the chosen ones.
+func sameCommand(all []*removal, chosen burst) burst {
+	first, last := chosen[0].root(), chosen.last().root()
+	if first.began.Revision > last.began.Revision {
+		first, last = last, first
+	}
+	roots := slices.DeleteFunc(slices.Clone(all), func(r *removal) bool {
+		asked := r.cause == nil && !r.routine() && r.created < first.began.Revision
+		return r != first && r != last && (!asked || r.kube.Name == "" || r.kube.Prefix != first.kube.Prefix)
+	})
+	adjacent := func(i int) bool { return roots[i+1].began.Time.Sub(roots[i].began.Time) <= burstPause }
+	from := slices.Index(roots, first)
+	to := max(from, slices.Index(roots, last))
+	for from > 0 && adjacent(from-1) {
+		from--
+	}
+	for to+1 < len(roots) && adjacent(to) {
+		to++
+	}
+	return roots[from : to+1]
+}
+
+// relate tells a state what else the chosen deletion's command seems to have deleted.
+func (f *finder) relate(s *State, e effects) {
+	if f.chosen[0].kube.Name == "" {
+		return
+	}
+	command := sameCommand(f.removals, f.chosen)
+	rest := slices.DeleteFunc(slices.Clone(command), func(r *removal) bool { return s.keys[r.key] != nil || r.back != notYet || r.routine() })
+	for _, b := range burstsByArea(rest, e) {
+		s.Related = append(s.Related, describe(b, e.of(b), b.selection()))
+	}
+	s.Whole = describe(command, e.of(command), lookback.Selection{Prefix: command[0].kube.Prefix + "/"})
+}
