@@ -96,10 +96,13 @@ func (p Program) run(ctx context.Context, args []string) error {
 }
 
 func (p Program) app(begins func()) *cli.App {
+	flags := input.Flags(append(config.Flags(p.Settings), p.Flags...))
 	return &cli.App{
-		Name: p.Settings.String(), Usage: p.Usage, Description: p.Description, Version: version.Get().String(),
-		Flags:           input.Flags(append(config.Flags(p.Settings), p.Flags...)),
-		HideHelpCommand: true,
+		Name: p.Settings.String(), Version: version.Get().String(),
+		Flags:                 flags,
+		CustomAppHelpTemplate: "{{.Metadata.help}}",
+		Metadata:              map[string]any{"help": p.help(flags)},
+		HideHelpCommand:       true,
 		// One message, as for any other mistake.
 		OnUsageError: func(c *cli.Context, err error, _ bool) error {
 			return fmt.Errorf("%w%s (see --help)", err, suggest.Flag(err, c.App.Flags))

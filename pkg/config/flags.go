@@ -1,10 +1,27 @@
 package config
 
 import (
+	"cmp"
 	"os"
 
 	"github.com/urfave/cli/v2"
 )
+
+// helpDefaults describes the defaults that apply with --bucket, where they differ from a setting's own.
+var helpDefaults = map[string]string{
+	"node-id":                  "the host name with --bucket",
+	"data-dir":                 "/var/lib/netsy; --bucket may fall back on ~/.local/state/netsy",
+	ListenClientFlag:           defaultListener + " with --bucket",
+	"advertise-client":         "the IP address with --bucket, else the host name",
+	"advertise-peer":           "the IP address with --bucket, else the host name",
+	"advertise-election":       "the IP address with --bucket, else the host name",
+	"tls-ca":                   "none with --bucket, which lists the certificates",
+	"tls-cert":                 "made at each start with --bucket",
+	"tls-key":                  "made at each start with --bucket",
+	"encryption-key":           "none, or as in the cluster file",
+	"backup-bucket":            "none, or as in the cluster file",
+	"accept-quorum-loss-after": "0, or as in the cluster file",
+}
 
 // Flags returns a program's flags, each with its environment variable.
 func Flags(program Program) []cli.Flag {
@@ -23,7 +40,7 @@ func Flags(program Program) []cli.Flag {
 		if text == "" && s.required&program == 0 {
 			text = s.defText
 		}
-		flags = append(flags, &cli.StringFlag{Name: s.flag, EnvVars: []string{s.env}, Usage: s.doc, DefaultText: text})
+		flags = append(flags, &cli.StringFlag{Name: s.flag, EnvVars: []string{s.env}, Usage: s.doc, DefaultText: cmp.Or(helpDefaults[s.flag], text)})
 	}
 	return append(flags,
 		&cli.BoolFlag{Name: "validate", Usage: "check the settings, the cluster file and the certificate, say what is wrong with them, and exit"},
