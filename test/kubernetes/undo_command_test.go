@@ -72,6 +72,10 @@ func TestUndoCommandEncrypted(t *testing.T) {
 	s.awaitPods(t, "shop", 0)
 	s.says(s.ctl("undo -n shop --yes --watch-for 0"), "helm rollback")
 	s.says(s.sh("helm history app && helm rollback app 3 && helm upgrade app chart"), "STATUS: deployed")
+
+	s.sh("helm uninstall app --keep-history")
+	s.ctl("undo -n shop --yes --watch-for 0")
+	s.says(s.sh("helm rollback app 5 && helm upgrade app chart"), "STATUS: deployed")
 }
 
 // TestUndoStuckNamespace revives a namespace that a finalizer keeps terminating.
