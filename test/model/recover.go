@@ -6,9 +6,15 @@ import "fmt"
 // log. The operator's swap records up to which revision none may be used again, and its own epoch. The first Primary
 // to seal the log in that epoch or later jumps there, and further if the log has grown since the operator looked: the
 // nodes that were given up may be only cut off, and go on acknowledging and uploading.
+//
+// A Primary may also reserve revisions in cluster.json, and acknowledge up to the last of them. Released versions keep
+// that field and ignore it. Here either the operator or the next Primary is always of a released version.
 
 // tooFarAhead reports whether acks must wait for the log before they acknowledge revision r.
-func (c *Cfg) tooFarAhead(nd *Node, r uint8) bool {
+func (c *Cfg) tooFarAhead(s *State, nd *Node, r uint8) bool {
+	if r <= s.W.Known || c.h.slidingreserve && s.W.Known > 0 && r <= nd.Tip+c.Reserve {
+		return false
+	}
 	return c.Recover && r > nd.Tip+c.Ahead && !c.h.farahead
 }
 
@@ -17,6 +23,9 @@ func (c *Cfg) jumpN(s *State, nd *Node) uint8 {
 	until := s.W.Until
 	if nd.Log.tailE() < s.W.LossE && !c.h.stalejump {
 		until = max(until, nd.Tip+c.Ahead)
+		if s.W.Old != 0 && !c.h.allreleased {
+			until = max(until, s.W.Res)
+		}
 	}
 	if c.h.nojump || until <= nd.Tip {
 		return 1
@@ -59,5 +68,33 @@ func (c *Cfg) succRecover(s0 *State, emit emitFn) {
 	c.docChanged(&t)
 	t.W.Acc = t.DEp
 	t.W.Free |= above(^uint16(0), log.N)
+	if t.W.Res > t.W.Until {
+		released := t
+		released.W.Old = 1
+		emit(&released, "", kAccept, 0, int(t.DEp), 0)
+	}
+	t.W.Until, t.W.Old = max(t.W.Until, t.W.Res), 0
 	emit(&t, "", kAccept, 0, int(t.DEp), 0)
+}
+
+// succReserve is a Primary's swap that reserves revisions. It may use them at once or never, which covers answers that
+// are late or lost. A reservation of a Primary that follows the only loss can't matter, and is left out.
+func (c *Cfg) succReserve(s0 *State, emit emitFn) {
+	for n := 0; c.Reserve > 0 && n < c.Nodes; n++ {
+		nd := &s0.Nd[n]
+		upTo := nd.Tip + c.Reserve
+		if nd.Role != active || upTo <= s0.W.Known || upTo > c.R || s0.DEp != nd.Ep && !c.h.deposedreserve {
+			continue
+		}
+		if s0.W.LossE != 0 && nd.Ep >= s0.W.LossE {
+			continue
+		}
+		t := *s0
+		t.W.Known = upTo
+		if !c.h.earlyreserve {
+			t.W.Res = upTo
+			c.docChanged(&t)
+		}
+		emit(&t, "", kReserve, n, int(upTo), 0)
+	}
 }
