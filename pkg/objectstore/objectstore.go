@@ -21,6 +21,8 @@ import (
 //   - A precondition that fails gives ErrPreconditionFailed. Because a client
 //     library may have retried inside, this may be the echo of one's own success:
 //     callers that care read the object back.
+//   - A conditional Put whose answer is late may be sent twice. The copy
+//     may arrive after the call has returned, and then takes effect if its condition holds.
 //   - A write that the store throttled did not happen: it is sent again after the pause that the
 //     store needs, or reported as ErrUnavailable.
 //   - ErrUnknownOutcome from Put or Delete means that it may have happened, may

@@ -109,11 +109,12 @@ func (p *probe) raceToReplace(key string) error {
 
 func (p *probe) put(key string, body []byte, cond Condition) (Version, error) {
 	return again(p.ctx, func() (Version, error) {
+		began := time.Now()
 		v, err := p.s.Put(p.ctx, key, body, cond)
 		if err == nil || errors.Is(err, ErrPreconditionFailed) || errors.Is(err, ErrUnknownOutcome) {
 			p.created.Store(true)
 		}
-		if errors.Is(err, ErrUnknownOutcome) {
+		if errors.Is(err, ErrUnknownOutcome) || time.Since(began) >= pause.Hedge {
 			p.late.Store(true)
 		}
 		return v, err

@@ -9,7 +9,6 @@ import (
 	"os"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
@@ -85,10 +84,10 @@ func (e *entraID) GetToken(ctx context.Context, o policy.TokenRequestOptions) (a
 	return token, err
 }
 
-// clientOptions returns the options of a client that repeats a request up to retries times; -1 means never.
-func clientOptions(retries int32) *container.ClientOptions {
+// clientOptions returns the options of a client that sends each request once.
+func clientOptions() *container.ClientOptions {
 	return &container.ClientOptions{ClientOptions: azcore.ClientOptions{
-		Retry:            policy.RetryOptions{MaxRetries: retries, RetryDelay: 100 * time.Millisecond},
+		Retry:            policy.RetryOptions{MaxRetries: -1},
 		Transport:        httpClient,
 		PerRetryPolicies: []policy.Policy{hideQuery{}},
 	}}

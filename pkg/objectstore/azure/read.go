@@ -16,6 +16,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
 // Get opens the whole object.
@@ -51,8 +52,12 @@ func (s *Store) empty(ctx context.Context, key string) (*objectstore.Object, err
 }
 
 func (s *Store) get(ctx context.Context, key string, part blob.HTTPRange) (*objectstore.Object, error) {
-	a := attempt.Begin(ctx, s.readTimeout())
-	r, err := s.reads.NewBlobClient(s.prefix+key).DownloadStream(a.Context(), &blob.DownloadStreamOptions{Range: part})
+	return retry.Get(ctx, &s.pacer, key, func(ctx context.Context) (*objectstore.Object, error) { return s.getOnce(ctx, key, part) })
+}
+
+func (s *Store) getOnce(ctx context.Context, key string, part blob.HTTPRange) (*objectstore.Object, error) {
+	a := attempt.Begin(ctx, s.cfg.Timeout)
+	r, err := s.client.NewBlobClient(s.prefix+key).DownloadStream(a.Context(), &blob.DownloadStreamOptions{Range: part})
 	if err != nil {
 		defer a.Close()
 		return nil, s.failed(a, request{op: "get", key: key}, err)
@@ -97,17 +102,18 @@ func versionOf(etag *azcore.ETag) objectstore.Version {
 	return objectstore.Version(strings.Trim(string(*etag), `"`))
 }
 
-// readTimeout covers all attempts that the library makes for a read.
-func (s *Store) readTimeout() time.Duration { return readAttempts * s.cfg.Timeout }
-
 // Stat describes an object.
 func (s *Store) Stat(ctx context.Context, key string) (objectstore.Info, error) {
 	if err := objectstore.CheckRead(ctx, "stat", key); err != nil {
 		return objectstore.Info{}, err
 	}
-	a := attempt.Begin(ctx, s.readTimeout())
+	return retry.Read(ctx, &s.pacer, "stat", key, func(ctx context.Context) (objectstore.Info, error) { return s.statOnce(ctx, key) })
+}
+
+func (s *Store) statOnce(ctx context.Context, key string) (objectstore.Info, error) {
+	a := attempt.Begin(ctx, s.cfg.Timeout)
 	defer a.Close()
-	p, err := s.reads.NewBlobClient(s.prefix+key).GetProperties(a.Context(), nil)
+	p, err := s.client.NewBlobClient(s.prefix+key).GetProperties(a.Context(), nil)
 	if err != nil {
 		return objectstore.Info{}, s.failed(a, request{op: "stat", key: key}, err)
 	}
@@ -155,12 +161,10 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 // with a hierarchical namespace lists among its blobs.
 func (s *Store) blobs(ctx context.Context, prefix string, in *container.ListBlobsFlatOptions) iter.Seq2[*container.BlobItem, error] {
 	return func(yield func(*container.BlobItem, error) bool) {
-		a := attempt.Begin(ctx, s.readTimeout())
-		defer a.Close()
-		for pager := s.reads.NewListBlobsFlatPager(in); pager.More(); a.Renew() {
-			out, err := pager.NextPage(a.Context())
+		for next := *in; ; {
+			out, err := s.listPage(ctx, prefix, next)
 			if err != nil {
-				yield(nil, s.failed(a, request{op: "list", key: prefix}, err))
+				yield(nil, err)
 				return
 			}
 			if out.Segment == nil {
@@ -175,8 +179,23 @@ func (s *Store) blobs(ctx context.Context, prefix string, in *container.ListBlob
 					return
 				}
 			}
+			if next.Marker = out.NextMarker; value(next.Marker) == "" {
+				return
+			}
 		}
 	}
+}
+
+func (s *Store) listPage(ctx context.Context, prefix string, in container.ListBlobsFlatOptions) (container.ListBlobsFlatResponse, error) {
+	return retry.Read(ctx, &s.pacer, "list", prefix, func(ctx context.Context) (container.ListBlobsFlatResponse, error) {
+		a := attempt.Begin(ctx, attempt.ListTimeout(s.cfg.Timeout))
+		defer a.Close()
+		out, err := s.client.NewListBlobsFlatPager(&in).NextPage(a.Context())
+		if err != nil {
+			err = s.failed(a, request{op: "list", key: prefix}, err)
+		}
+		return out, err
+	})
 }
 
 func ptr[T any](v T) *T { return &v }

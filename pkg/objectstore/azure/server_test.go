@@ -30,13 +30,13 @@ func (f transport) Do(r *http.Request) (*http.Response, error) {
 
 func storeAt(t *testing.T, server transport) *Store {
 	t.Helper()
-	o := clientOptions(-1)
+	o := clientOptions()
 	o.Transport = server
 	c, err := container.NewClientWithNoCredential("https://account.invalid/b", o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &Store{cfg: Config{Container: "b", Timeout: defaultTimeout}, prefix: "p/", reads: c, writes: c}
+	return &Store{cfg: Config{Container: "b", Timeout: defaultTimeout}, prefix: "p/", client: c}
 }
 
 func blobXML(name, elements, properties string) string {

@@ -1,8 +1,7 @@
 // Package azure is the object store of Azure Blob Storage: block blobs, ETags as
 // versions, and the credentials that Azure's own tools use.
 //
-// Writes are sent once, so that it is known which attempt an answer is for;
-// reads are retried by the library.
+// The library sends each request once, so that it is known which attempt an answer is for. A retry.Pacer repeats requests.
 package azure
 
 import (
@@ -19,6 +18,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/redact"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
 // Config says which container, and how to reach it.
@@ -50,8 +50,8 @@ type Config struct {
 type Store struct {
 	cfg    Config
 	prefix string
-	reads  *container.Client // repeats what fails
-	writes *container.Client // sends each request once
+	client *container.Client
+	pacer  retry.Pacer
 }
 
 var _ objectstore.Store = (*Store)(nil)
@@ -59,7 +59,6 @@ var _ objectstore.Store = (*Store)(nil)
 const (
 	defaultTimeout  = 15 * time.Second
 	defaultPartSize = 256 << 20
-	readAttempts    = 3
 )
 
 var accountForm = regexp.MustCompile(`^[A-Za-z0-9]{3,24}$`)
@@ -115,10 +114,7 @@ func open(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.reads, err = connect(clientOptions(readAttempts - 1)); err != nil {
-		return nil, err
-	}
-	s.writes, err = connect(clientOptions(-1))
+	s.client, err = connect(clientOptions())
 	return s, err
 }
 

@@ -17,12 +17,15 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
 // Put writes an object in one request; Azure checks the body's MD5.
 func (s *Store) Put(ctx context.Context, key string, body []byte, cond objectstore.Condition) (objectstore.Version, error) {
 	sum := md5.Sum(body)
-	return s.put(ctx, key, bytes.NewReader(body), int64(len(body)), cond, blob.TransferValidationTypeMD5(sum[:]))
+	return retry.Put(ctx, &s.pacer, key, len(body), cond, func(ctx context.Context) (objectstore.Version, error) {
+		return s.put(ctx, key, bytes.NewReader(body), int64(len(body)), cond, blob.TransferValidationTypeMD5(sum[:]))
+	})
 }
 
 // PutStream writes an object in one request that reads body once. A body larger than Config.PartSize is sent in blocks.
@@ -45,7 +48,7 @@ func (s *Store) put(ctx context.Context, key string, body io.ReadSeeker, size in
 	}
 	a := attempt.Begin(ctx, attempt.Timeout(s.cfg.Timeout, size))
 	defer a.Close()
-	out, err := s.writes.NewBlockBlobClient(s.prefix+key).Upload(a.Context(), streaming.NopCloser(body), &blockblob.UploadOptions{
+	out, err := s.client.NewBlockBlobClient(s.prefix+key).Upload(a.Context(), streaming.NopCloser(body), &blockblob.UploadOptions{
 		AccessConditions: conditions(cond), TransactionalValidation: check, Tier: s.tier(), CPKScopeInfo: s.scope(),
 	})
 	if err != nil {
@@ -60,7 +63,7 @@ func (s *Store) putBlocks(ctx context.Context, key string, body io.ReadSeeker, s
 	if err := objectstore.CheckPut(ctx, key, cond); err != nil {
 		return "", err
 	}
-	client := s.writes.NewBlockBlobClient(s.prefix + key)
+	client := s.client.NewBlockBlobClient(s.prefix + key)
 	upload := rand.Text() // the blocks of others who write the same object have other ids
 	part := max(s.cfg.PartSize, (size+blockblob.MaxBlocks-1)/blockblob.MaxBlocks)
 	var ids []string
@@ -128,9 +131,13 @@ func (s *Store) Delete(ctx context.Context, key string, cond objectstore.Conditi
 	if err := objectstore.CheckDelete(ctx, key, cond); err != nil {
 		return err
 	}
+	return retry.Delete(ctx, &s.pacer, key, func(ctx context.Context) error { return s.deleteOnce(ctx, key, cond) })
+}
+
+func (s *Store) deleteOnce(ctx context.Context, key string, cond objectstore.Condition) error {
 	a := attempt.Begin(ctx, s.cfg.Timeout)
 	defer a.Close()
-	_, err := s.writes.NewBlobClient(s.prefix+key).Delete(a.Context(), &blob.DeleteOptions{AccessConditions: conditions(cond)})
+	_, err := s.client.NewBlobClient(s.prefix+key).Delete(a.Context(), &blob.DeleteOptions{AccessConditions: conditions(cond)})
 	if err == nil {
 		return nil
 	}

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"io"
 	"strings"
-	"time"
 
 	"cloud.google.com/go/storage"
 	"google.golang.org/api/iterator"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
 // Get opens the whole object.
@@ -47,8 +47,12 @@ func (s *Store) empty(ctx context.Context, key string) (*objectstore.Object, err
 }
 
 func (s *Store) get(ctx context.Context, key string, offset, length int64) (*objectstore.Object, error) {
-	a := attempt.Begin(ctx, s.readTimeout())
-	r, err := s.forRead(key).NewRangeReader(a.Context(), offset, length)
+	return retry.Get(ctx, &s.pacer, key, func(ctx context.Context) (*objectstore.Object, error) { return s.getOnce(ctx, key, offset, length) })
+}
+
+func (s *Store) getOnce(ctx context.Context, key string, offset, length int64) (*objectstore.Object, error) {
+	a := attempt.Begin(ctx, s.cfg.Timeout)
+	r, err := s.object(key).NewRangeReader(a.Context(), offset, length)
 	if err != nil {
 		defer a.Close()
 		return nil, s.missingOr(ctx, "get", key, s.failed(a, request{op: "get", key: key}, err))
@@ -58,17 +62,18 @@ func (s *Store) get(ctx context.Context, key string, offset, length int64) (*obj
 	return &objectstore.Object{Info: info, Body: a.Body(key, r)}, nil
 }
 
-// readTimeout covers all attempts that the library makes for a read.
-func (s *Store) readTimeout() time.Duration { return readAttempts * s.cfg.Timeout }
-
 // Stat describes an object.
 func (s *Store) Stat(ctx context.Context, key string) (objectstore.Info, error) {
 	if err := objectstore.CheckRead(ctx, "stat", key); err != nil {
 		return objectstore.Info{}, err
 	}
-	a := attempt.Begin(ctx, s.readTimeout())
+	return retry.Read(ctx, &s.pacer, "stat", key, func(ctx context.Context) (objectstore.Info, error) { return s.statOnce(ctx, key) })
+}
+
+func (s *Store) statOnce(ctx context.Context, key string) (objectstore.Info, error) {
+	a := attempt.Begin(ctx, s.cfg.Timeout)
 	defer a.Close()
-	attrs, err := s.forRead(key).Attrs(a.Context())
+	attrs, err := s.object(key).Attrs(a.Context())
 	if err != nil {
 		return objectstore.Info{}, s.missingOr(ctx, "stat", key, s.failed(a, request{op: "stat", key: key}, err))
 	}
@@ -102,7 +107,7 @@ func (s *Store) bucketExists(ctx context.Context, op, key string) error {
 	if s.seen.Load() {
 		return nil
 	}
-	a := attempt.Begin(ctx, s.readTimeout())
+	a := attempt.Begin(ctx, s.cfg.Timeout)
 	defer a.Close()
 	_, err := s.objects(a.Context(), "", "", 1).Next()
 	if err != nil && !errors.Is(err, iterator.Done) {
@@ -118,7 +123,7 @@ func (s *Store) objects(ctx context.Context, prefix, startAfter string, page int
 	if startAfter != "" {
 		q.StartOffset = s.prefix + startAfter
 	}
-	b := s.bucket.Retryer(retryReads...)
+	b := s.bucket.Retryer(once...)
 	it := b.Objects(ctx, q)
 	it.PageInfo().MaxSize = page
 	return it
@@ -131,10 +136,16 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 	if err != nil {
 		return objectstore.Page{}, err
 	}
+	return retry.Read(ctx, &s.pacer, "list", prefix, func(ctx context.Context) (objectstore.Page, error) {
+		return s.listOnce(ctx, prefix, startAfter, limit)
+	})
+}
+
+func (s *Store) listOnce(ctx context.Context, prefix, startAfter string, limit int) (objectstore.Page, error) {
 	// Two more than are returned, startAfter itself and one that makes More exact, so
 	// that one request is enough.
 	limit = min(limit, objectstore.MaxPage-2)
-	a := attempt.Begin(ctx, s.readTimeout())
+	a := attempt.Begin(ctx, attempt.ListTimeout(s.cfg.Timeout))
 	defer a.Close()
 	it := s.objects(a.Context(), prefix, startAfter, limit+2)
 	var page objectstore.Page

@@ -1,8 +1,7 @@
 // Package gcs is the object store of Google Cloud Storage: generations as versions,
 // generation preconditions, Application Default Credentials.
 //
-// Writes are sent once, so that it is known which attempt an answer is for, unless GCS says
-// that it was too busy to take one; reads are retried by the library.
+// The library sends each request once, so that it is known which attempt an answer is for. A retry.Pacer repeats requests.
 package gcs
 
 import (
@@ -22,6 +21,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/redact"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
 // Config says which bucket, and how to reach it.
@@ -48,6 +48,7 @@ type Store struct {
 	cfg    Config
 	prefix string
 	bucket *storage.BucketHandle
+	pacer  retry.Pacer
 	// seen: the bucket has answered, so that "not found" is about the object.
 	seen atomic.Bool
 }
@@ -119,12 +120,15 @@ func (s *Store) String() string {
 	return fmt.Sprintf("gs://%s/%s", s.cfg.Bucket, s.prefix)
 }
 
-// forRead is the handle of an object whose requests the library retries.
-func (s *Store) forRead(key string) *storage.ObjectHandle {
-	return s.bucket.Object(s.prefix + key).Retryer(retryReads...)
+// once keeps the library from repeating a request.
+var once = []storage.RetryOption{storage.WithPolicy(storage.RetryNever), storage.WithMaxAttempts(1)}
+
+// object is the handle of an object for one request.
+func (s *Store) object(key string) *storage.ObjectHandle {
+	return s.bucket.Object(s.prefix + key).Retryer(once...)
 }
 
-// retryReads lets the library repeat reads, but not those that no repetition can help.
+// retryReads lets the library repeat the requests of a long listing, but not those that no repetition can help.
 var retryReads = []storage.RetryOption{
 	storage.WithPolicy(storage.RetryIdempotent), storage.WithMaxAttempts(readAttempts),
 	storage.WithErrorFunc(func(err error) bool {
@@ -135,7 +139,7 @@ var retryReads = []storage.RetryOption{
 
 // forWrite is the handle of an object for one conditional request.
 func (s *Store) forWrite(key string, cond objectstore.Condition) (*storage.ObjectHandle, error) {
-	h := s.bucket.Object(s.prefix+key).Retryer(storage.WithPolicy(storage.RetryNever), storage.WithMaxAttempts(1))
+	h := s.object(key)
 	if cond.IsAbsent() {
 		return h.If(storage.Conditions{DoesNotExist: true}), nil
 	}

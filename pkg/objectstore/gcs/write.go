@@ -20,8 +20,11 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Put writes an object in one request, repeated if throttled; GCS checks the body's CRC-32C.
 func (s *Store) Put(ctx context.Context, key string, body []byte, cond objectstore.Condition) (objectstore.Version, error) {
-	return s.put(ctx, key, bytes.NewReader(body), int64(len(body)), cond, func(w *storage.Writer) {
-		w.CRC32C, w.SendCRC32C = crc32.Checksum(body, castagnoli), true
+	sum := crc32.Checksum(body, castagnoli)
+	return s.put(ctx, key, cond, func() (objectstore.Version, error) {
+		return retry.Put(ctx, &s.pacer, key, len(body), cond, func(ctx context.Context) (objectstore.Version, error) {
+			return s.putOnce(ctx, key, bytes.NewReader(body), int64(len(body)), cond, func(w *storage.Writer) { w.CRC32C, w.SendCRC32C = sum, true })
+		})
 	})
 }
 
@@ -33,18 +36,20 @@ func (s *Store) PutStream(ctx context.Context, key string, body io.ReadSeeker, s
 	if err := attempt.CheckSize(body, size); err != nil {
 		return "", objectstore.Errorf(objectstore.ErrPermanent, "put", key, "%w", err)
 	}
-	return s.put(ctx, key, body, size, cond, func(*storage.Writer) {})
+	return s.put(ctx, key, cond, func() (objectstore.Version, error) {
+		if _, err := body.Seek(0, io.SeekStart); err != nil {
+			return "", objectstore.Errorf(objectstore.ErrPermanent, "put", key, "rewinding the body: %w", err)
+		}
+		return s.putOnce(ctx, key, body, size, cond, func(*storage.Writer) {})
+	})
 }
 
-func (s *Store) put(ctx context.Context, key string, body io.ReadSeeker, size int64, cond objectstore.Condition, prepare func(*storage.Writer)) (v objectstore.Version, err error) {
+func (s *Store) put(ctx context.Context, key string, cond objectstore.Condition, send func() (objectstore.Version, error)) (v objectstore.Version, err error) {
 	if err := objectstore.CheckPut(ctx, key, cond); err != nil {
 		return "", err
 	}
 	err = s.whenTaken(ctx, func() error {
-		if _, err := body.Seek(0, io.SeekStart); err != nil {
-			return objectstore.Errorf(objectstore.ErrPermanent, "put", key, "rewinding the body: %w", err)
-		}
-		v, err = s.putOnce(ctx, key, body, size, cond, prepare)
+		v, err = send()
 		return err
 	})
 	return v, err
@@ -109,12 +114,14 @@ func (s *Store) Delete(ctx context.Context, key string, cond objectstore.Conditi
 		return &objectstore.Error{Kind: objectstore.ErrPreconditionFailed, Op: "delete", Key: key, Err: err}
 	}
 	err = s.whenTaken(ctx, func() error {
-		a := attempt.Begin(ctx, s.cfg.Timeout)
-		defer a.Close()
-		if err := h.Delete(a.Context()); err != nil {
-			return s.failed(a, request{op: "delete", key: key, write: true, cond: cond}, err)
-		}
-		return nil
+		return retry.Delete(ctx, &s.pacer, key, func(ctx context.Context) error {
+			a := attempt.Begin(ctx, s.cfg.Timeout)
+			defer a.Close()
+			if err := h.Delete(a.Context()); err != nil {
+				return s.failed(a, request{op: "delete", key: key, write: true, cond: cond}, err)
+			}
+			return nil
+		})
 	})
 	if err != nil {
 		if errors.Is(err, objectstore.ErrNotFound) {

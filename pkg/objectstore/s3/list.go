@@ -10,6 +10,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
 // listing is one call of List, and the page that it has collected so far.
@@ -32,6 +33,13 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 		}
 		startAfter = ""
 	}
+	return retry.Read(ctx, &s.pacer, "list", prefix, func(ctx context.Context) (objectstore.Page, error) {
+		return s.listOnce(ctx, prefix, startAfter, limit)
+	})
+}
+
+func (s *Store) listOnce(ctx context.Context, prefix, startAfter string, limit int) (objectstore.Page, error) {
+	var err error
 	l := &listing{prefix: prefix, startAfter: startAfter, limit: limit}
 	if s.listsByVersions.Load() {
 		err = s.listVersions(ctx, l)
@@ -65,10 +73,10 @@ func (s *Store) listObjects(ctx context.Context, l *listing) error {
 		in.StartAfter = s.key(l.startAfter)
 		in.MaxKeys = aws.Int32(int32(min(l.limit+1, objectstore.MaxPage))) // one may be startAfter
 	}
-	a := attempt.Begin(ctx, s.readTimeout())
+	a := attempt.Begin(ctx, attempt.ListTimeout(s.cfg.Timeout))
 	defer a.Close()
 	for ; ; a.Renew() {
-		out, err := s.client.ListObjectsV2(a.Context(), in)
+		out, err := s.client.ListObjectsV2(a.Context(), in, once)
 		if err != nil {
 			return s.failed(a, request{op: "list", key: l.prefix}, err)
 		}

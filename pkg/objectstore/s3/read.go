@@ -14,6 +14,7 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
 // Get opens the whole object.
@@ -55,12 +56,16 @@ func (s *Store) empty(ctx context.Context, key string) (*objectstore.Object, err
 }
 
 func (s *Store) get(ctx context.Context, op, key, rng string) (*objectstore.Object, error) {
+	return retry.Get(ctx, &s.pacer, key, func(ctx context.Context) (*objectstore.Object, error) { return s.getOnce(ctx, op, key, rng) })
+}
+
+func (s *Store) getOnce(ctx context.Context, op, key, rng string) (*objectstore.Object, error) {
 	in := &s3.GetObjectInput{Bucket: &s.cfg.Bucket, Key: s.key(key)}
 	if rng != "" {
 		in.Range = &rng
 	}
-	a := attempt.Begin(ctx, s.readTimeout())
-	out, err := s.client.GetObject(a.Context(), in)
+	a := attempt.Begin(ctx, s.cfg.Timeout)
+	out, err := s.client.GetObject(a.Context(), in, once)
 	if err != nil {
 		defer a.Close()
 		return nil, s.failed(a, request{op: op, key: key}, err)
@@ -78,7 +83,7 @@ func (s *Store) get(ctx context.Context, op, key, rng string) (*objectstore.Obje
 	return &objectstore.Object{Info: info, Body: body}, nil
 }
 
-// readTimeout covers all attempts that the SDK makes for a read.
+// readTimeout covers all attempts that the SDK makes for a request that it retries itself.
 func (s *Store) readTimeout() time.Duration { return readAttempts * s.cfg.Timeout }
 
 // totalSize reads the object's size from "bytes 0-9/100".
@@ -97,9 +102,13 @@ func (s *Store) Stat(ctx context.Context, key string) (objectstore.Info, error) 
 	if err := objectstore.CheckRead(ctx, "stat", key); err != nil {
 		return objectstore.Info{}, err
 	}
-	a := attempt.Begin(ctx, s.readTimeout())
+	return retry.Read(ctx, &s.pacer, "stat", key, func(ctx context.Context) (objectstore.Info, error) { return s.statOnce(ctx, key) })
+}
+
+func (s *Store) statOnce(ctx context.Context, key string) (objectstore.Info, error) {
+	a := attempt.Begin(ctx, s.cfg.Timeout)
 	defer a.Close()
-	out, err := s.client.HeadObject(a.Context(), &s3.HeadObjectInput{Bucket: &s.cfg.Bucket, Key: s.key(key)})
+	out, err := s.client.HeadObject(a.Context(), &s3.HeadObjectInput{Bucket: &s.cfg.Bucket, Key: s.key(key)}, once)
 	if err == nil {
 		return objectstore.Info{Key: key, Size: aws.ToInt64(out.ContentLength), Version: objectstore.Version(aws.ToString(out.ETag)), Modified: aws.ToTime(out.LastModified)}, nil
 	}
@@ -107,7 +116,7 @@ func (s *Store) Stat(ctx context.Context, key string) (objectstore.Info, error) 
 	if !errors.Is(err, objectstore.ErrNotFound) && !errors.Is(err, objectstore.ErrPermanent) {
 		return objectstore.Info{}, err
 	}
-	o, err := s.get(ctx, "stat", key, "")
+	o, err := s.getOnce(ctx, "stat", key, "")
 	if err != nil {
 		return objectstore.Info{}, err
 	}

@@ -28,9 +28,9 @@ func (s *Store) mayBeIncomplete(ctx context.Context, out *s3.ListObjectsV2Output
 	if !ok || !strings.HasPrefix(resp.Header.Get("Server"), "SeaweedFS") {
 		return false, nil
 	}
-	a := attempt.Begin(ctx, s.readTimeout())
+	a := attempt.Begin(ctx, s.cfg.Timeout)
 	defer a.Close()
-	versioning, err := s.client.GetBucketVersioning(a.Context(), &s3.GetBucketVersioningInput{Bucket: &s.cfg.Bucket})
+	versioning, err := s.client.GetBucketVersioning(a.Context(), &s3.GetBucketVersioningInput{Bucket: &s.cfg.Bucket}, once)
 	if err == nil {
 		return versioning.Status != "", nil
 	}
@@ -47,10 +47,10 @@ func (s *Store) listVersions(ctx context.Context, l *listing) error {
 	if l.startAfter != "" {
 		in.KeyMarker = s.key(l.startAfter)
 	}
-	a := attempt.Begin(ctx, s.readTimeout())
+	a := attempt.Begin(ctx, attempt.ListTimeout(s.cfg.Timeout))
 	defer a.Close()
 	for ; ; a.Renew() {
-		out, err := s.client.ListObjectVersions(a.Context(), in)
+		out, err := s.client.ListObjectVersions(a.Context(), in, once)
 		if err != nil {
 			return s.failed(a, request{op: "list versions", key: l.prefix}, err)
 		}

@@ -2,9 +2,8 @@
 // conditional writes: If-None-Match and If-Match on PutObject and, for bodies above 256
 // MiB, on CompleteMultipartUpload. DeleteObject is sent If-Match, too, which some servers ignore.
 //
-// Writes are sent once. The SDK's retries would hide which attempt an answer is
-// for; only with one attempt is it known whether a failed write may have happened.
-// Reads are retried by the SDK. (etag.go has the one exception: a write that was refused.)
+// The SDK's retries would hide which attempt an answer is for, and so whether a failed write may have happened.
+// A retry.Pacer repeats requests instead. (etag.go also repeats a write that was refused.)
 package s3
 
 import (
@@ -18,7 +17,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
-	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	awsretry "github.com/aws/aws-sdk-go-v2/aws/retry"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
@@ -28,6 +27,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/redact"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
 // Config says which bucket, and how to reach it.
@@ -71,6 +71,7 @@ type Store struct {
 	prefix      string
 	client      *s3.Client
 	connections connections
+	pacer       retry.Pacer
 	credentials string       // where they come from, for people
 	renewed     bool         // the credentials are, by themselves
 	etags       atomic.Int32 // the etagForm that the server takes in If-Match
@@ -137,7 +138,7 @@ func loadAWS(ctx context.Context, cfg Config, conns connections) (aws.Config, er
 	options := []func(*config.LoadOptions) error{
 		config.WithHTTPClient(httpClient().WithTransportOptions(conns.track)),
 		config.WithRetryer(func() aws.Retryer {
-			return retry.NewStandard(func(o *retry.StandardOptions) { o.MaxAttempts = readAttempts })
+			return awsretry.NewStandard(func(o *awsretry.StandardOptions) { o.MaxAttempts = readAttempts })
 		}),
 	}
 	if cfg.Region != "" {
@@ -241,5 +242,5 @@ func (s *Store) String() string {
 
 func (s *Store) key(key string) *string { return aws.String(s.prefix + key) }
 
-// once is the option of requests that must not be retried.
+// once is the option of requests that the SDK must not retry.
 func once(o *s3.Options) { o.Retryer = aws.NopRetryer{} }

@@ -16,11 +16,14 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
 // Put writes an object in one request.
 func (s *Store) Put(ctx context.Context, key string, body []byte, cond objectstore.Condition) (objectstore.Version, error) {
-	return s.put(ctx, key, bytes.NewReader(body), int64(len(body)), cond)
+	return retry.Put(ctx, &s.pacer, key, len(body), cond, func(ctx context.Context) (objectstore.Version, error) {
+		return s.put(ctx, key, bytes.NewReader(body), int64(len(body)), cond)
+	})
 }
 
 // PutStream writes an object in one request that reads body once: it isn't hashed
@@ -125,13 +128,15 @@ func (s *Store) Delete(ctx context.Context, key string, cond objectstore.Conditi
 		}
 	}
 	_, err := s.withIfMatch(ctx, key, cond, func(ifMatch *string) error {
-		a := attempt.Begin(ctx, s.cfg.Timeout)
-		defer a.Close()
-		in := &s3.DeleteObjectInput{Bucket: &s.cfg.Bucket, Key: s.key(key), IfMatch: ifMatch}
-		if _, err := s.client.DeleteObject(a.Context(), in, once); err != nil {
-			return s.failed(a, request{op: "delete", key: key, write: true, cond: cond}, err)
-		}
-		return nil
+		return retry.Delete(ctx, &s.pacer, key, func(ctx context.Context) error {
+			a := attempt.Begin(ctx, s.cfg.Timeout)
+			defer a.Close()
+			in := &s3.DeleteObjectInput{Bucket: &s.cfg.Bucket, Key: s.key(key), IfMatch: ifMatch}
+			if _, err := s.client.DeleteObject(a.Context(), in, once); err != nil {
+				return s.failed(a, request{op: "delete", key: key, write: true, cond: cond}, err)
+			}
+			return nil
+		})
 	})
 	if errors.Is(err, objectstore.ErrNotFound) {
 		return nil // Always: some servers say so where S3 says 204

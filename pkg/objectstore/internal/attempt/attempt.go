@@ -25,6 +25,9 @@ func Timeout(base time.Duration, size int64) time.Duration {
 	return base + time.Duration(size/slowest)*time.Second
 }
 
+// ListTimeout is how long a page of a listing may take. A store may have to skip very many deleted versions.
+func ListTimeout(base time.Duration) time.Duration { return 3 * base }
+
 // Attempt is one request. Close it, or hand it to a Body.
 type Attempt struct {
 	ctx     context.Context

@@ -14,13 +14,18 @@ const (
 	// throttled bucket, short against an election.
 	First   = 50 * time.Millisecond
 	Longest = 2 * time.Second
+
+	// Hedge is the shortest wait before an unanswered request is sent again.
+	Hedge = time.Second
 )
 
-// Before waits before attempt n+1 (n counts from 1), with full jitter so that nodes
-// that failed together don't come back together. It returns the context's error if
-// that ends first.
-func Before(ctx context.Context, n int) error {
+// After returns the wait after attempt n (which counts from 1), with jitter so that nodes that failed together don't
+// come back together.
+func After(n int) time.Duration {
 	backoff := sleep.Backoff{First: First, Longest: Longest}
 	d := backoff.After(n)
-	return sleep.For(ctx, d/2+rand.N(d/2+1))
+	return d/2 + rand.N(d/2+1)
 }
+
+// Before waits before attempt n+1. It returns the context's error if that ends first.
+func Before(ctx context.Context, n int) error { return sleep.For(ctx, After(n)) }

@@ -1,0 +1,206 @@
+package retry
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/pause"
+)
+
+// A request whose answer is late is hedged: it is sent again, and the earlier attempts stay open. So a hung request
+// costs one deadline, and a request that is only slow still succeeds.
+const (
+	maxAttempts  = 5 // sent after 0, 1, 2, 4 and 8 deadlines
+	readFailures = 3 // after so many failed attempts, a read starts no more
+	// slowUpload is the rate, in bytes a second, that a write's deadline allows for.
+	slowUpload = 1 << 20
+)
+
+// Read makes a request without effects. It calls send again, concurrently, if the answer is late or the bucket is
+// unavailable, and returns the first answer. send must have a timeout, and return soon after its context ends.
+func Read[T any](ctx context.Context, p *Pacer, op, key string, send func(context.Context) (T, error)) (T, error) {
+	r := request[T]{pacer: p, latency: &p.reads, op: op, key: key, send: send}
+	won := r.read(ctx)
+	won.cancel()
+	return won.value, won.err
+}
+
+// Get is Read for an object, whose body is read after send has returned.
+func Get(ctx context.Context, p *Pacer, key string, send func(context.Context) (*objectstore.Object, error)) (*objectstore.Object, error) {
+	r := request[*objectstore.Object]{pacer: p, latency: &p.reads, op: "get", key: key, send: send}
+	r.discard = func(o *objectstore.Object) { _ = o.Body.Close() }
+	won := r.read(ctx)
+	if won.err != nil {
+		won.cancel()
+		return nil, won.err
+	}
+	won.value.Body = cancelOnClose{won.value.Body, won.cancel}
+	return won.value, nil
+}
+
+type cancelOnClose struct {
+	io.ReadCloser
+	cancel context.CancelFunc
+}
+
+func (b cancelOnClose) Close() error {
+	defer b.cancel()
+	return b.ReadCloser.Close()
+}
+
+// Put is Read for a write of size bytes, which is never repeated after a failure. It is hedged only if it has a
+// condition, because a late copy would otherwise overwrite a later write.
+func Put(ctx context.Context, p *Pacer, key string, size int, cond objectstore.Condition,
+	send func(context.Context) (objectstore.Version, error)) (objectstore.Version, error) {
+	r := request[objectstore.Version]{pacer: p, latency: &p.writes, op: "put", key: key, send: send}
+	r.upload = time.Duration(size) * time.Second / slowUpload
+	return r.write(ctx, cond != objectstore.Always())
+}
+
+// Delete is Put for a deletion. It is hedged only for the scratch objects of a probe, whose keys are never used again.
+func Delete(ctx context.Context, p *Pacer, key string, send func(context.Context) error) error {
+	r := request[any]{pacer: p, latency: &p.writes, op: "delete", key: key}
+	r.send = func(ctx context.Context) (any, error) { return nil, send(ctx) }
+	_, err := r.write(ctx, strings.HasPrefix(key, "probe/"))
+	return err
+}
+
+// request is one operation, with all its attempts.
+type request[T any] struct {
+	pacer   *Pacer
+	latency *latency
+	op, key string
+	upload  time.Duration // allowed for sending the body
+	send    func(context.Context) (T, error)
+	discard func(T) // releases an answer that came second; may be nil
+
+	attempts []*attempt[T]
+	open     int // attempts that have not been received from ended
+	ended    chan *attempt[T]
+}
+
+type attempt[T any] struct {
+	cancel context.CancelFunc
+	value  T
+	err    error
+}
+
+// start begins an attempt. The channel fires when the next one is due.
+func (r *request[T]) start(ctx context.Context) <-chan time.Time {
+	if r.ended == nil {
+		r.ended = make(chan *attempt[T])
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	a := &attempt[T]{cancel: cancel}
+	r.attempts, r.open = append(r.attempts, a), r.open+1
+	go func() { // finish waits for it
+		a.value, a.err = r.sendInTurn(ctx)
+		r.ended <- a
+	}()
+	if len(r.attempts) == maxAttempts {
+		return nil
+	}
+	return time.After((r.latency.deadline() + r.upload) << max(r.open-2, 0))
+}
+
+func (r *request[T]) sendInTurn(ctx context.Context) (v T, err error) {
+	if err := r.pacer.awaitTurn(ctx, r.op, r.key); err != nil {
+		return v, err
+	}
+	began := time.Now()
+	v, err = r.send(ctx)
+	if ctx.Err() == nil {
+		r.pacer.observe(err)
+		if answered(err) {
+			r.latency.observe(max(time.Since(began)-r.upload, 0))
+		}
+	}
+	return v, err
+}
+
+// finish cancels all attempts except keep, and waits for them.
+func (r *request[T]) finish(keep *attempt[T]) {
+	for _, a := range r.attempts {
+		if a != keep {
+			a.cancel()
+		}
+	}
+	for ; r.open > 0; r.open-- {
+		if a := <-r.ended; a.err == nil && r.discard != nil {
+			r.discard(a.value)
+		}
+	}
+}
+
+// read returns the first attempt that was answered, or else the last that failed.
+func (r *request[T]) read(ctx context.Context) *attempt[T] {
+	for next := r.start(ctx); ; {
+		select {
+		case <-next:
+			next = r.start(ctx)
+		case a := <-r.ended:
+			r.open--
+			next = nil
+			if failures := len(r.attempts) - r.open; failures < readFailures && len(r.attempts) < maxAttempts && ctx.Err() == nil && !r.pacer.isDown() {
+				next = time.After(pause.After(failures))
+			}
+			if answered(a.err) || next == nil && r.open == 0 {
+				r.finish(a)
+				return a
+			}
+		}
+	}
+}
+
+// write returns at the first success. A refusal may be the effect of another attempt, so it waits one more deadline for
+// that attempt's own answer.
+func (r *request[T]) write(ctx context.Context, hedge bool) (v T, err error) {
+	var giveUp <-chan time.Time
+	next := r.start(ctx)
+	for waiting := true; waiting && r.open > 0; {
+		select {
+		case <-next:
+			if hedge && giveUp == nil {
+				next = r.start(ctx)
+			}
+		case <-giveUp:
+			waiting = false
+		case a := <-r.ended:
+			r.open--
+			if waiting = a.err != nil; waiting && giveUp == nil && !objectstore.Retryable(a.err) {
+				giveUp = time.After(r.latency.deadline())
+			}
+		}
+	}
+	r.finish(nil)
+	best := r.attempts[0]
+	for _, a := range r.attempts {
+		if weight(a.err) > weight(best.err) {
+			best = a
+		}
+	}
+	if errors.Is(best.err, objectstore.ErrUnknownOutcome) && errors.Is(best.err, context.Canceled) && ctx.Err() == nil {
+		return v, objectstore.Errorf(objectstore.ErrUnknownOutcome, r.op, r.key, "no answer, and a second attempt failed")
+	}
+	return best.value, best.err
+}
+
+// weight orders the results of a write's attempts. The heaviest stands for all, so the write is reported to have had no
+// effect only if no attempt can have had one.
+func weight(err error) int {
+	switch {
+	case err == nil:
+		return 4
+	case errors.Is(err, objectstore.ErrUnknownOutcome):
+		return 3
+	case errors.Is(err, objectstore.ErrPreconditionFailed):
+		return 2
+	case !objectstore.Retryable(err):
+		return 1
+	}
+	return 0
+}
