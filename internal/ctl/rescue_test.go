@@ -105,7 +105,7 @@ func TestRescue(t *testing.T) {
 		c, conn := startAsAdmin(t, ctx, dir)
 		keys := clientpb.NewKVClient(conn)
 		got := orPanic(keys.Range(ctx, &clientpb.RangeRequest{Key: []byte("k")}))
-		if string(got.Kvs[0].Value) != "v" || got.Header.Revision < seen.Revision+registry.MostAheadByQuorum || got.Header.RaftTerm <= seen.RaftTerm {
+		if string(got.Kvs[0].Value) != "v" || got.Header.Revision < seen.Revision+registry.MostReserved || got.Header.RaftTerm <= seen.RaftTerm {
 			t.Errorf("%v after %v", got, seen)
 		}
 		if _, err := keys.Range(ctx, &clientpb.RangeRequest{Key: []byte("k"), Revision: seen.Revision + 1}); !errors.Is(rpctypes.Error(err), rpctypes.ErrCompacted) {

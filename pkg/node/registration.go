@@ -40,7 +40,7 @@ func (n *Node) registration(st *mvcc.Store) registry.Node {
 	return registry.Node{
 		ClusterID: n.o.ClusterID, NodeID: n.o.NodeID, Version: n.o.Version,
 		Incarnation: st.Incarnation(), StartCount: st.StartCount(), Member: member,
-		ClientURLs: n.o.AdvertiseClient, PeerURLs: n.o.AdvertisePeer, KnowsLeases: true, KnowsUsers: true, Sleeps: n.o.Sleeps,
+		ClientURLs: n.o.AdvertiseClient, PeerURLs: n.o.AdvertisePeer, KnowsLeases: true, KnowsUsers: true, KnowsReservations: true, Sleeps: n.o.Sleeps,
 		ListenerURLs: n.o.Listeners.Advertise, PlainText: n.o.Listeners.PlainText, HasKey: n.registry.HasKey(),
 	}
 }

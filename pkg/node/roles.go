@@ -238,7 +238,7 @@ func (o clusterRecord) StartState(ctx context.Context) (primary.StartState, erro
 	if err != nil {
 		return primary.StartState{}, asDeposed(err)
 	}
-	return primary.StartState{Durability: c.Durability, Compaction: c.CompactionRevision, Origin: c.Origin, Loss: c.Loss}, asDeposed(c.CheckPrimary(o.epoch, o.n.ref()))
+	return primary.StartState{Durability: c.Durability, Compaction: c.CompactionRevision, Origin: c.Origin, Loss: c.Loss, Reserved: c.Reserved}, asDeposed(c.CheckPrimary(o.epoch, o.n.ref()))
 }
 
 // SetDurability records the durability rule in cluster.json.

@@ -129,6 +129,8 @@ const (
 	LossWindow = "loss_window"
 	// DurabilityRetry: A change of durability could not be written to cluster.json.
 	DurabilityRetry = "durability_retry"
+	// ReservationFailed: No more revisions could be reserved for an outage of the bucket, usually because a node runs an earlier version.
+	ReservationFailed = "reservation_failed"
 	// ObjectLogRetry: Object storage didn't answer a request of the object log.
 	ObjectLogRetry = "objectlog_retry"
 	// ObjectLogResend: A chunk may not have been stored, and is sent again.

@@ -114,6 +114,10 @@ type Cluster struct {
 	Loss               Loss // the last one that was accepted; zero: none
 	Move               Move // zero: none
 
+	// Reserved is the revision up to which a quorum may acknowledge writes, however far the object log is behind. Earlier
+	// versions keep the field, and ignore it.
+	Reserved record.Revision
+
 	version objectstore.Version
 	raw     object
 }
@@ -142,6 +146,7 @@ func parseCluster(b []byte, v objectstore.Version, clusterID string) (Cluster, e
 	f.get("compaction_revision", &c.CompactionRevision)
 	f.get("origin", &c.Origin)
 	f.optional("loss", &c.Loss)
+	f.optional("reserved_revision", &c.Reserved)
 	f.optional("move", &c.Move)
 	p := f.child("primary")
 	p.get("node_id", &c.Primary.NodeID)
@@ -184,6 +189,8 @@ func (c *Cluster) validate() error {
 		return bad("lease_timeout_nanos", "is negative: %d", int64(c.LeaseTimeout))
 	case c.CompactionRevision < 0:
 		return bad("compaction_revision", "is negative: %d", c.CompactionRevision)
+	case c.Reserved < 0:
+		return bad("reserved_revision", "is negative: %d", c.Reserved)
 	case c.Origin < 0:
 		return bad("origin", "is negative: %d", c.Origin)
 	case c.Loss.After < 0 || c.Loss.Until < c.Loss.After:
@@ -221,6 +228,9 @@ func (c *Cluster) encode() []byte {
 	o.set("lease_timeout_nanos", int64(c.LeaseTimeout))
 	o.set("compaction_revision", c.CompactionRevision)
 	o.set("origin", c.Origin)
+	if c.Reserved > 0 {
+		o.set("reserved_revision", c.Reserved)
+	}
 	if c.Loss.Until > 0 {
 		o.set("loss", c.Loss)
 	}

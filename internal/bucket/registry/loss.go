@@ -6,22 +6,34 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The jump: a Primary that follows an accepted loss leaves out this many revisions beyond the object log, and marks
-// everything before as compacted. No Primary acknowledges that far beyond the log, so no revision gets two writes.
+// The jump: a Primary that follows an accepted loss skips every revision that a client may have seen, and marks them
+// as compacted. These limits on acknowledgements tell it how far to go. Each skipped revision costs a small record.
 const (
-	// MostAhead is the jump after the loss of a lone node's disk.
+	// MostAhead is how many revisions beyond the object log a lone node acknowledges.
 	MostAhead = 10_000
-	// MostAheadByQuorum is the jump after the loss of a quorum. It is larger because a quorum goes on acknowledging
-	// writes while the bucket is unavailable. Each revision that is left out costs a small record.
+	// MostAheadByQuorum is the same for a quorum without a reservation. Earlier versions jump only this far.
 	MostAheadByQuorum = 100_000
+	// MostReserved is how many revisions beyond the object log a Primary reserves: see Cluster.Reserved.
+	MostReserved = 2_500_000
 )
 
-// Jump returns how many revisions are left out if the disks that acknowledge under d are lost.
-func (d Durability) Jump() record.Revision {
-	if d.Alone() != nil {
-		return MostAhead
+// NextReservation returns the value that Cluster.Reserved should have when the object log ends at logged. It grows in
+// large steps, to save writes of cluster.json. At least 2.4 million revisions stay reserved, which is 6 h 40 min of 100
+// writes a second.
+func NextReservation(reserved, logged record.Revision) record.Revision {
+	const step = 100_000
+	if next := logged + MostReserved; next > reserved+step {
+		return next
 	}
-	return MostAheadByQuorum
+	return reserved
+}
+
+// JumpEnd returns the revision that the jump reaches at least, if the disks that acknowledge under d are lost.
+func (d Durability) JumpEnd(logged, reserved record.Revision) record.Revision {
+	if d.Alone() != nil {
+		return logged + MostAhead
+	}
+	return max(logged+MostAheadByQuorum, reserved)
 }
 
 // Loss is what an accepted loss may have taken: acknowledged writes at revisions after After, up to Until. The
@@ -52,19 +64,19 @@ func (c *Cluster) AcceptLoss(lost NodeRef, survivors []NodeRef, held record.Revi
 // RequireJump records that a quorum's writes after revision held may be lost, so that the first Primary of c's epoch, or
 // of a later one, jumps.
 func (c *Cluster) RequireJump(lost NodeRef, held record.Revision, now time.Time) {
-	until := max(c.Loss.Until, held+MostAheadByQuorum)
+	until := max(c.Loss.Until, held+MostAheadByQuorum, c.Reserved)
 	c.Loss = Loss{Node: lost, After: held, Until: until, At: now.UTC(), Epoch: c.Epoch}
 }
 
-// AtSeal returns the loss as it stands when self, a starting Primary, seals the object log after end. l and d are those
-// of cluster.json. first reports whether self is the first Primary since a loss was accepted: it must then record the
+// AtSeal returns the loss as it stands when self, a starting Primary, seals the object log after end. l, d and reserved
+// are those of cluster.json. first reports whether self is the first Primary since a loss was accepted: it must then record the
 // result before it seals. Until never goes down, so a second loss can't undo a jump that is unfinished.
-func (l Loss) AtSeal(d Durability, self NodeRef, end record.Pos) (_ Loss, first bool) {
+func (l Loss) AtSeal(d Durability, reserved record.Revision, self NodeRef, end record.Pos) (_ Loss, first bool) {
 	if lone, ok := d.Missing(self, end); ok {
 		l.Node, l.After, l.Until, first = lone.Node, lone.After, max(l.Until, lone.Until), true
 	}
 	if end.Epoch < l.Epoch {
-		l.After, l.Until, first = end.Revision, max(l.Until, end.Revision+MostAheadByQuorum), true
+		l.After, l.Until, first = end.Revision, max(l.Until, end.Revision+MostAheadByQuorum, reserved), true
 	}
 	return l, first
 }

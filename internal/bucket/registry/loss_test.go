@@ -18,10 +18,25 @@ func TestLossesInAnyOrder(t *testing.T) {
 		ahead record.Revision // how far the last Primary that served acknowledges beyond the log; 0 once it is fenced
 		lost  record.Revision // the last revision that may have been lost
 		owed  bool            // a loss was accepted since a Primary served
+
+		oldOperator bool // the operator's version ignores reservations; otherwise that of the Primary after a loss does
+	}
+	reserve := func(w *world) {
+		if w.ahead == MostAheadByQuorum && !w.owed {
+			w.c.Reserved = NextReservation(w.c.Reserved, w.end.Revision)
+		}
 	}
 	accept := func(w *world) {
 		if w.c.Durability.Mode == ModeQuorum {
+			reserved := w.c.Reserved
+			if w.ahead == MostAheadByQuorum {
+				w.lost = max(w.lost, reserved)
+			}
+			if w.oldOperator {
+				w.c.Reserved = 0
+			}
 			w.c.AcceptLoss(other, []NodeRef{self}, w.end.Revision, time.Unix(1, 0))
+			w.c.Reserved = reserved
 			if w.owed = true; w.ahead > 0 {
 				w.lost = max(w.lost, w.end.Revision+w.ahead)
 			}
@@ -37,7 +52,11 @@ func TestLossesInAnyOrder(t *testing.T) {
 	}
 	note := func(w *world) {
 		w.c.Epoch++
-		if l, first := w.c.Loss.AtSeal(w.c.Durability, self, w.end); first {
+		var reserved record.Revision
+		if w.oldOperator {
+			reserved = w.c.Reserved
+		}
+		if l, first := w.c.Loss.AtSeal(w.c.Durability, reserved, self, w.end); first {
 			w.c.Loss, w.c.Durability.Local = l, nil
 			if !w.owed {
 				t.Fatalf("a jump without a loss: %+v", w)
@@ -62,12 +81,12 @@ func TestLossesInAnyOrder(t *testing.T) {
 			if alone {
 				w.c.Durability = Durability{Mode: ModeQuorum, Voters: []NodeRef{other}, Local: &Local{Node: other, Epoch: w.c.Epoch}}
 			}
-			w.ahead = w.c.Durability.Jump()
+			w.ahead = w.c.Durability.JumpEnd(0, 0)
 		}
 	}
 	var walk func(w world, depth int)
 	walk = func(w world, depth int) {
-		for _, step := range []func(*world){accept, upload, note, seal, serve(false), serve(true)} {
+		for _, step := range []func(*world){reserve, accept, upload, note, seal, serve(false), serve(true)} {
 			next := w
 			if step(&next); depth > 1 {
 				walk(next, depth-1)
@@ -75,4 +94,18 @@ func TestLossesInAnyOrder(t *testing.T) {
 		}
 	}
 	walk(world{}, 6)
+	walk(world{oldOperator: true}, 6)
+}
+
+func TestReservationCoversSixHours(t *testing.T) {
+	const sixHours = 6 * 3600 * 100
+	reserved, writes := record.Revision(0), 0
+	for logged := record.Revision(1); logged < 1_000_000; logged++ {
+		if next := NextReservation(reserved, logged); next != reserved {
+			reserved, writes = next, writes+1
+		}
+		if ahead := reserved - logged; ahead < sixHours+MostAheadByQuorum || ahead > MostReserved || writes > 10 {
+			t.Fatalf("at revision %d, %d more are reserved, after %d writes of cluster.json", logged, ahead, writes)
+		}
+	}
 }

@@ -34,6 +34,8 @@ type Node struct {
 	HasKey      bool // it knows encrypted data files, and has opened the keyring
 	Sleeps      bool // it stops while no client is connected, and the next one starts it
 
+	KnowsReservations bool // after an accepted loss it jumps to Cluster.Reserved
+
 	StartID  string    // random, one for each process; Registry fills it in
 	Gone     bool      // deregistered; the document stays for a while, for its start count
 	Modified time.Time // when the document was written, by the store's clock
@@ -129,12 +131,13 @@ func parseNode(b []byte, info objectstore.Info, clusterID, key string) (Node, er
 	f.get("seq", &n.seq)
 	f.get("write_id", &n.writeID)
 	f.get("start_id", &n.StartID)
-	var goneSeq, lostSeq, leasesSeq, usersSeq, sleepsSeq, keySeq int64
+	var goneSeq, lostSeq, leasesSeq, usersSeq, sleepsSeq, keySeq, reservationsSeq int64
 	f.optional("gone_seq", &goneSeq)
 	f.optional("lost_seq", &lostSeq)
 	f.optional("leases_seq", &leasesSeq)
 	f.optional("users_seq", &usersSeq)
 	f.optional("sleeps_seq", &sleepsSeq)
+	f.optional("reservations_seq", &reservationsSeq)
 	f.optional("key_seq", &keySeq)
 	f.optional("lost_at_epoch", &n.lostAt)
 	f.optional("earlier", &n.earlier)
@@ -148,6 +151,7 @@ func parseNode(b []byte, info objectstore.Info, clusterID, key string) (Node, er
 	}
 	n.Gone, n.lost = goneSeq != 0 && goneSeq == n.seq, lostSeq != 0 && lostSeq == n.seq
 	n.KnowsLeases, n.KnowsUsers = leasesSeq != 0 && leasesSeq == n.seq, usersSeq != 0 && usersSeq == n.seq
+	n.KnowsReservations = reservationsSeq != 0 && reservationsSeq == n.seq
 	n.Sleeps, n.HasKey = sleepsSeq != 0 && sleepsSeq == n.seq, keySeq != 0 && keySeq == n.seq
 	if err := n.validate(); err != nil {
 		return Node{}, &DamagedError{Key: key, Err: err}
@@ -210,6 +214,9 @@ func (n *Node) encode() []byte {
 	}
 	if n.KnowsUsers {
 		o.set("users_seq", n.seq) // the same
+	}
+	if n.KnowsReservations {
+		o.set("reservations_seq", n.seq) // the same
 	}
 	if n.Sleeps {
 		o.set("sleeps_seq", n.seq) // the same

@@ -77,6 +77,7 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (regis
 	c.Epoch, c.ElectorTerm, c.Seq = max(p.Seen.Epoch, log.end.Epoch)+epochGap, p.Seen.ElectorTerm+1, p.Seen.Seq
 	c.Primary, c.Durability = registry.NodeRef{}, registry.Durability{}.WithoutDisk(p.Holders)
 	if len(p.Missing) > 0 {
+		c.Reserved = max(c.Reserved, log.end.Revision+registry.MostReserved) // the last reservation may be lost with cluster.json
 		c.RequireJump(registry.NodeRef{NodeID: p.Missing[0]}, log.end.Revision, time.Now())
 	}
 	c.Encrypted = c.Encrypted || encryption.Begun(r.Store)

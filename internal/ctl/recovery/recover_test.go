@@ -126,8 +126,8 @@ func TestRebuildJumpsOnlyWithoutAMember(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		l, jumps := c.Loss.AtSeal(c.Durability, ref(2, "1"), f.End.Last)
-		if jumps != (missing != nil) || jumps && l.Until != 5+registry.MostAheadByQuorum {
+		l, jumps := c.Loss.AtSeal(c.Durability, 0, ref(2, "1"), f.End.Last)
+		if jumps != (missing != nil) || jumps && l.Until != 5+registry.MostReserved {
 			t.Errorf("without %q: %+v", missing, l)
 		}
 	}

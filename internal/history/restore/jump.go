@@ -64,7 +64,7 @@ func (p Past) Above(now time.Time) (record.Pos, error) {
 	if p.Revision >= maxJump {
 		return record.Pos{}, fmt.Errorf("revisions can't jump above %d: a jump must end below %d", p.Revision, maxJump)
 	}
-	seen := p.Revision + registry.MostAheadByQuorum // no Primary acknowledges further beyond the log
+	seen := p.Revision + registry.MostReserved // no Primary acknowledges further beyond the log
 	to := record.Pos{Epoch: p.EpochAbove(now), Revision: max(seen, record.Revision(ticks(now, revisionsPerSecond)))}
 	if to.Revision >= maxJump {
 		return record.Pos{}, fmt.Errorf("revisions would jump to %d, and must stay below %d: is it really %s? Check this machine's clock",

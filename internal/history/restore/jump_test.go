@@ -23,7 +23,7 @@ func TestAbove(t *testing.T) {
 			var before record.Pos
 			for _, now := range times {
 				to, err := Past{rev, epoch}.Above(now)
-				if err != nil || to.Revision < rev+registry.MostAheadByQuorum || to.Epoch <= epoch || to.Revision < before.Revision || to.Epoch < before.Epoch {
+				if err != nil || to.Revision < rev+registry.MostReserved || to.Epoch <= epoch || to.Revision < before.Revision || to.Epoch < before.Epoch {
 					t.Errorf("above %d@%d at %v: %v after %v, %v", rev, epoch, now, to, before, err)
 				}
 				before = to
@@ -71,7 +71,7 @@ func TestJumpClearsTheSource(t *testing.T) {
 		b := buckettest.Long(t)
 		for rev := record.Revision(5); rev <= 17; rev++ {
 			into, c, res, recs := begun(t, Options{Source: b.Store, Target: Target{Revision: rev}, Jump: JumpAlways})
-			if c.Origin < 17+registry.MostAheadByQuorum || c.CompactionRevision != c.Origin || c.Epoch <= 4 || res.Kept.Revision != rev {
+			if c.Origin < 17+registry.MostReserved || c.CompactionRevision != c.Origin || c.Epoch <= 4 || res.Kept.Revision != rev {
 				t.Errorf("to %d: %+v begins %+v", rev, res, c)
 			}
 			internal := func(r record.Record) bool { return r.Internal() }
@@ -82,7 +82,7 @@ func TestJumpClearsTheSource(t *testing.T) {
 				t.Errorf("to %d: %v, want %v", rev, got, want)
 			}
 			_, again, _, _ := begun(t, Options{Source: into, Target: Target{Revision: c.Origin}, Jump: JumpAlways})
-			if again.Origin < c.Origin+registry.MostAheadByQuorum || again.Epoch <= c.Epoch {
+			if again.Origin < c.Origin+registry.MostReserved || again.Epoch <= c.Epoch {
 				t.Errorf("to %d, and again from there: %+v after %+v", rev, again, c)
 			}
 		}

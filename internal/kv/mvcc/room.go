@@ -1,6 +1,10 @@
 package mvcc
 
-import "golang.org/x/sys/unix"
+import (
+	"math"
+
+	"golang.org/x/sys/unix"
+)
 
 // maxReserve is enough for the largest deletion, which goes to the WAL and then to the file.
 const maxReserve = 64 << 20
@@ -28,8 +32,20 @@ func (f fileSize) shortOf(bytes int64) bool {
 	if f.disk.size == 0 || f.inUse < minFree {
 		return false
 	}
+	return f.room() < 2*bytes // in the WAL and in the file
+}
+
+func (f fileSize) room() int64 {
 	reserve := min(max(f.inUse/4, minFree), maxReserve)
-	return f.disk.free+(f.total-f.inUse)-2*bytes < reserve // in the WAL and in the file
+	return f.disk.free + (f.total - f.inUse) - reserve
+}
+
+// Room returns by how many bytes the history can grow before the disk is nearly full, or math.MaxInt64 if that is unknown.
+func (s *Store) Room() int64 {
+	if size := s.size.Load(); size.disk.size > 0 {
+		return size.room()
+	}
+	return math.MaxInt64
 }
 
 // ShortOfRoom reports whether values of so many bytes would leave the disk too full for deleting and compacting. If so,

@@ -44,11 +44,11 @@ func (t *Term) tenantHasRoom(p *proposal, w *mvcc.Working, s mvcc.Stamp) bool {
 }
 
 // diskShortOf reports whether the rest of the disk must be kept for deletes and compaction. If other files have filled
-// the disk and there are other nodes, nothing is kept: this node then fails and steps down, and puts go on elsewhere.
+// the disk and another node can be elected, nothing is kept: this node then fails and steps down, and puts go on elsewhere.
 // A small put counts for as much as a large one, so that all are refused from the point that DiskFull reports.
 func (t *Term) diskShortOf(bytes int64) bool {
 	short, byHistory := t.cfg.Store.ShortOfRoom(t.unstored.Load() + max(bytes, limit.Request))
-	return short && (byHistory || t.cfg.Alone != nil && t.cfg.Alone())
+	return short && (byHistory || t.overdueBacklog() != nil || t.cfg.Alone != nil && t.cfg.Alone())
 }
 
 // DiskFull reports whether puts are refused because the disk is nearly full.

@@ -39,11 +39,14 @@ type committer struct {
 	bytes     int      // of inFlight
 	unstored  []*batch // of inFlight, not durable here yet
 	unlogged  []*batch // not in the object log yet; may be released already
-	unloggedB int      // bytes of unlogged
+	unloggedB int64    // bytes of unlogged
 	chunk     objectlog.ChunkInfo
 	loggedAt  time.Time // when the object log last took something
 	toLog     []request // of kind logUpTo, not answered yet
 	unproven  []*batch  // released but for proof that the term goes on; without writes
+
+	uploadingTo record.Revision // the end of the newest upload, whose job reads the batches up to there
+	reservation reservation
 
 	durability
 	own                       ownDisk
@@ -62,9 +65,10 @@ func newCommitter(t *Term, log *objectlog.Writer, feed replicas, d registry.Dura
 			self: t.cfg.Self, assigned: at, stored: at, logged: at, acknowledged: at,
 			acks: map[registry.NodeRef]record.Revision{},
 		},
-		durability: newDurability(d),
-		results:    make(chan func() error),
-		timer:      time.NewTimer(time.Hour),
+		durability:  newDurability(d),
+		reservation: newReservation(),
+		results:     make(chan func() error),
+		timer:       time.NewTimer(time.Hour),
 	}
 }
 
@@ -161,14 +165,13 @@ func (c *committer) take(b *batch) {
 	c.feed.Send(b.records)
 	c.unstored = append(c.unstored, b)
 	c.unlogged = append(c.unlogged, b)
-	c.unloggedB += b.bytes
-	c.r.full.Store(c.backlogFull())
-	c.meterUnlogged()
+	c.unloggedB += int64(b.bytes)
 }
 
 // advance does whatever can be done now, and sets the timer for what is due later.
 func (c *committer) advance() error {
 	c.countOwnDisk()
+	c.noteUnflushed()
 	if err := c.release(); err != nil {
 		return err
 	}
@@ -178,11 +181,11 @@ func (c *committer) advance() error {
 	c.decide(now)
 	c.r.flushImmediately.Store(c.mode.flushesImmediately() || c.waitsForLog())
 	c.noteRoundTrip()
+	c.reserveNext(now)
 	c.logNext(now)
 	if err := c.storageUnavailable(now); err != nil {
 		return err
 	}
-	c.noteUnflushed()
 	if err := c.finishLeaving(); err != nil {
 		return err
 	}
@@ -210,6 +213,7 @@ func (c *committer) release() error {
 		}
 		b.release()
 		c.r.cfg.Metrics.observeBatch(b, time.Since(b.opened), b.last <= c.ledger.logged)
+		c.evict(b)
 	}
 	if n > 0 {
 		c.inFlight = c.inFlight[n:]

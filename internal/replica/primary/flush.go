@@ -8,9 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/limit"
-	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -30,16 +28,16 @@ func (c *committer) logNext(now time.Time) {
 	if n == 0 {
 		return
 	}
-	recs := recordsOf(c.unlogged[:n])
-	c.logging = true
+	batches, after := c.unlogged[:n], c.ledger.logged
+	c.logging, c.uploadingTo = true, batches[n-1].last
 	c.job(func(ctx context.Context) func() error {
 		var info objectlog.ChunkInfo
-		all, err := rangedel.Unpack(recs)
+		all, err := loadBatches(ctx, c.r.cfg.Store, after, batches)
 		if err == nil {
 			info, err = c.log.Append(ctx, all)
 		}
 		return func() error {
-			if c.mode == falling && err == nil {
+			if c.mode == falling && err == nil && !c.backlogLong() {
 				c.swapWindow.open(now)
 			}
 			return c.logged(n, bytes, info, err)
@@ -77,29 +75,21 @@ func (c *committer) flushDue(now time.Time) bool {
 		return c.windowDue(now)
 	}
 	return c.unlogged[0].last <= c.ledger.acknowledged &&
-		(c.unloggedB >= c.r.cfg.FlushBytes || c.ledger.assigned-c.ledger.logged >= flushRevisions ||
+		(c.unloggedB >= int64(c.r.cfg.FlushBytes) || c.ledger.assigned-c.ledger.logged >= flushRevisions ||
 			now.Sub(c.unlogged[0].taken) >= c.r.cfg.FlushAge || len(c.toLog) > 0)
 }
 
-// A quorum acknowledges only so many revisions beyond the object log, see ledger.commit. Uploads begin long before that.
-// If they fail, puts are refused while there is still room for the proposals that are queued, and for deletes.
-const (
-	flushRevisions       = registry.MostAheadByQuorum / 4
-	maxUnloggedRevisions = registry.MostAheadByQuorum - queueSize - maxBatchProposals
-)
-
-// backlogFull reports whether so much waits for the object log that puts must be refused.
-func (c *committer) backlogFull() bool {
-	return c.unloggedB >= c.r.cfg.MaxUnlogged || c.ledger.assigned-c.ledger.logged >= maxUnloggedRevisions
-}
-
-// answerLogged answers those whose revision the object log has.
+// answerLogged answers those whose revision the object log has, and refuses the others during an outage.
 func (c *committer) answerLogged() {
 	c.toLog = slices.DeleteFunc(c.toLog, func(q request) bool {
-		if q.rev > c.ledger.logged {
+		switch {
+		case q.rev <= c.ledger.logged:
+			q.done <- nil
+		case c.r.overdueBacklog() != nil:
+			q.done <- errBacklog
+		default:
 			return false
 		}
-		q.done <- nil
 		return true
 	})
 }
@@ -111,25 +101,14 @@ func (c *committer) logged(n, bytes int, info objectlog.ChunkInfo, err error) er
 	}
 	clear(c.unlogged[:n])
 	c.unlogged = c.unlogged[n:]
-	c.unloggedB -= bytes
+	c.unloggedB -= int64(bytes)
 	c.ledger.logged = info.Last.Revision
-	c.r.full.Store(c.backlogFull())
-	c.meterUnlogged()
 	c.chunk, c.loggedAt = info, time.Now()
 	c.r.loggedKey.Store(new(info.KeyID))
 	c.feed.Logged(info.First, info.Last)
 	c.noteLogged()
 	c.answerLogged()
 	return nil
-}
-
-// meterUnlogged shows what waits for the object log.
-func (c *committer) meterUnlogged() {
-	var oldest time.Time
-	if len(c.unlogged) > 0 {
-		oldest = c.unlogged[0].taken
-	}
-	c.r.cfg.Metrics.noteUnlogged(c.unloggedB, oldest)
 }
 
 // noteLogged tells the local copy how far the object log has come, once it has come

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"time"
-
-	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // Why a Primary that was asked to hand over remains Primary.
@@ -44,6 +42,9 @@ func (t *Term) HandOver(ctx context.Context, successor string) error {
 		return ErrNotPrimary
 	} else if err != nil {
 		return fmt.Errorf("primary: looking for who could take over: %w", err)
+	}
+	if t.overdueBacklog() != nil { // writes would wait for all of it
+		return fmt.Errorf("%w: %w", ErrNotFlushed, errBacklog)
 	}
 	t.draining.Store(true)
 	err := t.answerAll(ctx)
@@ -139,41 +140,4 @@ func (c *committer) withdrawHandOver(named string) error {
 		return ErrSuccessorBehind
 	}
 	return fmt.Errorf("%w: it is at revision %d of %d", ErrNotFlushed, c.ledger.logged, c.ledger.assigned)
-}
-
-// Unflushed is what was taken and is not in the object log.
-type Unflushed struct {
-	Revisions int64
-	Bytes     int64
-	Age       time.Duration // of the oldest: since it was taken; 0: there is none
-}
-
-// unflushed is Unflushed as of a moment.
-type unflushed struct {
-	revisions, bytes int64
-	since            time.Time
-}
-
-// Unflushed says what is not in the object log as of now.
-func (t *Term) Unflushed() Unflushed {
-	u := t.unflushed.Load()
-	if u == nil {
-		return Unflushed{}
-	}
-	return Unflushed{u.revisions, u.bytes, max(time.Since(u.since), 1)}
-}
-
-// noteUnflushed keeps that for whoever asks.
-func (c *committer) noteUnflushed() {
-	if len(c.unlogged) == 0 {
-		c.r.unflushed.Store(nil)
-		return
-	}
-	first := c.unlogged[0]
-	c.r.unflushed.Store(&unflushed{revisions(first, c.ledger.assigned), int64(c.unloggedB), first.taken})
-}
-
-// revisions from the first of b up to last.
-func revisions(b *batch, last record.Revision) int64 {
-	return int64(last - b.records[0].Revision + 1)
 }

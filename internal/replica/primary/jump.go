@@ -7,7 +7,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -16,7 +15,7 @@ import (
 // gets a second meaning, and a client that resumes from a lost revision is told to list again.
 
 // jumpChunk is the number of revisions that one chunk leaves out.
-const jumpChunk = registry.MostAhead
+const jumpChunk = 25_000
 
 // leaveOut decides how far the jump goes, and returns up to which revision the seal's own chunk leaves revisions out.
 // end is that of the object log. cluster.json has the decision before the log does, so that the next Primary finishes
@@ -29,7 +28,7 @@ func (p *preflight) leaveOut(ctx context.Context, end record.Pos) (until record.
 	if !p.noted {
 		p.loss = t.Loss
 	}
-	if loss, first := p.loss.AtSeal(t.Durability, p.cfg.Self, end); first {
+	if loss, first := p.loss.AtSeal(t.Durability, t.Reserved, p.cfg.Self, end); first {
 		loss.At = time.Now().UTC()
 		if err := p.cfg.ClusterRecord.NoteLoss(ctx, loss); err != nil {
 			return 0, fmt.Errorf("recording that writes may be lost: %w", err)

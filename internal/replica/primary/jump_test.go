@@ -20,9 +20,11 @@ func TestInterruptedJumpIsFinished(t *testing.T) {
 		t.Skip("stores 100,000 records")
 	}
 	synctest.Test(t, func(t *testing.T) {
+		const until = registry.MostAheadByQuorum + 500
 		w, m, _, _ := inQuorum(t)
 		m.mustCreate("/registry/kept", "v")
 		time.Sleep(2 * defaultFlushAge)
+		w.set(func() { w.reserved = until }) // a shorter jump
 		lost := m.mustCreate(compactRevKey, "0")
 		m.halt()
 		w.set(func() {
@@ -45,7 +47,6 @@ func TestInterruptedJumpIsFinished(t *testing.T) {
 		next.net.Heal()
 		next.mustStart()
 
-		until := lost - 1 + registry.MostAheadByQuorum
 		if w.loss.After != lost-1 || w.loss.Until != until || w.compaction != until {
 			t.Errorf("loss %+v and compaction at %d, want both up to %d", w.loss, w.compaction, until)
 		}
@@ -65,17 +66,25 @@ func TestInterruptedJumpIsFinished(t *testing.T) {
 // A watch that resumes after any acknowledged revision is below the end of the jump that would follow a loss.
 func TestNothingIsAcknowledgedBeyondTheJump(t *testing.T) {
 	const logged, far = 5, 10 * registry.MostAheadByQuorum
-	for _, rule := range []registry.Durability{
-		{Mode: registry.ModeQuorum, Quorum: registry.QuorumMajority, Voters: refs(3)},
-		{Mode: registry.ModeQuorum, Voters: refs(1), Local: &registry.Local{Node: ref(0)}},
+	three := registry.Durability{Mode: registry.ModeQuorum, Quorum: registry.QuorumMajority, Voters: refs(3)}
+	lone := registry.Durability{Mode: registry.ModeQuorum, Voters: refs(1), Local: &registry.Local{Node: ref(0)}}
+	for _, c := range []struct {
+		rule              registry.Durability
+		reserved, jumpEnd record.Revision
+	}{
+		{three, 0, logged + registry.MostAheadByQuorum},
+		{three, 1000, logged + registry.MostAheadByQuorum},
+		{three, far / 2, far / 2},
+		{lone, 0, logged + registry.MostAhead},
+		{lone, far / 2, logged + registry.MostAhead},
 	} {
 		l := ledger{
-			self: ref(0), assigned: far, stored: far, proven: far, logged: logged,
+			self: ref(0), assigned: far, stored: far, proven: far, logged: logged, reserved: c.reserved,
 			acks: map[registry.NodeRef]record.Revision{ref(1): far},
 		}
-		l.countAcks(rule)
-		if got, want := l.commit(), logged+rule.Jump()-2; got != want {
-			t.Errorf("mode %s: acknowledged up to %d, want %d", rule.Shown(), got, want)
+		l.countAcks(c.rule)
+		if got, want := l.commit(), c.jumpEnd-2; got != want {
+			t.Errorf("mode %s with %d reserved: acknowledged up to %d, want %d", c.rule.Shown(), c.reserved, got, want)
 		}
 	}
 }
@@ -89,7 +98,7 @@ func TestBacklogCountsRevisions(t *testing.T) {
 		c.r.cfg.complete()
 		now := time.Now()
 		c.unlogged = []*batch{{last: 1, taken: now}}
-		if due, full := c.flushDue(now), c.backlogFull(); due != want.due || full != want.full {
+		if due, full := c.flushDue(now), c.revisionsLeft() <= 0; due != want.due || full != want.full {
 			t.Errorf("%d revisions ahead: upload due %t, puts refused %t", ahead, due, full)
 		}
 	}

@@ -239,7 +239,7 @@ func (t *Term) recordLeases(ctx context.Context) error {
 		return nil
 	}
 	if t.cfg.KnowLeases != nil {
-		if err := t.cfg.KnowLeases(ctx); err != nil {
+		if err := t.checkVersions(ctx, t.cfg.KnowLeases); err != nil {
 			return err
 		}
 	}

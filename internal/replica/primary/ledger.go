@@ -14,6 +14,7 @@ type ledger struct {
 	assigned record.Revision // the last revision that the committer took from the sequencer
 	stored   record.Revision // the last revision that is durable on this node
 	logged   record.Revision // the last revision in the object log
+	reserved record.Revision // cluster.json is known to reserve the revisions up to this one
 	acks     map[registry.NodeRef]record.Revision
 
 	// rule is the quorum rule that cluster.json is known to hold. Acks commit writes under this rule. While it is nil,
@@ -51,7 +52,7 @@ func (l *ledger) commit() record.Revision {
 	if l.rule != nil {
 		c = max(c, quorum.Committed(*l.rule, l.self, l.stored, l.acks),
 			quorum.CommittedAlone(*l.rule, l.self, quorum.Own{Proven: l.proven, Logged: l.logged, Late: l.late}))
-		c = min(c, l.logged+l.rule.Jump()-jumpMargin)
+		c = min(c, l.rule.JumpEnd(l.logged, l.reserved)-jumpMargin)
 	}
 	l.acknowledged = max(l.acknowledged, min(c, l.stored))
 	return l.acknowledged

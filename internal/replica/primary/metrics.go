@@ -1,6 +1,7 @@
 package primary
 
 import (
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -26,11 +27,10 @@ type Metrics struct {
 	fallbacks     *prometheus.CounterVec
 	quorum        prometheus.Gauge
 	voters        prometheus.Gauge
-	unlogged      prometheus.Gauge
 	lossWindow    prometheus.Gauge
 	quota         prometheus.Gauge
 	tenants       tenantMetrics
-	oldest        atomic.Int64 // when the oldest record was taken that is not in the object log: Unix nanoseconds; 0: none
+	term          atomic.Pointer[Term] // nil between terms
 	leases        *lease.Metrics
 
 	compactions       *prometheus.CounterVec
@@ -78,9 +78,6 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		quorum: f.NewGauge(prometheus.GaugeOpts{
 			Name: "netsy_primary_quorum_mode", Help: "1 in durability mode quorum.",
 		}),
-		unlogged: f.NewGauge(prometheus.GaugeOpts{
-			Name: "netsy_primary_unlogged_bytes", Help: "Bytes of keys and values not yet in the object log.",
-		}),
 		lossWindow: f.NewGauge(prometheus.GaugeOpts{
 			Name: "netsy_primary_loss_window_seconds", Help: "How much a lost disk may cost: this Primary acknowledges from it; 0: nothing.",
 		}),
@@ -108,7 +105,13 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	}
 	f.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "netsy_primary_unlogged_oldest_age_seconds", Help: "Age of the oldest record not yet in the object log.",
-	}, func() float64 { return ageOf(m.oldest.Load(), time.Now()) })
+	}, func() float64 { return m.backlog().Age.Seconds() })
+	f.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "netsy_primary_unlogged_bytes", Help: "Bytes of keys and values not yet in the object log.",
+	}, func() float64 { return float64(m.backlog().Bytes) })
+	f.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "netsy_primary_unlogged_time_left_seconds", Help: "Estimated time until puts are refused if nothing is uploaded; +Inf unless uploads are overdue.",
+	}, m.secondsLeft)
 	return m
 }
 
@@ -135,7 +138,6 @@ func (m *Metrics) begin(epoch record.Epoch, d registry.Durability, quota int64) 
 	m.quorum.Set(0) // acks count once this term has recorded so
 	m.lossWindow.Set(0)
 	m.voters.Set(float64(votersOf(d)))
-	m.noteUnlogged(0, time.Time{})
 	m.compactionBlocked.Set(0)
 }
 
@@ -164,22 +166,20 @@ func (t *tenantMetrics) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
-// noteUnlogged shows what is not in the object log yet; without an oldest there is none.
-func (m *Metrics) noteUnlogged(bytes int, oldest time.Time) {
-	m.unlogged.Set(float64(bytes))
-	if oldest.IsZero() {
-		m.oldest.Store(0)
-		return
+func (m *Metrics) backlog() Unflushed {
+	if t := m.term.Load(); t != nil {
+		return t.Unflushed()
 	}
-	m.oldest.Store(oldest.UnixNano())
+	return Unflushed{}
 }
 
-// ageOf a moment in Unix nanoseconds, in seconds; 0 stands for none.
-func ageOf(at int64, now time.Time) float64 {
-	if at == 0 {
-		return 0
+func (m *Metrics) secondsLeft() float64 {
+	if t := m.term.Load(); t != nil {
+		if left, ok := t.TimeLeft(); ok {
+			return left.Seconds()
+		}
 	}
-	return max(now.Sub(time.Unix(0, at)).Seconds(), 0)
+	return math.Inf(1)
 }
 
 func votersOf(d registry.Durability) int {

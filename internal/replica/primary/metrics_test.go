@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"regexp"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -44,10 +43,6 @@ func TestGaugesBeginAnew(t *testing.T) {
 	voters := []registry.NodeRef{{NodeID: "a"}, {NodeID: "b"}}
 	m.quorum.Set(1)
 	m.compactionBlocked.Set(99)
-	m.noteUnlogged(7, time.Now().Add(-time.Minute))
-	if v := values(t, reg); v["netsy_primary_unlogged_bytes"] != 7 || v["netsy_primary_unlogged_oldest_age_seconds"] < 60 || v["netsy_primary_unlogged_oldest_age_seconds"] > 600 {
-		t.Errorf("%v", v)
-	}
 	m.begin(5, registry.Durability{Mode: registry.ModeQuorum, Voters: voters}, 1<<30)
 	v := values(t, reg)
 	for name, want := range map[string]float64{
@@ -90,14 +85,5 @@ func TestReasonsAreShown(t *testing.T) {
 	}
 	if err := fmt.Errorf("other"); m.refuse(err) != err {
 		t.Error("refuse must return what it is given")
-	}
-}
-
-func TestAgeOf(t *testing.T) {
-	now := time.Unix(100, 0)
-	for at, want := range map[int64]float64{0: 0, 98_500_000_000: 1.5, 100_000_000_000: 0, 101_000_000_000: 0} {
-		if got := ageOf(at, now); got != want {
-			t.Errorf("%d: %v, want %v", at, got, want)
-		}
 	}
 }

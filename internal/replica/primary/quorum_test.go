@@ -109,7 +109,7 @@ func (p *puppet) Send(msg *peerpb.FollowResponse) error {
 		p.hear(a.CompactionQuestion)
 		for _, b := range a.Records {
 			r, err := datafile.DecodeRecord(b)
-			if err != nil || r.Revision != p.got+1 {
+			if err != nil || r.Sub == 0 && r.Revision != p.got+1 {
 				p.mu.Unlock()
 				return fmt.Errorf("got %v after %d: %v", r.Pos(), p.got, err)
 			}
@@ -386,7 +386,8 @@ func provedByRound(t *testing.T, m *machine) (bool, error) {
 // take none, and the keys of a lease go when it ends.
 func TestTooMuchThatIsNotLoggedIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, m, _, _ := inQuorum(t)
+		w, m, _, _ := inQuorum(t)
+		w.set(func() { w.reserveErr = &OldNodesError{} })
 		lease, _, err := m.term.LeaseGrant(t.Context(), 60)
 		if err != nil {
 			t.Fatal(err)
@@ -395,13 +396,11 @@ func TestTooMuchThatIsNotLoggedIsRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		m.net.Inject(chunkPuts)
-		big := string(make([]byte, 1<<20))
-		n := 0
-		for ; n < 100 && err == nil; n++ {
-			_, err = create(t.Context(), m.term, fmt.Sprint("k", n), big)
+		for n := range 3 {
+			m.mustCreate(fmt.Sprint("k", n), "v")
 		}
-		if !errors.Is(err, ErrNoSpace) || n < 60 {
-			t.Fatalf("after %d MiB: %v", n, err)
+		if err = m.putMany(registry.MostAheadByQuorum); !errors.Is(err, ErrNoSpace) || m.term.Unflushed().Revisions < 80_000 {
+			t.Fatalf("with %+v: %v", m.term.Unflushed(), err)
 		}
 		if _, _, ok, err := m.read(t.Context(), "k0"); !ok || err != nil {
 			t.Fatal("reads must go on:", err)

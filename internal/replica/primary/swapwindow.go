@@ -13,7 +13,7 @@ import (
 // that the voters could have committed.
 //
 // While the window is open, a Primary that falls back takes no new batch. Otherwise steady acks would stay ahead of the
-// slower object log for ever, and the swap could never be sent.
+// slower object log for ever, and the swap could never be sent. So the window stays shut while the backlog is long.
 type swapWindow struct {
 	until   time.Time
 	probing bool
@@ -38,7 +38,7 @@ func (w *swapWindow) open(sent time.Time) {
 // probeBucket starts a job that writes a small object, and opens the window if that succeeds.
 func (c *committer) probeBucket(now time.Time) {
 	w := &c.swapWindow
-	if w.probing || now.Before(w.retry) {
+	if w.probing || now.Before(w.retry) || c.backlogLong() {
 		return
 	}
 	w.probing = true

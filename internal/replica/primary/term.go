@@ -45,6 +45,9 @@ type ClusterRecord interface {
 	SetDurability(ctx context.Context, d registry.Durability) error
 	// NoteLoss records what the object log lacks for good, on the same condition. Nobody waits for the lost disk any more.
 	NoteLoss(ctx context.Context, l registry.Loss) error
+	// Reserve raises the reserved revision as registry.NextReservation says, on the same condition, and returns it. It
+	// returns an *OldNodesError if a registered node would ignore the reservation.
+	Reserve(ctx context.Context, logged record.Revision) (record.Revision, error)
 }
 
 // StartState is what a term takes over from cluster.json.
@@ -53,6 +56,7 @@ type StartState struct {
 	Compaction record.Revision // the compaction revision
 	Origin     record.Revision // of the snapshot that the cluster began with; 0: none
 	Loss       registry.Loss   // the last that was accepted
+	Reserved   record.Revision // see registry.Cluster
 }
 
 // Config is what a term needs. Fields with a default have it in complete.
@@ -78,12 +82,11 @@ type Config struct {
 	CommitInterval time.Duration
 
 	// Committed records go to the object log once they have FlushBytes, or are
-	// FlushAge old. Once MaxUnlogged bytes wait for it, puts are refused.
-	FlushBytes  int
-	FlushAge    time.Duration
-	MaxUnlogged int
-	Window      Window
-	Quota       int64 // bytes that the history may take here, beyond which puts are refused; 0: any number
+	// FlushAge old.
+	FlushBytes int
+	FlushAge   time.Duration
+	Window     Window
+	Quota      int64 // bytes that the history may take here, beyond which puts are refused; 0: any number
 
 	// KnowLeases returns an *OldNodesError if there are nodes that know no records of leases. nil: no client can
 	// keep leases alive, and they need no records.
@@ -125,9 +128,6 @@ const (
 	defaultFlushAge          = 5 * time.Second
 	defaultHeartbeatInterval = time.Second
 	defaultDegradationCount  = 2
-	// defaultMaxUnlogged is some minutes' worth of a busy cluster's writes, and small
-	// beside the memory that the keys themselves take.
-	defaultMaxUnlogged = 64 << 20
 )
 
 func (c *Config) complete() {
@@ -135,7 +135,6 @@ func (c *Config) complete() {
 	setDefault(&c.SlotTimeout, defaultSlotTimeout)
 	setDefault(&c.FlushBytes, defaultFlushBytes)
 	setDefault(&c.FlushAge, defaultFlushAge)
-	setDefault(&c.MaxUnlogged, defaultMaxUnlogged)
 	setDefault(&c.HeartbeatInterval, defaultHeartbeatInterval)
 	setDefault(&c.DegradationCount, defaultDegradationCount)
 }
@@ -177,7 +176,8 @@ type Term struct {
 	rule             atomic.Pointer[registry.Durability] // under which acks prove the term; nil while they don't
 	compacting       chan struct{}                       // of capacity 1: full while a compaction is at work
 	handing          chan struct{}                       // of capacity 1: full while Drain or HandOver is at work
-	unflushed        atomic.Pointer[unflushed]
+	backlog          atomic.Pointer[backlogState]
+	nodesCurrent     atomic.Bool                    // the last check for a reservation found no node of an earlier version
 	loggedKey        atomic.Pointer[datafile.KeyID] // of the last chunk that the term has appended
 
 	ctx    context.Context
@@ -318,6 +318,7 @@ func (t *Term) open(ctx context.Context, w *mvcc.Working, compacted record.Revis
 // run starts the term's goroutines and the one that waits for them all.
 func (t *Term) run(working *mvcc.Working, c *committer) {
 	t.countTenants(working)
+	t.cfg.Metrics.term.Store(t)
 	t.goFunc(func(ctx context.Context) { t.sequence(ctx, working) })
 	t.goFunc(func(ctx context.Context) { t.cancel(c.run(ctx)) })
 	t.goFunc(t.proof.Run)
@@ -332,6 +333,7 @@ func (t *Term) run(working *mvcc.Working, c *committer) {
 		<-t.ctx.Done()
 		t.feed.Close(ErrNotPrimary)
 		t.wg.Wait()
+		t.cfg.Metrics.term.CompareAndSwap(t, nil)
 		close(t.over)
 	}()
 }

@@ -47,7 +47,7 @@ func (t *Term) Administer(ctx context.Context, req *pb.InternalRaftRequest) (rec
 		return t.renewToken(ctx, req.Authenticate.SimpleToken)
 	}
 	if know := t.cfg.KnowUsers; know != nil && !t.cfg.Store.Snapshot().Auth().Recorded() {
-		if err := know(ctx); err != nil {
+		if err := t.checkVersions(ctx, know); err != nil {
 			return 0, err
 		}
 	}

@@ -87,6 +87,6 @@ func (c *committer) waitsForLog() bool { return c.lossWindow() > 0 && (c.ledger.
 // windowDue reports whether a lone node must upload: the window is nearly over, there is enough, somebody
 // asks for it, or writes wait for it.
 func (c *committer) windowDue(now time.Time) bool {
-	return now.Sub(c.unlogged[0].taken) >= uploadAfter(c.lossWindow()) || c.unloggedB >= c.r.cfg.FlushBytes ||
+	return now.Sub(c.unlogged[0].taken) >= uploadAfter(c.lossWindow()) || c.unloggedB >= int64(c.r.cfg.FlushBytes) ||
 		c.ledger.assigned-c.ledger.logged >= registry.MostAhead/2 || len(c.toLog) > 0 || c.own.failed
 }

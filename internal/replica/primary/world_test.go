@@ -36,6 +36,8 @@ type world struct {
 	origin     record.Revision
 	durability registry.Durability
 	loss       registry.Loss
+	reserved   record.Revision
+	reserveErr error                           // what Reserve fails with
 	history    []registry.Durability           // all that were recorded
 	onSwap     func(registry.Durability) error // an error: not recorded
 }
@@ -151,7 +153,9 @@ func (d desk) StillPrimary(ctx context.Context) error {
 
 func (d desk) StartState(ctx context.Context) (t StartState, err error) {
 	err = d.StillPrimary(ctx)
-	d.m.w.set(func() { t = StartState{d.m.w.durability.Clone(), d.m.w.compaction, d.m.w.origin, d.m.w.loss} })
+	d.m.w.set(func() {
+		t = StartState{d.m.w.durability.Clone(), d.m.w.compaction, d.m.w.origin, d.m.w.loss, d.m.w.reserved}
+	})
 	return t, err
 }
 
@@ -196,6 +200,17 @@ func (d desk) NoteLoss(ctx context.Context, l registry.Loss) error {
 	}
 	d.m.w.set(func() { d.m.w.loss, d.m.w.durability.Local = l, nil })
 	return nil
+}
+
+func (d desk) Reserve(_ context.Context, logged record.Revision) (record.Revision, error) {
+	w := d.m.w
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.reserveErr != nil {
+		return 0, w.reserveErr
+	}
+	w.reserved = registry.NextReservation(w.reserved, logged)
+	return w.reserved, nil
 }
 
 // create is kube-apiserver's create. It returns the revision.

@@ -1,0 +1,157 @@
+package primary
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/internal/kv/rangedel"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// The backlog is the batches that the object log lacks. See "Outages of the bucket" in DESIGN.md.
+const (
+	// flushRevisions is the length of the backlog that makes an upload due, however small the records are.
+	flushRevisions = registry.MostAheadByQuorum / 4
+	// Beyond the thresholds for an upload, this much of the backlog stays in memory. That covers a slow upload, so that
+	// only an outage makes uploads depend on the disk.
+	heldBytes     = 16 << 20
+	heldRevisions = 25_000
+	// spareRevisions are kept for deletes, and for the proposals that are already queued when puts are refused.
+	spareRevisions = queueSize + maxBatchProposals
+	// overdueAfter is how late an upload must be to count as a sign of an outage.
+	overdueAfter = 10 * time.Second
+	// recordOverhead is about what a record takes on the disk beyond its key and value.
+	recordOverhead = 20
+)
+
+// errBacklog answers requests that would have to wait for an overdue backlog.
+var errBacklog = fmt.Errorf("%w: earlier writes are still waiting for their upload; try again later", objectstore.ErrUnavailable)
+
+// backlogLong reports whether the backlog is too long to be held in memory, or for writes to wait for its upload.
+func (c *committer) backlogLong() bool {
+	return c.unloggedB > int64(c.r.cfg.FlushBytes)+heldBytes || c.ledger.assigned-c.ledger.logged > flushRevisions+heldRevisions
+}
+
+// revisionsLeft returns how many more revisions puts may take before the object log must advance.
+func (c *committer) revisionsLeft() record.Revision {
+	return max(c.ledger.logged+registry.MostAheadByQuorum, c.ledger.reserved) - spareRevisions - c.ledger.assigned
+}
+
+// evict drops the records of the released batch b from memory if the backlog is long. It merges evicted neighbours
+// that fit into one chunk, so the backlog takes memory for each chunk and not for each write.
+func (c *committer) evict(b *batch) {
+	if b.last <= c.uploadingTo || !c.backlogLong() {
+		return
+	}
+	b.records = nil
+	i, _ := slices.BinarySearchFunc(c.unlogged, b.last, func(b *batch, rev record.Revision) int { return cmp.Compare(b.last, rev) })
+	if i == 0 {
+		return
+	}
+	prev := c.unlogged[i-1]
+	if n, _ := nextChunk(c.unlogged[i-1:i+1], b.last); n == 2 && prev.evicted() && prev.last > c.uploadingTo {
+		prev.last, prev.bytes, prev.count, prev.encoded = b.last, prev.bytes+b.bytes, prev.count+b.count, prev.encoded+b.encoded
+		c.unlogged = slices.Delete(c.unlogged, i, i+1)
+	}
+}
+
+// evicted reports whether only the disk has the records of a batch in the backlog.
+func (b *batch) evicted() bool { return b.records == nil }
+
+// loadBatches returns the records of consecutive batches that follow revision after, as a chunk holds them.
+func loadBatches(ctx context.Context, st *mvcc.Store, after record.Revision, bs []*batch) ([]record.Record, error) {
+	if !slices.ContainsFunc(bs, (*batch).evicted) {
+		return rangedel.Unpack(recordsOf(bs))
+	}
+	var recs []record.Record
+	for _, b := range bs {
+		recs = append(recs, b.records...)
+		if b.evicted() {
+			want := len(recs) + b.count
+			recs = slices.Grow(recs, b.count)
+			err := st.Records(ctx, after+1, b.last, func(r *record.Record) error {
+				recs = append(recs, *r)
+				return nil
+			})
+			if err == nil && len(recs) != want {
+				err = fmt.Errorf("%w: %d records are missing", mvcc.ErrCorrupt, want-len(recs))
+			}
+			if err != nil {
+				return nil, fmt.Errorf("reading revisions %d to %d for their upload: %w", after+1, b.last, err)
+			}
+		}
+		after = b.last
+	}
+	return rangedel.Unpack(recs)
+}
+
+// backlogState is the committer's description of the backlog for other goroutines.
+type backlogState struct {
+	revisions, bytes int64
+	since            time.Time // when the oldest batch was taken
+	revisionsLeft    int64
+	byQuorum         bool // a quorum commits writes, so the backlog may grow
+}
+
+// noteUnflushed publishes the state of the backlog.
+func (c *committer) noteUnflushed() {
+	c.r.full.Store(c.revisionsLeft() <= 0)
+	if len(c.unlogged) == 0 {
+		c.r.backlog.Store(nil)
+		return
+	}
+	c.r.backlog.Store(&backlogState{
+		revisions: int64(c.ledger.assigned - c.ledger.logged), bytes: c.unloggedB, since: c.unlogged[0].taken,
+		revisionsLeft: int64(c.revisionsLeft()), byQuorum: c.mode.counts() && c.lossWindow() == 0,
+	})
+}
+
+// Unflushed describes the backlog.
+type Unflushed struct {
+	Revisions int64
+	Bytes     int64
+	Age       time.Duration // of the oldest record; 0: there is none
+}
+
+// Unflushed returns the present backlog.
+func (t *Term) Unflushed() Unflushed {
+	b := t.backlog.Load()
+	if b == nil {
+		return Unflushed{}
+	}
+	return Unflushed{b.revisions, b.bytes, max(time.Since(b.since), 1)}
+}
+
+// overdueBacklog returns a quorum's backlog if it should have been uploaded by now, and otherwise nil.
+func (t *Term) overdueBacklog() *backlogState {
+	if b := t.backlog.Load(); b != nil && b.byQuorum && time.Since(b.since) > t.cfg.FlushAge+overdueAfter {
+		return b
+	}
+	return nil
+}
+
+// TimeLeft estimates how long puts will be accepted if nothing is uploaded. ok is false unless uploads are overdue.
+func (t *Term) TimeLeft() (left time.Duration, ok bool) {
+	b := t.overdueBacklog()
+	if b == nil {
+		return 0, false
+	}
+	room := t.cfg.Store.Room()
+	if use := t.QuotaUse(); use.Limit > 0 {
+		room = min(room, use.Limit-use.InUse)
+	}
+	return b.timeLeft(time.Now(), room), true
+}
+
+// timeLeft returns when a backlog that keeps growing at its average rate will have used up its revisions, or room bytes.
+func (b *backlogState) timeLeft(now time.Time, room int64) time.Duration {
+	const longest = 365 * 24 * time.Hour
+	growth := min(float64(b.revisionsLeft)/float64(b.revisions), float64(room)/float64(b.bytes+recordOverhead*b.revisions))
+	return time.Duration(min(max(growth, 0)*float64(now.Sub(b.since)), float64(longest)))
+}

@@ -1,0 +1,30 @@
+package node
+
+import (
+	"context"
+	"errors"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+var errEnoughReserved = errors.New("enough revisions are reserved")
+
+// Reserve implements primary.ClusterRecord.
+func (o clusterRecord) Reserve(ctx context.Context, logged record.Revision) (upTo record.Revision, err error) {
+	err = o.n.allNodes(ctx, "revisions can be reserved", func(other *registry.Node) bool { return other.KnowsReservations })
+	if err != nil {
+		return 0, err
+	}
+	_, err = o.n.witnessed.UpdateAsPrimary(ctx, o.epoch, o.n.ref(), func(c *registry.Cluster) error {
+		if upTo = registry.NextReservation(c.Reserved, logged); upTo == c.Reserved {
+			return errEnoughReserved
+		}
+		c.Reserved = upTo
+		return nil
+	})
+	if err != nil && !errors.Is(err, errEnoughReserved) {
+		return 0, asDeposed(err)
+	}
+	return upTo, nil
+}
