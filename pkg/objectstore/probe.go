@@ -317,6 +317,11 @@ func Writable(ctx context.Context, s Store) error {
 	p := newProbe(ctx, s, 1)
 	defer p.cleanUp()
 	_, err := s.Put(ctx, p.key(0), content("write", 0), IfAbsent())
-	p.created.Store(err == nil || errors.Is(err, ErrUnknownOutcome))
+	p.created.Store(err == nil)
+	if errors.Is(err, ErrUnknownOutcome) { // one attempt only: the store is in trouble, and the object probably absent
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpTimeout)
+		defer cancel()
+		_ = s.Delete(ctx, p.key(0), Always())
+	}
 	return err
 }

@@ -189,15 +189,16 @@ const (
 // changeHolder takes the lock for leader, or releases it if leader is empty. It returns the newest version that it knows,
 // also with an error.
 //
-// It repeats a write that the store has refused, because giving up can leave the lock unused for the whole timeout. Each
-// repeat is conditional on the same version, so to the others it looks like one write that lands late.
+// It repeats a write that was refused or lost, because giving up can leave the lock unused for the whole timeout. Each
+// repeat is conditional on the same version, so to the others it looks like one write that lands late. A version gets
+// one series of repeats: if that fails, the store is down and not just busy.
 func (l *Lock) changeHolder(ctx context.Context, from seen, leader string) (seen, time.Time, error) {
 	for left := refusedRepeats; ; left-- {
 		next, sent, err := l.swap(ctx, from, leader, "")
 		if err == nil {
 			return next, sent, nil
 		}
-		refused := errors.Is(err, objectstore.ErrUnavailable)
+		transient := objectstore.Retryable(err) || errors.Is(err, objectstore.ErrUnknownOutcome)
 		// Another process may have won, or this one after all, if its client library retried. If the write lands after
 		// this look, the next round finds it by its session.
 		switch now, rerr := l.look(ctx); {
@@ -208,7 +209,10 @@ func (l *Lock) changeHolder(ctx context.Context, from seen, leader string) (seen
 		case now.version != from.version:
 			return now, sent, err
 		}
-		if !refused || left == 0 || sleep.For(ctx, refusedEvery-time.Since(sent)) != nil {
+		if left == 0 {
+			l.unwritable = &from.version
+		}
+		if !transient || l.unwritable != nil && *l.unwritable == from.version || sleep.For(ctx, refusedEvery-time.Since(sent)) != nil {
 			return from, sent, err
 		}
 	}

@@ -104,6 +104,8 @@ type Lock struct {
 	// from an earlier hold of ours that has ended, landed late, or was handed over to us: nobody acts under it.
 	session string
 
+	unwritable *objectstore.Version // the version on which changeHolder last used up its repeats; only Run uses it
+
 	challenged chan struct{} // capacity 1: this process has challenged the holder, so the lock is worth a look
 
 	mu       sync.Mutex

@@ -26,11 +26,7 @@ const retryTimeout = 2 * time.Second
 // means that nothing was written.
 func (r *Registry) cas(ctx context.Context, key string, body []byte, writeID string, cond objectstore.Condition,
 	read func(context.Context) (document, error)) (objectstore.Version, error) {
-	began := time.Now()
-	v, err := r.store.Put(ctx, key, body, cond)
-	for n := 1; objectstore.Retryable(err) && time.Since(began) < retryTimeout && retry.Pause(ctx, min(n, 3)) == nil; n++ {
-		v, err = r.store.Put(ctx, key, body, cond)
-	}
+	v, err := r.put(ctx, key, body, cond)
 	switch {
 	case err == nil:
 		return v, nil
@@ -39,6 +35,27 @@ func (r *Registry) cas(ctx context.Context, key string, body []byte, writeID str
 	default:
 		return "", fmt.Errorf("registry: writing %s: %w", key, err)
 	}
+}
+
+// put sends a write, and repeats it for a while if the store throttles it. A lost answer doesn't end those repeats: a
+// caller that started over would write twice, and be throttled again.
+func (r *Registry) put(ctx context.Context, key string, body []byte, cond objectstore.Condition) (objectstore.Version, error) {
+	began := time.Now()
+	v, err := r.store.Put(ctx, key, body, cond)
+	var lost error // an attempt that may have taken effect
+	for n := 1; objectstore.Retryable(err) || n > 1 && errors.Is(err, objectstore.ErrUnknownOutcome); n++ {
+		if !objectstore.Retryable(err) {
+			lost = err
+		}
+		if time.Since(began) >= retryTimeout || retry.Pause(ctx, min(n, 3)) != nil {
+			break
+		}
+		v, err = r.store.Put(ctx, key, body, cond)
+	}
+	if err != nil && lost != nil {
+		return "", lost
+	}
+	return v, err
 }
 
 // resolve reads back after a lost reply, and after a refusal, which may be the

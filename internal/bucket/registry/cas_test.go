@@ -135,3 +135,18 @@ func TestVerdictExhaustively(t *testing.T) {
 		}
 	}
 }
+
+// After an attempt with an unknown outcome, no later failure may report that nothing was written.
+func TestThrottledWriteWithALostAnswer(t *testing.T) {
+	unknown := objectstore.ErrUnknownOutcome
+	for last, want := range map[error]error{nil: nil, objectstore.ErrPermanent: unknown, objectstore.ErrPreconditionFailed: unknown} {
+		answers := []error{objectstore.ErrUnavailable, unknown, last}
+		st := fault.New(nil, func(context.Context, *fault.Request, fault.Next) (_ fault.Response, err error) {
+			err, answers = answers[0], answers[1:]
+			return fault.Response{}, err
+		})
+		if _, err := (&Registry{store: st}).put(t.Context(), ClusterKey, nil, objectstore.IfAbsent()); err != want {
+			t.Errorf("last answer %v: %v, want %v", last, err, want)
+		}
+	}
+}
