@@ -26,6 +26,8 @@ type bucket struct {
 	quirks  []fault.Fault  // how this store differs from S3
 	keyFile string         // the master key; "": no encryption
 
+	client func(*party) []fault.Fault // what stands between a process and its path; nil: nothing
+
 	abandoned atomic.Int64 // hedged PUTs that were cancelled on their way
 
 	mu      sync.Mutex
@@ -78,7 +80,11 @@ func newBucket(rng *rand.Rand, d delays, quirks ...fault.Fault) *bucket {
 // of is the bucket as p sees it.
 func (b *bucket) of(p *party) objectstore.Store {
 	observers := []fault.Fault{fault.After(b.watchCluster), b.archive.fault(b.mem)}
-	return fault.New(b.mem, slices.Concat([]fault.Fault{b.path(p)}, b.quirks, observers)...)
+	var client []fault.Fault
+	if b.client != nil {
+		client = b.client(p)
+	}
+	return fault.New(b.mem, slices.Concat(client, []fault.Fault{b.path(p)}, b.quirks, observers)...)
 }
 
 // view is the bucket as the judge sees it: without faults or delays, and with the key.

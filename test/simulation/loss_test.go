@@ -55,7 +55,7 @@ func TestAcceptedLosses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if testing.Short() {
-				t.Skip("each jump stores 100,000 records on every node")
+				t.Skip("a jump stores millions of records on every node")
 			}
 			s := threeVoters()
 			s.FlushAge = time.Hour
