@@ -4,10 +4,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
-	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
@@ -90,7 +88,7 @@ func lossOf(f recovery.Survey) *loss {
 func asked(n clusterview.Asked, d registry.Durability) askedRow {
 	a := askedRow{NodeID: n.Registered.NodeID, Incarnation: n.Registered.Incarnation}
 	if n.Err != nil {
-		a.Error = strings.ReplaceAll(status.Convert(n.Err).Message(), "\n", "; ")
+		a.Error = n.Failure()
 	} else {
 		s := n.Answer
 		a.Answers, a.Incarnation = true, s.Node.Incarnation

@@ -16,9 +16,12 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/trust"
+	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
+	"github.com/netsy-io/netsy/pkg/identity"
 )
 
 // observation is what status, verify and recover give to the diagnosis.
@@ -50,10 +53,28 @@ func (b *bucket) observe(c *cli.Context) (o observation, err error) {
 			v.Certificates = clusterview.Certificates(c.Context, d.Source, v)
 		}
 		o.Observation = findings.Fresh(v, time.Now())
+		if ask != nil && d.Source.IsSelfSigned() && o.Unheard() != nil {
+			b.compareClocks(c.Context, o.Observation, d.Source.Identity())
+		}
+	}
+	if errors.As(unasked, new(*target.UnwritableError)) {
+		o.Unwritable = unasked
 	}
 	o.unasked, o.URL = unasked, chosen(c).URL()
 	o.Target = func(command []string) []string { return targetFlags(c, command) }
 	return o, nil
+}
+
+// compareClocks measures the clocks of this machine and of the nodes that refuse it. A clock that can't be measured
+// counts as right.
+func (b *bucket) compareClocks(ctx context.Context, o *findings.Observation, own identity.Identity) {
+	o.OwnClockAhead, _ = trust.ClockAhead(ctx, b.store, own)
+	o.ClockAhead = map[string]time.Duration{}
+	for _, a := range o.View.Answers {
+		if id := a.Registered.NodeID; errors.Is(a.Err, clusterview.ErrLives) {
+			o.ClockAhead[id], _ = trust.ClockAhead(ctx, b.store, identity.Identity{ClusterID: b.clusterID, Role: identity.RolePeer, Name: id})
+		}
+	}
 }
 
 // onlySnapshots reports whether the bucket is known to have a snapshot and no log, as an import or a restore leaves it.

@@ -18,17 +18,20 @@ import (
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 func statusCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "status",
-		Usage: "show the Primary, the nodes, the log's end, and what is wrong",
-		Description: `It asks every registered node if it can: with an admin's certificate, or in a cluster without a CA with
-the right to write to the bucket. Otherwise it only reads the bucket. What is wrong comes last: the cause,
-what is at risk, and the command that cures it.
+		Usage: "show whether the cluster is healthy, what is wrong, and the nodes",
+		Description: `The first line is the verdict: healthy, degraded, down or unknown. Then come the problems, each with its
+cause and its fix, the nodes, and the details.
 
-Exit status: 0 requests are served, 1 it failed, or a document can't be understood, 2 wrong use,
+It asks every registered node if it can: with an admin's certificate, or in a cluster without a CA with
+the right to write to the bucket. Otherwise it only reads the bucket, and never reports healthy.
+
+Exit status: 0 no trouble was found, 1 it failed, or a document can't be understood, 2 wrong use,
 3 requests fail or wait, or the present can't be restored.
 
   netsyctl status --bucket s3://name/prefix
@@ -54,14 +57,14 @@ func runStatus(c *cli.Context) error {
 		return wrongUse("--interval must be at least %s (got %s)", least, d)
 	}
 	b, err := openBucket(c)
-	if err == nil {
+	if err == nil && chosen(c).NamesCertificate() {
 		_, _, err = mayAsk(c, b.clusterID) // a wrong certificate is a mistake, and no reason to leave the nodes unasked
 	}
 	switch {
 	case c.Bool("watch") && (err == nil || errors.Is(err, target.ErrNoDirectory)): // the first node may make the directory
 		return watchStatus(c, func(context.Context) error { return showStatus(c) })
 	case err != nil:
-		return err
+		return unobserved(c, err)
 	}
 	return showStatus(c)
 }
@@ -70,11 +73,11 @@ func runStatus(c *cli.Context) error {
 func showStatus(c *cli.Context) error {
 	b, err := openBucket(c)
 	if err != nil {
-		return err
+		return unobserved(c, err)
 	}
 	o, err := b.observe(c)
 	if err != nil {
-		return err
+		return unobserved(c, err)
 	}
 	if c.Bool("check") && o.Trouble == nil {
 		if o.View.Checks.Bucket, err = b.checker().Check(c.Context, scrub.Present); err != nil {
@@ -89,23 +92,35 @@ func showStatus(c *cli.Context) error {
 	if err := b.inspectBackup(c.Context, c, o.View); err != nil {
 		return err
 	}
-	s := statusOutput{o.View, o.Diagnose(), o.unasked}
-	if o.Trouble != nil { // there is no cluster to show, so people get only the finding
-		return cmp.Or[error](show(c, s, func(io.Writer) {}), &diagnosedError{s.Findings[0]})
+	s := statusOutput{o.View, o.Report(), o.unasked}
+	if o.Trouble != nil { // there is no cluster to show, so people get only the verdict and the finding
+		return cmp.Or[error](show(c, s, s.writeVerdict), &diagnosedError{s.Findings[0]})
 	}
 	return cmp.Or(show(c, s, func(w io.Writer) { statusTable(w, &s) }), damagedDocuments(o.View), s.trouble())
+}
+
+// unobserved gives people the verdict on a cluster that err kept from being observed, and returns err.
+func unobserved(c *cli.Context, err error) error {
+	if forPeople(c) && errors.As(err, new(*objectstore.Error)) {
+		fmt.Fprintf(c.App.Writer, "%s: The bucket can't be read from here. A node's status page works without it.\n", findings.Unknown)
+	}
+	return err
 }
 
 // statusOutput is what is shown.
 type statusOutput struct {
 	*clusterview.View
-	Findings []findings.Finding `json:"findings"` // the worst first
+	findings.Report
 
 	unasked error
 }
 
+func (s *statusOutput) writeVerdict(w io.Writer) {
+	fmt.Fprintf(w, "%s: %s\n", s.Verdict, format.Text(s.Summary))
+}
+
 func (s *statusOutput) trouble() error {
-	if len(s.Findings) > 0 && s.Findings[0].Level == findings.Trouble {
+	if s.Verdict == findings.Down || len(s.Findings) > 0 && s.Findings[0].Level == findings.Trouble {
 		return errTrouble
 	}
 	return nil
@@ -168,6 +183,17 @@ func every(ctx context.Context, pause time.Duration, fn func(context.Context) er
 
 func statusTable(w io.Writer, s *statusOutput) {
 	v := s.View
+	s.writeVerdict(w)
+	findingsTable(w, s.Findings)
+	row(w)
+	row(w, "nodes", answers(v, s.unasked))
+	row(w)
+	nodeTable(w, v.Nodes, "NODE", "ROLE", "HEALTH", "STATE", "REVISION", "EPOCH", "LAG", "VERSION", "CLIENT", "NOTE")
+	row(w)
+	detailsTable(w, v)
+}
+
+func detailsTable(w io.Writer, v *clusterview.View) {
 	row(w, "cluster", v.ClusterID+" in "+v.Store)
 	row(w, "elector", fmt.Sprintf("%s (elector term %d)", v.Elector, v.ElectorTerm))
 	row(w, "primary", fmt.Sprintf("%s, epoch %d", v.Primary, v.Epoch))
@@ -199,10 +225,6 @@ func statusTable(w io.Writer, s *statusOutput) {
 	if v.Users != nil {
 		row(w, "users", v.Users.String())
 	}
-	row(w, "nodes", answers(v, s.unasked))
-	row(w)
-	nodeTable(w, v.Nodes, "NODE", "ROLE", "HEALTH", "STATE", "REVISION", "EPOCH", "LAG", "VERSION", "CLIENT", "NOTE")
-	findingsTable(w, s.Findings)
 }
 
 func restorable(v *clusterview.View) string {

@@ -72,8 +72,7 @@ func TestStatus(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
-	unreachable := regexp.MustCompile(`(unreachable .*v1 +)\S.*`)
-	golden(t, "status.txt", unreachable.ReplaceAllString(out, "${1}WHY"), l.hidden()...)
+	golden(t, "status.txt", out, l.hidden()...)
 
 	out, err = l.top("status")
 	if err != nil {

@@ -60,8 +60,8 @@ func (d *process) openClientListeners() ([]node.Listener, error) {
 		}
 		opts, web := l.Server()
 		listeners = append(listeners, node.Listener{
-			Listener: netutil.LimitListener(sockets[i], connectionsEach(openFileLimit(), len(endpoints))),
-			Server:   append(d.measureCalls(), opts...), ServeHTTP: web.Serve,
+			Listener: sockets[i], MaxConnections: connectionsEach(openFileLimit(), len(endpoints)),
+			Server: append(d.measureCalls(), opts...), ServeHTTP: web.Serve, TLS: l.TLS,
 		})
 	}
 	return listeners, nil

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
@@ -185,7 +186,9 @@ func writeInBudget[Req, Resp any](
 	if err != nil {
 		return nil, err
 	}
+	start := time.Now()
 	resp, err := propose(ctx, s, func(ctx context.Context, p Primary) (*Resp, error) { return write(p, ctx, req) })
+	s.recordWrite(ctx, time.Since(start), err)
 	if err != nil {
 		share.release()
 		return nil, err

@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"time"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/status/usage"
@@ -27,4 +30,11 @@ func (s *Server) clientOf(ctx context.Context) usage.Client {
 		}
 	}
 	return usage.Client{Name: cmp.Or(user, id.Name, commonName, "(anonymous)"), Address: address}
+}
+
+// recordWrite records a write for netsyctl status. A wrong request is no failure of the cluster, and neither is a
+// client that gives up within a second.
+func (s *Server) recordWrite(ctx context.Context, took time.Duration, err error) {
+	gaveUp := err != nil && ctx.Err() != nil && took >= time.Second
+	s.o.Clients.Wrote(took, gaveUp || status.Code(toStatus(ctx, err)) == codes.Unavailable)
 }

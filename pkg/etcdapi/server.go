@@ -99,6 +99,7 @@ type Options struct {
 	Logger    hclog.Logger
 	Metrics   prometheus.Registerer // nil: none are exported
 	Meter     *usage.Meter          // counts writes for netsyctl top; nil: nothing does
+	Clients   *usage.Clients        // times writes for netsyctl status; nil: nothing does
 
 	// LikeEtcd has an admin's certificate count for nothing once users are in force, as in an etcd that asks for no certificates.
 	LikeEtcd bool

@@ -46,7 +46,43 @@ func (c *sharedCredentials) Clone() credentials.TransportCredentials {
 // ServerHandshake takes the connections that aren't HTTP/2 away from gRPC, in the way that gRPC provides for: by
 // ErrConnDispatched. After any other error gRPC closes the connection.
 func (c *sharedCredentials) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	raw = c.source.revocable(raw)
+	conn, info, err := c.handshake(c.source.revocable(raw))
+	if observer, ok := raw.(connection.Observer); ok && err != nil {
+		if cause := c.publicCause(err); cause != "" {
+			observer.HandshakeRefused(cause)
+		}
+	}
+	return conn, info, err
+}
+
+// publicCause describes a failed handshake without identifying the client. It returns "" if no client was refused.
+func (c *sharedCredentials) publicCause(err error) string {
+	wrongScheme := errors.As(err, new(schemeError))
+	switch text := err.Error(); {
+	case wrongScheme && c.hangUp: // the client also dials the URL with the right scheme
+	case wrongScheme && c.tls == nil:
+		return "the client uses TLS on a port without it"
+	case wrongScheme:
+		return "the client uses plain text on a port with TLS"
+	case wentAway(err), errors.As(err, new(tls.RecordHeaderError)): // a port check, or no etcd client at all
+	case strings.Contains(text, "remote error"):
+		return "the client refuses the node's certificate"
+	case strings.Contains(text, "didn't provide a certificate"):
+		return "the client has no certificate"
+	case strings.Contains(text, "expired"):
+		return "the client's certificate has expired, or isn't valid yet"
+	case strings.Contains(text, "certificate"):
+		return "the node doesn't trust the client's certificate"
+	case strings.Contains(text, "tls:"):
+		return "the client and the node can't agree on TLS"
+	}
+	return ""
+}
+
+// schemeError refuses a client that speaks TLS to a port without it, or the reverse.
+type schemeError struct{ error }
+
+func (c *sharedCredentials) handshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, speaks, err := sniff(raw)
 	if err != nil {
 		c.report(raw, err)
@@ -156,7 +192,7 @@ func (c *sniffedConn) Read(p []byte) (int, error) {
 // turnAway handles a client that speaks TLS to a port without, or plain text to a port with TLS. It tells the log and
 // the client what to change, since the client would otherwise only see its connection end.
 func (c *sharedCredentials) turnAway(conn net.Conn, speaks protocol, cure string) error {
-	err := errors.New(cure)
+	err := schemeError{errors.New(cure)}
 	c.refused.wrongScheme(conn, err)
 	if speaks != speaksHTTP2 || c.hangUp || !answerHTTP2(conn, "netsy: "+cure) {
 		// A TLS client can't read this either, but most then say that the server speaks HTTP.

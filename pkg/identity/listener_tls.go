@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -58,6 +59,8 @@ type ListenerTLS struct {
 	pair    followed[tls.Certificate]
 	cas     followed[*x509.CertPool]
 	revoked followed[map[string]bool] // by serial number
+
+	pairEnds, casEnd atomic.Int64 // Unix seconds
 }
 
 // OpenListenerTLS loads the files. Anything wrong with one of them is a *FileError.
@@ -76,7 +79,7 @@ func OpenListenerTLS(o ListenerTLSOptions) (*ListenerTLS, error) {
 		err = t.pair.open(&t.o, t.parsePair, file{"NETSY_CERT_FILE", o.CertFile}, file{"NETSY_KEY_FILE", o.KeyFile})
 	}
 	if err == nil && o.CAFile != "" {
-		err = t.cas.open(&t.o, parseClientCAs, file{"NETSY_TRUSTED_CA_FILE", o.CAFile})
+		err = t.cas.open(&t.o, t.parseClientCAs, file{"NETSY_TRUSTED_CA_FILE", o.CAFile})
 	}
 	if err == nil && o.CRLFile != "" {
 		err = t.revoked.open(&t.o, parseRevoked, file{"NETSY_CLIENT_CRL_FILE", o.CRLFile})
@@ -89,6 +92,10 @@ func OpenListenerTLS(o ListenerTLSOptions) (*ListenerTLS, error) {
 
 // CheckHost returns an error if clients that connect to host will refuse the certificate.
 func (t *ListenerTLS) CheckHost(host string) error { return t.pair.current().Leaf.VerifyHostname(host) }
+
+// NotAfter returns when the certificate in use and the last of the clients' CAs expire, in Unix seconds, or 0 where no
+// file is named. It never waits for a disk.
+func (t *ListenerTLS) NotAfter() (certificate, ca int64) { return t.pairEnds.Load(), t.casEnd.Load() }
 
 // Watch looks at the files at each interval until ctx ends, so that a fault is reported before a client connects.
 func (t *ListenerTLS) Watch(ctx context.Context, every time.Duration) {
@@ -162,11 +169,12 @@ func (t *ListenerTLS) parsePair(files []file, content [][]byte) (tls.Certificate
 			expired, end.UTC().Format(time.DateTime)))
 	}
 	t.o.Metrics.listenerNotAfter.WithLabelValues(certFile.name).Set(float64(pair.Leaf.NotAfter.Unix()))
+	t.pairEnds.Store(pair.Leaf.NotAfter.Unix())
 	return pair, nil
 }
 
 // parseClientCAs accepts every certificate, as etcd does: one that is no CA is trusted as itself.
-func parseClientCAs(files []file, content [][]byte) (*x509.CertPool, error) {
+func (t *ListenerTLS) parseClientCAs(files []file, content [][]byte) (*x509.CertPool, error) {
 	certs, err := parseCertificates(files[0].name, content[0])
 	if err != nil {
 		return nil, files[0].fault(err)
@@ -175,6 +183,8 @@ func parseClientCAs(files []file, content [][]byte) (*x509.CertPool, error) {
 	for _, c := range certs {
 		pool.AddCert(c)
 	}
+	last := slices.MaxFunc(certs, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
+	t.casEnd.Store(last.NotAfter.Unix())
 	return pool, nil
 }
 

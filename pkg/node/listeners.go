@@ -33,6 +33,9 @@ type Listener struct {
 	net.Listener
 	Server    []grpc.ServerOption
 	ServeHTTP func(ctx context.Context, h http.Handler) error
+
+	MaxConnections int                   // 0: no limit
+	TLS            *identity.ListenerTLS // that Server uses; nil: none
 }
 
 // clientServer serves one socket of etcd's clients: the client port, or a client listener.
@@ -50,7 +53,7 @@ func (n *Node) clientServers(hs *health.Server) []clientServer {
 		reflection.Register(s)
 		return clientServer{Listener: l, grpc: s}
 	}
-	port := server(Listener{n.o.Client, n.o.ClientServer, n.o.ClientHTTP})
+	port := server(Listener{Listener: n.o.Client, Server: n.o.ClientServer, ServeHTTP: n.o.ClientHTTP})
 	port.handler = n.api.HTTP(port.grpc)
 	all := []clientServer{port}
 	for _, l := range n.listeners {
@@ -72,7 +75,7 @@ func (n *Node) serveClients(ctx context.Context, g *errgroup.Group, hs *health.S
 			g.Go(func() error {
 				defer failed()
 				n.awaitUse(ctx)
-				return ignoreStopped(s.grpc.Serve(s.Listener.Listener))
+				return ignoreStopped(s.grpc.Serve(n.activity.clients.Track(s.Listener.Listener, s.MaxConnections)))
 			})
 		}
 		if s.ServeHTTP != nil {

@@ -53,6 +53,7 @@ type Node struct {
 	api         *etcdapi.Server
 	peers       pb.PeerServer
 	usage       *usage.Server
+	activity    activity
 	listeners   []Listener
 	others      *registry.NodeList        // of New, then of stayRegistered alone
 	leaving     chan struct{}             // of capacity 1: an elector has heard that this node leaves
@@ -112,11 +113,13 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	meter := &usage.Meter{}
 	n.usage = usage.NewServer(meter, usageSource{n})
 	n.api = etcdapi.New(etcdapi.Options{
-		Metrics: n.o.Metrics, Meter: meter,
+		Metrics: n.o.Metrics, Meter: meter, Clients: &n.activity.clients,
 		Backend: backend{n}, Profile: o.Profile, LikeEtcd: o.LikeEtcd, ClusterID: n.history.number.Load, Logger: n.log.Named("etcdapi"),
 		Limits: o.Limits, AnswerBudget: o.AnswerBudget, Logins: o.Logins, Membership: n.memberChanges(),
 	})
-	n.peers = peerapi.New(peerNode{n}, n.o.HeartbeatInterval)
+	peers := peerapi.New(peerNode{n}, n.o.HeartbeatInterval)
+	peers.Details = n.addActivity
+	n.peers = peers
 	n.registerMetrics()
 	n.registerEtcdMetrics()
 	return n, nil

@@ -48,3 +48,8 @@ func (c *Conn) Close() error {
 
 // AfterClose calls f once the connection is closed, as context.AfterFunc does for a context.
 func (c *Conn) AfterClose(f func()) (stop func() bool) { return context.AfterFunc(c.open, f) }
+
+// An Observer is an accepted connection that is told why its handshake failed. The cause doesn't identify the client.
+type Observer interface {
+	HandshakeRefused(cause string)
+}

@@ -50,3 +50,14 @@ func IsAre(n int) string {
 	}
 	return "are"
 }
+
+// Latency formats a number of seconds, such as "4.2 ms", "180 ms" or "1.5 s".
+func Latency(seconds float64) string {
+	switch {
+	case seconds >= 1:
+		return fmt.Sprintf("%.1f s", seconds)
+	case seconds >= 0.01:
+		return fmt.Sprintf("%.0f ms", 1000*seconds)
+	}
+	return fmt.Sprintf("%.1f ms", 1000*seconds)
+}

@@ -61,12 +61,8 @@ func New(store objectstore.Store, keys Keyring, id identity.Identity, o identity
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
-	validity := AdminValidity
-	if id.Role.Serves() {
-		validity = serverValidity
-	}
 	dir := newDirectory(store, keys, id.ClusterID, o.Logger)
-	source, err := identity.SelfSigned(id, validity, dir, o)
+	source, err := identity.SelfSigned(id, validityOf(id.Role), dir, o)
 	if err != nil {
 		return nil, err
 	}

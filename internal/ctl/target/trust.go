@@ -28,6 +28,11 @@ var (
 	errMayNotJoin = errors.New("nodes answer only to those who may write " + trust.Prefix + "admin/ in the bucket, and have its master key if it is encrypted")
 )
 
+// UnwritableError means that the command's key could not be written to the bucket, and not for lack of permission.
+type UnwritableError struct{ error }
+
+func (e *UnwritableError) Unwrap() error { return e.error }
+
 // adminKey is the key with which one command talks to the nodes of a cluster that has no CA. It is made and published
 // when the command first needs it, and deleted from the bucket when the command ends.
 type adminKey struct {
@@ -86,12 +91,12 @@ func (k *adminKey) publish(ctx context.Context, t *Target) error {
 		return err
 	}
 	err = retry.Do(ctx, retry.Attempts, func(int, error) {}, func() error { return member.Publish(ctx) })
-	if errors.Is(err, objectstore.ErrPermanent) {
+	if errors.Is(err, objectstore.ErrPermanent) && !errors.Is(err, objectstore.ErrNoSpace) {
 		k.refusal = fmt.Errorf("%w: %w", errMayNotJoin, err)
 		return nil
 	}
 	if err != nil {
-		return err
+		return &UnwritableError{err}
 	}
 	_ = member.Tidy(ctx) // the next command tries again
 	ctx, cancel := context.WithCancel(ctx)

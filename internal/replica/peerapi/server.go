@@ -64,6 +64,10 @@ type Node interface {
 // Server implements peerpb.PeerServer. Safe for concurrent use.
 type Server struct {
 	pb.UnimplementedPeerServer
+
+	// Details, if set, adds to the answer of GetNodeState the fields that heartbeats don't need.
+	Details func(*pb.NodeState)
+
 	node     Node
 	interval time.Duration
 
@@ -76,7 +80,11 @@ func New(n Node, interval time.Duration) *Server { return &Server{node: n, inter
 
 // GetNodeState reports the node's state.
 func (s *Server) GetNodeState(context.Context, *pb.GetNodeStateRequest) (*pb.NodeState, error) {
-	return s.node.State(), nil
+	state := s.node.State()
+	if s.Details != nil {
+		s.Details(state)
+	}
+	return state, nil
 }
 
 // PushClusterState hands the elector's word on.

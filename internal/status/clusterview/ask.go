@@ -25,6 +25,9 @@ import (
 // AskTimeout bounds the question to one node: far above what one that works needs.
 const AskTimeout = 5 * time.Second
 
+// probeTimeout bounds the handshake that checks, after AskTimeout, whether the node runs at all.
+const probeTimeout = time.Second
+
 // Ask asks one registered node for its state.
 type Ask func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error)
 
@@ -49,7 +52,12 @@ func AskBy(d peer.Dialer) Ask {
 		}
 		defer conn.Close() // it says only that it was closed already
 		s, err := client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
-		if status.Code(err) != codes.Unavailable {
+		if status.Code(err) == codes.DeadlineExceeded && d.Trust() == registry.TrustBucket && d.Source.Identity().Role == identity.RoleAdmin {
+			// An admin's key is always new to the node, so the handshake hangs if the node's bucket does.
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
+			defer cancel()
+		} else if status.Code(err) != codes.Unavailable {
 			return s, err
 		}
 		switch d.Probe(ctx, n.PeerAddress(), identity.ExpectNode(d.ClusterID, n.NodeID)) {
@@ -97,6 +105,8 @@ type Answer struct {
 	Quota        quota.Use // of the active Primary; the zero value: there is none
 	Users        *Users    // nil: there were never any
 	History      lineage.Report
+	Clients      *Clients
+	Elections    []*peerpb.SeenElection
 	Copy         *peerpb.Copy // nil: the node is too old to tell
 }
 
@@ -116,7 +126,7 @@ type Unflushed struct {
 }
 
 // AskAll asks all nodes at once and returns them by id, each with its answer or why there
-// is none; within AskTimeout.
+// is none; within about AskTimeout.
 func AskAll(ctx context.Context, nodes []registry.Node, ask Ask) []Asked {
 	out := make([]Asked, len(nodes))
 	var wg sync.WaitGroup
@@ -159,6 +169,7 @@ func answerOf(s *peerpb.NodeState) *Answer {
 		Quota:     quota.Of(s.Quota),
 		History:   lineage.ReportOf(s),
 		Copy:      s.Copy,
+		Clients:   clientsOf(s.Clients), Elections: s.Elections,
 	}
 	if u := s.Users; u != nil {
 		a.Users = &Users{Enabled: u.Enabled, Users: u.Users, Roles: u.Roles, Quotas: []RoleQuota{}}

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/grpc/status"
-
 	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -127,7 +125,7 @@ func (v *View) addStates(asked []Asked) {
 			switch {
 			case !n.Registered || n.NodeID != a.Registered.NodeID:
 			case a.Err != nil:
-				n.Error = strings.ReplaceAll(status.Convert(a.Err).Message(), "\n", "; ")
+				n.Error = a.Failure()
 			case a.Answer.Node.Incarnation != n.Incarnation:
 				n.Error = "incarnation " + a.Answer.Node.Incarnation + " answers at its address"
 			default:
@@ -142,7 +140,7 @@ func stateOf(a *Answer) *State {
 		Revision: a.Tail.Revision, Epoch: a.Tail.Epoch, Committed: a.Committed, Started: a.Started, Leaving: a.Leaving, unflushed: a.Unflushed,
 		ReadyCode: a.Readiness.Code, ReadyReason: a.Readiness.Reason, Warning: a.Readiness.Warning, WarningCode: a.Readiness.WarningCode,
 		Copy: a.Copy.GetState(), SetAside: a.Copy.GetSetAsideCommitted(),
-		quota: a.Quota, users: a.Users}
+		Clients: a.Clients, quota: a.Quota, users: a.Users}
 }
 
 // HealthName is for people: healthy, degraded and so on.

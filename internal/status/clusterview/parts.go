@@ -163,6 +163,7 @@ func (p *Parts) View(clusterID, store string) *View {
 	}
 	v.addStates(p.Asked)
 	v.Answers, v.Mismatch, v.Strays = p.Asked, mismatchOf(p.Asked), p.Strays
+	v.Elections, v.SharedAddresses = electionsOf(Answers(p.Asked)), sharedAddresses(v.Nodes)
 	if p.End != nil {
 		v.ObjectLog = LogEndOf(*p.End)
 	}

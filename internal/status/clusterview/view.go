@@ -63,6 +63,9 @@ type View struct {
 	Checks Checks   `json:"checks"`
 	Strays []string `json:"strays,omitempty"` // keys among Netsy's own that it didn't make
 
+	Elections       []Election      `json:"elections,omitempty"` // those that running nodes remember, newest first
+	SharedAddresses []SharedAddress `json:"-"`
+
 	// What the view was made from, for the rules that cluster recover acts by.
 	Cluster *registry.Cluster `json:"-"` // nil: not read, or missing
 	Answers []Asked           `json:"-"`
@@ -203,6 +206,8 @@ type State struct {
 
 	Copy     string `json:"copy,omitempty"`                // how its data compares with the others'; empty: not compared yet
 	SetAside int64  `json:"set_aside_committed,omitempty"` // committed records that it has set aside since its start
+
+	Clients *Clients `json:"clients,omitempty"` // absent: it is too old to tell
 
 	unflushed *Unflushed // shown once, in View
 	quota     quota.Use  // as that

@@ -5,25 +5,47 @@ import (
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
-// accessFindings reports the nodes that run and can't read the bucket, as after their access key was revoked. The
-// obvious cure, to replace them by nodes with the new key, would lose the writes that only they hold.
-func accessFindings(s *Observation) []Finding {
+// maxClockError is the offset from which a clock is blamed. A node refuses netsyctl once their clocks differ by
+// trust.AdminValidity, so at least one of them is off by half of that.
+const maxClockError = trust.AdminValidity / 2
+
+// accessFindings explains why running nodes refuse a certificate that is in the bucket. The obvious fix, to replace
+// them, would lose the writes that only they hold.
+func accessFindings(s *Observation) (out []Finding) {
+	const keep = "Keep these nodes running, and stop any rollout: their disks may hold the only copies of the latest writes. "
+	refusing := s.nodesWhere(cutFromBucket)
+	switch {
+	case len(refusing) == 0:
+		return nil
+	case s.View.Encryption != nil && s.View.Encryption.State == keyring.StateLost:
+		return []Finding{trouble("`keyring.json` is missing or damaged, so the nodes accept no new process, not even this one.",
+			"Keep the nodes running, because they hold the keys. One of them restores it within a minute; otherwise see docs/encryption.md#when-something-is-lost.").
+			blames(OnKeyring)}
+	case -s.OwnClockAhead > maxClockError:
+		return []Finding{trouble(fmt.Sprintf("This machine's clock is %s behind the bucket's, so the nodes consider its certificate expired.", format.Age(-s.OwnClockAhead)),
+			"Set this machine's clock, and run the command again.").blames(OnClock)}
+	}
 	var names []string
-	for _, n := range s.View.Nodes {
-		if cutFromBucket(&n) {
-			names = append(names, n.NodeID)
+	for _, id := range refusing {
+		if ahead := s.ClockAhead[id]; ahead > maxClockError {
+			out = append(out, trouble(fmt.Sprintf("The clock of %s was %s ahead of the bucket's when the node started, so it considers this process's certificate expired.", id, format.Age(ahead)),
+				"Set that machine's clock, and keep it right with NTP. Keep the node running.").blames(OnClock, id))
+		} else {
+			names = append(names, id)
 		}
 	}
 	if len(names) == 0 {
-		return nil
+		return out
 	}
-	return []Finding{trouble(
+	return append(out, trouble(
 		fmt.Sprintf("%s %s running, but can't read new certificates from the bucket, so no new node can join.", strings.Join(names, ", "), format.IsAre(len(names))),
-		"Keep these nodes running, and stop any rollout: their disks may hold the only copies of the latest writes. Their logs say why the bucket fails. "+
-			"If their access key was revoked, enable it again, or put the new one into their file of credentials (docs/buckets.md#credentials).")}
+		keep+"Their logs and `/readyz` name the cause: the route to the bucket, a wrong clock, or refused credentials (docs/buckets.md#credentials).").
+		blames(OnBucket, names...))
 }
 
 func cutFromBucket(n *clusterview.Node) bool {

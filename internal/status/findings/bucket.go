@@ -44,6 +44,15 @@ func bucketFindings(s *Observation) []Finding {
 	return []Finding{trouble("Object storage doesn't answer this process"+known(s)+".", unavailableNext(mode))}
 }
 
+// unwritableFindings reports a bucket that the observer can read, but not write.
+func unwritableFindings(s *Observation) []Finding {
+	if s.Unwritable == nil {
+		return nil
+	}
+	return []Finding{trouble(sentence("The bucket takes no writes: "+objectstore.Message(s.Unwritable)),
+		"Fix that, and keep the nodes and their disks: everything resumes by itself. Until then, a node's status page shows whether it still serves.")}
+}
+
 // NotBegun: there is no cluster.json.
 func NotBegun(err error) bool { return errors.Is(err, registry.ErrNotFound) }
 
@@ -80,7 +89,8 @@ func writeFindings(s *Observation) []Finding {
 		return nil
 	}
 	return []Finding{trouble(sentence(from.NodeID+": "+from.State.ReadyReason),
-		"Mend what object storage complains of: space, quota, credentials, network. Keep the nodes and their disks. Everything goes on by itself then; reads that ask for `serializable` go on meanwhile.")}
+		"Mend what object storage complains of: space, quota, credentials, network. Keep the nodes and their disks. Everything goes on by itself then; reads that ask for `serializable` go on meanwhile.").
+		blames(OnBucket, from.NodeID)}
 }
 
 // held is a node on which writes wait for object storage, the Primary if it is one; nil: there is none.

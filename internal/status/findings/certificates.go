@@ -38,12 +38,20 @@ func certificateFindings(s *Observation) []Finding {
 		}
 	}
 	if len(expired) > 0 {
-		out = append(out, trouble(expirySentence(s, expired, "expired", "expired")+" No new connection can be made to such a process, or by it.", renew))
+		out = append(out, trouble(expirySentence(s, expired, "expired", "expired")+" No new connection can be made to such a process, or by it.", renew).
+			blames(OnCertificate, owners(expired)...))
 	}
 	if len(expiring) > 0 {
-		out = append(out, attention(expirySentence(s, expiring, "expires", "expire soon"), renew))
+		out = append(out, attention(expirySentence(s, expiring, "expires", "expire soon"), renew).blames(OnCertificate, owners(expiring)...))
 	}
 	return out
+}
+
+func owners(list []clusterview.Certificate) (names []string) {
+	for _, c := range list {
+		names = append(names, c.Name)
+	}
+	return names
 }
 
 // expirySentence names the owners of some certificates, and the earliest of their dates.

@@ -10,12 +10,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Verdict says whether recovery is the right thing to do.
-type Verdict int
+// Need says whether recovery is the right thing to do.
+type Need int
 
 const (
 	// Unneeded: in object-storage mode everything acknowledged is in the object log.
-	Unneeded Verdict = iota
+	Unneeded Need = iota
 	// PrimaryAnswers: a node is Primary, or about to be, or handing over.
 	PrimaryAnswers
 	// EnoughAnswer: the voters that answer suffice for an election.
@@ -26,7 +26,7 @@ const (
 
 // Decision is what Decide makes of the answers.
 type Decision struct {
-	Verdict Verdict
+	Verdict Need
 	Primary registry.NodeRef // the node of PrimaryAnswers
 
 	Promises  int                // voters that must answer for an election; quorum mode only

@@ -43,7 +43,7 @@ func primaryFinding(s *Observation) (f Finding, ok bool) {
 		return trouble(fmt.Sprintf("The Primary, %s, is not among the nodes that are known here.", s.View.Primary.NodeID),
 			"See whether it is registered: `netsyctl cluster nodes`."), true
 	case LostDisk(s.View, n):
-		return electionFinding(s, fmt.Sprintf("There is no Primary: %s was, and has come back with an empty data directory.", n.NodeID)), true
+		return electionFinding(s, fmt.Sprintf("There is no Primary: %s was, and has come back with an empty data directory.", n.NodeID)).blames(OnDisk, n.NodeID), true
 	case !n.Registered && (s.Remembered || s.Registered.Before(s.Leadership)) && !s.TooFewVoters(): // it may be newer than the list
 		return note(fmt.Sprintf("The Primary, %s, is not among the registrations that were last read here.", n.NodeID),
 			"They are read once a minute. If this stays, see `netsyctl status`."), true
@@ -52,7 +52,7 @@ func primaryFinding(s *Observation) (f Finding, ok bool) {
 	case n.State == nil && n.Error == "", s.cutOff(n): // nothing is known of it
 		return f, false
 	case n.State == nil:
-		return electionFinding(s, fmt.Sprintf("The Primary, %s, %s", n.NodeID, silence(n))), true
+		return electionFinding(s, fmt.Sprintf("The Primary, %s, %s", n.NodeID, silence(n))).blames(OnNetwork, n.NodeID), true
 	case n.State.PrimaryState == "active":
 		return f, false
 	case n.State.PrimaryState == "starting":
@@ -60,7 +60,7 @@ func primaryFinding(s *Observation) (f Finding, ok bool) {
 	case n.State.PrimaryState == "draining":
 		return note(n.NodeID+" is handing over: it brings everything into the object log, and another becomes Primary.", ""), true
 	}
-	return electionFinding(s, n.NodeID+" is named Primary and isn't: "+wait+"."), true
+	return electionFinding(s, n.NodeID+" is named Primary and isn't: "+wait+".").blames(resourceOf(n), n.NodeID), true
 }
 
 // NamedPrimary returns the node that cluster.json names, or nil.

@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -29,6 +30,30 @@ type Finding struct {
 	Risk    string `json:"at_risk,omitempty"` // which data is lost, or would be by the command
 	Next    string `json:"next,omitempty"`
 	Command string `json:"command,omitempty"` // the cure, for a shell; empty: no command cures it
+
+	Nodes    []string `json:"nodes,omitempty"` // the machines at fault; empty: none in particular
+	Resource Resource `json:"resource,omitempty"`
+}
+
+// Resource is the part of a machine or a cluster that a finding blames. The names are stable: docs/health.md lists them.
+type Resource string
+
+const (
+	OnDisk        Resource = "disk"
+	OnBucket      Resource = "bucket"
+	OnNetwork     Resource = "network" // includes a process that is down, which looks the same from outside
+	OnCertificate Resource = "certificate"
+	OnClients     Resource = "clients"
+	OnClock       Resource = "clock"
+	OnKeyring     Resource = "keyring"
+	OnQuota       Resource = "quota"
+	OnElection    Resource = "election"
+)
+
+// blames sets the resource and the machines at fault.
+func (f Finding) blames(r Resource, nodes ...string) Finding {
+	f.Resource, f.Nodes = r, nodes
+	return f
 }
 
 func trouble(what, next string) Finding   { return Finding{Level: Trouble, What: what, Next: next} }
@@ -81,18 +106,49 @@ func (s *Observation) Diagnose() []Finding {
 	return out
 }
 
+// checks are ordered so that, within a level, causes come before their effects.
+var checks = []struct {
+	find     func(*Observation) []Finding
+	resource Resource // of the findings that name none
+	// Trouble at a root makes much else look wrong, and findings about the effects would mislead the reader.
+	root bool
+}{
+	{homeFindings, OnBucket, true},
+	{strayFindings, OnBucket, true},
+	{historyFindings, OnBucket, true},
+	{diskFindings, OnBucket, true},
+	{certificateFindings, OnCertificate, false},
+	{accessFindings, OnBucket, false},
+	{damageFindings, OnBucket, false},
+	{bucketFindings, OnBucket, false},
+	{unwritableFindings, OnBucket, false},
+	{writeFindings, OnBucket, false},
+	{addressFindings, OnNetwork, false},
+	{quotaFindings, OnQuota, false},
+	{termFindings, OnElection, false},
+	{nodeFindings, "", false},
+	{logFindings, OnBucket, false},
+	{listenerCertificateFindings, OnCertificate, false},
+	{clientFindings, OnClients, false},
+	{lossFindings, OnDisk, false},
+	{backupFindings, OnBucket, false},
+	{encryptionFindings, OnKeyring, false},
+	{listenerFindings, OnClients, false},
+	{problemFindings, OnBucket, false},
+}
+
 func causes(s *Observation) []Finding {
 	out := []Finding{}
-	// Trouble of these kinds makes much else look wrong, and findings about the effects would send the reader the wrong way.
-	for _, root := range []func(*Observation) []Finding{homeFindings, strayFindings, historyFindings, diskFindings} {
-		found := root(s)
-		if out = append(out, found...); len(found) > 0 && found[0].Level == Trouble {
-			return out
+	for _, c := range checks {
+		found := c.find(s)
+		for _, f := range found {
+			out = append(out, f.blames(cmp.Or(f.Resource, c.resource), f.Nodes...))
+		}
+		if c.root && len(found) > 0 && found[0].Level == Trouble {
+			break
 		}
 	}
-	return append(out, slices.Concat(certificateFindings(s), accessFindings(s), damageFindings(s), bucketFindings(s), writeFindings(s),
-		quotaFindings(s), termFindings(s), nodeFindings(s), logFindings(s), lossFindings(s), backupFindings(s), encryptionFindings(s),
-		listenerFindings(s), problemFindings(s))...)
+	return out
 }
 
 // quotaFindings is what the Primary says of the quota, for all nodes.

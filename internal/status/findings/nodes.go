@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/netsy-io/netsy/internal/base/format"
@@ -15,7 +16,7 @@ func nodeFindings(s *Observation) []Finding {
 	for i := range s.View.Nodes {
 		n := &s.View.Nodes[i]
 		if f, ok := nodeFinding(n); ok && !explained(s, n) {
-			out = append(out, f)
+			out = append(out, f.blames(resourceOf(n), n.NodeID))
 		}
 	}
 	switch {
@@ -26,6 +27,23 @@ func nodeFindings(s *Observation) []Finding {
 		out = append(out, trouble("No node is registered.", "Start `netsy-node`."))
 	}
 	return out
+}
+
+// resourceOf returns what is at fault on a node that has a finding, or "" if its answer doesn't tell.
+func resourceOf(n *clusterview.Node) Resource {
+	switch st := n.State; {
+	case !n.Registered:
+		return OnDisk
+	case st == nil:
+		return OnNetwork
+	default:
+		return cmp.Or(resourceOfCode[Code(st.ReadyCode)], resourceOfCode[Code(st.WarningCode)])
+	}
+}
+
+var resourceOfCode = map[Code]Resource{
+	CodeDisk: OnDisk, CodeStorage: OnBucket, CodeHistory: OnBucket, CodeFollowing: OnNetwork, CodeNoElector: OnNetwork,
+	CodeNoPrimary: OnElection, CodeExpired: OnCertificate, CodeCertificate: OnCertificate,
 }
 
 // explained reports whether the cause of what is wrong with n has a finding of its own. A second finding about its
@@ -72,6 +90,8 @@ func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
 		return attention(sentence(n.NodeID+" is "+st.Health+colon(st.Reason)), "Its log has more. It goes on by itself once the cause is mended."), true
 	case !st.Healthy():
 		return attention(sentence(n.NodeID+" isn't ready: "+st.ReadyReason), "If this stays, its log says why."), true
+	case refusesPuts(n):
+		return trouble(sentence(n.NodeID+": "+st.Warning), "See docs/disk-space.md#a-full-disk."), true
 	case st.Copy == "different":
 		return attention(n.NodeID+" has other data than the bucket, and no node that agrees with the bucket is known.",
 			"Keep its disk, and check the bucket with `netsyctl bucket verify`."), true
@@ -88,12 +108,9 @@ func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
 	return f, false
 }
 
-// NoAnswer stands for a reason that has no words here.
-const NoAnswer = "it does not answer"
-
 // silence ends a sentence about a node that was asked and didn't answer.
 func silence(n *clusterview.Node) string {
-	if n.Error == NoAnswer {
+	if n.Error == clusterview.NoAnswer {
 		return "doesn't answer this process."
 	}
 	return sentence("doesn't answer this process: " + n.Error)

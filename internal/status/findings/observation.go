@@ -20,6 +20,13 @@ type Observation struct {
 	// Oldest is how long the oldest record waits for object storage; 0: none does; nil: the Primary didn't say.
 	Oldest *time.Duration
 
+	// Unwritable is why the observer's own write to the bucket failed, unless it only lacks the permission.
+	Unwritable error
+	// ClockAhead is how far the clocks of the nodes that refuse the observer were ahead of the bucket's at their start,
+	// and OwnClockAhead is the same for the observer. Zero: not measured.
+	ClockAhead    map[string]time.Duration
+	OwnClockAhead time.Duration
+
 	Filled bool  // the bucket has no cluster yet, and only the snapshot of a restore, a rescue or an import
 	Copy   *Copy // nil: the bucket is no copy of another one, or that is not known
 	Disk   *Disk // nil: no data directory was looked at
@@ -45,6 +52,20 @@ func (s *Observation) serves() bool {
 	return slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool {
 		return n.State != nil && n.State.PrimaryState == "active" && Code(n.State.ReadyCode) != CodeHistory
 	})
+}
+
+// nodesWhere returns the ids of the registered nodes that match.
+func (s *Observation) nodesWhere(match func(*clusterview.Node) bool) (ids []string) {
+	for i := range s.View.Nodes {
+		if n := &s.View.Nodes[i]; n.Registered && match(n) {
+			ids = append(ids, n.NodeID)
+		}
+	}
+	return ids
+}
+
+func (s *Observation) anyNode(match func(*clusterview.Node) bool) bool {
+	return len(s.nodesWhere(match)) > 0
 }
 
 // Unheard returns a node that runs, but can't be asked because of certificates, or nil. Its disk must not be given up.

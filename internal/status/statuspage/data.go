@@ -29,6 +29,9 @@ func (p *Page) look(ctx context.Context) pageData {
 	defer cancel()
 	p.bucket.look(half) // first: it says whom to ask
 	a := p.answers.look(ctx)
+	if time.Since(a.at) > findings.MaxAnswerAge { // left from an earlier viewer: the nodes may have died since
+		a.asked = nil
+	}
 	b := p.known()
 	b.parts.Asked = a.asked
 	for _, x := range a.asked {

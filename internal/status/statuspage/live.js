@@ -13,8 +13,18 @@
 		here.replaceChildren(...there.childNodes);
 	};
 
+	// A verdict holds only while it is fresh.
+	const withdrawVerdict = () => {
+		const verdict = document.querySelector(".verdict");
+		verdict.className = "verdict note";
+		verdict.querySelector("h2").textContent = "? Unknown";
+		verdict.querySelector("p").textContent = "This page is out of date.";
+		document.title = document.title.replace(/^./, "?");
+	};
+
 	const refresh = async () => {
 		clearTimeout(timer);
+		if (document.hidden) withdrawVerdict(); // a hidden tab isn't refreshed
 		if (document.hidden || busy) return;
 		busy = true;
 		try {
@@ -29,6 +39,7 @@
 			const s = Math.round((Date.now() - heard) / 1000);
 			lost.textContent = `The process that serves this page doesn't answer: what is below is ${s} s old. It is tried again.`;
 			lost.hidden = false;
+			withdrawVerdict();
 			document.title = "✕ no answer – Netsy";
 		}
 		busy = false;

@@ -141,7 +141,9 @@ func (p *Page) serveHTML(w http.ResponseWriter, r *http.Request) {
 // document is what /status.json says: the view, and what the page adds to it.
 type document struct {
 	*clusterview.View
-	StatusPage about `json:"status_page"`
+	Verdict    findings.Verdict `json:"verdict"`
+	Summary    string           `json:"summary"`
+	StatusPage about            `json:"status_page"`
 }
 
 // about says who looked, when, and what to make of it. A time that is null: never.
@@ -159,9 +161,10 @@ type about struct {
 
 func (p *Page) serveJSON(w http.ResponseWriter, r *http.Request) {
 	s := p.look(r.Context())
-	d := document{s.View, about{
+	report := s.Report()
+	d := document{s.View, report.Verdict, report.Summary, about{
 		Process: p.o.Role + " " + p.o.Name, At: s.Now.UTC(), NodesAsked: moment(s.Asked), LeadershipRead: moment(s.Leadership),
-		NodesRead: moment(s.Registered), LogRead: moment(s.End), SnapshotRead: moment(s.Snapshots), Findings: s.Diagnose(),
+		NodesRead: moment(s.Registered), LogRead: moment(s.End), SnapshotRead: moment(s.Snapshots), Findings: report.Findings,
 		Usage: s.Usage,
 	}}
 	for i, f := range d.StatusPage.Findings {

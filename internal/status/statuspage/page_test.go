@@ -165,7 +165,7 @@ func TestHangs(t *testing.T) {
 				}
 			})
 			time.Sleep(3 * time.Second)
-			says(t, look(t, p, viewerTimeout), "Something is wrong", "The Primary, node-1, doesn&#39;t answer this process: no answer in time.", "unreachable")
+			says(t, look(t, p, viewerTimeout), "Unknown", "The Primary, node-1, doesn&#39;t answer this process: no answer in time.", "unreachable")
 		})
 	})
 	t.Run("object storage later", func(t *testing.T) {
@@ -237,6 +237,28 @@ func TestHangs(t *testing.T) {
 			}
 		})
 	})
+}
+
+// A slow bucket and a silent node together take longer than a viewer waits.
+func TestFirstViewAfterDeath(t *testing.T) {
+	for _, seenBefore := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w, p := newWorld(t)
+			if seenBefore && !strings.Contains(get(p, "GET", "/status.json").Body.String(), `"verdict": "healthy"`) {
+				t.Error("not healthy before the death")
+			}
+			time.Sleep(time.Hour)
+			w.set(func() {
+				w.storage = func(ctx context.Context, _ *fault.Request) error { return sleep.For(ctx, 100*time.Millisecond) }
+				w.answer = func(ctx context.Context, _ registry.Node) (*peerpb.NodeState, error) {
+					return nil, sleep.For(ctx, time.Hour)
+				}
+			})
+			if body := get(p, "GET", "/status?fragment").Body.String(); !strings.Contains(body, "Unknown</h2>") || strings.Contains(body, "healthy") {
+				t.Errorf("seen before: %v\n%s", seenBefore, body)
+			}
+		})
+	}
 }
 
 // What changes is seen soon: at once if an elector tells this process, else when cluster.json is read again.
@@ -429,7 +451,7 @@ func TestCloseWaits(t *testing.T) {
 			if p.Close(); !ended || log.Len() > 0 {
 				t.Errorf("%s: a request ended: %v; log: %s", hangs, ended, log.String())
 			}
-			if body := get(p, "GET", "/status").Body.String(); !strings.Contains(body, "node-1 is Primary; 1 of 1 node is healthy.") { // with what is known
+			if body := get(p, "GET", "/status").Body.String(); !strings.Contains(body, "node-1 is named Primary") { // with what is known
 				t.Error(body)
 			}
 		})

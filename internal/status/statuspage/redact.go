@@ -8,7 +8,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/shell"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
-	"github.com/netsy-io/netsy/internal/status/findings"
 )
 
 // The page is for whoever reaches the health port and for whom they show it to, so it says less
@@ -35,13 +34,16 @@ func public(v *clusterview.View) {
 		n.ClientURLs, n.PeerURLs, n.ListenerURLs = []string{}, []string{}, nil
 		n.Asleep = false // this process runs; it only knows little yet
 		if n.Error != "" {
-			n.Error = unreachable(n.Error)
+			n.Error = clusterview.PublicReason(n.Error)
 		}
 		if n.State != nil {
 			for _, text := range []*string{&n.State.Reason, &n.State.ReadyReason, &n.State.Warning} {
 				*text = shell.Complete(redact(*text), unnamed)
 			}
 		}
+	}
+	for i := range v.SharedAddresses {
+		v.SharedAddresses[i].URL = ""
 	}
 	problems := make([]string, len(v.Problems))
 	for i, p := range v.Problems {
@@ -60,36 +62,6 @@ func nameOnly(l *clusterview.Leader) *clusterview.Leader {
 		return nil
 	}
 	return &clusterview.Leader{LeaderID: l.LeaderID}
-}
-
-// known reasons of a node that doesn't answer, by what its error says.
-var reasons = []struct{ sign, words string }{
-	{clusterview.CutFromBucket, clusterview.CutFromBucket},
-	{"connection refused", "connection refused: nothing listens at its address"},
-	{"no such host", "its address is a name that can't be resolved here"},
-	{"no route to host", "there is no route to its address"},
-	{"network is unreachable", "there is no route to its address"},
-	{"certificate expired", "its certificate, or the CA's, has expired"},
-	{"expired certificate", "it refuses this process's certificate, which has expired"},
-	{"certificate", "its certificate and this process's don't go together"},
-	{"tls:", "its certificate and this process's don't go together"},
-	{"authentication handshake", "its certificate and this process's don't go together"},
-	{"Denied", "it refuses this process's certificate"},
-	{"answers at its address", "another node, or another life of it, answers at its address"},
-	{"deadline exceeded", "no answer in time"},
-	{"i/o timeout", "no answer in time"},
-	{"connection reset", "the connection broke"},
-	{"EOF", "the connection broke"},
-}
-
-// unreachable says in words of the page's own why a node doesn't answer.
-func unreachable(err string) string {
-	for _, r := range reasons {
-		if strings.Contains(err, r.sign) {
-			return r.words
-		}
-	}
-	return findings.NoAnswer
 }
 
 // maxReason bounds what a node says of itself, in characters: room for the longest of our own advice.

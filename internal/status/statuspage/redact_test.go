@@ -51,20 +51,6 @@ func FuzzRedact(f *testing.F) {
 	})
 }
 
-// Nothing of an error's own words is shown for a node that doesn't answer.
-func TestUnreachable(t *testing.T) {
-	words := map[string]bool{"it does not answer": true}
-	for _, r := range reasons {
-		words[r.words] = true
-		if got := unreachable("connection error: desc = \"" + r.sign + " 10.1.2.3\""); got != r.words && !words[got] {
-			t.Errorf("%s: %q", r.sign, got)
-		}
-	}
-	if got := unreachable("token=abc at https://x"); got != "it does not answer" {
-		t.Error(got)
-	}
-}
-
 func TestPublic(t *testing.T) {
 	v := &clusterview.View{
 		Store: "s3://bucket/prefix at https://minio.internal:9000", Elector: &clusterview.Leader{LeaderID: "e", Address: "10.0.0.1:8443"},

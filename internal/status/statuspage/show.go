@@ -20,15 +20,15 @@ const maxNodes = 100
 type page struct {
 	Title     string // of the browser's tab
 	Cluster   string
-	Process   string         // who shows it
-	Taken     string         // when, for machines
-	TakenTime string         // and for people
-	Level     findings.Level // empty: all is well
-	Verdict   string
+	Process   string // who shows it
+	Taken     string // when, for machines
+	TakenTime string // and for people
+	Verdict   verdictStyle
 	Summary   string
 	Findings  []findingRow
 	Facts     []fact
 	Recovery  []fact
+	Elections []fact
 	Usage     *usageSection // nil: no node has told
 	Nodes     []nodeRow
 	More      int // nodes that are not shown
@@ -60,22 +60,25 @@ type nodeRow struct {
 	Class             string // the same as a colour
 	State             string
 	Revision, Lag     string
+	Clients           string // open connections
+	Median, P99       string // of writes
 	Up, Version       string
 	Note              string
 }
 
 func (o *Options) show(s *pageData) *page {
 	v := s.View
-	found := s.Diagnose()
+	report := s.Report()
 	p := &page{
 		Cluster: v.ClusterID, Process: o.Role + " " + o.Name, Refresh: 5,
+		Verdict: verdictStyles[report.Verdict], Summary: report.Summary, Elections: electionFacts(s),
 		Taken: s.Now.UTC().Format(time.RFC3339), TakenTime: s.Now.UTC().Format("15:04:05 UTC"),
 		Facts: append(facts(s), encryptionFacts(s)...), Recovery: append(recoveryFacts(s), checkFacts(s)...), Usage: showUsage(s.Usage), Ages: ages(s),
 	}
 	if o.Status != nil {
 		p.Process += ", " + o.Status()
 	}
-	for _, f := range found {
+	for _, f := range report.Findings {
 		p.Findings = append(p.Findings, findingRow{f.Level, levelWords[f.Level], pieces(f.What), pieces(f.Next), f.Risk, f.Command})
 	}
 	for i := range v.Nodes {
@@ -85,67 +88,28 @@ func (o *Options) show(s *pageData) *page {
 		}
 		p.Nodes = append(p.Nodes, row(s, &v.Nodes[i]))
 	}
-	p.judge(found, s)
+	p.Title = fmt.Sprintf("%s %s – Netsy", p.Verdict.Sign, p.Cluster)
 	return p
 }
 
 var levelWords = map[findings.Level]string{findings.Trouble: "Trouble", findings.Attention: "Attention", findings.Note: "Note"}
 
-// judge sets what everybody reads first.
-func (p *page) judge(found []findings.Finding, s *pageData) {
-	sign := "✓"
-	p.Verdict, p.Summary = "All is well", summary(s)
-	if len(found) == 0 && !s.TermKnown() {
-		sign, p.Level, p.Verdict = "…", findings.Note, "Nothing is known yet"
-	}
-	if len(found) > 0 {
-		p.Level = found[0].Level
-		switch p.Level {
-		case findings.Trouble:
-			sign, p.Verdict = "✕", "Something is wrong"
-		case findings.Attention:
-			sign, p.Verdict = "!", "Working, and needs attention"
-		default:
-			sign, p.Verdict = "…", "Working; something is under way"
-		}
-	}
-	p.Title = fmt.Sprintf("%s %s – Netsy", sign, p.Cluster)
+// verdictStyle is how a verdict is shown.
+type verdictStyle struct{ Word, Sign, Class string }
+
+var verdictStyles = map[findings.Verdict]verdictStyle{
+	findings.Healthy: {"Healthy", "✓", "ok"}, findings.Degraded: {"Degraded", "!", "attention"},
+	findings.Down: {"Down", "✕", "trouble"}, findings.Unknown: {"Unknown", "?", "note"},
 }
 
-// summary says how many of the nodes work, and who leads.
-func summary(s *pageData) string {
-	v := s.View
-	healthy, registered := 0, 0
-	for _, n := range v.Nodes {
-		if n.Registered {
-			registered++
-		}
-		if n.State != nil && n.State.Healthy() {
-			healthy++
-		}
+// maxElections fills two rows of the page.
+const maxElections = 6
+
+func electionFacts(s *pageData) (out []fact) {
+	for _, e := range s.View.Elections[:min(len(s.View.Elections), maxElections)] {
+		out = append(out, fact{Name: fmt.Sprint("Epoch ", e.Epoch), Value: e.Primary + " was elected", Detail: format.Ago(s.Now, e.At) + e.At.Format(", at 15:04:05 UTC")})
 	}
-	var leads string
-	switch n := findings.NamedPrimary(v); {
-	case !s.TermKnown() && registered == 0:
-		return "Neither the Primary nor any node is known here."
-	case !s.TermKnown():
-		leads = "The Primary is not known here"
-	case v.Primary == nil, n != nil && findings.LostDisk(v, n):
-		leads = "There is no Primary"
-	case n != nil && n.State == nil && n.Error != "":
-		leads = n.NodeID + " is named Primary and doesn't answer"
-	case n != nil && n.State != nil && n.State.PrimaryState == "replica":
-		leads = n.NodeID + " is named Primary and isn't"
-	case n != nil && !n.Registered && s.TooFewVoters():
-		leads = "There is no Primary"
-	default:
-		leads = v.Primary.NodeID + " is Primary"
-	}
-	verb := format.IsAre(healthy)
-	if registered == 1 {
-		verb = "is" // also of none
-	}
-	return fmt.Sprintf("%s; %d of %s %s healthy.", leads, healthy, plural(int64(registered), "node"), verb)
+	return out
 }
 
 const unknown = "unknown"
@@ -336,7 +300,7 @@ func row(s *pageData, n *clusterview.Node) nodeRow {
 	const none = "–"
 	r := nodeRow{
 		Name: n.NodeID, Incarnation: short(n.Incarnation), Condition: findings.Condition(n), Sign: "✕", Class: "trouble", State: none, Revision: none, Lag: none,
-		Up: none, Version: n.Version, Note: n.Error,
+		Clients: none, Median: none, Up: none, Version: n.Version, Note: n.Error,
 	}
 	if r.Version == "" {
 		r.Version = none
@@ -358,6 +322,12 @@ func row(s *pageData, n *clusterview.Node) nodeRow {
 	}
 	if st := n.State; st != nil {
 		r.State, r.Revision, r.Lag, r.Note = st.PrimaryState, format.Grouped(int64(st.Revision)), format.Grouped(st.Lag), st.Note()
+		if c := st.Clients; c != nil {
+			r.Clients = format.Grouped(c.Connections)
+			if c.Writes > 0 {
+				r.Median, r.P99 = format.Latency(c.WriteMedian), format.Latency(c.WriteP99)
+			}
+		}
 		if st.Leaving {
 			r.State += ", leaving"
 		}

@@ -79,7 +79,7 @@ func certificate(kind clusterview.CertificateKind, name string, left time.Durati
 func cutOff(s *pageData, places ...int) {
 	s.View.Unflushed, s.Oldest = nil, nil
 	for _, i := range places {
-		s.View.Nodes[i].State, s.View.Nodes[i].Error = nil, unreachable("the certificate expired at")
+		s.View.Nodes[i].State, s.View.Nodes[i].Error = nil, clusterview.PublicReason("the certificate expired at")
 	}
 }
 
@@ -168,6 +168,13 @@ var states = map[string]func(*pageData){
 	"not-ready": func(s *pageData) {
 		s.View.Nodes[0].State.ReadyCode, s.View.Nodes[0].State.ReadyReason = "connecting", "node-2 is the Primary, and this node doesn't follow it yet"
 		s.View.Nodes[1].State.ReadyCode, s.View.Nodes[1].State.Warning = "ok", "no elector has been heard for 8s: nobody would replace a Primary that fails"
+	},
+	"clients": func(s *pageData) {
+		s.View.Nodes[0].State.Clients = &clusterview.Clients{Connections: 1200, Writes: 90, WriteMedian: 0.0031, WriteP99: 0.048}
+		s.View.Nodes[2].State.Clients = &clusterview.Clients{CertificateExpires: t0.Add(-time.Hour)}
+		s.View.Elections = []clusterview.Election{{Epoch: 7, Primary: "node-2", At: t0.Add(-time.Hour)}}
+		s.View.SharedAddresses = []clusterview.SharedAddress{{Flag: "advertise-client-urls", URL: "https://private:2379", Nodes: []string{"node-1", "node-2"}}}
+		public(s.View)
 	},
 	"replica-gone":     func(s *pageData) { s.View.Nodes[0].State, s.View.Nodes[0].Error = nil, "it does not answer" },
 	"replica-behind":   func(s *pageData) { s.View.Nodes[0].State.Lag = 25_000 },

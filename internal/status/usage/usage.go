@@ -3,8 +3,9 @@
 //   - Admins get live writes by prefix and by client, for netsyctl top (meter.go).
 //   - Everybody gets size and writes over time (timeline.go) and the largest groups of keys (largest.go), for the
 //     status page. That page has no login, so this part names no key beyond a kind of Kubernetes' objects.
+//     Everybody also gets the number of connections and the latency of writes (clients.go).
 //
-// Memory is bounded whatever the keys are. While nobody asks, a write costs one atomic load.
+// Memory is bounded whatever the keys are. While nobody asks, a write is only timed.
 package usage
 
 import (

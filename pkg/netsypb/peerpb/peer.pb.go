@@ -198,7 +198,7 @@ func (x StepDownRefusal_Reason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StepDownRefusal_Reason.Descriptor instead.
 func (StepDownRefusal_Reason) EnumDescriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{29, 0}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{31, 0}
 }
 
 // Kind is what the replica has to know; the text is for people.
@@ -278,7 +278,7 @@ func (x ForwardError_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ForwardError_Kind.Descriptor instead.
 func (ForwardError_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{47, 0}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{49, 0}
 }
 
 // Pos identifies a record and everything before it.
@@ -354,8 +354,11 @@ type NodeState struct {
 	Users             *Users                 `protobuf:"bytes,16,opt,name=users,proto3" json:"users,omitempty"`         // absent: there were never any
 	History           *History               `protobuf:"bytes,20,opt,name=history,proto3" json:"history,omitempty"`     // absent: a version that doesn't tell
 	Copy              *Copy                  `protobuf:"bytes,30,opt,name=copy,proto3" json:"copy,omitempty"`           // absent: a version that doesn't tell
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// For people, and only in the answer to GetNodeState.
+	Clients       *Clients        `protobuf:"bytes,70,opt,name=clients,proto3" json:"clients,omitempty"`     // absent: a version that doesn't tell
+	Elections     []*SeenElection `protobuf:"bytes,71,rep,name=elections,proto3" json:"elections,omitempty"` // the last few since the node started, oldest first
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NodeState) Reset() {
@@ -514,6 +517,207 @@ func (x *NodeState) GetCopy() *Copy {
 	return nil
 }
 
+func (x *NodeState) GetClients() *Clients {
+	if x != nil {
+		return x.Clients
+	}
+	return nil
+}
+
+func (x *NodeState) GetElections() []*SeenElection {
+	if x != nil {
+		return x.Elections
+	}
+	return nil
+}
+
+// Clients describes a node's client port and client listeners. It identifies no client.
+type Clients struct {
+	state                  protoimpl.MessageState `protogen:"open.v1"`
+	Connections            int64                  `protobuf:"varint,1,opt,name=connections,proto3" json:"connections,omitempty"`
+	ListenerConnections    int64                  `protobuf:"varint,2,opt,name=listener_connections,json=listenerConnections,proto3" json:"listener_connections,omitempty"`            // of the listener that is closest to its limit
+	ListenerLimit          int64                  `protobuf:"varint,3,opt,name=listener_limit,json=listenerLimit,proto3" json:"listener_limit,omitempty"`                              // of that listener; 0: there is none
+	CertificateExpiresUnix int64                  `protobuf:"varint,4,opt,name=certificate_expires_unix,json=certificateExpiresUnix,proto3" json:"certificate_expires_unix,omitempty"` // of the listeners; 0: there is none
+	CaExpiresUnix          int64                  `protobuf:"varint,5,opt,name=ca_expires_unix,json=caExpiresUnix,proto3" json:"ca_expires_unix,omitempty"`                            // of the last CA that the listeners trust; 0: there is none
+	// These cover the last minute.
+	RefusedHandshakes int64  `protobuf:"varint,6,opt,name=refused_handshakes,json=refusedHandshakes,proto3" json:"refused_handshakes,omitempty"`
+	LastRefusal       string `protobuf:"bytes,7,opt,name=last_refusal,json=lastRefusal,proto3" json:"last_refusal,omitempty"`     // its cause, for people
+	Writes            int64  `protobuf:"varint,8,opt,name=writes,proto3" json:"writes,omitempty"`                                 // puts, deletes and writing transactions, including the failed ones
+	FailedWrites      int64  `protobuf:"varint,9,opt,name=failed_writes,json=failedWrites,proto3" json:"failed_writes,omitempty"` // through the cluster's fault
+	WriteMedianNanos  int64  `protobuf:"varint,10,opt,name=write_median_nanos,json=writeMedianNanos,proto3" json:"write_median_nanos,omitempty"`
+	WriteP99Nanos     int64  `protobuf:"varint,11,opt,name=write_p99_nanos,json=writeP99Nanos,proto3" json:"write_p99_nanos,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *Clients) Reset() {
+	*x = Clients{}
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Clients) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Clients) ProtoMessage() {}
+
+func (x *Clients) ProtoReflect() protoreflect.Message {
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Clients.ProtoReflect.Descriptor instead.
+func (*Clients) Descriptor() ([]byte, []int) {
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Clients) GetConnections() int64 {
+	if x != nil {
+		return x.Connections
+	}
+	return 0
+}
+
+func (x *Clients) GetListenerConnections() int64 {
+	if x != nil {
+		return x.ListenerConnections
+	}
+	return 0
+}
+
+func (x *Clients) GetListenerLimit() int64 {
+	if x != nil {
+		return x.ListenerLimit
+	}
+	return 0
+}
+
+func (x *Clients) GetCertificateExpiresUnix() int64 {
+	if x != nil {
+		return x.CertificateExpiresUnix
+	}
+	return 0
+}
+
+func (x *Clients) GetCaExpiresUnix() int64 {
+	if x != nil {
+		return x.CaExpiresUnix
+	}
+	return 0
+}
+
+func (x *Clients) GetRefusedHandshakes() int64 {
+	if x != nil {
+		return x.RefusedHandshakes
+	}
+	return 0
+}
+
+func (x *Clients) GetLastRefusal() string {
+	if x != nil {
+		return x.LastRefusal
+	}
+	return ""
+}
+
+func (x *Clients) GetWrites() int64 {
+	if x != nil {
+		return x.Writes
+	}
+	return 0
+}
+
+func (x *Clients) GetFailedWrites() int64 {
+	if x != nil {
+		return x.FailedWrites
+	}
+	return 0
+}
+
+func (x *Clients) GetWriteMedianNanos() int64 {
+	if x != nil {
+		return x.WriteMedianNanos
+	}
+	return 0
+}
+
+func (x *Clients) GetWriteP99Nanos() int64 {
+	if x != nil {
+		return x.WriteP99Nanos
+	}
+	return 0
+}
+
+// SeenElection records when a node learned of a new Primary.
+type SeenElection struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Epoch         int64                  `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Primary       string                 `protobuf:"bytes,2,opt,name=primary,proto3" json:"primary,omitempty"` // node id
+	SeenUnix      int64                  `protobuf:"varint,3,opt,name=seen_unix,json=seenUnix,proto3" json:"seen_unix,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SeenElection) Reset() {
+	*x = SeenElection{}
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SeenElection) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SeenElection) ProtoMessage() {}
+
+func (x *SeenElection) ProtoReflect() protoreflect.Message {
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SeenElection.ProtoReflect.Descriptor instead.
+func (*SeenElection) Descriptor() ([]byte, []int) {
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *SeenElection) GetEpoch() int64 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
+}
+
+func (x *SeenElection) GetPrimary() string {
+	if x != nil {
+		return x.Primary
+	}
+	return ""
+}
+
+func (x *SeenElection) GetSeenUnix() int64 {
+	if x != nil {
+		return x.SeenUnix
+	}
+	return 0
+}
+
 // Copy describes a node's local copy of the data. Nodes compare their copies by it.
 type Copy struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
@@ -531,7 +735,7 @@ type Copy struct {
 
 func (x *Copy) Reset() {
 	*x = Copy{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[2]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -543,7 +747,7 @@ func (x *Copy) String() string {
 func (*Copy) ProtoMessage() {}
 
 func (x *Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[2]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -556,7 +760,7 @@ func (x *Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copy.ProtoReflect.Descriptor instead.
 func (*Copy) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{2}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Copy) GetState() string {
@@ -631,7 +835,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[3]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -643,7 +847,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[3]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -656,7 +860,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{3}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *History) GetId() string {
@@ -719,7 +923,7 @@ type CopyRecordsRequest struct {
 
 func (x *CopyRecordsRequest) Reset() {
 	*x = CopyRecordsRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[4]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -731,7 +935,7 @@ func (x *CopyRecordsRequest) String() string {
 func (*CopyRecordsRequest) ProtoMessage() {}
 
 func (x *CopyRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[4]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -744,7 +948,7 @@ func (x *CopyRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRecordsRequest.ProtoReflect.Descriptor instead.
 func (*CopyRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{4}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *CopyRecordsRequest) GetAfter() *Pos {
@@ -765,7 +969,7 @@ type CopyRecordsResponse struct {
 
 func (x *CopyRecordsResponse) Reset() {
 	*x = CopyRecordsResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[5]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -777,7 +981,7 @@ func (x *CopyRecordsResponse) String() string {
 func (*CopyRecordsResponse) ProtoMessage() {}
 
 func (x *CopyRecordsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[5]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -790,7 +994,7 @@ func (x *CopyRecordsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRecordsResponse.ProtoReflect.Descriptor instead.
 func (*CopyRecordsResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{5}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *CopyRecordsResponse) GetPurgedRevision() int64 {
@@ -827,7 +1031,7 @@ type Users struct {
 
 func (x *Users) Reset() {
 	*x = Users{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[6]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -839,7 +1043,7 @@ func (x *Users) String() string {
 func (*Users) ProtoMessage() {}
 
 func (x *Users) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[6]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -852,7 +1056,7 @@ func (x *Users) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Users.ProtoReflect.Descriptor instead.
 func (*Users) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{6}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Users) GetEnabled() bool {
@@ -896,7 +1100,7 @@ type RoleQuota struct {
 
 func (x *RoleQuota) Reset() {
 	*x = RoleQuota{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[7]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -908,7 +1112,7 @@ func (x *RoleQuota) String() string {
 func (*RoleQuota) ProtoMessage() {}
 
 func (x *RoleQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[7]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -921,7 +1125,7 @@ func (x *RoleQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoleQuota.ProtoReflect.Descriptor instead.
 func (*RoleQuota) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{7}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RoleQuota) GetRole() string {
@@ -961,7 +1165,7 @@ type SetQuotaRequest struct {
 
 func (x *SetQuotaRequest) Reset() {
 	*x = SetQuotaRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[8]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -973,7 +1177,7 @@ func (x *SetQuotaRequest) String() string {
 func (*SetQuotaRequest) ProtoMessage() {}
 
 func (x *SetQuotaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[8]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -986,7 +1190,7 @@ func (x *SetQuotaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetQuotaRequest.ProtoReflect.Descriptor instead.
 func (*SetQuotaRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{8}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *SetQuotaRequest) GetQuota() *RoleQuota {
@@ -1004,7 +1208,7 @@ type SetQuotaResponse struct {
 
 func (x *SetQuotaResponse) Reset() {
 	*x = SetQuotaResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[9]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1016,7 +1220,7 @@ func (x *SetQuotaResponse) String() string {
 func (*SetQuotaResponse) ProtoMessage() {}
 
 func (x *SetQuotaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[9]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1029,7 +1233,7 @@ func (x *SetQuotaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetQuotaResponse.ProtoReflect.Descriptor instead.
 func (*SetQuotaResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{9}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{11}
 }
 
 type Readiness struct {
@@ -1044,7 +1248,7 @@ type Readiness struct {
 
 func (x *Readiness) Reset() {
 	*x = Readiness{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[10]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1056,7 +1260,7 @@ func (x *Readiness) String() string {
 func (*Readiness) ProtoMessage() {}
 
 func (x *Readiness) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[10]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1069,7 +1273,7 @@ func (x *Readiness) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readiness.ProtoReflect.Descriptor instead.
 func (*Readiness) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{10}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Readiness) GetCode() string {
@@ -1112,7 +1316,7 @@ type Unflushed struct {
 
 func (x *Unflushed) Reset() {
 	*x = Unflushed{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1124,7 +1328,7 @@ func (x *Unflushed) String() string {
 func (*Unflushed) ProtoMessage() {}
 
 func (x *Unflushed) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1137,7 +1341,7 @@ func (x *Unflushed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unflushed.ProtoReflect.Descriptor instead.
 func (*Unflushed) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{11}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Unflushed) GetRevisions() int64 {
@@ -1174,7 +1378,7 @@ type Resignation struct {
 
 func (x *Resignation) Reset() {
 	*x = Resignation{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1186,7 +1390,7 @@ func (x *Resignation) String() string {
 func (*Resignation) ProtoMessage() {}
 
 func (x *Resignation) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1199,7 +1403,7 @@ func (x *Resignation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resignation.ProtoReflect.Descriptor instead.
 func (*Resignation) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Resignation) GetEpoch() int64 {
@@ -1226,7 +1430,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1238,7 +1442,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1251,7 +1455,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Heartbeat) GetSeq() uint64 {
@@ -1280,7 +1484,7 @@ type HeartbeatReply struct {
 
 func (x *HeartbeatReply) Reset() {
 	*x = HeartbeatReply{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1292,7 +1496,7 @@ func (x *HeartbeatReply) String() string {
 func (*HeartbeatReply) ProtoMessage() {}
 
 func (x *HeartbeatReply) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1305,7 +1509,7 @@ func (x *HeartbeatReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatReply.ProtoReflect.Descriptor instead.
 func (*HeartbeatReply) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *HeartbeatReply) GetSeq() uint64 {
@@ -1332,7 +1536,7 @@ type ReadLease struct {
 
 func (x *ReadLease) Reset() {
 	*x = ReadLease{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1344,7 +1548,7 @@ func (x *ReadLease) String() string {
 func (*ReadLease) ProtoMessage() {}
 
 func (x *ReadLease) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1357,7 +1561,7 @@ func (x *ReadLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadLease.ProtoReflect.Descriptor instead.
 func (*ReadLease) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ReadLease) GetEpoch() int64 {
@@ -1383,7 +1587,7 @@ type PrepareEpochRequest struct {
 
 func (x *PrepareEpochRequest) Reset() {
 	*x = PrepareEpochRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1395,7 +1599,7 @@ func (x *PrepareEpochRequest) String() string {
 func (*PrepareEpochRequest) ProtoMessage() {}
 
 func (x *PrepareEpochRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1408,7 +1612,7 @@ func (x *PrepareEpochRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareEpochRequest.ProtoReflect.Descriptor instead.
 func (*PrepareEpochRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PrepareEpochRequest) GetEpoch() int64 {
@@ -1427,7 +1631,7 @@ type PrepareEpochResponse struct {
 
 func (x *PrepareEpochResponse) Reset() {
 	*x = PrepareEpochResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1439,7 +1643,7 @@ func (x *PrepareEpochResponse) String() string {
 func (*PrepareEpochResponse) ProtoMessage() {}
 
 func (x *PrepareEpochResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1452,7 +1656,7 @@ func (x *PrepareEpochResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareEpochResponse.ProtoReflect.Descriptor instead.
 func (*PrepareEpochResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PrepareEpochResponse) GetState() *NodeState {
@@ -1472,7 +1676,7 @@ type NodeRef struct {
 
 func (x *NodeRef) Reset() {
 	*x = NodeRef{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1484,7 +1688,7 @@ func (x *NodeRef) String() string {
 func (*NodeRef) ProtoMessage() {}
 
 func (x *NodeRef) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1497,7 +1701,7 @@ func (x *NodeRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRef.ProtoReflect.Descriptor instead.
 func (*NodeRef) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *NodeRef) GetNodeId() string {
@@ -1533,7 +1737,7 @@ type ClusterState struct {
 
 func (x *ClusterState) Reset() {
 	*x = ClusterState{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1545,7 +1749,7 @@ func (x *ClusterState) String() string {
 func (*ClusterState) ProtoMessage() {}
 
 func (x *ClusterState) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1558,7 +1762,7 @@ func (x *ClusterState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterState.ProtoReflect.Descriptor instead.
 func (*ClusterState) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ClusterState) GetClusterId() string {
@@ -1639,7 +1843,7 @@ type PushClusterStateResponse struct {
 
 func (x *PushClusterStateResponse) Reset() {
 	*x = PushClusterStateResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1651,7 +1855,7 @@ func (x *PushClusterStateResponse) String() string {
 func (*PushClusterStateResponse) ProtoMessage() {}
 
 func (x *PushClusterStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1664,7 +1868,7 @@ func (x *PushClusterStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushClusterStateResponse.ProtoReflect.Descriptor instead.
 func (*PushClusterStateResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 type GetNodeStateRequest struct {
@@ -1675,7 +1879,7 @@ type GetNodeStateRequest struct {
 
 func (x *GetNodeStateRequest) Reset() {
 	*x = GetNodeStateRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1687,7 +1891,7 @@ func (x *GetNodeStateRequest) String() string {
 func (*GetNodeStateRequest) ProtoMessage() {}
 
 func (x *GetNodeStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1700,7 +1904,7 @@ func (x *GetNodeStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNodeStateRequest.ProtoReflect.Descriptor instead.
 func (*GetNodeStateRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 type Member struct {
@@ -1717,7 +1921,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1729,7 +1933,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1742,7 +1946,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Member) GetNodeId() string {
@@ -1798,7 +2002,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1810,7 +2014,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1823,7 +2027,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ListMembersRequest) GetStandby() string {
@@ -1853,7 +2057,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1865,7 +2069,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1878,7 +2082,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ListMembersResponse) GetMembers() []*Member {
@@ -1925,7 +2129,7 @@ type RemoveVoterRequest struct {
 
 func (x *RemoveVoterRequest) Reset() {
 	*x = RemoveVoterRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1937,7 +2141,7 @@ func (x *RemoveVoterRequest) String() string {
 func (*RemoveVoterRequest) ProtoMessage() {}
 
 func (x *RemoveVoterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1950,7 +2154,7 @@ func (x *RemoveVoterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveVoterRequest.ProtoReflect.Descriptor instead.
 func (*RemoveVoterRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RemoveVoterRequest) GetNode() *NodeRef {
@@ -1968,7 +2172,7 @@ type RemoveVoterResponse struct {
 
 func (x *RemoveVoterResponse) Reset() {
 	*x = RemoveVoterResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1980,7 +2184,7 @@ func (x *RemoveVoterResponse) String() string {
 func (*RemoveVoterResponse) ProtoMessage() {}
 
 func (x *RemoveVoterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1993,7 +2197,7 @@ func (x *RemoveVoterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveVoterResponse.ProtoReflect.Descriptor instead.
 func (*RemoveVoterResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 type StepDownRequest struct {
@@ -2006,7 +2210,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2018,7 +2222,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2031,7 +2235,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *StepDownRequest) GetSuccessor() string {
@@ -2058,7 +2262,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2070,7 +2274,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2083,7 +2287,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *StepDownResponse) GetEpoch() int64 {
@@ -2111,7 +2315,7 @@ type StepDownRefusal struct {
 
 func (x *StepDownRefusal) Reset() {
 	*x = StepDownRefusal{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2123,7 +2327,7 @@ func (x *StepDownRefusal) String() string {
 func (*StepDownRefusal) ProtoMessage() {}
 
 func (x *StepDownRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2136,7 +2340,7 @@ func (x *StepDownRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRefusal.ProtoReflect.Descriptor instead.
 func (*StepDownRefusal) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *StepDownRefusal) GetReason() StepDownRefusal_Reason {
@@ -2167,7 +2371,7 @@ type FollowRequest struct {
 
 func (x *FollowRequest) Reset() {
 	*x = FollowRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2179,7 +2383,7 @@ func (x *FollowRequest) String() string {
 func (*FollowRequest) ProtoMessage() {}
 
 func (x *FollowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2192,7 +2396,7 @@ func (x *FollowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRequest.ProtoReflect.Descriptor instead.
 func (*FollowRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *FollowRequest) GetMessage() isFollowRequest_Message {
@@ -2263,7 +2467,7 @@ type Hello struct {
 
 func (x *Hello) Reset() {
 	*x = Hello{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2275,7 +2479,7 @@ func (x *Hello) String() string {
 func (*Hello) ProtoMessage() {}
 
 func (x *Hello) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2288,7 +2492,7 @@ func (x *Hello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hello.ProtoReflect.Descriptor instead.
 func (*Hello) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Hello) GetNode() *NodeRef {
@@ -2338,7 +2542,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2350,7 +2554,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2363,7 +2567,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Receipt) GetIncarnation() string {
@@ -2436,7 +2640,7 @@ type CompactionAnswer struct {
 
 func (x *CompactionAnswer) Reset() {
 	*x = CompactionAnswer{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2448,7 +2652,7 @@ func (x *CompactionAnswer) String() string {
 func (*CompactionAnswer) ProtoMessage() {}
 
 func (x *CompactionAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2461,7 +2665,7 @@ func (x *CompactionAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompactionAnswer.ProtoReflect.Descriptor instead.
 func (*CompactionAnswer) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CompactionAnswer) GetNumber() uint64 {
@@ -2499,7 +2703,7 @@ type FollowResponse struct {
 
 func (x *FollowResponse) Reset() {
 	*x = FollowResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2511,7 +2715,7 @@ func (x *FollowResponse) String() string {
 func (*FollowResponse) ProtoMessage() {}
 
 func (x *FollowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2524,7 +2728,7 @@ func (x *FollowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowResponse.ProtoReflect.Descriptor instead.
 func (*FollowResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *FollowResponse) GetMessage() isFollowResponse_Message {
@@ -2594,7 +2798,7 @@ type Agreement struct {
 
 func (x *Agreement) Reset() {
 	*x = Agreement{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2606,7 +2810,7 @@ func (x *Agreement) String() string {
 func (*Agreement) ProtoMessage() {}
 
 func (x *Agreement) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2619,7 +2823,7 @@ func (x *Agreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreement.ProtoReflect.Descriptor instead.
 func (*Agreement) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Agreement) GetStream() uint64 {
@@ -2656,7 +2860,7 @@ type Append struct {
 
 func (x *Append) Reset() {
 	*x = Append{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2668,7 +2872,7 @@ func (x *Append) String() string {
 func (*Append) ProtoMessage() {}
 
 func (x *Append) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2681,7 +2885,7 @@ func (x *Append) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Append.ProtoReflect.Descriptor instead.
 func (*Append) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Append) GetRecords() [][]byte {
@@ -2752,7 +2956,7 @@ type QuotaUse struct {
 
 func (x *QuotaUse) Reset() {
 	*x = QuotaUse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2764,7 +2968,7 @@ func (x *QuotaUse) String() string {
 func (*QuotaUse) ProtoMessage() {}
 
 func (x *QuotaUse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2777,7 +2981,7 @@ func (x *QuotaUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaUse.ProtoReflect.Descriptor instead.
 func (*QuotaUse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *QuotaUse) GetInUse() int64 {
@@ -2814,7 +3018,7 @@ type CompactionQuestion struct {
 
 func (x *CompactionQuestion) Reset() {
 	*x = CompactionQuestion{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2826,7 +3030,7 @@ func (x *CompactionQuestion) String() string {
 func (*CompactionQuestion) ProtoMessage() {}
 
 func (x *CompactionQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2839,7 +3043,7 @@ func (x *CompactionQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompactionQuestion.ProtoReflect.Descriptor instead.
 func (*CompactionQuestion) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *CompactionQuestion) GetNumber() uint64 {
@@ -2875,7 +3079,7 @@ type Logged struct {
 
 func (x *Logged) Reset() {
 	*x = Logged{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2887,7 +3091,7 @@ func (x *Logged) String() string {
 func (*Logged) ProtoMessage() {}
 
 func (x *Logged) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2900,7 +3104,7 @@ func (x *Logged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logged.ProtoReflect.Descriptor instead.
 func (*Logged) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Logged) GetFirst() int64 {
@@ -2925,7 +3129,7 @@ type Behind struct {
 
 func (x *Behind) Reset() {
 	*x = Behind{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2937,7 +3141,7 @@ func (x *Behind) String() string {
 func (*Behind) ProtoMessage() {}
 
 func (x *Behind) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2950,7 +3154,7 @@ func (x *Behind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Behind.ProtoReflect.Descriptor instead.
 func (*Behind) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 type ForwardRequest struct {
@@ -2980,7 +3184,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2992,7 +3196,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3005,7 +3209,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -3248,7 +3452,7 @@ type CallerRequest struct {
 
 func (x *CallerRequest) Reset() {
 	*x = CallerRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3260,7 +3464,7 @@ func (x *CallerRequest) String() string {
 func (*CallerRequest) ProtoMessage() {}
 
 func (x *CallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3273,7 +3477,7 @@ func (x *CallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallerRequest.ProtoReflect.Descriptor instead.
 func (*CallerRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *CallerRequest) GetToken() string {
@@ -3312,7 +3516,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3324,7 +3528,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3337,7 +3541,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{45}
 }
 
 type ForwardResponse struct {
@@ -3358,7 +3562,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3370,7 +3574,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3383,7 +3587,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{44}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -3498,7 +3702,7 @@ type ReadIndex struct {
 
 func (x *ReadIndex) Reset() {
 	*x = ReadIndex{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3510,7 +3714,7 @@ func (x *ReadIndex) String() string {
 func (*ReadIndex) ProtoMessage() {}
 
 func (x *ReadIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3523,7 +3727,7 @@ func (x *ReadIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndex.ProtoReflect.Descriptor instead.
 func (*ReadIndex) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{45}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ReadIndex) GetRevision() int64 {
@@ -3550,7 +3754,7 @@ type LeaseGranted struct {
 
 func (x *LeaseGranted) Reset() {
 	*x = LeaseGranted{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3562,7 +3766,7 @@ func (x *LeaseGranted) String() string {
 func (*LeaseGranted) ProtoMessage() {}
 
 func (x *LeaseGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3575,7 +3779,7 @@ func (x *LeaseGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseGranted.ProtoReflect.Descriptor instead.
 func (*LeaseGranted) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{46}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *LeaseGranted) GetId() int64 {
@@ -3603,7 +3807,7 @@ type ForwardError struct {
 
 func (x *ForwardError) Reset() {
 	*x = ForwardError{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3615,7 +3819,7 @@ func (x *ForwardError) String() string {
 func (*ForwardError) ProtoMessage() {}
 
 func (x *ForwardError) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3628,7 +3832,7 @@ func (x *ForwardError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardError.ProtoReflect.Descriptor instead.
 func (*ForwardError) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{47}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ForwardError) GetKind() ForwardError_Kind {
@@ -3659,7 +3863,7 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x18netsy/peer/v1/peer.proto\x12\rnetsy.peer.v1\"7\n" +
 	"\x03Pos\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x03R\brevision\"\xa6\x06\n" +
+	"\brevision\x18\x02 \x01(\x03R\brevision\"\x93\a\n" +
 	"\tNodeState\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12-\n" +
@@ -3679,7 +3883,26 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x05quota\x18\x0f \x01(\v2\x17.netsy.peer.v1.QuotaUseR\x05quota\x12*\n" +
 	"\x05users\x18\x10 \x01(\v2\x14.netsy.peer.v1.UsersR\x05users\x120\n" +
 	"\ahistory\x18\x14 \x01(\v2\x16.netsy.peer.v1.HistoryR\ahistory\x12'\n" +
-	"\x04copy\x18\x1e \x01(\v2\x13.netsy.peer.v1.CopyR\x04copy\"\x8e\x02\n" +
+	"\x04copy\x18\x1e \x01(\v2\x13.netsy.peer.v1.CopyR\x04copy\x120\n" +
+	"\aclients\x18F \x01(\v2\x16.netsy.peer.v1.ClientsR\aclients\x129\n" +
+	"\telections\x18G \x03(\v2\x1b.netsy.peer.v1.SeenElectionR\telections\"\xcc\x03\n" +
+	"\aClients\x12 \n" +
+	"\vconnections\x18\x01 \x01(\x03R\vconnections\x121\n" +
+	"\x14listener_connections\x18\x02 \x01(\x03R\x13listenerConnections\x12%\n" +
+	"\x0elistener_limit\x18\x03 \x01(\x03R\rlistenerLimit\x128\n" +
+	"\x18certificate_expires_unix\x18\x04 \x01(\x03R\x16certificateExpiresUnix\x12&\n" +
+	"\x0fca_expires_unix\x18\x05 \x01(\x03R\rcaExpiresUnix\x12-\n" +
+	"\x12refused_handshakes\x18\x06 \x01(\x03R\x11refusedHandshakes\x12!\n" +
+	"\flast_refusal\x18\a \x01(\tR\vlastRefusal\x12\x16\n" +
+	"\x06writes\x18\b \x01(\x03R\x06writes\x12#\n" +
+	"\rfailed_writes\x18\t \x01(\x03R\ffailedWrites\x12,\n" +
+	"\x12write_median_nanos\x18\n" +
+	" \x01(\x03R\x10writeMedianNanos\x12&\n" +
+	"\x0fwrite_p99_nanos\x18\v \x01(\x03R\rwriteP99Nanos\"[\n" +
+	"\fSeenElection\x12\x14\n" +
+	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\x12\x18\n" +
+	"\aprimary\x18\x02 \x01(\tR\aprimary\x12\x1b\n" +
+	"\tseen_unix\x18\x03 \x01(\x03R\bseenUnix\"\x8e\x02\n" +
 	"\x04Copy\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x16\n" +
 	"\x06detail\x18\x02 \x01(\tR\x06detail\x12\x1a\n" +
@@ -3957,7 +4180,7 @@ func file_netsy_peer_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_netsy_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_netsy_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
+var file_netsy_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_netsy_peer_v1_peer_proto_goTypes = []any{
 	(Health)(0),                      // 0: netsy.peer.v1.Health
 	(PrimaryState)(0),                // 1: netsy.peer.v1.PrimaryState
@@ -3965,128 +4188,132 @@ var file_netsy_peer_v1_peer_proto_goTypes = []any{
 	(ForwardError_Kind)(0),           // 3: netsy.peer.v1.ForwardError.Kind
 	(*Pos)(nil),                      // 4: netsy.peer.v1.Pos
 	(*NodeState)(nil),                // 5: netsy.peer.v1.NodeState
-	(*Copy)(nil),                     // 6: netsy.peer.v1.Copy
-	(*History)(nil),                  // 7: netsy.peer.v1.History
-	(*CopyRecordsRequest)(nil),       // 8: netsy.peer.v1.CopyRecordsRequest
-	(*CopyRecordsResponse)(nil),      // 9: netsy.peer.v1.CopyRecordsResponse
-	(*Users)(nil),                    // 10: netsy.peer.v1.Users
-	(*RoleQuota)(nil),                // 11: netsy.peer.v1.RoleQuota
-	(*SetQuotaRequest)(nil),          // 12: netsy.peer.v1.SetQuotaRequest
-	(*SetQuotaResponse)(nil),         // 13: netsy.peer.v1.SetQuotaResponse
-	(*Readiness)(nil),                // 14: netsy.peer.v1.Readiness
-	(*Unflushed)(nil),                // 15: netsy.peer.v1.Unflushed
-	(*Resignation)(nil),              // 16: netsy.peer.v1.Resignation
-	(*Heartbeat)(nil),                // 17: netsy.peer.v1.Heartbeat
-	(*HeartbeatReply)(nil),           // 18: netsy.peer.v1.HeartbeatReply
-	(*ReadLease)(nil),                // 19: netsy.peer.v1.ReadLease
-	(*PrepareEpochRequest)(nil),      // 20: netsy.peer.v1.PrepareEpochRequest
-	(*PrepareEpochResponse)(nil),     // 21: netsy.peer.v1.PrepareEpochResponse
-	(*NodeRef)(nil),                  // 22: netsy.peer.v1.NodeRef
-	(*ClusterState)(nil),             // 23: netsy.peer.v1.ClusterState
-	(*PushClusterStateResponse)(nil), // 24: netsy.peer.v1.PushClusterStateResponse
-	(*GetNodeStateRequest)(nil),      // 25: netsy.peer.v1.GetNodeStateRequest
-	(*Member)(nil),                   // 26: netsy.peer.v1.Member
-	(*ListMembersRequest)(nil),       // 27: netsy.peer.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),      // 28: netsy.peer.v1.ListMembersResponse
-	(*RemoveVoterRequest)(nil),       // 29: netsy.peer.v1.RemoveVoterRequest
-	(*RemoveVoterResponse)(nil),      // 30: netsy.peer.v1.RemoveVoterResponse
-	(*StepDownRequest)(nil),          // 31: netsy.peer.v1.StepDownRequest
-	(*StepDownResponse)(nil),         // 32: netsy.peer.v1.StepDownResponse
-	(*StepDownRefusal)(nil),          // 33: netsy.peer.v1.StepDownRefusal
-	(*FollowRequest)(nil),            // 34: netsy.peer.v1.FollowRequest
-	(*Hello)(nil),                    // 35: netsy.peer.v1.Hello
-	(*Receipt)(nil),                  // 36: netsy.peer.v1.Receipt
-	(*CompactionAnswer)(nil),         // 37: netsy.peer.v1.CompactionAnswer
-	(*FollowResponse)(nil),           // 38: netsy.peer.v1.FollowResponse
-	(*Agreement)(nil),                // 39: netsy.peer.v1.Agreement
-	(*Append)(nil),                   // 40: netsy.peer.v1.Append
-	(*QuotaUse)(nil),                 // 41: netsy.peer.v1.QuotaUse
-	(*CompactionQuestion)(nil),       // 42: netsy.peer.v1.CompactionQuestion
-	(*Logged)(nil),                   // 43: netsy.peer.v1.Logged
-	(*Behind)(nil),                   // 44: netsy.peer.v1.Behind
-	(*ForwardRequest)(nil),           // 45: netsy.peer.v1.ForwardRequest
-	(*CallerRequest)(nil),            // 46: netsy.peer.v1.CallerRequest
-	(*ReadIndexRequest)(nil),         // 47: netsy.peer.v1.ReadIndexRequest
-	(*ForwardResponse)(nil),          // 48: netsy.peer.v1.ForwardResponse
-	(*ReadIndex)(nil),                // 49: netsy.peer.v1.ReadIndex
-	(*LeaseGranted)(nil),             // 50: netsy.peer.v1.LeaseGranted
-	(*ForwardError)(nil),             // 51: netsy.peer.v1.ForwardError
+	(*Clients)(nil),                  // 6: netsy.peer.v1.Clients
+	(*SeenElection)(nil),             // 7: netsy.peer.v1.SeenElection
+	(*Copy)(nil),                     // 8: netsy.peer.v1.Copy
+	(*History)(nil),                  // 9: netsy.peer.v1.History
+	(*CopyRecordsRequest)(nil),       // 10: netsy.peer.v1.CopyRecordsRequest
+	(*CopyRecordsResponse)(nil),      // 11: netsy.peer.v1.CopyRecordsResponse
+	(*Users)(nil),                    // 12: netsy.peer.v1.Users
+	(*RoleQuota)(nil),                // 13: netsy.peer.v1.RoleQuota
+	(*SetQuotaRequest)(nil),          // 14: netsy.peer.v1.SetQuotaRequest
+	(*SetQuotaResponse)(nil),         // 15: netsy.peer.v1.SetQuotaResponse
+	(*Readiness)(nil),                // 16: netsy.peer.v1.Readiness
+	(*Unflushed)(nil),                // 17: netsy.peer.v1.Unflushed
+	(*Resignation)(nil),              // 18: netsy.peer.v1.Resignation
+	(*Heartbeat)(nil),                // 19: netsy.peer.v1.Heartbeat
+	(*HeartbeatReply)(nil),           // 20: netsy.peer.v1.HeartbeatReply
+	(*ReadLease)(nil),                // 21: netsy.peer.v1.ReadLease
+	(*PrepareEpochRequest)(nil),      // 22: netsy.peer.v1.PrepareEpochRequest
+	(*PrepareEpochResponse)(nil),     // 23: netsy.peer.v1.PrepareEpochResponse
+	(*NodeRef)(nil),                  // 24: netsy.peer.v1.NodeRef
+	(*ClusterState)(nil),             // 25: netsy.peer.v1.ClusterState
+	(*PushClusterStateResponse)(nil), // 26: netsy.peer.v1.PushClusterStateResponse
+	(*GetNodeStateRequest)(nil),      // 27: netsy.peer.v1.GetNodeStateRequest
+	(*Member)(nil),                   // 28: netsy.peer.v1.Member
+	(*ListMembersRequest)(nil),       // 29: netsy.peer.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),      // 30: netsy.peer.v1.ListMembersResponse
+	(*RemoveVoterRequest)(nil),       // 31: netsy.peer.v1.RemoveVoterRequest
+	(*RemoveVoterResponse)(nil),      // 32: netsy.peer.v1.RemoveVoterResponse
+	(*StepDownRequest)(nil),          // 33: netsy.peer.v1.StepDownRequest
+	(*StepDownResponse)(nil),         // 34: netsy.peer.v1.StepDownResponse
+	(*StepDownRefusal)(nil),          // 35: netsy.peer.v1.StepDownRefusal
+	(*FollowRequest)(nil),            // 36: netsy.peer.v1.FollowRequest
+	(*Hello)(nil),                    // 37: netsy.peer.v1.Hello
+	(*Receipt)(nil),                  // 38: netsy.peer.v1.Receipt
+	(*CompactionAnswer)(nil),         // 39: netsy.peer.v1.CompactionAnswer
+	(*FollowResponse)(nil),           // 40: netsy.peer.v1.FollowResponse
+	(*Agreement)(nil),                // 41: netsy.peer.v1.Agreement
+	(*Append)(nil),                   // 42: netsy.peer.v1.Append
+	(*QuotaUse)(nil),                 // 43: netsy.peer.v1.QuotaUse
+	(*CompactionQuestion)(nil),       // 44: netsy.peer.v1.CompactionQuestion
+	(*Logged)(nil),                   // 45: netsy.peer.v1.Logged
+	(*Behind)(nil),                   // 46: netsy.peer.v1.Behind
+	(*ForwardRequest)(nil),           // 47: netsy.peer.v1.ForwardRequest
+	(*CallerRequest)(nil),            // 48: netsy.peer.v1.CallerRequest
+	(*ReadIndexRequest)(nil),         // 49: netsy.peer.v1.ReadIndexRequest
+	(*ForwardResponse)(nil),          // 50: netsy.peer.v1.ForwardResponse
+	(*ReadIndex)(nil),                // 51: netsy.peer.v1.ReadIndex
+	(*LeaseGranted)(nil),             // 52: netsy.peer.v1.LeaseGranted
+	(*ForwardError)(nil),             // 53: netsy.peer.v1.ForwardError
 }
 var file_netsy_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: netsy.peer.v1.NodeState.health:type_name -> netsy.peer.v1.Health
 	1,  // 1: netsy.peer.v1.NodeState.primary_state:type_name -> netsy.peer.v1.PrimaryState
 	4,  // 2: netsy.peer.v1.NodeState.tail:type_name -> netsy.peer.v1.Pos
-	15, // 3: netsy.peer.v1.NodeState.unflushed:type_name -> netsy.peer.v1.Unflushed
-	16, // 4: netsy.peer.v1.NodeState.resigned:type_name -> netsy.peer.v1.Resignation
-	14, // 5: netsy.peer.v1.NodeState.readiness:type_name -> netsy.peer.v1.Readiness
-	41, // 6: netsy.peer.v1.NodeState.quota:type_name -> netsy.peer.v1.QuotaUse
-	10, // 7: netsy.peer.v1.NodeState.users:type_name -> netsy.peer.v1.Users
-	7,  // 8: netsy.peer.v1.NodeState.history:type_name -> netsy.peer.v1.History
-	6,  // 9: netsy.peer.v1.NodeState.copy:type_name -> netsy.peer.v1.Copy
-	4,  // 10: netsy.peer.v1.Copy.logged:type_name -> netsy.peer.v1.Pos
-	4,  // 11: netsy.peer.v1.CopyRecordsRequest.after:type_name -> netsy.peer.v1.Pos
-	11, // 12: netsy.peer.v1.Users.quotas:type_name -> netsy.peer.v1.RoleQuota
-	11, // 13: netsy.peer.v1.SetQuotaRequest.quota:type_name -> netsy.peer.v1.RoleQuota
-	5,  // 14: netsy.peer.v1.Heartbeat.state:type_name -> netsy.peer.v1.NodeState
-	19, // 15: netsy.peer.v1.HeartbeatReply.lease:type_name -> netsy.peer.v1.ReadLease
-	5,  // 16: netsy.peer.v1.PrepareEpochResponse.state:type_name -> netsy.peer.v1.NodeState
-	22, // 17: netsy.peer.v1.ClusterState.primary:type_name -> netsy.peer.v1.NodeRef
-	26, // 18: netsy.peer.v1.ClusterState.members:type_name -> netsy.peer.v1.Member
-	26, // 19: netsy.peer.v1.ListMembersResponse.members:type_name -> netsy.peer.v1.Member
-	22, // 20: netsy.peer.v1.RemoveVoterRequest.node:type_name -> netsy.peer.v1.NodeRef
-	4,  // 21: netsy.peer.v1.StepDownResponse.tail:type_name -> netsy.peer.v1.Pos
-	2,  // 22: netsy.peer.v1.StepDownRefusal.reason:type_name -> netsy.peer.v1.StepDownRefusal.Reason
-	22, // 23: netsy.peer.v1.StepDownRefusal.primary:type_name -> netsy.peer.v1.NodeRef
-	35, // 24: netsy.peer.v1.FollowRequest.hello:type_name -> netsy.peer.v1.Hello
-	4,  // 25: netsy.peer.v1.FollowRequest.held:type_name -> netsy.peer.v1.Pos
-	36, // 26: netsy.peer.v1.FollowRequest.receipt:type_name -> netsy.peer.v1.Receipt
-	22, // 27: netsy.peer.v1.Hello.node:type_name -> netsy.peer.v1.NodeRef
-	4,  // 28: netsy.peer.v1.Hello.tail:type_name -> netsy.peer.v1.Pos
-	37, // 29: netsy.peer.v1.Receipt.compaction:type_name -> netsy.peer.v1.CompactionAnswer
-	39, // 30: netsy.peer.v1.FollowResponse.agreement:type_name -> netsy.peer.v1.Agreement
-	40, // 31: netsy.peer.v1.FollowResponse.append:type_name -> netsy.peer.v1.Append
-	44, // 32: netsy.peer.v1.FollowResponse.behind:type_name -> netsy.peer.v1.Behind
-	4,  // 33: netsy.peer.v1.Agreement.pos:type_name -> netsy.peer.v1.Pos
-	43, // 34: netsy.peer.v1.Append.logged:type_name -> netsy.peer.v1.Logged
-	42, // 35: netsy.peer.v1.Append.compaction_question:type_name -> netsy.peer.v1.CompactionQuestion
-	41, // 36: netsy.peer.v1.Append.quota:type_name -> netsy.peer.v1.QuotaUse
-	4,  // 37: netsy.peer.v1.Logged.pos:type_name -> netsy.peer.v1.Pos
-	47, // 38: netsy.peer.v1.ForwardRequest.read_index:type_name -> netsy.peer.v1.ReadIndexRequest
-	46, // 39: netsy.peer.v1.ForwardRequest.of_caller:type_name -> netsy.peer.v1.CallerRequest
-	45, // 40: netsy.peer.v1.ForwardRequest.more:type_name -> netsy.peer.v1.ForwardRequest
-	45, // 41: netsy.peer.v1.CallerRequest.request:type_name -> netsy.peer.v1.ForwardRequest
-	50, // 42: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
-	51, // 43: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
-	49, // 44: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
-	48, // 45: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
-	3,  // 46: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
-	18, // 47: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
-	20, // 48: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
-	23, // 49: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
-	25, // 50: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
-	29, // 51: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
-	31, // 52: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
-	12, // 53: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
-	8,  // 54: netsy.peer.v1.Peer.CopyRecords:input_type -> netsy.peer.v1.CopyRecordsRequest
-	34, // 55: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
-	45, // 56: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
-	27, // 57: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
-	17, // 58: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
-	21, // 59: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
-	24, // 60: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
-	5,  // 61: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
-	30, // 62: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
-	32, // 63: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
-	13, // 64: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
-	9,  // 65: netsy.peer.v1.Peer.CopyRecords:output_type -> netsy.peer.v1.CopyRecordsResponse
-	38, // 66: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
-	48, // 67: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
-	28, // 68: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
-	58, // [58:69] is the sub-list for method output_type
-	47, // [47:58] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	17, // 3: netsy.peer.v1.NodeState.unflushed:type_name -> netsy.peer.v1.Unflushed
+	18, // 4: netsy.peer.v1.NodeState.resigned:type_name -> netsy.peer.v1.Resignation
+	16, // 5: netsy.peer.v1.NodeState.readiness:type_name -> netsy.peer.v1.Readiness
+	43, // 6: netsy.peer.v1.NodeState.quota:type_name -> netsy.peer.v1.QuotaUse
+	12, // 7: netsy.peer.v1.NodeState.users:type_name -> netsy.peer.v1.Users
+	9,  // 8: netsy.peer.v1.NodeState.history:type_name -> netsy.peer.v1.History
+	8,  // 9: netsy.peer.v1.NodeState.copy:type_name -> netsy.peer.v1.Copy
+	6,  // 10: netsy.peer.v1.NodeState.clients:type_name -> netsy.peer.v1.Clients
+	7,  // 11: netsy.peer.v1.NodeState.elections:type_name -> netsy.peer.v1.SeenElection
+	4,  // 12: netsy.peer.v1.Copy.logged:type_name -> netsy.peer.v1.Pos
+	4,  // 13: netsy.peer.v1.CopyRecordsRequest.after:type_name -> netsy.peer.v1.Pos
+	13, // 14: netsy.peer.v1.Users.quotas:type_name -> netsy.peer.v1.RoleQuota
+	13, // 15: netsy.peer.v1.SetQuotaRequest.quota:type_name -> netsy.peer.v1.RoleQuota
+	5,  // 16: netsy.peer.v1.Heartbeat.state:type_name -> netsy.peer.v1.NodeState
+	21, // 17: netsy.peer.v1.HeartbeatReply.lease:type_name -> netsy.peer.v1.ReadLease
+	5,  // 18: netsy.peer.v1.PrepareEpochResponse.state:type_name -> netsy.peer.v1.NodeState
+	24, // 19: netsy.peer.v1.ClusterState.primary:type_name -> netsy.peer.v1.NodeRef
+	28, // 20: netsy.peer.v1.ClusterState.members:type_name -> netsy.peer.v1.Member
+	28, // 21: netsy.peer.v1.ListMembersResponse.members:type_name -> netsy.peer.v1.Member
+	24, // 22: netsy.peer.v1.RemoveVoterRequest.node:type_name -> netsy.peer.v1.NodeRef
+	4,  // 23: netsy.peer.v1.StepDownResponse.tail:type_name -> netsy.peer.v1.Pos
+	2,  // 24: netsy.peer.v1.StepDownRefusal.reason:type_name -> netsy.peer.v1.StepDownRefusal.Reason
+	24, // 25: netsy.peer.v1.StepDownRefusal.primary:type_name -> netsy.peer.v1.NodeRef
+	37, // 26: netsy.peer.v1.FollowRequest.hello:type_name -> netsy.peer.v1.Hello
+	4,  // 27: netsy.peer.v1.FollowRequest.held:type_name -> netsy.peer.v1.Pos
+	38, // 28: netsy.peer.v1.FollowRequest.receipt:type_name -> netsy.peer.v1.Receipt
+	24, // 29: netsy.peer.v1.Hello.node:type_name -> netsy.peer.v1.NodeRef
+	4,  // 30: netsy.peer.v1.Hello.tail:type_name -> netsy.peer.v1.Pos
+	39, // 31: netsy.peer.v1.Receipt.compaction:type_name -> netsy.peer.v1.CompactionAnswer
+	41, // 32: netsy.peer.v1.FollowResponse.agreement:type_name -> netsy.peer.v1.Agreement
+	42, // 33: netsy.peer.v1.FollowResponse.append:type_name -> netsy.peer.v1.Append
+	46, // 34: netsy.peer.v1.FollowResponse.behind:type_name -> netsy.peer.v1.Behind
+	4,  // 35: netsy.peer.v1.Agreement.pos:type_name -> netsy.peer.v1.Pos
+	45, // 36: netsy.peer.v1.Append.logged:type_name -> netsy.peer.v1.Logged
+	44, // 37: netsy.peer.v1.Append.compaction_question:type_name -> netsy.peer.v1.CompactionQuestion
+	43, // 38: netsy.peer.v1.Append.quota:type_name -> netsy.peer.v1.QuotaUse
+	4,  // 39: netsy.peer.v1.Logged.pos:type_name -> netsy.peer.v1.Pos
+	49, // 40: netsy.peer.v1.ForwardRequest.read_index:type_name -> netsy.peer.v1.ReadIndexRequest
+	48, // 41: netsy.peer.v1.ForwardRequest.of_caller:type_name -> netsy.peer.v1.CallerRequest
+	47, // 42: netsy.peer.v1.ForwardRequest.more:type_name -> netsy.peer.v1.ForwardRequest
+	47, // 43: netsy.peer.v1.CallerRequest.request:type_name -> netsy.peer.v1.ForwardRequest
+	52, // 44: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
+	53, // 45: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
+	51, // 46: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
+	50, // 47: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
+	3,  // 48: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
+	20, // 49: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
+	22, // 50: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
+	25, // 51: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
+	27, // 52: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
+	31, // 53: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
+	33, // 54: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
+	14, // 55: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
+	10, // 56: netsy.peer.v1.Peer.CopyRecords:input_type -> netsy.peer.v1.CopyRecordsRequest
+	36, // 57: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
+	47, // 58: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
+	29, // 59: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
+	19, // 60: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
+	23, // 61: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
+	26, // 62: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
+	5,  // 63: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
+	32, // 64: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
+	34, // 65: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
+	15, // 66: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
+	11, // 67: netsy.peer.v1.Peer.CopyRecords:output_type -> netsy.peer.v1.CopyRecordsResponse
+	40, // 68: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
+	50, // 69: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
+	30, // 70: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
+	60, // [60:71] is the sub-list for method output_type
+	49, // [49:60] is the sub-list for method input_type
+	49, // [49:49] is the sub-list for extension type_name
+	49, // [49:49] is the sub-list for extension extendee
+	0,  // [0:49] is the sub-list for field type_name
 }
 
 func init() { file_netsy_peer_v1_peer_proto_init() }
@@ -4094,17 +4321,17 @@ func file_netsy_peer_v1_peer_proto_init() {
 	if File_netsy_peer_v1_peer_proto != nil {
 		return
 	}
-	file_netsy_peer_v1_peer_proto_msgTypes[30].OneofWrappers = []any{
+	file_netsy_peer_v1_peer_proto_msgTypes[32].OneofWrappers = []any{
 		(*FollowRequest_Hello)(nil),
 		(*FollowRequest_Held)(nil),
 		(*FollowRequest_Receipt)(nil),
 	}
-	file_netsy_peer_v1_peer_proto_msgTypes[34].OneofWrappers = []any{
+	file_netsy_peer_v1_peer_proto_msgTypes[36].OneofWrappers = []any{
 		(*FollowResponse_Agreement)(nil),
 		(*FollowResponse_Append)(nil),
 		(*FollowResponse_Behind)(nil),
 	}
-	file_netsy_peer_v1_peer_proto_msgTypes[41].OneofWrappers = []any{
+	file_netsy_peer_v1_peer_proto_msgTypes[43].OneofWrappers = []any{
 		(*ForwardRequest_Txn)(nil),
 		(*ForwardRequest_Put)(nil),
 		(*ForwardRequest_DeleteRange)(nil),
@@ -4119,7 +4346,7 @@ func file_netsy_peer_v1_peer_proto_init() {
 		(*ForwardRequest_Users)(nil),
 		(*ForwardRequest_OfCaller)(nil),
 	}
-	file_netsy_peer_v1_peer_proto_msgTypes[44].OneofWrappers = []any{
+	file_netsy_peer_v1_peer_proto_msgTypes[46].OneofWrappers = []any{
 		(*ForwardResponse_Response)(nil),
 		(*ForwardResponse_Lease)(nil),
 		(*ForwardResponse_Revision)(nil),
@@ -4132,7 +4359,7 @@ func file_netsy_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_netsy_peer_v1_peer_proto_rawDesc), len(file_netsy_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   48,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -2,6 +2,7 @@ package file
 
 import (
 	"errors"
+	"fmt"
 	"syscall"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -22,6 +23,9 @@ func noEffect(op, key string, err error) error {
 	kind := objectstore.ErrUnavailable // also a full disk: space may come back
 	if isPermanent(err) {
 		kind = objectstore.ErrPermanent
+	}
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		err = fmt.Errorf("%w: %w", objectstore.ErrNoSpace, err)
 	}
 	return &objectstore.Error{Kind: kind, Op: op, Key: key, Err: err}
 }

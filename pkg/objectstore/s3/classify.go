@@ -40,6 +40,9 @@ func (s *Store) failed(a *attempt.Attempt, r request, err error) error {
 		}
 		e.Hint = s.report(r, ans, err).String()
 		e.Err = marked(ans, e.Err)
+		if cause := codes[ans.code].cause; cause == attempt.QuotaUsedUp || cause == attempt.DiskFull {
+			e.Err = fmt.Errorf("%w: %w", objectstore.ErrNoSpace, e.Err)
+		}
 	case errors.Is(err, http.ErrSchemeMismatch):
 		e.Kind = objectstore.ErrPermanent
 		fallthrough

@@ -61,7 +61,7 @@ func TestPage(t *testing.T) {
 				second = id
 			}
 		}
-		return second != "" && strings.Contains(text, "Working, and needs attention") && strings.Contains(text, first+" doesn't answer this process: connection refused")
+		return second != "" && containsAll(text, []string{"Degraded", second + " was elected"}) && strings.Contains(text, first+" doesn't answer this process: connection refused")
 	})
 	if eval[int](t, live, `window.same`) != 1 {
 		t.Error("the page was loaded anew")
@@ -91,7 +91,9 @@ func TestPage(t *testing.T) {
 
 	// The process that serves it dies: what is shown is old, and says so.
 	server.Kill()
-	awaitText(t, live, "it is said that nobody answers", func(text string) bool { return strings.Contains(text, "doesn't answer: what is below is") })
+	awaitText(t, live, "it is said that nobody answers", func(text string) bool {
+		return containsAll(text, []string{"doesn't answer: what is below is", "Unknown"})
+	})
 	legible(t, live)
 	shoot(t, live, "lost-phone")
 }
@@ -99,13 +101,13 @@ func TestPage(t *testing.T) {
 func seesAllWell(t *testing.T, page context.Context, primary string) {
 	t.Helper()
 	text := eval[string](t, page, `document.body.innerText`)
-	for _, want := range append(slices.Clone(ids), clusterID, "All is well", primary+" is Primary; 3 of 3 nodes are healthy.", "quorum", "3 voters; an election needs 2") {
+	for _, want := range append(slices.Clone(ids), clusterID, "Healthy", primary+" is Primary; 3 of 3 nodes are healthy.", "quorum", "3 voters; an election needs 2") {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not to be seen:\n%s", want, text)
 		}
 	}
 	// What a screen reader is told.
-	if n := eval[int](t, page, `document.querySelectorAll('main, header, footer, nav, h1, [role=status], table thead th[scope=col], table tbody th[scope=row]').length`); n != 6+7+3 {
+	if n := eval[int](t, page, `document.querySelectorAll('main, header, footer, nav, h1, [role=status], table thead th[scope=col], table tbody th[scope=row]').length`); n != 6+9+3 {
 		t.Errorf("%d landmarks and headers", n)
 	}
 	if row := eval[string](t, page, fmt.Sprintf(`[...document.querySelectorAll('tbody tr')].find(r => r.querySelector('.name').textContent == %q).innerText`, primary)); !strings.Contains(row, "Primary") ||

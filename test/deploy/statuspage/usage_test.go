@@ -89,7 +89,7 @@ func TestUsageAndRecovery(t *testing.T) {
 			}
 		}
 	}
-	look("usage", "All is well", "Size, with history", "6 revisions in ", "1.1 MiB in 6 keys", "secrets", "684 KiB", longKind, "prefix A", "137 KiB",
+	look("usage", "Healthy", "Size, with history", "6 revisions in ", "1.1 MiB in 6 keys", "secrets", "684 KiB", longKind, "prefix A", "137 KiB",
 		"Can go back to any moment of\nthe last ", "1 pin", "Copy in a second bucket\nup to date")
 
 	client := node.Etcd()
@@ -98,7 +98,7 @@ func TestUsageAndRecovery(t *testing.T) {
 			break
 		}
 	}
-	look("quota", "Something is wrong", "events", "up by ")
+	look("quota", "Down", "p99 ", "events", "up by ")
 }
 
 // drawnShapes counts the areas of the charts and the bars that take room on the screen.
@@ -143,7 +143,7 @@ func TestPicture(t *testing.T) {
 	}
 	c.Ctl("pin", "add", "before-upgrade")
 	page := tab(t, browser(t), desk, "http://"+c.Node("node-2").HealthAddr+"/")
-	awaitText(t, page, "all is there", func(text string) bool { return containsAll(text, []string{"All is well", "secrets", "1 pin"}) })
+	awaitText(t, page, "all is there", func(text string) bool { return containsAll(text, []string{"Healthy", "secrets", "1 pin"}) })
 	if err := os.WriteFile(*picture, run(t, page, chromedp.FullScreenshot(100)), 0o644); err != nil {
 		t.Fatal(err)
 	}

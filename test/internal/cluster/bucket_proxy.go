@@ -25,6 +25,7 @@ const (
 	Throttling  Fault = "throttling"   // half of the requests get 503 SlowDown
 	LostReplies Fault = "lost replies" // a third of the requests are carried out, but not answered
 	NoCreates   Fault = "no creates"   // requests to create an object get 503, and all others work
+	OverQuota   Fault = "over quota"   // every PUT gets Ceph's 403 QuotaExceeded
 	Slow        Fault = "slow"         // each request takes up to a second
 	Hanging     Fault = "hanging"      // requests wait until the fault ends; those that were given up are dropped
 	Late        Fault = "late"         // like Hanging, but requests that were given up are carried out all the same
@@ -90,6 +91,10 @@ func (p *bucketProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/xml")
 		w.WriteHeader(http.StatusServiceUnavailable)
 		_, _ = io.WriteString(w, "<Error><Code>SlowDown</Code><Message>Please reduce your request rate.</Message></Error>")
+		return
+	case fault == OverQuota && r.Method == http.MethodPut:
+		w.WriteHeader(http.StatusForbidden)
+		_, _ = io.WriteString(w, "<Error><Code>QuotaExceeded</Code></Error>")
 		return
 	case fault == LostReplies && rand.IntN(3) == 0:
 		p.forward(httptest.NewRecorder(), r)

@@ -1,0 +1,72 @@
+package clusterview
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Clients is a node's client side. peerpb.Clients describes the fields.
+type Clients struct {
+	Connections         int64     `json:"connections"`
+	ListenerConnections int64     `json:"listener_connections"`
+	ListenerLimit       int64     `json:"listener_limit"`
+	CertificateExpires  time.Time `json:"certificate_expires_at,omitzero"`
+	CAExpires           time.Time `json:"ca_expires_at,omitzero"`
+
+	RefusedHandshakes int64   `json:"refused_handshakes"`
+	LastRefusal       string  `json:"last_refusal,omitempty"`
+	Writes            int64   `json:"writes"`
+	FailedWrites      int64   `json:"failed_writes"`
+	WriteMedian       float64 `json:"write_median_seconds"`
+	WriteP99          float64 `json:"write_p99_seconds"`
+}
+
+// Clients returns the zero value if n has not reported its client side.
+func (n *Node) Clients() Clients {
+	if n.State == nil || n.State.Clients == nil {
+		return Clients{}
+	}
+	return *n.State.Clients
+}
+
+func clientsOf(c *peerpb.Clients) *Clients {
+	if c == nil {
+		return nil
+	}
+	return &Clients{
+		Connections: c.Connections, ListenerConnections: c.ListenerConnections, ListenerLimit: c.ListenerLimit,
+		CertificateExpires: unixOrZero(c.CertificateExpiresUnix), CAExpires: unixOrZero(c.CaExpiresUnix),
+		RefusedHandshakes: c.RefusedHandshakes, LastRefusal: c.LastRefusal, Writes: c.Writes, FailedWrites: c.FailedWrites,
+		WriteMedian: time.Duration(c.WriteMedianNanos).Seconds(), WriteP99: time.Duration(c.WriteP99Nanos).Seconds(),
+	}
+}
+
+func unixOrZero(seconds int64) time.Time {
+	if seconds <= 0 {
+		return time.Time{}
+	}
+	return time.Unix(seconds, 0).UTC()
+}
+
+// Election is the start of a Primary's term.
+type Election struct {
+	Epoch   record.Epoch `json:"epoch"`
+	Primary string       `json:"primary"`
+	At      time.Time    `json:"at"`
+}
+
+// electionsOf merges the elections that the nodes remember, newest first. The earliest sighting of each counts,
+// because a node that was cut off learns of it late.
+func electionsOf(answers []Answer) (all []Election) {
+	for _, a := range answers {
+		for _, e := range a.Elections {
+			all = append(all, Election{record.Epoch(e.Epoch), e.Primary, unixOrZero(e.SeenUnix)})
+		}
+	}
+	slices.SortFunc(all, func(a, b Election) int { return cmp.Or(cmp.Compare(b.Epoch, a.Epoch), a.At.Compare(b.At)) })
+	return slices.CompactFunc(all, func(a, b Election) bool { return a.Epoch == b.Epoch })
+}

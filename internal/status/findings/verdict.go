@@ -1,0 +1,145 @@
+package findings
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// Verdict is the state of a cluster in one stable word.
+type Verdict string
+
+const (
+	Healthy  Verdict = "healthy"  // every node has just reported that it serves, and nothing needs attention
+	Degraded Verdict = "degraded" // some node serves writes, but something is wrong
+	Down     Verdict = "down"     // clients can't write
+	Unknown  Verdict = "unknown"  // there is no fresh evidence either way
+)
+
+// Older evidence supports no verdict. Each limit allows for one slow refresh of the status page.
+const (
+	MaxAnswerAge = 5 * time.Second
+	maxBucketAge = 30 * time.Second
+)
+
+// Report is a whole diagnosis.
+type Report struct {
+	Verdict  Verdict   `json:"verdict"`
+	Summary  string    `json:"summary"`  // one line
+	Findings []Finding `json:"findings"` // the worst first
+}
+
+// Report diagnoses the cluster, and gives the verdict.
+func (s *Observation) Report() Report {
+	found := s.Diagnose()
+	verdict, line := s.judge(found)
+	return Report{verdict, line, found}
+}
+
+// judge requires evidence for both Healthy and Down: the absence of findings proves nothing.
+func (s *Observation) judge(found []Finding) (Verdict, string) {
+	switch {
+	case NotBegun(s.Trouble), registry.Retired(s.Trouble):
+		return Down, "No cluster runs in this bucket."
+	case s.anyNode(func(n *clusterview.Node) bool { return n.Asleep }):
+		return Unknown, "The cluster is asleep."
+	case !s.answersAreFresh() || !s.anyNode(answered):
+		return s.judgeWithoutAnswers()
+	case !s.anyNode(ready) && s.anyNode(func(n *clusterview.Node) bool { return n.Primary && (unasked(n) || cutFromBucket(n)) }):
+		return Unknown, summary(s)
+	case !s.anyNode(ready):
+		return Down, summary(s)
+	case s.View.Quota != nil && s.View.Quota.Reached, s.anyNode(refusesPuts):
+		return Down, "Puts are refused; reads and deletes work."
+	case !s.anyNode(func(n *clusterview.Node) bool { return ready(n) && !s.locksClientsOut(n) }):
+		return Down, "Clients can't connect with TLS: a certificate has expired."
+	case slices.ContainsFunc(found, func(f Finding) bool { return f.Level != Note }),
+		s.anyNode(func(n *clusterview.Node) bool { return !unasked(n) && !(answered(n) && n.State.Healthy()) }):
+		return Degraded, summary(s)
+	case s.anyNode(unasked):
+		return Unknown, summary(s) + " The others have not been asked yet."
+	case !s.bucketIsFresh():
+		return Unknown, summary(s) + " The bucket is still being read."
+	}
+	return Healthy, summary(s)
+}
+
+// judgeWithoutAnswers is for an observer that no node has answered. The fault may lie with the observer's own network.
+func (s *Observation) judgeWithoutAnswers() (Verdict, string) {
+	mayRun := func(n *clusterview.Node) bool { return !strings.HasPrefix(n.Error, clusterview.NothingListens) }
+	switch {
+	case errors.Is(s.Unwritable, objectstore.ErrNoSpace) && s.View.Durability.Mode != registry.ModeQuorum:
+		return Down, "The bucket is full, so writes fail."
+	case s.Unwritable != nil:
+		return Unknown, "The bucket takes no writes, so the nodes can't be asked."
+	case s.bucketIsFresh() && s.View.Primary == nil, s.answersAreFresh() && !s.Registered.IsZero() && !s.anyNode(mayRun):
+		return Down, summary(s)
+	case s.answersAreFresh() && s.anyNode(func(n *clusterview.Node) bool { return n.Error != "" }):
+		return Unknown, "No node answers this process."
+	}
+	return Unknown, summary(s)
+}
+
+func (s *Observation) answersAreFresh() bool { return s.Now.Sub(s.Asked) <= MaxAnswerAge }
+func (s *Observation) bucketIsFresh() bool   { return s.Now.Sub(s.Leadership) <= maxBucketAge }
+
+func answered(n *clusterview.Node) bool { return n.State != nil }
+func unasked(n *clusterview.Node) bool  { return n.State == nil && n.Error == "" }
+
+// ready reports whether n serves writes. Of the versions that report no readiness, only an active Primary counts.
+func ready(n *clusterview.Node) bool {
+	return answered(n) && (Code(n.State.ReadyCode) == CodeOK || n.State.ReadyCode == "" && n.State.PrimaryState == "active")
+}
+
+// refusesPuts reports whether n is a Primary whose disk is nearly full.
+func refusesPuts(n *clusterview.Node) bool {
+	return answered(n) && Code(n.State.WarningCode) == CodeDisk && strings.HasPrefix(n.State.Warning, "puts are refused")
+}
+
+// summary says how many of the nodes work, and who leads.
+func summary(s *Observation) string {
+	v := s.View
+	healthy, registered := 0, 0
+	for _, n := range v.Nodes {
+		if n.Registered {
+			registered++
+		}
+		if n.State != nil && n.State.Healthy() {
+			healthy++
+		}
+	}
+	var leads string
+	switch n := NamedPrimary(v); {
+	case !s.TermKnown() && registered == 0:
+		return "Neither the Primary nor any node is known here."
+	case !s.TermKnown():
+		leads = "The Primary is not known here"
+	case v.Primary == nil, n != nil && LostDisk(v, n):
+		leads = "There is no Primary"
+	case n != nil && n.State == nil && n.Error != "":
+		leads = n.NodeID + " is named Primary and doesn't answer"
+	case n != nil && n.State != nil && n.State.PrimaryState == "replica":
+		leads = n.NodeID + " is named Primary and isn't"
+	case n != nil && !n.Registered && s.TooFewVoters():
+		leads = "There is no Primary"
+	case !s.answersAreFresh():
+		leads = v.Primary.NodeID + " is named Primary"
+	default:
+		leads = v.Primary.NodeID + " is Primary"
+	}
+	if !s.answersAreFresh() {
+		return leads + "; the nodes have not been asked."
+	}
+	verb := format.IsAre(healthy)
+	if registered == 1 {
+		verb = "is" // also of none
+	}
+	return fmt.Sprintf("%s; %d of %s %s healthy.", leads, healthy, format.Plural(registered, "node"), verb)
+}

@@ -1,0 +1,118 @@
+package findings
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+type node = clusterview.Asked
+
+// three observes a healthy cluster whose Primary is n0, after a change to the nodes with the given numbers.
+func three(change func(*node), changed ...int) *Observation {
+	nodes := []node{replica(0), replica(1), replica(2)}
+	nodes[0].Answer.PrimaryState = peerpb.PrimaryState_PRIMARY_STATE_ACTIVE
+	for i := range nodes {
+		nodes[i].Answer.Readiness.Code = "ok"
+		if slices.Contains(changed, i) {
+			change(&nodes[i])
+		}
+	}
+	s := observe(registry.Cluster{Epoch: 1, Primary: ref(0, "1")}, nodes...)
+	s.View.Elector = &clusterview.Leader{LeaderID: "e"}
+	return s
+}
+
+func all(change func(*node)) *Observation { return three(change, 0, 1, 2) }
+
+func fails(err error) func(*node) { return func(n *node) { n.Answer, n.Err = nil, err } }
+
+func (s *Observation) with(change func(*Observation)) *Observation {
+	change(s)
+	return s
+}
+
+// verdictCase wants the verdict, followed by the level, the resource and the nodes of the first finding.
+type verdictCase struct {
+	seen *Observation
+	want string
+}
+
+func checkVerdicts(t *testing.T, cases map[string]verdictCase) {
+	t.Helper()
+	for name, c := range cases {
+		r := c.seen.Report()
+		got := string(r.Verdict)
+		if f := r.Findings; len(f) > 0 {
+			got += fmt.Sprintf(": %s %s %v", f[0].Level, f[0].Resource, f[0].Nodes)
+		}
+		if got != c.want {
+			t.Errorf("%s: got %q, want %q\n%v", name, got, c.want, r)
+		}
+	}
+}
+
+func TestVerdictNeedsFreshEvidence(t *testing.T) {
+	unwritable := func(err error, mode registry.Mode) *Observation {
+		return three(nil).with(func(s *Observation) { s.Asked, s.Unwritable, s.View.Durability.Mode = time.Time{}, err, mode })
+	}
+	diskFull := func(n *node) { n.Answer.Readiness.WarningCode, n.Answer.Readiness.Warning = "disk", DiskFullAdvice }
+	checkVerdicts(t, map[string]verdictCase{
+		"fresh":             {three(nil), "healthy"},
+		"old answers":       {three(nil).with(func(s *Observation) { s.Asked = s.Now.Add(-6 * time.Second) }), "unknown"},
+		"old bucket":        {three(nil).with(func(s *Observation) { s.Leadership = s.Now.Add(-time.Minute) }), "unknown"},
+		"one not asked":     {three(nil).with(func(s *Observation) { s.View.Nodes[2].State = nil }), "unknown"},
+		"one stopped":       {three(fails(syscall.ECONNREFUSED), 1), "degraded: attention network [n1]"},
+		"all stopped":       {all(fails(syscall.ECONNREFUSED)), "down: trouble network [n0]"},
+		"no route":          {all(fails(context.DeadlineExceeded)), "unknown: trouble network [n0]"},
+		"writes wait":       {all(func(n *node) { n.Answer.Readiness.Code = "storage_away" }), "down: trouble bucket [n0]"},
+		"disk full":         {three(diskFull, 0), "down: trouble disk [n0]"},
+		"bucket full":       {unwritable(objectstore.ErrNoSpace, registry.ModeObjectStorage), "down: trouble bucket []"},
+		"full, with voters": {unwritable(objectstore.ErrNoSpace, registry.ModeQuorum), "unknown: trouble bucket []"},
+	})
+}
+
+func TestWhyNodesRefuseTheObserver(t *testing.T) {
+	refuses := fails(errors.New(clusterview.CutFromBucket))
+	checkVerdicts(t, map[string]verdictCase{
+		"bucket":    {three(refuses, 1), "degraded: trouble bucket [n1]"},
+		"own clock": {all(refuses).with(func(s *Observation) { s.OwnClockAhead = -time.Hour }), "unknown: trouble clock []"},
+		"its clock": {three(refuses, 1).with(func(s *Observation) { s.ClockAhead = map[string]time.Duration{"n1": time.Hour} }), "degraded: trouble clock [n1]"},
+		"keyring":   {all(refuses).with(func(s *Observation) { s.View.Encryption = &keyring.Status{State: keyring.StateLost} }), "unknown: trouble keyring []"},
+	})
+}
+
+func TestVerdictCoversClients(t *testing.T) {
+	type clients = clusterview.Clients
+	reports := func(c clients) func(*node) { return func(n *node) { n.Answer.Clients = &c } }
+	advertises := func(url string) func(*node) { return func(n *node) { n.Registered.ListenerURLs = []string{url} } }
+	past, soon := time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
+	checkVerdicts(t, map[string]verdictCase{
+		"all expired":     {all(reports(clients{CertificateExpires: past})), "down: trouble certificate [n0 n1 n2]"},
+		"one expired":     {three(reports(clients{CertificateExpires: past}), 2), "degraded: trouble certificate [n2]"},
+		"CA expired":      {all(reports(clients{CertificateExpires: soon, CAExpires: past})), "down: trouble certificate [n0 n1 n2]"},
+		"expiring":        {three(reports(clients{CertificateExpires: soon}), 1), "degraded: attention certificate [n1]"},
+		"one refusal":     {three(reports(clients{RefusedHandshakes: 1}), 1), "healthy: note clients [n1]"},
+		"refusals":        {three(reports(clients{RefusedHandshakes: 3}), 1), "degraded: attention clients [n1]"},
+		"crowded":         {three(reports(clients{ListenerConnections: 95, ListenerLimit: 100}), 1), "degraded: attention clients [n1]"},
+		"at the limit":    {three(reports(clients{ListenerConnections: 100, ListenerLimit: 100}), 1), "degraded: trouble clients [n1]"},
+		"few writes fail": {all(reports(clients{Writes: 1000, FailedWrites: 5})), "healthy"},
+		"writes fail":     {three(reports(clients{Writes: 10, FailedWrites: 5}), 1), "degraded: attention clients [n1]"},
+		"slow writes":     {three(reports(clients{Writes: 10, WriteMedian: 2}), 1), "degraded: attention clients [n1]"},
+		"default URL":     {all(advertises("http://127.0.0.1:2379")), "healthy"},
+		"socket":          {all(advertises("unix://etcd:0")), "healthy"},
+		"load balancer":   {all(advertises("https://etcd:2379")), "healthy: note clients [n0 n1 n2]"},
+		"copied URL":      {all(advertises("https://n0:2379")), "degraded: attention clients [n0 n1 n2]"},
+		"copied peer URL": {three(func(n *node) { n.Registered.PeerURLs = []string{"https://127.0.0.1:2381"} }, 1, 2), "degraded: attention network [n1 n2]"},
+	})
+}

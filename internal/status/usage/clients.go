@@ -1,0 +1,162 @@
+package usage
+
+import (
+	"math"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/net/netutil"
+
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// The last minute is kept in slots, of which the oldest is dropped whole.
+const (
+	slotLength = 5 * time.Second
+	slotCount  = 12
+)
+
+// Latencies are counted in bins on a logarithmic scale, from 50 µs to 52 s. A quantile is off by 9 % at most.
+const (
+	minLatency      = 50 * time.Microsecond
+	binsPerDoubling = 4
+	binCount        = 20 * binsPerDoubling
+)
+
+// Clients records how a node's clients fare: their connections, refused handshakes and writes. The zero value is ready,
+// and safe for concurrent use.
+type Clients struct {
+	mu          sync.Mutex
+	listeners   []*listener
+	slots       [slotCount]slot
+	newest      int // index in slots
+	lastRefusal string
+}
+
+type slot struct {
+	start                   time.Time
+	refused, writes, failed int64
+	latencies               histogram
+}
+
+// current returns the slot that counts now. The caller holds c.mu.
+func (c *Clients) current() *slot {
+	if time.Since(c.slots[c.newest].start) >= slotLength {
+		c.newest = (c.newest + 1) % slotCount
+		c.slots[c.newest] = slot{start: time.Now()}
+	}
+	return &c.slots[c.newest]
+}
+
+// Wrote records a finished write. c may be nil.
+func (c *Clients) Wrote(took time.Duration, failed bool) {
+	if c == nil {
+		return
+	}
+	bin := binOf(took)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.current()
+	s.writes++
+	s.latencies[bin]++
+	if failed {
+		s.failed++
+	}
+}
+
+// Report returns the open connections, and the counts of the last minute.
+func (c *Clients) Report() *pb.Clients {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r := &pb.Clients{}
+	for _, l := range c.listeners {
+		open := l.open.Load()
+		r.Connections += open
+		if l.limit > 0 && (r.ListenerLimit == 0 || l.limit-open < r.ListenerLimit-r.ListenerConnections) {
+			r.ListenerConnections, r.ListenerLimit = open, l.limit
+		}
+	}
+	var latencies histogram
+	for _, s := range c.slots {
+		if time.Since(s.start) >= slotCount*slotLength {
+			continue
+		}
+		r.RefusedHandshakes += s.refused
+		r.Writes += s.writes
+		r.FailedWrites += s.failed
+		for bin, n := range s.latencies {
+			latencies[bin] += n
+		}
+	}
+	if r.RefusedHandshakes > 0 {
+		r.LastRefusal = c.lastRefusal
+	}
+	r.WriteMedianNanos, r.WriteP99Nanos = int64(latencies.at(r.Writes/2)), int64(latencies.at(r.Writes*99/100))
+	return r
+}
+
+type histogram [binCount]int64
+
+func binOf(d time.Duration) int {
+	return min(int(binsPerDoubling*math.Log2(float64(max(d, minLatency))/float64(minLatency))), binCount-1)
+}
+
+// at returns the latency with the given index in ascending order, or 0 if there are too few.
+func (h *histogram) at(index int64) time.Duration {
+	for bin, n := range h {
+		if index -= n; index < 0 {
+			return time.Duration(float64(minLatency) * math.Exp2((float64(bin)+0.5)/binsPerDoubling))
+		}
+	}
+	return 0
+}
+
+// Track returns a listener that counts l's connections, and accepts at most limit at a time unless that is 0.
+func (c *Clients) Track(l net.Listener, limit int) net.Listener {
+	if limit > 0 {
+		l = netutil.LimitListener(l, limit)
+	}
+	tracked := &listener{Listener: l, clients: c, limit: int64(limit)}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.listeners = append(c.listeners, tracked)
+	return tracked
+}
+
+type listener struct {
+	net.Listener
+	clients *Clients
+	limit   int64
+	open    atomic.Int64
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	l.open.Add(1)
+	return &conn{Conn: c, from: l}, nil
+}
+
+type conn struct {
+	net.Conn
+	from   *listener
+	closed sync.Once
+}
+
+func (c *conn) Close() error {
+	c.closed.Do(func() { c.from.open.Add(-1) })
+	return c.Conn.Close()
+}
+
+// HandshakeRefused implements connection.Observer.
+func (c *conn) HandshakeRefused(cause string) {
+	clients := c.from.clients
+	clients.mu.Lock()
+	defer clients.mu.Unlock()
+	clients.current().refused++
+	clients.lastRefusal = cause
+}

@@ -1,0 +1,46 @@
+package node
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/status/usage"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// maxElections is how many elections a node remembers.
+const maxElections = 6
+
+// activity is what a node records only for netsyctl status and the status page.
+type activity struct {
+	clients usage.Clients
+
+	mu        sync.Mutex
+	elections []*pb.SeenElection
+}
+
+// recordElection records the new term in cs, which follows last.
+func (a *activity) recordElection(cs, last *pb.ClusterState) {
+	if last.Seq == 0 {
+		return // the first state after a start may name a Primary that was elected long ago
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.elections = append(a.elections, &pb.SeenElection{Epoch: cs.Epoch, Primary: cs.Primary.NodeId, SeenUnix: time.Now().Unix()})
+	a.elections = a.elections[max(0, len(a.elections)-maxElections):]
+}
+
+// addActivity completes the answer to GetNodeState.
+func (n *Node) addActivity(s *pb.NodeState) {
+	a := &n.activity
+	s.Clients = a.clients.Report()
+	for _, l := range n.listeners {
+		if l.TLS != nil { // all share the same files
+			s.Clients.CertificateExpiresUnix, s.Clients.CaExpiresUnix = l.TLS.NotAfter()
+		}
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	s.Elections = slices.Clone(a.elections)
+}
