@@ -146,6 +146,9 @@ func reasonsTable(w io.Writer, heading string, all []undo.LeftOut, limit int) {
 func (o *planOutput) outcomeTable(w io.Writer, limit int) {
 	reasonsTable(w, "NOT WRITTEN", o.Failed, limit)
 	reasonsTable(w, "NEEDS A PERSON", o.Trouble, limit)
+	if o.WithRelated != "" {
+		fmt.Fprintf(w, "\nTo bring back what was deleted at the same time: %s\n", o.WithRelated)
+	}
 	fmt.Fprintf(w, "\nWrote %d of %s.\n", o.Written, format.Plural(len(o.Steps), "key"))
 	if o.Regenerated > 0 {
 		fmt.Fprintf(w, "Kubernetes' controllers were faster with %d, and have made them anew.\n", o.Regenerated)
@@ -155,9 +158,6 @@ func (o *planOutput) outcomeTable(w io.Writer, limit int) {
 	}
 	if len(o.Warnings) > 0 {
 		fmt.Fprintf(w, "Read the plan's %s above: more may be left to do.\n", format.Plural(len(o.Warnings), "warning"))
-	}
-	if o.WithRelated != "" {
-		fmt.Fprintf(w, "To bring back what was deleted at the same time: %s\n", o.WithRelated)
 	}
 	if o.Untraced > 0 {
 		fmt.Fprintf(w, "The answers to %s were lost, so taking this back skips those keys.\n", format.Plural(o.Untraced, "deletion"))
