@@ -26,6 +26,7 @@ const (
 	LostReplies Fault = "lost replies" // a third of the requests are carried out, but not answered
 	NoCreates   Fault = "no creates"   // requests to create an object get 503, and all others work
 	OverQuota   Fault = "over quota"   // every PUT gets Ceph's 403 QuotaExceeded
+	ReadOnly    Fault = "read-only"    // writes and deletions get 403 AccessDenied
 	Slow        Fault = "slow"         // each request takes up to a second
 	Hanging     Fault = "hanging"      // requests wait until the fault ends; those that were given up are dropped
 	Late        Fault = "late"         // like Hanging, but requests that were given up are carried out all the same
@@ -88,13 +89,13 @@ func (p *bucketProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		hangUp(w)
 		return
 	case fault == Throttling && rand.IntN(2) == 0, fault == NoCreates && r.Header.Get("If-None-Match") == "*":
-		w.Header().Set("Content-Type", "application/xml")
-		w.WriteHeader(http.StatusServiceUnavailable)
-		_, _ = io.WriteString(w, "<Error><Code>SlowDown</Code><Message>Please reduce your request rate.</Message></Error>")
+		refuse(w, http.StatusServiceUnavailable, "SlowDown", "Please reduce your request rate.")
+		return
+	case fault == ReadOnly && r.Method != http.MethodGet && r.Method != http.MethodHead:
+		refuse(w, http.StatusForbidden, "AccessDenied", "Access Denied")
 		return
 	case fault == OverQuota && r.Method == http.MethodPut:
-		w.WriteHeader(http.StatusForbidden)
-		_, _ = io.WriteString(w, "<Error><Code>QuotaExceeded</Code></Error>")
+		refuse(w, http.StatusForbidden, "QuotaExceeded", "")
 		return
 	case fault == LostReplies && rand.IntN(3) == 0:
 		p.forward(httptest.NewRecorder(), r)
@@ -125,6 +126,13 @@ func (p *bucketProxy) forward(w http.ResponseWriter, r *http.Request) {
 		defer writes.RUnlock()
 	}
 	p.next.ServeHTTP(w, r)
+}
+
+// refuse answers with an error in S3's format.
+func refuse(w http.ResponseWriter, status int, code, message string) {
+	w.Header().Set("Content-Type", "application/xml")
+	w.WriteHeader(status)
+	_, _ = io.WriteString(w, "<Error><Code>"+code+"</Code><Message>"+message+"</Message></Error>")
 }
 
 // hangUp closes the connection without an answer.

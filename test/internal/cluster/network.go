@@ -33,6 +33,12 @@ func Links(from, to []*Member) (links []Link) {
 // Between returns the links between each of a and each of b, in both directions.
 func Between(a, b []*Member) []Link { return append(Links(a, b), Links(b, a)...) }
 
+// connection is a TCP connection that From has made to To.
+type connection struct {
+	Link
+	opened time.Time
+}
+
 // Network is a proxy in front of every port at which members reach each other. A link that is cut behaves like one
 // that loses packets: connections stay open, and what was sent arrives when the link is healed, however late.
 // Clients don't use these ports. netsyctl does, and gets through only while no link is cut.
@@ -44,7 +50,7 @@ type Network struct {
 	mu      sync.Mutex
 	members map[*proc.Proc]*Member
 	cut     map[Link]bool
-	silent  map[*Member]bool
+	outages []func(connection) bool // each reports whether a connection is cut for good
 	delay   map[Link]time.Duration
 	changed chan struct{} // closed and replaced when cut changes
 }
@@ -52,7 +58,7 @@ type Network struct {
 func newNetwork(t testing.TB) *Network {
 	ctx, cancel := context.WithCancel(context.Background())
 	n := &Network{
-		t: t, ctx: ctx, members: map[*proc.Proc]*Member{}, silent: map[*Member]bool{},
+		t: t, ctx: ctx, members: map[*proc.Proc]*Member{},
 		cut: map[Link]bool{}, delay: map[Link]time.Duration{}, changed: make(chan struct{}),
 	}
 	t.Cleanup(func() {
@@ -71,9 +77,30 @@ func (n *Network) Heal(links ...Link) { n.setCut(links, false) }
 // Unplug cuts all links of a member for good, also those to members that come later. If the member is killed after that,
 // its peers get no reset and no refusal, as when a machine loses its power.
 func (n *Network) Unplug(m *Member) {
+	n.cutForGood(func(c connection) bool { return c.From == m || c.To == m })
+}
+
+// CutInbound cuts for good the connections that other members make to m, as a firewall does. Its own still work.
+func (n *Network) CutInbound(m *Member) {
+	n.cutForGood(func(c connection) bool { return c.From != m && c.To == m })
+}
+
+// CutOutbound cuts for good the connections that m makes to other members.
+func (n *Network) CutOutbound(m *Member) {
+	n.cutForGood(func(c connection) bool { return c.From == m && c.To != m })
+}
+
+// ChangeAddress acts as if the member's machine had got another address: its open connections hang, and nobody reaches
+// the address that it advertises, not even the member itself. It can still open new connections.
+func (n *Network) ChangeAddress(m *Member) {
+	now := time.Now()
+	n.cutForGood(func(c connection) bool { return c.To == m || c.From == m && c.opened.Before(now) })
+}
+
+func (n *Network) cutForGood(affects func(connection) bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.silent[m] = true
+	n.outages = append(n.outages, affects)
 }
 
 func (n *Network) setCut(links []Link, cut bool) {
@@ -132,17 +159,19 @@ func (n *Network) serve(in *net.TCPConn, to *Member, target string) {
 	ctx, cancel := context.WithCancel(n.ctx)
 	defer cancel()
 	context.AfterFunc(ctx, func() { in.Close() })
+	c := connection{Link{To: to}, time.Now()}
 	if n.downForAll(to) { // peers keep dialling dead machines, and finding a connection's source is expensive
-		if n.pass(Link{To: to}) {
+		if n.pass(c, c.Link) {
 			reset(in)
 		}
 		return
 	}
-	from := n.source(in)
-	if from == nil && n.anyCut() {
+	c.From = n.source(in)
+	if c.From == nil && n.anyCut() {
 		return // it may come from a member that has just started or ended, and must not slip through
 	}
-	if !n.pass(Link{from, to}) || !n.pass(Link{to, from}) {
+	reverse := Link{to, c.From}
+	if !n.pass(c, c.Link) || !n.pass(c, reverse) {
 		return
 	}
 	out, err := new(net.Dialer).DialContext(ctx, "tcp4", target)
@@ -152,8 +181,8 @@ func (n *Network) serve(in *net.TCPConn, to *Member, target string) {
 	}
 	context.AfterFunc(ctx, func() { out.Close() })
 	var back sync.WaitGroup
-	back.Go(func() { n.carry(Link{to, from}, out.(*net.TCPConn), in) })
-	n.carry(Link{from, to}, in, out.(*net.TCPConn))
+	back.Go(func() { n.carry(c, reverse, out.(*net.TCPConn), in) })
+	n.carry(c, c.Link, in, out.(*net.TCPConn))
 	back.Wait()
 }
 
@@ -190,11 +219,11 @@ func (n *Network) source(conn net.Conn) *Member {
 }
 
 // carry copies from src to dst, and passes on how src ends.
-func (n *Network) carry(l Link, src, dst *net.TCPConn) {
+func (n *Network) carry(c connection, l Link, src, dst *net.TCPConn) {
 	buf := make([]byte, 64<<10)
 	for {
 		size, err := src.Read(buf)
-		if !n.pass(l) {
+		if !n.pass(c, l) {
 			return
 		}
 		if size > 0 {
@@ -213,11 +242,12 @@ func (n *Network) carry(l Link, src, dst *net.TCPConn) {
 	}
 }
 
-// pass waits as long as the link is cut, and then for its delay. It returns false when the test has ended.
-func (n *Network) pass(l Link) bool {
+// pass waits while the connection or its direction l is cut, and then for the delay. It returns false when the test has ended.
+func (n *Network) pass(c connection, l Link) bool {
 	for {
 		n.mu.Lock()
-		cut, changed, delay := n.cut[l] || n.silent[l.From] || n.silent[l.To], n.changed, n.delay[l]
+		cut := n.cut[l] || slices.ContainsFunc(n.outages, func(affects func(connection) bool) bool { return affects(c) })
+		changed, delay := n.changed, n.delay[l]
 		n.mu.Unlock()
 		if !cut {
 			proc.Rest(n.ctx, delay)
