@@ -25,6 +25,9 @@ const realTimeout = time.Minute
 // acknowledged. The third can't be elected; recover says what is at risk, and
 // afterwards it is Primary with what it held.
 func TestRecoverRealCluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the jump takes minutes with the race detector")
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*realTimeout)
 	defer cancel()
 	dir := t.TempDir()

@@ -95,6 +95,9 @@ func (n *Node) situation() findings.Situation {
 	}
 	if r, _ := n.state.current(); r != nil {
 		s.Commits, s.DiskFull = commitsOf(r), r.DiskFull()
+		if left, ok := r.TimeLeft(); ok {
+			s.BacklogAge, s.TimeLeft = r.Unflushed().Age, left
+		}
 	} else {
 		s.Told = n.state.writesWait()
 	}

@@ -229,5 +229,9 @@ func (n *Node) unflushed() *pb.Unflushed {
 		return nil
 	}
 	u := r.Unflushed()
-	return &pb.Unflushed{Revisions: u.Revisions, Bytes: u.Bytes, OldestAgeNanos: int64(u.Age)}
+	msg := &pb.Unflushed{Revisions: u.Revisions, Bytes: u.Bytes, OldestAgeNanos: int64(u.Age)}
+	if left, ok := r.TimeLeft(); ok {
+		msg.TimeLeftNanos = max(int64(left), 1)
+	}
+	return msg
 }

@@ -214,7 +214,13 @@ func TestLossAfterALongOutage(t *testing.T) {
 	inBubble(t, s.Seed, func(t *testing.T) {
 		w := newWorld(s, dir, hclog.NewNullLogger())
 		l := &loss{t: t, w: w, client: w.newClient(0)}
-		defer l.end()
+		defer func() { // l.end would read the whole jump three times
+			for _, m := range w.machines() {
+				m.crash()
+			}
+			w.bucket.close()
+			w.net.calls.Wait()
+		}()
 		l.startAll()
 		l.must(w.awaitVoters(t.Context()))
 		time.Sleep(apart)

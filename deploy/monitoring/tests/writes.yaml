@@ -168,11 +168,11 @@ tests:
       - {series: 'netsy_primary_quorum_fallbacks_total{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", reason="voters_change"}', values: '0+1x30'}
     alert_rule_test:
       - {eval_time: 25m, alertname: NetsyQuorumFallbacks, exp_alerts: []}
-  - name: 'nothing is flushed any more; each minute 20 MiB are written'
+  - name: 'nothing is flushed any more; there is room for about an hour'
     interval: 1m
     input_series:
       - {series: 'netsy_primary_unlogged_oldest_age_seconds{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '0 30 0 60 0 0+60x20'}
-      - {series: 'netsy_primary_unlogged_bytes{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '0 0 0 0 0 0+20971520x20'}
+      - {series: 'netsy_primary_unlogged_time_left_seconds{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: 'Inf Inf Inf Inf Inf 3720-60x20'}
     alert_rule_test:
       - {eval_time: 5m, alertname: NetsyObjectLogBehind, exp_alerts: []}
       - {eval_time: 8m, alertname: NetsyObjectLogBehind, exp_alerts: []}
@@ -182,7 +182,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
               summary: 'Netsy is about to refuse writes: object storage doesn''t take them'
-              description: 'Netsy prod (storage/prod-netsy): 100MiB wait for object storage. At 64 MiB new writes are refused.'
+              description: 'Netsy prod (storage/prod-netsy): unless uploads resume, puts are refused in about 57m 0s.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectlogbehind'
       - eval_time: 11m
         alertname: NetsyObjectLogBehind
@@ -190,7 +190,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
               summary: 'Netsy is about to refuse writes: object storage doesn''t take them'
-              description: 'Netsy prod (storage/prod-netsy): 120MiB wait for object storage. At 64 MiB new writes are refused.'
+              description: 'Netsy prod (storage/prod-netsy): unless uploads resume, puts are refused in about 56m 0s.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectlogbehind'
       - eval_time: 14m
         alertname: NetsyObjectLogBehind
@@ -203,5 +203,5 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
               summary: 'Netsy is about to refuse writes: object storage doesn''t take them'
-              description: 'Netsy prod (storage/prod-netsy): 180MiB wait for object storage. At 64 MiB new writes are refused.'
+              description: 'Netsy prod (storage/prod-netsy): unless uploads resume, puts are refused in about 53m 0s.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectlogbehind'

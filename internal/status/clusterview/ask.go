@@ -123,6 +123,7 @@ type Readiness struct {
 type Unflushed struct {
 	Revisions, Bytes int64
 	OldestAge        time.Duration // how long ago it took the oldest; 0: there is none
+	TimeLeft         time.Duration // until puts are refused; 0: uploads are not overdue
 }
 
 // AskAll asks all nodes at once and returns them by id, each with its answer or why there
@@ -178,7 +179,7 @@ func answerOf(s *peerpb.NodeState) *Answer {
 		}
 	}
 	if u := s.Unflushed; u != nil {
-		a.Unflushed = &Unflushed{u.Revisions, u.Bytes, time.Duration(u.OldestAgeNanos)}
+		a.Unflushed = &Unflushed{u.Revisions, u.Bytes, time.Duration(u.OldestAgeNanos), time.Duration(u.TimeLeftNanos)}
 	}
 	return a
 }

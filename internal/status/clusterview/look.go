@@ -176,6 +176,9 @@ func (v *View) measure() {
 		case u != nil:
 			age := u.OldestAge.Seconds()
 			v.Unflushed, v.UnflushedBytes, v.OldestUnflushedSeconds = &u.Revisions, &u.Bytes, &age
+			if u.TimeLeft > 0 {
+				v.TimeLeftSeconds = new(u.TimeLeft.Seconds())
+			}
 		case v.ObjectLog != nil:
 			n := max(int64(s.Committed-log), 0)
 			v.Unflushed = &n

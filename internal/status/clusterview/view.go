@@ -46,9 +46,11 @@ type View struct {
 	Unflushed              *int64   `json:"unflushed"`
 	UnflushedBytes         *int64   `json:"unflushed_bytes"`
 	OldestUnflushedSeconds *float64 `json:"oldest_unflushed_seconds"`
-	Quota                  *Quota   `json:"quota"` // null: there is none, or the Primary doesn't answer
-	Users                  *Users   `json:"users"` // null: there were never any, or the Primary doesn't answer
-	Problems               []string `json:"problems"`
+	// TimeLeftSeconds estimates when puts are refused if nothing is uploaded. It is nil unless uploads are overdue.
+	TimeLeftSeconds *float64 `json:"unflushed_time_left_seconds,omitempty"`
+	Quota           *Quota   `json:"quota"` // null: there is none, or the Primary doesn't answer
+	Users           *Users   `json:"users"` // null: there were never any, or the Primary doesn't answer
+	Problems        []string `json:"problems"`
 
 	Certificates []Certificate `json:"certificates,omitempty"` // see Certificates; absent: the nodes were not asked
 

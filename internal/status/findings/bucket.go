@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
@@ -72,7 +73,7 @@ func known(s *Observation) string {
 func unavailableNext(m registry.Mode) string {
 	switch m {
 	case registry.ModeQuorum:
-		return "Reads and writes go on until 64 MB wait for it; no Primary can be elected meanwhile. Check the network and the provider's status."
+		return "Reads and writes go on while the backlog has room; no Primary can be elected meanwhile. Check the network and the provider's status."
 	case registry.ModeLocal:
 		return "Writes go on until `durability.window` has passed, and then wait for it. Check the network and the provider's status."
 	case registry.ModeObjectStorage:
@@ -107,12 +108,16 @@ func held(v *clusterview.View) (from *clusterview.Node) {
 func logFindings(s *Observation) []Finding {
 	var out []Finding
 	v := s.View
-	if s.Oldest != nil && *s.Oldest > FlushedBy {
+	if s.Oldest != nil && (*s.Oldest > FlushedBy || v.TimeLeftSeconds != nil) {
+		left := ""
+		if v.TimeLeftSeconds != nil {
+			left = fmt.Sprintf(" Without uploads, puts are refused in about %s.", format.Age(time.Duration(*v.TimeLeftSeconds)*time.Second))
+		}
 		where := "a quorum of voters' disks"
 		if v.Durability.Mode == registry.ModeLocal {
 			where = "the Primary's disk alone"
 		}
-		out = append(out, attention(fmt.Sprintf("The oldest record that isn't in object storage has waited for %s.", format.Age(*s.Oldest)),
+		out = append(out, attention(fmt.Sprintf("The oldest record that isn't in object storage has waited for %s.%s", format.Age(*s.Oldest), left),
 			"It is on "+where+" meanwhile. See whether the Primary reaches object storage: its log, and `netsy_objectstore_*` in its metrics."))
 	}
 	var snapshot int64

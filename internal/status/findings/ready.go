@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/kv/quota"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
@@ -110,7 +111,9 @@ type Situation struct {
 	Objection      string // the same of another node, as the elector tells it
 	Shortage       string // which voters an election waits for, as the elector tells it
 	Quota          quota.Use
-	DiskFull       bool // as Primary it refuses puts, to keep room for deletes and compaction
+	DiskFull       bool          // as Primary it refuses puts, to keep room for deletes and compaction
+	BacklogAge     time.Duration // as Primary, of the oldest write that is overdue for its upload; 0: none
+	TimeLeft       time.Duration // with BacklogAge: until puts are refused
 	Loading        bool
 	Primary        string        // node id in cluster.json as last heard; empty: none
 	Named          bool          // primary is this node's own id
@@ -155,8 +158,11 @@ func ReadinessOf(s Situation) Readiness {
 		return but(CodeDisk, "%s", DiskFullAdvice)
 	case s.HasLeader && s.Quota.Reached():
 		return but(CodeQuota, "puts are refused: %s; deletes, reads and compaction go on", s.Quota)
+	case s.HasLeader && s.Commits == ByVoters && s.Unavailable != "" && s.BacklogAge > 0:
+		return but(CodeStorage, "writes go on for about %s more, the oldest has waited %s for its upload, and no node can be elected%s",
+			format.Age(s.TimeLeft), format.Age(s.BacklogAge), colon(s.Unavailable))
 	case s.HasLeader && s.Commits == ByVoters && s.Unavailable != "":
-		return but(CodeStorage, "writes go on until 64 MB wait for object storage, and no node can be elected%s", colon(s.Unavailable))
+		return but(CodeStorage, "writes go on, on the voters' disks alone, and no node can be elected%s", colon(s.Unavailable))
 	case s.HasLeader && s.Commits == ByDisk && s.Unavailable != "":
 		return but(CodeStorage, "writes go on until the loss window is over%s", colon(s.Unavailable))
 	case s.HasLeader && s.Unavailable != "":

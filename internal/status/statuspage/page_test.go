@@ -293,12 +293,12 @@ func TestUnflushed(t *testing.T) {
 		w.set(func() {
 			w.answer = func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
 				s, err := active(90)(ctx, n)
-				s.Unflushed = &peerpb.Unflushed{Revisions: 73, Bytes: 1, OldestAgeNanos: int64(4 * time.Minute)}
+				s.Unflushed = &peerpb.Unflushed{Revisions: 73, Bytes: 1, OldestAgeNanos: int64(4 * time.Minute), TimeLeftNanos: int64(5 * time.Hour)}
 				return s, err
 			}
 		})
 		body := get(p, "GET", "/status?fragment").Body.String()
-		for _, want := range []string{"73 revisions", "the oldest waits for 4 min", "The oldest record that isn&#39;t in object storage has waited for 4 min."} {
+		for _, want := range []string{"73 revisions", "the oldest waits for 4 min", "The oldest record that isn&#39;t in object storage has waited for 4 min.", "puts are refused in about 5 h"} {
 			if !strings.Contains(body, want) {
 				t.Errorf("it doesn't say %q:\n%s", want, body)
 			}

@@ -1310,6 +1310,7 @@ type Unflushed struct {
 	Revisions      int64                  `protobuf:"varint,1,opt,name=revisions,proto3" json:"revisions,omitempty"`
 	Bytes          int64                  `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	OldestAgeNanos int64                  `protobuf:"varint,3,opt,name=oldest_age_nanos,json=oldestAgeNanos,proto3" json:"oldest_age_nanos,omitempty"` // how long ago it took the oldest of them; 0: there is none
+	TimeLeftNanos  int64                  `protobuf:"varint,4,opt,name=time_left_nanos,json=timeLeftNanos,proto3" json:"time_left_nanos,omitempty"`    // estimated, until puts are refused if nothing is uploaded; 0: uploads are not overdue
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1361,6 +1362,13 @@ func (x *Unflushed) GetBytes() int64 {
 func (x *Unflushed) GetOldestAgeNanos() int64 {
 	if x != nil {
 		return x.OldestAgeNanos
+	}
+	return 0
+}
+
+func (x *Unflushed) GetTimeLeftNanos() int64 {
+	if x != nil {
+		return x.TimeLeftNanos
 	}
 	return 0
 }
@@ -3944,11 +3952,12 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
 	"\awarning\x18\x03 \x01(\tR\awarning\x12!\n" +
-	"\fwarning_code\x18\x04 \x01(\tR\vwarningCode\"i\n" +
+	"\fwarning_code\x18\x04 \x01(\tR\vwarningCode\"\x91\x01\n" +
 	"\tUnflushed\x12\x1c\n" +
 	"\trevisions\x18\x01 \x01(\x03R\trevisions\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x12(\n" +
-	"\x10oldest_age_nanos\x18\x03 \x01(\x03R\x0eoldestAgeNanos\"A\n" +
+	"\x10oldest_age_nanos\x18\x03 \x01(\x03R\x0eoldestAgeNanos\x12&\n" +
+	"\x0ftime_left_nanos\x18\x04 \x01(\x03R\rtimeLeftNanos\"A\n" +
 	"\vResignation\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\x12\x1c\n" +
 	"\tsuccessor\x18\x02 \x01(\tR\tsuccessor\"M\n" +

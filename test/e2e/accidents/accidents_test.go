@@ -68,7 +68,7 @@ var accidents = []accident{
 		s.StartAll()
 		s.follow("old copy")
 	}},
-	// Far from the first accident, because both jump over 100,000 revisions, which takes processor time.
+	// Far from the first accident, because both jump over millions of revisions, which takes processor time.
 	{"the bucket and a machine are lost", 2, func(s *scene) {
 		s.KillAll()
 		s.emptyBucket()

@@ -182,12 +182,12 @@ groups:
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the oldest write that isn''t in the object log is {{ $value | humanizeDuration }} old. It is on a majority of the nodes'' disks alone. (With replication.chunk_buffer.threshold_age_minutes above 4, raise this limit.)'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectlogbehind
       - alert: NetsyObjectLogBehind
-        expr: max by (cluster, namespace, job) (netsy_primary_unlogged_bytes) > 48 * 1024 * 1024
+        expr: min by (cluster, namespace, job) (netsy_primary_unlogged_time_left_seconds) < 3600
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: 'Netsy is about to refuse writes: object storage doesn''t take them'
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | humanize1024 }}B wait for object storage. At 64 MiB new writes are refused.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): unless uploads resume, puts are refused in about {{ $value | humanizeDuration }}.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectlogbehind
   - name: netsy-replication
     rules:
