@@ -38,6 +38,7 @@ func browser(t *testing.T) context.Context {
 	path := tools.Path(t, "chromium")
 	opts := append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.UserDataDir(t.TempDir()), // no sandbox: it refuses to have one as root
+		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-quic", true),
 		chromedp.Flag("disable-dev-shm-usage", true), chromedp.DisableGPU, chromedp.WSURLReadTimeout(time.Minute))
 	alloc, endAlloc := chromedp.NewExecAllocator(t.Context(), opts...)
 	ctx, end := chromedp.NewContext(alloc)

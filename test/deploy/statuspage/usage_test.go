@@ -132,6 +132,8 @@ func TestPicture(t *testing.T) {
 		{"pods/shop", 9000}, {"events/shop", 700}, {"events/shop", 700}, {"secrets/shop", 14000}, {"configmaps/shop", 5000},
 		{"replicasets/shop", 3500}, {"cert-manager.io/certificates/shop", 1800}, {"deployments/shop", 2500}, {"events/shop", 700},
 	}
+	c.AwaitVoters()
+	c.Ctl("cluster", "step-down")
 	client := c.Etcd()
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
