@@ -27,6 +27,7 @@ import (
 func (d *process) awaitHome(ctx context.Context) error {
 	err := d.awaitStorage(ctx, func() error {
 		return backup.AwaitHome(ctx, d.store, func() {
+			d.neverJoined.Store(false) // the machine reaches its bucket, and waits on purpose
 			d.tellStatus("waiting for netsyctl cluster move")
 			d.log.Info("waiting for netsyctl cluster move to make this bucket the cluster's home", "event", logevent.MoveAwaited)
 		})

@@ -89,7 +89,7 @@ func (d *process) startingHealth() http.Handler {
 		writeHealth(w, ok, map[string]any{"ok": ok, "code": codeStarting, "reason": d.startingReason(), "node_id": d.NodeID})
 	}
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, true) })
-	mux.HandleFunc("GET /keepz", func(w http.ResponseWriter, _ *http.Request) { answer(w, true) })
+	mux.HandleFunc("GET /keepz", func(w http.ResponseWriter, _ *http.Request) { answer(w, !d.neverJoined.Load()) })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { answer(w, false) })
 	mux.Handle("GET /metrics", promhttp.HandlerFor(d.metrics, promhttp.HandlerOpts{}))
 	return mux

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
@@ -14,12 +15,12 @@ import (
 	"github.com/netsy-io/netsy/internal/base/memory"
 	"github.com/netsy-io/netsy/internal/base/shell"
 	"github.com/netsy-io/netsy/internal/base/version"
-	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/node"
+	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
 )
 
 // compaction returns how often the Primary compacts history by itself, 0 being never, and how much of it stays: with
@@ -37,23 +38,29 @@ func compaction(c *config.Cluster) (interval, retention time.Duration) {
 // is compacted, and its cache would have to be read anew.
 const progressInterval = 5 * time.Second
 
-// RunNode runs a node until ctx ends or the node can't go on. An elector and a compactor run beside it if the settings
-// say so. Only a result of nil means that the cluster no longer needs the data directory.
-func RunNode(ctx context.Context, o Options) (err error) {
-	defer o.Sockets.Close()
+func stoppedDuringStart(o Options) error {
+	return fmt.Errorf("%w: the node was stopped during its start, and %s may hold writes that the bucket lacks: start it again",
+		node.ErrDiskNeeded, o.Settings.DataDir)
+}
+
+// run is one attempt of RunNode.
+func (s *nodeStart) run(ctx context.Context, o Options) (err error) {
 	if err := checkDataDir(o.Settings.DataDir, unix.Access); err != nil {
 		return err
 	}
 	recallNodeID(ctx, o.Settings)
-	hadData := mvcc.Exists(o.Settings.DataDir)
 	notStarted := func(err error) error {
-		if err = unlessGivenUp(ctx, o.Logger, err); err == nil && hadData {
-			return fmt.Errorf("%w: the node was stopped during its start, and %s may hold writes that the bucket lacks: start it again",
-				node.ErrDiskNeeded, o.Settings.DataDir)
+		if err = unlessGivenUp(ctx, o.Logger, err); err == nil && s.hadData {
+			return stoppedDuringStart(o)
 		}
 		return err
 	}
 	d, err := newProcess(ctx, o)
+	if s.hadData && s.health == nil && isBucketError(err) { // the bucket can't even be opened
+		if err := s.serveHealth(&process{Process: o.Settings, options: o, metrics: prometheus.NewRegistry(), reach: &instrumented.Reach{}}); err != nil {
+			return err
+		}
+	}
 	if err != nil {
 		return notStarted(err)
 	}
@@ -68,20 +75,21 @@ func RunNode(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, probes.close()) }()
-	health, err := d.openHealth()
-	if err != nil {
+	d.neverJoined.Store(!s.hadData)
+	if err := s.serveHealth(d); err != nil {
 		return err
 	}
 	defer d.leave(ctx)
 	n, err := d.openNode(ctx, electors.members)
 	if err != nil {
-		return errors.Join(notStarted(err), health.close())
+		return notStarted(err)
 	}
+	s.started = true
 	if d.member != nil {
 		d.member.Registered(n.Incarnation(), "https://"+d.AdvertisePeer)
 	}
 	probes.use(n.API())
-	return d.serveNode(ctx, n, health)
+	return d.serveNode(ctx, n, s.health)
 }
 
 // openNode is the part of a node's start that may wait for the bucket.

@@ -59,6 +59,9 @@ type process struct {
 	status     atomic.Pointer[string] // the last line of tellStatus
 
 	opened []objectstore.Store // the buckets to close
+
+	// neverJoined is set on a starting node without data. Its machine must not pass as healthy.
+	neverJoined atomic.Bool
 }
 
 func newProcess(ctx context.Context, o Options) (*process, error) {

@@ -117,7 +117,7 @@ func TestDegradationGrows(t *testing.T) {
 	}
 	cancel()
 	recovering.Wait()
-	if err := n.closeStore(n.fatal()); !errors.Is(err, mvcc.ErrPoisoned) {
+	if err := n.closeStore(n.fatal(), nil); !errors.Is(err, mvcc.ErrPoisoned) {
 		t.Error(err)
 	}
 }

@@ -11,7 +11,9 @@ import (
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/quorum"
+	"github.com/netsy-io/netsy/internal/replica/heal"
 	"github.com/netsy-io/netsy/internal/replica/parting"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -44,6 +46,10 @@ type departure struct {
 	flushed record.Epoch
 	// patientUntil is when the node stops waiting for a Primary. It is zero while the bucket doesn't answer.
 	patientUntil time.Time
+	// resigned is set once no write and no election depends on the disk.
+	resigned bool
+	// checker is new at the stop, so it reads every object that a successor needs, and each only once.
+	checker *scrub.Checker
 }
 
 // begin starts the wait for a Primary. The time that the node has already been without a Primary counts, because no
@@ -98,20 +104,34 @@ func (d *departure) drain(term *primary.Term) {
 // node must have ended its roles.
 func (d *departure) release() error {
 	n := d.n
-	if _, mismatch := n.history.view(); mismatch != nil {
-		return d.diskNeeded(mismatch)
+	if err := n.history.err(); err != nil {
+		return d.diskNeeded(err)
 	}
-	if n.mvcc.ElectionState().Promised == d.flushed { // also true of a node that has never had a role
-		return nil
+	d.checker = n.history.newChecker()
+	if n.mvcc.ElectionState().Promised != d.flushed { // they are also equal on a node that has never had a role
+		voter := &parting.Voter{Self: n.ref(), Store: n.mvcc, Registry: n.witnessed, Upload: d.upload}
+		if err := d.persist(releaseRetry, func() error { return d.attempt(voter) }); err != nil {
+			return err
+		}
 	}
-	voter := &parting.Voter{Self: n.ref(), Store: n.mvcc, Registry: n.witnessed, Upload: d.upload}
-	cause := errors.New("the stop ran out of time")
-	for reported := time.Now(); d.ctx.Err() == nil; _ = sleep.For(d.ctx, releaseRetry) {
-		err := d.attempt(voter)
+	d.resigned = true
+	if why := n.fatal(); damaged(why) && !errors.Is(why, heal.ErrDifferent) {
+		return nil // the file is of no use to any node, and is set aside in any case
+	}
+	return d.persist(releaseReports, func() error {
+		return n.healer.CheckRelease(d.ctx, heal.Release{Stopped: true, CheckBucket: d.makeLoadable})
+	})
+}
+
+// persist repeats one step of release, with pauses that grow up to longest, while it may still succeed.
+func (d *departure) persist(longest time.Duration, step func() error) error {
+	cause, backoff := errors.New("the stop ran out of time"), sleep.Backoff{First: releaseRetry, Longest: longest}
+	for reported := time.Now(); ; {
+		err := step()
 		switch {
 		case err == nil, registry.Retired(err): // a cluster moves only with all its writes in the object log
 			return nil
-		case errors.As(err, new(*lineage.Error)), beyondUse(err):
+		case needsOperator(err):
 			return d.diskNeeded(err)
 		case d.ctx.Err() == nil:
 			cause = err
@@ -120,8 +140,28 @@ func (d *departure) release() error {
 			reported = time.Now()
 			d.report(cause)
 		}
+		if backoff.Wait(d.ctx) != nil {
+			return d.diskNeeded(cause)
+		}
 	}
-	return d.diskNeeded(cause)
+}
+
+// needsOperator reports whether waiting can't remove the reason to keep the disk.
+func needsOperator(err error) bool {
+	return errors.As(err, new(*lineage.Error)) || beyondUse(err) || errors.Is(err, scrub.ErrShort) ||
+		errors.Is(err, heal.ErrDisputed) || errors.Is(err, heal.ErrGivenUp)
+}
+
+// makeLoadable returns nil if a successor could load the bucket, if necessary after a repair from this node's copy.
+func (d *departure) makeLoadable(ctx context.Context) error {
+	h := &d.n.history
+	if err := h.loadable(ctx, d.checker); !errors.Is(err, scrub.ErrBroken) {
+		return err
+	}
+	if err := h.repair(ctx, d.checker); err != nil {
+		return err
+	}
+	return h.loadable(ctx, d.checker)
 }
 
 // attempt tries once to end the node's vote: through the Primary if there is one, and otherwise through the bucket.
@@ -138,9 +178,7 @@ func (d *departure) attempt(voter *parting.Voter) error {
 			return nil
 		}
 	}
-	ctx, cancel := context.WithTimeout(d.ctx, storageTimeout)
-	defer cancel()
-	c, err := n.witnessed.Cluster(ctx)
+	c, err := n.healer.ReadCluster(d.ctx)
 	switch {
 	case err != nil:
 		d.patientUntil = time.Time{}
@@ -153,7 +191,7 @@ func (d *departure) attempt(voter *parting.Voter) error {
 	if !c.Primary.IsZero() && c.Primary.NodeID != n.o.NodeID && time.Until(d.patientUntil) > releaseRetry {
 		return fmt.Errorf("the Primary, %s, has not dropped this voter yet", c.Primary.NodeID)
 	}
-	if err := voter.Leave(d.ctx, c); err != nil {
+	if err := d.leaveVoters(voter); err != nil {
 		return err
 	}
 	n.log.Info("this node has uploaded its records and left the voters without a Primary", "event", logevent.VoterLeft,
@@ -161,11 +199,26 @@ func (d *departure) attempt(voter *parting.Voter) error {
 	return nil
 }
 
+// leaveVoters reads cluster.json itself, because a conditional write needs the version that the bucket has told this node.
+func (d *departure) leaveVoters(voter *parting.Voter) error {
+	ctx, cancel := context.WithTimeout(d.ctx, storageTimeout)
+	defer cancel()
+	c, err := d.n.witnessed.Cluster(ctx)
+	if err != nil {
+		return err
+	}
+	return voter.Leave(d.ctx, c)
+}
+
 func (d *departure) upload(ctx context.Context, epoch record.Epoch) error {
 	n := d.n
-	return primary.Upload(ctx, primary.Config{
+	err := primary.Upload(ctx, primary.Config{
 		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Epoch: epoch, Self: n.ref(), Logger: n.log, LoadMetrics: n.meters.loading,
 	})
+	if heal.MetDamage(err) { // the next attempt starts from the repaired bucket
+		return errors.Join(err, d.makeLoadable(ctx))
+	}
+	return err
 }
 
 func (d *departure) report(cause error) {
@@ -181,7 +234,7 @@ func (d *departure) diskNeeded(cause error) error {
 func (d *departure) atRisk() string {
 	_, logged, _ := d.n.mvcc.Logged()
 	switch tail := d.n.mvcc.Tail().Revision; {
-	case d.n.history.kind() != "":
+	case d.n.history.kind() != "", d.resigned:
 		return fmt.Sprintf("revisions up to %d", tail)
 	case tail > logged.Revision:
 		return fmt.Sprintf("revisions %d to %d", logged.Revision+1, tail)

@@ -18,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/quota"
 	"github.com/netsy-io/netsy/internal/replica/catchup"
 	"github.com/netsy-io/netsy/internal/replica/forward"
+	"github.com/netsy-io/netsy/internal/replica/heal"
 	"github.com/netsy-io/netsy/internal/replica/replication"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -131,6 +132,11 @@ var errNotLoaded = errors.New("node: the object log could not be loaded")
 // followOrLoad follows over one stream, and loads the object log if the copy is too far
 // behind.
 func (n *Node) followOrLoad(ctx context.Context, l leadership, client pb.PeerClient) error {
+	if n.healer.LoadFailed() { // wait for the repair: a copy of the Primary's disk would count as a second opinion on it
+		if err := n.catchUp(ctx); heal.MetDamage(err) {
+			return err
+		}
+	}
 	err := n.followOnce(ctx, l, client)
 	if errors.Is(err, replication.ErrBehind) || errors.Is(err, replication.ErrPurged) {
 		return n.catchUp(ctx)
@@ -181,6 +187,7 @@ func (n *Node) catchUp(ctx context.Context) error {
 	end, err := catchup.CatchUp(ctx, catchup.Config{
 		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Limit: catchup.AnyEpoch, Logger: n.log.Named("loading"), Metrics: n.meters.loading,
 	})
+	n.healer.NoteLoad(err)
 	n.hub.Compacted(n.mvcc.CompactRevision())
 	if err != nil {
 		return fmt.Errorf("%w: %w", errNotLoaded, err)

@@ -1,11 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
@@ -18,22 +20,61 @@ var ErrReload = errors.New("the next start loads a new copy from the bucket")
 
 func newHealer(n *Node) *heal.Healer {
 	return heal.New(heal.Config{
-		Self: n.ref(), Store: n.mvcc, Bucket: n.o.Store, Snapshots: n.snapshots, Logger: n.log.Named("heal"),
+		ClusterID: n.o.ClusterID, Self: n.ref(), Store: n.mvcc, Bucket: n.o.Store, Snapshots: n.snapshots, Logger: n.log.Named("heal"),
 		DiskFull: n.diskFull, GiveUp: n.fail, Advise: n.state.setDiskAdvice,
-		Peers: func(ctx context.Context) []*pb.NodeState {
-			return askOthers(ctx, n.ClusterState().Members, n.o.NodeID, n.answer)
+		Mismatch: n.history.err, Cluster: n.ownCluster,
+		SuspectBucket: func() { signal(n.history.suspected) },
+		Members:       func() int { return len(n.ClusterState().Members) },
+		Ask: func(ctx context.Context, request *pb.GetNodeStateRequest, timeout time.Duration) []*pb.NodeState {
+			ctx, cancel := context.WithTimeout(ctx, timeout)
+			defer cancel()
+			return askOthers(ctx, n.ClusterState().Members, n.o.NodeID, func(ctx context.Context, r registry.Node) *pb.NodeState {
+				return n.ask(ctx, r, request)
+			})
 		},
 		Leads: func() bool {
 			term, _ := n.state.current()
 			return term != nil
 		},
-		Cluster: func(ctx context.Context) (registry.Cluster, error) {
-			if _, mismatch := n.history.view(); mismatch != nil {
-				return registry.Cluster{}, mismatch
-			}
-			return n.witnessed.Cluster(ctx)
-		},
 	})
+}
+
+// ownCluster reads cluster.json, unless the bucket contradicts the node's history.
+func (n *Node) ownCluster(ctx context.Context) (registry.Cluster, error) {
+	if err := n.history.err(); err != nil {
+		return registry.Cluster{}, err
+	}
+	return n.witnessed.Cluster(ctx)
+}
+
+// copyServer adds the answers that another node's healer asks for to the peer port.
+type copyServer struct {
+	pb.PeerServer
+	n *Node
+}
+
+// GetNodeState takes the state last, because the node may begin to stop during a sum.
+func (s copyServer) GetNodeState(ctx context.Context, request *pb.GetNodeStateRequest) (*pb.NodeState, error) {
+	var summed *pb.Copy
+	var cluster []byte
+	if request.GetSumAt() != nil {
+		summed = s.n.healer.ReportAt(ctx, request)
+	}
+	if request.GetReadCluster() {
+		c, err := s.n.ownCluster(ctx)
+		if err == nil {
+			cluster, err = c.Document()
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	state, err := s.PeerServer.GetNodeState(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	state.Copy, state.ClusterJson = cmp.Or(summed, state.Copy), cluster
+	return state, nil
 }
 
 // askOthers returns the states of the members that answer, except for self.
@@ -50,23 +91,23 @@ func askOthers(ctx context.Context, members []*pb.Member, self string, ask func(
 }
 
 // givesUpCopy reports whether a node that ends for err will start with an empty copy.
-func givesUpCopy(err error) bool { return damaged(err) || errors.As(err, new(*heal.FullError)) }
+func givesUpCopy(err error) bool { return damaged(err) || errors.Is(err, heal.ErrFull) }
 
 // closeStore closes the data directory of a node that ends for err. It deletes a database that fills its disk. It marks
-// a damaged one, because the next start must set that aside and might not find the damage by itself.
-func (n *Node) closeStore(err error) error {
-	var full *heal.FullError
+// a damaged one, because the next start must set that aside and might not find the damage by itself. If the disk is still needed,
+// a copy that can be read stays, and the next start decides again.
+func (n *Node) closeStore(err, diskNeeded error) error {
 	switch {
+	case diskNeeded != nil && (errors.Is(err, heal.ErrFull) || errors.Is(err, heal.ErrDifferent)):
+		_ = n.mvcc.Close() // its last write may fail on a full disk
+		err = fmt.Errorf("%w, but it stays for now: %v", err, diskNeeded)
 	case damaged(err):
 		if refused := n.mvcc.MarkCorrupt(err); refused != nil {
 			return errors.Join(err, refused, n.mvcc.Close())
 		}
 		_ = n.mvcc.Close() // its last write may well fail
-	case errors.As(err, &full):
-		_ = n.mvcc.Close()              // likewise
-		if n.mvcc.Tail() != full.Tail { // it has stored more since the decision, so the next start decides again
-			break
-		}
+	case errors.Is(err, heal.ErrFull):
+		_ = n.mvcc.Close() // likewise
 		if failed := mvcc.Remove(n.o.DataDir); failed != nil {
 			return errors.Join(err, failed)
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/lineage"
@@ -34,10 +35,11 @@ type logPos struct {
 // history is the node's knowledge of its own history, and whether the bucket agrees with it. It is the witness of the
 // node's registry. internal/bucket/lineage has the rules.
 type history struct {
-	n       *Node
-	unsaved chan struct{} // of capacity 1: the memory has changed
-	doubted chan struct{} // of capacity 1: there is a reason to check the bucket now
-	number  atomic.Uint64 // the cluster id in response headers, which are made without taking mu
+	n         *Node
+	unsaved   chan struct{} // of capacity 1: the memory has changed
+	doubted   chan struct{} // of capacity 1: there is a reason to check the bucket now
+	suspected chan struct{} // of capacity 1: a node has failed to read the bucket's objects
+	number    atomic.Uint64 // the cluster id in response headers, which are made without taking mu
 
 	mu       sync.Mutex
 	memory   memory
@@ -70,10 +72,21 @@ func (h *history) load(ctx context.Context) error {
 
 func (h *history) renumber() { h.number.Store(lineage.ClusterNumber(h.n.o.ClusterID, h.memory.ID)) }
 
-// keepSaved writes the memory to the disk after each change, until ctx ends.
+// saveLogEndAfter is long enough that the next write of a cluster in use stores the end of the log at no extra cost.
+const saveLogEndAfter = 2 * time.Second
+
+// keepSaved writes the memory to the disk after each change, until ctx ends. Every write also stores where the log ends,
+// so an idle node makes one for that purpose: the repair of a damaged last chunk needs that position after a crash.
 func (h *history) keepSaved(ctx context.Context) error {
-	for {
+	tick := time.NewTicker(saveLogEndAfter)
+	defer tick.Stop()
+	for end := h.logEnd(); ; {
 		select {
+		case <-tick.C:
+			if end == h.logEnd() && !h.n.mvcc.LoggedStored() {
+				h.save()
+			}
+			end = h.logEnd()
 		case <-h.unsaved:
 			h.save()
 		case <-ctx.Done():
@@ -98,6 +111,14 @@ func (h *history) view() (memory, *lineage.Error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.memory, h.mismatch
+}
+
+// err returns the present mismatch, or nil.
+func (h *history) err() error {
+	if _, mismatch := h.view(); mismatch != nil {
+		return mismatch
+	}
+	return nil
 }
 
 // kind returns the kind of the present mismatch, or "".

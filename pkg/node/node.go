@@ -87,7 +87,7 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	}
 	n := &Node{o: o, log: o.Logger.With("node_id", o.NodeID), started: time.Now(), state: newState(), failedCh: make(chan struct{}), leaving: make(chan struct{}, 1), ahead: make(chan struct{})}
 	n.registry = registry.ForServer(o.Store, o.ClusterID, encryption.Of(o.Store))
-	n.history = history{n: n, unsaved: make(chan struct{}, 1), doubted: make(chan struct{}, 1)}
+	n.history = history{n: n, unsaved: make(chan struct{}, 1), doubted: make(chan struct{}, 1), suspected: make(chan struct{}, 1)}
 	n.unregistered = make(chan struct{}, 1)
 	n.diskFull = make(chan struct{}, 1)
 	n.witnessed = n.registry.WithWitness(&n.history)
@@ -119,7 +119,7 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	})
 	peers := peerapi.New(peerNode{n}, n.o.HeartbeatInterval)
 	peers.Details = n.addActivity
-	n.peers = peers
+	n.peers = copyServer{peers, n}
 	n.registerMetrics()
 	n.registerEtcdMetrics()
 	return n, nil
@@ -168,7 +168,7 @@ func (n *Node) open(ctx context.Context) (err error) {
 	n.applier = replication.NewApplier(n.mvcc, n.hub)
 	if err := n.readCluster(ctx); err != nil {
 		n.hub.Close(nil)
-		return n.closeStore(err)
+		return n.closeStore(err, nil)
 	}
 	return nil
 }

@@ -245,12 +245,17 @@ func (n *Node) whoIsAt(ctx context.Context, r registry.Node) occupant {
 func (n *Node) answer(ctx context.Context, r registry.Node) *pb.NodeState {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
+	return n.ask(ctx, r, &pb.GetNodeStateRequest{})
+}
+
+// ask is answer for any request, and without a time limit of its own.
+func (n *Node) ask(ctx context.Context, r registry.Node, request *pb.GetNodeStateRequest) *pb.NodeState {
 	client, conn, err := n.o.Peers.Dial(ctx, r.Ref(), r.PeerAddress())
 	if err != nil {
 		return nil
 	}
 	defer conn.Close()
-	s, err := client.GetNodeState(ctx, &pb.GetNodeStateRequest{})
+	s, err := client.GetNodeState(ctx, request)
 	if err != nil || s.GetNodeId() != r.NodeID {
 		return nil
 	}

@@ -152,6 +152,7 @@ func (n *Node) startTerm(ctx context.Context, epoch record.Epoch) (*primary.Term
 		cfg.KnowLeases, cfg.KnowUsers = n.knowLeases, n.knowUsers
 	}
 	r, err := primary.Start(ctx, cfg)
+	n.healer.NoteLoad(err)
 	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
 		err = fmt.Errorf("%w: %w", cause, err) // the errors of cancelled requests don't name the cause
 	}

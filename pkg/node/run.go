@@ -59,7 +59,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.watchStorage(stop) })
 	g.Go(func() error { return n.tellHealth(stop, clientHealth) })
 	g.Go(func() error { return n.stayRegistered(stop) })
-	g.Go(func() error { n.keeper.run(stop, &n.o, n.witnessed, n.standing); return nil })
+	g.Go(func() error { n.runKeeper(stop); return nil })
 	g.Go(func() error { return n.missElectors(stop) })
 	g.Go(func() error { return n.history.watch(stop) })
 	g.Go(func() error { return n.history.scrubBucket(stop) })
@@ -91,14 +91,14 @@ func (n *Node) Run(ctx context.Context) error {
 		return nil
 	})
 	err := g.Wait()
-	if diskNeeded != nil && (err == nil || errors.Is(err, ErrRemoved)) { // callers take both for a clean stop
+	if diskNeeded != nil && !givesUpCopy(n.fatal()) && (err == nil || errors.Is(err, ErrRemoved)) { // callers take both for a clean stop
 		err = diskNeeded
 	}
 	if f := n.fatal(); f != nil && !errors.Is(err, f) { // runRoles returns it as well
 		err = errors.Join(err, f)
 	}
 	n.state.close()
-	return n.closeStore(err)
+	return n.closeStore(err, diskNeeded)
 }
 
 // awaitUse returns once clients should be let in. While this node catches up, all that it could do is let them wait, and
@@ -162,12 +162,8 @@ func (n *Node) shutdown(letClientsGo func(), peer *grpc.Server, endRoles func())
 	letClientsGo()
 	n.state.orphan()
 	endRoles()
-	switch {
-	case n.o.StopTimeout <= 0:
-	case n.fatal() == nil:
+	if n.o.StopTimeout > 0 && (n.fatal() == nil || givesUpCopy(n.fatal())) {
 		err = n.departure.release()
-	case givesUpCopy(n.fatal()):
-		_ = n.departure.release() // if it fails, elections treat the disk as lost, and a damaged file is kept
 	}
 	n.takeLeave()
 	peer.Stop() // the elector's streams never end by themselves

@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"io"
+	"time"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
@@ -14,31 +15,65 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// scrubBucket checks the bucket's objects until ctx ends, and mends the bucket from the node's copy. That is the
-// Primary's work. Nodes without a Primary do it too, because the damage may be why no term can begin.
+// scrubBucket checks the bucket's objects until ctx ends, and repairs the bucket from the node's copy. That is the
+// Primary's work. Nodes without a Primary do it too, because the damage may be why no term can begin. So do disputed
+// nodes, because the Primary's copy may be the wrong one.
 func (h *history) scrubBucket(ctx context.Context) error {
+	n, c := h.n, h.newChecker()
+	tick := time.NewTicker(scrub.TickEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-h.suspected:
+			c.Suspect()
+		case <-tick.C:
+		}
+		term, _ := n.state.current()
+		responsible := term != nil || !n.state.HasLeader() || n.healer.Doubted()
+		c.Tick(ctx, responsible && h.repairable() && h.logEnd().Pos.Revision > 0, func(ctx context.Context) error { return h.repair(ctx, c) })
+	}
+}
+
+// repairable reports whether the bucket holds this node's history, apart from a hole that a snapshot may bridge.
+func (h *history) repairable() bool {
+	kind := h.kind()
+	return kind == "" || kind == lineage.Hole
+}
+
+func (h *history) newChecker() *scrub.Checker {
 	n := h.n
-	c := scrub.New(scrub.Options{
+	return scrub.New(scrub.Options{
 		Store: n.o.Store, ClusterID: n.o.ClusterID, Dir: n.mvcc.Dir(), Logger: n.log.Named("scrub"), Metrics: n.meters.scrub,
 	})
-	mend := func(ctx context.Context) error {
-		_, err := c.Mend(ctx, scrub.Disk{NodeID: n.o.NodeID, Logged: h.logEnd().Pos, Records: recordsOf(n.mvcc), Vouch: h.vouch})
+}
+
+func (h *history) repair(ctx context.Context, c *scrub.Checker) error {
+	n := h.n
+	_, err := c.Mend(ctx, scrub.Disk{NodeID: n.o.NodeID, Logged: h.logEnd().Pos, Records: recordsOf(n.mvcc), Compare: n.healer.Vouch, Vouch: h.vouch})
+	return err
+}
+
+// loadable returns nil if a successor could start from the bucket, and load all that this node knows to be there.
+func (h *history) loadable(ctx context.Context, c *scrub.Checker) error {
+	read, cancel := context.WithTimeout(ctx, storageTimeout)
+	defer cancel()
+	if _, err := h.n.witnessed.Cluster(read); err != nil {
 		return err
 	}
-	for sleep.For(ctx, scrub.TickEvery) == nil {
-		term, _ := n.state.current()
-		c.Tick(ctx, (term != nil || !n.state.HasLeader()) && h.kind() == "" && h.logEnd().Pos.Revision > 0, mend)
+	if _, err := keyring.Of(read, h.n.o.Store); err == nil {
+		if _, err := keyring.Read(read, h.n.o.Store); err != nil {
+			return err
+		}
 	}
-	return nil
+	return c.Loadable(ctx, h.logEnd().Pos.Revision)
 }
 
 // vouch returns why the node's copy must not be written into a bucket with this cluster.json, or nil.
 func (h *history) vouch(c *registry.Cluster) error {
-	if seen, known := h.Seen(); !known || h.kind() != "" || lineage.Compare(seen, c.Mark()) != nil {
+	if seen, known := h.Seen(); !known || !h.repairable() || lineage.Compare(seen, c.Mark()) != nil {
 		return errors.New("the bucket doesn't hold the history that the node remembers: see netsyctl status")
-	}
-	if h.n.healer.Doubted() {
-		return errors.New("the node's copy differs from another node's, and may be wrong")
 	}
 	return nil
 }

@@ -141,7 +141,7 @@ func simulate(t *testing.T, s swarm, happens func(*world, context.Context)) (r r
 	r.evidence.Patience, r.evidence.PartKeys = searching, partKeys
 	found := append(r.faults, terms(r.clusters)...)
 	found = append(found, r.evidence.Faults()...)
-	if bytes.Contains(logs.buf.Bytes(), []byte("event="+logevent.HistoryMismatch)) {
+	if !s.Damage && bytes.Contains(logs.buf.Bytes(), []byte("event="+logevent.HistoryMismatch)) {
 		found = append(found, "a process took the bucket for one that forgot, which it never does here")
 	}
 	t.Logf("%v of virtual time in %v: %s", r.lived.Round(time.Second), lived.Round(time.Millisecond), r)

@@ -57,6 +57,9 @@ type Checker struct {
 	end    logEnd
 
 	due, wholeDue time.Time
+
+	suspected    time.Time // when Suspect last had an effect
+	suspectPause time.Duration
 }
 
 // sound is an object that was read, and found intact.
@@ -186,4 +189,21 @@ func (c *Checker) save(ctx context.Context) error {
 // cluster reads cluster.json. It comes before each write, so that an emptied or retired bucket stays as it is.
 func (c *Checker) cluster(ctx context.Context) (registry.Cluster, error) {
 	return registry.New(c.o.Store, c.o.ClusterID).Cluster(ctx)
+}
+
+// ErrBroken means that a new node can't load the present from the bucket.
+var ErrBroken = errors.New("objects are missing or damaged")
+
+// Loadable returns nil if a new node could load the bucket, and would get at least as far as the given revision. It
+// writes nothing. Errors: ErrBroken, ErrShort, and those of Check.
+func (c *Checker) Loadable(ctx context.Context, through record.Revision) error {
+	switch err := c.check(ctx, Changes); {
+	case err != nil:
+		return err
+	case c.record.Broken:
+		return ErrBroken
+	case max(c.end.snapshot, c.end.last.Revision) < through:
+		return ErrShort
+	}
+	return nil
 }

@@ -15,6 +15,8 @@ type Disk struct {
 	NodeID  string
 	Logged  record.Pos // the end of the newest chunk that the node knows; zero: unknown
 	Records snapshot.DiskRecords
+	// Compare returns why the copy's records up to a position may be wrong, or nil.
+	Compare func(context.Context, record.Pos) error
 	// Vouch returns why the copy must not be written into a bucket with this cluster.json, or nil.
 	Vouch func(*registry.Cluster) error
 }
@@ -40,6 +42,9 @@ func (c *Checker) Mend(ctx context.Context, from Disk) (*Record, error) {
 func (c *Checker) publish(ctx context.Context, from Disk) error {
 	end, err := c.end.mendAt(from.Logged)
 	if err != nil {
+		return err
+	}
+	if err := from.Compare(ctx, end); err != nil {
 		return err
 	}
 	draft, err := snapshot.FromDisk(ctx, c.o.Dir, from.NodeID, from.Records, end)

@@ -95,9 +95,11 @@ type logEnd struct {
 	last     record.Pos      // of the chunk in that slot; zero if the chunk is damaged
 }
 
+// ErrShort means that the log has lost its end, which a snapshot can't repair.
+var ErrShort = errors.New("the log ends earlier than it did, as in a bucket that was rolled back: see netsyctl status")
+
 var (
 	errNoPlace = errors.New("the log has no chunk after the newest snapshot, so a new snapshot has no place: write any key, and try again")
-	errShort   = errors.New("the log ends earlier than it did, as in a bucket that was rolled back: see netsyctl status")
 	errBehind  = errors.New("the node doesn't have the end of the log yet: try again, or with the Primary")
 )
 
@@ -109,7 +111,7 @@ func (e logEnd) mendAt(logged record.Pos) (record.Pos, error) {
 	case e.slot <= e.snapshot:
 		return record.Pos{}, errNoPlace
 	case sound && logged.Revision > e.last.Revision:
-		return record.Pos{}, errShort
+		return record.Pos{}, ErrShort
 	case sound:
 		return e.last, nil
 	case logged.Revision < e.slot:

@@ -28,6 +28,20 @@ const (
 	TickEvery = 20 * time.Second
 )
 
+// Suspect makes the next Tick read all that a new node needs, because a node has failed to load it. While such calls keep
+// coming, the pause between those that have an effect doubles, up to the schedule's own.
+func (c *Checker) Suspect() {
+	since := time.Since(c.suspected)
+	if since < c.suspectPause {
+		return
+	}
+	if since > 2*c.suspectPause+TickEvery {
+		c.suspectPause = 0
+	}
+	c.suspected, c.suspectPause = time.Now(), min(max(2*c.suspectPause, time.Second), c.schedule.Changes)
+	c.due, c.sound = c.suspected, nil
+}
+
 // Tick makes the checks that are due, calls repair if the present can't be restored, and reports the result in the
 // record, the metrics and the log. A process that is not responsible for the checks just now makes no request.
 func (c *Checker) Tick(ctx context.Context, responsible bool, repair func(context.Context) error) {

@@ -37,6 +37,7 @@ func checker(t *testing.T, st objectstore.Store) *scrub.Checker {
 func diskOf(b *buckettest.Fixture, purged record.Revision, without ...record.Revision) scrub.Disk {
 	return scrub.Disk{
 		NodeID: "node-1", Logged: b.Recs[b.Sent-1].Pos(), Vouch: func(*registry.Cluster) error { return nil },
+		Compare: func(context.Context, record.Pos) error { return nil },
 		Records: func(_ context.Context, fn func(*record.Record, record.Revision) error) error {
 			for _, r := range b.At(purged, record.Revision(len(b.Recs))) {
 				if slices.Contains(without, r.Revision) {
@@ -132,7 +133,10 @@ func TestMendRefuses(t *testing.T) {
 		"a node that lags":     func(b *buckettest.Fixture, d *scrub.Disk) { *d = diskOf(b, 9, 17) },
 		"a disk without a key": func(b *buckettest.Fixture, d *scrub.Disk) { *d = diskOf(b, 9, 7) },
 		"a disputed disk": func(_ *buckettest.Fixture, d *scrub.Disk) {
-			d.Vouch = func(*registry.Cluster) error { return errors.New("disputed") }
+			d.Compare = func(context.Context, record.Pos) error { return errors.New("disputed") }
+		},
+		"an old cluster.json": func(_ *buckettest.Fixture, d *scrub.Disk) {
+			d.Vouch = func(*registry.Cluster) error { return errors.New("older") }
 		},
 	} {
 		b := buckettest.Long(t)

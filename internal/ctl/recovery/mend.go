@@ -3,17 +3,18 @@ package recovery
 import (
 	"cmp"
 	"context"
-	"errors"
+	"slices"
 
 	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
+	"github.com/netsy-io/netsy/internal/replica/heal"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// DiskOf returns the disk of a node that has answered, for scrub.Checker.Mend.
-func DiskOf(dialer clusterview.Dialer, node clusterview.Asked) scrub.Disk {
+// DiskOf returns the disk of a node that has answered, for scrub.Checker.Mend. It is compared with the disks of all nodes.
+func DiskOf(dialer clusterview.Dialer, node clusterview.Asked, all []clusterview.Asked) scrub.Disk {
 	logged := node.Answer.Copy.GetLogged()
 	return scrub.Disk{
 		NodeID: node.Registered.NodeID,
@@ -27,10 +28,13 @@ func DiskOf(dialer clusterview.Dialer, node clusterview.Asked) scrub.Disk {
 			_, _, err = eachRecord(ctx, client, fn)
 			return err
 		},
-		Vouch: func(c *registry.Cluster) error {
-			if state := node.Answer.Copy.GetState(); state == "disputed" || state == "different" {
-				return errors.New("its data differs from a peer's, or from the bucket")
+		Compare: func(ctx context.Context, end record.Pos) error {
+			if !slices.ContainsFunc(trustedAt(ctx, dialer, all, end), func(n clusterview.Asked) bool { return n.Answer == node.Answer }) {
+				return heal.ErrDisputed
 			}
+			return nil
+		},
+		Vouch: func(c *registry.Cluster) error {
 			history := node.Answer.History
 			if mismatch := cmp.Or(history.Mismatch, lineage.Compare(history.Seen, c.Mark())); mismatch != nil {
 				return mismatch

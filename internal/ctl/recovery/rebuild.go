@@ -18,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/bucket/stranger"
+	"github.com/netsy-io/netsy/internal/replica/heal"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -52,6 +53,11 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (regis
 			"start the nodes with empty data directories; to keep what the nodes hold, start them on an empty prefix and run this there", r.Store)
 	}
 	if !log.whole || log.end.Less(tail) {
+		trusted := trustedAt(ctx, r.Dialer, p.Candidates, tail)
+		if len(trusted) == 0 {
+			return registry.Cluster{}, fmt.Errorf("recovery: the disk of %s: %w", p.Source.Registered.NodeID, heal.ErrDisputed)
+		}
+		p.Source = trusted[0]
 		if err := r.copySnapshot(ctx, p.Source); err != nil {
 			return registry.Cluster{}, fmt.Errorf("recovery: copying the disk of %s: %w", p.Source.Registered.NodeID, err)
 		}

@@ -136,7 +136,7 @@ func SetAside(dir string) (path string, err error) {
 }
 
 // beside are the suffixes of what may lie beside the database and belongs to it.
-var beside = []string{"-wal", "-shm", "-journal", markedCorrupt}
+var beside = []string{"-wal", "-shm", "-journal", markedCorrupt, markedUnconfirmed, markedDisputed}
 
 func freeName(name string) (string, error) {
 	for i := 0; i < 1000; i++ { // a file for each second is taken at most a few times

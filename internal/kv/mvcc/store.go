@@ -88,6 +88,8 @@ type Store struct {
 	dir     string
 	limits  limits
 
+	unconfirmed, disputed Mark
+
 	lock    *os.File
 	file    *os.File // SQLite's, to read ahead and sync ahead. Closing it would drop SQLite's own lock (fcntl(2)), so it stays open
 	writeDB *sql.DB
@@ -168,6 +170,7 @@ func Open(ctx context.Context, o Options) (_ *Store, err error) {
 		return nil, err
 	}
 	keepSpareRoom(s.lock)
+	s.readMarks()
 	s.published.Store(&Snapshot{tree: newTree()})
 	s.purger = newPurger(s)
 	s.purger.start()
@@ -415,7 +418,7 @@ func (s *Store) Close() error {
 	s.purger.done.Wait()
 	s.dropPreload()
 	var err error
-	if s.poisoned.Load() == nil && s.state.Load().logged != *s.logged.Load() {
+	if s.poisoned.Load() == nil && !s.LoggedStored() {
 		err = s.write("close", func(*writer, *durable) error { return nil })
 	}
 	if s.closed.Swap(true) {
@@ -458,7 +461,7 @@ func (s *Store) Tail() record.Pos { return s.state.Load().tail }
 
 // SetLogged remembers that everything up to pos is in the object log, the last of it
 // in the chunk that begins at first. It is stored with the next write: knowing an
-// older position costs time, nothing else. Older positions than known are ignored.
+// older position is safe. Older positions than known are ignored.
 func (s *Store) SetLogged(first record.Revision, pos record.Pos) {
 	for {
 		old := s.logged.Load()
@@ -472,6 +475,9 @@ func (s *Store) SetLogged(first record.Revision, pos record.Pos) {
 		}
 	}
 }
+
+// LoggedStored reports whether the result of Logged would survive a crash.
+func (s *Store) LoggedStored() bool { return s.state.Load().logged == *s.logged.Load() }
 
 // Logged returns what SetLogged was last told; ok is false when nothing is known.
 func (s *Store) Logged() (first record.Revision, pos record.Pos, ok bool) {

@@ -3,6 +3,7 @@ package catchup
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
@@ -18,6 +19,9 @@ func (l *loader) readLog(ctx context.Context, after record.Revision) (end object
 		case c.Header.Epoch > l.Limit:
 			return &HigherEpochError{Limit: l.Limit, Seen: c.Header.Epoch, Key: c.Info.Key}
 		case c.Info.First > l.Store.Tail().Revision:
+			if err := l.markUnconfirmed(c.Records); err != nil {
+				return err
+			}
 			return beyond.add(c)
 		default:
 			return l.apply(ctx, c)
@@ -42,6 +46,9 @@ func (l *loader) apply(ctx context.Context, c objectlog.Chunk) error {
 		}
 	}
 	if len(m.add) > 0 {
+		if err := l.markUnconfirmed(m.add); err != nil {
+			return err
+		}
 		if err := st.AppendLogged(ctx, m.add); err != nil {
 			return err
 		}
@@ -50,4 +57,12 @@ func (l *loader) apply(ctx context.Context, c objectlog.Chunk) error {
 	// Chunks end at whole revisions, so the local copy agrees up to here.
 	st.SetLogged(c.Info.First, c.Info.Last)
 	return nil
+}
+
+// markUnconfirmed must precede storing records from the bucket. Seals don't count, because they hold no client's data.
+func (l *loader) markUnconfirmed(recs []record.Record) error {
+	if !slices.ContainsFunc(recs, func(r record.Record) bool { return string(r.Key) != record.EpochStartKey }) {
+		return nil
+	}
+	return l.Store.Unconfirmed().Set(recs[len(recs)-1].Revision)
 }

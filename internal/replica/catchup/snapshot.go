@@ -59,6 +59,9 @@ func (l *loader) copySnapshot(ctx context.Context, rev record.Revision) (n int64
 	if err != nil {
 		return n, err
 	}
+	if err := l.Store.Unconfirmed().Set(rev); err != nil {
+		return n, err
+	}
 	h := r.Header()
 	return n, into.Commit(ctx, last, h.ReducedTo(last.Revision))
 }

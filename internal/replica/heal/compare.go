@@ -3,11 +3,11 @@ package heal
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/sleep"
-	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -21,7 +21,7 @@ const (
 	sumEvery = 5 * time.Minute
 	// restFactor: after a sum, a node rests a hundred times as long as the sum took. See BenchmarkSum.
 	restFactor = 100
-	// bucketRetry is the pause after a failed attempt to sum the bucket, which may have read a whole snapshot.
+	// bucketRetry is the longest pause after a failed attempt to sum the bucket, which may have read a whole snapshot.
 	bucketRetry = 10 * time.Minute
 )
 
@@ -33,8 +33,6 @@ type result struct {
 	matched       time.Time // when the last sum was made that proved right
 }
 
-func (r result) doubted() bool { return r.state == Disputed || r.state == Different }
-
 // comparer is the state of keepComparing's goroutine.
 type comparer struct {
 	Config
@@ -43,22 +41,30 @@ type comparer struct {
 
 	summed, restUntil time.Time
 	bucketSum         *uint64 // at the result's revision; nil: not read
-	bucketFailed      time.Time
+	bucketDue         time.Time
+	bucketBackoff     sleep.Backoff
 }
 
 func (h *Healer) keepComparing(ctx context.Context) {
-	c := comparer{Config: h.cfg, publish: func(r result) {
+	c := comparer{Config: h.cfg, bucketBackoff: sleep.Backoff{First: askEvery, Longest: bucketRetry}, publish: func(r result) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.result = r
 	}}
-	for pause := firstAfter; sleep.For(ctx, pause) == nil; pause = askEvery {
-		peers := c.Peers(ctx)
+	c.restUntil = time.Now().Add(firstAfter)
+	for sleep.For(ctx, askEvery) == nil {
+		peers := c.peers(ctx)
+		if slices.ContainsFunc(peers, func(p *pb.NodeState) bool { return p.Copy.GetLoadFailed() }) {
+			c.SuspectBucket()
+		}
+		if alone := (comparison{own: c.own(0), complete: c.Members() == 1}); c.Leads() && alone.confirms() {
+			c.Store.Unconfirmed().Clear(c.Store.Snapshot().Revision())
+		}
 		if rev := c.due(peers); rev > 0 {
 			c.sumAt(ctx, rev)
 		}
 		if c.revision > 0 && c.compare(ctx, peers) == reload {
-			c.GiveUp(fmt.Errorf("%w: %s", mvcc.ErrCorrupt, c.detail))
+			c.GiveUp(fmt.Errorf("%w at revision %d", ErrDifferent, c.revision))
 			return
 		}
 	}
@@ -71,7 +77,9 @@ func (c *comparer) due(peers []*pb.NodeState) record.Revision {
 	switch {
 	case time.Now().Before(c.restUntil), c.state == Disputed && !c.uploaded():
 	case c.Leads():
-		if old && (len(peers) > 0 || c.doubted()) {
+		newcomer := func(p *pb.NodeState) bool { s := sumIn(p); return s.stays && !s.confirmed && !s.disputed }
+		old = old || time.Since(c.summed) >= firstAfter && slices.ContainsFunc(peers, newcomer)
+		if disputed := c.Store.Disputed(); old && (len(peers) > 0 || disputed.IsSet()) || disputed.Through() > c.revision {
 			return published
 		}
 	case chosen != c.revision, old && chosen == published: // in an idle cluster the revision stays the same
@@ -93,35 +101,38 @@ func (c *comparer) sumAt(ctx context.Context, rev record.Revision) {
 		c.Logger.Debug("the local copy can't be summed", "revision", rev, "error", err)
 		return
 	}
-	if rev != c.revision {
-		c.bucketSum = nil
-	}
+	c.bucketSum = nil // also at the same revision: the bucket may have been repaired
 	c.revision, c.sum, c.summed = rev, sum, began
 	c.publish(c.result)
 }
 
 // compare judges the last sum, and reads the bucket if the nodes disagree.
 func (c *comparer) compare(ctx context.Context, peers []*pb.NodeState) verdict {
-	var sums []peerSum
-	for _, p := range peers {
-		if p.Copy.GetRevision() == int64(c.revision) {
-			sums = append(sums, peerSum{p.Copy.Sum, healthy(p)})
-		}
+	sums := sumsAt(c.revision, peers)
+	all := comparison{own: c.own(c.sum), peers: sums, complete: len(sums)+1 == c.Members(), bucket: c.bucketSum}
+	if all.confirms() {
+		c.Store.Unconfirmed().Clear(c.revision)
 	}
-	v := judge(c.sum, sums, c.bucketSum, c.doubted())
+	v := all.judge()
+	if v != undecided && v != agrees {
+		c.dispute(c.revision)
+	}
 	switch v {
 	case agrees:
 		c.matched = c.summed
+		c.Store.Disputed().Clear(c.revision)
 		c.become(Agrees, "")
 	case askBucket:
-		if !c.doubted() {
+		if c.state != Disputed && c.state != Different {
 			c.become(Disputed, fmt.Sprintf("the nodes' copies differ at revision %d, and the bucket has not decided yet", c.revision))
 		}
 		if c.readBucket(ctx) {
-			return c.compare(ctx, c.Peers(ctx))
+			return c.compare(ctx, c.peers(ctx))
 		}
+	case unproven:
+		c.become(Disputed, fmt.Sprintf("this copy matches the bucket at revision %d, but was loaded from it, and another copy has differed", c.revision))
 	case stay:
-		c.become(Different, fmt.Sprintf("this copy differs from the bucket at revision %d, and stays because no healthy node matches the bucket", c.revision))
+		c.become(Different, fmt.Sprintf("this copy differs from the bucket at revision %d, and stays because the bucket may be wrong", c.revision))
 	case reload:
 		c.become(Different, fmt.Sprintf("this copy differs from the bucket and from another node at revision %d", c.revision))
 	}
@@ -130,7 +141,7 @@ func (c *comparer) compare(ctx context.Context, peers []*pb.NodeState) verdict {
 
 // readBucket tries to set bucketSum, and reports whether it has.
 func (c *comparer) readBucket(ctx context.Context) bool {
-	if !c.uploaded() || time.Since(c.bucketFailed) < bucketRetry {
+	if !c.uploaded() || time.Now().Before(c.bucketDue) {
 		return false
 	}
 	if _, err := c.Cluster(ctx); err != nil { // a bucket with another history decides nothing
@@ -138,11 +149,13 @@ func (c *comparer) readBucket(ctx context.Context) bool {
 	}
 	sum, err := sumOfBucket(ctx, c.Bucket, c.revision)
 	if err != nil {
-		c.bucketFailed = time.Now()
+		c.bucketDue = time.Now().Add(c.bucketBackoff.Next())
+		c.SuspectBucket()
 		c.become(c.state, fmt.Sprintf("the nodes' copies differ, and the bucket can't be read at revision %d: %v", c.revision, err))
 		return false
 	}
 	c.bucketSum = &sum
+	c.bucketBackoff.Reset()
 	return true
 }
 

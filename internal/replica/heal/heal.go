@@ -1,17 +1,23 @@
-// Package heal decides when a node gives up its local copy and loads a new one from the bucket: because the copy
-// differs from the other nodes' copies, or because it fills the disk. DESIGN.md explains it.
+// Package heal decides what may happen to a node's copy: when it is replaced by a new one from the bucket, when the bucket
+// may be repaired from it, and when its disk may be deleted. DESIGN.md explains it.
 package heal
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/datafile"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -24,31 +30,52 @@ const (
 	Full      = "full"      // the disk has no room
 )
 
+// The reasons for which a node gives up a copy that it can still read. CheckRelease must agree once the node has stopped.
+var (
+	ErrFull      = errors.New("the local copy fills its disk, and a new copy will be smaller")
+	ErrDifferent = fmt.Errorf("%w: this copy differs from the bucket and from another node", mvcc.ErrCorrupt)
+)
+
 // Config gives a Healer the parts of its node. All are required.
 type Config struct {
+	ClusterID string
 	Self      registry.NodeRef
 	Store     *mvcc.Store
 	Bucket    objectstore.Store
 	Snapshots *snapshot.Store
 	Logger    hclog.Logger
 
-	// Cluster reads cluster.json. It fails while the bucket contradicts the node's history.
+	// Mismatch returns how the bucket contradicts the node's history, or nil.
+	Mismatch func() error
+	// Cluster reads cluster.json. It fails while there is a mismatch.
 	Cluster func(context.Context) (registry.Cluster, error)
-	// Peers returns the states of the other nodes that answer.
-	Peers func(context.Context) []*pb.NodeState
+	// Ask returns the states of the other nodes that answer the request in time.
+	Ask func(context.Context, *pb.GetNodeStateRequest, time.Duration) []*pb.NodeState
+	// Members returns the number of registered nodes, including this one, or 0 if that is not known.
+	Members func() int
+	// SuspectBucket asks for a check of the bucket's objects, because a node could not read them.
+	SuspectBucket func()
 	// Leads reports whether this node is the active Primary.
 	Leads func() bool
 	// DiskFull receives a value each time that the node finds its disk full.
 	DiskFull <-chan struct{}
 	// Advise is told why a full node doesn't reload, and "" when the disk has room again.
 	Advise func(string)
-	// GiveUp ends the node, with a *FullError or an error that wraps mvcc.ErrCorrupt.
+	// GiveUp ends the node, with ErrFull or ErrDifferent.
 	GiveUp func(error)
+}
+
+// askTimeout bounds a peer's answer that takes no sum.
+const askTimeout = time.Second
+
+func (c *Config) peers(ctx context.Context) []*pb.NodeState {
+	return c.Ask(ctx, &pb.GetNodeStateRequest{}, askTimeout)
 }
 
 // Healer watches over one node's copy.
 type Healer struct {
-	cfg Config
+	cfg        Config
+	loadFailed atomic.Bool
 
 	mu     sync.Mutex
 	result result
@@ -66,11 +93,27 @@ func (h *Healer) Run(ctx context.Context) {
 	wg.Wait()
 }
 
-// Doubted reports whether the copy may be wrong, so that nothing should be mended from it.
-func (h *Healer) Doubted() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.result.doubted()
+// Doubted reports whether the copy is disputed.
+func (h *Healer) Doubted() bool { return h.cfg.Store.Disputed().IsSet() }
+
+// MetDamage reports whether a load has failed on a missing or damaged object.
+func MetDamage(err error) bool {
+	return (objectlog.Damaged(err) || errors.As(err, new(*objectlog.ChainError))) && !errors.Is(err, datafile.ErrUnsupported)
+}
+
+// LoadFailed reports whether a load has met damage, and none has succeeded since.
+func (h *Healer) LoadFailed() bool { return h.loadFailed.Load() }
+
+// NoteLoad takes the result of catching up with the bucket. If that has met damage, this node and the peers that have
+// the data check the bucket.
+func (h *Healer) NoteLoad(err error) {
+	switch {
+	case err == nil:
+		h.loadFailed.Store(false)
+	case MetDamage(err):
+		h.loadFailed.Store(true)
+		h.cfg.SuspectBucket()
+	}
 }
 
 // Report describes the copy to other nodes and to netsyctl.
@@ -83,18 +126,24 @@ func (h *Healer) Report() *pb.Copy {
 		State: r.state, Detail: r.detail, Revision: int64(r.revision), Sum: r.sum,
 		Logged:     &pb.Pos{Epoch: int64(logged.Epoch), Revision: int64(logged.Revision)},
 		BytesInUse: store.HistorySize(), SetAsideCommitted: store.CommittedSetAside(),
+		Unconfirmed: store.Unconfirmed().IsSet(), LoadFailed: h.loadFailed.Load(),
 	}
 	if !r.matched.IsZero() {
 		c.ComparedUnixNano = r.matched.UnixNano()
 	}
-	if h.advice != "" && !r.doubted() {
+	switch doubted := h.Doubted(); {
+	case doubted && r.state != Disputed && r.state != Different:
+		c.State, c.Detail = Disputed, "another copy has differed from this one, and the next comparison has not decided yet"
+	case !doubted && h.advice != "":
 		c.State, c.Detail = Full, h.advice
 	}
 	c.Detail = strings.ToValidUTF8(c.Detail, "\uFFFD")
 	return c
 }
 
-func healthy(s *pb.NodeState) bool { return s.Health == pb.Health_HEALTH_HEALTHY && !s.Leaving }
+func healthy(s *pb.NodeState) bool {
+	return s.Health == pb.Health_HEALTH_HEALTHY && !s.Leaving
+}
 
 // primaryAmong returns the healthy, active Primary of the latest epoch, or nil.
 func primaryAmong(peers []*pb.NodeState) (primary *pb.NodeState) {

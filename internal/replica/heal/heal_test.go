@@ -95,7 +95,7 @@ func TestTheBucketDecides(t *testing.T) {
 		{"", "111", "agrees agrees agrees"}, // without a look at the bucket
 		{"1", "112", "agrees agrees reloads"},
 		{"1", "211", "reloads agrees agrees"},
-		{"1", "221", "reloads reloads agrees"},
+		{"1", "221", "different different agrees"},
 		{"1", "223", "different different different"},
 		{"", "112", "disputed disputed disputed"},
 		{"1", "2", ""},
@@ -115,9 +115,12 @@ func TestTheBucketDecides(t *testing.T) {
 				healers[i] = New(Config{
 					Store: store, Bucket: bucket, Logger: hclog.NewNullLogger(),
 					Cluster: func(context.Context) (registry.Cluster, error) { return registry.Cluster{}, nil },
-					Peers:   func(context.Context) []*pb.NodeState { return slices.Delete(statesOf(healers), i, i+1) },
-					Leads:   func() bool { return i == 0 },
-					GiveUp:  func(err error) { ends[i] = err },
+					Members: func() int { return len(healers) }, SuspectBucket: func() {},
+					Ask: func(context.Context, *pb.GetNodeStateRequest, time.Duration) []*pb.NodeState {
+						return slices.Delete(statesOf(healers), i, i+1)
+					},
+					Leads:  func() bool { return i == 0 },
+					GiveUp: func(err error) { ends[i] = err },
 				})
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 2*sumEvery+askEvery/2)
@@ -154,7 +157,7 @@ func statesOf(healers []*Healer) (states []*pb.NodeState) {
 }
 
 func TestLoneNodeNamesItsDamagedFile(t *testing.T) {
-	h := New(Config{Store: storeWith(t, history("1")), Peers: func(context.Context) []*pb.NodeState { return nil }})
+	h := New(Config{Store: storeWith(t, history("1")), Ask: func(context.Context, *pb.GetNodeStateRequest, time.Duration) []*pb.NodeState { return nil }})
 	path := filepath.Join(h.cfg.Store.Dir(), "netsy.db.aside-20260501T110000")
 	must(t, os.WriteFile(path, []byte("data"), 0o600))
 	advice, err := h.makeRoom(t.Context(), 0)

@@ -1,10 +1,8 @@
 package heal
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"strings"
 	"time"
@@ -13,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
-	"github.com/netsy-io/netsy/pkg/record"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
 const (
@@ -24,14 +22,6 @@ const (
 	// fullFor is how long the advice stands after the disk was last found full.
 	fullFor = 10 * time.Second
 )
-
-// FullError ends a node whose database fills its disk. The database may be deleted if it still ends at Tail once the
-// node has stopped.
-type FullError struct{ Tail record.Pos }
-
-func (e *FullError) Error() string {
-	return fmt.Sprintf("the local copy fills its disk; the bucket has all of it, up to revision %d, and a new copy will be smaller", e.Tail.Revision)
-}
 
 func (h *Healer) keepRoom(ctx context.Context) {
 	started := time.Now()
@@ -69,44 +59,40 @@ func (h *Healer) makeRoom(ctx context.Context, running time.Duration) (advice st
 	if err != nil {
 		return "", err
 	}
-	s, needed, err := h.standing(ctx)
-	switch {
-	case err != nil:
-		return "", err
-	case len(space.Aside) > 0 && mayEmptyAside(s):
-		return "", h.empty(space.Aside)
-	case len(space.Aside) > 0:
-		return "damaged files take up room, and may hold writes that the bucket lacks: move them to another disk: " +
-			strings.Join(space.Aside, ", "), nil
+	primary := primaryAmong(h.cfg.peers(ctx))
+	if len(space.Aside) > 0 {
+		return h.emptyAside(ctx, primary, space.Aside)
+	}
+	if err := h.CheckRelease(ctx, Release{}); err != nil {
+		return "the local copy stays, because " + err.Error(), nil
 	}
 	snapshots, err := h.cfg.Snapshots.List(ctx)
 	if err != nil {
 		return "", err
 	}
-	p := prospect{free: space.Free, own: space.Database, needed: needed, tail: s.tail.Revision, running: running}
+	p := prospect{free: space.Free, own: space.Database, needed: primary.GetCopy().GetBytesInUse(), tail: store.Tail().Revision, running: running}
 	if len(snapshots) > 0 {
 		p.snapshot = snapshots[len(snapshots)-1].Revision
 	}
-	if why := cmp.Or(whyKeepCopy(s), whyNoUse(p)); why != "" {
+	if why := whyNoUse(p); why != "" {
 		return "the local copy stays, because " + why, nil
 	}
-	h.cfg.GiveUp(&FullError{s.tail})
+	h.cfg.GiveUp(ErrFull)
 	return "", nil
 }
 
-// standing also returns the size of the Primary's data. It reads the tail first, so the other facts are newer.
-func (h *Healer) standing(ctx context.Context) (s standing, needed int64, err error) {
-	s = standing{self: h.cfg.Self, tail: h.cfg.Store.Tail()}
-	_, s.logged, _ = h.cfg.Store.Logged()
-	p := primaryAmong(h.cfg.Peers(ctx))
-	if p == nil || (result{state: p.Copy.GetState()}).doubted() {
-		return s, 0, nil
+// emptyAside empties the damaged files if the cluster can do without them. primary may be nil.
+func (h *Healer) emptyAside(ctx context.Context, primary *pb.NodeState, paths []string) (advice string, err error) {
+	if primary != nil && !sumIn(primary).disputed {
+		c, err := h.cfg.Cluster(ctx)
+		if err != nil {
+			return "", err
+		}
+		if mayEmptyAside(h.cfg.Self, registry.NodeRef{NodeID: primary.NodeId, Incarnation: primary.Incarnation}, &c) {
+			return "", h.empty(paths)
+		}
 	}
-	logged := p.Copy.GetLogged()
-	s.primary = registry.NodeRef{NodeID: p.NodeId, Incarnation: p.Incarnation}
-	s.primaryLogged = record.Pos{Epoch: record.Epoch(logged.GetEpoch()), Revision: record.Revision(logged.GetRevision())}
-	s.cluster, err = h.cfg.Cluster(ctx)
-	return s, p.Copy.GetBytesInUse(), err
+	return "damaged files take up room, and may hold writes that the bucket lacks: move them to another disk: " + strings.Join(paths, ", "), nil
 }
 
 // empty keeps the files' names, by which the store notices damage that comes back.

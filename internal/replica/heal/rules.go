@@ -8,10 +8,49 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// peerSum is another node's sum at the same revision as this node's.
-type peerSum struct {
-	sum     uint64
-	healthy bool
+// copySum is one node's part in a comparison.
+type copySum struct {
+	sum       uint64
+	stays     bool // it is another node, healthy and not stopping
+	confirmed bool // it is independent of the bucket: see mvcc.Store.Unconfirmed
+	disputed  bool
+}
+
+// comparison holds the sums of the copies at one revision.
+type comparison struct {
+	own      copySum
+	peers    []copySum
+	complete bool    // every member has taken part
+	bucket   *uint64 // nil: not read
+}
+
+// with returns the nodes' copies that have the given sum, including this node's.
+func (c comparison) with(sum uint64) []copySum {
+	return slices.DeleteFunc(append([]copySum{c.own}, c.peers...), func(p copySum) bool { return p.sum != sum })
+}
+
+func (c comparison) split() bool         { return len(c.with(c.own.sum)) <= len(c.peers) }
+func (c comparison) matchesBucket() bool { return c.bucket != nil && *c.bucket == c.own.sum }
+
+func isConfirmed(p copySum) bool { return p.confirmed }
+
+// corroborated reports whether two copies have the sum, and not just because they have loaded the same object.
+func (c comparison) corroborated(sum uint64) bool {
+	side := c.with(sum)
+	return len(side) > 1 && slices.ContainsFunc(side, isConfirmed)
+}
+
+// confirms reports whether the copy equals a confirmed one, or no member has, or has seen, a different one.
+func (c comparison) confirms() bool {
+	side := c.with(c.own.sum)
+	return slices.ContainsFunc(side, isConfirmed) ||
+		c.complete && !c.split() && !slices.ContainsFunc(side, func(p copySum) bool { return p.disputed })
+}
+
+// mayRepair reports whether a bucket that can't be loaded may be repaired from this copy.
+func (c comparison) mayRepair() bool {
+	rival := func(p copySum) bool { return p.sum != c.own.sum && c.corroborated(p.sum) }
+	return !c.own.disputed && !c.split() || c.corroborated(c.own.sum) && !slices.ContainsFunc(c.peers, rival)
 }
 
 // verdict is what follows from a comparison.
@@ -21,73 +60,37 @@ const (
 	undecided verdict = iota // there is nothing to compare with
 	agrees
 	askBucket
-	stay // the copy is wrong, but no other node is known to have a right one
+	unproven // the copy matches the bucket, but may only repeat it
+	stay     // the copy differs from the bucket, which may be the wrong one
 	reload
 )
 
-// judge compares a node's sum with its peers' sums, and with the bucket's unless that is nil. doubted says that an
-// earlier comparison has failed. Only the bucket can condemn a copy, and only while a healthy peer matches the bucket.
-// That peer stays, so not all nodes reload, even if it is the bucket that is wrong.
-func judge(own uint64, peers []peerSum, bucket *uint64, doubted bool) verdict {
+// judge condemns a copy only if it stands alone against the bucket and an independent witness, which stays.
+func (c comparison) judge() verdict {
+	witness := func(p copySum) bool { return p.stays && p.confirmed }
 	switch {
-	case bucket != nil && *bucket == own:
+	case c.matchesBucket() && c.confirms():
 		return agrees
-	case bucket != nil && slices.Contains(peers, peerSum{*bucket, true}):
+	case c.matchesBucket():
+		return unproven
+	case c.bucket != nil && slices.ContainsFunc(c.with(*c.bucket), witness) && !c.corroborated(c.own.sum):
 		return reload
-	case bucket != nil:
+	case c.bucket != nil:
 		return stay
-	case doubted || slices.ContainsFunc(peers, func(p peerSum) bool { return p.sum != own }):
+	case c.own.disputed || c.split():
 		return askBucket
-	case len(peers) > 0:
+	case len(c.peers) > 0:
 		return agrees
 	}
 	return undecided
 }
 
-// standing decides whether the cluster can do without a node's files.
-type standing struct {
-	self         registry.NodeRef
-	tail, logged record.Pos // of this node
-	cluster      registry.Cluster
-
-	primary       registry.NodeRef // a node that says that it is the active Primary, and healthy; zero: none does
-	primaryLogged record.Pos
-}
-
-// served reports whether another node is the Primary. A Primary never deletes its copy, so one copy always stays.
-func (s standing) served() bool {
-	return !s.primary.IsZero() && s.primary == s.cluster.Primary && s.primary.NodeID != s.self.NodeID
-}
-
-// holders are the disks on which acknowledged writes may depend.
-func (s standing) holders() []registry.NodeRef {
-	d := s.cluster.Durability
-	if d.Local != nil {
-		return append(slices.Clone(d.Voters), d.Local.Node)
-	}
-	return d.Voters
-}
-
-// whyKeepCopy returns why the node must not delete its database, or "" if it may.
-func whyKeepCopy(s standing) string {
-	switch {
-	case !s.served():
-		return "no other node is a healthy Primary"
-	case slices.Contains(s.holders(), s.self):
-		return "this node is still a voter"
-	case s.primaryLogged.Less(s.tail):
-		return "the bucket doesn't have its last writes yet"
-	case s.logged.Less(s.tail) && s.tail.Revision <= s.cluster.Loss.Until:
-		return "it may hold the only copy of writes whose loss was accepted"
-	}
-	return ""
-}
-
-// mayEmptyAside reports whether the damaged files of the node's earlier incarnations may go. Nobody knows where they end,
-// so after any accepted loss they stay.
-func mayEmptyAside(s standing) bool {
-	earlier := func(r registry.NodeRef) bool { return r.NodeID == s.self.NodeID && r != s.self }
-	return s.served() && !slices.ContainsFunc(s.holders(), earlier) && s.cluster.Loss.Until == 0
+// mayEmptyAside reports whether the damaged files of self's earlier incarnations may go. primary is a node that serves as
+// Primary with an undisputed copy, or zero. Nobody knows where the files end, so after any accepted loss they stay.
+func mayEmptyAside(self, primary registry.NodeRef, c *registry.Cluster) bool {
+	earlier := func(r registry.NodeRef) bool { return r.NodeID == self.NodeID && r != self }
+	served, lone := !primary.IsZero() && primary == c.Primary && primary.NodeID != self.NodeID, c.Durability.Local
+	return served && !slices.ContainsFunc(c.Durability.Voters, earlier) && (lone == nil || !earlier(lone.Node)) && c.Loss.Until == 0
 }
 
 // prospect decides whether a reload would help a node whose disk is full.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"fmt"
 	"io"
 
 	"github.com/cespare/xxhash/v2"
@@ -49,9 +50,29 @@ func sumOfCopy(ctx context.Context, store *mvcc.Store, rev record.Revision) (uin
 		return 0, err
 	}
 	defer c.Close()
-	for d := make(digest, store.Snapshot().Len()); ; {
+	return sumUpTo(ctx, c, c.Revision)
+}
+
+// sumOfStored is sumOfCopy for a position that need not be published, as on a node that has no Primary.
+func sumOfStored(ctx context.Context, store *mvcc.Store, at record.Pos) (uint64, error) {
+	c, err := store.CopyStored(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer c.Close()
+	switch has, err := store.PosAt(ctx, at.Revision); {
+	case err != nil:
+		return 0, err
+	case has != at || at.Revision < max(c.Compacted, 1) || at.Revision > c.Revision:
+		return 0, fmt.Errorf("the copy doesn't have position %v", at)
+	}
+	return sumUpTo(ctx, c, at.Revision)
+}
+
+func sumUpTo(ctx context.Context, c *mvcc.Copy, rev record.Revision) (uint64, error) {
+	for d := (digest{}); ; {
 		r, err := c.Next(ctx)
-		if err == io.EOF {
+		if err == io.EOF || err == nil && r.Revision > rev {
 			return d.sum(), nil
 		}
 		if err != nil {

@@ -22,6 +22,9 @@ type RebuildPlan struct {
 
 	Cluster registry.Cluster // as it was read; zero: there is none
 	Seen    lineage.Mark     // the highest of each field that anybody has seen or promised
+
+	// Candidates are Source and the nodes with the same tail. One of them replaces Source if its copy proves wrong.
+	Candidates []clusterview.Asked
 }
 
 // PlanRebuild decides whether the bucket must be rebuilt; the plan is nil if not. c is cluster.json, nil if there is
@@ -57,7 +60,10 @@ func PlanRebuild(c *registry.Cluster, end record.Pos, nodes []clusterview.Asked)
 		if a.Tail.Revision > 0 {
 			p.Holders = append(p.Holders, a.Node)
 			if p.Source.Answer == nil || p.Source.Answer.Tail.Less(a.Tail) {
-				p.Source = n
+				p.Source, p.Candidates = n, nil
+			}
+			if a.Tail == p.Source.Answer.Tail {
+				p.Candidates = append(p.Candidates, n)
 			}
 		}
 	}

@@ -346,14 +346,15 @@ type NodeState struct {
 	CommittedRevision int64                  `protobuf:"varint,8,opt,name=committed_revision,json=committedRevision,proto3" json:"committed_revision,omitempty"`
 	PromisedEpoch     int64                  `protobuf:"varint,9,opt,name=promised_epoch,json=promisedEpoch,proto3" json:"promised_epoch,omitempty"`
 	ServedEpoch       int64                  `protobuf:"varint,10,opt,name=served_epoch,json=servedEpoch,proto3" json:"served_epoch,omitempty"`
-	Leaving           bool                   `protobuf:"varint,11,opt,name=leaving,proto3" json:"leaving,omitempty"`    // the node is stopping on purpose: it need not stay a voter
-	Unflushed         *Unflushed             `protobuf:"bytes,12,opt,name=unflushed,proto3" json:"unflushed,omitempty"` // of the active Primary
-	Resigned          *Resignation           `protobuf:"bytes,13,opt,name=resigned,proto3" json:"resigned,omitempty"`   // the last one since the node started
-	Readiness         *Readiness             `protobuf:"bytes,14,opt,name=readiness,proto3" json:"readiness,omitempty"` // as its /readyz says; absent: a version that doesn't tell
-	Quota             *QuotaUse              `protobuf:"bytes,15,opt,name=quota,proto3" json:"quota,omitempty"`         // of the active Primary; absent: there is none
-	Users             *Users                 `protobuf:"bytes,16,opt,name=users,proto3" json:"users,omitempty"`         // absent: there were never any
-	History           *History               `protobuf:"bytes,20,opt,name=history,proto3" json:"history,omitempty"`     // absent: a version that doesn't tell
-	Copy              *Copy                  `protobuf:"bytes,30,opt,name=copy,proto3" json:"copy,omitempty"`           // absent: a version that doesn't tell
+	Leaving           bool                   `protobuf:"varint,11,opt,name=leaving,proto3" json:"leaving,omitempty"`                           // the node is stopping on purpose: it need not stay a voter
+	Unflushed         *Unflushed             `protobuf:"bytes,12,opt,name=unflushed,proto3" json:"unflushed,omitempty"`                        // of the active Primary
+	Resigned          *Resignation           `protobuf:"bytes,13,opt,name=resigned,proto3" json:"resigned,omitempty"`                          // the last one since the node started
+	Readiness         *Readiness             `protobuf:"bytes,14,opt,name=readiness,proto3" json:"readiness,omitempty"`                        // as its /readyz says; absent: a version that doesn't tell
+	Quota             *QuotaUse              `protobuf:"bytes,15,opt,name=quota,proto3" json:"quota,omitempty"`                                // of the active Primary; absent: there is none
+	Users             *Users                 `protobuf:"bytes,16,opt,name=users,proto3" json:"users,omitempty"`                                // absent: there were never any
+	ClusterJson       []byte                 `protobuf:"bytes,50,opt,name=cluster_json,json=clusterJson,proto3" json:"cluster_json,omitempty"` // only on request: cluster.json, read just now
+	History           *History               `protobuf:"bytes,20,opt,name=history,proto3" json:"history,omitempty"`                            // absent: a version that doesn't tell
+	Copy              *Copy                  `protobuf:"bytes,30,opt,name=copy,proto3" json:"copy,omitempty"`                                  // absent: a version that doesn't tell
 	// For people, and only in the answer to GetNodeState.
 	Clients       *Clients        `protobuf:"bytes,70,opt,name=clients,proto3" json:"clients,omitempty"`     // absent: a version that doesn't tell
 	Elections     []*SeenElection `protobuf:"bytes,71,rep,name=elections,proto3" json:"elections,omitempty"` // the last few since the node started, oldest first
@@ -499,6 +500,13 @@ func (x *NodeState) GetQuota() *QuotaUse {
 func (x *NodeState) GetUsers() *Users {
 	if x != nil {
 		return x.Users
+	}
+	return nil
+}
+
+func (x *NodeState) GetClusterJson() []byte {
+	if x != nil {
+		return x.ClusterJson
 	}
 	return nil
 }
@@ -729,6 +737,8 @@ type Copy struct {
 	Logged            *Pos                   `protobuf:"bytes,6,opt,name=logged,proto3" json:"logged,omitempty"`                                                   // the newest position that the node knows to be in the object log
 	BytesInUse        int64                  `protobuf:"varint,7,opt,name=bytes_in_use,json=bytesInUse,proto3" json:"bytes_in_use,omitempty"`                      // of its database
 	SetAsideCommitted int64                  `protobuf:"varint,8,opt,name=set_aside_committed,json=setAsideCommitted,proto3" json:"set_aside_committed,omitempty"` // records that the node knew to be committed, and has set aside since its start
+	Unconfirmed       bool                   `protobuf:"varint,9,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`                                        // it may only repeat the bucket, so it is no witness for the bucket
+	LoadFailed        bool                   `protobuf:"varint,10,opt,name=load_failed,json=loadFailed,proto3" json:"load_failed,omitempty"`                       // the node's last load met a missing or damaged object
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -817,6 +827,20 @@ func (x *Copy) GetSetAsideCommitted() int64 {
 		return x.SetAsideCommitted
 	}
 	return 0
+}
+
+func (x *Copy) GetUnconfirmed() bool {
+	if x != nil {
+		return x.Unconfirmed
+	}
+	return false
+}
+
+func (x *Copy) GetLoadFailed() bool {
+	if x != nil {
+		return x.LoadFailed
+	}
+	return false
 }
 
 // History is what a node has seen of cluster.json, and whether the bucket still agrees with it.
@@ -1879,8 +1903,12 @@ func (*PushClusterStateResponse) Descriptor() ([]byte, []int) {
 	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
+// Earlier versions ignore the fields.
 type GetNodeStateRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	SumAt         *Pos                   `protobuf:"bytes,1,opt,name=sum_at,json=sumAt,proto3" json:"sum_at,omitempty"`                    // NodeState.copy is to have the sum at this position, which is computed now
+	Sum           *uint64                `protobuf:"fixed64,2,opt,name=sum,proto3,oneof" json:"sum,omitempty"`                             // the caller's own at sum_at. If it differs, both copies are disputed
+	ReadCluster   bool                   `protobuf:"varint,3,opt,name=read_cluster,json=readCluster,proto3" json:"read_cluster,omitempty"` // the caller lacks the bucket, and asks for NodeState.cluster_json
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1913,6 +1941,27 @@ func (x *GetNodeStateRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use GetNodeStateRequest.ProtoReflect.Descriptor instead.
 func (*GetNodeStateRequest) Descriptor() ([]byte, []int) {
 	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *GetNodeStateRequest) GetSumAt() *Pos {
+	if x != nil {
+		return x.SumAt
+	}
+	return nil
+}
+
+func (x *GetNodeStateRequest) GetSum() uint64 {
+	if x != nil && x.Sum != nil {
+		return *x.Sum
+	}
+	return 0
+}
+
+func (x *GetNodeStateRequest) GetReadCluster() bool {
+	if x != nil {
+		return x.ReadCluster
+	}
+	return false
 }
 
 type Member struct {
@@ -3871,7 +3920,7 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x18netsy/peer/v1/peer.proto\x12\rnetsy.peer.v1\"7\n" +
 	"\x03Pos\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x03R\brevision\"\x93\a\n" +
+	"\brevision\x18\x02 \x01(\x03R\brevision\"\xb6\a\n" +
 	"\tNodeState\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12-\n" +
@@ -3889,7 +3938,8 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\bresigned\x18\r \x01(\v2\x1a.netsy.peer.v1.ResignationR\bresigned\x126\n" +
 	"\treadiness\x18\x0e \x01(\v2\x18.netsy.peer.v1.ReadinessR\treadiness\x12-\n" +
 	"\x05quota\x18\x0f \x01(\v2\x17.netsy.peer.v1.QuotaUseR\x05quota\x12*\n" +
-	"\x05users\x18\x10 \x01(\v2\x14.netsy.peer.v1.UsersR\x05users\x120\n" +
+	"\x05users\x18\x10 \x01(\v2\x14.netsy.peer.v1.UsersR\x05users\x12!\n" +
+	"\fcluster_json\x182 \x01(\fR\vclusterJson\x120\n" +
 	"\ahistory\x18\x14 \x01(\v2\x16.netsy.peer.v1.HistoryR\ahistory\x12'\n" +
 	"\x04copy\x18\x1e \x01(\v2\x13.netsy.peer.v1.CopyR\x04copy\x120\n" +
 	"\aclients\x18F \x01(\v2\x16.netsy.peer.v1.ClientsR\aclients\x129\n" +
@@ -3910,7 +3960,7 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\fSeenElection\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\x12\x18\n" +
 	"\aprimary\x18\x02 \x01(\tR\aprimary\x12\x1b\n" +
-	"\tseen_unix\x18\x03 \x01(\x03R\bseenUnix\"\x8e\x02\n" +
+	"\tseen_unix\x18\x03 \x01(\x03R\bseenUnix\"\xd1\x02\n" +
 	"\x04Copy\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x16\n" +
 	"\x06detail\x18\x02 \x01(\tR\x06detail\x12\x1a\n" +
@@ -3920,7 +3970,11 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x06logged\x18\x06 \x01(\v2\x12.netsy.peer.v1.PosR\x06logged\x12 \n" +
 	"\fbytes_in_use\x18\a \x01(\x03R\n" +
 	"bytesInUse\x12.\n" +
-	"\x13set_aside_committed\x18\b \x01(\x03R\x11setAsideCommitted\"\xa7\x01\n" +
+	"\x13set_aside_committed\x18\b \x01(\x03R\x11setAsideCommitted\x12 \n" +
+	"\vunconfirmed\x18\t \x01(\bR\vunconfirmed\x12\x1f\n" +
+	"\vload_failed\x18\n" +
+	" \x01(\bR\n" +
+	"loadFailed\"\xa7\x01\n" +
 	"\aHistory\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12\x16\n" +
@@ -3991,8 +4045,12 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x06office\x18\v \x01(\x03R\x06office\x12\x1c\n" +
 	"\tobjection\x18\f \x01(\tR\tobjection\x12\x1a\n" +
 	"\bshortage\x18\r \x01(\tR\bshortage\"\x1a\n" +
-	"\x18PushClusterStateResponse\"\x15\n" +
-	"\x13GetNodeStateRequest\"\xbc\x01\n" +
+	"\x18PushClusterStateResponse\"\x82\x01\n" +
+	"\x13GetNodeStateRequest\x12)\n" +
+	"\x06sum_at\x18\x01 \x01(\v2\x12.netsy.peer.v1.PosR\x05sumAt\x12\x15\n" +
+	"\x03sum\x18\x02 \x01(\x06H\x00R\x03sum\x88\x01\x01\x12!\n" +
+	"\fread_cluster\x18\x03 \x01(\bR\vreadClusterB\x06\n" +
+	"\x04_sum\"\xbc\x01\n" +
 	"\x06Member\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x1b\n" +
 	"\tmember_id\x18\x02 \x01(\x04R\bmemberId\x12\x1f\n" +
@@ -4268,61 +4326,62 @@ var file_netsy_peer_v1_peer_proto_depIdxs = []int32{
 	5,  // 18: netsy.peer.v1.PrepareEpochResponse.state:type_name -> netsy.peer.v1.NodeState
 	24, // 19: netsy.peer.v1.ClusterState.primary:type_name -> netsy.peer.v1.NodeRef
 	28, // 20: netsy.peer.v1.ClusterState.members:type_name -> netsy.peer.v1.Member
-	28, // 21: netsy.peer.v1.ListMembersResponse.members:type_name -> netsy.peer.v1.Member
-	24, // 22: netsy.peer.v1.RemoveVoterRequest.node:type_name -> netsy.peer.v1.NodeRef
-	4,  // 23: netsy.peer.v1.StepDownResponse.tail:type_name -> netsy.peer.v1.Pos
-	2,  // 24: netsy.peer.v1.StepDownRefusal.reason:type_name -> netsy.peer.v1.StepDownRefusal.Reason
-	24, // 25: netsy.peer.v1.StepDownRefusal.primary:type_name -> netsy.peer.v1.NodeRef
-	37, // 26: netsy.peer.v1.FollowRequest.hello:type_name -> netsy.peer.v1.Hello
-	4,  // 27: netsy.peer.v1.FollowRequest.held:type_name -> netsy.peer.v1.Pos
-	38, // 28: netsy.peer.v1.FollowRequest.receipt:type_name -> netsy.peer.v1.Receipt
-	24, // 29: netsy.peer.v1.Hello.node:type_name -> netsy.peer.v1.NodeRef
-	4,  // 30: netsy.peer.v1.Hello.tail:type_name -> netsy.peer.v1.Pos
-	39, // 31: netsy.peer.v1.Receipt.compaction:type_name -> netsy.peer.v1.CompactionAnswer
-	41, // 32: netsy.peer.v1.FollowResponse.agreement:type_name -> netsy.peer.v1.Agreement
-	42, // 33: netsy.peer.v1.FollowResponse.append:type_name -> netsy.peer.v1.Append
-	46, // 34: netsy.peer.v1.FollowResponse.behind:type_name -> netsy.peer.v1.Behind
-	4,  // 35: netsy.peer.v1.Agreement.pos:type_name -> netsy.peer.v1.Pos
-	45, // 36: netsy.peer.v1.Append.logged:type_name -> netsy.peer.v1.Logged
-	44, // 37: netsy.peer.v1.Append.compaction_question:type_name -> netsy.peer.v1.CompactionQuestion
-	43, // 38: netsy.peer.v1.Append.quota:type_name -> netsy.peer.v1.QuotaUse
-	4,  // 39: netsy.peer.v1.Logged.pos:type_name -> netsy.peer.v1.Pos
-	49, // 40: netsy.peer.v1.ForwardRequest.read_index:type_name -> netsy.peer.v1.ReadIndexRequest
-	48, // 41: netsy.peer.v1.ForwardRequest.of_caller:type_name -> netsy.peer.v1.CallerRequest
-	47, // 42: netsy.peer.v1.ForwardRequest.more:type_name -> netsy.peer.v1.ForwardRequest
-	47, // 43: netsy.peer.v1.CallerRequest.request:type_name -> netsy.peer.v1.ForwardRequest
-	52, // 44: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
-	53, // 45: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
-	51, // 46: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
-	50, // 47: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
-	3,  // 48: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
-	20, // 49: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
-	22, // 50: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
-	25, // 51: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
-	27, // 52: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
-	31, // 53: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
-	33, // 54: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
-	14, // 55: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
-	10, // 56: netsy.peer.v1.Peer.CopyRecords:input_type -> netsy.peer.v1.CopyRecordsRequest
-	36, // 57: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
-	47, // 58: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
-	29, // 59: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
-	19, // 60: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
-	23, // 61: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
-	26, // 62: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
-	5,  // 63: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
-	32, // 64: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
-	34, // 65: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
-	15, // 66: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
-	11, // 67: netsy.peer.v1.Peer.CopyRecords:output_type -> netsy.peer.v1.CopyRecordsResponse
-	40, // 68: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
-	50, // 69: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
-	30, // 70: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
-	60, // [60:71] is the sub-list for method output_type
-	49, // [49:60] is the sub-list for method input_type
-	49, // [49:49] is the sub-list for extension type_name
-	49, // [49:49] is the sub-list for extension extendee
-	0,  // [0:49] is the sub-list for field type_name
+	4,  // 21: netsy.peer.v1.GetNodeStateRequest.sum_at:type_name -> netsy.peer.v1.Pos
+	28, // 22: netsy.peer.v1.ListMembersResponse.members:type_name -> netsy.peer.v1.Member
+	24, // 23: netsy.peer.v1.RemoveVoterRequest.node:type_name -> netsy.peer.v1.NodeRef
+	4,  // 24: netsy.peer.v1.StepDownResponse.tail:type_name -> netsy.peer.v1.Pos
+	2,  // 25: netsy.peer.v1.StepDownRefusal.reason:type_name -> netsy.peer.v1.StepDownRefusal.Reason
+	24, // 26: netsy.peer.v1.StepDownRefusal.primary:type_name -> netsy.peer.v1.NodeRef
+	37, // 27: netsy.peer.v1.FollowRequest.hello:type_name -> netsy.peer.v1.Hello
+	4,  // 28: netsy.peer.v1.FollowRequest.held:type_name -> netsy.peer.v1.Pos
+	38, // 29: netsy.peer.v1.FollowRequest.receipt:type_name -> netsy.peer.v1.Receipt
+	24, // 30: netsy.peer.v1.Hello.node:type_name -> netsy.peer.v1.NodeRef
+	4,  // 31: netsy.peer.v1.Hello.tail:type_name -> netsy.peer.v1.Pos
+	39, // 32: netsy.peer.v1.Receipt.compaction:type_name -> netsy.peer.v1.CompactionAnswer
+	41, // 33: netsy.peer.v1.FollowResponse.agreement:type_name -> netsy.peer.v1.Agreement
+	42, // 34: netsy.peer.v1.FollowResponse.append:type_name -> netsy.peer.v1.Append
+	46, // 35: netsy.peer.v1.FollowResponse.behind:type_name -> netsy.peer.v1.Behind
+	4,  // 36: netsy.peer.v1.Agreement.pos:type_name -> netsy.peer.v1.Pos
+	45, // 37: netsy.peer.v1.Append.logged:type_name -> netsy.peer.v1.Logged
+	44, // 38: netsy.peer.v1.Append.compaction_question:type_name -> netsy.peer.v1.CompactionQuestion
+	43, // 39: netsy.peer.v1.Append.quota:type_name -> netsy.peer.v1.QuotaUse
+	4,  // 40: netsy.peer.v1.Logged.pos:type_name -> netsy.peer.v1.Pos
+	49, // 41: netsy.peer.v1.ForwardRequest.read_index:type_name -> netsy.peer.v1.ReadIndexRequest
+	48, // 42: netsy.peer.v1.ForwardRequest.of_caller:type_name -> netsy.peer.v1.CallerRequest
+	47, // 43: netsy.peer.v1.ForwardRequest.more:type_name -> netsy.peer.v1.ForwardRequest
+	47, // 44: netsy.peer.v1.CallerRequest.request:type_name -> netsy.peer.v1.ForwardRequest
+	52, // 45: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
+	53, // 46: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
+	51, // 47: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
+	50, // 48: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
+	3,  // 49: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
+	20, // 50: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
+	22, // 51: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
+	25, // 52: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
+	27, // 53: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
+	31, // 54: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
+	33, // 55: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
+	14, // 56: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
+	10, // 57: netsy.peer.v1.Peer.CopyRecords:input_type -> netsy.peer.v1.CopyRecordsRequest
+	36, // 58: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
+	47, // 59: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
+	29, // 60: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
+	19, // 61: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
+	23, // 62: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
+	26, // 63: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
+	5,  // 64: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
+	32, // 65: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
+	34, // 66: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
+	15, // 67: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
+	11, // 68: netsy.peer.v1.Peer.CopyRecords:output_type -> netsy.peer.v1.CopyRecordsResponse
+	40, // 69: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
+	50, // 70: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
+	30, // 71: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
+	61, // [61:72] is the sub-list for method output_type
+	50, // [50:61] is the sub-list for method input_type
+	50, // [50:50] is the sub-list for extension type_name
+	50, // [50:50] is the sub-list for extension extendee
+	0,  // [0:50] is the sub-list for field type_name
 }
 
 func init() { file_netsy_peer_v1_peer_proto_init() }
@@ -4330,6 +4389,7 @@ func file_netsy_peer_v1_peer_proto_init() {
 	if File_netsy_peer_v1_peer_proto != nil {
 		return
 	}
+	file_netsy_peer_v1_peer_proto_msgTypes[23].OneofWrappers = []any{}
 	file_netsy_peer_v1_peer_proto_msgTypes[32].OneofWrappers = []any{
 		(*FollowRequest_Hello)(nil),
 		(*FollowRequest_Held)(nil),

@@ -1,0 +1,43 @@
+package recovery
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/replica/heal"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// sumTimeout bounds a node's reading of its whole copy.
+const sumTimeout = 2 * time.Minute
+
+// trustedAt has the nodes sum their copies at a position, and returns those from which the bucket may be repaired.
+func trustedAt(ctx context.Context, dialer clusterview.Dialer, nodes []clusterview.Asked, at record.Pos) (trusted []clusterview.Asked) {
+	ctx, cancel := context.WithTimeout(ctx, sumTimeout)
+	defer cancel()
+	request := &peerpb.GetNodeStateRequest{SumAt: &peerpb.Pos{Epoch: int64(at.Epoch), Revision: int64(at.Revision)}}
+	states := make([]*peerpb.NodeState, len(nodes))
+	var wg sync.WaitGroup
+	for i, n := range nodes {
+		if n.Answer == nil {
+			continue
+		}
+		wg.Go(func() {
+			if client, conn, err := clusterview.Dial(ctx, dialer, n.Registered); err == nil {
+				defer conn.Close()
+				states[i], _ = client.GetNodeState(ctx, request) // a node that doesn't answer is no source
+			}
+		})
+	}
+	wg.Wait()
+	for i, s := range states {
+		if s != nil && heal.MayRepair(s, slices.Concat(states[:i], states[i+1:])) {
+			trusted = append(trusted, nodes[i])
+		}
+	}
+	return trusted
+}

@@ -1,0 +1,60 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// nodeStart is what outlasts the attempts to start a node.
+type nodeStart struct {
+	hadData bool
+	health  *healthPort // nil until an attempt has opened it
+	started bool
+}
+
+// RunNode runs a node until ctx ends or the node can't go on. An elector and a compactor run beside it if the settings
+// say so. Only a result of nil means that the cluster no longer needs the data directory.
+//
+// A node with data waits through every error of the bucket, and answers /keepz meanwhile. If it exited, a scaling group
+// would delete a disk that may hold writes which the bucket lacks. A node without data reports a refusal at once.
+func RunNode(ctx context.Context, o Options) error {
+	defer o.Sockets.Close()
+	s := &nodeStart{hadData: mvcc.Exists(o.Settings.DataDir)}
+	err := s.run(ctx, o)
+	for backoff := (sleep.Backoff{First: time.Second, Longest: 10 * time.Second}); s.hadData && !s.started && isBucketError(err); {
+		o.Logger.Error("waiting for object storage, because the data directory may hold writes that it lacks", "event", logevent.StorageAwaited,
+			"error", objectstore.Message(err))
+		if backoff.Wait(ctx) != nil {
+			err = errors.Join(stoppedDuringStart(o), err)
+			break
+		}
+		err = s.run(ctx, o)
+	}
+	if s.health != nil && !s.started {
+		err = errors.Join(err, s.health.close())
+	}
+	return err
+}
+
+// isBucketError reports whether err can be fixed in the bucket or its permissions, without a change of the settings.
+func isBucketError(err error) bool {
+	ofBucket := isOutage(err) || errors.Is(err, objectstore.ErrPermanent) || errors.As(err, new(*registry.DamagedError))
+	return ofBucket && !errors.As(err, new(*Misconfigured))
+}
+
+// serveHealth lets d answer on the health port, which stays open between attempts.
+func (s *nodeStart) serveHealth(d *process) (err error) {
+	if s.health == nil {
+		s.health, err = d.openHealth()
+		return err
+	}
+	s.health.use(d.startingHealth())
+	return nil
+}
