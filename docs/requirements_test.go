@@ -2,6 +2,7 @@ package docs
 
 import (
 	"os"
+	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -22,5 +23,13 @@ func TestRequirementsLeaveKubernetesAlone(t *testing.T) {
 		if strings.HasPrefix(line, "replace") || strings.HasPrefix(line, "exclude") {
 			t.Errorf("go install PACKAGE@VERSION refuses a go.mod with %q", line)
 		}
+	}
+}
+
+// Package lockpb explains why only tests may import etcd's server module.
+func TestEtcdsServerIsNotImported(t *testing.T) {
+	out, err := exec.Command("go", "list", "-deps", "../pkg/...").Output()
+	if found := regexp.MustCompile(`go\.etcd\.io/etcd/server/.*`).FindAll(out, -1); err != nil || found != nil {
+		t.Errorf("imported: %s; error: %v", found, err)
 	}
 }

@@ -9,10 +9,9 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 
 	"github.com/netsy-io/netsy/internal/kv/lease"
+	"github.com/netsy-io/netsy/internal/kv/lockpb"
 	"github.com/netsy-io/netsy/internal/kv/watch"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 )
@@ -30,14 +29,14 @@ func (b *bubble) begin(id int64, call func() error) <-chan error {
 
 func (n *bubbleNode) campaign(ctx context.Context, id int64) <-chan error {
 	return n.b.begin(id, func() error {
-		_, err := (&electionServer{n.Server}).Campaign(ctx, &v3electionpb.CampaignRequest{Name: []byte("k"), Lease: id})
+		_, err := (&electionServer{n.Server}).Campaign(ctx, &lockpb.CampaignRequest{Name: []byte("k"), Lease: id})
 		return err
 	})
 }
 
 func (n *bubbleNode) lock(ctx context.Context, id int64) <-chan error {
 	return n.b.begin(id, func() error {
-		_, err := (&lockServer{n.Server}).Lock(ctx, &v3lockpb.LockRequest{Name: []byte("k"), Lease: id})
+		_, err := (&lockServer{n.Server}).Lock(ctx, &lockpb.LockRequest{Name: []byte("k"), Lease: id})
 		return err
 	})
 }

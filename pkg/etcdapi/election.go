@@ -6,7 +6,9 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
+	"google.golang.org/grpc"
+
+	"github.com/netsy-io/netsy/internal/kv/lockpb"
 )
 
 type electionServer struct{ *Server }
@@ -19,7 +21,7 @@ var (
 )
 
 // Campaign answers once the caller leads.
-func (s *electionServer) Campaign(ctx context.Context, req *v3electionpb.CampaignRequest) (*v3electionpb.CampaignResponse, error) {
+func (s *electionServer) Campaign(ctx context.Context, req *lockpb.CampaignRequest) (*lockpb.CampaignResponse, error) {
 	if err := s.only(ProfileEtcd, "Campaign"); err != nil {
 		return nil, err
 	}
@@ -31,12 +33,12 @@ func (s *electionServer) Campaign(ctx context.Context, req *v3electionpb.Campaig
 	if elected == nil {
 		return nil, errNotLeader // its lease has ended; etcd says that it leads
 	}
-	leader := &v3electionpb.LeaderKey{Name: req.Name, Key: c.key, Rev: c.created, Lease: c.lease}
-	return &v3electionpb.CampaignResponse{Header: c.header, Leader: leader}, nil
+	leader := &lockpb.LeaderKey{Name: req.Name, Key: c.key, Rev: c.created, Lease: c.lease}
+	return &lockpb.CampaignResponse{Header: c.header, Leader: leader}, nil
 }
 
 // Proclaim changes the leader's value.
-func (s *electionServer) Proclaim(ctx context.Context, req *v3electionpb.ProclaimRequest) (*v3electionpb.ProclaimResponse, error) {
+func (s *electionServer) Proclaim(ctx context.Context, req *lockpb.ProclaimRequest) (*lockpb.ProclaimResponse, error) {
 	if err := s.only(ProfileEtcd, "Proclaim"); err != nil {
 		return nil, err
 	}
@@ -47,11 +49,11 @@ func (s *electionServer) Proclaim(ctx context.Context, req *v3electionpb.Proclai
 	if err != nil {
 		return nil, err
 	}
-	return &v3electionpb.ProclaimResponse{Header: resp.Header}, nil
+	return &lockpb.ProclaimResponse{Header: resp.Header}, nil
 }
 
 // Resign lets the next one lead. Whoever doesn't lead any more is told nothing else.
-func (s *electionServer) Resign(ctx context.Context, req *v3electionpb.ResignRequest) (*v3electionpb.ResignResponse, error) {
+func (s *electionServer) Resign(ctx context.Context, req *lockpb.ResignRequest) (*lockpb.ResignResponse, error) {
 	if err := s.only(ProfileEtcd, "Resign"); err != nil {
 		return nil, err
 	}
@@ -62,11 +64,11 @@ func (s *electionServer) Resign(ctx context.Context, req *v3electionpb.ResignReq
 	if err != nil && !errors.Is(err, errNotLeader) {
 		return nil, err
 	}
-	return &v3electionpb.ResignResponse{Header: resp.Header}, nil
+	return &lockpb.ResignResponse{Header: resp.Header}, nil
 }
 
 // change does op if the key is still the one that was created for the election. With errNotLeader there is a response.
-func (s *electionServer) change(ctx context.Context, leader *v3electionpb.LeaderKey, op *pb.RequestOp) (*pb.TxnResponse, error) {
+func (s *electionServer) change(ctx context.Context, leader *lockpb.LeaderKey, op *pb.RequestOp) (*pb.TxnResponse, error) {
 	resp, err := s.KV().Txn(ctx, &pb.TxnRequest{Compare: createdAt(leader.Key, leader.Rev), Success: []*pb.RequestOp{op}})
 	if err == nil && !resp.Succeeded {
 		err = errNotLeader
@@ -75,7 +77,7 @@ func (s *electionServer) change(ctx context.Context, leader *v3electionpb.Leader
 }
 
 // Leader answers with the leader's key and value.
-func (s *electionServer) Leader(ctx context.Context, req *v3electionpb.LeaderRequest) (*v3electionpb.LeaderResponse, error) {
+func (s *electionServer) Leader(ctx context.Context, req *lockpb.LeaderRequest) (*lockpb.LeaderResponse, error) {
 	if err := s.only(ProfileEtcd, "Leader"); err != nil {
 		return nil, err
 	}
@@ -86,11 +88,11 @@ func (s *electionServer) Leader(ctx context.Context, req *v3electionpb.LeaderReq
 	if len(resp.Kvs) == 0 {
 		return nil, errNoLeader
 	}
-	return &v3electionpb.LeaderResponse{Header: resp.Header, Kv: resp.Kvs[0]}, nil
+	return &lockpb.LeaderResponse{Header: resp.Header, Kv: resp.Kvs[0]}, nil
 }
 
 // Observe sends the leader's key and value, and again whenever one of them changes.
-func (s *electionServer) Observe(req *v3electionpb.LeaderRequest, stream v3electionpb.Election_ObserveServer) error {
+func (s *electionServer) Observe(req *lockpb.LeaderRequest, stream grpc.ServerStreamingServer[lockpb.LeaderResponse]) error {
 	if err := s.only(ProfileEtcd, "Observe"); err != nil {
 		return err
 	}
@@ -100,7 +102,7 @@ func (s *electionServer) Observe(req *v3electionpb.LeaderRequest, stream v3elect
 			return nil
 		}
 		sent = kv.ModRevision
-		return stream.Send(&v3electionpb.LeaderResponse{Header: h, Kv: kv})
+		return stream.Send(&lockpb.LeaderResponse{Header: h, Kv: kv})
 	}
 	for {
 		resp, err := s.KV().Range(ctx, first)

@@ -15,16 +15,20 @@ import (
 	"sync/atomic"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/genproto/googleapis/api/annotations"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/protoadapt"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/netsy-io/netsy/internal/kv/limit"
+	"github.com/netsy-io/netsy/internal/kv/lockpb"
 )
 
 // gateway is etcd's JSON gateway: POST /v3/kv/range for KV.Range, and so on, as the annotations in etcd's protocol
@@ -46,29 +50,27 @@ type route struct {
 
 func newGateway(calls http.Handler, limits Limits) *gateway {
 	g := &gateway{calls: calls, limits: limits, routes: map[string]route{}}
-	protoregistry.GlobalFiles.RangeFiles(func(f protoreflect.FileDescriptor) bool {
-		switch f.Package() {
-		case "etcdserverpb", "v3lockpb", "v3electionpb":
-			for i := range f.Services().Len() {
-				for methods, j := f.Services().Get(i).Methods(), 0; j < methods.Len(); j++ {
-					g.add(methods.Get(j))
-				}
+	core := protoadapt.MessageV2Of(&pb.RangeRequest{}).ProtoReflect().Descriptor().ParentFile()
+	for _, f := range append(lockpb.Files(), core) {
+		for i := range f.Services().Len() {
+			for methods, j := f.Services().Get(i).Methods(), 0; j < methods.Len(); j++ {
+				g.add(methods.Get(j))
 			}
 		}
-		return true
-	})
+	}
 	return g
 }
 
+// messageType prefers generated code, which is faster. lockpb has none.
+func messageType(d protoreflect.MessageDescriptor) protoreflect.MessageType {
+	if generated, err := protoregistry.GlobalTypes.FindMessageByName(d.FullName()); err == nil && d.ParentFile().Package() == "etcdserverpb" {
+		return generated
+	}
+	return dynamicpb.NewMessageType(d)
+}
+
 func (g *gateway) add(m protoreflect.MethodDescriptor) {
-	request, err := protoregistry.GlobalTypes.FindMessageByName(m.Input().FullName())
-	if err != nil {
-		return
-	}
-	response, err := protoregistry.GlobalTypes.FindMessageByName(m.Output().FullName())
-	if err != nil {
-		return
-	}
+	request, response := messageType(m.Input()), messageType(m.Output())
 	rule, _ := proto.GetExtension(m.Options(), annotations.E_Http).(*annotations.HttpRule)
 	if rule == nil { // RangeStream of etcd 3.7
 		return

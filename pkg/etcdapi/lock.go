@@ -7,10 +7,10 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/kv/lockpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -20,7 +20,7 @@ type lockServer struct{ *Server }
 var errSessionExpired = errors.New("mutex: session is expired")
 
 // Lock answers once the caller's key is the oldest below the name.
-func (s *lockServer) Lock(ctx context.Context, req *v3lockpb.LockRequest) (*v3lockpb.LockResponse, error) {
+func (s *lockServer) Lock(ctx context.Context, req *lockpb.LockRequest) (*lockpb.LockResponse, error) {
 	if err := s.only(ProfileEtcd, "Lock"); err != nil {
 		return nil, err
 	}
@@ -32,11 +32,11 @@ func (s *lockServer) Lock(ctx context.Context, req *v3lockpb.LockRequest) (*v3lo
 	if held == nil {
 		return nil, errSessionExpired
 	}
-	return &v3lockpb.LockResponse{Header: held, Key: c.key}, nil
+	return &lockpb.LockResponse{Header: held, Key: c.key}, nil
 }
 
 // Unlock deletes the key that Lock answered with.
-func (s *lockServer) Unlock(ctx context.Context, req *v3lockpb.UnlockRequest) (*v3lockpb.UnlockResponse, error) {
+func (s *lockServer) Unlock(ctx context.Context, req *lockpb.UnlockRequest) (*lockpb.UnlockResponse, error) {
 	if err := s.only(ProfileEtcd, "Unlock"); err != nil {
 		return nil, err
 	}
@@ -44,7 +44,7 @@ func (s *lockServer) Unlock(ctx context.Context, req *v3lockpb.UnlockRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	return &v3lockpb.UnlockResponse{Header: resp.Header}, nil
+	return &lockpb.UnlockResponse{Header: resp.Header}, nil
 }
 
 // awaitOlder waits for one key at a time, the youngest of the older ones: so a key that goes wakes one caller.

@@ -4,10 +4,10 @@ import (
 	"context"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"google.golang.org/grpc"
 
 	"github.com/netsy-io/netsy/internal/kv/auth"
+	"github.com/netsy-io/netsy/internal/kv/lockpb"
 )
 
 // rule returns nil for who may call an RPC. docs/users.md has them for people.
@@ -98,7 +98,7 @@ func (s *Server) services() []grpc.ServiceDesc {
 			unary("Campaign", byKeys, election.Campaign),
 			unary("Proclaim", byKeys, election.Proclaim),
 			unary("Leader", byKeys, election.Leader),
-			serverStream[v3electionpb.LeaderRequest, v3electionpb.LeaderResponse]("Observe", byKeys, election.Observe),
+			serverStream[lockpb.LeaderRequest, lockpb.LeaderResponse]("Observe", byKeys, election.Observe),
 			unary("Resign", byKeys, election.Resign),
 		),
 	}

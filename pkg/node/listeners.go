@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
-	"google.golang.org/grpc/reflection"
 
+	"github.com/netsy-io/netsy/internal/kv/lockpb"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/identity"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -50,7 +50,7 @@ func (n *Node) clientServers(hs *health.Server) []clientServer {
 		s := grpc.NewServer(append(append(n.o.Limits.GRPCOptions(), n.api.CountBytes()), l.Server...)...)
 		n.api.Register(s)
 		healthpb.RegisterHealthServer(s, hs)
-		reflection.Register(s)
+		lockpb.RegisterReflection(s)
 		return clientServer{Listener: l, grpc: s}
 	}
 	port := server(Listener{Listener: n.o.Client, Server: n.o.ClientServer, ServeHTTP: n.o.ClientHTTP})

@@ -97,8 +97,9 @@ func TestLatestEtcd(t *testing.T) {
 	if selected := m.run("list", "-m", "go.etcd.io/etcd/api/v3"); strings.Contains(selected, " v3.6.") {
 		t.Fatalf("go mod tidy has selected %s", selected)
 	}
+	m.run("get", "go.etcd.io/etcd/server/v3@latest") // the tests use its clients for locks and elections
 	args := []string{"test", "-mod=mod", "-short"}
-	for _, pkg := range []string{"pkg/etcdapi", "pkg/etcdsnap", "pkg/embed", "internal/kv/auth", "internal/kv/watch", "internal/replica/forward"} {
+	for _, pkg := range []string{"pkg/etcdapi", "pkg/etcdsnap", "pkg/embed", "internal/kv/auth", "internal/kv/lockpb", "internal/kv/watch", "internal/replica/forward"} {
 		args = append(args, netsy+"/"+pkg)
 	}
 	t.Log(m.run(args...))
