@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -33,24 +34,33 @@ const (
 
 var faults = []struct {
 	name   string
-	inject func(*group, *machine)
+	inject func(*group, *writer, *machine)
 }{
-	{"bucket refused", func(_ *group, m *machine) { m.SetBucketFault(cluster.Down) }},
-	{"inbound peers cut", func(g *group, m *machine) { g.Network.CutInbound(m.Member) }},
-	{"disk slow", func(_ *group, m *machine) { m.FailDisk(cluster.SlowDisk) }},
-	{"outbound peers cut", func(g *group, m *machine) { g.Network.CutOutbound(m.Member) }},
-	{"disk hung", func(_ *group, m *machine) { m.FailDisk(cluster.FrozenDisk) }},
-	{"bucket hung", func(_ *group, m *machine) { m.SetBucketFault(cluster.Hanging) }},
-	{"disk full", func(g *group, m *machine) {
-		_, err := m.FillDisk()
-		must(g.t, err)
-	}},
-	{"bucket read-only", func(_ *group, m *machine) { m.SetBucketFault(cluster.ReadOnly) }},
-	{"address changed", func(g *group, m *machine) {
+	{"bucket refused", func(_ *group, _ *writer, m *machine) { m.SetBucketFault(cluster.Down) }},
+	{"inbound peers cut", func(g *group, _ *writer, m *machine) { g.Network.CutInbound(m.Member) }},
+	{"disk slow", func(_ *group, _ *writer, m *machine) { m.FailDisk(cluster.SlowDisk) }},
+	{"outbound peers cut", func(g *group, _ *writer, m *machine) { g.Network.CutOutbound(m.Member) }},
+	{"disk hung", func(_ *group, _ *writer, m *machine) { m.FailDisk(cluster.FrozenDisk) }},
+	{"bucket hung", func(_ *group, _ *writer, m *machine) { m.SetBucketFault(cluster.Hanging) }},
+	{"disk full", fillDisk},
+	{"bucket read-only", func(_ *group, _ *writer, m *machine) { m.SetBucketFault(cluster.ReadOnly) }},
+	{"address changed", func(g *group, _ *writer, m *machine) {
 		g.Network.ChangeAddress(m.Member)
 		m.endpoint.forwardTo("")
 	}},
 }
+
+// fillDisk also writes large objects until the node runs out of space, because its files have some room left.
+func fillDisk(g *group, w *writer, m *machine) {
+	_, err := m.FillDisk()
+	must(g.t, err)
+	g.runUntil("the node runs out of space", func() bool {
+		w.create(largeValue)
+		return m.deleted || noSpace.MatchString(m.Out.String())
+	})
+}
+
+var noSpace = regexp.MustCompile("disk is full|no space left") // SQLite's and the kernel's words
 
 func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
 
@@ -91,7 +101,7 @@ func fail(g *group, w *writer, number int) round {
 	g.logf("failure %d: %s on %s (%s)", number, fault.name, victim, roles)
 	began := time.Now()
 	victim.faulty = true
-	fault.inject(g, victim)
+	fault.inject(g, w, victim)
 
 	g.runFor(shortStay / 2) // requests that were under way must not count as a recovery
 	chunk := lastChunk(g)

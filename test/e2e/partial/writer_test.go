@@ -4,7 +4,7 @@ package partial
 
 import (
 	"context"
-	"fmt"
+	"crypto/rand"
 	"net/http"
 	"strings"
 	"sync"
@@ -17,6 +17,8 @@ import (
 const (
 	namespace  = "/api/v1/namespaces/default"
 	configMaps = namespace + "/configmaps"
+
+	smallValue, largeValue = 2 << 10, 512 << 10
 
 	writeInterval = 100 * time.Millisecond
 	writeTimeout  = 10 * time.Second
@@ -37,6 +39,7 @@ type configMap struct {
 // writer creates ConfigMaps at a fixed rate. It doesn't wait for responses, so one hung request is not taken for a stall.
 type writer struct {
 	t    *testing.T
+	api  *apiServer
 	stop func() // waits for the requests that are under way
 
 	mu     sync.Mutex
@@ -52,24 +55,25 @@ type write struct {
 func startWriter(t *testing.T, api *apiServer) *writer {
 	var wg sync.WaitGroup
 	ctx, cancel := context.WithCancel(t.Context())
-	w := &writer{t: t, stop: func() { cancel(); wg.Wait() }}
+	w := &writer{t: t, api: api, stop: func() { cancel(); wg.Wait() }}
 	wg.Go(func() {
 		tick := time.Tick(writeInterval)
-		for i := 0; ctx.Err() == nil; i++ {
-			wg.Go(func() { w.create(api, fmt.Sprintf("map-%06d", i)) })
+		for ctx.Err() == nil {
+			wg.Go(func() { w.create(smallValue) })
 			<-tick
 		}
 	})
 	return w
 }
 
-func (w *writer) create(api *apiServer, name string) {
+func (w *writer) create(size int) {
 	ctx, cancel := context.WithTimeout(w.t.Context(), writeTimeout)
 	defer cancel()
 	var object configMap
-	object.Metadata.Name, object.Data.Value = name, strings.Repeat(name, 200)
+	name := strings.ToLower(rand.Text())
+	object.Metadata.Name, object.Data.Value = name, strings.Repeat(name, size/len(name))
 	began := time.Now()
-	err := api.call(ctx, http.MethodPost, configMaps, object, &object)
+	err := w.api.call(ctx, http.MethodPost, configMaps, object, &object)
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
