@@ -3,6 +3,7 @@
 package faults
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"flag"
@@ -28,6 +29,7 @@ var backlog = flag.Int("backlog", 150_000, "writes of 2 KB that TestBacklogVolum
 // them while a client writes. It is killed, and its successor uploads the rest.
 func TestBacklogVolume(t *testing.T) {
 	effort.Long(t)
+	t.Setenv("NETSY_TEST_KEEP", cmp.Or(os.Getenv("NETSY_TEST_KEEP"), t.TempDir())) // on a disk, and not in memory
 	bucket := cluster.S3(t)
 	c := cluster.Start(t, cluster.Nodes(3), cluster.Store(bucket))
 	c.AwaitVoters()
