@@ -26,7 +26,7 @@ type nodeStart struct {
 // would delete a disk that may hold writes which the bucket lacks. A node without data reports a refusal at once.
 func RunNode(ctx context.Context, o Options) error {
 	defer o.Sockets.Close()
-	s := &nodeStart{hadData: mvcc.Exists(o.Settings.DataDir)}
+	s := &nodeStart{hadData: mayHoldData(ctx, o.Settings.DataDir)}
 	err := s.run(ctx, o)
 	for backoff := (sleep.Backoff{First: time.Second, Longest: 10 * time.Second}); s.hadData && !s.started && isBucketError(err); {
 		o.Logger.Error("waiting for object storage, because the data directory may hold writes that it lacks", "event", logevent.StorageAwaited,
@@ -41,6 +41,13 @@ func RunNode(ctx context.Context, o Options) error {
 		err = errors.Join(err, s.health.close())
 	}
 	return err
+}
+
+// mayHoldData reports false for an empty directory, and for the unused database that a failed first start leaves.
+func mayHoldData(ctx context.Context, dir string) bool {
+	peeked, err := mvcc.Peek(ctx, dir)
+	space, _ := mvcc.SpaceOf(dir) // the directory need not exist
+	return err != nil || peeked.Used || len(space.Aside) > 0
 }
 
 // isBucketError reports whether err can be fixed in the bucket or its permissions, without a change of the settings.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/node"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
@@ -69,6 +70,10 @@ func (l *loneNode) await(t *testing.T, path, text string) int {
 
 func TestStartWithoutBucket(t *testing.T) {
 	l := newLoneNode(t)
+	unused, err := mvcc.Open(t.Context(), mvcc.Options{Dir: l.Settings.DataDir, ClusterID: l.Settings.Cluster.ClusterID, NodeID: l.Settings.NodeID})
+	if err != nil || unused.Close() != nil {
+		t.Fatalf("making the database of a failed first start: %v", err)
+	}
 	l.failure.Store(&objectstore.ErrPermanent)
 	if err := RunNode(t.Context(), l.Options); !errors.Is(err, objectstore.ErrPermanent) {
 		t.Fatalf("a refused node without data exits with %v", err)

@@ -141,6 +141,9 @@ func simulate(t *testing.T, s swarm, happens func(*world, context.Context)) (r r
 	r.evidence.Patience, r.evidence.PartKeys = searching, partKeys
 	found := append(r.faults, terms(r.clusters)...)
 	found = append(found, r.evidence.Faults()...)
+	if !s.Damage && bytes.Contains(logs.buf.Bytes(), []byte("state=disputed")) {
+		found = append(found, "a copy was disputed, although nothing was damaged")
+	}
 	if !s.Damage && bytes.Contains(logs.buf.Bytes(), []byte("event="+logevent.HistoryMismatch)) {
 		found = append(found, "a process took the bucket for one that forgot, which it never does here")
 	}
