@@ -218,6 +218,7 @@ func TestLossAfterALongOutage(t *testing.T) {
 			for _, m := range w.machines() {
 				m.crash()
 			}
+			w.lives.Wait()
 			w.bucket.close()
 			w.net.calls.Wait()
 		}()
