@@ -35,6 +35,7 @@ type group struct {
 type machine struct {
 	*cluster.Member
 	endpoint *endpoint // nil once the machine is out of service
+	passed   bool      // /keepz once, which ends the grace period of a new machine
 	faulty   bool
 	deleted  bool
 	fate     string // for the report
@@ -179,12 +180,13 @@ func (g *group) obeyExitStatus(m *machine) {
 // obeyKeepz deletes the machine at the first 503, without a graceful stop that could make up for a wrong answer.
 func (g *group) obeyKeepz(m *machine) {
 	status, body, _ := proc.Page(g.t.Context(), m.HealthAddr, "/keepz") // a process that starts or exits doesn't answer
-	if status != http.StatusServiceUnavailable {
+	m.passed = m.passed || status == http.StatusOK
+	if !m.passed || status != http.StatusServiceUnavailable {
 		return
 	}
 	g.logf("/keepz of %s: %s", m, bytes.TrimSpace(body))
 	if !m.faulty {
-		g.t.Errorf("%s has no fault, and asks to be replaced", m)
+		g.t.Fatalf("%s has no fault, and asks to be replaced", m)
 	}
 	g.remove(m, "/keepz")
 }
@@ -212,9 +214,9 @@ func (g *group) runFor(d time.Duration) {
 
 func (g *group) awaitVoters() {
 	g.t.Helper()
-	g.runUntil("the machines in service are voters", func() bool {
+	g.runUntil("the machines in service pass /keepz and are voters", func() bool {
 		s, err := g.State()
 		return err == nil && s.Durability.Mode == "quorum" &&
-			!slices.ContainsFunc(g.inService(), func(m *machine) bool { return !s.IsVoter(m.Member) })
+			!slices.ContainsFunc(g.inService(), func(m *machine) bool { return !m.passed || !s.IsVoter(m.Member) })
 	})
 }
