@@ -14,6 +14,7 @@ import (
 
 	inbucket "github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
@@ -60,6 +61,7 @@ func (b *bucket) observe(c *cli.Context) (o observation, err error) {
 	if errors.As(unasked, new(*target.UnwritableError)) {
 		o.Unwritable = unasked
 	}
+	o.NoKeyring = errors.Is(unasked, keyring.ErrLost)
 	o.unasked, o.URL = unasked, chosen(c).URL()
 	o.Target = func(command []string) []string { return targetFlags(c, command) }
 	return o, nil

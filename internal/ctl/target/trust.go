@@ -77,7 +77,7 @@ func (k *adminKey) publish(ctx context.Context, t *Target) error {
 		return nil
 	}
 	keys, err := trustKeys(ctx, st)
-	if errors.Is(err, objectstore.ErrUnavailable) {
+	if errors.Is(err, objectstore.ErrUnavailable) || errors.Is(err, keyring.ErrLost) {
 		return err
 	} else if errors.As(err, new(*keyring.WrongKeyError)) {
 		k.refusal = fmt.Errorf("%w: %w", errNeedsKey, err)
@@ -115,6 +115,9 @@ func trustKeys(ctx context.Context, st objectstore.Store) (trust.Keyring, error)
 	ring, err := keyring.Of(ctx, st)
 	switch {
 	case errors.Is(err, keyring.ErrNoKeyring):
+		if head, _ := registry.ReadHead(ctx, st); head.Encrypted { // every node would refuse the certificate
+			return nil, keyring.ErrLost
+		}
 		return nil, nil
 	case err != nil:
 		return nil, err

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
@@ -20,12 +19,12 @@ func accessFindings(s *Observation) (out []Finding) {
 	const keep = "Keep these nodes running, and stop any rollout: their disks may hold the only copies of the latest writes. "
 	refusing := s.nodesWhere(cutFromBucket)
 	switch {
-	case len(refusing) == 0:
-		return nil
-	case s.View.Encryption != nil && s.View.Encryption.State == keyring.StateLost:
-		return []Finding{trouble("`keyring.json` is missing or damaged, so the nodes accept no new process, not even this one.",
+	case s.NoKeyring:
+		return []Finding{trouble("`keyring.json` is missing from the bucket, so the nodes can't be asked.",
 			"Keep the nodes running, because they hold the keys. One of them restores it within a minute; otherwise see docs/encryption.md#when-something-is-lost.").
 			blames(OnKeyring)}
+	case len(refusing) == 0:
+		return nil
 	case -s.OwnClockAhead > maxClockError:
 		return []Finding{trouble(fmt.Sprintf("This machine's clock is %s behind the bucket's, so the nodes consider its certificate expired.", format.Age(-s.OwnClockAhead)),
 			"Set this machine's clock, and run the command again.").blames(OnClock)}

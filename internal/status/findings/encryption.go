@@ -10,7 +10,7 @@ import (
 // encryptionFindings say what is wrong with the keyring, and which step is the operator's to take.
 func encryptionFindings(s *Observation) (out []Finding) {
 	e := s.View.Encryption
-	if e == nil || e.State == keyring.StateLost && s.anyNode(cutFromBucket) { // accessFindings reports the latter
+	if e == nil || s.NoKeyring { // accessFindings reports the latter
 		return nil
 	}
 	for _, fault := range e.Faults {

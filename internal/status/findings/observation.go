@@ -22,6 +22,8 @@ type Observation struct {
 
 	// Unwritable is why the observer's own write to the bucket failed, unless it only lacks the permission.
 	Unwritable error
+	// NoKeyring is set if the nodes were not asked because the keyring was missing. It may be back in View.
+	NoKeyring bool
 	// ClockAhead is how far the clocks of the nodes that refuse the observer were ahead of the bucket's at their start,
 	// and OwnClockAhead is the same for the observer. Zero: not measured.
 	ClockAhead    map[string]time.Duration

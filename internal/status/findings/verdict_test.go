@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -88,7 +87,7 @@ func TestWhyNodesRefuseTheObserver(t *testing.T) {
 		"bucket":    {three(refuses, 1), "degraded: trouble bucket [n1]"},
 		"own clock": {all(refuses).with(func(s *Observation) { s.OwnClockAhead = -time.Hour }), "unknown: trouble clock []"},
 		"its clock": {three(refuses, 1).with(func(s *Observation) { s.ClockAhead = map[string]time.Duration{"n1": time.Hour} }), "degraded: trouble clock [n1]"},
-		"keyring":   {all(refuses).with(func(s *Observation) { s.View.Encryption = &keyring.Status{State: keyring.StateLost} }), "unknown: trouble keyring []"},
+		"keyring":   {three(nil).with(func(s *Observation) { s.Asked, s.NoKeyring = time.Time{}, true }), "unknown: trouble keyring []"},
 	})
 }
 

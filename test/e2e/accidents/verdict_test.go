@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -43,6 +44,16 @@ func TestStatusOfFailingBucket(t *testing.T) {
 	s.first.SetBucketFault(cluster.Hanging)
 	s.awaitVerdict(3, findings.Unknown, "node-1 is running, but can't read")
 	s.first.SetBucketFault(cluster.NoFault)
+}
+
+func TestStatusOfDeletedKeyring(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, cluster.Nodes(1), cluster.Encrypted())
+	s.Await("encryption is on", func(context.Context) error { return says(s.TryCtl("status").Stdout, "on from revision") })
+	s.first.Pause() // or it might restore the keyring first
+	s.must(os.Remove(filepath.Join(s.Bucket.Dir, "keyring.json")))
+	s.awaitVerdict(3, findings.Unknown, "`keyring.json` is missing")
+	s.first.Resume()
 }
 
 func TestStatusOfClientListener(t *testing.T) {
