@@ -215,9 +215,12 @@ func TestLossAfterALongOutage(t *testing.T) {
 		w := newWorld(s, dir, hclog.NewNullLogger())
 		l := &loss{t: t, w: w, client: w.newClient(0)}
 		defer func() { // l.end would read the whole jump three times
+			w.end()
 			for _, m := range w.machines() {
 				m.crash()
 			}
+			w.lives.Wait()
+			l.client.party.cancel()
 			w.lives.Wait()
 			w.bucket.close()
 			w.net.calls.Wait()
