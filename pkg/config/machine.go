@@ -17,6 +17,7 @@ type machineAddress struct {
 	netip.Prefix
 	device       string
 	defaultRoute bool // the default route leaves by this device
+	temporary    bool // an IPv6 address that the machine gives up within days
 }
 
 func machineAddresses() ([]machineAddress, error) {
@@ -26,6 +27,7 @@ func machineAddresses() ([]machineAddress, error) {
 	}
 	routes, _ := os.ReadFile("/proc/net/route") // without it, the other criteria decide
 	routed := defaultRouteDevice(string(routes))
+	inet6, _ := os.ReadFile("/proc/net/if_inet6")
 	var all []machineAddress
 	for _, d := range devices {
 		addresses, err := d.Addrs()
@@ -34,7 +36,7 @@ func machineAddresses() ([]machineAddress, error) {
 		}
 		for _, a := range addresses {
 			if prefix, err := netip.ParsePrefix(a.String()); err == nil {
-				all = append(all, machineAddress{prefix, d.Name, d.Name == routed})
+				all = append(all, machineAddress{prefix, d.Name, d.Name == routed, isTemporary(prefix.Addr(), string(inet6))})
 			}
 		}
 	}
@@ -56,12 +58,25 @@ func defaultRouteDevice(routes string) (device string) {
 	return device
 }
 
+// isTemporary reports whether the text of /proc/net/if_inet6 marks an address as temporary (RFC 8981) or deprecated.
+func isTemporary(a netip.Addr, inet6 string) bool {
+	const temporary, deprecated = 0x01, 0x20 // IFA_F_TEMPORARY and IFA_F_DEPRECATED
+	for line := range strings.Lines(inet6) {
+		f := strings.Fields(line) // address, device index, prefix length, scope, flags, device
+		if len(f) >= 5 && f[0] == strings.ReplaceAll(a.StringExpanded(), ":", "") {
+			flags, _ := strconv.ParseUint(f[4], 16, 32)
+			return flags&(temporary|deprecated) != 0
+		}
+	}
+	return false
+}
+
 // containerDevices begin the names of devices whose addresses mean something only on this machine or to its containers.
 var containerDevices = []string{"docker", "br-", "virbr", "podman", "lxcbr", "lxdbr", "cni", "flannel", "cali", "cilium", "kube-"}
 
 // chooseAddress returns the address at which other machines most likely reach this one. It prefers, in this order, an
-// address outside container networks, on the network of the bucket's endpoint, on the default route's device, and
-// IPv4. A machine without a network gets the loopback address.
+// address outside container networks, not temporary, on the network of the bucket's endpoint, on the default route's
+// device, and IPv4. A machine without a network gets the loopback address.
 func chooseAddress(addresses []machineAddress, endpoint string) netip.Addr {
 	var server netip.Addr
 	if u, err := url.Parse(endpoint); err == nil {
@@ -69,7 +84,7 @@ func chooseAddress(addresses []machineAddress, endpoint string) netip.Addr {
 	}
 	rank := func(a machineAddress) (n int) {
 		forContainers := !a.defaultRoute && slices.ContainsFunc(containerDevices, func(p string) bool { return strings.HasPrefix(a.device, p) })
-		for _, good := range []bool{!forContainers, a.Contains(server), a.defaultRoute, a.Addr().Is4()} {
+		for _, good := range []bool{!forContainers, !a.temporary, a.Contains(server), a.defaultRoute, a.Addr().Is4()} {
 			if n *= 2; good {
 				n++
 			}
