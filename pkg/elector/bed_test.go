@@ -83,7 +83,7 @@ type modelNode struct {
 	stuck            bool               // answers no request and sends no heartbeat, as a host that is gone without a word
 	removed          []registry.NodeRef // voters that it was asked to remove, as Primary
 	steppedDown      *peerpb.Resignation
-	code             string // of its readiness
+	slowAsPrimary    bool // its disk is slow while it is Primary
 }
 
 // add registers a new node, healthy and up.
@@ -165,7 +165,7 @@ func (n *modelNode) stateLocked() *peerpb.NodeState {
 		NodeId: n.id, Incarnation: n.incarnation, Health: n.health, PrimaryState: n.primary,
 		StartTimeUnixNano: n.startTime, Tail: &peerpb.Pos{Epoch: int64(n.tail.Epoch), Revision: int64(n.tail.Revision)},
 		PromisedEpoch: n.promised, ServedEpoch: n.served, Leaving: n.leaving, Resigned: n.steppedDown,
-		Readiness: &peerpb.Readiness{Code: n.code},
+		Vitals: n.vitals(),
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/fitness"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -42,7 +43,6 @@ type conn struct {
 	lastContact time.Time            // when the last heartbeat came, or reg was first seen
 	leaves      bool                 // the last heartbeat since reg was first seen said that the node stops on purpose
 	pushed      *peerpb.ClusterState // last state the node is known to have taken on this connection
-	shun        shunning
 }
 
 // connect starts a connection that lives until ctx ends or close is called.
@@ -79,7 +79,7 @@ func (c *conn) listen(ctx context.Context) {
 	var last string
 	for ctx.Err() == nil {
 		// Without the lock this elector must not call: a node serves one elector, which may be a successor by now.
-		if !c.o.e.lock.MayAct() || c.shunned() {
+		if !c.o.e.lock.MayAct() {
 			if sleep.For(ctx, changePause) != nil {
 				return
 			}
@@ -179,21 +179,22 @@ func (c *conn) registration() registry.Node {
 	return c.reg
 }
 
-// answer takes note of a heartbeat and replies, with a read lease if it may.
+// answer takes note of a heartbeat and replies with the verdict on all nodes, and with a read lease if it may.
 func (c *conn) answer(stream grpc.BidiStreamingClient[peerpb.HeartbeatReply, peerpb.Heartbeat], hb *peerpb.Heartbeat) error {
-	lease, first, err := c.hear(hb.GetState())
+	reply, first, err := c.hear(hb.GetState())
 	if err != nil {
 		return err
 	}
 	if first {
 		c.nudge() // whatever it knew, it may have restarted
 	}
-	return stream.Send(&peerpb.HeartbeatReply{Seq: hb.Seq, Lease: lease})
+	reply.Seq = hb.Seq
+	return stream.Send(reply)
 }
 
 // hear stores a node's state and decides about its lease, in one step under mu:
 // an election that has begun before grants nothing after.
-func (c *conn) hear(s *peerpb.NodeState) (lease *peerpb.ReadLease, first bool, err error) {
+func (c *conn) hear(s *peerpb.NodeState) (reply *peerpb.HeartbeatReply, first bool, err error) {
 	l := c.o
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -209,15 +210,22 @@ func (c *conn) hear(s *peerpb.NodeState) (lease *peerpb.ReadLease, first bool, e
 		l.pollNow = true // the replicas are to remember the Primary's write, too
 		l.nudge()
 	}
-	if err := c.checkReachable(now); err != nil {
-		return nil, false, err
+	conds := l.assess()
+	reply = &peerpb.HeartbeatReply{Verdict: fitness.Verdict(conds)}
+	if conds[l.cluster.Primary.NodeID].Grade == fitness.Fit {
+		l.replacements.sawFitPrimary(now)
 	}
-	if l.e.opt.LeaseDuration == 0 || !l.leases.mayGrant(l.e.lock.MayAct(), &l.cluster, s) {
-		return nil, old == nil, nil
+	switch primary := l.outranked(conds); {
+	case primary.Grade.Unfit():
+		l.nudge()
+	case primary.Resource == fitness.Disk:
+		// All writes wait for a suspect disk. Its lease expires meanwhile, so that an election need not wait for that too.
+	case l.e.opt.LeaseDuration > 0 && l.leases.mayGrant(l.e.lock.MayAct(), &l.cluster, s):
+		l.leases.granted(now)
+		l.e.opt.Metrics.leases.Inc()
+		reply.Lease = &peerpb.ReadLease{Epoch: int64(l.cluster.Epoch), DurationNanos: int64(l.e.opt.LeaseDuration)}
 	}
-	l.leases.granted(now)
-	l.e.opt.Metrics.leases.Inc()
-	return &peerpb.ReadLease{Epoch: int64(l.cluster.Epoch), DurationNanos: int64(l.e.opt.LeaseDuration)}, old == nil, nil
+	return reply, old == nil, nil
 }
 
 // push tells the node the state of the cluster whenever it changed and whenever a

@@ -196,8 +196,8 @@ func TestPausedElectorWakes(t *testing.T) {
 		b.mu.Lock()
 		s := old.stateLocked()
 		b.mu.Unlock()
-		if lease, _, err := conn.hear(s); lease != nil || err != nil {
-			t.Errorf("a paused elector granted %v (%v)", lease, err)
+		if reply, _, err := conn.hear(s); reply.GetLease() != nil || err != nil {
+			t.Errorf("a paused elector granted %v (%v)", reply, err)
 		}
 		swapped := make(chan error, 1)
 		go func() {

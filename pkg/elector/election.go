@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/fitness"
 	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -66,9 +67,9 @@ func (l *leader) attempt(ctx context.Context) (outcome, error) {
 	case Defer:
 		return deferred, nil
 	}
-	hint := l.hint()
+	b := l.newBallot()
 	var said testimony
-	willing, err := l.survey(ctx, &hint, &said)
+	willing, err := l.survey(ctx, b, &said)
 	c := l.clusterNow()
 	if objection := said.objection(&c); objection != nil {
 		return failed, objection
@@ -84,25 +85,55 @@ func (l *leader) attempt(ctx context.Context) (outcome, error) {
 			return failed, err
 		}
 	}
-	candidates, err := l.collect(ctx, willing, hint)
+	if b.replaces.Grade.Unfit() {
+		l.replacing(b.replaces)
+	}
+	candidates, err := l.collect(ctx, willing, b)
 	if err != nil {
 		return failed, err
 	}
-	best, _ := Choose(candidates, hint) // there is a candidate, because the promises were enough
+	best, _ := Choose(candidates, b.hint) // there is a candidate, because the promises were enough
 	// Nothing holds the election up any more, and no state may say otherwise beside the new Primary.
 	l.object(nil)
-	return elected, l.crown(ctx, best, hint)
+	return elected, l.crown(ctx, best, b.hint)
 }
 
-// hint returns the transfer hint that applies to the next election, according to the nodes' last heartbeats.
-func (l *leader) hint() TransferHint {
+// ballot is what one attempt counts the nodes' answers by.
+type ballot struct {
+	rule     registry.Durability // in the version of cluster.json that step 4 replaces
+	hint     TransferHint
+	conds    conditions
+	anyFit   bool              // a node that isn't unfit could be elected, according to the heartbeats
+	replaces fitness.Condition // of the previous Primary, if a fitter node is to take over
+}
+
+// newBallot returns the ballot of the next election, according to the nodes' last heartbeats.
+func (l *leader) newBallot() *ballot {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var said []*peerpb.NodeState
 	for _, n := range l.nodes {
 		said = append(said, n.word)
 	}
-	return HintFor(said, l.cluster.Epoch+1)
+	b := &ballot{rule: l.cluster.Durability, hint: HintFor(said, l.cluster.Epoch+1), conds: l.assess()}
+	b.replaces, b.anyFit = l.outranked(b.conds), b.fitNodeWins(l.heard())
+	if b.hint.Epoch > 0 { // an operator's choice outweighs a suspicion
+		maps.DeleteFunc(b.conds, func(_ string, c fitness.Condition) bool { return !c.Grade.Unfit() })
+	}
+	return b
+}
+
+func (b *ballot) contenders(answers []*peerpb.NodeState) []*peerpb.NodeState {
+	return contenders(b.rule, answers, b.conds)
+}
+
+func (b *ballot) fitNodeWins(answers []*peerpb.NodeState) bool {
+	return slices.ContainsFunc(b.contenders(answers), func(s *peerpb.NodeState) bool { return !b.conds[s.NodeId].Grade.Unfit() })
+}
+
+// decided reports whether the answers allow an election, and no missing answer is worth a long wait.
+func (b *ballot) decided(answers []*peerpb.NodeState) bool {
+	return len(b.contenders(answers)) > 0 && b.hint.met(electable(answers)) && (!b.anyFit || b.fitNodeWins(answers))
 }
 
 // settle resolves an earlier write to cluster.json whose outcome is unknown, by rewriting the current version. Once
@@ -160,6 +191,7 @@ func (l *leader) askPrior(ctx context.Context) Step {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p.LeasesOver, p.PromisedNext = l.leases.over(time.Now()), l.promisedNext()
+	p.Unfit = l.outranked(l.assess()).Grade.Unfit()
 	step := Judge(p)
 	if step == Go {
 		l.leases.clear()
@@ -218,13 +250,12 @@ func (l *leader) tellPrior(ctx context.Context) error {
 }
 
 // survey is step 2 of an election. It checks that enough nodes answer to finish the election, before anything is
-// changed, and returns the nodes that may be chosen. It also waits for the successor that the transfer hint prefers,
+// changed, and returns the nodes to ask for promises. It also waits for the successor that the transfer hint prefers,
 // and replaces the hint if the answers carry a newer one. It adds every answer to said.
-func (l *leader) survey(ctx context.Context, w *TransferHint, said *testimony) ([]*conn, error) {
+func (l *leader) survey(ctx context.Context, b *ballot, said *testimony) ([]*conn, error) {
 	c := l.clusterNow()
 	next := c.Epoch + 1
-	enough := enoughFor(c.Durability)
-	answers, silent := l.askAll(ctx, l.all(), both(enough, w.met), func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
+	answers, silent := l.askAll(ctx, l.all(), b.decided, func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
 		ctx, cancel := context.WithTimeout(ctx, l.surveyTimeout(n))
 		defer cancel()
 		s, err := n.askState(ctx)
@@ -237,11 +268,11 @@ func (l *leader) survey(ctx context.Context, w *TransferHint, said *testimony) (
 		}
 		return s, nil
 	})
-	if !enough(answers) {
+	if len(b.contenders(answers)) == 0 {
 		return nil, notEnough("to begin an election", c.Durability, answers, silent)
 	}
-	if told := HintFor(answers, next); told.Epoch > w.Epoch {
-		*w = told
+	if told := HintFor(answers, next); told.Epoch > b.hint.Epoch {
+		b.hint = told
 	}
 	willing := make([]*conn, 0, len(answers))
 	for _, a := range answers {
@@ -266,9 +297,13 @@ func (l *leader) surveyTimeout(n *conn) time.Duration {
 
 // notEnough returns the error for an election with too few answers. The error says which nodes are needed.
 func notEnough(what string, d registry.Durability, answers []*peerpb.NodeState, silent []error) error {
-	if ids := awaited(answers); len(ids) > 0 {
+	for _, a := range answers {
+		silent = append(silent, ineligible(a))
+	}
+	if ids := awaited(answers, electable(answers)); len(ids) > 0 {
 		return transientError{lineage.Errorf(lineage.Short, "the object log has lost its end, which may be on %s", strings.Join(ids, ", "))}
 	}
+	answers = electable(answers)
 	count, voters := len(answers), ""
 	if d.Mode == registry.ModeQuorum { // other nodes don't count
 		missing := quorum.Missing(d, refsOf(answers))
@@ -278,22 +313,22 @@ func notEnough(what string, d registry.Durability, answers []*peerpb.NodeState, 
 	return transientError{errors.Join(append([]error{err}, silent...)...)}
 }
 
-// collect is step 3 of an election. It asks the nodes to promise the next epoch, and returns those that did. It counts
+// collect is step 3 of an election. It asks the nodes to promise the next epoch, and returns those that may win. It counts
 // the promises by the durability rule in the version of cluster.json that step 4 replaces. It uses neither heartbeats
 // nor earlier answers.
-func (l *leader) collect(ctx context.Context, willing []*conn, w TransferHint) ([]Candidate, error) {
+func (l *leader) collect(ctx context.Context, willing []*conn, b *ballot) ([]Candidate, error) {
 	c := l.clusterNow()
 	next := c.Epoch + 1
 	l.asked = next
-	enough := enoughFor(c.Durability)
-	answers, silent := l.askAll(ctx, willing, both(enough, w.met), func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
+	answers, silent := l.askAll(ctx, willing, b.decided, func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
 		return n.askPromise(ctx, next)
 	})
-	if !enough(answers) {
+	winners := b.contenders(answers)
+	if len(winners) == 0 {
 		return nil, notEnough(fmt.Sprintf("promise epoch %d", next), c.Durability, answers, silent)
 	}
-	cs := make([]Candidate, len(answers))
-	for i, a := range answers {
+	cs := make([]Candidate, len(winners))
+	for i, a := range winners {
 		cs[i] = Candidate{
 			Node:      refOf(a),
 			Tail:      tailOf(a),
@@ -301,11 +336,6 @@ func (l *leader) collect(ctx context.Context, willing []*conn, w TransferHint) (
 		}
 	}
 	return cs, nil
-}
-
-// both returns a test for askAll that passes when the answers are enough and the transfer hint is met.
-func both(enough, met func([]*peerpb.NodeState) bool) func([]*peerpb.NodeState) bool {
-	return func(answers []*peerpb.NodeState) bool { return enough(answers) && met(answers) }
 }
 
 // crown is step 4 of an election. It writes the next epoch and its Primary to cluster.json, and leaves the mode and
@@ -360,7 +390,7 @@ const lateGrace = 250 * time.Millisecond
 
 var errLate = errors.New("no answer, and enough others gave one")
 
-// askAll asks the nodes in parallel. It returns the answers of the nodes that may be chosen (healthy and not leaving),
+// askAll asks the nodes in parallel. It returns the answers of the nodes whose promises count (see mayPromise),
 // in the order of conns, and an error for each other node. Once the answers are enough, it waits at most lateGrace for
 // the rest.
 func (l *leader) askAll(ctx context.Context, conns []*conn, enough func([]*peerpb.NodeState) bool,
@@ -371,8 +401,8 @@ func (l *leader) askAll(ctx context.Context, conns []*conn, enough func([]*peerp
 	done := make(chan int, len(conns))
 	for i, c := range conns {
 		go func() { // the loop below waits for every goroutine
-			if states[i], errs[i] = ask(ctx, c); errs[i] == nil {
-				errs[i] = unfit(states[i])
+			if states[i], errs[i] = ask(ctx, c); errs[i] == nil && !mayPromise(states[i]) {
+				errs[i] = ineligible(states[i])
 			}
 			done <- i
 		}()
@@ -399,9 +429,14 @@ func (l *leader) askAll(ctx context.Context, conns []*conn, enough func([]*peerp
 	return answers, silent
 }
 
-// unfit returns the reason why a node can't be chosen, or nil. Such a node's promise doesn't count either: if it had
-// the longest history, the election would have to choose it.
-func unfit(s *peerpb.NodeState) error {
+// mayPromise reports whether a node's promise counts. That of a degraded node does, because its history is known even if
+// it can't lead. A stopping voter gives up its vote by itself, and a node that the bucket contradicts refuses to promise.
+func mayPromise(s *peerpb.NodeState) bool {
+	return ineligible(s) == nil || s.Health == peerpb.Health_HEALTH_DEGRADED && !s.Leaving && s.GetHistory().GetMismatch() == ""
+}
+
+// ineligible returns the reason why a node would not begin a term, or nil.
+func ineligible(s *peerpb.NodeState) error {
 	switch {
 	case s.Health != peerpb.Health_HEALTH_HEALTHY:
 		return fmt.Errorf("elector: %s is not healthy (%v): %s", s.NodeId, s.Health, s.HealthReason)

@@ -65,8 +65,8 @@ func TestNoLeaseDuringAnElection(t *testing.T) {
 				leader.mu.Lock()
 				before := c.state
 				leader.mu.Unlock()
-				if lease, _, err := c.hear(s); lease != nil || err != nil {
-					t.Errorf("%s: granted %v (%v)", call, lease, err)
+				if reply, _, err := c.hear(s); reply.GetLease() != nil || err != nil {
+					t.Errorf("%s: granted %v (%v)", call, reply, err)
 				}
 				leader.mu.Lock()
 				c.state = before

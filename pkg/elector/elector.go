@@ -106,10 +106,12 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 	}
 	for lastLoggedErr := ""; ; {
 		wait := e.opt.RetryEvery
-		err := e.compete(ctx)
+		err := e.whileFit(ctx, e.compete)
 		switch {
 		case ctx.Err() != nil:
 			return nil
+		case errors.Is(err, errUnfitMachine):
+			e.opt.Logger.Warn("leaving the elections to the other electors", "event", logevent.ElectorStandsAside, "reason", err)
 		case errors.Is(err, errSuperseded), contradicted(err): // becomeLeader waits until the bucket is mended
 			e.opt.Logger.Warn("lost leadership", "event", logevent.ElectorLeftOffice, "reason", err)
 		case !e.established(), registry.Retired(err), errors.Is(err, encryption.ErrKeyNeeded):

@@ -12,7 +12,6 @@ import (
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -189,8 +188,8 @@ func (t *testimony) promised() (highest record.Epoch) {
 
 // awaited returns the nodes that an election must still hear, beyond what the durability rule asks for. That rule
 // relies on the object log. If a node says that the log has lost its end, the writes there may be on one disk only,
-// and all members are needed to find it.
-func awaited(answers []*peerpb.NodeState) (ids []string) {
+// and all members are needed to find it. counted are the answers on which the election would rest.
+func awaited(answers, counted []*peerpb.NodeState) (ids []string) {
 	for _, a := range answers {
 		if r := lineage.ReportOf(a); r.Mismatch != nil && r.Mismatch.Kind == lineage.Short {
 			ids = append(ids, r.Members...)
@@ -198,15 +197,8 @@ func awaited(answers []*peerpb.NodeState) (ids []string) {
 	}
 	slices.Sort(ids)
 	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool {
-		return slices.ContainsFunc(answers, func(a *peerpb.NodeState) bool { return a.NodeId == id })
+		return slices.ContainsFunc(counted, func(a *peerpb.NodeState) bool { return a.NodeId == id })
 	})
-}
-
-// enoughFor returns the test of whether answers suffice for an election under rule d.
-func enoughFor(d registry.Durability) func([]*peerpb.NodeState) bool {
-	return func(answers []*peerpb.NodeState) bool {
-		return quorum.EnoughPromises(d, refsOf(answers)) && len(awaited(answers)) == 0
-	}
 }
 
 // errEpochSkipped ends an attempt that has only moved cluster.json past a promised epoch.

@@ -51,6 +51,8 @@ type leader struct {
 	pollNow   bool      // something asks for a look that needn't wait
 	lookedFor time.Time // see lookFor
 	asking    bool      // a Primary is being asked to remove a voter
+
+	replacements replacements
 }
 
 // announcement remembers which Primary was told of its election, and when.
@@ -364,12 +366,12 @@ func (l *leader) stopped() bool {
 }
 
 // hasPrimary reports whether cluster.json names a Primary whose heartbeats say that it
-// is at work.
+// is at work, and that is not to be replaced.
 func (l *leader) hasPrimary() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := l.nodes[l.cluster.Primary.NodeID]
-	return n != nil && isPrimary(n.state, &l.cluster) && !l.promisedNext()
+	return n != nil && isPrimary(n.state, &l.cluster) && !l.promisedNext() && !l.outranked(l.assess()).Grade.Unfit()
 }
 
 // readCluster reads cluster.json again. errSuperseded if another elector became
@@ -420,18 +422,18 @@ func (l *leader) countNodes() {
 	defer l.mu.Unlock()
 	count := map[string]int{}
 	for _, n := range l.nodes {
-		count[condition(n.state)]++
+		count[healthLabel(n.state)]++
 	}
-	for _, c := range conditions {
+	for _, c := range healthLabels {
 		l.e.opt.Metrics.nodes.WithLabelValues(c).Set(float64(count[c]))
 	}
 }
 
-// conditions of a node, as the metrics have them.
-var conditions = [...]string{"healthy", "degraded", "loading", "unreachable"}
+// healthLabels are the values by which the metrics count nodes.
+var healthLabels = [...]string{"healthy", "degraded", "loading", "unreachable"}
 
-// condition of a node whose last heartbeat was s; nil if it isn't heard.
-func condition(s *peerpb.NodeState) string {
+// healthLabel returns the label of a node whose last heartbeat was s. s is nil if the node isn't heard.
+func healthLabel(s *peerpb.NodeState) string {
 	switch {
 	case s == nil:
 		return "unreachable"

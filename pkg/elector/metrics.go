@@ -55,7 +55,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	for _, o := range []outcome{elected, deferred, waiting, failed} {
 		m.elections.WithLabelValues(string(o))
 	}
-	for _, c := range conditions {
+	for _, c := range healthLabels {
 		m.nodes.WithLabelValues(c)
 	}
 	return m
@@ -76,7 +76,7 @@ func (m *Metrics) enter(c *registry.Cluster) {
 func (m *Metrics) leave() {
 	m.isLeader.Leave()
 	m.held.Set(0)
-	for _, c := range conditions {
+	for _, c := range healthLabels {
 		m.nodes.WithLabelValues(c).Set(0)
 	}
 }

@@ -23,6 +23,7 @@ type Prior struct {
 
 	LeasesOver   bool // no read lease can be valid any more, by the clock
 	PromisedNext bool // a node has promised the next epoch, and follows this Primary no more
+	Unfit        bool // it is unfit, and a fitter node can take over
 }
 
 // Step is what the first step of an election comes to.
@@ -52,7 +53,7 @@ func Judge(p Prior) Step {
 	switch served := record.Epoch(a.ServedEpoch); {
 	case steppedDown(p):
 		return Go
-	case p.PromisedNext:
+	case p.PromisedNext, p.Unfit:
 		return byLeases(p)
 	case served == p.Epoch && broken(a):
 		return byLeases(p)

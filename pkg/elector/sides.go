@@ -25,7 +25,7 @@ func reachOf(c *registry.Cluster, states []*peerpb.NodeState) leaderlock.Reach {
 
 // electable returns the states of the nodes that could be elected.
 func electable(states []*peerpb.NodeState) []*peerpb.NodeState {
-	return slices.DeleteFunc(slices.Clone(states), func(s *peerpb.NodeState) bool { return unfit(s) != nil })
+	return slices.DeleteFunc(slices.Clone(states), func(s *peerpb.NodeState) bool { return ineligible(s) != nil })
 }
 
 // outreaches reports whether a waiting elector should take the leader's place. A side that has a Primary, or can elect
@@ -42,21 +42,4 @@ func outreaches(waiting, leading leaderlock.Reach) bool {
 		return works && stranded > 0
 	}
 	return stranded > len(leading.Nodes)
-}
-
-// connecting reports whether a node knows who the Primary is, but has no stream to it.
-func connecting(s *peerpb.NodeState) bool { return s.GetReadiness().GetCode() == "connecting" }
-
-// outOfReach reports whether the Primary should be replaced because most nodes can't connect to it, and the other nodes
-// are enough for an election. A node that was itself replaced for this reason doesn't count against its successor:
-// otherwise nodes that all fail to reach each other would take turns for ever.
-func outOfReach(c *registry.Cluster, states []*peerpb.NodeState, replaced func(nodeID string) bool) bool {
-	others := slices.DeleteFunc(electable(states), func(s *peerpb.NodeState) bool { return s.NodeId == c.Primary.NodeID })
-	stranded := 0
-	for _, s := range others {
-		if connecting(s) && !replaced(s.NodeId) {
-			stranded++
-		}
-	}
-	return 2*stranded > len(others)+1 && quorum.EnoughPromises(c.Durability, refsOf(others))
 }

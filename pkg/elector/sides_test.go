@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
-	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
@@ -39,27 +38,6 @@ func TestOutreachesExhaustively(t *testing.T) {
 				t.Fatalf("%+v replaces the working %+v for a minority", waiting, leading)
 			case !got && apart && stranded > 0 && high > low:
 				t.Fatalf("%+v leaves the lock to %+v", waiting, leading)
-			}
-		}
-	}
-}
-
-// Up to five nodes, of which n0 is the Primary: whoever connects, was replaced before, or votes.
-func TestOutOfReachExhaustively(t *testing.T) {
-	for n := 1; n <= 5; n++ {
-		for code := range uint(1 << (3 * n)) {
-			all := uint(1<<n - 1)
-			stranded, replaced, voters := code&all&^1, code>>n&all, code>>(2*n)|1
-			c := clusterOf(ref(0))
-			c.Durability.Quorum, c.Durability.Voters = registry.QuorumMajority, refs(voters)
-			var states []*peerpb.NodeState
-			for i := range n {
-				states = append(states, &peerpb.NodeState{NodeId: ref(i).NodeID, Incarnation: ref(i).Incarnation, Health: peerpb.Health_HEALTH_HEALTHY,
-					Readiness: &peerpb.Readiness{Code: []string{"ok", "connecting"}[stranded>>i&1]}})
-			}
-			got := outOfReach(c, states, func(id string) bool { return replaced>>(id[1]-'0')&1 != 0 })
-			if want := bits.OnesCount(stranded&^replaced) > n/2 && voters != 1; got != want {
-				t.Fatalf("%d nodes, stranded %b, replaced %b, voters %b: %t", n, stranded, replaced, voters, got)
 			}
 		}
 	}
@@ -171,30 +149,6 @@ func TestLaptopYields(t *testing.T) {
 		}
 		if next := b.awaitActiveAbove(epoch); next == laptop || time.Since(started) > 18*time.Second {
 			t.Errorf("%s is Primary after %v", next.id, time.Since(started))
-		}
-	})
-}
-
-// The elector reaches all nodes, and no node reaches another: one other Primary is tried, and then it stays.
-func TestPrimaryOutOfReach(t *testing.T) {
-	inBubble(t, func(t *testing.T, b *bed) {
-		n1, n2, n3 := b.three()
-		defer b.elector("e1").stop(t)
-		epoch := b.awaitPrimary(n1)
-		n3.set(func() { n3.code = "connecting" })
-		time.Sleep(time.Minute)
-		if c := b.cluster(); int64(c.Epoch) != epoch {
-			t.Fatalf("one node of three has deposed the Primary: %+v", c)
-		}
-		cut := time.Now()
-		n2.set(func() { n1.code, n2.code = "connecting", "connecting" })
-		if next := b.awaitActiveAbove(epoch); next == n1 || time.Since(cut) > 10*time.Second {
-			t.Errorf("%s is Primary after %v", next.id, time.Since(cut))
-		}
-		b.await("the old Primary is told", func() bool { return n1.primary == replica })
-		time.Sleep(5 * time.Minute)
-		if c := b.cluster(); int64(c.Epoch) != epoch+1 {
-			t.Errorf("epoch %d after %d", c.Epoch, epoch)
 		}
 	})
 }

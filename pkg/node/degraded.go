@@ -8,7 +8,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/replica/catchup"
 	"github.com/netsy-io/netsy/internal/replica/primary"
@@ -49,25 +48,6 @@ func (n *Node) storeFailed(err error) error {
 		}
 	}
 	return nil
-}
-
-// watchDisk degrades the node when its disk hangs, until ctx ends.
-func (n *Node) watchDisk(ctx context.Context) {
-	scratch := scratchFile{dir: n.o.DataDir}
-	defer scratch.close()
-	n.disk.run(ctx, func() {
-		// A lone node often runs on flash that wears out, and no other node could take over. So it tests its disk
-		// only while a write is waiting.
-		if term, _ := n.state.current(); term == nil || !n.alone() || term.Busy() {
-			n.o.BeforeDiskWrite()
-			scratch.write()
-			n.mvcc.AwaitWrite() // a single request can hang while the rest of the disk works
-		}
-	}, func() {
-		reason := fmt.Sprintf("the disk of %s hangs: a write has not finished in %v", n.o.DataDir, diskHungAfter)
-		n.state.degrade(degradation{disk, reason}) // first, because the log may be on the same disk
-		n.log.Error("the local disk hangs; stepping back until it works", "event", logevent.StoreDegraded, "error", reason)
-	})
 }
 
 // beyondUse: the store that met err must be opened anew.
@@ -155,7 +135,7 @@ func (n *Node) recoverLoop(ctx context.Context) error {
 		case <-tick.C:
 		}
 		t := n.state.currentDegradation()
-		if t == nil || n.disk.stalled() {
+		if t == nil || n.vitals.disk.Running() >= recoverInterval {
 			continue
 		}
 		if err := n.check(ctx, t.with); err != nil {
@@ -180,79 +160,5 @@ func (n *Node) check(ctx context.Context, what need) error {
 	if what == disk {
 		return n.mvcc.CheckDisk(ctx)
 	}
-	read, cancel := context.WithTimeout(ctx, recoverInterval)
-	defer cancel()
-	if _, err := n.registry.Cluster(read); err != nil && !errors.Is(err, registry.ErrNotFound) {
-		return err
-	}
-	return n.tryWrite(ctx)
-}
-
-// tryWrite looks whether object storage takes a write; Reach notes the outcome.
-func (n *Node) tryWrite(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, storageTimeout)
-	defer cancel()
-	return objectstore.Writable(ctx, n.o.Store)
-}
-
-const (
-	// watchEvery is how often a node looks whether there is a reason to doubt object storage. While
-	// there is one it costs two requests each time.
-	watchEvery = time.Second
-	// calmEvery is how often it asks when the only reason is that no elector is heard: there may be none.
-	calmEvery = 10 * time.Second
-	// writesTake is longer than a write takes that isn't held up.
-	writesTake = 2 * time.Second
-)
-
-// doubt says whether to try a write: otherwise an idle node wouldn't notice an outage, nor its
-// end. failing: a request failed, and none has succeeded since. waiting is how long a write has
-// waited for the object log, tried how long ago the last try was.
-func doubt(failing bool, waiting time.Duration, sinceContact bool, tried time.Duration) bool {
-	return failing || waiting > writesTake || sinceContact && tried >= calmEvery
-}
-
-// writesWait says why clients' writes wait for object storage; empty: they don't.
-func (n *Node) writesWait() string {
-	if r := n.Readiness(); r.Code == CodeStorage {
-		return r.Reason
-	}
-	return ""
-}
-
-// watchStorage keeps what is known of object storage true, tells followers when writes wait for
-// it, and logs that, and when the quota is reached.
-func (n *Node) watchStorage(ctx context.Context) error {
-	tick := time.NewTicker(watchEvery)
-	defer tick.Stop()
-	var tried time.Time
-	waited, full := false, false
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-		r, _ := n.state.current()
-		var waiting time.Duration
-		if r != nil && r.FlushesImmediately() {
-			waiting = r.Unflushed().Age
-		}
-		if doubt(n.o.Reach.Away().Err != nil, waiting, !n.recentContact(), time.Since(tried)) {
-			tried = time.Now()
-			_ = n.tryWrite(ctx) // Reach has heard
-		}
-		full = n.logQuota(full)
-		why := n.writesWait()
-		if r != nil {
-			r.Feed().WritesWait(validText(why))
-		}
-		switch {
-		case !waited && why != "":
-			n.log.Error("writes can't be served", "event", logevent.WritesWait, "reason", why, "error", n.o.Reach.Away().Err)
-		case waited && why == "":
-			n.log.Info("writes don't wait for object storage any more", "event", logevent.WritesResumed)
-		}
-		waited = why != ""
-	}
+	return n.probeBucket(ctx)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/fitness"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/replica/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -94,7 +95,7 @@ func TestDegradationGrows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &Node{mvcc: st, state: newState(), log: hclog.NewNullLogger(), failedCh: make(chan struct{})}
+	n := &Node{mvcc: st, vitals: vitals{disk: fitness.NewGauge(fitness.Disk)}, state: newState(), log: hclog.NewNullLogger(), failedCh: make(chan struct{})}
 	defer n.state.close()
 	n.state.setHealth(pb.Health_HEALTH_HEALTHY, "")
 	n.state.degrade(degradation{disk, "unreadable"})
@@ -140,24 +141,19 @@ func TestWhatIsDamage(t *testing.T) {
 	}
 }
 
-// TestDoubt: an idle node asks object storage nothing, unless there is a reason.
-func TestDoubt(t *testing.T) {
-	for _, c := range []struct {
-		failing      bool
-		waiting      time.Duration
-		sinceContact bool
-		tried        time.Duration
-		want         bool
-	}{
-		{false, 0, false, time.Hour, false},
-		{false, writesTake, false, time.Hour, false},
-		{false, writesTake + 1, false, 0, true},
-		{true, 0, false, 0, true},
-		{false, 0, true, calmEvery - 1, false},
-		{false, 0, true, calmEvery, true},
+func TestProbeDue(t *testing.T) {
+	for doubts, every := range map[bucketDoubts]time.Duration{
+		{trouble: true}:                  time.Second,
+		{trouble: true, noElector: true}: 2 * time.Second,
+		{noElector: true}:                10 * time.Second,
+		{noPrimary: true, written: true}: 10 * time.Second,
+		{written: true}:                  20 * time.Second,
+		{}:                               time.Hour,
 	} {
-		if doubt(c.failing, c.waiting, c.sinceContact, c.tried) != c.want {
-			t.Errorf("%+v", c)
+		for since := time.Second; since < time.Hour; since += time.Second {
+			if got := doubts.probeDue(since); got != (since >= every) {
+				t.Fatalf("%+v after %v: %t", doubts, since, got)
+			}
 		}
 	}
 }

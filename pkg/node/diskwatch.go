@@ -2,57 +2,74 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"os"
-	"sync/atomic"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/fsutil"
+	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/fitness"
 )
 
 const (
-	diskProbeEvery = 2 * time.Second
-	// After diskStalledAfter the cluster stops depending on the disk: a Primary commits through the object log, and a
-	// replica falls silent, so that it loses its vote.
-	diskStalledAfter = 2 * time.Second
-	// After diskHungAfter the node is degraded, so the elector replaces it as Primary if another node can lead.
+	// idleDiskProbeEvery is the pause between probes of a disk that stores no records, and is not in doubt.
+	idleDiskProbeEvery = 2 * time.Second
+	// diskHungAfter is how long a write may take before the node is no longer ready, whatever its peers' disks do.
 	diskHungAfter = 10 * time.Second
 )
 
-// diskWatch notices a disk that hangs, which returns no error. It times small writes of its own, because the database
-// may be idle.
-type diskWatch struct {
-	began     atomic.Pointer[time.Time] // of the write that is under way, or nil
-	lastStall atomic.Pointer[time.Time] // when the last stalled write ended, or nil
-}
-
-// run calls write regularly until ctx ends. It calls hung for each write that takes diskHungAfter.
-func (w *diskWatch) run(ctx context.Context, write, hung func()) {
-	for sleep.For(ctx, diskProbeEvery) == nil {
-		w.began.Store(new(time.Now()))
-		alarm := time.AfterFunc(diskHungAfter, hung)
-		write()
-		alarm.Stop()
-		if w.stalled() {
-			w.lastStall.Store(new(time.Now()))
+// watchDisk times small writes to the disk until ctx ends. The database's own writes would not do: it may be idle, and
+// their sizes differ between nodes.
+func (n *Node) watchDisk(ctx context.Context) {
+	scratch := scratchFile{dir: n.o.DataDir}
+	defer scratch.close()
+	probe := func() error {
+		n.degradeIfHung(func() {
+			n.o.BeforeDiskWrite()
+			scratch.write()
+		})
+		return nil
+	}
+	probed, written, tail := time.Now(), time.Now(), n.mvcc.Tail()
+	for sleep.For(ctx, fitness.Disk.ProbeEvery()) == nil {
+		if now := n.mvcc.Tail(); now != tail {
+			written, tail = time.Now(), now
 		}
-		w.began.Store(nil)
+		due := time.Since(probed) >= idleDiskProbeEvery
+		if term, _ := n.state.current(); term != nil && n.alone() {
+			// A lone node often runs on flash that wears out, and no other node could take over.
+			due = due && term.Busy()
+		} else {
+			due = due || time.Since(written) < idleDiskProbeEvery || n.askedToProbe(fitness.Disk)
+		}
+		// A slow probe is repeated at once, so that a single slow write counts for no more than its duration.
+		for logged := false; due && ctx.Err() == nil; probed = time.Now() {
+			due = n.vitals.disk.Probe(probe)
+			if r := n.vitals.disk.Read(); due && !logged && fitness.Disk.Lasting(r) {
+				logged = true
+				n.log.Warn("the local disk is slow", "event", logevent.DiskSlow, "data_dir", n.o.DataDir, "fsync", time.Duration(r.WorstNanos))
+			}
+		}
 	}
 }
 
-// stalled reports whether a write has been waiting for the disk for diskStalledAfter.
-func (w *diskWatch) stalled() bool {
-	began := w.began.Load()
-	return began != nil && time.Since(*began) >= diskStalledAfter
+// watchTransactions notices a transaction that hangs while the rest of the disk works, until ctx ends.
+func (n *Node) watchTransactions(ctx context.Context) {
+	for sleep.For(ctx, idleDiskProbeEvery) == nil {
+		n.degradeIfHung(n.mvcc.AwaitWrite)
+	}
 }
 
-// stalledLately is like stalled, but stays true between the writes to a disk that stalls again and again.
-func (w *diskWatch) stalledLately() bool {
-	if w.stalled() {
-		return true
-	}
-	last := w.lastStall.Load()
-	return last != nil && time.Since(*last) < 3*diskProbeEvery
+// degradeIfHung calls write, and degrades the node if that takes diskHungAfter. A disk that hangs returns no error.
+func (n *Node) degradeIfHung(write func()) {
+	alarm := time.AfterFunc(diskHungAfter, func() {
+		reason := fmt.Sprintf("the disk of %s hangs: a write has not finished in %v", n.o.DataDir, diskHungAfter)
+		n.state.degrade(degradation{disk, reason}) // first, because the log may be on the same disk
+		n.log.Error("the local disk hangs; stepping back until it works", "event", logevent.StoreDegraded, "error", reason)
+	})
+	defer alarm.Stop()
+	write()
 }
 
 // scratchFile is a file without a name in a directory, for writes that test the disk.

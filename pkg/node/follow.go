@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -45,13 +44,18 @@ func (n *Node) toFollow() (l leadership, address string, ok bool) {
 	if l.primary.IsZero() || l.primary.NodeID == n.o.NodeID || l.epoch < n.mvcc.ElectionState().Promised {
 		return l, "", false
 	}
+	address, ok = peerAddress(cs, l.primary.NodeID)
+	return l, address, ok
+}
+
+// peerAddress returns the host and port of a member's peer port.
+func peerAddress(cs *pb.ClusterState, nodeID string) (address string, ok bool) {
 	for _, m := range cs.Members {
-		if m.NodeId == l.primary.NodeID && len(m.PeerUrls) > 0 {
-			u, err := url.Parse(m.PeerUrls[0])
-			return l, u.Host, err == nil && u.Host != ""
+		if m.NodeId == nodeID && len(m.PeerUrls) > 0 {
+			address = registry.Address(m.PeerUrls[0])
 		}
 	}
-	return l, "", false
+	return address, address != ""
 }
 
 // followRetry is the pause before a Primary is followed again after the stream to it broke.
@@ -162,7 +166,6 @@ func (n *Node) followOnce(ctx context.Context, l leadership, client pb.PeerClien
 			n.state.setRemote(&remote{Client: fwd, store: n.mvcc, following: following})
 			n.usage.Resume()
 		},
-		Stalled:    n.disk.stalled,
 		WritesWait: n.state.setWritesWait,
 		QuotaUse:   func(u quota.Use) { n.quotaTold.Store(&u) },
 		Logger:     n.log.Named("follow"), Metrics: n.meters.replication,

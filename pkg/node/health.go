@@ -151,6 +151,9 @@ func (n *Node) registerMetrics() {
 		health, _, _, _ := n.state.view()
 		return metric.Bool(health == pb.Health_HEALTH_HEALTHY)
 	})
+	gauge("netsy_node_unfit", "1 while the node's disk, network or access to the bucket works much worse than another node's.", func() float64 {
+		return metric.Bool(n.vitals.unfit(n.o.NodeID) != nil)
+	})
 	gauge("netsy_node_ready", "1 if the node serves reads and writes.", func() float64 {
 		return metric.Bool(n.Readiness().OK())
 	})

@@ -17,6 +17,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/fitness"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/quota"
 	"github.com/netsy-io/netsy/internal/kv/watch"
@@ -47,7 +48,7 @@ type Node struct {
 	history     history
 	keeper      keeper
 	healer      *heal.Healer
-	disk        diskWatch
+	vitals      vitals
 	departure   departure
 	witnessed   *registry.Registry // for the Primary: it refuses a cluster.json that contradicts the history
 	api         *etcdapi.Server
@@ -89,6 +90,7 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	n.registry = registry.ForServer(o.Store, o.ClusterID, encryption.Of(o.Store))
 	n.history = history{n: n, unsaved: make(chan struct{}, 1), doubted: make(chan struct{}, 1), suspected: make(chan struct{}, 1)}
 	n.unregistered = make(chan struct{}, 1)
+	n.vitals.disk, n.vitals.bucket = fitness.NewGauge(fitness.Disk), fitness.NewGauge(fitness.Bucket)
 	n.diskFull = make(chan struct{}, 1)
 	n.witnessed = n.registry.WithWitness(&n.history)
 	n.others = n.registry.NewNodeList()
@@ -197,7 +199,7 @@ func (n *Node) tryStore(ctx context.Context, newIncarnation bool) (*mvcc.Store, 
 	st, err := mvcc.Open(ctx, mvcc.Options{
 		Dir: n.o.DataDir, ClusterID: n.o.ClusterID, NodeID: n.o.NodeID, NewIncarnation: newIncarnation, ValueCache: n.o.ValueCache,
 		Logger: n.log.Named("mvcc"), Metrics: n.meters.mvcc,
-		ReadFailed: func(err error) { n.storeFailed(err) }, BeforeWrite: n.o.BeforeDiskWrite,
+		ReadFailed: func(err error) { n.storeFailed(err) }, BeforeWrite: n.o.BeforeDiskWrite, WriteError: n.o.DiskWriteError,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("node: opening the data directory %s: %w", n.o.DataDir, err)

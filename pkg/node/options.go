@@ -84,6 +84,8 @@ type Options struct {
 	Abandon <-chan struct{}
 	// BeforeDiskWrite, if set, is called before the node writes records, a promise or a probe. A simulated disk blocks in it.
 	BeforeDiskWrite func()
+	// DiskWriteError, if set, returns the error with which a simulated disk fails a transaction, or nil.
+	DiskWriteError func() error
 
 	// Membership lets clients add, promote and remove members. nil: those calls are not served.
 	Membership *Membership

@@ -33,6 +33,7 @@ func (p peerNode) PrepareEpoch(ctx context.Context, epoch record.Epoch) (*pb.Nod
 	if _, mismatch := p.n.history.view(); mismatch != nil && mismatch.Kind.StopsNode() {
 		return nil, mismatch
 	}
+	p.n.endTermBelow(epoch) // already now, because the promise waits for a disk that may be why the term ends
 	es, err := p.n.mvcc.Promise(ctx, epoch)
 	var higher *mvcc.PromisedError
 	if errors.As(err, &higher) {
@@ -60,8 +61,9 @@ func (p peerNode) ReadLease(epoch record.Epoch, sent time.Time, d time.Duration)
 	}
 }
 
-// Answered notes that an elector hears this node, and that it knows that it leaves.
-func (p peerNode) Answered(leaving bool) {
+// Answered notes that an elector hears this node, its verdict, and whether it knows that the node leaves.
+func (p peerNode) Answered(leaving bool, verdict *pb.Verdict) {
+	p.n.vitals.verdict.Store(verdict)
 	p.n.lastContact.Store(int64(time.Since(p.n.started)))
 	if !leaving {
 		return
@@ -97,6 +99,7 @@ func (n *Node) nodeState(es mvcc.ElectionState) *pb.NodeState {
 		Quota:   n.quotaOfTerm(),
 		Users:   users,
 		History: n.history.report(),
+		Vitals:  n.reportVitals(),
 		Copy:    n.healer.Report(),
 	}
 }

@@ -142,7 +142,7 @@ func (n *Node) startTerm(ctx context.Context, epoch record.Epoch) (*primary.Term
 		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Hub: n.hub, ClusterRecord: clusterRecord{n, epoch},
 		Epoch: epoch, Self: n.ref(), Loaded: n.ahead,
 		Quorum: n.o.Quorum, QuorumTimeout: n.o.QuorumTimeout, FlushBytes: n.o.FlushBytes, FlushAge: n.o.FlushAge, Quota: n.o.Quota, Window: n.o.Window, CommitInterval: n.o.CommitInterval,
-		Alone: n.alone, LogOnly: func() bool { return n.moving.Load() || n.disk.stalledLately() },
+		Alone: n.alone, LogOnly: n.moving.Load, Unfit: func(id string) bool { return n.vitals.unfit(id) != nil },
 		HeartbeatInterval: n.o.HeartbeatInterval, DegradationCount: n.o.DegradationCount,
 		CompactionInterval: n.o.CompactionInterval, CompactionWindow: n.o.CompactionWindow, CompactionRevisions: n.o.CompactionRevisions,
 		Logger: n.log.Named("primary"), Metrics: n.meters.primary, FeedMetrics: n.meters.replication,
@@ -203,7 +203,7 @@ func (n *Node) await(ctx context.Context, r *primary.Term) {
 	<-watched
 }
 
-// endTermBelow ends the active term if its epoch is below epoch, which the node has just promised. It doesn't wait for
+// endTermBelow ends the active term if its epoch is below epoch, which the node is asked to promise. It doesn't wait for
 // the term to finish: runRoles does.
 func (n *Node) endTermBelow(epoch record.Epoch) {
 	n.state.update(func(*state) {}) // wakes untilOver, which checks the promise

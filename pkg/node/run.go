@@ -52,11 +52,11 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	letClientsGo := n.serveClients(stop, &g, clientHealth, stopped)
 	g.Go(func() error { return n.recoverLoop(stop) })
-	g.Go(func() error { n.watchDisk(stop); return nil })
+	g.Go(func() error { n.watchVitals(stop); return nil })
 	g.Go(func() error { n.mvcc.Scrub(stop); return nil })
 	g.Go(func() error { n.mvcc.NoteCommitted(late); return nil })
 	g.Go(func() error { n.healer.Run(stop); return nil })
-	g.Go(func() error { return n.watchStorage(stop) })
+	g.Go(func() error { n.reportWaits(stop); return nil })
 	g.Go(func() error { return n.tellHealth(stop, clientHealth) })
 	g.Go(func() error { return n.stayRegistered(stop) })
 	g.Go(func() error { n.runKeeper(stop); return nil })

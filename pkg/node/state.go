@@ -74,6 +74,20 @@ func (s *state) setRole(role pb.PrimaryState, term *primary.Term) {
 	})
 }
 
+// setCutOff says whether term reaches neither voters, nor the bucket, nor an elector. The term continues, because there
+// may be no successor. But there may also be one, so clients that require a leader are sent to other nodes.
+func (s *state) setCutOff(term *primary.Term, cutOff bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.term != term:
+	case !cutOff:
+		s.gainLeader()
+	case s.leaderless.IsZero():
+		s.loseLeader()
+	}
+}
+
 // setRemote says that this node follows the Primary behind r, or, with nil, none.
 func (s *state) setRemote(r *remote) {
 	s.update(func(s *state) {

@@ -215,6 +215,9 @@ func (b *bucket) path(p *party) fault.Fault {
 			}
 			return fault.Response{}, unanswered(r, false)
 		}
+		if err := p.bucketDefect(ctx, r, write); err != nil {
+			return fault.Response{}, err
+		}
 		switch b.outage(p.name) {
 		case outChunks:
 			if write && strings.HasPrefix(r.Key, objectlog.ChunkPrefix) {

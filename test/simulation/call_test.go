@@ -53,8 +53,8 @@ func (c conn) NewStream(ctx context.Context, _ *grpc.StreamDesc, method string, 
 	n := c.from.net
 	n.mu.Lock()
 	to, dead := n.parties[c.to], c.from.dead
-	refused := to == nil || !to.serves
-	unplugged := to == nil && !c.from.client && n.cut[link{anyPeer, c.to}]
+	refused := to == nil || !to.serves || n.failureOf(c.from, to) == isRefused
+	unplugged := to == nil && !c.from.client && n.cut[link{anyPeer, c.to}] || to != nil && n.failureOf(c.from, to) == isFull
 	n.mu.Unlock()
 	switch {
 	case dead:
@@ -279,7 +279,7 @@ func newPipe(k *call, from, to *party) *pipe {
 
 // put appends an envelope. It is due after the ones before it.
 func (p *pipe) put(e envelope) {
-	e.due = time.Now().Add(p.call.net.transit())
+	e.due = time.Now().Add(p.call.transit())
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if e.due.Before(p.last) {
@@ -381,7 +381,7 @@ func (p *pipe) next(ctx context.Context) (envelope, error) {
 
 // arrive waits as long as one message takes.
 func (p *pipe) arrive(ctx context.Context) error {
-	due := time.Now().Add(p.call.net.transit())
+	due := time.Now().Add(p.call.transit())
 	return p.await(ctx, func() (time.Time, bool, <-chan struct{}) { return due, true, nil })
 }
 

@@ -9,6 +9,7 @@ import (
 type disk struct {
 	mu     sync.Mutex
 	delay  time.Duration
+	err    error         // of every write
 	mended chan struct{} // closed when delay changes
 }
 
@@ -38,4 +39,16 @@ func (d *disk) write(p *party) {
 	case <-mended:
 	case <-p.ctx.Done():
 	}
+}
+
+func (d *disk) setError(err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.err = err
+}
+
+func (d *disk) writeError() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.err
 }

@@ -273,7 +273,7 @@ func (g *group) excusedUntil(m *machine) time.Time {
 	if n := len(g.sound()); n == 0 || n == 1 && g.anyAils(ailment.ofNetwork) {
 		g.excuse(greyStall)
 	}
-	if g.ailment(m) != "" {
+	if g.ailment(m) != "" || m.defective.Load() {
 		return time.Now().Add(greyStall)
 	}
 	g.mu.Lock()
@@ -292,9 +292,9 @@ func (g *group) anyAils(is func(ailment) bool) bool {
 	return false
 }
 
-// sound returns the machines without an ailment.
+// sound returns the machines without an ailment or a defect.
 func (g *group) sound() []*machine {
-	return slices.DeleteFunc(g.present(), func(m *machine) bool { return g.ailment(m) != "" })
+	return slices.DeleteFunc(g.present(), func(m *machine) bool { return g.ailment(m) != "" || m.defective.Load() })
 }
 
 // replicas returns the machines other than the Primary.

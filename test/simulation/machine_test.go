@@ -31,6 +31,8 @@ type machine struct {
 	dir  string                                    // of a node; "" for an elector
 	disk disk
 
+	defective atomic.Bool // see inject
+
 	member atomic.Bool     // it is to be up, but for faults
 	lost   map[string]bool // incarnations whose disk is gone
 	life   *life           // nil while down
@@ -95,7 +97,9 @@ func (m *machine) start() {
 			p.kill()
 			if ctx.Err() == nil {
 				m.w.note("%s ended by itself: %v", m.name, err)
-				m.w.endedByItself(m.name, err)
+				if !m.defective.Load() {
+					m.w.endedByItself(m.name, err)
+				}
 				sleep(ctx, restartAfter)
 			}
 		}

@@ -36,7 +36,8 @@ type network struct {
 	changed chan struct{} // closed and replaced when what may pass changes
 	delay   delays
 
-	firewalled map[string]bool // by name: these call their peers, and their peers' calls get no answer
+	firewalled map[string]bool   // by name: these call their peers, and their peers' calls get no answer
+	defects    map[string]defect // by the machine's name
 }
 
 type link struct{ from, to string }
@@ -51,7 +52,7 @@ type delays struct {
 }
 
 func newNetwork(rng *rand.Rand, d delays) *network {
-	return &network{rng: rng, parties: map[string]*party{}, cut: map[link]bool{}, firewalled: map[string]bool{}, open: map[*call]bool{}, changed: make(chan struct{}), delay: d}
+	return &network{rng: rng, parties: map[string]*party{}, cut: map[link]bool{}, firewalled: map[string]bool{}, defects: map[string]defect{}, open: map[*call]bool{}, changed: make(chan struct{}), delay: d}
 }
 
 // party is one life of a process, or a client, as the network and the bucket know it.
@@ -164,7 +165,7 @@ func (n *network) mend() {
 func (n *network) ways(k *call, a, b *party) (forth, back bool, changed <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	held := a.held || b.held || arePeers(a, b) && n.firewalled[k.server.name]
+	held := a.held || b.held || arePeers(a, b) && n.firewalled[k.server.name] || n.failureOf(k.client, k.server) == isHung
 	return !held && !n.isCut(a, b), !held && !n.isCut(b, a), n.changed
 }
 

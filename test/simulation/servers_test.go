@@ -77,6 +77,7 @@ func (m *machine) attach(o *node.Options, p *party) {
 	patience, abandon := context.WithCancel(p.ctx)
 	context.AfterFunc(m.w.existence, abandon)
 	o.Abandon, o.BeforeDiskWrite = patience.Done(), func() { m.disk.write(p) }
+	o.DiskWriteError = m.disk.writeError
 }
 
 // serve opens the ports of a process. It has a node, an elector, or both.

@@ -204,6 +204,21 @@ tests:
               description: 'Netsy prod (storage/prod-netsy): 1 of the registered nodes can''t be heard by the leading elector. After elector.deregistration_timeout they are deregistered.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunreachable'
       - {eval_time: 12m, alertname: NetsyNodeUnreachable, exp_alerts: []}
+  - name: 'node-1 is unfit for ten minutes'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_node_unfit{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '1x10 0x10'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: NetsyNodeUnfit, exp_alerts: []}
+      - eval_time: 6m
+        alertname: NetsyNodeUnfit
+        exp_alerts:
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-1}
+            exp_annotations:
+              summary: 'A machine of Netsy has partly failed'
+              description: 'Netsy prod (storage/prod-netsy): node-1 neither votes nor leads, because its disk, its network or its access to the bucket works much worse than on another node. netsyctl status says which.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunfit'
+      - {eval_time: 12m, alertname: NetsyNodeUnfit, exp_alerts: []}
   - name: 'a second process registers as node-1'
     interval: 1m
     input_series:

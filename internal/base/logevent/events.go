@@ -57,6 +57,12 @@ const (
 	StoreDegraded = "store_degraded"
 	// DiskRecovered: The local disk works again.
 	DiskRecovered = "disk_recovered"
+	// DiskSlow: Small writes to the local disk have been slow for some seconds.
+	DiskSlow = "disk_slow"
+	// NodeUnfit: The node's disk, network or access to the bucket works much worse than another node's. It neither votes nor leads.
+	NodeUnfit = "node_unfit"
+	// NodeFit: The resource that made the node unfit works again.
+	NodeFit = "node_fit"
 	// StorageDegraded: This node can't use object storage, and can't be elected.
 	StorageDegraded = "storage_degraded"
 	// StorageRecovered: This node can use object storage again.
@@ -167,8 +173,12 @@ const (
 	ElectorLeftOffice = "elector_left_office"
 	// ElectorChallenged: This elector reaches more of the cluster than the leading one, and has asked it to hand over.
 	ElectorChallenged = "elector_challenged"
-	// PrimaryOutOfReach: Most nodes can't connect to the Primary, so the elector replaces it.
+	// PrimaryOutOfReach: Calls between the Primary and most nodes fail or are slow, so the elector replaces it.
 	PrimaryOutOfReach = "primary_out_of_reach"
+	// PrimaryUnfit: The Primary's disk or its access to the bucket works much worse than another node's, so the elector replaces it.
+	PrimaryUnfit = "primary_unfit"
+	// ElectorStandsAside: The elector's machine is unfit, so it leaves the lock to the other electors.
+	ElectorStandsAside = "elector_stands_aside"
 	// ElectorOfficeFailed: This elector could not begin to lead.
 	ElectorOfficeFailed = "elector_office_failed"
 	// ElectorOriginRefused: The cluster can't begin because of what is in the bucket.

@@ -19,9 +19,9 @@ import (
 // Writer extends the chain during one term, one slot at a time. It is not safe for concurrent use. After its first
 // error, every later call returns that error.
 type Writer struct {
-	// OutlastRefusal, if set, says whether to send a chunk again that the bucket has been refusing for some time, for
-	// example because of a revoked key. Otherwise the first refusal is final.
-	OutlastRefusal func(waited time.Duration) bool
+	// OutlastRefusal makes Append keep trying while the bucket refuses requests, for example because of a revoked key.
+	// Otherwise the first refusal is final.
+	OutlastRefusal bool
 
 	log      *Log
 	epoch    record.Epoch
@@ -127,8 +127,8 @@ type attempt struct {
 	header datafile.Header
 	loose  bool // a PUT of body may have taken effect, or may still do so
 
-	latencies *latencies               // the writer's
-	outlast   func(time.Duration) bool // see Writer.OutlastRefusal
+	latencies *latencies // the writer's
+	outlast   bool       // see Writer.OutlastRefusal
 }
 
 // put makes one request that creates the chunk if its slot is empty.
@@ -139,14 +139,14 @@ func (a *attempt) put(ctx context.Context) error {
 
 // win sends the chunk until it knows who won the slot. It returns nil if this chunk did.
 func (a *attempt) win(ctx context.Context) error {
-	for n, began := 1, time.Now(); ; n++ {
+	for n := 1; ; n++ {
 		err := a.send(ctx)
 		switch {
 		case err == nil:
 			return nil
 		case objectstore.Retryable(err): // the PUT had no effect
 		case errors.Is(err, objectstore.ErrPermanent):
-			if a.outlast == nil || !a.outlast(time.Since(began)) {
+			if !a.outlast {
 				return a.giveUp(err)
 			}
 		default:
@@ -170,7 +170,7 @@ func (a *attempt) win(ctx context.Context) error {
 func (a *attempt) readBack(ctx context.Context) (decided bool, err error) {
 	a.log.metrics.readBacks.Inc()
 	found, err := a.log.header(ctx, a.key, 0)
-	if errors.Is(err, objectstore.ErrNotFound) {
+	if errors.Is(err, objectstore.ErrNotFound) || a.outlast && errors.Is(err, objectstore.ErrPermanent) {
 		return false, nil
 	}
 	if err != nil {

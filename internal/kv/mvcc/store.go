@@ -54,6 +54,8 @@ type Options struct {
 
 	// BeforeWrite, if set, is called with no lock held before records or a promise are stored. A simulated disk blocks in it.
 	BeforeWrite func()
+	// WriteError, if set, returns the error with which a simulated disk fails a transaction, or nil.
+	WriteError func() error
 }
 
 func (o *Options) setDefaults() error {
@@ -74,6 +76,9 @@ func (o *Options) setDefaults() error {
 	if o.BeforeWrite == nil {
 		o.BeforeWrite = func() {}
 	}
+	if o.WriteError == nil {
+o.WriteError = func() error { return nil }
+}
 	if o.ReadFailed == nil {
 		o.ReadFailed = func(error) {}
 	}
@@ -103,6 +108,7 @@ type Store struct {
 	readAhead readAhead
 
 	beforeWrite func()
+	writeError func() error
 	readFailed  func(error)
 	unreadable  atomic.Pointer[[]rowPos] // where a read failed last, for CheckDisk
 
@@ -151,7 +157,7 @@ func Open(ctx context.Context, o Options) (_ *Store, err error) {
 		return nil, err
 	}
 	s := &Store{log: o.Logger, metrics: o.Metrics, dir: o.Dir, cache: &valueCache{bound: o.ValueCache, metrics: o.Metrics}, readFailed: o.ReadFailed}
-	s.limits, s.beforeWrite = defaultLimits(), o.BeforeWrite
+	s.limits, s.beforeWrite, s.writeError = defaultLimits(), o.BeforeWrite, o.WriteError
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	defer func() {
 		if err != nil {

@@ -60,6 +60,9 @@ const opAppend = "append"
 // left in next. fn must not touch the store otherwise. When it fails, nothing
 // was stored and the state in memory is as it was, or the store is poisoned.
 func (s *Store) write(op string, fn func(w *writer, next *durable) error) (err error) {
+	if err := s.writeError(); err != nil {
+		return fmt.Errorf("%w: %s: %w", ErrDisk, op, err)
+	}
 	if err := s.lockWriter(); err != nil {
 		return err
 	}

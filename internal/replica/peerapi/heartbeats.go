@@ -73,6 +73,6 @@ func (h *heartbeats) answered(reply *pb.HeartbeatReply) {
 		h.node.ReadLease(record.Epoch(l.Epoch), sent.at, time.Duration(l.DurationNanos))
 	}
 	if ok {
-		h.node.Answered(sent.leaving)
+		h.node.Answered(sent.leaving, reply.Verdict)
 	}
 }

@@ -45,7 +45,7 @@ func (n *fakeNode) ClusterState(*pb.ClusterState) {}
 func (n *fakeNode) PrepareEpoch(_ context.Context, e record.Epoch) (*pb.NodeState, error) {
 	return n.prepare(e)
 }
-func (n *fakeNode) Answered(leaving bool) {
+func (n *fakeNode) Answered(leaving bool, _ *pb.Verdict) {
 	if leaving {
 		n.leavingHeard++
 	}

@@ -36,8 +36,8 @@ type Node interface {
 	// ReadLease takes a read lease that runs from when sent was.
 	ReadLease(epoch record.Epoch, sent time.Time, d time.Duration)
 	// Answered says that an elector has heard a heartbeat, and whether that one said
-	// that the node is leaving.
-	Answered(leaving bool)
+	// that the node is leaving. Electors of earlier versions give no verdict.
+	Answered(leaving bool, verdict *pb.Verdict)
 	// CopyRecords sends everything that the node's disk holds.
 	CopyRecords(stream pb.Peer_CopyRecordsServer) error
 	// CopyRecordsAfter sends the committed records after a position.

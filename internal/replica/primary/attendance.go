@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/fitness"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
 const (
 	// silenceLimit is how long a voter may be unheard, or store nothing of what it was sent, before the Primary drops it.
-	// It outlasts a reconnection or a slow fsync, and leaves time for the swap before the next machine fails.
-	silenceLimit = 3 * time.Second
+	silenceLimit = fitness.SilenceLimit
 	// rollCallEvery is how often the Primary looks for silent voters while no ack arrives.
 	rollCallEvery = 500 * time.Millisecond
 

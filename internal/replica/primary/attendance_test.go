@@ -118,16 +118,16 @@ func TestLosingReplicaAndBucketStopsNoWrite(t *testing.T) {
 	})
 }
 
-func TestQuorumOutlastsAShortRefusal(t *testing.T) {
+func TestQuorumOutlastsARefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, m, _, _ := inQuorum(t)
-		for _, refused := range []time.Duration{refusalGrace / 2, 2 * refusalGrace} {
+		for _, refused := range []time.Duration{30 * time.Second, 10 * time.Minute} {
 			m.net.Inject(fault.Fail(objectstore.ErrPermanent))
 			m.mustCreate(refused.String(), "v")
 			time.Sleep(refused)
 			m.net.Heal()
 			time.Sleep(5 * time.Second)
-			if goesOn := m.term.Err() == nil && m.term.Unflushed().Revisions == 0; goesOn != (refused < refusalGrace) {
+			if m.term.Err() != nil || m.term.Unflushed().Revisions > 0 {
 				t.Errorf("after a refusal of %v: %v, %+v", refused, m.term.Err(), m.term.Unflushed())
 			}
 		}

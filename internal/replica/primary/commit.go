@@ -57,7 +57,7 @@ type committer struct {
 
 func newCommitter(t *Term, log *objectlog.Writer, feed replicas, d registry.Durability) *committer {
 	at := log.Next() - 1
-	log.OutlastRefusal = t.outlastsRefusal
+	log.OutlastRefusal = true
 	t.allLogged.Store(d.Mode == registry.ModeObjectStorage)
 	return &committer{
 		r: t, feed: feed, log: log,
@@ -183,9 +183,7 @@ func (c *committer) advance() error {
 	c.noteRoundTrip()
 	c.reserveNext(now)
 	c.logNext(now)
-	if err := c.storageUnavailable(now); err != nil {
-		return err
-	}
+	c.noteStall(now)
 	if err := c.finishLeaving(); err != nil {
 		return err
 	}

@@ -161,7 +161,7 @@ func (c *committer) ruleInputs() ruleInputs {
 		caught: c.caught, removed: c.removed, counting: c.mode.counts(),
 		silent: c.attendance.silent, onProbation: c.attendance.onProbation, mostVoters: c.attendance.mostVoters,
 		leaving: c.leaving != nil && c.leaving.kind == leave, handingOver: c.leaving != nil && c.leaving.kind == handOver,
-		logOnly: c.logOnly(),
+		logOnly: c.logOnly(), unfit: c.r.cfg.Unfit,
 	}
 }
 

@@ -23,13 +23,14 @@ type ruleInputs struct {
 	handingOver bool // the Primary steps down, and stays a voter
 	logOnly     bool // see Config.LogOnly
 
-	silent, onProbation []registry.NodeRef // see attendance
-	mostVoters          int                // see attendance
-	counting            bool               // acks commit writes now
+	silent, onProbation []registry.NodeRef       // see attendance
+	unfit               func(nodeID string) bool // see Config.Unfit
+	mostVoters          int                      // see attendance
+	counting            bool                     // acks commit writes now
 }
 
 // wanted returns the rule that cluster.json should have: who votes, and whether acks commit writes. The voters are the
-// nodes that answer. A follower becomes a voter once it has caught up. A voter that doesn't answer keeps its vote for a
+// fit nodes that answer. A follower becomes a voter once it has caught up. A voter that doesn't answer keeps its vote for a
 // moment, but only while the other voters can commit without it.
 //
 // All of this is safe in any combination, because the rule changes only while
@@ -71,9 +72,9 @@ func (s *ruleInputs) nextVoters() []registry.NodeRef {
 	return append(voters, joining...)
 }
 
-// dismissed reports whether the node is silent, or its removal was asked for.
+// dismissed reports whether the node is silent or unfit, or its removal was asked for.
 func (s *ruleInputs) dismissed(v registry.NodeRef) bool {
-	return slices.Contains(s.removed, v) || slices.Contains(s.silent, v)
+	return slices.Contains(s.removed, v) || slices.Contains(s.silent, v) || s.unfit != nil && s.unfit(v.NodeID)
 }
 
 // gone reports whether v is to be a voter no longer. Another incarnation of its node shows that its disk is lost.
@@ -91,7 +92,7 @@ func (s *ruleInputs) sound(f Follower) bool { return f.Connected && f.Healthy &&
 // mayInherit: f could be the next Primary and hold everything soon. Where acks may have
 // acknowledged, by the rule that is recorded, it is a voter.
 func (s *ruleInputs) mayInherit(f Follower, recorded registry.Durability) bool {
-	return s.sound(f) && (recorded.Mode != registry.ModeQuorum || votes(recorded, f.Ref))
+	return s.sound(f) && !s.dismissed(f.Ref) && (recorded.Mode != registry.ModeQuorum || votes(recorded, f.Ref))
 }
 
 func votes(d registry.Durability, ref registry.NodeRef) bool { return slices.Contains(d.Voters, ref) }

@@ -30,6 +30,7 @@ func (c *committer) logNext(now time.Time) {
 	}
 	batches, after := c.unlogged[:n], c.ledger.logged
 	c.logging, c.uploadingTo = true, batches[n-1].last
+	c.r.uploading.Store(new(now))
 	c.job(func(ctx context.Context) func() error {
 		var info objectlog.ChunkInfo
 		all, err := loadBatches(ctx, c.r.cfg.Store, after, batches)
@@ -96,6 +97,7 @@ func (c *committer) answerLogged() {
 
 func (c *committer) logged(n, bytes int, info objectlog.ChunkInfo, err error) error {
 	c.logging = false
+	c.r.uploading.Store(nil)
 	if err != nil {
 		return c.slotError(err)
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -39,25 +38,22 @@ func (c *committer) slotDue() (at time.Time, ok bool) {
 	return time.Time{}, false
 }
 
-// storageUnavailable ends a term that can't commit anything where another node may be able to:
-// only this node may be cut off from object storage. Should it be away for all, nobody is
-// elected until it is back. A node that is alone goes on trying.
-func (c *committer) storageUnavailable(now time.Time) error {
+// noteStall keeps Term.Stalled up to date.
+func (c *committer) noteStall(now time.Time) {
 	at, ok := c.slotDue()
-	if !ok || now.Before(at) || c.r.cfg.Alone != nil && c.r.cfg.Alone() {
-		return nil
-	}
-	return fmt.Errorf("%w: revision %d waits for the object log since %v", ErrStorageUnavailable, c.ledger.logged+1, c.r.cfg.SlotTimeout)
+	c.r.stalled.Store(ok && !now.Before(at))
 }
 
-// refusalGrace is how long a quorum goes on while the bucket refuses its uploads: about the time in which a new key
-// reaches a pod. Then the term ends, because the bucket may accept another node.
-const refusalGrace = time.Minute
+// Stalled reports whether a write depends on the object log, and the log has accepted nothing for SlotTimeout. That
+// doesn't end the term: only an elector can tell whether another node would do better.
+func (t *Term) Stalled() bool { return t.stalled.Load() }
 
-// outlastsRefusal reports whether to repeat an upload that the bucket has been refusing for the given time.
-func (t *Term) outlastsRefusal(waited time.Duration) bool {
-	mode, _, _ := t.Status()
-	return mode == registry.ModeQuorum && !t.FlushesImmediately() && waited < refusalGrace
+// UploadWait returns for how long the current upload has been running, or 0 if there is none.
+func (t *Term) UploadWait() time.Duration {
+	if began := t.uploading.Load(); began != nil {
+		return time.Since(*began)
+	}
+	return 0
 }
 
 // appendWithin is Append for a starting Primary, which gives up after d.

@@ -33,70 +33,48 @@ func pending(t *testing.T, done <-chan error) {
 	}
 }
 
-// givesUp checks that the term ends for storage, with the write's outcome unknown, and when.
-func givesUp(t *testing.T, m *machine, done <-chan error) {
+// stalls checks when a write that waits for the object log stalls the term, and that the term outlasts the outage.
+func stalls(t *testing.T, m *machine, done <-chan error) {
 	t.Helper()
-	time.Sleep(defaultSlotTimeout - time.Second)
-	pending(t, done)
-	time.Sleep(3 * time.Second)
-	synctest.Wait()
-	if err := <-done; !errors.Is(err, ErrUnknownOutcome) {
-		t.Fatal(err)
-	}
-	if err := m.term.Err(); !errors.Is(err, ErrStorageUnavailable) {
-		t.Fatal(err)
+	for i, wait := range []time.Duration{defaultSlotTimeout - time.Second, 3 * time.Second, time.Hour} {
+		time.Sleep(wait)
+		pending(t, done)
+		if m.term.Stalled() != (i > 0) || m.term.UploadWait() == 0 || m.term.Err() != nil {
+			t.Fatalf("after %v more: stalled %t, upload waits %v, error %v", wait, m.term.Stalled(), m.term.UploadWait(), m.term.Err())
+		}
 	}
 }
 
-func TestTermEndsWhereObjectStorageIsAway(t *testing.T) {
-	for name, f := range map[string]func() fault.Fault{
-		"refused": func() fault.Fault { return chunkPuts },
-		"unknown": func() fault.Fault { return fault.If(fault.Puts("chunks/"), fault.Fail(objectstore.ErrUnknownOutcome)) },
-		"silent":  func() fault.Fault { return fault.Hold(make(chan struct{})) },
+func TestTermOutlivesALongOutage(t *testing.T) {
+	for name, f := range map[string]func(over chan struct{}) fault.Fault{
+		"unavailable": func(chan struct{}) fault.Fault { return chunkPuts },
+		"denied":      func(chan struct{}) fault.Fault { return fault.Fail(objectstore.ErrPermanent) },
+		"silent":      func(over chan struct{}) fault.Fault { return fault.Hold(over) },
+		"unknown, and reading back is denied": func(chan struct{}) fault.Fault {
+			return func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
+				if r.Op == "put" {
+					return fault.Fail(objectstore.ErrUnknownOutcome)(ctx, r, next)
+				}
+				return fault.Fail(objectstore.ErrPermanent)(ctx, r, next)
+			}
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				m := newWorld(t).machine("p")
+				m, over := newWorld(t).machine("p"), make(chan struct{})
 				m.mustStart()
-				m.net.Inject(f())
+				m.net.Inject(f(over))
 				time.Sleep(time.Hour) // nothing waits, so nothing is wrong
 				done := began(t, m, "k")
-				givesUp(t, m, done)
+				stalls(t, m, done)
 				m.net.Heal()
+				close(over)
+				if err := <-done; err != nil {
+					t.Fatal(err)
+				}
 			})
 		})
 	}
-}
-
-func TestTermOutlivesAShortOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := newWorld(t).machine("p")
-		m.mustStart()
-		m.net.Inject(chunkPuts)
-		done := began(t, m, "k")
-		time.Sleep(defaultSlotTimeout - 3*time.Second)
-		pending(t, done)
-		m.net.Heal()
-		if err := <-done; err != nil {
-			t.Fatal(err)
-		}
-	})
-}
-
-func TestTermOfANodeAloneGoesOnTrying(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := newWorld(t).machine("p")
-		m.alone = true
-		m.mustStart()
-		m.net.Inject(chunkPuts)
-		done := began(t, m, "k")
-		time.Sleep(time.Hour)
-		pending(t, done)
-		m.net.Heal()
-		if err := <-done; err != nil {
-			t.Fatal(err)
-		}
-	})
 }
 
 // What acks commit waits for no flush; once they don't come, it does.
@@ -113,7 +91,7 @@ func TestFlushesEndNoTerm(t *testing.T) {
 		}
 		a.mute(true)
 		b.mute(true)
-		givesUp(t, m, began(t, m, "last"))
+		stalls(t, m, began(t, m, "last"))
 		m.net.Heal()
 	})
 }

@@ -94,13 +94,14 @@ type Config struct {
 	// KnowUsers is the same for users and roles. nil: all nodes know them.
 	KnowUsers func(context.Context) error
 
-	// SlotTimeout is how long a write, or the start, waits for an object log that takes
-	// nothing before the term ends with ErrStorageUnavailable: another node may do better.
+	// SlotTimeout is how long the object log may accept nothing before the start fails with ErrStorageUnavailable, or an
+	// active term counts as stalled.
 	SlotTimeout time.Duration
-	// Alone says whether no other node could take over; then the term goes on. nil: never.
+	// Alone reports whether the cluster has no other node. nil: never.
 	Alone func() bool
-	// LogOnly reports whether every write is to be committed through the object log: before a move, and while the
-	// local disk is stalled. nil: never.
+	// Unfit reports whether a node should not vote, even if it sends acks. See internal/fitness. nil: never.
+	Unfit func(nodeID string) bool
+	// LogOnly reports whether every write is to be committed through the object log, as before a move. nil: never.
 	LogOnly func() bool
 
 	// Followers are expected to be heard every HeartbeatInterval, and count as
@@ -172,6 +173,8 @@ type Term struct {
 	unstored         atomic.Int64 // bytes of the records that have a revision and are not on the disk yet
 	tenants          quota.Tenants
 	flushImmediately atomic.Bool                         // everything goes to the object log at once
+	stalled          atomic.Bool                         // see Stalled
+	uploading        atomic.Pointer[time.Time]           // when the current upload began, or nil
 	allLogged        atomic.Bool                         // see AllLogged
 	rule             atomic.Pointer[registry.Durability] // under which acks prove the term; nil while they don't
 	compacting       chan struct{}                       // of capacity 1: full while a compaction is at work

@@ -37,7 +37,7 @@ const (
 )
 
 // FollowConfig is what a replica needs to follow. Agreed, Following, WritesWait, QuotaUse,
-// Stalled, Logger and Metrics may be absent.
+// Logger and Metrics may be absent.
 type FollowConfig struct {
 	Store   *mvcc.Store
 	Self    registry.NodeRef
@@ -59,9 +59,6 @@ type FollowConfig struct {
 	WritesWait func(why string)
 	// QuotaUse is told what the Primary's data takes of the quota, whenever that changes. It must not block.
 	QuotaUse func(quota.Use)
-	// Stalled reports whether the local disk hangs. The replica then sends no heartbeats, so that it loses its vote even
-	// in an idle cluster: it could not promise an epoch.
-	Stalled func() bool
 
 	Logger  hclog.Logger
 	Metrics *Metrics
@@ -371,10 +368,6 @@ func (r *replica) sendAcks(ctx context.Context) error {
 			return context.Cause(ctx)
 		case <-r.wakeAck:
 		case <-beat.C:
-			if r.cfg.Stalled != nil && r.cfg.Stalled() {
-				beat.Reset(r.cfg.HeartbeatInterval)
-				continue
-			}
 		}
 		ack, err := r.nextAck()
 		if err != nil {

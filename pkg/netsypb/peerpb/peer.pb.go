@@ -198,7 +198,7 @@ func (x StepDownRefusal_Reason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StepDownRefusal_Reason.Descriptor instead.
 func (StepDownRefusal_Reason) EnumDescriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{31, 0}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{35, 0}
 }
 
 // Kind is what the replica has to know; the text is for people.
@@ -278,7 +278,7 @@ func (x ForwardError_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ForwardError_Kind.Descriptor instead.
 func (ForwardError_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{49, 0}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{53, 0}
 }
 
 // Pos identifies a record and everything before it.
@@ -355,6 +355,7 @@ type NodeState struct {
 	ClusterJson       []byte                 `protobuf:"bytes,50,opt,name=cluster_json,json=clusterJson,proto3" json:"cluster_json,omitempty"` // only on request: cluster.json, read just now
 	History           *History               `protobuf:"bytes,20,opt,name=history,proto3" json:"history,omitempty"`                            // absent: a version that doesn't tell
 	Copy              *Copy                  `protobuf:"bytes,30,opt,name=copy,proto3" json:"copy,omitempty"`                                  // absent: a version that doesn't tell
+	Vitals            *Vitals                `protobuf:"bytes,40,opt,name=vitals,proto3" json:"vitals,omitempty"`                              // absent: a version that doesn't tell
 	// For people, and only in the answer to GetNodeState.
 	Clients       *Clients        `protobuf:"bytes,70,opt,name=clients,proto3" json:"clients,omitempty"`     // absent: a version that doesn't tell
 	Elections     []*SeenElection `protobuf:"bytes,71,rep,name=elections,proto3" json:"elections,omitempty"` // the last few since the node started, oldest first
@@ -521,6 +522,13 @@ func (x *NodeState) GetHistory() *History {
 func (x *NodeState) GetCopy() *Copy {
 	if x != nil {
 		return x.Copy
+	}
+	return nil
+}
+
+func (x *NodeState) GetVitals() *Vitals {
+	if x != nil {
+		return x.Vitals
 	}
 	return nil
 }
@@ -726,6 +734,282 @@ func (x *SeenElection) GetSeenUnix() int64 {
 	return 0
 }
 
+// Vitals are a node's measurements of its resources. internal/fitness compares them across nodes.
+type Vitals struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Disk          *Reading               `protobuf:"bytes,1,opt,name=disk,proto3" json:"disk,omitempty"`
+	Bucket        *Reading               `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Links         map[string]*Reading    `protobuf:"bytes,3,rep,name=links,proto3" json:"links,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of calls to each other member, by node id
+	UptimeNanos   int64                  `protobuf:"varint,4,opt,name=uptime_nanos,json=uptimeNanos,proto3" json:"uptime_nanos,omitempty"`                                           // since the node began to serve its ports
+	UnheardNanos  int64                  `protobuf:"varint,5,opt,name=unheard_nanos,json=unheardNanos,proto3" json:"unheard_nanos,omitempty"`                                        // since an elector last answered a heartbeat
+	Unfit         *Unfit                 `protobuf:"bytes,6,opt,name=unfit,proto3" json:"unfit,omitempty"`                                                                           // an elector's last verdict on this node; absent: it is fit
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Vitals) Reset() {
+	*x = Vitals{}
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Vitals) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Vitals) ProtoMessage() {}
+
+func (x *Vitals) ProtoReflect() protoreflect.Message {
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Vitals.ProtoReflect.Descriptor instead.
+func (*Vitals) Descriptor() ([]byte, []int) {
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Vitals) GetDisk() *Reading {
+	if x != nil {
+		return x.Disk
+	}
+	return nil
+}
+
+func (x *Vitals) GetBucket() *Reading {
+	if x != nil {
+		return x.Bucket
+	}
+	return nil
+}
+
+func (x *Vitals) GetLinks() map[string]*Reading {
+	if x != nil {
+		return x.Links
+	}
+	return nil
+}
+
+func (x *Vitals) GetUptimeNanos() int64 {
+	if x != nil {
+		return x.UptimeNanos
+	}
+	return 0
+}
+
+func (x *Vitals) GetUnheardNanos() int64 {
+	if x != nil {
+		return x.UnheardNanos
+	}
+	return 0
+}
+
+func (x *Vitals) GetUnfit() *Unfit {
+	if x != nil {
+		return x.Unfit
+	}
+	return nil
+}
+
+// Reading summarizes the recent probes of one resource.
+type Reading struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bad           bool                   `protobuf:"varint,1,opt,name=bad,proto3" json:"bad,omitempty"`                                 // the latest probe was slow, or failed
+	LostNanos     int64                  `protobuf:"varint,2,opt,name=lost_nanos,json=lostNanos,proto3" json:"lost_nanos,omitempty"`    // how much of the last seconds the resource was slow, or failed
+	WorstNanos    int64                  `protobuf:"varint,3,opt,name=worst_nanos,json=worstNanos,proto3" json:"worst_nanos,omitempty"` // the longest recent probe
+	Error         string                 `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`                              // of the last recent probe that failed
+	Current       bool                   `protobuf:"varint,5,opt,name=current,proto3" json:"current,omitempty"`                         // there are enough recent probes to compare another node with this one
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Reading) Reset() {
+	*x = Reading{}
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Reading) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Reading) ProtoMessage() {}
+
+func (x *Reading) ProtoReflect() protoreflect.Message {
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Reading.ProtoReflect.Descriptor instead.
+func (*Reading) Descriptor() ([]byte, []int) {
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Reading) GetBad() bool {
+	if x != nil {
+		return x.Bad
+	}
+	return false
+}
+
+func (x *Reading) GetLostNanos() int64 {
+	if x != nil {
+		return x.LostNanos
+	}
+	return 0
+}
+
+func (x *Reading) GetWorstNanos() int64 {
+	if x != nil {
+		return x.WorstNanos
+	}
+	return 0
+}
+
+func (x *Reading) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *Reading) GetCurrent() bool {
+	if x != nil {
+		return x.Current
+	}
+	return false
+}
+
+// Unfit says that a resource works much worse on one node than on another.
+type Unfit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	NodeId        string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	Resource      string                 `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"` // disk, bucket or network
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`     // for people
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Unfit) Reset() {
+	*x = Unfit{}
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Unfit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Unfit) ProtoMessage() {}
+
+func (x *Unfit) ProtoReflect() protoreflect.Message {
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Unfit.ProtoReflect.Descriptor instead.
+func (*Unfit) Descriptor() ([]byte, []int) {
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Unfit) GetNodeId() string {
+	if x != nil {
+		return x.NodeId
+	}
+	return ""
+}
+
+func (x *Unfit) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *Unfit) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+// Verdict is the leading elector's comparison of the nodes.
+type Verdict struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Unfit         []*Unfit               `protobuf:"bytes,1,rep,name=unfit,proto3" json:"unfit,omitempty"`
+	Probe         []string               `protobuf:"bytes,2,rep,name=probe,proto3" json:"probe,omitempty"` // resources that every node is to probe, because one node has trouble with them
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Verdict) Reset() {
+	*x = Verdict{}
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Verdict) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Verdict) ProtoMessage() {}
+
+func (x *Verdict) ProtoReflect() protoreflect.Message {
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
+func (*Verdict) Descriptor() ([]byte, []int) {
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Verdict) GetUnfit() []*Unfit {
+	if x != nil {
+		return x.Unfit
+	}
+	return nil
+}
+
+func (x *Verdict) GetProbe() []string {
+	if x != nil {
+		return x.Probe
+	}
+	return nil
+}
+
 // Copy describes a node's local copy of the data. Nodes compare their copies by it.
 type Copy struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
@@ -745,7 +1029,7 @@ type Copy struct {
 
 func (x *Copy) Reset() {
 	*x = Copy{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[4]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -757,7 +1041,7 @@ func (x *Copy) String() string {
 func (*Copy) ProtoMessage() {}
 
 func (x *Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[4]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -770,7 +1054,7 @@ func (x *Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copy.ProtoReflect.Descriptor instead.
 func (*Copy) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{4}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Copy) GetState() string {
@@ -859,7 +1143,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[5]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -871,7 +1155,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[5]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -884,7 +1168,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{5}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *History) GetId() string {
@@ -947,7 +1231,7 @@ type CopyRecordsRequest struct {
 
 func (x *CopyRecordsRequest) Reset() {
 	*x = CopyRecordsRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[6]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -959,7 +1243,7 @@ func (x *CopyRecordsRequest) String() string {
 func (*CopyRecordsRequest) ProtoMessage() {}
 
 func (x *CopyRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[6]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -972,7 +1256,7 @@ func (x *CopyRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRecordsRequest.ProtoReflect.Descriptor instead.
 func (*CopyRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{6}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CopyRecordsRequest) GetAfter() *Pos {
@@ -993,7 +1277,7 @@ type CopyRecordsResponse struct {
 
 func (x *CopyRecordsResponse) Reset() {
 	*x = CopyRecordsResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[7]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1005,7 +1289,7 @@ func (x *CopyRecordsResponse) String() string {
 func (*CopyRecordsResponse) ProtoMessage() {}
 
 func (x *CopyRecordsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[7]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1018,7 +1302,7 @@ func (x *CopyRecordsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRecordsResponse.ProtoReflect.Descriptor instead.
 func (*CopyRecordsResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{7}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CopyRecordsResponse) GetPurgedRevision() int64 {
@@ -1055,7 +1339,7 @@ type Users struct {
 
 func (x *Users) Reset() {
 	*x = Users{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[8]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1067,7 +1351,7 @@ func (x *Users) String() string {
 func (*Users) ProtoMessage() {}
 
 func (x *Users) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[8]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1080,7 +1364,7 @@ func (x *Users) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Users.ProtoReflect.Descriptor instead.
 func (*Users) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{8}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Users) GetEnabled() bool {
@@ -1124,7 +1408,7 @@ type RoleQuota struct {
 
 func (x *RoleQuota) Reset() {
 	*x = RoleQuota{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[9]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1136,7 +1420,7 @@ func (x *RoleQuota) String() string {
 func (*RoleQuota) ProtoMessage() {}
 
 func (x *RoleQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[9]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1149,7 +1433,7 @@ func (x *RoleQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoleQuota.ProtoReflect.Descriptor instead.
 func (*RoleQuota) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{9}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RoleQuota) GetRole() string {
@@ -1189,7 +1473,7 @@ type SetQuotaRequest struct {
 
 func (x *SetQuotaRequest) Reset() {
 	*x = SetQuotaRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[10]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1201,7 +1485,7 @@ func (x *SetQuotaRequest) String() string {
 func (*SetQuotaRequest) ProtoMessage() {}
 
 func (x *SetQuotaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[10]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1214,7 +1498,7 @@ func (x *SetQuotaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetQuotaRequest.ProtoReflect.Descriptor instead.
 func (*SetQuotaRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{10}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SetQuotaRequest) GetQuota() *RoleQuota {
@@ -1232,7 +1516,7 @@ type SetQuotaResponse struct {
 
 func (x *SetQuotaResponse) Reset() {
 	*x = SetQuotaResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1244,7 +1528,7 @@ func (x *SetQuotaResponse) String() string {
 func (*SetQuotaResponse) ProtoMessage() {}
 
 func (x *SetQuotaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1257,7 +1541,7 @@ func (x *SetQuotaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetQuotaResponse.ProtoReflect.Descriptor instead.
 func (*SetQuotaResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{11}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 type Readiness struct {
@@ -1272,7 +1556,7 @@ type Readiness struct {
 
 func (x *Readiness) Reset() {
 	*x = Readiness{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1284,7 +1568,7 @@ func (x *Readiness) String() string {
 func (*Readiness) ProtoMessage() {}
 
 func (x *Readiness) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1297,7 +1581,7 @@ func (x *Readiness) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readiness.ProtoReflect.Descriptor instead.
 func (*Readiness) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Readiness) GetCode() string {
@@ -1341,7 +1625,7 @@ type Unflushed struct {
 
 func (x *Unflushed) Reset() {
 	*x = Unflushed{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1353,7 +1637,7 @@ func (x *Unflushed) String() string {
 func (*Unflushed) ProtoMessage() {}
 
 func (x *Unflushed) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1366,7 +1650,7 @@ func (x *Unflushed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unflushed.ProtoReflect.Descriptor instead.
 func (*Unflushed) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Unflushed) GetRevisions() int64 {
@@ -1410,7 +1694,7 @@ type Resignation struct {
 
 func (x *Resignation) Reset() {
 	*x = Resignation{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1422,7 +1706,7 @@ func (x *Resignation) String() string {
 func (*Resignation) ProtoMessage() {}
 
 func (x *Resignation) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1435,7 +1719,7 @@ func (x *Resignation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resignation.ProtoReflect.Descriptor instead.
 func (*Resignation) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Resignation) GetEpoch() int64 {
@@ -1462,7 +1746,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1474,7 +1758,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1487,7 +1771,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Heartbeat) GetSeq() uint64 {
@@ -1510,13 +1794,14 @@ type HeartbeatReply struct {
 	// A read lease for the Primary of epoch, running from when the heartbeat was
 	// sent; absent if none is granted.
 	Lease         *ReadLease `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`
+	Verdict       *Verdict   `protobuf:"bytes,3,opt,name=verdict,proto3" json:"verdict,omitempty"` // absent: an elector that doesn't compare the nodes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *HeartbeatReply) Reset() {
 	*x = HeartbeatReply{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1528,7 +1813,7 @@ func (x *HeartbeatReply) String() string {
 func (*HeartbeatReply) ProtoMessage() {}
 
 func (x *HeartbeatReply) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1541,7 +1826,7 @@ func (x *HeartbeatReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatReply.ProtoReflect.Descriptor instead.
 func (*HeartbeatReply) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *HeartbeatReply) GetSeq() uint64 {
@@ -1558,6 +1843,13 @@ func (x *HeartbeatReply) GetLease() *ReadLease {
 	return nil
 }
 
+func (x *HeartbeatReply) GetVerdict() *Verdict {
+	if x != nil {
+		return x.Verdict
+	}
+	return nil
+}
+
 type ReadLease struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Epoch         int64                  `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
@@ -1568,7 +1860,7 @@ type ReadLease struct {
 
 func (x *ReadLease) Reset() {
 	*x = ReadLease{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1580,7 +1872,7 @@ func (x *ReadLease) String() string {
 func (*ReadLease) ProtoMessage() {}
 
 func (x *ReadLease) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1593,7 +1885,7 @@ func (x *ReadLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadLease.ProtoReflect.Descriptor instead.
 func (*ReadLease) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ReadLease) GetEpoch() int64 {
@@ -1619,7 +1911,7 @@ type PrepareEpochRequest struct {
 
 func (x *PrepareEpochRequest) Reset() {
 	*x = PrepareEpochRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1631,7 +1923,7 @@ func (x *PrepareEpochRequest) String() string {
 func (*PrepareEpochRequest) ProtoMessage() {}
 
 func (x *PrepareEpochRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1644,7 +1936,7 @@ func (x *PrepareEpochRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareEpochRequest.ProtoReflect.Descriptor instead.
 func (*PrepareEpochRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PrepareEpochRequest) GetEpoch() int64 {
@@ -1663,7 +1955,7 @@ type PrepareEpochResponse struct {
 
 func (x *PrepareEpochResponse) Reset() {
 	*x = PrepareEpochResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1675,7 +1967,7 @@ func (x *PrepareEpochResponse) String() string {
 func (*PrepareEpochResponse) ProtoMessage() {}
 
 func (x *PrepareEpochResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1688,7 +1980,7 @@ func (x *PrepareEpochResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareEpochResponse.ProtoReflect.Descriptor instead.
 func (*PrepareEpochResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PrepareEpochResponse) GetState() *NodeState {
@@ -1708,7 +2000,7 @@ type NodeRef struct {
 
 func (x *NodeRef) Reset() {
 	*x = NodeRef{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1720,7 +2012,7 @@ func (x *NodeRef) String() string {
 func (*NodeRef) ProtoMessage() {}
 
 func (x *NodeRef) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1733,7 +2025,7 @@ func (x *NodeRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRef.ProtoReflect.Descriptor instead.
 func (*NodeRef) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *NodeRef) GetNodeId() string {
@@ -1769,7 +2061,7 @@ type ClusterState struct {
 
 func (x *ClusterState) Reset() {
 	*x = ClusterState{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1781,7 +2073,7 @@ func (x *ClusterState) String() string {
 func (*ClusterState) ProtoMessage() {}
 
 func (x *ClusterState) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1794,7 +2086,7 @@ func (x *ClusterState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterState.ProtoReflect.Descriptor instead.
 func (*ClusterState) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ClusterState) GetClusterId() string {
@@ -1875,7 +2167,7 @@ type PushClusterStateResponse struct {
 
 func (x *PushClusterStateResponse) Reset() {
 	*x = PushClusterStateResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1887,7 +2179,7 @@ func (x *PushClusterStateResponse) String() string {
 func (*PushClusterStateResponse) ProtoMessage() {}
 
 func (x *PushClusterStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1900,7 +2192,7 @@ func (x *PushClusterStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushClusterStateResponse.ProtoReflect.Descriptor instead.
 func (*PushClusterStateResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 // Earlier versions ignore the fields.
@@ -1915,7 +2207,7 @@ type GetNodeStateRequest struct {
 
 func (x *GetNodeStateRequest) Reset() {
 	*x = GetNodeStateRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1927,7 +2219,7 @@ func (x *GetNodeStateRequest) String() string {
 func (*GetNodeStateRequest) ProtoMessage() {}
 
 func (x *GetNodeStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1940,7 +2232,7 @@ func (x *GetNodeStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNodeStateRequest.ProtoReflect.Descriptor instead.
 func (*GetNodeStateRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *GetNodeStateRequest) GetSumAt() *Pos {
@@ -1978,7 +2270,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1990,7 +2282,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2003,7 +2295,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Member) GetNodeId() string {
@@ -2059,7 +2351,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2071,7 +2363,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2084,7 +2376,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListMembersRequest) GetStandby() string {
@@ -2114,7 +2406,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2126,7 +2418,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2139,7 +2431,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListMembersResponse) GetMembers() []*Member {
@@ -2186,7 +2478,7 @@ type RemoveVoterRequest struct {
 
 func (x *RemoveVoterRequest) Reset() {
 	*x = RemoveVoterRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2198,7 +2490,7 @@ func (x *RemoveVoterRequest) String() string {
 func (*RemoveVoterRequest) ProtoMessage() {}
 
 func (x *RemoveVoterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2211,7 +2503,7 @@ func (x *RemoveVoterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveVoterRequest.ProtoReflect.Descriptor instead.
 func (*RemoveVoterRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RemoveVoterRequest) GetNode() *NodeRef {
@@ -2229,7 +2521,7 @@ type RemoveVoterResponse struct {
 
 func (x *RemoveVoterResponse) Reset() {
 	*x = RemoveVoterResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2241,7 +2533,7 @@ func (x *RemoveVoterResponse) String() string {
 func (*RemoveVoterResponse) ProtoMessage() {}
 
 func (x *RemoveVoterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2254,7 +2546,7 @@ func (x *RemoveVoterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveVoterResponse.ProtoReflect.Descriptor instead.
 func (*RemoveVoterResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 type StepDownRequest struct {
@@ -2267,7 +2559,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2279,7 +2571,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2292,7 +2584,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *StepDownRequest) GetSuccessor() string {
@@ -2319,7 +2611,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2331,7 +2623,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2344,7 +2636,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *StepDownResponse) GetEpoch() int64 {
@@ -2372,7 +2664,7 @@ type StepDownRefusal struct {
 
 func (x *StepDownRefusal) Reset() {
 	*x = StepDownRefusal{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2384,7 +2676,7 @@ func (x *StepDownRefusal) String() string {
 func (*StepDownRefusal) ProtoMessage() {}
 
 func (x *StepDownRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2397,7 +2689,7 @@ func (x *StepDownRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRefusal.ProtoReflect.Descriptor instead.
 func (*StepDownRefusal) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *StepDownRefusal) GetReason() StepDownRefusal_Reason {
@@ -2428,7 +2720,7 @@ type FollowRequest struct {
 
 func (x *FollowRequest) Reset() {
 	*x = FollowRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2440,7 +2732,7 @@ func (x *FollowRequest) String() string {
 func (*FollowRequest) ProtoMessage() {}
 
 func (x *FollowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2453,7 +2745,7 @@ func (x *FollowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRequest.ProtoReflect.Descriptor instead.
 func (*FollowRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *FollowRequest) GetMessage() isFollowRequest_Message {
@@ -2524,7 +2816,7 @@ type Hello struct {
 
 func (x *Hello) Reset() {
 	*x = Hello{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2536,7 +2828,7 @@ func (x *Hello) String() string {
 func (*Hello) ProtoMessage() {}
 
 func (x *Hello) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2549,7 +2841,7 @@ func (x *Hello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hello.ProtoReflect.Descriptor instead.
 func (*Hello) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Hello) GetNode() *NodeRef {
@@ -2599,7 +2891,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2611,7 +2903,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2624,7 +2916,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Receipt) GetIncarnation() string {
@@ -2697,7 +2989,7 @@ type CompactionAnswer struct {
 
 func (x *CompactionAnswer) Reset() {
 	*x = CompactionAnswer{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2709,7 +3001,7 @@ func (x *CompactionAnswer) String() string {
 func (*CompactionAnswer) ProtoMessage() {}
 
 func (x *CompactionAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2722,7 +3014,7 @@ func (x *CompactionAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompactionAnswer.ProtoReflect.Descriptor instead.
 func (*CompactionAnswer) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *CompactionAnswer) GetNumber() uint64 {
@@ -2760,7 +3052,7 @@ type FollowResponse struct {
 
 func (x *FollowResponse) Reset() {
 	*x = FollowResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2772,7 +3064,7 @@ func (x *FollowResponse) String() string {
 func (*FollowResponse) ProtoMessage() {}
 
 func (x *FollowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2785,7 +3077,7 @@ func (x *FollowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowResponse.ProtoReflect.Descriptor instead.
 func (*FollowResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FollowResponse) GetMessage() isFollowResponse_Message {
@@ -2855,7 +3147,7 @@ type Agreement struct {
 
 func (x *Agreement) Reset() {
 	*x = Agreement{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2867,7 +3159,7 @@ func (x *Agreement) String() string {
 func (*Agreement) ProtoMessage() {}
 
 func (x *Agreement) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2880,7 +3172,7 @@ func (x *Agreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreement.ProtoReflect.Descriptor instead.
 func (*Agreement) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Agreement) GetStream() uint64 {
@@ -2917,7 +3209,7 @@ type Append struct {
 
 func (x *Append) Reset() {
 	*x = Append{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2929,7 +3221,7 @@ func (x *Append) String() string {
 func (*Append) ProtoMessage() {}
 
 func (x *Append) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2942,7 +3234,7 @@ func (x *Append) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Append.ProtoReflect.Descriptor instead.
 func (*Append) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Append) GetRecords() [][]byte {
@@ -3013,7 +3305,7 @@ type QuotaUse struct {
 
 func (x *QuotaUse) Reset() {
 	*x = QuotaUse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3025,7 +3317,7 @@ func (x *QuotaUse) String() string {
 func (*QuotaUse) ProtoMessage() {}
 
 func (x *QuotaUse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3038,7 +3330,7 @@ func (x *QuotaUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaUse.ProtoReflect.Descriptor instead.
 func (*QuotaUse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *QuotaUse) GetInUse() int64 {
@@ -3075,7 +3367,7 @@ type CompactionQuestion struct {
 
 func (x *CompactionQuestion) Reset() {
 	*x = CompactionQuestion{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3087,7 +3379,7 @@ func (x *CompactionQuestion) String() string {
 func (*CompactionQuestion) ProtoMessage() {}
 
 func (x *CompactionQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3100,7 +3392,7 @@ func (x *CompactionQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompactionQuestion.ProtoReflect.Descriptor instead.
 func (*CompactionQuestion) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *CompactionQuestion) GetNumber() uint64 {
@@ -3136,7 +3428,7 @@ type Logged struct {
 
 func (x *Logged) Reset() {
 	*x = Logged{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3148,7 +3440,7 @@ func (x *Logged) String() string {
 func (*Logged) ProtoMessage() {}
 
 func (x *Logged) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3161,7 +3453,7 @@ func (x *Logged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logged.ProtoReflect.Descriptor instead.
 func (*Logged) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Logged) GetFirst() int64 {
@@ -3186,7 +3478,7 @@ type Behind struct {
 
 func (x *Behind) Reset() {
 	*x = Behind{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3198,7 +3490,7 @@ func (x *Behind) String() string {
 func (*Behind) ProtoMessage() {}
 
 func (x *Behind) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3211,7 +3503,7 @@ func (x *Behind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Behind.ProtoReflect.Descriptor instead.
 func (*Behind) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{46}
 }
 
 type ForwardRequest struct {
@@ -3241,7 +3533,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3253,7 +3545,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3266,7 +3558,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -3509,7 +3801,7 @@ type CallerRequest struct {
 
 func (x *CallerRequest) Reset() {
 	*x = CallerRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3521,7 +3813,7 @@ func (x *CallerRequest) String() string {
 func (*CallerRequest) ProtoMessage() {}
 
 func (x *CallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3534,7 +3826,7 @@ func (x *CallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallerRequest.ProtoReflect.Descriptor instead.
 func (*CallerRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{44}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CallerRequest) GetToken() string {
@@ -3573,7 +3865,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3585,7 +3877,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3598,7 +3890,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{45}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{49}
 }
 
 type ForwardResponse struct {
@@ -3619,7 +3911,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3631,7 +3923,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3644,7 +3936,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{46}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -3759,7 +4051,7 @@ type ReadIndex struct {
 
 func (x *ReadIndex) Reset() {
 	*x = ReadIndex{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3771,7 +4063,7 @@ func (x *ReadIndex) String() string {
 func (*ReadIndex) ProtoMessage() {}
 
 func (x *ReadIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3784,7 +4076,7 @@ func (x *ReadIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndex.ProtoReflect.Descriptor instead.
 func (*ReadIndex) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{47}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ReadIndex) GetRevision() int64 {
@@ -3811,7 +4103,7 @@ type LeaseGranted struct {
 
 func (x *LeaseGranted) Reset() {
 	*x = LeaseGranted{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3823,7 +4115,7 @@ func (x *LeaseGranted) String() string {
 func (*LeaseGranted) ProtoMessage() {}
 
 func (x *LeaseGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3836,7 +4128,7 @@ func (x *LeaseGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseGranted.ProtoReflect.Descriptor instead.
 func (*LeaseGranted) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{48}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *LeaseGranted) GetId() int64 {
@@ -3864,7 +4156,7 @@ type ForwardError struct {
 
 func (x *ForwardError) Reset() {
 	*x = ForwardError{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3876,7 +4168,7 @@ func (x *ForwardError) String() string {
 func (*ForwardError) ProtoMessage() {}
 
 func (x *ForwardError) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3889,7 +4181,7 @@ func (x *ForwardError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardError.ProtoReflect.Descriptor instead.
 func (*ForwardError) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{49}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ForwardError) GetKind() ForwardError_Kind {
@@ -3920,7 +4212,7 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x18netsy/peer/v1/peer.proto\x12\rnetsy.peer.v1\"7\n" +
 	"\x03Pos\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x03R\brevision\"\xb6\a\n" +
+	"\brevision\x18\x02 \x01(\x03R\brevision\"\xe5\a\n" +
 	"\tNodeState\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12-\n" +
@@ -3941,7 +4233,8 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x05users\x18\x10 \x01(\v2\x14.netsy.peer.v1.UsersR\x05users\x12!\n" +
 	"\fcluster_json\x182 \x01(\fR\vclusterJson\x120\n" +
 	"\ahistory\x18\x14 \x01(\v2\x16.netsy.peer.v1.HistoryR\ahistory\x12'\n" +
-	"\x04copy\x18\x1e \x01(\v2\x13.netsy.peer.v1.CopyR\x04copy\x120\n" +
+	"\x04copy\x18\x1e \x01(\v2\x13.netsy.peer.v1.CopyR\x04copy\x12-\n" +
+	"\x06vitals\x18( \x01(\v2\x15.netsy.peer.v1.VitalsR\x06vitals\x120\n" +
 	"\aclients\x18F \x01(\v2\x16.netsy.peer.v1.ClientsR\aclients\x129\n" +
 	"\telections\x18G \x03(\v2\x1b.netsy.peer.v1.SeenElectionR\telections\"\xcc\x03\n" +
 	"\aClients\x12 \n" +
@@ -3960,7 +4253,33 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\fSeenElection\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\x12\x18\n" +
 	"\aprimary\x18\x02 \x01(\tR\aprimary\x12\x1b\n" +
-	"\tseen_unix\x18\x03 \x01(\x03R\bseenUnix\"\xd1\x02\n" +
+	"\tseen_unix\x18\x03 \x01(\x03R\bseenUnix\"\xe2\x02\n" +
+	"\x06Vitals\x12*\n" +
+	"\x04disk\x18\x01 \x01(\v2\x16.netsy.peer.v1.ReadingR\x04disk\x12.\n" +
+	"\x06bucket\x18\x02 \x01(\v2\x16.netsy.peer.v1.ReadingR\x06bucket\x126\n" +
+	"\x05links\x18\x03 \x03(\v2 .netsy.peer.v1.Vitals.LinksEntryR\x05links\x12!\n" +
+	"\fuptime_nanos\x18\x04 \x01(\x03R\vuptimeNanos\x12#\n" +
+	"\runheard_nanos\x18\x05 \x01(\x03R\funheardNanos\x12*\n" +
+	"\x05unfit\x18\x06 \x01(\v2\x14.netsy.peer.v1.UnfitR\x05unfit\x1aP\n" +
+	"\n" +
+	"LinksEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +
+	"\x05value\x18\x02 \x01(\v2\x16.netsy.peer.v1.ReadingR\x05value:\x028\x01\"\x8b\x01\n" +
+	"\aReading\x12\x10\n" +
+	"\x03bad\x18\x01 \x01(\bR\x03bad\x12\x1d\n" +
+	"\n" +
+	"lost_nanos\x18\x02 \x01(\x03R\tlostNanos\x12\x1f\n" +
+	"\vworst_nanos\x18\x03 \x01(\x03R\n" +
+	"worstNanos\x12\x14\n" +
+	"\x05error\x18\x04 \x01(\tR\x05error\x12\x18\n" +
+	"\acurrent\x18\x05 \x01(\bR\acurrent\"T\n" +
+	"\x05Unfit\x12\x17\n" +
+	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x1a\n" +
+	"\bresource\x18\x02 \x01(\tR\bresource\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\"K\n" +
+	"\aVerdict\x12*\n" +
+	"\x05unfit\x18\x01 \x03(\v2\x14.netsy.peer.v1.UnfitR\x05unfit\x12\x14\n" +
+	"\x05probe\x18\x02 \x03(\tR\x05probe\"\xd1\x02\n" +
 	"\x04Copy\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x16\n" +
 	"\x06detail\x18\x02 \x01(\tR\x06detail\x12\x1a\n" +
@@ -4017,10 +4336,11 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\tsuccessor\x18\x02 \x01(\tR\tsuccessor\"M\n" +
 	"\tHeartbeat\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12.\n" +
-	"\x05state\x18\x02 \x01(\v2\x18.netsy.peer.v1.NodeStateR\x05state\"R\n" +
+	"\x05state\x18\x02 \x01(\v2\x18.netsy.peer.v1.NodeStateR\x05state\"\x84\x01\n" +
 	"\x0eHeartbeatReply\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12.\n" +
-	"\x05lease\x18\x02 \x01(\v2\x18.netsy.peer.v1.ReadLeaseR\x05lease\"H\n" +
+	"\x05lease\x18\x02 \x01(\v2\x18.netsy.peer.v1.ReadLeaseR\x05lease\x120\n" +
+	"\averdict\x18\x03 \x01(\v2\x16.netsy.peer.v1.VerdictR\averdict\"H\n" +
 	"\tReadLease\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\x12%\n" +
 	"\x0eduration_nanos\x18\x02 \x01(\x03R\rdurationNanos\"+\n" +
@@ -4247,7 +4567,7 @@ func file_netsy_peer_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_netsy_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_netsy_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
+var file_netsy_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
 var file_netsy_peer_v1_peer_proto_goTypes = []any{
 	(Health)(0),                      // 0: netsy.peer.v1.Health
 	(PrimaryState)(0),                // 1: netsy.peer.v1.PrimaryState
@@ -4257,131 +4577,144 @@ var file_netsy_peer_v1_peer_proto_goTypes = []any{
 	(*NodeState)(nil),                // 5: netsy.peer.v1.NodeState
 	(*Clients)(nil),                  // 6: netsy.peer.v1.Clients
 	(*SeenElection)(nil),             // 7: netsy.peer.v1.SeenElection
-	(*Copy)(nil),                     // 8: netsy.peer.v1.Copy
-	(*History)(nil),                  // 9: netsy.peer.v1.History
-	(*CopyRecordsRequest)(nil),       // 10: netsy.peer.v1.CopyRecordsRequest
-	(*CopyRecordsResponse)(nil),      // 11: netsy.peer.v1.CopyRecordsResponse
-	(*Users)(nil),                    // 12: netsy.peer.v1.Users
-	(*RoleQuota)(nil),                // 13: netsy.peer.v1.RoleQuota
-	(*SetQuotaRequest)(nil),          // 14: netsy.peer.v1.SetQuotaRequest
-	(*SetQuotaResponse)(nil),         // 15: netsy.peer.v1.SetQuotaResponse
-	(*Readiness)(nil),                // 16: netsy.peer.v1.Readiness
-	(*Unflushed)(nil),                // 17: netsy.peer.v1.Unflushed
-	(*Resignation)(nil),              // 18: netsy.peer.v1.Resignation
-	(*Heartbeat)(nil),                // 19: netsy.peer.v1.Heartbeat
-	(*HeartbeatReply)(nil),           // 20: netsy.peer.v1.HeartbeatReply
-	(*ReadLease)(nil),                // 21: netsy.peer.v1.ReadLease
-	(*PrepareEpochRequest)(nil),      // 22: netsy.peer.v1.PrepareEpochRequest
-	(*PrepareEpochResponse)(nil),     // 23: netsy.peer.v1.PrepareEpochResponse
-	(*NodeRef)(nil),                  // 24: netsy.peer.v1.NodeRef
-	(*ClusterState)(nil),             // 25: netsy.peer.v1.ClusterState
-	(*PushClusterStateResponse)(nil), // 26: netsy.peer.v1.PushClusterStateResponse
-	(*GetNodeStateRequest)(nil),      // 27: netsy.peer.v1.GetNodeStateRequest
-	(*Member)(nil),                   // 28: netsy.peer.v1.Member
-	(*ListMembersRequest)(nil),       // 29: netsy.peer.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),      // 30: netsy.peer.v1.ListMembersResponse
-	(*RemoveVoterRequest)(nil),       // 31: netsy.peer.v1.RemoveVoterRequest
-	(*RemoveVoterResponse)(nil),      // 32: netsy.peer.v1.RemoveVoterResponse
-	(*StepDownRequest)(nil),          // 33: netsy.peer.v1.StepDownRequest
-	(*StepDownResponse)(nil),         // 34: netsy.peer.v1.StepDownResponse
-	(*StepDownRefusal)(nil),          // 35: netsy.peer.v1.StepDownRefusal
-	(*FollowRequest)(nil),            // 36: netsy.peer.v1.FollowRequest
-	(*Hello)(nil),                    // 37: netsy.peer.v1.Hello
-	(*Receipt)(nil),                  // 38: netsy.peer.v1.Receipt
-	(*CompactionAnswer)(nil),         // 39: netsy.peer.v1.CompactionAnswer
-	(*FollowResponse)(nil),           // 40: netsy.peer.v1.FollowResponse
-	(*Agreement)(nil),                // 41: netsy.peer.v1.Agreement
-	(*Append)(nil),                   // 42: netsy.peer.v1.Append
-	(*QuotaUse)(nil),                 // 43: netsy.peer.v1.QuotaUse
-	(*CompactionQuestion)(nil),       // 44: netsy.peer.v1.CompactionQuestion
-	(*Logged)(nil),                   // 45: netsy.peer.v1.Logged
-	(*Behind)(nil),                   // 46: netsy.peer.v1.Behind
-	(*ForwardRequest)(nil),           // 47: netsy.peer.v1.ForwardRequest
-	(*CallerRequest)(nil),            // 48: netsy.peer.v1.CallerRequest
-	(*ReadIndexRequest)(nil),         // 49: netsy.peer.v1.ReadIndexRequest
-	(*ForwardResponse)(nil),          // 50: netsy.peer.v1.ForwardResponse
-	(*ReadIndex)(nil),                // 51: netsy.peer.v1.ReadIndex
-	(*LeaseGranted)(nil),             // 52: netsy.peer.v1.LeaseGranted
-	(*ForwardError)(nil),             // 53: netsy.peer.v1.ForwardError
+	(*Vitals)(nil),                   // 8: netsy.peer.v1.Vitals
+	(*Reading)(nil),                  // 9: netsy.peer.v1.Reading
+	(*Unfit)(nil),                    // 10: netsy.peer.v1.Unfit
+	(*Verdict)(nil),                  // 11: netsy.peer.v1.Verdict
+	(*Copy)(nil),                     // 12: netsy.peer.v1.Copy
+	(*History)(nil),                  // 13: netsy.peer.v1.History
+	(*CopyRecordsRequest)(nil),       // 14: netsy.peer.v1.CopyRecordsRequest
+	(*CopyRecordsResponse)(nil),      // 15: netsy.peer.v1.CopyRecordsResponse
+	(*Users)(nil),                    // 16: netsy.peer.v1.Users
+	(*RoleQuota)(nil),                // 17: netsy.peer.v1.RoleQuota
+	(*SetQuotaRequest)(nil),          // 18: netsy.peer.v1.SetQuotaRequest
+	(*SetQuotaResponse)(nil),         // 19: netsy.peer.v1.SetQuotaResponse
+	(*Readiness)(nil),                // 20: netsy.peer.v1.Readiness
+	(*Unflushed)(nil),                // 21: netsy.peer.v1.Unflushed
+	(*Resignation)(nil),              // 22: netsy.peer.v1.Resignation
+	(*Heartbeat)(nil),                // 23: netsy.peer.v1.Heartbeat
+	(*HeartbeatReply)(nil),           // 24: netsy.peer.v1.HeartbeatReply
+	(*ReadLease)(nil),                // 25: netsy.peer.v1.ReadLease
+	(*PrepareEpochRequest)(nil),      // 26: netsy.peer.v1.PrepareEpochRequest
+	(*PrepareEpochResponse)(nil),     // 27: netsy.peer.v1.PrepareEpochResponse
+	(*NodeRef)(nil),                  // 28: netsy.peer.v1.NodeRef
+	(*ClusterState)(nil),             // 29: netsy.peer.v1.ClusterState
+	(*PushClusterStateResponse)(nil), // 30: netsy.peer.v1.PushClusterStateResponse
+	(*GetNodeStateRequest)(nil),      // 31: netsy.peer.v1.GetNodeStateRequest
+	(*Member)(nil),                   // 32: netsy.peer.v1.Member
+	(*ListMembersRequest)(nil),       // 33: netsy.peer.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),      // 34: netsy.peer.v1.ListMembersResponse
+	(*RemoveVoterRequest)(nil),       // 35: netsy.peer.v1.RemoveVoterRequest
+	(*RemoveVoterResponse)(nil),      // 36: netsy.peer.v1.RemoveVoterResponse
+	(*StepDownRequest)(nil),          // 37: netsy.peer.v1.StepDownRequest
+	(*StepDownResponse)(nil),         // 38: netsy.peer.v1.StepDownResponse
+	(*StepDownRefusal)(nil),          // 39: netsy.peer.v1.StepDownRefusal
+	(*FollowRequest)(nil),            // 40: netsy.peer.v1.FollowRequest
+	(*Hello)(nil),                    // 41: netsy.peer.v1.Hello
+	(*Receipt)(nil),                  // 42: netsy.peer.v1.Receipt
+	(*CompactionAnswer)(nil),         // 43: netsy.peer.v1.CompactionAnswer
+	(*FollowResponse)(nil),           // 44: netsy.peer.v1.FollowResponse
+	(*Agreement)(nil),                // 45: netsy.peer.v1.Agreement
+	(*Append)(nil),                   // 46: netsy.peer.v1.Append
+	(*QuotaUse)(nil),                 // 47: netsy.peer.v1.QuotaUse
+	(*CompactionQuestion)(nil),       // 48: netsy.peer.v1.CompactionQuestion
+	(*Logged)(nil),                   // 49: netsy.peer.v1.Logged
+	(*Behind)(nil),                   // 50: netsy.peer.v1.Behind
+	(*ForwardRequest)(nil),           // 51: netsy.peer.v1.ForwardRequest
+	(*CallerRequest)(nil),            // 52: netsy.peer.v1.CallerRequest
+	(*ReadIndexRequest)(nil),         // 53: netsy.peer.v1.ReadIndexRequest
+	(*ForwardResponse)(nil),          // 54: netsy.peer.v1.ForwardResponse
+	(*ReadIndex)(nil),                // 55: netsy.peer.v1.ReadIndex
+	(*LeaseGranted)(nil),             // 56: netsy.peer.v1.LeaseGranted
+	(*ForwardError)(nil),             // 57: netsy.peer.v1.ForwardError
+	nil,                              // 58: netsy.peer.v1.Vitals.LinksEntry
 }
 var file_netsy_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: netsy.peer.v1.NodeState.health:type_name -> netsy.peer.v1.Health
 	1,  // 1: netsy.peer.v1.NodeState.primary_state:type_name -> netsy.peer.v1.PrimaryState
 	4,  // 2: netsy.peer.v1.NodeState.tail:type_name -> netsy.peer.v1.Pos
-	17, // 3: netsy.peer.v1.NodeState.unflushed:type_name -> netsy.peer.v1.Unflushed
-	18, // 4: netsy.peer.v1.NodeState.resigned:type_name -> netsy.peer.v1.Resignation
-	16, // 5: netsy.peer.v1.NodeState.readiness:type_name -> netsy.peer.v1.Readiness
-	43, // 6: netsy.peer.v1.NodeState.quota:type_name -> netsy.peer.v1.QuotaUse
-	12, // 7: netsy.peer.v1.NodeState.users:type_name -> netsy.peer.v1.Users
-	9,  // 8: netsy.peer.v1.NodeState.history:type_name -> netsy.peer.v1.History
-	8,  // 9: netsy.peer.v1.NodeState.copy:type_name -> netsy.peer.v1.Copy
-	6,  // 10: netsy.peer.v1.NodeState.clients:type_name -> netsy.peer.v1.Clients
-	7,  // 11: netsy.peer.v1.NodeState.elections:type_name -> netsy.peer.v1.SeenElection
-	4,  // 12: netsy.peer.v1.Copy.logged:type_name -> netsy.peer.v1.Pos
-	4,  // 13: netsy.peer.v1.CopyRecordsRequest.after:type_name -> netsy.peer.v1.Pos
-	13, // 14: netsy.peer.v1.Users.quotas:type_name -> netsy.peer.v1.RoleQuota
-	13, // 15: netsy.peer.v1.SetQuotaRequest.quota:type_name -> netsy.peer.v1.RoleQuota
-	5,  // 16: netsy.peer.v1.Heartbeat.state:type_name -> netsy.peer.v1.NodeState
-	21, // 17: netsy.peer.v1.HeartbeatReply.lease:type_name -> netsy.peer.v1.ReadLease
-	5,  // 18: netsy.peer.v1.PrepareEpochResponse.state:type_name -> netsy.peer.v1.NodeState
-	24, // 19: netsy.peer.v1.ClusterState.primary:type_name -> netsy.peer.v1.NodeRef
-	28, // 20: netsy.peer.v1.ClusterState.members:type_name -> netsy.peer.v1.Member
-	4,  // 21: netsy.peer.v1.GetNodeStateRequest.sum_at:type_name -> netsy.peer.v1.Pos
-	28, // 22: netsy.peer.v1.ListMembersResponse.members:type_name -> netsy.peer.v1.Member
-	24, // 23: netsy.peer.v1.RemoveVoterRequest.node:type_name -> netsy.peer.v1.NodeRef
-	4,  // 24: netsy.peer.v1.StepDownResponse.tail:type_name -> netsy.peer.v1.Pos
-	2,  // 25: netsy.peer.v1.StepDownRefusal.reason:type_name -> netsy.peer.v1.StepDownRefusal.Reason
-	24, // 26: netsy.peer.v1.StepDownRefusal.primary:type_name -> netsy.peer.v1.NodeRef
-	37, // 27: netsy.peer.v1.FollowRequest.hello:type_name -> netsy.peer.v1.Hello
-	4,  // 28: netsy.peer.v1.FollowRequest.held:type_name -> netsy.peer.v1.Pos
-	38, // 29: netsy.peer.v1.FollowRequest.receipt:type_name -> netsy.peer.v1.Receipt
-	24, // 30: netsy.peer.v1.Hello.node:type_name -> netsy.peer.v1.NodeRef
-	4,  // 31: netsy.peer.v1.Hello.tail:type_name -> netsy.peer.v1.Pos
-	39, // 32: netsy.peer.v1.Receipt.compaction:type_name -> netsy.peer.v1.CompactionAnswer
-	41, // 33: netsy.peer.v1.FollowResponse.agreement:type_name -> netsy.peer.v1.Agreement
-	42, // 34: netsy.peer.v1.FollowResponse.append:type_name -> netsy.peer.v1.Append
-	46, // 35: netsy.peer.v1.FollowResponse.behind:type_name -> netsy.peer.v1.Behind
-	4,  // 36: netsy.peer.v1.Agreement.pos:type_name -> netsy.peer.v1.Pos
-	45, // 37: netsy.peer.v1.Append.logged:type_name -> netsy.peer.v1.Logged
-	44, // 38: netsy.peer.v1.Append.compaction_question:type_name -> netsy.peer.v1.CompactionQuestion
-	43, // 39: netsy.peer.v1.Append.quota:type_name -> netsy.peer.v1.QuotaUse
-	4,  // 40: netsy.peer.v1.Logged.pos:type_name -> netsy.peer.v1.Pos
-	49, // 41: netsy.peer.v1.ForwardRequest.read_index:type_name -> netsy.peer.v1.ReadIndexRequest
-	48, // 42: netsy.peer.v1.ForwardRequest.of_caller:type_name -> netsy.peer.v1.CallerRequest
-	47, // 43: netsy.peer.v1.ForwardRequest.more:type_name -> netsy.peer.v1.ForwardRequest
-	47, // 44: netsy.peer.v1.CallerRequest.request:type_name -> netsy.peer.v1.ForwardRequest
-	52, // 45: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
-	53, // 46: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
-	51, // 47: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
-	50, // 48: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
-	3,  // 49: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
-	20, // 50: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
-	22, // 51: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
-	25, // 52: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
-	27, // 53: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
-	31, // 54: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
-	33, // 55: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
-	14, // 56: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
-	10, // 57: netsy.peer.v1.Peer.CopyRecords:input_type -> netsy.peer.v1.CopyRecordsRequest
-	36, // 58: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
-	47, // 59: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
-	29, // 60: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
-	19, // 61: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
-	23, // 62: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
-	26, // 63: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
-	5,  // 64: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
-	32, // 65: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
-	34, // 66: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
-	15, // 67: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
-	11, // 68: netsy.peer.v1.Peer.CopyRecords:output_type -> netsy.peer.v1.CopyRecordsResponse
-	40, // 69: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
-	50, // 70: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
-	30, // 71: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
-	61, // [61:72] is the sub-list for method output_type
-	50, // [50:61] is the sub-list for method input_type
-	50, // [50:50] is the sub-list for extension type_name
-	50, // [50:50] is the sub-list for extension extendee
-	0,  // [0:50] is the sub-list for field type_name
+	21, // 3: netsy.peer.v1.NodeState.unflushed:type_name -> netsy.peer.v1.Unflushed
+	22, // 4: netsy.peer.v1.NodeState.resigned:type_name -> netsy.peer.v1.Resignation
+	20, // 5: netsy.peer.v1.NodeState.readiness:type_name -> netsy.peer.v1.Readiness
+	47, // 6: netsy.peer.v1.NodeState.quota:type_name -> netsy.peer.v1.QuotaUse
+	16, // 7: netsy.peer.v1.NodeState.users:type_name -> netsy.peer.v1.Users
+	13, // 8: netsy.peer.v1.NodeState.history:type_name -> netsy.peer.v1.History
+	12, // 9: netsy.peer.v1.NodeState.copy:type_name -> netsy.peer.v1.Copy
+	8,  // 10: netsy.peer.v1.NodeState.vitals:type_name -> netsy.peer.v1.Vitals
+	6,  // 11: netsy.peer.v1.NodeState.clients:type_name -> netsy.peer.v1.Clients
+	7,  // 12: netsy.peer.v1.NodeState.elections:type_name -> netsy.peer.v1.SeenElection
+	9,  // 13: netsy.peer.v1.Vitals.disk:type_name -> netsy.peer.v1.Reading
+	9,  // 14: netsy.peer.v1.Vitals.bucket:type_name -> netsy.peer.v1.Reading
+	58, // 15: netsy.peer.v1.Vitals.links:type_name -> netsy.peer.v1.Vitals.LinksEntry
+	10, // 16: netsy.peer.v1.Vitals.unfit:type_name -> netsy.peer.v1.Unfit
+	10, // 17: netsy.peer.v1.Verdict.unfit:type_name -> netsy.peer.v1.Unfit
+	4,  // 18: netsy.peer.v1.Copy.logged:type_name -> netsy.peer.v1.Pos
+	4,  // 19: netsy.peer.v1.CopyRecordsRequest.after:type_name -> netsy.peer.v1.Pos
+	17, // 20: netsy.peer.v1.Users.quotas:type_name -> netsy.peer.v1.RoleQuota
+	17, // 21: netsy.peer.v1.SetQuotaRequest.quota:type_name -> netsy.peer.v1.RoleQuota
+	5,  // 22: netsy.peer.v1.Heartbeat.state:type_name -> netsy.peer.v1.NodeState
+	25, // 23: netsy.peer.v1.HeartbeatReply.lease:type_name -> netsy.peer.v1.ReadLease
+	11, // 24: netsy.peer.v1.HeartbeatReply.verdict:type_name -> netsy.peer.v1.Verdict
+	5,  // 25: netsy.peer.v1.PrepareEpochResponse.state:type_name -> netsy.peer.v1.NodeState
+	28, // 26: netsy.peer.v1.ClusterState.primary:type_name -> netsy.peer.v1.NodeRef
+	32, // 27: netsy.peer.v1.ClusterState.members:type_name -> netsy.peer.v1.Member
+	4,  // 28: netsy.peer.v1.GetNodeStateRequest.sum_at:type_name -> netsy.peer.v1.Pos
+	32, // 29: netsy.peer.v1.ListMembersResponse.members:type_name -> netsy.peer.v1.Member
+	28, // 30: netsy.peer.v1.RemoveVoterRequest.node:type_name -> netsy.peer.v1.NodeRef
+	4,  // 31: netsy.peer.v1.StepDownResponse.tail:type_name -> netsy.peer.v1.Pos
+	2,  // 32: netsy.peer.v1.StepDownRefusal.reason:type_name -> netsy.peer.v1.StepDownRefusal.Reason
+	28, // 33: netsy.peer.v1.StepDownRefusal.primary:type_name -> netsy.peer.v1.NodeRef
+	41, // 34: netsy.peer.v1.FollowRequest.hello:type_name -> netsy.peer.v1.Hello
+	4,  // 35: netsy.peer.v1.FollowRequest.held:type_name -> netsy.peer.v1.Pos
+	42, // 36: netsy.peer.v1.FollowRequest.receipt:type_name -> netsy.peer.v1.Receipt
+	28, // 37: netsy.peer.v1.Hello.node:type_name -> netsy.peer.v1.NodeRef
+	4,  // 38: netsy.peer.v1.Hello.tail:type_name -> netsy.peer.v1.Pos
+	43, // 39: netsy.peer.v1.Receipt.compaction:type_name -> netsy.peer.v1.CompactionAnswer
+	45, // 40: netsy.peer.v1.FollowResponse.agreement:type_name -> netsy.peer.v1.Agreement
+	46, // 41: netsy.peer.v1.FollowResponse.append:type_name -> netsy.peer.v1.Append
+	50, // 42: netsy.peer.v1.FollowResponse.behind:type_name -> netsy.peer.v1.Behind
+	4,  // 43: netsy.peer.v1.Agreement.pos:type_name -> netsy.peer.v1.Pos
+	49, // 44: netsy.peer.v1.Append.logged:type_name -> netsy.peer.v1.Logged
+	48, // 45: netsy.peer.v1.Append.compaction_question:type_name -> netsy.peer.v1.CompactionQuestion
+	47, // 46: netsy.peer.v1.Append.quota:type_name -> netsy.peer.v1.QuotaUse
+	4,  // 47: netsy.peer.v1.Logged.pos:type_name -> netsy.peer.v1.Pos
+	53, // 48: netsy.peer.v1.ForwardRequest.read_index:type_name -> netsy.peer.v1.ReadIndexRequest
+	52, // 49: netsy.peer.v1.ForwardRequest.of_caller:type_name -> netsy.peer.v1.CallerRequest
+	51, // 50: netsy.peer.v1.ForwardRequest.more:type_name -> netsy.peer.v1.ForwardRequest
+	51, // 51: netsy.peer.v1.CallerRequest.request:type_name -> netsy.peer.v1.ForwardRequest
+	56, // 52: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
+	57, // 53: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
+	55, // 54: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
+	54, // 55: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
+	3,  // 56: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
+	9,  // 57: netsy.peer.v1.Vitals.LinksEntry.value:type_name -> netsy.peer.v1.Reading
+	24, // 58: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
+	26, // 59: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
+	29, // 60: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
+	31, // 61: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
+	35, // 62: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
+	37, // 63: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
+	18, // 64: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
+	14, // 65: netsy.peer.v1.Peer.CopyRecords:input_type -> netsy.peer.v1.CopyRecordsRequest
+	40, // 66: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
+	51, // 67: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
+	33, // 68: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
+	23, // 69: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
+	27, // 70: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
+	30, // 71: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
+	5,  // 72: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
+	36, // 73: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
+	38, // 74: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
+	19, // 75: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
+	15, // 76: netsy.peer.v1.Peer.CopyRecords:output_type -> netsy.peer.v1.CopyRecordsResponse
+	44, // 77: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
+	54, // 78: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
+	34, // 79: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
+	69, // [69:80] is the sub-list for method output_type
+	58, // [58:69] is the sub-list for method input_type
+	58, // [58:58] is the sub-list for extension type_name
+	58, // [58:58] is the sub-list for extension extendee
+	0,  // [0:58] is the sub-list for field type_name
 }
 
 func init() { file_netsy_peer_v1_peer_proto_init() }
@@ -4389,18 +4722,18 @@ func file_netsy_peer_v1_peer_proto_init() {
 	if File_netsy_peer_v1_peer_proto != nil {
 		return
 	}
-	file_netsy_peer_v1_peer_proto_msgTypes[23].OneofWrappers = []any{}
-	file_netsy_peer_v1_peer_proto_msgTypes[32].OneofWrappers = []any{
+	file_netsy_peer_v1_peer_proto_msgTypes[27].OneofWrappers = []any{}
+	file_netsy_peer_v1_peer_proto_msgTypes[36].OneofWrappers = []any{
 		(*FollowRequest_Hello)(nil),
 		(*FollowRequest_Held)(nil),
 		(*FollowRequest_Receipt)(nil),
 	}
-	file_netsy_peer_v1_peer_proto_msgTypes[36].OneofWrappers = []any{
+	file_netsy_peer_v1_peer_proto_msgTypes[40].OneofWrappers = []any{
 		(*FollowResponse_Agreement)(nil),
 		(*FollowResponse_Append)(nil),
 		(*FollowResponse_Behind)(nil),
 	}
-	file_netsy_peer_v1_peer_proto_msgTypes[43].OneofWrappers = []any{
+	file_netsy_peer_v1_peer_proto_msgTypes[47].OneofWrappers = []any{
 		(*ForwardRequest_Txn)(nil),
 		(*ForwardRequest_Put)(nil),
 		(*ForwardRequest_DeleteRange)(nil),
@@ -4415,7 +4748,7 @@ func file_netsy_peer_v1_peer_proto_init() {
 		(*ForwardRequest_Users)(nil),
 		(*ForwardRequest_OfCaller)(nil),
 	}
-	file_netsy_peer_v1_peer_proto_msgTypes[46].OneofWrappers = []any{
+	file_netsy_peer_v1_peer_proto_msgTypes[50].OneofWrappers = []any{
 		(*ForwardResponse_Response)(nil),
 		(*ForwardResponse_Lease)(nil),
 		(*ForwardResponse_Revision)(nil),
@@ -4428,7 +4761,7 @@ func file_netsy_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_netsy_peer_v1_peer_proto_rawDesc), len(file_netsy_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   50,
+			NumMessages:   55,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -92,6 +92,14 @@ groups:
           summary: The elector of Netsy doesn't hear a node
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value }} of the registered nodes can''t be heard by the leading elector. After elector.deregistration_timeout they are deregistered.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunreachable
+      - alert: NetsyNodeUnfit
+        expr: netsy_node_unfit == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A machine of Netsy has partly failed
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} neither votes nor leads, because its disk, its network or its access to the bucket works much worse than on another node. netsyctl status says which.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunfit
       - alert: NetsyNodeDisplaced
         expr: increase(netsy_node_displaced_total[15m]) > 0
         labels: {severity: warning}

@@ -1,0 +1,119 @@
+package fitness
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/redact"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// Resource is something that a node needs, and that can fail on one machine alone.
+type Resource string
+
+const (
+	Disk    Resource = "disk"
+	Bucket  Resource = "bucket"
+	Network Resource = "network"
+)
+
+// scale holds the thresholds of one resource.
+type scale struct {
+	every  time.Duration // from the start of one probe to the next, while the resource is watched closely
+	slow   time.Duration // a probe that takes this long is bad
+	limit  time.Duration // a fault is lasting once the resource was bad for this much of the window
+	window time.Duration
+	memory time.Duration // how long a bad probe disqualifies a node as the example of a working resource
+}
+
+var scales = map[Resource]scale{
+	// Every write waits for the Primary's disk, so its limit is the shortest.
+	Disk: {every: 500 * time.Millisecond, slow: 100 * time.Millisecond, limit: 2 * time.Second, window: 10 * time.Second, memory: 10 * time.Second},
+	// Buckets fail requests at random, and retries hide that. So only a nearly unbroken failure counts, and only against
+	// a peer with a long clean record.
+	Bucket: {every: time.Second, slow: 2 * time.Second, limit: 5 * time.Second, window: 6 * time.Second, memory: 30 * time.Second},
+	// A round trip between continents is not slow.
+	Network: {every: time.Second, slow: 300 * time.Millisecond, limit: 5 * time.Second, window: 15 * time.Second, memory: 15 * time.Second},
+}
+
+// minProbes is how many probes a window needs before other nodes are compared with it.
+const minProbes = 4
+
+// ProbeEvery returns how often a resource must be probed for its reading to be current.
+func (r Resource) ProbeEvery() time.Duration { return scales[r].every }
+
+// Gauge records the recent probes of one resource. Probes must not overlap, but Read may be called at any time.
+type Gauge struct {
+	scale scale
+
+	mu     sync.Mutex
+	probes []probe // oldest first
+}
+
+type probe struct {
+	began, ended time.Time // ended is zero while the probe runs
+	err          error
+}
+
+// NewGauge returns a gauge without probes.
+func NewGauge(r Resource) *Gauge { return &Gauge{scale: scales[r]} }
+
+// Probe runs f, and records its duration and its error. It reports whether the probe was bad.
+func (g *Gauge) Probe(f func() error) (bad bool) {
+	p := probe{began: time.Now()}
+	g.mu.Lock()
+	g.probes = append(slices.DeleteFunc(g.probes, func(old probe) bool { return p.began.Sub(old.ended) > g.scale.memory }), p)
+	g.mu.Unlock()
+
+	p.err = f()
+	p.ended = time.Now()
+
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.probes[len(g.probes)-1] = p
+	return p.err != nil || p.ended.Sub(p.began) >= g.scale.slow
+}
+
+// Read summarizes the probes. It includes the running one, because a resource that hangs completes none.
+func (g *Gauge) Read() *pb.Reading {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	r, now, completed := &pb.Reading{}, time.Now(), 0
+	age := func(t time.Time) time.Duration { return min(now.Sub(t), g.scale.window) }
+	for i, p := range g.probes {
+		running, ended := p.ended.IsZero(), cmp.Or(p.ended, now)
+		if now.Sub(ended) > g.scale.memory {
+			continue
+		}
+		took := ended.Sub(p.began)
+		r.WorstNanos = max(r.WorstNanos, int64(took))
+		if p.err != nil {
+			r.Error = strings.ToValidUTF8(redact.Text(p.err.Error()), "\uFFFD")
+		}
+		// The time from a bad probe to the start of the next good one is lost.
+		if r.Bad = p.err != nil || took >= g.scale.slow || running && r.Bad; r.Bad {
+			r.LostNanos += int64(age(p.began))
+			if i+1 < len(g.probes) {
+				r.LostNanos -= int64(age(g.probes[i+1].began))
+			}
+		}
+		if !running && age(p.began) < g.scale.window {
+			completed++
+			r.Current = completed >= minProbes && age(p.began) <= g.scale.limit/2
+		}
+	}
+	return r
+}
+
+// Running returns for how long the current probe has been running, or 0 if there is none.
+func (g *Gauge) Running() time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if n := len(g.probes); n > 0 && g.probes[n-1].ended.IsZero() {
+		return time.Since(g.probes[n-1].began)
+	}
+	return 0
+}

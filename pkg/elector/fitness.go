@@ -1,0 +1,164 @@
+package elector
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/fitness"
+	"github.com/netsy-io/netsy/internal/quorum"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// This file applies the rule of internal/fitness: to the choice of a Primary, to the Primary in office, and to the
+// elector's own machine.
+
+// conditions are the nodes that are not fit, by node id.
+type conditions = map[string]fitness.Condition
+
+// assess compares the nodes by their last heartbeats. The caller holds mu.
+func (l *leader) assess() conditions {
+	silent := map[string]time.Duration{}
+	for id, n := range l.nodes {
+		if n.state == nil {
+			silent[id] = time.Since(n.lastContact)
+		}
+	}
+	return fitness.Judge(l.heard(), silent)
+}
+
+// contenders returns the fittest of the nodes that can win an election, given the promises in answers.
+//
+// This is a safety rule. A node can win only if enough promises come from nodes whose histories are no longer than its
+// own. Those nodes need not be fit themselves. A longer history is passed over as if its node had not answered.
+func contenders(d registry.Durability, answers []*peerpb.NodeState, conds conditions) (best []*peerpb.NodeState) {
+	for _, s := range electable(answers) {
+		supporters := slices.DeleteFunc(slices.Clone(answers), func(other *peerpb.NodeState) bool { return tailOf(s).Less(tailOf(other)) })
+		switch grade := conds[s.NodeId].Grade; {
+		case !quorum.EnoughPromises(d, refsOf(supporters)) || len(awaited(answers, supporters)) > 0:
+		case len(best) == 0 || grade < conds[best[0].NodeId].Grade:
+			best = []*peerpb.NodeState{s}
+		case grade == conds[best[0].NodeId].Grade:
+			best = append(best, s)
+		}
+	}
+	return best
+}
+
+// hasSuccessor reports whether a node that is fitter than the Primary could win an election. An active Primary's
+// history grows until it promises, so the fitter nodes must be enough without it.
+func hasSuccessor(c *registry.Cluster, heard []*peerpb.NodeState, conds conditions) bool {
+	if slices.ContainsFunc(heard, func(s *peerpb.NodeState) bool { return activePrimary(s, c) }) {
+		heard = slices.DeleteFunc(electable(heard), func(s *peerpb.NodeState) bool {
+			return conds[s.NodeId].Grade >= conds[c.Primary.NodeID].Grade || s.GetReadiness().GetCode() == "loading"
+		})
+	}
+	next := contenders(c.Durability, heard, conds)
+	return len(next) > 0 && conds[next[0].NodeId].Grade < conds[c.Primary.NodeID].Grade
+}
+
+// outranked returns the Primary's condition if a fitter node could take over now, and otherwise the zero value. The
+// caller holds mu.
+func (l *leader) outranked(conds conditions) fitness.Condition {
+	id := l.cluster.Primary.NodeID
+	if n := l.nodes[id]; conds[id].Grade == fitness.Fit || n == nil || !isPrimary(n.state, &l.cluster) ||
+		!l.replacements.allowed(time.Now()) || !hasSuccessor(&l.cluster, l.heard(), conds) {
+		return fitness.Condition{}
+	}
+	return conds[id]
+}
+
+const (
+	firstReplacementPause   = 15 * time.Second
+	longestReplacementPause = 10 * time.Minute
+)
+
+// replacements spaces the replacements of unfit Primaries. A fault that comes with the role, such as an overload, would
+// otherwise move the role from node to node all the time.
+type replacements struct {
+	last  time.Time
+	pause time.Duration
+}
+
+func (r *replacements) allowed(now time.Time) bool { return now.Sub(r.last) >= r.pause }
+
+func (r *replacements) made(now time.Time) {
+	r.last, r.pause = now, min(max(2*r.pause, firstReplacementPause), longestReplacementPause)
+}
+
+// sawFitPrimary resets the pause if the Primary has outlasted it.
+func (r *replacements) sawFitPrimary(now time.Time) {
+	if r.allowed(now) {
+		r.pause = 0
+	}
+}
+
+// replacing records that an election is about to replace an unfit Primary.
+func (l *leader) replacing(c fitness.Condition) {
+	l.mu.Lock()
+	l.replacements.made(time.Now())
+	id := l.cluster.Primary.NodeID
+	l.mu.Unlock()
+	why := []any{"node_id", id, "resource", c.Resource, "reason", c.Reason}
+	if c.Resource == fitness.Network {
+		l.e.opt.Logger.With(why...).Warn("replacing a Primary that is cut off from most nodes: check its firewall and its advertised peer address",
+			"event", logevent.PrimaryOutOfReach)
+		return
+	}
+	l.e.opt.Logger.With(why...).Warn("replacing an unfit Primary", "event", logevent.PrimaryUnfit)
+}
+
+const (
+	// vacancyLimit is how long an elector on an unfit machine leaves a vacant lock to the others.
+	vacancyLimit = 5 * time.Second
+	// lastResortFor is how long that elector then competes before it stands aside again.
+	lastResortFor = time.Minute
+)
+
+var errUnfitMachine = errors.New("the network or the bucket works better on other machines")
+
+// shouldStandAside reports whether the elector in a node's process should leave the lock to the others. Such an elector
+// may be able to renew the lock, and yet unable to hold an election. It doesn't need the node's disk.
+func shouldStandAside(own *peerpb.Vitals) bool {
+	return own.GetUnfit() != nil && own.Unfit.Resource != string(fitness.Disk) && time.Duration(own.UnheardNanos) < vacancyLimit
+}
+
+// ownVitals returns the vitals of the node in this elector's process, or nil.
+func (e *Elector) ownVitals(ctx context.Context) *peerpb.Vitals {
+	if e.opt.OwnNode == nil {
+		return nil
+	}
+	s, _ := e.opt.OwnNode.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
+	return s.GetVitals()
+}
+
+// whileFit waits until the elector need not stand aside, and then runs compete until it must.
+func (e *Elector) whileFit(ctx context.Context, compete func(context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	await := func(aside bool) *peerpb.Vitals {
+		for {
+			if v := e.ownVitals(ctx); shouldStandAside(v) == aside || sleep.For(ctx, e.opt.RetryEvery) != nil {
+				return v
+			}
+		}
+	}
+	lastResort := await(false).GetUnfit() != nil
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel(nil)
+	wg.Go(func() {
+		if lastResort {
+			_ = sleep.For(ctx, lastResortFor)
+		}
+		await(true)
+		cancel(errUnfitMachine)
+	})
+	err := compete(ctx)
+	return cmp.Or(context.Cause(ctx), err)
+}

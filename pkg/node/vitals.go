@@ -1,0 +1,128 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/fitness"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// vitals holds the node's measurements of its resources, and the leading elector's verdict on all nodes. See
+// internal/fitness.
+type vitals struct {
+	disk, bucket *fitness.Gauge
+	links        sync.Map // of *fitness.Gauge, by node id
+
+	servingSince atomic.Pointer[time.Time]  // nil before Run
+	verdict      atomic.Pointer[pb.Verdict] // nil if no elector has answered, or one of an earlier version has
+}
+
+// unfit returns why the last verdict calls a node unfit, or nil.
+func (v *vitals) unfit(nodeID string) *pb.Unfit {
+	for _, u := range v.verdict.Load().GetUnfit() {
+		if u.NodeId == nodeID {
+			return u
+		}
+	}
+	return nil
+}
+
+// askedToProbe reports whether the leading elector needs current readings of a resource.
+func (n *Node) askedToProbe(r fitness.Resource) bool {
+	return n.recentContact() && slices.Contains(n.vitals.verdict.Load().GetProbe(), string(r))
+}
+
+func (n *Node) reportVitals() *pb.Vitals {
+	v := &n.vitals
+	report := &pb.Vitals{
+		Disk: v.disk.Read(), Bucket: v.bucket.Read(), Links: map[string]*pb.Reading{},
+		UnheardNanos: int64(n.sinceContact()), Unfit: v.unfit(n.o.NodeID),
+	}
+	if since := v.servingSince.Load(); since != nil {
+		report.UptimeNanos = int64(time.Since(*since))
+	}
+	for id, gauge := range v.links.Range {
+		report.Links[id.(string)] = gauge.(*fitness.Gauge).Read()
+	}
+	return report
+}
+
+// watchVitals probes the node's resources, and logs changes of its fitness, until ctx ends.
+func (n *Node) watchVitals(ctx context.Context) {
+	n.vitals.servingSince.Store(new(time.Now()))
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for _, watch := range []func(context.Context){n.watchDisk, n.watchTransactions, n.watchBucket, n.watchLinks} {
+		wg.Go(func() { watch(ctx) })
+	}
+	var was *pb.Unfit
+	for sleep.For(ctx, watchEvery) == nil {
+		u := n.vitals.unfit(n.o.NodeID)
+		switch {
+		case u.GetResource() == was.GetResource():
+		case u == nil:
+			n.log.Info("this node is fit again", "event", logevent.NodeFit, "resource", was.Resource)
+		default:
+			n.log.Warn("this node is unfit, so it neither votes nor leads: repair or replace the machine",
+				"event", logevent.NodeUnfit, "resource", u.Resource, "reason", u.Reason, "data_dir", n.o.DataDir)
+		}
+		was = u
+	}
+}
+
+// watchLinks probes the link to each other member, until ctx ends.
+func (n *Node) watchLinks(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for ctx.Err() == nil {
+		for _, m := range n.ClusterState().Members {
+			if _, watched := n.vitals.links.Load(m.NodeId); !watched && m.NodeId != n.o.NodeID {
+				gauge := fitness.NewGauge(fitness.Network)
+				n.vitals.links.Store(m.NodeId, gauge)
+				wg.Go(func() {
+					defer n.vitals.links.Delete(m.NodeId)
+					for n.probeLink(ctx, m.NodeId, gauge) {
+					}
+				})
+			}
+		}
+		_ = sleep.For(ctx, watchEvery)
+	}
+}
+
+// probesPerConnection limits the use of one connection, because an election needs new connections, which a firewall may
+// refuse while it lets open ones continue.
+const probesPerConnection = 10
+
+// probeLink probes a member over one connection. It reports whether to continue with another.
+func (n *Node) probeLink(ctx context.Context, nodeID string, gauge *fitness.Gauge) bool {
+	address, ok := peerAddress(n.ClusterState(), nodeID)
+	if !ok {
+		return false
+	}
+	client, conn, err := n.o.Peers.Dial(ctx, registry.NodeRef{NodeID: nodeID}, address)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	for i := 0; i < probesPerConnection && err == nil && ctx.Err() == nil; i++ {
+		turn, cancel := context.WithTimeout(ctx, fitness.Network.ProbeEvery())
+		gauge.Probe(func() error {
+			if _, err = client.GetNodeState(turn, &pb.GetNodeStateRequest{}); err != nil {
+				return fmt.Errorf("%s gets no answer from %s", n.o.NodeID, address)
+			}
+			return nil
+		})
+		<-turn.Done()
+		cancel()
+	}
+	return ctx.Err() == nil
+}
