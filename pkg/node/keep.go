@@ -8,6 +8,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/sleep"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
+	"github.com/netsy-io/netsy/internal/fitness"
 	"github.com/netsy-io/netsy/internal/replica/heal"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -25,6 +26,8 @@ const (
 	codeCutOff      Code = "cut_off"
 	codeNeverJoined Code = "never_joined"
 )
+
+var unfitCodes = map[fitness.Resource]Code{fitness.Disk: CodeDisk, fitness.Bucket: CodeStorage, fitness.Network: codeCutOff}
 
 // machineFault is a reason to replace the machine. The zero value is none.
 type machineFault struct {
@@ -65,14 +68,16 @@ func (n *Node) runKeeper(ctx context.Context) {
 	n.keeper.run(ctx, n.machineFault, func(ctx context.Context) error { return n.healer.CheckRelease(ctx, release) })
 }
 
-// machineFault returns why a new machine would do better than this one.
+// machineFault returns why a new machine would do better than this one. The leading elector judges the fitness.
 func (n *Node) machineFault(ctx context.Context) machineFault {
-	k, ready := &n.keeper, n.Readiness()
+	k, ready, heard := &n.keeper, n.Readiness(), n.recentContact()
 	k.joined = k.joined || n.state.HasLeader()
-	switch {
-	case ready.Code == CodeDisk && (n.alone() || k.clusterWorks(ctx, &n.o)):
+	switch unfit := n.vitals.unfit(n.o.NodeID); {
+	case ready.Code == CodeDisk && (heard && unfit != nil || n.alone()): // a lone node has no peer to be compared with
 		return machineFault{Readied{Code: CodeDisk, Reason: ready.Reason}, 0}
-	case !n.recentContact() && k.clusterWorks(ctx, &n.o):
+	case heard && unfit != nil:
+		return machineFault{Readied{Code: unfitCodes[fitness.Resource(unfit.Resource)], Reason: unfit.Reason}, replaceAfter}
+	case !heard && k.clusterWorks(ctx, &n.o): // the elector calls a silent node unfit, but can't tell it so
 		return machineFault{Readied{Code: codeCutOff, Reason: "the cluster works without this node, which the leading elector can't reach"}, replaceAfter}
 	case !k.joined && (!n.loading.Load() || n.healer.LoadFailed()): // a first load may take any time
 		return machineFault{Readied{Code: codeNeverJoined, Reason: "this node has never joined the cluster: " + ready.Reason}, replaceAfter}

@@ -364,6 +364,7 @@ func (d *damaged) judge() {
 		d.await("every machine serves the right value, undisputed", 2*compareWithin, func() bool {
 			return !slices.ContainsFunc(d.present(), func(m *machine) bool { return m.canary() != rightValue || m.disputed() })
 		})
+		newScaler(d.group).expectService(maxStall)
 	}
 	for m, incarnation := range d.good {
 		if m.state().GetIncarnation() != incarnation {
