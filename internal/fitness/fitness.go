@@ -148,19 +148,19 @@ func (r Resource) readingOf(s *pb.NodeState, all []*pb.NodeState) *pb.Reading {
 func networkOf(s *pb.NodeState, all []*pb.NodeState) *pb.Reading {
 	var in, out []*pb.Reading
 	for _, peer := range all {
-		if l := link(peer, s); l != nil {
+		if l := Link(peer, s); l != nil {
 			in = append(in, l)
 		}
-		if l := link(s, peer); l != nil {
+		if l := Link(s, peer); l != nil {
 			out = append(out, l)
 		}
 	}
 	return slices.MaxFunc([]*pb.Reading{median(in), median(out)}, compare)
 }
 
-// link returns the reading of calls from one node to another, or nil. Calls that failed before the callee started are no
+// Link returns the reading of calls from one node to another, or nil. Calls that failed before the callee started are no
 // fault of the network.
-func link(from, to *pb.NodeState) *pb.Reading {
+func Link(from, to *pb.NodeState) *pb.Reading {
 	l := from.GetVitals().GetLinks()[to.NodeId]
 	if uptime := to.GetVitals().GetUptimeNanos(); l != nil && l.LostNanos > uptime {
 		l = proto.CloneOf(l)

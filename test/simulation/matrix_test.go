@@ -96,6 +96,7 @@ func (c cell) play(g *group) {
 	g.inject(m, c.defect)
 	s.expectService(c.stall())
 	s.run(time.Until(next))
+	c.checkDiagnosis(g, m)
 	switch c.sequel {
 	case thenNothing:
 		s.expectService(keepzGrace)
@@ -246,6 +247,7 @@ func TestSharedFaults(t *testing.T) {
 			before := g.cluster()
 			begin(g)
 			newScaler(g).run(70 * time.Second)
+			g.expectSharedDiagnosis(name)
 			g.bucket.mend()
 			g.eachMember(func(m *machine) { g.setDefect(m, defect{}) })
 			g.wait(greyStall)

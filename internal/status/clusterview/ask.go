@@ -106,6 +106,7 @@ type Answer struct {
 	Users        *Users    // nil: there were never any
 	History      lineage.Report
 	Clients      *Clients
+	Raw          *peerpb.NodeState // for fitness.Judge
 	Elections    []*peerpb.SeenElection
 	Copy         *peerpb.Copy // nil: the node is too old to tell
 }
@@ -170,7 +171,7 @@ func answerOf(s *peerpb.NodeState) *Answer {
 		Quota:     quota.Of(s.Quota),
 		History:   lineage.ReportOf(s),
 		Copy:      s.Copy,
-		Clients:   clientsOf(s.Clients), Elections: s.Elections,
+		Clients:   clientsOf(s.Clients), Elections: s.Elections, Raw: s,
 	}
 	if u := s.Users; u != nil {
 		a.Users = &Users{Enabled: u.Enabled, Users: u.Users, Roles: u.Roles, Quotas: []RoleQuota{}}

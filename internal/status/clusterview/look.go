@@ -140,7 +140,7 @@ func stateOf(a *Answer) *State {
 		Revision: a.Tail.Revision, Epoch: a.Tail.Epoch, Committed: a.Committed, Started: a.Started, Leaving: a.Leaving, unflushed: a.Unflushed,
 		ReadyCode: a.Readiness.Code, ReadyReason: a.Readiness.Reason, Warning: a.Readiness.Warning, WarningCode: a.Readiness.WarningCode,
 		Copy: a.Copy.GetState(), SetAside: a.Copy.GetSetAsideCommitted(),
-		Clients: a.Clients, quota: a.Quota, users: a.Users}
+		Clients: a.Clients, raw: a.Raw, quota: a.Quota, users: a.Users}
 }
 
 // HealthName is for people: healthy, degraded and so on.

@@ -162,6 +162,7 @@ func (p *Parts) View(clusterID, store string) *View {
 		v.addNodes(&c, r.Nodes, r.Members)
 	}
 	v.addStates(p.Asked)
+	v.addFaults()
 	v.Answers, v.Mismatch, v.Strays = p.Asked, mismatchOf(p.Asked), p.Strays
 	v.Elections, v.SharedAddresses = electionsOf(Answers(p.Asked)), sharedAddresses(v.Nodes)
 	if p.End != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/quota"
 	"github.com/netsy-io/netsy/internal/quorum"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -210,7 +211,9 @@ type State struct {
 	SetAside int64  `json:"set_aside_committed,omitempty"` // committed records that it has set aside since its start
 
 	Clients *Clients `json:"clients,omitempty"` // absent: it is too old to tell
+	Fault   *Fault   `json:"fault,omitempty"`
 
+	raw       *peerpb.NodeState
 	unflushed *Unflushed // shown once, in View
 	quota     quota.Use  // as that
 	users     *Users     // as that
@@ -226,11 +229,19 @@ func (s *State) Condition() string {
 	if s.Health == healthy && s.ReadyCode != "" && s.ReadyCode != "ok" {
 		return "not ready"
 	}
+	if s.Health == healthy && s.Fault != nil {
+		return "impaired"
+	}
 	return s.Health
 }
 
 // Note is what is wrong with it, if anything is.
-func (s *State) Note() string { return cmp.Or(s.Reason, s.ReadyReason, s.Warning) }
+func (s *State) Note() string {
+	if s.Fault != nil {
+		return cmp.Or(s.Reason, s.ReadyReason, s.Warning, s.Fault.Reason)
+	}
+	return cmp.Or(s.Reason, s.ReadyReason, s.Warning)
+}
 
 // Rule is the durability rule, with what follows from it.
 type Rule struct {

@@ -122,6 +122,7 @@ var checks = []struct {
 	{damageFindings, OnBucket, false},
 	{bucketFindings, OnBucket, false},
 	{unwritableFindings, OnBucket, false},
+	{faultFindings, "", false},
 	{writeFindings, OnBucket, false},
 	{addressFindings, OnNetwork, false},
 	{quotaFindings, OnQuota, false},

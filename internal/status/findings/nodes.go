@@ -58,6 +58,8 @@ func explained(s *Observation, n *clusterview.Node) bool {
 		return n.Asleep || n.Primary || s.cutOff(n)
 	case Code(st.ReadyCode) == CodeHistory && len(historyFindings(s)) > 0:
 		return true
+	case hasFault(n, resourceOf(n)) && !refusesPuts(n):
+		return true
 	case st.Leaving || st.Health != "healthy":
 		return false
 	}
@@ -88,7 +90,7 @@ func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
 		return note(sentence(n.NodeID+" is loading"+colon(st.Reason)), "Its log says how far it is."), true
 	case st.Health != "healthy":
 		return attention(sentence(n.NodeID+" is "+st.Health+colon(st.Reason)), "Its log has more. It goes on by itself once the cause is mended."), true
-	case !st.Healthy():
+	case st.ReadyCode != "" && !ready(n):
 		return attention(sentence(n.NodeID+" isn't ready: "+st.ReadyReason), "If this stays, its log says why."), true
 	case refusesPuts(n):
 		return trouble(sentence(n.NodeID+": "+st.Warning), "See docs/disk-space.md#a-full-disk."), true

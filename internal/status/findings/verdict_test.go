@@ -115,3 +115,28 @@ func TestVerdictCoversClients(t *testing.T) {
 		"copied peer URL": {three(func(n *node) { n.Registered.PeerURLs = []string{"https://127.0.0.1:2381"} }, 1, 2), "degraded: attention network [n1 n2]"},
 	})
 }
+
+func TestFaultsAreNamed(t *testing.T) {
+	good := &peerpb.Reading{Current: true, WorstNanos: 1e6}
+	slow := &peerpb.Reading{Current: true, Bad: true, LostNanos: 6e9, WorstNanos: 3e9}
+	brief := &peerpb.Reading{Current: true, Bad: true, LostNanos: 1e9, WorstNanos: 1e9}
+	probes := func(change func(*peerpb.Vitals), changed ...string) *Observation {
+		return all(func(n *node) {
+			id := n.Registered.NodeID
+			v := &peerpb.Vitals{Disk: good, Bucket: good, UptimeNanos: 60e9, Links: map[string]*peerpb.Reading{"n0": good, "n1": good, "n2": good}}
+			if delete(v.Links, id); slices.Contains(changed, id) {
+				change(v)
+			}
+			n.Answer.Raw = &peerpb.NodeState{NodeId: id, Vitals: v}
+		})
+	}
+	checkVerdicts(t, map[string]verdictCase{
+		"one slow write": {probes(func(v *peerpb.Vitals) { v.Disk = brief }, "n1"), "healthy"},
+		"a disk":         {probes(func(v *peerpb.Vitals) { v.Disk = slow }, "n1"), "degraded: attention disk [n1]"},
+		"all disks":      {probes(func(v *peerpb.Vitals) { v.Disk = slow }, "n0", "n1", "n2"), "degraded: attention disk [n0 n1 n2]"},
+		"the bucket":     {probes(func(v *peerpb.Vitals) { v.Bucket = slow }, "n2"), "degraded: attention bucket [n2]"},
+		"a hung request": {probes(func(v *peerpb.Vitals) { v.Bucket = &peerpb.Reading{WorstNanos: 3e9} }, "n2"), "degraded: attention bucket [n2]"},
+		"inbound":        {probes(func(v *peerpb.Vitals) { v.Links["n2"] = slow }, "n0", "n1"), "degraded: attention network [n2]"},
+		"one link":       {probes(func(v *peerpb.Vitals) { v.Links["n2"] = slow }, "n1"), "degraded: attention network [n1 n2]"},
+	})
+}

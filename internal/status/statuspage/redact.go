@@ -37,6 +37,9 @@ func public(v *clusterview.View) {
 			n.Error = clusterview.PublicReason(n.Error)
 		}
 		if n.State != nil {
+			if f := n.State.Fault; f != nil {
+				f.Reason = redact(f.Reason)
+			}
 			for _, text := range []*string{&n.State.Reason, &n.State.ReadyReason, &n.State.Warning} {
 				*text = shell.Complete(redact(*text), unnamed)
 			}

@@ -293,7 +293,7 @@ func compactorFact(s *pageData) fact {
 // looks of a condition. What isn't here is a colour of trouble.
 var looks = map[string]struct{ sign, class string }{
 	"healthy": {"✓", "ok"}, "loading": {"…", "note"}, "degraded": {"!", "attention"}, "not ready": {"!", "attention"},
-	"not asked yet": {"?", "note"},
+	"impaired": {"!", "attention"}, "not asked yet": {"?", "note"},
 }
 
 func row(s *pageData, n *clusterview.Node) nodeRow {

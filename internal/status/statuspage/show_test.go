@@ -176,6 +176,10 @@ var states = map[string]func(*pageData){
 		s.View.SharedAddresses = []clusterview.SharedAddress{{Flag: "advertise-client-urls", URL: "https://private:2379", Nodes: []string{"node-1", "node-2"}}}
 		public(s.View)
 	},
+	"replica-unfit": func(s *pageData) {
+		s.View.Nodes[0].State.Fault = &clusterview.Fault{Resource: "disk", Reason: "writes to its disk fail: sync /private/probe: I/O error", Unfit: true}
+		public(s.View)
+	},
 	"replica-gone":     func(s *pageData) { s.View.Nodes[0].State, s.View.Nodes[0].Error = nil, "it does not answer" },
 	"replica-behind":   func(s *pageData) { s.View.Nodes[0].State.Lag = 25_000 },
 	"voter-lost":       func(s *pageData) { s.View.Nodes[0].Registered, s.View.Nodes[0].State = false, nil },

@@ -1,0 +1,70 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+)
+
+// probed are the resources that nodes probe, with the next step if one node has a fault, and if all have. The network
+// is last, because a node that is stuck on something else may also answer late.
+var probed = []struct {
+	resource    Resource
+	one, shared string
+}{
+	{OnDisk, "Check the free space, the load and the kernel's log for that disk.",
+		"Check what the disks have in common: their size, a limit on IOPS, or a storage server."},
+	{OnBucket, "Check that machine's route to the bucket, its credentials and its clock.",
+		"Check the provider's status, the credentials and the bucket's quota. Keep the nodes and their disks."},
+	{OnNetwork, "Check the firewall and the routes for the peer port in both directions, and the advertised address.",
+		"Check the network and the firewall between the nodes' peer ports."},
+}
+
+// faultFindings reports the faults that the nodes' probes have found. One that all nodes share is one finding.
+func faultFindings(s *Observation) (out []Finding) {
+	for _, p := range probed {
+		has := func(n *clusterview.Node) bool { return hasFault(n, p.resource) }
+		nodes := s.nodesWhere(has)
+		shared := len(nodes) > 1 && len(nodes) == len(s.nodesWhere(answered))
+		for _, n := range s.View.Nodes {
+			if !has(&n) {
+				continue
+			}
+			if shared {
+				what := fmt.Sprintf("All %d nodes that answer share a %s fault, so replacing one won't help. On %s, %s", len(nodes), p.resource, n.NodeID, n.State.Fault.Reason)
+				out = append(out, s.troubleIfDown(attention(sentence(what), p.shared).blames(p.resource, nodes...)))
+				break
+			}
+			if h := held(s.View); p.resource != OnBucket || h == nil || h.NodeID != n.NodeID { // else writeFindings has it
+				out = append(out, s.troubleIfDown(faultFinding(n.NodeID, n.State.Fault, p.one)))
+			}
+		}
+	}
+	return out
+}
+
+func faultFinding(node string, fault *clusterview.Fault, next string) Finding {
+	f := attention(sentence(fmt.Sprintf("%s has a %s fault: %s", node, fault.Resource, fault.Reason)), next).blames(Resource(fault.Resource), node)
+	if fault.Unfit {
+		f.What += " It is unfit to vote or lead until it recovers."
+	}
+	if fault.Peer != "" {
+		f.Nodes = append(f.Nodes, fault.Peer)
+	}
+	return f
+}
+
+// troubleIfDown raises the level of a fault that may be why no node serves, so that it comes before its effects. Where
+// voters are missing, the finding about them has the fix, and stays first.
+func (s *Observation) troubleIfDown(f Finding) Finding {
+	missing := slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return (n.Voter || n.Primary) && !answered(&n) })
+	if !s.anyNode(ready) && !missing {
+		f.Level = Trouble
+	}
+	return f
+}
+
+func hasFault(n *clusterview.Node, r Resource) bool {
+	return answered(n) && n.State.Fault != nil && Resource(n.State.Fault.Resource) == r
+}
