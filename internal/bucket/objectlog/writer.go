@@ -76,6 +76,9 @@ func (w *Writer) append(ctx context.Context, recs []record.Record) (ChunkInfo, e
 		return ChunkInfo{}, fmt.Errorf("objectlog: %w: %d records for slot %d, which must begin with that revision", ErrUsage, len(recs), w.next)
 	}
 	key, err := encryption.WriteKey(ctx, w.log.store, 0)
+	for n := 1; w.OutlastRefusal && errors.Is(err, objectstore.ErrPermanent) && pause(ctx, n) == nil; n++ {
+		key, err = encryption.WriteKey(ctx, w.log.store, 0)
+	}
 	if err != nil {
 		return ChunkInfo{}, fmt.Errorf("objectlog: %q was not written: %w", ChunkKey(w.next), err)
 	}
