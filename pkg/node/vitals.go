@@ -19,10 +19,16 @@ import (
 // internal/fitness.
 type vitals struct {
 	disk, bucket *fitness.Gauge
-	links        sync.Map // of *fitness.Gauge, by node id
+	links        sync.Map // of *link, by node id
 
 	servingSince atomic.Pointer[time.Time]  // nil before Run
-	verdict      atomic.Pointer[pb.Verdict] // nil if no elector has answered, or one of an earlier version has
+	verdict      atomic.Pointer[pb.Verdict] // nil at first, and under an elector of an earlier version
+}
+
+// link is what the node's probes show of another member.
+type link struct {
+	*fitness.Gauge
+	answer atomic.Pointer[pb.NodeState] // nil if the last probe failed
 }
 
 // unfit returns why the last verdict calls a node unfit, or nil.
@@ -49,8 +55,8 @@ func (n *Node) reportVitals() *pb.Vitals {
 	if since := v.servingSince.Load(); since != nil {
 		report.UptimeNanos = int64(time.Since(*since))
 	}
-	for id, gauge := range v.links.Range {
-		report.Links[id.(string)] = gauge.(*fitness.Gauge).Read()
+	for id, l := range v.links.Range {
+		report.Links[id.(string)] = l.(*link).Read()
 	}
 	return report
 }
@@ -65,6 +71,9 @@ func (n *Node) watchVitals(ctx context.Context) {
 	}
 	var was *pb.Unfit
 	for sleep.For(ctx, watchEvery) == nil {
+		if n.sinceContact() >= fitness.SilenceLimit && !n.recentContact() {
+			n.judgeWithoutElector()
+		}
 		u := n.vitals.unfit(n.o.NodeID)
 		switch {
 		case u.GetResource() == was.GetResource():
@@ -78,6 +87,18 @@ func (n *Node) watchVitals(ctx context.Context) {
 	}
 }
 
+// judgeWithoutElector applies the rule to the answers of the peers. A node that no elector reaches must know that it
+// is unfit: after the next failure there may be too few nodes to tell whose network is at fault.
+func (n *Node) judgeWithoutElector() {
+	states := []*pb.NodeState{peerNode{n}.State()}
+	for _, l := range n.vitals.links.Range {
+		if answer := l.(*link).answer.Load(); answer != nil {
+			states = append(states, answer)
+		}
+	}
+	n.vitals.verdict.Store(fitness.Verdict(fitness.Judge(states, nil)))
+}
+
 // watchLinks probes the link to each other member, until ctx ends.
 func (n *Node) watchLinks(ctx context.Context) {
 	var wg sync.WaitGroup
@@ -85,11 +106,11 @@ func (n *Node) watchLinks(ctx context.Context) {
 	for ctx.Err() == nil {
 		for _, m := range n.ClusterState().Members {
 			if _, watched := n.vitals.links.Load(m.NodeId); !watched && m.NodeId != n.o.NodeID {
-				gauge := fitness.NewGauge(fitness.Network)
-				n.vitals.links.Store(m.NodeId, gauge)
+				l := &link{Gauge: fitness.NewGauge(fitness.Network)}
+				n.vitals.links.Store(m.NodeId, l)
 				wg.Go(func() {
 					defer n.vitals.links.Delete(m.NodeId)
-					for n.probeLink(ctx, m.NodeId, gauge) {
+					for n.probeLink(ctx, m.NodeId, l) {
 					}
 				})
 			}
@@ -103,7 +124,7 @@ func (n *Node) watchLinks(ctx context.Context) {
 const probesPerConnection = 10
 
 // probeLink probes a member over one connection. It reports whether to continue with another.
-func (n *Node) probeLink(ctx context.Context, nodeID string, gauge *fitness.Gauge) bool {
+func (n *Node) probeLink(ctx context.Context, nodeID string, l *link) bool {
 	address, ok := peerAddress(n.ClusterState(), nodeID)
 	if !ok {
 		return false
@@ -115,8 +136,10 @@ func (n *Node) probeLink(ctx context.Context, nodeID string, gauge *fitness.Gaug
 	defer conn.Close()
 	for i := 0; i < probesPerConnection && err == nil && ctx.Err() == nil; i++ {
 		turn, cancel := context.WithTimeout(ctx, fitness.Network.ProbeEvery())
-		gauge.Probe(func() error {
-			if _, err = client.GetNodeState(turn, &pb.GetNodeStateRequest{}); err != nil {
+		l.Probe(func() error {
+			var answer *pb.NodeState
+			answer, err = client.GetNodeState(turn, &pb.GetNodeStateRequest{})
+			if l.answer.Store(answer); err != nil {
 				return fmt.Errorf("%s gets no answer from %s", n.o.NodeID, address)
 			}
 			return nil

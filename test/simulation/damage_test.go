@@ -3,9 +3,7 @@ package simulation
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -27,8 +25,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/test/internal/check"
 )
-
-var allDamage = flag.Bool("all-damage", os.Getenv("NETSY_TEST_ALL") == "true", "run every cell of TestDamageMatrix instead of a sample")
 
 // objectDamage is what happens to a chunk.
 type objectDamage string
@@ -73,7 +69,7 @@ func TestDamageMatrix(t *testing.T) {
 				continue // no fault, or two that no checksum shows
 			}
 			for k, sequel := range sequels {
-				if *allDamage || k == (i+j+int(*seed%4))%len(sequels) {
+				if *allCells || k == (i+j+int(*seed%4))%len(sequels) {
 					playDamage(t, fmt.Sprintf("%s,%s,%s", object, disks, sequel.name), object, disks, sequel.play)
 				}
 			}

@@ -15,7 +15,7 @@ import (
 
 // status does what netsyctl status does, from a machine that has no defect.
 func (g *group) status() findings.Report {
-	admin := dialer{g.net.join("admin", identity.RoleAdmin)}
+	admin := dialer{g.net.join(fmt.Sprint("admin-", int64(g.tick())), identity.RoleAdmin)}
 	defer admin.from.kill()
 	view, err := clusterview.Look(g.ctx, g.bucket.mem, clusterID, func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
 		client, conn, err := clusterview.Dial(ctx, admin, n)
@@ -90,6 +90,19 @@ func (g *group) expectSharedDiagnosis(story string) {
 	for _, d := range allDefects() {
 		if d.String() == story {
 			g.expectDiagnosis(d.blamed(), g.present()...)
+		}
+	}
+}
+
+// checkVerdictInStalls fails if status reports a healthy cluster while some machine has been taking no write for
+// maxStall. It runs from when the defective machine has started until the story ends.
+func (g *group) checkVerdictInStalls(defective *machine) {
+	stalledWithin := func(d time.Duration) bool { return g.tick()-time.Duration(g.stalled.Load()) < d }
+	for ; g.ctx.Err() == nil; g.wait(maxStall) {
+		if defective.node.Load() != nil && stalledWithin(time.Second) && g.status().Verdict == findings.Healthy {
+			if g.wait(2 * time.Second); g.ctx.Err() == nil && stalledWithin(time.Second) {
+				_ = g.fail("status reported a healthy cluster while writes failed")
+			}
 		}
 	}
 }

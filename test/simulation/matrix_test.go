@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-var allCells = flag.Bool("all-cells", os.Getenv("NETSY_TEST_ALL") == "true", "run every cell of the fault matrix instead of a sample")
+var allCells = flag.Bool("all-cells", os.Getenv("NETSY_TEST_ALL") == "true", "run every cell of the fault and damage matrices instead of a sample")
 
 // cell is one case of the fault matrix: a machine in some role gets a defect, and 30 s later something else happens.
 type cell struct {
@@ -94,6 +94,7 @@ func (c cell) play(g *group) {
 	m := g.machineAs(c.role)
 	next := time.Now().Add(sequelAfter)
 	g.inject(m, c.defect)
+	g.tasks.Go(func() { g.checkVerdictInStalls(m) })
 	s.expectService(c.stall())
 	s.run(time.Until(next))
 	c.checkDiagnosis(g, m)
@@ -274,6 +275,17 @@ func TestPrimaryStaysWithoutSuccessor(t *testing.T) {
 			g.eachMember(func(m *machine) { g.setDefect(m, defect{}) })
 		})
 	}
+}
+
+// TestKeyringRefused checks that a term outlasts an upload that must first read the keyring again.
+func TestKeyringRefused(t *testing.T) {
+	s := groupSwarm(*seed)
+	s.Encrypted = true
+	playIn(t, s, "for-twenty-minutes", 3, func(g *group) {
+		g.eachMember(func(m *machine) { g.setDefect(m, defect{ofBucketReads, isRefused}) })
+		g.wait(20 * time.Minute)
+		g.eachMember(func(m *machine) { g.setDefect(m, defect{}) })
+	})
 }
 
 // TestUnfitVoterInAnElection lets the Primary die before anybody has noticed that a voter can't write to the bucket.
