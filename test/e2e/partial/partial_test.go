@@ -121,12 +121,13 @@ func fail(g *group, w *writer, number int) round {
 // chooseVictim returns in turn the machine of the Primary, of a plain replica and of the leading elector.
 func chooseVictim(g *group, turn int) (victim *machine, roles string) {
 	var primary, leader *machine
-	g.runUntil("machines in service have both roles", func() bool {
+	g.runUntil("a machine in service is the Primary", func() bool {
 		primary, leader = g.find(g.Primary()), g.find(g.LeadingNode())
-		return primary != nil && leader != nil
+		return primary != nil
 	})
 	replicas := slices.DeleteFunc(g.inService(), func(m *machine) bool { return m == primary || m == leader })
-	victim, roles = []*machine{primary, replicas[0], leader}[turn%3], "replica"
+	// An elector needs no disk, so it may still lead on a retired machine whose hung disk keeps it from exiting.
+	victim, roles = []*machine{primary, replicas[0], cmp.Or(leader, primary)}[turn%3], "replica"
 	if victim == primary {
 		roles = "Primary"
 	}
