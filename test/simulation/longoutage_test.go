@@ -47,6 +47,8 @@ func paced(p *retry.Pacer) fault.Fault {
 	}
 }
 
+func pacedClient(*party) []fault.Fault { return []fault.Fault{paced(new(retry.Pacer))} }
+
 var slowDown = fault.Fail(objectstore.ErrUnavailable)
 
 func serverError(_ context.Context, r *fault.Request, _ fault.Next) (fault.Response, error) {

@@ -15,6 +15,8 @@ import (
 // faults only, and its own sizes and times: all of everything at once hides what one
 // thing alone would show.
 type swarm struct {
+	Paced bool // processes repeat late requests to the bucket, as the cloud providers' stores do
+
 	Damage bool // the story damages objects and copies
 
 	Seed     uint64

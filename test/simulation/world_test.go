@@ -72,6 +72,9 @@ func newWorld(s swarm, dir string, log hclog.Logger) *world {
 	w.net = newNetwork(w.rng("network"), s.Network)
 	w.bucket = newBucket(w.rng("bucket"), s.Store, s.quirks()...)
 	w.bucket.setRates(s.Rates)
+	if s.Paced {
+		w.bucket.client = pacedClient
+	}
 	if s.Encrypted {
 		w.bucket.keyFile = filepath.Join(dir, "master.key")
 		if _, err := keyring.GenerateKeyFile(w.bucket.keyFile); err != nil {

@@ -77,8 +77,8 @@ func (o *Options) setDefaults() error {
 		o.BeforeWrite = func() {}
 	}
 	if o.WriteError == nil {
-o.WriteError = func() error { return nil }
-}
+		o.WriteError = func() error { return nil }
+	}
 	if o.ReadFailed == nil {
 		o.ReadFailed = func(error) {}
 	}
@@ -108,7 +108,7 @@ type Store struct {
 	readAhead readAhead
 
 	beforeWrite func()
-	writeError func() error
+	writeError  func() error
 	readFailed  func(error)
 	unreadable  atomic.Pointer[[]rowPos] // where a read failed last, for CheckDisk
 
