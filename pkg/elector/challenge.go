@@ -109,7 +109,7 @@ func (e *Elector) challenge(ctx context.Context, lock leaderlock.Status, own lea
 // doubtsLeader reports whether another elector leads, and either doesn't answer this one or misses a node that does.
 // It makes no request to the bucket.
 func (e *Elector) doubtsLeader(ctx context.Context) bool {
-	if e.lock.Leads() || e.lock.Holder().LeaderID == "" || e.Blocked() != nil || shouldStandAside(e.ownVitals(ctx)) {
+	if e.lock.Leads() || e.lock.Holder().LeaderID == "" || e.Blocked() != nil || shouldStandAside(e.ownState(ctx).GetVitals()) {
 		return false
 	}
 	answer := e.asker.last.Load()

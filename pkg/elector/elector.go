@@ -114,7 +114,7 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 			e.opt.Logger.Warn("leaving the elections to the other electors", "event", logevent.ElectorStandsAside, "reason", err)
 		case errors.Is(err, errSuperseded), contradicted(err): // becomeLeader waits until the bucket is mended
 			e.opt.Logger.Warn("lost leadership", "event", logevent.ElectorLeftOffice, "reason", err)
-		case !e.established(), registry.Retired(err), errors.Is(err, encryption.ErrKeyNeeded):
+		case !e.established() && !e.nodeMustWait(ctx, err), registry.Retired(err), errors.Is(err, encryption.ErrKeyNeeded):
 			return fmt.Errorf("elector: %w", err)
 		default:
 			e.hold(err)
@@ -143,6 +143,13 @@ func (e *Elector) compete(ctx context.Context) error {
 func (e *Elector) established() bool {
 	id := e.lock.Holder().LeaderID
 	return e.served.Load() || id != "" && id != e.opt.LeaderID
+}
+
+// nodeMustWait reports whether err is a fault of the bucket, and the node in this process has data. The process must not
+// exit then: a scaling group would delete its disk.
+func (e *Elector) nodeMustWait(ctx context.Context, err error) bool {
+	ofBucket := errors.Is(err, objectstore.ErrPermanent) || errors.As(err, new(*leaderlock.DamagedError)) || errors.As(err, new(*registry.DamagedError))
+	return ofBucket && e.ownState(ctx).GetPromisedEpoch() > 0
 }
 
 // lead is one term as the leading elector, begun while the lock is held.

@@ -129,13 +129,13 @@ func shouldStandAside(own *peerpb.Vitals) bool {
 	return own.GetUnfit() != nil && own.Unfit.Resource != string(fitness.Disk) && time.Duration(own.UnheardNanos) < vacancyLimit
 }
 
-// ownVitals returns the vitals of the node in this elector's process, or nil.
-func (e *Elector) ownVitals(ctx context.Context) *peerpb.Vitals {
+// ownState returns the state of the node in this elector's process, or nil.
+func (e *Elector) ownState(ctx context.Context) *peerpb.NodeState {
 	if e.opt.OwnNode == nil {
 		return nil
 	}
 	s, _ := e.opt.OwnNode.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
-	return s.GetVitals()
+	return s
 }
 
 // whileFit waits until the elector need not stand aside, and then runs compete until it must.
@@ -143,7 +143,7 @@ func (e *Elector) whileFit(ctx context.Context, compete func(context.Context) er
 	ctx, cancel := context.WithCancelCause(ctx)
 	await := func(aside bool) *peerpb.Vitals {
 		for {
-			if v := e.ownVitals(ctx); shouldStandAside(v) == aside || sleep.For(ctx, e.opt.RetryEvery) != nil {
+			if v := e.ownState(ctx).GetVitals(); shouldStandAside(v) == aside || sleep.For(ctx, e.opt.RetryEvery) != nil {
 				return v
 			}
 		}

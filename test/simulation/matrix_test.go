@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 var allCells = flag.Bool("all-cells", os.Getenv("NETSY_TEST_ALL") == "true", "run every cell of the fault and damage matrices instead of a sample")
@@ -57,7 +59,9 @@ func TestFaultMatrix(t *testing.T) {
 		for j := range len(roles) * len(sequels) { // the lengths have no common divisor, so j yields every pair
 			if *allCells || j == (i+i/len(roles)+int(*seed%20))%20 {
 				c := cell{d, roles[j%len(roles)], sequels[j%len(sequels)]}
-				playIn(t, groupSwarm(*seed+uint64(i+j)), fmt.Sprintf("%v,%s,%s", c.defect, c.role, c.sequel), c.size(), c.play)
+				s := groupSwarm(*seed + uint64(i+j))
+				s.Paced = true
+				playIn(t, s, fmt.Sprintf("%v,%s,%s", c.defect, c.role, c.sequel), c.size(), c.play)
 			}
 		}
 	}
@@ -310,5 +314,20 @@ func TestUnfitVoterInAnElection(t *testing.T) {
 		g.kill(p)
 		g.wait(greyStall)
 		g.setDefect(unfit, defect{})
+	})
+}
+
+// TestNodeWithDataOutlastsADamagedLock restarts a node whose elector can't work. The process must not exit.
+func TestNodeWithDataOutlastsADamagedLock(t *testing.T) {
+	play(t, "restart", 1, func(g *group) {
+		m := g.primary()
+		g.excuse(2 * greyStall)
+		m.crash()
+		_, damaged := g.bucket.mem.Put(g.ctx, elector.LockKey, []byte("{"), objectstore.Always())
+		m.start()
+		g.wait(greyStall)
+		if err := cmp.Or(damaged, g.bucket.mem.Delete(g.ctx, elector.LockKey, objectstore.Always())); err != nil {
+			_ = g.fail("%v", err)
+		}
 	})
 }
