@@ -112,7 +112,11 @@ func (n *Node) closeStore(err, diskNeeded error) error {
 			return errors.Join(err, failed)
 		}
 	default:
-		return errors.Join(err, n.mvcc.Close())
+		closed := n.mvcc.Close()
+		if err == nil && errors.Is(closed, mvcc.ErrDisk) {
+			return nil // the disk may be deleted, so its last write doesn't matter
+		}
+		return errors.Join(err, closed)
 	}
 	return fmt.Errorf("%w; %w", err, ErrReload)
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -47,7 +48,7 @@ type keeper struct {
 
 // run asks for a replacement while the machine has a lasting fault and its disk may be deleted, until ctx ends.
 func (k *keeper) run(ctx context.Context, fault func(context.Context) machineFault, checkRelease func(context.Context) error) {
-	defer k.replace.Store(nil) // a stopping node's exit status tells the rest
+	defer k.replace.Store(nil) // the node's exit status tells the rest
 	for faultless := time.Now(); sleep.For(ctx, keepEvery) == nil; {
 		var why *Readied
 		switch f := fault(ctx); {
@@ -60,12 +61,17 @@ func (k *keeper) run(ctx context.Context, fault func(context.Context) machineFau
 	}
 }
 
-// runKeeper maintains the answer of /keepz until ctx ends.
-func (n *Node) runKeeper(ctx context.Context) {
+// startKeeper maintains the answer of /keepz until stop is called.
+func (n *Node) startKeeper() (stop func()) {
 	n.keeper.joined = n.mvcc.ElectionState().Promised > 0
 	checker := n.history.newChecker()
 	release := heal.Release{CheckBucket: func(ctx context.Context) error { return n.history.loadable(ctx, checker) }}
-	n.keeper.run(ctx, n.machineFault, func(ctx context.Context) error { return n.healer.CheckRelease(ctx, release) })
+	ctx, cancel := context.WithCancel(context.Background())
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		n.keeper.run(ctx, n.machineFault, func(ctx context.Context) error { return n.healer.CheckRelease(ctx, release) })
+	})
+	return func() { cancel(); wg.Wait() }
 }
 
 // machineFault returns why a new machine would do better than this one. The leading elector judges the fitness.
@@ -73,6 +79,10 @@ func (n *Node) machineFault(ctx context.Context) machineFault {
 	k, ready, heard := &n.keeper, n.Readiness(), n.recentContact()
 	k.joined = k.joined || n.state.HasLeader()
 	switch unfit := n.vitals.unfit(n.o.NodeID); {
+	case n.state.isStopping(): // the exit status decides, unless there can't be one
+		if n.vitals.disk.Running() >= diskHungAfter {
+			return machineFault{Readied{Code: CodeDisk, Reason: "the node can't finish its stop, because its disk hangs"}, 0}
+		}
 	case ready.Code == CodeDisk && (heard && unfit != nil || n.alone()): // a lone node has no peer to be compared with
 		return machineFault{Readied{Code: CodeDisk, Reason: ready.Reason}, 0}
 	case heard && unfit != nil:

@@ -59,7 +59,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { n.reportWaits(stop); return nil })
 	g.Go(func() error { return n.tellHealth(stop, clientHealth) })
 	g.Go(func() error { return n.stayRegistered(stop) })
-	g.Go(func() error { n.runKeeper(stop); return nil })
+	stopKeeper := n.startKeeper()
 	g.Go(func() error { return n.missElectors(stop) })
 	g.Go(func() error { return n.history.watch(stop) })
 	g.Go(func() error { return n.history.scrubBucket(stop) })
@@ -91,6 +91,7 @@ func (n *Node) Run(ctx context.Context) error {
 		return nil
 	})
 	err := g.Wait()
+	stopKeeper()
 	if diskNeeded != nil && !givesUpCopy(n.fatal()) && (err == nil || errors.Is(err, ErrRemoved)) { // callers take both for a clean stop
 		err = diskNeeded
 	}

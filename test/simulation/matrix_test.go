@@ -331,3 +331,18 @@ func TestNodeWithDataOutlastsADamagedLock(t *testing.T) {
 		}
 	})
 }
+
+// TestKeepzAfterSIGTERM checks that a machine that can't exit is released by /keepz.
+func TestKeepzAfterSIGTERM(t *testing.T) {
+	play(t, "hung-disk", 3, func(g *group) {
+		m := g.primary()
+		g.afflict(m, frozenDisk)
+		g.wait(maxStall)
+		m.life.stop()
+		g.wait(keepzGrace)
+		if keep, body := m.keepz(); keep {
+			_ = g.fail("/keepz keeps the machine: %s", body)
+		}
+		g.unplug(m)
+	})
+}

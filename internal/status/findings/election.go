@@ -98,7 +98,7 @@ func electionFinding(s *Observation, what string) Finding {
 	case s.Trouble != nil, held(s.View) != nil:
 		return trouble(what, "An election needs object storage: see to that first.")
 	case noElector:
-		return trouble(what, "An election needs an elector: start one.")
+		return trouble(what, "An election needs an elector: start one. With --bucket, every node has one.")
 	case s.View.Asked && !slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Registered && mayBeElected(&n) }):
 		return trouble(what, "An election needs a healthy node, and none answers: see whether `netsy-node` runs, and look at its log.")
 	}
