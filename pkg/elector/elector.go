@@ -87,11 +87,11 @@ func (e *Elector) Status() string {
 	return "standing by"
 }
 
-// Run competes for leadership and elects until ctx ends, and then returns nil, with the
-// lock released and everything stopped. It returns an error only at its start, and only for
-// what time can't mend: a damaged document, another cluster's bucket, missing permissions.
-// Later the same makes it wait until somebody has seen to it: a node that it shares its
-// process with may be at work.
+// Run competes for leadership and elects until ctx ends. It then releases the lock, and returns nil.
+//
+// At startup Run returns the errors that need an operator: a damaged document, another cluster's bucket, missing
+// permissions. Later it logs them and retries, because exiting would also stop a node in the same process. A retired
+// bucket or a missing master key ends it at any time.
 func (e *Elector) Run(ctx context.Context) (err error) {
 	if e.asker != nil {
 		defer func() { err = errors.Join(err, e.asker.close()) }()
