@@ -82,6 +82,7 @@ func Judge(states []*pb.NodeState, silent map[string]time.Duration) map[string]C
 // judge compares one node's reading with those of all nodes. A node becomes unfit only by comparison, but stays unfit
 // until its own resource has recovered: the peer that it was compared with may be the next machine to fail.
 func (r Resource) judge(own *pb.Reading, all []*pb.Reading, wasUnfit bool) Condition {
+	wasUnfit = wasUnfit && !r.onlyNoise(own, all)
 	if time.Duration(own.GetLostNanos()) < scales[r].limit/5 || !own.Bad && !wasUnfit {
 		return Condition{}
 	}
@@ -96,6 +97,13 @@ func (r Resource) judge(own *pb.Reading, all []*pb.Reading, wasUnfit bool) Condi
 		}
 	}
 	return c
+}
+
+// onlyNoise reports whether a node's fault is over, and it now loses about as much time as all others. Two nodes prove
+// nothing, because they read the same link.
+func (r Resource) onlyNoise(own *pb.Reading, all []*pb.Reading) bool {
+	losesLess := func(peer *pb.Reading) bool { return 2*peer.GetLostNanos() < own.GetLostNanos() }
+	return len(all) > 2 && !r.Lasting(own) && !slices.ContainsFunc(all, losesLess)
 }
 
 // degraded returns the condition of a node that reports by itself that it can't lead.

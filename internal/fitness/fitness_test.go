@@ -67,7 +67,10 @@ func TestJudgeExhaustively(t *testing.T) {
 					t.Errorf("%v, with the peers %v and %v: %+v", own, a, b, got)
 				}
 				states[0].Vitals.Unfit = &pb.Unfit{Resource: string(Bucket)}
-				if got := Judge(states, nil)["0"]; got.Grade != w.onceUnfit {
+				if grade = w.onceUnfit; own == brief && a.GetLostNanos() > 0 && b.GetLostNanos() > 0 {
+					grade = Suspect // noise that all nodes share
+				}
+				if got := Judge(states, nil)["0"]; got.Grade != grade {
 					t.Errorf("%v, once unfit: %+v", own, got)
 				}
 			}
