@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -36,9 +35,9 @@ var ErrSuperseded = server.ErrSuperseded
 
 // Member is a running member of a cluster. Its methods are safe for concurrent use.
 type Member struct {
-	server       *server.Background
-	clients      *bufconn.Listener
-	closeMetrics func()
+	server  *server.Background
+	clients *bufconn.Listener
+	metrics *exporter
 }
 
 const (
@@ -71,10 +70,10 @@ func start(ctx context.Context, o server.Options, registerer prometheus.Register
 		o.Sockets.Close()
 		return nil, err
 	}
-	m := &Member{clients: bufconn.Listen(connectionBuffer), closeMetrics: sync.OnceFunc(metrics.close)}
+	m := &Member{clients: bufconn.Listen(connectionBuffer), metrics: metrics}
 	defer func() {
 		if err != nil {
-			m.closeMetrics()
+			m.metrics.close()
 		}
 	}()
 	// A start that is given up returns soon, and doesn't wait for the cluster to take the member's data.
@@ -161,7 +160,7 @@ func (m *Member) Done() <-chan struct{} { return m.server.Done() }
 // While the bucket doesn't answer, Close keeps trying for about 80 seconds, and then returns ErrDiskNeeded.
 // Further calls return the same result.
 func (m *Member) Close() error {
-	defer m.closeMetrics()
+	defer m.metrics.close()
 	m.server.Stop()
 	return inConfigTerms(m.server.Wait())
 }

@@ -3,6 +3,7 @@ package embed
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -18,6 +19,7 @@ import (
 type exporter struct {
 	to     prometheus.Registerer
 	source atomic.Pointer[prometheus.Registry]
+	closed sync.Once // a second call must not remove a later member's reservation
 }
 
 // newExporter accepts a nil Registerer.
@@ -38,7 +40,7 @@ func newExporter(to prometheus.Registerer) (*exporter, error) {
 
 func (e *exporter) close() {
 	e.source.Store(nil)
-	e.to.Unregister(reservation{})
+	e.closed.Do(func() { e.to.Unregister(reservation{}) })
 }
 
 func (*exporter) Describe(chan<- *prometheus.Desc) {}

@@ -70,7 +70,7 @@ type Store struct {
 	cfg         Config
 	prefix      string
 	client      *s3.Client
-	connections connections
+	connections *connections
 	pacer       retry.Pacer
 	credentials string       // where they come from, for people
 	renewed     bool         // the credentials are, by themselves
@@ -127,7 +127,7 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 		o.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired
 		o.DisableLogOutputChecksumValidationSkipped = true
 	})
-	return &Store{cfg: cfg, prefix: prefix, client: client, connections: conns, credentials: found.Source, renewed: found.CanExpire}, nil
+	return &Store{cfg: cfg, prefix: prefix, client: client, connections: &conns, credentials: found.Source, renewed: found.CanExpire}, nil
 }
 
 func unusable(cfg Config, hint string, err error) error {
