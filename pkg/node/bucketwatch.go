@@ -27,7 +27,7 @@ const (
 
 // bucketDoubts are the reasons to probe the bucket. Probes cost money, so an idle, healthy cluster makes none.
 type bucketDoubts struct {
-	trouble   bool // a request has failed, an upload is late, or the elector asks for probes
+	trouble   bool // a request has failed or is late, or the elector asks for probes
 	noElector bool
 	noPrimary bool
 	written   bool // the node has peers, and has stored records since the last probe
@@ -63,8 +63,9 @@ func (n *Node) watchBucket(ctx context.Context) {
 			worked = time.Now()
 		}
 		term, _ := n.state.current()
+		late := n.o.Reach.Late() || term != nil && term.UploadWait() > uploadLateAfter
 		doubts := bucketDoubts{
-			trouble:   bad || n.o.Reach.Away().Err != nil || n.askedToProbe(fitness.Bucket) || term != nil && term.UploadWait() > uploadLateAfter,
+			trouble:   bad || late || n.o.Reach.Away().Err != nil || n.askedToProbe(fitness.Bucket),
 			noElector: !n.recentContact(), noPrimary: !n.state.HasLeader(), written: !n.alone() && n.mvcc.Tail() != tail,
 		}
 		if !doubts.probeDue(time.Since(probed).Round(time.Second)) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/redact"
@@ -17,6 +18,8 @@ type Reach struct {
 	mu            sync.Mutex
 	reads, writes Outage // apart: a full bucket still answers reads
 	createFailed  bool   // in the outage of writes, which only a new object ends then
+
+	late atomic.Int32 // reads that have been waiting for lateAfter
 }
 
 // Outage is that requests fail: the first and the last of them since one succeeded. How often
@@ -116,4 +119,20 @@ func (r *Reach) Away() Outage {
 		return o
 	}
 	return r.reads
+}
+
+// lateAfter is far longer than a working bucket takes to begin an answer.
+const lateAfter = 2 * time.Second
+
+// Late reports whether a read has been waiting for seconds. A bucket that hangs shows no failure until a timeout.
+func (r *Reach) Late() bool { return r.late.Load() > 0 }
+
+// await counts a read as late unless answered is called in time.
+func (r *Reach) await() (answered func()) {
+	timer := time.AfterFunc(lateAfter, func() { r.late.Add(1) })
+	return func() {
+		if !timer.Stop() {
+			r.late.Add(-1)
+		}
+	}
 }

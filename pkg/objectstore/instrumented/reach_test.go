@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -70,4 +71,18 @@ func TestReach(t *testing.T) {
 			t.Errorf("%d: %s, want %s", i, o.Describe(), says)
 		}
 	}
+}
+
+func TestLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var r Reach
+		for _, took := range []time.Duration{lateAfter - 1, lateAfter + 1} {
+			answered := r.await()
+			time.Sleep(took)
+			during := r.Late()
+			if answered(); during != (took > lateAfter) || r.Late() {
+				t.Errorf("a read of %v: late %t before its answer, and %t after", took, during, r.Late())
+			}
+		}
+	})
 }

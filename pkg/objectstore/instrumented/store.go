@@ -32,6 +32,7 @@ func (s *store) Reopen(ctx context.Context) error {
 }
 
 func (s *store) Get(ctx context.Context, key string) (*objectstore.Object, error) {
+	defer s.m.Reach.await()()
 	start := time.Now()
 	o, err := s.inner.Get(ctx, key)
 	return s.opened(start, o, err)
@@ -95,6 +96,7 @@ func (s *store) List(ctx context.Context, prefix, startAfter string, limit int) 
 }
 
 func (s *store) Stat(ctx context.Context, key string) (objectstore.Info, error) {
+	defer s.m.Reach.await()()
 	start := time.Now()
 	info, err := s.inner.Stat(ctx, key)
 	s.m.observe("stat", start, err)
