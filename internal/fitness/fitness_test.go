@@ -159,11 +159,11 @@ func TestGauge(t *testing.T) {
 			expect(&pb.Reading{Bad: true, LostNanos: 3e9, WorstNanos: 3e9})
 			return nil
 		})
-		g.Probe(func() error { return errors.New("EIO") })
+		g.ProbeUntimed(func() error { return errors.New("EIO") })
 		time.Sleep(time.Second)
 		g.Probe(quick)
 		expect(&pb.Reading{Current: true, LostNanos: 4e9, WorstNanos: 3e9, Error: "EIO"})
-		time.Sleep(8 * time.Second)
+		g.ProbeUntimed(func() error { time.Sleep(8 * time.Second); return nil })
 		expect(&pb.Reading{LostNanos: 2e9, WorstNanos: 3e9, Error: "EIO"})
 		time.Sleep(3 * time.Second)
 		expect(&pb.Reading{})

@@ -77,6 +77,18 @@ func (g *Gauge) Probe(f func() error) (bad bool) {
 	return p.err != nil || p.ended.Sub(p.began) >= g.scale.slow
 }
 
+// ProbeUntimed is like Probe, but forgets a probe that succeeds, because its duration says nothing.
+func (g *Gauge) ProbeUntimed(f func() error) (bad bool) {
+	g.Probe(f)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	last := len(g.probes) - 1
+	if bad = g.probes[last].err != nil; !bad {
+		g.probes = g.probes[:last]
+	}
+	return bad
+}
+
 // Read summarizes the probes. It includes the running one, because a resource that hangs completes none.
 func (g *Gauge) Read() *pb.Reading {
 	g.mu.Lock()

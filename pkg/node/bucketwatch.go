@@ -16,7 +16,7 @@ import (
 const (
 	// watchEvery is how often a node checks conditions that announce no change.
 	watchEvery = time.Second
-	// probeTimeout bounds each request of a probe of the bucket, and the handshakes of a probe of a link.
+	// probeTimeout bounds each request of a probe of the bucket.
 	probeTimeout = 2 * time.Second
 	// uploadLateAfter is longer than an upload takes that isn't held up.
 	uploadLateAfter = 2 * time.Second

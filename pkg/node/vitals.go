@@ -134,22 +134,17 @@ func (n *Node) probeLink(ctx context.Context, nodeID string, l *link) bool {
 		return false
 	}
 	defer conn.Close()
-	ask := func(ctx context.Context) error {
-		answer, err := client.GetNodeState(ctx, &pb.GetNodeStateRequest{})
-		if l.answer.Store(answer); err != nil {
-			return fmt.Errorf("%s gets no answer from %s", n.o.NodeID, address)
-		}
-		return nil
-	}
-	// The first call includes the handshakes, which take several round trips. So only its failure counts.
-	connect, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	if err := ask(connect); err != nil {
-		ask = func(context.Context) error { return err }
-	}
-	for i := 0; i < probesPerConnection && err == nil && ctx.Err() == nil; i++ {
+	probe := l.ProbeUntimed // the first call includes the handshakes, which take several round trips
+	for i := 0; i < probesPerConnection && err == nil && ctx.Err() == nil; i, probe = i+1, l.Probe {
 		turn, cancel := context.WithTimeout(ctx, fitness.Network.ProbeEvery())
-		l.Probe(func() error { err = ask(turn); return err })
+		probe(func() error {
+			var answer *pb.NodeState
+			answer, err = client.GetNodeState(turn, &pb.GetNodeStateRequest{})
+			if l.answer.Store(answer); err != nil {
+				return fmt.Errorf("%s gets no answer from %s", n.o.NodeID, address)
+			}
+			return nil
+		})
 		<-turn.Done()
 		cancel()
 	}

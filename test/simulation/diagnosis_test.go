@@ -95,11 +95,14 @@ func (g *group) expectSharedDiagnosis(story string) {
 }
 
 // checkVerdictInStalls fails if status reports a healthy cluster while some machine has been taking no write for
-// maxStall. It gives the probes ten seconds to find the defect, and then runs until the story ends.
+// maxStall. It gives the defective node's probes ten seconds, and then runs until the story ends.
 func (g *group) checkVerdictInStalls(defective *machine) {
 	stalledWithin := func(d time.Duration) bool { return g.tick()-time.Duration(g.stalled.Load()) < d }
+	for defective.node.Load() == nil && g.ctx.Err() == nil {
+		g.wait(time.Second)
+	}
 	for g.wait(apart); g.ctx.Err() == nil; g.wait(maxStall) {
-		if defective.node.Load() != nil && stalledWithin(time.Second) && g.status().Verdict == findings.Healthy {
+		if stalledWithin(time.Second) && g.status().Verdict == findings.Healthy {
 			if g.wait(2 * time.Second); g.ctx.Err() == nil && stalledWithin(time.Second) {
 				_ = g.fail("status reported a healthy cluster while writes failed")
 			}
