@@ -60,19 +60,26 @@ func TestMachinesFail(t *testing.T) {
 			g.outage(o, 30*time.Second, func() { g.unplug(g.replicas()[0]) })
 		})
 	}
-	play(t, "flapping", 3, func(g *group) {
-		const flaps = 12 // each would take two swaps
-		m, before := g.replicas()[0], g.cluster().Seq
-		for range flaps {
-			g.setAilment(m, cutOff)
-			g.wait(6 * time.Second)
-			g.setAilment(m, "")
-			g.wait(4 * time.Second)
-		}
-		if swaps := g.cluster().Seq - before; swaps >= flaps {
-			_ = g.fail("%d flaps caused %d swaps of cluster.json", flaps, swaps)
-		}
-	})
+	for name, other := range map[string]string{"flapping": anyPeer, "flapping-link": "machine-1"} { // one bad link makes no node unfit
+		play(t, name, 3, func(g *group) {
+			const flaps = 12 // each would take two swaps
+			m, before := g.replicas()[0], g.cluster().Seq
+			m.defective.Store(true)
+			defer m.defective.Store(false)
+			cut := func(cut bool, d time.Duration) {
+				g.net.sever(m.name, other, cut)
+				g.net.sever(other, m.name, cut)
+				g.wait(d)
+			}
+			for range flaps {
+				cut(true, 6*time.Second)
+				cut(false, 4*time.Second)
+			}
+			if swaps := g.cluster().Seq - before; swaps >= flaps {
+				_ = g.fail("%d flaps caused %d swaps of cluster.json", flaps, swaps)
+			}
+		})
+	}
 	play(t, "bucket-five-seconds-behind", 3, func(g *group) {
 		for range 3 {
 			rev := g.write(g.primary())

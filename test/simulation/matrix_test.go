@@ -346,3 +346,18 @@ func TestKeepzAfterSIGTERM(t *testing.T) {
 		g.unplug(m)
 	})
 }
+
+// TestUnfitReplicaLosesItsVote uses defects under which the replica still acknowledges every write.
+func TestUnfitReplicaLosesItsVote(t *testing.T) {
+	for _, d := range []defect{{ofBucketWrites, isRefused}, {ofAddress, isHung}} {
+		play(t, d.String(), 3, func(g *group) {
+			m := g.replicas()[0]
+			g.inject(m, d)
+			g.wait(sequelAfter)
+			if voters := g.cluster().Durability.Voters; len(voters) != 2 || voters[0].NodeID == m.name || voters[1].NodeID == m.name {
+				_ = g.fail("the voters are %v", voters)
+			}
+			g.setDefect(m, defect{}) // the story's end checks that it votes again
+		})
+	}
+}
