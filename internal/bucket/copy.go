@@ -79,11 +79,16 @@ func trim(ctx context.Context, st objectstore.Store, chunks, snapshots []File, a
 // ChunksAfter lists the chunks of the log that begin after a revision, ascending.
 func ChunksAfter(ctx context.Context, st objectstore.Store, after record.Revision) ([]File, error) {
 	var snapshots []File
+	isCopy := false
 	err := retry.Do(ctx, retry.Attempts, quietly, func() error {
-		_, err := st.Stat(ctx, CopyKey)
+		// A cluster's home is no copy. That is checked first, because a node's policy doesn't let it read the marker.
+		_, err := st.Stat(ctx, registry.ClusterKey)
+		if err != nil && !objectstore.Retryable(err) {
+			_, err = st.Stat(ctx, CopyKey)
+			isCopy = err == nil
+		}
 		return err
 	})
-	isCopy := err == nil
 	if isCopy {
 		snapshots, err = Snapshots(ctx, st)
 	}
