@@ -184,6 +184,11 @@ func (r *request[T]) write(ctx context.Context, hedge bool) (v T, err error) {
 		}
 	}
 	if errors.Is(best.err, objectstore.ErrUnknownOutcome) && errors.Is(best.err, context.Canceled) && ctx.Err() == nil {
+		for _, a := range r.attempts {
+			if errors.Is(a.err, objectstore.ErrPreconditionFailed) {
+				return v, a.err // which may be an echo of the cancelled attempt, as objectstore.Store allows
+			}
+		}
 		return v, objectstore.Errorf(objectstore.ErrUnknownOutcome, r.op, r.key, "no answer, and a second attempt failed")
 	}
 	return best.value, best.err

@@ -57,7 +57,7 @@ func TestHedging(t *testing.T) {
 		"read: not found":             {[]reply{{0, objectstore.ErrNotFound}}, objectstore.ErrNotFound, 1, 0},
 		"put: hangs":                  {[]reply{{timeout, unknown}, {}}, nil, 2, s},
 		"put: fails":                  {[]reply{{0, unavailable}}, unavailable, 1, 0},
-		"put: the answer is lost":     {[]reply{{timeout, unknown}, {0, refused}}, unknown, 2, 2 * s},
+		"put: the answer is lost":     {[]reply{{timeout, unknown}, {0, refused}}, refused, 2, 2 * s},
 		"put: the answer is late":     {[]reply{{s + s/2, nil}, {0, refused}}, nil, 2, s},
 		"put: both are refused":       {[]reply{{s + s/2, refused}, {0, refused}}, refused, 2, s},
 		"put: the hedge is throttled": {[]reply{{timeout, unknown}, {0, unavailable}, {}}, nil, 3, 2 * s},
