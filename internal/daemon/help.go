@@ -54,10 +54,11 @@ func (p Program) help(flags []cli.Flag) string {
 }
 
 func flagHelp(f cli.DocGenerationFlag) string {
-	text := "   --" + strings.Join(f.Names(), ", -")
+	value := ""
 	if f.TakesValue() {
-		text += " value"
+		value = " value"
 	}
+	text := "   --" + strings.Join(f.Names(), value+", -") + value
 	isAction := !f.TakesValue() && len(f.GetEnvVars()) == 0 // such as --check
 	if def := f.GetDefaultText(); def != "" && !isAction {
 		text += " (default: " + def + ")"
