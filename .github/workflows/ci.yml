@@ -7,7 +7,7 @@ on:
   workflow_call:
     inputs:
       long:
-        description: Also run the long tests (effort.Long).
+        description: Also run the long tests (testutil.Long).
         type: boolean
 
 permissions:

@@ -13,7 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/daemon"
 	"github.com/netsy-io/netsy/internal/server"
@@ -56,7 +56,7 @@ func main() {
 			&cli.BoolFlag{Name: "backup-only", EnvVars: []string{"NETSY_BACKUP_ONLY"}, Usage: "only keep the copy in the second bucket; the cluster's bucket is only read"},
 			&cli.BoolFlag{Name: "backup-report", EnvVars: []string{"NETSY_BACKUP_REPORT"}, Usage: "with --backup-only: do write backup.json there, from which status shows the lag"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "print what a pass would do, and change nothing"},
-			input.AnyCase(&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "of --once and --dry-run: table or json"}),
+			flags.AnyCase(&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "of --once and --dry-run: table or json"}),
 			&cli.StringFlag{Name: "dir", EnvVars: []string{"NETSY_COMPACTOR_DIR"}, Usage: "directory for the snapshot in the making (default: the system's for temporary files)"},
 		},
 		Run: run,

@@ -8,12 +8,12 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/ctl"
 )
 
 func main() {
-	input.CleanEnvironment()
+	flags.CleanEnvironment()
 	if err := Run(context.Background(), os.Args); err != nil {
 		fmt.Fprintln(os.Stderr, "netsyctl:", ctl.Message(err, os.Args))
 		os.Exit(ctl.ExitStatus(err))

@@ -7,7 +7,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/prefetch"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
@@ -42,7 +41,7 @@ func (c *Chunk) Last() record.Pos { return c.Records[len(c.Records)-1].Pos() }
 
 // download is a chunk on its way.
 type download struct {
-	*prefetch.Download[File]
+	*objectlog.Download[File]
 	chunk   Chunk
 	decoded chan struct{} // closed when chunk is complete
 	decoder *datafile.ChunkDecoder
@@ -65,7 +64,7 @@ func readChunks(ctx context.Context, st objectstore.Store, files []File, reuse b
 	ctx, cancel := context.WithCancel(ctx)
 	keys := encryption.Keys(ctx, st)
 	p := &pipeline{keys: keys, idle: make(chan *datafile.ChunkDecoder, decoders), decoding: make(chan *download, decoders)}
-	p.fetching = prefetch.Start(ctx, prefetch.Source[File]{
+	p.fetching = objectlog.Prefetch(ctx, objectlog.PrefetchSource[File]{
 		List: func(_ context.Context, add func(File, int64) error) error {
 			for _, f := range files {
 				if err := add(f, f.Size); err != nil {
@@ -99,7 +98,7 @@ func readChunks(ctx context.Context, st objectstore.Store, files []File, reuse b
 type pipeline struct {
 	keys     datafile.Keys
 	wg       sync.WaitGroup
-	fetching *prefetch.Queue[File]
+	fetching *objectlog.Prefetcher[File]
 	idle     chan *datafile.ChunkDecoder // a nil decoder gives each record memory of its own
 	decoding chan *download
 }

@@ -5,9 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/netsy-io/netsy/internal/bucket/age"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -31,7 +29,7 @@ type File = objectlog.File
 type Contents struct {
 	Snapshots []File
 	Chunks    []File
-	Pins      []pin.Pin
+	Pins      []Pin
 	Nodes     []objectstore.Info
 	Documents []objectstore.Info // every other key that Netsy makes
 	Foreign   []objectstore.Info // keys that it doesn't make
@@ -104,7 +102,7 @@ func ListRecent(ctx context.Context, st objectstore.Store) (Contents, error) {
 			c.add(f.Info)
 		}
 		return objectstore.ListAll(ctx, st, "", objectlog.ChunkKey(second), func(o objectstore.Info) error {
-			if !strings.HasPrefix(o.Key, objectlog.SnapshotPrefix) && !strings.HasPrefix(o.Key, pin.Prefix) {
+			if !strings.HasPrefix(o.Key, objectlog.SnapshotPrefix) && !strings.HasPrefix(o.Key, PinPrefix) {
 				c.add(o)
 			}
 			return nil
@@ -125,7 +123,7 @@ func DatedSnapshots(ctx context.Context, st objectstore.Store) ([]File, error) {
 	if err != nil || len(files) == 0 {
 		return nil, err
 	}
-	notes, err := age.List(ctx, st)
+	notes, err := ListAges(ctx, st)
 	for i, f := range files {
 		files[i].Modified = notes.Stored(f.Key, f.Modified)
 	}
@@ -154,8 +152,8 @@ func (c *Contents) add(o objectstore.Info) {
 			c.Chunks = append(c.Chunks, File{Revision: rev, Info: o})
 			return
 		}
-	case strings.HasPrefix(o.Key, pin.Prefix):
-		if p, ok := pin.Parse(o); ok {
+	case strings.HasPrefix(o.Key, PinPrefix):
+		if p, ok := ParsePin(o); ok {
 			c.Pins = append(c.Pins, p)
 			return
 		}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 // commandLine returns a netsyctl command that acts on the chosen cluster in whichever shell it is pasted. Put "--" before
@@ -17,12 +17,12 @@ func commandLine(c *cli.Context, words ...string) string {
 	if end < 0 || takesValue(c.App.Commands, strings.TrimPrefix(words[end-1], "--")) {
 		end = len(words)
 	}
-	return shell.Command(slices.Concat([]string{"netsyctl"}, words[:end], targetFlags(c, words), words[end:])...)
+	return text.Command(slices.Concat([]string{"netsyctl"}, words[:end], targetFlags(c, words), words[end:])...)
 }
 
 // complete adds the chosen cluster to the commands that a message advises.
 func complete(c *cli.Context, message string) string {
-	return shell.Complete(message, func(command []string) []string { return targetFlags(c, command) })
+	return text.CompleteCommands(message, func(command []string) []string { return targetFlags(c, command) })
 }
 
 // completeAll completes each of the warnings in place.
@@ -42,5 +42,5 @@ func completeError(c *cli.Context, err error) error {
 	if errors.As(err, new(*diagnosedError)) {
 		return err
 	}
-	return shell.CompleteError(err, func(command []string) []string { return targetFlags(c, command) })
+	return text.CompleteError(err, func(command []string) []string { return targetFlags(c, command) })
 }

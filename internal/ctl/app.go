@@ -8,10 +8,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/base/redact"
-	"github.com/netsy-io/netsy/internal/base/redact/cmdline"
-	"github.com/netsy-io/netsy/internal/base/suggest"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/base/version"
 )
 
@@ -54,7 +53,7 @@ func prepare(commands []*cli.Command) {
 		if findFlag(c.Flags, "config") != nil {
 			c.Flags = append(c.Flags, bucketFlag(), contextFlag(), masterKeyFlag())
 		}
-		c.Flags = input.Flags(c.Flags)
+		c.Flags = flags.Lenient(c.Flags)
 		prepare(c.Subcommands)
 	}
 }
@@ -62,7 +61,7 @@ func prepare(commands []*cli.Command) {
 // refusingKeys runs action unless the command was given a private key in place of a name.
 func refusingKeys(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		if err := cmdline.RefuseKeys(c); err != nil {
+		if err := flags.RefuseKeys(c); err != nil {
 			return wrongUse("%w", err)
 		}
 		return action(c)
@@ -70,7 +69,7 @@ func refusingKeys(action cli.ActionFunc) cli.ActionFunc {
 }
 
 func usageError(c *cli.Context, err error, _ bool) error {
-	return wrongUse("%w%s (see %s --help)", err, suggest.Flag(err, c.Command.Flags), c.Command.HelpName)
+	return wrongUse("%w%s (see %s --help)", err, flags.Hint(err, c.Command.Flags), c.Command.HelpName)
 }
 
 // etcdctlCommands maps etcdctl's commands that people try here to ours.
@@ -100,7 +99,7 @@ func noCommand(c *cli.Context) error {
 		for _, sub := range c.Command.Subcommands {
 			names = append(names, sub.Name)
 		}
-		meant = suggest.Hint(name, names)
+		meant = text.Hint(name, names)
 	}
 	return wrongUse("there is no command %q%s (see %s --help)", name, meant, at)
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/history/moment"
+	"github.com/netsy-io/netsy/internal/history/replay"
 )
 
 func toRevisionFlag() cli.Flag {
@@ -13,7 +13,7 @@ func toRevisionFlag() cli.Flag {
 }
 
 // givenMoment parses --at, or the older spelling that was used in its place.
-func givenMoment(c *cli.Context) (m moment.Moment, given bool, err error) {
+func givenMoment(c *cli.Context) (m replay.Moment, given bool, err error) {
 	flags := slices.DeleteFunc([]string{"at", "to-revision", "to-time", "to-pin"}, func(name string) bool { return !c.IsSet(name) })
 	if len(flags) == 0 {
 		return m, false, nil
@@ -26,7 +26,7 @@ func givenMoment(c *cli.Context) (m moment.Moment, given bool, err error) {
 	case flag == "to-revision" && c.Int64(flag) < 1:
 		err = wrongUse("--to-revision must be at least 1 (got %s)", text)
 	default:
-		if m, err = moment.Parse(text); err != nil {
+		if m, err = replay.ParseMoment(text); err != nil {
 			err = wrongUse("--%s: %w", flag, err)
 		} else if flag == "to-time" && m.Revision > 0 { // it may be meant as seconds since 1970
 			err = wrongUse("--to-time must be a time, not a number: for a revision, give --at %d", m.Revision)

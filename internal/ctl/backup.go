@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/target"
@@ -124,7 +124,7 @@ func (r *backupResult) table(w io.Writer) {
 	row(w, "source", r.Source)
 	row(w, "copy", r.Copy)
 	row(w, "last revision", fmt.Sprint(r.Revision))
-	row(w, "copied now", fmt.Sprintf("%s and %s, %s", format.Plural(r.Chunks, "chunk"), format.Plural(r.Snapshots, "snapshot"), format.Size(r.Bytes)))
+	row(w, "copied now", fmt.Sprintf("%s and %s, %s", text.Plural(r.Chunks, "chunk"), text.Plural(r.Snapshots, "snapshot"), text.Size(r.Bytes)))
 	for _, text := range r.Warnings {
 		row(w, "warning", text)
 	}
@@ -137,7 +137,7 @@ func backupBucketFlag() cli.Flag {
 
 // inspectBackup fills in v.Backup from the second bucket itself: if --backup-bucket names one, or if the cluster file
 // does and no compactor has reported on it.
-func (b *bucket) inspectBackup(ctx context.Context, c *cli.Context, v *clusterview.View) error {
+func (b *clusterBucket) inspectBackup(ctx context.Context, c *cli.Context, v *clusterview.View) error {
 	to := c.String("backup-bucket")
 	if to == "" && v.Backup == nil {
 		to = b.settings.Backup.Bucket

@@ -12,8 +12,8 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	inbucket "github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -74,7 +74,7 @@ replaced are "freed".
 // tailFrom is the revision that the last n chunks begin at. It goes back from snapshot to snapshot, so that it doesn't
 // list all the chunks that are kept for restores.
 func tailFrom(ctx context.Context, st objectstore.Store, n int) (record.Revision, error) {
-	snapshots, err := inbucket.Snapshots(ctx, st)
+	snapshots, err := bucket.Snapshots(ctx, st)
 	if err != nil {
 		return 1, err
 	}
@@ -135,7 +135,7 @@ func readLogPage(ctx context.Context, st objectstore.Store, clusterID string, fr
 	}
 	// Snapshots after the chunks: those that are missing are in these.
 	l := &logOutput{Store: st.String(), Snapshots: []record.Revision{}}
-	snapshots, err := inbucket.Snapshots(ctx, st)
+	snapshots, err := bucket.Snapshots(ctx, st)
 	if err != nil {
 		return nil, err
 	}
@@ -280,7 +280,7 @@ func (l *logOutput) show(c *cli.Context) error {
 		}
 	}
 	if bad > 0 {
-		return fmt.Errorf("%s: %s in the chain; see netsyctl bucket verify", l.Store, format.Plural(bad, "fault"))
+		return fmt.Errorf("%s: %s in the chain; see netsyctl bucket verify", l.Store, text.Plural(bad, "fault"))
 	}
 	return nil
 }
@@ -312,6 +312,6 @@ func (s *slotRow) row(w io.Writer) {
 	case slotFreed, slotGap:
 		row(w, first, last, s.Kind, "-", "-", "-", "-", "-", orDash(note))
 	default:
-		row(w, first, last, s.Kind, strconv.FormatInt(s.Records, 10), format.Size(s.Size), strconv.FormatInt(int64(s.Epoch), 10), orDash(s.Leader), created, orDash(note))
+		row(w, first, last, s.Kind, strconv.FormatInt(s.Records, 10), text.Size(s.Size), strconv.FormatInt(int64(s.Epoch), 10), orDash(s.Leader), created, orDash(note))
 	}
 }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/bucket/age"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -81,7 +81,7 @@ func listSnapshots(ctx context.Context, st objectstore.Store) (*snapshotsOutput,
 	if err != nil {
 		return nil, err
 	}
-	notes, err := age.List(ctx, st)
+	notes, err := bucket.ListAges(ctx, st)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +120,7 @@ func (l *snapshotsOutput) show(c *cli.Context) error {
 		}
 	}
 	if bad > 0 {
-		return fmt.Errorf("%s: %s damaged; see netsyctl bucket verify", l.Store, format.Plural(bad, "snapshot"))
+		return fmt.Errorf("%s: %s damaged; see netsyctl bucket verify", l.Store, text.Plural(bad, "snapshot"))
 	}
 	return nil
 }
@@ -130,11 +130,11 @@ func (l *snapshotsOutput) table(w io.Writer) {
 	for _, s := range l.Snapshots {
 		age := l.now.Sub(s.Written).Round(time.Second).String()
 		if s.Problem != "" {
-			row(w, strconv.FormatInt(int64(s.Revision), 10), "-", "-", "-", format.Size(s.Size), age, s.Problem)
+			row(w, strconv.FormatInt(int64(s.Revision), 10), "-", "-", "-", text.Size(s.Size), age, s.Problem)
 			continue
 		}
 		row(w, strconv.FormatInt(int64(s.Revision), 10), strconv.FormatInt(int64(s.Epoch), 10), strconv.FormatInt(int64(s.Purged)+1, 10),
-			strconv.FormatInt(s.Records, 10), format.Size(s.Size), age, s.Key)
+			strconv.FormatInt(s.Records, 10), text.Size(s.Size), age, s.Key)
 	}
 }
 
@@ -180,7 +180,7 @@ type made struct {
 // snapshotMaker is the header's leader id of what create makes.
 const snapshotMaker = "netsyctl"
 
-func (m *made) create(ctx context.Context, b *bucket, dir string) (err error) {
+func (m *made) create(ctx context.Context, b *clusterBucket, dir string) (err error) {
 	cluster, err := b.readCluster(ctx)
 	if err != nil {
 		return err
@@ -206,7 +206,7 @@ func (m *made) create(ctx context.Context, b *bucket, dir string) (err error) {
 	if info.Last.Revision == base.Revision {
 		return nil // nothing was written since
 	}
-	m.step("writing %s, %s, and reading it back", info.Key, format.Size(info.Size))
+	m.step("writing %s, %s, and reading it back", info.Key, text.Size(info.Size))
 	m.Created, err = st.Publish(ctx, d, func(p snapshot.Progress) { m.at("bytes ("+p.Phase+")", p.Bytes, p.OfBytes) })
 	return err
 }
@@ -219,7 +219,7 @@ func (m *made) table(w io.Writer) {
 	row(w, "snapshot", m.Key+" "+what)
 	row(w, "revision", fmt.Sprintf("%d of epoch %d", m.Revision, m.Epoch))
 	row(w, "history from", fmt.Sprintf("revision %d", m.Purged+1))
-	row(w, "contents", fmt.Sprintf("%d records, %s", m.Records, format.Size(m.Size)))
+	row(w, "contents", fmt.Sprintf("%d records, %s", m.Records, text.Size(m.Size)))
 }
 
 func snapshotVerifyCommand() *cli.Command {

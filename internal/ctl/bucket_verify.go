@@ -6,7 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/history/verify"
 	"github.com/netsy-io/netsy/internal/status/findings"
 )
@@ -55,7 +55,7 @@ Exit status: 0 sound, perhaps with warnings, 1 errors or no data at all, 2 unrea
 				return &unjudgedError{err}
 			}
 			if n := r.Count(verify.Error); n > 0 {
-				return fmt.Errorf("%s is not sound: %s", st, format.Plural(n, "error"))
+				return fmt.Errorf("%s is not sound: %s", st, text.Plural(n, "error"))
 			}
 			if r.Unread != "" {
 				return &unjudgedError{fmt.Errorf("only the documents and the headers in %s were checked: %s", st, r.Unread)}
@@ -83,8 +83,8 @@ func (v *verified) table(w io.Writer) {
 	t := v.Totals
 	row(w, "bucket", v.Store)
 	row(w, "cluster", orDash(v.ClusterID))
-	row(w, "objects", fmt.Sprintf("%d, %s", t.Objects, format.Size(t.Bytes)))
-	row(w, "chunks", fmt.Sprintf("%d, and %s", t.Chunks-t.Tombstones, format.Plural(t.Tombstones, "tombstone")))
+	row(w, "objects", fmt.Sprintf("%d, %s", t.Objects, text.Size(t.Bytes)))
+	row(w, "chunks", fmt.Sprintf("%d, and %s", t.Chunks-t.Tombstones, text.Plural(t.Tombstones, "tombstone")))
 	row(w, "snapshots", fmt.Sprint(t.Snapshots))
 	if v.Unread == "" {
 		row(w, "records", fmt.Sprintf("%d, of %d keys at the end", t.Records, t.Keys))
@@ -92,7 +92,7 @@ func (v *verified) table(w io.Writer) {
 		row(w, "records", "not read: "+v.Unread)
 	}
 	row(w, "log", fmt.Sprintf("up to revision %d of epoch %d", t.Last, t.LastEpoch))
-	row(w, "verdict", fmt.Sprintf("%s: %s, %s", verdict, format.Plural(v.Count(verify.Error), "error"), format.Plural(v.Count(verify.Warning), "warning")))
+	row(w, "verdict", fmt.Sprintf("%s: %s, %s", verdict, text.Plural(v.Count(verify.Error), "error"), text.Plural(v.Count(verify.Warning), "warning")))
 	for _, f := range v.Findings {
 		row(w)
 		row(w, fmt.Sprintf("%s: %s: %s", f.Severity, f.Kind, f.Key))

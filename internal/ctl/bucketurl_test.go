@@ -68,7 +68,7 @@ func TestWhichBucket(t *testing.T) {
 }
 
 func TestCertificatesLeaveABucketEmpty(t *testing.T) {
-	b := &bucket{store: memstore.New(time.Now)}
+	b := &clusterBucket{store: memstore.New(time.Now)}
 	put := func(key string) {
 		if _, err := b.store.Put(t.Context(), key, []byte("x"), objectstore.Always()); err != nil {
 			t.Fatal(err)

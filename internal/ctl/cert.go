@@ -9,8 +9,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/input"
-	"github.com/netsy-io/netsy/internal/history/moment"
+	"github.com/netsy-io/netsy/internal/base/flags"
+	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
@@ -55,8 +55,8 @@ func forceFlag() cli.Flag {
 }
 
 func validityFlag(d time.Duration) cli.Flag {
-	return input.DurationOr(&cli.DurationFlag{Name: "validity", Value: d, DefaultText: d.String(),
-		Usage: "how long the certificate is valid, such as 12h or 90d"}, moment.ParseDuration)
+	return flags.DurationOr(&cli.DurationFlag{Name: "validity", Value: d, DefaultText: d.String(),
+		Usage: "how long the certificate is valid, such as 12h or 90d"}, replay.ParseDuration)
 }
 
 // written is what a command reports of the files it made.

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/foreignca"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
 // TestIssueWithForeignCA: a node accepts its certificate from a CA that netsyctl did not make.
 func TestIssueWithForeignCA(t *testing.T) {
-	root := foreignca.New(t, "etcd-ca")
+	root := testutil.ForeignCA(t, "etcd-ca")
 	intermediate := root.Intermediate(t, "etcd-intermediate")
 	cfssl := t.TempDir()
 	for name, from := range map[string]string{"ca.pem": root.CertFile, "ca-key.pem": root.KeyFile} {
@@ -39,7 +39,7 @@ func TestIssueWithForeignCA(t *testing.T) {
 }
 
 func TestForeignCARefusals(t *testing.T) {
-	root := foreignca.New(t, "etcd-ca")
+	root := testutil.ForeignCA(t, "etcd-ca")
 	restricted := root.Intermediate(t, "restricted", func(c *x509.Certificate) { c.PermittedDNSDomains = []string{"example.com"} })
 	for says, args := range map[string][]string{
 		"with --cluster-id":              {"--ca-dir", filepath.Dir(root.CertFile)},

@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
@@ -76,7 +76,7 @@ func inspect(c *cli.Context, name string, certs []*x509.Certificate) error {
 		bad += len(x.Problems)
 	}
 	if err == nil && bad > 0 {
-		err = fmt.Errorf("%s: %s", name, format.Plural(bad, "problem"))
+		err = fmt.Errorf("%s: %s", name, text.Plural(bad, "problem"))
 	}
 	return err
 }

@@ -35,12 +35,12 @@ func clusterCommand() *cli.Command {
 }
 
 // readCluster reads cluster.json; that there is none is put into words.
-func (b *bucket) readCluster(ctx context.Context) (registry.Cluster, error) {
+func (b *clusterBucket) readCluster(ctx context.Context) (registry.Cluster, error) {
 	c, err := b.reg.Cluster(ctx)
 	return c, b.inWords(ctx, err)
 }
 
-func (b *bucket) inWords(ctx context.Context, err error) error {
+func (b *clusterBucket) inWords(ctx context.Context, err error) error {
 	if errors.Is(err, registry.ErrNotFound) {
 		if marker, _ := backup.ReadMarker(ctx, b.store); marker != nil {
 			return fmt.Errorf("%s holds a copy of %s, and no cluster: netsyctl status says how to go on",

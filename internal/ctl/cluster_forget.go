@@ -51,7 +51,7 @@ type forgotten struct {
 
 // forget deregisters a node that doesn't answer. A second time it deletes what is left of the
 // registration, which nodes of earlier versions take for one.
-func (b *bucket) forget(ctx context.Context, id string, ask clusterview.Ask) (registry.Node, error) {
+func (b *clusterBucket) forget(ctx context.Context, id string, ask clusterview.Ask) (registry.Node, error) {
 	n, err := b.reg.Node(ctx, id)
 	if errors.Is(err, registry.ErrNotFound) {
 		return n, fmt.Errorf("%w: %q isn't registered (see netsyctl cluster show)", err, id)

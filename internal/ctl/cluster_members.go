@@ -53,7 +53,7 @@ type memberRow struct {
 
 // members lists them by node id. With damaged registrations it returns the others, and
 // an error.
-func (b *bucket) members(ctx context.Context) ([]memberRow, error) {
+func (b *clusterBucket) members(ctx context.Context) ([]memberRow, error) {
 	m, err := b.reg.Members(ctx)
 	if err != nil {
 		return nil, b.inWords(ctx, err)

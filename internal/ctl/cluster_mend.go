@@ -14,12 +14,12 @@ import (
 	"github.com/netsy-io/netsy/internal/status/findings"
 )
 
-func (b *bucket) checker() *scrub.Checker {
+func (b *clusterBucket) checker() *scrub.Checker {
 	return scrub.New(scrub.Options{Store: b.store, ClusterID: b.clusterID})
 }
 
 // mend is cluster recover --from-nodes for a bucket with damaged objects. It tries the nodes until one has what is needed.
-func (b *bucket) mend(c *cli.Context, checker *scrub.Checker, nodes []clusterview.Asked) error {
+func (b *clusterBucket) mend(c *cli.Context, checker *scrub.Checker, nodes []clusterview.Asked) error {
 	d, err := dialer(c, b.clusterID)
 	if err != nil {
 		return err

@@ -98,7 +98,7 @@ func setQuota(c *cli.Context, role string) error {
 	return showChange(c, q, func(w io.Writer) { quotaTable(w, []clusterview.RoleQuota{q}) })
 }
 
-func (b *bucket) setQuota(c *cli.Context, primary *clusterview.Node, q clusterview.RoleQuota) error {
+func (b *clusterBucket) setQuota(c *cli.Context, primary *clusterview.Node, q clusterview.RoleQuota) error {
 	d, err := dialer(c, b.clusterID)
 	if err != nil {
 		return err
@@ -124,7 +124,7 @@ func (b *bucket) setQuota(c *cli.Context, primary *clusterview.Node, q clustervi
 }
 
 // readQuotas asks the Primary, which it returns, too.
-func readQuotas(c *cli.Context) (*bucket, []clusterview.RoleQuota, *clusterview.Node, error) {
+func readQuotas(c *cli.Context) (*clusterBucket, []clusterview.RoleQuota, *clusterview.Node, error) {
 	b, err := openBucket(c)
 	if err != nil {
 		return nil, nil, nil, err

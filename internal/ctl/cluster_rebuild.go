@@ -24,7 +24,7 @@ type rebuildResult struct {
 }
 
 // rebuild shows the plan, and carries it out if the flags say so.
-func (b *bucket) rebuild(c *cli.Context, p *findings.RebuildPlan) error {
+func (b *clusterBucket) rebuild(c *cli.Context, p *findings.RebuildPlan) error {
 	result := rebuildResult{
 		Cause: p.Cause.Kind.Cause() + ": " + p.Cause.Detail, Source: p.Source.Registered.NodeID, Revision: p.Source.Answer.Tail.Revision,
 		Missing: append([]string{}, p.Missing...),

@@ -11,7 +11,7 @@ import (
 
 	clientpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -44,7 +44,7 @@ func TestRebuildRealCluster(t *testing.T) {
 	}
 	t.Run("the objects are deleted", func(t *testing.T) { testRebuild(t, "", deleteAll) })
 	t.Run("the objects of an encrypted cluster are deleted", func(t *testing.T) {
-		effort.Long(t)
+		testutil.Long(t)
 		key := filepath.Join(t.TempDir(), "master.key")
 		orPanic(keyring.GenerateKeyFile(key))
 		testRebuild(t, key, deleteAll) // its last step, verify, refuses a plain file

@@ -11,8 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
@@ -92,7 +92,7 @@ func runRecover(c *cli.Context) error {
 const noticedWithin = 35 * time.Second
 
 // awaitMembers observes the cluster. For --from-nodes it waits until all members have noticed what happened to the bucket.
-func (b *bucket) awaitMembers(c *cli.Context) (observation, error) {
+func (b *clusterBucket) awaitMembers(c *cli.Context) (observation, error) {
 	tell := sync.OnceFunc(func() {
 		fmt.Fprintf(c.App.ErrWriter, "waiting up to %v for all nodes to show themselves in the bucket\n", noticedWithin)
 	})
@@ -107,7 +107,7 @@ func (b *bucket) awaitMembers(c *cli.Context) (observation, error) {
 			return o, nil
 		}
 		tell()
-		if err := sleep.For(c.Context, time.Second); err != nil {
+		if err := wait.For(c.Context, time.Second); err != nil {
 			return o, err
 		}
 	}
@@ -129,7 +129,7 @@ func (o observation) mayRecover() error {
 }
 
 // giveUpVoters shows what is at risk, and gives it up if the flags say so. If no voter is lost, it shows what else was found.
-func (b *bucket) giveUpVoters(c *cli.Context, found []findings.Finding) error {
+func (b *clusterBucket) giveUpVoters(c *cli.Context, found []findings.Finding) error {
 	ask, err := asker(c, b.clusterID)
 	if err != nil {
 		return err
@@ -204,7 +204,7 @@ func refusal(f recovery.Survey) error {
 
 // confirm asks the user to type the cluster's id. It names the bucket too, because many clusters have the default id.
 func confirm(c *cli.Context, clusterID string) error {
-	fmt.Fprintf(c.App.ErrWriter, "\nType the cluster's id, %s, to change %s: ", clusterID, format.Text(chosen(c).String()))
+	fmt.Fprintf(c.App.ErrWriter, "\nType the cluster's id, %s, to change %s: ", clusterID, text.Printable(chosen(c).String()))
 	line, err := bufio.NewReader(c.App.Reader).ReadString('\n')
 	if err != nil && !errors.Is(err, io.EOF) {
 		return fmt.Errorf("reading the confirmation: %w", err)

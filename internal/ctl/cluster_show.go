@@ -7,7 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -41,7 +41,7 @@ func clusterShowCommand() *cli.Command {
 }
 
 // view looks at the cluster; without ask, at the bucket alone.
-func (b *bucket) view(ctx context.Context, ask clusterview.Ask) (*clusterview.View, error) {
+func (b *clusterBucket) view(ctx context.Context, ask clusterview.Ask) (*clusterview.View, error) {
 	v, err := clusterview.Look(ctx, b.store, b.clusterID, ask)
 	return v, b.inWords(ctx, err)
 }
@@ -49,7 +49,7 @@ func (b *bucket) view(ctx context.Context, ask clusterview.Ask) (*clusterview.Vi
 // damagedDocuments fails if something couldn't be read, which has been shown.
 func damagedDocuments(v *clusterview.View) error {
 	if n := len(v.Problems); n > 0 {
-		return fmt.Errorf("%s: %s", v.Store, format.Plural(n, "problem"))
+		return fmt.Errorf("%s: %s", v.Store, text.Plural(n, "problem"))
 	}
 	return nil
 }

@@ -6,14 +6,14 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
 )
 
 // moveStrays is cluster recover --move-strays.
-func (b *bucket) moveStrays(c *cli.Context, keys []string, dir string) error {
+func (b *clusterBucket) moveStrays(c *cli.Context, keys []string, dir string) error {
 	if len(keys) > 0 && !c.Bool("yes") {
-		fmt.Fprintf(c.App.ErrWriter, "These objects will be moved from the bucket into %s: %q\n", format.Text(dir), keys)
+		fmt.Fprintf(c.App.ErrWriter, "These objects will be moved from the bucket into %s: %q\n", text.Printable(dir), keys)
 		if err := confirm(c, b.clusterID); err != nil {
 			return err
 		}
@@ -27,5 +27,5 @@ func (b *bucket) moveStrays(c *cli.Context, keys []string, dir string) error {
 		Moved []string `json:"moved"`
 		Into  string   `json:"into"`
 	}{append([]string{}, keys...), dir}
-	return showChange(c, result, func(w io.Writer) { row(w, "moved", format.Plural(len(keys), "object")+" into "+dir) })
+	return showChange(c, result, func(w io.Writer) { row(w, "moved", text.Plural(len(keys), "object")+" into "+dir) })
 }

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -113,7 +113,7 @@ func (l *lab) path(name string) string { return filepath.Join(l.dir, name) }
 func (l *lab) register(id string) *labNode {
 	l.t.Helper()
 	mustRun(l.t, "cert", "node", "--dir", l.dir, "--ip", "127.0.0.1", id)
-	n := &labNode{ref: registry.NodeRef{NodeID: id, Incarnation: "i-" + id}, addr: freeport.Addr(l.t)}
+	n := &labNode{ref: registry.NodeRef{NodeID: id, Incarnation: "i-" + id}, addr: testutil.FreeAddr(l.t)}
 	l.nodes[id] = n
 	for starts := range int64(2) {
 		l.must(l.reg.RegisterNode(l.t.Context(), registry.Node{NodeID: id, Incarnation: n.ref.Incarnation, StartCount: starts + 1, Version: "v1",

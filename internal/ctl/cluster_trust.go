@@ -7,7 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/stranger"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
@@ -31,7 +31,7 @@ nodes and electors, run this, and start them with NETSY_TLS_* (ca), or with --bu
 			if err != nil {
 				return err
 			}
-			word = input.Word(word)
+			word = flags.Word(word)
 			kind, ok := map[string]registry.Trust{"ca": registry.TrustCA, "bucket": registry.TrustBucket}[word]
 			if !ok {
 				return wrongUse("the kind of trust is ca or bucket (got %q)", word)
@@ -48,7 +48,7 @@ nodes and electors, run this, and start them with NETSY_TLS_* (ca), or with --bu
 	}
 }
 
-func (b *bucket) changeTrust(ctx context.Context, kind registry.Trust) error {
+func (b *clusterBucket) changeTrust(ctx context.Context, kind registry.Trust) error {
 	c, err := b.readCluster(ctx)
 	if err != nil || c.Trust == kind {
 		return err

@@ -5,7 +5,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/flags"
 )
 
 func completionCommand() *cli.Command {
@@ -35,7 +35,7 @@ func completionCommand() *cli.Command {
 }
 
 func completionScript(app *cli.App, shell string) (string, error) {
-	switch input.Word(shell) {
+	switch flags.Word(shell) {
 	case "bash":
 		return bashCompletion, nil
 	case "zsh":

@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
@@ -63,7 +63,7 @@ func showValidation(c *cli.Context, name string, err error) error {
 		}
 	})
 	if shown == nil && !v.Valid {
-		return fmt.Errorf("%s: %s", name, format.Plural(len(v.Problems), "problem"))
+		return fmt.Errorf("%s: %s", name, text.Plural(len(v.Problems), "problem"))
 	}
 	return shown
 }

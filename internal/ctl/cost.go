@@ -15,11 +15,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/base/redact"
-	"github.com/netsy-io/netsy/internal/base/sleep"
-	"github.com/netsy-io/netsy/internal/base/textfile"
-	inbucket "github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/ctl/cost"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
@@ -116,7 +115,7 @@ func runCost(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	contents, err := inbucket.List(c.Context, b.store)
+	contents, err := bucket.List(c.Context, b.store)
 	if err != nil {
 		return err
 	}
@@ -138,7 +137,7 @@ func pricesOf(c *cli.Context) (cost.Prices, error) {
 		if err != nil {
 			return p, wrongUse("--prices: %w", err)
 		}
-		if p, err = cost.ParsePrices(textfile.Decode(b), p); err != nil {
+		if p, err = cost.ParsePrices(text.Decode(b), p); err != nil {
 			return p, wrongUse("%s: %w", path, err)
 		}
 	}
@@ -222,7 +221,7 @@ func (x *costOutput) measure(ctx context.Context, targets []string, window time.
 	answer := len(targets) - len(failed)
 	if window > 0 && answer > 0 {
 		p.step("watching the counters of %s for %s", processes(answer), window)
-		if sleep.For(ctx, window) != nil {
+		if wait.For(ctx, window) != nil {
 			return nil, ctx.Err()
 		}
 		var lost map[string]error
@@ -272,7 +271,7 @@ func scrapeAll(ctx context.Context, urls []string) (map[string]*cost.Sample, map
 func (x *costOutput) table(w io.Writer) {
 	row(w, "cluster", x.ClusterID+" in "+x.Store)
 	row(w, "restorable", x.Reach.String())
-	row(w, "keeping that", fmt.Sprintf("%s a month: %s, %s of what is stored", money(x.ForRestores.Cost), format.Plural(x.ForRestores.Objects, "object"), format.Size(x.ForRestores.Bytes)))
+	row(w, "keeping that", fmt.Sprintf("%s a month: %s, %s of what is stored", money(x.ForRestores.Cost), text.Plural(x.ForRestores.Objects, "object"), text.Size(x.ForRestores.Bytes)))
 	row(w, "checking it", "about "+money(x.Checks)+" a month, of which a window shorter than a day misses most")
 	row(w, "measured", x.howMeasured())
 	for _, p := range x.Processes {
@@ -289,13 +288,13 @@ func (x *costOutput) table(w io.Writer) {
 		for _, o := range x.Operations {
 			row(w, o.Operation, o.Class, count(o.Measured), count(o.Month), money(o.Cost))
 		}
-		row(w, "bytes written", "-", format.Size(x.WrittenBytes), "-", "-")
-		row(w, "bytes read", "read", format.Size(x.ReadBytes), format.Size(x.ReadMonth), money(x.ReadCost))
+		row(w, "bytes written", "-", text.Size(x.WrittenBytes), "-", "-")
+		row(w, "bytes read", "read", text.Size(x.ReadBytes), text.Size(x.ReadMonth), money(x.ReadCost))
 		row(w)
 	}
 	row(w, "STORED", "OBJECTS", "SIZE", "COST A MONTH")
 	for _, s := range x.Stored {
-		row(w, s.Kind, strconv.Itoa(s.Objects), format.Size(s.Bytes), money(s.Cost))
+		row(w, s.Kind, strconv.Itoa(s.Objects), text.Size(s.Bytes), money(s.Cost))
 	}
 	if x.Uncounted != "" {
 		row(w, "old versions", "not counted: "+x.Uncounted)

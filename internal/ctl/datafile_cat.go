@@ -13,7 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -36,7 +36,7 @@ that aren't UTF-8 are in key_base64. If the file is damaged, prints the records 
 
   netsyctl bucket datafile cat --values text --prefix /registry/pods/ snapshot.netsy`,
 		Flags: append(datafileFlags(),
-			input.AnyCase(&cli.StringFlag{Name: "values", Value: valuesBase64, Usage: strings.Join(valueStyles, ", ")}),
+			flags.AnyCase(&cli.StringFlag{Name: "values", Value: valuesBase64, Usage: strings.Join(valueStyles, ", ")}),
 			&cli.StringFlag{Name: "prefix", Usage: "only records whose key begins with it"}, olderFlag("key-prefix", "prefix")),
 		Action: func(c *cli.Context) error {
 			name, err := oneArg(c, "FILE")

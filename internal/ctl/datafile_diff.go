@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -38,7 +38,7 @@ damaged or unreadable.
 				return err
 			}
 			if d.Total > 0 {
-				return fmt.Errorf("%s", format.Plural(d.Total, "difference"))
+				return fmt.Errorf("%s", text.Plural(d.Total, "difference"))
 			}
 			return nil
 		},

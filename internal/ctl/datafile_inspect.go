@@ -11,7 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -147,7 +147,7 @@ func (x *fileOutput) verdict() error {
 func (x *fileOutput) table(w io.Writer) {
 	row(w, "file", x.File)
 	row(w, "kind", x.Kind)
-	row(w, "size", fmt.Sprintf("%s, compression %s", format.Size(x.Size), x.Compression))
+	row(w, "size", fmt.Sprintf("%s, compression %s", text.Size(x.Size), x.Compression))
 	row(w, "epoch", strconv.FormatInt(int64(x.Epoch), 10))
 	row(w, "written by", orDash(x.Leader))
 	if x.Created != nil {
@@ -170,8 +170,8 @@ func (x *fileOutput) table(w io.Writer) {
 	}
 	if x.Kind != slotTombstone {
 		row(w, "revisions", fmt.Sprintf("%d to %d", x.First, x.Last))
-		row(w, "records", fmt.Sprintf("%d, of them %s", x.Records, format.Plural(int(x.Deletes), "delete")))
-		row(w, "contents", format.Size(x.Contents)+" of keys and values")
+		row(w, "records", fmt.Sprintf("%d, of them %s", x.Records, text.Plural(int(x.Deletes), "delete")))
+		row(w, "contents", text.Size(x.Contents)+" of keys and values")
 		row(w, "checksum", orDash(x.CRC))
 	}
 	if x.Problem != "" {

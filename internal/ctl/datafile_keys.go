@@ -10,8 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/input"
-	"github.com/netsy-io/netsy/internal/base/textfile"
+	"github.com/netsy-io/netsy/internal/base/flags"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -57,7 +57,7 @@ func (k fileKeys) Key(id datafile.KeyID) (*datafile.Key, error) {
 		return encryption.Of(keyring.Visit(ctx, st, k.master)).Key(ctx, id)
 	}
 	st, _, err := openSource(k.c)
-	if errors.As(err, new(*input.UsageError)) {
+	if errors.As(err, new(*flags.UsageError)) {
 		return nil, fmt.Errorf("there is no %s: name the file's keyring with --keyring, or its bucket with --bucket or --config",
 			filepath.Base(k.path)+keyringSuffix)
 	} else if err != nil {
@@ -78,7 +78,7 @@ func openKeyringFile(ctx context.Context, path, setting string) (*keyring.Ring, 
 		return nil, err
 	}
 	master, unusable := keyring.ParseMaster(setting)
-	ring, err := keyring.OpenBytes(ctx, textfile.Decode(doc), master)
+	ring, err := keyring.OpenBytes(ctx, text.Decode(doc), master)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 func datafileVerifyCommand() *cli.Command {
@@ -61,7 +61,7 @@ func verifyDataFiles(c *cli.Context) error {
 		}
 	})
 	if err == nil && bad > 0 {
-		err = fmt.Errorf("%d of %s not sound", bad, format.Plural(len(list), "file"))
+		err = fmt.Errorf("%d of %s not sound", bad, text.Plural(len(list), "file"))
 	}
 	return err
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
@@ -41,9 +41,9 @@ them. The data stays in --dir.
 			&cli.IntFlag{Name: "client-port", Value: 2378, Usage: "port for etcd clients"},
 			&cli.IntFlag{Name: "peer-port", Value: 2381, Usage: "port between the processes"},
 			&cli.IntFlag{Name: "health-port", Value: 8080, Usage: "port for the status page, health and metrics; another if it is taken, 0 for none"},
-			input.AnyCase(&cli.StringFlag{Name: "etcd-api", Value: string(etcdapi.ProfileEtcd), Usage: "etcd (for etcdctl, too) or kubernetes (for kube-apiserver)"}),
+			flags.AnyCase(&cli.StringFlag{Name: "etcd-api", Value: string(etcdapi.ProfileEtcd), Usage: "etcd (for etcdctl, too) or kubernetes (for kube-apiserver)"}),
 			masterKeyFlag(),
-			input.AnyCase(&cli.StringFlag{Name: "log-level", Value: "warn", Usage: "trace, debug, info, warn or error"}),
+			flags.AnyCase(&cli.StringFlag{Name: "log-level", Value: "warn", Usage: "trace, debug, info, warn or error"}),
 		},
 		Action: runDev,
 	}
@@ -104,7 +104,7 @@ func runDev(c *cli.Context) error {
 func environment(c *devcluster.Cluster) string {
 	var b strings.Builder
 	set := func(name, value string) {
-		fmt.Fprintf(&b, "export %s=%s\n", name, shell.Command(value))
+		fmt.Fprintf(&b, "export %s=%s\n", name, text.Command(value))
 	}
 	b.WriteString("unset NETSY_CONTEXT NETSY_BUCKET\n") // they would go before NETSY_CONFIG
 	admin := c.AdminFiles()
@@ -135,6 +135,6 @@ kube-apiserver:  --etcd-servers=%s \
   --etcd-certfile=%s \
   --etcd-keyfile=%s
 
-`, shell.Command(env), shell.Command(os.Args[0]), strings.Join(c.Endpoints(), ","),
-		shell.Command(ca), shell.Command(cert), shell.Command(key))
+`, text.Command(env), text.Command(os.Args[0]), strings.Join(c.Endpoints(), ","),
+		text.Command(ca), text.Command(cert), text.Command(key))
 }

@@ -9,10 +9,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/history/lookback"
-	"github.com/netsy-io/netsy/internal/history/manifest"
-	"github.com/netsy-io/netsy/internal/history/moment"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
 )
 
@@ -27,7 +25,7 @@ again is not listed. Reads the bucket, so it also works when all nodes are down.
   netsyctl diff --bucket s3://prod/netsy --since "10m ago"
   netsyctl diff --bucket s3://prod/netsy --since before-upgrade --namespace shop`,
 		Flags: pastFlags(append(selectionFlags(), showSecretsFlag(),
-			&cli.StringFlag{Name: "since", Required: true, Usage: "the first moment: " + moment.Forms},
+			&cli.StringFlag{Name: "since", Required: true, Usage: "the first moment: " + replay.MomentForms},
 			&cli.StringFlag{Name: "until", Usage: "the second moment (default: now)"},
 			&cli.IntFlag{Name: "limit", Value: 1000, Usage: "rows of the table, and changes that show their fields; 0: all"})...),
 		Action: runDiff,
@@ -35,14 +33,14 @@ again is not listed. Reads the bucket, so it also works when all nodes are down.
 }
 
 type changesOutput struct {
-	Since    replay.Point          `json:"since"`
-	Until    replay.Point          `json:"until"`
-	Created  int                   `json:"created"`
-	Changed  int                   `json:"changed"`
-	Deleted  int                   `json:"deleted"`
-	Warnings []string              `json:"warnings,omitempty"`
-	Changes  []lookback.Difference `json:"changes"`
-	Fleeting []lookback.Difference `json:"came_and_went,omitempty"`
+	Since    replay.Point       `json:"since"`
+	Until    replay.Point       `json:"until"`
+	Created  int                `json:"created"`
+	Changed  int                `json:"changed"`
+	Deleted  int                `json:"deleted"`
+	Warnings []string           `json:"warnings,omitempty"`
+	Changes  []query.Difference `json:"changes"`
+	Fleeting []query.Difference `json:"came_and_went,omitempty"`
 }
 
 func runDiff(c *cli.Context) error {
@@ -62,35 +60,35 @@ func runDiff(c *cli.Context) error {
 	if since.IsZero() {
 		return wrongUse(`--since must be in the past, such as "10m ago"`)
 	}
-	changes, read, err := lookback.Diff(c.Context, p.src, sel, since, until)
+	changes, read, err := query.Diff(c.Context, p.src, sel, since, until)
 	if err != nil {
 		return err
 	}
-	counts := map[lookback.Change]int{}
-	var fleeting []lookback.Difference
+	counts := map[query.Change]int{}
+	var fleeting []query.Difference
 	for _, d := range changes {
-		if counts[d.Change]++; d.Change == lookback.Fleeting {
+		if counts[d.Change]++; d.Change == query.Fleeting {
 			fleeting = append(fleeting, d)
 		}
 	}
-	changes = slices.DeleteFunc(changes, func(d lookback.Difference) bool { return d.Change == lookback.Fleeting })
+	changes = slices.DeleteFunc(changes, func(d query.Difference) bool { return d.Change == query.Fleeting })
 	if err := p.addFields(read, changes); err != nil {
 		return err
 	}
 	out := changesOutput{
 		Since: read.Since, Until: read.At, Warnings: readWarnings(read), Changes: changes, Fleeting: fleeting,
-		Created: counts[lookback.Created], Changed: counts[lookback.Changed], Deleted: counts[lookback.Deleted],
+		Created: counts[query.Created], Changed: counts[query.Changed], Deleted: counts[query.Deleted],
 	}
 	defer warnPeople(c, out.Warnings)
 	return show(c, out, func(w io.Writer) { out.table(w, c.Int("limit")) })
 }
 
-func (p *past) addFields(read replay.Result, changes []lookback.Difference) error {
+func (p *past) addFields(read replay.Result, changes []query.Difference) error {
 	changes, _ = limited(changes, p.c.Int("limit"))
-	err := lookback.AddFields(p.c.Context, p.src, read, changes)
+	err := query.AddFields(p.c.Context, p.src, read, changes)
 	for i, d := range changes {
 		if d.Secret && !p.c.Bool("show-secrets") {
-			changes[i].Fields = manifest.Hide(d.Fields)
+			changes[i].Fields = query.HideFields(d.Fields)
 		}
 	}
 	return err
@@ -102,17 +100,17 @@ func (o *changesOutput) table(w io.Writer, limit int) {
 		row(w, "CHANGE", "REVISION", "TIME", "SIZE", "WRITTEN BY", "KIND", "NAMESPACE", "KEY")
 	}
 	for _, d := range changes {
-		revision, size := "-", format.Size(d.Size)
+		revision, size := "-", text.Size(d.Size)
 		if d.Revision > 0 {
 			revision = strconv.FormatInt(int64(d.Revision), 10)
 		}
-		if d.Change == lookback.Deleted {
-			size = format.Size(d.SizeBefore)
-		} else if d.Change == lookback.Fleeting {
+		if d.Change == query.Deleted {
+			size = text.Size(d.SizeBefore)
+		} else if d.Change == query.Fleeting {
 			size = "-"
 		}
-		row(w, string(d.Change), revision, timeText(d.Time), size, orDash(format.Text(d.Writer)),
-			orDash(format.Text(d.Kind)), orDash(format.Text(d.Namespace)), format.Text(d.Key))
+		row(w, string(d.Change), revision, timeText(d.Time), size, orDash(text.Printable(d.Writer)),
+			orDash(text.Printable(d.Kind)), orDash(text.Printable(d.Namespace)), text.Printable(d.Key))
 		for _, line := range fieldLines(d.Fields) {
 			row(w, "", "", "", "", "", "", "", "  "+line)
 		}

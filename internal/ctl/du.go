@@ -8,9 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/history/lookback"
-	"github.com/netsy-io/netsy/internal/history/moment"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
 )
 
@@ -25,7 +24,7 @@ nodes' disks hold; --since counts from another moment. Works when all nodes are 
   netsyctl du --bucket s3://prod/netsy
   netsyctl du --bucket s3://prod/netsy --since "12h ago" --prefix /registry/ --depth 1`,
 		Flags: pastFlags(append(selectionFlags(),
-			&cli.StringFlag{Name: "since", Usage: "count history from this moment on: " + moment.Forms},
+			&cli.StringFlag{Name: "since", Usage: "count history from this moment on: " + replay.MomentForms},
 			&cli.IntFlag{Name: "depth", Value: 2, Usage: "how many segments of a key, after --prefix, make its prefix"},
 			&cli.IntFlag{Name: "limit", Value: 20, Usage: "entries of each list; 0 lists all groups, and 100 keys"})...),
 		Action: runDu,
@@ -35,7 +34,7 @@ nodes' disks hold; --since counts from another moment. Works when all nodes are 
 type duOutput struct {
 	At           replay.Point `json:"at"`
 	HistorySince replay.Point `json:"history_since"`
-	lookback.Report
+	query.Report
 	Warnings []string `json:"warnings,omitempty"`
 }
 
@@ -47,7 +46,7 @@ func runDu(c *cli.Context) error {
 	if err := cmp.Or(noArgs(c), err, notNegative(c, "limit")); err != nil {
 		return err
 	}
-	o := lookback.UsageOptions{Selection: sel, Depth: c.Int("depth"), Top: c.Int("limit")}
+	o := query.UsageOptions{Selection: sel, Depth: c.Int("depth"), Top: c.Int("limit")}
 	if o.Depth < 1 || o.Depth > maxDepth {
 		return wrongUse("--depth must be from 1 to %d (got %d)", maxDepth, o.Depth)
 	}
@@ -58,7 +57,7 @@ func runDu(c *cli.Context) error {
 	if o.Since, err = p.moment("since"); err != nil {
 		return err
 	}
-	report, read, err := lookback.Measure(c.Context, p.src, o)
+	report, read, err := query.Measure(c.Context, p.src, o)
 	if err != nil {
 		return err
 	}
@@ -68,31 +67,31 @@ func runDu(c *cli.Context) error {
 }
 
 func (o *duOutput) table(w io.Writer) {
-	row(w, "live data:", fmt.Sprintf("%s in %s, at %s", format.Size(o.Total.LiveBytes), format.Plural(int(o.Total.Keys), "key"), pointText(o.At)))
+	row(w, "live data:", fmt.Sprintf("%s in %s, at %s", text.Size(o.Total.LiveBytes), text.Plural(int(o.Total.Keys), "key"), pointText(o.At)))
 	row(w, "history:", fmt.Sprintf("%s in %s, since %s",
-		format.Size(o.Total.HistoryBytes), format.Plural(int(o.Total.OldVersions), "old version"), pointText(o.HistorySince)))
+		text.Size(o.Total.HistoryBytes), text.Plural(int(o.Total.OldVersions), "old version"), pointText(o.HistorySince)))
 	if own := o.Internal; own.Keys > 0 {
 		row(w, "Netsy's own:", fmt.Sprintf("%s live and %s of history, for leases, users and terms",
-			format.Size(own.LiveBytes), format.Size(own.HistoryBytes)))
+			text.Size(own.LiveBytes), text.Size(own.HistoryBytes)))
 	}
-	usageRow := func(u lookback.Usage, name string) {
-		row(w, strconv.FormatInt(u.Keys, 10), format.Size(u.LiveBytes), strconv.FormatInt(u.OldVersions, 10), format.Size(u.HistoryBytes), name)
+	usageRow := func(u query.Usage, name string) {
+		row(w, strconv.FormatInt(u.Keys, 10), text.Size(u.LiveBytes), strconv.FormatInt(u.OldVersions, 10), text.Size(u.HistoryBytes), name)
 	}
 	heading := func(rows int, title string) {
 		if rows > 0 {
 			row(w, "\nKEYS", "LIVE", "OLD VERSIONS", "HISTORY", title)
 		}
 	}
-	groups := func(title string, all []lookback.Group) {
+	groups := func(title string, all []query.Group) {
 		heading(len(all), title)
 		for _, g := range all {
-			usageRow(g.Usage, cmp.Or(format.Text(g.Name), "(none)"))
+			usageRow(g.Usage, cmp.Or(text.Printable(g.Name), "(none)"))
 		}
 	}
-	keys := func(title string, all []lookback.KeyUsage) {
+	keys := func(title string, all []query.KeyUsage) {
 		heading(len(all), title)
 		for _, k := range all {
-			usageRow(k.Usage, format.Text(k.Key))
+			usageRow(k.Usage, text.Printable(k.Key))
 		}
 	}
 	groups("PREFIX", o.Prefixes)

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	inbucket "github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
@@ -24,7 +24,7 @@ import (
 var errNotEmpty = errors.New("there is something in the bucket already")
 
 // fill makes a finished draft the only snapshot of an empty bucket.
-func (b *bucket) fill(ctx context.Context, d *snapshot.Draft, keys newKeys, p *progress) error {
+func (b *clusterBucket) fill(ctx context.Context, d *snapshot.Draft, keys newKeys, p *progress) error {
 	if err := b.checkEmpty(ctx); err != nil { // again, because making the draft took time
 		return err
 	}
@@ -33,7 +33,7 @@ func (b *bucket) fill(ctx context.Context, d *snapshot.Draft, keys newKeys, p *p
 		return err
 	}
 	info := d.Info()
-	p.step("writing %s into %s, %s, and reading it back", info.Key, b.store, format.Size(info.Size))
+	p.step("writing %s into %s, %s, and reading it back", info.Key, b.store, text.Size(info.Size))
 	created, err := snapshot.New(st, snapshot.Options{}).Publish(ctx, d, p.bytes)
 	if err != nil {
 		return err
@@ -45,7 +45,7 @@ func (b *bucket) fill(ctx context.Context, d *snapshot.Draft, keys newKeys, p *p
 }
 
 // checkEmpty returns errNotEmpty if the bucket holds any trace of a history.
-func (b *bucket) checkEmpty(ctx context.Context) error {
+func (b *clusterBucket) checkEmpty(ctx context.Context) error {
 	rev, err := b.soleSnapshot(ctx)
 	if err == nil && rev != 0 {
 		err = notEmpty(b.store, []string{fmt.Sprintf("a snapshot at revision %d", rev)})
@@ -55,7 +55,7 @@ func (b *bucket) checkEmpty(ctx context.Context) error {
 
 // soleSnapshot says whether there is nothing (0), or nothing but one snapshot, whose revision is
 // returned. Anything else is errNotEmpty, which names it.
-func (b *bucket) soleSnapshot(ctx context.Context) (record.Revision, error) {
+func (b *clusterBucket) soleSnapshot(ctx context.Context) (record.Revision, error) {
 	const naming = 5 // objects; more would not say more
 	var names []string
 	page, err := listTraces(ctx, b.store, naming+1)
@@ -81,7 +81,7 @@ func (b *bucket) soleSnapshot(ctx context.Context) (record.Revision, error) {
 // leftOver reports whether an object is no trace of a history. A process that was killed as it started may have left its
 // certificate, and a restore that was interrupted its keyring.
 func leftOver(o objectstore.Info) bool {
-	return strings.HasPrefix(o.Key, trust.Prefix) || strings.HasPrefix(o.Key, inbucket.KeyHolderPrefix) || o.Key == inbucket.KeyringKey
+	return strings.HasPrefix(o.Key, trust.Prefix) || strings.HasPrefix(o.Key, bucket.KeyHolderPrefix) || o.Key == bucket.KeyringKey
 }
 
 // listTraces lists the first objects that aren't left over.

@@ -76,7 +76,7 @@ func runKeysList(c *cli.Context) error {
 }
 
 // show reads the keyring's present state, and shows it.
-func (o *keysOutput) show(c *cli.Context, b *bucket) (err error) {
+func (o *keysOutput) show(c *cli.Context, b *clusterBucket) (err error) {
 	o.Store = b.store.String()
 	if o.Status, err = clusterview.NewReader(b.store, b.clusterID).Encryption(c.Context); err != nil {
 		return err

@@ -118,7 +118,7 @@ func runKeysAdd(c *cli.Context) error {
 }
 
 // openKeyring opens the chosen cluster's keyring for a change.
-func openKeyring(c *cli.Context) (*bucket, *keyring.Ring, error) {
+func openKeyring(c *cli.Context) (*clusterBucket, *keyring.Ring, error) {
 	b, err := openBucket(c)
 	if err != nil {
 		return nil, nil, err
@@ -227,7 +227,7 @@ func runKeysRetire(c *cli.Context) error {
 	return out.show(c, b)
 }
 
-func retireDataKey(c *cli.Context, b *bucket, ring *keyring.Ring, id datafile.KeyID) error {
+func retireDataKey(c *cli.Context, b *clusterBucket, ring *keyring.Ring, id datafile.KeyID) error {
 	p := &progress{w: c.App.ErrWriter}
 	scan := func(st objectstore.Store) (keyring.Use, error) {
 		p.step("reading the headers of the files in %s", st)
@@ -244,7 +244,7 @@ func retireDataKey(c *cli.Context, b *bucket, ring *keyring.Ring, id datafile.Ke
 
 // copyNeeds reports whether the second bucket needs a data key. It looks into that bucket if it can, and otherwise goes
 // by the copier's report.
-func copyNeeds(c *cli.Context, b *bucket, d *keyring.Document, id datafile.KeyID, scan func(objectstore.Store) (keyring.Use, error)) (bool, error) {
+func copyNeeds(c *cli.Context, b *clusterBucket, d *keyring.Document, id datafile.KeyID, scan func(objectstore.Store) (keyring.Use, error)) (bool, error) {
 	report, err := backup.ReadReport(c.Context, b.store)
 	if err != nil {
 		return false, err

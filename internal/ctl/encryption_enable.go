@@ -69,7 +69,7 @@ func runEncryptionCancel(c *cli.Context) error {
 }
 
 // openHome opens the chosen bucket for a command without arguments. It refuses a copy, and an empty or retired bucket.
-func openHome(c *cli.Context) (*bucket, error) {
+func openHome(c *cli.Context) (*clusterBucket, error) {
 	if err := noArgs(c); err != nil {
 		return nil, err
 	}

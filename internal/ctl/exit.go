@@ -6,9 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/base/redact"
-	"github.com/netsy-io/netsy/internal/base/redact/cmdline"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -30,7 +29,7 @@ type unjudgedError struct{ err error }
 func (e *unjudgedError) Error() string { return e.err.Error() }
 func (e *unjudgedError) Unwrap() error { return e.err }
 
-func wrongUse(format string, args ...any) error { return input.WrongUse(format, args...) }
+func wrongUse(format string, args ...any) error { return flags.WrongUse(format, args...) }
 
 // Message returns what a program prints, without secrets, after the command line args returned err.
 func Message(err error, args []string) string {
@@ -39,13 +38,13 @@ func Message(err error, args []string) string {
 	if byURL && errors.As(err, new(*objectstore.Error)) {
 		text = config.InBucketTerms(text)
 	}
-	return redact.Text(cmdline.Passwords(text, args))
+	return redact.Text(flags.RedactPasswords(text, args))
 }
 
 // ExitStatus is the status that a program ends with whose command returned err.
 func ExitStatus(err error) int {
 	var unjudged *unjudgedError
-	var usage *input.UsageError
+	var usage *flags.UsageError
 	switch {
 	case err == nil:
 		return exitDone

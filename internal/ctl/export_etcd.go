@@ -10,11 +10,10 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
-	"github.com/netsy-io/netsy/internal/history/moment"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
@@ -32,7 +31,7 @@ their last writes when they stop. docs/migration.md has all steps.
 		Flags: append(tlsFlags(),
 			clusterFileFlag(),
 			&cli.StringFlag{Name: "out", Required: true, Usage: "the file to write; it must not exist"},
-			&cli.StringFlag{Name: "at", Usage: "the moment: " + moment.Forms + " (default: now)"},
+			&cli.StringFlag{Name: "at", Usage: "the moment: " + replay.MomentForms + " (default: now)"},
 			toRevisionFlag(),
 			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"},
 			outputFlag()),
@@ -48,7 +47,7 @@ their last writes when they stop. docs/migration.md has all steps.
 			if err != nil {
 				return err
 			}
-			ex := etcdExport{bucket: b, past: pastOf(c, b.store, b.clusterID), dir: c.String("temp-dir")}
+			ex := etcdExport{clusterBucket: b, past: pastOf(c, b.store, b.clusterID), dir: c.String("temp-dir")}
 			to, doubts, err := ex.revisionAt(c.Context, at)
 			if err != nil {
 				return err
@@ -66,7 +65,7 @@ their last writes when they stop. docs/migration.md has all steps.
 
 // etcdExport is one export.
 type etcdExport struct {
-	*bucket
+	*clusterBucket
 	*past
 	dir string
 }
@@ -115,8 +114,8 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 
 // revisionAt returns the last revision at a moment, or 0 for now. A time costs an extra reading of the history, because
 // merge has to know its last revision from the start.
-func (ex *etcdExport) revisionAt(ctx context.Context, at moment.Moment) (_ record.Revision, warnings []string, err error) {
-	if at == (moment.Moment{}) {
+func (ex *etcdExport) revisionAt(ctx context.Context, at replay.Moment) (_ record.Revision, warnings []string, err error) {
+	if at == (replay.Moment{}) {
 		return 0, nil, nil
 	}
 	rev, t, err := at.Resolve(ctx, ex.store)
@@ -178,7 +177,7 @@ func (ex *etcdExport) read(ctx context.Context, out string, r io.Reader) (s etcd
 
 func (r *exportResult) table(w io.Writer) {
 	row(w, "exported:", r.Store, "to", r.File)
-	row(w, "size:", format.Size(r.Size))
+	row(w, "size:", text.Size(r.Size))
 	for _, line := range []struct {
 		what string
 		n    int64

@@ -11,8 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/history/moment"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/history/undo"
 )
@@ -30,7 +29,7 @@ The file of an encrypted cluster is encrypted, too. Keep FILE.keyring.json with 
   netsyctl export keys --bucket s3://prod/netsy --namespace shop --at "1h ago" --out shop.netsy`,
 		Flags: pastFlags(append(slices.Concat(selectionFlags(), newKeysFlags()),
 			&cli.StringFlag{Name: "out", Required: true, Usage: "the file to write; it must not exist"},
-			&cli.StringFlag{Name: "at", Usage: "the moment: " + moment.Forms + " (default: now)"},
+			&cli.StringFlag{Name: "at", Usage: "the moment: " + replay.MomentForms + " (default: now)"},
 			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"})...),
 		Action: runExportKeys,
 	}
@@ -80,7 +79,7 @@ func runExportKeys(c *cli.Context) (err error) {
 	if out.Keys == 0 {
 		return fmt.Errorf("%v has no keys at %s: netsyctl du shows which prefixes and namespaces there are", sel, pointText(out.At))
 	}
-	p.step("writing %s to %s", format.Plural(out.Keys, "key"), path)
+	p.step("writing %s to %s", text.Plural(out.Keys, "key"), path)
 	d, err := state.Export(c.Context, dir)
 	if err != nil {
 		return err
@@ -91,13 +90,13 @@ func runExportKeys(c *cli.Context) (err error) {
 		return err
 	}
 	return show(c, out, func(w io.Writer) {
-		row(w, "exported:", fmt.Sprintf("%v to %s", sel, format.Text(path)))
+		row(w, "exported:", fmt.Sprintf("%v to %s", sel, text.Printable(path)))
 		row(w, "as of:", pointText(out.At))
 		row(w, "keys:", strconv.Itoa(out.Keys))
-		row(w, "size:", format.Size(out.Size))
+		row(w, "size:", text.Size(out.Size))
 		if out.Encrypted != "" {
 			row(w, "encrypted:", out.Encrypted)
-			row(w, "keyring:", format.Text(path+keyringSuffix))
+			row(w, "keyring:", text.Printable(path+keyringSuffix))
 		}
 	})
 }

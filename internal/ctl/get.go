@@ -11,10 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/history/lookback"
-	"github.com/netsy-io/netsy/internal/history/manifest"
-	"github.com/netsy-io/netsy/internal/history/moment"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 )
@@ -31,7 +29,7 @@ status, UID and owners.
   netsyctl get --bucket s3://prod/netsy --at "10m ago" --manifest deployment/web -n shop > web.yaml
   netsyctl get --bucket s3://prod/netsy --at 4711 --raw /app/config > config.old`,
 		Flags: pastFlags(
-			&cli.StringFlag{Name: "at", Usage: "the moment: " + moment.Forms + " (default: now)"},
+			&cli.StringFlag{Name: "at", Usage: "the moment: " + replay.MomentForms + " (default: now)"},
 			&cli.BoolFlag{Name: "raw", Usage: "print only the value, byte for byte"},
 			&cli.BoolFlag{Name: "manifest", Usage: "print only the Kubernetes object, as YAML that kubectl accepts"},
 			objectNamespaceFlag(), showSecretsFlag()),
@@ -40,7 +38,7 @@ status, UID and owners.
 }
 
 type getOutput struct {
-	lookback.Name
+	query.Name
 	versionRow
 	Object   json.RawMessage `json:"object,omitempty"` // a Kubernetes object that can be decoded
 	At       replay.Point    `json:"at"`
@@ -66,7 +64,7 @@ func runGet(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	name, v, read, err := lookback.Get(c.Context, p.src, sel, at)
+	name, v, read, err := query.Get(c.Context, p.src, sel, at)
 	defer warnPeople(c, readWarnings(read))
 	if err != nil {
 		return err
@@ -81,33 +79,33 @@ func runGet(c *cli.Context) error {
 	case c.Bool("manifest"):
 		return out.printManifest(c)
 	}
-	out.Object, _ = manifest.JSON(out.Value) // the table says why there is none
+	out.Object, _ = query.ObjectJSON(out.Value) // the table says why there is none
 	return show(c, out, out.table)
 }
 
 func (o *getOutput) printManifest(c *cli.Context) error {
-	object, err := manifest.Decode(o.Value)
+	object, err := query.DecodeObject(o.Value)
 	if err != nil {
 		return fmt.Errorf("%q has no manifest, because %w: --raw prints the stored bytes", o.Key, err)
 	}
-	if manifest.ForKubectl(object); c.String("output") == formatJSON {
+	if query.ForKubectl(object); c.String("output") == formatJSON {
 		return writeJSON(c.App.Writer, object)
 	}
 	return writeYAML(c.App.Writer, object)
 }
 
 func (o *getOutput) table(w io.Writer) {
-	row(w, "key:", format.Text(o.Key))
+	row(w, "key:", text.Printable(o.Key))
 	if o.Kind != "" {
 		row(w, "object:", objectText(o.Name))
 	}
 	row(w, "as of:", pointText(o.At))
 	row(w, "written in:", pointText(replay.Point{Revision: o.Revision, Time: o.Time}))
 	if o.Writer != "" {
-		row(w, "written by:", format.Text(o.Writer))
+		row(w, "written by:", text.Printable(o.Writer))
 	}
 	if o.UID != "" {
-		row(w, "uid:", format.Text(o.UID))
+		row(w, "uid:", text.Printable(o.UID))
 	}
 	if o.Deleting {
 		row(w, "state:", "its deletion has begun")
@@ -115,13 +113,13 @@ func (o *getOutput) table(w io.Writer) {
 	if o.Lease != 0 {
 		row(w, "lease:", fmt.Sprintf("%x", o.Lease))
 	}
-	row(w, "size:", format.Size(o.Size))
+	row(w, "size:", text.Size(o.Size))
 	switch {
 	case o.Hidden || o.Encoding == kube.Encrypted:
 		row(w, "value:", o.preview())
 	case len(o.Data) > 0:
 		for _, name := range slices.Sorted(maps.Keys(o.Data)) {
-			valueRows(w, "data "+format.Text(name)+":", o.Data[name])
+			valueRows(w, "data "+text.Printable(name)+":", o.Data[name])
 		}
 	case o.Encoding == kube.Protobuf && o.Object == nil:
 		row(w, "value:", "(protobuf of a kind that netsyctl doesn't know; --raw prints it)")
@@ -137,7 +135,7 @@ func (o *getOutput) table(w io.Writer) {
 // valueRows writes a value in the second column, so that none of its lines can pass for a row of the table.
 func valueRows(w io.Writer, label, value string) {
 	for line := range strings.SplitSeq(strings.TrimSuffix(value, "\n"), "\n") {
-		row(w, label, format.Text(line))
+		row(w, label, text.Printable(line))
 		label = ""
 	}
 }

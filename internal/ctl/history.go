@@ -9,9 +9,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/history/lookback"
-	"github.com/netsy-io/netsy/internal/history/manifest"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 )
@@ -38,7 +37,7 @@ Values of up to 1 KiB are listed; netsyctl get --at REVISION prints any version.
 			if err != nil {
 				return err
 			}
-			h, covered, err := lookback.History(c.Context, p.src, sel, c.Int("limit"))
+			h, covered, err := query.History(c.Context, p.src, sel, c.Int("limit"))
 			if err != nil {
 				return err
 			}
@@ -60,7 +59,7 @@ Values of up to 1 KiB are listed; netsyctl get --at REVISION prints any version.
 }
 
 type historyOutput struct {
-	lookback.Name
+	query.Name
 	Changes  []versionRow     `json:"changes"` // oldest first
 	Omitted  int              `json:"omitted"` // older changes, beyond --limit
 	Covered  []replay.Segment `json:"covered"` // the parts of the history of which the bucket has every change
@@ -69,17 +68,17 @@ type historyOutput struct {
 
 // versionRow is a version with as much of its value as may be shown.
 type versionRow struct {
-	lookback.Version
+	query.Version
 	Text   *string           `json:"value,omitempty"`
 	Bytes  []byte            `json:"value_base64,omitempty"`
 	Hidden bool              `json:"value_hidden,omitempty"`
 	Data   map[string]string `json:"data,omitempty"` // of a ConfigMap or Secret that is stored as protobuf
 }
 
-func versionRowOf(v lookback.Version, showSecrets bool) versionRow {
+func versionRowOf(v query.Version, showSecrets bool) versionRow {
 	r := versionRow{Version: v, Hidden: v.Secret && !showSecrets}
 	if r.Hidden {
-		r.Value, r.Fields = nil, manifest.Hide(r.Fields)
+		r.Value, r.Fields = nil, query.HideFields(r.Fields)
 	} else if v.Value != nil {
 		r.Text, r.Bytes = textOrBytes(v.Value)
 	}
@@ -96,9 +95,9 @@ func versionRowOf(v lookback.Version, showSecrets bool) versionRow {
 const previewLength = 60
 
 func (r *versionRow) preview() string {
-	text := string(r.Value)
+	s := string(r.Value)
 	switch {
-	case r.Change == lookback.Deleted:
+	case r.Change == query.Deleted:
 		return "-"
 	case r.Encoding == kube.Encrypted:
 		return "(encrypted)"
@@ -109,14 +108,14 @@ func (r *versionRow) preview() string {
 	case r.Value == nil:
 		return "(too large to list)"
 	case r.Data != nil:
-		text = strings.TrimPrefix(fmt.Sprint(r.Data), "map")
+		s = strings.TrimPrefix(fmt.Sprint(r.Data), "map")
 	case r.Encoding == kube.CBOR || r.Encoding == kube.JSON:
-		text = string(kube.AsJSON(r.Value))
+		s = string(kube.AsJSON(r.Value))
 	}
-	if runes := []rune(format.Text(text)); len(runes) > previewLength {
+	if runes := []rune(text.Printable(s)); len(runes) > previewLength {
 		return string(runes[:previewLength]) + "..."
 	}
-	return format.Text(text)
+	return text.Printable(s)
 }
 
 func (o *historyOutput) table(w io.Writer) {
@@ -124,33 +123,33 @@ func (o *historyOutput) table(w io.Writer) {
 		fmt.Fprintf(w, "%s\n\n", objectText(o.Name))
 	}
 	if len(o.Changes) == 0 {
-		fmt.Fprintf(w, "The bucket has no trace of the key %s. netsyctl diff lists the keys that have changed.\n", format.Text(o.Key))
+		fmt.Fprintf(w, "The bucket has no trace of the key %s. netsyctl diff lists the keys that have changed.\n", text.Printable(o.Key))
 	} else {
 		row(w, "REVISION", "TIME", "CHANGE", "SIZE", "WRITTEN BY", "VALUE")
 	}
 	for _, r := range o.Changes {
-		revision, change, size := strconv.FormatInt(int64(r.Revision), 10), string(r.Change), format.Size(r.Size)
+		revision, change, size := strconv.FormatInt(int64(r.Revision), 10), string(r.Change), text.Size(r.Size)
 		if r.After > 0 {
 			revision = fmt.Sprintf("%d to %s", r.After+1, revision)
 		}
 		if r.Deleting {
 			change = "deleting"
 		}
-		if r.Change == lookback.Deleted {
+		if r.Change == query.Deleted {
 			size = "-"
 		}
 		lines := fieldLines(r.Fields)
 		if len(lines) == 0 {
 			lines = []string{r.preview()}
 		}
-		row(w, revision, timeText(r.Time), change, size, orDash(format.Text(r.Writer)), lines[0])
+		row(w, revision, timeText(r.Time), change, size, orDash(text.Printable(r.Writer)), lines[0])
 		for _, line := range lines[1:] {
 			row(w, "", "", "", "", "", line)
 		}
 	}
 	fmt.Fprintln(w)
 	if o.Omitted > 0 {
-		fmt.Fprintf(w, "Not listed: %s (see --limit).\n", format.Plural(o.Omitted, "older change"))
+		fmt.Fprintf(w, "Not listed: %s (see --limit).\n", text.Plural(o.Omitted, "older change"))
 	}
 	for _, s := range o.Covered {
 		fmt.Fprintf(w, "The bucket has every change from %s to %s.\n", pointText(s.First), pointText(s.Last))

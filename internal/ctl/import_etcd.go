@@ -67,7 +67,7 @@ kube-apiserver which has seen later revisions lists again. For other clients, gi
 			if err != nil {
 				return err
 			}
-			im := etcdImport{bucket: b, progress: &progress{w: c.App.ErrWriter}, now: time.Now(), dir: c.String("temp-dir"), dryRun: c.Bool("dry-run"), jump: jump}
+			im := etcdImport{clusterBucket: b, progress: &progress{w: c.App.ErrWriter}, now: time.Now(), dir: c.String("temp-dir"), dryRun: c.Bool("dry-run"), jump: jump}
 			if c.Bool("skip-hash-check") {
 				im.memberFile = c.String("snapshot")
 			}
@@ -86,7 +86,7 @@ kube-apiserver which has seen later revisions lists again. For other clients, gi
 
 // etcdImport is one import.
 type etcdImport struct {
-	*bucket
+	*clusterBucket
 	*progress
 	now    time.Time
 	dir    string

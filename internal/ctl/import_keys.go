@@ -9,8 +9,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/undo"
 	"github.com/netsy-io/netsy/pkg/datafile"
 )
@@ -38,7 +38,7 @@ func runImportKeys(c *cli.Context) (err error) {
 	if err := cmp.Or(argErr, err, notNegative(c, "limit")); err != nil {
 		return err
 	}
-	if c.Bool("delete-new") && sel == (lookback.Selection{}) {
+	if c.Bool("delete-new") && sel == (query.Selection{}) {
 		return wrongUse("--delete-new would delete every key of the cluster that the file lacks: limit it with --prefix or --namespace")
 	}
 	b, err := openBucket(c)
@@ -50,7 +50,7 @@ func runImportKeys(c *cli.Context) (err error) {
 		return err
 	}
 	defer file.Close() // it is only read
-	fmt.Fprintf(c.App.ErrWriter, "reading %s\n", format.Text(path))
+	fmt.Fprintf(c.App.ErrWriter, "reading %s\n", text.Printable(path))
 	keys := fileKeys{c, path, cmp.Or(c.String("from-encryption-key"), b.key)}
 	state, err := undo.LoadState(c.Context, file, keys, sel, c.String("temp-dir"))
 	if errors.Is(err, datafile.ErrKey) {

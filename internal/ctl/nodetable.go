@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
@@ -18,7 +18,7 @@ func nodeTable(w io.Writer, nodes []clusterview.Node, columns ...string) {
 	for i := range nodes {
 		cells, line := nodeCells(&nodes[i]), make([]string, len(columns))
 		for j, column := range columns {
-			line[j] = orDash(format.Text(cells[column]))
+			line[j] = orDash(text.Printable(cells[column]))
 		}
 		row(w, line...)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	inbucket "github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
@@ -32,7 +32,7 @@ type observation struct {
 }
 
 // observe reads the bucket's documents, and asks the nodes if it may. A bucket without a cluster is no error.
-func (b *bucket) observe(c *cli.Context) (o observation, err error) {
+func (b *clusterBucket) observe(c *cli.Context) (o observation, err error) {
 	var ask clusterview.Ask
 	d, unasked := dialer(c, b.clusterID)
 	if unasked == nil {
@@ -69,7 +69,7 @@ func (b *bucket) observe(c *cli.Context) (o observation, err error) {
 
 // compareClocks measures the clocks of this machine and of the nodes that refuse it. A clock that can't be measured
 // counts as right.
-func (b *bucket) compareClocks(ctx context.Context, o *findings.Observation, own identity.Identity) {
+func (b *clusterBucket) compareClocks(ctx context.Context, o *findings.Observation, own identity.Identity) {
 	o.OwnClockAhead, _ = trust.ClockAhead(ctx, b.store, own)
 	o.ClockAhead = map[string]time.Duration{}
 	for _, a := range o.View.Answers {
@@ -80,16 +80,16 @@ func (b *bucket) compareClocks(ctx context.Context, o *findings.Observation, own
 }
 
 // onlySnapshots reports whether the bucket is known to have a snapshot and no log, as an import or a restore leaves it.
-func (b *bucket) onlySnapshots(ctx context.Context) bool {
-	if logged, err := inbucket.HoldsAny(ctx, b.store, objectlog.ChunkPrefix); err != nil || logged {
+func (b *clusterBucket) onlySnapshots(ctx context.Context) bool {
+	if logged, err := bucket.HoldsAny(ctx, b.store, objectlog.ChunkPrefix); err != nil || logged {
 		return false
 	}
-	found, _ := inbucket.HoldsAny(ctx, b.store, objectlog.SnapshotPrefix)
+	found, _ := bucket.HoldsAny(ctx, b.store, objectlog.SnapshotPrefix)
 	return found
 }
 
 // asCopy returns nil unless the bucket is known to be a copy of another one.
-func (b *bucket) asCopy(ctx context.Context) *findings.Copy {
+func (b *clusterBucket) asCopy(ctx context.Context) *findings.Copy {
 	marker, _ := backup.ReadMarker(ctx, b.store)
 	if marker == nil {
 		return nil

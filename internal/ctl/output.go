@@ -13,8 +13,8 @@ import (
 	"github.com/urfave/cli/v2"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/flags"
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 // What -o takes.
@@ -28,7 +28,7 @@ var outputFormats = []string{formatTable, formatJSON, formatYAML}
 
 // outputFlag is on every command that has something to show.
 func outputFlag() cli.Flag {
-	return input.AnyCase(&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: formatTable, Usage: "table, json or yaml",
+	return flags.AnyCase(&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: formatTable, Usage: "table, json or yaml",
 		Action: func(_ *cli.Context, v string) error {
 			if !slices.Contains(outputFormats, v) {
 				return wrongUse("--output must be one of %s (got %q)", strings.Join(outputFormats, ", "), v)
@@ -57,7 +57,7 @@ func show(c *cli.Context, v any, table func(w io.Writer)) error {
 // showChange is show for a command that changes the chosen cluster: its table begins with the bucket.
 func showChange(c *cli.Context, v any, table func(w io.Writer)) error {
 	return show(c, v, func(w io.Writer) {
-		fmt.Fprintf(w, "In %s:\n", format.Text(chosen(c).String()))
+		fmt.Fprintf(w, "In %s:\n", text.Printable(chosen(c).String()))
 		table(w)
 	})
 }

@@ -12,10 +12,9 @@ import (
 	"github.com/urfave/cli/v2"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/history/lookback"
-	"github.com/netsy-io/netsy/internal/history/moment"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
@@ -39,8 +38,8 @@ func selectionFlags() []cli.Flag {
 	}
 }
 
-func selectionOf(c *cli.Context) (lookback.Selection, error) {
-	sel := lookback.Selection{Prefix: c.String("prefix"), Namespace: c.String("namespace")}
+func selectionOf(c *cli.Context) (query.Selection, error) {
+	sel := query.Selection{Prefix: c.String("prefix"), Namespace: c.String("namespace")}
 	switch {
 	case c.IsSet("namespace") && sel.Namespace == "":
 		return sel, wrongUse("--namespace is empty: give a namespace's name")
@@ -101,18 +100,18 @@ func (p *past) moment(flag string) (t replay.Target, err error) {
 	if !p.c.IsSet(flag) {
 		return t, nil
 	}
-	m, err := moment.Parse(p.c.String(flag))
+	m, err := replay.ParseMoment(p.c.String(flag))
 	if err != nil {
 		return t, wrongUse("--%s: %w", flag, err)
 	}
 	warnIfFuture(p.c, m, p.src.Store)
-	if m != (moment.Moment{}) {
+	if m != (replay.Moment{}) {
 		t.Revision, t.Time, err = m.Resolve(p.c.Context, p.src.Store)
 	}
 	return t, err
 }
 
-func warnIfFuture(c *cli.Context, m moment.Moment, st objectstore.Store) {
+func warnIfFuture(c *cli.Context, m replay.Moment, st objectstore.Store) {
 	if text := m.Warning(c.Context, st); text != "" {
 		fmt.Fprintln(c.App.ErrWriter, "warning:", text)
 	}
@@ -218,9 +217,9 @@ func readWarnings(read replay.Result) []string {
 
 // warnPeople writes warnings after a table. JSON and YAML have them in a field.
 func warnPeople(c *cli.Context, warnings []string) {
-	for _, text := range warnings {
+	for _, warning := range warnings {
 		if forPeople(c) {
-			fmt.Fprintln(c.App.ErrWriter, "warning:", complete(c, format.Text(text)))
+			fmt.Fprintln(c.App.ErrWriter, "warning:", complete(c, text.Printable(warning)))
 		}
 	}
 }
@@ -241,14 +240,14 @@ func pointText(p replay.Point) string {
 }
 
 // objectText returns a Kubernetes object as kubectl's users name it, and any other key as it is.
-func objectText(n lookback.Name) string {
+func objectText(n query.Name) string {
 	switch {
 	case n.Kind == "":
-		return format.Text(n.Key)
+		return text.Printable(n.Key)
 	case n.Namespace == "":
-		return format.Text(n.Kind + " " + n.Name)
+		return text.Printable(n.Kind + " " + n.Name)
 	}
-	return format.Text(n.Kind + " " + n.Namespace + "/" + n.Name)
+	return text.Printable(n.Kind + " " + n.Namespace + "/" + n.Name)
 }
 
 // limited returns the first items, and how many it has left off. A limit of 0 means all.

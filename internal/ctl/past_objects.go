@@ -8,9 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/history/lookback"
-	"github.com/netsy-io/netsy/internal/history/manifest"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 )
 
@@ -21,7 +20,7 @@ func objectNamespaceFlag() cli.Flag {
 }
 
 // objectArg returns the selection of the command's only argument, a key or an object.
-func objectArg(c *cli.Context) (lookback.Selection, error) {
+func objectArg(c *cli.Context) (query.Selection, error) {
 	sel, err := selectionOf(c)
 	if err != nil {
 		return sel, err
@@ -33,7 +32,7 @@ func objectArg(c *cli.Context) (lookback.Selection, error) {
 }
 
 // selectionWithObject is selectionOf with an optional argument. "namespace/shop" means all of that namespace.
-func selectionWithObject(c *cli.Context) (lookback.Selection, error) {
+func selectionWithObject(c *cli.Context) (query.Selection, error) {
 	if !c.Args().Present() {
 		return selectionOf(c)
 	}
@@ -49,9 +48,9 @@ const fieldsShown = 20
 
 // fieldLines returns lines such as "spec.replicas: 3 → 0". A status with many changes gets one line, or it would bury
 // what a person has changed.
-func fieldLines(all []manifest.Field) (lines []string) {
+func fieldLines(all []query.Field) (lines []string) {
 	const statusShown = 2
-	fields := slices.DeleteFunc(slices.Clone(all), func(f manifest.Field) bool { return strings.HasPrefix(f.Path, "status.") })
+	fields := slices.DeleteFunc(slices.Clone(all), func(f query.Field) bool { return strings.HasPrefix(f.Path, "status.") })
 	inStatus := len(all) - len(fields)
 	if inStatus <= statusShown {
 		fields = all
@@ -62,13 +61,13 @@ func fieldLines(all []manifest.Field) (lines []string) {
 		if f.Hidden {
 			change = "(hidden; see --show-secrets)"
 		}
-		lines = append(lines, format.Text(f.Path+": "+change))
+		lines = append(lines, text.Printable(f.Path+": "+change))
 	}
 	if more > 0 {
-		lines = append(lines, "and "+format.Plural(more, "more field")+" (see -o yaml)")
+		lines = append(lines, "and "+text.Plural(more, "more field")+" (see -o yaml)")
 	}
 	if inStatus > statusShown {
-		lines = append(lines, "status: "+format.Plural(inStatus, "field")+" (see -o yaml)")
+		lines = append(lines, "status: "+text.Plural(inStatus, "field")+" (see -o yaml)")
 	}
 	return lines
 }

@@ -12,10 +12,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
-	"github.com/netsy-io/netsy/internal/history/moment"
+	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/history/restore"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -45,7 +45,7 @@ can be asked; otherwise there is a warning.
   netsyctl pin add --bucket s3://prod/netsy before-upgrade
   netsyctl pin add --bucket s3://prod/netsy --at "2h ago" --expires-in 90d incident-4711`,
 		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag(),
-			&cli.StringFlag{Name: "at", Value: "now", Usage: "the `MOMENT`: " + moment.Forms},
+			&cli.StringFlag{Name: "at", Value: "now", Usage: "the `MOMENT`: " + replay.MomentForms},
 			&cli.StringFlag{Name: "expires-in", Value: "30d", Usage: "how long the pin is kept, such as 12h or 90d"},
 			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of three times the size of the data (default: the system's)"}),
 		Action: runPinAdd,
@@ -69,8 +69,8 @@ type pinsOutput struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-func pinsOf(ctx context.Context, st objectstore.Store, pins ...pin.Pin) *pinsOutput {
-	out, now := &pinsOutput{Store: st.String(), Pins: []pinRow{}}, moment.Now(ctx, st)
+func pinsOf(ctx context.Context, st objectstore.Store, pins ...bucket.Pin) *pinsOutput {
+	out, now := &pinsOutput{Store: st.String(), Pins: []pinRow{}}, replay.BucketTime(ctx, st)
 	for _, p := range pins {
 		out.Pins = append(out.Pins, pinRow{p.Name, p.Revision, p.Time, p.Expires().UTC(), p.Expired(now), p.Size, p.Key})
 	}
@@ -84,7 +84,7 @@ func (o *pinsOutput) table(w io.Writer) {
 		if p.Expired {
 			expires = "has expired"
 		}
-		row(w, p.Name, strconv.FormatInt(int64(p.Revision), 10), showTime(p.Time), expires, format.Size(p.Size))
+		row(w, p.Name, strconv.FormatInt(int64(p.Revision), 10), showTime(p.Time), expires, text.Size(p.Size))
 	}
 	for _, text := range o.Warnings {
 		row(w, "warning: "+text)
@@ -94,7 +94,7 @@ func (o *pinsOutput) table(w io.Writer) {
 // pinName returns a name as pins have it. Case doesn't matter.
 func pinName(text string) (string, error) {
 	name := strings.ToLower(text)
-	if err := pin.CheckName(name); err != nil {
+	if err := bucket.CheckPinName(name); err != nil {
 		return "", wrongUse("%w", err)
 	}
 	return name, nil
@@ -113,26 +113,26 @@ func runPinAdd(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	at, err := moment.Parse(c.String("at"))
+	at, err := replay.ParseMoment(c.String("at"))
 	if err != nil {
 		return wrongUse("--at: %w", err)
 	}
-	lifetime, err := moment.ParseDuration(c.String("expires-in"))
+	lifetime, err := replay.ParseDuration(c.String("expires-in"))
 	if err != nil {
 		return wrongUse("--expires-in: %w", err)
 	}
-	if lifetime < time.Second || lifetime > pin.MaxLifetime {
-		return wrongUse("--expires-in must be between 1s and %dd (got %s)", pin.MaxLifetime/(24*time.Hour), c.String("expires-in"))
+	if lifetime < time.Second || lifetime > bucket.MaxPinLifetime {
+		return wrongUse("--expires-in must be between 1s and %dd (got %s)", bucket.MaxPinLifetime/(24*time.Hour), c.String("expires-in"))
 	}
 	b, err := openBucket(c)
 	if err != nil {
 		return err
 	}
-	switch old, err := pin.Find(c.Context, b.store, name); {
-	case errors.Is(err, pin.ErrNotFound):
+	switch old, err := bucket.FindPin(c.Context, b.store, name); {
+	case errors.Is(err, bucket.ErrPinNotFound):
 	case err != nil:
 		return err
-	case !old.Expired(moment.Now(c.Context, b.store)):
+	case !old.Expired(replay.BucketTime(c.Context, b.store)):
 		return fmt.Errorf("there is a pin %s already, of revision %d: choose another name, or remove it with %s",
 			name, old.Revision, commandLine(c, "pin", "remove", name))
 	}
@@ -148,41 +148,41 @@ func runPinAdd(c *cli.Context) error {
 
 // addPin makes a pin as a restore makes its snapshot. So the pin holds exactly its moment, or there is an error,
 // whatever the compactor frees meanwhile.
-func (b *bucket) addPin(c *cli.Context, name string, at moment.Moment, lifetime time.Duration) (_ pin.Pin, warnings []string, err error) {
+func (b *clusterBucket) addPin(c *cli.Context, name string, at replay.Moment, lifetime time.Duration) (_ bucket.Pin, warnings []string, err error) {
 	ctx, p := c.Context, &progress{w: c.App.ErrWriter}
 	cluster, err := b.readCluster(ctx)
 	if err != nil {
-		return pin.Pin{}, nil, err
+		return bucket.Pin{}, nil, err
 	}
 	o := restore.Options{Source: b.store, Tail: nodesTail(c, b.store, b.clusterID), Dir: c.String("temp-dir"), Progress: p.records}
 	warnIfFuture(c, at, b.store)
 	if o.Target, err = targetOf(ctx, at, b.store); err != nil {
-		return pin.Pin{}, nil, err
+		return bucket.Pin{}, nil, err
 	}
 	p.step("reading %s", b.store)
 	whole, made, err := restore.Make(ctx, o)
 	if err != nil {
-		return pin.Pin{}, nil, err
+		return bucket.Pin{}, nil, err
 	}
 	defer func() { err = errors.Join(err, whole.Close()) }()
 	d, err := whole.Reduced(o.Dir, nil)
 	if err != nil {
-		return pin.Pin{}, nil, err
+		return bucket.Pin{}, nil, err
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
-	key := pin.NewKey(name, made.Last.Revision, made.At.Time, lifetime)
-	p.step("writing %s, %s, and reading it back", key, format.Size(d.Info().Size))
+	key := bucket.PinKey(name, made.Last.Revision, made.At.Time, lifetime)
+	p.step("writing %s, %s, and reading it back", key, text.Size(d.Info().Size))
 	if _, err := snapshot.New(b.store, snapshot.Options{}).PublishAs(ctx, d, key, p.bytes); err != nil {
-		return pin.Pin{}, nil, err
+		return bucket.Pin{}, nil, err
 	}
 	info, err := b.store.Stat(ctx, key)
 	if err != nil {
-		return pin.Pin{}, nil, err
+		return bucket.Pin{}, nil, err
 	}
 	if o.Target.Revision == 0 && made.Next == nil && !made.FromNode {
 		warnings = onNodesOnly(cluster, "pin")
 	}
-	added, _ := pin.Parse(info)
+	added, _ := bucket.ParsePin(info)
 	return added, append(warnings, made.Warnings...), nil
 }
 
@@ -200,7 +200,7 @@ func pinListCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			pins, err := pin.List(c.Context, st)
+			pins, err := bucket.ListPins(c.Context, st)
 			if err != nil {
 				return err
 			}
@@ -226,12 +226,12 @@ func pinRemoveCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			pins, err := pin.List(c.Context, b.store)
+			pins, err := bucket.ListPins(c.Context, b.store)
 			if err != nil {
 				return err
 			}
-			if pins = slices.DeleteFunc(pins, func(p pin.Pin) bool { return p.Name != name }); len(pins) == 0 {
-				return fmt.Errorf("%w: %q; netsyctl pin list shows the pins of %s", pin.ErrNotFound, name, b.store)
+			if pins = slices.DeleteFunc(pins, func(p bucket.Pin) bool { return p.Name != name }); len(pins) == 0 {
+				return fmt.Errorf("%w: %q; netsyctl pin list shows the pins of %s", bucket.ErrPinNotFound, name, b.store)
 			}
 			for _, p := range pins {
 				if err := b.store.Delete(c.Context, p.Key, objectstore.Always()); err != nil && !errors.Is(err, objectstore.ErrNotFound) {

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/history/verify/verifytest"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -58,7 +58,7 @@ func TestPins(t *testing.T) {
 	}
 	pins("remove", "early")
 	for _, args := range [][]string{{"pin", "remove", "--config", k.config, "early"}, {"restore", "--config", k.config, "--dry-run", "--to-pin", "early"}} {
-		if _, err := run(t, args...); !errors.Is(err, pin.ErrNotFound) {
+		if _, err := run(t, args...); !errors.Is(err, bucket.ErrPinNotFound) {
 			t.Errorf("%v: %v", args, err)
 		}
 	}

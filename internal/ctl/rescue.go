@@ -12,7 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
@@ -234,7 +234,7 @@ func (r *rescueResult) table(w io.Writer) {
 		row(w, "into", r.Into)
 	}
 	row(w, "last revision", fmt.Sprintf("%d of epoch %d, stamped %s", r.Revision, r.Epoch, showTime(r.Time)))
-	row(w, "holds", strings.Join([]string{format.Plural(r.Keys, "key"), format.Plural(r.Leases, "lease"), format.Plural(r.Users, "user"), format.Plural(r.Quotas, "quota")}, ", "))
+	row(w, "holds", strings.Join([]string{text.Plural(r.Keys, "key"), text.Plural(r.Leases, "lease"), text.Plural(r.Users, "user"), text.Plural(r.Quotas, "quota")}, ", "))
 	row(w, "may be missing", r.Missing)
 	row(w, "jump", showJump(r.JumpedTo))
 	if r.Encrypted != "" {

@@ -14,13 +14,12 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
 	"github.com/netsy-io/netsy/internal/base/fsutil"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/ctl/target"
-	"github.com/netsy-io/netsy/internal/history/moment"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/history/restore"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -51,7 +50,7 @@ An encrypted source gives an encrypted result, which the same master keys open.
   netsyctl restore --bucket s3://prod/netsy --at before-upgrade --into s3://prod/netsy-2
   netsyctl restore --bucket s3://netsy/prod --at 4711 --into s3://netsy/prod-2`,
 		Flags: slices.Concat(sourceFlags(), []cli.Flag{
-			&cli.StringFlag{Name: "at", Usage: "the last `MOMENT` to keep: " + moment.Forms},
+			&cli.StringFlag{Name: "at", Usage: "the last `MOMENT` to keep: " + replay.MomentForms},
 			toRevisionFlag(), olderFlag("to-time", "at"), olderFlag("to-pin", "at"),
 		}, intoFlags(), jumpFlags(), tlsFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Usage: "show where the result would end, and write nothing"},
@@ -86,7 +85,7 @@ type restoring struct {
 
 // place is where the snapshot goes: into a bucket, into a file, or nowhere.
 type place struct {
-	bucket *bucket
+	bucket *clusterBucket
 	file   string
 	key    string // the master key in the new cluster's file
 	keys   newKeys
@@ -151,7 +150,7 @@ func runRestore(c *cli.Context) error {
 	return show(c, result, result.table)
 }
 
-func restoreTarget(c *cli.Context) (moment.Moment, error) {
+func restoreTarget(c *cli.Context) (replay.Moment, error) {
 	m, given, err := givenMoment(c)
 	if given || err != nil {
 		return m, err
@@ -159,12 +158,12 @@ func restoreTarget(c *cli.Context) (moment.Moment, error) {
 	if isCopy, err := sourceIsCopy(c); isCopy || err != nil { // after a lost region, everybody wants the copy's end
 		return m, err
 	}
-	return m, wrongUse("up to where? give --at with a moment: %s", moment.Forms)
+	return m, wrongUse("up to where? give --at with a moment: %s", replay.MomentForms)
 }
 
 // targetOf resolves a moment. "now" is the end of the history, even if a Primary's clock is ahead of this machine's.
-func targetOf(ctx context.Context, m moment.Moment, st objectstore.Store) (t restore.Target, err error) {
-	if m == (moment.Moment{}) {
+func targetOf(ctx context.Context, m replay.Moment, st objectstore.Store) (t restore.Target, err error) {
+	if m == (replay.Moment{}) {
 		return restore.Target{Time: time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC)}, nil
 	}
 	t.Revision, t.Time, err = m.Resolve(ctx, st)
@@ -213,7 +212,7 @@ func openPlace(c *cli.Context, flag string) (p place, err error) {
 		return p, wrongUse("%s lies inside the cluster's own bucket and prefix, %s: name a place beside it", settings.Storage.URL(), source.Storage.URL())
 	}
 	st, err := target.OpenStore(c.Context, settings.Storage.Open(), toFill(c))
-	return place{bucket: &bucket{store: st}, key: settings.Encryption.Key}, err
+	return place{bucket: &clusterBucket{store: st}, key: settings.Encryption.Key}, err
 }
 
 // inside reports whether the objects of one bucket would be listed among those of another, under longer keys.
@@ -284,7 +283,7 @@ func (p place) String() string {
 func (p place) put(ctx context.Context, d *snapshot.Draft, progress *progress) error {
 	info, into := d.Info(), p.bucket
 	if p.file != "" {
-		progress.step("writing %s, %s", p.file, format.Size(info.Size))
+		progress.step("writing %s, %s", p.file, text.Size(info.Size))
 		_, err := p.keys.writeFile(ctx, p.file, d)
 		return err
 	}
@@ -371,7 +370,7 @@ func (r *restoreResult) table(w io.Writer) {
 		row(w, "jump", showJump(r.JumpedTo))
 	}
 	row(w, "history from", fmt.Sprintf("revision %d", r.Purged+1))
-	row(w, "snapshot", fmt.Sprintf("%d records, %s", r.Records, format.Size(r.Size)))
+	row(w, "snapshot", fmt.Sprintf("%d records, %s", r.Records, text.Size(r.Size)))
 	if r.Encrypted != "" {
 		row(w, "encrypted", r.Encrypted)
 	}

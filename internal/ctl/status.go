@@ -11,8 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
@@ -116,7 +116,7 @@ type statusOutput struct {
 }
 
 func (s *statusOutput) writeVerdict(w io.Writer) {
-	fmt.Fprintf(w, "%s: %s\n", s.Verdict, format.Text(s.Summary))
+	fmt.Fprintf(w, "%s: %s\n", s.Verdict, text.Printable(s.Summary))
 }
 
 func (s *statusOutput) trouble() error {
@@ -175,7 +175,7 @@ func every(ctx context.Context, pause time.Duration, fn func(context.Context) er
 		} else if err != nil {
 			return err
 		}
-		if sleep.For(ctx, pause) != nil {
+		if wait.For(ctx, pause) != nil {
 			return nil
 		}
 	}
@@ -254,13 +254,13 @@ func unflushed(v *clusterview.View) string {
 	case *v.Unflushed == 0:
 		return "nothing"
 	case v.OldestUnflushedSeconds != nil && v.Durability.Local != nil:
-		return fmt.Sprintf("%s on %s alone, %s, the oldest for %s", format.Plural(int(*v.Unflushed), "revision"), v.Durability.Voters[0].NodeID, format.Size(*v.UnflushedBytes), seconds(*v.OldestUnflushedSeconds))
+		return fmt.Sprintf("%s on %s alone, %s, the oldest for %s", text.Plural(int(*v.Unflushed), "revision"), v.Durability.Voters[0].NodeID, text.Size(*v.UnflushedBytes), seconds(*v.OldestUnflushedSeconds))
 	case v.OldestUnflushedSeconds != nil:
-		return fmt.Sprintf("%s, %s, the oldest for %s", format.Plural(int(*v.Unflushed), "revision"), format.Size(*v.UnflushedBytes), seconds(*v.OldestUnflushedSeconds))
+		return fmt.Sprintf("%s, %s, the oldest for %s", text.Plural(int(*v.Unflushed), "revision"), text.Size(*v.UnflushedBytes), seconds(*v.OldestUnflushedSeconds))
 	case v.ObjectLog == nil || v.ObjectLog.Written == nil:
-		return format.Plural(int(*v.Unflushed), "revision")
+		return text.Plural(int(*v.Unflushed), "revision")
 	}
-	return fmt.Sprintf("%s, since about %s", format.Plural(int(*v.Unflushed), "revision"), showTime(*v.ObjectLog.Written))
+	return fmt.Sprintf("%s, since about %s", text.Plural(int(*v.Unflushed), "revision"), showTime(*v.ObjectLog.Written))
 }
 
 func answers(v *clusterview.View, unasked error) string {

@@ -76,8 +76,8 @@ func withTarget(action cli.ActionFunc) cli.ActionFunc {
 // chosen returns the cluster that the command is about.
 func chosen(c *cli.Context) *target.Target { return c.Context.Value(targetKey{}).(*target.Target) }
 
-// bucket is a cluster seen from its object storage.
-type bucket struct {
+// clusterBucket is a cluster seen from its object storage.
+type clusterBucket struct {
 	clusterID string // empty with --dir
 	key       string // the setting that names the master key; empty: none
 	settings  *config.Cluster
@@ -86,9 +86,9 @@ type bucket struct {
 }
 
 // openBucket opens the bucket of the chosen cluster, which must exist.
-func openBucket(c *cli.Context) (*bucket, error) { return openChosen(c, target.Refuse) }
+func openBucket(c *cli.Context) (*clusterBucket, error) { return openChosen(c, target.Refuse) }
 
-func openChosen(c *cli.Context, missing target.IfMissing) (*bucket, error) {
+func openChosen(c *cli.Context, missing target.IfMissing) (*clusterBucket, error) {
 	t := chosen(c)
 	settings, err := t.Settings()
 	if errors.Is(err, target.ErrUnnamed) {
@@ -99,7 +99,7 @@ func openChosen(c *cli.Context, missing target.IfMissing) (*bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &bucket{clusterID: clusterID, key: t.MasterKey(), settings: settings, store: st, reg: registry.New(st, clusterID)}, nil
+	return &clusterBucket{clusterID: clusterID, key: t.MasterKey(), settings: settings, store: st, reg: registry.New(st, clusterID)}, nil
 }
 
 // openSource is openBucket for a command that needs only the store and the cluster's id.

@@ -18,9 +18,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/base/input"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/flags"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/usage"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -43,7 +43,7 @@ In a terminal the table refreshes until Ctrl-C. In a pipe, and with -o json, top
 			&cli.IntFlag{Name: "count", DefaultText: "0 in a terminal, else 1", Usage: "how many tables to show; 0: until Ctrl-C"},
 			&cli.StringFlag{Name: "prefix", Usage: "count only the keys that begin with this"},
 			&cli.IntFlag{Name: "depth", Value: 2, Usage: "how many segments of a key, after --prefix, name its row"},
-			input.AnyCase(&cli.StringFlag{Name: "sort", Value: "writes", Usage: "writes or bytes"}),
+			flags.AnyCase(&cli.StringFlag{Name: "sort", Value: "writes", Usage: "writes or bytes"}),
 			&cli.IntFlag{Name: "limit", Value: 10, Usage: "rows to show before the rest is summed; 0: all"}),
 		Action: runTop,
 	}
@@ -102,7 +102,7 @@ func runTop(c *cli.Context) error {
 		if err := showTop(c, report, live, i == 0); err != nil {
 			return err
 		}
-		_ = sleep.For(c.Context, time.Until(next)) // nodes that are down fail at once
+		_ = wait.For(c.Context, time.Until(next)) // nodes that are down fail at once
 	}
 	return nil
 }
@@ -315,9 +315,9 @@ func escapeTopText(s string) string {
 
 func (r *topReport) table(w io.Writer) {
 	fmt.Fprintf(w, "%s, over %gs, on %d of %d nodes: %s writes/s, %s/s\n",
-		showTime(r.At), r.Seconds, r.Nodes, r.Nodes+len(r.Problems), topRate(r.Total.Writes), format.Size(r.Total.Bytes))
+		showTime(r.At), r.Seconds, r.Nodes, r.Nodes+len(r.Problems), topRate(r.Total.Writes), text.Size(r.Total.Bytes))
 	line := func(name, detail string, x topRates) {
-		row(w, topRate(x.Writes), topRate(x.Deletes), format.Size(x.Bytes), orDash(detail), cmp.Or(name, "(all others)"))
+		row(w, topRate(x.Writes), topRate(x.Deletes), text.Size(x.Bytes), orDash(detail), cmp.Or(name, "(all others)"))
 	}
 	if len(r.Prefixes) > 0 {
 		fmt.Fprintln(w, "\nWRITES/S\tDELETES/S\tBYTES/S\tKIND\tPREFIX")

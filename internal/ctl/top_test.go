@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -91,7 +91,7 @@ func TestTopRealCluster(t *testing.T) {
 	for i, key := range []string{"/registry/configmaps/shop/settings", "/app/jobs/7/state"} {
 		client := kv(t, c, i)
 		wg.Go(func() {
-			for sleep.For(ctx, 10*time.Millisecond) == nil {
+			for wait.For(ctx, 10*time.Millisecond) == nil {
 				_, _ = client.Put(ctx, &clientpb.PutRequest{Key: []byte(key), Value: make([]byte, 1000-len(key))})
 			}
 		})

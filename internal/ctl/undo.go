@@ -11,8 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/history/lookback"
-	"github.com/netsy-io/netsy/internal/history/moment"
+	"github.com/netsy-io/netsy/internal/history/query"
+	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/history/undo"
 )
 
@@ -34,7 +34,7 @@ it is interrupted, run it again: it writes what is left. See docs/guides/undo.md
   netsyctl undo crd/certificates.cert-manager.io
   netsyctl undo --prefix /tenant-a/ --at "10m ago" --overwrite --dry-run`,
 		Flags: slices.Concat(selectionFlags(), []cli.Flag{
-			&cli.StringFlag{Name: "at", Usage: "go back to this moment: " + moment.Forms},
+			&cli.StringFlag{Name: "at", Usage: "go back to this moment: " + replay.MomentForms},
 			&cli.StringFlag{Name: "deletion", Usage: "undo the deletion that began in these `REVISIONS`, such as 4711 or 4711-4790 (default: the latest)"},
 			&cli.BoolFlag{Name: "cancel-deletion", Usage: "also stop the deletion of objects that are still terminating"},
 			&cli.StringFlag{Name: "since", Usage: "list the deletions since this moment (default: an hour ago, or all if that hour has none)"},
@@ -70,7 +70,7 @@ func runUndo(c *cli.Context) (err error) {
 	if err := cmp.Or(err, notNegative(c, "limit")); err != nil {
 		return err
 	}
-	selected := sel != lookback.Selection{}
+	selected := sel != query.Selection{}
 	mode, err := undoMode(c, selected)
 	if err != nil {
 		return err
@@ -106,7 +106,7 @@ func runUndo(c *cli.Context) (err error) {
 	return w.planAndApply(state, out, "run "+out.Again)
 }
 
-func (p *past) beforeDeletion(sel lookback.Selection) (_ *undo.State, out planOutput, err error) {
+func (p *past) beforeDeletion(sel query.Selection) (_ *undo.State, out planOutput, err error) {
 	var span undo.Span
 	if p.c.IsSet("deletion") {
 		if span, err = undo.ParseSpan(p.c.String("deletion")); err != nil {
@@ -132,7 +132,7 @@ func (p *past) beforeDeletion(sel lookback.Selection) (_ *undo.State, out planOu
 	return state, out, nil
 }
 
-func (p *past) atMoment(sel lookback.Selection, flag string) (_ *undo.State, out planOutput, _ error) {
+func (p *past) atMoment(sel query.Selection, flag string) (_ *undo.State, out planOutput, _ error) {
 	to, err := p.moment(flag)
 	if err != nil {
 		return nil, out, err
@@ -160,7 +160,7 @@ func (p *past) atMoment(sel lookback.Selection, flag string) (_ *undo.State, out
 
 func (p *past) beforeWrites() (_ *undo.State, out planOutput, _ error) {
 	text := p.c.String("take-back")
-	out.Again = undoLine(p.c, lookback.Selection{}, "--take-back", text)
+	out.Again = undoLine(p.c, query.Selection{}, "--take-back", text)
 	if path, ok := strings.CutPrefix(text, "@"); ok {
 		content, err := os.ReadFile(path)
 		if err != nil {
@@ -177,7 +177,7 @@ func (p *past) beforeWrites() (_ *undo.State, out planOutput, _ error) {
 }
 
 // undoLine returns a command that undoes a selection, with this command's options for the plan.
-func undoLine(c *cli.Context, sel lookback.Selection, flags ...string) string {
+func undoLine(c *cli.Context, sel query.Selection, flags ...string) string {
 	words := []string{"undo"}
 	for _, flag := range []string{"overwrite", "delete-new", "cancel-deletion"} {
 		if c.Bool(flag) {

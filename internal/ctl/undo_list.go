@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/history/undo"
 )
 
@@ -56,7 +56,7 @@ func (p *past) listDeletions() error {
 			fmt.Fprintf(w, "and %d more that are older and smaller (see --limit)\n", more)
 		}
 		fmt.Fprintf(w, "\n%s since %v (see --since). Not listed: %s, such as Events, Leases and replaced Pods.\nNothing was changed.\n",
-			format.Plural(len(l.Deletions), "deletion"), l.Since, format.Plural(l.Routine, "routine removal"))
+			text.Plural(len(l.Deletions), "deletion"), l.Since, text.Plural(l.Routine, "routine removal"))
 	})
 }
 
@@ -76,25 +76,25 @@ func deletionsTable(w io.Writer, rows []deletionRow) {
 		row(w, "TIME", "DELETED", "KEYS", "SIZE", "TO BRING IT BACK")
 	}
 	for _, d := range rows {
-		row(w, timeText(d.Began.Time), deletionText(d.Deletion), strconv.Itoa(d.Keys), format.Size(d.Size), d.Command)
+		row(w, timeText(d.Began.Time), deletionText(d.Deletion), strconv.Itoa(d.Keys), text.Size(d.Size), d.Command)
 	}
 }
 
 func deletionText(d undo.Deletion) string {
-	text := objectText(d.First)
+	s := objectText(d.First)
 	if d.Release != "" {
-		text = "Helm release " + format.Text(d.Release)
+		s = "Helm release " + text.Printable(d.Release)
 	}
 	if d.Direct > 1 {
-		text += fmt.Sprintf(" and %d more", d.Direct-1)
+		s += fmt.Sprintf(" and %d more", d.Direct-1)
 	}
 	switch {
 	case d.Undone:
-		text += " (undone)"
+		s += " (undone)"
 	case d.Terminating:
-		text += " (still terminating)"
+		s += " (still terminating)"
 	case d.PartlyUndone:
-		text += " (partly undone)"
+		s += " (partly undone)"
 	}
-	return text
+	return s
 }

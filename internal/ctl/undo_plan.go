@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/history/undo"
@@ -45,7 +45,7 @@ type keyWriter struct {
 }
 
 // connectWriter connects to the nodes' client ports, and makes sure that one of them serves. Close the result.
-func connectWriter(c *cli.Context, b *bucket) (*keyWriter, error) {
+func connectWriter(c *cli.Context, b *clusterBucket) (*keyWriter, error) {
 	cluster, err := b.readCluster(c.Context)
 	if err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ type planOutput struct {
 // planAndApply makes the cluster's keys what they are in state. goOn says how to resume after an error.
 func (w *keyWriter) planAndApply(state *undo.State, out planOutput, goOn string) (err error) {
 	c, p := w.c, &progress{w: w.c.App.ErrWriter}
-	p.step("comparing %s with the cluster", format.Plural(state.Len(), "key"))
+	p.step("comparing %s with the cluster", text.Plural(state.Len(), "key"))
 	o := undo.Options{Overwrite: c.Bool("overwrite"), DeleteNew: c.Bool("delete-new"), CancelDeletion: c.Bool("cancel-deletion"), Progress: p.at}
 	o.Command = func(words ...string) string { return commandLine(c, words...) }
 	o.Waiting = func(d time.Duration) {
@@ -142,7 +142,7 @@ func (o *planOutput) applyAndWatch(c *cli.Context, p *progress, goOn string) err
 		return fmt.Errorf("%w; %d of %d keys are written; to go on, %s", err, o.Written, len(o.Steps), goOn)
 	}
 	if n, d := o.Watchable(), c.Duration("watch-for"); n > 0 && d > 0 {
-		p.step("wrote %s; watching for %v", format.Plural(n, "object"), d)
+		p.step("wrote %s; watching for %v", text.Plural(n, "object"), d)
 		if o.Trouble, err = o.Watch(c.Context, d); err != nil {
 			return fmt.Errorf("the keys are written, but were not checked afterwards: %w", err)
 		}
@@ -150,9 +150,9 @@ func (o *planOutput) applyAndWatch(c *cli.Context, p *progress, goOn string) err
 	}
 	switch {
 	case len(o.Failed) > 0:
-		return fmt.Errorf("%s could not be written, see above; for a new plan, %s", format.Plural(len(o.Failed), "key"), goOn)
+		return fmt.Errorf("%s could not be written, see above; for a new plan, %s", text.Plural(len(o.Failed), "key"), goOn)
 	case len(o.Trouble) > 0:
-		return fmt.Errorf("trouble with %s, see above; when you have removed the cause, %s", format.Plural(len(o.Trouble), "object"), goOn)
+		return fmt.Errorf("trouble with %s, see above; when you have removed the cause, %s", text.Plural(len(o.Trouble), "object"), goOn)
 	}
 	o.Result = "done"
 	return nil

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/undo"
 )
 
@@ -22,13 +22,13 @@ func (o *planOutput) title() string {
 	case o.To != nil:
 		return fmt.Sprintf("bring %v back to %s", o.Selection(), pointText(*o.To))
 	case o.File != "":
-		return "import " + format.Text(o.File)
+		return "import " + text.Printable(o.File)
 	}
 	return "take back the writes of an undo or an import"
 }
 
 func (o *planOutput) planTable(w io.Writer, limit int) {
-	fmt.Fprintf(w, "Plan: %s.\nCluster: %s\n", o.title(), format.Text(o.Bucket))
+	fmt.Fprintf(w, "Plan: %s.\nCluster: %s\n", o.title(), text.Printable(o.Bucket))
 	steps, more := limited(o.Steps, limit)
 	if len(steps) > 0 {
 		row(w, "\nACTION", "FROM REVISION", "SIZE", "KEY")
@@ -36,9 +36,9 @@ func (o *planOutput) planTable(w io.Writer, limit int) {
 	for _, s := range steps {
 		from, size := "-", "-"
 		if s.Action != undo.Delete {
-			from, size = strconv.FormatInt(int64(s.From), 10), format.Size(s.Size)
+			from, size = strconv.FormatInt(int64(s.From), 10), text.Size(s.Size)
 		}
-		row(w, string(s.Action), from, size, format.Text(s.Key))
+		row(w, string(s.Action), from, size, text.Printable(s.Key))
 	}
 	if more > 0 {
 		fmt.Fprintf(w, "and %d more (see --limit)\n", more)
@@ -47,7 +47,7 @@ func (o *planOutput) planTable(w io.Writer, limit int) {
 	fmt.Fprintf(w, "\n%d to create, %d to overwrite, %d to delete; %d unchanged, %d left out.\n",
 		counts[undo.Create], counts[undo.Overwrite], counts[undo.Delete], o.Unchanged, len(o.LeftOut))
 	if n := counts[undo.Cancel]; n > 0 {
-		fmt.Fprintf(w, "%s to cancel.\n", format.Plural(n, "pending deletion"))
+		fmt.Fprintf(w, "%s to cancel.\n", text.Plural(n, "pending deletion"))
 	}
 	if ports := slices.Concat(slices.Collect(maps.Values(o.NodePorts))...); len(ports) > 0 {
 		slices.Sort(ports)
@@ -78,11 +78,11 @@ func (o *planOutput) warningLines(w io.Writer, limit int) {
 		fmt.Fprintln(w)
 	}
 	warnings, more := limited(o.Warnings, limit)
-	for _, text := range warnings {
-		fmt.Fprintln(w, "warning:", format.Text(text))
+	for _, warning := range warnings {
+		fmt.Fprintln(w, "warning:", text.Printable(warning))
 	}
 	if more > 0 {
-		fmt.Fprintf(w, "and %s (see --limit)\n", format.Plural(more, "more warning"))
+		fmt.Fprintf(w, "and %s (see --limit)\n", text.Plural(more, "more warning"))
 	}
 	if len(warnings) > 0 && o.Again != "" {
 		fmt.Fprintf(w, "To run this again later: %s\n", o.Again)
@@ -108,7 +108,7 @@ func leftOutTable(w io.Writer, all []undo.LeftOut) {
 		row(w, "\nLEFT OUT", "WHY", "FOR EXAMPLE")
 	}
 	for _, reason := range slices.Sorted(maps.Keys(counts)) {
-		row(w, strconv.Itoa(counts[reason]), reason, format.Text(examples[reason]))
+		row(w, strconv.Itoa(counts[reason]), reason, text.Printable(examples[reason]))
 	}
 }
 
@@ -119,10 +119,10 @@ func laterTable(w io.Writer, all []undo.Later, limit int) {
 	}
 	for _, l := range later {
 		effect := "changed: the older version comes back"
-		if l.Change == lookback.Created {
+		if l.Change == query.Created {
 			effect = "created: does not come back"
 		}
-		row(w, effect, strconv.FormatInt(int64(l.Revision), 10), timeText(l.Time), format.Text(l.Key))
+		row(w, effect, strconv.FormatInt(int64(l.Revision), 10), timeText(l.Time), text.Printable(l.Key))
 	}
 	if more > 0 {
 		fmt.Fprintf(w, "and %d more (see --limit)\n", more)
@@ -136,7 +136,7 @@ func reasonsTable(w io.Writer, heading string, all []undo.LeftOut, limit int) {
 		row(w, "\n"+heading, "WHY")
 	}
 	for _, k := range keys {
-		row(w, format.Text(k.Key), format.Text(k.Reason))
+		row(w, text.Printable(k.Key), text.Printable(k.Reason))
 	}
 	if more > 0 {
 		fmt.Fprintf(w, "and %d more (see --limit)\n", more)
@@ -149,7 +149,7 @@ func (o *planOutput) outcomeTable(w io.Writer, limit int) {
 	if o.WithRelated != "" {
 		fmt.Fprintf(w, "\nTo bring back what was deleted at the same time: %s\n", o.WithRelated)
 	}
-	fmt.Fprintf(w, "\nWrote %d of %s.\n", o.Written, format.Plural(len(o.Steps), "key"))
+	fmt.Fprintf(w, "\nWrote %d of %s.\n", o.Written, text.Plural(len(o.Steps), "key"))
 	if o.Regenerated > 0 {
 		fmt.Fprintf(w, "Kubernetes' controllers were faster with %d, and have made them anew.\n", o.Regenerated)
 	}
@@ -157,10 +157,10 @@ func (o *planOutput) outcomeTable(w io.Writer, limit int) {
 		fmt.Fprintf(w, "No object was removed again within %v.\n", o.watched)
 	}
 	if len(o.Warnings) > 0 {
-		fmt.Fprintf(w, "Read the plan's %s above: more may be left to do.\n", format.Plural(len(o.Warnings), "warning"))
+		fmt.Fprintf(w, "Read the plan's %s above: more may be left to do.\n", text.Plural(len(o.Warnings), "warning"))
 	}
 	if o.Untraced > 0 {
-		fmt.Fprintf(w, "The answers to %s were lost, so taking this back skips those keys.\n", format.Plural(o.Untraced, "deletion"))
+		fmt.Fprintf(w, "The answers to %s were lost, so taking this back skips those keys.\n", text.Plural(o.Untraced, "deletion"))
 	}
 	if o.TakeBack != "" {
 		fmt.Fprintf(w, "To take this back: %s\n", o.TakeBack)

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
@@ -46,7 +46,7 @@ func checkNoOtherData(ctx context.Context, c *etcdflags.Config) error {
 	}
 	return refusal("the data is in %s, which has served as the bucket, and %s holds no cluster. Keep the data directory. If the member "+
 		"has never run, start it once without NETSY_BUCKET. Move the data with: %s. Then start the member again", own, p.Cluster.Storage.URL(),
-		shell.Command("netsyctl", "cluster", "move", "--bucket", own, "--into", bucketURL(p)))
+		text.Command("netsyctl", "cluster", "move", "--bucket", own, "--into", bucketURL(p)))
 }
 
 func refusal(format string, args ...any) error {
@@ -73,7 +73,7 @@ func adviseImport(ctx context.Context, c *etcdflags.Config, member string) strin
 		if key := p.Cluster.Encryption.Key; key != "" {
 			words = append(words, "--encryption-key", key)
 		}
-		return shell.Command(slices.Concat(words, target)...)
+		return text.Command(slices.Concat(words, target)...)
 	}
 	target := []string{"--bucket", bucketURL(p)}
 	if p.Bucket == "" {

@@ -12,12 +12,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/memory"
 	"github.com/netsy-io/netsy/internal/base/redact"
-	"github.com/netsy-io/netsy/internal/base/redact/cmdline"
-	"github.com/netsy-io/netsy/internal/base/suggest"
 	"github.com/netsy-io/netsy/internal/base/version"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
@@ -78,7 +76,7 @@ func Main(p Program) int {
 
 // begin prepares the process, and returns a context that ends with the first SIGINT or SIGTERM.
 func begin() (context.Context, context.CancelFunc) {
-	input.CleanEnvironment()
+	flags.CleanEnvironment()
 	limitHeap(memory.Physical())
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop)
@@ -96,19 +94,19 @@ func (p Program) run(ctx context.Context, args []string) error {
 }
 
 func (p Program) app(begins func()) *cli.App {
-	flags := input.Flags(append(config.Flags(p.Settings), p.Flags...))
+	all := flags.Lenient(append(config.Flags(p.Settings), p.Flags...))
 	return &cli.App{
 		Name: p.Settings.String(), Version: version.Get().String(),
-		Flags:                 flags,
+		Flags:                 all,
 		CustomAppHelpTemplate: "{{.Metadata.help}}",
-		Metadata:              map[string]any{"help": p.help(flags)},
+		Metadata:              map[string]any{"help": p.help(all)},
 		HideHelpCommand:       true,
 		// One message, as for any other mistake.
 		OnUsageError: func(c *cli.Context, err error, _ bool) error {
-			return fmt.Errorf("%w%s (see --help)", err, suggest.Flag(err, c.App.Flags))
+			return fmt.Errorf("%w%s (see --help)", err, flags.Hint(err, c.App.Flags))
 		},
 		Action: func(c *cli.Context) error {
-			if err := cmdline.RefuseKeys(c); err != nil {
+			if err := flags.RefuseKeys(c); err != nil {
 				return err
 			}
 			if c.Args().Present() {
@@ -157,7 +155,7 @@ func (l *logged) Unwrap() error { return l.err }
 
 // strayArgument refuses what nobody reads. All that follows an argument, flags too, would be lost.
 func strayArgument(program config.Program, arg string) error {
-	if _, err := input.Bool(arg); err == nil {
+	if _, err := flags.Bool(arg); err == nil {
 		return fmt.Errorf("unexpected argument %q: a flag that is true or false is written with an equals sign, such as --with-elector=%s", arg, arg)
 	}
 	return fmt.Errorf("unexpected argument %q: %s has flags only (see --help)", arg, program)

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/node"
 )
@@ -71,7 +71,7 @@ func (b *Background) WhyWaiting() string {
 				p.NodeID, p.PeerAddress())
 		}
 	}
-	return shell.Complete(r.Line(), shell.Flags(d.ClusterFlags()...))
+	return text.CompleteCommands(r.Line(), text.FixedFlags(d.ClusterFlags()...))
 }
 
 // Stop asks the node to stop, as SIGTERM does. It doesn't wait.

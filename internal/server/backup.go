@@ -12,10 +12,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
-	"github.com/netsy-io/netsy/internal/bucket/reopen"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -44,7 +43,7 @@ func (d *process) newCopier(ctx context.Context, dir string, report bool, metric
 	if err != nil {
 		return nil, err
 	}
-	second, err := reopen.Open(ctx, withCredentials(storage, d.Process), d.log)
+	second, err := openReloadingStore(ctx, withCredentials(storage, d.Process), d.log)
 	if err != nil {
 		return nil, fmt.Errorf("opening the second bucket: %w", err)
 	}
@@ -78,7 +77,7 @@ func (d *process) keepCopy(ctx context.Context, dir string, checks func() bool) 
 			logged = text
 			d.log.Error("the second bucket can't be opened, and is tried again", "event", logevent.BackupFailed, "error", text)
 		}
-		if sleep.For(ctx, reopenEvery) != nil {
+		if wait.For(ctx, reopenEvery) != nil {
 			return nil
 		}
 	}

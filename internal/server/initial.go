@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
-	"github.com/netsy-io/netsy/internal/bucket/admission"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 )
 
@@ -22,7 +22,7 @@ func (d *process) checkInitial(ctx context.Context) error {
 	if in == nil || mvcc.Exists(d.DataDir) {
 		return nil
 	}
-	backoff := sleep.Backoff{First: time.Second, Longest: 10 * time.Second}
+	backoff := wait.Backoff{First: time.Second, Longest: 10 * time.Second}
 	for {
 		err := d.awaitStorage(ctx, func() error {
 			if err := d.learnClusterID(ctx); err != nil {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/node"
@@ -26,7 +26,7 @@ func (d *process) awaitSuccessor(ctx context.Context, n *node.Node) error {
 	reachable := func(m *pb.Member) bool {
 		return m.NodeId != d.NodeID && len(m.PeerUrls) > 0 && d.whyUnreachable(ctx, m.NodeId, registry.Address(m.PeerUrls[0])) == ""
 	}
-	for err := n.AwaitLeader(ctx); err == nil; err = sleep.For(ctx, successorInterval) {
+	for err := n.AwaitLeader(ctx); err == nil; err = wait.For(ctx, successorInterval) {
 		if slices.ContainsFunc(n.ClusterState().GetMembers(), reachable) {
 			break
 		}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 )
@@ -29,7 +29,7 @@ func (d *process) awaitKeyring(ctx context.Context) error {
 	keyring.NewMetrics(d.metrics).SetPending()
 	d.log.Warn("the cluster is not encrypted: this process uses its master key once a node has been restarted with it",
 		"event", logevent.EncryptionPending)
-	for sleep.For(ctx, keyringAwaitedEvery) == nil {
+	for wait.For(ctx, keyringAwaitedEvery) == nil {
 		attempt, cancel := context.WithTimeout(ctx, bucketTimeout)
 		_, err := keyring.Open(attempt, d.store, master)
 		cancel()
@@ -50,7 +50,7 @@ func callsForKey(err error) bool {
 
 // againWithKey calls run, and calls it again if it has ended for the lack of a key that the process has.
 func againWithKey(ctx context.Context, o Options, run func() error) error {
-	backoff := sleep.Backoff{First: 10 * time.Millisecond, Longest: time.Minute}
+	backoff := wait.Backoff{First: 10 * time.Millisecond, Longest: time.Minute}
 	for {
 		err := run()
 		if o.Settings.Cluster.Encryption.Key == "" || !callsForKey(err) || errors.As(err, new(*Misconfigured)) {

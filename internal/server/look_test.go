@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 )
 
@@ -58,7 +58,7 @@ func TestCrossedSlips(t *testing.T) {
 }
 
 func TestAllCrossedSlips(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	crossSlips(t, 1)
 }
 

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
@@ -26,7 +26,7 @@ func TestPortsInWords(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	free := freeport.Addr(t)
+	free := testutil.FreeAddr(t)
 	_, err = listen(port{"NETSY_BIND_CLIENT", free}, port{"NETSY_BIND_HEALTH", taken.Addr().String()})
 	if want := "NETSY_BIND_HEALTH: " + taken.Addr().String() + " is already in use"; err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("got %v, want %s", err, want)
@@ -108,7 +108,7 @@ func TestCheckChangesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	gone := freeport.Addr(t)
+	gone := testutil.FreeAddr(t)
 	err = registry.New(store, w.cluster.ClusterID).RegisterNode(t.Context(), registry.Node{
 		NodeID: "node-1", Incarnation: "one", StartCount: 1, PeerURLs: []string{"https://" + gone}, ClientURLs: []string{"https://" + gone}, Version: "x",
 	})

@@ -13,9 +13,9 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/memory"
-	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/base/version"
-	"github.com/netsy-io/netsy/internal/replica/primary"
+	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -183,7 +183,7 @@ func (d *process) startChores(ctx context.Context, g *errgroup.Group, n *node.No
 	g.Go(func() error {
 		return d.tellManager(ctx, func() (bool, string) {
 			r := n.Readiness()
-			return r.OK(), shell.Complete(r.Line(), shell.Flags(d.ClusterFlags()...))
+			return r.OK(), text.CompleteCommands(r.Line(), text.FixedFlags(d.ClusterFlags()...))
 		})
 	})
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -28,7 +28,7 @@ func RunNode(ctx context.Context, o Options) error {
 	defer o.Sockets.Close()
 	s := &nodeStart{hadData: mayHoldData(ctx, o.Settings.DataDir)}
 	err := s.run(ctx, o)
-	for backoff := (sleep.Backoff{First: time.Second, Longest: 10 * time.Second}); s.hadData && !s.started && isBucketError(err); {
+	for backoff := (wait.Backoff{First: time.Second, Longest: 10 * time.Second}); s.hadData && !s.started && isBucketError(err); {
 		o.Logger.Error("waiting for object storage, because the data directory may hold writes that it lacks", "event", logevent.StorageAwaited,
 			"error", objectstore.Message(err))
 		if backoff.Wait(ctx) != nil {

@@ -18,11 +18,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 	"google.golang.org/grpc"
 
+	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/version"
-	"github.com/netsy-io/netsy/internal/bucket/admission"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
-	"github.com/netsy-io/netsy/internal/bucket/reopen"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/internal/server/sdnotify"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -113,7 +112,7 @@ func (d *process) openStore(ctx context.Context) (objectstore.Store, error) {
 		return d.options.Store, nil
 	}
 	missing := d.Cluster.Storage.Open().MissingDir()
-	st, err := reopen.Open(ctx, withCredentials(d.Cluster.Storage, d.Process), d.log)
+	st, err := openReloadingStore(ctx, withCredentials(d.Cluster.Storage, d.Process), d.log)
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +127,7 @@ func (d *process) openStore(ctx context.Context) (objectstore.Store, error) {
 
 func (d *process) closeStores() {
 	for _, st := range d.opened {
-		reopen.Close(st)
+		closeStore(st)
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
@@ -134,7 +134,7 @@ func (d *process) succeedPredecessor(ctx context.Context) error {
 
 // awaitStorage calls fn until object storage has given it an answer.
 func (d *process) awaitStorage(ctx context.Context, fn func() error) error {
-	backoff := sleep.Backoff{First: time.Second, Longest: 5 * time.Second}
+	backoff := wait.Backoff{First: time.Second, Longest: 5 * time.Second}
 	for {
 		err := fn()
 		if !isOutage(err) || ctx.Err() != nil {

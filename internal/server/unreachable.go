@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -31,7 +31,7 @@ const (
 // explainIsolation says once, soon after the start, which of the other nodes can't be reached. With --bucket the
 // addresses are guesses, and nobody has been asked to open a firewall, so that is the likely reason for not being ready.
 func (d *process) explainIsolation(ctx context.Context, readiness func() node.Readiness) {
-	if sleep.For(ctx, explainAfter) != nil || readiness().OK() {
+	if wait.For(ctx, explainAfter) != nil || readiness().OK() {
 		return
 	}
 	reg := registry.New(d.store, d.Cluster.ClusterID)
@@ -74,7 +74,7 @@ func (d *process) renewedLock(ctx context.Context) *leaderlock.Status {
 	ctx, cancel := context.WithTimeout(ctx, leaderlock.DefaultTimeout)
 	defer cancel()
 	first, _ := leaderlock.ReadStatus(ctx, d.store, bucket.ElectorLockKey, d.Cluster.ClusterID) // a failure leaves no version
-	for sleep.For(ctx, time.Second) == nil {
+	for wait.For(ctx, time.Second) == nil {
 		if now, err := leaderlock.ReadStatus(ctx, d.store, bucket.ElectorLockKey, d.Cluster.ClusterID); err == nil && now.Version != first.Version {
 			return &now
 		}

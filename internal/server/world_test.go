@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/node"
@@ -75,7 +75,7 @@ func (w *world) certificate(t *testing.T, role identity.Role, name string) ident
 func (w *world) settings(t *testing.T, i int) *config.Process {
 	t.Helper()
 	id := fmt.Sprintf("node-%d", i)
-	peer, client, election := freeport.Addr(t), freeport.Addr(t), freeport.Addr(t) // others find it by them, so they must be known before
+	peer, client, election := testutil.FreeAddr(t), testutil.FreeAddr(t), testutil.FreeAddr(t) // others find it by them, so they must be known before
 	return &config.Process{
 		NodeID: id, DataDir: filepath.Join(w.dir, id), TLS: w.certificate(t, identity.RolePeer, id), Cluster: w.cluster,
 		BindPeer: peer, AdvertisePeer: peer, BindClient: client, AdvertiseClient: client,

@@ -14,15 +14,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// bucket is what the compactor asks of object storage beside what the log and the
+// retryingStore is what the compactor asks of object storage beside what the log and the
 // snapshots ask.
-type bucket struct{ store objectstore.Store }
+type retryingStore struct{ store objectstore.Store }
 
 func retrying(ctx context.Context, fn func() error) error {
 	return retry.Do(ctx, retry.Attempts, func(int, error) {}, fn)
 }
 
-func (b bucket) page(ctx context.Context, after string) (p objectstore.Page, err error) {
+func (b retryingStore) page(ctx context.Context, after string) (p objectstore.Page, err error) {
 	err = retrying(ctx, func() error {
 		p, err = b.store.List(ctx, objectlog.ChunkPrefix, after, 0)
 		return err
@@ -32,7 +32,7 @@ func (b bucket) page(ctx context.Context, after string) (p objectstore.Page, err
 
 // slots lists the slots from the first one up to upTo and passes them to fn page by page,
 // each with the one that is listed after it.
-func (b bucket) slots(ctx context.Context, upTo record.Revision, fn func([]slot) error) error {
+func (b retryingStore) slots(ctx context.Context, upTo record.Revision, fn func([]slot) error) error {
 	after, held := "", []slot(nil) // held: the last one listed; what follows isn't known yet
 	for {
 		p, err := b.page(ctx, after)
@@ -72,7 +72,7 @@ type tail struct {
 	last   slot
 }
 
-func (b bucket) tail(ctx context.Context, after record.Revision) (t tail, err error) {
+func (b retryingStore) tail(ctx context.Context, after record.Revision) (t tail, err error) {
 	startAfter := ""
 	if after > 0 {
 		startAfter = objectlog.ChunkKey(after)
@@ -109,7 +109,7 @@ func (e *damagedError) Unwrap() error { return e.err }
 
 // facts reads what a chunk says of itself: its header and its first record. A body that
 // breaks off looks like damage, so damage must be seen twice.
-func (b bucket) facts(ctx context.Context, s slot) (f facts, err error) {
+func (b retryingStore) facts(ctx context.Context, s slot) (f facts, err error) {
 	for range 2 {
 		err = retrying(ctx, func() error {
 			f, err = b.factsOnce(ctx, s)
@@ -122,7 +122,7 @@ func (b bucket) facts(ctx context.Context, s slot) (f facts, err error) {
 	return f, err
 }
 
-func (b bucket) factsOnce(ctx context.Context, s slot) (facts, error) {
+func (b retryingStore) factsOnce(ctx context.Context, s slot) (facts, error) {
 	o, err := b.store.Get(ctx, s.info.Key)
 	if err != nil {
 		return facts{}, err
@@ -179,7 +179,7 @@ func factsOf(o *objectstore.Object, first record.Revision, keys datafile.Keys) (
 }
 
 // modified is when an object was last written, by the store's clock.
-func (b bucket) modified(ctx context.Context, key string) (t time.Time, err error) {
+func (b retryingStore) modified(ctx context.Context, key string) (t time.Time, err error) {
 	err = retrying(ctx, func() error {
 		info, err := b.store.Stat(ctx, key)
 		t = info.Modified
@@ -200,7 +200,7 @@ const (
 func (f fate) String() string { return [...]string{"done", "overtaken", "uncertain"}[f] }
 
 // carryOut does one step, on the version that was judged or not at all.
-func (b bucket) carryOut(ctx context.Context, s Step) (fate, error) {
+func (b retryingStore) carryOut(ctx context.Context, s Step) (fate, error) {
 	err := retrying(ctx, func() error {
 		if s.Action != Tombstone {
 			return b.store.Delete(ctx, s.Key, objectstore.IfMatch(s.Version))

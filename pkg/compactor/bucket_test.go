@@ -30,7 +30,7 @@ func TestSlotsExhaustively(t *testing.T) {
 			}
 		}
 		for size := 1; size <= 4; size++ {
-			b := bucket{paged(mem, size)}
+			b := retryingStore{paged(mem, size)}
 			for upTo := record.Revision(0); upTo <= 12; upTo++ {
 				var got, want []record.Revision // first and next, in turn
 				if err := b.slots(t.Context(), upTo, func(page []slot) error {
@@ -69,7 +69,7 @@ func TestFates(t *testing.T) {
 		for kind, want := range map[error]fate{
 			objectstore.ErrPreconditionFailed: overtaken, objectstore.ErrNotFound: overtaken, objectstore.ErrUnknownOutcome: uncertain, objectstore.ErrPermanent: uncertain,
 		} {
-			b := bucket{fault.New(memstore.New(nil), fault.Fail(kind))}
+			b := retryingStore{fault.New(memstore.New(nil), fault.Fail(kind))}
 			s := Step{Action: action, Key: objectlog.ChunkKey(1), Version: "v"}
 			s.header.Kind = 2
 			got, err := b.carryOut(t.Context(), s)
@@ -95,7 +95,7 @@ func TestFactsOfABrokenBody(t *testing.T) {
 			}
 			return resp, err
 		})
-		_, err := bucket{fault.New(w.mem, short)}.facts(t.Context(), s)
+		_, err := retryingStore{fault.New(w.mem, short)}.facts(t.Context(), s)
 		if broken := (*damagedError)(nil); errors.As(err, &broken) != damaged || !damaged && err != nil {
 			t.Errorf("broken off %d times: %v", times, err)
 		}

@@ -14,12 +14,12 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
-	"github.com/netsy-io/netsy/internal/bucket/age"
+	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/bucket/rekey"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -59,7 +59,7 @@ type Compactor struct {
 	leaderID  string
 	logger    hclog.Logger
 	metrics   *Metrics
-	bucket    bucket
+	bucket    retryingStore
 	registry  *registry.Registry
 	log       *objectlog.Log
 	snapshots *snapshot.Store
@@ -72,9 +72,9 @@ type Compactor struct {
 	// is at most one for each term, 40 bytes each.
 	tombs map[record.Revision]objectstore.Version
 	// ages are of the snapshots that a move has brought. They are listed once, because a cluster's home gets no more.
-	ages age.Notes
+	ages bucket.Ages
 	// surveyor knows which snapshots are under the current data key.
-	surveyor *rekey.Surveyor
+	surveyor *keyring.RekeySurveyor
 	// pinsListed is when a pass last looked for expired pins, by the store's clock.
 	pinsListed time.Time
 
@@ -108,11 +108,11 @@ func New(o Options) *Compactor {
 		o.Thresholds = o.Thresholds.daily()
 	}
 	return &Compactor{
-		o: o, leaderID: o.ID + "-" + randomSuffix(), logger: o.Logger, metrics: o.Metrics, bucket: bucket{o.Store},
+		o: o, leaderID: o.ID + "-" + randomSuffix(), logger: o.Logger, metrics: o.Metrics, bucket: retryingStore{o.Store},
 		registry:  registry.ForServer(o.Store, o.ClusterID, encryption.Of(o.Store)),
 		log:       objectlog.New(o.Store, objectlog.Options{Logger: o.Logger.Named("log"), Metrics: o.LogMetrics}),
 		snapshots: snapshot.New(o.Store, snapshot.Options{Logger: o.Logger.Named("snapshot"), Metrics: o.SnapshotMetrics, Dir: o.Dir}),
-		surveyor:  rekey.New(o.Store),
+		surveyor:  keyring.NewRekeySurveyor(o.Store),
 		known:     map[record.Revision]knowledge{}, tombs: map[record.Revision]objectstore.Version{},
 	}
 }
@@ -151,7 +151,7 @@ func (c *Compactor) Run(ctx context.Context, interval time.Duration) error {
 				return err
 			}
 		}
-		_ = sleep.For(ctx, interval-rand.N(interval/10+1)) // so that several don't stay in step
+		_ = wait.For(ctx, interval-rand.N(interval/10+1)) // so that several don't stay in step
 	}
 	return nil
 }

@@ -187,7 +187,7 @@ func TestStepsAreConditional(t *testing.T) {
 	for _, s := range steps {
 		v, err := w.mem.Put(w.ctx(), s.Key, []byte("other"), objectstore.Always())
 		w.must(err)
-		if what, err := (bucket{w.mem}).carryOut(w.ctx(), s); err != nil || what != overtaken {
+		if what, err := (retryingStore{w.mem}).carryOut(w.ctx(), s); err != nil || what != overtaken {
 			t.Errorf("%v: %v, %v", s, what, err)
 		}
 		if info, err := w.mem.Stat(w.ctx(), s.Key); err != nil || info.Version != v {

@@ -72,7 +72,7 @@ func planned(t testing.TB, w *world, s objectstore.Store) []Step {
 func apply(t testing.TB, s objectstore.Store, steps ...Step) {
 	t.Helper()
 	for _, step := range steps {
-		if _, err := (bucket{s}).carryOut(t.Context(), step); err != nil {
+		if _, err := (retryingStore{s}).carryOut(t.Context(), step); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/bucket/pin"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -98,7 +98,7 @@ func (c *Compactor) planFreeing(ctx context.Context, plan *Plan, list []classifi
 			}
 		}
 	}
-	pins, err := pin.List(ctx, c.o.Store)
+	pins, err := bucket.ListPins(ctx, c.o.Store)
 	plan.Steps = append(plan.Steps, freePins(pins, plan.Now)...)
 	return err
 }

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -59,7 +59,7 @@ func (f *freeing) expirePins(ctx context.Context) error {
 	if f.limits.now.Sub(f.pinsListed) < pinInterval {
 		return nil
 	}
-	pins, err := pin.List(ctx, f.o.Store)
+	pins, err := bucket.ListPins(ctx, f.o.Store)
 	if err != nil {
 		return err
 	}

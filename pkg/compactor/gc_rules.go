@@ -5,9 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
-	rules "github.com/netsy-io/netsy/internal/bucket/retention"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -23,18 +22,18 @@ type limits struct {
 	now       time.Time       // by the store's clock, or before
 	retention time.Duration
 	keep      int
-	kept      *rules.Kept // what restores need beyond that; nil: nothing
+	kept      *retained // what restores need beyond that; nil: nothing
 }
 
 // limits returns the limits for a list of snapshots, at a time that the store's clock has reached.
 func (o *Options) limits(list []classified, now time.Time) limits {
-	var usable []rules.Snapshot
+	var usable []datedSnapshot
 	for _, s := range list {
 		if s.state != corrupt {
-			usable = append(usable, rules.Snapshot{Revision: s.Revision, Stored: s.Modified})
+			usable = append(usable, datedSnapshot{Revision: s.Revision, Stored: s.Modified})
 		}
 	}
-	kept := rules.Policy{Window: o.RestoreWindow, Days: o.KeepDaily}.Keep(usable, now)
+	kept := retentionPolicy{Window: o.RestoreWindow, Days: o.KeepDaily}.Keep(usable, now)
 	return limits{second: secondSound(list), now: now, retention: o.Retention, keep: o.Keep, kept: &kept}
 }
 
@@ -142,7 +141,7 @@ func (l *limits) freeSnapshots(list []classified) (steps []Step) {
 }
 
 // freePins gives the steps that delete the pins that have expired.
-func freePins(pins []pin.Pin, now time.Time) (steps []Step) {
+func freePins(pins []bucket.Pin, now time.Time) (steps []Step) {
 	for _, p := range pins {
 		if p.Expired(now) {
 			steps = append(steps, Step{Action: DeletePin, Key: p.Key, Size: p.Size, Version: p.Version})

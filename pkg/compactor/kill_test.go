@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/history/verify"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -37,7 +37,7 @@ func TestKilled(t *testing.T) {
 	rng := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 0))
 	wg.Go(func() {
 		defer close(killed)
-		for range effort.Of(25) {
+		for range testutil.Effort(25) {
 			killOne(t, dir, 1+rng.IntN(60))
 			if err := s.Delete(w.ctx(), LockKey, objectstore.Always()); err != nil { // its holder is dead: nobody need wait
 				t.Error(err)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/bucket/age"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -59,7 +59,7 @@ func (c *Compactor) list(ctx context.Context) ([]classified, error) {
 		return nil, fmt.Errorf("listing snapshots: %w", err)
 	}
 	if c.ages == nil && len(listed) > 0 {
-		if c.ages, err = age.List(ctx, c.o.Store); err != nil {
+		if c.ages, err = bucket.ListAges(ctx, c.o.Store); err != nil {
 			return nil, err
 		}
 	}

@@ -5,16 +5,13 @@ import (
 	"testing"
 	"time"
 
-	inbucket "github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/history/restore"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/record"
 )
-
-const day = 24 * time.Hour
 
 func withReach(o *Options) { o.RestoreWindow, o.KeepDaily = day, 7 }
 
@@ -41,9 +38,9 @@ func TestReach(t *testing.T) {
 		}
 		return err == nil
 	}
-	snapshots, err := inbucket.Snapshots(t.Context(), w.mem)
+	snapshots, err := bucket.Snapshots(t.Context(), w.mem)
 	w.must(err)
-	since, stored, err := inbucket.UnbrokenSince(t.Context(), w.mem, snapshots, 0)
+	since, stored, err := bucket.UnbrokenSince(t.Context(), w.mem, snapshots, 0)
 	if age := w.clock.Sub(stored); err != nil || age < day || age > 30*time.Hour || !writtenAt[since].Equal(stored) || restores(since-1) {
 		t.Errorf("history is unbroken since revision %d, stored %v ago: %v", since, age, err)
 	}
@@ -113,7 +110,7 @@ func TestPinsExpireByTheStoresClock(t *testing.T) {
 	w := newWorld(t)
 	w.term()
 	for name, lifetime := range map[string]time.Duration{"short": time.Hour, "long": 2 * time.Hour} {
-		_, err := w.mem.Put(t.Context(), pin.NewKey(name, 1, time.Now(), lifetime), []byte("x"), objectstore.IfAbsent())
+		_, err := w.mem.Put(t.Context(), bucket.PinKey(name, 1, time.Now(), lifetime), []byte("x"), objectstore.IfAbsent())
 		w.must(err)
 	}
 	c := w.compactor(nil)
@@ -123,7 +120,7 @@ func TestPinsExpireByTheStoresClock(t *testing.T) {
 	}
 	w.pass(pinInterval)
 	r := w.once(c)
-	if left, err := pin.List(t.Context(), w.mem); err != nil || r.DeletedPins != 1 || len(left) != 1 || left[0].Name != "long" {
+	if left, err := bucket.ListPins(t.Context(), w.mem); err != nil || r.DeletedPins != 1 || len(left) != 1 || left[0].Name != "long" {
 		t.Errorf("%v; left %v, %v", r, left, err)
 	}
 }

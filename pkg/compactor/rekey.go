@@ -6,8 +6,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
-	"github.com/netsy-io/netsy/internal/bucket/rekey"
-	rules "github.com/netsy-io/netsy/internal/bucket/retention"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
@@ -46,15 +45,15 @@ const promptSnapshots = 3
 //
 // Time alone doesn't free them in an idle cluster: the Keep newest snapshots stay, and so does the newest checkpoint
 // with all chunks after it. While either holds an old object, one snapshot is due in each period of checkpoints.
-func (o *Options) rekeyDue(p rekey.Progress, snapshots []snapshot.Listed, now time.Time) bool {
+func (o *Options) rekeyDue(p keyring.RekeyProgress, snapshots []snapshot.Listed, now time.Time) bool {
 	if !p.Pending || p.Current < min(o.Keep, promptSnapshots) {
 		return p.Pending
 	}
-	stored := make([]rules.Snapshot, len(snapshots))
+	stored := make([]datedSnapshot, len(snapshots))
 	for i, s := range snapshots {
-		stored[i] = rules.Snapshot{Revision: s.Revision, Stored: s.Modified}
+		stored[i] = datedSnapshot{Revision: s.Revision, Stored: s.Modified}
 	}
-	policy := rules.Policy{Window: o.RestoreWindow}
+	policy := retentionPolicy{Window: o.RestoreWindow}
 	lastBase := policy.Keep(stored, now.Add(o.RestoreWindow)).ChunksAfter
 	held := p.Current < o.Keep || lastBase < stored[len(stored)-p.Current].Revision
 	return held && now.Truncate(policy.Period()).After(stored[len(stored)-1].Stored)

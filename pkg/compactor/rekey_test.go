@@ -10,8 +10,8 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/encryption/encryptiontest"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/rekey"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -45,7 +45,7 @@ func (w *world) idle(c *Compactor, key *datafile.Key) bool {
 	w.t.Helper()
 	listed, err := snapshot.New(w.mem, snapshot.Options{}).List(w.ctx())
 	w.must(err)
-	p, err := rekey.New(w.mem).Survey(w.ctx(), key.ID(), listed)
+	p, err := keyring.NewRekeySurveyor(w.mem).Survey(w.ctx(), key.ID(), listed)
 	w.must(err)
 	if w.writer.KeyID() != key.ID() || p.Pending && len(listed) > 0 && listed[len(listed)-1].Revision == w.end() {
 		w.write(1)

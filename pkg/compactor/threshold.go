@@ -3,8 +3,6 @@ package compactor
 import (
 	"fmt"
 	"time"
-
-	rules "github.com/netsy-io/netsy/internal/bucket/retention"
 )
 
 // Thresholds say when a snapshot is due, by what the log holds beyond the newest one. A
@@ -17,8 +15,8 @@ type Thresholds struct {
 
 // daily returns the thresholds with which a cluster that writes at all gets a snapshot every day.
 func (t Thresholds) daily() Thresholds {
-	if t.Age == 0 || t.Age > rules.Day {
-		t.Age = rules.Day
+	if t.Age == 0 || t.Age > day {
+		t.Age = day
 	}
 	return t
 }

@@ -14,9 +14,9 @@ import (
 
 	"github.com/tailscale/hujson"
 
-	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/base/redact"
-	"github.com/netsy-io/netsy/internal/base/suggest"
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 // DefaultClusterID is the cluster_id of a new cluster that is named by its bucket alone.
@@ -41,7 +41,7 @@ var schemeForm = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+]*)(:/*|//)`)
 // An error reads well after the name of the flag that gave the URL.
 func ParseBucket(bucketURL string) (Storage, error) {
 	c := Defaults()
-	err := c.setBucket(input.Clean(bucketURL))
+	err := c.setBucket(flags.Clean(bucketURL))
 	if err == nil {
 		if found := c.contradictions(); len(found) > 0 {
 			err = fmt.Errorf("%s %s", strings.NewReplacer("storage.", "", "bucket_name", "the name").Replace(found[0].path), found[0].message)
@@ -102,7 +102,7 @@ func (s Storage) FullURL(given string) string {
 	if s.Provider == ProviderFile {
 		return filepath.Join(s.BucketName, s.KeyPrefix)
 	}
-	path, query, _ := strings.Cut(input.Clean(given), "?")
+	path, query, _ := strings.Cut(flags.Clean(given), "?")
 	options, _ := url.ParseQuery(query) // ParseBucket has accepted it
 	if s.Endpoint == "" || options.Has("endpoint") {
 		return given
@@ -190,13 +190,13 @@ func (c *Cluster) setBucketOption(name string, values []string) error {
 	case credentialForm.MatchString(name) || name == "sig":
 		return fmt.Errorf("must have no option %q: %s", name, credentialsByEnvironment)
 	case !slices.Contains(bucketOptions, name):
-		return fmt.Errorf("has no option %q%s", name, cmp.Or(suggest.Hint(name, bucketOptions), ": there are "+strings.Join(bucketOptions, ", ")))
+		return fmt.Errorf("has no option %q%s", name, cmp.Or(text.Hint(name, bucketOptions), ": there are "+strings.Join(bucketOptions, ", ")))
 	case len(values) > 1:
 		return fmt.Errorf("has the option %s twice", name)
 	}
 	value := hujson.String(values[0])
 	if name == "path_style" {
-		b, err := input.Bool(values[0])
+		b, err := flags.Bool(values[0])
 		if err != nil {
 			return fmt.Errorf("%s %w (got %q)", name, err, values[0])
 		}

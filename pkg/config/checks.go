@@ -12,7 +12,7 @@ import (
 )
 
 func clusterName() codec[string] {
-	return text(fmt.Sprintf("lowercase letters, digits, single hyphens, at most %d", identity.MaxNameLen), identity.ValidateName)
+	return stringCodec(fmt.Sprintf("lowercase letters, digits, single hyphens, at most %d", identity.MaxNameLen), identity.ValidateName)
 }
 
 func notEmpty(s string) error {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/tailscale/hujson"
 
-	"github.com/netsy-io/netsy/internal/base/suggest"
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 // codec reads and shows one kind of value. Errors say what is wanted and what was got.
@@ -24,8 +24,8 @@ type codec[T any] struct {
 
 func textOf(l hujson.Literal) (string, bool) { return l.String(), l.Kind() == '"' }
 
-// text is a string that must pass the checks, in order.
-func text(limits string, checks ...func(string) error) codec[string] {
+// stringCodec is a string that must pass the checks, in order.
+func stringCodec(limits string, checks ...func(string) error) codec[string] {
 	return codec[string]{
 		kind: "string", limits: limits, show: strconv.Quote, schema: map[string]any{"type": "string"},
 		parse: func(l hujson.Literal) (string, error) {
@@ -50,11 +50,11 @@ func oneOf(values ...string) codec[string] {
 		quoted[i] = strconv.Quote(v)
 	}
 	limits := strings.Join(quoted, ", ")
-	c := text(limits, func(s string) error {
+	c := stringCodec(limits, func(s string) error {
 		if slices.Contains(values, strings.ToLower(s)) {
 			return nil
 		}
-		return fmt.Errorf("must be one of %s (got %q)%s", limits, s, suggest.Hint(s, values))
+		return fmt.Errorf("must be one of %s (got %q)%s", limits, s, text.Hint(s, values))
 	})
 	c.schema["enum"] = values
 	parse := c.parse

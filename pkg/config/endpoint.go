@@ -9,7 +9,7 @@ import (
 
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 
-	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/flags"
 )
 
 // endpointFromEnvironment returns the endpoint that the AWS SDK would take from its variables or from a profile ("" is
@@ -22,7 +22,7 @@ func endpointFromEnvironment(profile string) (string, error) {
 	}
 	profileMayIgnore := err != nil // the variable is not set
 	for _, name := range []string{"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"} {
-		if v := input.Clean(os.Getenv(name)); v != "" {
+		if v := flags.Clean(os.Getenv(name)); v != "" {
 			return checkedEndpoint(v, name)
 		}
 	}

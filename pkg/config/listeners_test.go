@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/foreignca"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
@@ -58,7 +58,7 @@ func TestAdvertisesBothSchemes(t *testing.T) {
 }
 
 func TestListenersAreRefused(t *testing.T) {
-	ca := foreignca.New(t, "etcd-ca")
+	ca := testutil.ForeignCA(t, "etcd-ca")
 	server := ca.Issue(t, "server")
 	plain := goodEnv(t, identity.RolePeer).with("listen-client-urls", "http://127.0.0.1:2379")
 	secure := plain.with("listen-client-urls", "https://127.0.0.1:2379", "cert-file", server.CertFile, "key-file", server.KeyFile)
@@ -95,7 +95,7 @@ func TestListenersAreRefused(t *testing.T) {
 
 // TestListenerFlags: as in etcd, a switch needs no value.
 func TestListenerFlags(t *testing.T) {
-	ca := foreignca.New(t, "etcd-ca")
+	ca := testutil.ForeignCA(t, "etcd-ca")
 	server := ca.Issue(t, "server")
 	for flag, v := range goodEnv(t, identity.RolePeer) {
 		t.Setenv(settingOf(flag).env, v)

@@ -15,8 +15,7 @@ import (
 	"github.com/tailscale/hujson"
 
 	"github.com/netsy-io/netsy/internal/base/redact"
-	"github.com/netsy-io/netsy/internal/base/suggest"
-	"github.com/netsy-io/netsy/internal/base/textfile"
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 // maxFileSize bounds the cluster file, which is a page long: what is larger is another file.
@@ -42,7 +41,7 @@ func parse(name string, b []byte, base *Cluster) (*Cluster, error) {
 	if len(b) > maxFileSize {
 		return nil, Problems{{File: name, Message: fmt.Sprintf("has %d bytes; a cluster file has at most %d", len(b), maxFileSize)}}
 	}
-	b = textfile.Decode(b)
+	b = text.Decode(b)
 	v, err := hujson.Parse(b)
 	if err != nil {
 		p := syntaxProblem(name, err)
@@ -200,7 +199,7 @@ func (p *parser) suggest(section, name string) string {
 	if credentialForm.MatchString(name) {
 		return ": " + credentialsElsewhere
 	}
-	if s := suggest.Hint(name, namesIn(section)); s != "" {
+	if s := text.Hint(name, namesIn(section)); s != "" {
 		return s
 	}
 	var all []string
@@ -209,7 +208,7 @@ func (p *parser) suggest(section, name string) string {
 			all = append(all, f.path)
 		}
 	}
-	return suggest.Hint(name[strings.LastIndexByte(name, '.')+1:], all)
+	return text.Hint(name[strings.LastIndexByte(name, '.')+1:], all)
 }
 
 // keepChosenRetention makes sure that a file which says what the compactor keeps gets no more than it asks for.

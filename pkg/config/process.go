@@ -15,10 +15,10 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/memory"
-	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
@@ -150,7 +150,7 @@ func (r *resolver) take(get func(string) string) {
 		if !r.uses(s) {
 			continue
 		}
-		v := input.Clean(get(s.flag))
+		v := flags.Clean(get(s.flag))
 		if s.canonical != nil {
 			v = s.canonical(v)
 		}
@@ -298,7 +298,7 @@ func settingOf(flag string) *setting {
 func (p *Process) NewLogger(name string, w io.Writer) hclog.Logger {
 	return logevent.NewLoggerFor(&hclog.LoggerOptions{
 		Name: name, Level: hclog.LevelFromString(p.LogLevel), JSONFormat: p.LogFormat == "json", Output: w,
-	}, shell.Flags(p.ClusterFlags()...))
+	}, text.FixedFlags(p.ClusterFlags()...))
 }
 
 // ClusterFlags returns the flags that name the process's cluster to netsyctl, in any directory and environment. They

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/netsy-io/netsy/internal/base/suggest"
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 // Reference returns docs/configuration.md.
@@ -131,8 +131,8 @@ func sectionOf(path string) string {
 
 // Explain returns the reference of one setting or section (by its path in the
 // cluster file, or by its variable or flag), or of all for "", as plain text; ok is
-// false if there is none of that name, and text then suggests one.
-func Explain(name string) (text string, ok bool) {
+// false if there is none of that name, and page then suggests one.
+func Explain(name string) (page string, ok bool) {
 	var b strings.Builder
 	for i := range settings {
 		if s := &settings[i]; name == "" || name == s.env || strings.TrimPrefix(name, "--") == s.flag {
@@ -147,7 +147,7 @@ func Explain(name string) (text string, ok bool) {
 	if b.Len() > 0 {
 		return b.String(), true
 	}
-	return strings.TrimPrefix(suggest.Hint(name[strings.LastIndexByte(name, '.')+1:], allNames()), " - "), false
+	return strings.TrimPrefix(text.Hint(name[strings.LastIndexByte(name, '.')+1:], allNames()), " - "), false
 }
 
 func (s *setting) explain(b *strings.Builder) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/base/memory"
 )
 
@@ -51,7 +51,7 @@ type setting struct {
 }
 
 func canonicalBool(v string) string {
-	if b, err := input.Bool(v); err == nil {
+	if b, err := flags.Bool(v); err == nil {
 		return strconv.FormatBool(b)
 	}
 	return v
@@ -116,7 +116,7 @@ var processSettings = []setting{
 	{flag: "tls-key", env: "NETSY_TLS_KEY", required: overTLS, cure: "set it to the key of this process's certificate", programs: overTLS, at: func(p *Process) *string { return &p.TLS.Key },
 		doc: "File of the certificate's key, not encrypted."},
 	{flag: "log-level", env: "NETSY_LOG_LEVEL", def: "info", programs: allPrograms, at: func(p *Process) *string { return &p.LogLevel },
-		canonical: input.Word, doc: "trace, debug, info, warn or error."},
+		canonical: flags.Word, doc: "trace, debug, info, warn or error."},
 	{flag: "log-format", env: "NETSY_LOG_FORMAT", def: "text", programs: allPrograms, at: func(p *Process) *string { return &p.LogFormat },
-		canonical: input.Word, doc: "text or json."},
+		canonical: flags.Word, doc: "text or json."},
 }

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
@@ -86,7 +86,7 @@ func TestAnswerBudgetOnEveryNode(t *testing.T) {
 // 64 clients list 300 MiB each, all at once. The heap of the process, which has the clients too, stays far below the
 // 19 GiB of all answers.
 func TestManyLargeListsAtOnce(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	const clients, mebibytes = 64, 300
 	c := start(t, devcluster.Options{Dir: t.TempDir(), Profile: etcdapi.ProfileEtcd, ValueCache: 12 << 20, AnswerBudget: 1 << 30})
 	putLarge(t, dialNode(t, c, 0), mebibytes)

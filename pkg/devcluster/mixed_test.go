@@ -27,7 +27,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/base/etcdmsg"
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/history/restore"
 	"github.com/netsy-io/netsy/internal/kv/limit"
@@ -73,7 +73,7 @@ func TestMixed(t *testing.T) {
 		m.write("tenant-a", m.touches("tenant-a", n)...)
 	}
 	m.toggleNode()
-	for range effort.Of(100) {
+	for range testutil.Effort(100) {
 		m.step(tenants[m.rng.IntN(len(tenants))])
 	}
 	if m.away {

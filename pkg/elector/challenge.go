@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -63,7 +63,7 @@ type advantage struct {
 func (e *Elector) watchLeader(ctx context.Context) {
 	list := &roster{list: e.reg.NewNodeList(), most: e.opt.DiscoverEvery}
 	var ahead advantage
-	for sleep.For(ctx, compareEvery) == nil {
+	for wait.For(ctx, compareEvery) == nil {
 		if !e.doubtsLeader(ctx) {
 			ahead, list.keep = advantage{}, 0
 			continue
@@ -95,7 +95,7 @@ func (e *Elector) challenge(ctx context.Context, lock leaderlock.Status, own lea
 				"event", logevent.ElectorChallenged, "leader_id", lock.LeaderID, "leader_reaches", lock.Reach.Nodes, "reaches", own.Nodes)
 			return
 		}
-		if time.Since(began) < leaderlock.DefaultRenewEvery && sleep.For(ctx, challengeAgainAfter) == nil {
+		if time.Since(began) < leaderlock.DefaultRenewEvery && wait.For(ctx, challengeAgainAfter) == nil {
 			lock, err = leaderlock.ReadStatus(ctx, e.opt.Store, LockKey, e.opt.ClusterID)
 		}
 		if err != nil {

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/fitness"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -80,7 +80,7 @@ func (c *conn) listen(ctx context.Context) {
 	for ctx.Err() == nil {
 		// Without the lock this elector must not call: a node serves one elector, which may be a successor by now.
 		if !c.o.e.lock.MayAct() {
-			if sleep.For(ctx, changePause) != nil {
+			if wait.For(ctx, changePause) != nil {
 				return
 			}
 			continue
@@ -95,7 +95,7 @@ func (c *conn) listen(ctx context.Context) {
 			last = s
 			c.o.e.opt.Logger.Info("node is out of reach", "event", logevent.ElectorNodeLost, "node_id", c.id, "reason", err)
 		}
-		if sleep.For(ctx, c.o.e.opt.RetryEvery) != nil {
+		if wait.For(ctx, c.o.e.opt.RetryEvery) != nil {
 			return
 		}
 	}
@@ -245,7 +245,7 @@ func (c *conn) push(ctx context.Context) {
 		}
 		if err := c.tell(ctx, s); err != nil {
 			c.o.e.opt.Logger.Debug("state not taken, trying again", "node_id", c.id, "error", err)
-			if sleep.For(ctx, c.o.e.opt.RetryEvery) != nil {
+			if wait.For(ctx, c.o.e.opt.RetryEvery) != nil {
 				return
 			}
 			c.nudge()

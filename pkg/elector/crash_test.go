@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -225,7 +225,7 @@ func TestPausedElectorWakes(t *testing.T) {
 // every way; three electors compete. The bed checks the rules; when the storm is over a Primary
 // is found.
 func TestStorm(t *testing.T) {
-	for seed := range effort.Of(40) {
+	for seed := range testutil.Effort(40) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b *bed) { storm(t, b, uint64(seed)) })
 		})

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/fitness"
 	"github.com/netsy-io/netsy/internal/quorum"
@@ -301,7 +300,7 @@ func notEnough(what string, d registry.Durability, answers []*peerpb.NodeState, 
 		silent = append(silent, ineligible(a))
 	}
 	if ids := awaited(answers, electable(answers)); len(ids) > 0 {
-		return transientError{lineage.Errorf(lineage.Short, "the object log has lost its end, which may be on %s", strings.Join(ids, ", "))}
+		return transientError{registry.Mismatchf(registry.MismatchShort, "the object log has lost its end, which may be on %s", strings.Join(ids, ", "))}
 	}
 	answers = electable(answers)
 	count, voters := len(answers), ""

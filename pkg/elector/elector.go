@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
@@ -105,7 +105,7 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 		wg.Go(func() { e.watchLeader(ctx) })
 	}
 	for lastLoggedErr := ""; ; {
-		wait := e.opt.RetryEvery
+		delay := e.opt.RetryEvery
 		err := e.whileFit(ctx, e.compete)
 		switch {
 		case ctx.Err() != nil:
@@ -118,13 +118,13 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 			return fmt.Errorf("elector: %w", err)
 		default:
 			e.hold(err)
-			wait = refusedPause
+			delay = refusedPause
 			if s := err.Error(); s != lastLoggedErr {
 				lastLoggedErr = s
 				e.opt.Logger.Error(heldUp(err)+", retrying every "+refusedPause.String(), "event", logevent.ElectorHeldUp, "error", err)
 			}
 		}
-		if sleep.For(ctx, wait) != nil {
+		if wait.For(ctx, delay) != nil {
 			return nil
 		}
 	}
@@ -160,7 +160,7 @@ func (e *Elector) lead(ctx context.Context) error {
 	}
 	// Only if the lock is still this one's alone, nobody else has granted a lease since it was vacant.
 	for !e.lock.MayAct() {
-		if err := sleep.For(ctx, changePause); err != nil {
+		if err := wait.For(ctx, changePause); err != nil {
 			return err
 		}
 	}
@@ -234,7 +234,7 @@ func (e *Elector) becomeLeader(ctx context.Context) (registry.Cluster, error) {
 		default:
 			e.opt.Logger.Warn("could not become leader, trying again", "event", logevent.ElectorOfficeFailed, "error", err)
 		}
-		if err := sleep.For(ctx, retry); err != nil {
+		if err := wait.For(ctx, retry); err != nil {
 			return registry.Cluster{}, err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/fitness"
 	"github.com/netsy-io/netsy/internal/quorum"
@@ -143,7 +143,7 @@ func (e *Elector) whileFit(ctx context.Context, compete func(context.Context) er
 	ctx, cancel := context.WithCancelCause(ctx)
 	await := func(aside bool) *peerpb.Vitals {
 		for {
-			if v := e.ownState(ctx).GetVitals(); shouldStandAside(v) == aside || sleep.For(ctx, e.opt.RetryEvery) != nil {
+			if v := e.ownState(ctx).GetVitals(); shouldStandAside(v) == aside || wait.For(ctx, e.opt.RetryEvery) != nil {
 				return v
 			}
 		}
@@ -154,7 +154,7 @@ func (e *Elector) whileFit(ctx context.Context, compete func(context.Context) er
 	defer cancel(nil)
 	wg.Go(func() {
 		if lastResort {
-			_ = sleep.For(ctx, lastResortFor)
+			_ = wait.For(ctx, lastResortFor)
 		}
 		await(true)
 		cancel(errUnfitMachine)

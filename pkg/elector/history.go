@@ -9,8 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -19,17 +18,17 @@ import (
 // witness is an elector's memory of cluster.json. It lasts as long as the process; the nodes' memory is on disk.
 type witness struct {
 	mu    sync.Mutex
-	mark  lineage.Mark
+	mark  registry.ClusterVersion
 	known bool
 }
 
-func (w *witness) Seen() (lineage.Mark, bool) {
+func (w *witness) Seen() (registry.ClusterVersion, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.mark, w.known
 }
 
-func (w *witness) Saw(now lineage.Mark) {
+func (w *witness) Saw(now registry.ClusterVersion) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.mark, w.known = w.mark.Advance(now), true
@@ -37,11 +36,11 @@ func (w *witness) Saw(now lineage.Mark) {
 
 // Contradicted forgets a history that another one has replaced. An elector has no data to protect, and the bucket
 // may have been rebuilt from the nodes. If it wasn't, the nodes refuse the new history themselves.
-func (w *witness) Contradicted(mismatch *lineage.Error) {
+func (w *witness) Contradicted(mismatch *registry.MismatchError) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if mismatch.Kind == lineage.Other {
-		w.mark = lineage.Mark{}
+	if mismatch.Kind == registry.MismatchOther {
+		w.mark = registry.ClusterVersion{}
 	}
 }
 
@@ -49,8 +48,8 @@ func (w *witness) Contradicted(mismatch *lineage.Error) {
 // would take an emptied bucket, in which no node is registered, for a new one. It returns when the witness knows the
 // document, or ctx ends.
 func (e *Elector) witnessOnStandby(ctx context.Context) {
-	backoff := sleep.Backoff{First: e.opt.RetryEvery, Longest: time.Minute}
-	for wait := backoff.Next(); sleep.For(ctx, wait) == nil; {
+	backoff := wait.Backoff{First: e.opt.RetryEvery, Longest: time.Minute}
+	for delay := backoff.Next(); wait.For(ctx, delay) == nil; {
 		if _, known := e.witness.Seen(); known {
 			return
 		}
@@ -60,12 +59,12 @@ func (e *Elector) witnessOnStandby(ctx context.Context) {
 		read, cancel := context.WithTimeout(ctx, e.opt.RequestTimeout)
 		_, _ = e.reg.Cluster(read) // the witness learns of a success, and the leader reports what is wrong
 		cancel()
-		wait = backoff.Next() // a cluster that can't begin shouldn't cost many requests
+		delay = backoff.Next() // a cluster that can't begin shouldn't cost many requests
 	}
 }
 
 // contradicted reports whether err says that the bucket doesn't hold the history that somebody has seen.
-func contradicted(err error) bool { return errors.As(err, new(*lineage.Error)) }
+func contradicted(err error) bool { return errors.As(err, new(*registry.MismatchError)) }
 
 // mayCreate refuses to create cluster.json while a node answers that it has promised an epoch.
 func (e *Elector) mayCreate(ctx context.Context) error {
@@ -90,18 +89,18 @@ func (e *Elector) historyID(ctx context.Context, c *registry.Cluster) (string, e
 	}
 	reports, err := e.askRegistered(ctx)
 	for _, r := range reports {
-		if r.Seen.ID != "" && (r.Mismatch == nil || r.Mismatch.Kind != lineage.Other) {
+		if r.Seen.ID != "" && (r.Mismatch == nil || r.Mismatch.Kind != registry.MismatchOther) {
 			return r.Seen.ID, nil
 		}
 	}
-	return lineage.LateID(), err
+	return registry.LateHistoryID(), err
 }
 
 // askRegisteredTimeout bounds the wait for a host that is gone, before an elector has connections of its own.
 const askRegisteredTimeout = time.Second
 
 // askRegistered returns the reports of the registered nodes that answer, and of the elector's own node.
-func (e *Elector) askRegistered(ctx context.Context) ([]lineage.Report, error) {
+func (e *Elector) askRegistered(ctx context.Context) ([]registry.HistoryReport, error) {
 	nodes, _, err := e.reg.NewNodeList().Refresh(ctx)
 	if err != nil {
 		return nil, err
@@ -114,9 +113,9 @@ func (e *Elector) askRegistered(ctx context.Context) ([]lineage.Report, error) {
 		}
 		states = append(states, own)
 	}
-	var reports []lineage.Report
+	var reports []registry.HistoryReport
 	for _, s := range states {
-		reports = append(reports, lineage.ReportOf(s))
+		reports = append(reports, registry.HistoryReportOf(s))
 	}
 	return reports, nil
 }
@@ -151,20 +150,20 @@ func (e *Elector) askOnce(ctx context.Context, n registry.Node) *peerpb.NodeStat
 // testimony is what the nodes that answer in an election, healthy or not, say of their history.
 type testimony struct {
 	mu      sync.Mutex
-	reports []lineage.Report
+	reports []registry.HistoryReport
 }
 
 func (t *testimony) add(s *peerpb.NodeState) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.reports = append(t.reports, lineage.ReportOf(s))
+	t.reports = append(t.reports, registry.HistoryReportOf(s))
 }
 
 // objection returns why no epoch may begin on c, or nil. Of several it picks the same one each time.
 func (t *testimony) objection(c *registry.Cluster) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	slices.SortFunc(t.reports, func(a, b lineage.Report) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	slices.SortFunc(t.reports, func(a, b registry.HistoryReport) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	mark := c.Mark()
 	for _, r := range t.reports {
 		if objection := r.Objection(&mark); objection != nil {
@@ -179,7 +178,7 @@ func (t *testimony) promised() (highest record.Epoch) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, r := range t.reports {
-		if r.Mismatch == nil || r.Mismatch.Kind != lineage.Other {
+		if r.Mismatch == nil || r.Mismatch.Kind != registry.MismatchOther {
 			highest = max(highest, r.Promised)
 		}
 	}
@@ -191,7 +190,7 @@ func (t *testimony) promised() (highest record.Epoch) {
 // and all members are needed to find it. counted are the answers on which the election would rest.
 func awaited(answers, counted []*peerpb.NodeState) (ids []string) {
 	for _, a := range answers {
-		if r := lineage.ReportOf(a); r.Mismatch != nil && r.Mismatch.Kind == lineage.Short {
+		if r := registry.HistoryReportOf(a); r.Mismatch != nil && r.Mismatch.Kind == registry.MismatchShort {
 			ids = append(ids, r.Members...)
 		}
 	}
@@ -218,7 +217,7 @@ func (l *leader) skipTo(ctx context.Context, epoch record.Epoch) error {
 // object publishes why the nodes' histories hold up elections, at /readyz and to all nodes: those that lag, or have an
 // empty disk, can't find it out themselves. It tells the nodes of missing voters too. Any other err clears both.
 func (l *leader) object(err error) {
-	var objection *lineage.Error
+	var objection *registry.MismatchError
 	text, advice := "", adviceOf(err)
 	if errors.As(err, &objection) {
 		text = objection.Error()

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -302,12 +302,12 @@ func (l *leader) dropped(keep map[string]registry.Node) []*conn {
 // that flaps must not make epochs fly by.
 func (l *leader) rest(ctx context.Context, failed, epochUsed bool) error {
 	if epochUsed {
-		return sleep.For(ctx, l.e.opt.RetryEvery)
+		return wait.For(ctx, l.e.opt.RetryEvery)
 	}
 	if !failed && l.hasPrimary() {
 		return l.awaitChange(ctx, l.pollInterval-time.Since(l.lastPoll))
 	}
-	if err := sleep.For(ctx, changePause); err != nil {
+	if err := wait.For(ctx, changePause); err != nil {
 		return err
 	}
 	return l.awaitChange(ctx, l.e.opt.RetryEvery-changePause)

@@ -4,13 +4,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/netsy-io/netsy/internal/base/rolemetrics"
+	"github.com/netsy-io/netsy/internal/base/metric"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
 // Metrics of an elector. Those of netsy_elector_ are shown only while it leads.
 type Metrics struct {
-	isLeader *rolemetrics.Role
+	isLeader *metric.Role
 	held     prometheus.Gauge // 1 while this process's elector leads
 	refused  prometheus.Gauge
 
@@ -28,7 +28,7 @@ type Metrics struct {
 
 // NewMetrics makes the metrics; with a nil registerer they count for nobody.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
-	isLeader := rolemetrics.New(reg)
+	isLeader := metric.NewRole(reg)
 	always, f := promauto.With(reg), promauto.With(isLeader)
 	counter := func(name, help string) prometheus.Counter {
 		return f.NewCounter(prometheus.CounterOpts{Name: name, Help: help})

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -62,7 +62,7 @@ func TestTwoVotersDown(t *testing.T) {
 		time.Sleep(time.Minute)
 		n1.kill()
 		n2.stop()
-		time.Sleep(effort.Of(time.Hour))
+		time.Sleep(testutil.Effort(time.Hour))
 		if c := b.cluster(); c.Epoch != 2 || c.Primary != n1.ref() {
 			t.Errorf("%+v", c)
 		}
@@ -89,7 +89,7 @@ func TestWipedVoterDoesntCount(t *testing.T) {
 		n2.kill()
 		n2.wipe()
 		n2.start()
-		time.Sleep(effort.Of(time.Hour))
+		time.Sleep(testutil.Effort(time.Hour))
 		if c := b.cluster(); c.Epoch != 2 {
 			t.Errorf("epoch %d by %s and a wiped voter", c.Epoch, n3.id)
 		}
@@ -234,7 +234,7 @@ func TestRefusedPromise(t *testing.T) {
 		time.Sleep(time.Minute)
 		n1.set(func() { armed = true })
 		n1.kill()
-		time.Sleep(effort.Of(time.Hour))
+		time.Sleep(testutil.Effort(time.Hour))
 		if c := b.cluster(); c.Epoch != 2 || c.Primary != n1.ref() {
 			t.Errorf("%+v", c)
 		}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -238,7 +238,7 @@ func TestWhoIsNeverDeregistered(t *testing.T) {
 		for _, n := range []*modelNode{n1, n2, n3} {
 			n.stop()
 		}
-		time.Sleep(effort.Of(time.Hour))
+		time.Sleep(testutil.Effort(time.Hour))
 		for _, n := range []*modelNode{n1, n2, n3} {
 			if !b.registered(n.id) {
 				t.Errorf("%s is deregistered, without a Primary (it was %s)", n.id, p.id)

@@ -16,8 +16,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/redact"
-	"github.com/netsy-io/netsy/internal/base/shell"
-	"github.com/netsy-io/netsy/internal/base/suggest"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/server"
 	"github.com/netsy-io/netsy/pkg/config"
 )
@@ -100,7 +99,7 @@ func (c Config) serverOptions() (o server.Options, err error) {
 	c.override(o.Settings.Cluster)
 	switch {
 	case c.Logger != nil:
-		o.Logger = logevent.ToSlog(c.Logger, "netsy", shell.Flags(o.Settings.ClusterFlags()...))
+		o.Logger = logevent.ToSlog(c.Logger, "netsy", text.FixedFlags(o.Settings.ClusterFlags()...))
 	case c.Log != nil:
 		o.Logger = o.Settings.NewLogger("netsy", c.Log)
 	default:
@@ -155,7 +154,7 @@ func (c Config) check() error {
 			return fmt.Errorf("Config.Flags: %q has a field of its own in Config: set that instead", name)
 		}
 		if !slices.Contains(known, name) {
-			return fmt.Errorf("Config.Flags: an embedded member has no setting %q%s", name, suggest.Hint(name, known))
+			return fmt.Errorf("Config.Flags: an embedded member has no setting %q%s", name, text.Hint(name, known))
 		}
 	}
 	return nil

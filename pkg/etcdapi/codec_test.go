@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/mem"
 
 	"github.com/netsy-io/netsy/internal/base/etcdmsg"
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
 type message = etcdmsg.Message
@@ -154,7 +154,7 @@ func sameEncoding(t testing.TB, got mem.BufferSlice, err error, want []byte) {
 func TestCodecEncodesAsGRPC(t *testing.T) {
 	r := sample{rand.New(rand.NewPCG(1, 2))}
 	c, large := newCodec(Limits{}), 0
-	for range effort.Of(2000) {
+	for range testutil.Effort(2000) {
 		m := r.message()
 		want := encoded(t, m)
 		got, err := c.Marshal(m)
@@ -187,7 +187,7 @@ func inAnyPieces(t testing.TB, m message) {
 
 func TestPiecesEncodeAsGRPC(t *testing.T) {
 	r := sample{rand.New(rand.NewPCG(3, 4))}
-	for range effort.Of(1000) {
+	for range testutil.Effort(1000) {
 		inAnyPieces(t, r.rangeResponse())
 		inAnyPieces(t, r.watchResponse())
 		inAnyPieces(t, r.part())
@@ -196,7 +196,7 @@ func TestPiecesEncodeAsGRPC(t *testing.T) {
 
 func TestCodecDecodesAsGRPC(t *testing.T) {
 	r := sample{rand.New(rand.NewPCG(5, 6))}
-	for range effort.Of(1000) {
+	for range testutil.Effort(1000) {
 		m := r.message()
 		decodesAlike(t, m, encoded(t, m))
 	}

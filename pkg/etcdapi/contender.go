@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 )
 
@@ -121,7 +121,7 @@ func (s *Server) enter(ctx context.Context, c *contender) error {
 			}
 		case status.Code(err) == codes.Unavailable && (inDoubt || sent):
 			inDoubt = true
-			_ = sleep.For(ctx, settleRetry)
+			_ = wait.For(ctx, settleRetry)
 		default:
 			return err
 		}
@@ -174,12 +174,12 @@ func (s *Server) withdraw(c *contender) {
 	s.contenders.running.Go(func() {
 		defer done()
 		for {
-			if _, err := s.KV().Txn(ctx, req); err == nil || sleep.For(ctx, settleRetry) != nil {
+			if _, err := s.KV().Txn(ctx, req); err == nil || wait.For(ctx, settleRetry) != nil {
 				return
 			}
 		}
 	})
-	_ = sleep.For(ctx, withdrawWait)
+	_ = wait.For(ctx, withdrawWait)
 }
 
 // contenders are the calls of Lock and Campaign that are under way, and what is left to do for those that failed.

@@ -10,10 +10,10 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/kv/lease"
 	"github.com/netsy-io/netsy/internal/kv/lockpb"
 	"github.com/netsy-io/netsy/internal/kv/watch"
-	"github.com/netsy-io/netsy/internal/replica/primary"
 )
 
 // begin grants a lease if it isn't there, and begins a call. It returns when the call waits, or is done.

@@ -10,10 +10,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
-	"github.com/netsy-io/netsy/internal/replica/primary"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -81,7 +81,7 @@ func onPrimary[T any](ctx context.Context, s *Server, f func(context.Context, Pr
 			return none, err
 		}
 		if p == last {
-			_ = sleep.For(ctx, askAgain)
+			_ = wait.For(ctx, askAgain)
 		}
 		last = p
 		v, err := f(ctx, p)
@@ -91,7 +91,7 @@ func onPrimary[T any](ctx context.Context, s *Server, f func(context.Context, Pr
 		if !errors.Is(err, primary.ErrNotPrimary) && !errors.Is(err, primary.ErrDraining) {
 			return v, err
 		}
-		_ = sleep.For(ctx, primaryRetry) // one that drains is still there for a while
+		_ = wait.For(ctx, primaryRetry) // one that drains is still there for a while
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/replica/primary"
+	"github.com/netsy-io/netsy/internal/cluster/primary"
 )
 
 // metrics are those of etcd's that describe the requests of clients.

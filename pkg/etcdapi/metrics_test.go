@@ -11,9 +11,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/kv/lease"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
-	"github.com/netsy-io/netsy/internal/replica/primary"
 )
 
 func TestProposalFailed(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/replica/primary"
+	"github.com/netsy-io/netsy/internal/cluster/primary"
 )
 
 // fakeBackend has the Primaries of a test, one after the other; the last one stays.

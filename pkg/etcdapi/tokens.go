@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -53,7 +53,7 @@ func (s *Server) keepToken(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		for sleep.For(ctx, interval) == nil {
+		for wait.For(ctx, interval) == nil {
 			s.useToken(ctx)
 		}
 	})

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/watch"
 )
@@ -114,7 +114,7 @@ func (s *WatchServer) leader(ctx context.Context) (<-chan struct{}, error) {
 	lost := s.o.Leader.Lost()
 	select {
 	case <-lost:
-		_ = sleep.For(ctx, refusalPause)
+		_ = wait.For(ctx, refusalPause)
 		return nil, rpctypes.ErrGRPCNoLeader
 	default:
 		return lost, nil // there is one, or it may be back before anybody minds

@@ -25,7 +25,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/foreignca"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
 // sharedLog is a log that a test reads while a server writes it.
@@ -142,9 +142,9 @@ func (s *openListener) expect(t *testing.T, config *tls.Config, want string) {
 }
 
 func TestWhoGetsInAndAsWhom(t *testing.T) {
-	ca := foreignca.New(t, "etcd-ca")
+	ca := testutil.ForeignCA(t, "etcd-ca")
 	server, joe := ca.Issue(t, "server"), ca.Issue(t, "joe")
-	stranger := foreignca.New(t, "other-ca").Issue(t, "joe")
+	stranger := testutil.ForeignCA(t, "other-ca").Issue(t, "joe")
 	expiredCert := ca.Issue(t, "joe", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) })
 	admin := ca.Issue(t, "alice", uris(t, "netsy://"+testCluster+"/admin/alice"))
 	elsewhere := ca.Issue(t, "joe", func(c *x509.Certificate) { c.DNSNames = []string{"example.com"} })
@@ -279,7 +279,7 @@ func TestListenerFollowsItsFiles(t *testing.T) {
 		}
 	}
 	asPEM := func(kind string, der []byte) []byte { return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}) }
-	ca, next := foreignca.New(t, "first"), foreignca.New(t, "second")
+	ca, next := testutil.ForeignCA(t, "first"), testutil.ForeignCA(t, "second")
 	server, joe, ann, bob := ca.Issue(t, "server"), ca.Issue(t, "joe"), ca.Issue(t, "ann"), next.Issue(t, "bob")
 	crl := filepath.Join(t.TempDir(), "crl")
 	write(crl, ca.Revoke(t))
@@ -307,7 +307,7 @@ func TestListenerFollowsItsFiles(t *testing.T) {
 }
 
 func TestListenerFilesAreRefused(t *testing.T) {
-	ca := foreignca.New(t, "etcd-ca")
+	ca := testutil.ForeignCA(t, "etcd-ca")
 	good := ca.Issue(t, "server")
 	old := ca.Issue(t, "server", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) })
 	for variable, o := range map[string]ListenerTLSOptions{

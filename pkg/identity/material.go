@@ -11,7 +11,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/textfile"
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 // Files names the three files a process proves its identity with, PEM or DER. The
@@ -79,7 +79,7 @@ func readFile(name string) ([]byte, error) {
 	if len(b) > maxFileSize {
 		return nil, fmt.Errorf("it has %d bytes, more than the %d a certificate file may have", len(b), maxFileSize)
 	}
-	return textfile.Decode(b), err
+	return text.Decode(b), err
 }
 
 // ReadPair returns the certificate of a file, with its chain, and its key of another: PEM or DER.

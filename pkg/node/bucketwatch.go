@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/fitness"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -112,7 +112,7 @@ func (n *Node) writesWait() string {
 // reportWaits tells clients, followers and the log when writes wait for object storage or exceed the quota, until ctx ends.
 func (n *Node) reportWaits(ctx context.Context) {
 	waited, full := false, false
-	for sleep.For(ctx, watchEvery) == nil {
+	for wait.For(ctx, watchEvery) == nil {
 		full = n.logQuota(full)
 		why := n.writesWait()
 		if term, _ := n.state.current(); term != nil {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/cluster/catchup"
+	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
-	"github.com/netsy-io/netsy/internal/replica/catchup"
-	"github.com/netsy-io/netsy/internal/replica/primary"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 

@@ -8,14 +8,12 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
+	"github.com/netsy-io/netsy/internal/cluster/primary"
+	"github.com/netsy-io/netsy/internal/cluster/resync"
 	"github.com/netsy-io/netsy/internal/quorum"
-	"github.com/netsy-io/netsy/internal/replica/heal"
-	"github.com/netsy-io/netsy/internal/replica/parting"
-	"github.com/netsy-io/netsy/internal/replica/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -109,23 +107,23 @@ func (d *departure) release() error {
 	}
 	d.checker = n.history.newChecker()
 	if n.mvcc.ElectionState().Promised != d.flushed { // they are also equal on a node that has never had a role
-		voter := &parting.Voter{Self: n.ref(), Store: n.mvcc, Registry: n.witnessed, Upload: d.upload}
+		voter := &stoppingVoter{Self: n.ref(), Store: n.mvcc, Registry: n.witnessed, Upload: d.upload}
 		if err := d.persist(releaseRetry, func() error { return d.attempt(voter) }); err != nil {
 			return err
 		}
 	}
 	d.resigned = true
-	if why := n.fatal(); damaged(why) && !errors.Is(why, heal.ErrDifferent) {
+	if why := n.fatal(); damaged(why) && !errors.Is(why, resync.ErrDifferent) {
 		return nil // the file is of no use to any node, and is set aside in any case
 	}
 	return d.persist(releaseReports, func() error {
-		return n.healer.CheckRelease(d.ctx, heal.Release{Stopped: true, CheckBucket: d.makeLoadable})
+		return n.healer.CheckRelease(d.ctx, resync.Release{Stopped: true, CheckBucket: d.makeLoadable})
 	})
 }
 
 // persist repeats one step of release, with pauses that grow up to longest, while it may still succeed.
 func (d *departure) persist(longest time.Duration, step func() error) error {
-	cause, backoff := errors.New("the stop ran out of time"), sleep.Backoff{First: releaseRetry, Longest: longest}
+	cause, backoff := errors.New("the stop ran out of time"), wait.Backoff{First: releaseRetry, Longest: longest}
 	for reported := time.Now(); ; {
 		err := step()
 		switch {
@@ -148,8 +146,8 @@ func (d *departure) persist(longest time.Duration, step func() error) error {
 
 // needsOperator reports whether waiting can't remove the reason to keep the disk.
 func needsOperator(err error) bool {
-	return errors.As(err, new(*lineage.Error)) || beyondUse(err) || errors.Is(err, scrub.ErrShort) ||
-		errors.Is(err, heal.ErrDisputed) || errors.Is(err, heal.ErrGivenUp)
+	return errors.As(err, new(*registry.MismatchError)) || beyondUse(err) || errors.Is(err, scrub.ErrShort) ||
+		errors.Is(err, resync.ErrDisputed) || errors.Is(err, resync.ErrGivenUp)
 }
 
 // makeLoadable returns nil if a successor could load the bucket, if necessary after a repair from this node's copy.
@@ -165,7 +163,7 @@ func (d *departure) makeLoadable(ctx context.Context) error {
 }
 
 // attempt tries once to end the node's vote: through the Primary if there is one, and otherwise through the bucket.
-func (d *departure) attempt(voter *parting.Voter) error {
+func (d *departure) attempt(voter *stoppingVoter) error {
 	n := d.n
 	if l, address, ok := n.toFollow(); ok {
 		timeout := releaseTimeout
@@ -200,7 +198,7 @@ func (d *departure) attempt(voter *parting.Voter) error {
 }
 
 // leaveVoters reads cluster.json itself, because a conditional write needs the version that the bucket has told this node.
-func (d *departure) leaveVoters(voter *parting.Voter) error {
+func (d *departure) leaveVoters(voter *stoppingVoter) error {
 	ctx, cancel := context.WithTimeout(d.ctx, storageTimeout)
 	defer cancel()
 	c, err := d.n.witnessed.Cluster(ctx)
@@ -215,7 +213,7 @@ func (d *departure) upload(ctx context.Context, epoch record.Epoch) error {
 	err := primary.Upload(ctx, primary.Config{
 		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Epoch: epoch, Self: n.ref(), Logger: n.log, LoadMetrics: n.meters.loading,
 	})
-	if heal.MetDamage(err) { // the next attempt starts from the repaired bucket
+	if resync.MetDamage(err) { // the next attempt starts from the repaired bucket
 		return errors.Join(err, d.makeLoadable(ctx))
 	}
 	return err

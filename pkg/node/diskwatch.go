@@ -8,7 +8,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/fitness"
 )
 
@@ -32,7 +32,7 @@ func (n *Node) watchDisk(ctx context.Context) {
 		return nil
 	}
 	probed, written, tail := time.Now(), time.Now(), n.mvcc.Tail()
-	for sleep.For(ctx, fitness.Disk.ProbeEvery()) == nil {
+	for wait.For(ctx, fitness.Disk.ProbeEvery()) == nil {
 		if now := n.mvcc.Tail(); now != tail {
 			written, tail = time.Now(), now
 		}
@@ -56,7 +56,7 @@ func (n *Node) watchDisk(ctx context.Context) {
 
 // watchTransactions notices a transaction that hangs while the rest of the disk works, until ctx ends.
 func (n *Node) watchTransactions(ctx context.Context) {
-	for sleep.For(ctx, idleDiskProbeEvery) == nil {
+	for wait.For(ctx, idleDiskProbeEvery) == nil {
 		n.degradeIfHung(n.mvcc.AwaitWrite)
 	}
 }

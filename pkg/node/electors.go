@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -26,13 +26,13 @@ const (
 // missElectors says once in the log, each time that no elector is heard and writes are not served,
 // what to do about it.
 func (n *Node) missElectors(ctx context.Context) error {
-	for sleep.For(ctx, time.Second) == nil {
+	for wait.For(ctx, time.Second) == nil {
 		if !n.forlorn() {
 			continue
 		}
 		if what := n.whyNoElector(ctx); what != "" {
 			n.log.Warn(what, "event", logevent.NoElector)
-			for n.forlorn() && sleep.For(ctx, time.Second) == nil {
+			for n.forlorn() && wait.For(ctx, time.Second) == nil {
 			}
 		}
 	}
@@ -48,21 +48,21 @@ func (n *Node) forlorn() bool {
 // whyNoElector waits until it is clear why no elector is heard; empty: one is, or object storage
 // can't tell.
 func (n *Node) whyNoElector(ctx context.Context) string {
-	if sleep.For(ctx, noElectorAfter-time.Second) != nil || !n.forlorn() {
+	if wait.For(ctx, noElectorAfter-time.Second) != nil || !n.forlorn() {
 		return ""
 	}
 	holder, before, err := n.electorLock(ctx)
 	if errors.Is(err, objectstore.ErrNotFound) || err == nil && holder.LeaderID == "" {
 		return "no elector heard for 5 s, writes are not served: start netsy-elector or use --with-elector"
 	}
-	if err != nil || sleep.For(ctx, silentElectorAfter-noElectorAfter) != nil || !n.forlorn() {
+	if err != nil || wait.For(ctx, silentElectorAfter-noElectorAfter) != nil || !n.forlorn() {
 		return ""
 	}
 	holder, now, err := n.electorLock(ctx)
 	if err == nil && now == before {
 		return "no elector heard, writes are not served: " + holder.LeaderID + " was the last one, and is gone; start it, or another netsy-elector, or use --with-elector"
 	}
-	if err != nil || sleep.For(ctx, deafElectorAfter-silentElectorAfter) != nil || !n.forlorn() {
+	if err != nil || wait.For(ctx, deafElectorAfter-silentElectorAfter) != nil || !n.forlorn() {
 		return ""
 	}
 	return "the elector " + holder.LeaderID + " is at work and doesn't reach this node, writes are not served here: can it connect to NETSY_ADVERTISE_PEER? " +

@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/netsy-io/netsy/internal/base/metric"
-	"github.com/netsy-io/netsy/internal/base/sleep"
-	"github.com/netsy-io/netsy/internal/replica/primary"
+	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/cluster/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
@@ -112,7 +112,7 @@ func (n *Node) pingMembers(ctx context.Context, term *primary.Term) {
 	defer m.roundTrip.Reset()
 	defer m.failures.Reset()
 	var before map[string]string
-	for sleep.For(ctx, 2*n.o.HeartbeatInterval) == nil {
+	for wait.For(ctx, 2*n.o.HeartbeatInterval) == nil {
 		others := map[string]string{} // node ids by label
 		for _, member := range n.ClusterState().Members {
 			if member.NodeId != n.o.NodeID {

@@ -11,14 +11,14 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/cluster/catchup"
+	"github.com/netsy-io/netsy/internal/cluster/forward"
+	"github.com/netsy-io/netsy/internal/cluster/replication"
+	"github.com/netsy-io/netsy/internal/cluster/resync"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/quota"
-	"github.com/netsy-io/netsy/internal/replica/catchup"
-	"github.com/netsy-io/netsy/internal/replica/forward"
-	"github.com/netsy-io/netsy/internal/replica/heal"
-	"github.com/netsy-io/netsy/internal/replica/replication"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -83,12 +83,12 @@ func (n *Node) follow(ctx context.Context, l leadership, address string) error {
 	client, closer, err := n.o.Peers.Dial(ctx, l.primary, address)
 	if err != nil {
 		n.log.Warn("can't connect to the Primary", "event", logevent.FollowFailed, "primary", l.primary, "address", address, "error", err)
-		_ = sleep.For(ctx, followRetry) // whoever called looks whether ctx has ended
+		_ = wait.For(ctx, followRetry) // whoever called looks whether ctx has ended
 		return nil
 	}
 	defer closer.Close()
 	log := n.log.With("epoch", l.epoch, "primary", l.primary)
-	unloaded := sleep.Backoff{First: followRetry, Longest: loadRetryMost}
+	unloaded := wait.Backoff{First: followRetry, Longest: loadRetryMost}
 	if n.mvcc.Tail().Revision == 0 { // nobody has to send what is in object storage anyway
 		if fatal := n.followFailed(n.catchUp(ctx)); fatal != nil {
 			return fatal
@@ -119,7 +119,7 @@ func (n *Node) follow(ctx context.Context, l leadership, address string) error {
 		default:
 			unloaded.Reset()
 		}
-		if sleep.For(ctx, pause) != nil {
+		if wait.For(ctx, pause) != nil {
 			return nil
 		}
 	}
@@ -137,7 +137,7 @@ var errNotLoaded = errors.New("node: the object log could not be loaded")
 // behind.
 func (n *Node) followOrLoad(ctx context.Context, l leadership, client pb.PeerClient) error {
 	if n.healer.LoadFailed() { // wait for the repair: a copy of the Primary's disk would count as a second opinion on it
-		if err := n.catchUp(ctx); heal.MetDamage(err) {
+		if err := n.catchUp(ctx); resync.MetDamage(err) {
 			return err
 		}
 	}

@@ -10,16 +10,16 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/cluster/resync"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
-	"github.com/netsy-io/netsy/internal/replica/heal"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
 // ErrReload means that a node has given up its local copy. Its next start loads a new one from the bucket.
 var ErrReload = errors.New("the next start loads a new copy from the bucket")
 
-func newHealer(n *Node) *heal.Healer {
-	return heal.New(heal.Config{
+func newHealer(n *Node) *resync.Healer {
+	return resync.New(resync.Config{
 		ClusterID: n.o.ClusterID, Self: n.ref(), Store: n.mvcc, Bucket: n.o.Store, Snapshots: n.snapshots, Logger: n.log.Named("heal"),
 		DiskFull: n.diskFull, GiveUp: n.fail, Advise: n.state.setDiskAdvice,
 		Mismatch: n.history.err, Cluster: n.ownCluster,
@@ -91,14 +91,14 @@ func askOthers(ctx context.Context, members []*pb.Member, self string, ask func(
 }
 
 // givesUpCopy reports whether a node that ends for err will start with an empty copy.
-func givesUpCopy(err error) bool { return damaged(err) || errors.Is(err, heal.ErrFull) }
+func givesUpCopy(err error) bool { return damaged(err) || errors.Is(err, resync.ErrFull) }
 
 // closeStore closes the data directory of a node that ends for err. It deletes a database that fills its disk. It marks
 // a damaged one, because the next start must set that aside and might not find the damage by itself. If the disk is still needed,
 // a copy that can be read stays, and the next start decides again.
 func (n *Node) closeStore(err, diskNeeded error) error {
 	switch {
-	case diskNeeded != nil && (errors.Is(err, heal.ErrFull) || errors.Is(err, heal.ErrDifferent)):
+	case diskNeeded != nil && (errors.Is(err, resync.ErrFull) || errors.Is(err, resync.ErrDifferent)):
 		_ = n.mvcc.Close() // its last write may fail on a full disk
 		err = fmt.Errorf("%w, but it stays for now: %v", err, diskNeeded)
 	case damaged(err):
@@ -106,7 +106,7 @@ func (n *Node) closeStore(err, diskNeeded error) error {
 			return errors.Join(err, refused, n.mvcc.Close())
 		}
 		_ = n.mvcc.Close() // its last write may well fail
-	case errors.Is(err, heal.ErrFull):
+	case errors.Is(err, resync.ErrFull):
 		_ = n.mvcc.Close() // likewise
 		if failed := mvcc.Remove(n.o.DataDir); failed != nil {
 			return errors.Join(err, failed)

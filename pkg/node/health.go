@@ -10,18 +10,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/netsy-io/netsy/internal/base/metric"
-	"github.com/netsy-io/netsy/internal/base/rolemetrics"
-	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/cluster/catchup"
+	"github.com/netsy-io/netsy/internal/cluster/forward"
+	"github.com/netsy-io/netsy/internal/cluster/primary"
+	"github.com/netsy-io/netsy/internal/cluster/replication"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/watch"
-	"github.com/netsy-io/netsy/internal/replica/catchup"
-	"github.com/netsy-io/netsy/internal/replica/forward"
-	"github.com/netsy-io/netsy/internal/replica/primary"
-	"github.com/netsy-io/netsy/internal/replica/replication"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -87,7 +86,7 @@ type termPage struct {
 
 func (n *Node) page(ok bool) page {
 	r, s := n.Readiness(), n.situation()
-	r.Reason = shell.Complete(r.Reason, shell.Flags(n.o.ClusterFlags...))
+	r.Reason = text.CompleteCommands(r.Reason, text.FixedFlags(n.o.ClusterFlags...))
 	_, _, role, cs := n.state.view()
 	p := page{
 		OK: ok, Code: r.Code, Reason: r.Reason, NodeID: n.o.NodeID, Health: s.Health.String(), PrimaryState: role.String(),
@@ -123,11 +122,11 @@ type meters struct {
 	displaced prometheus.Counter
 	peers     peerMetrics
 
-	primaryRole, replicaRole *rolemetrics.Role
+	primaryRole, replicaRole *metric.Role
 }
 
 func newMeters(reg prometheus.Registerer) meters {
-	terms, follows := rolemetrics.New(reg), rolemetrics.New(reg)
+	terms, follows := metric.NewRole(reg), metric.NewRole(reg)
 	return meters{
 		displaced: promauto.With(reg).NewCounter(prometheus.CounterOpts{
 			Name: "netsy_node_displaced_total", Help: "Times that another process had registered under this node's id.",

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -18,7 +18,7 @@ import (
 
 // memory is what a node keeps on its disk of the bucket.
 type memory struct {
-	lineage.Mark
+	registry.ClusterVersion
 	Members []string `json:"members"`
 
 	// Checked is where the object log ended at the last check. The newest chunk alone would prove little: a Primary
@@ -33,7 +33,7 @@ type logPos struct {
 }
 
 // history is the node's knowledge of its own history, and whether the bucket agrees with it. It is the witness of the
-// node's registry. internal/bucket/lineage has the rules.
+// node's registry. internal/bucket/registry has the rules.
 type history struct {
 	n         *Node
 	unsaved   chan struct{} // of capacity 1: the memory has changed
@@ -43,8 +43,8 @@ type history struct {
 
 	mu       sync.Mutex
 	memory   memory
-	mismatch *lineage.Error // nil: the bucket agrees
-	won      []logPos       // the chunks that this node has appended since the last check
+	mismatch *registry.MismatchError // nil: the bucket agrees
+	won      []logPos                // the chunks that this node has appended since the last check
 }
 
 func signal(c chan struct{}) {
@@ -70,7 +70,7 @@ func (h *history) load(ctx context.Context) error {
 	return nil
 }
 
-func (h *history) renumber() { h.number.Store(lineage.ClusterNumber(h.n.o.ClusterID, h.memory.ID)) }
+func (h *history) renumber() { h.number.Store(registry.ClusterNumber(h.n.o.ClusterID, h.memory.ID)) }
 
 // saveLogEndAfter is long enough that the next write of a cluster in use stores the end of the log at no extra cost.
 const saveLogEndAfter = 2 * time.Second
@@ -107,7 +107,7 @@ func (h *history) save() {
 	}
 }
 
-func (h *history) view() (memory, *lineage.Error) {
+func (h *history) view() (memory, *registry.MismatchError) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.memory, h.mismatch
@@ -122,7 +122,7 @@ func (h *history) err() error {
 }
 
 // kind returns the kind of the present mismatch, or "".
-func (h *history) kind() lineage.Kind {
+func (h *history) kind() registry.Mismatch {
 	if _, mismatch := h.view(); mismatch != nil {
 		return mismatch.Kind
 	}
@@ -141,34 +141,34 @@ func (h *history) remember(change func(*memory)) {
 	if h.memory.ID != was.ID {
 		h.renumber()
 	}
-	if m := &h.memory; m.Mark != was.Mark || m.Checked != was.Checked || !slices.Equal(m.Members, was.Members) {
+	if m := &h.memory; m.ClusterVersion != was.ClusterVersion || m.Checked != was.Checked || !slices.Equal(m.Members, was.Members) {
 		signal(h.unsaved)
 	}
 }
 
 // Seen implements registry.Witness. The epochs on the disk count, too: earlier versions kept no memory.
-func (h *history) Seen() (lineage.Mark, bool) {
+func (h *history) Seen() (registry.ClusterVersion, bool) {
 	m, _ := h.view()
 	es := h.n.mvcc.ElectionState()
-	return m.Advance(lineage.Mark{Epoch: max(es.Served, es.Tail.Epoch)}), hasHistory(es)
+	return m.Advance(registry.ClusterVersion{Epoch: max(es.Served, es.Tail.Epoch)}), hasHistory(es)
 }
 
 // Saw implements registry.Witness.
-func (h *history) Saw(now lineage.Mark) {
+func (h *history) Saw(now registry.ClusterVersion) {
 	blank := !hasHistory(h.n.mvcc.ElectionState())
 	h.remember(func(m *memory) {
 		if blank && m.ID != now.ID {
 			*m = memory{}
 		}
-		m.Mark = m.Advance(now)
+		m.ClusterVersion = m.Advance(now)
 	})
 }
 
 // Contradicted implements registry.Witness.
-func (h *history) Contradicted(mismatch *lineage.Error) { h.setMismatch(mismatch) }
+func (h *history) Contradicted(mismatch *registry.MismatchError) { h.setMismatch(mismatch) }
 
 // setMismatch records the outcome of a check, and wakes runRoles, which ends what the node may no longer do.
-func (h *history) setMismatch(now *lineage.Error) {
+func (h *history) setMismatch(now *registry.MismatchError) {
 	h.mu.Lock()
 	was := h.mismatch
 	h.mismatch = now
@@ -192,14 +192,14 @@ func (h *history) told(cs *pb.ClusterState) bool {
 	if cs.ClusterId != h.n.o.ClusterID {
 		return true // Node.learn refuses it, and says so
 	}
-	now := lineage.Mark{ID: cs.HistoryId, Epoch: record.Epoch(cs.Epoch), Primary: cs.Primary.GetNodeId(), ElectorTerm: cs.Office, Seq: cs.Seq}
+	now := registry.ClusterVersion{ID: cs.HistoryId, Epoch: record.Epoch(cs.Epoch), Primary: cs.Primary.GetNodeId(), ElectorTerm: cs.Office, Seq: cs.Seq}
 	seen, known := h.Seen()
-	mismatch := lineage.Compare(seen, now)
+	mismatch := registry.CompareVersions(seen, now)
 	// An elector also begins a new term because its lock was deleted or put back, with the rest of the bucket.
 	if known && (mismatch != nil || now.ElectorTerm != seen.ElectorTerm && now.ElectorTerm != 0 || h.kind() != "") {
 		signal(h.doubted)
 	}
-	if known && mismatch != nil && mismatch.Kind == lineage.Other {
+	if known && mismatch != nil && mismatch.Kind == registry.MismatchOther {
 		return false
 	}
 	h.Saw(now)

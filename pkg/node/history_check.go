@@ -9,10 +9,9 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/replica/primary"
+	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -63,7 +62,7 @@ func (h *history) watch(ctx context.Context) error {
 		if seen, _ := h.Seen(); term != nil && seen.Epoch > term.Epoch() {
 			term.End(fmt.Errorf("%w: %s is at epoch %d", primary.ErrDeposed, registry.ClusterKey, seen.Epoch))
 		}
-		if term != nil && h.kind() == lineage.Short { // the next Primary's preflight uploads what is missing
+		if term != nil && h.kind() == registry.MismatchShort { // the next Primary's preflight uploads what is missing
 			term.End(fmt.Errorf("%w: the object log has lost its end", primary.ErrDeposed))
 		}
 	}
@@ -89,21 +88,21 @@ func (h *history) check(ctx context.Context, withLog bool) (*registry.Cluster, e
 	end := h.logEnd()
 	c, err := h.readCluster(ctx)
 	h.n.noteMove(&c, err)
-	var mismatch *lineage.Error
+	var mismatch *registry.MismatchError
 	switch {
 	case errors.Is(err, registry.ErrNotFound) && known:
-		mismatch = lineage.Gone(seen)
+		mismatch = registry.ClusterGone(seen)
 	case errors.Is(err, registry.ErrNotFound):
 		return nil, nil // the first elector will make it
 	case errors.As(err, new(*registry.ClusterMismatchError)) && h.n.state.started():
-		mismatch = lineage.Errorf(lineage.Other, "cluster.json belongs to another cluster_id")
+		mismatch = registry.Mismatchf(registry.MismatchOther, "cluster.json belongs to another cluster_id")
 	case errors.Is(err, encryption.ErrKeyNeeded) && h.n.state.started():
 		h.n.fail(err)
 		return nil, err
 	case err != nil:
 		return nil, err
 	case known:
-		mismatch = lineage.Compare(seen, c.Mark())
+		mismatch = registry.CompareVersions(seen, c.Mark())
 	}
 	if mismatch == nil && withLog {
 		if mismatch, err = h.checkLog(ctx, end); err != nil {
@@ -148,7 +147,7 @@ func (h *history) appended(c objectlog.ChunkInfo) {
 
 // checkLog looks whether the object log still holds where it ended at the last check, what this node has appended
 // since, and end. A position that is lost stays in the memory, so that a restart doesn't hide the hole.
-func (h *history) checkLog(ctx context.Context, end logPos) (*lineage.Error, error) {
+func (h *history) checkLog(ctx context.Context, end logPos) (*registry.MismatchError, error) {
 	m, was := h.view()
 	find, starting := h.firstMissing, !h.n.state.started()
 	if starting {
@@ -249,12 +248,12 @@ func (h *history) firstUnchained(ctx context.Context) (logPos, error) {
 }
 
 // compareLog compares the object log's record at a position with the node's own.
-func (h *history) compareLog(ctx context.Context, at logPos) (*lineage.Error, error) {
+func (h *history) compareLog(ctx context.Context, at logPos) (*registry.MismatchError, error) {
 	found, err := h.n.objectLog.Lookup(ctx, at.Pos.Revision)
 	if err != nil {
 		return nil, err
 	}
-	facts := lineage.Logged{
+	facts := registry.LoggedRevision{
 		Pos: at.Pos, Purged: h.n.mvcc.Purged(),
 		Found: found.Record, Snapshot: found.Snapshot, AnyChunk: found.AnyChunk, LaterChunks: found.LaterChunks,
 	}
@@ -267,5 +266,5 @@ func (h *history) compareLog(ctx context.Context, at logPos) (*lineage.Error, er
 	if err != nil {
 		return nil, err
 	}
-	return lineage.CompareLog(facts), nil
+	return registry.CompareLog(facts), nil
 }

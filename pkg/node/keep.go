@@ -6,11 +6,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
+	"github.com/netsy-io/netsy/internal/cluster/resync"
 	"github.com/netsy-io/netsy/internal/fitness"
-	"github.com/netsy-io/netsy/internal/replica/heal"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -49,7 +49,7 @@ type keeper struct {
 // run asks for a replacement while the machine has a lasting fault and its disk may be deleted, until ctx ends.
 func (k *keeper) run(ctx context.Context, fault func(context.Context) machineFault, checkRelease func(context.Context) error) {
 	defer k.replace.Store(nil) // the node's exit status tells the rest
-	for faultless := time.Now(); sleep.For(ctx, keepEvery) == nil; {
+	for faultless := time.Now(); wait.For(ctx, keepEvery) == nil; {
 		var why *Readied
 		switch f := fault(ctx); {
 		case f.Code == "":
@@ -65,7 +65,7 @@ func (k *keeper) run(ctx context.Context, fault func(context.Context) machineFau
 func (n *Node) startKeeper() (stop func()) {
 	n.keeper.joined = n.mvcc.ElectionState().Promised > 0
 	checker := n.history.newChecker()
-	release := heal.Release{CheckBucket: func(ctx context.Context) error { return n.history.loadable(ctx, checker) }}
+	release := resync.Release{CheckBucket: func(ctx context.Context) error { return n.history.loadable(ctx, checker) }}
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() {

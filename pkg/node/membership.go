@@ -14,15 +14,14 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
-	"github.com/netsy-io/netsy/internal/bucket/membership"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
 // Membership describes a node that serves etcd's member calls. It must be allowed to write members.json.
-// internal/bucket/membership/DESIGN.md explains the calls.
+// internal/bucket/registry/DESIGN.md explains the calls.
 type Membership struct {
 	// Name and PeerURLs stand in the member list, as the operator gave them.
 	Name     string
@@ -35,7 +34,7 @@ type Membership struct {
 
 // ErrRemoved is wrapped by the error of New for a node that was removed from its cluster. Run returns it when the node
 // has stopped because of its removal.
-var ErrRemoved = membership.ErrRemoved
+var ErrRemoved = registry.ErrMemberRemoved
 
 // releasePoll is the pause between two reads of the bucket while a removal waits for a hand-over.
 const releasePoll = 200 * time.Millisecond
@@ -43,8 +42,8 @@ const releasePoll = 200 * time.Millisecond
 // members serves the member calls of a node that has a Membership.
 type members struct {
 	n       *Node
-	removed chan struct{}                   // of capacity 1: this node has found itself marked as removed
-	last    atomic.Pointer[membership.View] // of the last read that succeeded; never nil
+	removed chan struct{}                       // of capacity 1: this node has found itself marked as removed
+	last    atomic.Pointer[registry.Membership] // of the last read that succeeded; never nil
 
 	turn  chan struct{} // of capacity 1: full while somebody reads the bucket; it guards the fields below
 	nodes *registry.NodeList
@@ -56,7 +55,7 @@ func newMembers(n *Node) *members {
 		return nil
 	}
 	m := &members{n: n, removed: make(chan struct{}, 1), turn: make(chan struct{}, 1), nodes: n.registry.NewNodeList()}
-	m.last.Store(&membership.View{})
+	m.last.Store(&registry.Membership{})
 	return m
 }
 
@@ -70,15 +69,15 @@ func (n *Node) memberChanges() etcdapi.Membership {
 
 // read reads the view from the bucket. Unless whole is set, it reads only members.json if neither that nor the elector's
 // word has changed, because clients list the members often.
-func (m *members) read(ctx context.Context, whole bool) (membership.View, error) {
+func (m *members) read(ctx context.Context, whole bool) (registry.Membership, error) {
 	select {
 	case m.turn <- struct{}{}:
 		defer func() { <-m.turn }()
 	case <-ctx.Done():
-		return membership.View{}, ctx.Err()
+		return registry.Membership{}, ctx.Err()
 	}
 	_, _, _, state := m.n.state.view()
-	var v membership.View
+	var v registry.Membership
 	var err error
 	if v.Members, err = m.n.registry.Members(ctx); err != nil {
 		return v, err
@@ -110,7 +109,7 @@ func (m *members) list(ctx context.Context) []*etcdpb.Member {
 }
 
 // change applies a rule to v, with the newest members.json in it, and stores the result.
-func (m *members) change(ctx context.Context, v *membership.View, rule func() error) error {
+func (m *members) change(ctx context.Context, v *registry.Membership, rule func() error) error {
 	var err error
 	v.Members, err = m.n.registry.UpdateMembers(ctx, func(now *registry.Members) error {
 		v.Members = *now
@@ -208,7 +207,7 @@ func (m *members) Remove(ctx context.Context, id uint64) error {
 
 // ready returns the ids of the nodes, other than except, that serve requests. It asks the others only if this node
 // doesn't count, since a node that is gone takes long to ask.
-func (m *members) ready(ctx context.Context, v *membership.View, except string) []string {
+func (m *members) ready(ctx context.Context, v *registry.Membership, except string) []string {
 	if self := m.n.o.NodeID; self != except && !v.Removed(self) && m.n.Readiness().OK() {
 		return []string{self}
 	}
@@ -245,7 +244,7 @@ func (m *members) release(ctx context.Context, nodeID string) error {
 			}
 		}
 		m.n.log.Debug("the removed node is still a voter", "node", nodeID, "error", err)
-		if err := sleep.For(ctx, releasePoll); err != nil {
+		if err := wait.For(ctx, releasePoll); err != nil {
 			return err
 		}
 	}

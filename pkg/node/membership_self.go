@@ -9,9 +9,8 @@ import (
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/shell"
-	"github.com/netsy-io/netsy/internal/base/sleep"
-	"github.com/netsy-io/netsy/internal/bucket/membership"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
@@ -28,17 +27,17 @@ func (m *members) mayStart(ctx context.Context) error {
 	return m.join(&v)
 }
 
-func (m *members) join(v *membership.View) error {
+func (m *members) join(v *registry.Membership) error {
 	o := m.n.o.Membership
 	if err := v.Join(m.n.o.NodeID, o.PeerURLs); err != nil {
 		return fmt.Errorf("%w: to bring it back, run %s, and start it again",
-			err, shell.Command("etcdctl", "member", "add", o.Name, "--peer-urls", o.PeerURLs[0], "--endpoints", endpointsBeside(v, m.n.o.NodeID)))
+			err, text.Command("etcdctl", "member", "add", o.Name, "--peer-urls", o.PeerURLs[0], "--endpoints", endpointsBeside(v, m.n.o.NodeID)))
 	}
 	return nil
 }
 
 // endpointsBeside returns where clients reach the other nodes, or a placeholder if none is registered.
-func endpointsBeside(v *membership.View, self string) string {
+func endpointsBeside(v *registry.Membership, self string) string {
 	var urls []string
 	for _, n := range v.Nodes {
 		if all := slices.Concat(n.ListenerURLs, n.ClientURLs); n.NodeID != self && len(all) > 0 {
@@ -107,7 +106,7 @@ func (m *members) awaitRemoval(ctx context.Context) error {
 			m.n.log.Warn("this member has been removed from the cluster, and stops", "event", logevent.MemberRemoved)
 			return ErrRemoved
 		}
-		if sleep.For(ctx, registerRetry) != nil {
+		if wait.For(ctx, registerRetry) != nil {
 			return nil
 		}
 	}

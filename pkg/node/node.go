@@ -13,18 +13,17 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/cluster/peerapi"
+	"github.com/netsy-io/netsy/internal/cluster/primary"
+	"github.com/netsy-io/netsy/internal/cluster/replication"
+	"github.com/netsy-io/netsy/internal/cluster/resync"
 	"github.com/netsy-io/netsy/internal/fitness"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/quota"
 	"github.com/netsy-io/netsy/internal/kv/watch"
-	"github.com/netsy-io/netsy/internal/replica/heal"
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
-	"github.com/netsy-io/netsy/internal/replica/primary"
-	"github.com/netsy-io/netsy/internal/replica/replication"
 	"github.com/netsy-io/netsy/internal/status/usage"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -47,7 +46,7 @@ type Node struct {
 	state       *state
 	history     history
 	keeper      keeper
-	healer      *heal.Healer
+	healer      *resync.Healer
 	vitals      vitals
 	departure   departure
 	witnessed   *registry.Registry // for the Primary: it refuses a cluster.json that contradicts the history
@@ -264,7 +263,7 @@ func (n *Node) setCompaction(ctx context.Context, epoch record.Epoch, rev record
 
 // asDeposed makes the registry's word for it the Primary's.
 func asDeposed(err error) error {
-	if errors.Is(err, registry.ErrDeposed) || registry.Retired(err) || errors.As(err, new(*lineage.Error)) {
+	if errors.Is(err, registry.ErrDeposed) || registry.Retired(err) || errors.As(err, new(*registry.MismatchError)) {
 		return fmt.Errorf("%w: %w", primary.ErrDeposed, err)
 	}
 	return err

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/replica/primary"
+	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/cluster/forward"
+	"github.com/netsy-io/netsy/internal/cluster/peerapi"
+	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
-	"github.com/netsy-io/netsy/internal/replica/forward"
-	"github.com/netsy-io/netsy/internal/replica/peerapi"
-	"github.com/netsy-io/netsy/internal/replica/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )

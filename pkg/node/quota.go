@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/quota"
-	"github.com/netsy-io/netsy/internal/replica/primary"
 	"github.com/netsy-io/netsy/internal/status/findings"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )

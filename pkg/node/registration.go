@@ -11,10 +11,10 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
-	"github.com/netsy-io/netsy/internal/replica/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -84,7 +84,7 @@ func (n *Node) register(ctx context.Context, st *mvcc.Store) error {
 			return err
 		}
 		n.log.Warn("registering again", "event", logevent.RegisterRetry, "error", err)
-		if sleep.For(ctx, registerRetry) != nil {
+		if wait.For(ctx, registerRetry) != nil {
 			return errors.Join(ctx.Err(), err)
 		}
 	}
@@ -133,7 +133,7 @@ func (n *Node) stayRegistered(ctx context.Context) error {
 				continue
 			}
 		}
-		if sleep.For(ctx, registerRetry) != nil {
+		if wait.For(ctx, registerRetry) != nil {
 			return nil
 		}
 	}
@@ -191,7 +191,7 @@ func (n *Node) settle(ctx context.Context, self registry.Node, d *registry.Displ
 	case giveWay:
 		say(hclog.Error, "another process is this node now; this one ends")
 		n.fail(fmt.Errorf("node: %w; two processes can't be one node: give this one an id and a data directory of its own, or don't start it", d))
-	case wait:
+	case recheck:
 		say(hclog.Warn, "another process has registered under this node's id, and nobody answers at the node's address")
 	}
 	return nil
@@ -212,7 +212,7 @@ type verdict string
 const (
 	takeBack verdict = "it registers again"
 	giveWay  verdict = "it ends"
-	wait     verdict = "it looks again later"
+	recheck  verdict = "it looks again later"
 )
 
 // classifyTwin is the rule by which one of two processes with the same id stays: the one that answers
@@ -226,7 +226,7 @@ func classifyTwin(copied bool, at occupant) verdict {
 	case at == this:
 		return takeBack
 	}
-	return wait
+	return recheck
 }
 
 // whoIsAt asks at the address of r, which has this node's id.

@@ -12,7 +12,7 @@ func TestJudgeTwin(t *testing.T) {
 		at     occupant
 		want   verdict
 	}{
-		{false, this, takeBack}, {false, another, giveWay}, {false, nobody, wait},
+		{false, this, takeBack}, {false, another, giveWay}, {false, nobody, recheck},
 		{true, this, giveWay}, {true, another, giveWay}, {true, nobody, giveWay},
 	} {
 		if got := classifyTwin(c.copied, c.at); got != c.want {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -39,7 +38,7 @@ func (h *history) scrubBucket(ctx context.Context) error {
 // repairable reports whether the bucket holds this node's history, apart from a hole that a snapshot may bridge.
 func (h *history) repairable() bool {
 	kind := h.kind()
-	return kind == "" || kind == lineage.Hole
+	return kind == "" || kind == registry.MismatchHole
 }
 
 func (h *history) newChecker() *scrub.Checker {
@@ -72,7 +71,7 @@ func (h *history) loadable(ctx context.Context, c *scrub.Checker) error {
 
 // vouch returns why the node's copy must not be written into a bucket with this cluster.json, or nil.
 func (h *history) vouch(c *registry.Cluster) error {
-	if seen, known := h.Seen(); !known || !h.repairable() || lineage.Compare(seen, c.Mark()) != nil {
+	if seen, known := h.Seen(); !known || !h.repairable() || registry.CompareVersions(seen, c.Mark()) != nil {
 		return errors.New("the bucket doesn't hold the history that the node remembers: see netsyctl status")
 	}
 	return nil

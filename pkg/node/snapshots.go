@@ -7,20 +7,20 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/netsy-io/netsy/internal/base/rolemetrics"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/metric"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 )
 
 // snapshotGauges show the newest snapshot as the Primary last saw it. A compactor that runs
 // now and then can't be scraped, and one that doesn't run says nothing: this is how it is noticed.
 type snapshotGauges struct {
-	known               *rolemetrics.Role // something was listed in this term
+	known               *metric.Role // something was listed in this term
 	revision, at, bytes prometheus.Gauge
 }
 
 func newSnapshotGauges(reg prometheus.Registerer) snapshotGauges {
-	known := rolemetrics.New(reg)
+	known := metric.NewRole(reg)
 	gauge := func(name, help string) prometheus.Gauge {
 		return promauto.With(known).NewGauge(prometheus.GaugeOpts{Name: name, Help: help})
 	}
@@ -58,7 +58,7 @@ func (n *Node) watchSnapshots(ctx context.Context) {
 				g.known.Enter()
 			}
 		}
-		if sleep.For(ctx, snapshotsEvery) != nil {
+		if wait.For(ctx, snapshotsEvery) != nil {
 			return
 		}
 	}

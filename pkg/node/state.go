@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/replica/primary"
+	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )

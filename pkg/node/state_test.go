@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/netsy-io/netsy/internal/replica/primary"
+	"github.com/netsy-io/netsy/internal/cluster/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 

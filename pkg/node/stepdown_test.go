@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/peer"
-	"github.com/netsy-io/netsy/internal/replica/primary"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/fitness"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -70,7 +70,7 @@ func (n *Node) watchVitals(ctx context.Context) {
 		wg.Go(func() { watch(ctx) })
 	}
 	var was *pb.Unfit
-	for sleep.For(ctx, watchEvery) == nil {
+	for wait.For(ctx, watchEvery) == nil {
 		if n.sinceContact() >= fitness.SilenceLimit && !n.recentContact() {
 			n.judgeWithoutElector()
 		}
@@ -115,7 +115,7 @@ func (n *Node) watchLinks(ctx context.Context) {
 				})
 			}
 		}
-		_ = sleep.For(ctx, watchEvery)
+		_ = wait.For(ctx, watchEvery)
 	}
 }
 

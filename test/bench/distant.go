@@ -17,7 +17,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/test/internal/s3server"
 )
 
@@ -52,7 +52,7 @@ func newDelayingProxy(gw *gateway) (*delayingProxy, error) {
 	}
 	p := &delayingProxy{gateway: gw}
 	p.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if sleep.For(r.Context(), p.nextDelay()) == nil {
+		if wait.For(r.Context(), p.nextDelay()) == nil {
 			forward.ServeHTTP(w, r)
 		}
 	}))
@@ -227,7 +227,7 @@ func (t *target) failOver(ctx context.Context) (time.Duration, error) {
 		if _, err = pb.NewKVClient(c).Put(ctx, &pb.PutRequest{Key: []byte("/registry/first")}); err == nil {
 			break
 		}
-		if time.Since(begun) > time.Minute || sleep.For(ctx, 20*time.Millisecond) != nil {
+		if time.Since(begun) > time.Minute || wait.For(ctx, 20*time.Millisecond) != nil {
 			return 0, err
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/memory"
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
 var (
@@ -21,7 +21,7 @@ var (
 // The node gets the settings that it derives in such a container, and the test watches the memory that the kernel could
 // not take back. So the test needs no privileges, but it doesn't limit the page cache.
 func TestSmallMachine(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	const size, program = 10_000, 32 << 20 // room for the code that runs
 	container := memory.Limit{Bytes: 512 << 20, Source: "cgroup"}
 	ctx := t.Context()

@@ -99,7 +99,7 @@ func TestLatestEtcd(t *testing.T) {
 	}
 	m.run("get", "go.etcd.io/etcd/server/v3@latest") // the tests use its clients for locks and elections
 	args := []string{"test", "-mod=mod", "-short"}
-	for _, pkg := range []string{"pkg/etcdapi", "pkg/etcdsnap", "pkg/embed", "internal/kv/auth", "internal/kv/lockpb", "internal/kv/watch", "internal/replica/forward"} {
+	for _, pkg := range []string{"pkg/etcdapi", "pkg/etcdsnap", "pkg/embed", "internal/kv/auth", "internal/kv/lockpb", "internal/kv/watch", "internal/cluster/forward"} {
 		args = append(args, netsy+"/"+pkg)
 	}
 	t.Log(m.run(args...))

@@ -18,7 +18,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
@@ -93,7 +93,7 @@ func TestMigration(t *testing.T) {
 
 // TestMigrationFromOthers imports from older releases of etcd, and from kine on each of its databases.
 func TestMigrationFromOthers(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	for _, from := range []string{harness.TargetEtcd35, harness.TargetEtcd36, harness.TargetKine, harness.TargetKinePostgreSQL, harness.TargetKineMariaDB} {
 		t.Run(from, func(t *testing.T) { testLiveMigration(t, from) })
 	}

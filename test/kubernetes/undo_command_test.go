@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
@@ -58,7 +58,7 @@ func TestUndoCommand(t *testing.T) {
 
 // TestUndoCommandEncrypted has Secrets that undo can't read, which include Helm's records.
 func TestUndoCommandEncrypted(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	s := emptyShop(t, encryptSecrets)
 	s.undoUninstall("--cascade foreground --wait")
 
@@ -80,7 +80,7 @@ func TestUndoCommandEncrypted(t *testing.T) {
 
 // TestUndoStuckNamespace revives a namespace that a finalizer keeps terminating.
 func TestUndoStuckNamespace(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	s := emptyShop(t, "")
 	s.pipe("---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: held, finalizers: [test.netsy.dev/hold]}}", "create -f -")
 	s.kubectl("create deployment web --image web")

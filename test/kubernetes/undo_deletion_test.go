@@ -16,7 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
@@ -64,7 +64,7 @@ func TestUndoDeletion(t *testing.T) {
 
 // TestUndoDeletionLasts waits two minutes after the undo, and goes on with the other kinds of deletion.
 func TestUndoDeletionLasts(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	s := openShop(t)
 	s.undoNamespace(undoneFor)
 	s.undoObjects()

@@ -19,7 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
@@ -73,7 +73,7 @@ var lostObjects = []shopObject{
 // TestUndoNamespace deletes a namespace and its custom resource's definition under a real controller-manager, and brings
 // them back while another namespace is written and watched. The nodes have uploaded little or nothing of it by then.
 func TestUndoNamespace(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	onlyOnNetsy(t)
 	c, controllers, _ := startWithControllers(t, encryptSecrets, cluster.WithCA(), cluster.Nodes(3), cluster.Electors(1))
 	ctx, netsy := t.Context(), c.store.Netsy
@@ -137,7 +137,7 @@ func TestUndoNamespace(t *testing.T) {
 // TestUndoChainOfOwners brings back a Lamp that has an owner and a dependent. The garbage collector remembers that the owner
 // was deleted, and has lost its watch of Lamps with their definition.
 func TestUndoChainOfOwners(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	onlyOnNetsy(t)
 	c, _, _ := startWithControllers(t, "", cluster.Nodes(1))
 	ctx, desk := t.Context(), shopObjects[0]

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -49,7 +49,7 @@ func TestPowerCuts(t *testing.T) {
 }
 
 func TestManyPowerCuts(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	for _, s := range scenarios {
 		s.cuts, s.restarts, s.fsyncs = 20*s.cuts, 20*s.restarts, nil
 		t.Run(s.name, s.test)

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -171,7 +171,7 @@ func TestFailoverWithAFlakyBucket(t *testing.T) {
 }
 
 func TestOutageOfSixHours(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	rideOut(t, 6*time.Hour)
 }
 

@@ -19,7 +19,7 @@ import (
 )
 
 // keepalive is how long a connection that carries nothing stands before its ends take
-// it for dead: gRPC's ping and its timeout as internal/replica/peerapi sets them.
+// it for dead: gRPC's ping and its timeout as internal/cluster/peerapi sets them.
 const keepalive = 15 * time.Second
 
 // network carries calls between parties: each message with a delay of its own, in

@@ -17,9 +17,9 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/cluster/resync"
 	"github.com/netsy-io/netsy/internal/history/verify/verifytest"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
-	"github.com/netsy-io/netsy/internal/replica/heal"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -134,7 +134,7 @@ func (w *world) failed() bool {
 // endedByItself: a process may end when it finds its object store away as it starts,
 // not for what it found there or on its disk, which nobody has damaged. A scaling group's node waits for its store.
 func (w *world) endedByItself(name string, err error) {
-	if errors.Is(err, heal.ErrDifferent) && w.swarm.Damage {
+	if errors.Is(err, resync.ErrDifferent) && w.swarm.Damage {
 		return
 	}
 	if w.swarm.Group || err == nil || errors.Is(err, mvcc.ErrCorrupt) || errors.Is(err, mvcc.ErrPoisoned) || registry.Permanent(err) {

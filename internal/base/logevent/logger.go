@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/redact"
-	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 // NewLogger returns hclog's logger with three differences. A field has the same text in JSON as in
@@ -19,13 +19,13 @@ import (
 func NewLogger(o *hclog.LoggerOptions) hclog.Logger { return NewLoggerFor(o, nil) }
 
 // NewLoggerFor is NewLogger for a process of a cluster. It adds that cluster to the commands that entries advise.
-func NewLoggerFor(o *hclog.LoggerOptions, cluster shell.Target) hclog.Logger {
+func NewLoggerFor(o *hclog.LoggerOptions, cluster text.CommandTarget) hclog.Logger {
 	return logger{hclog.New(o), cluster}
 }
 
 type logger struct {
 	hclog.Logger
-	cluster shell.Target
+	cluster text.CommandTarget
 }
 
 func (l logger) Log(level hclog.Level, msg string, args ...any) {
@@ -91,7 +91,7 @@ func (l logger) plainValue(v any) any {
 
 // oneLine completes the commands in s, removes its secrets, and joins its lines, which errors.Join and lists of problems have.
 func (l logger) oneLine(s string) string {
-	s = redact.Text(shell.Complete(s, l.cluster))
+	s = redact.Text(text.CompleteCommands(s, l.cluster))
 	if !strings.ContainsAny(s, "\r\n") {
 		return s
 	}

@@ -1,4 +1,4 @@
-// Package metric converts values for Prometheus, which knows only numbers.
+// Package metric holds helpers for Prometheus metrics.
 package metric
 
 // Bool returns 1 for true and 0 for false.

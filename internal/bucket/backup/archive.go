@@ -12,9 +12,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/bucket"
-	"github.com/netsy-io/netsy/internal/bucket/age"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -103,16 +101,16 @@ func (s *session) copySnapshots(ctx context.Context, end tip, all bool) error {
 
 // copyPins copies the pins that the copy lacks.
 func (s *session) copyPins(ctx context.Context, end tip) error {
-	source, err := pin.List(ctx, s.o.Source)
+	source, err := bucket.ListPins(ctx, s.o.Source)
 	if err != nil || len(source) == 0 {
 		return err
 	}
-	have, err := pin.List(ctx, s.o.Copy)
+	have, err := bucket.ListPins(ctx, s.o.Copy)
 	if err != nil {
 		return err
 	}
 	for _, p := range source {
-		if slices.ContainsFunc(have, func(h pin.Pin) bool { return h.Key == p.Key }) {
+		if slices.ContainsFunc(have, func(h bucket.Pin) bool { return h.Key == p.Key }) {
 			continue
 		}
 		if _, err := s.copySnapshot(ctx, bucket.File{Revision: p.Revision, Info: p.Info}, end.agrees, ""); err != nil {
@@ -249,12 +247,12 @@ const freshFor = 10 * time.Minute
 
 // noteAge records in the copy when a snapshot or pin was first stored.
 func (s *session) noteAge(ctx context.Context, f bucket.File) error {
-	notes, err := age.List(ctx, s.o.Source)
+	notes, err := bucket.ListAges(ctx, s.o.Source)
 	stored := notes.Stored(f.Key, f.Modified)
-	if err != nil || stored.IsZero() || time.Since(stored) < freshFor && !strings.HasPrefix(f.Key, pin.Prefix) {
+	if err != nil || stored.IsZero() || time.Since(stored) < freshFor && !strings.HasPrefix(f.Key, bucket.PinPrefix) {
 		return err
 	}
-	_, err = s.createObject(ctx, age.NoteKey(f.Key, stored), emptyNote)
+	_, err = s.createObject(ctx, bucket.AgeKey(f.Key, stored), emptyNote)
 	return err
 }
 

@@ -16,13 +16,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/history/restore"
@@ -214,7 +213,7 @@ func killed(rng *rand.Rand, writes int) fault.Fault {
 
 // TestKilled lets the source live at random, and kills copiers at random, sometimes two at a time.
 func TestKilled(t *testing.T) {
-	for seed := range effort.Of(uint64(40)) {
+	for seed := range testutil.Effort(uint64(40)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng, w := rand.New(rand.NewPCG(seed, 0)), newWorld(t)
 			var reached record.Revision
@@ -250,7 +249,7 @@ func TestCopiesEverythingOnce(t *testing.T) {
 		w.snapshot()
 		w.seal()
 	}
-	w.Put(pin.NewKey("before", 5, time.Now(), time.Hour), w.Encode(0, w.At(0, 5)))
+	w.Put(bucket.PinKey("before", 5, time.Now(), time.Hour), w.Encode(0, w.At(0, 5)))
 	w.Put("trust/peer/node-1", []byte("a certificate"))
 	w.copyAll()
 	for _, o := range objects(t, w.Store) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -96,7 +96,7 @@ func (c *Copier) Prove(ctx context.Context) error {
 // keepChecking checks the copy until ctx ends. If it can't be restored, all that it lacks is copied again.
 func (c *Copier) keepChecking(ctx context.Context) {
 	checker := c.newChecker()
-	for sleep.For(ctx, scrub.TickEvery) == nil {
+	for wait.For(ctx, scrub.TickEvery) == nil {
 		responsible := c.lastEnd().Revision > 0 && (c.o.Checks == nil || c.o.Checks())
 		checker.Tick(ctx, responsible, func(context.Context) error {
 			c.refill.Store(true)

@@ -8,10 +8,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -81,7 +81,7 @@ func TestAgesSurviveACopy(t *testing.T) {
 		b.Store = memstore.New(time.Now)
 		b.Seal(1)
 		b.Documents("demo", 1, 0)
-		b.Put(pin.NewKey("first", 1, time.Now(), 8*24*time.Hour), b.Encode(0, b.At(0, 1)))
+		b.Put(bucket.PinKey("first", 1, time.Now(), 8*24*time.Hour), b.Encode(0, b.At(0, 1)))
 		expires, second := time.Now().Add(8*24*time.Hour), memstore.New(time.Now)
 		tidier := compactor.New(compactor.Options{Store: second, ClusterID: "demo", ID: "test", Retention: time.Hour, Keep: 2, KeepDaily: 7})
 		for day := range 6 {
@@ -94,7 +94,7 @@ func TestAgesSurviveACopy(t *testing.T) {
 				must(t, errors.Join(err, tidier.Tidy(ctx)))
 			}
 		}
-		p, err := pin.Find(ctx, second, "first")
+		p, err := bucket.FindPin(ctx, second, "first")
 		if n := len(list(t, second).Snapshots); err != nil || n != 6 || !p.Expires().Equal(expires) {
 			t.Errorf("%d of 6 daily snapshots, and the pin ends at %v instead of %v (%v)", n, p.Expires(), expires, err)
 		}

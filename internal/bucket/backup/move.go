@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
@@ -200,7 +200,7 @@ func (m *Mover) retire(ctx context.Context, move registry.Move) (c registry.Clus
 			told = true
 			m.Step("waiting up to 30 s for the Primary to upload all acknowledged writes; the cluster goes on working")
 		}
-		if err := sleep.For(ctx, pollEvery); err != nil {
+		if err := wait.For(ctx, pollEvery); err != nil {
 			return c, at, err
 		}
 	}
@@ -266,7 +266,7 @@ func (m *Mover) endLeases(ctx context.Context, lease time.Duration) error {
 	if err := retrying(ctx, func() error { return m.o.Source.Delete(ctx, bucket.ElectorLockKey, objectstore.Always()) }); err != nil {
 		return fmt.Errorf("removing the lock of the old electors: %w", err)
 	}
-	return sleep.For(ctx, leaderlock.DefaultTimeout+lease)
+	return wait.For(ctx, leaderlock.DefaultTimeout+lease)
 }
 
 // fence returns once the source's log ends in the fence, and the copy has everything before it.
@@ -357,7 +357,7 @@ func AwaitHome(ctx context.Context, st objectstore.Store, waiting func()) error 
 		case !told:
 			waiting()
 		}
-		if err := sleep.For(ctx, 2*pollEvery); err != nil {
+		if err := wait.For(ctx, 2*pollEvery); err != nil {
 			return err
 		}
 	}

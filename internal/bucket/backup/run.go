@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -52,7 +52,7 @@ func (c *Copier) Run(ctx context.Context) {
 			default:
 			}
 		}
-		if sleep.For(ctx, followEvery) != nil {
+		if wait.For(ctx, followEvery) != nil {
 			return
 		}
 	}
@@ -110,7 +110,7 @@ func (c *Copier) keepArchiving(ctx context.Context, followed <-chan struct{}) {
 				tidying.note(err)
 			}
 		}
-		if sleep.For(ctx, archiveEvery) != nil {
+		if wait.For(ctx, archiveEvery) != nil {
 			return
 		}
 	}

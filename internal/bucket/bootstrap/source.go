@@ -7,7 +7,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -54,7 +54,7 @@ func (s *source) Read(p []byte) (int, error) {
 			s.failed = err
 			return 0, err
 		}
-		if s.failed = sleep.For(s.ctx, brokenPause); s.failed != nil {
+		if s.failed = wait.For(s.ctx, brokenPause); s.failed != nil {
 			return 0, s.failed
 		}
 	}

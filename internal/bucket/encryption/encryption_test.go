@@ -17,7 +17,6 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/encryption/encryptiontest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -72,7 +71,7 @@ func (w *world) fill() {
 		w.must(err)
 		_, err = snapshots.Publish(ctx, d, nil)
 		if err == nil {
-			_, err = snapshots.PublishAs(ctx, d, pin.NewKey("p", end, time.Now(), time.Hour), nil)
+			_, err = snapshots.PublishAs(ctx, d, bucket.PinKey("p", end, time.Now(), time.Hour), nil)
 		}
 		w.must(errors.Join(err, d.Close()))
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -124,7 +123,7 @@ func wholeFiles(ctx context.Context, st objectstore.Store) (files []objectstore.
 	for _, s := range snapshots {
 		files = append(files, s.Info)
 	}
-	pins, err := pin.List(ctx, st)
+	pins, err := bucket.ListPins(ctx, st)
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -54,7 +54,7 @@ func Join(ctx context.Context, o Options) (*Ring, error) {
 	if o.Waiting == nil {
 		o.Waiting = func(error) {}
 	}
-	backoff := sleep.Backoff{First: 300 * time.Millisecond, Longest: 5 * time.Second}
+	backoff := wait.Backoff{First: 300 * time.Millisecond, Longest: 5 * time.Second}
 	for refusals := 0; ; {
 		r, err := join(ctx, o)
 		mayMend := errors.As(err, new(*UnavailableError))

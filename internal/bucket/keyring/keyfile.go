@@ -17,7 +17,7 @@ import (
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/base/fsutil"
-	"github.com/netsy-io/netsy/internal/base/textfile"
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 const (
@@ -67,22 +67,22 @@ func parseKey(file []byte) (secret [secretSize]byte, err error) {
 	if len(file) > maxKeyFile {
 		return secret, fmt.Errorf("is larger than %d bytes", maxKeyFile)
 	}
-	var text string
-	for line := range strings.Lines(string(textfile.Decode(file))) {
+	var line string
+	for line := range strings.Lines(string(text.Decode(file))) {
 		if !strings.HasPrefix(strings.TrimSpace(line), "#") {
-			text += strings.Join(strings.Fields(line), "")
+			line += strings.Join(strings.Fields(line), "")
 		}
 	}
-	b, err := hex.DecodeString(strings.TrimPrefix(text, "0x"))
+	b, err := hex.DecodeString(strings.TrimPrefix(line, "0x"))
 	if err != nil {
-		b, err = base64.RawStdEncoding.DecodeString(strings.NewReplacer("-", "+", "_", "/").Replace(strings.TrimRight(text, "=")))
+		b, err = base64.RawStdEncoding.DecodeString(strings.NewReplacer("-", "+", "_", "/").Replace(strings.TrimRight(line, "=")))
 	}
 	// Random bytes are all printable about once in 10^13 keys. Text of that length is a password, or a shorter key.
 	if len(file) == secretSize && slices.ContainsFunc(file, func(c byte) bool { return c > '~' }) {
 		b, err = file, nil
 	}
 	switch {
-	case strings.HasPrefix(text, "-----BEGIN"):
+	case strings.HasPrefix(line, "-----BEGIN"):
 		return secret, errors.New("is a PEM file, such as a TLS key")
 	case err != nil:
 		return secret, errors.New("is neither base64 nor hex")

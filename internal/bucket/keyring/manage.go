@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -121,7 +121,7 @@ func (r *Ring) AwaitRotation(ctx context.Context, waiting func(string)) error {
 		default:
 			waiting("waiting for " + names(lagging) + " to use the new key")
 		}
-		if err := sleep.For(ctx, interval); err != nil {
+		if err := wait.For(ctx, interval); err != nil {
 			return err
 		}
 	}

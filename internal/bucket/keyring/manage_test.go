@@ -7,10 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
@@ -105,7 +104,7 @@ func TestDataKeyThatIsNeeded(t *testing.T) {
 		f.write(r)
 		for key, words := range map[string]string{
 			objectlog.ChunkKey(7): "chunks", objectlog.SnapshotKey(1): "1 snapshot", bucket.BootstrapKey: "bootstrap",
-			pin.NewKey("keep", 1, time.Now(), time.Hour): "pin keep (until 2000-01-01 01:00",
+			bucket.PinKey("keep", 1, time.Now(), time.Hour): "pin keep (until 2000-01-01 01:00",
 		} {
 			f.put(key, file)
 			f.fails(f.retire(r, first), ErrNeeded, words)
@@ -137,7 +136,7 @@ func TestDataKeyThatNoChunkHasYet(t *testing.T) {
 func TestKilledAtEveryStep(t *testing.T) {
 	// How many writes the node makes depends on who is first, and on how many versions it sees.
 	for victim, leastWrites := range map[string]int64{"netsyctl": 8, "node": 1} {
-		for _, how := range []string{"late", "done", "lost"}[:effort.Of(3)] {
+		for _, how := range []string{"late", "done", "lost"}[:testutil.Effort(3)] {
 			for step, died := int64(1), true; died; step++ {
 				inFixture(t, func(f *fixture) { died = killedAt(f, victim, how, step) })
 				if t.Failed() {

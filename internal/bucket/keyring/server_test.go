@@ -16,7 +16,6 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -44,7 +43,7 @@ func TestCreationRace(t *testing.T) {
 }
 
 func TestNoNewKeyringOverEncryptedFiles(t *testing.T) {
-	for _, key := range []string{objectlog.ChunkKey(9), objectlog.SnapshotKey(9), pin.NewKey("p", 9, time.Now(), time.Hour), registry.ClusterKey} {
+	for _, key := range []string{objectlog.ChunkKey(9), objectlog.SnapshotKey(9), bucket.PinKey("p", 9, time.Now(), time.Hour), registry.ClusterKey} {
 		inFixture(t, func(f *fixture) {
 			if r := f.create(fileKey(1)); key == registry.ClusterKey {
 				f.elect(r)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -19,7 +19,7 @@ func (r *Ring) sweepHolders(ctx context.Context) {
 		if err != nil {
 			r.log.Debug("the holders of dead processes stay for now", "error", err)
 		}
-		if err == nil && left <= 1 || sleep.For(ctx, holderRenewal) != nil {
+		if err == nil && left <= 1 || wait.For(ctx, holderRenewal) != nil {
 			return
 		}
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -64,7 +63,7 @@ func (u Use) String() string {
 
 // note counts an object that needs the key.
 func (u *Use) note(o objectstore.Info) {
-	switch p, isPin := pin.Parse(o); {
+	switch p, isPin := bucket.ParsePin(o); {
 	case isPin:
 		u.Pins = append(u.Pins, PinUse{p.Name, p.Expires()})
 		slices.SortFunc(u.Pins, func(a, b PinUse) int { return strings.Compare(a.Name, b.Name) })

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -52,12 +52,12 @@ func (l *Lock) acquire(ctx context.Context) (s seen, sent, vacant time.Time, err
 // the lock is looked at, at once and then less and less often, and in any case when it goes stale.
 func (l *Lock) await(ctx context.Context, w *watch) error {
 	if w.challenger == l.session && l.untilFree(w) > 0 { // the holder hands over at its next renewal
-		return sleep.For(ctx, retryAfter)
+		return wait.For(ctx, retryAfter)
 	}
 	h := l.Holder()
 	if l.o.Ask == nil || h.LeaderID == "" || h.Address == "" {
 		w.silent = 0
-		return sleep.For(ctx, l.pollAfter(w))
+		return wait.For(ctx, l.pollAfter(w))
 	}
 	if h != w.asked { // the last holder's silence says nothing of this one
 		w.asked, w.silent = h, 0
@@ -82,7 +82,7 @@ func (l *Lock) await(ctx context.Context, w *watch) error {
 		if w.shown != "" {
 			every = touchEvery
 		}
-		if err := sleep.For(ctx, every-rand.N(every/10)); err != nil {
+		if err := wait.For(ctx, every-rand.N(every/10)); err != nil {
 			return err
 		}
 		if err := l.ask(ctx, h, w); err != nil {
@@ -212,7 +212,7 @@ func (l *Lock) changeHolder(ctx context.Context, from seen, leader string) (seen
 		if left == 0 {
 			l.unwritable = &from.version
 		}
-		if !transient || l.unwritable != nil && *l.unwritable == from.version || sleep.For(ctx, refusedEvery-time.Since(sent)) != nil {
+		if !transient || l.unwritable != nil && *l.unwritable == from.version || wait.For(ctx, refusedEvery-time.Since(sent)) != nil {
 			return from, sent, err
 		}
 	}

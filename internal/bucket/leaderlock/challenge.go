@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 )
 
 // A holder that is cut off from its peers can still renew the lock, so no timeout ever replaces it. It records its Reach
@@ -63,5 +63,5 @@ func (l *Lock) handOver(ctx context.Context, from seen) {
 		"event", logevent.LeaderLockHandedOver, "key", l.o.Key, "leader_id", to.LeaderID)
 	// If the challenger has died, the first process to see this write takes the lock when it goes stale. That should not be
 	// the one that is cut off, so the others get time for their next look.
-	_ = sleep.For(ctx, l.o.RenewEvery+2*askTimeout) // the caller reports the end of ctx
+	_ = wait.For(ctx, l.o.RenewEvery+2*askTimeout) // the caller reports the end of ctx
 }

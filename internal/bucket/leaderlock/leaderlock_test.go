@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
@@ -360,7 +360,7 @@ func TestOptions(t *testing.T) {
 // Four contenders whose requests fail in every way, for a long time: never two may
 // act, and when the storm is over one leads.
 func TestStorm(t *testing.T) {
-	for seed := range effort.Of(20) {
+	for seed := range testutil.Effort(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			bubble(t, func(t *testing.T, s objectstore.Store) { storm(t, s, uint64(seed)) })
 		})

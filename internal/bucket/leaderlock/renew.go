@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -70,7 +70,7 @@ func (r *renewal) loop(ctx context.Context) {
 			return
 		default:
 			r.l.o.Logger.Warn("renewing the leader lock failed, trying again", "event", logevent.LeaderLockRenewalFailed, "key", r.l.o.Key, "error", err)
-			err = sleep.For(ctx, retryAfter)
+			err = wait.For(ctx, retryAfter)
 		}
 	}
 }
@@ -82,7 +82,7 @@ func (r *renewal) rest(ctx context.Context) error {
 		if left <= 0 {
 			return nil
 		}
-		if err := sleep.For(ctx, left); err != nil {
+		if err := wait.For(ctx, left); err != nil {
 			return err
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
@@ -182,7 +182,7 @@ func TestStandbyTakesOverLate(t *testing.T) {
 // whoever leads knows since when no other has.
 func TestNeverTwoActWhateverHappens(t *testing.T) {
 	took := 0
-	for seed := range effort.Of(uint64(30)) {
+	for seed := range testutil.Effort(uint64(30)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			bubble(t, func(t *testing.T, s objectstore.Store) {
 				took += compete(t, s, rand.New(&lockedSource{pcg: rand.NewPCG(seed, 0)}))

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
@@ -41,7 +41,7 @@ func TestReadOfADistantBucket(t *testing.T) {
 func slowPuts(delay func(n int64) time.Duration) (*Writer, *fault.Store, *atomic.Int64) {
 	puts := new(atomic.Int64)
 	s := fault.New(memstore.New(nil), fault.If(fault.Puts(ChunkPrefix), func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
-		if sleep.For(ctx, delay(puts.Add(1))) != nil {
+		if wait.For(ctx, delay(puts.Add(1))) != nil {
 			return fault.Response{}, unknown(r.Key)
 		}
 		return next(ctx, r)
@@ -140,7 +140,7 @@ func TestAnswersToAHedgedPut(t *testing.T) {
 			if n >= 2 {
 				return next(ctx, r)
 			}
-			if sleep.For(ctx, delays[n]) != nil {
+			if wait.For(ctx, delays[n]) != nil {
 				return fault.Response{}, unknown(r.Key)
 			}
 			return puts[n](ctx, r, next)

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
-	"github.com/netsy-io/netsy/internal/bucket/prefetch"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -124,7 +123,7 @@ func (r *reading) joinSnapshot(ctx context.Context, last record.Revision) error 
 
 // follow reads the listed chunks in order until the listing shows no more. Its goroutines end before it returns.
 func (r *reading) follow(ctx context.Context) error {
-	q := prefetch.Start(ctx, prefetch.Source[record.Revision]{
+	q := Prefetch(ctx, PrefetchSource[record.Revision]{
 		List: r.list, Memory: r.log.readAhead,
 		Get: func(ctx context.Context, first record.Revision) ([]byte, error) {
 			return r.log.get(ctx, ChunkKey(first))
@@ -164,7 +163,7 @@ func (r *reading) list(ctx context.Context, add func(first record.Revision, size
 }
 
 // link waits for the next chunk, decodes it, and checks that it continues the chain.
-func (r *reading) link(ctx context.Context, d *prefetch.Download[record.Revision]) (Chunk, error) {
+func (r *reading) link(ctx context.Context, d *Download[record.Revision]) (Chunk, error) {
 	first := d.Object
 	body, err := d.Wait()
 	if err != nil {

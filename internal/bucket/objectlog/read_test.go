@@ -14,7 +14,6 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/netsy-io/netsy/internal/bucket/prefetch"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/netsypb/datafilepb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -234,7 +233,7 @@ func TestReadAheadKeepsOrder(t *testing.T) {
 		if err != nil || len(revs) != 2*chunks || !slices.IsSorted(revs) {
 			t.Errorf("%d records, %v", len(revs), err)
 		}
-		if p := peak.Load(); p < 2 || p > prefetch.Requests {
+		if p := peak.Load(); p < 2 || p > Requests {
 			t.Errorf("at most %d downloads at a time", p)
 		}
 	})

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -52,7 +51,7 @@ type Beginning struct {
 // one wins, and all return the winner's: it may begin otherwise.
 func (r *Registry) CreateCluster(ctx context.Context, b Beginning) (Cluster, error) {
 	c := Cluster{
-		ClusterID: r.clusterID, HistoryID: lineage.NewID(), Trust: b.Trust, Origin: b.Origin, Epoch: b.Epoch, CompactionRevision: b.CompactionRevision,
+		ClusterID: r.clusterID, HistoryID: NewHistoryID(), Trust: b.Trust, Origin: b.Origin, Epoch: b.Epoch, CompactionRevision: b.CompactionRevision,
 		Durability: Durability{Mode: ModeObjectStorage, Quorum: b.Quorum, Voters: []NodeRef{}},
 	}
 	if b.Origin == 0 && (b.Epoch != 0 || b.CompactionRevision != 0) || b.CompactionRevision > b.Origin {

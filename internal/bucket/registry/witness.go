@@ -3,18 +3,16 @@ package registry
 import (
 	"context"
 	"errors"
-
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
 )
 
 // Witness is a process's memory of cluster.json. Its methods may be called concurrently.
 type Witness interface {
 	// Seen returns the newest version that the process knows of; ok is false if it knows none.
-	Seen() (m lineage.Mark, ok bool)
+	Seen() (m ClusterVersion, ok bool)
 	// Saw is called with each version that was read or written and doesn't contradict Seen.
-	Saw(lineage.Mark)
+	Saw(ClusterVersion)
 	// Contradicted is called when a read contradicts Seen.
-	Contradicted(*lineage.Error)
+	Contradicted(*MismatchError)
 }
 
 // WithWitness returns a Registry of the same process whose reads of cluster.json fail with a *lineage.Error if the
@@ -32,14 +30,14 @@ func (r *Registry) Cluster(ctx context.Context) (Cluster, error) {
 	}
 	seen, known := r.witness.Seen() // before the read: a version that is seen meanwhile may rightly be newer
 	c, err := r.readCluster(ctx)
-	var mismatch *lineage.Error
+	var mismatch *MismatchError
 	switch {
 	case known && errors.Is(err, ErrNotFound):
-		mismatch = lineage.Gone(seen)
+		mismatch = ClusterGone(seen)
 	case err != nil:
 		return Cluster{}, err
 	case known:
-		mismatch = lineage.Compare(seen, c.Mark())
+		mismatch = CompareVersions(seen, c.Mark())
 	}
 	if mismatch != nil {
 		r.witness.Contradicted(mismatch)
@@ -50,6 +48,6 @@ func (r *Registry) Cluster(ctx context.Context) (Cluster, error) {
 }
 
 // Mark identifies this version.
-func (c *Cluster) Mark() lineage.Mark {
-	return lineage.Mark{ID: c.HistoryID, Epoch: c.Epoch, Primary: c.Primary.NodeID, ElectorTerm: c.ElectorTerm, Seq: c.Seq}
+func (c *Cluster) Mark() ClusterVersion {
+	return ClusterVersion{ID: c.HistoryID, Epoch: c.Epoch, Primary: c.Primary.NodeID, ElectorTerm: c.ElectorTerm, Seq: c.Seq}
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -67,7 +66,7 @@ func (c *Checker) readOldSnapshots(ctx context.Context, h *holdings, base record
 	if s, ok := c.sound[objectlog.SnapshotKey(base)]; ok {
 		h.snapshots = append(h.snapshots, s.holds)
 	}
-	pins, err := pin.List(ctx, c.checked)
+	pins, err := bucket.ListPins(ctx, c.checked)
 	for _, p := range pins {
 		if _, err := c.readSnapshot(ctx, h, bucket.File{Revision: p.Revision, Info: p.Info}); err != nil {
 			return err

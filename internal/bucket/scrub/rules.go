@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -76,7 +76,7 @@ func without(s Span, parts []Span) (left []Span) {
 // before returns what a record says of the past: of the pins, and of the history up to the sound snapshot base.
 func (r *Record) before(base Span) (damaged []Damage, lost []Span) {
 	for _, d := range r.Damaged {
-		if d.Revision <= base.To && d.Key != objectlog.SnapshotKey(base.To) || strings.HasPrefix(d.Key, pin.Prefix) {
+		if d.Revision <= base.To && d.Key != objectlog.SnapshotKey(base.To) || strings.HasPrefix(d.Key, bucket.PinPrefix) {
 			damaged = append(damaged, d)
 		}
 	}

@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/history/verify"
@@ -188,7 +188,7 @@ func TestSchedule(t *testing.T) {
 		if r := after(10*time.Minute, true); !r.Lists(chunk(13)) || r.Broken || r.Mended != 17 {
 			t.Errorf("ten minutes after a chunk was deleted: %+v", r)
 		}
-		pinned := pin.NewKey("kept", 7, time.Now(), pin.MaxLifetime)
+		pinned := bucket.PinKey("kept", 7, time.Now(), bucket.MaxPinLifetime)
 		b.Put(pinned, []byte("junk"))
 		flip(b, snap(7))
 		if r := after(24*time.Hour, true); !r.Lists(snap(7)) || !r.Lists(pinned) || r.Broken {

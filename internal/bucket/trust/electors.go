@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -33,7 +33,7 @@ func (m *Member) sweepElectors(ctx context.Context) {
 		if err := m.deleteExpired(ctx); err != nil {
 			m.dir.log.Debug("the certificates of dead electors stay for now", "error", err)
 		}
-		if sleep.For(ctx, electorRenewal) != nil {
+		if wait.For(ctx, electorRenewal) != nil {
 			return
 		}
 	}

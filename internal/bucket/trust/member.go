@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -150,7 +150,7 @@ func (m *Member) Run(ctx context.Context, epoch func() record.Epoch) error {
 	if err := m.reclaim(ctx); err != nil {
 		m.dir.log.Debug("this process's certificate is left to the first poll", "key", m.key, "error", err)
 	}
-	for sleep.For(ctx, PollInterval) == nil {
+	for wait.For(ctx, PollInterval) == nil {
 		m.dir.poll(ctx)
 		err := m.keepPublished(ctx, epoch())
 		if errors.Is(err, ErrRevoked) || errors.Is(err, ErrReplaced) {

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -54,7 +54,7 @@ func (m *Member) sweepNodes(ctx context.Context, isMember func(name string) bool
 				m.dir.log.Debug("the certificates of dead nodes stay for now", "error", err)
 			}
 		}
-		if sleep.For(ctx, sweepEvery) != nil {
+		if wait.For(ctx, sweepEvery) != nil {
 			return
 		}
 	}

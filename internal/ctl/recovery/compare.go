@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/replica/heal"
+	"github.com/netsy-io/netsy/internal/cluster/resync"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -35,7 +35,7 @@ func trustedAt(ctx context.Context, dialer clusterview.Dialer, nodes []clustervi
 	}
 	wg.Wait()
 	for i, s := range states {
-		if s != nil && heal.MayRepair(s, slices.Concat(states[:i], states[i+1:])) {
+		if s != nil && resync.MayRepair(s, slices.Concat(states[:i], states[i+1:])) {
 			trusted = append(trusted, nodes[i])
 		}
 	}

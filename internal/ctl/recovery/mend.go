@@ -5,10 +5,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
-	"github.com/netsy-io/netsy/internal/replica/heal"
+	"github.com/netsy-io/netsy/internal/cluster/resync"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -30,13 +29,13 @@ func DiskOf(dialer clusterview.Dialer, node clusterview.Asked, all []clusterview
 		},
 		Compare: func(ctx context.Context, end record.Pos) error {
 			if !slices.ContainsFunc(trustedAt(ctx, dialer, all, end), func(n clusterview.Asked) bool { return n.Answer == node.Answer }) {
-				return heal.ErrDisputed
+				return resync.ErrDisputed
 			}
 			return nil
 		},
 		Vouch: func(c *registry.Cluster) error {
 			history := node.Answer.History
-			if mismatch := cmp.Or(history.Mismatch, lineage.Compare(history.Seen, c.Mark())); mismatch != nil {
+			if mismatch := cmp.Or(history.Mismatch, registry.CompareVersions(history.Seen, c.Mark())); mismatch != nil {
 				return mismatch
 			}
 			return nil

@@ -13,12 +13,11 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/bucket/stranger"
-	"github.com/netsy-io/netsy/internal/replica/heal"
+	"github.com/netsy-io/netsy/internal/cluster/resync"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -55,7 +54,7 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (regis
 	if !log.whole || log.end.Less(tail) {
 		trusted := trustedAt(ctx, r.Dialer, p.Candidates, tail)
 		if len(trusted) == 0 {
-			return registry.Cluster{}, fmt.Errorf("recovery: the disk of %s: %w", p.Source.Registered.NodeID, heal.ErrDisputed)
+			return registry.Cluster{}, fmt.Errorf("recovery: the disk of %s: %w", p.Source.Registered.NodeID, resync.ErrDisputed)
 		}
 		p.Source = trusted[0]
 		if err := r.copySnapshot(ctx, p.Source); err != nil {
@@ -79,7 +78,7 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (regis
 		c.CompactionRevision = max(c.CompactionRevision, log.purged+1)
 	}
 	c.Trust = stranger.TrustOf(r.Dialer) // the nodes have accepted it
-	c.HistoryID = cmp.Or(p.Seen.ID, c.HistoryID, lineage.LateID())
+	c.HistoryID = cmp.Or(p.Seen.ID, c.HistoryID, registry.LateHistoryID())
 	c.Epoch, c.ElectorTerm, c.Seq = max(p.Seen.Epoch, log.end.Epoch)+epochGap, p.Seen.ElectorTerm+1, p.Seen.Seq
 	c.Primary, c.Durability = registry.NodeRef{}, registry.Durability{}.WithoutDisk(p.Holders)
 	if len(p.Missing) > 0 {

@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/base/fsutil"
-	"github.com/netsy-io/netsy/internal/base/input"
 	"github.com/netsy-io/netsy/internal/base/redact"
-	"github.com/netsy-io/netsy/internal/base/textfile"
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 // Contexts is ~/.config/netsy/contexts.json.
@@ -72,12 +72,12 @@ func ReadContexts() (*Contexts, error) {
 		return nil, fmt.Errorf("reading contexts: %w", err)
 	}
 	if redact.HoldsKey(string(b)) {
-		return nil, input.WrongUse("%s %s", path, redact.KeyGiven)
+		return nil, flags.WrongUse("%s %s", path, redact.KeyGiven)
 	}
-	d := json.NewDecoder(bytes.NewReader(textfile.Decode(b)))
+	d := json.NewDecoder(bytes.NewReader(text.Decode(b)))
 	d.DisallowUnknownFields()
 	if err := d.Decode(f); err != nil {
-		return nil, input.WrongUse("%s: %w", path, err)
+		return nil, flags.WrongUse("%s: %w", path, err)
 	}
 	return f, nil
 }
@@ -87,15 +87,15 @@ func (f *Contexts) get(name string) (Names, error) {
 	x, ok := f.Contexts[name]
 	switch {
 	case !ok:
-		return x, input.WrongUse("%s has no context %q (see netsyctl context list)", f.path, name)
+		return x, flags.WrongUse("%s has no context %q (see netsyctl context list)", f.path, name)
 	case !x.namesCluster():
-		return x, input.WrongUse("%s: context %q names no cluster file: set its config, or its bucket", f.path, name)
+		return x, flags.WrongUse("%s: context %q names no cluster file: set its config, or its bucket", f.path, name)
 	}
 	if x.Bucket != "" && !strings.Contains(x.Bucket, ":") && !strings.HasPrefix(x.Bucket, "~/") && !filepath.IsAbs(x.Bucket) {
 		x.Bucket = filepath.Join(filepath.Dir(f.path), x.Bucket)
 	}
 	if redact.IsBareKey(x.EncryptionKey) {
-		return x, input.WrongUse("%s: encryption_key of context %q %s", f.path, name, redact.BareKeyGiven)
+		return x, flags.WrongUse("%s: encryption_key of context %q %s", f.path, name, redact.BareKeyGiven)
 	}
 	paths := []*string{&x.Config, &x.TLSCA, &x.TLSCert, &x.TLSKey}
 	if !isSocket(x.EncryptionKey) {

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -20,7 +20,7 @@ func (t *Target) NamesCertificate() bool { return t.names.namesCertificate() }
 func (t *Target) Certificate() (*identity.Source, error) {
 	x := t.names
 	if x.TLSCA == "" || x.TLSCert == "" || x.TLSKey == "" {
-		return nil, cmp.Or(t.err, input.WrongUse("%w", ErrNeedsCertificate))
+		return nil, cmp.Or(t.err, flags.WrongUse("%w", ErrNeedsCertificate))
 	}
 	src, err := identity.Open(identity.Options{Files: identity.Files{CA: x.TLSCA, Cert: x.TLSCert, Key: x.TLSKey}})
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -53,11 +53,11 @@ func (t *Target) chooseCluster(in Input) (err error) {
 	typed, variables := clusterIn(in.Typed), clusterIn(in.Variables)
 	switch name, dir := in.Typed["context"], in.Typed["dir"]; {
 	case dir != "" && (name != "" || typed.namesCluster()):
-		return input.WrongUse("--dir names a bucket, and so do --bucket, --config and --context: give one")
+		return flags.WrongUse("--dir names a bucket, and so do --bucket, --config and --context: give one")
 	case name != "" && typed.Config != "":
-		return input.WrongUse("--config and --context both name a cluster: give one")
+		return flags.WrongUse("--config and --context both name a cluster: give one")
 	case name != "" && typed.Bucket != "":
-		return input.WrongUse("--bucket and --context both name a cluster: give one")
+		return flags.WrongUse("--bucket and --context both name a cluster: give one")
 	case dir != "":
 		t.dir = true
 		t.names.Bucket, err = filepath.Abs(dir)
@@ -141,7 +141,7 @@ func (t *Target) Settings() (_ *config.Cluster, err error) {
 		return t.settings, t.err
 	case x.Bucket != "":
 		if _, err := config.ParseBucket(x.Bucket); err != nil {
-			return nil, input.WrongUse("%s: %w", t.withOrigin("the bucket's URL"), err)
+			return nil, flags.WrongUse("%s: %w", t.withOrigin("the bucket's URL"), err)
 		}
 		t.settings, t.err = config.ForBucket(x.Bucket, x.Config)
 		return t.settings, t.err

@@ -12,7 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/netsy-io/netsy/internal/base/textfile"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
@@ -68,13 +68,13 @@ func (t *translator) readFile(path string) (values, error) {
 }
 
 // parseFile reads the content of a configuration file, which is YAML or JSON.
-func (t *translator) parseFile(path string, text []byte) (values, error) {
-	if len(text) > maxFileSize {
+func (t *translator) parseFile(path string, content []byte) (values, error) {
+	if len(content) > maxFileSize {
 		return nil, fmt.Errorf("%s has more than %d bytes, so it is no configuration file of etcd", path, maxFileSize)
 	}
 	var document map[string]any
 	var tree yaml.Node
-	err := yaml.Unmarshal(textfile.Decode(text), &tree)
+	err := yaml.Unmarshal(text.Decode(content), &tree)
 	if err == nil {
 		t.dropRepeatedKeys(path, &tree)
 		err = tree.Decode(&document)
@@ -95,18 +95,18 @@ func (t *translator) parseFile(path string, text []byte) (values, error) {
 			name = key
 		}
 		s, known := byName[name]
-		source, text := path+": "+key, flat[key]
+		source, content := path+": "+key, flat[key]
 		switch {
-		case text == "":
+		case content == "":
 		case known:
 			if _, twice := given[name]; twice {
 				t.refuse(source, "is set twice: keep the one in its section")
 			}
-			if durationKey.MatchString(s.name) && strings.Trim(text, "0123456789") == "" {
-				text += "ns" // etcd's file has durations as numbers
+			if durationKey.MatchString(s.name) && strings.Trim(content, "0123456789") == "" {
+				content += "ns" // etcd's file has durations as numbers
 			}
-			given[name] = value{text, source}
-		case text != "false" && securityKey.MatchString(key):
+			given[name] = value{content, source}
+		case content != "false" && securityKey.MatchString(key):
 			t.refuse(source, "is no setting that Netsy knows, and seems to be about security: correct or remove it")
 		default:
 			t.ignore(source, "It is no setting of etcd.")

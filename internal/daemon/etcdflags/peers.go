@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/input"
-	"github.com/netsy-io/netsy/internal/bucket/admission"
+	"github.com/netsy-io/netsy/internal/admission"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
@@ -71,7 +71,7 @@ var resolves = func(host string) bool {
 
 // initialCluster reads the settings that describe a new member's cluster.
 func (t *translator) initialCluster(self string) {
-	switch state := t.given["initial-cluster-state"]; input.Word(state.text) {
+	switch state := t.given["initial-cluster-state"]; flags.Word(state.text) {
 	case "existing":
 		t.Initial.Existing = true
 	case "new", "":

@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/netsy-io/netsy/internal/base/input"
-	"github.com/netsy-io/netsy/internal/base/suggest"
+	"github.com/netsy-io/netsy/internal/base/flags"
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 // ErrHelp and ErrVersion are returned for a command line that only asks for that text.
@@ -76,10 +76,10 @@ func readFlags(args []string) (values, error) {
 			define = set.BoolFunc
 		}
 		define(s.name, "", func(text string) error {
-			if s.isSwitch && input.Clean(text) == "" { // most likely a variable that was not set
+			if s.isSwitch && flags.Clean(text) == "" { // most likely a variable that was not set
 				return errors.New("must be true or false")
 			}
-			if given[s.name] = (value{input.Clean(text), "--" + s.name}); given[s.name].text == "" {
+			if given[s.name] = (value{flags.Clean(text), "--" + s.name}); given[s.name].text == "" {
 				delete(given, s.name)
 			}
 			return nil
@@ -94,7 +94,7 @@ func readFlags(args []string) (values, error) {
 	case err != nil:
 		if name, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: -"); unknown {
 			return nil, fmt.Errorf("--%s is no flag of etcd 3.4 to 3.7%s (Netsy's own settings are NETSY_ variables here; see --help)",
-				name, suggest.Hint("--"+name, names))
+				name, text.Hint("--"+name, names))
 		}
 		return nil, fmt.Errorf("%w (see --help)", err)
 	case set.NArg() > 0:
@@ -109,7 +109,7 @@ func strayArgument(arg string) error {
 	if arg == "gateway" || arg == "grpc-proxy" {
 		return fmt.Errorf("this etcd is Netsy, which has no command %s: run it with etcd's own program, in front of Netsy", arg)
 	}
-	if _, err := input.Bool(arg); err == nil {
+	if _, err := flags.Bool(arg); err == nil {
 		return fmt.Errorf("%q is not a flag: a switch takes its value after an equals sign, as in --client-cert-auth=%s", arg, arg)
 	}
 	return errors.New("the command line has an argument that is not a flag, and etcd has flags only (see --help)")
@@ -127,7 +127,7 @@ func (t *translator) readVariables() values {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.env)) {
-		on, _ := input.Bool(t.env[name])
+		on, _ := flags.Bool(t.env[name])
 		switch {
 		case !strings.HasPrefix(name, "ETCD_") || known[name] || t.env[name] == "" || serviceVariable.MatchString(name):
 		// The start script of Bitnami's image acts on these. Without it the store would be open, or empty.

@@ -13,8 +13,8 @@ import (
 
 	"google.golang.org/grpc/keepalive"
 
-	"github.com/netsy-io/netsy/internal/base/input"
-	"github.com/netsy-io/netsy/internal/bucket/admission"
+	"github.com/netsy-io/netsy/internal/admission"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -103,7 +103,7 @@ func newTranslator(environ []string) *translator {
 	t := &translator{env: map[string]string{}, netsy: map[string]string{}}
 	for _, entry := range environ {
 		name, text, _ := strings.Cut(entry, "=")
-		t.env[name] = input.Clean(text)
+		t.env[name] = flags.Clean(text)
 	}
 	t.LogOutputs = []string{"stderr"}
 	t.Keepalive, t.MinPing = keepalive.ServerParameters{Time: 2 * time.Hour, Timeout: 20 * time.Second}, 5*time.Second
@@ -117,7 +117,7 @@ func (t *translator) applyTable() {
 			continue
 		}
 		if s.isSwitch {
-			on, err := input.Bool(v.text)
+			on, err := flags.Bool(v.text)
 			if err != nil {
 				t.refuse(v.source, "%v (got %q)", err, v.text)
 				continue
@@ -125,7 +125,7 @@ func (t *translator) applyTable() {
 			v.text = strconv.FormatBool(on)
 		}
 		switch {
-		case s.treatment == refused && input.Word(v.text) != s.harmless:
+		case s.treatment == refused && flags.Word(v.text) != s.harmless:
 			t.refuse(v.source, "is refused. %s", s.note)
 		case s.treatment == ignored:
 			t.ignore(v.source, s.note)
@@ -158,7 +158,7 @@ func (t *translator) get(flag string) string {
 
 // isOn reads one of Netsy's switches that is on by default.
 func (t *translator) isOn(flag string) bool {
-	on, err := input.Bool(cmp.Or(t.get(flag), "true"))
+	on, err := flags.Bool(cmp.Or(t.get(flag), "true"))
 	if err != nil {
 		t.refuse(variable("NETSY", flag), "%v", err)
 	}

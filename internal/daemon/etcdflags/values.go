@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
-	"github.com/netsy-io/netsy/internal/base/input"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/kv/limit"
 	"github.com/netsy-io/netsy/pkg/config"
 )
@@ -31,7 +31,7 @@ var bracketedIPv4 = regexp.MustCompile(`://\[([0-9.]+)\]`)
 func withoutIPv4Brackets(urls string) string { return bracketedIPv4.ReplaceAllString(urls, "://$1") }
 
 func number(text string, least, most int64) (int64, error) {
-	n, err := input.Int(text)
+	n, err := flags.Int(text)
 	if err != nil {
 		return 0, fmt.Errorf("%w (got %q)", err, text)
 	}
@@ -45,7 +45,7 @@ func number(text string, least, most int64) (int64, error) {
 }
 
 func duration(text string) (time.Duration, error) {
-	d, err := input.Duration(text)
+	d, err := flags.Duration(text)
 	if err != nil {
 		return 0, fmt.Errorf("%w (got %q)", err, text)
 	}
@@ -153,7 +153,7 @@ func (t *translator) authTokenTTL(_, text string) error {
 }
 
 func (t *translator) logLevel(name, text string) error {
-	switch level := input.Word(text); {
+	switch level := flags.Word(text); {
 	case name == "debug" && level == "true":
 		t.netsy["log-level"] = "debug"
 	case name == "debug":
@@ -173,7 +173,7 @@ func (t *translator) pprof(name, text string) error {
 }
 
 func (t *translator) logFormat(_, text string) error {
-	format, ok := map[string]string{"json": "json", "console": "text"}[input.Word(text)]
+	format, ok := map[string]string{"json": "json", "console": "text"}[flags.Word(text)]
 	if !ok {
 		return fmt.Errorf("must be json or console (got %q)", text)
 	}
@@ -200,8 +200,8 @@ const maxRetention = 365 * 24 * time.Hour
 // compaction reads the two settings of automatic compaction. It returns how long history is kept, if that is a time.
 func (t *translator) compaction() time.Duration {
 	mode, retention := t.given["auto-compaction-mode"], t.given["auto-compaction-retention"]
-	byRevision := input.Word(mode.text) == "revision"
-	if !byRevision && mode.text != "" && input.Word(mode.text) != "periodic" {
+	byRevision := flags.Word(mode.text) == "revision"
+	if !byRevision && mode.text != "" && flags.Word(mode.text) != "periodic" {
 		t.refuse(mode.source, "must be periodic or revision (got %q)", mode.text)
 	}
 	n, notNumber := number(cmp.Or(retention.text, "0"), 0, math.MaxInt64)

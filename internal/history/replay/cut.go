@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 
-	"github.com/netsy-io/netsy/internal/history/rules"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -80,7 +79,7 @@ func (c *cut) check() *replayError {
 	case open && w.stopped() != nil, w.proven.Revision < c.needed():
 		why := cmp.Or(w.stopped(), errors.New("nothing proves what follows"))
 		err := noReplay("what it leads to is proven only up to revision %d: %w", w.proven.Revision, why)
-		err.expected = w.proven.Revision < w.s.chunksFrom() && (w.stopped() == nil || errors.Is(why, rules.ErrGap))
+		err.expected = w.proven.Revision < w.s.chunksFrom() && (w.stopped() == nil || errors.Is(why, ErrChunkMissing))
 		return err
 	}
 	return nil

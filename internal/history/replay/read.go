@@ -1,6 +1,8 @@
 // Package replay is the one reader of a cluster's history. It reads the snapshots and chunks of a bucket, or of a copy
 // of one, and then the last writes from a node if one answers. It changes nothing, and keeps no values in memory.
 // DESIGN.md explains which chunks it trusts.
+//
+// Three pure rules decide whether records, chunks and snapshots form one history: Checker, Run and Comparer.
 package replay
 
 import (

@@ -9,7 +9,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/history/rules"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -20,8 +19,8 @@ const progressEvery = 10_000
 type replay struct {
 	s     *search
 	base  point
-	state *rules.Checker // nil without Source.Check
-	run   *rules.Run
+	state *Checker // nil without Source.Check
+	run   *Run
 
 	epochStart record.Revision // the base's last one
 	first      Point           // the first revision whose changes are there
@@ -49,7 +48,7 @@ var errEnough = errors.New("enough was read")
 // or where the chain breaks, which is no error. A damaged base is a replayError.
 func (w *replay) follow(ctx context.Context, fn func(*record.Record) error, done func(proven record.Revision) bool) error {
 	if w.s.src.Check {
-		w.state = rules.NewChecker(0)
+		w.state = NewChecker(0)
 	}
 	if w.base.pos.Revision > 0 {
 		if err := w.readBase(ctx, fn); err != nil {
@@ -63,7 +62,7 @@ func (w *replay) follow(ctx context.Context, fn func(*record.Record) error, done
 	for _, p := range w.s.points {
 		witnesses = append(witnesses, p.pos)
 	}
-	w.run, w.proven = rules.NewRun(w.base.pos, w.epochStart, w.s.freed, witnesses), w.last
+	w.run, w.proven = NewRun(w.base.pos, w.epochStart, w.s.freed, witnesses), w.last
 	if w.base.pin != "" || done(w.proven.Revision) {
 		return nil
 	}
@@ -105,7 +104,7 @@ func (w *replay) readBase(ctx context.Context, fn func(*record.Record) error) er
 			return unsound(err)
 		}
 		if n == 0 {
-			state := rules.NewSource(r.Header().Purged, &rec)
+			state := NewSourceChecker(r.Header().Purged, &rec)
 			if state.Loose() { // the snapshot doesn't say what it leaves out, so only its end can be reached
 				w.base.purged = w.base.pos.Revision - 1
 			}

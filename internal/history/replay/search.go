@@ -12,7 +12,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -203,7 +202,7 @@ func (s *search) listAfter(ctx context.Context, rev record.Revision) (err error)
 
 // pinned returns the pins of a revision as points.
 func (s *search) pinned(ctx context.Context, rev record.Revision) (points []point, _ error) {
-	pins, err := pin.List(ctx, s.src.Store)
+	pins, err := bucket.ListPins(ctx, s.src.Store)
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -91,7 +91,7 @@ func (a *applier) pause(ctx context.Context, d time.Duration) {
 	if d == kindLag {
 		a.o.Waiting(d)
 	}
-	_ = sleep.For(ctx, d)
+	_ = wait.For(ctx, d)
 }
 
 // adoptees returns the steps for writeAhead, by the levels of their owners.

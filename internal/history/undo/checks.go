@@ -9,7 +9,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
-	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 )
 
@@ -117,7 +117,7 @@ func kubectl(verb string, k kube.Key) string {
 	if k.Namespace != "" {
 		words = append(words, "-n", k.Namespace)
 	}
-	return shell.Command(words...)
+	return text.Command(words...)
 }
 
 // manifestHint says where a person finds the object of a step that is left out.

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -65,7 +65,7 @@ func call[T any](ctx context.Context, c *Cluster, send func(context.Context, pb.
 			return resp, fmt.Errorf("no node has served the request for %v (see netsyctl status): %w", retryTimeout, err)
 		}
 		c.current.CompareAndSwap(i, (i+1)%int64(len(c.nodes)))
-		_ = sleep.For(ctx, retryPause) // the next attempt reports the end of ctx
+		_ = wait.For(ctx, retryPause) // the next attempt reports the end of ctx
 	}
 }
 

@@ -3,7 +3,7 @@ package undo
 import (
 	"slices"
 
-	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/query"
 )
 
 // One command, such as kubectl delete -f, may also delete objects outside a selection. Only their timing links them to
@@ -42,5 +42,5 @@ func (f *finder) relate(s *State, e effects) {
 	for _, b := range burstsByArea(rest, e) {
 		s.Related = append(s.Related, describe(b, e.of(b), b.selection()))
 	}
-	s.Whole = describe(command, e.of(command), lookback.Selection{Prefix: command[0].kube.Prefix + "/"})
+	s.Whole = describe(command, e.of(command), query.Selection{Prefix: command[0].kube.Prefix + "/"})
 }

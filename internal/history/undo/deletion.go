@@ -8,8 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/history/lookback"
-	"github.com/netsy-io/netsy/internal/history/moment"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -24,7 +23,7 @@ const (
 
 // ReadDeletion returns the state of the keys that a deletion has removed, from just before it began. The deletion is the
 // one that began in a span of revisions or, if the span is zero, the selection's latest. dir is as for ReadState.
-func ReadDeletion(ctx context.Context, src replay.Source, sel lookback.Selection, span Span, dir string) (*State, error) {
+func ReadDeletion(ctx context.Context, src replay.Source, sel query.Selection, span Span, dir string) (*State, error) {
 	s, err := newState(fromDeletion, sel, dir)
 	if err != nil {
 		return nil, err
@@ -48,8 +47,8 @@ func ReadDeletion(ctx context.Context, src replay.Source, sel lookback.Selection
 
 // reach returns a test for the keys that a deletion in a selection may remove. One command may delete objects anywhere in
 // its cluster, so only other namespaces' Events are ruled out, because they are so many.
-func reach(sel lookback.Selection) func(key []byte) bool {
-	under := lookback.Selection{Prefix: sel.Prefix}
+func reach(sel query.Selection) func(key []byte) bool {
+	under := query.Selection{Prefix: sel.Prefix}
 	return func(key []byte) bool {
 		if sel.Namespace != "" && bytes.Contains(key, []byte("/events/")) {
 			if k, _ := kube.ParseKey(string(key)); k.Kind() == "events" && k.Namespace != sel.Namespace {
@@ -63,7 +62,7 @@ func reach(sel lookback.Selection) func(key []byte) bool {
 // A finder looks for one deletion.
 type finder struct {
 	scan
-	sel  lookback.Selection
+	sel  query.Selection
 	span Span
 
 	heads  []*removal // the selection's removals that no other of its removals has caused
@@ -72,7 +71,7 @@ type finder struct {
 
 // find widens the window until it has the beginning of the deletion.
 func (f *finder) find(ctx context.Context) error {
-	recently := replay.Target{Time: moment.Now(ctx, f.src.Store).Add(-2 * aftermath)}
+	recently := replay.Target{Time: replay.BucketTime(ctx, f.src.Store).Add(-2 * aftermath)}
 	for _, w := range []window{{}, {since: recently}, {whole: true}} {
 		if err := f.run(ctx, w); err != nil {
 			return err

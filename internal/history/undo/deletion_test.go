@@ -9,7 +9,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/internal/kv/kube/kubetest"
@@ -65,7 +65,7 @@ func finishedJob(ttl int) string {
 }
 
 // comesBack returns the names of a deletion's keys with their version numbers, or the error.
-func comesBack(t *testing.T, b *buckettest.Fixture, sel lookback.Selection, span Span) string {
+func comesBack(t *testing.T, b *buckettest.Fixture, sel query.Selection, span Span) string {
 	s, err := ReadDeletion(t.Context(), replay.Source{Store: b.Store}, sel, span, "")
 	if err != nil {
 		return err.Error()
@@ -85,7 +85,7 @@ func comesBack(t *testing.T, b *buckettest.Fixture, sel lookback.Selection, span
 
 // The result must not depend on where the newest snapshot lies.
 func TestReadDeletion(t *testing.T) {
-	type sel = lookback.Selection
+	type sel = query.Selection
 	const web = "deployments/n/web replicasets/n/rs<web "
 	inN := sel{Namespace: "n"}
 	for name, c := range map[string]struct {
@@ -159,7 +159,7 @@ func TestDeletionThatBeganTooLongAgo(t *testing.T) {
 	for slot := range record.Revision(7) {
 		b.Remove(objectlog.ChunkKey(slot + 1))
 	}
-	if got := comesBack(t, b, lookback.Selection{Namespace: "n"}, Span{}); !strings.Contains(got, "no longer has the moment") {
+	if got := comesBack(t, b, query.Selection{Namespace: "n"}, Span{}); !strings.Contains(got, "no longer has the moment") {
 		t.Error(got)
 	}
 }
@@ -200,7 +200,7 @@ func TestListMarksUndone(t *testing.T) {
 func TestRestOfTheCommand(t *testing.T) {
 	b := play(t, "clusterroles/early clusterroles/c jobs/n/a roles/m/r /k/x clusterroles/late "+
 		"-clusterroles/early . . -clusterroles/c -jobs/n/a -/k/x -roles/m/r . . -clusterroles/late")
-	s, err := ReadDeletion(t.Context(), replay.Source{Store: b.Store}, lookback.Selection{Namespace: "n"}, Span{}, "")
+	s, err := ReadDeletion(t.Context(), replay.Source{Store: b.Store}, query.Selection{Namespace: "n"}, Span{}, "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
-	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/pkg/datafile"
 )
 
@@ -45,7 +45,7 @@ func (s *State) export(ctx context.Context, d *snapshot.Draft) error {
 
 // LoadState reads the keys of a selection from a data file, such as one that Export has made. It verifies the whole file.
 // keys may be nil if the file is plain.
-func LoadState(ctx context.Context, file io.Reader, keys datafile.Keys, sel lookback.Selection, dir string) (*State, error) {
+func LoadState(ctx context.Context, file io.Reader, keys datafile.Keys, sel query.Selection, dir string) (*State, error) {
 	s, err := newState(fromFile, sel, dir)
 	if err != nil {
 		return nil, err

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -17,8 +17,8 @@ import (
 
 // Later is the last version of a deleted key, which a plan leaves out because it was written after the plan's moment.
 type Later struct {
-	lookback.Name
-	Change   lookback.Change `json:"change"` // Created: the key does not come back. Changed: an older version does.
+	query.Name
+	Change   query.Change    `json:"change"` // Created: the key does not come back. Changed: an older version does.
 	Revision record.Revision `json:"revision"`
 	Time     time.Time       `json:"time,omitzero"`
 }
@@ -44,21 +44,21 @@ func (p *Plan) checkLater(ctx context.Context) error {
 	}
 	maps.DeleteFunc(versions, func(_ string, v *laterVersion) bool { return !v.deleted })
 	for _, key := range slices.Sorted(maps.Keys(versions)) {
-		v, change := versions[key], lookback.Created
+		v, change := versions[key], query.Created
 		if k := p.state.keys[key]; k != nil && k.intact != (spooled{}) {
 			old, err := p.state.record(k.intact)
 			if err != nil {
 				return err
 			}
-			if change = lookback.Changed; sha256.Sum256(old.Value) == v.sum {
+			if change = query.Changed; sha256.Sum256(old.Value) == v.sum {
 				continue
 			}
 		}
-		p.Later = append(p.Later, Later{lookback.NameOf(key, v.kube), change, v.at.Revision, v.at.Time})
+		p.Later = append(p.Later, Later{query.NameOf(key, v.kube), change, v.at.Revision, v.at.Time})
 	}
 	if len(p.Later) > 0 {
 		p.warn("the plan leaves out the later changes of %s. Without a moment, undo brings back the last versions",
-			format.Plural(len(p.Later), "deleted key"))
+			text.Plural(len(p.Later), "deleted key"))
 	}
 	return nil
 }

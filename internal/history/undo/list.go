@@ -7,8 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/history/lookback"
-	"github.com/netsy-io/netsy/internal/history/moment"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -16,19 +15,19 @@ import (
 
 // A Deletion is what one command has deleted, together with what Kubernetes then removed.
 type Deletion struct {
-	Began        replay.Point  `json:"began"`
-	First        lookback.Name `json:"first"`  // of the keys that the command itself has deleted
-	Direct       int           `json:"direct"` // the number of those keys
-	Keys         int           `json:"keys"`   // that an undo would bring back
-	Size         int64         `json:"size"`
-	Terminating  bool          `json:"terminating,omitempty"` // Kubernetes has not finished it
-	Undone       bool          `json:"undone,omitempty"`      // its keys have come back since
-	PartlyUndone bool          `json:"partly_undone,omitempty"`
-	Release      string        `json:"helm_release,omitempty"` // that was uninstalled, as NAMESPACE/NAME
+	Began        replay.Point `json:"began"`
+	First        query.Name   `json:"first"`  // of the keys that the command itself has deleted
+	Direct       int          `json:"direct"` // the number of those keys
+	Keys         int          `json:"keys"`   // that an undo would bring back
+	Size         int64        `json:"size"`
+	Terminating  bool         `json:"terminating,omitempty"` // Kubernetes has not finished it
+	Undone       bool         `json:"undone,omitempty"`      // its keys have come back since
+	PartlyUndone bool         `json:"partly_undone,omitempty"`
+	Release      string       `json:"helm_release,omitempty"` // that was uninstalled, as NAMESPACE/NAME
 
 	// ReadDeletion finds the deletion again by these two.
-	Selection lookback.Selection `json:"-"`
-	Span      Span               `json:"-"`
+	Selection query.Selection `json:"-"`
+	Span      Span            `json:"-"`
 }
 
 // Listing is the deletions since some moment.
@@ -43,12 +42,12 @@ type Listing struct {
 // List finds the deletions since a moment. If since is zero it looks at the last hour or, if that has none, at everything.
 func List(ctx context.Context, src replay.Source, since replay.Target) (Listing, error) {
 	if since.IsZero() {
-		l, err := List(ctx, src, replay.Target{Time: moment.Now(ctx, src.Store).Add(-time.Hour).Truncate(time.Second)})
+		l, err := List(ctx, src, replay.Target{Time: replay.BucketTime(ctx, src.Store).Add(-time.Hour).Truncate(time.Second)})
 		if err != nil || len(l.Deletions) > 0 {
 			return l, err
 		}
 	}
-	s := &scan{src: src, wanted: lookback.Selection{}.MayContain, keep: func(*record.Record, *removal) (spooled, error) { return spooled{}, nil }}
+	s := &scan{src: src, wanted: query.Selection{}.MayContain, keep: func(*record.Record, *removal) (spooled, error) { return spooled{}, nil }}
 	if err := s.run(ctx, window{since: since, whole: since.IsZero()}); err != nil {
 		return Listing{}, err
 	}
@@ -105,7 +104,7 @@ func areaOf(r *removal, hasEffects bool) string {
 }
 
 // selection returns the narrowest selection that has a burst's keys, in the terms that people use.
-func (b burst) selection() (sel lookback.Selection) {
+func (b burst) selection() (sel query.Selection) {
 	k := b[0].kube
 	if k.Name != "" && k.Prefix != kube.DefaultPrefix {
 		sel.Prefix = k.Prefix + "/"
@@ -162,8 +161,8 @@ func (e effects) of(b burst) []*removal {
 	return all
 }
 
-func describe(b burst, members []*removal, sel lookback.Selection) Deletion {
-	d := Deletion{Began: b[0].began, First: lookback.NameOf(b[0].key, b[0].kube), Direct: len(b), Selection: sel, Span: b.span()}
+func describe(b burst, members []*removal, sel query.Selection) Deletion {
+	d := Deletion{Began: b[0].began, First: query.NameOf(b[0].key, b[0].kube), Direct: len(b), Selection: sel, Span: b.span()}
 	if b[0].uninstall {
 		d.Release = b[0].release
 	}

@@ -16,8 +16,8 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/netsy-io/netsy/internal/base/shell"
-	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -60,7 +60,7 @@ type Plan struct {
 
 // Step is one guarded write.
 type Step struct {
-	lookback.Name
+	query.Name
 	Action Action          `json:"action"`
 	From   record.Revision `json:"from_revision,omitempty"` // of the value that is put back
 	Size   int             `json:"size"`
@@ -82,7 +82,7 @@ type Step struct {
 
 // LeftOut is a key that is not written, and why.
 type LeftOut struct {
-	lookback.Name
+	query.Name
 	Reason string `json:"reason"`
 }
 
@@ -95,7 +95,7 @@ func MakePlan(ctx context.Context, state *State, cluster *Cluster, o Options) (*
 		o.Waiting = func(time.Duration) {}
 	}
 	if o.Command == nil {
-		o.Command = func(words ...string) string { return "netsyctl " + shell.Command(words...) }
+		o.Command = func(words ...string) string { return "netsyctl " + text.Command(words...) }
 	}
 	p := &Plan{
 		Steps: []*Step{}, LeftOut: []LeftOut{}, Warnings: slices.Clone(state.Warnings), NodePorts: map[string][]int{},
@@ -134,7 +134,7 @@ func sortByKey(all []LeftOut) {
 func (p *Plan) Earlier() Revisions { return revisionsOf(p.earlier) }
 
 // Selection returns the keys that the plan is about. For a namespace it also names the prefix, unless that is the default.
-func (p *Plan) Selection() lookback.Selection {
+func (p *Plan) Selection() query.Selection {
 	sel := p.state.sel
 	if sel.Namespace != "" && sel.Prefix == "" && p.state.kubePrefix() != kube.DefaultPrefix {
 		sel.Prefix = p.state.kubePrefix() + "/"
@@ -267,7 +267,7 @@ func newStep(key string, f, now facts) *Step {
 	}
 	o := &f.object
 	return &Step{
-		Name: lookback.NameOf(key, f.key), kube: f.key, level: levelOf(f.key, o.Encoding), encrypted: o.Encoding == kube.Encrypted,
+		Name: query.NameOf(key, f.key), kube: f.key, level: levelOf(f.key, o.Encoding), encrypted: o.Encoding == kube.Encrypted,
 		uid: o.UID, owners: o.Owners, finalizers: o.Finalizers, generation: o.Generation,
 	}
 }
@@ -319,7 +319,7 @@ func (p *Plan) useIntactVersions(ctx context.Context) error {
 	}
 	for _, c := range again {
 		if k := p.state.keys[c.key]; k.intact == (spooled{}) {
-			p.LeftOut = append(p.LeftOut, LeftOut{lookback.NameOf(c.key, k.kube), reasonNoIntact})
+			p.LeftOut = append(p.LeftOut, LeftOut{query.NameOf(c.key, k.kube), reasonNoIntact})
 		} else if err := p.compare(ctx, c); err != nil {
 			return err
 		}

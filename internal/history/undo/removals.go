@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -72,7 +72,7 @@ func (s *scan) read(ctx context.Context, v replay.Visitor) (replay.Coverage, err
 	if s.window.whole {
 		return replay.Walk(ctx, s.src, v)
 	}
-	read, err := lookback.ReadSpan(ctx, s.src, s.window.since, replay.Target{}, v)
+	read, err := query.ReadSpan(ctx, s.src, s.window.since, replay.Target{}, v)
 	return replay.Coverage{Segments: []replay.Segment{{First: read.First, Last: read.At}}, TailErr: read.TailErr}, err
 }
 

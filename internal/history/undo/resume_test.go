@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
-	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
 )
 
@@ -64,7 +64,7 @@ func TestResume(t *testing.T) {
 		b.Write(fmt.Sprint("/k/", i))
 	}
 	b.Flush()
-	state, err := ReadState(t.Context(), replay.Source{Store: b.Store}, lookback.Selection{Prefix: "/k/"}, replay.Target{}, t.TempDir())
+	state, err := ReadState(t.Context(), replay.Source{Store: b.Store}, query.Selection{Prefix: "/k/"}, replay.Target{}, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,7 +99,7 @@ func TestResume(t *testing.T) {
 // A run that is interrupted in its long pause has written only the definition. The next run must wait all the same.
 func TestResumeInThePause(t *testing.T) {
 	b := play(t, "crd/as.x.io x.io/as/n/a x.io/as/n/b<a configmaps/n/c<b")
-	state, err := ReadState(t.Context(), replay.Source{Store: b.Store}, lookback.Selection{Prefix: "/registry/"}, replay.Target{}, t.TempDir())
+	state, err := ReadState(t.Context(), replay.Source{Store: b.Store}, query.Selection{Prefix: "/registry/"}, replay.Target{}, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/base/fsutil"
-	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -34,7 +34,7 @@ type State struct {
 
 	origin origin
 	writes map[string]ownWrite // that the state takes back
-	sel    lookback.Selection
+	sel    query.Selection
 	source *replay.Source // only of a moment's state
 	keys   map[string]*oldKey
 
@@ -100,7 +100,7 @@ func containerKeys(k kube.Key) (keys []string) {
 }
 
 // newState makes an empty State. Its file in dir has no name, so that it disappears with the process.
-func newState(from origin, sel lookback.Selection, dir string) (*State, error) {
+func newState(from origin, sel query.Selection, dir string) (*State, error) {
 	f, err := fsutil.Scratch(dir)
 	if err != nil {
 		return nil, fmt.Errorf("making a temporary file (--temp-dir names another place): %w", err)
@@ -116,7 +116,7 @@ func (s *State) Len() int { return max(len(s.keys), len(s.writes)) }
 
 // ReadState reads the state of a selection at a moment. If the selection is a namespace whose deletion had begun by
 // then, it reads the state just before the deletion began. dir is for the temporary file; "" is the system's.
-func ReadState(ctx context.Context, src replay.Source, sel lookback.Selection, at replay.Target, dir string) (*State, error) {
+func ReadState(ctx context.Context, src replay.Source, sel query.Selection, at replay.Target, dir string) (*State, error) {
 	s, err := newState(fromMoment, sel, dir)
 	if err != nil {
 		return nil, err

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/netsy-io/netsy/internal/history/lookback"
+	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -22,7 +22,7 @@ type ownWrite struct {
 
 // ReadWrites returns the state that takes some writes back: their keys, each as it was just before it was written.
 func ReadWrites(ctx context.Context, src replay.Source, writes Revisions, dir string) (*State, error) {
-	s, err := newState(fromWrites, lookback.Selection{}, dir)
+	s, err := newState(fromWrites, query.Selection{}, dir)
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 )
 
@@ -42,7 +42,7 @@ func (p *Plan) checkTerminating(ctx context.Context) error {
 	if len(cancels) > 0 {
 		p.warn("the plan cancels the deletion of %s, which Kubernetes itself never does. Each returns to its version from before "+
 			"the deletion. What a finalizer has removed outside the cluster stays removed, and a controller may finish the "+
-			"cleanup that it has begun", format.Plural(len(cancels), "object"))
+			"cleanup that it has begun", text.Plural(len(cancels), "object"))
 	}
 	return err
 }

@@ -7,7 +7,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
-	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 )
 
@@ -22,7 +22,7 @@ func volumeKey(prefix, name string) string { return prefix + "/persistentvolumes
 // retainCommand returns the command after which Kubernetes keeps the disks of some volumes.
 func retainCommand(volumes ...string) string {
 	const patch = `{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}`
-	return shell.Command(slices.Concat([]string{"kubectl", "patch", "pv"}, volumes, []string{"-p", patch})...)
+	return text.Command(slices.Concat([]string{"kubectl", "patch", "pv"}, volumes, []string{"-p", patch})...)
 }
 
 func retainAdvice(volumes ...string) string {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 )
 
 // watched returns the steps that have written one of Kubernetes' objects. A controller that replaces an EndpointSlice does
@@ -21,7 +21,7 @@ func (p *Plan) Watchable() int { return len(p.watched()) }
 // Watch gives Kubernetes' controllers some time after Apply. It returns the written objects that did not stay or can't
 // work, each with the next step.
 func (p *Plan) Watch(ctx context.Context, d time.Duration) (trouble []LeftOut, _ error) {
-	if err := sleep.For(ctx, d); err != nil {
+	if err := wait.For(ctx, d); err != nil {
 		return nil, err
 	}
 	err := forEach(ctx, p.watched(), readsAtOnce, func() {}, func(ctx context.Context, s *Step) error {

@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
-	"github.com/netsy-io/netsy/internal/history/rules"
+	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -27,9 +27,9 @@ type segment struct {
 	target  *point // nil: the end of the log
 	trusted bool   // none of its slots can have been freed
 
-	src    *rules.Checker
-	run    *rules.Run
-	cmp    *rules.Comparer
+	src    *replay.Checker
+	run    *replay.Run
+	cmp    *replay.Comparer
 	reader *snapshot.Reader // of the target
 	found  []Finding
 	more   int
@@ -84,9 +84,9 @@ func (s *segment) open(ctx context.Context) (err error) {
 		if err != nil {
 			return s.unreadable(s.base, err)
 		}
-		s.src = rules.NewSource(records.Header().Purged, &first)
+		s.src = replay.NewSourceChecker(records.Header().Purged, &first)
 	} else {
-		s.src = rules.NewSource(0, nil)
+		s.src = replay.NewSourceChecker(0, nil)
 	}
 	if err := s.openTarget(ctx); err != nil {
 		return err
@@ -103,7 +103,7 @@ func (s *segment) open(ctx context.Context) (err error) {
 	}
 	s.src.Strict()
 	start, _ := s.src.Of([]byte(record.EpochStartKey))
-	s.run = rules.NewRun(s.base.pos, start.Revision, s.p.freed, s.witnesses())
+	s.run = replay.NewRun(s.base.pos, start.Revision, s.p.freed, s.witnesses())
 	return nil
 }
 
@@ -112,7 +112,7 @@ func (s *segment) openTarget(ctx context.Context) (err error) {
 		return nil
 	}
 	if s.reader, err = s.p.v.snapshots.Open(ctx, s.target.rev()); err == nil {
-		s.cmp, err = rules.NewComparer(s.src, s.base.rev(), rules.Target{Records: &noted{s: s}, Purged: s.reader.Header().Purged, Last: s.target.rev()})
+		s.cmp, err = replay.NewComparer(s.src, s.base.rev(), replay.CompareTarget{Records: &noted{s: s}, Purged: s.reader.Header().Purged, Last: s.target.rev()})
 	}
 	if err != nil {
 		return s.unreadable(*s.target, err)
@@ -206,9 +206,9 @@ func (s *segment) breaks(c *bucket.Chunk, err error) {
 	s.broken = err
 	switch {
 	case !s.trusted:
-	case errors.Is(err, rules.ErrOther):
+	case errors.Is(err, replay.ErrOther):
 		s.p.report.add(Finding{Error, KindHistory, c.Key, err.Error(), nextHistory})
-	case errors.Is(err, rules.ErrEpochStart):
+	case errors.Is(err, replay.ErrEpochStart):
 		s.p.report.add(Finding{Error, KindRecord, c.Key, err.Error(), nextHistory})
 	}
 }
@@ -296,8 +296,8 @@ func (s *segment) unchecked(key string) {
 
 // leftover notes why chunks in slots that may have been freed are passed over.
 func (s *segment) leftover() {
-	var run *rules.RunError
-	if !errors.As(s.broken, &run) || errors.Is(s.broken, rules.ErrGap) {
+	var run *replay.RunError
+	if !errors.As(s.broken, &run) || errors.Is(s.broken, replay.ErrChunkMissing) {
 		return
 	}
 	s.p.report.add(Finding{Note, KindLeftover, objectlog.ChunkKey(run.Slot), "in a slot that was freed: " + s.broken.Error(), "it isn't part of the log; the compactor removes it"})
@@ -308,11 +308,11 @@ func difference(key string, err error) Finding {
 	f := Finding{Severity: Error, Kind: KindRecord, Key: key, Message: err.Error(),
 		Next: "keep the snapshot before it and all chunks, copy the bucket, and report it; if the newest snapshot is wrong, nodes that load it serve wrong data"}
 	switch {
-	case errors.Is(err, rules.ErrLacks):
+	case errors.Is(err, replay.ErrLacks):
 		f.Kind = KindLacks
-	case errors.Is(err, rules.ErrExtra):
+	case errors.Is(err, replay.ErrExtra):
 		f.Kind = KindExtra
-	case errors.Is(err, rules.ErrDiffers):
+	case errors.Is(err, replay.ErrDiffers):
 		f.Kind = KindDiffers
 	}
 	return f

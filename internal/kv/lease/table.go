@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/kv/share"
+	"github.com/netsy-io/netsy/internal/kv/limit"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -17,7 +17,7 @@ type table struct {
 	keys   map[string]*entry // the lease that each key holds
 	due    schedule          // every entry, by its next deadline
 	idle   int               // entries without keys
-	shares *share.Pool       // those of them that have an owner
+	shares *limit.Pool       // those of them that have an owner
 }
 
 // entry is a lease that has a record or keys, or was granted here and may still get some.
@@ -40,7 +40,7 @@ type entry struct {
 func (e *entry) ending() bool { return e.ttl == 0 }
 
 func newTable() *table {
-	return &table{leases: map[int64]*entry{}, keys: map[string]*entry{}, shares: share.NewPool(maxIdle)}
+	return &table{leases: map[int64]*entry{}, keys: map[string]*entry{}, shares: limit.NewPool(maxIdle)}
 }
 
 // countIdle counts e as a lease without keys if n is 1, and no longer if n is -1.

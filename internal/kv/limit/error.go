@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 // Error refuses a request that goes beyond a limit. Nothing was changed.
@@ -39,7 +39,7 @@ func (e *Error) advice() string {
 	var steps []string
 	size := 0
 	for _, p := range e.Parts {
-		step := shell.Command("del", "--", p.Key, p.End)
+		step := text.Command("del", "--", p.Key, p.End)
 		if strings.Contains(p.Key+p.End, "\x00") { // no argument can hold it
 			step = fmt.Sprintf("the keys from %+q up to %+q", p.Key, p.End)
 		}

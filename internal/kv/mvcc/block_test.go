@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -54,7 +54,7 @@ func settle(t testing.TB, s *Store) {
 
 // TestBlocksKeepTheirRecords appends, removes, truncates and sweeps at random, with sizes around each boundary.
 func TestBlocksKeepTheirRecords(t *testing.T) {
-	for seed := range uint64(effort.Of(20)) {
+	for seed := range uint64(testutil.Effort(20)) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		size := func() int {
 			around := []int{0, 300, 2000, blockSize, blockSize + overflowSize, 9000, largeValue}[random.IntN(7)]

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 )
 
 // Every read verifies the blocks that it uses. This file has the checks that look for damage before a read meets it.
@@ -140,7 +140,7 @@ func (s *Store) Scrub(ctx context.Context) {
 				s.readFailed(fmt.Errorf("checking the local copy in the background: %w", err))
 			}
 		}
-		if sleep.For(ctx, scrubInterval) != nil {
+		if wait.For(ctx, scrubInterval) != nil {
 			return
 		}
 		// Open has checked these for the first pass. read reports their damage.
@@ -165,7 +165,7 @@ func (s *Store) scrub(ctx context.Context, t *blockTable) error {
 		if after = blocks[len(blocks)-1].id; after >= end.Int64 {
 			return nil
 		}
-		if err := sleep.For(ctx, scrubPause*time.Duration(pagesOf(blocks))/scrubPages); err != nil {
+		if err := wait.For(ctx, scrubPause*time.Duration(pagesOf(blocks))/scrubPages); err != nil {
 			return err
 		}
 	}

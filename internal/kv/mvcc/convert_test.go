@@ -15,7 +15,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -247,7 +247,7 @@ func TestConvertingChild(t *testing.T) {
 
 func TestKilledWhileConverting(t *testing.T) {
 	e, random := newEarlier(t, convertBytes*5/4/9000, 9000), rand.New(rand.NewPCG(1, 2))
-	for round := range effort.Of(10) {
+	for round := range testutil.Effort(10) {
 		if _, err := Downgrade(ctx, e.dir, quietly); err != nil {
 			t.Fatal(err)
 		}

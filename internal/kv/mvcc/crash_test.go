@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -336,7 +336,7 @@ func TestLoadCrashChild(t *testing.T) {
 // half done disappears.
 func TestKilledWhileLoading(t *testing.T) {
 	dir := t.TempDir()
-	round, each := 0, effort.Of(4)
+	round, each := 0, testutil.Effort(4)
 	for _, at := range []string{"begun", "staged", "committing", "committed"} {
 		for range each {
 			round++

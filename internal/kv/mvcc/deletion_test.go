@@ -15,7 +15,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -168,7 +168,7 @@ func TestDamagedDeletion(t *testing.T) {
 func TestApplyAllIsApply(t *testing.T) {
 	smallDeletions(t)
 	random := rand.New(rand.NewPCG(3, 4))
-	for round := range effort.Of(60) {
+	for round := range testutil.Effort(60) {
 		b := &begun{Store: openDir(t, t.TempDir()), stamp: Stamp{Epoch: 1, LeaderID: "n1", Now: testNow}}
 		b.term(t, 1)
 		b.fill(t, 1+random.IntN(3000))
@@ -258,7 +258,7 @@ func madeAndDeleted(rev record.Revision) (recs []record.Record) {
 // TestKilledWhileDeleting: whenever it dies, what was reported is there, whole.
 func TestKilledWhileDeleting(t *testing.T) {
 	dir := t.TempDir()
-	for round := range effort.Of(8) {
+	for round := range testutil.Effort(8) {
 		stored, seen := record.Revision(0), 0
 		killChild(t, "TestDeletionCrashChild", deletionCrashEnv, dir, func(line string) bool {
 			if n, _ := fmt.Sscanf(line, "stored %d", &stored); n != 1 {

@@ -21,7 +21,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -192,7 +192,7 @@ func TestNoFlippedBitIsServed(t *testing.T) {
 		{"file in use", len(stopped[dbName]), page, inUse},
 	} {
 		random, refused := rand.New(rand.NewPCG(seed, 2)), 0
-		for range effort.Of(200) {
+		for range testutil.Effort(200) {
 			// SQLite's own structures, and the small tables and indexes, are at the two ends of a page.
 			within := []int{random.IntN(16), random.IntN(64), random.IntN(c.unit), c.unit - 1 - random.IntN(64)}[random.IntN(4)]
 			bit := 8*(random.IntN(c.size/c.unit)*c.unit+within) + random.IntN(8)

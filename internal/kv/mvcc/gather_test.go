@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -69,7 +69,7 @@ func contents(t *testing.T, s *Store) (all []string) {
 
 // TestGatheredState is the one that is read from the file after a start, whether values fit into memory or not.
 func TestGatheredState(t *testing.T) {
-	for seed := range effort.Of(uint64(60)) {
+	for seed := range testutil.Effort(uint64(60)) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		n := record.Revision(2 + rng.IntN(60))
 		purged := record.Revision(rng.Int64N(int64(n)))

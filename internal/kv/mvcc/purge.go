@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -198,7 +198,7 @@ func (p *purger) work(ctx context.Context) error {
 		if err := p.s.checkpoint(ctx); err != nil {
 			return err
 		}
-		_ = sleep.For(ctx, min(took, maxPause)) // the loop looks at ctx
+		_ = wait.For(ctx, min(took, maxPause)) // the loop looks at ctx
 	}
 	return nil
 }

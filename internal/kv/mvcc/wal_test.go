@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
 // hasWAL asks the file's header, whose version for writing is 2 with a WAL (https://www.sqlite.org/fileformat2.html).
@@ -307,7 +307,7 @@ func TestLengthen(t *testing.T) {
 
 // TestStoreIsUsedDuringLoads: while the journal changes back and forth, and the purger empties what was aborted.
 func TestStoreIsUsedDuringLoads(t *testing.T) {
-	for range effort.Of(4) {
+	for range testutil.Effort(4) {
 		s := openDir(t, t.TempDir())
 		var (
 			others errgroup.Group

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -110,7 +110,7 @@ const noteCommittedEvery = 20 * time.Millisecond
 // NoteCommitted keeps the published revision in the watermark until ctx ends. After a restart the store can then tell
 // that records which it has to set aside were committed. Publish doesn't do this, because it must not wait for the disk.
 func (s *Store) NoteCommitted(ctx context.Context) {
-	for noted := record.Revision(0); s.AwaitPublished(ctx, noted+1, nil) == nil; _ = sleep.For(ctx, noteCommittedEvery) {
+	for noted := record.Revision(0); s.AwaitPublished(ctx, noted+1, nil) == nil; _ = wait.For(ctx, noteCommittedEvery) {
 		noted = s.Snapshot().rev
 		s.watermark.update(func(m *watermark) { m.committed = max(m.committed, noted) })
 	}

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/netsy-io/netsy/internal/kv/share"
+	"github.com/netsy-io/netsy/internal/kv/limit"
 	"github.com/netsy-io/netsy/pkg/record"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
@@ -38,8 +38,8 @@ type Hub struct {
 	lagging   map[*watcher]struct{}
 	streams   map[*Stream]struct{}
 	watchers  int
-	shares    *share.Pool // counts each holder's watches
-	keyShares *share.Pool // counts the bytes of each holder's watched keys
+	shares    *limit.Pool // counts each holder's watches
+	keyShares *limit.Pool // counts the bytes of each holder's watched keys
 	touched   []*watcher  // the watches that the current Publish has events for
 	err       error       // set by Close
 }
@@ -53,7 +53,7 @@ func NewHub(history History, start record.Revision, opts Options) *Hub {
 		rev:     start,
 		ring:    ring{from: start + 1, limit: load{opts.RingEvents, opts.RingBytes}},
 		lagging: map[*watcher]struct{}{}, streams: map[*Stream]struct{}{},
-		shares: share.NewPool(opts.MaxWatches), keyShares: share.NewPool(opts.MaxKeyBytes),
+		shares: limit.NewPool(opts.MaxWatches), keyShares: limit.NewPool(opts.MaxKeyBytes),
 	}
 	h.compacted = history.CompactRevision()
 	h.floor = h.compacted

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/quota"
 	"github.com/netsy-io/netsy/internal/peer"
@@ -104,7 +103,7 @@ type Answer struct {
 	Readiness    Readiness
 	Quota        quota.Use // of the active Primary; the zero value: there is none
 	Users        *Users    // nil: there were never any
-	History      lineage.Report
+	History      registry.HistoryReport
 	Clients      *Clients
 	Raw          *peerpb.NodeState // for fitness.Judge
 	Elections    []*peerpb.SeenElection
@@ -169,7 +168,7 @@ func answerOf(s *peerpb.NodeState) *Answer {
 		Committed: record.Revision(s.CommittedRevision), Started: time.Unix(0, s.StartTimeUnixNano), Leaving: s.Leaving,
 		Readiness: Readiness{s.GetReadiness().GetCode(), s.GetReadiness().GetReason(), s.GetReadiness().GetWarning(), s.GetReadiness().GetWarningCode()},
 		Quota:     quota.Of(s.Quota),
-		History:   lineage.ReportOf(s),
+		History:   registry.HistoryReportOf(s),
 		Copy:      s.Copy,
 		Clients:   clientsOf(s.Clients), Elections: s.Elections, Raw: s,
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/fitness"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
@@ -45,7 +45,7 @@ func faultOf(s *peerpb.NodeState, all []*peerpb.NodeState, conditions map[string
 		if link.GetBad() && fitness.Network.Lasting(link) && !conditions[peer.NodeId].Lasting && peer.Vitals.Unfit == nil {
 			how := " fail"
 			if link.Error == "" {
-				how = " take up to " + format.Latency(time.Duration(link.WorstNanos).Seconds())
+				how = " take up to " + text.Latency(time.Duration(link.WorstNanos).Seconds())
 			}
 			return &Fault{Resource: fitness.Network, Reason: "its calls to " + peer.NodeId + how, Peer: peer.NodeId}
 		}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -65,20 +64,20 @@ func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) 
 }
 
 // mismatchOf returns the gravest mismatch that a node reports, with that node's name; nil if none does.
-func mismatchOf(asked []Asked) (gravest *lineage.Error) {
+func mismatchOf(asked []Asked) (gravest *registry.MismatchError) {
 	for _, a := range asked {
 		if a.Answer == nil {
 			continue
 		}
 		if m := a.Answer.History.Mismatch; m != nil && (gravest == nil || m.Kind.StopsCluster() && !gravest.Kind.StopsCluster()) {
-			gravest = lineage.Errorf(m.Kind, "%s (says %s)", m.Detail, a.Answer.Node.NodeID)
+			gravest = registry.Mismatchf(m.Kind, "%s (says %s)", m.Detail, a.Answer.Node.NodeID)
 		}
 	}
 	return gravest
 }
 
 // objectionTo returns a mismatch that no node has reported, because it hasn't noticed yet or is too old to; or nil.
-func objectionTo(c *registry.Cluster, asked []Asked) *lineage.Error {
+func objectionTo(c *registry.Cluster, asked []Asked) *registry.MismatchError {
 	mark := c.Mark()
 	for _, a := range asked {
 		if a.Answer != nil {

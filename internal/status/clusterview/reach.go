@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -50,7 +49,7 @@ func (r *Reader) Reach(ctx context.Context) (*Reach, error) {
 	if err != nil {
 		return nil, err
 	}
-	pins, err := pin.List(ctx, r.store)
+	pins, err := bucket.ListPins(ctx, r.store)
 	if err != nil {
 		return nil, err
 	}

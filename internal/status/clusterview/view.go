@@ -8,9 +8,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/quota"
@@ -61,7 +60,7 @@ type View struct {
 	Encryption *keyring.Status `json:"encryption"` // null: it is off
 
 	// Mismatch is how a node has found the bucket to contradict its history, the gravest of them; nil: none has.
-	Mismatch *lineage.Error `json:"-"`
+	Mismatch *registry.MismatchError `json:"-"`
 
 	Checks Checks   `json:"checks"`
 	Strays []string `json:"strays,omitempty"` // keys among Netsy's own that it didn't make
@@ -321,7 +320,7 @@ func (s *Snapshot) String() string {
 	if s == nil {
 		return "none"
 	}
-	return fmt.Sprintf("revision %d, %s, written %s", s.Revision, format.Size(s.Size), showTime(s.Written))
+	return fmt.Sprintf("revision %d, %s, written %s", s.Revision, text.Size(s.Size), showTime(s.Written))
 }
 
 func showTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
@@ -26,13 +26,13 @@ func accessFindings(s *Observation) (out []Finding) {
 	case len(refusing) == 0:
 		return nil
 	case -s.OwnClockAhead > maxClockError:
-		return []Finding{trouble(fmt.Sprintf("This machine's clock is %s behind the bucket's, so the nodes consider its certificate expired.", format.Age(-s.OwnClockAhead)),
+		return []Finding{trouble(fmt.Sprintf("This machine's clock is %s behind the bucket's, so the nodes consider its certificate expired.", text.Age(-s.OwnClockAhead)),
 			"Set this machine's clock, and run the command again.").blames(OnClock)}
 	}
 	var names []string
 	for _, id := range refusing {
 		if ahead := s.ClockAhead[id]; ahead > maxClockError {
-			out = append(out, trouble(fmt.Sprintf("The clock of %s was %s ahead of the bucket's when the node started, so it considers this process's certificate expired.", id, format.Age(ahead)),
+			out = append(out, trouble(fmt.Sprintf("The clock of %s was %s ahead of the bucket's when the node started, so it considers this process's certificate expired.", id, text.Age(ahead)),
 				"Set that machine's clock, and keep it right with NTP. Keep the node running.").blames(OnClock, id))
 		} else {
 			names = append(names, id)
@@ -42,7 +42,7 @@ func accessFindings(s *Observation) (out []Finding) {
 		return out
 	}
 	return append(out, trouble(
-		fmt.Sprintf("%s %s running, but can't read new certificates from the bucket, so no new node can join.", strings.Join(names, ", "), format.IsAre(len(names))),
+		fmt.Sprintf("%s %s running, but can't read new certificates from the bucket, so no new node can join.", strings.Join(names, ", "), text.IsAre(len(names))),
 		keep+"Their logs and `/readyz` name the cause: the route to the bucket, a wrong clock, or refused credentials (docs/buckets.md#credentials).").
 		blames(OnBucket, names...))
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 // BackupLate is twice the lag that a working copier may have.
@@ -18,7 +18,7 @@ func backupFindings(s *Observation) (out []Finding) {
 		out = append(out, attention(sentence("Copying to the second bucket fails: "+b.Error),
 			"What the copy has stays sound, and copying goes on by itself once the cause is gone. See `backup_failed` in the compactor's log."))
 	case b.Lag() > BackupLate:
-		out = append(out, attention(fmt.Sprintf("The copy in the second bucket is %s behind the object log.", format.Age(b.Lag())),
+		out = append(out, attention(fmt.Sprintf("The copy in the second bucket is %s behind the object log.", text.Age(b.Lag())),
 			"See that a compactor with `backup.bucket` runs. If the copy is no longer wanted, delete `backup.json` from the cluster's bucket."))
 	}
 	if s.View.MovingTo != "" {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
@@ -67,7 +67,7 @@ func known(s *Observation) string {
 	if s.Leadership.IsZero() {
 		return "; nothing of the bucket was read yet"
 	}
-	return fmt.Sprintf("; what is shown of the bucket is %s old", format.Age(s.Now.Sub(s.Leadership)))
+	return fmt.Sprintf("; what is shown of the bucket is %s old", text.Age(s.Now.Sub(s.Leadership)))
 }
 
 func unavailableNext(m registry.Mode) string {
@@ -111,13 +111,13 @@ func logFindings(s *Observation) []Finding {
 	if s.Oldest != nil && (*s.Oldest > FlushedBy || v.TimeLeftSeconds != nil) {
 		left := ""
 		if v.TimeLeftSeconds != nil {
-			left = fmt.Sprintf(" Without uploads, puts are refused in about %s.", format.Age(time.Duration(*v.TimeLeftSeconds)*time.Second))
+			left = fmt.Sprintf(" Without uploads, puts are refused in about %s.", text.Age(time.Duration(*v.TimeLeftSeconds)*time.Second))
 		}
 		where := "a quorum of voters' disks"
 		if v.Durability.Mode == registry.ModeLocal {
 			where = "the Primary's disk alone"
 		}
-		out = append(out, attention(fmt.Sprintf("The oldest record that isn't in object storage has waited for %s.%s", format.Age(*s.Oldest), left),
+		out = append(out, attention(fmt.Sprintf("The oldest record that isn't in object storage has waited for %s.%s", text.Age(*s.Oldest), left),
 			"It is on "+where+" meanwhile. See whether the Primary reaches object storage: its log, and `netsy_objectstore_*` in its metrics."))
 	}
 	var snapshot int64
@@ -125,7 +125,7 @@ func logFindings(s *Observation) []Finding {
 		snapshot = int64(v.Snapshot.Revision)
 	}
 	if v.ObjectLog != nil && !s.Snapshots.IsZero() && int64(v.ObjectLog.Revision)-snapshot > longLog {
-		out = append(out, attention(fmt.Sprintf("The object log goes %s revisions beyond the newest snapshot: a new node reads them one by one.", format.Grouped(int64(v.ObjectLog.Revision)-snapshot)),
+		out = append(out, attention(fmt.Sprintf("The object log goes %s revisions beyond the newest snapshot: a new node reads them one by one.", text.Grouped(int64(v.ObjectLog.Revision)-snapshot)),
 			"Run `netsy-compactor`, or see in its log why it makes none."))
 	}
 	return out
@@ -137,7 +137,7 @@ func strayFindings(s *Observation) []Finding {
 	if len(strays) == 0 {
 		return nil
 	}
-	f := attention(fmt.Sprintf("The bucket has %s that Netsy didn't make: %q.", format.Plural(len(strays), "object"), strays[:min(len(strays), 3)]),
+	f := attention(fmt.Sprintf("The bucket has %s that Netsy didn't make: %q.", text.Plural(len(strays), "object"), strays[:min(len(strays), 3)]),
 		"Move such objects out of the bucket. Among chunks or snapshots they stop elections, new nodes and the compactor.")
 	inLog := slices.ContainsFunc(strays, func(key string) bool { return !strings.HasPrefix(key, registry.NodesPrefix) })
 	if inLog && !s.serves() && held(s.View) != nil {

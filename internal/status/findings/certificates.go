@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
@@ -72,9 +72,9 @@ func expirySentence(s *Observation, list []clusterview.Certificate, one, several
 
 // when gives a moment both by its distance and by its date.
 func when(s *Observation, t time.Time) string {
-	distance := "in " + format.Age(t.Sub(s.Now))
+	distance := "in " + text.Age(t.Sub(s.Now))
 	if t.Before(s.Now) {
-		distance = format.Ago(s.Now, t)
+		distance = text.Ago(s.Now, t)
 	}
 	return distance + ", at " + t.UTC().Format("2006-01-02 15:04 UTC")
 }

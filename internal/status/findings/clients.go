@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
@@ -93,7 +93,7 @@ func connectionLimit(node string, c clusterview.Clients) []Finding {
 	case c.ListenerLimit == 0, float64(c.ListenerConnections) < crowded*float64(c.ListenerLimit):
 		return nil
 	case c.ListenerConnections >= c.ListenerLimit:
-		return []Finding{trouble(fmt.Sprintf("A client listener of %s is at its limit of %s: new clients wait.", node, format.Plural(c.ListenerLimit, "connection")), next)}
+		return []Finding{trouble(fmt.Sprintf("A client listener of %s is at its limit of %s: new clients wait.", node, text.Plural(c.ListenerLimit, "connection")), next)}
 	}
 	return []Finding{attention(fmt.Sprintf("A client listener of %s has %d of at most %d connections.", node, c.ListenerConnections, c.ListenerLimit), next)}
 }
@@ -102,7 +102,7 @@ func refusedHandshakes(node string, c clusterview.Clients) []Finding {
 	if c.RefusedHandshakes == 0 {
 		return nil
 	}
-	f := note(fmt.Sprintf("%s failed on %s in the last minute, most recently because %s.", format.Plural(c.RefusedHandshakes, "client handshake"), node, c.LastRefusal),
+	f := note(fmt.Sprintf("%s failed on %s in the last minute, most recently because %s.", text.Plural(c.RefusedHandshakes, "client handshake"), node, c.LastRefusal),
 		"The events `identity_refused` and `wrong_scheme` in its log name the client and the fix.")
 	if c.RefusedHandshakes >= repeated {
 		f.Level = Attention
@@ -116,7 +116,7 @@ func poorWrites(node string, c clusterview.Clients) []Finding {
 	case c.FailedWrites >= repeated && float64(c.FailedWrites) >= failedShare*float64(c.Writes):
 		return []Finding{attention(fmt.Sprintf("%d of %d writes through %s failed or timed out in the last minute.", c.FailedWrites, c.Writes, node), next)}
 	case c.Writes >= repeated && c.WriteMedian >= slowWrite.Seconds():
-		return []Finding{attention(fmt.Sprintf("Writes through %s are slow: the median of the last minute is %s.", node, format.Latency(c.WriteMedian)), next)}
+		return []Finding{attention(fmt.Sprintf("Writes through %s are slow: the median of the last minute is %s.", node, text.Latency(c.WriteMedian)), next)}
 	}
 	return nil
 }

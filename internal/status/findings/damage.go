@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
@@ -45,7 +45,7 @@ func checkFindings(s *Observation, bucket string, r *scrub.Record) (out []Findin
 	case r.Error != "":
 		out = append(out, attention(sentence(fmt.Sprintf("The last check or repair of the %s failed: %s", bucket, r.Error)), "Mend that cause. The check is repeated."))
 	case r.Stale(s.Now) && s.serves():
-		out = append(out, note(fmt.Sprintf("The %s was last checked %s.", bucket, format.Ago(s.Now, r.Checked)),
+		out = append(out, note(fmt.Sprintf("The %s was last checked %s.", bucket, text.Ago(s.Now, r.Checked)),
 			"Checks begin some minutes after a start. Earlier versions make none."))
 	}
 	return out

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
@@ -25,7 +25,7 @@ func electorFinding(s *Observation) (f Finding, ok bool) {
 	case e == nil:
 		return attention("No elector leads"+effect, next), true
 	case silent >= Lapsed && s.Trouble == nil:
-		return attention(fmt.Sprintf("The elector %s has not renewed its leadership for %s%s", ElectorName(e), format.Age(silent), effect), next), true
+		return attention(fmt.Sprintf("The elector %s has not renewed its leadership for %s%s", ElectorName(e), text.Age(silent), effect), next), true
 	}
 	return f, false
 }
@@ -93,7 +93,7 @@ func electionFinding(s *Observation, what string) Finding {
 		return withLossCure(s, loneDiskFinding(s, what))
 	case s.TooFewVoters():
 		return withLossCure(s, trouble(
-			fmt.Sprintf("%s An election needs %d of the %d voters, and %d %s fit. Missing: %s.", what, d.Promises, len(d.Voters), fit, format.IsAre(fit), strings.Join(missing, ", ")),
+			fmt.Sprintf("%s An election needs %d of the %d voters, and %d %s fit. Missing: %s.", what, d.Promises, len(d.Voters), fit, text.IsAre(fit), strings.Join(missing, ", ")),
 			"Bring these nodes back with their disks, and nothing is lost."))
 	case s.Trouble != nil, held(s.View) != nil:
 		return trouble(what, "An election needs object storage: see to that first.")
@@ -134,7 +134,7 @@ func loneDiskFinding(s *Observation, what string) Finding {
 	}
 	giveUp := ""
 	if wait := time.Duration(d.Local.AcceptLossAfter * float64(time.Second)); wait > 0 {
-		giveUp = " The elector gives the disk up by itself once it has been gone for " + format.Age(wait) + "."
+		giveUp = " The elector gives the disk up by itself once it has been gone for " + text.Age(wait) + "."
 	}
 	if slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Voter && LostDisk(s.View, &n) }) {
 		return trouble(
@@ -220,6 +220,6 @@ func lossFindings(s *Observation) []Finding {
 	if l == nil || s.Now.Sub(l.At) > lossShown {
 		return nil
 	}
-	return []Finding{attention(fmt.Sprintf("%s ago the disk of %s was given up: %s.", format.Age(s.Now.Sub(l.At)), l.NodeID, l),
+	return []Finding{attention(fmt.Sprintf("%s ago the disk of %s was given up: %s.", text.Age(s.Now.Sub(l.At)), l.NodeID, l),
 		"See what clients miss, and write it again. This is shown for a week.")}
 }

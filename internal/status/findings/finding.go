@@ -7,8 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 // Level says how bad it is.
@@ -68,17 +67,17 @@ func (f Finding) curedBy(command, risk string) Finding {
 
 // String returns the finding for a terminal. The command ends a line of its own, so that it is easy to copy.
 func (f Finding) String() string {
-	text := format.Text(f.What)
+	s := text.Printable(f.What)
 	if f.Next != "" {
-		text += " Next: " + format.Text(f.Next)
+		s += " Next: " + text.Printable(f.Next)
 	}
 	if f.Risk != "" {
-		text += "\n  At risk: " + format.Text(f.Risk)
+		s += "\n  At risk: " + text.Printable(f.Risk)
 	}
 	if f.Command != "" {
-		text += "\n  Run: " + f.Command
+		s += "\n  Run: " + f.Command
 	}
-	return text
+	return s
 }
 
 const (
@@ -100,7 +99,7 @@ const (
 func (s *Observation) Diagnose() []Finding {
 	out := causes(s)
 	for i := range out { // what a node has said may advise a command too
-		out[i].What, out[i].Next = shell.Complete(out[i].What, s.Target), shell.Complete(out[i].Next, s.Target)
+		out[i].What, out[i].Next = text.CompleteCommands(out[i].What, s.Target), text.CompleteCommands(out[i].Next, s.Target)
 	}
 	slices.SortStableFunc(out, func(a, b Finding) int { return rank[a.Level] - rank[b.Level] })
 	return out

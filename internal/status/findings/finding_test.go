@@ -7,8 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/shell"
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -23,7 +22,7 @@ func observe(c registry.Cluster, asked ...clusterview.Asked) *Observation {
 	}
 	s := Fresh(p.View("c", "s3://b/p/"), time.Now())
 	s.View.ObjectLog = &clusterview.LogEnd{Epoch: 1, Revision: 5}
-	s.URL, s.Target = "s3://b/p", shell.Flags("--bucket", "s3://b/p")
+	s.URL, s.Target = "s3://b/p", text.FixedFlags("--bucket", "s3://b/p")
 	return s
 }
 
@@ -65,7 +64,7 @@ func TestLossIsAdvisedOnlyForDeadVoters(t *testing.T) {
 func TestRunningNodeWithAnotherHistory(t *testing.T) {
 	primary, old := replica(0), replica(1)
 	primary.Answer.PrimaryState = peerpb.PrimaryState_PRIMARY_STATE_ACTIVE
-	old.Answer.History.Mismatch = lineage.Errorf(lineage.Other, "another id")
+	old.Answer.History.Mismatch = registry.Mismatchf(registry.MismatchOther, "another id")
 	c := registry.Cluster{Epoch: 1, Primary: ref(0, "1")}
 	if f := observe(c, primary, old).Diagnose(); len(f) != 1 || f[0].Level != Trouble ||
 		f[0].Command != "netsyctl rescue --from-node n1:2381 --into s3://b/p-rescued --bucket s3://b/p" {

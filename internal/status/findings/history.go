@@ -5,8 +5,8 @@ import (
 	"math"
 	"strings"
 
-	"github.com/netsy-io/netsy/internal/base/shell"
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -30,9 +30,9 @@ func historyFindings(s *Observation) []Finding {
 	mismatch := s.View.Mismatch
 	plan, obstacle := s.RebuildPlan()
 	switch {
-	case mismatch == nil, mismatch.Kind == lineage.Short && s.serves():
+	case mismatch == nil, mismatch.Kind == registry.MismatchShort && s.serves():
 		return nil
-	case mismatch.Kind == lineage.Other && plan == nil:
+	case mismatch.Kind == registry.MismatchOther && plan == nil:
 		return otherHistoryFindings(s)
 	}
 	f := trouble(sentence(capital(mismatch.Kind.Cause())+": "+mismatch.Detail),
@@ -47,7 +47,7 @@ func historyFindings(s *Observation) []Finding {
 		f.Next = fmt.Sprintf("Keep the nodes running. Start %s with the old data, and look again after 30 s. "+
 			"Only if that data is gone for good, rebuild the bucket without it.", missing)
 		f = f.curedBy(s.recoverWith("--accept-data-loss"), fmt.Sprintf("Writes after revision %d that are only on %s.", plan.Source.Answer.Tail.Revision, missing))
-	case mismatch.Kind == lineage.Short:
+	case mismatch.Kind == registry.MismatchShort:
 		f.Next = "Keep all nodes running: the next Primary uploads what is missing."
 	default:
 		f = f.curedBy(s.recoverWith("--from-nodes"), "Nothing: all members answer.")
@@ -70,7 +70,7 @@ func otherHistoryFindings(s *Observation) []Finding {
 	var names []string
 	var best clusterview.Asked
 	for _, n := range s.View.Answers {
-		if a := n.Answer; a != nil && a.History.Mismatch != nil && a.History.Mismatch.Kind == lineage.Other {
+		if a := n.Answer; a != nil && a.History.Mismatch != nil && a.History.Mismatch.Kind == registry.MismatchOther {
 			if names = append(names, a.Node.NodeID); best.Answer == nil || best.Answer.Tail.Less(a.Tail) {
 				best = n
 			}
@@ -98,17 +98,17 @@ func diskFindings(s *Observation) []Finding {
 	if d == nil || c == nil && !NotBegun(s.Trouble) {
 		return nil
 	}
-	mismatch := lineage.Gone(d.Seen)
+	mismatch := registry.ClusterGone(d.Seen)
 	if c != nil {
-		mismatch = lineage.Compare(d.Seen, c.Mark())
+		mismatch = registry.CompareVersions(d.Seen, c.Mark())
 	} else if s.Filled {
-		mismatch.Kind = lineage.Other
+		mismatch.Kind = registry.MismatchOther
 	}
 	rescue := s.rescue("--from-data-dir", d.Dir)
 	switch {
 	case mismatch == nil:
 		return []Finding{note(d.Dir+" belongs to this cluster.", "")}
-	case mismatch.Kind != lineage.Other:
+	case mismatch.Kind != registry.MismatchOther:
 		return []Finding{trouble(sentence(capital(mismatch.Kind.Cause())+": "+mismatch.Detail),
 			"Start all nodes with their data directories, and look again: together they lose nothing. "+
 				"If only this disk is left, copy it into an unused prefix, and start nodes there with empty data directories.").
@@ -117,7 +117,7 @@ func diskFindings(s *Observation) []Finding {
 		return []Finding{trouble(fmt.Sprintf(beganAnew, d.Dir), rescueNext).curedBy(rescue, rescueRisk)}
 	}
 	return []Finding{trouble(fmt.Sprintf(wasRestored, d.Dir), "If the bucket is the right one, move the directory away, and start the node again.").
-		curedBy(shell.Command("mv", d.Dir, d.Dir+s.Now.UTC().Format(".2006-01-02-150405")), "Nothing is deleted: writes that the bucket lacks stay in the moved directory.")}
+		curedBy(text.Command("mv", d.Dir, d.Dir+s.Now.UTC().Format(".2006-01-02-150405")), "Nothing is deleted: writes that the bucket lacks stay in the moved directory.")}
 }
 
 // rescue returns the command that copies a disk into a prefix beside the bucket's own. A cluster at the top of its

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
@@ -57,7 +57,7 @@ func urlOf(store string) string {
 }
 
 // inBucket returns the target that has t's credentials, and another bucket.
-func inBucket(t shell.Target, url string) shell.Target {
+func inBucket(t text.CommandTarget, url string) text.CommandTarget {
 	return func(command []string) []string {
 		flags := []string{"--bucket", url}
 		for pair := range slices.Chunk(t(command), 2) {

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
@@ -100,12 +100,12 @@ func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
 	case st.Copy == "disputed":
 		return note(n.NodeID+" has other data than a peer. The node that differs from the bucket will load its copy again.", ""), true
 	case st.SetAside > 0:
-		return attention(fmt.Sprintf("%s has set aside %s that the cluster's history lacks.", n.NodeID, format.Plural(st.SetAside, "committed record")),
+		return attention(fmt.Sprintf("%s has set aside %s that the cluster's history lacks.", n.NodeID, text.Plural(st.SetAside, "committed record")),
 			"Write again what you need of them: see docs/guides/something-is-lost.md#records-that-were-set-aside."), true
 	case st.Warning != "" && Code(st.WarningCode) != CodeQuota:
 		return attention(sentence(n.NodeID+" serves requests, but "+st.Warning), "Its log has more, and the elector's."), true
 	case st.Lag > behind && !n.Primary:
-		return attention(fmt.Sprintf("%s lacks the last %s revisions.", n.NodeID, format.Grouped(st.Lag)), "If that grows, look at its disk and its network."), true
+		return attention(fmt.Sprintf("%s lacks the last %s revisions.", n.NodeID, text.Grouped(st.Lag)), "If that grows, look at its disk and its network."), true
 	}
 	return f, false
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/shell"
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
@@ -33,8 +33,8 @@ type Observation struct {
 	Copy   *Copy // nil: the bucket is no copy of another one, or that is not known
 	Disk   *Disk // nil: no data directory was looked at
 
-	Target shell.Target // names the cluster in commands
-	URL    string       // of the bucket, as --bucket takes it; empty: no command may show a bucket or an address
+	Target text.CommandTarget // names the cluster in commands
+	URL    string             // of the bucket, as --bucket takes it; empty: no command may show a bucket or an address
 }
 
 // Copy describes a bucket that holds a copy of another one, and no cluster.
@@ -45,8 +45,8 @@ type Copy struct {
 
 // Disk is the data directory of a stopped node that has a history.
 type Disk struct {
-	Dir  string       // absolute
-	Seen lineage.Mark // the last cluster.json that the node saw
+	Dir  string                  // absolute
+	Seen registry.ClusterVersion // the last cluster.json that the node saw
 }
 
 // serves reports whether an active Primary answers.

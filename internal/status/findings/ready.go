@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/kv/quota"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
@@ -160,7 +160,7 @@ func ReadinessOf(s Situation) Readiness {
 		return but(CodeQuota, "puts are refused: %s; deletes, reads and compaction go on", s.Quota)
 	case s.HasLeader && s.Commits == ByVoters && s.Unavailable != "" && s.BacklogAge > 0:
 		return but(CodeStorage, "writes go on for about %s more, the oldest has waited %s for its upload, and no node can be elected%s",
-			format.Age(s.TimeLeft), format.Age(s.BacklogAge), colon(s.Unavailable))
+			text.Age(s.TimeLeft), text.Age(s.BacklogAge), colon(s.Unavailable))
 	case s.HasLeader && s.Commits == ByVoters && s.Unavailable != "":
 		return but(CodeStorage, "writes go on, on the voters' disks alone, and no node can be elected%s", colon(s.Unavailable))
 	case s.HasLeader && s.Commits == ByDisk && s.Unavailable != "":

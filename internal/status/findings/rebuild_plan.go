@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -15,13 +14,13 @@ import (
 
 // RebuildPlan says how a bucket that has lost the cluster's history gets it back from the nodes' disks.
 type RebuildPlan struct {
-	Cause   *lineage.Error
+	Cause   *registry.MismatchError
 	Source  clusterview.Asked  // the node with the longest history
 	Holders []registry.NodeRef // the nodes that answer with a part of that history, Source among them
 	Missing []string           // ids of members that don't: acknowledged writes may be on their disks alone
 
-	Cluster registry.Cluster // as it was read; zero: there is none
-	Seen    lineage.Mark     // the highest of each field that anybody has seen or promised
+	Cluster registry.Cluster        // as it was read; zero: there is none
+	Seen    registry.ClusterVersion // the highest of each field that anybody has seen or promised
 
 	// Candidates are Source and the nodes with the same tail. One of them replaces Source if its copy proves wrong.
 	Candidates []clusterview.Asked
@@ -31,11 +30,11 @@ type RebuildPlan struct {
 // none, and end the last position of the object log. It is pure.
 func PlanRebuild(c *registry.Cluster, end record.Pos, nodes []clusterview.Asked) (*RebuildPlan, error) {
 	p := &RebuildPlan{}
-	var mark *lineage.Mark
+	var mark *registry.ClusterVersion
 	if c != nil {
 		m := c.Mark()
 		p.Cluster, mark = *c, &m
-		p.Seen = lineage.Mark{Epoch: c.Epoch, ElectorTerm: c.ElectorTerm, Seq: c.Seq}
+		p.Seen = registry.ClusterVersion{Epoch: c.Epoch, ElectorTerm: c.ElectorTerm, Seq: c.Seq}
 	}
 	// An elector that saw no node may have begun a new history in the emptied bucket. While that has no record,
 	// replacing it loses nothing.
@@ -48,12 +47,12 @@ func PlanRebuild(c *registry.Cluster, end record.Pos, nodes []clusterview.Asked)
 			continue
 		}
 		h := a.History
-		if h.Mismatch != nil && h.Mismatch.Kind == lineage.Other && !unused {
+		if h.Mismatch != nil && h.Mismatch.Kind == registry.MismatchOther && !unused {
 			continue
 		}
 		p.Cause = cmp.Or(p.Cause, h.Mismatch, h.Objection(mark))
 		members = append(members, h.Members...)
-		p.Seen = lineage.Mark{
+		p.Seen = registry.ClusterVersion{
 			ID: cmp.Or(p.Seen.ID, h.Seen.ID), Epoch: max(p.Seen.Epoch, h.Seen.Epoch, h.Promised),
 			ElectorTerm: max(p.Seen.ElectorTerm, h.Seen.ElectorTerm), Seq: max(p.Seen.Seq, h.Seen.Seq),
 		}

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -13,14 +12,14 @@ import (
 )
 
 func TestPlanRebuild(t *testing.T) {
-	holder := func(id, history string, epoch record.Epoch, rev record.Revision, kind lineage.Kind) clusterview.Asked {
+	holder := func(id, history string, epoch record.Epoch, rev record.Revision, kind registry.Mismatch) clusterview.Asked {
 		a := &clusterview.Answer{
 			Node: registry.NodeRef{NodeID: id, Incarnation: "i"}, Tail: record.Pos{Epoch: epoch, Revision: rev},
 			PrimaryState: peerpb.PrimaryState_PRIMARY_STATE_REPLICA,
-			History:      lineage.Report{NodeID: id, Seen: lineage.Mark{ID: history, Epoch: epoch}, Promised: epoch, Members: []string{"a", "b"}},
+			History:      registry.HistoryReport{NodeID: id, Seen: registry.ClusterVersion{ID: history, Epoch: epoch}, Promised: epoch, Members: []string{"a", "b"}},
 		}
 		if kind != "" {
-			a.History.Mismatch = &lineage.Error{Kind: kind}
+			a.History.Mismatch = &registry.MismatchError{Kind: kind}
 		}
 		return clusterview.Asked{Registered: registry.Node{NodeID: id}, Answer: a}
 	}
@@ -42,8 +41,8 @@ func TestPlanRebuild(t *testing.T) {
 		"a registered node is down":        {nil, record.Pos{}, nodes{a, {Registered: registry.Node{NodeID: "c"}}}, "missing from a, missing [b c]"},
 		"the Primary hasn't noticed":       {cluster, used, nodes{a, primary}, "b is still Primary"},
 		"two histories":                    {nil, record.Pos{}, nodes{a, holder("b", "y", 2, 9, "")}, "different histories"},
-		"another cluster's bucket":         {cluster, used, nodes{holder("a", "y", 5, 9, lineage.Other)}, "no plan"},
-		"another history without a record": {cluster, record.Pos{}, nodes{holder("a", "y", 5, 9, lineage.Other)}, "other from a"},
+		"another cluster's bucket":         {cluster, used, nodes{holder("a", "y", 5, 9, registry.MismatchOther)}, "no plan"},
+		"another history without a record": {cluster, record.Pos{}, nodes{holder("a", "y", 5, 9, registry.MismatchOther)}, "other from a"},
 	} {
 		got := "no plan"
 		switch p, err := PlanRebuild(c.cluster, c.end, c.nodes); {

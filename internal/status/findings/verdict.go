@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -137,9 +137,9 @@ func summary(s *Observation) string {
 	if !s.answersAreFresh() {
 		return leads + "; the nodes have not been asked."
 	}
-	verb := format.IsAre(healthy)
+	verb := text.IsAre(healthy)
 	if registered == 1 {
 		verb = "is" // also of none
 	}
-	return fmt.Sprintf("%s; %d of %s %s healthy.", leads, healthy, format.Plural(registered, "node"), verb)
+	return fmt.Sprintf("%s; %d of %s %s healthy.", leads, healthy, text.Plural(registered, "node"), verb)
 }

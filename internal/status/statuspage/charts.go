@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 // usageSection is a usage as the template shows it.
@@ -48,10 +48,10 @@ func showUsage(u *usage) *usageSection {
 	for _, g := range u.Largest {
 		total.Keys, total.Bytes, widest = total.Keys+g.Keys, total.Bytes+g.Bytes, max(widest, g.Bytes)
 	}
-	s.Total = format.Size(total.Bytes) + " in " + plural(total.Keys, "key")
+	s.Total = text.Size(total.Bytes) + " in " + plural(total.Keys, "key")
 	add := func(name string, g keyGroup) {
 		width := fmt.Sprintf("%.1f%%", max(100*float64(g.Bytes)/float64(widest), 0.5))
-		s.Groups = append(s.Groups, groupRow{name, format.Size(g.Bytes), plural(g.Keys, "key"), g.Kind != "", width})
+		s.Groups = append(s.Groups, groupRow{name, text.Size(g.Bytes), plural(g.Keys, "key"), g.Kind != "", width})
 	}
 	letter := 'A'
 	for _, g := range u.Largest {
@@ -72,14 +72,14 @@ func showUsage(u *usage) *usageSection {
 func sizeChart(periods []period) chart {
 	first, last := periods[0].InUse, periods[len(periods)-1].InUse
 	c := draw(periods, func(p period) float64 { return float64(p.InUse) }, roundUpSize, func(n float64) string {
-		return strings.Replace(format.Size(int64(n)), ".0 ", " ", 1)
+		return strings.Replace(text.Size(int64(n)), ".0 ", " ", 1)
 	})
-	c.Class, c.Name, c.Value = "size", "Size, with history", format.Size(last)
-	switch span := format.Age(covered(periods)); {
+	c.Class, c.Name, c.Value = "size", "Size, with history", text.Size(last)
+	switch span := text.Age(covered(periods)); {
 	case last > first:
-		c.Detail = "up by " + format.Size(last-first) + " in " + span
+		c.Detail = "up by " + text.Size(last-first) + " in " + span
 	case last < first:
-		c.Detail = "down by " + format.Size(first-last) + " in " + span
+		c.Detail = "down by " + text.Size(first-last) + " in " + span
 	default:
 		c.Detail = "the same as " + span + " ago"
 	}
@@ -94,7 +94,7 @@ func writesChart(periods []period) chart {
 	}
 	c := draw(periods, perSecond, roundUp, rate)
 	c.Class, c.Name, c.Value = "writes", "Writes", rate(perSecond(periods[len(periods)-1]))+" a second"
-	c.Detail = plural(total, "revision") + " in " + format.Age(covered(periods))
+	c.Detail = plural(total, "revision") + " in " + text.Age(covered(periods))
 	return c
 }
 
@@ -123,7 +123,7 @@ func draw(periods []period, value func(period) float64, round func(float64) floa
 	}
 	line.WriteString("H100")
 	return chart{
-		Top: label(top), Middle: label(top / 2), From: format.Age(covered(periods)) + " ago",
+		Top: label(top), Middle: label(top / 2), From: text.Age(covered(periods)) + " ago",
 		Line: line.String(), Area: line.String() + "V100H0Z",
 	}
 }
@@ -151,7 +151,7 @@ func roundUpSize(n float64) float64 {
 // rate formats a number of events a second.
 func rate(n float64) string {
 	if n == 0 || n >= 10 {
-		return format.Grouped(int64(math.Round(n)))
+		return text.Grouped(int64(math.Round(n)))
 	}
 	return fmt.Sprintf("%.2g", n)
 }

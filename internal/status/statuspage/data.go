@@ -53,7 +53,7 @@ func (p *Page) look(ctx context.Context) pageData {
 
 // known is what was read of the bucket, with what an elector has told this process beyond that: a
 // later term, and nodes that were not registered then. Its nodes are the caller's own.
-func (p *Page) known() bucket {
+func (p *Page) known() bucketReading {
 	b, told := p.bucket.known(), p.o.Known()
 	var leadership clusterview.Leadership
 	if b.parts.Leadership != nil {

@@ -3,14 +3,14 @@ package statuspage
 import (
 	"strings"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 func plural(n int64, what string) string {
 	if n == 1 {
 		return "1 " + what
 	}
-	return format.Grouped(n) + " " + what + "s"
+	return text.Grouped(n) + " " + what + "s"
 }
 
 // short is enough of an incarnation to tell two apart.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/bucket/lineage"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/findings"
 )
 
@@ -12,12 +12,12 @@ import (
 // serves is no trouble of the cluster's.
 func TestHistoryFinding(t *testing.T) {
 	s := nothing()
-	s.View.Mismatch = lineage.Gone(lineage.Mark{Epoch: 4})
+	s.View.Mismatch = registry.ClusterGone(registry.ClusterVersion{Epoch: 4})
 	if f := s.Diagnose(); len(f) != 1 || f[0].Level != findings.Trouble || !strings.Contains(f[0].What, "emptied") || !strings.Contains(f[0].Command, "cluster recover") {
 		t.Errorf("emptied: %+v", f)
 	}
 	s = well()
-	s.View.Mismatch = lineage.Errorf(lineage.Other, "another id")
+	s.View.Mismatch = registry.Mismatchf(registry.MismatchOther, "another id")
 	if f := s.Diagnose(); len(f) > 0 {
 		t.Errorf("a stray disk: %+v", f)
 	}

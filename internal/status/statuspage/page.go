@@ -54,7 +54,7 @@ const writeTimeout = 10 * time.Second
 // Page is the page. Its handler is for any number of requests at once.
 type Page struct {
 	o       Options
-	bucket  cache[bucket]
+	bucket  cache[bucketReading]
 	answers cache[answers]
 	reader  *clusterview.Reader // of the read of the bucket that is under way
 	cancel  context.CancelFunc
@@ -71,7 +71,7 @@ func New(o Options) *Page {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	p := &Page{o: o, reader: clusterview.NewReader(o.Store, o.ClusterID), cancel: cancel, viewers: make(chan struct{}, maxViewers)}
-	p.bucket = cache[bucket]{every: readEvery, read: p.read, ctx: ctx}
+	p.bucket = cache[bucketReading]{every: readEvery, read: p.read, ctx: ctx}
 	p.answers = cache[answers]{every: askEvery, read: p.ask, ctx: ctx}
 	return p
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"go.uber.org/goleak"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -179,7 +179,7 @@ func TestHangs(t *testing.T) {
 				look(t, p, viewerTimeout/2)
 			}
 			body := look(t, p, viewerTimeout/2)
-			old := format.Age(time.Since(begin))
+			old := text.Age(time.Since(begin))
 			says(t, body, "Object storage doesn&#39;t answer this process; what is shown of the bucket is "+old+" old.", "node-1 is Primary; 1 of 1 node is healthy.",
 				"cluster.json was read "+old+" ago")
 			w.set(func() { w.storage = nil })
@@ -249,9 +249,9 @@ func TestFirstViewAfterDeath(t *testing.T) {
 			}
 			time.Sleep(time.Hour)
 			w.set(func() {
-				w.storage = func(ctx context.Context, _ *fault.Request) error { return sleep.For(ctx, 100*time.Millisecond) }
+				w.storage = func(ctx context.Context, _ *fault.Request) error { return wait.For(ctx, 100*time.Millisecond) }
 				w.answer = func(ctx context.Context, _ registry.Node) (*peerpb.NodeState, error) {
-					return nil, sleep.For(ctx, time.Hour)
+					return nil, wait.For(ctx, time.Hour)
 				}
 			})
 			if body := get(p, "GET", "/status?fragment").Body.String(); !strings.Contains(body, "Unknown</h2>") || strings.Contains(body, "healthy") {
@@ -330,7 +330,7 @@ func TestElectorThatRenews(t *testing.T) {
 		wg.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
 				w.bed.Put("leader/elector.json", bytes.Replace(lock, []byte(`"seq": 2`), fmt.Appendf(nil, `"seq": %d`, n), 1))
-				_ = sleep.For(ctx, leaderlock.DefaultRenewEvery)
+				_ = wait.For(ctx, leaderlock.DefaultRenewEvery)
 			}
 		})
 		defer wg.Wait()

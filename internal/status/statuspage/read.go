@@ -60,15 +60,15 @@ func (p *Page) ask(ctx context.Context, last answers, keep func(answers)) {
 	keep(a)
 }
 
-// bucket is what was read of it.
-type bucket struct {
+// bucketReading is what was read of it.
+type bucketReading struct {
 	parts clusterview.Parts
 	seen  findings.Seen
 }
 
 // read reads what is due of the bucket. It logs what is wrong with that once: the page has it
 // in few words.
-func (p *Page) read(ctx context.Context, b bucket, keep func(bucket)) {
+func (p *Page) read(ctx context.Context, b bucketReading, keep func(bucketReading)) {
 	bounded, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	err := p.readParts(bounded, &b, keep)
@@ -85,7 +85,7 @@ func (p *Page) read(ctx context.Context, b bucket, keep func(bucket)) {
 }
 
 // readParts stops at the first failure: the next part would fail alike, later.
-func (p *Page) readParts(ctx context.Context, b *bucket, keep func(bucket)) error {
+func (p *Page) readParts(ctx context.Context, b *bucketReading, keep func(bucketReading)) error {
 	r, before := p.reader, b.parts.Leadership
 	if err := part(ctx, &b.parts.Leadership, &b.seen.Leadership, 0, r.Leadership); err != nil {
 		if findings.NotBegun(err) { // the bucket may have been emptied, which only the nodes can tell

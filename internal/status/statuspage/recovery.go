@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/netsy-io/netsy/internal/base/format"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
@@ -23,7 +23,7 @@ func anyMomentFact(s *pageData) fact {
 	case r.Since == nil:
 		f.Value, f.Detail = "nothing yet", "the object log is empty"
 	default:
-		f.Value, f.Detail = "the last "+format.Age(s.Now.Sub(r.Since.Time)), "since "+r.Since.Time.UTC().Format("2 Jan 15:04 UTC")
+		f.Value, f.Detail = "the last "+text.Age(s.Now.Sub(r.Since.Time)), "since "+r.Since.Time.UTC().Format("2 Jan 15:04 UTC")
 	}
 	if lost := clusterview.LostIn(s.View.Checks.Bucket); lost != "" {
 		f.Detail, f.Level = "except "+lost, findings.Attention
@@ -51,7 +51,7 @@ func earlierFact(s *pageData) fact {
 	if len(kept) == 0 {
 		kept = []string{"no earlier snapshot, no pin"}
 	}
-	f.Value, f.Detail = format.Ago(s.Now, r.Oldest.Time), strings.Join(kept, ", ")
+	f.Value, f.Detail = text.Ago(s.Now, r.Oldest.Time), strings.Join(kept, ", ")
 	return f
 }
 
@@ -66,9 +66,9 @@ func copyFact(s *pageData) fact {
 	case b.Revision == 0:
 		f.Value, f.Detail = "empty", "nothing has been copied yet"
 	case b.LagRevisions == 0:
-		f.Value, f.Detail = "up to date", "to revision "+format.Grouped(int64(b.Revision))
+		f.Value, f.Detail = "up to date", "to revision "+text.Grouped(int64(b.Revision))
 	default:
-		f.Value, f.Detail = format.Age(b.Lag())+" behind", plural(b.LagRevisions, "revision")+" of the object log to go"
+		f.Value, f.Detail = text.Age(b.Lag())+" behind", plural(b.LagRevisions, "revision")+" of the object log to go"
 	}
 	if b.Error != "" {
 		f.Detail = "copying fails"
@@ -117,7 +117,7 @@ func checkFacts(s *pageData) []fact {
 			return f
 		}
 		if !r.ReadWhole.IsZero() {
-			f.Value = format.Ago(s.Now, r.ReadWhole)
+			f.Value = text.Ago(s.Now, r.ReadWhole)
 		}
 		if f.Detail = "no damage was found"; len(r.Damaged) > 0 || r.Broken {
 			f.Detail, f.Level = plural(int64(len(r.Damaged)), "object")+" missing or damaged", findings.Attention
@@ -139,8 +139,8 @@ func publicCheck(shared *scrub.Record) *scrub.Record {
 	r := *shared
 	r.Damaged = nil
 	for _, d := range shared.Damaged {
-		if strings.HasPrefix(d.Key, pin.Prefix) {
-			d.Key = pin.Prefix + "…"
+		if strings.HasPrefix(d.Key, bucket.PinPrefix) {
+			d.Key = bucket.PinPrefix + "…"
 		}
 		r.Damaged = append(r.Damaged, scrub.Damage{Key: d.Key, Revision: d.Revision})
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/netsy-io/netsy/internal/base/shell"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
@@ -19,7 +19,7 @@ import (
 
 // unnamed stands for the cluster in the page's commands. Pasted as it is, such a command fails, where a command
 // without --bucket would act on whichever cluster the shell names.
-var unnamed = shell.Flags("--bucket", "BUCKET")
+var unnamed = text.FixedFlags("--bucket", "BUCKET")
 
 // public leaves in v what everybody may see. v must be the caller's own.
 func public(v *clusterview.View) {
@@ -40,8 +40,8 @@ func public(v *clusterview.View) {
 			if f := n.State.Fault; f != nil {
 				f.Reason = redact(f.Reason)
 			}
-			for _, text := range []*string{&n.State.Reason, &n.State.ReadyReason, &n.State.Warning} {
-				*text = shell.Complete(redact(*text), unnamed)
+			for _, s := range []*string{&n.State.Reason, &n.State.ReadyReason, &n.State.Warning} {
+				*s = text.CompleteCommands(redact(*s), unnamed)
 			}
 		}
 	}

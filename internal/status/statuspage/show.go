@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
@@ -107,7 +107,7 @@ const maxElections = 6
 
 func electionFacts(s *pageData) (out []fact) {
 	for _, e := range s.View.Elections[:min(len(s.View.Elections), maxElections)] {
-		out = append(out, fact{Name: fmt.Sprint("Epoch ", e.Epoch), Value: e.Primary + " was elected", Detail: format.Ago(s.Now, e.At) + e.At.Format(", at 15:04:05 UTC")})
+		out = append(out, fact{Name: fmt.Sprint("Epoch ", e.Epoch), Value: e.Primary + " was elected", Detail: text.Ago(s.Now, e.At) + e.At.Format(", at 15:04:05 UTC")})
 	}
 	return out
 }
@@ -134,7 +134,7 @@ func facts(s *pageData) []fact {
 }
 
 func quotaFact(q *clusterview.Quota) fact {
-	f := fact{Name: "Quota", Value: format.Size(q.InUse) + " in use", Detail: "of " + format.Size(q.Limit)}
+	f := fact{Name: "Quota", Value: text.Size(q.InUse) + " in use", Detail: "of " + text.Size(q.Limit)}
 	switch {
 	case q.Reached:
 		f.Level = findings.Trouble
@@ -182,7 +182,7 @@ func electorFact(s *pageData) fact {
 		f.Detail += ", within the node"
 	}
 	if silent := s.Leadership.Sub(s.Renewed); silent >= findings.Lapsed {
-		f.Detail, f.Level = fmt.Sprintf("not renewed for %s", format.Age(silent)), findings.Attention
+		f.Detail, f.Level = fmt.Sprintf("not renewed for %s", text.Age(silent)), findings.Attention
 	}
 	return f
 }
@@ -193,7 +193,7 @@ func durabilityFact(r *clusterview.Rule) fact {
 	case registry.ModeQuorum:
 		f.Detail = fmt.Sprintf("%s; an election needs %d", plural(int64(len(r.Voters)), "voter"), r.Promises)
 	case registry.ModeLocal:
-		f.Detail = "the last " + format.Age(lossWindow(r)) + " of writes may be on the Primary's disk alone"
+		f.Detail = "the last " + text.Age(lossWindow(r)) + " of writes may be on the Primary's disk alone"
 	case registry.ModeObjectStorage:
 		f.Detail = "each write is in the bucket before it is acknowledged"
 	default:
@@ -211,7 +211,7 @@ func revisionFact(v *clusterview.View) fact {
 		}
 	}
 	if newest > 0 {
-		f.Value, f.Detail = format.Grouped(int64(newest)), "the newest that is committed"
+		f.Value, f.Detail = text.Grouped(int64(newest)), "the newest that is committed"
 	}
 	return f
 }
@@ -230,12 +230,12 @@ func unflushedFact(s *pageData) fact {
 	f.Value = plural(*n, "revision")
 	switch {
 	case s.Oldest == nil:
-		f.Detail = "as of " + format.Ago(s.Now, s.End)
+		f.Detail = "as of " + text.Ago(s.Now, s.End)
 	case *s.Oldest > findings.FlushedBy:
 		f.Level = findings.Attention
 		fallthrough
 	default:
-		f.Detail = "the oldest waits for " + format.Age(*s.Oldest)
+		f.Detail = "the oldest waits for " + text.Age(*s.Oldest)
 	}
 	return f
 }
@@ -247,10 +247,10 @@ func logFact(s *pageData) fact {
 	case l == nil:
 		return f
 	case l.Written == nil:
-		f.Value, f.Detail = "empty", "as of "+format.Ago(s.Now, s.End)
+		f.Value, f.Detail = "empty", "as of "+text.Ago(s.Now, s.End)
 		return f
 	}
-	f.Value, f.Detail = "to revision "+format.Grouped(int64(l.Revision)), "written "+format.Ago(s.Now, *l.Written)
+	f.Value, f.Detail = "to revision "+text.Grouped(int64(l.Revision)), "written "+text.Ago(s.Now, *l.Written)
 	return f
 }
 
@@ -261,7 +261,7 @@ func snapshotFact(s *pageData) fact {
 	case n == nil:
 		f.Value, f.Detail = "none", "the whole log is read at a node's first start"
 	default:
-		f.Value, f.Detail = "revision "+format.Grouped(int64(n.Revision)), format.Ago(s.Now, n.Written)+", "+format.Size(n.Size)
+		f.Value, f.Detail = "revision "+text.Grouped(int64(n.Revision)), text.Ago(s.Now, n.Written)+", "+text.Size(n.Size)
 	}
 	return f
 }
@@ -273,7 +273,7 @@ func compactedFact(s *pageData) fact {
 	case r == 0:
 		f.Value, f.Detail = "nothing", "all history is there"
 	default:
-		f.Value, f.Detail = "revision "+format.Grouped(int64(r)), "history before it is gone"
+		f.Value, f.Detail = "revision "+text.Grouped(int64(r)), "history before it is gone"
 	}
 	return f
 }
@@ -321,18 +321,18 @@ func row(s *pageData, n *clusterview.Node) nodeRow {
 		r.Sign, r.Class = l.sign, l.class
 	}
 	if st := n.State; st != nil {
-		r.State, r.Revision, r.Lag, r.Note = st.PrimaryState, format.Grouped(int64(st.Revision)), format.Grouped(st.Lag), st.Note()
+		r.State, r.Revision, r.Lag, r.Note = st.PrimaryState, text.Grouped(int64(st.Revision)), text.Grouped(st.Lag), st.Note()
 		if c := st.Clients; c != nil {
-			r.Clients = format.Grouped(c.Connections)
+			r.Clients = text.Grouped(c.Connections)
 			if c.Writes > 0 {
-				r.Median, r.P99 = format.Latency(c.WriteMedian), format.Latency(c.WriteP99)
+				r.Median, r.P99 = text.Latency(c.WriteMedian), text.Latency(c.WriteP99)
 			}
 		}
 		if st.Leaving {
 			r.State += ", leaving"
 		}
 		if !st.Started.IsZero() {
-			r.Up = format.Age(s.Now.Sub(st.Started))
+			r.Up = text.Age(s.Now.Sub(st.Started))
 		}
 	}
 	return r
@@ -347,7 +347,7 @@ func ages(s *pageData) string {
 		{"pins", s.Reach}}
 	var out []string
 	for _, x := range seen {
-		out = append(out, x.what+" "+format.Ago(s.Now, x.at))
+		out = append(out, x.what+" "+text.Ago(s.Now, x.at))
 	}
 	out[0] = "Nodes" + strings.TrimPrefix(out[0], "nodes")
 	return strings.Join(slices.Clip(out), ", ") + "."

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/net/html"
 
-	"github.com/netsy-io/netsy/internal/base/format"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
@@ -387,12 +387,12 @@ func TestWordsBesideColours(t *testing.T) {
 
 func TestWords(t *testing.T) {
 	for d, want := range map[time.Duration]string{-time.Second: "0 s", 119 * time.Second: "119 s", 2 * time.Minute: "2 min", 119 * time.Minute: "119 min", 2 * time.Hour: "2 h", 47 * time.Hour: "47 h", 72 * time.Hour: "3 days"} {
-		if got := format.Age(d); got != want {
+		if got := text.Age(d); got != want {
 			t.Errorf("%s: %q", d, got)
 		}
 	}
 	for n, want := range map[int64]string{0: "0", 999: "999", 1000: "1 000", -1234567: "-1 234 567", 9223372036854775807: "9 223 372 036 854 775 807"} {
-		if got := strings.ReplaceAll(format.Grouped(n), "\u202f", " "); got != want {
+		if got := strings.ReplaceAll(text.Grouped(n), "\u202f", " "); got != want {
 			t.Errorf("%d: %q", n, got)
 		}
 	}

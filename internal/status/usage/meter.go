@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
@@ -95,7 +95,7 @@ func (m *Meter) count(ctx context.Context, duration time.Duration, g grouping) (
 	if !m.begin(s) {
 		return nil, status.Errorf(codes.ResourceExhausted, "netsyctl top is running %d times already: end one of them", maxSessions)
 	}
-	err := sleep.For(ctx, duration)
+	err := wait.For(ctx, duration)
 	m.end(s)
 	if err != nil {
 		return nil, status.FromContextError(ctx.Err()).Err()

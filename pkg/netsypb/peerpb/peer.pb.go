@@ -1013,7 +1013,7 @@ func (x *Verdict) GetProbe() []string {
 // Copy describes a node's local copy of the data. Nodes compare their copies by it.
 type Copy struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
-	State             string                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`                                                     // one of the states in internal/replica/heal; empty: not compared yet
+	State             string                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`                                                     // one of the states in internal/cluster/resync; empty: not compared yet
 	Detail            string                 `protobuf:"bytes,2,opt,name=detail,proto3" json:"detail,omitempty"`                                                   // of the state, for people
 	Revision          int64                  `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`                                              // the last one at which the node summed its copy; 0: none
 	Sum               uint64                 `protobuf:"fixed64,4,opt,name=sum,proto3" json:"sum,omitempty"`                                                       // of keys, leases and users at that revision. Another way of summing needs other fields
@@ -1135,7 +1135,7 @@ type History struct {
 	Office        int64                  `protobuf:"varint,3,opt,name=office,proto3" json:"office,omitempty"`
 	Seq           int64                  `protobuf:"varint,4,opt,name=seq,proto3" json:"seq,omitempty"`
 	Members       []string               `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`   // node ids, as an elector last told them
-	Mismatch      string                 `protobuf:"bytes,6,opt,name=mismatch,proto3" json:"mismatch,omitempty"` // one of the kinds in internal/bucket/lineage; empty: the bucket agrees
+	Mismatch      string                 `protobuf:"bytes,6,opt,name=mismatch,proto3" json:"mismatch,omitempty"` // one of the kinds in internal/bucket/registry; empty: the bucket agrees
 	Detail        string                 `protobuf:"bytes,7,opt,name=detail,proto3" json:"detail,omitempty"`     // of the mismatch, for people
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -11,7 +11,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
 // errBeyondEnd is the cause of a range that begins at or beyond the object's end.
@@ -25,9 +25,9 @@ type request struct {
 }
 
 // failed types an error of the library.
-func (s *Store) failed(a *attempt.Attempt, r request, err error) error {
+func (s *Store) failed(a *provider.Attempt, r request, err error) error {
 	e := &objectstore.Error{Kind: a.Unanswered(r.write), Op: r.op, Key: r.key, Err: a.Explain(err)}
-	p := attempt.Report{Service: "Azure Blob Storage", Bucket: s.cfg.Container, Endpoint: s.cfg.Endpoint, Op: r.op, Object: s.cfg.Container + "/" + s.prefix + r.key}
+	p := provider.Report{Service: "Azure Blob Storage", Bucket: s.cfg.Container, Endpoint: s.cfg.Endpoint, Op: r.op, Object: s.cfg.Container + "/" + s.prefix + r.key}
 	if errors.Is(err, errNoCredentials) {
 		e.Kind, e.Hint = objectstore.ErrPermanent, errNoCredentials.Error()
 		return e
@@ -40,7 +40,7 @@ func (s *Store) failed(a *attempt.Attempt, r request, err error) error {
 		if refused.RawResponse != nil && refused.RawResponse.StatusCode/100 == 4 && refused.RawResponse.StatusCode != http.StatusTooManyRequests {
 			e.Kind = objectstore.ErrPermanent
 		}
-		p.Cause, p.Credentials = attempt.WrongCredentials, credentials
+		p.Cause, p.Credentials = provider.WrongCredentials, credentials
 	} else {
 		if errors.Is(err, http.ErrSchemeMismatch) {
 			e.Kind = objectstore.ErrPermanent
@@ -120,20 +120,20 @@ var forbidden = map[bloberror.Code]string{
 var permissionCodes = []bloberror.Code{bloberror.AuthorizationPermissionMismatch, bloberror.UnauthorizedBlobOverwrite, ""}
 
 // report recognises what an answer says.
-func report(p attempt.Report, r request, answer *azcore.ResponseError) attempt.Report {
+func report(p provider.Report, r request, answer *azcore.ResponseError) provider.Report {
 	switch code := bloberror.Code(answer.ErrorCode); {
 	case code == bloberror.ContainerNotFound:
-		p.Cause = attempt.NoBucket
+		p.Cause = provider.NoBucket
 	case code == bloberror.BlobImmutableDueToPolicy:
-		p.Cause = attempt.Retention
+		p.Cause = provider.Retention
 	case answer.StatusCode == http.StatusUnauthorized, code == bloberror.AuthenticationFailed:
-		p.Cause, p.Credentials = attempt.WrongCredentials, credentials+", and this machine's clock"
+		p.Cause, p.Credentials = provider.WrongCredentials, credentials+", and this machine's clock"
 	case forbidden[code] != "":
-		p.Cause, p.Said, p.Advice = attempt.Forbidden, answer.ErrorCode, forbidden[code]
+		p.Cause, p.Said, p.Advice = provider.Forbidden, answer.ErrorCode, forbidden[code]
 	case answer.StatusCode == http.StatusForbidden && slices.Contains(permissionCodes, code):
-		p.Cause, p.Permission = attempt.MissingPermission, permission(r)
+		p.Cause, p.Permission = provider.MissingPermission, permission(r)
 	case answer.StatusCode == http.StatusTooManyRequests, code == bloberror.ServerBusy:
-		p.Cause = attempt.Throttled
+		p.Cause = provider.Throttled
 	default:
 		p.Said = fmt.Sprint(answer.StatusCode, " ", answer.ErrorCode)
 	}

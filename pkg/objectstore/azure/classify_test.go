@@ -10,7 +10,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
 // TestEveryStatus goes through all statuses, for a write and for a read.
@@ -83,7 +83,7 @@ func TestReports(t *testing.T) {
 		{503, bloberror.ServerBusy, "put", "asks for fewer requests"},
 		{400, bloberror.InvalidHeaderValue, "put", "Azure Blob Storage answered put of b/prod/k: 400 InvalidHeaderValue"},
 	} {
-		a := attempt.Begin(t.Context(), time.Hour)
+		a := provider.Begin(t.Context(), time.Hour)
 		cause := &azcore.ResponseError{StatusCode: c.status, ErrorCode: string(c.code)}
 		err := s.failed(a, request{op: c.op, key: "k"}, cause)
 		a.Close()

@@ -16,7 +16,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/secrets"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
 var errNoCredentials = errors.New("no Azure credentials: set AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_KEY, " +
@@ -26,14 +26,14 @@ var errNoCredentials = errors.New("no Azure credentials: set AZURE_STORAGE_SAS_T
 // signature, the account's key, or Microsoft Entra ID (workload identity, managed identity, a client secret).
 func connector(containerURL *url.URL, account, dir string) (func(*container.ClientOptions) (*container.Client, error), error) {
 	address := containerURL.String()
-	token, key := strings.TrimSpace(os.Getenv(secrets.AzureSAS)), os.Getenv(secrets.AzureKey)
+	token, key := strings.TrimSpace(os.Getenv(provider.AzureSAS)), os.Getenv(provider.AzureKey)
 	if dir != "" {
-		found, err := secrets.Read(dir)
+		found, err := provider.ReadSecrets(dir)
 		if err != nil {
 			return nil, err
 		}
-		if found[secrets.AzureSAS] != "" || found[secrets.AzureKey] != "" {
-			token, key = found[secrets.AzureSAS], found[secrets.AzureKey]
+		if found[provider.AzureSAS] != "" || found[provider.AzureKey] != "" {
+			token, key = found[provider.AzureSAS], found[provider.AzureKey]
 		}
 	}
 	if token != "" {

@@ -15,7 +15,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
@@ -56,7 +56,7 @@ func (s *Store) get(ctx context.Context, key string, part blob.HTTPRange) (*obje
 }
 
 func (s *Store) getOnce(ctx context.Context, key string, part blob.HTTPRange) (*objectstore.Object, error) {
-	a := attempt.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx, s.cfg.Timeout)
 	r, err := s.client.NewBlobClient(s.prefix+key).DownloadStream(a.Context(), &blob.DownloadStreamOptions{Range: part})
 	if err != nil {
 		defer a.Close()
@@ -111,7 +111,7 @@ func (s *Store) Stat(ctx context.Context, key string) (objectstore.Info, error) 
 }
 
 func (s *Store) statOnce(ctx context.Context, key string) (objectstore.Info, error) {
-	a := attempt.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx, s.cfg.Timeout)
 	defer a.Close()
 	p, err := s.client.NewBlobClient(s.prefix+key).GetProperties(a.Context(), nil)
 	if err != nil {
@@ -188,7 +188,7 @@ func (s *Store) blobs(ctx context.Context, prefix string, in *container.ListBlob
 
 func (s *Store) listPage(ctx context.Context, prefix string, in container.ListBlobsFlatOptions) (container.ListBlobsFlatResponse, error) {
 	return retry.Read(ctx, &s.pacer, "list", prefix, func(ctx context.Context) (container.ListBlobsFlatResponse, error) {
-		a := attempt.Begin(ctx, attempt.ListTimeout(s.cfg.Timeout))
+		a := provider.Begin(ctx, provider.ListTimeout(s.cfg.Timeout))
 		defer a.Close()
 		out, err := s.client.NewListBlobsFlatPager(&in).NextPage(a.Context())
 		if err != nil {

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -51,7 +51,7 @@ func Distant() Fault {
 		if requests.Add(1)%50 == 0 {
 			delay = 200 * time.Millisecond
 		}
-		if err := sleep.For(ctx, delay); err != nil {
+		if err := wait.For(ctx, delay); err != nil {
 			return Response{}, unanswered(r, err)
 		}
 		return next(ctx, r)

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 )
 
 const lockName = "~lock"
@@ -84,7 +84,7 @@ func (l *lock) reopen(ctx context.Context, replaced func()) error {
 // flock polls, because a blocking flock can't be given up when ctx ends. Between
 // processes the lock is held for a directory sync, a millisecond or so: hence the pace.
 func (l *lock) flock(ctx context.Context) error {
-	backoff := sleep.Backoff{First: 50 * time.Microsecond, Longest: 5 * time.Millisecond}
+	backoff := wait.Backoff{First: 50 * time.Microsecond, Longest: 5 * time.Millisecond}
 	for {
 		err := syscall.Flock(int(l.f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 		if err == nil {

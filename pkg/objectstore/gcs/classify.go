@@ -10,7 +10,7 @@ import (
 	"google.golang.org/api/googleapi"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
 // errThrottled is the cause of what GCS refused as too much, too soon.
@@ -35,7 +35,7 @@ type answer struct {
 }
 
 // failed types an error of the library.
-func (s *Store) failed(a *attempt.Attempt, r request, err error) error {
+func (s *Store) failed(a *provider.Attempt, r request, err error) error {
 	e := &objectstore.Error{Kind: a.Unanswered(r.write), Op: r.op, Key: r.key, Err: a.Explain(err)}
 	p := s.place(r)
 	if ans, ok := answerOf(err); ok {

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/api/iterator"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
@@ -51,7 +51,7 @@ func (s *Store) get(ctx context.Context, key string, offset, length int64) (*obj
 }
 
 func (s *Store) getOnce(ctx context.Context, key string, offset, length int64) (*objectstore.Object, error) {
-	a := attempt.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx, s.cfg.Timeout)
 	r, err := s.object(key).NewRangeReader(a.Context(), offset, length)
 	if err != nil {
 		defer a.Close()
@@ -71,7 +71,7 @@ func (s *Store) Stat(ctx context.Context, key string) (objectstore.Info, error) 
 }
 
 func (s *Store) statOnce(ctx context.Context, key string) (objectstore.Info, error) {
-	a := attempt.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx, s.cfg.Timeout)
 	defer a.Close()
 	attrs, err := s.object(key).Attrs(a.Context())
 	if err != nil {
@@ -107,7 +107,7 @@ func (s *Store) bucketExists(ctx context.Context, op, key string) error {
 	if s.seen.Load() {
 		return nil
 	}
-	a := attempt.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx, s.cfg.Timeout)
 	defer a.Close()
 	_, err := s.objects(a.Context(), "", "", 1).Next()
 	if err != nil && !errors.Is(err, iterator.Done) {
@@ -145,7 +145,7 @@ func (s *Store) listOnce(ctx context.Context, prefix, startAfter string, limit i
 	// Two more than are returned, startAfter itself and one that makes More exact, so
 	// that one request is enough.
 	limit = min(limit, objectstore.MaxPage-2)
-	a := attempt.Begin(ctx, attempt.ListTimeout(s.cfg.Timeout))
+	a := provider.Begin(ctx, provider.ListTimeout(s.cfg.Timeout))
 	defer a.Close()
 	it := s.objects(a.Context(), prefix, startAfter, limit+2)
 	var page objectstore.Page

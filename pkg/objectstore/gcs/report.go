@@ -8,19 +8,19 @@ import (
 	"cloud.google.com/go/auth"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
 // place is what the words about any failed request have in common.
-func (s *Store) place(r request) attempt.Report {
-	return attempt.Report{
+func (s *Store) place(r request) provider.Report {
+	return provider.Report{
 		Service: "Google Cloud Storage", Bucket: s.cfg.Bucket, Endpoint: s.cfg.Endpoint, Op: r.op, Object: s.cfg.Bucket + "/" + s.prefix + r.key,
 		Credentials: "GOOGLE_APPLICATION_CREDENTIALS, or the service account of the machine or pod",
 	}
 }
 
 // report puts an error answer into words.
-func report(p attempt.Report, r request, ans answer) attempt.Report {
+func report(p provider.Report, r request, ans answer) provider.Report {
 	p.Cause = causeOf(r, ans, p.Endpoint)
 	p.Permission = permissions(r)
 	p.Said = fmt.Sprintf("%d %s", ans.status, ans.said)
@@ -32,7 +32,7 @@ func report(p attempt.Report, r request, ans answer) attempt.Report {
 
 // causeOf says what an error answer complains about.
 // https://cloud.google.com/storage/docs/json_api/v1/status-codes
-func causeOf(r request, ans answer, endpoint string) attempt.Cause {
+func causeOf(r request, ans answer, endpoint string) provider.Cause {
 	says := func(words ...string) bool {
 		for _, w := range words {
 			if strings.Contains(ans.text, w) {
@@ -43,32 +43,32 @@ func causeOf(r request, ans answer, endpoint string) attempt.Cause {
 	}
 	switch {
 	case throttled(ans):
-		return attempt.Throttled
+		return provider.Throttled
 	case ans.status == http.StatusNotFound && (r.list || r.op == "put" || bucketMissing(ans)):
-		return attempt.NoBucket
+		return provider.NoBucket
 	case says("retentionPolicyNotMet", "objectUnderActiveHold"):
-		return attempt.Retention
+		return provider.Retention
 	case says("accountDisabled", "UserProjectMissing", "userProjectMissing", "UserProjectAccountProblem", "userProjectAccountProblem"):
-		return attempt.Other // billing: the message says what
+		return provider.Other // billing: the message says what
 	case ans.status == http.StatusUnauthorized:
-		return attempt.WrongCredentials
+		return provider.WrongCredentials
 	case ans.status == http.StatusForbidden:
-		return attempt.MissingPermission
+		return provider.MissingPermission
 	case ans.status == http.StatusBadRequest && strings.HasPrefix(endpoint, "http:") && says("HTTPS"):
-		return attempt.WrongScheme // what web servers answer to http on a port for https
+		return provider.WrongScheme // what web servers answer to http on a port for https
 	default:
-		return attempt.Other
+		return provider.Other
 	}
 }
 
 // reportAuth puts into words why there is no token.
-func reportAuth(a *attempt.Attempt, p attempt.Report, ae *auth.Error) attempt.Report {
+func reportAuth(a *provider.Attempt, p provider.Report, ae *auth.Error) provider.Report {
 	body := string(ae.Body)
 	switch {
 	case strings.Contains(body, "invalid_grant") && strings.Contains(body, "iat and exp"):
-		p.Cause = attempt.WrongClock
+		p.Cause = provider.WrongClock
 	case kindOfAuth(ae) == objectstore.ErrPermanent:
-		p.Cause = attempt.WrongCredentials
+		p.Cause = provider.WrongCredentials
 	default:
 		p = p.Unanswered(a, ae)
 	}

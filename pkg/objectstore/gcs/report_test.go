@@ -15,7 +15,7 @@ import (
 	"cloud.google.com/go/auth"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
 func refuse(w http.ResponseWriter, status int, reason, message string) {
@@ -66,15 +66,15 @@ func TestNoToken(t *testing.T) {
 	bad := &http.Response{StatusCode: 400}
 	for _, c := range []struct {
 		err  *auth.Error
-		want attempt.Cause
+		want provider.Cause
 		kind error
 	}{
 		{&auth.Error{Response: bad, Body: []byte(`{"error":"invalid_grant","error_description":"Invalid JWT: Token must be a short-lived token (60 minutes) and in a reasonable timeframe. Check your iat and exp values in the JWT claim."}`)},
-			attempt.WrongClock, objectstore.ErrPermanent},
-		{&auth.Error{Response: bad, Body: []byte(`{"error":"invalid_grant","error_description":"Invalid JWT Signature."}`)}, attempt.WrongCredentials, objectstore.ErrPermanent},
-		{&auth.Error{Err: io.ErrUnexpectedEOF}, attempt.NoAnswer, objectstore.ErrUnavailable},
+			provider.WrongClock, objectstore.ErrPermanent},
+		{&auth.Error{Response: bad, Body: []byte(`{"error":"invalid_grant","error_description":"Invalid JWT Signature."}`)}, provider.WrongCredentials, objectstore.ErrPermanent},
+		{&auth.Error{Err: io.ErrUnexpectedEOF}, provider.NoAnswer, objectstore.ErrUnavailable},
 	} {
-		if got := reportAuth(attempt.Begin(t.Context(), time.Hour), attempt.Report{}, c.err); got.Cause != c.want || kindOfAuth(c.err) != c.kind {
+		if got := reportAuth(provider.Begin(t.Context(), time.Hour), provider.Report{}, c.err); got.Cause != c.want || kindOfAuth(c.err) != c.kind {
 			t.Errorf("%s: %v, %v", c.err.Body, got.Cause, kindOfAuth(c.err))
 		}
 	}

@@ -8,14 +8,14 @@ import (
 	"google.golang.org/api/iterator"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
 var _ objectstore.Retainer = (*Store)(nil)
 
 // Retained lists old versions, and what is soft-deleted.
 func (s *Store) Retained(ctx context.Context, fn func(how string, o objectstore.Info)) error {
-	a := attempt.Begin(ctx, attempt.ListTimeout(s.cfg.Timeout))
+	a := provider.Begin(ctx, provider.ListTimeout(s.cfg.Timeout))
 	defer a.Close()
 	for how, q := range map[string]*storage.Query{"old versions": {Versions: true}, "soft-deleted": {SoftDeleted: true}} {
 		q.Prefix, q.Projection = s.prefix, storage.ProjectionNoACL

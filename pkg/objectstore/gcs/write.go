@@ -12,7 +12,7 @@ import (
 	"cloud.google.com/go/storage"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
@@ -33,7 +33,7 @@ func (s *Store) PutStream(ctx context.Context, key string, body io.ReadSeeker, s
 	if body == nil || size < 0 {
 		return "", objectstore.Errorf(objectstore.ErrPermanent, "put", key, "no body, or its size %d is negative", size)
 	}
-	if err := attempt.CheckSize(body, size); err != nil {
+	if err := provider.CheckSize(body, size); err != nil {
 		return "", objectstore.Errorf(objectstore.ErrPermanent, "put", key, "%w", err)
 	}
 	return s.put(ctx, key, cond, func() (objectstore.Version, error) {
@@ -72,7 +72,7 @@ func (s *Store) putOnce(ctx context.Context, key string, body io.Reader, size in
 	if err != nil {
 		return "", &objectstore.Error{Kind: objectstore.ErrPreconditionFailed, Op: "put", Key: key, Err: err}
 	}
-	a := attempt.Begin(ctx, attempt.Timeout(s.cfg.Timeout, size))
+	a := provider.Begin(ctx, provider.Timeout(s.cfg.Timeout, size))
 	defer a.Close()
 	w := h.NewWriter(a.Context())
 	w.ChunkSize = 0 // one request; a resumable upload would be several
@@ -92,7 +92,7 @@ func (s *Store) putOnce(ctx context.Context, key string, body io.Reader, size in
 
 // upload sends the body. Closing the writer commits what it got, so before
 // that a body that broke off must end the request.
-func upload(a *attempt.Attempt, w *storage.Writer, body io.Reader, size int64) error {
+func upload(a *provider.Attempt, w *storage.Writer, body io.Reader, size int64) error {
 	n, err := io.Copy(w, body)
 	if err == nil && n != size {
 		err = fmt.Errorf("the body had %d bytes, not %d", n, size)
@@ -115,7 +115,7 @@ func (s *Store) Delete(ctx context.Context, key string, cond objectstore.Conditi
 	}
 	err = s.whenTaken(ctx, func() error {
 		return retry.Delete(ctx, &s.pacer, key, func(ctx context.Context) error {
-			a := attempt.Begin(ctx, s.cfg.Timeout)
+			a := provider.Begin(ctx, s.cfg.Timeout)
 			defer a.Close()
 			if err := h.Delete(a.Context()); err != nil {
 				return s.failed(a, request{op: "delete", key: key, write: true, cond: cond}, err)

@@ -7,7 +7,7 @@ import (
 
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/secrets"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
 // CredentialFiles returns the files from which Open may take credentials. They need not exist. A store reads them only
@@ -22,7 +22,7 @@ func (cfg Config) CredentialFiles() (files []string) {
 		}
 	}
 	if cfg.CredentialsDir != "" {
-		for _, name := range secrets.Names {
+		for _, name := range provider.SecretNames {
 			files = append(files, filepath.Join(cfg.CredentialsDir, name))
 		}
 	}

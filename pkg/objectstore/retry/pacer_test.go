@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -30,7 +30,7 @@ type script struct {
 
 func (s *script) send(ctx context.Context) (objectstore.Version, error) {
 	r := s.replies[min(int(s.sent.Add(1)), len(s.replies))-1]
-	if err := sleep.For(ctx, r.after); err != nil {
+	if err := wait.For(ctx, r.after); err != nil {
 		return "", objectstore.Errorf(s.cut, "op", "k", "%w", err)
 	}
 	if r.kind != nil {

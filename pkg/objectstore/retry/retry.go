@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/pause"
 )
@@ -54,7 +54,7 @@ func Prove(ctx context.Context, s objectstore.Store, log hclog.Logger) error {
 			log.Warn("object storage lets nothing be deleted: each start leaves small objects below probe/", "event", logevent.DeleteRefused, "error", *err)
 		}
 	}()
-	backoff := sleep.Backoff{First: time.Second, Longest: longestWait}
+	backoff := wait.Backoff{First: time.Second, Longest: longestWait}
 	for {
 		err := Probe(ctx, watched, log)
 		if !objectstore.Retryable(err) && !errors.Is(err, objectstore.ErrUnknownOutcome) || ctx.Err() != nil {
@@ -74,7 +74,7 @@ func Probe(ctx context.Context, s objectstore.Store, log hclog.Logger) error {
 	defer wg.Wait()
 	defer done()
 	wg.Go(func() {
-		for began := time.Now(); sleep.For(waiting, progressInterval) == nil; {
+		for began := time.Now(); wait.For(waiting, progressInterval) == nil; {
 			log.Info("still testing object storage", "event", logevent.StorageAwaited, "store", s.String(),
 				"waited", time.Since(began).Round(time.Second))
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/aws/smithy-go"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
 // errBeyondEnd is the cause of a range that begins at or beyond the object's end.
@@ -29,7 +29,7 @@ type answer struct {
 }
 
 // failed types an error of the SDK.
-func (s *Store) failed(a *attempt.Attempt, r request, err error) error {
+func (s *Store) failed(a *provider.Attempt, r request, err error) error {
 	e := &objectstore.Error{Kind: a.Unanswered(r.write), Op: r.op, Key: r.key, Err: a.Explain(err)}
 	ans, answered := answerOf(err)
 	switch {
@@ -40,7 +40,7 @@ func (s *Store) failed(a *attempt.Attempt, r request, err error) error {
 		}
 		e.Hint = s.report(r, ans, err).String()
 		e.Err = marked(ans, e.Err)
-		if cause := codes[ans.code].cause; cause == attempt.QuotaUsedUp || cause == attempt.DiskFull {
+		if cause := codes[ans.code].cause; cause == provider.QuotaUsedUp || cause == provider.DiskFull {
 			e.Err = fmt.Errorf("%w: %w", objectstore.ErrNoSpace, e.Err)
 		}
 	case errors.Is(err, http.ErrSchemeMismatch):
@@ -67,7 +67,7 @@ func answerOf(err error) (answer, bool) {
 // meaning is what an error code says: whether to try again, and what stands in the way.
 type meaning struct {
 	kind  error // nil: as the status says
-	cause attempt.Cause
+	cause provider.Cause
 }
 
 // codes are those of S3 and of servers that speak its protocol. For writes, the kind is
@@ -75,45 +75,45 @@ type meaning struct {
 // https://docs.aws.amazon.com/AmazonS3/latest/API/ErrorResponses.html
 // https://docs.aws.amazon.com/AmazonS3/latest/userguide/conditional-writes.html
 var codes = map[string]meaning{
-	"NoSuchBucket": {objectstore.ErrPermanent, attempt.NoBucket},
+	"NoSuchBucket": {objectstore.ErrPermanent, provider.NoBucket},
 
 	"SlowDown": throttled, "SlowDownRead": throttled, "SlowDownWrite": throttled, "TooManyRequests": throttled, "Throttling": throttled,
 	"ThrottlingException": throttled, "RequestLimitExceeded": throttled, "BandwidthLimitExceeded": throttled,
 
-	"ConditionalRequestConflict": {objectstore.ErrUnavailable, attempt.Other},
-	"OperationAborted":           {objectstore.ErrUnavailable, attempt.Other},
+	"ConditionalRequestConflict": {objectstore.ErrUnavailable, provider.Other},
+	"OperationAborted":           {objectstore.ErrUnavailable, provider.Other},
 
 	// The body didn't arrive whole.
-	"RequestTimeout":            {objectstore.ErrUnavailable, attempt.Other},
-	"IncompleteBody":            {objectstore.ErrUnavailable, attempt.Other},
-	"BadDigest":                 {objectstore.ErrUnavailable, attempt.Other},
-	"XAmzContentSHA256Mismatch": {objectstore.ErrUnavailable, attempt.Other},
+	"RequestTimeout":            {objectstore.ErrUnavailable, provider.Other},
+	"IncompleteBody":            {objectstore.ErrUnavailable, provider.Other},
+	"BadDigest":                 {objectstore.ErrUnavailable, provider.Other},
+	"XAmzContentSHA256Mismatch": {objectstore.ErrUnavailable, provider.Other},
 
 	// The SDK has learnt the time from this answer, and signs the next request by it.
-	"RequestTimeTooSkewed": {objectstore.ErrUnavailable, attempt.WrongClock},
+	"RequestTimeTooSkewed": {objectstore.ErrUnavailable, provider.WrongClock},
 
 	// Credentials of a role are renewed.
 	"ExpiredToken": expired, "ExpiredTokenException": expired, "TokenRefreshRequired": expired,
 
-	"InvalidAccessKeyId":          {nil, attempt.WrongCredentials},
-	"SignatureDoesNotMatch":       {nil, attempt.WrongCredentials},
-	"InvalidToken":                {nil, attempt.WrongCredentials},
-	"UnrecognizedClientException": {nil, attempt.WrongCredentials},
+	"InvalidAccessKeyId":          {nil, provider.WrongCredentials},
+	"SignatureDoesNotMatch":       {nil, provider.WrongCredentials},
+	"InvalidToken":                {nil, provider.WrongCredentials},
+	"UnrecognizedClientException": {nil, provider.WrongCredentials},
 
-	"AccountProblem": {nil, attempt.Forbidden}, "AllAccessDisabled": {nil, attempt.Forbidden}, "NotSignedUp": {nil, attempt.Forbidden},
-	"UserSuspended": {nil, attempt.Forbidden}, // Ceph
+	"AccountProblem": {nil, provider.Forbidden}, "AllAccessDisabled": {nil, provider.Forbidden}, "NotSignedUp": {nil, provider.Forbidden},
+	"UserSuspended": {nil, provider.Forbidden}, // Ceph
 
-	"QuotaExceeded":                  {objectstore.ErrPermanent, attempt.QuotaUsedUp}, // Ceph
-	"XMinioAdminBucketQuotaExceeded": {objectstore.ErrPermanent, attempt.QuotaUsedUp},
-	"XMinioStorageFull":              {nil, attempt.DiskFull},
+	"QuotaExceeded":                  {objectstore.ErrPermanent, provider.QuotaUsedUp}, // Ceph
+	"XMinioAdminBucketQuotaExceeded": {objectstore.ErrPermanent, provider.QuotaUsedUp},
+	"XMinioStorageFull":              {nil, provider.DiskFull},
 
-	"PermanentRedirect":            {nil, attempt.WrongRegion},
-	"AuthorizationHeaderMalformed": {nil, attempt.WrongRegion},
+	"PermanentRedirect":            {nil, provider.WrongRegion},
+	"AuthorizationHeaderMalformed": {nil, provider.WrongRegion},
 }
 
 var (
-	throttled = meaning{objectstore.ErrUnavailable, attempt.Throttled}
-	expired   = meaning{objectstore.ErrUnavailable, attempt.ExpiredCredentials}
+	throttled = meaning{objectstore.ErrUnavailable, provider.Throttled}
+	expired   = meaning{objectstore.ErrUnavailable, provider.ExpiredCredentials}
 )
 
 // kindOf says what an error answer means. The rule for writes: no effect only where

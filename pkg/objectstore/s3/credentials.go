@@ -10,17 +10,17 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/secrets"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
 // credentialsIn returns the access key in a directory, or nil if the directory has only another provider's credentials.
 func credentialsIn(dir string) (aws.CredentialsProvider, error) {
-	found, err := secrets.Read(dir)
-	if err != nil || found[secrets.AWSKeyID] == "" {
+	found, err := provider.ReadSecrets(dir)
+	if err != nil || found[provider.AWSKeyID] == "" {
 		return nil, err
 	}
 	return credentials.StaticCredentialsProvider{Value: aws.Credentials{
-		AccessKeyID: found[secrets.AWSKeyID], SecretAccessKey: found[secrets.AWSSecret], SessionToken: found[secrets.AWSToken],
+		AccessKeyID: found[provider.AWSKeyID], SecretAccessKey: found[provider.AWSSecret], SessionToken: found[provider.AWSToken],
 		Source: "the files in " + dir,
 	}}, nil
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
@@ -73,7 +73,7 @@ func (s *Store) listObjects(ctx context.Context, l *listing) error {
 		in.StartAfter = s.key(l.startAfter)
 		in.MaxKeys = aws.Int32(int32(min(l.limit+1, objectstore.MaxPage))) // one may be startAfter
 	}
-	a := attempt.Begin(ctx, attempt.ListTimeout(s.cfg.Timeout))
+	a := provider.Begin(ctx, provider.ListTimeout(s.cfg.Timeout))
 	defer a.Close()
 	for ; ; a.Renew() {
 		out, err := s.client.ListObjectsV2(a.Context(), in, once)

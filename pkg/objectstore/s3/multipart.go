@@ -12,7 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
 const (
@@ -69,7 +69,7 @@ func (u *upload) invisible() request { return request{op: "put", key: u.key} }
 
 func (u *upload) begin(ctx context.Context) error {
 	put := u.store.putInput(u.key, nil, 0, objectstore.Always())
-	a := attempt.Begin(ctx, u.store.readTimeout())
+	a := provider.Begin(ctx, u.store.readTimeout())
 	defer a.Close()
 	out, err := u.store.client.CreateMultipartUpload(a.Context(), &s3.CreateMultipartUploadInput{
 		Bucket: put.Bucket, Key: put.Key, StorageClass: put.StorageClass, ServerSideEncryption: put.ServerSideEncryption, SSEKMSKeyId: put.SSEKMSKeyId,
@@ -87,7 +87,7 @@ func (u *upload) part(ctx context.Context, body *window) error {
 	if err != nil {
 		return &objectstore.Error{Kind: objectstore.ErrPermanent, Op: "put", Key: u.key, Err: err}
 	}
-	a := attempt.Begin(ctx, readAttempts*attempt.Timeout(u.store.cfg.Timeout, body.size))
+	a := provider.Begin(ctx, readAttempts*provider.Timeout(u.store.cfg.Timeout, body.size))
 	defer a.Close()
 	out, err := u.store.client.UploadPart(a.Context(), &s3.UploadPartInput{
 		Bucket: &u.store.cfg.Bucket, Key: u.store.key(u.key), UploadId: u.id, PartNumber: &n, Body: body, ContentLength: &body.size, ContentMD5: sum,
@@ -111,7 +111,7 @@ func (u *upload) complete(ctx context.Context, size int64) (objectstore.Version,
 	var version objectstore.Version
 	_, err := u.store.withIfMatch(ctx, u.key, u.cond, func(ifMatch *string) error {
 		in.IfMatch = ifMatch
-		a := attempt.Begin(ctx, attempt.Timeout(u.store.cfg.Timeout, size))
+		a := provider.Begin(ctx, provider.Timeout(u.store.cfg.Timeout, size))
 		defer a.Close()
 		out, err := u.store.client.CompleteMultipartUpload(a.Context(), in, once)
 		if err != nil {
@@ -126,7 +126,7 @@ func (u *upload) complete(ctx context.Context, size int64) (objectstore.Version,
 // abort frees the parts of an upload that failed with err, also when ctx has ended. Where
 // that fails too, err says so: the parts cost storage until a rule of the bucket removes them.
 func (u *upload) abort(ctx context.Context, err error) error {
-	a := attempt.Begin(context.WithoutCancel(ctx), u.store.readTimeout())
+	a := provider.Begin(context.WithoutCancel(ctx), u.store.readTimeout())
 	defer a.Close()
 	_, abortErr := u.store.client.AbortMultipartUpload(a.Context(), &s3.AbortMultipartUploadInput{Bucket: &u.store.cfg.Bucket, Key: u.store.key(u.key), UploadId: u.id})
 	var gone *types.NoSuchUpload

@@ -13,7 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
@@ -64,7 +64,7 @@ func (s *Store) getOnce(ctx context.Context, op, key, rng string) (*objectstore.
 	if rng != "" {
 		in.Range = &rng
 	}
-	a := attempt.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx, s.cfg.Timeout)
 	out, err := s.client.GetObject(a.Context(), in, once)
 	if err != nil {
 		defer a.Close()
@@ -106,7 +106,7 @@ func (s *Store) Stat(ctx context.Context, key string) (objectstore.Info, error) 
 }
 
 func (s *Store) statOnce(ctx context.Context, key string) (objectstore.Info, error) {
-	a := attempt.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx, s.cfg.Timeout)
 	defer a.Close()
 	out, err := s.client.HeadObject(a.Context(), &s3.HeadObjectInput{Bucket: &s.cfg.Bucket, Key: s.key(key)}, once)
 	if err == nil {

@@ -12,12 +12,12 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/smithy-go"
 
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
 // place is what the words about any failed request have in common.
-func (s *Store) place(r request) attempt.Report {
-	p := attempt.Report{Service: "S3", Bucket: s.cfg.Bucket, Endpoint: s.cfg.Endpoint, Op: r.op, Object: s.cfg.Bucket + "/" + s.prefix + r.key}
+func (s *Store) place(r request) provider.Report {
+	p := provider.Report{Service: "S3", Bucket: s.cfg.Bucket, Endpoint: s.cfg.Endpoint, Op: r.op, Object: s.cfg.Bucket + "/" + s.prefix + r.key}
 	if s.cfg.Endpoint != "" {
 		p.Service = "the S3 server"
 		if !s.cfg.PathStyle {
@@ -28,29 +28,29 @@ func (s *Store) place(r request) attempt.Report {
 }
 
 // report puts an error answer into words.
-func (s *Store) report(r request, ans answer, err error) attempt.Report {
+func (s *Store) report(r request, ans answer, err error) provider.Report {
 	p := s.place(r)
 	p.Cause = causeOf(r, ans, s.cfg.Endpoint)
 	switch p.Cause {
-	case attempt.WrongCredentials:
+	case provider.WrongCredentials:
 		p.Credentials = s.credentials
 		if p.Credentials == config.CredentialsSourceName {
 			p.Credentials = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
 		}
-	case attempt.MissingPermission:
+	case provider.MissingPermission:
 		p.Permission = permissions(r, s.cfg.KMS)
 		if action := kmsAction.FindString(said(ans, err)); action != "" { // then the bucket's permissions are there
 			p.Permission = action + " of the bucket's KMS key"
 		}
-	case attempt.Forbidden:
+	case provider.Forbidden:
 		p.Said, p.Advice = said(ans, err), "ask the provider about the account"
-	case attempt.Throttled:
+	case provider.Throttled:
 		p.Advice = "if it goes on and the bucket keeps versions, let a lifecycle rule remove old ones (docs/buckets.md)"
-	case attempt.WrongClock:
+	case provider.WrongClock:
 		if at, err := http.ParseTime(header(err, "Date")); err == nil {
 			p.Ahead = time.Until(at)
 		}
-	case attempt.WrongRegion:
+	case provider.WrongRegion:
 		p.Region = header(err, "X-Amz-Bucket-Region")
 	default:
 		p.Said = said(ans, err)
@@ -59,25 +59,25 @@ func (s *Store) report(r request, ans answer, err error) attempt.Report {
 }
 
 // causeOf says what an error answer complains about.
-func causeOf(r request, ans answer, endpoint string) attempt.Cause {
-	if c := codes[ans.code].cause; c != attempt.Other {
+func causeOf(r request, ans answer, endpoint string) provider.Cause {
+	if c := codes[ans.code].cause; c != provider.Other {
 		return c
 	}
 	switch {
 	case ans.status == http.StatusTooManyRequests:
-		return attempt.Throttled
+		return provider.Throttled
 	case ans.status/100 == 3:
-		return attempt.WrongRegion
+		return provider.WrongRegion
 	case ans.status == http.StatusUnauthorized:
-		return attempt.WrongCredentials
+		return provider.WrongCredentials
 	case ans.status == http.StatusForbidden:
-		return attempt.MissingPermission
+		return provider.MissingPermission
 	case ans.status == http.StatusInsufficientStorage:
-		return attempt.DiskFull
+		return provider.DiskFull
 	case ans.status == http.StatusBadRequest && ans.code == "" && r.op != "stat" && strings.HasPrefix(endpoint, "http:"):
-		return attempt.WrongScheme // what web servers answer to http on a port for https
+		return provider.WrongScheme // what web servers answer to http on a port for https
 	default:
-		return attempt.Other
+		return provider.Other
 	}
 }
 

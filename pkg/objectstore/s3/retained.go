@@ -7,7 +7,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
 var _ objectstore.Retainer = (*Store)(nil)
@@ -16,7 +16,7 @@ var _ objectstore.Retainer = (*Store)(nil)
 func (s *Store) Retained(ctx context.Context, fn func(how string, o objectstore.Info)) error {
 	pages := s3.NewListObjectVersionsPaginator(s.client, &s3.ListObjectVersionsInput{Bucket: &s.cfg.Bucket, Prefix: &s.prefix})
 	for pages.HasMorePages() {
-		a := attempt.Begin(ctx, s.readTimeout())
+		a := provider.Begin(ctx, s.readTimeout())
 		page, err := pages.NextPage(a.Context())
 		a.Close()
 		if err != nil {

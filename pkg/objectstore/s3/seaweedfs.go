@@ -12,7 +12,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
 // In a bucket with versioning, SeaweedFS 4.18 counts deleted objects against the size of a page, and then
@@ -28,7 +28,7 @@ func (s *Store) mayBeIncomplete(ctx context.Context, out *s3.ListObjectsV2Output
 	if !ok || !strings.HasPrefix(resp.Header.Get("Server"), "SeaweedFS") {
 		return false, nil
 	}
-	a := attempt.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx, s.cfg.Timeout)
 	defer a.Close()
 	versioning, err := s.client.GetBucketVersioning(a.Context(), &s3.GetBucketVersioningInput{Bucket: &s.cfg.Bucket}, once)
 	if err == nil {
@@ -47,7 +47,7 @@ func (s *Store) listVersions(ctx context.Context, l *listing) error {
 	if l.startAfter != "" {
 		in.KeyMarker = s.key(l.startAfter)
 	}
-	a := attempt.Begin(ctx, attempt.ListTimeout(s.cfg.Timeout))
+	a := provider.Begin(ctx, provider.ListTimeout(s.cfg.Timeout))
 	defer a.Close()
 	for ; ; a.Renew() {
 		out, err := s.client.ListObjectVersions(a.Context(), in, once)

@@ -15,7 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/internal/attempt"
+	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
@@ -35,7 +35,7 @@ func (s *Store) PutStream(ctx context.Context, key string, body io.ReadSeeker, s
 	case size > maxObject:
 		return "", objectstore.Errorf(objectstore.ErrPermanent, "put", key, "%d bytes are more than the %d that an object may have", size, int64(maxObject))
 	}
-	if err := attempt.CheckSize(body, size); err != nil {
+	if err := provider.CheckSize(body, size); err != nil {
 		return "", objectstore.Errorf(objectstore.ErrPermanent, "put", key, "%w", err)
 	}
 	if size > s.cfg.PartSize {
@@ -59,7 +59,7 @@ func (s *Store) put(ctx context.Context, key string, body io.ReadSeeker, size in
 		}
 		in := s.putInput(key, body, size, cond)
 		in.ContentMD5, in.IfMatch = sum, ifMatch
-		a := attempt.Begin(ctx, attempt.Timeout(s.cfg.Timeout, size))
+		a := provider.Begin(ctx, provider.Timeout(s.cfg.Timeout, size))
 		defer a.Close()
 		out, err := s.client.PutObject(a.Context(), in, append(opts, once)...)
 		if err != nil {
@@ -129,7 +129,7 @@ func (s *Store) Delete(ctx context.Context, key string, cond objectstore.Conditi
 	}
 	_, err := s.withIfMatch(ctx, key, cond, func(ifMatch *string) error {
 		return retry.Delete(ctx, &s.pacer, key, func(ctx context.Context) error {
-			a := attempt.Begin(ctx, s.cfg.Timeout)
+			a := provider.Begin(ctx, s.cfg.Timeout)
 			defer a.Close()
 			in := &s3.DeleteObjectInput{Bucket: &s.cfg.Bucket, Key: s.key(key), IfMatch: ifMatch}
 			if _, err := s.client.DeleteObject(a.Context(), in, once); err != nil {

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
-	"github.com/netsy-io/netsy/internal/bucket/pin"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/gcs"
@@ -48,7 +48,7 @@ func grantsOrAll(role string, grants func() []Grant) []Grant {
 func copyAndMove(t *testing.T, g *gate, as func(role, prefix string) objectstore.Store) {
 	ctx, history, home := t.Context(), buckettest.Long(t), as(owner, keyPrefix)
 	history.Snapshot(13, 17)
-	history.Put(pin.NewKey("kept", 7, time.Now(), time.Hour), history.Encode(4, history.At(4, 7)))
+	history.Put(bucket.PinKey("kept", 7, time.Now(), time.Hour), history.Encode(4, history.At(4, 7)))
 	history.Write("g")
 	history.Flush()
 	history.Write("h")

@@ -12,7 +12,7 @@ import (
 
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/azure"
 	"github.com/netsy-io/netsy/pkg/objectstore/storetest"
@@ -34,7 +34,7 @@ type azurite struct{ *proxy }
 func startAzurite(t *testing.T) *azurite {
 	t.Helper()
 	bin := tools.Path(t, "azurite-blob")
-	addr := freeport.Addr(t)
+	addr := testutil.FreeAddr(t)
 	host, port, _ := strings.Cut(addr, ":")
 	server := proc.Start(t, proc.Config{
 		Name: "azurite", Binary: bin, Env: []string{"PATH=" + os.Getenv("PATH")}, LogFile: filepath.Join(t.TempDir(), "azurite.log"),

@@ -11,7 +11,7 @@ import (
 	awss3 "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/history/restore"
@@ -72,7 +72,7 @@ func TestBackupToGCS(t *testing.T) {
 }
 
 func TestBackupToAzure(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	a := startAzurite(t)
 	copiesInto(t, a.open(t, a.config()))
 }
@@ -80,7 +80,7 @@ func TestBackupToAzure(t *testing.T) {
 // TestBackupToObjectLock copies into a bucket in compliance mode, with credentials from a profile. Those of the
 // environment, which would be the source's, are refused there.
 func TestBackupToObjectLock(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	server, name := s3server.MinIO(t), aws.String("locked")
 	_, err := server.Client().CreateBucket(t.Context(), &awss3.CreateBucketInput{Bucket: name, ObjectLockEnabledForBucket: aws.Bool(true)})
 	if err == nil {

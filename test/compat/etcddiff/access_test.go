@@ -12,7 +12,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/foreignca"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
@@ -101,9 +101,9 @@ var ownAnswers = []string{"MemberAdd", "MemberRemove", "MemberPromote", "MemberU
 // replica, and of the Primary. It does so while Auth is off, and while it is on.
 func TestSameAccess(t *testing.T) {
 	t.Parallel()
-	ca := foreignca.New(t, "etcd-ca")
-	certs := map[string]*foreignca.Cert{
-		"no name": ca.Issue(t, ""), "root of another CA": foreignca.New(t, "other-ca").Issue(t, "root"),
+	ca := testutil.ForeignCA(t, "etcd-ca")
+	certs := map[string]*testutil.Cert{
+		"no name": ca.Issue(t, ""), "root of another CA": testutil.ForeignCA(t, "other-ca").Issue(t, "root"),
 	}
 	for _, name := range []string{"root", "joe", "ann", "kube-apiserver-etcd-client"} {
 		certs[name] = ca.Issue(t, name)

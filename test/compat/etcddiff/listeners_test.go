@@ -18,8 +18,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/foreignca"
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
@@ -28,7 +27,7 @@ import (
 // TestListeners uses the listeners of a cluster as the tools around an etcd do.
 func TestListeners(t *testing.T) {
 	t.Parallel()
-	ca := foreignca.New(t, "etcd-ca")
+	ca := testutil.ForeignCA(t, "etcd-ca")
 	c := cluster.New(t, cluster.WithCA(), cluster.EtcdAPI(), cluster.Electors(1))
 	first, second := addNode(t, c, "first", ca, commonNames), addNode(t, c, "second", ca, commonNames)
 	c.StartAll()
@@ -69,7 +68,7 @@ func TestListeners(t *testing.T) {
 	}
 
 	t.Run("grpc-proxy", func(t *testing.T) {
-		addr, cert := freeport.Addr(t), ca.Issue(t, "") // the proxy refuses a certificate with a common name
+		addr, cert := testutil.FreeAddr(t), ca.Issue(t, "") // the proxy refuses a certificate with a common name
 		proxy := proc.Start(t, proc.Config{Name: "grpc-proxy", Binary: "etcd", LogFile: c.Path("proxy.log"), Args: []string{
 			"grpc-proxy", "start", "--listen-addr=" + addr, "--advertise-client-url=" + addr,
 			"--endpoints=" + first.url("https") + "," + second.url("https"),
@@ -187,7 +186,7 @@ func useEverything(ctx context.Context, t *testing.T, client *clientv3.Client) {
 // TestSnapshotInProfileKubernetes: an admin and a backup job get a snapshot that has the keys, and kube-apiserver gets none.
 func TestSnapshotInProfileKubernetes(t *testing.T) {
 	t.Parallel()
-	ca := foreignca.New(t, "etcd-ca")
+	ca := testutil.ForeignCA(t, "etcd-ca")
 	c := cluster.New(t, cluster.WithCA(), cluster.NodeArgs("--with-elector"))
 	node := addNode(t, c, "node", ca, commonNames)
 	c.StartAll()

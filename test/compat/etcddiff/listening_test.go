@@ -31,8 +31,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/dynamicpb"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/foreignca"
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
@@ -54,7 +53,7 @@ func (c clientTLS) String() string {
 // get the same flags for them.
 type listening struct {
 	name    string
-	ca      *foreignca.Cert
+	ca      *testutil.Cert
 	addrs   map[string]string // by scheme
 	metrics string
 	flags   []string
@@ -62,10 +61,10 @@ type listening struct {
 	tokens  map[string]string // by user
 }
 
-func newListening(t *testing.T, name string, ca *foreignca.Cert, clients clientTLS) *listening {
+func newListening(t *testing.T, name string, ca *testutil.Cert, clients clientTLS) *listening {
 	dir, server := proc.Dir(t), ca.Issue(t, "root") // the server's own name must not count for its gateway's clients
-	s := &listening{name: name, ca: ca, metrics: freeport.Addr(t), tokens: map[string]string{"forged": "abcd.1"}, addrs: map[string]string{
-		"http": freeport.Addr(t), "https": freeport.Addr(t), "unix": filepath.Join(dir, "p"), "unixs": filepath.Join(dir, "s"),
+	s := &listening{name: name, ca: ca, metrics: testutil.FreeAddr(t), tokens: map[string]string{"forged": "abcd.1"}, addrs: map[string]string{
+		"http": testutil.FreeAddr(t), "https": testutil.FreeAddr(t), "unix": filepath.Join(dir, "p"), "unixs": filepath.Join(dir, "s"),
 	}}
 	s.flags = []string{
 		"--listen-client-urls=" + strings.Join([]string{s.url("http"), s.url("https"), s.url("unix"), s.url("unixs")}, ","),
@@ -84,15 +83,15 @@ func newListening(t *testing.T, name string, ca *foreignca.Cert, clients clientT
 func (s *listening) url(scheme string) string { return scheme + "://" + s.addrs[scheme] }
 
 // addNode adds a node to c, and doesn't start it.
-func addNode(t *testing.T, c *cluster.Cluster, id string, ca *foreignca.Cert, clients clientTLS) *listening {
+func addNode(t *testing.T, c *cluster.Cluster, id string, ca *testutil.Cert, clients clientTLS) *listening {
 	s := newListening(t, id, ca, clients)
 	s.member = c.Node(id)
 	s.member.Args = append(s.member.Args, s.flags...)
 	return s
 }
 
-func startListeningEtcd(t *testing.T, ca *foreignca.Cert, clients clientTLS) *listening {
-	s, dir, peer := newListening(t, "etcd", ca, clients), proc.Dir(t), "http://"+freeport.Addr(t)
+func startListeningEtcd(t *testing.T, ca *testutil.Cert, clients clientTLS) *listening {
+	s, dir, peer := newListening(t, "etcd", ca, clients), proc.Dir(t), "http://"+testutil.FreeAddr(t)
 	p := proc.Start(t, proc.Config{Name: "etcd", Binary: "etcd", LogFile: filepath.Join(dir, "log"), Args: append(slices.Clone(s.flags),
 		"--data-dir="+filepath.Join(dir, "data"), "--unsafe-no-fsync", "--log-level=error", "--bcrypt-cost=4", "--auth-token-ttl=3600",
 		"--listen-peer-urls="+peer, "--initial-advertise-peer-urls="+peer, "--initial-cluster=default="+peer,
@@ -145,7 +144,7 @@ type listenerClient struct {
 }
 
 // dial returns a client that presents cert, if it isn't nil, and the token of user, if that isn't empty.
-func (s *listening) dial(t *testing.T, scheme string, cert *foreignca.Cert, user string) *listenerClient {
+func (s *listening) dial(t *testing.T, scheme string, cert *testutil.Cert, user string) *listenerClient {
 	t.Helper()
 	connect := func(ctx context.Context, _ string) (net.Conn, error) {
 		network := "tcp"

@@ -12,7 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
@@ -28,7 +28,7 @@ func TestLive(t *testing.T) {
 func startEtcd35(t *testing.T) *clientv3.Client {
 	t.Helper()
 	dir := t.TempDir()
-	client, peer := "http://"+freeport.Addr(t), "http://"+freeport.Addr(t)
+	client, peer := "http://"+testutil.FreeAddr(t), "http://"+testutil.FreeAddr(t)
 	return serve(t, client, tools.Path(t, "etcd@3.5"), "--data-dir", filepath.Join(dir, "data"), "--unsafe-no-fsync", "--listen-client-urls", client, "--advertise-client-urls", client,
 		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer)
 }

@@ -16,8 +16,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
@@ -137,14 +136,14 @@ const neverFires = "etcdDatabaseHighFragmentationRatio/warning"
 
 // TestEtcdAlerts has Prometheus run etcd's stock alerts during each incident. Its alerts must fire, and no others.
 func TestEtcdAlerts(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	rules := fasterRules(t)
 	for _, in := range incidents {
 		t.Run(in.name, func(t *testing.T) {
 			c := cluster.New(t, append(in.options, cluster.WithCA(), cluster.Nodes(in.nodes), cluster.Electors(1), cluster.EtcdAPI())...)
 			var targets []string
 			for _, n := range c.Nodes() {
-				targets = append(targets, freeport.Addr(t))
+				targets = append(targets, testutil.FreeAddr(t))
 				n.Env["NETSY_LISTEN_METRICS_URLS"] = "http://" + targets[len(targets)-1]
 			}
 			if in.prepare != nil {

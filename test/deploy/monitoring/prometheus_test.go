@@ -17,7 +17,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
@@ -39,7 +39,7 @@ func startPrometheus(t testing.TB, interval time.Duration, scrape map[string]any
 		"global":     map[string]any{"scrape_interval": every, "scrape_timeout": every, "evaluation_interval": every},
 		"rule_files": []string{rules}, "scrape_configs": []any{scrape},
 	})
-	p := &prom{t: t, addr: freeport.Addr(t)}
+	p := &prom{t: t, addr: testutil.FreeAddr(t)}
 	proc.Start(t, proc.Config{
 		Name: "prometheus", Binary: "prometheus", LogFile: filepath.Join(dir, "prometheus.log"),
 		Args: []string{"--config.file", config, "--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", p.addr},

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
@@ -84,7 +84,7 @@ func TestServicesWorkConfined(t *testing.T) {
 	ctx := t.Context()
 	var addrs [5]string
 	for i := range addrs {
-		addrs[i] = freeport.Addr(t)
+		addrs[i] = testutil.FreeAddr(t)
 	}
 	at := func(i int) string { return addrs[i] }
 	elector := s.start(t, "elector", "NETSY_NODE_ID=elector-1", "NETSY_BIND_ELECTION="+at(0), "NETSY_ADVERTISE_ELECTION="+at(0), "NETSY_BIND_HEALTH="+at(1))
@@ -106,7 +106,7 @@ func TestBucketAloneWorksConfined(t *testing.T) {
 	if _, err := os.Stat("/etc/netsy"); err == nil {
 		tools.Unable(t, "Netsy is installed on this machine")
 	}
-	s, health := newSite(t), freeport.Addr(t)
+	s, health := newSite(t), testutil.FreeAddr(t)
 	env := []string{"NETSY_BUCKET=" + filepath.Join(s.dir, "bucket"), "NETSY_BIND_HEALTH=" + health, "NETSY_LISTEN_CLIENT_URLS=none"}
 	for name, value := range unitEnv(unit(t, "netsy-node.service")) {
 		if name != "NETSY_DATA_DIR" {
@@ -114,7 +114,7 @@ func TestBucketAloneWorksConfined(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"CLIENT", "PEER", "ELECTION"} {
-		_, port, _ := strings.Cut(freeport.Addr(t), ":")
+		_, port, _ := strings.Cut(testutil.FreeAddr(t), ":")
 		env = append(env, "NETSY_BIND_"+name+"=:"+port)
 	}
 	node := s.start(t, "node", env...)

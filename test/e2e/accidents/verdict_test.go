@@ -15,8 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/foreignca"
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
@@ -59,7 +58,7 @@ func TestStatusOfDeletedKeyring(t *testing.T) {
 func TestStatusOfClientListener(t *testing.T) {
 	t.Parallel()
 	s := &scene{Cluster: cluster.New(t, cluster.Nodes(1)), t: t}
-	ca, address := foreignca.New(t, "ca"), freeport.Addr(t)
+	ca, address := testutil.ForeignCA(t, "ca"), testutil.FreeAddr(t)
 	install := func(validity time.Duration) {
 		c := ca.Issue(t, "server", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(validity) })
 		for from, to := range map[string]string{c.CertFile: "server.crt", c.KeyFile: "server.key"} {
@@ -68,7 +67,7 @@ func TestStatusOfClientListener(t *testing.T) {
 			s.must(os.WriteFile(s.Path(to), content, 0o600))
 		}
 	}
-	get := func(scheme string, trusted *foreignca.Cert) {
+	get := func(scheme string, trusted *testutil.Cert) {
 		client := http.Client{Transport: &http.Transport{TLSClientConfig: trusted.ClientTLS(t, nil), DisableKeepAlives: true}}
 		if resp, err := client.Get(scheme + "://" + address + "/version"); err == nil {
 			resp.Body.Close()
@@ -102,7 +101,7 @@ func TestStatusOfClientListener(t *testing.T) {
 	get("https", ca)
 	s.awaitVerdict(0, findings.Healthy, "")
 
-	get("https", foreignca.New(t, "other"))
+	get("https", testutil.ForeignCA(t, "other"))
 	s.awaitVerdict(0, findings.Healthy, "the client refuses the node's certificate")
 	get("http", ca)
 	get("http", ca)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
@@ -18,7 +18,7 @@ import (
 func TestCoreDNS(t *testing.T) {
 	coredns := tools.Path(t, "coredns")
 	c := startCluster(t)
-	addr := freeport.Addr(t)
+	addr := testutil.FreeAddr(t)
 	_, port, err := net.SplitHostPort(addr)
 	must(t, err)
 	must(t, os.WriteFile(c.Path("Corefile"), fmt.Appendf(nil, `example.org:%s {

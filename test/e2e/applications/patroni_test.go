@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
@@ -85,7 +85,7 @@ func TestPatroni(t *testing.T) {
 func TestPatroniWithPassword(t *testing.T) {
 	t.Parallel()
 	patroni, bin, ctx := tools.Path(t, "patroni"), postgresPrograms(t), t.Context()
-	c, addr := &netsy{Cluster: cluster.New(t, cluster.WithCA(), cluster.Unverified()), t: t}, freeport.Addr(t)
+	c, addr := &netsy{Cluster: cluster.New(t, cluster.WithCA(), cluster.Unverified()), t: t}, testutil.FreeAddr(t)
 	owner := postgresUser(t, c)
 	must(t, os.Symlink(tools.Path(t, "netsy-node"), c.Path("etcd")))
 	start := func(log string) *proc.Proc {
@@ -142,8 +142,8 @@ type postgres struct {
 func startPostgres(t *testing.T, c *netsy, owner *syscall.Credential, patroni, bin, etcd3 string, i int) *postgres {
 	t.Helper()
 	name := fmt.Sprintf("postgres-%d", i)
-	p := &postgres{t: t, rest: freeport.Addr(t), data: c.Path(name + "/data")}
-	listen := freeport.Addr(t)
+	p := &postgres{t: t, rest: testutil.FreeAddr(t), data: c.Path(name + "/data")}
+	listen := testutil.FreeAddr(t)
 	_, port, err := net.SplitHostPort(listen)
 	must(t, err)
 	p.port = port

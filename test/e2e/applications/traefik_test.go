@@ -11,7 +11,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
@@ -23,7 +23,7 @@ func TestTraefik(t *testing.T) {
 	c := startCluster(t)
 	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.URL.Path) }))
 	t.Cleanup(backend.Close)
-	addr := freeport.Addr(t)
+	addr := testutil.FreeAddr(t)
 	config := c.Path("traefik.yaml")
 	must(t, os.WriteFile(config, fmt.Appendf(nil, `
 global: {checkNewVersion: false, sendAnonymousUsage: false}

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
@@ -73,7 +73,7 @@ type vault struct {
 
 func startVault(t *testing.T, c *netsy, binary string, i int) *vault {
 	t.Helper()
-	v := &vault{addr: freeport.Addr(t)}
+	v := &vault{addr: testutil.FreeAddr(t)}
 	config := c.Path(fmt.Sprintf("vault-%d.hcl", i))
 	must(t, os.WriteFile(config, fmt.Appendf(nil, `
 storage "etcd" {
@@ -91,7 +91,7 @@ listener "tcp" {
 api_addr      = "http://%s"
 cluster_addr  = "https://%s"
 disable_mlock = true
-`, strings.Join(c.Endpoints(), ","), c.ClientCerts.CA, c.ClientCerts.Cert, c.ClientCerts.Key, v.addr, v.addr, freeport.Addr(t)), 0o600))
+`, strings.Join(c.Endpoints(), ","), c.ClientCerts.CA, c.ClientCerts.Cert, c.ClientCerts.Key, v.addr, v.addr, testutil.FreeAddr(t)), 0o600))
 	name := fmt.Sprintf("vault-%d", i)
 	v.Proc = proc.Start(t, proc.Config{Name: name, Binary: binary, Args: []string{"server", "-config=" + config}, LogFile: c.Path(name + ".log")})
 	return v

@@ -16,7 +16,7 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
@@ -25,7 +25,7 @@ import (
 // test's. test/guides/kubeadm has the long test with kubelets.
 func TestKubeadmsManifest(t *testing.T) {
 	t.Parallel()
-	ctx, m, metrics := within(t), newMember(t, "cp-1", ""), freeport.Addr(t)
+	ctx, m, metrics := within(t), newMember(t, "cp-1", ""), testutil.FreeAddr(t)
 	config, pki := filepath.Join(m.dir, "kubeadm.yaml"), filepath.Join(m.dir, "pki")
 	must(t, os.WriteFile(config, fmt.Appendf(nil, `
 apiVersion: kubeadm.k8s.io/v1beta4

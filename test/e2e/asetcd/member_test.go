@@ -13,7 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
@@ -30,7 +30,7 @@ type member struct {
 
 // newMember describes a member by flags. Without a bucket it has its own.
 func newMember(t *testing.T, name, bucket string, args ...string) *member {
-	m := &member{t: t, dir: proc.Dir(t), name: name, clientAddr: freeport.Addr(t), peerAt: "http://" + freeport.Addr(t)}
+	m := &member{t: t, dir: proc.Dir(t), name: name, clientAddr: testutil.FreeAddr(t), peerAt: "http://" + testutil.FreeAddr(t)}
 	must(t, os.Symlink(tools.Path(t, "netsy-node"), filepath.Join(m.dir, "etcd")))
 	m.env = []string{"NETSY_BUCKET=" + bucket}
 	m.args = append([]string{

@@ -14,7 +14,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
@@ -157,7 +157,7 @@ func TestMoveQuorum(t *testing.T) {
 
 // TestMoveToNewDisks moves a lone node with a loss window. It starts on the new bucket with an empty disk.
 func TestMoveToNewDisks(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.WithCA(), cluster.Nodes(1), cluster.NodeArgs("--with-elector"), cluster.EtcdAPI(), cluster.Set("durability.window", "10m"))
 	etcd := c.Etcd()
@@ -180,7 +180,7 @@ func TestMoveToNewDisks(t *testing.T) {
 
 // TestMoveBucketOnly moves a node that is known by its bucket alone, and commits every write there.
 func TestMoveBucketOnly(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(1))
 	w := startWriter(t, c.Etcd())

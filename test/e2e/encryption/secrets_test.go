@@ -20,7 +20,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -50,7 +50,7 @@ func TestNoBucketHoldsASecret(t *testing.T) {
 
 // TestPlainBucketsHoldEverySecret shows that the search works, and that the secrets reach every place.
 func TestPlainBucketsHoldEverySecret(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	t.Parallel()
 	for place, found := range takeEveryPath(t) {
 		for _, secret := range secrets {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/etcdcheck"
 	"github.com/netsy-io/netsy/test/internal/load"
@@ -44,7 +44,7 @@ func TestScalingGroup(t *testing.T) {
 // TestScalingGroupAtLength lets all events happen to both clusters, with a new seed, and again until -duration is over.
 // It also holds the clusters to recoveryTime.
 func TestScalingGroupAtLength(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	plainAndEncrypted(t, func(g *group, _ int) {
 		g.rnd, g.limit = random(g.t), recoveryTime
 		for end := time.Now().Add(*duration); time.Now().Before(end); {

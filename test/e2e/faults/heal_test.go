@@ -16,7 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/test/internal/cluster"
@@ -121,7 +121,7 @@ func TestDamagedReplicaReloadsOnAHalfFullDisk(t *testing.T) {
 
 // The victim's file has right checksums and a wrong value, as a fault in the memory or in Netsy would leave it.
 func TestDifferentReplicaReloads(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	t.Parallel()
 	c := newHealingSite(t)
 	_, err := c.etcd.Grant(c.ctx, 3600)

@@ -18,7 +18,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
@@ -28,7 +28,7 @@ var backlog = flag.Int("backlog", 150_000, "writes of 2 KB that TestBacklogVolum
 // TestBacklogVolume makes the writes of a long outage as fast as three nodes take them. The Primary then uploads half of
 // them while a client writes. It is killed, and its successor uploads the rest.
 func TestBacklogVolume(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	t.Setenv("NETSY_TEST_KEEP", cmp.Or(os.Getenv("NETSY_TEST_KEEP"), t.TempDir())) // on a disk, and not in memory
 	bucket := cluster.S3(t)
 	c := cluster.Start(t, cluster.Nodes(3), cluster.Store(bucket))

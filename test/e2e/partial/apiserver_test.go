@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
@@ -30,7 +30,7 @@ type apiServer struct {
 }
 
 func startAPIServer(t *testing.T, c *cluster.Cluster, etcdServers []string) *apiServer {
-	addr, certs, tokens := freeport.Addr(t), c.Issue(identity.RolePeer, "kube-apiserver"), c.Path("tokens.csv")
+	addr, certs, tokens := testutil.FreeAddr(t), c.Issue(identity.RolePeer, "kube-apiserver"), c.Path("tokens.csv")
 	must(t, os.WriteFile(tokens, []byte(adminToken+",admin,admin,system:masters\n"), 0o600))
 	host, port, _ := strings.Cut(addr, ":")
 	a := &apiServer{url: "https://" + addr, client: &http.Client{

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/daemon"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/test/internal/cluster"
@@ -91,11 +91,11 @@ var badStarts = []badStart{
 		n.DataDir = data
 	}},
 	{name: "node id of another address", ran: true, say: []string{`"node-1" is registered at`, "netsyctl cluster forget node-1", "id of its own"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
-		n.ClientAddr, n.PeerAddr, n.DataDir = freeport.Addr(t), freeport.Addr(t), c.Path("elsewhere")
+		n.ClientAddr, n.PeerAddr, n.DataDir = testutil.FreeAddr(t), testutil.FreeAddr(t), c.Path("elsewhere")
 	}},
 	{name: "a second process with the same id", running: true, say: []string{"node-1 runs already, and answers at", "NETSY_NODE_ID"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
 		n.Env["NETSY_ADVERTISE_PEER"], n.Env["NETSY_ADVERTISE_CLIENT"] = n.PeerAddr, n.ClientAddr
-		n.ClientAddr, n.PeerAddr, n.ElectionAddr, n.HealthAddr, n.DataDir = freeport.Addr(t), freeport.Addr(t), freeport.Addr(t), freeport.Addr(t), c.Path("elsewhere")
+		n.ClientAddr, n.PeerAddr, n.ElectionAddr, n.HealthAddr, n.DataDir = testutil.FreeAddr(t), testutil.FreeAddr(t), testutil.FreeAddr(t), testutil.FreeAddr(t), c.Path("elsewhere")
 	}},
 	{name: "another node's address", running: true, say: []string{"is registered by node-1, which answers there: set NETSY_ADVERTISE_PEER"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
 		taken := n.PeerAddr

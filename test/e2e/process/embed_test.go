@@ -13,7 +13,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/embed"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
@@ -26,7 +26,7 @@ func TestEmbedPage(t *testing.T) {
 
 // TestEmbedPagePlain does so without the Makefile's flags, and therefore compiles every dependency again.
 func TestEmbedPagePlain(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	t.Setenv("GOFLAGS", "")
 	t.Setenv("CGO_CFLAGS", "")
 	embedPage(t)

@@ -6,7 +6,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
@@ -16,7 +16,7 @@ import (
 func TestProxy(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, cluster.Nodes(2))
-	nobody := "http://" + freeport.Addr(t)
+	nobody := "http://" + testutil.FreeAddr(t)
 	for _, n := range c.Nodes() {
 		n.Env["HTTP_PROXY"], n.Env["HTTPS_PROXY"] = nobody, nobody
 		for name, addr := range map[string]string{

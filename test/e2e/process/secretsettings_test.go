@@ -19,7 +19,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/base/redact"
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/ctl"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/test/internal/proc"
@@ -203,7 +203,7 @@ func (m *misplaced) storage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			file, health := t.TempDir()+"/cluster.jsonc", freeport.Addr(t)
+			file, health := t.TempDir()+"/cluster.jsonc", testutil.FreeAddr(t)
 			text := fmt.Sprintf(`{"cluster_id": "a", "storage": {"provider": %q, "bucket_name": "bucket", "endpoint": %q, "path_style": %t}}`,
 				c.provider, c.endpoint, c.provider == "s3")
 			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/guides/guide"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
@@ -43,7 +43,7 @@ var withKubelets = []string{"kubelet@1.34", "kube-controller-manager@1.34", "kub
 
 // machines prepares a long test with kubelets on these machines, and returns the variables of machines/before.sh.
 func machines(t *testing.T, names ...string) []string {
-	effort.Long(t)
+	testutil.Long(t)
 	if os.Geteuid() != 0 {
 		tools.Unable(t, "only root can run a kubelet")
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
@@ -61,18 +61,18 @@ func (c *Cluster) member(id, program string) *Member {
 		return m
 	}
 	m := &Member{
-		ID: id, Program: program, Binary: tools.Path(c.t, program), HealthAddr: freeport.Addr(c.t),
+		ID: id, Program: program, Binary: tools.Path(c.t, program), HealthAddr: testutil.FreeAddr(c.t),
 		Env: merge(c.opts.env), c: c, bucketProxy: c.Bucket.newProxy(),
 	}
 	switch program {
 	case nodeProgram:
-		m.ClientAddr, m.PeerAddr, m.ElectionAddr = freeport.Addr(c.t), freeport.Addr(c.t), freeport.Addr(c.t)
+		m.ClientAddr, m.PeerAddr, m.ElectionAddr = testutil.FreeAddr(c.t), testutil.FreeAddr(c.t), testutil.FreeAddr(c.t)
 		m.DataDir, m.Args, m.Certs = c.Path(id), slices.Clone(c.opts.nodeArgs), c.Issue(identity.RolePeer, id)
 		if !c.opts.withCA {
-			m.PlainAddr = freeport.Addr(c.t)
+			m.PlainAddr = testutil.FreeAddr(c.t)
 		}
 	case electorProgram:
-		m.ElectionAddr, m.Certs = freeport.Addr(c.t), c.Issue(identity.RoleElector, id)
+		m.ElectionAddr, m.Certs = testutil.FreeAddr(c.t), c.Issue(identity.RoleElector, id)
 	}
 	if c.Network != nil && m.PeerAddr != "" {
 		m.Env["NETSY_ADVERTISE_PEER"] = c.Network.proxy(m, m.PeerAddr)
@@ -121,8 +121,8 @@ func (m *Member) StartTwin() *proc.Proc {
 	t.Helper()
 	twin := *m
 	twin.Env = merge(m.advertised(), m.Env)
-	twin.ClientAddr, twin.PeerAddr = freeport.Addr(t), freeport.Addr(t)
-	twin.ElectionAddr, twin.HealthAddr = freeport.Addr(t), freeport.Addr(t)
+	twin.ClientAddr, twin.PeerAddr = testutil.FreeAddr(t), testutil.FreeAddr(t)
+	twin.ElectionAddr, twin.HealthAddr = testutil.FreeAddr(t), testutil.FreeAddr(t)
 	twin.DataDir = m.c.numbered(m.ID + "-twin")
 	p := twin.launch(nil)
 	if m.c.Network != nil {

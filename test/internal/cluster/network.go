@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -138,7 +138,7 @@ func (n *Network) register(p *proc.Proc, m *Member) {
 // proxy listens in front of target, which is a port of the member, and returns its own address.
 func (n *Network) proxy(to *Member, target string) string {
 	n.t.Helper()
-	addr := freeport.Addr(n.t)
+	addr := testutil.FreeAddr(n.t)
 	l, err := net.Listen("tcp4", addr)
 	must(n.t, err)
 	context.AfterFunc(n.ctx, func() { l.Close() })

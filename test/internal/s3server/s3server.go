@@ -18,7 +18,7 @@ import (
 	awss3 "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/objectstore/s3"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
@@ -77,7 +77,7 @@ func Start(t testing.TB) *Server {
 // Versitygw runs versitygw, which keeps each object in a plain file. args are further global flags.
 func Versitygw(t testing.TB, args ...string) *Server {
 	t.Helper()
-	dir, addr := proc.Dir(t), freeport.Addr(t)
+	dir, addr := proc.Dir(t), testutil.FreeAddr(t)
 	root := filepath.Join(dir, "s3")
 	if err := os.Mkdir(root, 0o755); err != nil {
 		t.Fatal(err)
@@ -95,10 +95,10 @@ func Versitygw(t testing.TB, args ...string) *Server {
 // MinIO runs MinIO.
 func MinIO(t testing.TB) *Server {
 	t.Helper()
-	dir, addr := proc.Dir(t), freeport.Addr(t)
+	dir, addr := proc.Dir(t), testutil.FreeAddr(t)
 	root := filepath.Join(dir, "s3")
 	s := start(t, "minio", dir, addr,
-		[]string{"server", "--quiet", "--address", addr, "--console-address", freeport.Addr(t), root},
+		[]string{"server", "--quiet", "--address", addr, "--console-address", testutil.FreeAddr(t), root},
 		[]string{"MINIO_ROOT_USER=" + AccessKey, "MINIO_ROOT_PASSWORD=" + SecretKey, "MINIO_REGION=" + Region, "MINIO_UPDATE=off"})
 	// After it has refused a write, MinIO closes the connection without notice. The next request on it would be lost.
 	tr := transport(t, "tcp", addr)
@@ -117,9 +117,9 @@ func SeaweedFS(t testing.TB, versioned bool) *Server {
 	}
 	var addr string
 	for _, part := range []string{"master", "volume", "filer", "s3"} {
-		addr = freeport.Addr(t)
+		addr = testutil.FreeAddr(t)
 		_, port, _ := strings.Cut(addr, ":")
-		_, grpcPort, _ := strings.Cut(freeport.Addr(t), ":")
+		_, grpcPort, _ := strings.Cut(testutil.FreeAddr(t), ":")
 		args = append(args, "-"+part+".port="+port, "-"+part+".port.grpc="+grpcPort)
 		t.Cleanup(func() { // weed puts its sockets here, whatever TMPDIR is
 			os.Remove("/tmp/seaweedfs-" + part + "-" + port + ".sock")

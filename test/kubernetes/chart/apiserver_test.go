@@ -26,7 +26,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
@@ -163,7 +163,7 @@ func ready(ctx context.Context, cfg *rest.Config) error {
 }
 
 func port(t *testing.T) string {
-	_, p, err := net.SplitHostPort(freeport.Addr(t))
+	_, p, err := net.SplitHostPort(testutil.FreeAddr(t))
 	check(t, err)
 	return p
 }

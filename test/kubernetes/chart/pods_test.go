@@ -21,7 +21,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/test/internal/stoptime"
@@ -426,9 +426,9 @@ func TestProbes(t *testing.T) {
 		bucket := t.TempDir()
 		cluster := fmt.Sprintf(`{"cluster_id": "prod", "storage": {"provider": "file", "bucket_name": %q}}`, bucket)
 		check(t, os.WriteFile(s.env["NETSY_CONFIG"], []byte(cluster), 0o600))
-		health := freeport.Addr(t)
+		health := testutil.FreeAddr(t)
 		for _, v := range []string{"CLIENT", "PEER", "ELECTION"} {
-			s.env["NETSY_BIND_"+v] = freeport.Addr(t)
+			s.env["NETSY_BIND_"+v] = testutil.FreeAddr(t)
 			s.env["NETSY_ADVERTISE_"+v] = s.env["NETSY_BIND_"+v]
 		}
 		s.env["NETSY_BIND_HEALTH"] = health

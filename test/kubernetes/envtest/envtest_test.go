@@ -8,12 +8,12 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/effort"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 func TestControllerRuntime(t *testing.T) {
-	effort.Long(t)
+	testutil.Long(t)
 	etcd := filepath.Join(t.TempDir(), "etcd")
 	if err := os.Symlink(tools.Path(t, "netsy-node"), etcd); err != nil {
 		t.Fatal(err)

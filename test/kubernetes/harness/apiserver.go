@@ -16,7 +16,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
@@ -55,7 +55,7 @@ var Release = os.Getenv("NETSY_TEST_KUBERNETES")
 func NewAPIServer(store *Store, o Options) *APIServer {
 	t := store.t
 	t.Helper()
-	dir, addr := proc.Dir(t), freeport.Addr(t)
+	dir, addr := proc.Dir(t), testutil.FreeAddr(t)
 	keyFile, tokenFile, certDir := filepath.Join(dir, "service-accounts.key"), filepath.Join(dir, "tokens.csv"), filepath.Join(dir, "apiserver")
 	must(t, writeServiceAccountKey(keyFile))
 	must(t, os.WriteFile(tokenFile, []byte(adminToken+`,admin,admin,"system:masters"`+"\n"), 0o600))

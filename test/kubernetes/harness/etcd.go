@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -18,7 +18,7 @@ func newEtcd(t testing.TB, target string, nodes int) *Store {
 	t.Helper()
 	var initial []string
 	for i := range nodes {
-		initial = append(initial, fmt.Sprintf("etcd-%d=http://%s", i+1, freeport.Addr(t)))
+		initial = append(initial, fmt.Sprintf("etcd-%d=http://%s", i+1, testutil.FreeAddr(t)))
 	}
 	progress := "--watch-progress-notify-interval"
 	if target == TargetEtcd35 {
@@ -27,7 +27,7 @@ func newEtcd(t testing.TB, target string, nodes int) *Store {
 	s, dir := &Store{t: t}, proc.Dir(t)
 	for _, member := range initial {
 		name, peer, _ := strings.Cut(member, "=")
-		addr := freeport.Addr(t)
+		addr := testutil.FreeAddr(t)
 		client := "http://" + addr
 		p := NewProcess(t, name, etcdPrograms[target], dir,
 			"--name", name, "--data-dir", filepath.Join(dir, name), "--log-level", "warn",

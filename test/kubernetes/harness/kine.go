@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/base/testutil/freeport"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
@@ -41,7 +41,7 @@ func startDatabase(t testing.TB, target string) (server *Process, endpoint strin
 	dir, err := os.MkdirTemp("", "netsy-db-") // with a short name, for the sockets in it
 	must(t, err)
 	t.Cleanup(func() { must(t, os.RemoveAll(dir)) })
-	addr, data := freeport.Addr(t), filepath.Join(dir, "data")
+	addr, data := testutil.FreeAddr(t), filepath.Join(dir, "data")
 	host, port, _ := strings.Cut(addr, ":")
 
 	var install *Process

@@ -38,12 +38,12 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/randfill"
 
-	"github.com/netsy-io/netsy/internal/history/manifest"
+	"github.com/netsy-io/netsy/internal/history/query"
 )
 
 var update = flag.Bool("update", false, "write "+schemaFile)
 
-const schemaFile = "../../../internal/history/manifest/schema.json"
+const schemaFile = "../../../internal/history/query/schema.json"
 
 // stableKinds returns the objects in the stable versions of the groups that kube-apiserver stores as protobuf.
 func stableKinds(t *testing.T) map[runtime.TypeMeta]reflect.Type {
@@ -190,7 +190,7 @@ func TestSameJSONAsKubernetes(t *testing.T) {
 			require.NoError(t, err)
 			stored, err := (&runtime.Unknown{TypeMeta: kind, Raw: raw}).Marshal()
 			require.NoError(t, err)
-			got, err := manifest.JSON(append([]byte("k8s\x00"), stored...))
+			got, err := query.ObjectJSON(append([]byte("k8s\x00"), stored...))
 			require.NoError(t, err)
 
 			require.NoError(t, read.Unmarshal(raw))

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/sleep"
+	"github.com/netsy-io/netsy/internal/base/wait"
 )
 
 const (
@@ -22,10 +22,10 @@ const (
 // After returns the wait after attempt n (which counts from 1), with jitter so that nodes that failed together don't
 // come back together.
 func After(n int) time.Duration {
-	backoff := sleep.Backoff{First: First, Longest: Longest}
+	backoff := wait.Backoff{First: First, Longest: Longest}
 	d := backoff.After(n)
 	return d/2 + rand.N(d/2+1)
 }
 
 // Before waits before attempt n+1. It returns the context's error if that ends first.
-func Before(ctx context.Context, n int) error { return sleep.For(ctx, After(n)) }
+func Before(ctx context.Context, n int) error { return wait.For(ctx, After(n)) }

@@ -1,0 +1,64 @@
+// Package text handles text that people read and write: sizes and counts, commands to paste, misspelled names, and
+// files as editors save them.
+package text
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/dustin/go-humanize"
+)
+
+// Size returns a number of bytes in the largest binary unit that leaves at least 1, such as "1.5 MiB".
+func Size[T int | int64 | float64](n T) string {
+	return humanize.IBytes(uint64(math.Round(float64(max(n, 0)))))
+}
+
+// Plural returns a count with a noun whose plural ends in s.
+func Plural[T int | int64](n T, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+// Printable makes a key or value fit for one cell of a table: what a terminal would interpret is escaped as in Go.
+func Printable(s string) string {
+	var b strings.Builder
+	for len(s) > 0 {
+		r, size := utf8.DecodeRuneInString(s)
+		if strconv.IsPrint(r) && (r != utf8.RuneError || size > 1) {
+			b.WriteRune(r)
+		} else {
+			quoted := strconv.Quote(s[:size])
+			b.WriteString(quoted[1 : len(quoted)-1])
+		}
+		s = s[size:]
+	}
+	return b.String()
+}
+
+// Grouped is n with spaces between groups of three digits; they don't break.
+func Grouped(n int64) string { return strings.ReplaceAll(humanize.Comma(n), ",", "\u202f") }
+
+// IsAre returns the verb for n things.
+func IsAre(n int) string {
+	if n == 1 {
+		return "is"
+	}
+	return "are"
+}
+
+// Latency formats a number of seconds, such as "4.2 ms", "180 ms" or "1.5 s".
+func Latency(seconds float64) string {
+	switch {
+	case seconds >= 1:
+		return fmt.Sprintf("%.1f s", seconds)
+	case seconds >= 0.01:
+		return fmt.Sprintf("%.0f ms", 1000*seconds)
+	}
+	return fmt.Sprintf("%.1f ms", 1000*seconds)
+}

@@ -1,0 +1,44 @@
+package text
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// FuzzCommand: bash reads back exactly the words, and the line has nothing that a terminal would interpret.
+func FuzzCommand(f *testing.F) {
+	if _, err := exec.LookPath("bash"); err != nil {
+		f.Skip("no bash here")
+	}
+	for _, word := range []string{"", "a b", `it's "so"`, "$(echo x)", "`echo x`", "*", "~", "{a,b}", "#", `\`, "a\n'\\1\x1b7\xff", "é\u202e"} {
+		f.Add(word)
+	}
+	f.Fuzz(func(t *testing.T, word string) {
+		if strings.Contains(word, "\x00") || len(word) > 1000 {
+			t.Skip()
+		}
+		line := Command("printf", "[%s]", word, "end")
+		cmd := exec.Command("bash", "-c", line)
+		cmd.Dir, cmd.Env = t.TempDir(), []string{"LC_ALL=C", "PATH="}
+		if out, err := cmd.Output(); err != nil || string(out) != "["+word+"][end]" || Printable(line) != line {
+			t.Errorf("%q prints %q: %v", line, out, err)
+		}
+	})
+}
+
+func TestComplete(t *testing.T) {
+	for _, marked := range []string{ // @ is where the flags belong
+		"it isn't there (see netsyctl status@), and the node's log",
+		"run `netsyctl cluster forget node-1@`, then netsyctl bucket verify@",
+		`no key "a \" netsyctl status": netsyctl history@ 'it'\''s netsyctl status' shows it`,
+		"see netsyctl status --help, or netsyctl cert admin",
+	} {
+		got, want := strings.ReplaceAll(marked, "@", ""), strings.ReplaceAll(marked, "@", " --bucket '/a b'")
+		for range 2 {
+			if got = CompleteCommands(got, func([]string) []string { return []string{"--bucket", "/a b"} }); got != want {
+				t.Errorf("got  %s\nwant %s", got, want)
+			}
+		}
+	}
+}

@@ -1,0 +1,120 @@
+package objectlog
+
+import (
+	"context"
+	"iter"
+	"sync"
+
+	"golang.org/x/sync/semaphore"
+)
+
+// This file downloads objects ahead of a reader that needs them in order, so that the reader is limited by
+// bandwidth and not by round trips.
+
+// With a bucket that takes 30 ms for a request and 200 ms for one in fifty, these bounds let objectlog.Log.Read pass on
+// about 3,000 small chunks a second (TestReadOfADistantBucket). With 16 for both it is 200.
+const (
+	// Requests bounds the downloads in flight. At 30 ms a request that stays below the 5,500 reads a second that S3
+	// serves for one prefix.
+	Requests = 128
+	// window bounds the objects that the reader has not yet taken. It is far more than Requests, so that the other
+	// downloads go on while the reader waits for a slow one, and so that the next page of a listing is asked for early.
+	window = 2048
+)
+
+// PrefetchSource describes the objects to download. T identifies an object.
+type PrefetchSource[T any] struct {
+	// List calls add for each object, in the order in which the reader needs them. It stops at add's first error.
+	List func(ctx context.Context, add func(object T, size int64) error) error
+	// Get downloads one object. It is called concurrently.
+	Get func(ctx context.Context, object T) ([]byte, error)
+	// Memory bounds the bytes of the downloads that have not been released. A larger object is downloaded alone.
+	Memory int64
+}
+
+// Prefetcher is the downloads of one reader.
+type Prefetcher[T any] struct {
+	source    PrefetchSource[T]
+	cancel    context.CancelFunc
+	wg        sync.WaitGroup
+	downloads chan *Download[T]
+	err       error // of List; set before downloads is closed
+	requests  *semaphore.Weighted
+	memory    *semaphore.Weighted
+}
+
+// Download is one object on its way.
+type Download[T any] struct {
+	Object T
+
+	queue  *Prefetcher[T]
+	weight int64
+	done   chan struct{} // closed when body and err are set
+	body   []byte
+	err    error
+}
+
+// Prefetch begins to list and to download. The caller must close the Queue.
+func Prefetch[T any](ctx context.Context, source PrefetchSource[T]) *Prefetcher[T] {
+	q := &Prefetcher[T]{
+		source: source, downloads: make(chan *Download[T], window),
+		requests: semaphore.NewWeighted(Requests), memory: semaphore.NewWeighted(source.Memory),
+	}
+	ctx, q.cancel = context.WithCancel(ctx)
+	q.wg.Go(func() {
+		defer close(q.downloads)
+		q.err = source.List(ctx, func(object T, size int64) error { return q.add(ctx, object, size) })
+	})
+	return q
+}
+
+// add starts a download once there is memory for it. Memory is granted in the reader's order, so the object that the
+// reader waits for always has its share.
+func (q *Prefetcher[T]) add(ctx context.Context, object T, size int64) error {
+	d := &Download[T]{Object: object, queue: q, weight: min(size, q.source.Memory), done: make(chan struct{})}
+	if err := q.memory.Acquire(ctx, d.weight); err != nil {
+		return err
+	}
+	select {
+	case q.downloads <- d:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	q.wg.Go(func() {
+		defer close(d.done)
+		if d.err = q.requests.Acquire(ctx, 1); d.err == nil {
+			defer q.requests.Release(1)
+			d.body, d.err = q.source.Get(ctx, object)
+		}
+	})
+	return nil
+}
+
+// All yields the downloads in order, finished or not.
+func (q *Prefetcher[T]) All() iter.Seq[*Download[T]] {
+	return func(yield func(*Download[T]) bool) {
+		for d := range q.downloads {
+			if !yield(d) {
+				return
+			}
+		}
+	}
+}
+
+// Err returns the error of Source.List. It may be called only after All has ended by itself.
+func (q *Prefetcher[T]) Err() error { return q.err }
+
+// Close cancels the remaining downloads, and waits for the Queue's goroutines.
+func (q *Prefetcher[T]) Close() {
+	q.cancel()
+	q.wg.Wait()
+}
+
+// Wait returns the result of Source.Get once the download has finished.
+func (d *Download[T]) Wait() ([]byte, error) {
+	<-d.done
+	return d.body, d.err
+}
+
+// Release gives the download's memory to later downloads. The reader calls it once, when it is done with the bytes.
+func (d *Download[T]) Release() { d.queue.memory.Release(d.weight) }

@@ -1,0 +1,45 @@
+package registry
+
+import (
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// HistoryReport is what a node says of its history.
+type HistoryReport struct {
+	NodeID   string
+	Seen     ClusterVersion
+	Promised record.Epoch
+	Members  []string       // node ids that it knows of
+	Mismatch *MismatchError // that the node has found itself; nil: none
+}
+
+// HistoryReportOf extracts the report from a node's state. Of a version that reports no history, the last term that it
+// took part in still tells how far cluster.json had come.
+func HistoryReportOf(s *peerpb.NodeState) HistoryReport {
+	h := s.GetHistory()
+	r := HistoryReport{NodeID: s.GetNodeId(), Promised: record.Epoch(s.GetPromisedEpoch()), Members: h.GetMembers()}
+	r.Seen = ClusterVersion{ID: h.GetId(), Epoch: record.Epoch(h.GetEpoch()), ElectorTerm: h.GetOffice(), Seq: h.GetSeq()}.
+		Advance(ClusterVersion{Epoch: min(r.Promised, record.Epoch(max(s.GetServedEpoch(), s.GetTail().GetEpoch())))})
+	if kind := Mismatch(h.GetMismatch()); kind != "" {
+		r.Mismatch = &MismatchError{Kind: kind, Detail: h.GetDetail()}
+	}
+	return r
+}
+
+// Objection returns why no epoch may begin on a cluster.json at mark now, given this node's report, or nil. A nil now
+// means that there is no cluster.json, and the question is whether one may be created. The report may be newer than
+// now, so an objection is certain only if it still stands after cluster.json was read again.
+func (r HistoryReport) Objection(now *ClusterVersion) *MismatchError {
+	found := r.Mismatch
+	switch {
+	case now == nil && r.Promised > 0:
+		found = Mismatchf(MismatchMissing, "there is no cluster.json, but epoch %d was promised", r.Promised)
+	case now != nil && (found == nil || found.Kind == MismatchShort):
+		found = CompareVersions(r.Seen, *now)
+	}
+	if found == nil || !found.Kind.StopsCluster() {
+		return nil
+	}
+	return Mismatchf(found.Kind, "%s (says %s)", found.Detail, r.NodeID)
+}

@@ -1,0 +1,137 @@
+package forward
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"google.golang.org/grpc/metadata"
+
+	"github.com/netsy-io/netsy/internal/cluster/primary"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// What waits while a message is being sent goes with the next one, if the Primary takes several
+// requests in one. Each caller has its own answer, and if there is none its own doubt.
+func TestWaitingCallsShareAMessage(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		header metadata.MD
+		broken bool
+		want   []int // requests in each message
+	}{
+		{"a Primary that takes several", metadata.Pairs(severalKey, "1"), false, []int{1, 1, 3}},
+		{"an older Primary", nil, false, []int{1, 1, 1, 1, 1}},
+		{"the stream breaks", metadata.Pairs(severalKey, "1"), true, []int{1, 1, 3}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newScriptedStream(1)
+				s.header = c.header
+				cl := newClient(&scriptedPeer{streams: []*scriptedStream{s}})
+				defer cl.Close()
+				errs := make([]chan error, 5)
+				for i := range errs {
+					errs[i] = make(chan error, 1)
+					go func() { errs[i] <- asking(t.Context(), cl, true, i) }()
+					synctest.Wait()
+				}
+				close(s.release)
+				synctest.Wait()
+				var got []int
+				all := &pb.ForwardResponse{}
+				for _, msg := range s.requests() {
+					got = append(got, 1+len(msg.More))
+					for _, req := range append([]*pb.ForwardRequest{msg}, msg.More...) {
+						all.More = append(all.More, answerTo(t, req))
+					}
+				}
+				if !slices.Equal(got, c.want) {
+					t.Fatalf("messages of %v requests, want %v", got, c.want)
+				}
+				var want error
+				if c.broken {
+					want = primary.ErrUnknownOutcome
+					close(s.broken)
+				} else {
+					all.Id, all.Answer, all.More = all.More[0].Id, all.More[0].Answer, all.More[1:]
+					s.answers <- all
+				}
+				for i := range errs {
+					if err := <-errs[i]; !errors.Is(err, want) {
+						t.Errorf("call %d: %v, want %v", i, err, want)
+					}
+				}
+			})
+		})
+	}
+}
+
+// sentAnswers keeps what is sent: the ids in each message.
+type sentAnswers struct {
+	pb.Peer_ForwardServer
+	ids [][]uint64
+}
+
+func (s *sentAnswers) Send(a *pb.ForwardResponse) error {
+	ids := []uint64{a.Id}
+	for _, m := range a.More {
+		ids = append(ids, m.Id)
+	}
+	s.ids = append(s.ids, ids)
+	return nil
+}
+
+// Answers that wait share a message, as far as they fit, with a replica that takes that.
+func TestWaitingAnswersShareAMessage(t *testing.T) {
+	for _, c := range []struct {
+		sizes   []int
+		several bool
+		want    string
+	}{
+		{[]int{1, 1, 1}, true, "[[1 2 3]]"},
+		{[]int{1, 1, 1}, false, "[[1] [2] [3]]"},
+		{[]int{1, maxMerged, 1, 1}, true, "[[1] [2] [3 4]]"},
+		{[]int{1, 1, maxMerged}, true, "[[1 2] [3]]"},
+		{[]int{maxMerged / 2, maxMerged / 3, maxMerged / 2}, true, "[[1 2] [3]]"},
+	} {
+		answers := make(chan *pb.ForwardResponse, len(c.sizes))
+		for i, n := range c.sizes {
+			answers <- &pb.ForwardResponse{Id: uint64(i + 1), Answer: &pb.ForwardResponse_Response{Response: make([]byte, n)}}
+		}
+		close(answers)
+		s := &sentAnswers{}
+		if err := sendAnswers(s, answers, c.several); err != nil || fmt.Sprint(s.ids) != c.want {
+			t.Errorf("answers of %v bytes went as %v, want %s (%v)", c.sizes, s.ids, c.want, err)
+		}
+	}
+}
+
+// Each side tells the other, and what came in one message is worked on side by side.
+func TestSeveralOverTheWire(t *testing.T) {
+	s := serveAt(t, "127.0.0.1:0", withPrimary(&fakePrimary{}))
+	stream, err := dialPeer(t, s.addr).Forward(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if h, err := stream.Header(); err != nil || len(h.Get(severalKey)) == 0 {
+		t.Errorf("the header is %v, %v", h, err)
+	}
+	msg := &pb.ForwardRequest{Id: 1, Request: &pb.ForwardRequest_LeaseTtl{LeaseTtl: 1}}
+	for i := range int64(9) {
+		msg.More = append(msg.More, &pb.ForwardRequest{Id: uint64(i + 2), Request: &pb.ForwardRequest_LeaseTtl{LeaseTtl: i + 2}})
+	}
+	if err := stream.Send(msg); err != nil {
+		t.Fatal(err)
+	}
+	seen := map[uint64]bool{}
+	for range 10 { // a replica that doesn't say that it takes several answers gets them one by one
+		a, err := stream.Recv()
+		if err != nil || len(a.More) > 0 || seen[a.Id] || a.GetLease().GetId() != int64(a.Id) {
+			t.Fatal(a, err)
+		}
+		seen[a.Id] = true
+	}
+}

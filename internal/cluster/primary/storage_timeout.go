@@ -1,0 +1,82 @@
+package primary
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// uploadTimeoutFactor is how many times SlotTimeout one chunk of a start's upload may take:
+// it is up to 4 MB where the seal is one record, and a slow link must not keep a node from
+// ever becoming Primary.
+const uploadTimeoutFactor = 6
+
+// slotDue is when the oldest batch will have waited too long for the object log: since
+// it was taken, or since the log last took something, as there may be much before it.
+// ok is false if nothing waits for the log: what acks have committed is answered,
+// however long it takes to get it into the log.
+func (c *committer) slotDue() (at time.Time, ok bool) {
+	for _, b := range c.inFlight {
+		if len(b.records) == 0 {
+			continue
+		}
+		if !c.mode.flushesImmediately() || b.last <= c.ledger.logged {
+			return time.Time{}, false // acks are waited for, or the local disk
+		}
+		at = b.taken
+		if c.loggedAt.After(at) {
+			at = c.loggedAt
+		}
+		return at.Add(c.r.cfg.SlotTimeout), true
+	}
+	return time.Time{}, false
+}
+
+// noteStall keeps Term.Stalled up to date.
+func (c *committer) noteStall(now time.Time) {
+	at, ok := c.slotDue()
+	c.r.stalled.Store(ok && !now.Before(at))
+}
+
+// Stalled reports whether a write depends on the object log, and the log has accepted nothing for SlotTimeout. That
+// doesn't end the term: only an elector can tell whether another node would do better.
+func (t *Term) Stalled() bool { return t.stalled.Load() }
+
+// UploadWait returns for how long the current upload has been running, or 0 if there is none.
+func (t *Term) UploadWait() time.Duration {
+	if began := t.uploading.Load(); began != nil {
+		return time.Since(*began)
+	}
+	return 0
+}
+
+// appendWithin is Append for a starting Primary, which gives up after d.
+func appendWithin(ctx context.Context, d time.Duration, w *objectlog.Writer, recs []record.Record) (objectlog.ChunkInfo, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, d, ErrStorageUnavailable)
+	defer cancel()
+	info, err := w.Append(ctx, recs)
+	if err != nil && errors.Is(context.Cause(ctx), ErrStorageUnavailable) && !errors.Is(err, ErrStorageUnavailable) {
+		err = fmt.Errorf("%w: %w", ErrStorageUnavailable, err)
+	}
+	return info, err
+}
+
+// readStartState reads the terms; one failure of object storage is no reason to give up a start.
+func readStartState(ctx context.Context, cfg Config) (StartState, error) {
+	const pause = 200 * time.Millisecond
+	for began := time.Now(); ; {
+		t, err := cfg.ClusterRecord.StartState(ctx)
+		if err == nil || !objectstore.Retryable(err) || time.Since(began) > cfg.SlotTimeout {
+			return t, err
+		}
+		if cause := wait.For(ctx, pause); cause != nil {
+			return t, errors.Join(cause, err)
+		}
+	}
+}

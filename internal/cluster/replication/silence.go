@@ -1,0 +1,69 @@
+package replication
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// A large revision is one message, and heartbeats wait behind it while the Primary reads and sends it. If that counted
+// as silence, a replica would end each stream at the same revision, and never get past it. So when a heartbeat is
+// overdue, the replica asks for the Primary's state in a separate call, which gRPC interleaves with the message.
+
+// slowestMessage is how long a message may be overdue while the Primary answers. In that time, the largest revision
+// arrives at 3 Mbit/s.
+const slowestMessage = time.Minute
+
+// silenceTimeout is how long the Primary may say nothing.
+func (r *replica) silenceTimeout() time.Duration {
+	return time.Duration(r.cfg.DegradationCount+1) * r.cfg.HeartbeatInterval
+}
+
+// overdueAfter is how long the Primary may say nothing before the replica asks it.
+func (r *replica) overdueAfter() time.Duration { return r.cfg.HeartbeatInterval * 5 / 4 }
+
+// expect ends the stream if the Primary falls silent before arrived is called.
+func (r *replica) expect() (arrived func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	overdue := time.AfterFunc(r.overdueAfter(), func() {
+		defer close(done)
+		if err := r.awaitSilence(ctx); ctx.Err() == nil {
+			r.cancel(err)
+		}
+	})
+	return func() {
+		cancel()
+		if !overdue.Stop() {
+			<-done
+		}
+	}
+}
+
+// awaitSilence keeps asking the Primary, and returns why the replica should wait no longer.
+func (r *replica) awaitSilence(ctx context.Context) error {
+	for began := time.Now(); time.Since(began) < slowestMessage; {
+		if !r.primaryAnswers(ctx) {
+			return fmt.Errorf("%w: more than %v", ErrSilent, r.silenceTimeout())
+		}
+		if err := wait.For(ctx, r.overdueAfter()); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("%w: the Primary answers, but no message has arrived for %v: check its disk and the network's bandwidth", ErrSilent, slowestMessage)
+}
+
+// primaryAnswers reports whether the Primary says, in the rest of the silence timeout, that it still serves this term.
+func (r *replica) primaryAnswers(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, r.silenceTimeout()-r.overdueAfter())
+	defer cancel()
+	s, err := r.cfg.Primary.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
+	if err == nil && s.ServedEpoch == int64(r.cfg.Epoch) && s.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_REPLICA {
+		return true
+	}
+	<-ctx.Done() // the message may still arrive
+	return false
+}

@@ -1,0 +1,172 @@
+package resync
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/quorum"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// The reasons to keep a disk, apart from ErrDisputed.
+var (
+	ErrGivenUp        = errors.New("it may hold the only copy of writes whose loss was accepted")
+	errClusterUnknown = errors.New("neither this node nor a peer can read " + registry.ClusterKey)
+	errVoter          = errors.New("this node is still a voter")
+	errLastCopy       = errors.New("no other working node has the data")
+)
+
+// disk is what decides whether a node's disk may be deleted. The zero value of each piece of evidence keeps the disk.
+type disk struct {
+	self         registry.NodeRef
+	tail, logged record.Pos
+	promised     record.Epoch
+	disputed     bool
+
+	resigned bool              // it has ended its vote, and acknowledges nothing any more
+	cluster  *registry.Cluster // read just now, or nil
+	holders  []copySum         // the peers that have all records up to logged; their sums are not used
+	loadable bool              // a new node could load the bucket, at least up to logged
+	compared *comparison       // made just now at logged, or nil
+}
+
+// whyKeep is the one rule for deleting a disk: no write and no election may depend on it, and a good copy must remain.
+func (d *disk) whyKeep() error {
+	if err := d.whyNeeded(); err != nil {
+		return err
+	}
+	switch {
+	case d.tail.Revision == 0, d.copyRemains():
+		return nil
+	case d.disputed:
+		return ErrDisputed
+	}
+	return errLastCopy
+}
+
+// whyNeeded returns why the disk may hold a vote, or an acknowledged write that the object log lacks.
+func (d *disk) whyNeeded() error {
+	unlogged, c := d.logged.Less(d.tail), d.cluster
+	switch {
+	case d.promised == 0, d.resigned && !unlogged:
+		return nil
+	case c == nil:
+		return errClusterUnknown
+	case !d.resigned && quorum.Needs(c.Durability, d.self):
+		return errVoter
+	case unlogged && c.Durability.Local != nil && c.Durability.Local.Node == d.self,
+		unlogged && c.Loss.After < d.tail.Revision && d.tail.Revision <= c.Loss.Until:
+		return ErrGivenUp
+	}
+	return nil
+}
+
+// copyRemains reports whether a peer or the bucket has a copy that is as good as this one.
+func (d *disk) copyRemains() bool {
+	if c := d.compared; c != nil {
+		if slices.ContainsFunc(c.with(c.own.sum), func(p copySum) bool { return p.stays }) || d.loadable && c.matchesBucket() || c.judge() == reload {
+			return true
+		}
+	}
+	return !d.disputed && (d.loadable || slices.ContainsFunc(d.holders, func(p copySum) bool { return p.stays && p.confirmed && !p.disputed }))
+}
+
+// Release describes the occasion on which a disk would be deleted.
+type Release struct {
+	// Stopped means that the node has ended its vote and tells its peers that it is leaving. Of several nodes that stop
+	// together, the last to ask therefore finds no peer that stays. A running node relies only on the Primary, which never
+	// gives up its own copy, and doesn't read its disk, which may hang.
+	Stopped bool
+	// CheckBucket returns nil if a new node could load the bucket. If the field is nil, the bucket doesn't count as a copy.
+	CheckBucket func(context.Context) error
+}
+
+// CheckRelease returns nil if the node's disk may be deleted, and otherwise the reason to keep it. It gathers evidence,
+// the cheapest first, until that is enough. So a node can do without either the bucket or its peers.
+func (h *Healer) CheckRelease(ctx context.Context, r Release) (err error) {
+	if err := h.cfg.Mismatch(); err != nil {
+		return err
+	}
+	store := h.cfg.Store
+	d := disk{self: h.cfg.Self, tail: store.Tail(), promised: store.ElectionState().Promised, disputed: h.Doubted(), resigned: r.Stopped}
+	_, d.logged, _ = store.Logged()
+	if d.whyNeeded() != nil {
+		if d.cluster, err = h.ReadCluster(ctx); err != nil {
+			return err
+		}
+	}
+	if err := d.whyNeeded(); err != nil || d.whyKeep() == nil {
+		return err
+	}
+	peers := h.cfg.peers(ctx)
+	for _, p := range peers {
+		if !posOf(p.Tail).Less(d.logged) && (r.Stopped || p == primaryAmong(peers)) {
+			d.holders = append(d.holders, sumIn(p))
+		}
+	}
+	if d.whyKeep() != nil && r.Stopped {
+		if c, err := h.compareAt(ctx, d.logged); err == nil { // a disk that can't be read must be able to go
+			d.compared, d.disputed = &c, c.own.disputed
+		}
+	}
+	if d.whyKeep() != nil && r.CheckBucket != nil {
+		if err := h.inspectBucket(ctx, &d, r); err != nil {
+			return fmt.Errorf("%v, and a new node could not load the bucket: %w", errLastCopy, err)
+		}
+	}
+	return d.whyKeep()
+}
+
+// inspectBucket adds the evidence of the bucket to d.
+func (h *Healer) inspectBucket(ctx context.Context, d *disk, r Release) error {
+	if err := r.CheckBucket(ctx); err != nil {
+		return err
+	}
+	if d.loadable = true; d.compared == nil {
+		return nil
+	}
+	sum, err := sumOfBucket(ctx, h.cfg.Bucket, d.logged.Revision)
+	if err != nil && !d.disputed && h.superseded(ctx, d.logged.Revision) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	if d.compared.bucket = &sum; !d.compared.matchesBucket() {
+		d.disputed = true
+		h.cfg.dispute(d.logged.Revision)
+	}
+	return nil
+}
+
+// superseded reports whether a snapshot is newer than rev, so that the bucket need not have that revision any more.
+func (h *Healer) superseded(ctx context.Context, rev record.Revision) bool {
+	snapshots, err := h.cfg.Snapshots.List(ctx)
+	return err == nil && len(snapshots) > 0 && snapshots[len(snapshots)-1].Revision > rev
+}
+
+// clusterTimeout bounds one read of cluster.json.
+const clusterTimeout = 5 * time.Second
+
+// ReadCluster reads cluster.json. If the bucket doesn't answer this node, a peer reads the document on its behalf.
+func (h *Healer) ReadCluster(ctx context.Context) (*registry.Cluster, error) {
+	read, cancel := context.WithTimeout(ctx, clusterTimeout)
+	defer cancel()
+	c, err := h.cfg.Cluster(read)
+	switch {
+	case err == nil:
+		return &c, nil
+	case registry.Retired(err), errors.As(err, new(*registry.MismatchError)):
+		return nil, err
+	}
+	for _, p := range h.cfg.Ask(ctx, &pb.GetNodeStateRequest{ReadCluster: true}, askTimeout) {
+		if c, err := registry.DecodeCluster(p.ClusterJson, h.cfg.ClusterID); err == nil {
+			return &c, nil
+		}
+	}
+	return nil, fmt.Errorf("%w: %w", errClusterUnknown, err)
+}

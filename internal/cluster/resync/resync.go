@@ -1,0 +1,156 @@
+// Package resync decides what may happen to a node's copy: when it is replaced by a new one from the bucket, when the bucket
+// may be repaired from it, and when its disk may be deleted. DESIGN.md explains it.
+package resync
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// The states of a copy, as in peerpb.Copy. A copy that has not been compared yet has none.
+const (
+	Agrees    = "agrees"    // with the other nodes, or with the bucket
+	Disputed  = "disputed"  // another node has another sum, and the bucket has not decided yet
+	Different = "different" // from the bucket
+	Full      = "full"      // the disk has no room
+)
+
+// The reasons for which a node gives up a copy that it can still read. CheckRelease must agree once the node has stopped.
+var (
+	ErrFull      = errors.New("the local copy fills its disk, and a new copy will be smaller")
+	ErrDifferent = fmt.Errorf("%w: this copy differs from the bucket and from another node", mvcc.ErrCorrupt)
+)
+
+// Config gives a Healer the parts of its node. All are required.
+type Config struct {
+	ClusterID string
+	Self      registry.NodeRef
+	Store     *mvcc.Store
+	Bucket    objectstore.Store
+	Snapshots *snapshot.Store
+	Logger    hclog.Logger
+
+	// Mismatch returns how the bucket contradicts the node's history, or nil.
+	Mismatch func() error
+	// Cluster reads cluster.json. It fails while there is a mismatch.
+	Cluster func(context.Context) (registry.Cluster, error)
+	// Ask returns the states of the other nodes that answer the request in time.
+	Ask func(context.Context, *pb.GetNodeStateRequest, time.Duration) []*pb.NodeState
+	// Members returns the number of registered nodes, including this one, or 0 if that is not known.
+	Members func() int
+	// SuspectBucket asks for a check of the bucket's objects, because a node could not read them.
+	SuspectBucket func()
+	// Leads reports whether this node is the active Primary.
+	Leads func() bool
+	// DiskFull receives a value each time that the node finds its disk full.
+	DiskFull <-chan struct{}
+	// Advise is told why a full node doesn't reload, and "" when the disk has room again.
+	Advise func(string)
+	// GiveUp ends the node, with ErrFull or ErrDifferent.
+	GiveUp func(error)
+}
+
+// askTimeout bounds a peer's answer that takes no sum.
+const askTimeout = time.Second
+
+func (c *Config) peers(ctx context.Context) []*pb.NodeState {
+	return c.Ask(ctx, &pb.GetNodeStateRequest{}, askTimeout)
+}
+
+// Healer watches over one node's copy.
+type Healer struct {
+	cfg        Config
+	loadFailed atomic.Bool
+
+	mu     sync.Mutex
+	result result
+	advice string // empty unless the disk is full
+}
+
+// New returns a Healer that does nothing until Run.
+func New(cfg Config) *Healer { return &Healer{cfg: cfg} }
+
+// Run works until ctx ends.
+func (h *Healer) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	wg.Go(func() { h.keepComparing(ctx) })
+	wg.Go(func() { h.keepRoom(ctx) })
+	wg.Wait()
+}
+
+// Doubted reports whether the copy is disputed.
+func (h *Healer) Doubted() bool { return h.cfg.Store.Disputed().IsSet() }
+
+// MetDamage reports whether a load has failed on a missing or damaged object.
+func MetDamage(err error) bool {
+	return (objectlog.Damaged(err) || errors.As(err, new(*objectlog.ChainError))) && !errors.Is(err, datafile.ErrUnsupported)
+}
+
+// LoadFailed reports whether a load has met damage, and none has succeeded since.
+func (h *Healer) LoadFailed() bool { return h.loadFailed.Load() }
+
+// NoteLoad takes the result of catching up with the bucket. If that has met damage, this node and the peers that have
+// the data check the bucket.
+func (h *Healer) NoteLoad(err error) {
+	switch {
+	case err == nil:
+		h.loadFailed.Store(false)
+	case MetDamage(err):
+		h.loadFailed.Store(true)
+		h.cfg.SuspectBucket()
+	}
+}
+
+// Report describes the copy to other nodes and to netsyctl.
+func (h *Healer) Report() *pb.Copy {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	store, r := h.cfg.Store, h.result
+	_, logged, _ := store.Logged()
+	c := &pb.Copy{
+		State: r.state, Detail: r.detail, Revision: int64(r.revision), Sum: r.sum,
+		Logged:     &pb.Pos{Epoch: int64(logged.Epoch), Revision: int64(logged.Revision)},
+		BytesInUse: store.HistorySize(), SetAsideCommitted: store.CommittedSetAside(),
+		Unconfirmed: store.Unconfirmed().IsSet(), LoadFailed: h.loadFailed.Load(),
+	}
+	if !r.matched.IsZero() {
+		c.ComparedUnixNano = r.matched.UnixNano()
+	}
+	switch doubted := h.Doubted(); {
+	case doubted && r.state != Disputed && r.state != Different:
+		c.State, c.Detail = Disputed, "another copy has differed from this one, and the next comparison has not decided yet"
+	case !doubted && h.advice != "":
+		c.State, c.Detail = Full, h.advice
+	}
+	c.Detail = strings.ToValidUTF8(c.Detail, "\uFFFD")
+	return c
+}
+
+func healthy(s *pb.NodeState) bool {
+	return s.Health == pb.Health_HEALTH_HEALTHY && !s.Leaving
+}
+
+// primaryAmong returns the healthy, active Primary of the latest epoch, or nil.
+func primaryAmong(peers []*pb.NodeState) (primary *pb.NodeState) {
+	for _, p := range peers {
+		if healthy(p) && p.PrimaryState == pb.PrimaryState_PRIMARY_STATE_ACTIVE && p.ServedEpoch >= primary.GetServedEpoch() {
+			primary = p
+		}
+	}
+	return primary
+}

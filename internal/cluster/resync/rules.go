@@ -1,0 +1,121 @@
+package resync
+
+import (
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// copySum is one node's part in a comparison.
+type copySum struct {
+	sum       uint64
+	stays     bool // it is another node, healthy and not stopping
+	confirmed bool // it is independent of the bucket: see mvcc.Store.Unconfirmed
+	disputed  bool
+}
+
+// comparison holds the sums of the copies at one revision.
+type comparison struct {
+	own      copySum
+	peers    []copySum
+	complete bool    // every member has taken part
+	bucket   *uint64 // nil: not read
+}
+
+// with returns the nodes' copies that have the given sum, including this node's.
+func (c comparison) with(sum uint64) []copySum {
+	return slices.DeleteFunc(append([]copySum{c.own}, c.peers...), func(p copySum) bool { return p.sum != sum })
+}
+
+func (c comparison) split() bool         { return len(c.with(c.own.sum)) <= len(c.peers) }
+func (c comparison) matchesBucket() bool { return c.bucket != nil && *c.bucket == c.own.sum }
+
+func isConfirmed(p copySum) bool { return p.confirmed }
+
+// corroborated reports whether two copies have the sum, and not just because they have loaded the same object.
+func (c comparison) corroborated(sum uint64) bool {
+	side := c.with(sum)
+	return len(side) > 1 && slices.ContainsFunc(side, isConfirmed)
+}
+
+// confirms reports whether the copy equals a confirmed one, or no member has, or has seen, a different one.
+func (c comparison) confirms() bool {
+	side := c.with(c.own.sum)
+	return slices.ContainsFunc(side, isConfirmed) ||
+		c.complete && !c.split() && !slices.ContainsFunc(side, func(p copySum) bool { return p.disputed })
+}
+
+// mayRepair reports whether a bucket that can't be loaded may be repaired from this copy.
+func (c comparison) mayRepair() bool {
+	rival := func(p copySum) bool { return p.sum != c.own.sum && c.corroborated(p.sum) }
+	return !c.own.disputed && !c.split() || c.corroborated(c.own.sum) && !slices.ContainsFunc(c.peers, rival)
+}
+
+// verdict is what follows from a comparison.
+type verdict int
+
+const (
+	undecided verdict = iota // there is nothing to compare with
+	agrees
+	askBucket
+	unproven // the copy matches the bucket, but may only repeat it
+	stay     // the copy differs from the bucket, which may be the wrong one
+	reload
+)
+
+// judge condemns a copy only if it stands alone against the bucket and an independent witness, which stays.
+func (c comparison) judge() verdict {
+	witness := func(p copySum) bool { return p.stays && p.confirmed }
+	switch {
+	case c.matchesBucket() && c.confirms():
+		return agrees
+	case c.matchesBucket():
+		return unproven
+	case c.bucket != nil && slices.ContainsFunc(c.with(*c.bucket), witness) && !c.corroborated(c.own.sum):
+		return reload
+	case c.bucket != nil:
+		return stay
+	case c.own.disputed || c.split():
+		return askBucket
+	case len(c.peers) > 0:
+		return agrees
+	}
+	return undecided
+}
+
+// mayEmptyAside reports whether the damaged files of self's earlier incarnations may go. primary is a node that serves as
+// Primary with an undisputed copy, or zero. Nobody knows where the files end, so after any accepted loss they stay.
+func mayEmptyAside(self, primary registry.NodeRef, c *registry.Cluster) bool {
+	earlier := func(r registry.NodeRef) bool { return r.NodeID == self.NodeID && r != self }
+	served, lone := !primary.IsZero() && primary == c.Primary && primary.NodeID != self.NodeID, c.Durability.Local
+	return served && !slices.ContainsFunc(c.Durability.Voters, earlier) && (lone == nil || !earlier(lone.Node)) && c.Loss.Until == 0
+}
+
+// prospect decides whether a reload would help a node whose disk is full.
+type prospect struct {
+	free, own, needed int64 // bytes: of the disk, of this node's database, of the Primary's data; needed 0: not known
+	tail, snapshot    record.Revision
+	running           time.Duration
+}
+
+const (
+	// margin is the room that a node needs beyond its data, and the least that a reload must gain.
+	margin = 16 << 20
+	// sameSnapshotAfter keeps a node from loading, again and again, a snapshot that fills its disk.
+	sameSnapshotAfter = 10 * time.Minute
+)
+
+// whyNoUse returns why a reload would not make room, or "" if it would.
+func whyNoUse(p prospect) string {
+	switch {
+	case p.needed == 0 || p.own < p.needed+margin || p.free+p.own < p.needed+p.needed/4+margin:
+		return "a new copy would not fit either: enlarge the disk, remove other files, or delete keys and compact"
+	case p.snapshot < p.tail:
+		return "a new copy would replay the writes that filled the disk: wait for the next snapshot, or run netsyctl bucket snapshot create"
+	case (p.tail == 0 || p.tail == p.snapshot) && p.running < sameSnapshotAfter:
+		return "it may have been loaded just now: the node tries again ten minutes after its start"
+	}
+	return ""
+}

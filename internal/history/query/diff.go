@@ -1,0 +1,171 @@
+package query
+
+import (
+	"context"
+	"errors"
+	"hash/maphash"
+	"slices"
+	"strings"
+	"time"
+	"unique"
+
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Difference is a key whose value at the end of a span is not the one that it had at the beginning.
+type Difference struct {
+	Name
+	Change     Change          `json:"change"`
+	Revision   record.Revision `json:"revision,omitempty"` // of the last change; 0 for a deletion in a gap of the history
+	Time       time.Time       `json:"time,omitzero"`
+	SizeBefore int             `json:"size_before"`
+	Size       int             `json:"size"`
+	Writer     string          `json:"written_by,omitempty"`
+
+	// Set by AddFields:
+	Fields []Field `json:"fields,omitempty"`
+	Secret bool    `json:"secret,omitempty"`
+
+	readable bool // the key ends as a Kubernetes object that is not encrypted
+}
+
+// Diff returns the differences between two moments, ordered by key. A key that has its first value again is not among
+// them. Nor is a Fleeting key with a lease, such as a lock or an Event: a day may have millions.
+func Diff(ctx context.Context, src replay.Source, sel Selection, since, until replay.Target) ([]Difference, replay.Result, error) {
+	d := &differ{sel: sel}
+	read, err := ReadSpan(ctx, src, since, until, replay.Visitor{Reset: d.reset, Record: d.take, Since: d.begin})
+	if errors.Is(err, replay.ErrGap) {
+		read, err = d.readBothStates(ctx, src, since, until)
+	}
+	if err != nil {
+		return nil, read, err
+	}
+	return d.differences(), read, nil
+}
+
+type differ struct {
+	sel   Selection
+	keys  map[string]*keyDiff
+	begun bool            // the state at the span's beginning is complete
+	since record.Revision // of that state, if the records up to it may be read a second time
+}
+
+type keyDiff struct {
+	before, after content
+	revision      record.Revision
+	time          int64 // in Unix nanoseconds; 0 if it isn't known
+	writer        unique.Handle[string]
+	kube          kubePrefix
+	leased        bool
+}
+
+// listed reports whether the key is a Difference.
+func (k *keyDiff) listed() bool { return k.before != k.after || !k.before.exists && k.revision > 0 }
+
+// content stands for a value. It is zero if the key doesn't exist.
+type content struct {
+	sum    uint64
+	size   int32
+	exists bool
+}
+
+func (d *differ) reset(replay.Base) error {
+	d.keys, d.begun = map[string]*keyDiff{}, false
+	return nil
+}
+
+func (d *differ) begin() {
+	d.begun = true
+	for _, k := range d.keys {
+		k.before = k.after
+	}
+}
+
+func (d *differ) take(r *record.Record) error {
+	if !d.sel.MayContain(r.Key) {
+		return nil
+	}
+	k := d.keys[string(r.Key)]
+	switch {
+	case r.Deleted && (k == nil || !k.before.exists && (k.leased || !d.begun || r.Revision <= d.since)):
+		delete(d.keys, string(r.Key))
+		return nil
+	case k == nil:
+		key := string(r.Key)
+		meaning, _ := kube.Recognize(key, r.Value)
+		if !d.sel.Contains(key, meaning) {
+			return nil
+		}
+		k = &keyDiff{kube: kubePrefixOf(meaning)}
+		d.keys[key] = k
+	}
+	*k = keyDiff{before: k.before, kube: k.kube, revision: r.Revision, leased: r.Lease != 0}
+	if !r.CreatedAt.IsZero() {
+		k.time = r.CreatedAt.UnixNano()
+	}
+	if !r.Deleted {
+		k.after = content{maphash.Bytes(seed, r.Value), int32(len(r.Value)), true}
+	}
+	if d.begun && k.kube > 0 && k.after != k.before {
+		if o, _ := kube.ParseObject(r.Value); o.Kind != "" {
+			k.writer = unique.Make(recentManager(r, &o, nil))
+		}
+	}
+	return nil
+}
+
+// readBothStates compares two moments between which the bucket no longer has all changes.
+func (d *differ) readBothStates(ctx context.Context, src replay.Source, since, until replay.Target) (replay.Result, error) {
+	first, err := replay.Read(ctx, src, since, replay.Visitor{Reset: d.reset, Record: d.take})
+	if err != nil {
+		return first, err
+	}
+	d.begin()
+	d.since = first.At.Revision
+	forgetSecond := func(replay.Base) error {
+		for _, k := range d.keys {
+			*k = keyDiff{before: k.before, kube: k.kube}
+		}
+		return nil
+	}
+	read, err := replay.Read(ctx, src, until, replay.Visitor{Reset: forgetSecond, Record: d.take})
+	read.Since, read.Warnings = first.At, append(first.Warnings, read.Warnings...)
+	return read, err
+}
+
+func (d *differ) differences() []Difference {
+	n := 0
+	for _, k := range d.keys {
+		if d.begun && k.listed() {
+			n++
+		}
+	}
+	all := make([]Difference, 0, n)
+	for key, k := range d.keys {
+		if !d.begun || !k.listed() {
+			continue
+		}
+		diff := Difference{
+			Name: k.kube.name(key), Change: Changed, Revision: k.revision, SizeBefore: int(k.before.size), Size: int(k.after.size),
+		}
+		switch {
+		case k.before == k.after:
+			diff.Change = Fleeting
+		case !k.before.exists:
+			diff.Change = Created
+		case !k.after.exists:
+			diff.Change = Deleted
+		}
+		if k.time != 0 {
+			diff.Time = time.Unix(0, k.time).UTC()
+		}
+		if k.writer != (unique.Handle[string]{}) {
+			diff.Writer, diff.readable = k.writer.Value(), true
+		}
+		all = append(all, diff)
+	}
+	slices.SortFunc(all, func(a, b Difference) int { return strings.Compare(a.Key, b.Key) })
+	return all
+}

@@ -1,0 +1,192 @@
+package query
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// MaxListedValue is the size up to which History keeps values.
+const MaxListedValue = 1 << 10
+
+// KeyHistory is what the bucket knows about the changes of one key.
+type KeyHistory struct {
+	Name
+	Versions []Version // oldest first
+	Omitted  int       // older versions, beyond the limit
+}
+
+// History returns the newest versions of the key that a selection names: at most limit, or all if limit is 0.
+func History(ctx context.Context, src replay.Source, sel Selection, limit int) (KeyHistory, replay.Coverage, error) {
+	m := &matches{sel: sel, blank: historian{limit: limit, withFields: true}}
+	covered, err := replay.Walk(ctx, src, m.visitor())
+	if err != nil {
+		return KeyHistory{}, covered, err
+	}
+	h, err := m.only()
+	if err != nil {
+		return KeyHistory{}, covered, err
+	}
+	h.closeGap()
+	return KeyHistory{Name: NameOf(h.key, h.kube), Versions: h.versions, Omitted: h.omitted}, covered, nil
+}
+
+// matches follows each key that a selection names. Only the whole history shows whether "deployment/web" is a key, or
+// the name of one object, or of objects in several Kubernetes clusters.
+type matches struct {
+	sel   Selection
+	blank historian
+	keys  map[string]*historian
+}
+
+func (m *matches) visitor() replay.Visitor {
+	return replay.Visitor{
+		Reset: func(replay.Base) error {
+			m.keys = map[string]*historian{}
+			return nil
+		},
+		Record: m.take,
+		Gap: func(after, until record.Revision) {
+			for _, h := range m.keys {
+				h.gap(after, until)
+			}
+		},
+	}
+}
+
+func (m *matches) take(r *record.Record) error {
+	if name := m.sel.Object[strings.IndexByte(m.sel.Object, '/')+1:]; !bytes.HasSuffix(r.Key, []byte(name)) {
+		return nil
+	}
+	key := string(r.Key)
+	if k, _ := kube.Recognize(key, r.Value); m.keys[key] != nil || m.sel.Names(key, k) {
+		m.of(key).take(r)
+	}
+	return nil
+}
+
+func (m *matches) of(key string) *historian {
+	if m.keys[key] == nil {
+		h := m.blank
+		h.key, m.keys[key] = key, &h
+	}
+	return m.keys[key]
+}
+
+func (m *matches) only() (*historian, error) {
+	keys := slices.Sorted(maps.Keys(m.keys))
+	switch {
+	case len(keys) == 0 || m.keys[m.sel.Object] != nil:
+		return m.of(m.sel.Object), nil
+	case len(keys) > 1:
+		return nil, fmt.Errorf("%v is ambiguous: give one of the keys %q", m.sel, keys)
+	}
+	return m.keys[keys[0]], nil
+}
+
+// historian collects the versions of one key.
+type historian struct {
+	key        string
+	limit      int
+	withFields bool
+	kube       kube.Key
+	versions   []Version
+	omitted    int
+
+	writers writers
+	value   []byte          // of the last version
+	created record.Revision // of the key's present life; 0 if the key doesn't exist
+	gapEnd  record.Revision // of the last gap
+	unseen  *Version        // the deletion to report unless the state after a gap has the key
+}
+
+func (h *historian) take(r *record.Record) {
+	if h.unseen != nil && r.Revision <= h.unseen.Revision {
+		if r.CreateRevision == h.created {
+			h.unseen = nil
+		} else {
+			h.unseen.Revision = r.CreateRevision - 1
+		}
+	}
+	h.closeGap()
+	if n := len(h.versions); n > 0 && r.Revision <= min(h.versions[n-1].Revision, h.gapEnd) {
+		return // the state after a gap repeats it
+	}
+	if h.created = 0; !r.Deleted {
+		h.created = r.CreateRevision
+		h.kube, _ = kube.Recognize(h.key, r.Value)
+	}
+	v := describe(r, h.kube, &h.writers)
+	if h.withFields && v.Change == Changed && v.Encoding != "" {
+		v.Fields = ChangedFields(h.value, r.Value)
+	}
+	if h.value = append([]byte{}, r.Value...); !r.Deleted && len(r.Value) <= MaxListedValue {
+		v.Value = h.value
+	}
+	h.add(v)
+}
+
+func (h *historian) gap(after, until record.Revision) {
+	h.gapEnd = until
+	if h.closeGap(); h.created > 0 {
+		h.unseen = &Version{Change: Deleted, After: after, Revision: until}
+	}
+}
+
+func (h *historian) closeGap() {
+	if h.unseen != nil {
+		h.add(*h.unseen)
+		h.unseen, h.created = nil, 0
+	}
+}
+
+func (h *historian) add(v Version) {
+	if h.versions = append(h.versions, v); h.limit > 0 && len(h.versions) > h.limit {
+		h.versions, h.omitted = h.versions[1:], h.omitted+1
+	}
+}
+
+// NotFoundError means that a key did not exist at a moment.
+type NotFoundError struct {
+	Key     string
+	At      replay.Point
+	Deleted *replay.Point // the key's deletion, if the reader came across it
+}
+
+func (e *NotFoundError) Error() string {
+	if e.Deleted != nil {
+		return fmt.Sprintf("key %q was deleted in %v: revision %d still has it", e.Key, e.Deleted, e.Deleted.Revision-1)
+	}
+	return fmt.Sprintf("there is no key %q at %v: netsyctl history KEY shows when it existed", e.Key, &e.At)
+}
+
+// Get returns the version that the key which a selection names had at a moment, with its value. Its own error is
+// *NotFoundError.
+func Get(ctx context.Context, src replay.Source, sel Selection, at replay.Target) (Name, Version, replay.Result, error) {
+	m := &matches{sel: sel, blank: historian{limit: 1}}
+	read, err := replay.Read(ctx, src, at, m.visitor())
+	if err != nil {
+		return Name{}, Version{}, read, err
+	}
+	h, err := m.only()
+	if err != nil {
+		return Name{}, Version{}, read, err
+	}
+	if len(h.versions) == 0 {
+		return Name{}, Version{}, read, &NotFoundError{Key: h.key, At: read.At}
+	}
+	v := h.versions[0]
+	if v.Change == Deleted {
+		err = &NotFoundError{Key: h.key, At: read.At, Deleted: &replay.Point{Revision: v.Revision, Time: v.Time}}
+		return Name{}, Version{}, read, err
+	}
+	v.Value = h.value
+	return NameOf(h.key, h.kube), v, read, nil
+}

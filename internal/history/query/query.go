@@ -1,0 +1,112 @@
+// Package query answers questions about a cluster's past: how a key changed, what it held, what changed since a
+// moment, and what takes the space. Each answer is a replay.Visitor whose memory grows with the keys, not the values.
+package query
+
+import (
+	"context"
+	"errors"
+	"time"
+	"unicode/utf8"
+
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// ReadSpan is replay.ReadSpan, but since may also be a time before the cluster began.
+func ReadSpan(ctx context.Context, src replay.Source, since, until replay.Target, v replay.Visitor) (replay.Result, error) {
+	read, err := replay.ReadSpan(ctx, src, since, until, v)
+	var e *replay.UnreachableError
+	if errors.As(err, &e) && e.Above != nil && e.Above.Revision == 1 && e.Target == since {
+		return replay.ReadSpan(ctx, src, replay.Target{Revision: 1}, until, v)
+	}
+	return read, err
+}
+
+// Name is a key, with its meaning if it is one of Kubernetes' keys.
+type Name struct {
+	Key       string `json:"key"`
+	KeyBase64 []byte `json:"key_base64,omitempty"` // if the key isn't UTF-8, which JSON's strings can't hold
+	Kind      string `json:"kind,omitempty"`
+	Namespace string `json:"namespace,omitempty"`
+	Name      string `json:"name,omitempty"`
+}
+
+// NameOf returns the Name of a key. k is zero unless the key is Kubernetes'.
+func NameOf(key string, k kube.Key) Name {
+	n := Name{Key: key, Kind: k.Kind(), Namespace: k.Namespace, Name: k.Name}
+	if !utf8.ValidString(key) {
+		n.KeyBase64 = []byte(key)
+	}
+	return n
+}
+
+// kubePrefix remembers what kube.Recognize has said about a key, in less memory than a kube.Key. It is the length of
+// the key's prefix plus one, or 0 if the key isn't Kubernetes'.
+type kubePrefix int32
+
+func kubePrefixOf(k kube.Key) kubePrefix {
+	if k.Name == "" {
+		return 0
+	}
+	return kubePrefix(len(k.Prefix) + 1)
+}
+
+func (p kubePrefix) name(key string) Name {
+	var k kube.Key
+	if p > 0 {
+		k, _ = kube.ParseKeyUnder(key[:p-1], key)
+	}
+	return NameOf(key, k)
+}
+
+// Change is what happened to a key.
+type Change string
+
+const (
+	Created Change = "created"
+	Changed Change = "changed"
+	Deleted Change = "deleted"
+	// Fleeting is a key that was both created and deleted between two moments.
+	Fleeting Change = "came and went"
+)
+
+// Version describes one record of a key.
+type Version struct {
+	Revision record.Revision `json:"revision"`
+	Time     time.Time       `json:"time,omitzero"` // by the Primary's clock; imported records have none
+	Change   Change          `json:"change"`
+	Size     int             `json:"size"` // of the value
+	Lease    int64           `json:"lease,omitempty"`
+	// After is set if the deletion lies in a gap of the history: it happened after this revision, and by Revision.
+	After record.Revision `json:"after_revision,omitempty"`
+
+	// Of Kubernetes' objects:
+	Encoding kube.Encoding `json:"encoding,omitempty"`
+	UID      string        `json:"uid,omitempty"`
+	Writer   string        `json:"written_by,omitempty"` // the field manager
+	Deleting bool          `json:"deleting,omitempty"`
+	Secret   bool          `json:"secret,omitempty"`
+	Fields   []Field       `json:"fields,omitempty"` // that differ from the version before; only in a KeyHistory
+
+	Value []byte `json:"-"` // nil if it was not kept
+}
+
+// describe returns a record's Version without the value. w has followed the key's earlier records.
+func describe(r *record.Record, k kube.Key, w *writers) Version {
+	v := Version{Revision: r.Revision, Time: r.CreatedAt, Change: Changed, Size: len(r.Value), Lease: r.Lease}
+	switch {
+	case r.Deleted:
+		v.Change = Deleted
+	case r.Created || r.Version == 1:
+		v.Change = Created
+	}
+	o, _ := kube.ParseObject(r.Value)
+	v.Encoding, v.UID, v.Writer, v.Deleting = o.Encoding, o.UID, w.next(r, o), o.Deleting
+	// The key alone is reason enough to hide a value, even if the value is nothing that Kubernetes would write.
+	if k.Name == "" {
+		k, _ = kube.ParseKey(string(r.Key))
+	}
+	v.Secret = !r.Deleted && (k.Kind() == "secrets" || o.Kind == "Secret")
+	return v
+}

@@ -1,0 +1,70 @@
+package query
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// Selection is a set of keys. The zero Selection is all keys that clients can see.
+type Selection struct {
+	Prefix string
+	// Namespace narrows the selection to the objects of one of Kubernetes' namespaces, and the Namespace object itself.
+	Namespace string
+	// Object narrows the selection to one key, which is given as it is, or as a kube.Ref. The Ref of a
+	// CustomResourceDefinition also selects the objects that it defines.
+	Object string
+}
+
+// MayContain is a quick test that rules out most keys outside the selection.
+func (s Selection) MayContain(key []byte) bool {
+	// The keys of a definition and of its objects have only the first word of its name in common.
+	word, _, _ := strings.Cut(s.Object[strings.LastIndexByte(s.Object, '/')+1:], ".")
+	return len(key) >= len(s.Prefix) && string(key[:len(s.Prefix)]) == s.Prefix &&
+		bytes.Contains(key, []byte(s.Namespace)) && bytes.Contains(key, []byte(word)) && !record.IsReserved(key)
+}
+
+// Contains reports whether the selection has a key for which MayContain is true. k is zero unless the key is Kubernetes'.
+func (s Selection) Contains(key string, k kube.Key) bool {
+	if s.Names(key, k) {
+		return true
+	}
+	if s.Object != "" {
+		if ref, ok := kube.ParseRef(s.Object); !ok || !ref.Is(kube.Definitions) || k.Group == "" || k.Kind() != ref.Name {
+			return false
+		}
+	}
+	return s.Namespace == "" || k.Namespace == s.Namespace
+}
+
+// Names reports whether a key is the selection's Object or, if it has none, its Namespace.
+func (s Selection) Names(key string, k kube.Key) bool {
+	if s.Object == "" {
+		return k.Name == s.Namespace && k.Kind() == "namespaces"
+	}
+	ref, ok := kube.ParseRef(s.Object)
+	return key == s.Object ||
+		ok && ref.Name == k.Name && ref.Is(k.Kind()) && (k.Namespace == "" || k.Namespace == cmp.Or(s.Namespace, "default"))
+}
+
+func (s Selection) String() string {
+	var parts []string
+	if s.Object != "" {
+		parts = append(parts, fmt.Sprintf("%q", s.Object))
+	}
+	if s.Namespace != "" {
+		parts = append(parts, fmt.Sprintf("namespace %q", s.Namespace))
+	}
+	switch text := strings.Join(parts, " in "); {
+	case s.Prefix == "":
+		return cmp.Or(text, "the cluster")
+	case text == "":
+		return fmt.Sprintf("the prefix %q", s.Prefix)
+	default:
+		return fmt.Sprintf("%s under the prefix %q", text, s.Prefix)
+	}
+}

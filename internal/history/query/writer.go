@@ -1,0 +1,55 @@
+package query
+
+import (
+	"hash/maphash"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+const (
+	// writerUndo is the writer of an object that was created with the UID of a deleted one. kube-apiserver never does that.
+	writerUndo = "netsyctl undo"
+	// managerLag is how much older than its record a field manager's entry may be: kube-apiserver's timeout for requests.
+	managerLag = time.Minute
+)
+
+var seed = maphash.MakeSeed()
+
+// writers follows the versions of one key, and tells who wrote each. An object's newest field manager is not always
+// its writer, because undo and import store old bytes with their old managers.
+type writers struct {
+	previous kube.Object
+	seen     map[uint64]bool // the hashes of earlier versions
+}
+
+// next takes a record with its object, and returns its writer, or "" if that is unknown.
+func (w *writers) next(r *record.Record, o kube.Object) string {
+	if o.Kind == "" {
+		return ""
+	}
+	if w.seen == nil {
+		w.seen = map[uint64]bool{}
+	}
+	sum := maphash.Bytes(seed, r.Value)
+	previous, repeated := w.previous, w.seen[sum]
+	w.previous, w.seen[sum] = o, true
+	switch {
+	case r.Version == 1 && o.UID != "" && o.UID == previous.UID:
+		return writerUndo
+	case repeated:
+		return ""
+	case o.Deleting && previous.Kind != "" && !previous.Deleting:
+		return "" // Kubernetes doesn't record who begins a deletion
+	}
+	return recentManager(r, &o, &previous)
+}
+
+// recentManager returns an object's newest field manager, unless that entry is too old to have caused the record.
+func recentManager(r *record.Record, o, previous *kube.Object) string {
+	if at := o.ManagedAt(); !at.IsZero() && r.CreatedAt.Sub(at) > managerLag {
+		return ""
+	}
+	return o.Writer(previous)
+}

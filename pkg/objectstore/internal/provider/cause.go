@@ -1,0 +1,161 @@
+package provider
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+)
+
+// Cause is what stands in the way of a request. Each provider recognises it in its own
+// server's answers; the words are the same for all.
+type Cause int
+
+const (
+	Other Cause = iota // the server's own words are the best there are
+	NoBucket
+	WrongCredentials
+	ExpiredCredentials
+	MissingPermission
+	Forbidden // by a setting or the state of the account, whatever the permissions are
+	WrongClock
+	QuotaUsedUp
+	DiskFull
+	Retention // what exists may not be replaced or deleted
+	WrongRegion
+	WrongScheme // http where the server speaks https, or the other way round
+	UnknownAuthority
+	UnknownHost
+	Unreachable
+	NoAnswer
+	Throttled
+)
+
+// Report is all that the words about a failed request depend on.
+type Report struct {
+	Cause Cause
+
+	Service  string // such as S3
+	Bucket   string
+	Endpoint string // empty: the service's own
+	Op       string
+	Object   string // its full name
+
+	Credentials string        // WrongCredentials: where they come from
+	Permission  string        // MissingPermission: what it takes
+	Ahead       time.Duration // WrongClock: the server's clock against ours; 0: not known
+	Region      string        // WrongRegion: the right one, if the server told
+	Advice      string        // Forbidden, Throttled, UnknownHost: what may help, in this service
+	Said        string        // Other, Forbidden, Unreachable: what the server, or the network, said
+}
+
+// String says in one line what is wrong, and then what to do.
+func (r Report) String() string {
+	at, endpoint := "", "storage.endpoint"
+	if r.Endpoint != "" {
+		at = " at " + r.Endpoint
+	} else {
+		endpoint = r.Service
+	}
+	switch r.Cause {
+	case NoBucket:
+		return fmt.Sprintf("bucket %q does not exist%s: create it or correct storage.bucket_name", r.Bucket, at)
+	case WrongCredentials:
+		return fmt.Sprintf("%s refused the credentials: check %s", r.Service, r.Credentials)
+	case ExpiredCredentials:
+		return "the credentials have expired: renew them and start again, or use a role, whose credentials are renewed by themselves"
+	case MissingPermission:
+		return fmt.Sprintf("the credentials lack a permission: %s of %s takes %s (docs/iam.md)", r.Op, r.Object, r.Permission)
+	case Forbidden:
+		return fmt.Sprintf("%s refuses access (%s): %s", r.Service, r.Said, r.Advice)
+	case WrongClock:
+		return r.clock()
+	case QuotaUsedUp:
+		return fmt.Sprintf("the quota of bucket %q is used up: raise it or free some space", r.Bucket)
+	case DiskFull:
+		return fmt.Sprintf("the object storage server%s has no space left: free some", at)
+	case Retention:
+		return fmt.Sprintf("bucket %q has a retention policy or a hold, under which %s can't be replaced or deleted: remove it, or use a bucket without", r.Bucket, r.Object)
+	case WrongRegion:
+		if r.Region != "" {
+			return fmt.Sprintf("bucket %q is in region %s: set storage.region to it", r.Bucket, r.Region)
+		}
+		return fmt.Sprintf("bucket %q is in another region or at another endpoint: correct storage.region or storage.endpoint", r.Bucket)
+	case WrongScheme:
+		if strings.HasPrefix(r.Endpoint, "https:") {
+			return endpoint + " speaks http, not https"
+		}
+		return endpoint + " speaks https, not http"
+	case UnknownAuthority:
+		return fmt.Sprintf("the certificate of %s is not from an authority that this machine trusts: install that authority's certificate", r.where())
+	case UnknownHost:
+		return fmt.Sprintf("the name of %s can't be resolved: check %s", r.where(), r.Advice)
+	case Unreachable:
+		return fmt.Sprintf("can't reach %s: %s", r.where(), r.Said)
+	case NoAnswer:
+		return fmt.Sprintf("no useful answer from %s to %s of %s: %s", r.where(), r.Op, r.Object, r.Said)
+	case Throttled:
+		return strings.TrimSuffix(fmt.Sprintf("%s asks for fewer requests (%s of %s): %s", r.Service, r.Op, r.Object, r.Advice), ": ")
+	default:
+		return fmt.Sprintf("%s answered %s of %s: %s", r.Service, r.Op, r.Object, r.Said)
+	}
+}
+
+func (r Report) where() string {
+	if r.Endpoint != "" {
+		return r.Endpoint
+	}
+	return r.Service
+}
+
+func (r Report) clock() string {
+	off := "differs from"
+	if d := r.Ahead.Round(time.Minute); d > 0 {
+		off = fmt.Sprintf("is %d min behind", d/time.Minute)
+	} else if d < 0 {
+		off = fmt.Sprintf("is %d min ahead of", -d/time.Minute)
+	}
+	return fmt.Sprintf("this machine's clock %s %s's: set it, and keep it right by NTP", off, r.Service)
+}
+
+// Unanswered fills in why there was no answer to a: err, or what ended the request before.
+func (r Report) Unanswered(a *Attempt, err error) Report {
+	var (
+		authority x509.UnknownAuthorityError
+		dns       *net.DNSError
+		op        *net.OpError
+	)
+	switch {
+	case errors.Is(err, http.ErrSchemeMismatch):
+		r.Cause = WrongScheme
+	case errors.As(err, &authority):
+		r.Cause = UnknownAuthority
+	case errors.As(err, &dns) && dns.IsNotFound:
+		r.Cause = UnknownHost
+		if r.Advice == "" {
+			r.Advice = "storage.endpoint and the machine's DNS"
+		}
+	case errors.As(err, &op) && op.Op == "dial":
+		r.Cause, r.Said = Unreachable, op.Err.Error()
+	case context.Cause(a.ctx) != nil:
+		r.Cause, r.Said = NoAnswer, context.Cause(a.ctx).Error()
+	default:
+		r.Cause, r.Said = NoAnswer, innermost(err).Error()
+	}
+	return r
+}
+
+// innermost is the end of err's chain: what happened, without who reported it.
+func innermost(err error) error {
+	for {
+		next := errors.Unwrap(err)
+		if next == nil {
+			return err
+		}
+		err = next
+	}
+}
