@@ -71,7 +71,7 @@ func mayMarkCorrupt(dir string, now time.Time) error {
 
 // belongs says whether a file belongs to one that has the database's name.
 func belongs(name string) bool {
-	return slices.ContainsFunc(beside, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
+	return slices.ContainsFunc(sidecarSuffixes, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
 }
 
 // checkTrusted says ErrCorrupt of a file that was marked corrupt. A note about another file, in whose
@@ -127,7 +127,7 @@ func SetAside(dir string) (path string, err error) {
 	if err := fsutil.SyncDir(dir); err != nil {
 		return "", fmt.Errorf("mvcc: set aside: %w", err)
 	}
-	for _, suffix := range beside {
+	for _, suffix := range sidecarSuffixes {
 		if err := os.Rename(from+suffix, to+suffix); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return "", fmt.Errorf("mvcc: set aside: %w", err)
 		}
@@ -135,8 +135,8 @@ func SetAside(dir string) (path string, err error) {
 	return to, nil
 }
 
-// beside are the suffixes of what may lie beside the database and belongs to it.
-var beside = []string{"-wal", "-shm", "-journal", markedCorrupt, markedUnconfirmed, markedDisputed}
+// sidecarSuffixes are the suffixes of what may lie beside the database and belongs to it.
+var sidecarSuffixes = []string{"-wal", "-shm", "-journal", markedCorrupt, markedUnconfirmed, markedDisputed}
 
 func freeName(name string) (string, error) {
 	for i := 0; i < 1000; i++ { // a file for each second is taken at most a few times

@@ -317,7 +317,7 @@ func dropStale(path string) error {
 	case err == nil && st.Size() > 0:
 		return fmt.Errorf("%w: %s has %d bytes", ErrCorrupt, path, st.Size())
 	}
-	for _, suffix := range beside {
+	for _, suffix := range sidecarSuffixes {
 		if err := os.Remove(path + suffix); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return fmt.Errorf("mvcc: remove stale %s: %w", path+suffix, err)
 		}
