@@ -201,7 +201,7 @@ func TestWrongName(t *testing.T) {
 	}
 }
 
-// A plain cluster's node has picked up a keyring in another bucket, as commit d3e319c4 allows.
+// A plain cluster's node has picked up a keyring in another bucket, as 0.3.0 allows.
 func TestStrayKeyringInTheDataDirectory(t *testing.T) {
 	e := newEstate(t, "", "none", "other")
 	later(t, func(l *lan) {

@@ -37,7 +37,7 @@ func TestPlainNodeThatIsBrieflyDown(t *testing.T) {
 	})
 }
 
-// The node of an encrypted cluster has brought its keyring into a plain cluster's bucket, as commit d3e319c4 allows.
+// The node of an encrypted cluster has brought its keyring into a plain cluster's bucket, as 0.3.0 allows.
 func TestCancel(t *testing.T) {
 	inFixture(t, func(f *fixture) {
 		f.elect(nil)()

@@ -51,7 +51,7 @@ const proxyText = `This data directory is Netsy's. etcd would begin an empty clu
 
 // MarkDataDir saves the peer URLs for later starts, and makes etcd's own program refuse the data directory.
 //
-// A file named member would stop etcd too, but RKE2 fails unless it can look for member/wal. And the release d3e319c4
+// A file named member would stop etcd too, but RKE2 fails unless it can look for member/wal. And the release 0.3.0
 // refuses a directory with member/wal or member/snap.
 func (c *Config) MarkDataDir() error {
 	dir := c.Process.DataDir

@@ -103,7 +103,7 @@ func (s *storm) mend(i int) {
 	s.ills = slices.Delete(s.ills, i, i+1)
 }
 
-// unproved is what a process of b69de55 (-beside) says that ends because it can't prove, at its start,
+// unproved is what a process of 0.1.0 (-beside) says that ends because it can't prove, at its start,
 // that the bucket keeps its conditions. Whoever runs it starts it again.
 var unproved = regexp.MustCompile(`probing s3:|the probe's scratch object`)
 
@@ -204,7 +204,7 @@ func (s *storm) pause() (ill, bool) {
 // run under one id.
 func (s *storm) twin() (ill, bool) {
 	m, ok := s.member(s.Nodes())
-	if !ok || released(m) { // b69de55 leaves such a node unreachable
+	if !ok || released(m) { // 0.1.0 leaves such a node unreachable
 		return ill{}, false
 	}
 	m.Pause()

@@ -8,7 +8,7 @@ released=(b69de550db27ec7cf02a6f0b4e511f59b40d9d74 a438b3d654adee0abe5c4779582fa
   7a3d47437b8b0535a520fc8c60f55527a1219520)
 # These packages are promised whole, with their subpackages. Of the others, testdata/importer names what is promised.
 promised='config|datafile|devcluster|embed|etcdsnap|identity|netsypb|objectstore|record'
-# What apidiff reports, and is accepted: a generated gRPC client gains methods with its service, and a438b3d itself gave
+# What apidiff reports, and is accepted: a generated gRPC client gains methods with its service, and 0.2.0 itself gave
 # config.Process a field that can't be compared.
 accepted='/internal/|peerpb\.\w+Client\.\w+: added$|config\.Process: old is comparable'
 

@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// TestKeyringInTheWrongBucket lets a node of d3e319c4 spoil a plain cluster's bucket, and takes the way back that
+// TestKeyringInTheWrongBucket lets a node of 0.3.0 spoil a plain cluster's bucket, and takes the way back that
 // docs/encryption.md describes.
 func TestKeyringInTheWrongBucket(t *testing.T) {
 	t.Parallel()
