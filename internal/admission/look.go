@@ -118,7 +118,7 @@ func (f *facts) compareDisk(ctx context.Context, reg *registry.Registry, peeked 
 	case seen.ID == "" || c.HistoryID == "":
 		f.disk = diskUnnamed
 	case seen.ID == c.HistoryID:
-		f.disk, f.wentBack = diskOwn, registry.CompareVersions(seen, c.Mark()) != nil
+		f.disk, f.wentBack = diskOwn, registry.CompareVersions(seen, c.ClusterVersion()) != nil
 	default:
 		f.disk = diskOther
 	}

@@ -54,7 +54,7 @@ func (k fileKeys) Key(id datafile.KeyID) (*datafile.Key, error) {
 		if err != nil {
 			return nil, err
 		}
-		return encryption.Of(keyring.Visit(ctx, st, k.master)).Key(ctx, id)
+		return encryption.Of(keyring.OpenReadOnly(ctx, st, k.master)).Key(ctx, id)
 	}
 	st, _, err := openSource(k.c)
 	if errors.As(err, new(*flags.UsageError)) {

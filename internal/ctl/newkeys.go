@@ -112,7 +112,7 @@ func (k newKeys) install(ctx context.Context, st objectstore.Store) (objectstore
 	case k.master != nil:
 		ring, err = keyring.Create(ctx, st, k.master)
 	default:
-		return keyring.Visit(ctx, st, ""), nil // which refuses a plain file beside a keyring
+		return keyring.OpenReadOnly(ctx, st, ""), nil // which refuses a plain file beside a keyring
 	}
 	if err != nil {
 		return nil, fmt.Errorf("making the keyring of %s: %w", st, err)

@@ -100,7 +100,7 @@ func isHome(ctx context.Context, dir string) bool {
 		return false
 	}
 	st, err := open.Open(ctx, s.Open())
-	return err == nil && backup.AwaitHome(ctx, st, func() {}) == nil
+	return err == nil && backup.WaitUntilActive(ctx, st, func() {}) == nil
 }
 
 // holdsHistory reports whether a cluster has begun in a bucket, or has a snapshot there to begin with. It creates no directory.

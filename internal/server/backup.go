@@ -25,7 +25,7 @@ import (
 // destination of a move it waits for the move.
 func (d *process) awaitHome(ctx context.Context) error {
 	err := d.awaitStorage(ctx, func() error {
-		return backup.AwaitHome(ctx, d.store, func() {
+		return backup.WaitUntilActive(ctx, d.store, func() {
 			d.neverJoined.Store(false) // the machine reaches its bucket, and waits on purpose
 			d.tellStatus("waiting for netsyctl cluster move")
 			d.log.Info("waiting for netsyctl cluster move to make this bucket the cluster's home", "event", logevent.MoveAwaited)
@@ -114,7 +114,7 @@ func newCopyProcess(ctx context.Context, o Options) (*process, error) {
 		return nil, &Misconfigured{err}
 	}
 	err = d.awaitStorage(ctx, func() error { return d.learnClusterID(ctx) })
-	d.store = keyring.Visit(ctx, d.store, o.Settings.Cluster.Encryption.Key) // while its KMS is away, each pass fails and says so
+	d.store = keyring.OpenReadOnly(ctx, d.store, o.Settings.Cluster.Encryption.Key) // while its KMS is away, each pass fails and says so
 	return d, err
 }
 

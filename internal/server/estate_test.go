@@ -72,7 +72,7 @@ func newEstate(t *testing.T, ca, ownKey, otherKey string) *estate {
 func (e *estate) derive(l *lan) {
 	ctx, key := l.Context(), e.keys[e.keyOf["own"]]
 	copier := func(from, to string) *backup.Copier {
-		return backup.New(backup.Options{Source: keyring.Visit(ctx, e.buckets[from], key), Copy: e.buckets[to], ClusterID: config.DefaultClusterID})
+		return backup.New(backup.Options{Source: keyring.OpenReadOnly(ctx, e.buckets[from], key), Copy: e.buckets[to], ClusterID: config.DefaultClusterID})
 	}
 	copied, err := copier("own", "copy").Once(ctx)
 	l.must(err)
@@ -80,7 +80,7 @@ func (e *estate) derive(l *lan) {
 	_, err = (&backup.Mover{Copier: copier("retired", "moved"), Step: func(string, ...any) {}}).Move(ctx)
 	l.must(err)
 
-	source, target := keyring.Visit(ctx, e.buckets["copy"], key), objectstore.Store(e.buckets["restored"])
+	source, target := keyring.OpenReadOnly(ctx, e.buckets["copy"], key), objectstore.Store(e.buckets["restored"])
 	draft, _, err := restore.Make(ctx, restore.Options{Source: source, Target: restore.Target{Revision: copied.Revision}})
 	l.must(err)
 	defer draft.Close()

@@ -40,7 +40,7 @@ func (d *process) admitOnce(ctx context.Context) error {
 	impatient, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 	err := retry.Do(ctx, retry.Attempts, func(int, error) {}, func() error {
-		if err := backup.AwaitHome(impatient, d.store, func() { giveUp(errMoveAwaited) }); err != nil {
+		if err := backup.WaitUntilActive(impatient, d.store, func() { giveUp(errMoveAwaited) }); err != nil {
 			return err
 		}
 		return d.look(ctx, keyring.RoleCompactor)

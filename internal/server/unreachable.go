@@ -84,7 +84,7 @@ func (d *process) renewedLock(ctx context.Context) *leaderlock.Status {
 
 // vouchesFor reports whether a renewed lock shows that a node runs. Only then is the network to blame for its silence.
 func vouchesFor(lock *leaderlock.Status, nodeID string) bool {
-	return lock != nil && (strings.HasPrefix(lock.LeaderID, "node-"+nodeID+"/") || lock.Reach != nil && slices.Contains(lock.Reach.Nodes, nodeID))
+	return lock != nil && (strings.HasPrefix(lock.LeaderID, "node-"+nodeID+"/") || lock.Connectivity != nil && slices.Contains(lock.Connectivity.Nodes, nodeID))
 }
 
 // whyUnreachable returns the cause and the cure if the node doesn't answer at its address, else "".

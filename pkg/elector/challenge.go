@@ -28,7 +28,7 @@ const (
 )
 
 // reach returns what this elector records in the lock; nil until it leads and has looked for nodes.
-func (e *Elector) reach() *leaderlock.Reach {
+func (e *Elector) reach() *leaderlock.Connectivity {
 	l := e.leader.Load()
 	if l == nil {
 		return nil
@@ -70,7 +70,7 @@ func (e *Elector) watchLeader(ctx context.Context) {
 		}
 		lock, own, err := e.compare(ctx, list)
 		switch {
-		case err != nil || lock.Reach == nil || !outreaches(own, *lock.Reach): // the lock reports trouble with the bucket
+		case err != nil || lock.Connectivity == nil || !outreaches(own, *lock.Connectivity): // the lock reports trouble with the bucket
 			ahead = advantage{}
 		case ahead.over != lock.Holder:
 			ahead = advantage{over: lock.Holder, since: time.Now(), version: lock.Version}
@@ -84,15 +84,15 @@ func (e *Elector) watchLeader(ctx context.Context) {
 
 // challenge asks the leader to hand over. The write may collide with a renewal, so it is repeated across one renewal
 // interval. The next comparison is no substitute: it can fall on the same moment of every interval.
-func (e *Elector) challenge(ctx context.Context, lock leaderlock.Status, own leaderlock.Reach) {
+func (e *Elector) challenge(ctx context.Context, lock leaderlock.Status, own leaderlock.Connectivity) {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
 	leader, began := lock.Holder, time.Now()
-	for lock.Holder == leader && lock.Reach != nil && outreaches(own, *lock.Reach) {
+	for lock.Holder == leader && lock.Connectivity != nil && outreaches(own, *lock.Connectivity) {
 		err := e.lock.Challenge(ctx, lock)
 		if err == nil {
 			e.opt.Logger.Warn("the leading elector is cut off from nodes that this one reaches: asking it to hand over",
-				"event", logevent.ElectorChallenged, "leader_id", lock.LeaderID, "leader_reaches", lock.Reach.Nodes, "reaches", own.Nodes)
+				"event", logevent.ElectorChallenged, "leader_id", lock.LeaderID, "leader_reaches", lock.Connectivity.Nodes, "reaches", own.Nodes)
 			return
 		}
 		if time.Since(began) < leaderlock.DefaultRenewEvery && wait.For(ctx, challengeAgainAfter) == nil {
@@ -127,7 +127,7 @@ func (e *Elector) doubtsLeader(ctx context.Context) bool {
 
 // compare returns the lock, which has the leader's reach, and this elector's own reach. It reads the lock last, because
 // a challenge is conditional on that version.
-func (e *Elector) compare(ctx context.Context, list *roster) (lock leaderlock.Status, own leaderlock.Reach, err error) {
+func (e *Elector) compare(ctx context.Context, list *roster) (lock leaderlock.Status, own leaderlock.Connectivity, err error) {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
 	nodes, err := list.get(ctx)

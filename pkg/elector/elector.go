@@ -58,7 +58,7 @@ func New(opt Options) (*Elector, error) {
 	lock, err := leaderlock.New(leaderlock.Options{
 		Store: opt.Store, Keys: keys, Key: LockKey, ClusterID: opt.ClusterID,
 		LeaderID: opt.LeaderID, Address: opt.AdvertiseAddr, Sole: opt.SoleLeaderID,
-		Ask: ask, Reach: e.reach, RenewEvery: opt.LockRenewEvery, Timeout: opt.LockTimeout, Logger: opt.Logger,
+		Ask: ask, Connectivity: e.reach, RenewEvery: opt.LockRenewEvery, Timeout: opt.LockTimeout, Logger: opt.Logger,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("elector: %w", err)

@@ -73,7 +73,7 @@ func (e *Elector) mayCreate(ctx context.Context) error {
 		return err
 	}
 	for _, r := range reports {
-		if objection := r.Objection(nil); objection != nil {
+		if objection := r.ElectionBlocker(nil); objection != nil {
 			return objection
 		}
 	}
@@ -164,9 +164,9 @@ func (t *testimony) objection(c *registry.Cluster) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	slices.SortFunc(t.reports, func(a, b registry.HistoryReport) int { return cmp.Compare(a.NodeID, b.NodeID) })
-	mark := c.Mark()
+	mark := c.ClusterVersion()
 	for _, r := range t.reports {
-		if objection := r.Objection(&mark); objection != nil {
+		if objection := r.ElectionBlocker(&mark); objection != nil {
 			return transientError{objection}
 		}
 	}

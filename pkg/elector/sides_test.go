@@ -17,7 +17,7 @@ import (
 // Every pair of reaches over five nodes. Each hand-over raises the leader's rank, so the lock can't go round in circles.
 func TestOutreachesExhaustively(t *testing.T) {
 	const nodes = 1<<5 - 1
-	reach := func(code uint) (r leaderlock.Reach, rank int) {
+	reach := func(code uint) (r leaderlock.Connectivity, rank int) {
 		for _, n := range refs(code & nodes) {
 			r.Nodes = append(r.Nodes, n.NodeID)
 		}

@@ -102,7 +102,7 @@ func (h *history) check(ctx context.Context, withLog bool) (*registry.Cluster, e
 	case err != nil:
 		return nil, err
 	case known:
-		mismatch = registry.CompareVersions(seen, c.Mark())
+		mismatch = registry.CompareVersions(seen, c.ClusterVersion())
 	}
 	if mismatch == nil && withLog {
 		if mismatch, err = h.checkLog(ctx, end); err != nil {
@@ -116,7 +116,7 @@ func (h *history) check(ctx context.Context, withLog bool) (*registry.Cluster, e
 	if h.setMismatch(mismatch); mismatch != nil {
 		return nil, nil
 	}
-	h.Saw(c.Mark())
+	h.Saw(c.ClusterVersion())
 	if withLog {
 		h.remember(func(m *memory) { m.Checked = end })
 	}

@@ -106,5 +106,5 @@ func (k *keeper) clusterWorks(ctx context.Context, o *Options) bool {
 	if lock.Version != k.lock {
 		k.lock, k.renewed = lock.Version, time.Now()
 	}
-	return lock.Reach != nil && lock.Reach.Serving && time.Since(k.renewed) < leaderlock.DefaultTimeout
+	return lock.Connectivity != nil && lock.Connectivity.Serving && time.Since(k.renewed) < leaderlock.DefaultTimeout
 }

@@ -71,7 +71,7 @@ func (h *history) loadable(ctx context.Context, c *scrub.Checker) error {
 
 // vouch returns why the node's copy must not be written into a bucket with this cluster.json, or nil.
 func (h *history) vouch(c *registry.Cluster) error {
-	if seen, known := h.Seen(); !known || !h.repairable() || registry.CompareVersions(seen, c.Mark()) != nil {
+	if seen, known := h.Seen(); !known || !h.repairable() || registry.CompareVersions(seen, c.ClusterVersion()) != nil {
 		return errors.New("the bucket doesn't hold the history that the node remembers: see netsyctl status")
 	}
 	return nil

@@ -92,7 +92,7 @@ func (b *bucket) view() objectstore.Store {
 	if b.keyFile == "" {
 		return b.mem
 	}
-	return keyring.Visit(context.Background(), b.mem, b.keyFile)
+	return keyring.OpenReadOnly(context.Background(), b.mem, b.keyFile)
 }
 
 // laxConditions is a store that ignores the condition of a deletion, and lets a write that asks for a version create

@@ -119,14 +119,14 @@ func (w *keyedWorld) retireAllOld() {
 // copier may replace nothing in the copy.
 func (w *keyedWorld) copier(key string, faults ...fault.Fault) *backup.Copier {
 	o := w.options(faults...)
-	o.Source = keyring.Visit(w.t.Context(), o.Source, key)
+	o.Source = keyring.OpenReadOnly(w.t.Context(), o.Source, key)
 	return backup.New(o)
 }
 
 // recovered checks the copy with nothing but the recovery key, and returns where it ends.
 func (w *keyedWorld) recovered() record.Revision {
 	w.t.Helper()
-	st := keyring.Visit(w.t.Context(), w.copy, w.recovery)
+	st := keyring.OpenReadOnly(w.t.Context(), w.copy, w.recovery)
 	verifytest.Sound(w.t, st)
 	end, err := backup.End(w.t.Context(), w.copy) // without a key
 	must(w.t, err)
@@ -179,7 +179,7 @@ func TestCopyFollowsTheKeyring(t *testing.T) {
 		}
 		// The source has retired plain files, and the first data key.
 		for _, rev := range []record.Revision{w.snapshots[0] - 14, w.snapshots[0] - 8} {
-			w.restores(keyring.Visit(w.t.Context(), w.copy, w.recovery), restore.Target{Revision: rev})
+			w.restores(keyring.OpenReadOnly(w.t.Context(), w.copy, w.recovery), restore.Target{Revision: rev})
 		}
 	})
 }
@@ -193,7 +193,7 @@ func TestCopyThatSleptThroughItAll(t *testing.T) {
 		w.rotate()
 		w.retireAllOld()
 		w.copyKilled()
-		w.restores(keyring.Visit(w.t.Context(), w.copy, w.recovery), restore.Target{Revision: before})
+		w.restores(keyring.OpenReadOnly(w.t.Context(), w.copy, w.recovery), restore.Target{Revision: before})
 
 		m := w.keyedMover(w.master)
 		if _, err := m.Move(w.t.Context()); err == nil || !strings.Contains(err.Error(), "has retired") {
@@ -232,7 +232,7 @@ func TestReportNamesTheKeysOfTheCopy(t *testing.T) {
 			return r.Keys.Blocks(w.ring.Document(), id)
 		}
 		pass := func() {
-			o := backup.Options{Source: keyring.Visit(ctx, w.Store, w.master), Copy: w.copy, ClusterID: clusterID, Report: true}
+			o := backup.Options{Source: keyring.OpenReadOnly(ctx, w.Store, w.master), Copy: w.copy, ClusterID: clusterID, Report: true}
 			must(w.t, backup.New(o).Pass(ctx))
 		}
 		w.switchOn()
@@ -255,7 +255,7 @@ func TestReportNamesTheKeysOfTheCopy(t *testing.T) {
 }
 
 func (w *keyedWorld) keyedMover(key string) *backup.Mover {
-	o := backup.Options{Source: keyring.Visit(w.t.Context(), w.Store, key), Copy: w.copy, ClusterID: clusterID}
+	o := backup.Options{Source: keyring.OpenReadOnly(w.t.Context(), w.Store, key), Copy: w.copy, ClusterID: clusterID}
 	return &backup.Mover{Copier: backup.New(o), Step: func(string, ...any) {}}
 }
 
@@ -272,7 +272,7 @@ func TestMoveJustAfterTheSwitch(t *testing.T) {
 		if plain := plainFiles(t, w.copy); len(plain) > 0 || len(plainFiles(t, w.Store)) == 0 {
 			t.Errorf("the new bucket has the plain files %v", plain)
 		}
-		home := keyring.Visit(ctx, w.copy, w.recovery)
+		home := keyring.OpenReadOnly(ctx, w.copy, w.recovery)
 		verifytest.Sound(t, home)
 		c, versions := list(t, w.copy), func(o objectstore.Info) bool { return strings.HasPrefix(o.Key, keyring.CopyPrefix) }
 		if !c.Has(bucket.KeyringKey) || slices.ContainsFunc(c.Documents, versions) || w.restores(home, restore.Target{Time: time.Unix(4e9, 0)}) != w.end() {

@@ -326,9 +326,9 @@ func (m *Mover) copyMembers(ctx context.Context) error {
 	})
 }
 
-// AwaitHome returns nil once a cluster may run in the bucket. It waits while the bucket is the destination of a move,
+// WaitUntilActive returns nil once a cluster may run in the bucket. It waits while the bucket is the destination of a move,
 // and calls waiting before it does. It returns a *NotHomeError for any other copy, and for a retired bucket.
-func AwaitHome(ctx context.Context, st objectstore.Store, waiting func()) error {
+func WaitUntilActive(ctx context.Context, st objectstore.Store, waiting func()) error {
 	for told := false; ; told = true {
 		head, err := registry.ReadHead(ctx, st)
 		if err == nil {

@@ -140,7 +140,7 @@ func TestMoveWaitsForUploadAndLeases(t *testing.T) {
 		})
 		wg.Go(func() { // a node that is started on the new bucket
 			waited := false
-			err := backup.AwaitHome(t.Context(), w.copy, func() { waited = true })
+			err := backup.WaitUntilActive(t.Context(), w.copy, func() { waited = true })
 			if _, missing := w.copy.Stat(t.Context(), registry.ClusterKey); err != nil || missing != nil || !waited {
 				t.Errorf("a process goes on: %v, %v, waited: %t", err, missing, waited)
 			}
@@ -164,7 +164,7 @@ func TestMoveRefusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, ctx := livedIn(t), t.Context()
 		notHome := func(st objectstore.Store) bool {
-			return errors.As(backup.AwaitHome(ctx, st, nil), new(*backup.NotHomeError))
+			return errors.As(backup.WaitUntilActive(ctx, st, nil), new(*backup.NotHomeError))
 		}
 		for _, denied := range []fault.Match{fault.Puts("chunks/"), fault.Ops("leader/", "delete"), fault.Puts(registry.ClusterKey)} {
 			m := w.mover()

@@ -14,12 +14,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Visit returns a bucket, or a copy of one, with its keys. It is for netsyctl and the copier, which are no members of the
+// OpenReadOnly returns a bucket, or a copy of one, with its keys. It is for netsyctl and the copier, which are no members of the
 // cluster and never write its keyring. setting names a master key as for ParseMaster, and may be empty.
 //
-// Visit doesn't fail, because much works without keys. If they can't be opened, whatever needs one fails and says why.
+// OpenReadOnly doesn't fail, because much works without keys. If they can't be opened, whatever needs one fails and says why.
 // Without a setting no request is made until then.
-func Visit(ctx context.Context, st objectstore.Store, setting string) objectstore.Store {
+func OpenReadOnly(ctx context.Context, st objectstore.Store, setting string) objectstore.Store {
 	v := &visitor{store: st, setting: setting}
 	if setting != "" {
 		_, _ = v.open(ctx) // so that forged plain files are refused from the first read on
@@ -27,7 +27,7 @@ func Visit(ctx context.Context, st objectstore.Store, setting string) objectstor
 	return encryption.With(st, v)
 }
 
-// Of returns the keyring of a store from Visit, or of a server's store. It returns ErrNoKeyring if there is none. If no
+// Of returns the keyring of a store from OpenReadOnly, or of a server's store. It returns ErrNoKeyring if there is none. If no
 // master key was given, the Ring's errors name the keys that are needed.
 func Of(ctx context.Context, st objectstore.Store) (*Ring, error) {
 	switch keys := encryption.Of(st).(type) {

@@ -222,8 +222,8 @@ func (l *Lock) changeHolder(ctx context.Context, from seen, leader string) (seen
 // tried is returned too, without version.
 func (l *Lock) swap(ctx context.Context, from seen, leader, standby string) (seen, time.Time, error) {
 	b := body{LeaderID: leader, Address: l.o.Address, Session: l.session, Standby: standby, HasKey: l.o.Keys != nil}
-	if leader != "" && l.o.Reach != nil {
-		b.Reach = l.o.Reach()
+	if leader != "" && l.o.Connectivity != nil {
+		b.Connectivity = l.o.Connectivity()
 	}
 	next, sent, err := l.write(ctx, from, b)
 	if err == nil && leader == l.o.LeaderID {

@@ -18,8 +18,8 @@ import (
 // If either process dies on the way, the lock goes stale as usual. Earlier versions record no reach, so they are never
 // challenged.
 
-// Reach is the part of the cluster that an elector can talk to.
-type Reach struct {
+// Connectivity is the part of the cluster that an elector can talk to.
+type Connectivity struct {
 	Nodes    []string `json:"nodes"`     // ids of the nodes that answer and could be elected
 	Serving  bool     `json:"serving"`   // the Primary is among them, and active
 	CanElect bool     `json:"can_elect"` // they are enough for an election
@@ -36,11 +36,11 @@ type challenger struct {
 // Challenge asks the holder to hand the lock over to this process, whose Run then takes it. It fails if the lock has
 // changed since s was read.
 func (l *Lock) Challenge(ctx context.Context, s Status) error {
-	if s.Reach == nil {
+	if s.Connectivity == nil {
 		return errors.New("leaderlock: the holder takes no challenge")
 	}
 	next := s.seen.body
-	next.Standby, next.Reach = "", nil
+	next.Standby, next.Connectivity = "", nil
 	next.Challenger = challenger{LeaderID: l.o.LeaderID, Address: l.o.Address, Session: l.session, Of: next.WriteID}
 	_, _, err := l.write(ctx, s.seen, next)
 	select {

@@ -19,7 +19,7 @@ func TestChallenge(t *testing.T) {
 			bubble(t, func(t *testing.T, s objectstore.Store) {
 				all := map[string]*contender{}
 				for _, id := range []string{"holder", "bystander", "challenger"} {
-					all[id] = contend(t, s, id, func(o *Options) { o.Reach = func() *Reach { return &Reach{} } })
+					all[id] = contend(t, s, id, func(o *Options) { o.Connectivity = func() *Connectivity { return &Connectivity{} } })
 					defer all[id].stop(t)
 					time.Sleep(time.Second)
 				}
@@ -94,7 +94,7 @@ func TestDeposedHolderComesLast(t *testing.T) {
 					var last *contender
 					for _, id := range ids {
 						last = contend(t, s, id, func(o *Options) {
-							o.Reach = func() *Reach { return &Reach{} }
+							o.Connectivity = func() *Connectivity { return &Connectivity{} }
 							o.Ask = func(context.Context, Holder, Probe) (Answer, error) { return Answer{}, errors.New("no route") }
 						})
 						defer last.stop(t)

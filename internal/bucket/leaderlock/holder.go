@@ -35,8 +35,8 @@ type body struct {
 	Standby   string    `json:"standby,omitempty"` // the name under which one waits who may take the lock before the timeout
 	HasKey    bool      `json:"has_key,omitempty"` // the writer has opened the keyring
 
-	Reach      *Reach     `json:"reach,omitempty"` // nil: the holder doesn't tell, or is challenged already
-	Challenger challenger `json:"challenger,omitzero"`
+	Connectivity *Connectivity `json:"reach,omitempty"` // nil: the holder doesn't tell, or is challenged already
+	Challenger   challenger    `json:"challenger,omitzero"`
 }
 
 // seen is one version of the lock object.
@@ -105,8 +105,8 @@ func ReadVersion(ctx context.Context, store objectstore.Store, key, clusterID st
 type Status struct {
 	Holder
 	objectstore.Info
-	HasKey bool   // the process that holds it, or held it last, has a master key
-	Reach  *Reach // nil: the holder doesn't tell, or is challenged already
+	HasKey       bool          // the process that holds it, or held it last, has a master key
+	Connectivity *Connectivity // nil: the holder doesn't tell, or is challenged already
 
 	seen seen
 }
@@ -121,5 +121,5 @@ func ReadStatus(ctx context.Context, store objectstore.Store, key, clusterID str
 	if err != nil {
 		return Status{}, err
 	}
-	return Status{Holder{LeaderID: s.LeaderID, Address: s.Address}, info, s.HasKey, s.Reach, s}, nil
+	return Status{Holder{LeaderID: s.LeaderID, Address: s.Address}, info, s.HasKey, s.Connectivity, s}, nil
 }

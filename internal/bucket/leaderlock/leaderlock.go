@@ -60,8 +60,8 @@ type Options struct {
 	// those who wait the looking, and makes them standbys. nil: no holder is asked.
 	Ask func(context.Context, Holder, Probe) (Answer, error)
 
-	// Reach returns what each renewal records of the holder. If it is nil, or returns nil, nobody challenges the holder.
-	Reach func() *Reach
+	// Connectivity returns what each renewal records of the holder. If it is nil, or returns nil, nobody challenges the holder.
+	Connectivity func() *Connectivity
 
 	RenewEvery time.Duration // also how often others look if no holder can be asked
 	Timeout    time.Duration // without renewal, until others take over

@@ -113,7 +113,7 @@ func (r *Registry) putCluster(ctx context.Context, c Cluster, cond objectstore.C
 	}
 	c.version = v
 	if r.witness != nil {
-		r.witness.Saw(c.Mark())
+		r.witness.Saw(c.ClusterVersion())
 	}
 	return c, nil
 }

@@ -27,10 +27,10 @@ func HistoryReportOf(s *peerpb.NodeState) HistoryReport {
 	return r
 }
 
-// Objection returns why no epoch may begin on a cluster.json at mark now, given this node's report, or nil. A nil now
+// ElectionBlocker returns why no epoch may begin on a cluster.json at mark now, given this node's report, or nil. A nil now
 // means that there is no cluster.json, and the question is whether one may be created. The report may be newer than
 // now, so an objection is certain only if it still stands after cluster.json was read again.
-func (r HistoryReport) Objection(now *ClusterVersion) *MismatchError {
+func (r HistoryReport) ElectionBlocker(now *ClusterVersion) *MismatchError {
 	found := r.Mismatch
 	switch {
 	case now == nil && r.Promised > 0:

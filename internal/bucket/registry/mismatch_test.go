@@ -119,7 +119,7 @@ func TestObjection(t *testing.T) {
 		"a kind of a later version":         {says("new", 2), now, "new"},
 	} {
 		c.state.NodeId = "node-1"
-		got := HistoryReportOf(c.state).Objection(c.now)
+		got := HistoryReportOf(c.state).ElectionBlocker(c.now)
 		if kindOf(got) != c.want || got != nil && !strings.Contains(got.Error(), "node-1") {
 			t.Errorf("%s: %v, want %q", name, got, c.want)
 		}

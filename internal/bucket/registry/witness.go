@@ -37,17 +37,17 @@ func (r *Registry) Cluster(ctx context.Context) (Cluster, error) {
 	case err != nil:
 		return Cluster{}, err
 	case known:
-		mismatch = CompareVersions(seen, c.Mark())
+		mismatch = CompareVersions(seen, c.ClusterVersion())
 	}
 	if mismatch != nil {
 		r.witness.Contradicted(mismatch)
 		return Cluster{}, mismatch
 	}
-	r.witness.Saw(c.Mark())
+	r.witness.Saw(c.ClusterVersion())
 	return c, nil
 }
 
-// Mark identifies this version.
-func (c *Cluster) Mark() ClusterVersion {
+// ClusterVersion identifies this version.
+func (c *Cluster) ClusterVersion() ClusterVersion {
 	return ClusterVersion{ID: c.HistoryID, Epoch: c.Epoch, Primary: c.Primary.NodeID, ElectorTerm: c.ElectorTerm, Seq: c.Seq}
 }

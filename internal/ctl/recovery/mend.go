@@ -35,7 +35,7 @@ func DiskOf(dialer clusterview.Dialer, node clusterview.Asked, all []clusterview
 		},
 		Vouch: func(c *registry.Cluster) error {
 			history := node.Answer.History
-			if mismatch := cmp.Or(history.Mismatch, registry.CompareVersions(history.Seen, c.Mark())); mismatch != nil {
+			if mismatch := cmp.Or(history.Mismatch, registry.CompareVersions(history.Seen, c.ClusterVersion())); mismatch != nil {
 				return mismatch
 			}
 			return nil

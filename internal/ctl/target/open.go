@@ -42,7 +42,7 @@ func (t *Target) Open(ctx context.Context, missing IfMissing) (st objectstore.St
 		if err := t.readClusterID(ctx, st); err != nil {
 			return nil, "", err
 		}
-		t.store = keyring.Visit(ctx, st, t.MasterKey())
+		t.store = keyring.OpenReadOnly(ctx, st, t.MasterKey())
 	}
 	return t.store, settings.ClusterID, nil
 }

@@ -78,10 +78,10 @@ func mismatchOf(asked []Asked) (gravest *registry.MismatchError) {
 
 // objectionTo returns a mismatch that no node has reported, because it hasn't noticed yet or is too old to; or nil.
 func objectionTo(c *registry.Cluster, asked []Asked) *registry.MismatchError {
-	mark := c.Mark()
+	mark := c.ClusterVersion()
 	for _, a := range asked {
 		if a.Answer != nil {
-			if objection := a.Answer.History.Objection(&mark); objection != nil {
+			if objection := a.Answer.History.ElectionBlocker(&mark); objection != nil {
 				return objection
 			}
 		}

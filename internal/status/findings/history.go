@@ -100,7 +100,7 @@ func diskFindings(s *Observation) []Finding {
 	}
 	mismatch := registry.ClusterGone(d.Seen)
 	if c != nil {
-		mismatch = registry.CompareVersions(d.Seen, c.Mark())
+		mismatch = registry.CompareVersions(d.Seen, c.ClusterVersion())
 	} else if s.Filled {
 		mismatch.Kind = registry.MismatchOther
 	}

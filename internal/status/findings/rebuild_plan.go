@@ -32,7 +32,7 @@ func PlanRebuild(c *registry.Cluster, end record.Pos, nodes []clusterview.Asked)
 	p := &RebuildPlan{}
 	var mark *registry.ClusterVersion
 	if c != nil {
-		m := c.Mark()
+		m := c.ClusterVersion()
 		p.Cluster, mark = *c, &m
 		p.Seen = registry.ClusterVersion{Epoch: c.Epoch, ElectorTerm: c.ElectorTerm, Seq: c.Seq}
 	}
@@ -50,7 +50,7 @@ func PlanRebuild(c *registry.Cluster, end record.Pos, nodes []clusterview.Asked)
 		if h.Mismatch != nil && h.Mismatch.Kind == registry.MismatchOther && !unused {
 			continue
 		}
-		p.Cause = cmp.Or(p.Cause, h.Mismatch, h.Objection(mark))
+		p.Cause = cmp.Or(p.Cause, h.Mismatch, h.ElectionBlocker(mark))
 		members = append(members, h.Members...)
 		p.Seen = registry.ClusterVersion{
 			ID: cmp.Or(p.Seen.ID, h.Seen.ID), Epoch: max(p.Seen.Epoch, h.Seen.Epoch, h.Promised),

@@ -61,14 +61,14 @@ func copyAndMove(t *testing.T, g *gate, as func(role, prefix string) objectstore
 	key := encrypt(t, home)
 
 	second := as("backup-copy", "second/")
-	source := keyring.Visit(ctx, as("backup-source", keyPrefix), key)
+	source := keyring.OpenReadOnly(ctx, as("backup-source", keyPrefix), key)
 	tidier := compactor.New(compactor.Options{Store: keyring.WithKeysOf(source, second), ClusterID: "demo", ID: "test", Retention: time.Nanosecond, Keep: 2})
 	must(t, backup.New(backup.Options{Source: source, Copy: second, ClusterID: "demo", Report: true, Tidy: tidier.Tidy}).Pass(ctx))
 	if report, err := backup.ReadReport(ctx, home); err != nil || report == nil || report.Revision != 19 {
 		t.Errorf("the report is %+v (%v)", report, err)
 	}
 
-	mover := backup.Mover{Copier: backup.New(backup.Options{Source: keyring.Visit(ctx, as("move", keyPrefix), key), Copy: as("move", "new/"), ClusterID: "demo"}), Step: t.Logf}
+	mover := backup.Mover{Copier: backup.New(backup.Options{Source: keyring.OpenReadOnly(ctx, as("move", keyPrefix), key), Copy: as("move", "new/"), ClusterID: "demo"}), Step: t.Logf}
 	_, err := mover.Move(ctx)
 	must(t, err)
 	for _, role := range []string{"backup-source", "backup-copy", "move"} {

@@ -75,7 +75,7 @@ func (c *Cluster) Lost(d Disk) bool { return c.lost[d] }
 func (c *Cluster) Chunks() (chunks []objectlog.Chunk) {
 	c.t.Helper()
 	ctx := c.t.Context()
-	store := keyring.Visit(ctx, c.Bucket.Open(), c.Key)
+	store := keyring.OpenReadOnly(ctx, c.Bucket.Open(), c.Key)
 	contents, err := bucket.List(ctx, store)
 	must(c.t, err)
 	must(c.t, bucket.ReadChunks(ctx, store, contents.Chunks, func(ch *bucket.Chunk) error {
