@@ -14,6 +14,7 @@ type block struct {
 	file     string // where its text goes
 	skip     string // why its commands are not run
 	text     string // ends with a newline, unless empty
+	section  string // the title of the last "## " heading above it
 	source   string // the file of hidden steps that it is from; empty: the page
 
 	// How its commands are run: see the package's documentation.
@@ -35,18 +36,20 @@ var markForm = regexp.MustCompile(`^<!-- test: (.+) -->$`)
 func parse(page string) ([]block, error) {
 	var out []block
 	var open *block
-	var indent string
+	var indent, section string
 	for i, line := range strings.Split(page, "\n") {
 		trimmed := strings.TrimLeft(line, " ")
 		switch mark := markForm.FindStringSubmatch(trimmed); {
+		case open == nil && strings.HasPrefix(line, "## "):
+			section = strings.TrimPrefix(line, "## ")
 		case open == nil && mark != nil:
-			out = append(out, block{line: i + 1, language: hiddenMark, text: mark[1]})
+			out = append(out, block{line: i + 1, language: hiddenMark, text: mark[1], section: section})
 		case open == nil && strings.HasPrefix(trimmed, fence):
 			b, err := parseInfo(strings.TrimPrefix(trimmed, fence))
 			if err != nil {
 				return nil, fmt.Errorf("line %d: %w", i+1, err)
 			}
-			b.line = i + 1
+			b.line, b.section = i+1, section
 			open, indent = &b, line[:len(line)-len(trimmed)]
 		case open != nil && strings.TrimSpace(line) == fence:
 			out, open = append(out, *open), nil

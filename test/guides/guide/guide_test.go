@@ -117,6 +117,18 @@ func TestHidden(t *testing.T) {
 	}
 }
 
+func TestSection(t *testing.T) {
+	o := write(t, "## A\n<!-- test: x -->\n```sh\na\n```\n## B\n```sh\n## comment\n```\n### Step\n```sh\nb\n```\n## C\n```sh\nc\n```\n")
+	o.Section = "B"
+	if got, want := Commands(t, o), "## comment\nb\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	o.Section = "D"
+	if _, err := load(o); err == nil {
+		t.Error("a missing section was accepted")
+	}
+}
+
 // TestFailures says that a page that isn't true is noticed, and where.
 func TestFailures(t *testing.T) {
 	for name, page := range map[string]string{

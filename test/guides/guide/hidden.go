@@ -13,6 +13,12 @@ func load(o Options) ([]block, error) {
 	if err != nil {
 		return nil, err
 	}
+	if o.Section != "" {
+		page = slices.DeleteFunc(page, func(b block) bool { return b.section != o.Section })
+		if len(page) == 0 {
+			return nil, fmt.Errorf("%s has no blocks under the heading %q", o.Page, o.Section)
+		}
+	}
 	sections := map[string][]block{}
 	if o.Hidden != "" {
 		if sections, err = readSections(o.Hidden); err != nil {

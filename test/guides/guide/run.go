@@ -22,6 +22,8 @@ type Options struct {
 	Dir  string   // where the commands begin; a temporary directory if empty
 	Path []string // directories that come first in PATH
 	Env  []string // variables beside the test's own
+	// Section limits the run to the blocks under this "## " heading, for a page with independent procedures.
+	Section string
 	// Hosts get an address on loopback each, and a name for it.
 	Hosts []Host
 	// Own are directories, beside /etc, to which changes are not kept. They must exist.
