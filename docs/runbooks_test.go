@@ -31,7 +31,11 @@ func TestPagesAreSafeToPaste(t *testing.T) {
 			return
 		}
 		runbook, inCommands := slices.Contains(runbooks, path.Base(file)), false
+		section := ""
 		for i, line := range strings.Split(text, "\n") {
+			if title, ok := strings.CutPrefix(line, "## "); ok {
+				section = title
+			}
 			if line = strings.TrimSpace(line); fenceOf(line) != "" {
 				inCommands = !inCommands && (strings.HasPrefix(line, "```sh") || strings.HasPrefix(line, "```console"))
 				continue
@@ -43,7 +47,7 @@ func TestPagesAreSafeToPaste(t *testing.T) {
 			if path.Dir(file) == "guides" && scripted.MatchString(line) {
 				t.Errorf("%s:%d is a part of a script, not a command to type: %s", file, i+1, line)
 			}
-			if file == "guides/quick-start.md" {
+			if file == "guides/one-command.md" && section == "Try it locally" {
 				continue
 			}
 			if destructive.MatchString(line) || runbook && meddling.MatchString(line) {

@@ -1,8 +1,8 @@
 //go:build linux
 
-// Package kubeadm runs docs/guides/kubeadm.md and move-kubeadm.md as they are written, with Kubernetes' programs unmodified.
+// Package kubeadm runs docs/guides/kubeadm.md as it is written, with Kubernetes' programs unmodified.
 //
-// TestMachines, a long test, runs the first on two machines with kubelets and containers. TestKubeadm needs neither,
+// TestMachines, a long test, runs the external setup on two machines with kubelets and containers. TestKubeadm needs neither,
 // and is quicker: for kubeadm init and join, after.sh goes through their phases, and lets a kube-apiserver
 // with the manifest's command line work while a node is killed and wiped.
 package kubeadm
@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/test/guides/guide"
 )
 
-const root = "../../.."
+const page = "../../../docs/guides/kubeadm.md"
 
 func TestKubeadm(t *testing.T) {
 	t.Parallel()
@@ -27,7 +27,7 @@ kubeadm() {
 }
 `
 	guide.Run(t, guide.Options{
-		Page: root + "/docs/guides/kubeadm.md", Path: programs(t), Own: []string{"/var"},
+		Page: page, Section: "External", Path: programs(t), Own: []string{"/var"},
 		Hosts:  guide.NetsyHosts("k8s.example.com=10.0.0.20", "cp-1.example.com=10.0.0.21"),
 		Before: guide.ThreeNodes + phasesOnly, After: guide.Script(t, "after.sh"), Timeout: 10 * time.Minute,
 	})
@@ -36,7 +36,7 @@ kubeadm() {
 func TestMove(t *testing.T) {
 	t.Parallel()
 	guide.Run(t, guide.Options{
-		Page: root + "/docs/guides/move-kubeadm.md", Path: programs(t, "etcd"), Own: []string{"/var"},
+		Page: page, Section: "Migrate an existing cluster", Path: programs(t, "etcd"), Own: []string{"/var"},
 		Hosts:  guide.NetsyHosts("cp-1=10.0.0.21"),
 		Hidden: "move-hidden.md",
 		Before: guide.ThreeStoppedNodes + guide.Script(t, "move-before.sh"), After: guide.Script(t, "move-after.sh"), Timeout: 10 * time.Minute,

@@ -18,7 +18,7 @@ import (
 func TestMachines(t *testing.T) {
 	guide.Run(t, guide.Options{
 		Env:  machines(t, "cp-1", "cp-2"),
-		Page: root + "/docs/guides/kubeadm.md", Path: programs(t, withKubelets...), Own: []string{"/var"},
+		Page: page, Section: "External", Path: programs(t, withKubelets...), Own: []string{"/var"},
 		Hosts:  guide.NetsyHosts("k8s.example.com=10.0.0.20", "cp-1=10.0.0.21"),
 		Before: guide.ThreeNodes + guide.Script(t, "machines/before.sh"), After: guide.Script(t, "machines/after.sh"), Timeout: 15 * time.Minute,
 	})
@@ -29,7 +29,7 @@ func TestMachines(t *testing.T) {
 func TestStacked(t *testing.T) {
 	guide.Run(t, guide.Options{
 		Env:  append(machines(t, "cp-1", "cp-2", "cp-3"), "OTHERS=2 3", "ETCD_IMAGE=registry.example.com/netsy/etcd"),
-		Page: root + "/docs/guides/kubeadm-stacked.md", Path: programs(t, append(withKubelets, "etcdctl", "versitygw")...), Own: []string{"/var"},
+		Page: page, Section: "Stacked", Path: programs(t, append(withKubelets, "etcdctl", "versitygw")...), Own: []string{"/var"},
 		Hosts: []guide.Host{
 			{Name: "s3.example.com", IP: "10.0.0.10"}, {Name: "k8s.example.com", IP: "10.0.0.20"}, {Name: "cp-1", IP: "10.0.0.21"},
 		},

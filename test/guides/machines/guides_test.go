@@ -17,7 +17,11 @@ func TestProduction(t *testing.T) {
 
 func TestOwnCA(t *testing.T) { run(t, world(t, "own-ca.md")) }
 
-func TestOneCommand(t *testing.T) { run(t, world(t, "one-command.md")) }
+func TestOneCommand(t *testing.T) {
+	o := world(t, "one-command.md")
+	o.Section = "Run a cluster"
+	run(t, o)
+}
 
 func TestReplaceMachine(t *testing.T) { run(t, installed(t, "replace-machine.md")) }
 

@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package quickstart runs docs/guides/quick-start.md as it is written.
+// Package quickstart runs the local part of docs/guides/one-command.md as it is written.
 package quickstart
 
 import (
@@ -13,7 +13,7 @@ const root = "../../.."
 
 func TestQuickStart(t *testing.T) {
 	guide.Run(t, guide.Options{
-		Page: root + "/docs/guides/quick-start.md", Hidden: "hidden.md",
+		Page: root + "/docs/guides/one-command.md", Section: "Try it locally", Hidden: "hidden.md",
 		Path: guide.Programs(t, "etcdctl"),
 	})
 }
