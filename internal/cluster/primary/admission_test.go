@@ -10,8 +10,8 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/auth"
 )
 
-// TestQuota: once a put doesn't fit, nothing that stores values is taken until it would; deletes, reads and compaction go
-// on, and are what makes room.
+// Once a put exceeds the quota, all puts are rejected until that one would fit. Reads still work, and so do deletes and
+// compaction, which free space.
 func TestQuota(t *testing.T) {
 	const value, limit = 100 << 10, 1 << 20
 	m := newWorld(t).machine("p")

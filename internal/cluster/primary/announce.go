@@ -12,9 +12,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// kube-apiservers agree on compactions through one key. Its value is the compaction revision, and they watch it to drop
-// older states from their caches. Its version elects the compactor: a kube-apiserver that finds another version than it
-// saw last time skips its turn. A Primary that compacts by itself takes part in this like one more kube-apiserver.
+// kube-apiservers coordinate compactions through one key. Its value is the compaction revision, which they watch to
+// drop older states from their caches. Its version elects the compactor: a kube-apiserver skips its turn if the version
+// has changed since it last read it. A Primary that compacts automatically takes part like one more kube-apiserver.
 const (
 	compactRevKey = "compact_rev_key"
 
@@ -22,11 +22,11 @@ const (
 	kubernetesKeys, kubernetesKeysEnd = "/registry/", "/registry0"
 )
 
-// announcements lets the sequencer tell when a compaction has removed nothing but earlier announcements. Such a
-// compaction isn't announced, or an idle store would write at every interval, for ever.
+// announcements lets the sequencer detect a compaction that removed only earlier announcements. Such a compaction isn't
+// announced, or an idle store would write at every interval forever.
 type announcements struct {
-	last      record.Revision // of this Primary's last announcement
-	lastOther record.Revision // of the last write that was no announcement
+	last      record.Revision // revision of this Primary's last announcement
+	lastOther record.Revision // revision of the last write other than an announcement
 }
 
 // announceCompaction writes the compaction revision to compactRevKey, if Kubernetes uses this store.
@@ -37,13 +37,13 @@ func (t *Term) announceCompaction(ctx context.Context) {
 	}
 }
 
-// announceJump makes the announcement the first proposal of a Primary that has not begun to serve, and doesn't wait for
-// it. The loss may have taken compactRevKey itself, and a kube-apiserver that has seen the key panics if it is gone.
+// announceJump queues the announcement as the term's first proposal, without waiting for it. compactRevKey itself may
+// be among the lost writes, and a kube-apiserver panics if the key disappears.
 func (t *Term) announceJump() {
 	t.queue <- &proposal{ctx: t.ctx, eval: t.announcement, done: make(chan outcome, 1)}
 }
 
-// announcement is the evaluator of both.
+// announcement is the evaluator for announceCompaction and announceJump.
 func (t *Term) announcement(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 	read := func(req *pb.RangeRequest) *pb.RequestOp {
 		return &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: req}}
@@ -73,8 +73,8 @@ func (t *Term) announcement(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, e
 	return resp, change, err
 }
 
-// mustAnnounce reports whether compactRevKey is to be written after history was compacted up to rev. key is that key's
-// state, nil if it is absent. The stores of other applications never get the key.
+// mustAnnounce reports whether compactRevKey must be written after a compaction up to rev. key is its current state, or
+// nil if it is absent. The key is never created in a store without Kubernetes data.
 func mustAnnounce(rev record.Revision, key *mvccpb.KeyValue, hasKubernetesKeys bool) bool {
 	if key == nil {
 		return hasKubernetesKeys

@@ -47,7 +47,7 @@ func TestOwnCompactionsAreAnnouncedToKubernetes(t *testing.T) {
 	}
 }
 
-// A kube-apiserver with another prefix is known by the key that it has written.
+// A kube-apiserver with a custom prefix is recognized by the compaction key that it has written.
 func TestAnnouncementFollowsEachCompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := startCompacting(t).m

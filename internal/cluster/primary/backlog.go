@@ -16,7 +16,7 @@ import (
 
 // The backlog is the batches that the object log lacks. See "Outages of the bucket" in DESIGN.md.
 const (
-	// flushRevisions is the length of the backlog that makes an upload due, however small the records are.
+	// flushRevisions is the backlog length that triggers an upload, however small the records are.
 	flushRevisions = registry.MostAheadByQuorum / 4
 	// Beyond the thresholds for an upload, this much of the backlog stays in memory. That covers a slow upload, so that
 	// only an outage makes uploads depend on the disk.
@@ -26,11 +26,11 @@ const (
 	spareRevisions = queueSize + maxBatchProposals
 	// overdueAfter is how late an upload must be to count as a sign of an outage.
 	overdueAfter = 10 * time.Second
-	// recordOverhead is about what a record takes on the disk beyond its key and value.
+	// recordOverhead is the approximate disk space per record, excluding its key and value.
 	recordOverhead = 20
 )
 
-// errBacklog answers requests that would have to wait for an overdue backlog.
+// errBacklog is returned to requests that would have to wait for an overdue backlog.
 var errBacklog = fmt.Errorf("%w: earlier writes are still waiting for their upload; try again later", objectstore.ErrUnavailable)
 
 // backlogLong reports whether the backlog is too long to be held in memory, or for writes to wait for its upload.
@@ -116,10 +116,10 @@ func (c *committer) noteUnflushed() {
 type Unflushed struct {
 	Revisions int64
 	Bytes     int64
-	Age       time.Duration // of the oldest record; 0: there is none
+	Age       time.Duration // age of the oldest record; 0 if the backlog is empty
 }
 
-// Unflushed returns the present backlog.
+// Unflushed returns the current backlog.
 func (t *Term) Unflushed() Unflushed {
 	b := t.backlog.Load()
 	if b == nil {

@@ -11,30 +11,30 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Bounds of one batch. A batch becomes one SQLite transaction and one object:
-// 4 MB is what a chunk holds at most elsewhere too, and beyond a few thousand
-// writes the fixed costs are already spread thin.
+// Limits of one batch, which becomes one SQLite transaction and one object. 4 MB is the usual chunk limit, and a few
+// thousand writes are enough to amortize the fixed costs.
 const (
 	maxBatchBytes     = 4 << 20
-	maxBatchProposals = 4096 // and records, but for those of the last revision
+	maxBatchProposals = 4096 // also limits records, excluding those of the last revision
 )
 
-// A batch of this size has spread its fixed costs, and goes to a committer that is ready whatever else waits. If it took
-// all that waits, large writes would move as one: the disks idle while all are evaluated, and nobody is answered until all are stored.
+// A batch of this size has amortized its fixed costs, and is submitted as soon as the committer is ready, even if more
+// proposals are queued. Otherwise large writes would not be pipelined: the disks would idle while all are evaluated,
+// and no client would get a response until all are stored.
 const (
 	largeEnoughBytes   = 512 << 10
 	largeEnoughRecords = 256
 )
 
-// proposal is one client's request, evaluated by the sequencer in its turn.
+// proposal is a client request that the sequencer evaluates in queue order.
 type proposal struct {
 	ctx    context.Context
 	eval   evaluator
-	values storing      // nil: it stores none
-	done   chan outcome // of capacity 1; written exactly once
+	values storing      // nil if the request stores no values
+	done   chan outcome // has capacity 1; written exactly once
 }
 
-// evaluator does what a proposal asks for, in its turn.
+// evaluator applies a proposal to the tentative state. It runs in the sequencer.
 type evaluator func(*mvcc.Working, mvcc.Stamp) (any, *mvcc.Change, error)
 
 type outcome struct {
@@ -42,27 +42,27 @@ type outcome struct {
 	err    error
 }
 
-// batch is what one commit makes durable and one publication makes visible.
+// batch is a group of proposals that are committed and published together.
 type batch struct {
 	records   []record.Record
 	events    []*mvccpb.Event
-	bytes     int   // of records
-	count     int   // of records, those of a large deletion, too
-	encoded   int64 // upper bound of what they take in a chunk, where a large deletion isn't packed
-	prevBytes int   // of the values that they replace, which the events hold
+	bytes     int   // total size of records
+	count     int   // number of records, with range deletions unpacked
+	encoded   int64 // upper bound of the size in a chunk, where range deletions are unpacked
+	prevBytes int   // size of the previous values that events hold
 	proposals []*proposal
-	outcomes  []outcome // what each proposal gets if the batch commits
-	large     bool      // the last revision is, and has no events: see mvcc.Change
+	outcomes  []outcome // the result of each proposal if the batch commits
+	large     bool      // the last revision is large and has no events; see mvcc.Change
 	snapshot  *mvcc.Snapshot
-	last      record.Revision // what it leaves the store at; set when it is taken
-	opened    time.Time       // by the sequencer
-	taken     time.Time       // by the committer
+	last      record.Revision // the store's revision after this batch; set by take
+	opened    time.Time       // when the sequencer opened the batch
+	taken     time.Time       // when the committer took the batch
 }
 
-// next makes the batch that follows b, with room for as many proposals: under load they are alike.
+// next returns an empty batch with capacity for as many proposals as b, because batches have similar sizes under load.
 func (b *batch) next() *batch {
 	n := len(b.proposals)
-	writes := min(n, len(b.records)) // room for records is held until they are in the object log
+	writes := min(n, len(b.records)) // this capacity stays allocated until the upload
 	return &batch{
 		records: make([]record.Record, 0, writes), events: make([]*mvccpb.Event, 0, writes),
 		proposals: make([]*proposal, 0, n), outcomes: make([]outcome, 0, n),
@@ -112,7 +112,7 @@ func (b *batch) release() {
 	for i, p := range b.proposals {
 		p.done <- b.outcomes[i]
 	}
-	// The records may have to wait for the object log; what was for clients need not.
+	// Only the records are needed until the upload, so free the rest.
 	b.proposals, b.outcomes, b.events, b.snapshot = nil, nil, nil, nil
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestBatchIsFull by what its records have, by what they replaced, or by their number. Only the records are
-// what the object log will have to take.
+// A batch fills up by the size of its records, the size of the values they replace, or their number. Only the records
+// count towards the backlog.
 func TestBatchIsFull(t *testing.T) {
 	large := make([]byte, maxBatchBytes/4)
 	tombstone := func() *mvcc.Change {
@@ -38,7 +38,7 @@ func TestBatchIsFull(t *testing.T) {
 	}
 }
 
-// Proposals that write nothing leave no room for records in the next batch.
+// Read-only proposals don't add to the next batch's record capacity.
 func TestNextBatchHasRoomForAsManyWrites(t *testing.T) {
 	b := &batch{}
 	b.add(&proposal{}, outcome{}, &mvcc.Change{Records: make([]record.Record, 1)})

@@ -14,21 +14,20 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Bounds of what is under way.
+// Limits on work in flight.
 const (
-	// maxInFlight bounds the batches that wait for acks at once. Each is at most
-	// one fsync's worth of writes: beyond a few, more only wait longer.
+	// maxInFlight limits the batches that wait for acks. Each holds at most one fsync's worth of writes, so allowing
+	// more would only add latency.
 	maxInFlight = 32
-	// maxInFlightBytes bounds what they hold.
+	// maxInFlightBytes limits their total size.
 	maxInFlightBytes = 16 << 20
-	// maxUnproven is how many batches without writes may wait for the next proof of term
-	// before no more are taken.
+	// maxUnproven limits the read-only batches that wait for the next proof of term.
 	maxUnproven = 8
 )
 
-// committer makes batches durable, publishes what is committed, in order, and answers
-// its proposals. One goroutine owns all of it. Work that takes time is done by jobs,
-// at most one of each kind, whose results come back as functions for that goroutine.
+// committer makes batches durable, publishes them in order once they are committed, and answers their proposals. One
+// goroutine owns all its fields. Slow work runs in jobs, at most one of each kind, which return their results as
+// functions for that goroutine to run.
 type committer struct {
 	r    *Term
 	feed replicas
@@ -36,22 +35,22 @@ type committer struct {
 
 	ledger    ledger
 	inFlight  []*batch // taken and not released, in order
-	bytes     int      // of inFlight
-	unstored  []*batch // of inFlight, not durable here yet
+	bytes     int      // total size of inFlight
+	unstored  []*batch // the part of inFlight that is not on the local disk yet
 	unlogged  []*batch // not in the object log yet; may be released already
 	unloggedB int64    // bytes of unlogged
 	chunk     objectlog.ChunkInfo
-	loggedAt  time.Time // when the object log last took something
-	toLog     []request // of kind logUpTo, not answered yet
-	unproven  []*batch  // released but for proof that the term goes on; without writes
+	loggedAt  time.Time // when the last upload succeeded
+	toLog     []request // pending logUpTo requests
+	unproven  []*batch  // read-only batches that wait for a proof of term
 
-	uploadingTo record.Revision // the end of the newest upload, whose job reads the batches up to there
+	uploadingTo record.Revision // last revision of the newest upload, whose job reads the batches up to it
 	reservation reservation
 
 	durability
 	own                       ownDisk
 	storing, logging, proving bool
-	results                   chan func() error // of jobs
+	results                   chan func() error // results of jobs
 	timer                     *time.Timer
 }
 
@@ -72,30 +71,29 @@ func newCommitter(t *Term, log *objectlog.Writer, feed replicas, d registry.Dura
 	}
 }
 
-// run is the committer's goroutine. It returns why the term must end. A batch that
-// can't be committed is never undone and tried again in the same epoch: no (epoch,
-// revision) is assigned twice.
+// run is the committer's goroutine. It returns the reason why the term must end. A batch that can't be committed is
+// never rolled back and retried in the same epoch, so that no (epoch, revision) is assigned twice.
 func (c *committer) run(ctx context.Context) error {
 	defer c.timer.Stop()
 	c.collectAcks()
 	err := c.loop(ctx)
 	for _, b := range slices.Concat(c.unproven, c.inFlight) {
-		b.fail(lostTo(b, err))
+		b.fail(batchError(b, err))
 	}
 	c.failRequests(err)
 	return err
 }
 
-// lostTo is what the proposals of a batch hear whose term ended for err.
-func lostTo(b *batch, err error) error {
+// batchError returns the error for b's proposals after the term has ended with err.
+func batchError(b *batch, err error) error {
 	if len(b.records) == 0 {
 		return fmt.Errorf("%w: %w", ErrNotPrimary, err)
 	}
 	return fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 }
 
-// job runs work in a goroutine of its own. What it returns is run by the committer's
-// goroutine, unless the term has ended.
+// job runs work in a new goroutine. The committer's goroutine then runs the returned function, unless the term has
+// ended.
 func (c *committer) job(work func(context.Context) (apply func() error)) {
 	c.r.goFunc(func(ctx context.Context) {
 		apply := work(ctx)
@@ -107,8 +105,8 @@ func (c *committer) job(work func(context.Context) (apply func() error)) {
 }
 
 func (c *committer) loop(ctx context.Context) error {
-	rollCall := time.NewTicker(rollCallEvery)
-	defer rollCall.Stop()
+	livenessCheck := time.NewTicker(livenessCheckInterval)
+	defer livenessCheck.Stop()
 	for {
 		if err := c.advance(); err != nil {
 			return err
@@ -131,15 +129,14 @@ func (c *committer) loop(ctx context.Context) error {
 		case <-c.feed.Changed():
 			c.collectAcks()
 		case <-c.timer.C:
-		case <-rollCall.C:
-			c.collectAcks() // silence is news too
+		case <-livenessCheck.C:
+			c.collectAcks() // detects silent followers
 		}
 	}
 }
 
-// canTake says whether the sequencer may hand over its batch, if that is worth it. On the
-// object-storage path one batch is under way at a time, and the next gathers meanwhile. With
-// acks, batches follow one another as fast as the local disk takes them.
+// canTake reports whether the committer can accept another batch. When the object log commits, one batch is in flight
+// at a time while the next fills. When acks commit, batches are pipelined as fast as the local disk accepts them.
 func (c *committer) canTake() bool {
 	if len(c.unproven) >= maxUnproven || c.mode == falling && c.swapWindow.isOpen(time.Now()) {
 		return false
@@ -150,8 +147,8 @@ func (c *committer) canTake() bool {
 	return !c.storing && len(c.unstored) == 0 && len(c.inFlight) < maxInFlight && c.bytes < maxInFlightBytes
 }
 
-// take begins the commit of b: to the followers at once, to the local disk and
-// (if it is due) the object log as soon as they are free.
+// take starts committing b. It sends b to the followers immediately, and queues it for the local disk and the object
+// log.
 func (c *committer) take(b *batch) {
 	b.taken = time.Now()
 	c.inFlight = append(c.inFlight, b)
@@ -168,7 +165,7 @@ func (c *committer) take(b *batch) {
 	c.unloggedB += int64(b.bytes)
 }
 
-// advance does whatever can be done now, and sets the timer for what is due later.
+// advance starts all work that is possible now, and sets the timer for the next deadline.
 func (c *committer) advance() error {
 	c.countOwnDisk()
 	c.noteUnflushed()
@@ -223,7 +220,7 @@ func (c *committer) release() error {
 	return nil
 }
 
-// publish shows batches that are committed to readers, and then to watches.
+// publish makes committed batches visible to readers, and then to watches.
 func (c *committer) publish(bs []*batch) error {
 	bs = slices.DeleteFunc(slices.Clone(bs), func(b *batch) bool { return len(b.records) == 0 })
 	if len(bs) == 0 {
@@ -252,9 +249,9 @@ func (c *committer) publish(bs []*batch) error {
 	return nil
 }
 
-// proveNext answers the batches that change nothing: failed compares, reads. All that they
-// saw is committed by now, but like any read they need proof that the term goes on. One
-// question serves all that wait; those that come later wait for the next one.
+// proveNext answers the batches that change nothing, such as reads and failed compares. Everything they observed is
+// committed by now, but like any read they need proof that the term is still current. One proof covers all waiting
+// batches; later ones wait for the next proof.
 func (c *committer) proveNext() {
 	waiting := c.unproven
 	switch {
@@ -271,7 +268,7 @@ func (c *committer) proveNext() {
 	}
 }
 
-// answerProven answers batches without writes, given what came of proving the term.
+// answerProven answers read-only batches. err is the result of the proof of term.
 func answerProven(bs []*batch, err error) {
 	for _, b := range bs {
 		if err != nil {
@@ -282,7 +279,7 @@ func answerProven(bs []*batch, err error) {
 	}
 }
 
-// storeNext puts the batches that the local disk hasn't got into SQLite, in one transaction.
+// storeNext writes all unstored batches to SQLite in one transaction.
 func (c *committer) storeNext() {
 	if c.storing || len(c.unstored) == 0 {
 		return
@@ -311,19 +308,19 @@ func (c *committer) stored(recs []record.Record, err error) error {
 	return nil
 }
 
-// collectAcks takes in the followers' acks, and notes which of them answer.
+// collectAcks reads the followers' acks and updates their liveness.
 func (c *committer) collectAcks() {
 	c.followers = c.feed.Followers()
-	c.attendance.observe(c.followers, c.recorded.Voters, c.ledger.assigned, time.Now())
+	c.liveness.observe(c.followers, c.recorded.Voters, c.ledger.assigned, time.Now())
 	clear(c.ledger.acks)
 	for _, f := range c.followers {
 		c.ledger.acks[f.Ref] = f.Receipt
 		switch {
-		case !f.Connected || !f.Healthy || slices.Contains(c.attendance.silent, f.Ref):
+		case !f.Connected || !f.Healthy || slices.Contains(c.liveness.silent, f.Ref):
 			delete(c.caught, f.Ref)
 		case f.Receipt >= max(c.ledger.logged, c.overdue):
-			// For good, until it is late or gone: under load a follower is always a
-			// batch behind at some moments.
+			// The flag stays set until the follower is late or disconnects, because under load every follower is
+			// sometimes a batch behind.
 			c.caught[f.Ref] = true
 		}
 	}

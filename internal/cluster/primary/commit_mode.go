@@ -25,7 +25,7 @@ type durability struct {
 	caught    map[registry.NodeRef]bool // followers that have caught up with the object log; see collectAcks
 	overdue   record.Revision           // the last revision whose acks were late; a follower has caught up only once it has it
 
-	attendance attendance
+	liveness   attendance
 	swapWindow swapWindow
 
 	candidate registry.Durability // the rule that decide last wanted
@@ -39,7 +39,7 @@ type durability struct {
 func newDurability(d registry.Durability) durability {
 	return durability{
 		recorded: d, known: true, caught: map[registry.NodeRef]bool{},
-		attendance: attendance{nodes: map[registry.NodeRef]*attendee{}},
+		liveness: attendance{nodes: map[registry.NodeRef]*nodeLiveness{}},
 	}
 }
 
@@ -63,9 +63,9 @@ const (
 	logUpTo                         // answered when the object log has reached rev, which must be committed
 )
 
-// settle is how long a set of voters with new members must stay the same before the Primary records it. So nodes that
-// start together become voters together.
-const settle = time.Second
+// voterDebounce is how long a set of voters with new members must be stable before the Primary records it, so that
+// nodes that start together become voters together.
+const voterDebounce = time.Second
 
 // swapRetry is the pause after a failed swap.
 const swapRetry = 500 * time.Millisecond
@@ -92,10 +92,10 @@ func (c *committer) decide(now time.Time) {
 		c.finishFallback(w, now)
 	case c.mode != byLog, now.Before(c.pause):
 	case w.Mode == registry.ModeQuorum:
-		if c.settled(w, now) {
+		if c.debounced(w, now) {
 			c.swap(w)
 		}
-	case !c.known || c.recorded.Mode == registry.ModeQuorum || c.recorded.Local != nil || c.namesGone():
+	case !c.known || c.recorded.Mode == registry.ModeQuorum || c.recorded.Local != nil || c.listsDismissedVoter():
 		c.swap(w)
 	}
 }
@@ -107,14 +107,14 @@ func (c *committer) finishFallback(w registry.Durability, now time.Time) {
 	acksWork := c.enoughVoters(w) && !now.Before(c.pause) && (!waiting || now.Before(due))
 	switch {
 	case c.leaving != nil || c.swapWindow.isOpen(now):
-		if !acksWork || !c.settled(w, now) {
+		if !acksWork || !c.debounced(w, now) {
 			w = registry.Durability{Mode: registry.ModeObjectStorage, Quorum: w.Quorum, Voters: w.Voters}
 		}
 		if c.ledger.mayLeaveQuorum() {
 			c.swap(w)
 		}
 	case acksWork:
-		c.stay()
+		c.cancelFallback()
 	case len(c.unlogged) == 0: // otherwise the upload shows whether the bucket answers
 		c.probeBucket(now)
 	}
@@ -159,7 +159,7 @@ func (c *committer) ruleInputs() ruleInputs {
 	return ruleInputs{
 		self: c.r.cfg.Self, quorum: c.r.cfg.Quorum, voters: c.recorded.Voters, followers: c.followers, local: c.local(),
 		caught: c.caught, removed: c.removed, counting: c.mode.counts(),
-		silent: c.attendance.silent, onProbation: c.attendance.onProbation, mostVoters: c.attendance.mostVoters,
+		silent: c.liveness.silent, onProbation: c.liveness.onProbation, mostVoters: c.liveness.mostVoters,
 		leaving: c.leaving != nil && c.leaving.kind == leave, handingOver: c.leaving != nil && c.leaving.kind == handOver,
 		logOnly: c.logOnly(), unfit: c.r.cfg.Unfit,
 	}
@@ -167,7 +167,7 @@ func (c *committer) ruleInputs() ruleInputs {
 
 func (c *committer) logOnly() bool { return c.r.cfg.LogOnly != nil && c.r.cfg.LogOnly() }
 
-// mustFallBack returns the reason why acks can't go on committing writes, or "" if they can. w is the wanted rule.
+// mustFallBack returns the reason why acks can no longer commit writes, or "" if they can. w is the wanted rule.
 func (c *committer) mustFallBack(w registry.Durability, now time.Time) fallbackReason {
 	switch {
 	case c.leaving != nil, c.logOnly():
@@ -188,23 +188,24 @@ func (c *committer) mustFallBack(w registry.Durability, now time.Time) fallbackR
 		c.collectAcks()
 		return acksLate
 	}
-	if !w.Equal(*c.ledger.rule) && c.settled(w, now) && !now.Before(c.pause) {
+	if !w.Equal(*c.ledger.rule) && c.debounced(w, now) && !now.Before(c.pause) {
 		return votersChange
 	}
 	return ""
 }
 
-// enoughVoters reports whether other voters answer to commit writes, under the rule in force and under the wanted rule w.
+// enoughVoters reports whether enough voters respond to commit writes, under both the current rule and the wanted rule
+// w.
 func (c *committer) enoughVoters(w registry.Durability) bool {
 	s := c.ruleInputs()
 	return w.Mode == registry.ModeQuorum && s.canCommit(*c.ledger.rule)
 }
 
-// settled reports whether w may be recorded now. A rule that adds voters must have been wanted for long enough. So must
-// a return to mode quorum without some voters, which may be about to connect.
-func (c *committer) settled(w registry.Durability, now time.Time) bool {
+// debounced reports whether w may be recorded now. A rule that adds voters must have been stable for voterDebounce. So
+// must a return to mode quorum without some voters, which may be about to connect.
+func (c *committer) debounced(w registry.Durability, now time.Time) bool {
 	adds := slices.ContainsFunc(w.Voters, func(v registry.NodeRef) bool { return !slices.Contains(c.recorded.Voters, v) })
-	return !adds && (c.mode.counts() || len(w.Voters) == len(c.recorded.Voters)) || now.Sub(c.since) >= settle
+	return !adds && (c.mode.counts() || len(w.Voters) == len(c.recorded.Voters)) || now.Sub(c.since) >= voterDebounce
 }
 
 // acksDue is oldestAcksDue, but returns false unless the batches depend on acks alone. While they wait for the
@@ -240,17 +241,17 @@ func (c *committer) fallBack(w fallbackReason) {
 		"unlogged_bytes", c.unloggedB, "in_flight", len(c.inFlight))
 }
 
-// stay cancels a fallback that has not sent its swap yet. That is safe because the rule in cluster.json is unchanged
-// and acks have counted all along (see swap). If there is another reason to fall back, decide does so again.
-func (c *committer) stay() {
+// cancelFallback cancels a fallback that has not sent its swap yet. That is safe because the rule in cluster.json is
+// unchanged and acks have counted all along (see swap). If there is another reason to fall back, decide does so again.
+func (c *committer) cancelFallback() {
 	if c.mode == falling {
 		c.mode = c.mode.after(stayed)
 		c.r.cfg.Metrics.switches.WithLabelValues(pathQuorum).Inc()
 	}
 }
 
-// namesGone reports whether cluster.json still lists another node that is to be a voter no longer.
-func (c *committer) namesGone() bool {
+// listsDismissedVoter reports whether cluster.json still lists another node that should no longer vote.
+func (c *committer) listsDismissedVoter() bool {
 	s := c.ruleInputs()
 	return slices.ContainsFunc(c.recorded.Voters, func(v registry.NodeRef) bool { return v != s.self && s.dismissed(v) })
 }
@@ -311,11 +312,11 @@ func (c *committer) swapped(d registry.Durability, err error) error {
 	return nil
 }
 
-// noteDrops counts it against each voter that the new rule d leaves out, unless its removal was asked for.
+// noteDrops records a drop for each voter that the new rule d omits, unless its removal was requested.
 func (c *committer) noteDrops(d registry.Durability, now time.Time) {
 	for _, v := range c.recorded.Voters {
 		if !votes(d, v) && !slices.Contains(c.removed, v) {
-			c.attendance.dropped(v, now)
+			c.liveness.dropped(v, now)
 		}
 	}
 	c.collectAcks()
@@ -384,21 +385,21 @@ func (c *committer) finishLeaving() error {
 		!c.known || c.recorded.Mode != registry.ModeObjectStorage {
 		return nil
 	}
-	if c.leaving.kind == handOver && !c.inherited(c.leaving.successor) {
+	if c.leaving.kind == handOver && !c.successorCaughtUp(c.leaving.successor) {
 		return nil
 	}
 	return ErrStopped
 }
 
-// nextDue returns when the committer's timer should fire: at the next deadline, and at the latest after settle.
+// nextDue returns when the committer's timer should fire: at the next deadline, and at the latest after voterDebounce.
 func (c *committer) nextDue(now time.Time) time.Time {
-	due := now.Add(settle)
-	for _, f := range []func() (time.Time, bool){c.acksDue, c.flushedAt} {
+	due := now.Add(voterDebounce)
+	for _, f := range []func() (time.Time, bool){c.acksDue, c.flushDeadline} {
 		if at, ok := f(); ok && at.Before(due) {
 			due = at
 		}
 	}
-	for _, at := range []time.Time{c.pause, c.since.Add(settle), c.own.retry, c.swapWindow.until, c.swapWindow.retry} {
+	for _, at := range []time.Time{c.pause, c.since.Add(voterDebounce), c.own.retry, c.swapWindow.until, c.swapWindow.retry} {
 		if at.After(now) && at.Before(due) {
 			due = at
 		}

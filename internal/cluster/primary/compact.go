@@ -13,17 +13,17 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// maxAttempts bounds how often a compaction is put to the nodes before the next
-// interval: each refusal lowers what is asked for, and watches come and go meanwhile.
+// maxAttempts limits how often a compaction is proposed to the nodes in one interval. Each refusal lowers the target,
+// and watches come and go meanwhile.
 const maxAttempts = 4
 
-// Compact makes rev the compaction revision at once: watches that need less are
-// cancelled as compacted, as in etcd. First the nodes are told, as far as they answer
-// within a heartbeat interval; then it is recorded in cluster.json, where it outlives
-// this term, then in the local copy, and followers hear of it. Errors are
-// mvcc.ErrCompacted and mvcc.ErrFutureRev as etcd's.
+// Compact makes rev the compaction revision immediately. As in etcd, it cancels watches that need older revisions, and
+// may return mvcc.ErrCompacted or mvcc.ErrFutureRev.
+//
+// It first notifies the nodes, waiting up to a heartbeat interval. It then records rev in cluster.json, where it
+// outlives this term, compacts the local store, and tells the followers to do the same.
 func (t *Term) Compact(ctx context.Context, rev record.Revision) error {
-	// The node that forwarded the request may not have heard yet that a permission was taken away.
+	// The node that forwarded the request may not know yet that a permission was revoked.
 	if a := t.access(ctx); !a.All() {
 		return a.Root()
 	}
@@ -31,8 +31,8 @@ func (t *Term) Compact(ctx context.Context, rev record.Revision) error {
 	return err
 }
 
-// compact puts rev to all nodes that follow and to this one, and, unless one refuses,
-// or in any case with force, makes it the compaction revision. It returns the answers.
+// compact proposes rev to this node and all followers, and returns their answers. It compacts if all agree, or if force
+// is set.
 func (t *Term) compact(ctx context.Context, rev record.Revision, force bool) ([]replication.CompactionAnswer, error) {
 	answers, done, err := t.tryCompact(ctx, rev, force)
 	switch {
@@ -66,7 +66,7 @@ func (t *Term) tryCompact(ctx context.Context, rev record.Revision, force bool) 
 	if rev > st.Snapshot().Revision() {
 		return nil, false, mvcc.ErrFutureRev
 	}
-	answers := t.question(ctx, rev, force)
+	answers := t.proposeCompaction(ctx, rev, force)
 	if needed, _ := refusals(answers); needed > 0 && !force {
 		return answers, false, nil
 	}
@@ -82,9 +82,9 @@ func (t *Term) tryCompact(ctx context.Context, rev record.Revision, force bool) 
 	return answers, true, nil
 }
 
-// awaitLogged brings everything up to rev, which is committed, into the object log. Where a
-// quorum was lost, a cluster goes on from the log, and a disk that comes back gives up what it has
-// beyond that: it can't if it has compacted some of it.
+// awaitLogged waits until the object log has reached rev, which must be committed. After losing a quorum, a cluster
+// continues from the log, and a returning disk must discard its later records. It can't if it has compacted some of
+// them.
 func (t *Term) awaitLogged(ctx context.Context, rev record.Revision) error {
 	ctx, cancel := context.WithTimeout(ctx, t.cfg.SlotTimeout)
 	defer cancel()
@@ -98,9 +98,9 @@ func (t *Term) awaitLogged(ctx context.Context, rev record.Revision) error {
 	return nil
 }
 
-// question asks this node's watches, then, unless they refuse, every follower's. A
-// follower has a heartbeat interval to answer in.
-func (t *Term) question(ctx context.Context, rev record.Revision, force bool) []replication.CompactionAnswer {
+// proposeCompaction asks this node's watches and, unless they refuse, those of every follower. Followers have one
+// heartbeat interval to answer.
+func (t *Term) proposeCompaction(ctx context.Context, rev record.Revision, force bool) []replication.CompactionAnswer {
 	own := replication.CompactionAnswer{Ref: t.cfg.Self, Answered: true}
 	if own.Needed, own.Agreed = t.cfg.Hub.Reserve(rev, force); !own.Agreed && !force {
 		return []replication.CompactionAnswer{own}
@@ -110,10 +110,10 @@ func (t *Term) question(ctx context.Context, rev record.Revision, force bool) []
 	return append(t.feed.AskCompaction(ctx, rev, force), own)
 }
 
-// compactByItself compacts on the configured interval.
-func (t *Term) compactByItself(ctx context.Context) {
+// autoCompact compacts at the configured interval.
+func (t *Term) autoCompact(ctx context.Context) {
 	defer t.cfg.Metrics.compactionBlocked.Set(0)
-	// A term knows only of its own time how old a revision is.
+	// A term doesn't know the age of revisions written before it began.
 	marks := []mark{{time.Now(), t.cfg.Store.Snapshot().Revision()}}
 	tick := time.NewTicker(t.cfg.CompactionInterval)
 	defer tick.Stop()
@@ -145,13 +145,13 @@ func (t *Term) compactByItself(ctx context.Context) {
 		}
 		if len(by) > 0 != blocked {
 			blocked = len(by) > 0
-			t.tellBlocked(now, h, by)
+			t.reportBlocked(now, h, by)
 		}
 	}
 }
 
-// tellBlocked notes that watches hold back compaction, or none does any more.
-func (t *Term) tellBlocked(now time.Time, h horizon, by []replication.CompactionAnswer) {
+// reportBlocked reports that the nodes in by block compaction, or clears the report if by is empty.
+func (t *Term) reportBlocked(now time.Time, h horizon, by []replication.CompactionAnswer) {
 	if len(by) == 0 {
 		t.cfg.Metrics.compactionBlocked.Set(0)
 		return
@@ -165,7 +165,7 @@ func (t *Term) tellBlocked(now time.Time, h horizon, by []replication.Compaction
 		"event", logevent.CompactionBlocked, "wanted", h.wanted, "nodes", describe(by), "kept_for", keptFor)
 }
 
-// describe names who needs what.
+// describe lists the revision that each node needs.
 func describe(by []replication.CompactionAnswer) string {
 	var all []string
 	for _, a := range by {
@@ -178,10 +178,9 @@ func describe(by []replication.CompactionAnswer) string {
 	return strings.Join(all, ", ")
 }
 
-// compactUpTo compacts as far towards h as watches let it, and returns who doesn't let
-// it go all the way.
+// compactUpTo compacts as close to h as watches allow, and returns the nodes that block the rest.
 func (t *Term) compactUpTo(ctx context.Context, h horizon) (by []replication.CompactionAnswer, err error) {
-	needed, by := refusals(t.needs())
+	needed, by := refusals(t.knownRefusals())
 	for range maxAttempts {
 		rev, force := h.target(needed)
 		if rev <= t.cfg.Store.CompactRevision() {
@@ -207,9 +206,9 @@ func (t *Term) compactUpTo(ctx context.Context, h horizon) (by []replication.Com
 	return by, nil
 }
 
-// needs is what the watches of each node need, as far as is known without asking:
-// the answers that refuse.
-func (t *Term) needs() (refused []replication.CompactionAnswer) {
+// knownRefusals returns a refusal for each node whose watches are already known to need a revision. It sends no
+// requests.
+func (t *Term) knownRefusals() (refused []replication.CompactionAnswer) {
 	if rev, any := t.cfg.Hub.MinNeeded(); any {
 		refused = append(refused, replication.CompactionAnswer{Ref: t.cfg.Self, Answered: true, Needed: rev})
 	}

@@ -18,13 +18,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// compacting is a Primary that compacts by itself every minute what is older than a
-// minute, and its followers. It writes ten revisions every minute.
+// compacting is a Primary and its followers. Every minute it writes ten revisions, and compacts those older than a
+// minute.
 type compacting struct {
 	t     *testing.T
 	m     *machine
 	began time.Time
-	revs  []record.Revision // the last at the end of each minute, from 0
+	revs  []record.Revision // the last revision at the end of each minute, from minute 0
 }
 
 func startCompacting(t *testing.T) *compacting {
@@ -34,12 +34,12 @@ func startCompacting(t *testing.T) *compacting {
 	m.quorum = 0
 	m.tune = func(c *Config) { c.CompactionInterval, c.CompactionWindow = time.Minute, time.Minute }
 	m.mustStart()
-	synctest.Wait() // the term has looked what is current
+	synctest.Wait() // let the term sample the current revision
 	return &compacting{t: t, m: m, began: time.Now(), revs: []record.Revision{m.st.Snapshot().Revision()}}
 }
 
-// minute passes one, some seconds past the interval so that all who are asked can
-// answer, and what is compacted then must be want.
+// minute advances by one interval, plus a few seconds for the followers to answer, and checks that the compaction
+// revision is want.
 func (c *compacting) minute(want record.Revision) {
 	c.t.Helper()
 	for range 10 {
@@ -69,8 +69,8 @@ func (c *compacting) forced() float64 {
 	return c.metric(c.m.term.cfg.Metrics.compactionForced).GetCounter().GetValue()
 }
 
-// TestCompactsByItself: what was current a window ago is the compaction revision. A new
-// term knows the age of nothing.
+// The compaction revision is the one that was current a window ago. A new term doesn't know the age of earlier
+// revisions.
 func TestCompactsByItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCompacting(t)
@@ -98,8 +98,8 @@ func TestCompactsByItself(t *testing.T) {
 	})
 }
 
-// TestFollowersHoldCompactionBack: one that needs less, or says nothing, holds it back
-// for one further window. One that leaves doesn't.
+// A follower that needs older revisions, or doesn't answer, delays compaction by one more window. A disconnected
+// follower doesn't.
 func TestFollowersHoldCompactionBack(t *testing.T) {
 	for name, hold := range map[string]func(*puppet){
 		"it refuses":           func(p *puppet) { p.needs = 2 },
@@ -148,7 +148,7 @@ func TestFollowersHoldCompactionBack(t *testing.T) {
 				p.reports = 0
 				deaf := p.deaf
 				p.mu.Unlock()
-				if deaf { // and goes on
+				if deaf {
 					c.minute(c.revs[2])
 				} else {
 					c.minute(c.revs[3])
@@ -161,7 +161,7 @@ func TestFollowersHoldCompactionBack(t *testing.T) {
 	}
 }
 
-// TestOwnWatchHoldsCompactionBack: and is cancelled, in the end.
+// A local watch delays compaction, and is eventually cancelled.
 func TestOwnWatchHoldsCompactionBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCompacting(t)
@@ -204,8 +204,7 @@ func TestOwnWatchHoldsCompactionBack(t *testing.T) {
 	})
 }
 
-// TestCompactAtOnce: what a client asks for waits for no watch, and for nobody who
-// doesn't answer for longer than a heartbeat interval.
+// A client's compaction doesn't wait for watches, and waits at most a heartbeat interval for silent followers.
 func TestCompactAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCompacting(t)

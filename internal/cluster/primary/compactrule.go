@@ -7,25 +7,24 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// heldWindows is for how many history windows what a watch needs is kept: the one that
-// everybody has, and one further for a watch that is behind. A client that hasn't read
-// for so long reads the present state sooner than what it has missed, and must not keep
-// history for all.
+// heldWindows is the number of history windows kept for a lagging watch: the normal window plus one. A client that is
+// further behind is better off listing again, and must not block compaction for everyone.
 const heldWindows = 2
 
-// mark remembers which revision was current when.
+// mark records the revision that was current at a given time.
 type mark struct {
 	at  time.Time
 	rev record.Revision
 }
 
-// horizon is what compaction aims at.
+// horizon holds the target revisions of a compaction.
 type horizon struct {
-	wanted record.Revision // was current a window ago; 0: nothing is that old
-	forced record.Revision // was current heldWindows ago, at most wanted; 0: nothing
+	wanted record.Revision // the revision one window ago; 0 if none is that old
+	forced record.Revision // the revision heldWindows ago, at most wanted; 0 if none is that old
 }
 
-// horizonOf judges marks, which ascend. It returns those that later calls need, too.
+// horizonOf computes the horizon from marks, which are in ascending order. It also returns the marks that later calls
+// need.
 func horizonOf(marks []mark, now time.Time, window time.Duration) (horizon, []mark) {
 	wanted := current(marks, now.Add(-window))
 	forced := current(marks, now.Add(-heldWindows*window))
@@ -46,7 +45,7 @@ func horizonByCount(marks []mark, keep record.Revision) (horizon, []mark) {
 	return horizon{wanted: max(marks[last].rev-keep, 0), forced: max(marks[last-1].rev-keep, 0)}, marks[last:]
 }
 
-// current is the index of the newest mark that was there at a time; -1: none.
+// current returns the index of the newest mark that is not after at, or -1.
 func current(marks []mark, at time.Time) int {
 	i := -1
 	for i+1 < len(marks) && !marks[i+1].at.After(at) {
@@ -55,9 +54,8 @@ func current(marks []mark, at time.Time) int {
 	return i
 }
 
-// target is what to compact at when watches need history from needed on; 0: they need
-// none. Force says that watches are to be cancelled for it: they are kept for as long
-// as what they need is not too old.
+// target returns the revision to compact at. needed is the oldest revision that a watch needs, or 0 if there is none.
+// force reports that this revision is too old to keep, so watches must be cancelled.
 func (h horizon) target(needed record.Revision) (rev record.Revision, force bool) {
 	if needed == 0 || h.wanted <= needed {
 		return h.wanted, false
@@ -68,8 +66,8 @@ func (h horizon) target(needed record.Revision) (rev record.Revision, force bool
 	return needed, false
 }
 
-// refusals picks those who didn't agree, and the highest revision that they all would
-// have agreed to; 0: all did agree. Who said nothing may need everything.
+// refusals returns the nodes that didn't agree, and the highest revision that all of them would accept, or 0 if all
+// agreed. A node that didn't answer is assumed to need the whole history.
 func refusals(answers []replication.CompactionAnswer) (needed record.Revision, by []replication.CompactionAnswer) {
 	for _, a := range answers {
 		if a.Answered && a.Agreed {

@@ -10,8 +10,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestHorizon: at every minute, of marks at every set of minutes, the horizon is the
-// newest mark that is old enough, and no mark that is needed later is dropped.
+// For every set of marks and at every minute, the horizon is the newest mark that is old enough, and marks needed later
+// are kept.
 func TestHorizon(t *testing.T) {
 	const window, last = 2, 7 // minutes
 	t0 := time.Unix(0, 0)
@@ -45,7 +45,7 @@ func TestHorizon(t *testing.T) {
 	}
 }
 
-// TestHorizonByCount: exactly keep revisions stay, and watches are cancelled only for what was due an interval ago.
+// Exactly keep revisions remain, and watches are cancelled only for revisions that were due an interval ago.
 func TestHorizonByCount(t *testing.T) {
 	for keep := record.Revision(1); keep < 5; keep++ {
 		for before := record.Revision(1); before < 8; before++ {
@@ -59,17 +59,17 @@ func TestHorizonByCount(t *testing.T) {
 	}
 }
 
-// TestTarget goes through all small horizons and needs.
+// TestTarget covers all small values of horizon and needed revision.
 func TestTarget(t *testing.T) {
 	for wanted := record.Revision(0); wanted < 6; wanted++ {
 		for forced := record.Revision(0); forced <= wanted; forced++ {
 			for needed := record.Revision(0); needed < 7; needed++ {
 				rev, force := horizon{wanted, forced}.target(needed)
 				switch {
-				case rev > wanted, rev < forced: // never too young; what is too old always goes
+				case rev > wanted, rev < forced: // rev is between forced and wanted
 				case force != (needed > 0 && rev > needed): // no watch loses anything without force
-				case force && rev != forced: // nor more than it must
-				case !force && rev != wanted && rev != needed: // as far as one can
+				case force && rev != forced: // and force removes no more than necessary
+				case !force && rev != wanted && rev != needed: // compaction goes as far as possible
 				default:
 					continue
 				}
@@ -79,7 +79,7 @@ func TestTarget(t *testing.T) {
 	}
 }
 
-// TestRefusals goes through all answers of three nodes.
+// TestRefusals covers all combinations of answers from three nodes.
 func TestRefusals(t *testing.T) {
 	var says []replication.CompactionAnswer
 	for needed := record.Revision(0); needed < 4; needed++ {

@@ -12,10 +12,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestCrashAtEveryRequest cuts a machine off from object storage at its k-th
-// request, for every k, with that request done or not done, kills it, and lets
-// either itself or another machine go on. Nothing acknowledged may be lost, nothing
-// may be there twice, and what was refused may not be there.
+// For every k, a machine loses object storage at its k-th request, before or after the request takes effect, and is
+// killed. Then the same or another machine takes over. Acknowledged writes must appear exactly once, and rejected
+// writes never.
 func TestCrashAtEveryRequest(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a cluster for each request")
@@ -135,8 +134,7 @@ func checkHistory(t *testing.T, w *world, m *machine, acked map[string]record.Re
 	m.agree()
 }
 
-// A PUT that times out, and lands after everybody gave it up, must not enter the
-// history of a later term.
+// A PUT that times out and takes effect much later must not enter the history of a later term.
 func TestLatePutAfterTheSeal(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.machine("a"), w.machine("b")
@@ -149,7 +147,7 @@ func TestLatePutAfterTheSeal(t *testing.T) {
 		if puts.Add(1) == 1 {
 			return late.Fault()(ctx, r, next)
 		}
-		cancel() // it has given the first one up and tries again, in vain
+		cancel() // the first PUT was abandoned, and the retries fail
 		return fault.Response{}, objectstore.Errorf(objectstore.ErrUnavailable, r.Op, r.Key, "cut off")
 	}))
 	if _, err := create(ctx, a.term, "late", "x"); !errors.Is(err, context.Canceled) {
@@ -169,8 +167,7 @@ func TestLatePutAfterTheSeal(t *testing.T) {
 	}
 }
 
-// TestCompactionIsInherited: a Primary that takes over with a copy which
-// knows of no compaction refuses what the one before it had given up.
+// A new Primary rejects reads of revisions that its predecessor compacted, even if its own store missed the compaction.
 func TestCompactionIsInherited(t *testing.T) {
 	w := newWorld(t)
 	a := w.machine("a")

@@ -9,23 +9,23 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// ruleInputs is what the choice of a durability rule depends on.
+// ruleInputs holds the inputs for choosing a durability rule.
 type ruleInputs struct {
 	self      registry.NodeRef
-	quorum    int                // as configured; -1: majority; 0: never by acks
-	voters    []registry.NodeRef // of cluster.json
-	followers []Follower         // of this term
+	quorum    int                // as configured; -1 means a majority, 0 disables commits by acks
+	voters    []registry.NodeRef // as listed in cluster.json
+	followers []Follower
 	caught    map[registry.NodeRef]bool
-	removed   []registry.NodeRef // to be voters no longer
-	local     *registry.Local    // the loss window that a lone node may use; nil: none, or there are others
-	leaving   bool               // the Primary itself steps down for good
+	removed   []registry.NodeRef // voters whose removal was requested
+	local     *registry.Local    // the loss window; nil unless one is configured and this is the only node
+	leaving   bool               // the Primary steps down and gives up its vote
 
 	handingOver bool // the Primary steps down, and stays a voter
 	logOnly     bool // see Config.LogOnly
 
-	silent, onProbation []registry.NodeRef       // see attendance
+	silent, onProbation []registry.NodeRef       // see followerLiveness
 	unfit               func(nodeID string) bool // see Config.Unfit
-	mostVoters          int                      // see attendance
+	mostVoters          int                      // see followerLiveness
 	counting            bool                     // acks commit writes now
 }
 
@@ -39,7 +39,7 @@ func (s *ruleInputs) wanted() registry.Durability {
 	d := registry.Durability{Mode: registry.ModeObjectStorage, Quorum: s.quorum, Voters: s.nextVoters()}
 	if !s.counting || !s.canCommit(d) {
 		d.Voters = slices.DeleteFunc(d.Voters, func(v registry.NodeRef) bool {
-			return v != s.self && !slices.ContainsFunc(s.followers, func(f Follower) bool { return f.Ref == v && s.sound(f) })
+			return v != s.self && !slices.ContainsFunc(s.followers, func(f Follower) bool { return f.Ref == v && s.reliable(f) })
 		})
 	}
 	switch {
@@ -64,7 +64,7 @@ func (s *ruleInputs) nextVoters() []registry.NodeRef {
 		joining = append(joining, s.self)
 	}
 	for _, f := range s.followers {
-		if s.sound(f) && !slices.Contains(voters, f.Ref) && !s.dismissed(f.Ref) && !slices.Contains(s.onProbation, f.Ref) {
+		if s.reliable(f) && !slices.Contains(voters, f.Ref) && !s.dismissed(f.Ref) && !slices.Contains(s.onProbation, f.Ref) {
 			joining = append(joining, f.Ref)
 		}
 	}
@@ -72,12 +72,13 @@ func (s *ruleInputs) nextVoters() []registry.NodeRef {
 	return append(voters, joining...)
 }
 
-// dismissed reports whether the node is silent or unfit, or its removal was asked for.
+// dismissed reports whether the node is silent or unfit, or its removal was requested.
 func (s *ruleInputs) dismissed(v registry.NodeRef) bool {
 	return slices.Contains(s.removed, v) || slices.Contains(s.silent, v) || s.unfit != nil && s.unfit(v.NodeID)
 }
 
-// gone reports whether v is to be a voter no longer. Another incarnation of its node shows that its disk is lost.
+// gone reports whether v should no longer vote. That includes a voter whose node has connected with another
+// incarnation, which means that its disk was lost.
 func (s *ruleInputs) gone(v registry.NodeRef) bool {
 	if v.NodeID == s.self.NodeID {
 		return s.leaving || v != s.self
@@ -86,22 +87,22 @@ func (s *ruleInputs) gone(v registry.NodeRef) bool {
 		slices.ContainsFunc(s.followers, func(f Follower) bool { return f.Connected && f.Ref.NodeID == v.NodeID && f.Ref != v })
 }
 
-// sound: f can be relied on to send acks.
-func (s *ruleInputs) sound(f Follower) bool { return f.Connected && f.Healthy && s.caught[f.Ref] }
+// reliable reports whether f can be expected to send acks.
+func (s *ruleInputs) reliable(f Follower) bool { return f.Connected && f.Healthy && s.caught[f.Ref] }
 
-// mayInherit: f could be the next Primary and hold everything soon. Where acks may have
-// acknowledged, by the rule that is recorded, it is a voter.
+// mayInherit reports whether f is eligible to be the next Primary. If the recorded rule lets acks commit writes, f must
+// be a voter.
 func (s *ruleInputs) mayInherit(f Follower, recorded registry.Durability) bool {
-	return s.sound(f) && !s.dismissed(f.Ref) && (recorded.Mode != registry.ModeQuorum || votes(recorded, f.Ref))
+	return s.reliable(f) && !s.dismissed(f.Ref) && (recorded.Mode != registry.ModeQuorum || votes(recorded, f.Ref))
 }
 
 func votes(d registry.Durability, ref registry.NodeRef) bool { return slices.Contains(d.Voters, ref) }
 
-// canCommit says whether acks would commit under d as things are.
+// canCommit reports whether the current followers could commit writes under d.
 func (s *ruleInputs) canCommit(d registry.Durability) bool {
 	acks := map[registry.NodeRef]record.Revision{}
 	for _, f := range s.followers {
-		if s.sound(f) {
+		if s.reliable(f) {
 			acks[f.Ref] = 1
 		}
 	}

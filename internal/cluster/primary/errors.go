@@ -7,23 +7,23 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// What a proposal can end with besides its result.
+// Errors returned for proposals.
 var (
-	// ErrNotPrimary: there is no active term here; the proposal was certainly not applied.
+	// ErrNotPrimary means that this node has no active term. The proposal was not applied.
 	ErrNotPrimary = errors.New("primary: not the active Primary")
-	// ErrUnknownOutcome: the term ended while the proposal was being committed; it
-	// may have been applied, or may be by the next Primary.
+	// ErrUnknownOutcome means that the term ended while the proposal was being committed. It may have been applied, or
+	// the next Primary may apply it.
 	ErrUnknownOutcome = errors.New("primary: the outcome of the write is unknown")
-	// ErrDraining: the Primary is handing over; the proposal was certainly not applied.
+	// ErrDraining means that the Primary is handing over. The proposal was not applied.
 	ErrDraining = errors.New("primary: draining, no new writes are taken")
-	// ErrQueueFull: more proposals wait than the queue holds; certainly not applied.
+	// ErrQueueFull means that too many proposals are waiting. The proposal was not applied.
 	ErrQueueFull = errors.New("primary: too many writes are waiting")
-	// ErrNoSpace: so much is not in object storage yet that no more values are taken until
-	// it can be reached; certainly not applied. Deletes go on.
+	// ErrNoSpace means that the backlog is full, so puts are rejected until object storage is reachable. The proposal
+	// was not applied. Deletes still work.
 	ErrNoSpace = errors.New("primary: too much is not in object storage yet")
 	// ErrQuota is an ErrNoSpace: the data has reached the operator's quota.
 	ErrQuota error = &refusal{"the data has reached the quota", ErrNoSpace}
-	// ErrDiskFull is an ErrNoSpace: what is left of the disk is kept for deletes and compaction.
+	// ErrDiskFull is an ErrNoSpace: the remaining disk space is reserved for deletes and compaction.
 	ErrDiskFull error = &refusal{"the disk is nearly full", ErrNoSpace}
 	// ErrTenantQuota is an ErrNoSpace for the users of one role.
 	ErrTenantQuota error = &refusal{"the keys of a role have reached its quota", ErrNoSpace}
@@ -40,26 +40,25 @@ type refusal struct {
 func (e *refusal) Error() string { return "primary: " + e.text }
 func (e *refusal) Unwrap() error { return e.is }
 
-// Why a term ended or could not begin.
+// Reasons why a term ended or could not begin.
 var (
-	// ErrDeposed: a higher epoch exists, or cluster.json no longer names this Primary.
+	// ErrDeposed means that a higher epoch exists, or that cluster.json no longer names this Primary.
 	ErrDeposed = errors.New("primary: deposed")
-	// ErrStopped: the node asked the term to end.
+	// ErrStopped means that the node ended the term itself.
 	ErrStopped = errors.New("primary: stopped")
-	// ErrStorageUnavailable: object storage hasn't taken what waits for it for too long, as seen
-	// from here.
+	// ErrStorageUnavailable means that this node's uploads have been failing for too long.
 	ErrStorageUnavailable = errors.New("primary: object storage can't be reached")
 )
 
-// BeyondOriginError: no term of this cluster has begun, and the local copy has more than
-// the snapshot that the cluster begins with.
+// BeyondOriginError means that the local copy extends beyond the cluster's initial snapshot, although the cluster has
+// had no term yet.
 type BeyondOriginError struct{ Origin, Tail record.Pos }
 
 func (e *BeyondOriginError) Error() string {
-	return fmt.Sprintf("primary: the cluster begins at %v, and the local copy goes on to %v: it is of the cluster that this one was restored from; remove the data directory", e.Origin, e.Tail)
+	return fmt.Sprintf("primary: the cluster begins at %v, and the local copy extends to %v: it belongs to the cluster that this one was restored from; remove the data directory", e.Origin, e.Tail)
 }
 
-// HigherEpochError says where a starting or active Primary met a later term.
+// HigherEpochError reports where a starting or active Primary found evidence of a later term.
 type HigherEpochError struct {
 	Own, Seen record.Epoch
 	Where     string

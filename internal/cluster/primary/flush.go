@@ -12,10 +12,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// logNext sends the next chunk to the object log, if one is due. On the
-// object-storage path everything is due at once, and winning the slot is what
-// commits it; with acks only what is committed goes, once it is enough or old enough. A lone node's goes
-// then, committed or not.
+// logNext uploads the next chunk, if one is due. When the object log commits, every batch is due immediately. When acks
+// commit, only committed batches are uploaded, once they are large or old enough. A lone node with a loss window also
+// includes its uncommitted batches.
 func (c *committer) logNext(now time.Time) {
 	if c.logging || len(c.unlogged) == 0 || !c.mode.flushesImmediately() && !c.flushDue(now) {
 		return
@@ -51,13 +50,13 @@ func (c *committer) noteRoundTrip() {
 	switch {
 	case c.mode.counts():
 		c.r.roundTrip.Store(0)
-	case !c.logging: // else the job owns the writer
+	case !c.logging: // during an upload, the job owns the writer
 		c.r.roundTrip.Store(int64(c.log.RoundTrip()))
 	}
 }
 
-// nextChunk returns how many of the batches, up to a revision, make the next chunk, and their bytes. It cuts before a
-// batch that doesn't fit.
+// nextChunk returns the number and total size of the leading batches, up to revision upTo, that form the next chunk. It
+// never splits a batch.
 func nextChunk(batches []*batch, upTo record.Revision) (n, bytes int) {
 	records, encoded := 0, int64(0)
 	for _, b := range batches {
@@ -70,7 +69,7 @@ func nextChunk(batches []*batch, upTo record.Revision) (n, bytes int) {
 	return n, bytes
 }
 
-// flushDue says whether committed records wait that are enough, or old enough, or asked for.
+// flushDue reports whether the committed backlog is large or old enough to upload, or an upload was requested.
 func (c *committer) flushDue(now time.Time) bool {
 	if c.lossWindow() > 0 {
 		return c.windowDue(now)
@@ -80,7 +79,7 @@ func (c *committer) flushDue(now time.Time) bool {
 			now.Sub(c.unlogged[0].taken) >= c.r.cfg.FlushAge || len(c.toLog) > 0)
 }
 
-// answerLogged answers those whose revision the object log has, and refuses the others during an outage.
+// answerLogged answers the logUpTo requests that the object log now satisfies. During an outage it fails the rest.
 func (c *committer) answerLogged() {
 	c.toLog = slices.DeleteFunc(c.toLog, func(q request) bool {
 		switch {
@@ -113,15 +112,14 @@ func (c *committer) logged(n, bytes int, info objectlog.ChunkInfo, err error) er
 	return nil
 }
 
-// noteLogged tells the local copy how far the object log has come, once it has come
-// as far itself.
+// noteLogged records the last chunk in the local store, once the store has all of that chunk's records.
 func (c *committer) noteLogged() {
 	if c.chunk.First > 0 && c.chunk.Last.Revision <= c.ledger.stored {
 		c.r.cfg.Store.SetLogged(c.chunk.First, c.chunk.Last)
 	}
 }
 
-// slotError turns a lost slot into what it means here: a later term has begun.
+// slotError converts a lost slot into a HigherEpochError, because only a later term can have won it.
 func (c *committer) slotError(err error) error {
 	var lost *objectlog.SlotLostError
 	if errors.As(err, &lost) {
@@ -130,8 +128,8 @@ func (c *committer) slotError(err error) error {
 	return fmt.Errorf("primary: object log: %w", err)
 }
 
-// flushedAt is when the records that are committed and not in the object log must go there.
-func (c *committer) flushedAt() (time.Time, bool) {
+// flushDeadline returns the time at which the backlog's age makes an upload due.
+func (c *committer) flushDeadline() (time.Time, bool) {
 	if len(c.unlogged) == 0 || c.logging {
 		return time.Time{}, false
 	}

@@ -7,30 +7,28 @@ import (
 	"time"
 )
 
-// Why a Primary that was asked to hand over remains Primary.
+// Reasons why a hand-over failed, leaving this node Primary.
 var (
-	// ErrBusy: it hands over already.
+	// ErrBusy means that a hand-over is already in progress.
 	ErrBusy = errors.New("primary: handing over already")
-	// ErrNoSuccessor: no other node could take over now.
+	// ErrNoSuccessor means that no other node can take over now.
 	ErrNoSuccessor = errors.New("primary: no other node could take over")
-	// ErrSuccessorUnhealthy: the node that is to take over can't now.
+	// ErrSuccessorUnhealthy means that the requested successor can't take over now.
 	ErrSuccessorUnhealthy = errors.New("primary: the node can't take over")
-	// ErrSuccessorBehind: none that may take over came to hold everything in time.
-	ErrSuccessorBehind = errors.New("primary: no node that may take over came to hold everything in time")
-	// ErrNotFlushed: object storage did not take everything in time.
+	// ErrSuccessorBehind means that no eligible successor caught up in time.
+	ErrSuccessorBehind = errors.New("primary: no eligible successor caught up in time")
+	// ErrNotFlushed means that the backlog was not uploaded in time.
 	ErrNotFlushed = errors.New("primary: object storage did not take everything in time")
 )
 
-// ErrMayEnd: the term was to be handed over, and whether it goes on is not known: it may
-// end, now or later.
+// ErrMayEnd means that the outcome of a hand-over is unknown: the term may still end.
 var ErrMayEnd = errors.New("primary: handing over, with unknown outcome")
 
-// HandOver is Drain for a Primary that stays: it keeps its place among the voters, and
-// ends the term only once the node named successor, or if successor is empty any that could take
-// over, holds everything durably, so that it can be chosen rather than this one. If that
-// can't be, or not before ctx ends, the term goes on and takes writes again: those that
-// came meanwhile were refused with ErrDraining. Any error but ErrNotPrimary and ErrMayEnd
-// says so.
+// HandOver is like Drain, but the node remains a voter. It ends the term only once successor has durably stored every
+// record, so that the election can prefer it to this node. An empty successor means any eligible node.
+//
+// Writes fail with ErrDraining meanwhile. If the hand-over is impossible or ctx ends first, the term continues and
+// accepts writes again. That is the case after every error except ErrNotPrimary and ErrMayEnd.
 func (t *Term) HandOver(ctx context.Context, successor string) error {
 	select {
 	case t.handing <- struct{}{}:
@@ -41,9 +39,9 @@ func (t *Term) HandOver(ctx context.Context, successor string) error {
 	if over, err := t.request(ctx, request{kind: askSuccessor, successor: successor}); over {
 		return ErrNotPrimary
 	} else if err != nil {
-		return fmt.Errorf("primary: looking for who could take over: %w", err)
+		return fmt.Errorf("primary: finding a successor: %w", err)
 	}
-	if t.overdueBacklog() != nil { // writes would wait for all of it
+	if t.overdueBacklog() != nil { // writes would be blocked until the whole backlog is uploaded
 		return fmt.Errorf("%w: %w", ErrNotFlushed, errBacklog)
 	}
 	t.draining.Store(true)
@@ -58,7 +56,7 @@ func (t *Term) HandOver(ctx context.Context, successor string) error {
 	return t.cancelHandOver(successor, err)
 }
 
-// handedOver: the term is over, which is a hand-over only if nothing else ended it.
+// handedOver returns nil if the hand-over ended the term, and an error if something else did.
 func (t *Term) handedOver() error {
 	if err := t.Err(); !errors.Is(err, ErrStopped) {
 		return fmt.Errorf("%w: %w", ErrNotPrimary, err)
@@ -66,11 +64,10 @@ func (t *Term) handedOver() error {
 	return nil
 }
 
-// withdrawTimeout bounds a question to the committer, which never waits for anything.
+// withdrawTimeout bounds a withdraw request. The committer never blocks, so it should not expire.
 const withdrawTimeout = 10 * time.Second
 
-// cancelHandOver takes the hand-over to successor back, which failed for cause, unless it has succeeded
-// by now.
+// cancelHandOver withdraws a hand-over that failed with cause, unless it has succeeded meanwhile.
 func (t *Term) cancelHandOver(successor string, cause error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), withdrawTimeout)
 	defer cancel()
@@ -86,10 +83,8 @@ func (t *Term) cancelHandOver(successor string, cause error) error {
 	return fmt.Errorf("%w (%w)", why, cause)
 }
 
-// handing is the part of the committer that hands over.
-
-// successors lists the followers that could take over now; only the one named, if one is. Where
-// acks may have committed writes, they are voters: others may lack what is acknowledged.
+// successors returns the followers that could take over now, restricted to named unless that is empty. In mode quorum
+// only voters qualify, because other nodes may lack acknowledged writes.
 func (c *committer) successors(named string) []Follower {
 	s := c.ruleInputs()
 	var out []Follower
@@ -101,7 +96,7 @@ func (c *committer) successors(named string) []Follower {
 	return out
 }
 
-// noSuccessor says why there is none, or nil.
+// noSuccessor returns the reason why no successor is available, or nil if one is.
 func (c *committer) noSuccessor(named string) error {
 	switch {
 	case len(c.successors(named)) > 0:
@@ -119,8 +114,8 @@ func (c *committer) noSuccessor(named string) error {
 	return fmt.Errorf("%w: %s doesn't follow this Primary", ErrSuccessorUnhealthy, named)
 }
 
-// inherited: one that may take over holds everything that was assigned.
-func (c *committer) inherited(named string) bool {
+// successorCaughtUp reports whether an eligible successor has every assigned revision.
+func (c *committer) successorCaughtUp(named string) bool {
 	for _, f := range c.successors(named) {
 		if f.Receipt >= c.ledger.assigned {
 			return true
@@ -129,14 +124,13 @@ func (c *committer) inherited(named string) bool {
 	return false
 }
 
-// withdrawHandOver forgets that this term was to end, if it was told so far, and says what
-// a hand-over to the one named waited for.
+// withdrawHandOver cancels any hand-over in progress, and returns an error that describes what it was waiting for.
 func (c *committer) withdrawHandOver(named string) error {
 	if q := c.leaving; q != nil && q.kind == handOver {
 		c.leaving = nil
-		c.stay()
+		c.cancelFallback()
 	}
-	if flushed := len(c.inFlight)+len(c.unlogged) == 0 && !c.logging; flushed && !c.inherited(named) {
+	if flushed := len(c.inFlight)+len(c.unlogged) == 0 && !c.logging; flushed && !c.successorCaughtUp(named) {
 		return ErrSuccessorBehind
 	}
 	return fmt.Errorf("%w: it is at revision %d of %d", ErrNotFlushed, c.ledger.logged, c.ledger.assigned)

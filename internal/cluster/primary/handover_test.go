@@ -22,8 +22,8 @@ func handOverWithin(t *testing.T, m *machine, successor string, d time.Duration)
 	return m.term.HandOver(ctx, successor)
 }
 
-// The successor and the log hold everything, the mode lets anybody be chosen, and the Primary
-// stays a voter.
+// After a hand-over the successor and the log have every record, the mode lets any node be elected, and the old Primary
+// is still a voter.
 func TestHandOver(t *testing.T) {
 	for _, successor := range []string{"", ref(1).NodeID, ref(2).NodeID} {
 		synctest.Test(t, func(t *testing.T) {
@@ -61,7 +61,7 @@ func TestHandOver(t *testing.T) {
 	}
 }
 
-// Without acks there need not be voters: whoever follows and has caught up may inherit.
+// Without a quorum, any follower that has caught up may take over, even if it is not a voter.
 func TestHandOverWithoutQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -79,8 +79,7 @@ func TestHandOverWithoutQuorum(t *testing.T) {
 	})
 }
 
-// A successor that lacks something isn't waited for beyond ctx; the term goes on, and so do
-// acks.
+// The wait for a lagging successor ends with ctx. The term continues, and acks still commit.
 func TestHandOverToOneBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, a, _ := inQuorum(t)
@@ -108,7 +107,7 @@ func TestHandOverRefused(t *testing.T) {
 				t.Errorf("%s: %v", successor, err)
 			}
 		}
-		// A follower that isn't a voter yet may lack what acks committed.
+		// A follower that isn't a voter yet may lack committed writes.
 		c := m.follow(ref(3))
 		synctest.Wait()
 		if err := handOverWithin(t, m, c.ref.NodeID, time.Second); !errors.Is(err, ErrSuccessorUnhealthy) {
@@ -122,7 +121,7 @@ func TestHandOverRefused(t *testing.T) {
 		c.gone() // or it would become a voter
 		// Leave time for a swap, but not for dropping the silent voter. Follower b must stay
 		// until then, because a Primary without a quorum drops missing voters at once.
-		time.Sleep(silenceLimit - rollCallEvery)
+		time.Sleep(silenceLimit - livenessCheckInterval)
 		if now := m.w.rule(); !slices.Equal(rule.Voters, now.Voters) {
 			t.Error(now)
 		}
@@ -134,7 +133,7 @@ func TestHandOverRefused(t *testing.T) {
 	})
 }
 
-// Object storage that takes nothing ends the attempt, not the term.
+// An outage of object storage fails the hand-over, but doesn't end the term.
 func TestHandOverWithStorageUnavailable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, _, _ := inQuorum(t)
@@ -149,8 +148,7 @@ func TestHandOverWithStorageUnavailable(t *testing.T) {
 	})
 }
 
-// A write that waits for object storage keeps the hand-over from beginning: that is said,
-// too, and the term goes on.
+// A write that is stuck in object storage blocks the hand-over. The error reports that, and the term continues.
 func TestHandOverBehindAWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -188,8 +186,7 @@ func TestHandOverWithoutClusterJSON(t *testing.T) {
 	})
 }
 
-// A term that nobody can confirm hands over what is all in the object log; one that is
-// denied has nothing to hand over.
+// A term that can't be confirmed still hands over if everything is in the object log. A deposed term does not.
 func TestHandOverUnconfirmed(t *testing.T) {
 	for denial, want := range map[error]error{objectstore.ErrUnavailable: nil, ErrDeposed: ErrNotPrimary} {
 		synctest.Test(t, func(t *testing.T) {
@@ -207,8 +204,8 @@ func TestHandOverUnconfirmed(t *testing.T) {
 	}
 }
 
-// A hand-over taken back leaves the term as it was: acks commit, and one batch
-// follows another without the log, even if object storage stays away.
+// After a withdrawn hand-over, acks commit and batches are pipelined as before, even while object storage is
+// unavailable.
 func TestAcksGoOnAfterHandOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, a, b := inQuorum(t)
@@ -235,14 +232,14 @@ func TestAcksGoOnAfterHandOver(t *testing.T) {
 			}
 		}
 		m.net.Heal()
-		// What else asks for the way back is heard again.
+		// Other reasons to fall back still take effect.
 		a.gone()
 		b.gone()
 		w.awaitMode(registry.ModeObjectStorage)
 	})
 }
 
-// A term that ends otherwise has handed nothing over.
+// A term that ends for another reason doesn't count as handed over.
 func TestHandOverOfDeposed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, m, _, _ := inQuorum(t)
@@ -266,7 +263,7 @@ func TestHandOverOfDeposed(t *testing.T) {
 	})
 }
 
-// A node that stops takes back a hand-over that hangs, and drains.
+// A stopping node withdraws a stuck hand-over, and drains.
 func TestDrainAfterHandOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, a, b := inQuorum(t)
@@ -296,7 +293,7 @@ func TestDrainAfterHandOver(t *testing.T) {
 	})
 }
 
-// Who may inherit: every follower, mode and place in or out of the voters.
+// The test covers every combination of follower state, mode and voter status.
 func TestMayInheritExhaustively(t *testing.T) {
 	bools := []bool{false, true}
 	for _, mode := range []registry.Mode{registry.ModeQuorum, registry.ModeObjectStorage} {

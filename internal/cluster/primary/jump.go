@@ -14,13 +14,13 @@ import (
 // uses up those revisions with records that no client sees, and compacts history up to the last of them. So no revision
 // gets a second meaning, and a client that resumes from a lost revision is told to list again.
 
-// jumpChunk is the number of revisions that one chunk leaves out.
+// jumpChunk is the number of skipped revisions per chunk.
 const jumpChunk = 25_000
 
-// leaveOut decides how far the jump goes, and returns up to which revision the seal's own chunk leaves revisions out.
-// end is that of the object log. cluster.json has the decision before the log does, so that the next Primary finishes
-// a jump that is interrupted.
-func (p *preflight) leaveOut(ctx context.Context, end record.Pos) (until record.Revision, err error) {
+// planJump decides how far the jump goes, and returns the last revision that the seal's own chunk skips. end is the end
+// of the object log. The decision is recorded in cluster.json first, so that the next Primary can finish an interrupted
+// jump.
+func (p *preflight) planJump(ctx context.Context, end record.Pos) (until record.Revision, err error) {
 	t, err := p.startState()
 	if err != nil {
 		return 0, err
@@ -40,7 +40,7 @@ func (p *preflight) leaveOut(ctx context.Context, end record.Pos) (until record.
 	return min(p.loss.Until, end.Revision+jumpChunk), nil
 }
 
-// finishJump leaves out the revisions that the seal's chunk had no room for.
+// finishJump skips the revisions that did not fit into the seal's chunk.
 func (p *preflight) finishJump(ctx context.Context, w *objectlog.Writer) error {
 	for w.Next() <= p.loss.Until {
 		last := record.Record{Revision: w.Next() - 1, Epoch: p.cfg.Epoch, LeaderID: p.cfg.Self.NodeID, CreatedAt: time.Now()}

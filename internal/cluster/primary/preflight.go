@@ -110,7 +110,7 @@ func (p *preflight) uploadAndSeal(ctx context.Context, w *objectlog.Writer, end 
 	if err != nil {
 		return err
 	}
-	until, err := p.leaveOut(ctx, record.Pos{Epoch: end.Last.Epoch, Revision: w.Next() - 1})
+	until, err := p.planJump(ctx, record.Pos{Epoch: end.Last.Epoch, Revision: w.Next() - 1})
 	if err != nil {
 		return err
 	}

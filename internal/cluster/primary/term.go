@@ -327,7 +327,7 @@ func (t *Term) run(working *mvcc.Working, c *committer) {
 	t.goFunc(t.proof.Run)
 	t.goFunc(func(ctx context.Context) { t.leases.Run(ctx) })
 	if t.cfg.CompactionInterval > 0 {
-		t.goFunc(t.compactByItself)
+		t.goFunc(t.autoCompact)
 	}
 	if encryption.Of(t.cfg.Log.Store()) != nil {
 		t.goFunc(t.serveRekeying)

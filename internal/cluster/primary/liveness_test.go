@@ -27,7 +27,7 @@ func TestSilence(t *testing.T) {
 		"behind, and stuck":  {func(int) Follower { return Follower{Healthy: true, Receipt: 1} }, true},
 		"unheard":            {func(s int) Follower { return Follower{Healthy: s == 0, Receipt: sent} }, true},
 	} {
-		var n attendee
+		var n nodeLiveness
 		for s := range 10 {
 			if got, want := n.observe(c.state(s), sent, time.Unix(int64(s), 0)), c.silent && s >= 4; got != want {
 				t.Errorf("%s: silent is %t after %d s", name, got, s)
@@ -142,7 +142,7 @@ func TestVoterLeavesWhileAnotherJoins(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		m.keepWriting(100*time.Millisecond, 100*time.Millisecond)
 		b = m.follow(b.ref)
-		time.Sleep(settle / 2)
+		time.Sleep(voterDebounce / 2)
 		a.gone()
 		time.Sleep(5 * time.Second)
 		m.wantRule(registry.ModeQuorum, b)
@@ -194,7 +194,7 @@ func TestMinorityWaitsBeforeItBecomesAQuorum(t *testing.T) {
 func TestPastMachinesAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, m, _, b := inQuorum(t)
-		a := attendance{nodes: map[registry.NodeRef]*attendee{}}
+		a := attendance{nodes: map[registry.NodeRef]*nodeLiveness{}}
 		for i := range 50 {
 			b.gone()
 			a.dropped(b.ref, time.Now())

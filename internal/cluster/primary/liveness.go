@@ -10,10 +10,11 @@ import (
 )
 
 const (
-	// silenceLimit is how long a voter may be unheard, or store nothing of what it was sent, before the Primary drops it.
+	// silenceLimit is how long a voter may be unresponsive, or make no progress storing records, before the Primary
+	// drops it.
 	silenceLimit = fitness.SilenceLimit
-	// rollCallEvery is how often the Primary looks for silent voters while no ack arrives.
-	rollCallEvery = 500 * time.Millisecond
+	// livenessCheckInterval is how often the Primary checks for silent voters while no acks arrive.
+	livenessCheckInterval = 500 * time.Millisecond
 
 	// A node that was dropped a second time must answer for firstProbation before it votes again. Each further drop
 	// doubles that time, up to longestProbation.
@@ -27,10 +28,10 @@ const (
 	minorityWait = 30 * time.Second
 )
 
-// attendance tracks which nodes answer the Primary. It decides only who should vote, so safety does not depend on it.
-// It reads no clock.
+// followerLiveness tracks which nodes respond to the Primary. It only influences who should vote, so safety does not
+// depend on it. The caller supplies the time.
 type attendance struct {
-	nodes map[registry.NodeRef]*attendee
+	nodes map[registry.NodeRef]*nodeLiveness
 
 	// The results of the last call of observe.
 	silent       []registry.NodeRef // nodes that have not answered for silenceLimit
@@ -39,16 +40,16 @@ type attendance struct {
 	mostVotersAt time.Time
 }
 
-type attendee struct {
+type nodeLiveness struct {
 	receipt    record.Revision // the node's last ack
-	quietSince time.Time       // since when the node is unheard, or owes an ack; zero if it is neither
-	heardSince time.Time       // since when the node is heard and not silent; zero if it isn't
+	quietSince time.Time       // when the node stopped responding or acknowledging; zero if it has not
+	heardSince time.Time       // when the node last became responsive; zero while it is not
 	drops      int
 	droppedAt  time.Time
 }
 
-// observe updates the attendance of the followers, and of the voters that have never followed this term. sent is the
-// last revision that followers were sent.
+// observe updates the liveness of the followers, and of the voters that have not connected in this term. sent is the
+// last revision sent to followers.
 func (a *attendance) observe(followers []Follower, voters []registry.NodeRef, sent record.Revision, now time.Time) {
 	for _, f := range followers {
 		a.expect(f.Ref)
@@ -82,12 +83,12 @@ func (a *attendance) observe(followers []Follower, voters []registry.NodeRef, se
 
 func (a *attendance) expect(ref registry.NodeRef) {
 	if a.nodes[ref] == nil {
-		a.nodes[ref] = &attendee{}
+		a.nodes[ref] = &nodeLiveness{}
 	}
 }
 
-// observe takes in the node's state, and reports whether the node is silent.
-func (n *attendee) observe(f Follower, sent record.Revision, now time.Time) (silent bool) {
+// observe records the node's state, and reports whether the node is silent.
+func (n *nodeLiveness) observe(f Follower, sent record.Revision, now time.Time) (silent bool) {
 	switch {
 	case f.Healthy && (f.Receipt >= sent || f.Receipt > n.receipt):
 		n.quietSince = time.Time{}
@@ -105,14 +106,15 @@ func (n *attendee) observe(f Follower, sent record.Revision, now time.Time) (sil
 	return silent
 }
 
-// dropped counts a lost vote against a node, unless the node has had no chance to follow this term.
+// dropped records that a node was dropped from the voters, unless it has not acknowledged anything in this term.
 func (a *attendance) dropped(ref registry.NodeRef, now time.Time) {
 	if n := a.nodes[ref]; n != nil && n.receipt > 0 {
 		n.drops, n.droppedAt, n.heardSince = n.drops+1, now, time.Time{}
 	}
 }
 
-// probation returns how long a node must answer before it votes again. A single drop costs nothing: that is a restart.
+// probation returns how long a node must be responsive before it votes again. The first drop is free, because an
+// ordinary restart causes one.
 func probation(drops int) time.Duration {
 	if drops < 2 {
 		return 0
