@@ -49,10 +49,25 @@ func paced(p *retry.Pacer) fault.Fault {
 
 func pacedClient(*party) []fault.Fault { return []fault.Fault{paced(new(retry.Pacer))} }
 
-var slowDown = fault.Fail(objectstore.ErrUnavailable)
+var (
+	slowDown = fault.Fail(objectstore.ErrUnavailable)
+	refusal  = fault.Fail(objectstore.ErrPermanent)
+)
+
+func isWrite(op string) bool { return op == "put" || op == "delete" }
+
+// onWrites applies f to puts and deletions only.
+func onWrites(f fault.Fault) fault.Fault {
+	return func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
+		if isWrite(r.Op) {
+			return f(ctx, r, next)
+		}
+		return next(ctx, r)
+	}
+}
 
 func serverError(_ context.Context, r *fault.Request, _ fault.Next) (fault.Response, error) {
-	return fault.Response{}, unanswered(r, r.Op == "put" || r.Op == "delete")
+	return fault.Response{}, unanswered(r, isWrite(r.Op))
 }
 
 func hang(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
@@ -117,11 +132,12 @@ func playInCloud(t *testing.T, seed uint64, story func(*group, *cloud)) {
 	}))
 }
 
-// TestRequestsInAnOutage: each node sends fewer than two requests a second, and writes continue.
+// TestRequestsInAnOutage: each node sends fewer than two failing requests a second, and writes continue.
 func TestRequestsInAnOutage(t *testing.T) {
 	const seconds = 40
 	for name, f := range map[string]fault.Fault{
-		"slow-down": slowDown, "server-error": serverError, "hang": hang,
+		"slow-down": slowDown, "server-error": serverError, "hang": hang, "refused": refusal,
+		"writes-fail": onWrites(serverError), "writes-refused": onWrites(refusal),
 	} {
 		t.Run(name, func(t *testing.T) {
 			playInCloud(t, *seed, func(g *group, c *cloud) {
@@ -131,8 +147,10 @@ func TestRequestsInAnOutage(t *testing.T) {
 				g.wait(seconds * time.Second)
 				for machine, kinds := range c.set(0, nil) {
 					total := 0
-					for _, n := range kinds {
-						total += n
+					for kind, n := range kinds {
+						if op, _, _ := strings.Cut(kind, " "); isWrite(op) || !strings.HasPrefix(name, "writes") {
+							total += n
+						}
 					}
 					if t.Logf("%s: %.2f requests a second: %v", machine, float64(total)/seconds, kinds); total >= 2*seconds {
 						t.Errorf("%s sent too many requests", machine)

@@ -114,7 +114,7 @@ func (r *request[T]) sendInTurn(ctx context.Context) (v T, err error) {
 	began := time.Now()
 	v, err = r.send(ctx)
 	if ctx.Err() != context.Canceled { // a caller's timeout counts as a failure
-		r.pacer.observe(err)
+		r.pacer.observe(r.op, err)
 		if answered(err) {
 			r.latency.observe(max(time.Since(began)-r.upload, 0))
 		}

@@ -24,19 +24,43 @@ const (
 	maxTurnWait = 2 * time.Second
 )
 
-// Pacer decides when the requests of one process go to one bucket. It repeats a request whose answer is late, and spaces
-// all requests out while the bucket is down, however many loops are retrying. The providers send their requests through
-// Read, Get, Put and Delete. The zero value is ready, and safe for concurrent use.
+// Pacer decides when the requests of one process go to one bucket. It repeats a request whose response is late, and
+// spaces requests out during an outage, however many loops are retrying. If only writes fail, reads are not delayed. The
+// providers send their requests through Read, Get, Put and Delete. The zero value is ready, and safe for concurrent use.
 type Pacer struct {
 	reads, writes latency
 
-	mu       sync.Mutex
-	failures int           // in a row
-	since    time.Time     // of the first of them
-	last     error         // the last of them
-	down     chan struct{} // nil unless the bucket is down; closed when it answers again
-	nextTurn time.Time
+	mu            sync.Mutex
+	all, ofWrites streak
+	nextTurn      time.Time
 }
+
+// streak counts consecutive failures.
+type streak struct {
+	failures int
+	since    time.Time // of the first failure
+	last     error
+	down     chan struct{} // nil unless the streak is an outage; closed when it ends
+}
+
+func (s *streak) end() {
+	if s.down != nil {
+		close(s.down)
+	}
+	*s = streak{}
+}
+
+func (s *streak) add(err error) {
+	if s.failures == 0 {
+		s.since = time.Now()
+	}
+	s.failures, s.last = s.failures+1, err
+	if s.down == nil && s.failures >= outageFailures && time.Since(s.since) >= outageAfter {
+		s.down = make(chan struct{})
+	}
+}
+
+func isWrite(op string) bool { return op == "put" || op == "delete" }
 
 // latency is a moving average of the time until an answer begins.
 type latency struct {
@@ -56,44 +80,52 @@ func (l *latency) deadline() time.Duration {
 	return max(pause.Hedge, lateFactor*l.usual)
 }
 
-// answered reports whether a result shows a bucket that works. A refusal does.
+// answered reports whether the result is final, which includes a refusal.
 func answered(err error) bool {
 	return !objectstore.Retryable(err) && !errors.Is(err, objectstore.ErrUnknownOutcome)
 }
 
-// observe notes the result of a request.
-func (p *Pacer) observe(err error) {
+// observe records the result of a request.
+func (p *Pacer) observe(op string, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if answered(err) {
-		if p.down != nil {
-			close(p.down)
-		}
-		p.failures, p.last, p.down = 0, nil, nil
-		return
+	refused := errors.Is(err, objectstore.ErrPermanent)
+	switch {
+	case refused && isWrite(op): // no sign of an outage: a policy or a retention lock may forbid just this write
+	case refused || !answered(err):
+		p.all.add(err)
+	default:
+		p.all.end()
 	}
-	if p.failures == 0 {
-		p.since = time.Now()
-	}
-	p.failures, p.last = p.failures+1, err
-	if p.down == nil && p.failures >= outageFailures && time.Since(p.since) >= outageAfter {
-		p.down = make(chan struct{})
+	switch {
+	case !isWrite(op):
+	case answered(err):
+		p.ofWrites.end()
+	default:
+		p.ofWrites.add(err)
 	}
 }
 
 func (p *Pacer) isDown() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.down != nil
+	return p.all.down != nil
 }
 
 // tryTurn returns a nil error if a request may be sent now. Otherwise it returns the time until the next turn, a channel
-// that the end of the outage closes, and the last failure.
-func (p *Pacer) tryTurn() (wait time.Duration, recovered <-chan struct{}, last error) {
+// that is closed when the outage ends, and the last failure.
+func (p *Pacer) tryTurn(op string) (wait time.Duration, recovered <-chan struct{}, last error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if wait = time.Until(p.nextTurn); p.down != nil && wait > 0 {
-		return wait, p.down, p.last
+	s := &p.all
+	if s.down == nil && isWrite(op) {
+		s = &p.ofWrites
+	}
+	if s.down == nil {
+		return 0, nil, nil
+	}
+	if wait = time.Until(p.nextTurn); wait > 0 {
+		return wait, s.down, s.last
 	}
 	p.nextTurn = time.Now().Add(outageSpacing)
 	return 0, nil, nil
@@ -102,7 +134,7 @@ func (p *Pacer) tryTurn() (wait time.Duration, recovered <-chan struct{}, last e
 // awaitTurn returns nil when a request may be sent.
 func (p *Pacer) awaitTurn(ctx context.Context, op, key string) error {
 	for began := time.Now(); ; {
-		wait, recovered, last := p.tryTurn()
+		wait, recovered, last := p.tryTurn(op)
 		if last == nil {
 			return nil
 		}
@@ -118,8 +150,11 @@ func (p *Pacer) awaitTurn(ctx context.Context, op, key string) error {
 	}
 }
 
-// notSent returns the error of a request that got no turn. It has the words of the last failure, but not its kind.
+// notSent returns the error of a request that got no turn. It repeats the last failure, except that the outcome is known.
 func notSent(ctx context.Context, op, key string, last error) error {
+	if errors.Is(last, objectstore.ErrPermanent) {
+		return last
+	}
 	cause := errors.Join(errors.New("not sent during an outage"), ctx.Err())
 	return &objectstore.Error{Kind: objectstore.ErrUnavailable, Op: op, Key: key, Err: cause, Hint: last.Error()}
 }
