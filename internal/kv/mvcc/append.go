@@ -61,7 +61,7 @@ func (s *Store) append(ctx context.Context, recs []record.Record, allowed func(*
 	return err
 }
 
-// insert stores recs behind the tail, with each large deletion as one record.
+// insert stores recs after the tail, packing each large deletion into one record.
 func (w *writer) insert(counts *blockCounts, recs []record.Record) (err error) {
 	if w.blocks == nil {
 		if w.blocks, err = newBlockWriter(w.conn, liveTables); err != nil {

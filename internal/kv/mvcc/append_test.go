@@ -8,8 +8,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestOrderRule goes through all tails, first and second records of a small world
-// and compares with the rule said another way: a flat list of allowed successors.
+// TestOrderRule checks every small combination of tail, first record and second record against an independent statement
+// of the rule: a flat list of allowed successors.
 func TestOrderRule(t *testing.T) {
 	type rec struct {
 		epoch record.Epoch
@@ -50,13 +50,13 @@ func check(t *testing.T, tail record.Pos, want bool, recs ...record.Record) {
 	}
 }
 
-// TestFollowRule: for every small copy, promise, published revision, epoch and agreement
-// point, Follow does all of it or nothing, and says why.
+// Follow either succeeds or changes nothing and returns the right error, for every small combination of history,
+// promise, published revision, epoch and agreed position.
 func TestFollowRule(t *testing.T) {
 	held := []record.Pos{{Epoch: 1, Revision: 1}, {Epoch: 1, Revision: 2}, {Epoch: 3, Revision: 3}, {Epoch: 3, Revision: 4}}
 	for _, promised := range []record.Epoch{0, 4, 5} {
 		for _, published := range []record.Revision{0, 3} {
-			var s *Store // anew after each change
+			var s *Store // recreated after each change
 			for e := record.Epoch(1); e <= 5; e++ {
 				for agreedEpoch := range record.Epoch(5) {
 					for rev := range record.Revision(6) {
@@ -103,7 +103,7 @@ func TestFollowRule(t *testing.T) {
 	}
 }
 
-// TestFollowIsDurable: promise and truncation are both there after a restart.
+// Both the promise and the truncation survive a restart.
 func TestFollowIsDurable(t *testing.T) {
 	dir := t.TempDir()
 	s := openDir(t, dir)
@@ -125,7 +125,7 @@ func TestFollowIsDurable(t *testing.T) {
 	}
 }
 
-// TestFollowCompacted: what compaction relies on stays.
+// Follow never removes records that a compaction relies on.
 func TestFollowCompacted(t *testing.T) {
 	s := copyOf(t, term(1, 1, 6))
 	publishAt(t, s, 4)
@@ -166,7 +166,7 @@ func TestAppendFollowed(t *testing.T) {
 	if es := s.ElectionState(); es != (ElectionState{Promised: 2, Tail: record.Pos{Epoch: 2, Revision: 4}}) {
 		t.Fatalf("%+v", es)
 	}
-	// Records of an older term may come from a later one's Primary; not from an older one.
+	// A Primary may send records of an earlier epoch, but not of a later one.
 	if err := s.AppendFollowed(ctx, 4, recs[2:3]); err != nil {
 		t.Fatal(err)
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Users and roles are records of Netsy's own. A snapshot has those of its revision, so that whoever reads it is judged by
-// the state that is read.
+// Users and roles are stored as internal records. Each snapshot holds the users and roles of its revision, so a read is
+// authorized against the same state that it reads.
 
 var noUsers = auth.New()
 
@@ -28,8 +28,8 @@ func (w *Working) Auth() *auth.State {
 	return w.auth
 }
 
-// learn takes in a record, if it is one of users and roles. What a snapshot has is copied before.
-func (w *Working) learn(r *record.Record) error {
+// applyAuth applies r if it is an auth record. If a snapshot shares the auth state, the state is cloned first.
+func (w *Working) applyAuth(r *record.Record) error {
 	if !auth.Concerns(r.Key) {
 		return nil
 	}
@@ -42,7 +42,7 @@ func (w *Working) learn(r *record.Record) error {
 	return nil
 }
 
-// ChangeAuth writes records of users and roles at one revision. After an error (*limit.Error) nothing has changed.
+// ChangeAuth writes auth records at one revision. If it returns an error (a *limit.Error), nothing has changed.
 func (w *Working) ChangeAuth(recs []record.Record, stamp Stamp) (*Change, error) {
 	if len(recs) == 0 {
 		return nil, nil
@@ -56,9 +56,9 @@ func (w *Working) ChangeAuth(recs []record.Record, stamp Stamp) (*Change, error)
 		return nil, err
 	}
 	for i, r := range recs {
-		w.own(ch, r, stamp)
-		if err := w.learn(&ch.Records[i]); err != nil {
-			panic(err) // it was encoded a moment ago
+		w.addInternal(ch, r, stamp)
+		if err := w.applyAuth(&ch.Records[i]); err != nil {
+			panic(err) // the record was just encoded, so it must decode
 		}
 	}
 	return ch, nil

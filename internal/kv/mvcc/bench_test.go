@@ -42,7 +42,7 @@ func BenchmarkAppend(b *testing.B) {
 	}
 }
 
-// filled is a store with keys /k/0000000 and so on, 1 KiB each, and one key above.
+// filled returns a store with the keys /k/0000000 and up, each with a 1 KiB value, plus one key that sorts after them.
 func filled(b *testing.B, keys int) *begun {
 	s := begin(b)
 	value := bytes.Repeat([]byte("v"), 1024)
@@ -116,13 +116,12 @@ func BenchmarkLoad(b *testing.B) {
 // appender makes records that follow a store's tail.
 type appender struct {
 	*Store
-	key  func(i int) []byte // of the i-th record
+	key  func(i int) []byte // returns the key of the i-th record
 	made int
 }
 
-// BenchmarkMicroAppend is one durable batch of so many records of 1 KiB: one SQLite
-// transaction with its fsync, in a file that holds 100,000 records or more. The keys
-// come in their own order, as one namespace is filled, or in none.
+// BenchmarkMicroAppend measures one durable batch of 1 KiB records: one SQLite transaction and its fsync, in a file of
+// at least 100,000 records. Keys arrive either sorted, as when one namespace is filled, or in random order.
 func BenchmarkMicroAppend(b *testing.B) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for _, keys := range []struct {
@@ -186,8 +185,8 @@ func (a *appender) batch(n int) []record.Record {
 	return recs
 }
 
-// BenchmarkAppendWhileReclaiming: how long single writes take while much history is
-// purged and the file is given back, compared with the same store at rest.
+// BenchmarkAppendWhileReclaiming compares the latency of single writes during a large purge and vacuum with their
+// latency on the idle store.
 func BenchmarkAppendWhileReclaiming(b *testing.B) {
 	const keys, versions = 2000, 40
 	for b.Loop() {
@@ -237,7 +236,7 @@ func quantile(d []time.Duration, at float64) time.Duration {
 	return d[min(len(d)-1, int(at*float64(len(d))))]
 }
 
-// appends writes single records until done, a few thousand at least.
+// appends writes single records until done returns true, but at least 2,000, and returns their latencies.
 func (b *begun) appends(t testing.TB, done func() bool) (took []time.Duration) {
 	for i := 0; i < 2000 || !done(); i++ {
 		ch, err := putChange(b, fmt.Sprintf("/registry/leases/%d", i%50), "value")
@@ -253,7 +252,7 @@ func (b *begun) appends(t testing.TB, done func() bool) (took []time.Duration) {
 			t.Fatal(err)
 		}
 		if i%10 == 0 {
-			time.Sleep(time.Millisecond) // a store that is in use, not one that is flooded
+			time.Sleep(time.Millisecond) // keep the store busy without saturating it
 		}
 	}
 	return took
@@ -261,12 +260,11 @@ func (b *begun) appends(t testing.TB, done func() bool) (took []time.Duration) {
 
 var loadKeys = flag.Int("load-keys", 100_000, "keys of BenchmarkLoadSnapshot")
 
-// snapshotRecords makes the records i in [from, to) of n keys with 1 KiB each, in an
-// order that isn't the keys'.
+// snapshotRecords returns records [from, to) of a snapshot of n keys with 1 KiB values. The keys are not sorted.
 func snapshotRecords(from, to, n int, buf []record.Record) []record.Record {
 	recs := buf[:0]
 	for i := from; i < to; i++ {
-		at := i * 7919 % n // 7919 is prime: each number once
+		at := i * 7919 % n // 7919 is prime, so this is a permutation
 		value := make([]byte, 1024)
 		for j := 0; j < len(value); j += 8 {
 			value[j] = byte(rand.Uint32())
@@ -289,7 +287,8 @@ func vmHWM() string {
 	return ""
 }
 
-// BenchmarkLoadSnapshot: stage, commit, take the state over; open again, build the state from the file.
+// BenchmarkLoadSnapshot measures staging a snapshot, committing it and adopting its state, and then reopening the store
+// and rebuilding the state from the file.
 func BenchmarkLoadSnapshot(b *testing.B) {
 	for b.Loop() {
 		n := *loadKeys
@@ -339,7 +338,7 @@ func BenchmarkLoadSnapshot(b *testing.B) {
 	}
 }
 
-// BenchmarkStateLoad opens a file of -load-keys keys again and again.
+// BenchmarkStateLoad repeatedly opens a file of -load-keys keys.
 func BenchmarkStateLoad(b *testing.B) {
 	n := *loadKeys
 	dir := b.TempDir()
@@ -367,8 +366,7 @@ func BenchmarkStateLoad(b *testing.B) {
 	}
 }
 
-// BenchmarkMicroValue reads values that memory has no room for, out of a file of 100,000 keys in no
-// order: one, and ranges of keys.
+// BenchmarkMicroValue reads uncached values, singly and in ranges, from a file of 100,000 keys written in random order.
 func BenchmarkMicroValue(b *testing.B) {
 	const keys = 100_000
 	o := options(b.TempDir())
@@ -416,12 +414,11 @@ func BenchmarkMicroValue(b *testing.B) {
 	}
 }
 
-// forest is a tree with keys as Kubernetes names them, and indexes in an order that no
-// cache foresees.
+// forest is a tree of Kubernetes-style keys, with a random access order that defeats the CPU caches.
 type forest struct {
 	tree  *tree
-	kvs   []*item // by key
-	order []int   // of kvs
+	kvs   []*item // sorted by key
+	order []int   // indexes into kvs
 	next  int
 }
 
@@ -445,14 +442,13 @@ func plant(keys int) *forest {
 	return f
 }
 
-// pick returns the number of the next key.
+// pick returns the index of the next key.
 func (f *forest) pick() int {
 	f.next++
 	return f.order[f.next%len(f.order)]
 }
 
-// BenchmarkMicroTree is what the state in memory costs: an operation on one of so many
-// keys, in random order; scan500 is a page of 500 keys.
+// BenchmarkMicroTree measures operations on random keys of the in-memory tree. scan500 reads a page of 500 keys.
 func BenchmarkMicroTree(b *testing.B) {
 	for _, keys := range []int{100_000, 1_000_000} {
 		b.Run(fmt.Sprintf("keys=%d", keys), func(b *testing.B) {
@@ -478,7 +474,7 @@ func (f *forest) benchGet(b *testing.B) {
 	}
 }
 
-// benchInsert adds keys next to existing ones, and takes them away again unmeasured.
+// benchInsert inserts keys next to existing ones. Their removal is not timed.
 func (f *forest) benchInsert(b *testing.B) {
 	const most = 4096 // a few percent of the smaller tree
 	added := make([]*item, 0, most)
@@ -532,8 +528,8 @@ func (f *forest) benchScan(b *testing.B) {
 	}
 }
 
-// benchPublish is one write and its publication: the snapshot itself, and the nodes
-// that the write has to copy since the snapshot before shares them.
+// benchPublish measures one write and its publication: taking the snapshot, and copying the tree nodes that the
+// previous snapshot shares.
 func (f *forest) benchPublish(b *testing.B) {
 	s := begin(b)
 	w := &Working{store: s.Store, tree: f.tree.Copy(), rev: s.Tail().Revision}

@@ -14,13 +14,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// A block is one row of a table of keys (keyblock.go) or of values (valueblock.go). It holds the keys or the values of
-// consecutive records, as many as fill a page of the file. This file has what both kinds of block share.
+// A block is one row of the key table (keyblock.go) or the value table (valueblock.go). It holds the keys or the values
+// of as many consecutive records as fill a database page.
 type block struct {
 	id    int64        // at most blockID of its first record, and above blockID of all records in earlier blocks
-	last  rowPos       // of its last record
-	epoch record.Epoch // of its last record; keys only
-	kinds recordKinds  // keys only
+	last  rowPos       // position of the last record
+	epoch record.Epoch // epoch of the last record; key blocks only
+	kinds recordKinds  // key blocks only
 	data  []byte
 }
 
@@ -28,7 +28,7 @@ const (
 	// blockSize is how much data fills a page. SQLite keeps a row of up to 4,061 bytes in one page of 4,096, and a
 	// block's other columns take up to 33 of them. See https://www.sqlite.org/fileformat2.html#b_tree_pages.
 	blockSize = 4061 - 33
-	// overflowSize is how much more data fills each further page of a row.
+	// overflowSize is the amount of data that fits in each overflow page of a row.
 	overflowSize = 4092
 )
 
@@ -36,10 +36,10 @@ const (
 // that begins with the rest of that record's value.
 func blockID(pos rowPos) int64 { return int64(min(pos, math.MaxInt64>>1)) << 1 }
 
-// floor returns a position that is not above that of b's first record.
+// floor returns a lower bound for the position of b's first record.
 func (b *block) floor() rowPos { return rowPos(b.id >> 1) }
 
-// pages returns how many pages b takes if it shares none.
+// pages returns the number of pages that b occupies, assuming that it shares none with other rows.
 func (b *block) pages() int { return 1 + (max(0, len(b.data)-blockSize)+overflowSize-1)/overflowSize }
 
 // slack returns how many more bytes would fit into b's pages.
@@ -47,7 +47,7 @@ func (b *block) slack() int64 { return int64(blockSize + (b.pages()-1)*overflowS
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// checksum covers all columns, so it also exposes a whole block that turns up in the wrong place.
+// checksum covers all columns, so it also detects an intact block that is stored in the wrong place.
 func (b *block) checksum() int64 {
 	columns := make([]byte, 0, 32)
 	for _, n := range [...]int64{b.id, int64(b.last), int64(b.epoch), int64(b.kinds)} {
@@ -56,9 +56,9 @@ func (b *block) checksum() int64 {
 	return int64(crc32.Update(crc32.Checksum(columns, castagnoli), castagnoli, b.data))
 }
 
-// damageError reports that a part of the file is not what the store wrote.
+// damageError reports that part of the file differs from the data that the store wrote.
 type damageError struct {
-	near rowPos // 0: the damage is not in a block
+	near rowPos // 0 if the damage is not in a block
 	what string
 }
 
@@ -75,7 +75,7 @@ func (e *damageError) Unwrap() error { return ErrCorrupt }
 type packer struct {
 	full  []block
 	open  block  // has no data until begin is called
-	spare []byte // memory for the next block, from drain
+	spare []byte // buffer for the next block, recycled by drain
 }
 
 // begin opens a block with the given id, unless one is open.
@@ -88,7 +88,7 @@ func (p *packer) begin(id int64) {
 	}
 }
 
-// flush ends the open block.
+// flush closes the open block.
 func (p *packer) flush() {
 	if len(p.open.data) > 0 {
 		p.full = append(p.full, p.open)
@@ -123,7 +123,7 @@ func (p *packer) opened() []block {
 // blockTable is a table of blocks.
 type blockTable struct {
 	name string
-	// pack packs the records of consecutive blocks anew, without those for which drop returns true.
+	// pack repacks the records of consecutive blocks, omitting those for which drop returns true.
 	pack func(blocks []block, drop func(rowPos) bool) ([]block, error)
 
 	selectAll, selectFrom, insert, update, delete string
@@ -134,8 +134,8 @@ func newBlockTable(name string, pack func([]block, func(rowPos) bool) ([]block, 
 	return &blockTable{
 		name: name, pack: pack, selectAll: all,
 		selectFrom: all + " WHERE id >= coalesce((SELECT max(id) FROM " + name + " WHERE id <= ?1), 0) ORDER BY id",
-		// After an error the whole transaction is rolled back. OR FAIL spares SQLite the copies with which it could undo
-		// a single statement.
+		// Any error rolls back the whole transaction, so OR FAIL lets SQLite skip the statement journal that it would
+		// need to undo a single statement.
 		insert: "INSERT OR FAIL INTO " + name + " VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
 		update: "UPDATE OR FAIL " + name + " SET last = ?2, epoch = ?3, kinds = ?4, checksum = ?5, data = ?6 WHERE id = ?1",
 		delete: "DELETE FROM " + name + " WHERE id = ?",
@@ -153,7 +153,7 @@ func (t tables) both() [2]*blockTable { return [...]*blockTable{t.keys, t.values
 
 var (
 	liveTables   = newTables("")
-	stagedTables = newTables("_loading") // of the load under way
+	stagedTables = newTables("_loading") // filled by a load in progress
 )
 
 // write runs t.insert or t.update for b.
@@ -163,7 +163,7 @@ func (b *block) write(c execer, statement string) error {
 	return err
 }
 
-// replace stores the blocks of packed in place of those of old.
+// replace replaces the old blocks with the packed ones.
 func (t *blockTable) replace(c execer, old, packed []block) error {
 	index := func(blocks []block, id int64) int {
 		return slices.IndexFunc(blocks, func(b block) bool { return b.id == id })
@@ -190,16 +190,16 @@ func (t *blockTable) replace(c execer, old, packed []block) error {
 	return nil
 }
 
-// blockCursor steps through the blocks that a query selects, and verifies each. It must be closed.
+// blockCursor iterates over the blocks that a query selects, and verifies each. It must be closed.
 type blockCursor struct {
 	ctx   context.Context
 	q     querier
 	table *blockTable
-	from  func(id int64) (blockRows, error) // if not nil, it runs table.selectFrom in the place of q
+	from  func(id int64) (blockRows, error) // if set, used instead of q to run table.selectFrom
 
 	rows     blockRows
 	block    block
-	checksum int64 // of block, as stored
+	checksum int64 // the stored checksum of block
 	valid    bool  // the cursor is on a block
 }
 
@@ -222,12 +222,13 @@ func (r sqlBlocks) next(b *block, checksum *int64) (bool, error) {
 // query moves to the first row of a query that begins with table.selectAll and orders by id.
 func (c *blockCursor) query(query string, args ...any) error {
 	c.close()
-	// The driver makes each row of an interruptible query several times more expensive, so next looks at the context.
+	// A cancellable context makes each row several times more expensive in the driver, so next checks the context
+	// instead.
 	rows, err := c.q.QueryContext(context.Background(), query, args...)
 	return c.first(sqlBlocks{rows}, err)
 }
 
-// first moves to the first of rows, unless their query has failed with err.
+// first moves to the first of rows. err is the error of the query that returned them.
 func (c *blockCursor) first(rows blockRows, err error) error {
 	if err != nil {
 		return sqlError("read "+c.table.name, err)
@@ -276,7 +277,8 @@ func (c *blockCursor) close() {
 	c.rows, c.valid, c.block.data = nil, false, nil
 }
 
-// uncopied scans a blob without database/sql's copy. The driver allocates each blob anew.
+// uncopied scans a blob without database/sql's copy. That is safe because the driver allocates a new slice for each
+// blob.
 type uncopied []byte
 
 func (u *uncopied) Scan(src any) error {
@@ -288,7 +290,7 @@ func (u *uncopied) Scan(src any) error {
 	return nil
 }
 
-// read returns the blocks that a query selects. It stops early once they take the given number of pages.
+// read returns the blocks that a query selects. It stops early once they fill the given number of pages.
 func (t *blockTable) read(ctx context.Context, q querier, pages int, query string, args ...any) ([]block, error) {
 	c := blockCursor{ctx: ctx, q: q, table: t}
 	defer c.close()
@@ -303,7 +305,7 @@ func (t *blockTable) read(ctx context.Context, q querier, pages int, query strin
 	return blocks, err
 }
 
-// readAfter returns the blocks with ids above id, until they take the given number of pages.
+// readAfter returns the blocks with ids above id, stopping once they fill the given number of pages.
 func (t *blockTable) readAfter(ctx context.Context, q querier, id int64, pages int) ([]block, error) {
 	return t.read(ctx, q, pages, t.selectAll+" WHERE id > ? ORDER BY id", id)
 }
@@ -313,7 +315,7 @@ func (t *blockTable) readLast(q querier) ([]block, error) {
 	return t.read(context.Background(), q, 1, t.selectAll+" ORDER BY id DESC LIMIT 1")
 }
 
-// decoder reads the numbers and strings of a block. Once the data has ended too early, it returns zeros.
+// decoder reads the numbers and strings of a block. After it runs out of data, it returns zero values.
 type decoder struct {
 	rest   []byte
 	failed bool
@@ -329,7 +331,7 @@ func (d *decoder) uvarint() uint64 {
 	return v
 }
 
-// varint reads what binary.AppendVarint wrote.
+// varint decodes a number written by binary.AppendVarint.
 func (d *decoder) varint() int64 {
 	v := d.uvarint()
 	return int64(v>>1) ^ -int64(v&1)
@@ -345,7 +347,7 @@ func (d *decoder) bytes(n uint64) []byte {
 	return b
 }
 
-// err returns an error if the data of b, which d has read, was malformed.
+// err returns an error if d failed to decode the data of b.
 func (d *decoder) err(b *block) error {
 	if d.failed {
 		return &damageError{b.floor(), "a block is malformed"}

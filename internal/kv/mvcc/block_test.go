@@ -34,15 +34,15 @@ func allRecords(t testing.TB, s *Store) (all []record.Record) {
 	return all
 }
 
-// withoutPurger stops the purger, so that a test can take its steps.
+// withoutPurger stops the purger, so that a test can run its steps by hand.
 func withoutPurger(s *Store) *Store {
 	s.cancel()
 	s.purger.done.Wait()
 	return s
 }
 
-// settle takes all steps that the purger would.
-func settle(t testing.TB, s *Store) {
+// runPurger runs the purger's steps until no work is left.
+func runPurger(t testing.TB, s *Store) {
 	t.Helper()
 	for more := true; more; {
 		var err error
@@ -106,7 +106,7 @@ func TestBlocksKeepTheirRecords(t *testing.T) {
 				t.Fatalf("seed %d, step %d: the records differ", seed, step)
 			}
 		}
-		for _, r := range want { // each with a search of its own
+		for _, r := range want { // seek to each record separately
 			var got []byte
 			err := s.values.read(t.Context(), []rowPos{posOf(r)}, func(_ rowPos, value []byte) { got = value })
 			if err != nil || !bytes.Equal(got, r.Value) {
@@ -120,7 +120,7 @@ func TestBlocksKeepTheirRecords(t *testing.T) {
 	}
 }
 
-// pods writes keys like Kubernetes' with incompressible values, in no order.
+// pods writes Kubernetes-style keys with incompressible values, in random order.
 type pods struct {
 	*Store
 	random *rand.Rand
@@ -166,11 +166,11 @@ func (p *pods) update(t testing.TB, n int) {
 	p.put(t, keys)
 }
 
-// compact compacts all history, and takes the purger's steps.
+// compact compacts all history, and runs the purger to completion.
 func (p *pods) compact(t testing.TB) {
 	t.Helper()
 	p.beginCompaction(t)
-	settle(t, p.Store)
+	runPurger(t, p.Store)
 }
 
 // beginCompaction compacts all history, and leaves the purge to the caller.
@@ -182,11 +182,11 @@ func (p *pods) beginCompaction(t testing.TB) {
 	}
 }
 
-// ratio returns so many bytes as a multiple of the present values.
+// ratio returns bytes as a multiple of the total size of the current values.
 func (p *pods) ratio(bytes int64) float64 { return float64(bytes) / float64(len(p.last)*p.size) }
 
-// TestDiskIsLittleMoreThanTheValues, also after random updates have been compacted. This is the size in use, which the quota
-// counts. TestCompactionWritesLittle looks at the whole file.
+// The size in use, which the quota counts, stays close to the size of the values, even after random updates have been
+// compacted. TestCompactionWritesLittle checks the size of the whole file.
 func TestDiskIsLittleMoreThanTheValues(t *testing.T) {
 	sizes := []int{256, 2048, 5000}
 	if !testing.Short() {

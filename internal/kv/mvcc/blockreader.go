@@ -9,12 +9,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// recordReader reads a history from its blocks. Its querier must see one moment of the file. It must be closed.
+// recordReader reads a history from its blocks. Its querier must provide a consistent view of the file. It must be
+// closed.
 //
-// A loop over its entries may read values, but may not look for other entries.
+// A loop over its entries may read values, but must not look up other entries.
 type recordReader struct {
 	keys, values blockCursor
-	entry        entry // the one that is yielded
+	entry        entry // reused for each yielded entry
 
 	large     map[record.Revision]map[string]rowPos // see find
 	largePuts int
@@ -42,10 +43,10 @@ func (r *recordReader) revisions(from, to record.Revision) iter.Seq2[*entry, err
 	return r.entries(firstOf(from), lastOf(to))
 }
 
-// entriesOf yields all entries of one kind. It ends with an error if the index has left a block out.
+// entriesOf yields all entries of one kind. It ends with an error if a block is missing from the index.
 func (r *recordReader) entriesOf(kind recordKinds) iter.Seq2[*entry, error] {
 	return func(yield func(*entry, error) bool) {
-		defer r.keys.close() // seek must not go on with this query
+		defer r.keys.close() // a later seek must not reuse this filtered query
 		stored, err := readDurable(r.keys.ctx, r.keys.q)
 		if err == nil {
 			err = r.keys.query(r.keys.table.selectAll + kind.where() + " ORDER BY id")
@@ -68,7 +69,7 @@ func (r *recordReader) entriesOf(kind recordKinds) iter.Seq2[*entry, error] {
 	}
 }
 
-// scan yields the entries of from..to, beginning with the cursor's block. err is that of the move to this block.
+// scan yields the entries of from..to, beginning with the cursor's block. err is the result of positioning the cursor.
 func (r *recordReader) scan(err error, from, to rowPos, yield func(*entry, error) bool) {
 	for e := &r.entry; err == nil && r.keys.valid; err = r.keys.next() {
 		*e = entry{key: e.key[:0]}
@@ -130,10 +131,10 @@ func (r *recordReader) recordAt(rev record.Revision, key []byte) (*record.Record
 }
 
 const (
-	// largeRevision is the number of records up to which find searches a revision each time. A transaction has at most
-	// so many operations by default, but a revision of an imported history may have a million records.
+	// largeRevision is the number of records above which find indexes a revision instead of scanning it each time. It
+	// matches the default limit on a transaction's operations, but an imported revision may have a million records.
 	largeRevision = 128
-	// maxLargePuts bounds the keys of larger revisions that a reader remembers, apart from those of the latest one.
+	// maxLargePuts limits the number of keys in a reader's indexes, not counting the most recently indexed revision.
 	maxLargePuts = 1 << 20
 )
 
@@ -162,7 +163,7 @@ func (r *recordReader) find(rev record.Revision, key []byte) (found rowPos, err 
 	return r.large[rev][string(key)], err
 }
 
-// remember reads the positions of all puts of a large revision.
+// remember indexes the puts of a large revision by key.
 func (r *recordReader) remember(rev record.Revision) error {
 	puts := map[string]rowPos{}
 	for e, err := range r.revisions(rev, rev) {

@@ -31,10 +31,10 @@ type blockWriter struct {
 	tables tables
 	recordPacker
 
-	storedKeys, storedValues []block // the open block as the table has it, if it does
+	storedKeys, storedValues []block // the stored version of each open block, if any
 }
 
-// newBlockWriter returns a writer that goes on filling the last blocks of t.
+// newBlockWriter returns a writer that continues to fill the last blocks of t.
 func newBlockWriter(q querier, t tables) (w *blockWriter, err error) {
 	w = &blockWriter{tables: t}
 	if w.storedKeys, err = openBlock(q, t.keys); err != nil {
@@ -79,10 +79,10 @@ func (w *blockWriter) append(c execer, counts *blockCounts, recs []record.Record
 
 // blockCounts are kept in the table meta, and change in the same transaction as the blocks.
 type blockCounts struct {
-	keyBlocks int64 // the rows of the table of keys, so that checkKeys notices a missing one
-	slack     int64 // bytes of dead values, which a sweep may win back
+	keyBlocks int64 // rows in the key table, so that checkKeys can detect a missing one
+	slack     int64 // bytes of dead values, which a sweep can reclaim
 
-	epochBlocks, leaseBlocks int64 // the rows that the two indexes must list, which have no checksums
+	epochBlocks, leaseBlocks int64 // expected rows in the two indexes, which have no checksums
 }
 
 // of returns the count of the blocks with records of one kind.
@@ -93,7 +93,7 @@ func (counts *blockCounts) of(kind recordKinds) *int64 {
 	return &counts.leaseBlocks
 }
 
-// replacedKeys notes that blocks of keys have taken the place of others.
+// replacedKeys updates the counts after the old key blocks were replaced with the packed ones.
 func (counts *blockCounts) replacedKeys(old, packed []block) {
 	counts.keyBlocks += int64(len(packed) - len(old))
 	for _, kind := range indexedKinds {
@@ -101,7 +101,7 @@ func (counts *blockCounts) replacedKeys(old, packed []block) {
 	}
 }
 
-// among returns a function that reports whether a position is one of the given ones, which ascend.
+// among returns a membership test for positions, which must be sorted.
 func among(positions []rowPos) func(rowPos) bool {
 	return func(pos rowPos) bool {
 		_, found := slices.BinarySearch(positions, pos)
@@ -109,8 +109,8 @@ func among(positions []rowPos) func(rowPos) bool {
 	}
 }
 
-// removeKeys deletes the keys at the first positions of gone, which ascend, and counts their values as dead. It stops
-// after about purgeBlocks blocks, but never within a revision above purged. It returns how many positions are done.
+// removeKeys deletes the keys at a prefix of the sorted positions in gone, and counts their values as dead. It stops
+// after about purgeBlocks blocks, but never within a revision above purged. It returns the length of the prefix.
 func removeKeys(c execer, counts *blockCounts, gone []rowPos, purged record.Revision) (done int, err error) {
 	runs, done, err := keyBlocksOf(c, gone, purged)
 	if err != nil {
@@ -201,7 +201,7 @@ func rewrite(c execer, counts *blockCounts, t *blockTable, b block, drop func(ro
 	return counts.replace(c, t, old, packed)
 }
 
-// replace is t.replace, and keeps the count of blocks.
+// replace calls t.replace and updates the counts.
 func (counts *blockCounts) replace(c execer, t *blockTable, old, packed []block) error {
 	if t == liveTables.keys {
 		counts.replacedKeys(old, packed)

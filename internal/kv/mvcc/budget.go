@@ -9,13 +9,13 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/limit"
 )
 
-// limits are those of package limit. Tests set lower ones.
+// limits holds the values from package limit, so that tests can lower them.
 type limits struct {
 	revision                     revisionSize
 	ranges, readOnlyTxns, writes limit.Reading
 
-	// history is how long a transaction that writes may read at past revisions. That costs as much as was written since,
-	// which is not known before it has been read.
+	// history limits the time that a write transaction spends reading past revisions. The cost of such a read depends
+	// on how much was written since that revision, so it is not known in advance.
 	history time.Duration
 }
 
@@ -27,11 +27,11 @@ func defaultLimits() limits {
 	}
 }
 
-// budget counts what one request reads. Each method is called before the work that it counts, and returns a
-// *limit.Error once the request has gone beyond a limit.
+// budget tracks how much one request reads. Each method is called before the work that it counts, and returns a
+// *limit.Error once the request exceeds a limit.
 type budget struct {
 	most, used limit.Reading
-	room       int64 // bytes of values, and of the answer, beyond which the error is an *OutgrownError; 0: any number
+	room       int64 // bytes of values or of response allowed before an *OutgrownError; 0 means unlimited
 }
 
 func (b *budget) fit(bytes int64) error {
@@ -71,7 +71,7 @@ func (b *budget) answer(bytes int64) error {
 	}
 }
 
-// answerItem counts a key that the answer will have with its value. it may be nil.
+// answerItem counts a key and its value towards the response size. The item may be nil.
 func (b *budget) answerItem(it *item) error {
 	if it == nil {
 		return nil
@@ -79,7 +79,7 @@ func (b *budget) answerItem(it *item) error {
 	return b.answer(limit.KeyValueSize(int64(len(it.name)), it.valueSize()))
 }
 
-// size returns what kvs, all of which are of f, take in an answer once their values have been read.
+// size returns the response size of kvs, a subset of f, once their values have been read.
 func (f found) size(kvs []*mvccpb.KeyValue) (bytes int64) {
 	for _, kv := range kvs {
 		value := int64(len(kv.Value))

@@ -14,18 +14,18 @@ import (
 	"github.com/netsy-io/netsy/internal/base/wait"
 )
 
-// Every read verifies the blocks that it uses. This file has the checks that look for damage before a read meets it.
+// Every read verifies the blocks that it uses. The checks in this file find damage before a read does.
 
 const (
-	// checkers is how many connections checkKeys reads with. The blocks of keys are scattered among those of values, so
-	// the kernel can't read ahead, but a disk answers many reads in the time of one.
+	// checkers is the number of connections that checkKeys uses. Key blocks are scattered among value blocks, which
+	// defeats the kernel's read-ahead, but a disk can serve many reads in parallel.
 	checkers = 16
 	// blocksPerCheck is about how many blocks a checker gets at a time.
 	blocksPerCheck = 1024
 )
 
-// checkKeys verifies all blocks of keys, and that none is missing. That also brings them into the kernel's cache, where
-// the scan for the state finds them. Nobody may write meanwhile.
+// checkKeys verifies that all key blocks are present and intact. That also warms the page cache for the scan that
+// builds the state. It must not run concurrently with writes.
 func (s *Store) checkKeys(ctx context.Context) error {
 	var (
 		want int64
@@ -67,8 +67,8 @@ func (s *Store) checkKeys(ctx context.Context) error {
 	return checkTree(ctx, s.readDB)
 }
 
-// checkTree verifies that SQLite's tree leads to every block of keys. The tree has no checksums. A value that its tree
-// hides needs no such check, because its key says that it must be there.
+// checkTree verifies that every key block is reachable in SQLite's B-tree, which has no checksums. The value table
+// needs no such check, because a key without its value is detected when it is read.
 func checkTree(ctx context.Context, q querier) error {
 	var result string
 	var hidden int64
@@ -85,7 +85,7 @@ func checkTree(ctx context.Context, q querier) error {
 	return nil
 }
 
-// checkIndexes verifies the indexes of the table of keys. q must see one moment of the file.
+// checkIndexes verifies the indexes of the key table. q must provide a consistent view of the file.
 func checkIndexes(ctx context.Context, q querier) error {
 	r := newRecordReader(ctx, q, liveTables)
 	defer r.close()
@@ -99,7 +99,7 @@ func checkIndexes(ctx context.Context, q querier) error {
 	return nil
 }
 
-// idSpan is the blocks of keys from one id to another, both included.
+// idSpan is an inclusive range of key block ids.
 type idSpan struct{ low, high int64 }
 
 // split halves s until there are about as many spans as asked for. Each half shrinks to the ids that exist, because
@@ -123,15 +123,15 @@ func (s idSpan) split(ctx context.Context, q querier, parts int64) ([]idSpan, er
 }
 
 const (
-	// The scrubber reads scrubPages and then rests for scrubPause: 16 MB a second at most, or 20 GB in 21 minutes.
+	// The scrubber sleeps for scrubPause after every scrubPages, so it reads at most 16 MB/s, or 20 GB in 21 minutes.
 	scrubPages = 256
 	scrubPause = 64 * time.Millisecond
-	// scrubInterval is its rest after each pass.
+	// scrubInterval is the time between passes.
 	scrubInterval = 24 * time.Hour
 )
 
-// Scrub verifies all stored values and keys at a slow pace, at once and then daily, until ctx ends. It reports damage to
-// Options.ReadFailed. So a node finds damage to values that nobody reads, while other copies of them are still sound.
+// Scrub slowly verifies all stored values and keys, immediately and then daily, until ctx is done. It reports damage to
+// Options.ReadFailed. This finds damage in rarely read values while other copies of them are still intact.
 func (s *Store) Scrub(ctx context.Context) {
 	for {
 		for _, t := range []*blockTable{liveTables.values, liveTables.keys} {
@@ -143,7 +143,7 @@ func (s *Store) Scrub(ctx context.Context) {
 		if wait.For(ctx, scrubInterval) != nil {
 			return
 		}
-		// Open has checked these for the first pass. read reports their damage.
+		// Open ran these checks before the first pass. The error is ignored because read reports any damage.
 		_ = s.read(ctx, "check the local copy", func(tx *sql.Tx) error {
 			_, err := verifyMeta(ctx, tx)
 			return errors.Join(err, checkTree(ctx, tx), checkIndexes(ctx, tx))
@@ -151,7 +151,7 @@ func (s *Store) Scrub(ctx context.Context) {
 	}
 }
 
-// scrub reads the blocks that t has now. Those that are appended meanwhile wait for the next pass.
+// scrub verifies the blocks that t has now. Blocks that are appended meanwhile are left for the next pass.
 func (s *Store) scrub(ctx context.Context, t *blockTable) error {
 	var end sql.NullInt64
 	if err := s.readDB.QueryRowContext(ctx, "SELECT max(id) FROM "+t.name).Scan(&end); err != nil {
@@ -171,7 +171,7 @@ func (s *Store) scrub(ctx context.Context, t *blockTable) error {
 	}
 }
 
-// reportDamage tells the store's owner if err is about damage. It returns err.
+// reportDamage calls Options.ReadFailed if err indicates damage. It returns err.
 func (s *Store) reportDamage(err error) error {
 	if err != nil && (errors.As(err, new(*damageError)) || malformed(err)) {
 		s.readFailed(err)

@@ -40,7 +40,7 @@ func TestDamagedKeyIsFoundAtStart(t *testing.T) {
 	}
 }
 
-// A missing block of keys at or below the purged revision leaves no gap that the scan of the state could see.
+// A missing key block at or below the purged revision leaves no gap that the state scan could detect.
 func TestMissingBlockIsFoundAtStart(t *testing.T) {
 	p := newPods(t, withoutPurger(openDir(t, t.TempDir())), 1000, 1)
 	p.compact(t)
@@ -51,7 +51,7 @@ func TestMissingBlockIsFoundAtStart(t *testing.T) {
 	}
 }
 
-// A start reads no value, so it doesn't notice the damage. Each way of reading the value does, and tells the owner.
+// Startup reads no values, so it misses the damage. Every way of reading the value detects it and calls ReadFailed.
 func TestDamagedValueIsNeverRead(t *testing.T) {
 	dir := flipped(t, "the value")
 	for name, read := range map[string]func(*Store) error{
@@ -87,7 +87,7 @@ func TestDamagedValueIsNeverRead(t *testing.T) {
 	}
 }
 
-// The scrubber finds damage that nobody reads, keeps its pace, and comes back every day.
+// The scrubber finds damage in unread data, respects its rate limit, and repeats daily.
 func TestScrub(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		told := make(chan error, 1)

@@ -15,13 +15,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// history in which everything can be computed: revision r >= 2 puts key r%ring with
-// value r, except that every seventh turn of a key deletes it.
+// ring is the number of keys in a predictable history: revision r >= 2 puts key r%ring with value r, except that every
+// seventh write of a key deletes it.
 const ring = 13
 
 func (h *computed) deleted(rev int64) bool { return rev/ring%7 == 6 }
 
-// valueAt is the revision that key k's value at rev is from; 0 if it has none.
+// valueAt returns the revision that wrote the value that key k has at rev, or 0 if the key doesn't exist then.
 func (h *computed) valueAt(k, rev int64) int64 {
 	r := rev - (rev-k+ring)%ring
 	if r < 2 || h.deleted(r) {
@@ -32,14 +32,13 @@ func (h *computed) valueAt(k, rev int64) int64 {
 
 type computed struct {
 	*begun
-	end record.Revision // or when something has been purged, whichever is later
+	end record.Revision // writing stops here, or after the first purge if that is later
 }
 
 func computedKey(k int64) []byte { return fmt.Appendf(nil, "k%02d", k) }
 
-// TestReadersWhileWritingAndCompacting: whatever revision is read, by range or as
-// events, is whole and right, while the history grows, is compacted and purged;
-// wherever the values are.
+// Ranges and events are complete and correct at every revision while the history is appended to, compacted and purged,
+// whether or not the values are cached.
 func TestReadersWhileWritingAndCompacting(t *testing.T) {
 	for name, valueCache := range map[string]int64{"in memory": 0, "some in memory": 4 * cachedOverhead, "none in memory": noValues} {
 		t.Run(name, func(t *testing.T) { readersWhileWritingAndCompacting(t, valueCache) })
@@ -109,7 +108,7 @@ func (h *computed) change(rev int64) (ch *Change, err error) {
 	return ch, err
 }
 
-// readPresent: the present state can be read whatever is compacted meanwhile.
+// readPresent checks that the current state is readable regardless of concurrent compactions.
 func (h *computed) readPresent() error {
 	sn := h.Snapshot()
 	resp, err := h.Range(context.Background(), sn, &etcdserverpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}})
@@ -139,7 +138,7 @@ func (h *computed) readOnce() error {
 	return h.whole(resp, at)
 }
 
-// whole says what is wrong with all keys as of a revision.
+// whole returns an error unless resp holds exactly the keys of revision at.
 func (h *computed) whole(resp *etcdserverpb.RangeResponse, at int64) error {
 	i := 0
 	for k := range int64(ring) {

@@ -12,29 +12,30 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Schemas 1 and 2 have one row for each record, in the table records. This file converts such a file to blocks, and
-// back for an operator who returns to an earlier version.
+// Schemas 1 and 2 have one row per record, in the table records. This file converts such a database to blocks, and back
+// again for a downgrade.
 //
-// Both directions move the oldest records first, in transactions that delete what they have copied. So the file needs no
-// room for two copies, and a crash loses nothing. The file has schema 3 for as long as it has blocks, so earlier versions
-// refuse it. Its tables show that a conversion is unfinished: records on the way up, and restoredTable on the way down.
+// Both directions move the oldest records first, in transactions that delete the rows they copy. So the disk needs no
+// room for two copies, and a crash loses nothing. The database has schema 3 as long as it has blocks, so earlier
+// versions refuse it. An unfinished conversion is recognized by its leftover table: records for an upgrade, and
+// restoredTable for a downgrade.
 
 const (
 	restoredTable = "records_restored"
-	// convertBytes bounds a transaction of a conversion.
+	// convertBytes limits the size of each transaction of a conversion.
 	convertBytes = 8 << 20
 	// convertRoom is the free space that a conversion needs for the WAL of such a transaction.
 	convertRoom = 4 * convertBytes
 )
 
-// converter converts a file that nobody else uses.
+// converter converts a database. It requires exclusive access.
 type converter struct {
 	conn     *sql.Conn
 	dir      string
-	progress func(reached, end record.Revision) // is called at the start, and then every few seconds
+	progress func(reached, end record.Revision) // called at the start, and then every few seconds
 }
 
-// upgrade brings a file of the given schema to the present one, and finishes any conversion that was interrupted.
+// upgrade converts a database from the given schema to the current one, and finishes any interrupted conversion.
 func (c converter) upgrade(ctx context.Context, version int) error {
 	if version == schemaVersion {
 		switch interrupted, err := hasTable(ctx, c.conn, restoredTable); {
@@ -62,7 +63,7 @@ func (c converter) upgrade(ctx context.Context, version int) error {
 	return c.finishUpgrade(ctx)
 }
 
-// finishUpgrade moves the table records into blocks, if it is there.
+// finishUpgrade moves the rows of the table records into blocks, if that table exists.
 func (c converter) finishUpgrade(ctx context.Context) error {
 	if there, err := hasTable(ctx, c.conn, "records"); err != nil || !there {
 		return err
@@ -82,7 +83,7 @@ func upgradeStep(tx *sql.Tx) (record.Revision, error) {
 		return 0, err
 	}
 	last := &recs[len(recs)-1]
-	// The delete comes first, so that the blocks get the pages that it frees.
+	// Delete first, so that the blocks reuse the freed pages.
 	if _, err := tx.Exec("DELETE FROM records WHERE pos <= ?", int64(firstOf(last.Revision))+int64(last.Sub)); err != nil {
 		return 0, err
 	}
@@ -122,7 +123,7 @@ func readRows(tx *sql.Tx) (recs []record.Record, _ error) {
 				*to = time.Unix(0, times[i].Int64)
 			}
 		}
-		if _, err := entryOf(&r); err != nil { // no version has stored such a record
+		if _, err := entryOf(&r); err != nil { // no version of Netsy writes such a record
 			return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 		}
 		recs, size = append(recs, r), size+rowSize(&r)
@@ -130,9 +131,9 @@ func readRows(tx *sql.Tx) (recs []record.Record, _ error) {
 	return recs, rows.Err()
 }
 
-// Downgrade converts the data directory of a stopped node to schema 1, which all earlier versions read. The records, the
-// promises and the incarnation stay. If it is interrupted, calling it again goes on where it stopped. It returns false
-// if the directory has an earlier schema already.
+// Downgrade converts the data directory of a stopped node to schema 1, which all earlier versions read. It preserves
+// the records, the promises and the incarnation. If it is interrupted, the next call resumes the conversion. It returns
+// false if the directory already has an earlier schema.
 func Downgrade(ctx context.Context, dir string, progress func(reached, end record.Revision)) (converted bool, err error) {
 	if !Exists(dir) {
 		return false, errNoDatabase
@@ -172,7 +173,7 @@ func Downgrade(ctx context.Context, dir string, progress func(reached, end recor
 	return true, c.finishDowngrade(ctx)
 }
 
-// beginDowngrade creates restoredTable unless it is there.
+// beginDowngrade creates restoredTable unless it exists.
 func (c converter) beginDowngrade(ctx context.Context) error {
 	if begun, err := hasTable(ctx, c.conn, restoredTable); err != nil || begun {
 		return err
@@ -202,8 +203,8 @@ func (c converter) beginDowngrade(ctx context.Context) error {
 	})
 }
 
-// spaceOfRow estimates how much of a file of schema 1 a record takes whose strings have n bytes, if its neighbours are of
-// the same size. It follows SQLite's rule for the part of a row that stays in the table's page.
+// spaceOfRow estimates the disk space of a schema 1 record with n bytes of strings, assuming neighbours of the same
+// size. It follows SQLite's rule for splitting a row between its leaf page and overflow pages.
 func spaceOfRow(n int) int64 {
 	const numbers, cell, page, minLocal, maxLocal = 48, 16, 4096, 489, 4061
 	n += numbers
@@ -278,7 +279,8 @@ func removeBlocks(tx *sql.Tx) error {
 	return err
 }
 
-// run takes steps, each in a transaction, until one returns 0. selectEnd selects the position of the last record.
+// run calls step, in a new transaction each time, until it returns 0. selectEnd is a query for the position of the last
+// record.
 func (c converter) run(ctx context.Context, selectEnd string, step func(*sql.Tx) (record.Revision, error)) error {
 	var (
 		end     sql.NullInt64
@@ -313,7 +315,7 @@ func (c converter) checkRoom(ctx context.Context, size int64) error {
 	return diskOf(c.dir).roomToConvert(now, size)
 }
 
-// roomToConvert returns an ErrDisk unless d has room to convert a file of one size into a file of another.
+// roomToConvert returns an ErrDisk unless d has room for a conversion with the given initial and final file sizes.
 func (d disk) roomToConvert(from, to int64) error {
 	need := max(0, to-from) + min(convertRoom, 2*max(from, to))
 	if d.size == 0 || d.free >= need {

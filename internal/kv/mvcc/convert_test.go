@@ -47,7 +47,7 @@ func schemaOf(t *testing.T, dir string) (version int) {
 	return version
 }
 
-// earlier is a data directory of schema 2, with a large deletion, an index of the first release and half a load.
+// earlier is a schema 2 data directory with a large deletion, an index from the first release and an unfinished load.
 type earlier struct {
 	dir     string
 	records []record.Record
@@ -84,7 +84,7 @@ func newEarlier(t *testing.T, records, size int) earlier {
 	return e
 }
 
-// check opens the directory, and expects all that it had at first.
+// check opens the directory, and verifies that it still has its original contents.
 func (e earlier) check(t *testing.T) {
 	t.Helper()
 	s := openDir(t, e.dir)
@@ -167,7 +167,7 @@ func TestConversionRefuses(t *testing.T) {
 	}
 }
 
-// endsAfter is a context that ends once it has been asked so many times.
+// endsAfter is a context that is cancelled after a fixed number of calls to Err.
 type endsAfter struct {
 	context.Context
 	left *int
@@ -180,9 +180,9 @@ func (c endsAfter) Err() error {
 	return nil
 }
 
-// A conversion that stopped after any of its transactions is finished by a start and by a downgrade alike.
+// Both Open and Downgrade finish a conversion that was interrupted after any of its transactions.
 func TestInterruptedConversion(t *testing.T) {
-	e := newEarlier(t, pieceRecords+100, 20) // two steps down
+	e := newEarlier(t, pieceRecords+100, 20) // a downgrade takes two steps
 	e.check(t)
 	stepped := func(convert func(converter, context.Context) error, steps int) (finished bool) {
 		onFile(t, e.dir, func(c *sql.Conn) error {
@@ -263,7 +263,7 @@ func TestKilledWhileConverting(t *testing.T) {
 	}
 }
 
-// Rescue reads a directory of an earlier version, and leaves it as it is.
+// Salvage reads a directory of an earlier version without modifying it.
 func TestSalvageOfAnEarlierSchema(t *testing.T) {
 	e := newEarlier(t, 50, 2100)
 	s, err := Salvage(ctx, e.dir, t.TempDir())

@@ -10,23 +10,25 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Copy reads what clients can read up to a revision: the state before the compaction revision, then each change since.
-// So it is the same on every node, however far each has purged. It holds no connection between two calls of Next,
-// and until Close nothing of it is purged. One goroutine at a time may use it.
+// Copy iterates over all data that clients can read up to a revision: the state before the compaction revision, then
+// every later change. The result is the same on every node, however far each has purged. A Copy holds no connection
+// between calls to Next, and protects its records from the purge until Close. It is not safe for concurrent use.
 type Copy struct {
-	Revision  record.Revision // the last one
-	Compacted record.Revision // the oldest one that can be read; 0: all of the history is there
-	// Trimmed: the state at Base lacks the keys that Compacted overwrote or deleted, so it must not be read. See trim.go.
+	Revision  record.Revision // the last revision in the copy
+	Compacted record.Revision // the oldest readable revision, or 0 if nothing is compacted
+	// Trimmed is set if the state at Base lacks the keys that revision Compacted overwrote or deleted. That state must
+	// then not be read. See trim.go.
 	Trimmed bool
 
 	s      *Store
-	purged record.Revision // when the copy began
-	gone   []rowPos        // not purged yet, and no part of the state before Compacted; ascending
+	purged record.Revision // the purged revision when the copy began
+	gone   []rowPos        // sorted positions of superseded records that are not purged yet
 	next   record.Revision
 	piece  []*record.Record
 }
 
-// Copy begins one that ends at rev, or with 0 at the published revision. ErrCompacted, ErrFutureRev: rev can't be read.
+// Copy begins a copy that ends at rev, or at the published revision if rev is 0. It returns ErrCompacted or
+// ErrFutureRev if rev is not readable.
 func (s *Store) Copy(ctx context.Context, rev record.Revision) (*Copy, error) {
 	published := s.Snapshot().rev
 	if rev == 0 {
@@ -68,12 +70,12 @@ func (s *Store) copyUpTo(ctx context.Context, rev record.Revision) (*Copy, error
 	return c, nil
 }
 
-// Base is the revision up to which the copy has only the state there. It is one less than Compacted, so that the first
-// revision that can be read has its events.
+// Base returns the revision of the copy's initial state. It is one less than Compacted, so that the copy includes the
+// events of the oldest readable revision.
 func (c *Copy) Base() record.Revision { return max(0, c.Compacted-1) }
 
-// Next returns the next record in order, Netsy's own too, and io.EOF after the last. ErrOvertaken: a load has replaced
-// the history by one that begins later.
+// Next returns the next record, including internal ones, or io.EOF after the last. It returns ErrOvertaken if a load
+// has replaced the history with one that begins later.
 func (c *Copy) Next(ctx context.Context) (*record.Record, error) {
 	for {
 		for len(c.piece) > 0 {
@@ -102,14 +104,14 @@ func (c *Copy) read(ctx context.Context) func(*sql.Tx) error {
 		}
 		p, err := readPiece(ctx, tx, c.next, c.Revision, everything)
 		c.piece, c.next = p.records, p.next
-		if err == nil && c.next > c.Revision { // a hidden block of the state at Base leaves no gap
+		if err == nil && c.next > c.Revision { // a lost block at or below Base leaves no detectable gap
 			return checkTree(ctx, tx)
 		}
 		return err
 	}
 }
 
-// leftOut reports whether a later record has taken the place of r in the state at Base.
+// leftOut reports whether r is a tombstone or a superseded record that the state at Base omits.
 func (c *Copy) leftOut(r *record.Record) bool {
 	if r.Deleted && r.Revision <= c.Base() {
 		return true
@@ -121,7 +123,7 @@ func (c *Copy) leftOut(r *record.Record) bool {
 	return len(c.gone) > 0 && c.gone[0] == pos
 }
 
-// Close lets the purge go on.
+// Close releases the copy, which lets the purge continue.
 func (c *Copy) Close() {
 	c.s.copies.end(c)
 	c.s.purger.wake()
@@ -132,13 +134,13 @@ func purgedAt(ctx context.Context, tx *sql.Tx) (purged record.Revision, err erro
 	return stored.purged, err
 }
 
-// copies are those that are being read.
+// copies is the set of open copies.
 type copies struct {
 	mu   sync.Mutex
 	open map[*Copy]struct{}
 }
 
-// begin fixes where c begins. What the purger has planned before lies below that.
+// begin registers c and sets its compaction revision. Any purge that is already planned stays below that revision.
 func (cs *copies) begin(c *Copy) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -155,7 +157,7 @@ func (cs *copies) end(c *Copy) {
 	delete(cs.open, c)
 }
 
-// purgeTarget is how far the store may purge now.
+// purgeTarget returns the revision up to which the store may purge now.
 func (s *Store) purgeTarget() (st *durable, target record.Revision) {
 	s.copies.mu.Lock()
 	defer s.copies.mu.Unlock()

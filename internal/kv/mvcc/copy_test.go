@@ -36,7 +36,7 @@ func beginCopy(t *testing.T, s *Store, rev record.Revision) *Copy {
 	return c
 }
 
-// TestCopyIsTheSameWhateverIsPurged: before a purge, while it goes on, and after it. The purge waits for open copies.
+// A copy has the same records before, during and after a purge. The purge waits for open copies.
 func TestCopyIsTheSameWhateverIsPurged(t *testing.T) {
 	for seed := range uint64(20) {
 		b, rng := begin(t), rand.New(rand.NewPCG(seed, 1))
@@ -96,7 +96,7 @@ func TestCopyIsTheSameWhateverIsPurged(t *testing.T) {
 	}
 }
 
-// reduced is the state at base, and what follows up to another revision.
+// reduced returns the state at base, followed by the records in (base, to].
 func reduced(history []record.Record, base, to record.Revision) (out []record.Record) {
 	last := map[string]record.Place{}
 	for _, r := range history {
@@ -133,7 +133,7 @@ func TestCopyRefused(t *testing.T) {
 	}
 }
 
-// TestCopyOvertakenByALoad: what is left of the copy isn't read from another history.
+// After a load, an open copy fails instead of continuing in the new history.
 func TestCopyOvertakenByALoad(t *testing.T) {
 	s := openDir(t, t.TempDir())
 	if err := s.AppendLogged(t.Context(), term(1, 1, 3)); err != nil {

@@ -24,8 +24,8 @@ import (
 
 const crashEnv = "NETSY_MVCC_CRASH_DIR"
 
-// TestCrashChild is not a test: it is the process that TestKilledWhileAppending kills.
-// It appends batches, telling of each once it is stored, until it dies.
+// TestCrashChild is the child process of TestKilledWhileAppending. It appends batches until it is killed, and prints a
+// line after storing each.
 func TestCrashChild(t *testing.T) {
 	dir := os.Getenv(crashEnv)
 	if dir == "" {
@@ -56,9 +56,9 @@ func TestCrashChild(t *testing.T) {
 	}
 }
 
-// TestKilledWhileAppending kills a writer at arbitrary moments, again and again on
-// the same file: what it reported is there, the history has no hole and ends with a
-// whole batch, and neither promise nor start count has gone back.
+// TestKilledWhileAppending repeatedly kills a writer of the same file at arbitrary moments. Every reported batch must
+// survive, the history must be contiguous and end with a whole batch, and neither the promise nor the start count may
+// decrease.
 func TestKilledWhileAppending(t *testing.T) {
 	dir := t.TempDir()
 	starts := int64(0)
@@ -94,8 +94,7 @@ func TestKilledWhileAppending(t *testing.T) {
 	}
 }
 
-// crash runs the child until it has told of so many batches, then kills it, at
-// whatever it is doing.
+// crash runs the child until it has reported the given number of batches, and then kills it.
 func crash(t *testing.T, dir string, batches int) (served record.Epoch, stored record.Revision) {
 	t.Helper()
 	seen := 0
@@ -118,8 +117,8 @@ func crash(t *testing.T, dir string, batches int) (served record.Epoch, stored r
 	return served, stored
 }
 
-// killChild runs a test in a process of its own, with dir in its environment, and kills it once now says so of a
-// line that it printed. Nothing else may end it.
+// killChild runs a test in a child process, with dir in its environment, and kills it once now returns true for a line
+// of its output. The child must not exit for any other reason.
 func killChild(t *testing.T, test, env, dir string, now func(line string) bool) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0], "-test.run=^"+test+"$", "-test.v")
@@ -149,8 +148,8 @@ func killChild(t *testing.T, test, env, dir string, now func(line string) bool) 
 
 const limitEnv = "NETSY_MVCC_LIMIT_DIR"
 
-// TestLimitChild is not a test: it is the process in which TestFileLimit's disk is full.
-// A file size limit of the kernel makes real writes fail, as real disks do.
+// TestLimitChild is the child process of TestFileLimit. It uses the kernel's file size limit to make writes fail as
+// they would on a full disk.
 func TestLimitChild(t *testing.T) {
 	dir := os.Getenv(limitEnv)
 	if dir == "" {
@@ -175,8 +174,8 @@ func TestLimitChild(t *testing.T) {
 	os.Exit(3)
 }
 
-// TestFileLimit: writes that the kernel refuses are errors of the disk; what was
-// reported as stored is there after a restart, with at most the batch in doubt beyond.
+// Writes that the kernel refuses are reported as disk errors. After a restart the store has every acknowledged batch,
+// plus at most the one whose outcome was unknown.
 func TestFileLimit(t *testing.T) {
 	dir := t.TempDir()
 	cmd := exec.Command(os.Args[0], "-test.run=^TestLimitChild$", "-test.v")
@@ -204,9 +203,8 @@ func TestFileLimit(t *testing.T) {
 
 const followCrashEnv = "NETSY_MVCC_FOLLOW_CRASH_DIR"
 
-// TestFollowCrashChild is not a test: it is the process that TestKilledWhileFollowing
-// kills. Each round it stores ten records of the term it follows, and then follows the
-// next term from the third of them.
+// TestFollowCrashChild is the child process of TestKilledWhileFollowing. In each round it stores ten records of the
+// current term, and then follows the next term from the third record.
 func TestFollowCrashChild(t *testing.T) {
 	dir := os.Getenv(followCrashEnv)
 	if dir == "" {
@@ -234,9 +232,8 @@ func TestFollowCrashChild(t *testing.T) {
 	}
 }
 
-// TestKilledWhileFollowing kills a follower at arbitrary moments: a copy either has all
-// ten of the old term and has not promised the next, or has promised it and the seven
-// are gone. Nothing between exists.
+// TestKilledWhileFollowing kills a follower at arbitrary moments to show that Follow is atomic. The store either has
+// all ten records of the old term and no new promise, or has the new promise and only the first three.
 func TestKilledWhileFollowing(t *testing.T) {
 	dir := t.TempDir()
 	for round := range 6 {
@@ -254,7 +251,7 @@ func TestKilledWhileFollowing(t *testing.T) {
 		s := openDir(t, dir)
 		es := s.ElectionState()
 		all := revisions(t, s)
-		own := 0 // records of the newest term that has any
+		own := 0 // number of records in the newest non-empty term
 		for _, p := range all {
 			if p.Epoch == es.Tail.Epoch {
 				own++
@@ -268,7 +265,7 @@ func TestKilledWhileFollowing(t *testing.T) {
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if between { // goes on as if it had been told so: another term from here
+		if between { // begin another term here, so that the child can continue
 			t.Logf("round %d: killed between following and storing", round)
 		}
 	}
@@ -280,8 +277,7 @@ const (
 	crashLoadPart  = 700
 )
 
-// crashLoad makes the records of the load that ends a generation, its parts in order;
-// they all say which generation they are of.
+// crashLoad returns the records of one generation's load, in order. Each value identifies the generation.
 func crashLoad(generation record.Revision) (recs []record.Record) {
 	for i := range record.Revision(crashLoadParts * crashLoadPart) {
 		recs = append(recs, rec(1, generation*10000+i+1, fmt.Sprintf("key-%05d", i*7919%10000), fmt.Sprint(generation)+strings.Repeat(".", 300)))
@@ -289,8 +285,8 @@ func crashLoad(generation record.Revision) (recs []record.Record) {
 	return recs
 }
 
-// TestLoadCrashChild is not a test: it is the process that TestKilledWhileLoading
-// kills. It loads generation after generation, and promises an epoch at each step.
+// TestLoadCrashChild is the child process of TestKilledWhileLoading. It loads one generation after another, and
+// promises an epoch at each step.
 func TestLoadCrashChild(t *testing.T) {
 	dir := os.Getenv(loadCrashEnv)
 	if dir == "" {
@@ -330,10 +326,9 @@ func TestLoadCrashChild(t *testing.T) {
 	}
 }
 
-// TestKilledWhileLoading kills a loading process at every kind of step, and at
-// arbitrary moments after: the file holds one generation, whole, no older one than was
-// reported, no younger one than was begun; what was promised is; and what was left
-// half done disappears.
+// TestKilledWhileLoading kills a process at random moments in every step of a load. The file must then hold one
+// complete generation, between the last one reported and the last one begun. Promises must survive, and the leftovers
+// of the unfinished load must be removed.
 func TestKilledWhileLoading(t *testing.T) {
 	dir := t.TempDir()
 	round, each := 0, testutil.Effort(4)
@@ -341,7 +336,7 @@ func TestKilledWhileLoading(t *testing.T) {
 		for range each {
 			round++
 			killLoad(t, dir, at, 2+round%3).check(t, dir)
-			empty := t.TempDir() // its first load has no WAL
+			empty := t.TempDir() // an empty store loads without the WAL
 			killLoad(t, empty, at, 1).check(t, empty)
 		}
 	}
@@ -378,7 +373,7 @@ type killed struct {
 	promised         record.Epoch
 }
 
-// killLoad kills the child a moment after it has told of a step for the nth time.
+// killLoad kills the child shortly after it reports a step for the nth time.
 func killLoad(t *testing.T, dir, at string, nth int) (k killed) {
 	t.Helper()
 	seen := 0
@@ -403,13 +398,13 @@ func killLoad(t *testing.T, dir, at string, nth int) (k killed) {
 		if seen++; seen != nth {
 			return false
 		}
-		time.Sleep(time.Duration(rand.IntN(8000)) * time.Microsecond) // anywhere in the step to come
+		time.Sleep(time.Duration(rand.IntN(8000)) * time.Microsecond) // kill at a random point of the next step
 		return true
 	})
 	return k
 }
 
-// checkGeneration returns the generation that the store holds, after checking that it is whole.
+// checkGeneration returns the generation that the store holds, after checking that it is complete.
 func checkGeneration(t *testing.T, s *Store) record.Revision {
 	t.Helper()
 	tail := s.Tail().Revision

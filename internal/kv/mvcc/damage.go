@@ -18,23 +18,22 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// ErrSetAsideBefore: a file was set aside not long ago, or several are still there. Damage that comes
-// back is not the file's: it is the disk's, or a fault of ours, for which no file would be good enough.
+// ErrSetAsideBefore is returned by MarkCorrupt if a database was set aside recently, or if several set-aside databases
+// remain. Recurring damage points to a failing disk or a bug, and a new file would fix neither.
 var ErrSetAsideBefore = errors.New("mvcc: files were set aside before, and damage has come back")
 
-// A file is marked corrupt at the earliest so long after the last was set aside, and only while fewer
-// than so many are there, which takes somebody to look at them and remove them.
+// A database is marked corrupt only if markCorruptPause has passed since the last one was set aside, and fewer than
+// maxSetAside remain. Only an operator removes them.
 const (
 	markCorruptPause = time.Hour
-	mostAside        = 3
+	maxSetAside      = 3
 )
 
-// markedCorrupt is what the note that a file is damaged has behind the file's name.
+// markedCorrupt is the suffix of the marker file for a damaged database.
 const markedCorrupt = "-distrusted"
 
-// MarkCorrupt notes durably that the file was found damaged while it was in use: the next Open
-// says ErrCorrupt, though what it checks by itself may all be well. Errors: ErrSetAsideBefore,
-// ErrDisk.
+// MarkCorrupt durably records that the database was found damaged while in use. The next Open returns ErrCorrupt even
+// if its own checks pass. MarkCorrupt can fail with ErrSetAsideBefore or ErrDisk.
 func (s *Store) MarkCorrupt(why error) error {
 	if err := mayMarkCorrupt(s.dir, time.Now()); err != nil {
 		return err
@@ -42,13 +41,13 @@ func (s *Store) MarkCorrupt(why error) error {
 	useSpareRoom(s.lock)
 	note := fmt.Sprintf("%s\n%v", s.Incarnation(), why)
 	if err := fsutil.Replace(filepath.Join(s.dir, dbName+markedCorrupt), strings.NewReader(note), 0o600); err != nil {
-		return fmt.Errorf("%w: distrust: %w", ErrDisk, err)
+		return fmt.Errorf("%w: mark the file as corrupt: %w", ErrDisk, err)
 	}
 	return nil
 }
 
-// mayMarkCorrupt says ErrSetAsideBefore of a directory in which files were. A name from the future, as a
-// clock that was set back leaves it, is one of several, no more.
+// mayMarkCorrupt returns ErrSetAsideBefore if databases in dir were set aside too recently or too often. A file dated
+// in the future, because the clock was set back, counts towards maxSetAside but not as recent.
 func mayMarkCorrupt(dir string, now time.Time) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -56,26 +55,26 @@ func mayMarkCorrupt(dir string, now time.Time) error {
 	}
 	there := 0
 	for _, e := range entries {
-		stamp, is := strings.CutPrefix(e.Name(), dbName+aside)
-		if !is || belongs(stamp) {
+		stamp, is := strings.CutPrefix(e.Name(), dbName+asideSuffix)
+		if !is || isSidecar(stamp) {
 			continue
 		}
 		there++
 		at, err := time.Parse(asideTime, stamp[:min(len(stamp), len(asideTime))])
-		if lately := err == nil && !at.After(now) && now.Sub(at) < markCorruptPause; lately || there >= mostAside {
+		if lately := err == nil && !at.After(now) && now.Sub(at) < markCorruptPause; lately || there >= maxSetAside {
 			return fmt.Errorf("%w: %s", ErrSetAsideBefore, e.Name())
 		}
 	}
 	return nil
 }
 
-// belongs says whether a file belongs to one that has the database's name.
-func belongs(name string) bool {
+// isSidecar reports whether name is an auxiliary file of a database.
+func isSidecar(name string) bool {
 	return slices.ContainsFunc(sidecarSuffixes, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
 }
 
-// checkTrusted says ErrCorrupt of a file that was marked corrupt. A note about another file, in whose
-// place this one was put, is removed.
+// checkTrusted returns ErrCorrupt if the database was marked corrupt. It removes a stale marker, which belongs to a
+// database that has since been replaced.
 func checkTrusted(path, incarnation string) error {
 	note, err := os.ReadFile(path + markedCorrupt)
 	switch {
@@ -94,10 +93,10 @@ func checkTrusted(path, incarnation string) error {
 	return nil
 }
 
-// What the name of a file that was set aside has behind the file's own: this, and when (UTC).
+// A database that is set aside gets asideSuffix and the UTC time appended to its name.
 const (
-	aside     = ".aside-"
-	asideTime = "20060102T150405"
+	asideSuffix = ".aside-"
+	asideTime   = "20060102T150405"
 )
 
 // Exists reports whether dir holds a store.
@@ -106,10 +105,9 @@ func Exists(dir string) bool {
 	return err == nil
 }
 
-// SetAside moves the SQLite file of a data directory that no process has open out
-// of the way, for the operator to look at, and returns its new path. The next Open
-// makes a new file: a new incarnation. The database goes first: what it leaves behind,
-// should this be interrupted, Open throws away.
+// SetAside renames the database of a closed data directory, so that an operator can inspect it, and returns the new
+// path. The next Open creates a new database with a new incarnation. The database is renamed before its auxiliary
+// files: if SetAside is interrupted, Open discards those that remain.
 func SetAside(dir string) (path string, err error) {
 	lock, err := lockDir(dir)
 	if err != nil {
@@ -117,7 +115,7 @@ func SetAside(dir string) (path string, err error) {
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
 	from := filepath.Join(dir, dbName)
-	to, err := freeName(from + aside + time.Now().UTC().Format(asideTime))
+	to, err := freeName(from + asideSuffix + time.Now().UTC().Format(asideTime))
 	if err != nil {
 		return "", err
 	}
@@ -135,11 +133,11 @@ func SetAside(dir string) (path string, err error) {
 	return to, nil
 }
 
-// sidecarSuffixes are the suffixes of what may lie beside the database and belongs to it.
+// sidecarSuffixes lists the suffixes of the database's auxiliary files.
 var sidecarSuffixes = []string{"-wal", "-shm", "-journal", markedCorrupt, markedUnconfirmed, markedDisputed}
 
 func freeName(name string) (string, error) {
-	for i := 0; i < 1000; i++ { // a file for each second is taken at most a few times
+	for i := 0; i < 1000; i++ { // only a few files can be set aside in the same second
 		try := name
 		if i > 0 {
 			try = fmt.Sprintf("%s.%d", name, i)
@@ -151,9 +149,10 @@ func freeName(name string) (string, error) {
 	return "", fmt.Errorf("mvcc: set aside: no free name like %s", name)
 }
 
-// checkFile runs a check of the file at path, and tells damage from a disk that can't be read, which SQLite doesn't
-// always do. Damage must be found twice, in a file that can be read. If it isn't, the next start looks again, with a
-// file that nobody has closed beside SQLite (that drops its locks).
+// checkFile runs check on the database at path, and distinguishes corruption from an unreadable disk, which SQLite
+// doesn't always do. It reports corruption only if the file is readable and the check fails twice. If the second check
+// passes, it still returns ErrDisk and leaves the decision to the next start, because closing the file outside SQLite
+// has dropped SQLite's locks.
 func checkFile(path string, check func() error) error {
 	err := check()
 	if !errors.Is(err, ErrCorrupt) {
@@ -170,7 +169,7 @@ func checkFile(path string, check func() error) error {
 	return fmt.Errorf("%w: check the file: %v, but not a second time", ErrDisk, err)
 }
 
-// quickCheck has SQLite check the structure of the file, which reads all of it.
+// quickCheck runs SQLite's structural check, which reads the whole file.
 func quickCheck(ctx context.Context, c *sql.Conn) error {
 	var result string
 	if err := c.QueryRowContext(ctx, "PRAGMA quick_check(1)").Scan(&result); err != nil {
@@ -192,8 +191,8 @@ func readWhole(name string) error {
 	return err
 }
 
-// CheckDisk says, by returning nil, that the disk takes writes (again), and that what could not be
-// read can be: there is room for a batch, and something that changes nothing was stored.
+// CheckDisk returns nil if the disk is usable: it has room for a batch, the last failed read now succeeds, and a test
+// write commits.
 func (s *Store) CheckDisk(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -210,9 +209,8 @@ func (s *Store) CheckDisk(ctx context.Context) error {
 	})
 }
 
-// minFree is the space that a disk which was full must have again: a batch has at
-// most 4 MiB, and goes to the WAL before it goes to the file. With less, the next
-// large batch would fail as the last one did.
+// minFree is the free space at which a full disk counts as recovered. A batch has at most 4 MiB, and is written to both
+// the WAL and the database. With less space, the next large batch would fail again.
 const minFree = 8 << 20
 
 // checkFree returns an ErrDisk if the data directory has less than minFree left for
@@ -220,7 +218,7 @@ const minFree = 8 << 20
 func checkFree(dir string) error {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
-		return fmt.Errorf("%w: looking at the free space of %s: %w", ErrDisk, dir, err)
+		return fmt.Errorf("%w: check the free space of %s: %w", ErrDisk, dir, err)
 	}
 	if free := st.Bavail * uint64(st.Bsize); free < minFree {
 		return fmt.Errorf("%w: %w: %s has %d bytes free, at least %d are needed; make room, enlarge the disk, "+
@@ -229,7 +227,7 @@ func checkFree(dir string) error {
 	return nil
 }
 
-// checkReadable tries again what failed last. That it is gone by now is no failure.
+// checkReadable retries the last failed read. Values that have been removed since then are not an error.
 func (s *Store) checkReadable(ctx context.Context) error {
 	for {
 		failed := s.unreadable.Load()
@@ -249,9 +247,9 @@ func (s *Store) checkReadable(ctx context.Context) error {
 	}
 }
 
-// blame tells of an error in reading the values at some positions, if it is one of the disk's or the
-// file's and the first since all was well.
-func (s *Store) blame(err error, positions []rowPos) {
+// reportUnreadable records the positions of a read that failed with ErrDisk or ErrCorrupt. It calls Options.ReadFailed
+// for the first failure since the store was last healthy.
+func (s *Store) reportUnreadable(err error, positions []rowPos) {
 	if !errors.Is(err, ErrDisk) && !errors.Is(err, ErrCorrupt) {
 		return
 	}
@@ -260,20 +258,20 @@ func (s *Store) blame(err error, positions []rowPos) {
 	}
 }
 
-// blame is for the present state: of that no record can be missing.
-func (w *Working) blame(err error) error {
+// reportMissing reports a missing value as damage, because every value of the current state must exist. It returns err.
+func (w *Working) reportMissing(err error) error {
 	if err == nil {
 		return nil
 	}
 	if missing := new(missingError); errors.As(err, &missing) {
-		w.store.blame(err, []rowPos{missing.pos})
+		w.store.reportUnreadable(err, []rowPos{missing.pos})
 	}
 	return err
 }
 
-// explain makes the error of a read at a revision, if a value was missing, ErrCompacted if it
-// has been compacted since. Else nothing explains it, and it stands.
-func (s *Store) explain(ctx context.Context, at record.Revision, err error) error {
+// classifyMissing converts a missing-value error into ErrCompacted if revision at has been compacted since the read
+// began. Otherwise it reports the missing value as damage. It returns other errors unchanged.
+func (s *Store) classifyMissing(ctx context.Context, at record.Revision, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -285,6 +283,6 @@ func (s *Store) explain(ctx context.Context, at record.Revision, err error) erro
 	if cause := s.read(ctx, "read the compaction revision", check); cause != nil {
 		return cause
 	}
-	s.blame(err, []rowPos{missing.pos})
+	s.reportUnreadable(err, []rowPos{missing.pos})
 	return err
 }

@@ -12,8 +12,8 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// TestMarkCorrupt: a file that was found damaged in use is refused from then on, and goes aside with
-// the reason. The one after it isn't marked corrupt so soon.
+// A database that was marked corrupt is refused from then on, and is set aside together with its marker. Its
+// replacement can't be marked corrupt right away.
 func TestMarkCorrupt(t *testing.T) {
 	dir := t.TempDir()
 	s := openDir(t, dir)
@@ -23,7 +23,7 @@ func TestMarkCorrupt(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	for range 2 { // as often as it is tried
+	for range 2 { // every attempt fails
 		if _, err := Open(t.Context(), options(dir)); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "a hole at revision 7") {
 			t.Fatal(err)
 		}
@@ -45,7 +45,7 @@ func TestMarkCorrupt(t *testing.T) {
 	openDir(t, dir)
 }
 
-// TestMarkCorruptOfAFileThatIsGone: what was said of a file says nothing of the next.
+// The marker of a deleted database doesn't apply to the next one.
 func TestMarkCorruptOfAFileThatIsGone(t *testing.T) {
 	dir := t.TempDir()
 	s := openDir(t, dir)
@@ -55,8 +55,7 @@ func TestMarkCorruptOfAFileThatIsGone(t *testing.T) {
 	openDir(t, dir)
 }
 
-// TestMarkCorruptOfAnotherFile: another was put in the place of the one that was found damaged, by somebody
-// who knew nothing of the note.
+// An operator replaces the damaged database, but leaves its marker behind.
 func TestMarkCorruptOfAnotherFile(t *testing.T) {
 	dir, other := t.TempDir(), t.TempDir()
 	s := openDir(t, dir)
@@ -72,7 +71,7 @@ func TestMarkCorruptOfAnotherFile(t *testing.T) {
 	}
 }
 
-// TestMarkCorruptOnADiskThatFails: the note can't be written.
+// MarkCorrupt fails if it can't write the marker.
 func TestMarkCorruptOnADiskThatFails(t *testing.T) {
 	dir := t.TempDir()
 	s := openDir(t, dir)
@@ -116,7 +115,7 @@ func TestMayMarkCorrupt(t *testing.T) {
 	}
 }
 
-// TestDamageIsToldFromADiskThatFails: what can't be read isn't damaged.
+// An unreadable file is a disk error, not corruption.
 func TestDamageIsToldFromADiskThatFails(t *testing.T) {
 	b := begin(t)
 	b.put(t, "k", strings.Repeat("v", 100_000))
@@ -193,7 +192,7 @@ func TestCorruptFilesAreNamedAndSetAside(t *testing.T) {
 	}
 }
 
-// scribble spoils the pages between the first two and the last.
+// scribble corrupts all pages except the first two and the last.
 func scribble(t *testing.T, path string) {
 	t.Helper()
 	b, err := os.ReadFile(path)
@@ -225,7 +224,7 @@ func TestCheckFree(t *testing.T) {
 	}
 }
 
-// TestMissingValueIsCorruption, where nothing explains it, and the owner is told.
+// A missing value that compaction doesn't explain is corruption, and is reported to ReadFailed.
 func TestMissingValueIsCorruption(t *testing.T) {
 	b := beginBounded(t, noValues)
 	var told error
@@ -255,8 +254,7 @@ func TestMissingValueIsCorruption(t *testing.T) {
 	}
 }
 
-// TestReadFailures: the owner is told once of values that can't be read, and the disk is not well until
-// they can be.
+// ReadFailed is called once for unreadable values, and CheckDisk fails until they are readable again.
 func TestReadFailures(t *testing.T) {
 	var told []error
 	o := options(t.TempDir())
@@ -279,7 +277,7 @@ func TestReadFailures(t *testing.T) {
 			}
 		}
 		if failed := *b.unreadable.Load(); len(failed) != 2 {
-			t.Errorf("what failed is at %v", failed) // a list may fail where each of its values doesn't
+			t.Errorf("what failed is at %v", failed) // a list may fail even if each value is readable alone
 		}
 		if len(told) != round || !errors.Is(told[round-1], ErrDisk) {
 			t.Fatalf("told of %v", told)

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// SQLite understands the flag with which the Makefile, the packages and the image make it use fdatasync.
+// The C flag that the Makefile, the packages and the image set really makes SQLite use fdatasync.
 func TestSyncsDataOnly(t *testing.T) {
 	if !strings.Contains(os.Getenv("CGO_CFLAGS"), "FDATASYNC") {
 		t.Skip("built without the Makefile's CGO_CFLAGS")
@@ -22,7 +22,7 @@ func TestSyncsDataOnly(t *testing.T) {
 	defer exe.Close()
 	symbols, err := exe.ImportedSymbols()
 	if err != nil {
-		t.Skip(err) // a static binary imports none
+		t.Skip(err) // a static binary imports no symbols
 	}
 	imported := func(name string) bool {
 		return slices.ContainsFunc(symbols, func(s elf.ImportedSymbol) bool { return s.Name == name })

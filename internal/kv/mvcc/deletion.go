@@ -8,8 +8,8 @@ import (
 )
 
 // The tombstones of a large deletion are stored as one record, because other writes wait while they are stored. That
-// record has the position of the last tombstone, no key, and all tombstones in its value. Whoever reads records one
-// after the other unpacks it. Nobody looks for a single tombstone.
+// record has the position of the last tombstone, no key, and all tombstones in its value. Sequential readers unpack it.
+// Tombstones are never looked up individually.
 
 // unpacked calls fn with e or, if e is a large deletion, with each of its tombstones. The entry is valid until fn
 // returns.
@@ -65,7 +65,7 @@ func (r *recordReader) each(from, to record.Revision, fn func(*entry) error) err
 	return nil
 }
 
-// eachWithoutGap is like each, for revisions that must all be stored. Damage to SQLite's tree can hide sound blocks.
+// eachWithoutGap is like each, but fails if a record is missing. Damage to SQLite's B-tree can hide intact blocks.
 func (r *recordReader) eachWithoutGap(from, to record.Revision, fn func(*entry) error) error {
 	last := lastOf(from - 1)
 	missing := func() error { return &damageError{last, "records are missing"} }

@@ -20,7 +20,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// smallDeletions has those of three keys count as large until the test ends.
+// smallDeletions makes a deletion of three keys count as large for the rest of the test.
 func smallDeletions(t *testing.T) {
 	large := rangedel.Large
 	t.Cleanup(func() { rangedel.Large = large })
@@ -54,7 +54,7 @@ func (b *begun) deleteAll(t testing.TB) *Change {
 
 func (b *begun) stored(t testing.TB) int { t.Helper(); return len(b.positions(t, 1, maxRevision)) }
 
-// TestLargeDeletion: it is stored as one record, and reads show each of its tombstones.
+// A large deletion is stored as one record, but reads return its individual tombstones.
 func TestLargeDeletion(t *testing.T) {
 	n := rangedel.Large
 	b := begin(t)
@@ -92,7 +92,7 @@ func TestLargeDeletion(t *testing.T) {
 	}
 }
 
-// TestPurgeOfALargeDeletion: it takes with it what it deleted, in steps, after each of which the state can be read.
+// The purge removes a large deletion and the records that it deleted in steps. The state is readable after each step.
 func TestPurgeOfALargeDeletion(t *testing.T) {
 	n := rangedel.Large
 	b := begin(t)
@@ -100,7 +100,7 @@ func TestPurgeOfALargeDeletion(t *testing.T) {
 	b.deleteAll(t)
 	b.put(t, "k", "after")
 	b.put(t, "k", "later")
-	c, err := b.Copy(t.Context(), 0) // so that the purger does nothing by itself
+	c, err := b.Copy(t.Context(), 0) // an open copy holds back the background purge
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +144,7 @@ func TestPurgeOfALargeDeletion(t *testing.T) {
 	}
 }
 
-// TestDamagedDeletion: whoever reads it is told so.
+// Reading a damaged deletion returns an error.
 func TestDamagedDeletion(t *testing.T) {
 	b := begin(t)
 	b.fill(t, rangedel.Large)
@@ -164,7 +164,7 @@ func TestDamagedDeletion(t *testing.T) {
 	}
 }
 
-// TestApplyAllIsApply: for keys that lie side by side or not, and with a record of Netsy's own behind them.
+// ApplyAll has the same result as Apply, for adjacent and scattered keys, and with a trailing internal record.
 func TestApplyAllIsApply(t *testing.T) {
 	smallDeletions(t)
 	random := rand.New(rand.NewPCG(3, 4))
@@ -219,8 +219,8 @@ func keysIn(t *tree) (keys []string) {
 
 const deletionCrashEnv = "NETSY_MVCC_DELETION_CRASH_DIR"
 
-// TestDeletionCrashChild is not a test: it is the process that TestKilledWhileDeleting kills. Again and again it writes keys,
-// deletes them, and stops cleanly.
+// TestDeletionCrashChild is the child process of TestKilledWhileDeleting. It repeatedly writes keys, deletes them, and
+// closes the store.
 func TestDeletionCrashChild(t *testing.T) {
 	dir := os.Getenv(deletionCrashEnv)
 	if dir == "" {
@@ -244,7 +244,7 @@ func TestDeletionCrashChild(t *testing.T) {
 	}
 }
 
-// madeAndDeleted are a revision that makes 500 keys, and one that deletes them.
+// madeAndDeleted returns a revision that creates 500 keys, and one that deletes them.
 func madeAndDeleted(rev record.Revision) (recs []record.Record) {
 	for i := range int32(500) {
 		recs = append(recs, record.Record{Revision: rev, Sub: i, Epoch: 1, Key: fmt.Appendf(nil, "k%d", i), Created: true, CreateRevision: rev, Version: 1})
@@ -255,7 +255,7 @@ func madeAndDeleted(rev record.Revision) (recs []record.Record) {
 	return recs
 }
 
-// TestKilledWhileDeleting: whenever it dies, what was reported is there, whole.
+// Every reported revision survives intact, whenever the process is killed.
 func TestKilledWhileDeleting(t *testing.T) {
 	dir := t.TempDir()
 	for round := range testutil.Effort(8) {
@@ -267,7 +267,7 @@ func TestKilledWhileDeleting(t *testing.T) {
 			if seen++; seen != 3+round {
 				return false
 			}
-			time.Sleep(time.Duration(rand.IntN(6000)) * time.Microsecond) // while it stores more, or stops
+			time.Sleep(time.Duration(rand.IntN(6000)) * time.Microsecond) // kill during the next write, or during Close
 			return true
 		})
 		s := openDir(t, dir)
@@ -279,7 +279,7 @@ func TestKilledWhileDeleting(t *testing.T) {
 		if got := len(revisions(t, s)); got != int(tail)*500 {
 			t.Fatalf("%d records of %d revisions", got, tail)
 		}
-		if round%2 == 0 { // as if killed, too
+		if round%2 == 0 { // simulate another crash
 			s.closed.Store(true)
 			s.cancel()
 			s.purger.done.Wait()

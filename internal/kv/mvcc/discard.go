@@ -7,15 +7,14 @@ import (
 	"strings"
 )
 
-// A table of records that is not needed any more is renamed, in the transaction
-// that makes it so, and emptied in the background: to drop it at once would take as
-// long as reading it.
+// discardPrefix begins the name of an obsolete table. Dropping a table takes as long as reading it, so the transaction
+// that makes it obsolete only renames it, and the purger empties it in the background.
 const discardPrefix = "records_discarded_"
 
-// discardRows bounds a step of emptying, as purgeBlocks bounds a purge.
+// discardRows is the number of rows that one step deletes from a discarded table.
 const discardRows = 512
 
-// discard renames a table, if it is there, so that the background will drop it.
+// discard renames a table, if it exists, so that the purger will drop it.
 func discard(c execer, table string) error {
 	ctx := context.Background()
 	if there, err := hasTable(ctx, c, table); err != nil || !there {
@@ -29,7 +28,7 @@ func discard(c execer, table string) error {
 	return err
 }
 
-// unusedNumber is one with which no name in the schema ends.
+// unusedNumber returns a number that no name in the schema has as its suffix.
 func unusedNumber(c execer) (int, error) {
 	rows, err := c.QueryContext(context.Background(), "SELECT name FROM sqlite_schema")
 	if err != nil {
@@ -51,8 +50,7 @@ func unusedNumber(c execer) (int, error) {
 
 const selectDiscarded = "SELECT coalesce(min(name), '') FROM sqlite_schema WHERE type = 'table' AND name GLOB '" + discardPrefix + "*'"
 
-// discardStep empties what was discarded by one step, and drops what is empty; more
-// says that there was something left.
+// discardStep performs one step of dropping the discarded tables, and reports whether it found any work.
 func (s *Store) discardStep(ctx context.Context) (more bool, err error) {
 	var table string
 	if err := s.readDB.QueryRowContext(ctx, selectDiscarded).Scan(&table); err != nil {
@@ -67,7 +65,8 @@ func (s *Store) discardStep(ctx context.Context) (more bool, err error) {
 	return true, nil
 }
 
-// shrinkDiscarded takes from a discarded table its index, then rows, and in the end drops it.
+// shrinkDiscarded drops one index of a discarded table or, if none is left, deletes some rows. It drops the table once
+// it is empty.
 func shrinkDiscarded(c execer) error {
 	ctx := context.Background()
 	var table, index string

@@ -6,8 +6,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// ElectionState is what a node brings to an election. Promised: it takes part in no
-// lower epoch any more. Served: the last epoch it was Primary of. Tail: its last record.
+// ElectionState is the state that a node reports in an election. The node takes part in no epoch below Promised. Served
+// is the last epoch in which it was Primary, and Tail is the position of its last record.
 type ElectionState struct {
 	Promised, Served record.Epoch
 	Tail             record.Pos
@@ -20,16 +20,16 @@ func (d *durable) election() ElectionState {
 // ElectionState returns the state as last committed.
 func (s *Store) ElectionState() ElectionState { return s.state.Load().election() }
 
-// Promise durably raises the promise to e and returns the state of the same
-// transaction: no record of a lower epoch can be appended after the tail it names.
-// Promising the same epoch again is fine; a lower one is a *PromisedError.
+// Promise durably raises the promised epoch to e, and returns the state as of the same transaction. So no record of a
+// lower epoch can be appended after the returned tail. Repeating a promise succeeds; a lower epoch returns a
+// *PromisedError.
 func (s *Store) Promise(ctx context.Context, e record.Epoch) (ElectionState, error) {
 	return s.elect(ctx, "promise", func(d *durable) error { return promise(d, e) })
 }
 
-// Serve durably marks e as served by this node, and promised: it happens before
-// anything is done as Primary, so that a restart loses the term. A *ServedError
-// says that e or a later epoch was served already, a *PromisedError that a later one is promised.
+// Serve durably marks e as promised and served by this node. A node calls it before acting as Primary, so that a
+// restart ends the term. It returns a *ServedError if e or a later epoch was already served, and a *PromisedError if a
+// later epoch is promised.
 func (s *Store) Serve(ctx context.Context, e record.Epoch) (ElectionState, error) {
 	return s.elect(ctx, "serve", func(d *durable) error { return serve(d, e) })
 }
@@ -74,8 +74,8 @@ func serve(d *durable, e record.Epoch) error {
 	return nil
 }
 
-// mayStore returns a PromisedError if a record's epoch is below the promised epoch. Records from the object log are not
-// checked: they are the history whoever is Primary.
+// mayStore returns a *PromisedError if a record's epoch is below the promised epoch. Records from the object log skip
+// this check, because they are committed no matter which node is Primary.
 func mayStore(d *durable, recs []record.Record) error {
 	for i := range recs {
 		if recs[i].Epoch < d.promised {

@@ -7,7 +7,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestTermRules: all small states and epochs, for promising, serving and storing.
+// TestTermRules checks promise, serve and mayStore for all small states and epochs.
 func TestTermRules(t *testing.T) {
 	for promised := range record.Epoch(4) {
 		for served := range promised + 1 {

@@ -11,53 +11,53 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Reads and transactions.
+// Errors of reads and transactions.
 var (
-	// ErrCompacted: the revision is below the compaction revision.
+	// ErrCompacted means that the revision is below the compaction revision.
 	ErrCompacted = errors.New("mvcc: required revision has been compacted")
-	// ErrFutureRev: the revision has not been reached yet.
+	// ErrFutureRev means that the revision has not been reached yet.
 	ErrFutureRev = errors.New("mvcc: required revision is a future revision")
-	// ErrOvertaken: a snapshot of the cluster has been loaded, and what was published before it
-	// can't be read whole any more. A later state will be published soon.
+	// ErrOvertaken means that a load has replaced the history, so the published state is no longer fully readable. A
+	// newer state will be published soon.
 	ErrOvertaken = errors.New("mvcc: the present state is being replaced by a later one")
-	// ErrKeyNotFound: ignore_value or ignore_lease on a key that does not exist.
+	// ErrKeyNotFound means that a put used ignore_value or ignore_lease on a key that does not exist.
 	ErrKeyNotFound = errors.New("mvcc: key not found")
-	// ErrUnsupported: a request that validation above should have refused: reserved keys,
-	// a key that is written twice, unknown operations. Nothing was changed.
+	// ErrUnsupported is returned for a request that the caller's validation should have rejected: a reserved key, a key
+	// that is written twice, or an unknown operation. Nothing was changed.
 	ErrUnsupported = errors.New("mvcc: request not supported")
 )
 
-// Opening.
+// Errors of Open.
 var (
-	// ErrLocked: another process holds the data directory.
+	// ErrLocked means that another process has locked the data directory.
 	ErrLocked = errors.New("mvcc: data directory is in use by another process")
-	// ErrCorrupt: the SQLite file is damaged or is not Netsy's. SetAside moves it out
-	// of the way; the node that comes up without it is a new incarnation.
+	// ErrCorrupt means that the SQLite file is damaged or is not a Netsy database. After SetAside has moved it, the
+	// node starts as a new incarnation.
 	ErrCorrupt = errors.New("mvcc: database file is corrupt")
-	// ErrNewerSchema: a later version of Netsy wrote the file.
+	// ErrNewerSchema means that a later version of Netsy wrote the file.
 	ErrNewerSchema = errors.New("mvcc: database file was written by a newer version")
 )
 
-// Writing.
+// Errors of writes.
 var (
-	// ErrDisk: the disk refused (full, read-only, I/O error). Nothing was stored.
+	// ErrDisk means that the disk is full or read-only, or returned an I/O error. Nothing was stored.
 	ErrDisk = errors.New("mvcc: disk failure")
-	// ErrPoisoned: a commit failed in a way that leaves open what is on disk. Every
-	// later write is refused; only a restart, which reads the truth back, helps.
+	// ErrPoisoned means that a commit failed with an unknown outcome. The store refuses all later writes until it is
+	// reopened, which reads the actual state from disk.
 	ErrPoisoned = errors.New("mvcc: outcome of a commit is unknown, the store takes no more writes until it is opened again")
-	// ErrClosed: the store has been closed.
+	// ErrClosed means that the store has been closed.
 	ErrClosed = errors.New("mvcc: store is closed")
-	// ErrStaleLoad: the history that a load was to replace is another one by now.
+	// ErrStaleLoad means that the stored history changed during a load.
 	ErrStaleLoad = errors.New("mvcc: the stored history has changed since the load began")
-	// ErrLoading: a load is under way already.
+	// ErrLoading means that another load is in progress.
 	ErrLoading = errors.New("mvcc: another load is under way")
-	// ErrNotStored: a snapshot beyond the stored history can't be published.
+	// ErrNotStored is returned by Publish for a snapshot beyond the stored history.
 	ErrNotStored = errors.New("mvcc: revision is not stored yet")
-	// ErrRevisionBack: the published revision never goes back.
+	// ErrRevisionBack is returned by Publish for a snapshot below the published revision.
 	ErrRevisionBack = errors.New("mvcc: published revision would go back")
 )
 
-// IdentityError: the data directory belongs to another cluster or node.
+// IdentityError reports that the data directory belongs to another cluster or node.
 type IdentityError struct{ Field, Stored, Given string }
 
 func (e *IdentityError) Error() string {
@@ -65,24 +65,24 @@ func (e *IdentityError) Error() string {
 		e.Field, e.Stored, e.Given)
 }
 
-// PromisedError: the node has promised a higher epoch.
+// PromisedError reports that the node has promised a higher epoch.
 type PromisedError struct{ Promised, Epoch record.Epoch }
 
 func (e *PromisedError) Error() string {
 	return fmt.Sprintf("mvcc: epoch %d refused: epoch %d is promised", e.Epoch, e.Promised)
 }
 
-// ServedError: the node has already been Primary of this or a later epoch; a
-// Primary that restarts has lost its term.
+// ServedError reports that the node has already been Primary of this or a later epoch. A Primary that restarts loses
+// its term.
 type ServedError struct{ Served, Epoch record.Epoch }
 
 func (e *ServedError) Error() string {
 	return fmt.Sprintf("mvcc: epoch %d can't be served: epoch %d has been; a new epoch is needed", e.Epoch, e.Served)
 }
 
-// OrderError: records that don't continue the stored history.
+// OrderError reports records that don't continue the stored history.
 type OrderError struct {
-	After record.Pos // the record before
+	After record.Pos // position of the previous record
 	Got   record.Pos
 	Sub   int32
 	Why   string
@@ -92,9 +92,9 @@ func (e *OrderError) Error() string {
 	return fmt.Sprintf("mvcc: record %v.%d can't follow %v: %s", e.Got, e.Sub, e.After, e.Why)
 }
 
-// LoadError: the records of a load are not what a snapshot holds.
+// LoadError reports that the records of a load don't form a valid snapshot.
 type LoadError struct {
-	Revision record.Revision // where it shows
+	Revision record.Revision // where the problem was detected
 	Why      string
 }
 
@@ -102,30 +102,29 @@ func (e *LoadError) Error() string {
 	return fmt.Sprintf("mvcc: loaded records are refused: revision %d: %s; take another snapshot", e.Revision, e.Why)
 }
 
-// DivergedError: what was taken for common to two copies is not in this one.
+// DivergedError reports that this copy lacks the position that it was assumed to share with another copy.
 type DivergedError struct {
 	Agreed record.Pos
-	Held   record.Pos // zero: nothing
+	Held   record.Pos // the position stored at that revision, or zero
 }
 
 func (e *DivergedError) Error() string {
 	return fmt.Sprintf("mvcc: %v is not in this copy, which holds %v there", e.Agreed, e.Held)
 }
 
-// TruncateError: removing would take away revisions that are published or compacted.
+// TruncateError reports that a truncation would remove published or compacted revisions.
 type TruncateError struct {
 	Revision record.Revision
 	Floor    record.Revision
-	What     string // published, compaction
+	What     string // describes Floor, such as "published" or "compaction"
 }
 
 func (e *TruncateError) Error() string {
 	return fmt.Sprintf("mvcc: can't truncate after revision %d: the %s revision is %d", e.Revision, e.What, e.Floor)
 }
 
-// sqlError names the operation and gives an error of the driver its class. SQL that
-// is not understood, columns of another type, and rows missing that must be there mean
-// that the file is not what this package wrote: the statements are constants.
+// sqlError adds the operation to a driver error, and classifies it as ErrDisk or ErrCorrupt. The statements are
+// constants, so invalid SQL, a column of the wrong type or a missing row all mean that the file is corrupt.
 func sqlError(op string, err error) error {
 	var se sqlite3.Error
 	if !errors.As(err, &se) {
@@ -149,12 +148,12 @@ func malformed(err error) bool {
 	return errors.As(err, &se) && (se.Code == sqlite3.ErrCorrupt || se.Code == sqlite3.ErrNotADB)
 }
 
-// misread: a row is missing or of another shape. (database/sql has no type for the latter.)
+// misread reports whether a row was missing or failed to scan. database/sql has no error type for the latter.
 func misread(err error) bool {
 	return errors.Is(err, sql.ErrNoRows) || strings.HasPrefix(err.Error(), "sql: Scan error")
 }
 
-// isSQL tells errors of reading and writing the file from Netsy's own, which name themselves.
+// isSQL reports whether err comes from the database. This package's own errors need no wrapping by sqlError.
 func isSQL(err error) bool {
 	return errors.As(err, new(sqlite3.Error)) || misread(err)
 }

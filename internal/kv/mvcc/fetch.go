@@ -13,26 +13,26 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// This file decides in which order, and how many at a time, the values that memory lacks are read.
+// This file schedules the reads of uncached values: their order and their concurrency.
 
 const (
-	// valueConnections bounds the values that are read at the same time. A disk answers many reads in the time of one.
+	// valueConnections limits the number of concurrent value reads. A disk can serve many reads in parallel.
 	valueConnections = 32
-	// valuesAtOnce is how many values a reader reads before others get their turn.
-	valuesAtOnce = 64
-	// valuesInRound is how many values a list reads before it looks again whether they come from the disk.
+	// valuesPerBatch is the number of values that a request reads before it returns its reader to the pool.
+	valuesPerBatch = 64
+	// valuesInRound is the number of values that a list reads between checks for page cache misses.
 	valuesInRound = 16 << 10
 
-	// How many values a further reader must have to read: if it waits for the disk, and if it only keeps a processor busy.
+	// The number of values that justifies an additional reader, for disk-bound and for CPU-bound reads.
 	worthAColdReader = 8
 	worthAReader     = 128
 )
 
-// readValues reads the values of different records, in the order of the file.
+// readValues reads the values of distinct records, in file order.
 func (s *Store) readValues(ctx context.Context, from *valueReaders, values []*cached) error {
 	slices.SortFunc(values, func(a, b *cached) int { return cmp.Compare(a.item.pos, b.item.pos) })
 	if len(values) < 2*worthAColdReader {
-		return s.readSome(ctx, from, values)
+		return s.readBatch(ctx, from, values)
 	}
 	for round := range slices.Chunk(values, valuesInRound) {
 		n := min(len(round)/worthAReader, runtime.GOMAXPROCS(0))
@@ -40,7 +40,7 @@ func (s *Store) readValues(ctx context.Context, from *valueReaders, values []*ca
 			n = len(round) / worthAColdReader
 		}
 		before := bytesFromDisk()
-		if err := s.readAtOnce(ctx, from, round, min(n, cap(from.lists))); err != nil {
+		if err := s.readParallel(ctx, from, round, min(n, cap(from.lists))); err != nil {
 			return err
 		}
 		missed := bytesFromDisk() - before
@@ -50,40 +50,40 @@ func (s *Store) readValues(ctx context.Context, from *valueReaders, values []*ca
 	return nil
 }
 
-// coldBytes is how much of each value must have come from the disk for a list to count as cold: one page in sixteen.
+// coldBytes is the average disk read per value at which a list counts as cold: one page for every sixteen values.
 const coldBytes = 256
 
-// bytesFromDisk returns how much the process has read that the kernel's cache didn't have.
+// bytesFromDisk returns the number of bytes that the process has read from disk rather than from the page cache.
 func bytesFromDisk() int64 {
 	var usage unix.Rusage
-	_ = unix.Getrusage(unix.RUSAGE_SELF, &usage) // it fails only for other arguments
+	_ = unix.Getrusage(unix.RUSAGE_SELF, &usage) // fails only for invalid arguments
 	return int64(usage.Inblock) * 512
 }
 
-// readAtOnce divides values among n readers.
-func (s *Store) readAtOnce(ctx context.Context, from *valueReaders, values []*cached, n int) error {
+// readParallel divides values among n readers.
+func (s *Store) readParallel(ctx context.Context, from *valueReaders, values []*cached, n int) error {
 	if n < 2 {
-		return s.readInTurn(ctx, from, values)
+		return s.readBatches(ctx, from, values)
 	}
 	var g errgroup.Group
 	for share := range slices.Chunk(values, (len(values)+n-1)/n) {
-		g.Go(func() error { return s.readInTurn(ctx, from, share) })
+		g.Go(func() error { return s.readBatches(ctx, from, share) })
 	}
 	return g.Wait()
 }
 
-// readInTurn reads some values at a time, so that nobody waits long for a reader.
-func (s *Store) readInTurn(ctx context.Context, from *valueReaders, values []*cached) error {
-	for some := range slices.Chunk(values, valuesAtOnce) {
-		if err := s.readSome(ctx, from, some); err != nil {
+// readBatches reads values in batches, so that other requests don't wait long for a reader.
+func (s *Store) readBatches(ctx context.Context, from *valueReaders, values []*cached) error {
+	for some := range slices.Chunk(values, valuesPerBatch) {
+		if err := s.readBatch(ctx, from, some); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *Store) readSome(ctx context.Context, from *valueReaders, values []*cached) error {
-	var read [valuesAtOnce]bool
+func (s *Store) readBatch(ctx context.Context, from *valueReaders, values []*cached) error {
+	var read [valuesPerBatch]bool
 	positions := make([]rowPos, len(values))
 	for i, c := range values {
 		positions[i] = c.item.pos
@@ -95,33 +95,33 @@ func (s *Store) readSome(ctx context.Context, from *valueReaders, values []*cach
 	})
 	s.metrics.valueReads.Add(float64(len(values)))
 	if err != nil {
-		s.blame(err, positions)
+		s.reportUnreadable(err, positions)
 		return err
 	}
 	if first := slices.Index(read[:len(values)], false); first >= 0 {
-		return &missingError{positions[first]} // whoever asked knows what that means
+		return &missingError{positions[first]} // the caller decides between compaction and damage
 	}
 	return nil
 }
 
-// readAhead reads the whole file into the kernel's cache when lists keep missing that cache. Keys are listed in their
-// order, and their values lie in the order in which they were written. So each page of a list needs values from all over
-// the file, and one sequential pass is many times faster than those reads (BenchmarkColdList).
+// readAhead reads the whole file into the page cache when lists keep missing that cache. Lists run in key order, but
+// values are stored in write order. So each page of a list needs values from all over the file, and one sequential pass
+// is many times faster than those random reads (BenchmarkColdList).
 type readAhead struct {
 	ctx    context.Context
 	file   io.ReaderAt
-	size   func() int64 // of the file
-	memory int64        // that the process may use
+	size   func() int64 // returns the file size
+	memory int64        // the process's memory limit
 
 	mu      sync.Mutex
 	misses  int64     // bytes that lists have read from the disk since the last pass
-	next    time.Time // no pass begins before then
+	next    time.Time // earliest start of the next pass
 	running bool
 	done    sync.WaitGroup
 }
 
-// worthAPass reports whether to read a file ahead after lists have read so many bytes of it from the disk. A pass is of
-// no use unless the kernel can keep the file, beside the process's own memory. And a few pages of a list are no reason.
+// worthAPass reports whether to read the file ahead, given the bytes that lists have read from disk. The file must fit
+// in the page cache alongside the process's own memory, and a few pages of a list don't justify a pass.
 func worthAPass(misses, size, memory int64) bool {
 	return size <= memory/4*3 && misses >= max(size/256, 1<<20)
 }
@@ -142,7 +142,7 @@ func (r *readAhead) missed(bytes int64) {
 	}
 }
 
-// pass reads the file once. Errors are left to the reads that need the bytes.
+// pass reads the file once. It ignores errors: a read that needs the data will report them.
 func (r *readAhead) pass() {
 	began, block := time.Now(), make([]byte, prefetchBlock)
 	for at, size := int64(0), r.size(); at < size && r.ctx.Err() == nil; at += prefetchBlock {
@@ -152,11 +152,11 @@ func (r *readAhead) pass() {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	// If other programs leave the kernel no room for the file after all, passes take a quarter of the disk's time at most.
+	// Other programs may keep evicting the file, so limit passes to a quarter of the disk's time.
 	r.running, r.misses, r.next = false, 0, time.Now().Add(3*time.Since(began))
 }
 
-// wait returns once no pass is under way. ctx must have ended.
+// wait blocks until no pass is running. r.ctx must already be done.
 func (r *readAhead) wait() {
 	r.mu.Lock()
 	running := r.running

@@ -19,7 +19,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// restarted returns a store that was opened again with room for so many bytes of values, and so has none in memory.
+// restarted reopens the store with an empty value cache of the given size.
 func (b *begun) restarted(t *testing.T, valueCache int64) *begun {
 	t.Helper()
 	o := options(b.dir)
@@ -91,7 +91,7 @@ func TestGetsDoNotWaitForTheReadersOfLists(t *testing.T) {
 			go b.values.read(t.Context(), positions, func(rowPos, []byte) { <-disk })
 		}
 		synctest.Wait()
-		b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte("k0000")}) // a deadlock, if it waited
+		b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte("k0000")}) // would deadlock if the get waited for a reader
 	})
 }
 
@@ -129,7 +129,7 @@ func TestReadAheadRestsAndStops(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		file := pacedFile{make(chan int64, 100)}
 		r := readAhead{ctx: ctx, file: file, memory: 1 << 30, size: func() int64 { return blocks * prefetchBlock }}
-		for range 4 * blocks { // one pass, and the rest after it
+		for range 4 * blocks { // covers one pass and the pause after it
 			r.missed(1 << 20)
 			time.Sleep(time.Second - time.Millisecond)
 		}
@@ -151,8 +151,8 @@ var (
 	coldValue = flag.Int("cold-value", 2048, "bytes of a value in BenchmarkColdList")
 )
 
-// BenchmarkColdList lists keys that were written in no order, in pages of 500, while neither the value cache nor the
-// kernel's cache has their values. It compares that with reading the file from beginning to end.
+// BenchmarkColdList lists keys that were written in random order, in pages of 500, with a cold value cache and page
+// cache. It compares that with a sequential read of the file.
 func BenchmarkColdList(b *testing.B) {
 	s := beginBounded(b, noValues)
 	value := bytes.Repeat([]byte("v"), *coldValue)
@@ -213,6 +213,6 @@ func BenchmarkColdList(b *testing.B) {
 
 func processorTime() time.Duration {
 	var usage unix.Rusage
-	_ = unix.Getrusage(unix.RUSAGE_SELF, &usage) // it fails only for other arguments
+	_ = unix.Getrusage(unix.RUSAGE_SELF, &usage) // fails only for invalid arguments
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }

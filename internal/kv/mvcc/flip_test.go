@@ -34,7 +34,7 @@ func noErrors(t testing.TB, errs ...error) {
 	}
 }
 
-// image is the files of a data directory. That of an open store is what a killed process leaves.
+// image holds the files of a data directory. An image of an open store matches the files that a killed process leaves.
 type image map[string][]byte
 
 func imageOf(t *testing.T, dir string) image {
@@ -44,7 +44,7 @@ func imageOf(t *testing.T, dir string) image {
 			im[name] = b
 		}
 	}
-	if wal := im[walName]; wal != nil { // without the zeros and the earlier frames behind its end
+	if wal := im[walName]; wal != nil { // cut off the zeros and stale frames after the WAL's end
 		im[walName] = wal[:bytes.LastIndex(wal, wal[16:24])-8+frameHeaderSize+pageSizeOf(filepath.Join(dir, dbName))]
 	}
 	return im
@@ -92,7 +92,7 @@ func wellUsed(t *testing.T) *begun {
 	return b
 }
 
-// questions are all that a node asks of its store, once that has published its state.
+// questions lists every query that a node makes of a store with a published state.
 var questions = map[string]func(*Store) (any, error){
 	"promises": func(s *Store) (any, error) {
 		first, logged, _ := s.Logged()
@@ -144,8 +144,8 @@ func publishAll(s *Store) error {
 	return s.Publish(w.Snapshot())
 }
 
-// Whichever bit of the data directory is wrong, each answer is right or is refused. The answers include the promises
-// and the tail, so the same incarnation gives out no epoch and no revision twice. RAPID_SEED chooses the bits.
+// Whichever bit of the data directory is flipped, each query returns the right result or an error. The queries cover
+// the promises and the tail, so one incarnation never reuses an epoch or a revision. RAPID_SEED chooses the bits.
 func TestNoFlippedBitIsServed(t *testing.T) {
 	b, dir := wellUsed(t), filepath.Join(t.TempDir(), "data")
 	killed := imageOf(t, b.dir)
@@ -171,7 +171,7 @@ func TestNoFlippedBitIsServed(t *testing.T) {
 		s, err := stopped.open(t, dir)
 		noErrors(t, err)
 		noErrors(t, publishAll(withoutPurger(s)), s.checkpoint(ctx))
-		s.readDB.SetMaxIdleConns(0) // their pages go with the connections
+		s.readDB.SetMaxIdleConns(0) // closing the connections drops their page caches
 		s.readDB.SetMaxIdleConns(readers)
 		path := filepath.Join(dir, dbName)
 		write(t, path, image{dbName: readFile(t, path)}.flipped(dbName, bit)[dbName])
@@ -198,7 +198,7 @@ func TestNoFlippedBitIsServed(t *testing.T) {
 			bit := 8*(random.IntN(c.size/c.unit)*c.unit+within) + random.IntN(8)
 			where := fmt.Sprintf("%s, seed %d, bit %d of byte %d of page %d", c.name, seed, bit%8, within, bit/8/c.unit+1)
 			answered := func(err error) bool {
-				inHeader := bit/8 < 100 // which can say "read-only" or "a later schema"
+				inHeader := bit/8 < 100 // a flip there can mean "read-only" or "newer schema"
 				if err != nil && !errors.Is(err, ErrCorrupt) && !inHeader {
 					t.Errorf("%s: not called damage: %v", where, err)
 				}
@@ -255,7 +255,7 @@ func TestLeaseIndexThatLacksABlock(t *testing.T) {
 	noErrors(t, b.readDB.QueryRow("SELECT rootpage FROM sqlite_schema WHERE name GLOB 'leases_*'").Scan(&root), b.checkpoint(ctx))
 	path := filepath.Join(b.dir, dbName)
 	file := readFile(t, path)
-	file[(root-1)*pageSizeOf(path)+4]-- // the number of the page's cells
+	file[(root-1)*pageSizeOf(path)+4]-- // the page's cell count
 	write(t, path, file)
 	b.readDB.SetMaxIdleConns(0)
 	if leases, _, err := b.Leases(ctx); !errors.Is(err, ErrCorrupt) {
@@ -267,7 +267,7 @@ func TestLeaseIndexThatLacksABlock(t *testing.T) {
 	}
 }
 
-// An earlier version knows neither the checksum nor the watermark.
+// An earlier version updates neither the checksum nor the watermark.
 func TestEarlierVersionInBetweenIsNoDamage(t *testing.T) {
 	b := wellUsed(t)
 	noErrors(t, b.Close())
@@ -283,7 +283,8 @@ func TestEarlierVersionInBetweenIsNoDamage(t *testing.T) {
 	}
 }
 
-// A power cut takes the watermark. Damage must then be found in the WAL itself, and a torn last commit is no damage.
+// A power cut loses the watermark. Damage must then be detected in the WAL itself, and a torn last commit must not
+// count as damage.
 func TestDamagedWALAfterAPowerCut(t *testing.T) {
 	b, dir := wellUsed(t), t.TempDir()
 	synced := len(imageOf(t, b.dir)[walName])
@@ -324,7 +325,7 @@ func FuzzHidesCommits(f *testing.F) {
 }
 
 func TestWatermarkProvesLoss(t *testing.T) {
-	life := []watermark{ // of one database, with a truncation
+	life := []watermark{ // successive watermarks of one database, including a truncation
 		{start: 1, changes: 1, tail: 5}, {start: 1, changes: 1, tail: 6}, {start: 1, changes: 2, tail: 3}, {start: 1, changes: 3, tail: 3},
 		{start: 2, changes: 0, tail: 2},
 	}

@@ -9,16 +9,16 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The footprint of a request is the memory that its answer takes until it has been sent. The functions of this file
-// compute it from the tree, and read no value. So a server can let a request wait before it costs anything.
+// The footprint of a request is the memory that its response occupies until it has been sent. It is computed from the
+// tree without reading values, so a server can delay a request before it uses any memory.
 
-// keyFootprint is what each key that a range collects takes beside its encoding: the KeyValue, the note that its value
-// must be read, and its pieces in the encoded message.
+// keyFootprint is the memory overhead of each key that a range collects: the KeyValue, the entry that tracks its unread
+// value, and its buffers in the encoded message.
 const keyFootprint = 200
 
-// OutgrownError is returned by a read that needs more than the room that it was given. It can be repeated with more.
+// OutgrownError is returned by a read that needs more memory than it was granted. It can be retried with more.
 type OutgrownError struct {
-	Bytes int64 // it needs at least this many
+	Bytes int64 // lower bound of the memory needed
 }
 
 func (e *OutgrownError) Error() string {
@@ -59,7 +59,7 @@ func (s *Store) TxnFootprint(sn *Snapshot, req *etcdserverpb.TxnRequest) int64 {
 	}
 	f := footprint{store: s, sn: sn, most: s.limits.writes.Answer}
 	if f.addTxn(req, false); f.guessed {
-		return max(f.total(), f.most) // a write can't be repeated with more room
+		return max(f.total(), f.most) // a write can't be retried with more memory
 	}
 	return f.total()
 }
@@ -85,7 +85,7 @@ type footprint struct {
 	most  int64 // counting stops beyond this many bytes, so that it never costs more than the request itself
 
 	answer  int64 // bytes of keys and values, as limit.KeyValueSize counts them
-	keys    int64 // that are collected
+	keys    int64 // number of keys collected
 	guessed bool  // several keys are read at a revision whose state isn't in memory
 }
 
@@ -97,7 +97,8 @@ func (f *footprint) total() int64 {
 	return bytes
 }
 
-// addTxn counts the compares only if asked to: those of writes are evaluated one at a time, and then dropped.
+// addTxn counts compares only if requested. Write transactions run one at a time and discard the keys that they
+// compare, so their compares need no reservation.
 func (f *footprint) addTxn(req *etcdserverpb.TxnRequest, compares bool) {
 	for _, c := range req.Compare {
 		if compares && !single(c.RangeEnd) {
@@ -126,7 +127,7 @@ func (f *footprint) addPrevious(wanted bool, key, rangeEnd []byte) {
 	}
 }
 
-// addRange reports whether the answer will have everything that was counted for it.
+// addRange counts a range, and reports whether the count is exact rather than an estimate.
 func (f *footprint) addRange(req *etcdserverpb.RangeRequest) (exact bool) {
 	at := record.Revision(req.Revision)
 	if req.CountOnly || f.beyond(0, 0) || at > 0 && at < f.store.CompactRevision() {
@@ -179,7 +180,7 @@ func (f *footprint) addKeys(t *tree, req *etcdserverpb.RangeRequest) (exact bool
 	return exact
 }
 
-// beyond reports whether counting can stop, with so many more keys and bytes.
+// beyond reports whether the given additional keys and bytes exceed f.most, so that counting can stop.
 func (f *footprint) beyond(keys, bytes int64) bool {
 	return f.answer+bytes > f.most || limit.KeyValueSize(0, 0)*(f.keys+keys) > f.most
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/limit"
 )
 
-// footprintOnce checks that a range of the present state fits into its footprint, and into no less than its answer.
+// footprintOnce checks that a range of the current state succeeds within its footprint, and fails with less memory than
+// its response needs.
 func (m *machine) footprintOnce(t *rapid.T, req *etcdserverpb.RangeRequest, answer *etcdserverpb.RangeResponse) {
 	sn := m.s.Snapshot()
 	bytes, err := m.s.RangeFootprint(sn, req)

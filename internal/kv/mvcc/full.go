@@ -12,9 +12,9 @@ import (
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 )
 
-// This file has the ways out of a full disk. Package heal decides when a file may go.
+// This file has helpers for recovering from a full disk. Package resync decides when a file may be deleted.
 
-// IsFull reports whether err says that the disk has no room.
+// IsFull reports whether err was caused by a full disk.
 func IsFull(err error) bool {
 	var se sqlite3.Error
 	return isFull(err) || errors.As(err, &se) && (se.Code == sqlite3.ErrFull || isFull(se.SystemErrno))
@@ -27,7 +27,7 @@ type Space struct {
 	Aside    []string // the paths of the files that SetAside has moved away, unless they are empty
 }
 
-// SpaceOf looks at a data directory.
+// SpaceOf returns the disk usage of a data directory.
 func SpaceOf(dir string) (Space, error) {
 	entries, err := os.ReadDir(dir)
 	s := Space{Free: diskOf(dir).free}
@@ -36,7 +36,7 @@ func SpaceOf(dir string) (Space, error) {
 		case err != nil || !info.Mode().IsRegular() || info.Size() == 0:
 		case e.Name() == dbName || e.Name() == dbName+"-wal":
 			s.Database += info.Size()
-		case strings.HasPrefix(e.Name(), dbName+aside) && !strings.HasSuffix(e.Name(), markedCorrupt):
+		case strings.HasPrefix(e.Name(), dbName+asideSuffix) && !strings.HasSuffix(e.Name(), markedCorrupt):
 			s.Aside = append(s.Aside, filepath.Join(dir, e.Name()))
 		}
 	}
@@ -51,24 +51,25 @@ func Remove(dir string) error {
 	}
 	defer lock.Close()
 	path := filepath.Join(dir, dbName)
-	// The removal must be durable before the WAL goes, because without its WAL the database is an older one.
+	// The removal must be durable before the WAL is deleted, because without its WAL the database has an older state.
 	if err := errors.Join(os.Remove(path), fsutil.SyncDir(dir)); err != nil {
 		return fmt.Errorf("mvcc: remove the database: %w", err)
 	}
 	return dropStale(path)
 }
 
-// spareRoom is the size of the lock file. A node on a full disk can only heal if it can start, and a start has to write.
+// spareRoom is the disk space reserved in the lock file. A node can recover from a full disk only if it can start, and
+// starting requires writes.
 const spareRoom = 256 << 10
 
-// useSpareRoom gives the spare room back if the disk is full.
+// useSpareRoom releases the reserved space if the disk is full.
 func useSpareRoom(lock *os.File) {
 	if diskOf(filepath.Dir(lock.Name())).free < spareRoom {
-		_ = lock.Truncate(watermarkSize) // the write that needs the room will report the disk
+		_ = lock.Truncate(watermarkSize) // on failure, the next write reports the disk error
 	}
 }
 
-// keepSpareRoom takes as much of the spare room as the disk has.
+// keepSpareRoom reserves up to spareRoom bytes, as far as the disk allows.
 func keepSpareRoom(lock *os.File) {
 	const page = 4096 // see zerosAtOnce
 	info, err := lock.Stat()

@@ -12,8 +12,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// FuzzDamagedFile overwrites a part of a whole file: opening and loading it either
-// works or names the damage; it never panics, and never ends in an unnamed error.
+// FuzzDamagedFile overwrites part of an intact file. Opening and reading it must either succeed or return one of the
+// package's errors, and must never panic.
 func FuzzDamagedFile(f *testing.F) {
 	whole := wholeFile(f)
 	f.Add(uint32(0), []byte{0})
@@ -29,7 +29,7 @@ func FuzzDamagedFile(f *testing.F) {
 		dir := t.TempDir()
 		write(t, filepath.Join(dir, dbName), damaged)
 		err := load(dir)
-		for _, named := range []error{ErrCorrupt, ErrNewerSchema, ErrDisk} { // ErrDisk: a byte of the header says "read-only"
+		for _, named := range []error{ErrCorrupt, ErrNewerSchema, ErrDisk} { // ErrDisk if the header now marks the file read-only
 			if errors.Is(err, named) {
 				return
 			}
@@ -61,7 +61,7 @@ func wholeFile(f *testing.F) []byte {
 	return b
 }
 
-// load opens a directory and reads all that there is.
+// load opens a directory and reads all its data.
 func load(dir string) (err error) {
 	ctx := context.Background()
 	s, err := Open(ctx, options(dir))

@@ -5,10 +5,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// gathering makes the state of a load while its records are staged. That spares reading the keys back. As after
-// a start, no value is in memory.
+// gathering builds the state of a load while its records are staged, which avoids reading the keys back. It caches no
+// values.
 type gathering struct {
-	keys []*item // Netsy's own keys, too: they are checked as others are
+	keys []*item // includes internal keys, which get the same checks
 	gone []*item
 	auth *auth.State
 }
@@ -34,12 +34,12 @@ func (g *gathering) add(recs []record.Record) error {
 	return nil
 }
 
-// finish returns the state at the end, or a *LoadError if what is at or below purged isn't a state.
+// finish returns the final state. It returns a *LoadError if a duplicate key or a tombstone is at or below purged.
 func (g *gathering) finish(purged record.Revision) (*tree, error) {
 	t, items := newTree(), g.keys
 	sortItems(items)
 	for i, it := range items {
-		if i+1 < len(items) && it.name == items[i+1].name { // the next one took its place
+		if i+1 < len(items) && it.name == items[i+1].name { // superseded by the next item
 			if next := items[i+1].pos.revision(); next <= purged {
 				return nil, notAState(next)
 			}

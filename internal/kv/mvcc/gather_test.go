@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// randomSnapshot is one of n revisions with few keys, of which the state at purged is left and all that follows.
+// randomSnapshot generates n revisions over a few keys, and returns the state at purged followed by all later records.
 func randomSnapshot(rng *rand.Rand, n, purged record.Revision) []record.Record {
 	var recs []record.Record
 	newest := map[string]record.Record{}
@@ -19,7 +19,7 @@ func randomSnapshot(rng *rand.Rand, n, purged record.Revision) []record.Record {
 		case 0:
 			key = record.EpochStartKey
 		case 1:
-			key = "" // a key of its own
+			key = "" // use a unique key
 		}
 		if key == "" {
 			key = fmt.Sprintf("once%d", rev)
@@ -49,7 +49,7 @@ func randomSnapshot(rng *rand.Rand, n, purged record.Revision) []record.Record {
 	return recs
 }
 
-// contents are the keys at the end of the history, with all that is known of them.
+// contents returns the keys at the end of the history, with all their fields.
 func contents(t *testing.T, s *Store) (all []string) {
 	t.Helper()
 	w, err := s.NewWorking(t.Context())
@@ -67,7 +67,8 @@ func contents(t *testing.T, s *Store) (all []string) {
 	return append(all, fmt.Sprint(w.Revision()))
 }
 
-// TestGatheredState is the one that is read from the file after a start, whether values fit into memory or not.
+// The state that a load builds equals the state read from the file after a restart, whether or not the values fit in
+// memory.
 func TestGatheredState(t *testing.T) {
 	for seed := range testutil.Effort(uint64(60)) {
 		rng := rand.New(rand.NewPCG(seed, 0))
@@ -91,7 +92,7 @@ func TestGatheredState(t *testing.T) {
 	}
 }
 
-// TestGatheredStateIsOver once records that it was made of are gone, or another one is published.
+// The state that a load builds is discarded when any of its records is removed, or another state is published.
 func TestGatheredStateIsOver(t *testing.T) {
 	s := openDir(t, t.TempDir())
 	if err := loadAll(t, s, aSnapshot(), aSnapshotEnd, 9); err != nil {

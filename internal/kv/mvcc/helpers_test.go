@@ -50,7 +50,7 @@ func reopen(t *testing.T, s *Store, dir string) *Store {
 	return openDir(t, dir)
 }
 
-// begun is a store with its first term begun: revision 1, epoch 1, published.
+// begun is a store that has started epoch 1 and published revision 1.
 type begun struct {
 	*Store
 	w     *Working
@@ -62,10 +62,10 @@ func begin(t testing.TB) *begun {
 	return beginBounded(t, 0)
 }
 
-// noValues is a bound of the value cache below any value.
+// noValues is a cache size that is too small for any value.
 const noValues = 1
 
-// beginBounded is begin with a bound for the values in memory.
+// beginBounded is like begin, but limits the value cache.
 func beginBounded(t testing.TB, valueCache int64) *begun {
 	t.Helper()
 	o := options(t.TempDir())
@@ -76,7 +76,7 @@ func beginBounded(t testing.TB, valueCache int64) *begun {
 	return b
 }
 
-// term promises, serves and begins an epoch on what is stored.
+// term promises, serves and starts an epoch on top of the stored history.
 func (b *begun) term(t testing.TB, e record.Epoch) {
 	t.Helper()
 	if _, err := b.Serve(t.Context(), e); err != nil {
@@ -105,7 +105,7 @@ func (b *begun) apply(t testing.TB, r *record.Record) *mvccpb.Event {
 	return ev
 }
 
-// stateOf is all of a state, values too.
+// stateOf returns all keys and values of a snapshot.
 func stateOf(t testing.TB, s *Store, sn *Snapshot) []*mvccpb.KeyValue {
 	t.Helper()
 	resp, err := s.Range(ctx, sn, &etcdserverpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}})
@@ -115,7 +115,7 @@ func stateOf(t testing.TB, s *Store, sn *Snapshot) []*mvccpb.KeyValue {
 	return resp.Kvs
 }
 
-// commit stores and publishes.
+// commit appends recs and publishes the working state.
 func (b *begun) commit(t testing.TB, recs ...record.Record) {
 	t.Helper()
 	if err := b.Append(t.Context(), recs); err != nil {
@@ -164,7 +164,7 @@ var everyKey = etcdserverpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}
 
 func (b *begun) reads(t testing.TB) float64 { t.Helper(); return metricValue(t, b.metrics.valueReads) }
 
-// copyOf makes a store that holds epochs' runs of records: term(e, from, to) each.
+// copyOf returns a store that holds the given terms, each created by term(e, from, to).
 func copyOf(t testing.TB, terms ...[]record.Record) *Store {
 	t.Helper()
 	s := openDir(t, t.TempDir())
@@ -183,7 +183,7 @@ func copyOf(t testing.TB, terms ...[]record.Record) *Store {
 	return s
 }
 
-// term makes the records of an epoch's revisions, the first of which begins it.
+// term returns the records of revisions from..to in epoch e. The first is the epoch-start record.
 func term(e record.Epoch, from, to record.Revision) []record.Record {
 	recs := []record.Record{record.EpochStart(from, e, "n1", record.KeyState{}, testNow)}
 	for rev := from + 1; rev <= to; rev++ {
@@ -203,7 +203,7 @@ func revisions(t testing.TB, s *Store) (all []record.Pos) {
 	return all
 }
 
-// publishAt makes rev what readers see.
+// publishAt publishes the state at rev.
 func publishAt(t testing.TB, s *Store, rev record.Revision) {
 	t.Helper()
 	w, err := s.NewWorkingAt(t.Context(), rev)
@@ -224,7 +224,7 @@ func next(s *Store, n int) []record.Record {
 	}}
 }
 
-// unchanged checks that memory, file and election state are as before.
+// unchanged checks that the state in memory, the file and the election state all match want.
 func unchanged(t *testing.T, s *Store, want durable) {
 	t.Helper()
 	if got := *s.state.Load(); got != want {
@@ -236,7 +236,7 @@ func unchanged(t *testing.T, s *Store, want durable) {
 	}
 }
 
-// purgeAll runs the purge to its end, as the background would.
+// purgeAll runs the purge to completion.
 func purgeAll(t testing.TB, s *Store) {
 	t.Helper()
 	for more := true; more; {
@@ -247,7 +247,7 @@ func purgeAll(t testing.TB, s *Store) {
 	}
 }
 
-// metricValue is a counter's or a gauge's.
+// metricValue returns the value of a counter or gauge.
 func metricValue(t interface{ Fatal(args ...any) }, m prometheus.Metric) float64 {
 	var out dto.Metric
 	if err := m.Write(&out); err != nil {
@@ -256,7 +256,7 @@ func metricValue(t interface{ Fatal(args ...any) }, m prometheus.Metric) float64
 	return out.GetCounter().GetValue() + out.GetGauge().GetValue()
 }
 
-// judged: no error when ok, else one of type E.
+// judged reports whether err is as expected: nil if ok, and of type E otherwise.
 func judged[E error](err error, ok bool) bool {
 	var want E
 	if ok {
@@ -265,7 +265,7 @@ func judged[E error](err error, ok bool) bool {
 	return errors.As(err, &want)
 }
 
-// onWriter lends a test the writer's connection, which the purger may use at any moment.
+// onWriter calls use with the writer's connection. It locks the writer, because the purger may use it at any moment.
 func (s *Store) onWriter(t testing.TB, use func(*sql.Conn) error) {
 	t.Helper()
 	s.writer.mu.Lock()
@@ -275,7 +275,7 @@ func (s *Store) onWriter(t testing.TB, use func(*sql.Conn) error) {
 	}
 }
 
-// lose removes the records of from..to behind the back of the state.
+// lose removes the records of from..to without updating the state in memory.
 func (s *Store) lose(t testing.TB, from, to record.Revision) {
 	t.Helper()
 	err := s.write("lose", func(w *writer, _ *durable) error {
@@ -307,7 +307,7 @@ func (s *Store) loseKeys(t testing.TB, gone []rowPos) {
 	}
 }
 
-// positions lists the stored records of from..to. A large deletion is one.
+// positions lists the stored records of from..to. A large deletion counts as one record.
 func (s *Store) positions(t testing.TB, from, to record.Revision) (all []rowPos) {
 	t.Helper()
 	r := newRecordReader(t.Context(), s.readDB, liveTables)
@@ -321,7 +321,7 @@ func (s *Store) positions(t testing.TB, from, to record.Revision) (all []rowPos)
 	return all
 }
 
-// tamper runs a statement that the store knows nothing of.
+// tamper runs a statement directly on the database, bypassing the store.
 func (s *Store) tamper(t testing.TB, query string, args ...any) {
 	t.Helper()
 	s.onWriter(t, func(c *sql.Conn) error {

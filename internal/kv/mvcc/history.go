@@ -11,17 +11,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// History is read in pieces: no callback runs while a connection is held, so a slow
-// one neither keeps others from reading nor the WAL from being reused. A piece ends
-// at whichever comes first (and never within a revision).
+// History is read in pieces, and no callback runs while a connection is held. So a slow callback neither blocks other
+// readers nor prevents reuse of the WAL. A piece ends at the first revision boundary after either limit is reached.
 const (
 	pieceRecords = 1000
-	pieceBytes   = 4 << 20 // a few of the largest values
+	pieceBytes   = 4 << 20 // room for a few values of the maximum size
 )
 
-// Records calls fn with each stored record of the revisions from..to (inclusive), in
-// order of revision and sub, published or not. What compaction has removed is
-// missing. fn's error ends it and is returned as it is.
+// Records calls fn with each stored record of the revisions from..to (inclusive), published or not, in order of
+// revision and sub. Purged records are omitted. If fn returns an error, Records stops and returns it unchanged.
 func (s *Store) Records(ctx context.Context, from, to record.Revision, fn func(*record.Record) error) error {
 	return inPieces(from, to, fn, func(from record.Revision) (p piece, err error) {
 		err = s.readConn(ctx, "read history", func(conn *sql.Conn) error {
@@ -53,11 +51,12 @@ func inPieces(from, to record.Revision, fn func(*record.Record) error, read func
 	return nil
 }
 
-// Events calls fn with the events of keys in [key, end) (as in a RangeRequest), one
-// call for each revision of from..to (inclusive) that has any, in order. PrevKv is the
-// key's state before the revision, absent on a create. ErrCompacted if from, or
-// what remains when compaction overtakes a slow fn, is below the compaction
-// revision; ErrFutureRev if to is not published. fn's error is returned as it is.
+// Events calls fn with the events of the keys in [key, end), interpreted as in a RangeRequest. It makes one call, in
+// order, for each revision of from..to (inclusive) that has events. PrevKv is the key's state before the revision, or
+// nil for a create.
+//
+// Events returns ErrCompacted if the next revision to read is compacted, which can also happen during a slow fn. It
+// returns ErrFutureRev if to is not published, and errors from fn unchanged.
 func (s *Store) Events(ctx context.Context, from, to record.Revision, key, end []byte,
 	fn func(rev record.Revision, evs []*mvccpb.Event) error,
 ) error {
@@ -97,8 +96,7 @@ type revisionEvents struct {
 	events []*mvccpb.Event
 }
 
-// readEvents reads one piece and the states before it, in one transaction that also
-// sees whether the piece is still whole.
+// readEvents reads the events of one piece. The same transaction checks that the piece is not compacted.
 func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys keyRange, previous bool) (out []revisionEvents, next record.Revision, err error) {
 	err = s.read(ctx, "read events", func(tx *sql.Tx) error {
 		if err := s.checkCompacted(ctx, tx, from); err != nil {
@@ -136,8 +134,8 @@ func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys k
 	return out, next, err
 }
 
-// recordsBefore returns the record that each of p's records took the place of, where there is one. Once these have
-// pieceBytes, it cuts p short before the next revision.
+// recordsBefore maps each of p's records to the record that it superseded, if any. Once those add up to pieceBytes, it
+// truncates p at the next revision boundary.
 func recordsBefore(ctx context.Context, tx *sql.Tx, p *piece, compacted record.Revision) (map[*record.Record]*record.Record, error) {
 	reader := newRecordReader(ctx, tx, liveTables)
 	defer reader.close()
@@ -160,20 +158,19 @@ func recordsBefore(ctx context.Context, tx *sql.Tx, p *piece, compacted record.R
 		}
 		missing = missing || prev == nil && r.Revision > compacted
 	}
-	if missing { // only another program's history may lack such a record
+	if missing { // valid only in a history written by another program, so rule out damage
 		return before, checkTree(ctx, tx)
 	}
 	return before, nil
 }
 
-// EpochAt returns the epoch of the record at rev; false when it isn't stored (not
-// yet, or compacted away).
+// EpochAt returns the epoch of the record at rev, or false if that record is not stored yet or has been purged.
 func (s *Store) EpochAt(ctx context.Context, rev record.Revision) (record.Epoch, bool, error) {
 	pos, err := s.PosAt(ctx, rev)
 	return pos.Epoch, pos.Revision != 0, err
 }
 
-// PosAt returns the position of the record at rev; zero when it isn't stored.
+// PosAt returns the position of the record at rev, or zero if it isn't stored.
 func (s *Store) PosAt(ctx context.Context, rev record.Revision) (pos record.Pos, err error) {
 	err = s.read(ctx, "read epoch", func(tx *sql.Tx) error {
 		pos, err = posAt(ctx, tx, rev)
@@ -192,8 +189,8 @@ func (s *Store) EpochStarts(ctx context.Context) (starts []record.Pos, _ error) 
 	return starts, err
 }
 
-// LastEpochStart returns what the next epoch-start record must know of the last stored
-// one, published or not; zero when there is none.
+// LastEpochStart returns the key state of the last stored epoch-start record, published or not, or zero if there is
+// none. The next epoch-start record is built from it.
 func (s *Store) LastEpochStart(ctx context.Context) (last record.KeyState, _ error) {
 	err := s.eachOfKind(ctx, "read the last epoch start", epochStarts, func(r *record.Record) error {
 		last = record.KeyState{CreateRevision: r.CreateRevision, ModRevision: r.Revision, Version: r.Version}
@@ -223,15 +220,14 @@ func (s *Store) eachOfKind(ctx context.Context, op string, kind recordKinds, fn 
 	})
 }
 
-// read runs fn in one read transaction: everything it sees is of one moment. Its
-// first query fixes that moment.
+// read runs fn in a read transaction, which sees the database as of its first query.
 func (s *Store) read(ctx context.Context, op string, fn func(*sql.Tx) error) error {
 	tx, err := s.readDB.BeginTx(ctx, nil)
 	if err != nil {
 		return sqlError(op, err)
 	}
 	defer tx.Rollback()                                                  // nothing to commit
-	if err = fn(tx); errors.Is(err, sql.ErrTxDone) && ctx.Err() != nil { // the end of ctx has rolled it back
+	if err = fn(tx); errors.Is(err, sql.ErrTxDone) && ctx.Err() != nil { // cancellation rolled the transaction back
 		return ctx.Err()
 	}
 	return s.reportDamage(err)
@@ -251,9 +247,8 @@ func (s *Store) readConn(ctx context.Context, op string, fn func(*sql.Conn) erro
 	return s.reportDamage(fn(conn))
 }
 
-// endRead ends a read transaction, if SQLite hasn't done so by itself, as it does where it can't
-// read. There is nothing to commit, so nothing to report; but a connection that holds on to
-// its moment must not be used again.
+// endRead ends a read transaction, unless SQLite has already ended it after a read error. A failed rollback loses
+// nothing and is not reported, but the connection must not be reused, because it would keep its stale view.
 func endRead(conn *sql.Conn) {
 	if autoCommit(conn) {
 		return
@@ -263,27 +258,27 @@ func endRead(conn *sql.Conn) {
 	}
 }
 
-// checkCompacted refuses revisions below the compaction revision, as of the moment
-// that the transaction sees: superseded records are only gone where this shows it.
+// checkCompacted returns ErrCompacted if rev is below the compaction revision that tx sees. Otherwise tx also sees
+// every record that rev needs.
 func (s *Store) checkCompacted(ctx context.Context, tx *sql.Tx, rev record.Revision) error {
 	stored, err := readDurable(ctx, tx)
 	if err != nil {
 		return err
 	}
-	s.sawCompacted(stored.compact) // a commit shows here before its writer can install it
+	s.sawCompacted(stored.compact) // a commit can be visible here before its writer updates s.state
 	if rev < stored.compact {
 		return ErrCompacted
 	}
 	return nil
 }
 
-// piece is a run of whole revisions; next is the revision to go on with.
+// piece is a run of whole revisions. The following piece begins at next.
 type piece struct {
 	records []*record.Record
 	next    record.Revision
 }
 
-// everything selects all keys, Netsy's own too.
+// everything selects all keys, including internal ones.
 var everything = keyRange{open: true}
 
 // readPiece reads records of from..to with keys in keys, up to the bounds of a piece.
@@ -293,7 +288,7 @@ func readPiece(ctx context.Context, q querier, from, to record.Revision, keys ke
 	return reader.piece(reader.each, from, to, keys)
 }
 
-// piece is readPiece with the given way to walk the entries.
+// piece is like readPiece, but iterates over the entries with each.
 func (r *recordReader) piece(each func(from, to record.Revision, fn func(*entry) error) error, from, to record.Revision, keys keyRange) (piece, error) {
 	p, size := piece{next: to + 1}, 0
 	err := each(from, to, func(e *entry) error {

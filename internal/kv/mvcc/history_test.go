@@ -21,8 +21,7 @@ func TestEventsRefuseWhatIsNotPublished(t *testing.T) {
 	}
 }
 
-// TestEventsInPieces: pieces are joined without a hole, never split a revision, and
-// compaction that overtakes a slow reader ends it.
+// Pieces join without gaps and never split a revision. A slow reader fails when compaction overtakes it.
 func TestEventsInPieces(t *testing.T) {
 	b := begin(t)
 	var recs []record.Record
@@ -34,7 +33,7 @@ func TestEventsInPieces(t *testing.T) {
 		}
 		recs = append(recs, ch.Records[0])
 	}
-	// One revision with more records than a piece holds, as a lease's expiry has.
+	// Add one revision with more records than a piece holds, as a lease expiry can produce.
 	rev := b.w.Revision() + 1
 	for sub := range int32(pieceRecords + 5) {
 		recs = append(recs, record.Record{Revision: rev, Sub: sub, Epoch: 1, Key: []byte("k"), Version: 1, PrevRevision: rev - 1})
@@ -85,7 +84,7 @@ func TestEpochStartsAndPosAt(t *testing.T) {
 			t.Error(rev, at, err)
 		}
 	}
-	// What is left once compaction has superseded some has no holes.
+	// The epoch starts that remain after compaction have no gaps.
 	publishAt(t, s, 6)
 	s.SetLogged(1, s.Tail())
 	if err := s.Compact(t.Context(), 5); err != nil {
@@ -98,12 +97,12 @@ func TestEpochStartsAndPosAt(t *testing.T) {
 	}
 }
 
-// TestReadConnections: what ends a read transaction adds nothing to what was read, or to why it
-// couldn't be. A connection whose transaction can't be ended is not used again.
+// Ending a read transaction changes neither the read's result nor its error. A connection whose transaction can't be
+// ended is not reused.
 func TestReadConnections(t *testing.T) {
 	s := openDir(t, t.TempDir())
 	s.cancel()
-	s.purger.done.Wait() // it reads, too
+	s.purger.done.Wait() // the purger also uses read connections
 	for name, c := range map[string]struct {
 		fn      func(*sql.Conn) error
 		err     error

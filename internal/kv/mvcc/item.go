@@ -9,34 +9,33 @@ import (
 	"github.com/netsy-io/netsy/pkg/datafile"
 )
 
-// item is a live key, as the tree holds it. All of it is immutable but whether its value is
-// in memory: trees of many revisions share it.
+// item is a live key in the tree. Trees of many revisions share it, so every field except value is immutable.
 type item struct {
 	pos              rowPos // where its record is stored
 	createRevAndSize createRevAndSize
 	version, lease   int64
-	value            atomic.Pointer[cached] // nil: in SQLite only
-	name             string                 // the key, which as a slice would take 8 bytes more; last, next to its bytes: see itemOf
+	value            atomic.Pointer[cached] // nil if the value is only in SQLite
+	name             string                 // the key, 8 bytes smaller than a slice; last, to be next to its bytes (see itemOf)
 }
 
-// key is the name as bytes, which must not be changed.
+// key returns the name as bytes, which must not be modified.
 func (it *item) key() []byte { return unsafe.Slice(unsafe.StringData(it.name), len(it.name)) }
 
-// pivot is an item to look for key with. It shares key's bytes, so no tree may keep it.
+// pivot returns an item for searching a tree. It shares key's bytes, so it must not be inserted.
 func pivot(key []byte) *item { return &item{name: asString(key)} }
 
 // asString shares the bytes of b, which must not change while the string is in use.
 func asString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// createRevAndSize is the revision in which a key was created, and how large its value is: an item has no room for a number more.
+// createRevAndSize packs a key's create revision and its value size into one word, to keep items small.
 type createRevAndSize uint64
 
 const (
-	sizeBits = 2 + subBits // what maxRevision leaves of 64
+	sizeBits = 2 + subBits // the bits that maxRevision leaves unused
 	maxSize  = 1<<sizeBits - 1
 )
 
-// newCreateRevAndSize takes a value of 4 MiB or more, as only an import can have, for one of that size.
+// newCreateRevAndSize caps the size at 4 MiB. Only an imported value can be larger.
 func newCreateRevAndSize(created int64, size int) createRevAndSize {
 	return createRevAndSize(created)<<sizeBits | createRevAndSize(min(size, maxSize))
 }
@@ -44,7 +43,7 @@ func newCreateRevAndSize(created int64, size int) createRevAndSize {
 func (o createRevAndSize) revision() int64 { return int64(o >> sizeBits) }
 func (o createRevAndSize) size() int64     { return int64(o & maxSize) }
 
-// size is what a key and its value take; nil: nothing.
+// size returns the combined size of the key and its value, or 0 for a nil item.
 func (it *item) size() int64 {
 	if it == nil {
 		return 0
@@ -52,7 +51,7 @@ func (it *item) size() int64 {
 	return int64(len(it.name)) + it.createRevAndSize.size()
 }
 
-// valueSize returns an upper bound of the size of the value, which is exact below 4 MiB. it may be nil.
+// valueSize returns an upper bound of the value's size, which is exact below 4 MiB. The item may be nil.
 func (it *item) valueSize() int64 {
 	switch {
 	case it == nil:
@@ -63,18 +62,18 @@ func (it *item) valueSize() int64 {
 	return it.createRevAndSize.size()
 }
 
-// cached is a key with its value in memory. kv is what answers and events share; it never
-// changes, and stays whole for whoever has it when the cache lets it go.
+// cached is a key with its value in memory. Responses and events share kv, which is immutable and stays valid after
+// eviction.
 type cached struct {
 	kv   mvccpb.KeyValue
 	item *item
-	used atomic.Bool // since the cache's hand passed by
+	used atomic.Bool // read since the eviction hand last passed
 
-	where        whereabouts // guarded, as newer and older are, by the cache's mutex
+	where        cacheState // the cache's mutex guards where, newer and older
 	newer, older *cached
 }
 
-// newItem makes an item with its value in memory, and what is shared of it. The key is copied.
+// newItem returns an item with its value in memory, and the item's shared KeyValue. The key is copied.
 func newItem(pos rowPos, kv *mvccpb.KeyValue) (*item, *mvccpb.KeyValue) {
 	it := itemOf(kv.Key)
 	it.pos, it.createRevAndSize, it.version, it.lease = pos, newCreateRevAndSize(kv.CreateRevision, len(kv.Value)), kv.Version, kv.Lease
@@ -84,8 +83,8 @@ func newItem(pos rowPos, kv *mvccpb.KeyValue) (*item, *mvccpb.KeyValue) {
 	return it, &c.kv
 }
 
-// itemOf makes an item with a copy of key behind it: one object for the collector to find
-// instead of two, and a comparison reads memory that is near.
+// itemOf allocates an item and a copy of key together. The garbage collector then has one object to visit instead of
+// two, and comparisons have better locality.
 func itemOf(key []byte) *item { return itemIn(nil, key) }
 
 // itemIn is itemOf, but takes the item from s unless that is nil.
@@ -95,8 +94,8 @@ func itemIn(s *slabs, key []byte) *item {
 	return it
 }
 
-// itemWithRoom makes an item and room for n bytes or more. With the item's own 56 bytes the
-// sizes are some that Go allocates.
+// itemWithRoom allocates an item with a buffer of at least n bytes. Together with the item's 56 bytes, each buffer size
+// matches one of Go's size classes.
 func itemWithRoom(s *slabs, n int) (*item, []byte) {
 	switch {
 	case n <= 24:
@@ -117,19 +116,19 @@ func itemWithRoom(s *slabs, n int) (*item, []byte) {
 	return new(item), make([]byte, n)
 }
 
-// inMemory returns the key with its value; nil if that is in SQLite only.
+// inMemory returns the key with its value, or nil if the value is only in SQLite.
 func (it *item) inMemory() *mvccpb.KeyValue {
 	c := it.value.Load()
 	if c == nil {
 		return nil
 	}
-	if !c.used.Load() { // else readers would take the cache line from one another
+	if !c.used.Load() { // an unconditional store would make readers contend for the cache line
 		c.used.Store(true)
 	}
 	return &c.kv
 }
 
-// bare is the key without its value.
+// bare returns the KeyValue without the value.
 func (it *item) bare() mvccpb.KeyValue {
 	return mvccpb.KeyValue{
 		Key: it.key(), CreateRevision: it.createRevAndSize.revision(), ModRevision: it.modRevision(), Version: it.version, Lease: it.lease,

@@ -9,8 +9,8 @@ import (
 
 var kept *item
 
-// TestItemOf: an item has a key of its own, of any length, one object with it if it isn't long;
-// whoever has the key alone has it whole.
+// An item owns a copy of its key, in the same allocation unless the key is long. The key stays valid after the item
+// itself is dropped.
 func TestItemOf(t *testing.T) {
 	const longest = 200
 	var keys [longest + 1][]byte
@@ -40,7 +40,8 @@ func TestItemOf(t *testing.T) {
 	}
 }
 
-// Go allocates in steps of 16 bytes: a field more would cost every key one, or two with the collector's headroom.
+// Go allocates in steps of 16 bytes, so another field would cost 16 bytes per key, or 32 with the garbage collector's
+// headroom.
 func TestItemSize(t *testing.T) {
 	if size := unsafe.Sizeof(item{}); size != 56 {
 		t.Errorf("an item takes %d bytes, for which the sizes of itemWithRoom don't fit", size)

@@ -14,7 +14,7 @@ import (
 type entry struct {
 	pos                          rowPos
 	key                          []byte
-	size                         int // of the value
+	size                         int // length of the value
 	created, deleted             bool
 	createRevision, prevRevision record.Revision
 	version, lease               int64
@@ -30,14 +30,14 @@ type rareFields struct {
 	compactedAt, replicatedAt timestamp
 }
 
-// timestamp is a time in nanoseconds, counted so that 0 is left over for "not set".
+// timestamp is a time in nanoseconds, offset so that 0 can mean "not set".
 type timestamp int64
 
 func timestampOf(t time.Time) (timestamp, error) {
 	if t.IsZero() {
 		return 0, nil
 	}
-	if y := t.Year(); y < 1700 || y > 2200 { // what int64 nanoseconds hold, with a margin
+	if y := t.Year(); y < 1700 || y > 2200 { // the range of int64 nanoseconds, with a margin
 		return 0, fmt.Errorf("timestamp %v is outside the years 1700 to 2200", t)
 	}
 	return timestamp(t.UnixNano() ^ math.MinInt64), nil
@@ -50,7 +50,7 @@ func (t timestamp) time() time.Time {
 	return time.Unix(0, int64(t)^math.MinInt64).UTC()
 }
 
-// entryOf returns r's entry, which shares its key. It refuses a record whose place or times don't fit.
+// entryOf returns r's entry, which shares its key. It fails if the record's position or timestamps are out of range.
 func entryOf(r *record.Record) (e entry, err error) {
 	if e.pos, err = packPos(r.Revision, r.Sub); err != nil {
 		return entry{}, err
@@ -78,11 +78,11 @@ func (e *entry) record(value []byte) *record.Record {
 	}
 }
 
-// hasValue reports whether the table of values has something for e. An empty value is stored, so that a reader who
-// knows only the position can tell it from a missing one.
+// hasValue reports whether e has an entry in the value table. Empty values are stored, so that a reader that knows only
+// the position can distinguish them from missing ones.
 func (e *entry) hasValue() bool { return !e.deleted || e.size > 0 }
 
-// recordKinds says which kinds of Netsy's own records a block has. The table has an index for each kind.
+// recordKinds is a bit set of the kinds of internal record in a block. The key table has an index for each kind.
 type recordKinds int64
 
 const (
@@ -108,21 +108,21 @@ func kindOf(key []byte) recordKinds {
 	switch {
 	case string(key) == record.EpochStartKey:
 		return epochStarts
-	case string(key) >= record.LeasesKey && string(key) < record.LeasesKey+"0": // it, and the keys below it and "/"
+	case string(key) >= record.LeasesKey && string(key) < record.LeasesKey+"0": // LeasesKey and all keys under LeasesKey+"/"
 		return leaseRecords
 	}
 	return 0
 }
 
-// An encoded entry begins with these flags. Most of them announce fields that the usual entry leaves out.
+// An encoded entry begins with these flags. Most of them mark optional fields that a typical entry omits.
 const (
 	flagCreated = 1 << iota
 	flagDeleted
-	flagRevisions // it isn't the first version of its key
+	flagRevisions // the entry isn't the first version of its key
 	flagLease
-	flagTime // differs from that of the entry before
+	flagTime // the time differs from the previous entry's
 	flagSub
-	flagTerm // the epoch or the leader differs from that of the entry before
+	flagTerm // the epoch or the leader differs from the previous entry's
 	flagRare
 )
 
@@ -182,8 +182,8 @@ func appendEntry(b []byte, prev, e *entry) []byte {
 	return b
 }
 
-// nextEntry turns e, the entry before, into the next one, and overwrites its key in doing so. It returns false at the
-// end of the block, and if the block is malformed.
+// nextEntry decodes the next entry into e, which must hold the previous entry. It overwrites the bytes of e.key. It
+// returns false at the end of the block, or if the block is malformed.
 func (d *decoder) nextEntry(e *entry) bool {
 	if len(d.rest) == 0 {
 		return false
@@ -226,7 +226,7 @@ func (d *decoder) nextEntry(e *entry) bool {
 // keyPacker packs entries into blocks.
 type keyPacker struct {
 	packer
-	prev entry // the last one in the open block, with a key of its own
+	prev entry // the last entry in the open block; owns its key
 }
 
 func (p *keyPacker) add(e *entry) {
@@ -259,7 +259,7 @@ func packKeys(blocks []block, drop func(rowPos) bool) ([]block, error) {
 	return packEntries(blocks, func(e *entry) bool { return drop(e.pos) })
 }
 
-// packEntries packs consecutive blocks of keys anew. It calls drop once for each entry, in order.
+// packEntries repacks consecutive key blocks. It calls drop once for each entry, in order.
 func packEntries(blocks []block, drop func(*entry) bool) ([]block, error) {
 	var p keyPacker
 	for _, b := range blocks {

@@ -50,8 +50,7 @@ func TestRecordsComeBackWhole(t *testing.T) {
 	}
 }
 
-// TestDeletionsComeBackWhole: a record is stored as its difference from the one before, and none of its fields
-// is lost in that.
+// Delta encoding loses no field of a record.
 func TestDeletionsComeBackWhole(t *testing.T) {
 	const run = 64
 	changes := []func(*record.Record){
@@ -80,7 +79,7 @@ func TestDeletionsComeBackWhole(t *testing.T) {
 		change(&tombstones[run+i])
 		recs = append(recs, tombstones...)
 	}
-	for i := range run { // each of a revision of its own
+	for i := range run { // each in a separate revision
 		recs = append(recs, record.Record{Revision: record.Revision(len(changes) + 2 + i), Epoch: 2, Key: []byte("k"), Deleted: true, LeaderID: "n1"})
 	}
 	b := begin(t)
@@ -107,7 +106,7 @@ func TestDeletionsComeBackWhole(t *testing.T) {
 	}
 }
 
-// TestUsualRecordsComeBackWhole: also one that has a field which the usual records leave out.
+// Typical records survive a round trip, and so do records with an optional field.
 func TestUsualRecordsComeBackWhole(t *testing.T) {
 	for i, change := range []func(*record.Record){
 		func(*record.Record) {},
@@ -138,7 +137,7 @@ func TestUsualRecordsComeBackWhole(t *testing.T) {
 	}
 }
 
-// FuzzBlock: no bytes make a decoder panic, and what decodes is packed into blocks that decode alike.
+// FuzzBlock checks that no input makes a decoder panic, and that repacking a valid block preserves its contents.
 func FuzzBlock(f *testing.F) {
 	var (
 		keys   keyPacker

@@ -10,9 +10,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Leases are records of Netsy's own: they survive what the keys do.
+// Leases are stored as internal records, so they are as durable as keys.
 
-// Leases returns the leases at the end of the stored history, and whether all that there are have a record.
+// Leases returns the leases at the end of the stored history. recorded reports whether every lease has a record.
 func (s *Store) Leases(ctx context.Context) (leases []record.Lease, recorded bool, err error) {
 	found := map[int64]record.Lease{}
 	err = s.eachOfKind(ctx, "read leases", leaseRecords, func(r *record.Record) error {
@@ -35,24 +35,26 @@ func (s *Store) Leases(ctx context.Context) (leases []record.Lease, recorded boo
 	return slices.Collect(maps.Values(found)), recorded, nil
 }
 
-// RecordLeases writes record.LeasesKey, for the first time.
+// RecordLeases creates record.LeasesKey, which must not exist yet.
 func (w *Working) RecordLeases(stamp Stamp) *Change {
 	ch := newChange()
-	w.own(ch, record.Record{Key: []byte(record.LeasesKey), Created: true, Version: 1}, stamp)
+	w.addInternal(ch, record.Record{Key: []byte(record.LeasesKey), Created: true, Version: 1}, stamp)
 	return ch
 }
 
-// GrantLease records a lease that isn't there.
+// GrantLease records a new lease.
 func (w *Working) GrantLease(id, ttl int64, stamp Stamp) *Change {
 	ch := newChange()
-	w.own(ch, record.Record{Key: record.LeaseKey(id), Value: strconv.AppendInt(nil, ttl, 10), Created: true, Version: 1}, stamp)
+	w.addInternal(ch, record.Record{Key: record.LeaseKey(id), Value: strconv.AppendInt(nil, ttl, 10), Created: true, Version: 1}, stamp)
 	return ch
 }
 
-// EndLease deletes those of keys that hold the lease. If they are its last, it also deletes the lease's record.
-// Otherwise it sets the record's TTL to 0, so that a later Primary finishes the job, and renews nothing. All of it has
-// one revision. The change is nil if there was nothing to do. After an error (ErrDisk; *limit.Error for more keys than
-// DeletableAtOnce) nothing has changed.
+// EndLease deletes, in one revision, those of keys that are attached to the lease. If last is set, it also deletes the
+// lease's record. Otherwise it sets the record's TTL to 0, so that a later Primary finishes the revocation instead of
+// renewing the lease. The change is nil if there was nothing to do.
+//
+// It can fail with ErrDisk, or with a *limit.Error for more keys than DeletableAtOnce allows. Nothing has changed after
+// an error.
 func (w *Working) EndLease(l record.Lease, keys []string, last bool, stamp Stamp) (*Change, error) {
 	gone := make([]*item, 0, len(keys))
 	var (
@@ -76,13 +78,13 @@ func (w *Working) EndLease(l record.Lease, keys []string, last bool, stamp Stamp
 		return nil, err
 	}
 	if changed {
-		w.own(ch, end, stamp)
+		w.addInternal(ch, end, stamp)
 	}
 	return ch.orNil(), nil
 }
 
-// endRecord returns what becomes of a lease's record when the last part of the lease goes, or another. changed is false
-// if nothing does.
+// endRecord returns the lease's new record for one step of its revocation: a tombstone if last is set, and a TTL of 0
+// otherwise. changed is false if no record needs to be written.
 func endRecord(l record.Lease, last bool) (r record.Record, changed bool) {
 	r = record.Record{Key: record.LeaseKey(l.ID), CreateRevision: l.Created, PrevRevision: l.At}
 	if last {
@@ -96,8 +98,8 @@ func endRecord(l record.Lease, last bool) (r record.Record, changed bool) {
 	return r, l.TTL != 0
 }
 
-// own adds a record of Netsy's own to ch, which has no event.
-func (w *Working) own(ch *Change, r record.Record, stamp Stamp) {
+// addInternal adds an internal record to ch. Internal records have no events.
+func (w *Working) addInternal(ch *Change, r record.Record, stamp Stamp) {
 	ch.place(&r, w.rev, stamp)
 	w.advance(r.Revision)
 	ch.Records = append(ch.Records, r)

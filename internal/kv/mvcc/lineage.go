@@ -5,11 +5,12 @@ import (
 	"database/sql"
 )
 
-// The table lineage holds what the node has seen of its bucket. It lives in the SQLite file so that it comes and goes
-// with the records. It is made on first use and is no part of the schema's version: earlier versions ignore it.
+// The table lineage holds the bucket state that the node last saw. It is in the SQLite file so that it has the same
+// lifetime as the records. It is created on first use and doesn't affect the schema version: earlier versions ignore
+// it.
 const createLineage = "CREATE TABLE IF NOT EXISTS lineage (id INTEGER PRIMARY KEY CHECK (id = 1), seen BLOB NOT NULL)"
 
-// SetLineage durably stores what the node has seen of its bucket. The store doesn't interpret the bytes.
+// SetLineage durably stores the bucket state that the node last saw. The store doesn't interpret the bytes.
 func (s *Store) SetLineage(seen []byte) error {
 	return s.write("store the lineage", func(w *writer, next *durable) error {
 		next.lineageSum = sumOf(seen)
@@ -21,7 +22,7 @@ func (s *Store) SetLineage(seen []byte) error {
 	})
 }
 
-// Lineage returns what SetLineage stored last, or nil.
+// Lineage returns the bytes last stored by SetLineage, or nil.
 func (s *Store) Lineage(ctx context.Context) (seen []byte, err error) {
 	const op = "read the lineage"
 	err = s.read(ctx, op, func(tx *sql.Tx) error {

@@ -13,24 +13,23 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Load replaces the stored history by another copy of it, a snapshot's. Its records are
-// staged in tables of their own, which nobody reads, and take the place of all others
-// in one transaction: at any moment, after any crash, the file holds the one whole
-// or the other. Its methods are for one goroutine; the store can be used meanwhile.
+// Load replaces the stored history with the records of a snapshot. It stages them in separate tables that readers don't
+// see, and swaps those in with one transaction. So after any crash the file holds either the old or the new history in
+// full. A Load is not safe for concurrent use, but the store remains usable while it runs.
 type Load struct {
 	s     *Store
 	start time.Time
 	order loadOrder
 	ends  []record.Pos // the last staged position of each epoch
-	tail  record.Pos   // when the load began: what was decided then is about this history
+	tail  record.Pos   // the store's tail at BeginLoad; Commit fails if it has changed
 
-	mu    sync.Mutex // Store.Close ends it, too
-	stage *staging   // nil once it has ended
-	state *gathering // nil: there is a published state, and no room for a second one
+	mu    sync.Mutex // needed because Store.Close can also end the load
+	stage *staging   // nil once the load has ended
+	state *gathering // nil if a state is published, because a second one might not fit in memory
 }
 
-// BeginLoad begins a load: what a former one left is dropped. There is one at a time
-// (ErrLoading); it must end with Commit or Abort.
+// BeginLoad begins a load, and discards the leftovers of an earlier one. It returns ErrLoading if a load is in
+// progress. The caller must call Commit or Abort.
 func (s *Store) BeginLoad(ctx context.Context) (*Load, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -41,11 +40,11 @@ func (s *Store) BeginLoad(ctx context.Context) (*Load, error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if s.closed.Load() { // Close may not have seen it
+	if s.closed.Load() { // Close may have missed this load
 		s.load.Store(nil)
 		return nil, ErrClosed
 	}
-	s.dropPreload() // of the history that is about to go
+	s.dropPreload() // the preloaded state belongs to the history being replaced
 	stage, err := s.beginStaging()
 	if err != nil {
 		s.load.Store(nil)
@@ -58,9 +57,9 @@ func (s *Store) BeginLoad(ctx context.Context) (*Load, error) {
 	return l, nil
 }
 
-// Add stages records that follow those added before, ascending by revision and sub, gaps
-// allowed (*OrderError). They are neither visible nor, before Commit, durable. Add keeps none of
-// their memory. After an error the load can only be aborted.
+// Add stages records. Across all calls they must ascend by revision and sub, with gaps allowed; otherwise Add returns
+// an *OrderError. Staged records are neither visible nor durable before Commit. Add does not retain their memory. After
+// an error the load can only be aborted.
 func (l *Load) Add(ctx context.Context, recs []record.Record) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -88,16 +87,16 @@ func withEpochEnd(ends []record.Pos, pos record.Pos) []record.Pos {
 	return append(ends, pos)
 }
 
-// Commit makes the staged records the stored history, in one transaction: the tail is
-// last, which must be the last one added; of what is at or below purged, they are the
-// state there and nothing else; from there on they are complete. Nothing below purged+1
-// can be read any more, and all of it is known to be in the object log. Promises are
-// as they are. The published snapshot stays readable; a Working made before is of no use
-// afterwards. Stored records that the staged history may lack are set aside first.
+// Commit atomically replaces the stored history with the staged records. last must be the position of the last record
+// added. The records at or below purged must be exactly the state at that revision, and the later ones must have no
+// gaps. Stored records that the staged history may lack are set aside first.
 //
-// Errors, after which the history is the old one: ErrStaleLoad, *TruncateError if last is below the
-// published or compaction revision, *OrderError, *LoadError (the records are not what
-// a snapshot holds), ErrDisk. ErrPoisoned leaves open which it is.
+// Afterwards, revisions up to purged are unreadable, and the whole history is known to be in the object log. Promises
+// are unchanged. The published snapshot stays readable, but an earlier Working must not be used.
+//
+// The old history remains after ErrStaleLoad, ErrDisk, an *OrderError, a *LoadError (the records are not a valid
+// snapshot) or a *TruncateError (last is below the published or compaction revision). After ErrPoisoned the file may
+// hold either history.
 func (l *Load) Commit(ctx context.Context, last record.Pos, purged record.Revision) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -123,12 +122,12 @@ func (l *Load) Commit(ctx context.Context, last record.Pos, purged record.Revisi
 	return l.release()
 }
 
-// finish checks the state at the purged revision, and brings nearly all that is staged to the disk, so that the
-// transaction to come is short. It returns the state at the end if that was gathered.
+// finish checks the state at the purged revision, and flushes nearly all staged data to disk to keep the final
+// transaction short. It returns the final state, if the load has built one.
 func (l *Load) finish(ctx context.Context, purged record.Revision) (*loadedState, error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	defer context.AfterFunc(l.s.ctx, stop)() // Close doesn't wait for it
+	defer context.AfterFunc(l.s.ctx, stop)() // cancel on Close, so that Close doesn't have to wait
 	if err := l.s.resumeWAL(); err != nil {
 		return nil, err
 	}
@@ -148,13 +147,13 @@ func (l *Load) finish(ctx context.Context, purged record.Revision) (*loadedState
 	return &loadedState{Snapshot{tree: t, rev: l.order.pos.Revision, auth: l.state.auth}, l.order.pos}, l.s.checkpoint(ctx)
 }
 
-// loadedState is what a load or a preload left, from which the first state to be published is made.
+// loadedState is the state built by a load or a preload. The first published state is derived from it.
 type loadedState struct {
 	Snapshot
 	end record.Pos
 }
 
-// check refuses what Commit would, before the work.
+// check runs Commit's cheap checks before any expensive work.
 func (l *Load) check(last record.Pos, purged record.Revision) error {
 	if err := l.order.end(last, purged); err != nil {
 		return err
@@ -162,10 +161,10 @@ func (l *Load) check(last record.Pos, purged record.Revision) error {
 	return mayReplace(l.s.state.Load(), l.s.Snapshot().Revision(), last.Revision)
 }
 
-// replace is the transaction of Commit.
+// replace runs the transaction that swaps in the staged tables.
 func (l *Load) replace(last record.Pos, purged record.Revision) error {
 	s := l.s
-	s.publishMu.Lock() // nothing is published meanwhile
+	s.publishMu.Lock() // no revision may be published during the swap
 	defer s.publishMu.Unlock()
 	known := s.logged.Load()
 	err := s.write("load", func(w *writer, next *durable) error {
@@ -180,7 +179,7 @@ func (l *Load) replace(last record.Pos, purged record.Revision) error {
 		}
 		*next = loaded(*next, last, purged)
 		next.blockCounts = l.stage.counts
-		s.logged.Store(&next.logged) // true whether this succeeds or not
+		s.logged.Store(&next.logged) // the position is in the object log even if this transaction fails
 		stored, err := w.stored()
 		if err == nil && stored.tail != last {
 			err = fmt.Errorf("mvcc: staged records end at %v, not %v", stored.tail, last)
@@ -221,17 +220,17 @@ func (l *Load) usable(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// release ends the load; what it staged, if it is there still, is a former load's.
+// release ends the load. Any remaining staged tables become leftovers, to be discarded.
 func (l *Load) release() error {
 	stage := l.stage
 	l.stage, l.state = nil, nil
 	err := stage.close()
 	l.s.load.Store(nil)
-	l.s.purger.wake() // what it has waited with
+	l.s.purger.wake() // resume the work that was deferred during the load
 	return err
 }
 
-// endLoad ends a load under way when the store is closed.
+// endLoad ends any load in progress. Close calls it.
 func (s *Store) endLoad() error {
 	l := s.load.Load()
 	if l == nil {
@@ -245,18 +244,17 @@ func (s *Store) endLoad() error {
 	return l.release()
 }
 
-// loadOrder is the rule for the records of a load: ascending by revision and sub, epochs
-// never back, one epoch to a revision. Gaps are allowed, and remembered: whole is where
-// the last run without one begins, because from the purged revision on there may be none.
-// Epoch 0 is allowed: other writers' records have none.
+// loadOrder checks the order of a load's records: they ascend by revision and sub, epochs never decrease, and each
+// revision has one epoch. Gaps are allowed only up to the purged revision, so whole tracks the start of the last run
+// without a gap. Epoch 0 is allowed, because records from other programs have no epoch.
 type loadOrder struct {
 	begun bool
-	pos   record.Pos // of the last record
+	pos   record.Pos // position of the last record
 	sub   int32
 	whole record.Revision
 }
 
-// add takes the next record, or leaves all as it was and returns an *OrderError.
+// add accepts the next record, or returns an *OrderError and leaves o unchanged.
 func (o *loadOrder) add(r *record.Record) error {
 	if why := o.refuses(r); why != "" {
 		return &OrderError{After: o.pos, Got: r.Pos(), Sub: r.Sub, Why: why}
@@ -264,7 +262,7 @@ func (o *loadOrder) add(r *record.Record) error {
 	switch {
 	case o.begun && r.Place().Follows(o.place()):
 	case r.Sub != 0:
-		o.whole = r.Revision + 1 // this one lacks some
+		o.whole = r.Revision + 1 // this revision is incomplete
 	default:
 		o.whole = r.Revision
 	}
@@ -272,12 +270,12 @@ func (o *loadOrder) add(r *record.Record) error {
 	return nil
 }
 
-// place is the last record's.
+// place returns the revision and sub of the last record.
 func (o *loadOrder) place() record.Place {
 	return record.Place{Revision: o.pos.Revision, Sub: o.sub}
 }
 
-// refuses says why r can't be the next record, or nothing.
+// refuses returns the reason why r can't be the next record, or "" if it can.
 func (o *loadOrder) refuses(r *record.Record) string {
 	switch {
 	case r.Epoch < 0 || r.Epoch < o.pos.Epoch:
@@ -285,15 +283,14 @@ func (o *loadOrder) refuses(r *record.Record) string {
 	case !o.begun:
 		return ""
 	case !o.place().Less(r.Place()):
-		return "records go up by revision and sub"
+		return "records must ascend by revision and sub"
 	case r.Revision == o.pos.Revision && r.Epoch != o.pos.Epoch:
 		return "a revision has one epoch"
 	}
 	return ""
 }
 
-// end judges the whole: it ends with the record at last, and holds every revision
-// above purged.
+// end checks that the load ends with the record at last, and holds every revision above purged.
 func (o *loadOrder) end(last record.Pos, purged record.Revision) error {
 	switch {
 	case !o.begun:
@@ -308,13 +305,14 @@ func (o *loadOrder) end(last record.Pos, purged record.Revision) error {
 	return nil
 }
 
-// mayReplace: a load never takes away what readers have seen or compaction has relied on.
+// mayReplace returns a *TruncateError if a load would remove records that readers have seen, or that compaction has
+// relied on.
 func mayReplace(d *durable, published, last record.Revision) error {
 	return mayTruncate(d, published, last)
 }
 
-// loaded is the state that a load leaves: promises are as they were, whatever was
-// raised meanwhile, and nothing that is purged in it can be read.
+// loaded returns the durable state after a load. It keeps all promises, including those made during the load, and
+// raises the compaction revision so that purged revisions are unreadable.
 func loaded(d durable, last record.Pos, purged record.Revision) durable {
 	d.tail, d.purged = last, purged
 	if purged > 0 {

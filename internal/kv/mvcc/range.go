@@ -39,7 +39,7 @@ func (s *Store) RangeWithin(ctx context.Context, sn *Snapshot, req *etcdserverpb
 		if present {
 			at = sn.rev
 		}
-		err = s.explain(ctx, at, err)
+		err = s.classifyMissing(ctx, at, err)
 		if !present || !errors.Is(err, ErrCompacted) {
 			return resp, err
 		}

@@ -40,7 +40,7 @@ func (s *Store) TxnWithin(ctx context.Context, sn *Snapshot, req *etcdserverpb.T
 		if !errors.As(err, new(*missingError)) {
 			return resp, err
 		}
-		if err = s.explain(ctx, sn.rev, err); !errors.Is(err, ErrCompacted) {
+		if err = s.classifyMissing(ctx, sn.rev, err); !errors.Is(err, ErrCompacted) {
 			return nil, err
 		}
 		if sn, err = s.after(sn.rev); err != nil {
@@ -75,5 +75,5 @@ func (r readOnlyState) rangeAt(ctx context.Context, req *etcdserverpb.RangeReque
 	if req.Revision < 0 { // the present state: Txn begins anew if that has been compacted
 		return resp, err
 	}
-	return resp, r.explain(ctx, record.Revision(req.Revision), err)
+	return resp, r.classifyMissing(ctx, record.Revision(req.Revision), err)
 }

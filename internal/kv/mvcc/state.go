@@ -99,7 +99,7 @@ func (w *Working) scan(reader *recordReader, from, to record.Revision, fn func(*
 		if err != nil {
 			return err
 		}
-		return w.learn(r)
+		return w.applyAuth(r)
 	})
 	if err == nil && w.rev < to {
 		err = fmt.Errorf("%w: history ends at revision %d, not %d", ErrCorrupt, w.rev, to)

@@ -101,7 +101,7 @@ func TestThoroughSweep(t *testing.T) {
 				t.Fatalf("%s, %d: %d bytes are dead, %d in use", name, size, dead, used)
 			}
 			urge(p.Store)
-			settle(t, p.Store)
+			runPurger(t, p.Store)
 			if left := p.deadBytes(t); left > dead/10 || p.ratio(p.Store.size.Load().inUse) > 1.2 {
 				t.Errorf("%s, %d: %d of %d dead bytes are left", name, size, left, dead)
 			}

@@ -212,7 +212,7 @@ func (e *evaluation) rangeAt(req *etcdserverpb.RangeRequest) (*etcdserverpb.Rang
 
 func (w *Working) rangeAt(ctx context.Context, req *etcdserverpb.RangeRequest, b *budget) (*etcdserverpb.RangeResponse, error) {
 	resp, err := w.rangeAtRevision(ctx, record.Revision(req.Revision), req, b)
-	return resp, w.store.explain(ctx, record.Revision(req.Revision), err)
+	return resp, w.store.classifyMissing(ctx, record.Revision(req.Revision), err)
 }
 
 func (w *Working) rangeAtRevision(ctx context.Context, at record.Revision, req *etcdserverpb.RangeRequest, b *budget) (*etcdserverpb.RangeResponse, error) {

@@ -190,11 +190,11 @@ type valueCache struct {
 // maxTrialBytes bounds the values of new keys that the cache keeps although nobody has read them.
 const maxTrialBytes = 8 << 20
 
-// whereabouts says whether the cache has a value.
-type whereabouts uint8
+// cacheState says whether the cache has a value.
+type cacheState uint8
 
 const (
-	notYet whereabouts = iota
+	notYet cacheState = iota
 	queued
 	dropped // it won't be taken in any more
 )

@@ -285,7 +285,7 @@ func TestValueReaders(t *testing.T) {
 // TestWarm: the values of keys that are about to be written are read once and at once, whatever is asked
 // for; nothing is looked for while all is in memory.
 func TestWarm(t *testing.T) {
-	const keys = valuesAtOnce + 10
+	const keys = valuesPerBatch + 10
 	b := beginBounded(t, keys*(cachedOverhead+10))
 	all := func(yield func([]byte) bool) {
 		for i := range keys {

@@ -467,7 +467,7 @@ func (w *Working) apply(r *record.Record, needsPrevious bool) (*mvccpb.Event, er
 	}
 	if r.Internal() {
 		w.advance(r.Revision)
-		return nil, w.learn(r)
+		return nil, w.applyAuth(r)
 	}
 	prev := w.find(r.Key)
 	var was *mvccpb.KeyValue
@@ -578,12 +578,12 @@ func (w *Working) at(key []byte) *item {
 // value returns the key with its value, or nil for no key. It may read the disk: ErrDisk.
 func (w *Working) value(it *item) (*mvccpb.KeyValue, error) {
 	kv, err := w.store.get(w.store.ctx, w.store.sequenced, it)
-	return kv, w.blame(err)
+	return kv, w.reportMissing(err)
 }
 
 // fill is for the present state, past's for older ones.
 func (w *Working) fill(ctx context.Context, f found, kvs []*mvccpb.KeyValue) error {
-	return w.blame(past{w}.fill(ctx, f, kvs))
+	return w.reportMissing(past{w}.fill(ctx, f, kvs))
 }
 
 type past struct{ *Working }
