@@ -7,45 +7,45 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// chain is the rule by which chunks follow each other. It is pure.
+// chain checks that each chunk continues the previous one. It does no I/O.
 type chain struct {
 	next record.Revision // the slot that comes next
-	end  End             // what is known so far; Last is zero until something is
+	end  End             // the end so far; end.Last is zero until a chunk or snapshot has been read
 }
 
-// place checks that the object at key begins where the chain goes on.
-func (c *chain) place(first record.Revision, key string) error {
+// checkSlot checks that the object at key, which begins at revision first, is in the chain's next slot.
+func (c *chain) checkSlot(first record.Revision, key string) error {
 	switch {
 	case first > c.next:
 		return gap(c.next, key)
 	case first < c.next:
-		return &ChainError{Kind: ErrOverlap, Key: key, Err: fmt.Errorf("the chain goes on at revision %d", c.next)}
+		return &ChainError{Kind: ErrOverlap, Key: key, Err: fmt.Errorf("the chain continues at revision %d", c.next)}
 	}
 	return nil
 }
 
-// add takes the chunk found at the slot first.
+// add appends ch, or returns a *ChainError if ch does not continue the chain.
 func (c *chain) add(ch *Chunk) error {
-	if err := c.place(ch.Info.First, ch.Info.Key); err != nil {
+	if err := c.checkSlot(ch.Info.First, ch.Info.Key); err != nil {
 		return err
 	}
 	first := ch.Records[0].Pos()
 	if first.Epoch < c.end.Last.Epoch {
 		return &ChainError{Kind: ErrEpochBack, Key: ch.Info.Key, Err: fmt.Errorf("%v follows %v", first, c.end.Last)}
 	}
-	c.reach(ch.Info)
+	c.advance(ch.Info)
 	return nil
 }
 
-// reach moves the end of the chain to the end of a chunk.
-func (c *chain) reach(info ChunkInfo) {
+// advance moves the end of the chain to the end of a chunk.
+func (c *chain) advance(info ChunkInfo) {
 	c.next = info.Last.Revision + 1
 	c.end.Last, c.end.Chunk = info.Last, info
 	c.end.HeaderEpoch = max(c.end.HeaderEpoch, info.Epoch)
 }
 
-// decodeChunk verifies the object found at the slot first. A tombstone is a gap: its
-// records are in a snapshot.
+// decodeChunk decodes and verifies the object in slot first. It reports a tombstone as ErrGap, because the records are
+// now in a snapshot.
 func decodeChunk(first record.Revision, body []byte, keys datafile.Keys) (Chunk, error) {
 	key := ChunkKey(first)
 	h, recs, err := datafile.DecodeChunkWithKeys(body, keys)
@@ -68,14 +68,13 @@ func infoOf(h datafile.Header, recs []record.Record, size int) ChunkInfo {
 	}
 }
 
-// The rules of where the chain begins and ends, given the revisions of all snapshots
-// that a listing showed, ascending. They are pure.
+// The pure functions below decide where the chain begins and ends. They take the revisions of all listed snapshots, in
+// ascending order.
 //
-// A slot may be freed only when two snapshots are above it, and a deposed writer
-// that was paused may then take it again: what is in a slot proves nothing unless
-// a listing made after it was read shows fewer than two.
+// The compactor may free a slot once two snapshots cover it, and a deposed writer that was paused may then fill it
+// again. So a slot's contents can be trusted only if a listing made after the read shows fewer than two such snapshots.
 
-// checkStart says whether the slots behind after can be trusted at all.
+// checkStart returns ErrSuperseded if a slot above revision after may have been freed.
 func checkStart(after record.Revision, snapshots []record.Revision) error {
 	if n := len(snapshots); n >= 2 && snapshots[n-2] > after {
 		return &ChainError{Kind: ErrSuperseded, Key: SnapshotKey(snapshots[n-1]), Err: fmt.Errorf("two snapshots are above revision %d: load this one", after)}
@@ -83,9 +82,8 @@ func checkStart(after record.Revision, snapshots []record.Revision) error {
 	return nil
 }
 
-// checkEnd says whether the chain that was read from after on ends before next. Slot
-// next was found missing before the snapshots were listed: the order matters, since
-// the compactor deletes a chunk only once its snapshot is there.
+// checkEnd checks that the chain, read from revision after, really ends before slot next. The caller must have found
+// that slot empty before it listed the snapshots, because the compactor writes a snapshot before it deletes the chunks.
 func checkEnd(after, next record.Revision, snapshots []record.Revision) error {
 	if err := checkStart(after, snapshots); err != nil {
 		return err
@@ -96,8 +94,8 @@ func checkEnd(after, next record.Revision, snapshots []record.Revision) error {
 	return nil
 }
 
-// newestUpTo returns the newest snapshot at or below rev; zero if there is none. Slots
-// at or below it are not looked at: the snapshot is the chain up to there.
+// newestUpTo returns the newest snapshot at or below rev, or zero if there is none. Readers ignore the slots that this
+// snapshot covers.
 func newestUpTo(rev record.Revision, snapshots []record.Revision) (newest record.Revision) {
 	for _, s := range snapshots {
 		if s <= rev {
@@ -107,22 +105,21 @@ func newestUpTo(rev record.Revision, snapshots []record.Revision) (newest record
 	return newest
 }
 
-func gap(missing record.Revision, witness string) error {
-	return &ChainError{Kind: ErrGap, Key: ChunkKey(missing), Err: fmt.Errorf("it is missing, but there is %q", witness)}
+func gap(missing record.Revision, evidence string) error {
+	return &ChainError{Kind: ErrGap, Key: ChunkKey(missing), Err: fmt.Errorf("it is missing, but there is %q", evidence)}
 }
 
-// verdict says whose chunk is in a slot.
+// verdict identifies the winner of a slot.
 type verdict uint8
 
 const (
-	lost  verdict = iota // somebody else's
-	won                  // the one that we sent
-	freed                // ours, but a snapshot has taken its place since
+	lost  verdict = iota // another writer's chunk
+	won                  // our chunk
+	freed                // the tombstone of our chunk
 )
 
-// classifySlot compares what is in a slot with what was sent to it. It is pure. The
-// chunk id alone would do, being random; epoch and leader are compared as well so
-// that a broken source of randomness can't make two writers believe to have won.
+// classifySlot compares the header found in a slot with the header that was sent. The random chunk id should be enough,
+// but comparing the epoch and leader too keeps a broken random source from producing two winners.
 func classifySlot(found, sent *datafile.Header) verdict {
 	switch {
 	case found.Epoch != sent.Epoch, found.LeaderID != sent.LeaderID, found.ChunkID != sent.ChunkID:

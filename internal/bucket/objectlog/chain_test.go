@@ -68,8 +68,7 @@ func subsets(n int, fn func([]record.Revision)) {
 	}
 }
 
-// TestJudgeEndExhaustively says the rule otherwise: count the snapshots above after and
-// at or above next.
+// TestJudgeEndExhaustively compares checkEnd with an independent formulation, which counts snapshots.
 func TestJudgeEndExhaustively(t *testing.T) {
 	seen := map[error]int{}
 	subsets(7, func(snapshots []record.Revision) {
@@ -126,7 +125,7 @@ func TestNewestUpToExhaustively(t *testing.T) {
 	})
 }
 
-// TestJudgeSlotExhaustively: ours is what agrees in all three, whatever else it is.
+// A chunk is ours exactly if its id, epoch and leader all match.
 func TestJudgeSlotExhaustively(t *testing.T) {
 	ids, leaders := []datafile.ChunkID{"", "x", "y"}, []string{"a", "b"}
 	counts := map[verdict]int{}

@@ -37,7 +37,7 @@ func TestReadOfADistantBucket(t *testing.T) {
 	})
 }
 
-// slowPuts returns a writer whose n-th PUT, counted from 1, takes delay(n), and the number of its PUTs so far.
+// slowPuts returns a writer whose n-th PUT (counting from 1) takes delay(n), its store, and a counter of PUTs.
 func slowPuts(delay func(n int64) time.Duration) (*Writer, *fault.Store, *atomic.Int64) {
 	puts := new(atomic.Int64)
 	s := fault.New(memstore.New(nil), fault.If(fault.Puts(ChunkPrefix), func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
@@ -102,7 +102,7 @@ func TestWhenPutsAreHedged(t *testing.T) {
 	}
 }
 
-// Each pair of answers to the two PUTs of a chunk, in both orders. The writer must say what is true of the slot.
+// For every pair of responses to a hedged PUT, in both orders, the writer's result must match the slot's contents.
 func TestAnswersToAHedgedPut(t *testing.T) {
 	foreign, err := datafile.EncodeChunk(datafile.Header{LeaderID: "node-b", Epoch: 9, ChunkID: "theirs"}, run(9, 1, 1))
 	if err != nil {
@@ -168,7 +168,7 @@ func TestAnswersToAHedgedPut(t *testing.T) {
 }
 
 func TestCombinedAnswer(t *testing.T) {
-	// From the answer that promises most about an empty slot to the one that promises least.
+	// The responses are ordered by how strongly they guarantee that the slot is empty, strongest first.
 	answers := []struct {
 		err  error
 		rank int

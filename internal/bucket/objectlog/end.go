@@ -13,21 +13,21 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// LogEnd is how far the object log goes.
+// LogEnd describes the last record of the object log.
 type LogEnd struct {
-	Last    record.Pos // of its last record; zero: the log is empty
-	Key     string     // of the chunk, or snapshot, that holds it
+	Last    record.Pos // zero if the log is empty
+	Key     string     // the chunk or snapshot that holds the record
 	Written time.Time  // when that object was written, by the store's clock
 }
 
-// FindEnd finds the end of the object log in some 2 x log2(revisions since the newest snapshot) listings of
-// one key, instead of listing them all, and verifies what it ends with.
+// FindEnd finds the end of the object log, and verifies the last file. Instead of listing every chunk, it makes about
+// 2*log2(n) single-key listings, where n is the number of revisions since the newest snapshot.
 func FindEnd(ctx context.Context, store objectstore.Store) (LogEnd, error) {
 	listed, err := ListSnapshots(ctx, store)
 	if err != nil {
 		return LogEnd{}, fmt.Errorf("objectlog: listing %s: %w", SnapshotPrefix, err)
 	}
-	if len(listed.Files)+len(listed.Foreign) == 0 { // the last chunk is never freed, so a bucket without either is empty
+	if len(listed.Files)+len(listed.Foreign) == 0 { // the last chunk is never freed, so a log without snapshots or chunks is empty
 		if _, found, err := firstBeyond(ctx, store, ChunkPrefix, 0); err != nil || !found {
 			return LogEnd{}, err
 		}
@@ -39,8 +39,8 @@ func FindEnd(ctx context.Context, store objectstore.Store) (LogEnd, error) {
 	return findEnd(ctx, store, newest)
 }
 
-// FindEndAgain is FindEnd for one that knows an end from before: it begins there, with some
-// 2 x log2(revisions since then) listings, and eight requests if nothing was added.
+// FindEndAgain is like FindEnd, but starts its search at an earlier result. It makes about 2*log2(n) listings for n new
+// revisions, and eight requests if the log has not grown.
 func FindEndAgain(ctx context.Context, store objectstore.Store, before LogEnd) (LogEnd, error) {
 	if before.Key == "" {
 		return FindEnd(ctx, store)
@@ -53,8 +53,8 @@ func LastSlot(ctx context.Context, store objectstore.Store) (record.Revision, er
 	return lastKey(ctx, store, ChunkPrefix, 0)
 }
 
-// FindEndToShow is FindEndAgain for a status, which must work without a master key. If the last file can't be decrypted,
-// the result is what its header says. That is not authenticated, so no decision may rest on it.
+// FindEndToShow is like FindEndAgain, but works without a master key, for status output. If the last file can't be
+// decrypted, the result comes from its unauthenticated header, so it must be used only for display.
 func FindEndToShow(ctx context.Context, store objectstore.Store, before LogEnd) (LogEnd, error) {
 	end, err := FindEndAgain(ctx, store, before)
 	if !errors.Is(err, datafile.ErrKey) {
@@ -68,7 +68,7 @@ func FindEndToShow(ctx context.Context, store objectstore.Store, before LogEnd) 
 	return LogEnd{Last: record.Pos{Epoch: h.Epoch, Revision: h.Last}, Key: end.Key, Written: info.Modified}, nil
 }
 
-// keyRevision is the revision in the key of a chunk or a snapshot; 0 if it is neither's.
+// keyRevision returns the revision in the key of a chunk or snapshot, or 0 for any other key.
 func keyRevision(key string) record.Revision {
 	name := strings.TrimPrefix(strings.TrimPrefix(key, ChunkPrefix), SnapshotPrefix)
 	rev, err := record.ParseRevisionKey(strings.TrimSuffix(name, suffix))
@@ -78,14 +78,14 @@ func keyRevision(key string) record.Revision {
 	return rev
 }
 
-// findEnd finds the end among the keys at or above from. If there are none, what was there
-// is gone, and it looks at all. If the last file can't be read, the result has only its Key.
+// findEnd searches the keys at or above revision from. If they have all been deleted, it searches the whole log. If the
+// last file can't be read, only the result's Key is set.
 func findEnd(ctx context.Context, store objectstore.Store, from record.Revision) (LogEnd, error) {
 	chunk, err := lastKey(ctx, store, ChunkPrefix, from)
 	if err != nil {
 		return LogEnd{}, err
 	}
-	// Snapshots after chunks: the chunks below one are deleted only once it is there.
+	// List the snapshots second, because the compactor writes a snapshot before it deletes the chunks.
 	snapshot, err := lastKey(ctx, store, SnapshotPrefix, from)
 	if err != nil {
 		return LogEnd{}, err
@@ -106,24 +106,23 @@ func findEnd(ctx context.Context, store objectstore.Store, from record.Revision)
 		return LogEnd{Key: key}, fmt.Errorf("objectlog: reading the end of the object log: %w", err)
 	}
 	if end.Chunk.Key != "" {
-		key = end.Chunk.Key // a chunk may have been added, or reach beyond the snapshot
+		key = end.Chunk.Key // a chunk may have been added, or may extend beyond the snapshot
 	}
 	info, err := store.Stat(ctx, key)
 	if err != nil {
-		return LogEnd{}, fmt.Errorf("objectlog: looking at the end of the object log: %w", err)
+		return LogEnd{}, fmt.Errorf("objectlog: checking the end of the object log: %w", err)
 	}
 	return LogEnd{Last: end.Last, Key: key, Written: info.Modified}, nil
 }
 
-// lastKey finds the revision of the last key under a prefix, 0 if there is none at or above
-// from. Stores list only forwards, so it asks "is there a key beyond this one?", ever further away,
-// and then ever nearer.
+// lastKey returns the revision of the last key under prefix, or 0 if there is none at or above from. Object stores list
+// only forwards, so it uses an exponential search followed by a binary search.
 func lastKey(ctx context.Context, store objectstore.Store, prefix string, from record.Revision) (record.Revision, error) {
 	last, ok, err := firstBeyond(ctx, store, prefix, max(from-1, 0))
 	if err != nil || !ok {
 		return 0, err
 	}
-	// There is a key at last and none beyond top. step never goes beyond top.
+	// Invariant: there is a key at last and none above top, and last+step <= top.
 	top, step := record.Revision(math.MaxInt64), record.Revision(1)
 	for last < top {
 		from := last + step
@@ -140,10 +139,9 @@ func lastKey(ctx context.Context, store objectstore.Store, prefix string, from r
 	return last, nil
 }
 
-// half is at least 1.
 func half(r record.Revision) record.Revision { return max(r/2, 1) }
 
-// firstBeyond is the revision of the first key under prefix that is greater than after's.
+// firstBeyond returns the lowest revision above after that has a key under prefix, and whether there is one.
 func firstBeyond(ctx context.Context, store objectstore.Store, prefix string, after record.Revision) (record.Revision, bool, error) {
 	page, err := store.List(ctx, prefix, prefix+after.Key()+suffix, 1)
 	if err != nil {
@@ -155,7 +153,7 @@ func firstBeyond(ctx context.Context, store objectstore.Store, prefix string, af
 	key := page.Objects[0].Key
 	rev, err := record.ParseRevisionKey(strings.TrimSuffix(strings.TrimPrefix(key, prefix), suffix))
 	if err != nil {
-		return 0, false, fmt.Errorf("objectlog: %q is not a name of Netsy's: %w", key, err)
+		return 0, false, fmt.Errorf("objectlog: %q is not a valid chunk or snapshot name: %w", key, err)
 	}
 	return rev, true, nil
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The last key is found wherever the keys are, and in few listings.
+// lastKey needs only a few listings, however the keys are distributed.
 func TestLastKey(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	sets := [][]record.Revision{nil, {1}, {2}, {1, 2}, {1, 2, 3}, {math.MaxInt64}, {1, math.MaxInt64}, {math.MaxInt64 - 1}, {1 << 62, 1<<62 + 1}}
@@ -53,7 +53,7 @@ func TestLastKey(t *testing.T) {
 		if listings > 140 {
 			t.Errorf("%v: %d listings", set, listings)
 		}
-		got, err = lastKey(t.Context(), s, ChunkPrefix, want) // which is known
+		got, err = lastKey(t.Context(), s, ChunkPrefix, want) // start at the known end
 		if err != nil || got != want {
 			t.Fatalf("%v, from its last: %d, %v", set, got, err)
 		}

@@ -7,21 +7,20 @@ import (
 	"github.com/netsy-io/netsy/pkg/datafile"
 )
 
-// Of writing. Each ends the Writer: all its later calls return the same error.
+// Write errors. After any of them, every later call of the Writer returns the same error.
 var (
-	// ErrOutcomeUnknown: the context ended, or object storage refused to say, while
-	// the chunk may be in the log or may still get there. What was to be written
-	// neither happened nor failed.
+	// ErrOutcomeUnknown means that the chunk may be in the log, or may still arrive. The context was cancelled, or
+	// object storage denied access, before the writer could find out. The write must not be reported as succeeded or as
+	// failed.
 	ErrOutcomeUnknown = errors.New("it is unknown whether the chunk was or will be written")
-	// ErrSlotFreed: the slot was won, but a snapshot at or above it shows that it had
-	// been taken, merged and deleted before. The chunk is not part of the log.
-	ErrSlotFreed = errors.New("the slot had been used and freed: this writer is long deposed")
-	// ErrUsage: the records don't begin where the log ends, or can't be encoded.
-	// Nothing was sent.
+	// ErrSlotFreed means that the PUT succeeded, but a snapshot already covers the slot: an earlier chunk there was
+	// merged and deleted. The new chunk is not part of the log.
+	ErrSlotFreed = errors.New("the slot had been used and freed: this writer was deposed long ago")
+	// ErrUsage means that the records don't begin at the end of the log, or can't be encoded. Nothing was sent.
 	ErrUsage = errors.New("records can't be appended")
 )
 
-// SlotLostError: another writer's chunk is in the slot. It is part of the log, ours is not.
+// SlotLostError reports that another writer won the slot. Its chunk is part of the log, and ours is not.
 type SlotLostError struct {
 	Key    string
 	Winner datafile.Header
@@ -31,42 +30,40 @@ func (e *SlotLostError) Error() string {
 	return fmt.Sprintf("objectlog: slot %q was won by %q in epoch %d (chunk %v)", e.Key, e.Winner.LeaderID, e.Winner.Epoch, e.Winner.ChunkID)
 }
 
-// Of reading.
+// Read errors.
 var (
-	// ErrGap: a slot is missing although the log goes on behind it: a later chunk, or
-	// a snapshot at or above it. If the compactor was at work, the records are in the
-	// newest snapshot: load it, and read from there.
+	// ErrGap means that a slot is empty although there is a later chunk, or a snapshot at or above the slot. If the
+	// compactor freed the slot, the caller can load the newest snapshot and read from there.
 	ErrGap = errors.New("gap in the chain of chunks")
-	// ErrSuperseded: reading began so far below the newest snapshots that slots it
-	// read may have been freed and taken by a deposed writer: what it read there was not
-	// passed on. Load the newest snapshot, and read from there.
+	// ErrSuperseded means that the read began below the two newest snapshots, where a deposed writer may have refilled
+	// freed slots. No such chunk was delivered. The caller should load the newest snapshot and read from there.
 	ErrSuperseded = errors.New("snapshots have passed the revision that reading began at")
-	// ErrOverlap: a chunk begins within the one before it.
+	// ErrOverlap means that a chunk begins inside the previous one.
 	ErrOverlap = errors.New("chunks overlap")
-	// ErrMisplaced: an object doesn't hold what its key says.
+	// ErrMisplaced means that an object's contents don't match its key.
 	ErrMisplaced = errors.New("object does not belong under its key")
-	// ErrEpochBack: a chunk's first record is of an older epoch than the record before it.
-	ErrEpochBack = errors.New("epochs go back along the chain")
-	// ErrForeignKey: a key that Netsy did not make.
+	// ErrEpochBack means that a chunk's first record has a lower epoch than the previous record.
+	ErrEpochBack = errors.New("epochs decrease along the chain")
+	// ErrForeignKey means that an object has a name that Netsy never creates.
 	ErrForeignKey = errors.New("foreign object")
 )
 
-// ChainError says that the log can't be followed, and at which key.
+// ChainError reports why and where the chain is broken.
 type ChainError struct {
 	Kind error  // one of the sentinels above
-	Key  string // of the missing or the wrong object
-	Err  error  // the particulars, never nil
+	Key  string // the missing or invalid object
+	Err  error  // details; never nil
 }
 
 func (e *ChainError) Error() string {
 	return fmt.Sprintf("objectlog: %v: %q: %v", e.Kind, e.Key, e.Err)
 }
 
-// Unwrap lets errors.Is and errors.As reach kind and cause.
+// Unwrap exposes both Kind and Err to errors.Is and errors.As.
 func (e *ChainError) Unwrap() []error { return []error{e.Kind, e.Err} }
 
-// Damaged reports whether err means that an object exists but is corrupt, misplaced, or in an unsupported format.
-// A missing key (datafile.ErrKey) is no damage.
+// Damaged reports whether err means that an object exists but is corrupt, misplaced, or in an unsupported format. A
+// missing data key (datafile.ErrKey) does not count as damage.
 func Damaged(err error) bool {
 	return errors.Is(err, datafile.ErrCorrupt) || errors.Is(err, datafile.ErrUnsupported) || errors.Is(err, ErrMisplaced)
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The fence ends the log of a cluster that has moved. It is a tombstone of the highest epoch, in the slot after the last
-// chunk. Every version of Netsy takes it for the work of a later Primary, and no compactor frees a tombstone. It has no
-// record, so nothing of it reaches a node's disk.
+// fenceHeader describes the fence, which closes the log of a cluster that has moved. The fence is a tombstone with the
+// highest possible epoch, in the slot after the last chunk. Every version of Netsy treats it as a later Primary's
+// write, and the compactor never frees a tombstone. It has no records, so it never reaches a node's disk.
 //
-// Its leader id is padded, so that few real chunks have its size and listings rarely need a second look.
+// The leader id is padded to give the fence an unusual size, so that HoldsFence rarely has to read a real chunk.
 var fenceHeader = datafile.Header{
 	Kind: datafile.Chunk, Epoch: math.MaxInt64, LeaderID: "retired: the cluster has moved" + strings.Repeat(" ", 100),
 }
@@ -31,20 +31,20 @@ var fence = func() []byte {
 // IsFence reports whether h is the header of the fence.
 func IsFence(h *datafile.Header) bool { return h.Tombstone() && h.Epoch == fenceHeader.Epoch }
 
-// HoldsFence reports whether a listed slot holds the fence. It makes a request only if the size is the fence's.
+// HoldsFence reports whether a listed slot holds the fence. It reads the object only if the size matches.
 func HoldsFence(ctx context.Context, s objectstore.Store, slot objectstore.Info) (bool, error) {
 	if slot.Size != int64(len(fence)) {
 		return false, nil
 	}
 	h, err := ReadHeader(ctx, s, slot.Key)
 	if Damaged(err) || errors.Is(err, objectstore.ErrNotFound) {
-		return false, nil // whoever reads the slot reports that
+		return false, nil // the error is reported when the chunk is read
 	}
 	return err == nil && IsFence(&h), err
 }
 
-// PutFence tries once to put the fence into a slot. Only a later read of the log can tell whether it ends there: a
-// Primary may have won the slot, or the slot may have been freed.
+// PutFence makes one attempt to write the fence into slot. The caller must then read the log to confirm that it ends
+// there, because a Primary may have won the slot, or the slot may have been freed.
 func PutFence(ctx context.Context, s objectstore.Store, slot record.Revision) error {
 	_, err := s.Put(ctx, ChunkKey(slot), fence, objectstore.IfAbsent())
 	return err

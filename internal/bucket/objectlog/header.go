@@ -28,7 +28,7 @@ func ReadSnapshotHeader(ctx context.Context, s objectstore.Store, key string, la
 	return h, CheckSnapshotHeader(key, &h, last, keys)
 }
 
-// CheckSnapshotHeader refuses a header that can't be that of the snapshot under key, which ends at last.
+// CheckSnapshotHeader checks that h is a valid header for the snapshot at key, which ends at revision last.
 func CheckSnapshotHeader(key string, h *datafile.Header, last record.Revision, keys datafile.Keys) error {
 	switch {
 	case h.Kind != datafile.Snapshot:

@@ -10,10 +10,11 @@ import (
 )
 
 const (
-	// distant is the usual duration of a PUT from which a bucket counts as far away. In a nearer bucket a PUT is slow
-	// because a disk or a processor is busy, and a second PUT would only add to that.
+	// distant is the median PUT latency at which hedging starts. In a closer bucket, a slow PUT indicates a busy disk
+	// or CPU, and a second PUT would only add load.
 	distant = 10 * time.Millisecond
-	// A writer judges the bucket by its last latencySamples successful PUTs, once it has made minLatencySamples.
+	// A writer estimates the latency from its last latencySamples successful PUTs, and needs at least
+	// minLatencySamples.
 	latencySamples    = 32
 	minLatencySamples = 8
 	// maxHedgedBytes is the size of the largest chunk that is hedged. A larger one is slow for lack of bandwidth.
@@ -30,12 +31,11 @@ func (l *latencies) add(d time.Duration) {
 	*l = append(*l, d)
 }
 
-// estimate returns how long a PUT usually takes, and after how long an unanswered one is hedged. Both are zero unless
-// the bucket is known to be distant.
+// estimate returns the median PUT latency and the hedging delay. Both are zero unless the bucket is known to be
+// distant.
 //
-// A PUT is hedged when it has taken twice the usual time, and clearly longer than seven of eight recent PUTs. The
-// second condition bounds the cost where durations vary widely, and soon ends the hedging when the whole bucket
-// slows down.
+// The delay is at least twice the median, and clearly longer than seven in eight recent PUTs. The second condition
+// bounds the cost when latencies vary widely, and soon stops the hedging when the whole bucket slows down.
 func (l latencies) estimate() (usual, hedgeAfter time.Duration) {
 	if len(l) < minLatencySamples {
 		return 0, 0
@@ -98,8 +98,7 @@ func (a *attempt) putHedged(ctx context.Context, after time.Duration) error {
 	return combinedAnswer(err, <-second)
 }
 
-// combinedAnswer returns the one answer that stands for the answers to two PUTs of the same bytes. It is pure. It says
-// that the chunk was not written only if both answers say so.
+// combinedAnswer merges the results of two PUTs of the same bytes. The result means "not written" only if both do.
 func combinedAnswer(first, second error) error {
 	switch {
 	case first == nil || second == nil:

@@ -19,11 +19,11 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // spyStore records every request, and lets a test answer one itself.
 type spyStore struct {
-	objectstore.Store                 // through the hooks
-	inner             *memstore.Store // past them
+	objectstore.Store                 // calls the hooks
+	inner             *memstore.Store // bypasses the hooks
 	trace             fault.Trace
 
-	// onPut, onGet and onList take a request over; handled=false passes it on.
+	// onPut, onGet and onList intercept a request. If they return handled=false, it reaches the store.
 	onPut  func(ctx context.Context, key string, body []byte, cond objectstore.Condition) (handled bool, err error)
 	onGet  func(ctx context.Context, key string) (handled bool, err error)
 	onList func(ctx context.Context, prefix string) (handled bool, err error)
@@ -52,7 +52,7 @@ func (s *spyStore) hook(ctx context.Context, r *fault.Request, next fault.Next) 
 	return next(ctx, r)
 }
 
-// run makes n records of one revision each, from first on.
+// run returns n records with consecutive revisions, starting at first.
 func run(epoch record.Epoch, first record.Revision, n int) []record.Record {
 	recs := make([]record.Record, n)
 	for i := range recs {
@@ -62,7 +62,7 @@ func run(epoch record.Epoch, first record.Revision, n int) []record.Record {
 	return recs
 }
 
-// plant puts a chunk into its slot, whatever is there.
+// plant writes a chunk into its slot unconditionally.
 func plant(t testing.TB, s objectstore.Store, header record.Epoch, recs []record.Record) {
 	t.Helper()
 	b, err := datafile.EncodeChunk(datafile.Header{LeaderID: "node-x", Epoch: header, ChunkID: "planted"}, recs)
@@ -109,7 +109,7 @@ func remove(t testing.TB, s objectstore.Store, key string) {
 	}
 }
 
-// readLog reads everything above after.
+// readLog reads all chunks above revision after.
 func readLog(ctx context.Context, s objectstore.Store, after record.Revision) (chunks []Chunk, end End, err error) {
 	end, err = New(s, Options{}).Read(ctx, after, func(c Chunk) error {
 		chunks = append(chunks, c)

@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// What the keys of all chunks, and of all snapshots, begin with.
+// Key prefixes of chunks and snapshots.
 const (
 	ChunkPrefix    = "chunks/"
 	SnapshotPrefix = "snapshots/"
@@ -17,21 +17,20 @@ const (
 
 const suffix = ".netsy"
 
-// ChunkKey is the slot of the chunk whose first revision is first.
+// ChunkKey returns the key of the chunk that begins at revision first.
 func ChunkKey(first record.Revision) string { return ChunkPrefix + first.Key() + suffix }
 
-// SnapshotKey is the key of the snapshot that goes up to last.
+// SnapshotKey returns the key of the snapshot that ends at revision last.
 func SnapshotKey(last record.Revision) string { return SnapshotPrefix + last.Key() + suffix }
 
-// ParseChunkKey is the inverse of ChunkKey. Another key is an ErrForeignKey.
+// ParseChunkKey is the inverse of ChunkKey. It returns ErrForeignKey for any other key.
 func ParseChunkKey(key string) (record.Revision, error) { return parseKey(ChunkPrefix, key) }
 
-// ParseSnapshotKey is the inverse of SnapshotKey. Another key is an ErrForeignKey.
+// ParseSnapshotKey is the inverse of SnapshotKey. It returns ErrForeignKey for any other key.
 func ParseSnapshotKey(key string) (record.Revision, error) { return parseKey(SnapshotPrefix, key) }
 
-// parseKey is the inverse of ChunkKey and SnapshotKey. Anything else under the
-// prefixes is an error rather than passed over: a file that a person or a tool put
-// there may be a chunk under a wrong name, and a gap that nobody can explain.
+// parseKey is the inverse of ChunkKey and SnapshotKey. Other keys are errors, and are not skipped: such an object may
+// be a renamed chunk, and skipping it would leave an unexplained gap.
 func parseKey(prefix, key string) (record.Revision, error) {
 	name, ok := strings.CutPrefix(key, prefix)
 	digits, ok2 := strings.CutSuffix(name, suffix)
@@ -48,14 +47,14 @@ type slot struct {
 	size  int64
 }
 
-// listPage lists up to a page of the keys of revisions above after.
+// listPage lists one page of the keys under prefix whose revision is greater than after.
 func (l *Log) listPage(ctx context.Context, prefix string, after record.Revision, limit, attempts int) (slots []slot, more bool, err error) {
 	var page objectstore.Page
 	err = l.retry(ctx, "list", attempts, func() (err error) {
 		page, err = l.store.List(ctx, prefix, prefix+after.Key()+suffix, limit)
 		if n := len(page.Objects); err == nil && n > 0 && !page.More && prefix == ChunkPrefix {
 			var fenced bool
-			if fenced, err = HoldsFence(ctx, l.store, page.Objects[n-1]); fenced { // readers see the log end there
+			if fenced, err = HoldsFence(ctx, l.store, page.Objects[n-1]); fenced { // for readers, the log ends before the fence
 				page.Objects = page.Objects[:n-1]
 			}
 		}
@@ -74,7 +73,7 @@ func (l *Log) listPage(ctx context.Context, prefix string, after record.Revision
 	return slots, page.More && len(slots) > 0, nil
 }
 
-// snapshots lists the revisions of all snapshots, ascending. There are few.
+// snapshots returns the revisions of all snapshots, in ascending order. A bucket holds only a few.
 func (l *Log) snapshots(ctx context.Context) (revs []record.Revision, err error) {
 	var listed Snapshots
 	err = l.retry(ctx, "list", readAttempts, func() (err error) {
@@ -91,20 +90,18 @@ func (l *Log) snapshots(ctx context.Context) (revs []record.Revision, err error)
 	return revs, err
 }
 
-// locateSpan is the number of revisions below its target that locate looks at first:
-// they can't be more slots than fit on one page.
+// locateSpan is the number of revisions that locate searches first. Their slots always fit on one page of a listing.
 const locateSpan = 1000
 
-// locate finds the last slot above floor and up to target. Object storage lists only
-// forwards, so it looks at ever wider spans below target, instead of listing a log
-// of any length from its beginning.
+// locate finds the last occupied slot in (floor, target]. Object stores list only forwards, so it searches growing
+// ranges below target, to avoid listing a long log from the start.
 func (l *Log) locate(ctx context.Context, floor, target record.Revision) (found slot, ok bool, err error) {
 	if floor >= target {
 		return slot{}, false, nil
 	}
 	for span := record.Revision(locateSpan); ; span *= 64 {
 		from := floor
-		if span < (target-floor)/64 { // far from the end, and from overflow
+		if span < (target-floor)/64 { // span is still far from floor, and can't overflow
 			from = target - span
 		}
 		found, ok, err = l.lastIn(ctx, from, target)

@@ -28,7 +28,7 @@ func TestParseKey(t *testing.T) {
 	}
 }
 
-// FuzzParseKey: what is accepted is exactly what is made.
+// FuzzParseKey checks that the parser accepts only keys that Netsy generates.
 func FuzzParseKey(f *testing.F) {
 	f.Add(ChunkKey(1))
 	f.Add("chunks/00000000000000000001.netsy")

@@ -8,19 +8,19 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// File is a chunk or a snapshot as a listing shows it. Nothing says yet that it is sound.
+// File is a listed chunk or snapshot. Its contents have not been verified.
 type File struct {
 	Revision record.Revision // a chunk's first, a snapshot's last
 	objectstore.Info
 }
 
-// Snapshots is what lies below SnapshotPrefix.
+// Snapshots is a listing of SnapshotPrefix.
 type Snapshots struct {
 	Files   []File             // ascending
-	Foreign []objectstore.Info // keys that Netsy doesn't make
+	Foreign []objectstore.Info // objects with names that Netsy never creates
 }
 
-// ListSnapshots is the one listing of snapshots. It repeats no request.
+// ListSnapshots lists all snapshots. It does not retry.
 func ListSnapshots(ctx context.Context, st objectstore.Store) (s Snapshots, err error) {
 	err = objectstore.ListAll(ctx, st, SnapshotPrefix, "", func(o objectstore.Info) error {
 		if rev, err := ParseSnapshotKey(o.Key); err == nil {
@@ -33,7 +33,8 @@ func ListSnapshots(ctx context.Context, st objectstore.Store) (s Snapshots, err 
 	return s, err
 }
 
-// Strict returns the snapshots for a caller that decides by them: a foreign key is an ErrForeignKey.
+// Strict returns the snapshots, or ErrForeignKey if the listing has a foreign object. Callers that base decisions on
+// the listing use it instead of Files.
 func (s Snapshots) Strict() ([]File, error) {
 	if len(s.Foreign) > 0 {
 		_, err := ParseSnapshotKey(s.Foreign[0].Key)
@@ -42,20 +43,20 @@ func (s Snapshots) Strict() ([]File, error) {
 	return s.Files, nil
 }
 
-// FreedUpTo returns the revision up to which an empty slot is no gap: that of the second-newest snapshot, or the origin
-// of the history. If the origin is unknown, and so negative, a lone snapshot is taken for it.
+// FreedUpTo returns the revision up to which slots may legitimately be empty: the second-newest snapshot, or the origin
+// of the history. A negative origin means unknown; a single snapshot is then assumed to be the origin.
 func FreedUpTo(snapshots []File, origin record.Revision) record.Revision {
 	switch n := len(snapshots); {
 	case n >= 2:
-		return max(snapshots[n-2].Revision, origin) // older snapshots lie before the origin of a rebuilt bucket
+		return max(snapshots[n-2].Revision, origin) // in a rebuilt bucket, snapshots may predate the origin
 	case n == 1 && origin < 0:
 		return snapshots[0].Revision
 	}
 	return max(origin, 0)
 }
 
-// EachPage passes the slots above a revision that hold an object to fn, ascending, for as long as fn wants more. It
-// leaves out foreign keys.
+// EachPage calls fn with each page of occupied slots above revision after, in ascending order, until fn returns false
+// or an error. It skips foreign keys.
 func EachPage(ctx context.Context, st objectstore.Store, after record.Revision, fn func([]File) (more bool, err error)) error {
 	for key := ChunkKey(after); ; {
 		var page objectstore.Page

@@ -1,6 +1,5 @@
-// Package objectlog is the chain of chunks in object storage: the system of record,
-// and the one place where a race between Primaries is decided. DESIGN.md has the
-// reasons; the rules are in chain.go.
+// Package objectlog reads and extends the chain of chunks in object storage. The chain is the system of record, and
+// decides every race between Primaries. See DESIGN.md for the reasoning, and chain.go for the rules.
 package objectlog
 
 import (
@@ -16,8 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Log reads the chain and makes its writers. It holds no state of its own and is safe
-// for concurrent use.
+// Log reads the chain and creates its writers. It is stateless and safe for concurrent use.
 type Log struct {
 	store     objectstore.Store
 	logger    hclog.Logger
@@ -27,27 +25,25 @@ type Log struct {
 	newID     func() datafile.ChunkID
 }
 
-// Options of a Log. The zero value works.
+// Options configures a Log. The zero value is valid.
 type Options struct {
-	Logger  hclog.Logger // nil = none
-	Metrics *Metrics     // nil = not registered
+	Logger  hclog.Logger // optional
+	Metrics *Metrics     // optional
 
-	// ReadAhead bounds the bytes of chunks that Read holds beyond the one it is
-	// passing on; 0 = 32 MiB, eight full chunks.
+	// ReadAhead limits the bytes that Read downloads ahead of its caller. The default is 32 MiB, or eight full chunks.
 	ReadAhead int64
 
-	// Won is called with each chunk that a Writer has appended. It must not block. nil: nobody is told.
+	// Won, if set, is called with each chunk that a Writer has appended. It must not block.
 	Won func(ChunkInfo)
 }
 
 const (
 	defaultReadAhead = 32 << 20
-	// maxChunkObject bounds the object of one chunk: nothing compresses to more than
-	// its own size and a little.
+	// maxChunkObject is the maximum stored size of a chunk. It allows for incompressible data, which grows slightly.
 	maxChunkObject = datafile.MaxChunkSize + datafile.MaxChunkSize/128 + datafile.MaxHeaderSize
 )
 
-// New makes a Log over store.
+// New returns a Log backed by store.
 func New(store objectstore.Store, o Options) *Log {
 	l := &Log{store: store, logger: o.Logger, metrics: o.Metrics, readAhead: o.ReadAhead, won: o.Won, newID: randomID}
 	if l.logger == nil {
@@ -65,25 +61,25 @@ func New(store objectstore.Store, o Options) *Log {
 // Store returns the store that holds the log.
 func (l *Log) Store() objectstore.Store { return l.store }
 
-// Chunk is one chunk of the chain, verified.
+// Chunk is a decoded and verified chunk.
 type Chunk struct {
 	Header  datafile.Header
 	Info    ChunkInfo
 	Records []record.Record
 }
 
-// ChunkInfo says what and whose a chunk is.
+// ChunkInfo describes a chunk and its writer.
 type ChunkInfo struct {
 	Key       string
 	First     record.Revision
-	Last      record.Pos   // of its last record
-	Epoch     record.Epoch // the header's: of the Primary's term that uploaded it
+	Last      record.Pos   // position of the last record
+	Epoch     record.Epoch // epoch of the Primary that uploaded the chunk
 	LeaderID  string
 	ID        datafile.ChunkID
 	Records   int
-	Size      int64 // bytes of the object
+	Size      int64 // stored size in bytes
 	CreatedAt time.Time
-	KeyID     datafile.KeyID // of the data key; zero: the chunk is plain
+	KeyID     datafile.KeyID // the data key; zero if the chunk is not encrypted
 }
 
 // End is where the chain ends.
@@ -97,13 +93,12 @@ type End struct {
 	Chunk ChunkInfo
 }
 
-// readAttempts bounds how often a read is tried.
+// readAttempts is the retry limit for reads.
 const readAttempts = retry.Attempts
 
 func pause(ctx context.Context, n int) error { return retry.Pause(ctx, n) }
 
-// retry does a read until it succeeds, fails for good, was tried for long enough
-// (attempts 0: no bound), or ctx ends.
+// retry calls retry.Do, and logs and counts each retry. If attempts is 0, there is no limit.
 func (l *Log) retry(ctx context.Context, op string, attempts int, fn func() error) error {
 	return retry.Do(ctx, attempts, func(attempt int, err error) {
 		l.metrics.retries.WithLabelValues(op).Inc()

@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// benchRun is run with values of 1 KiB that compress about as text does.
+// benchRun is like run, with 1 KiB values that compress about as well as text.
 func benchRun(first record.Revision, n int) []record.Record {
 	rng := rand.New(rand.NewPCG(1, 2))
 	recs := run(1, first, n)
@@ -24,7 +24,7 @@ func benchRun(first record.Revision, n int) []record.Record {
 	return recs
 }
 
-// sink takes objects and keeps the last one.
+// sink is a store that keeps only the last object written.
 type sink struct {
 	objectstore.Store
 	puts int
@@ -40,8 +40,7 @@ func (s *sink) List(context.Context, string, string, int) (objectstore.Page, err
 	return objectstore.Page{}, nil
 }
 
-// BenchmarkMicroLogAppend is one chunk of so many records of 1 KiB won in the object log,
-// with a store that answers at once.
+// BenchmarkMicroLogAppend measures appending one chunk of 1 KiB records to a store without latency.
 func BenchmarkMicroLogAppend(b *testing.B) {
 	for _, n := range []int{1, 64, 1024} {
 		b.Run(fmt.Sprintf("records=%d", n), func(b *testing.B) {
@@ -67,8 +66,7 @@ func BenchmarkMicroLogAppend(b *testing.B) {
 	}
 }
 
-// BenchmarkMicroLogRead is reading a log of 64 chunks of 64 records of 1 KiB, as a start
-// does, from memory.
+// BenchmarkMicroLogRead measures reading 64 chunks of 64 records of 1 KiB from memory, as a starting node would.
 func BenchmarkMicroLogRead(b *testing.B) {
 	const chunks, per = 64, 64
 	s := memstore.New(nil)

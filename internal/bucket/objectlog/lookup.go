@@ -9,17 +9,17 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Lookup is what the bucket has of one revision.
+// Lookup is the result of searching the bucket for one revision.
 type Lookup struct {
-	Record      *record.Record  // the revision's first record; nil: no chunk holds it
-	Snapshot    record.Revision // the newest one; 0: none. If it is at or above the revision, Record proves nothing
+	Record      *record.Record  // the revision's first record; nil if no chunk holds it
+	Snapshot    record.Revision // the newest snapshot, or 0. If it covers the revision, Record can't be trusted
 	AnyChunk    bool
 	LaterChunks bool // a chunk begins after the revision
 }
 
-// Lookup looks for a revision without following the chain, so it also works in a log with holes. The order of its
-// requests matters: a chunk that is appended meanwhile must not look like one behind a hole, and a chunk that is freed
-// meanwhile must be explained by a snapshot.
+// Lookup searches for a revision without following the chain, so it also works in a log with gaps. The order of its
+// requests matters: a concurrent append must not look like a chunk after a gap, and a concurrently freed chunk must be
+// covered by a listed snapshot.
 func (l *Log) Lookup(ctx context.Context, rev record.Revision) (Lookup, error) {
 	later, _, err := l.listPage(ctx, ChunkPrefix, rev, 1, readAttempts)
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-// Metrics of the object log.
+// Metrics holds the object log's Prometheus metrics.
 type Metrics struct {
 	appended      prometheus.Counter
 	appendedBytes prometheus.Counter
@@ -18,7 +18,7 @@ type Metrics struct {
 	readBytes     prometheus.Counter
 }
 
-// NewMetrics makes the metrics and registers them, unless reg is nil.
+// NewMetrics creates the metrics, and registers them unless reg is nil.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	f := promauto.With(reg)
 	counter := func(name, help string) prometheus.CounterOpts {

@@ -8,17 +8,14 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// This file downloads objects ahead of a reader that needs them in order, so that the reader is limited by
-// bandwidth and not by round trips.
-
-// With a bucket that takes 30 ms for a request and 200 ms for one in fifty, these bounds let objectlog.Log.Read pass on
-// about 3,000 small chunks a second (TestReadOfADistantBucket). With 16 for both it is 200.
+// If requests take 30 ms, and one in fifty takes 200 ms, these limits let Log.Read deliver about 3,000 small chunks a
+// second (TestReadOfADistantBucket). With both limits at 16, it delivers 200.
 const (
-	// Requests bounds the downloads in flight. At 30 ms a request that stays below the 5,500 reads a second that S3
-	// serves for one prefix.
+	// Requests limits the downloads in flight. At 30 ms per request, the rate stays below S3's limit of 5,500 reads a
+	// second for one prefix.
 	Requests = 128
-	// window bounds the objects that the reader has not yet taken. It is far more than Requests, so that the other
-	// downloads go on while the reader waits for a slow one, and so that the next page of a listing is asked for early.
+	// window limits the objects queued for the reader. It is much larger than Requests, so that other downloads
+	// continue while the reader waits for a slow one, and so that the next page of the listing is requested early.
 	window = 2048
 )
 
@@ -32,18 +29,19 @@ type PrefetchSource[T any] struct {
 	Memory int64
 }
 
-// Prefetcher is the downloads of one reader.
+// Prefetcher downloads objects ahead of a reader that needs them in order, so that the reader is limited by bandwidth
+// instead of latency.
 type Prefetcher[T any] struct {
 	source    PrefetchSource[T]
 	cancel    context.CancelFunc
 	wg        sync.WaitGroup
 	downloads chan *Download[T]
-	err       error // of List; set before downloads is closed
+	err       error // List's error; set before downloads is closed
 	requests  *semaphore.Weighted
 	memory    *semaphore.Weighted
 }
 
-// Download is one object on its way.
+// Download is the pending or finished download of one object.
 type Download[T any] struct {
 	Object T
 
@@ -54,7 +52,7 @@ type Download[T any] struct {
 	err    error
 }
 
-// Prefetch begins to list and to download. The caller must close the Queue.
+// Prefetch starts listing and downloading. The caller must close the Prefetcher.
 func Prefetch[T any](ctx context.Context, source PrefetchSource[T]) *Prefetcher[T] {
 	q := &Prefetcher[T]{
 		source: source, downloads: make(chan *Download[T], window),
@@ -101,16 +99,16 @@ func (q *Prefetcher[T]) All() iter.Seq[*Download[T]] {
 	}
 }
 
-// Err returns the error of Source.List. It may be called only after All has ended by itself.
+// Err returns the error of PrefetchSource.List. It may be called only after All has been exhausted.
 func (q *Prefetcher[T]) Err() error { return q.err }
 
-// Close cancels the remaining downloads, and waits for the Queue's goroutines.
+// Close cancels the remaining downloads, and waits for their goroutines.
 func (q *Prefetcher[T]) Close() {
 	q.cancel()
 	q.wg.Wait()
 }
 
-// Wait returns the result of Source.Get once the download has finished.
+// Wait returns the result of PrefetchSource.Get once the download has finished.
 func (d *Download[T]) Wait() ([]byte, error) {
 	<-d.done
 	return d.body, d.err

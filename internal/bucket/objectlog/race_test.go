@@ -23,10 +23,9 @@ var (
 	raceSeeds = flag.Uint64("race.seeds", 150, "number of seeds of TestRacingTerms")
 )
 
-// TestRacingTerms lets the Primaries of several epochs work on one bucket at the same
-// time, as only deposed ones that don't know it can, while writes get lost, are
-// answered wrongly or land much later, and a compactor frees slots at any time.
-// What a writer was told must be true of the history in the end.
+// TestRacingTerms runs Primaries of several epochs on one bucket, as if the older ones had not noticed being deposed.
+// Writes are lost, get wrong responses or arrive late, and a compactor frees slots at random times. Every writer's
+// results must match the final history.
 func TestRacingTerms(t *testing.T) {
 	first, last := uint64(1), *raceSeeds
 	if *raceSeed != 0 {
@@ -36,13 +35,13 @@ func TestRacingTerms(t *testing.T) {
 	for seed := first; seed <= last; seed++ {
 		synctest.Test(t, func(t *testing.T) {
 			defer func() {
-				if t.Failed() { // that ends the test around it too
+				if t.Failed() { // the failure also stops the parent test
 					t.Logf("again with: go test -run TestRacingTerms -race.seed=%d", seed)
 				}
 			}()
 			r := newRace(t, seed)
 			r.run()
-			r.judge()
+			r.check()
 			for k, v := range r.counts {
 				total[k] += v
 			}
@@ -60,13 +59,13 @@ type race struct {
 	t   *testing.T
 	mem *memstore.Store
 
-	mu     sync.Mutex // over everything below
+	mu     sync.Mutex // guards the fields below
 	rng    *rand.Rand
 	lates  []*fault.Late
 	won    []ChunkInfo
 	lost   []lostSlot
 	counts map[string]int
-	merged []record.Pos // what snapshots hold, from revision 1 on
+	merged []record.Pos // the records in snapshots, starting at revision 1
 }
 
 type lostSlot struct {
@@ -106,7 +105,7 @@ func (r *race) run() {
 		others.Go(func() {
 			for ctx.Err() == nil {
 				r.idle(3 * time.Second)
-				_, _ = late.Land(ctx) // nobody hears of it
+				_, _ = late.Land(ctx) // the writer never learns the result
 			}
 		})
 	}
@@ -119,7 +118,7 @@ func (r *race) run() {
 	terms.Wait()
 	cancel()
 	others.Wait()
-	for _, late := range r.lates { // the last ones, long after everybody has gone
+	for _, late := range r.lates { // deliver the remaining writes after all writers have exited
 		for ok := true; ok; {
 			ok, _ = late.Land(r.t.Context())
 		}
@@ -138,14 +137,14 @@ func (r *race) faulty(late *fault.Late) objectstore.Store {
 	)
 }
 
-// term is a Primary: it reads the log, stops at a higher epoch, adopts lower ones.
+// term acts as a Primary: it reads the log, stops if it finds a higher epoch, and adopts chunks of lower epochs.
 func (r *race) term(ctx context.Context, epoch record.Epoch, s objectstore.Store) {
 	l := New(s, Options{})
 	for range 20 {
 		end, err := l.Read(ctx, r.newestSnapshot(), func(Chunk) error { return nil })
 		switch {
 		case errors.Is(err, ErrGap), errors.Is(err, ErrSuperseded), objectstore.Retryable(err):
-			continue // the compactor was here
+			continue // the compactor freed a slot
 		case err != nil:
 			r.t.Errorf("epoch %d: reading: %v", epoch, err)
 			return
@@ -161,7 +160,7 @@ func (r *race) term(ctx context.Context, epoch record.Epoch, s objectstore.Store
 	}
 }
 
-// extend appends until something ends it, and says whether to adopt and go on.
+// extend appends a few chunks, and reports whether the term should adopt another writer's chunk and continue.
 func (r *race) extend(ctx context.Context, w *Writer) (adopt bool) {
 	for range 8 {
 		ctx, cancel := context.WithTimeout(ctx, time.Duration(100+r.intn(4000))*time.Millisecond)
@@ -206,8 +205,8 @@ func (r *race) newestSnapshot() record.Revision {
 	return revs[len(revs)-1]
 }
 
-// compact does what the compactor will do: a snapshot at the chain's end, then the
-// chunks behind the second newest deleted, the first of each term overwritten.
+// compact imitates the compactor. It writes a snapshot at the end of the chain, and deletes the chunks that the
+// second-newest snapshot covers. The first chunk of each term becomes a tombstone instead.
 func (r *race) compact(ctx context.Context) {
 	before := r.newestSnapshot()
 	var grown []record.Pos
@@ -255,8 +254,8 @@ func (r *race) free(ctx context.Context, upTo record.Revision) {
 	}
 }
 
-// judge holds what writers were told against the history: snapshots, then the chain.
-func (r *race) judge() {
+// check compares the writers' results with the final history, which is the snapshots followed by the chain.
+func (r *race) check() {
 	history := r.merged
 	after := r.newestSnapshot()
 	_, err := New(r.mem, Options{}).Read(r.t.Context(), after, func(c Chunk) error {

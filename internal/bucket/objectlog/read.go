@@ -10,23 +10,20 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Read passes the chain's chunks that hold revisions above after to fn, in order and
-// whole: the first may begin at or below after. It checks that each follows the one
-// before, and that the chain really ends where it seems to. It returns where that is; with
-// an error the end means nothing.
+// Read calls fn, in order, with each chunk that holds revisions greater than after, and returns the end of the chain.
+// Chunks are delivered whole, so the first may include earlier revisions. Read checks that each chunk continues the
+// previous one, and that the chain really ends at the first empty slot. On error, the returned End is meaningless.
 //
-// after is 0, the revision of a snapshot, or a revision up to which the caller is
-// known to agree with the log; the end may be below it. Chunks are downloaded ahead
-// in parallel, fn is called from the caller's goroutine. Read stops at fn's first error
-// and returns it as it is.
+// The revision after must be 0, a snapshot's revision, or one up to which the caller is known to agree with the log.
+// The log may end below it. Downloads run in parallel, but fn runs on the caller's goroutine. Read stops at fn's first
+// error and returns it unwrapped.
 //
-// What fn is given is the log: a chunk is passed on only once a listing, made after it
-// was read, has shown that no slot read so far can have been freed before. That takes
-// one listing for each 32 MiB of records. So fn may keep what it got, whatever
-// becomes of the rest.
+// A chunk is delivered only once a listing, made after its download, has shown that no slot read so far can have been
+// freed. This costs one listing per 32 MiB of records. So every delivered chunk is part of the log, even if Read fails
+// later.
 //
-// Errors that mean damage or interference are *ChainError or datafile.ErrCorrupt. What
-// slots hold that may have been freed meanwhile is neither: then it is ErrSuperseded.
+// Damage or tampering is reported as a *ChainError or datafile.ErrCorrupt. If the affected slot may have been freed
+// during the read, the error is ErrSuperseded instead.
 func (l *Log) Read(ctx context.Context, after record.Revision, fn func(Chunk) error) (End, error) {
 	snapshots, err := l.snapshots(ctx)
 	if err != nil {
@@ -42,33 +39,33 @@ func (l *Log) Read(ctx context.Context, after record.Revision, fn func(Chunk) er
 	if err := r.follow(ctx); err != nil {
 		return r.chain.end, err
 	}
-	// Slot r.chain.next was missing; only a listing made after that can tell why.
+	// Slot r.chain.next was empty. Only a later listing can distinguish the end of the log from a freed slot.
 	if snapshots, err = l.snapshots(ctx); err != nil {
 		return r.chain.end, err
 	}
 	if err := checkEnd(r.floor, r.chain.next, snapshots); err != nil {
 		return r.chain.end, err
 	}
-	return r.chain.end, r.pass()
+	return r.chain.end, r.deliver()
 }
 
-// reading is one Read.
+// reading is the state of one call of Read.
 type reading struct {
 	log   *Log
 	after record.Revision
-	floor record.Revision // every slot that was looked at is above it
+	floor record.Revision // all slots read so far are above this revision
 	fn    func(Chunk) error
 	chain chain
 
 	page []slot // listed and not yet read
-	more bool   // the listing goes on behind page
+	more bool   // the listing continues after page
 
-	unproven []Chunk // read, and not yet passed on
-	weight   int     // of them in memory, about
+	unproven []Chunk // read, but not yet delivered
+	weight   int     // approximate memory used by unproven
 }
 
-// start finds where the chain is to be joined. Mostly that is the slot right behind
-// after; else the chunk that holds after, or the one that the chain ends with.
+// start finds the point at which to enter the chain. Usually that is slot r.after+1. Otherwise it is the chunk that
+// contains r.after, or the last chunk.
 func (r *reading) start(ctx context.Context, snapshot record.Revision) (err error) {
 	if r.page, r.more, err = r.log.listPage(ctx, ChunkPrefix, r.after, 0, readAttempts); err != nil {
 		return err
@@ -90,15 +87,15 @@ func (r *reading) start(ctx context.Context, snapshot record.Revision) (err erro
 	}
 }
 
-// join enters the chain at a chunk that begins at or below after.
+// join enters the chain at a chunk that begins at or below r.after.
 func (r *reading) join(ctx context.Context, first record.Revision) error {
-	// This slot may have been freed when the ones above after can't have been.
+	// This slot may have been freed even if the slots above r.after cannot have been.
 	r.floor = min(r.floor, first-1)
 	ch, err := r.log.getChunk(ctx, first)
 	if err != nil {
-		return r.doubt(ctx, missing(first, err))
+		return r.classifyFailure(ctx, missing(first, err))
 	}
-	r.chain.reach(ch.Info)
+	r.chain.advance(ch.Info)
 	if ch.Info.Last.Revision > r.after {
 		return r.hold(ctx, ch)
 	}
@@ -113,7 +110,7 @@ func (r *reading) joinSnapshot(ctx context.Context, last record.Revision) error 
 		return err
 	})
 	if err != nil {
-		return r.doubt(ctx, err)
+		return r.classifyFailure(ctx, err)
 	}
 	r.chain.next = last + 1
 	r.chain.end.Last = record.Pos{Epoch: h.Epoch, Revision: last}
@@ -121,7 +118,7 @@ func (r *reading) joinSnapshot(ctx context.Context, last record.Revision) error 
 	return nil
 }
 
-// follow reads the listed chunks in order until the listing shows no more. Its goroutines end before it returns.
+// follow reads all listed chunks in order. It waits for its goroutines before it returns.
 func (r *reading) follow(ctx context.Context) error {
 	q := Prefetch(ctx, PrefetchSource[record.Revision]{
 		List: r.list, Memory: r.log.readAhead,
@@ -133,7 +130,7 @@ func (r *reading) follow(ctx context.Context) error {
 	for d := range q.All() {
 		ch, err := r.link(ctx, d)
 		if err != nil {
-			return r.doubt(ctx, err)
+			return r.classifyFailure(ctx, err)
 		}
 		r.log.metrics.read.Inc()
 		r.log.metrics.readBytes.Add(float64(ch.Info.Size))
@@ -169,7 +166,7 @@ func (r *reading) link(ctx context.Context, d *Download[record.Revision]) (Chunk
 	if err != nil {
 		return Chunk{}, missing(first, err)
 	}
-	if err := r.chain.place(first, ChunkKey(first)); err != nil {
+	if err := r.chain.checkSlot(first, ChunkKey(first)); err != nil {
 		return Chunk{}, err
 	}
 	ch, err := decodeChunk(first, body, encryption.Keys(ctx, r.log.store))
@@ -179,7 +176,7 @@ func (r *reading) link(ctx context.Context, d *Download[record.Revision]) (Chunk
 	return ch, r.chain.add(&ch)
 }
 
-// missing: a slot that a listing showed was freed since.
+// missing turns ErrNotFound for a listed slot into ErrGap: the slot was freed after the listing.
 func missing(first record.Revision, err error) error {
 	if errors.Is(err, objectstore.ErrNotFound) {
 		return gap(first, "the listing that showed it before")
@@ -187,30 +184,30 @@ func missing(first record.Revision, err error) error {
 	return err
 }
 
-// doubt says what it means that the log can't be followed. A slot that may have been freed
-// may be empty, or hold what a deposed writer left, which fits nothing: that is no damage,
-// and no news. Only a listing made after it was read can tell.
-func (r *reading) doubt(ctx context.Context, err error) error {
+// classifyFailure returns ErrSuperseded instead of err if a new listing shows that the slots read may have been freed.
+// A freed slot may be empty, or hold an unrelated chunk from a deposed writer, and neither is damage.
+func (r *reading) classifyFailure(ctx context.Context, err error) error {
 	// A deposed writer may have used a key that is retired.
 	if !errors.As(err, new(*ChainError)) && !errors.Is(err, objectstore.ErrNotFound) && !Damaged(err) && !errors.Is(err, datafile.ErrKey) {
 		return err // nothing was read
 	}
-	if why := r.trust(ctx); why != nil {
+	if why := r.checkNotFreed(ctx); why != nil {
 		return why
 	}
 	return err
 }
 
-// Chunks and bytes of memory that wait for a listing: so many that it doesn't show, and as
-// much as the read-ahead takes.
+// Limits on the chunks buffered between two listings of the snapshots. They make the cost of the listings negligible,
+// and use as much memory as the read-ahead.
 const (
 	maxUnproven      = 1000
 	maxUnprovenBytes = defaultReadAhead
-	// recordWeight is what a record takes beside its key and value.
+	// recordWeight is the memory overhead of a record, excluding its key and value.
 	recordWeight = 256
 )
 
-// hold keeps a chunk until it is proven to be the log's; it has that done now and then.
+// hold buffers ch. When the buffer is full, it confirms that the buffered chunks are part of the log, and delivers
+// them.
 func (r *reading) hold(ctx context.Context, ch Chunk) error {
 	r.unproven = append(r.unproven, ch)
 	for i := range ch.Records {
@@ -219,15 +216,14 @@ func (r *reading) hold(ctx context.Context, ch Chunk) error {
 	if len(r.unproven) < maxUnproven && r.weight < maxUnprovenBytes {
 		return nil
 	}
-	if err := r.trust(ctx); err != nil {
+	if err := r.checkNotFreed(ctx); err != nil {
 		return err
 	}
-	return r.pass()
+	return r.deliver()
 }
 
-// trust says by an error that some slot that was looked at may have been freed before, or that
-// it can't tell.
-func (r *reading) trust(ctx context.Context) error {
+// checkNotFreed lists the snapshots, and returns ErrSuperseded if any slot read so far may have been freed.
+func (r *reading) checkNotFreed(ctx context.Context) error {
 	snapshots, err := r.log.snapshots(ctx)
 	if err != nil {
 		return err
@@ -235,8 +231,8 @@ func (r *reading) trust(ctx context.Context) error {
 	return checkStart(r.floor, snapshots)
 }
 
-// pass passes on what was held.
-func (r *reading) pass() error {
+// deliver passes the buffered chunks to r.fn.
+func (r *reading) deliver() error {
 	for i := range r.unproven {
 		if err := r.fn(r.unproven[i]); err != nil {
 			return err
@@ -247,9 +243,8 @@ func (r *reading) pass() error {
 	return nil
 }
 
-// Holds says whether the chunk that begins at first ends at pos: whether the log still
-// agrees with a position that was remembered as being in it. It costs one read of that
-// chunk. A slot that is missing or holds a tombstone is no agreement.
+// Holds reports whether the chunk in slot first ends at pos, which confirms that the log still contains a remembered
+// position. It reads that one chunk. It returns false for an empty slot or a tombstone.
 func (l *Log) Holds(ctx context.Context, first record.Revision, pos record.Pos) (bool, error) {
 	ch, err := l.getChunk(ctx, first)
 	switch {
@@ -261,9 +256,8 @@ func (l *Log) Holds(ctx context.Context, first record.Revision, pos record.Pos) 
 	return ch.Info.Last == pos, nil
 }
 
-// Splits says whether a chunk begins at or below rev and goes on above it. A snapshot
-// must not end there: the chain goes on behind a snapshot at the revision after it, where
-// this log has no slot.
+// Splits reports whether one chunk contains both rev and rev+1. A snapshot must not end at such a revision, because
+// readers would continue at slot rev+1, which does not exist.
 func (l *Log) Splits(ctx context.Context, rev record.Revision) (bool, error) {
 	s, ok, err := l.locate(ctx, 0, rev)
 	if err != nil || !ok {
@@ -271,7 +265,7 @@ func (l *Log) Splits(ctx context.Context, rev record.Revision) (bool, error) {
 	}
 	ch, err := l.getChunk(ctx, s.first)
 	switch {
-	case errors.Is(err, objectstore.ErrNotFound), errors.Is(err, ErrGap): // freed: a snapshot is above it
+	case errors.Is(err, objectstore.ErrNotFound), errors.Is(err, ErrGap): // the slot was freed, so a snapshot covers it
 		return false, nil
 	case err != nil:
 		return false, err

@@ -20,8 +20,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Where reading begins and what it finds, by what is in the bucket. The chain is
-// 1..3 of epoch 1, 4..6 and 7..9 of epoch 2 (headers: 1, 2, 3).
+// TestRead reads from various revisions in various buckets. The full chain has the chunks 1..3 in epoch 1, and 4..6 and
+// 7..9 in epoch 2. Their headers have the epochs 1, 2 and 3.
 func TestRead(t *testing.T) {
 	pos := func(rev record.Revision, e record.Epoch) record.Pos { return record.Pos{Epoch: e, Revision: rev} }
 	whole := func(t *testing.T, s objectstore.Store) {
@@ -33,7 +33,7 @@ func TestRead(t *testing.T) {
 		name    string
 		setup   func(t *testing.T, s objectstore.Store)
 		after   record.Revision
-		read    string // first revisions of the chunks passed on
+		read    string // first revisions of the delivered chunks
 		last    record.Pos
 		header  record.Epoch
 		err     error
@@ -155,14 +155,14 @@ func TestRead(t *testing.T) {
 	}
 }
 
-// The snapshots are listed after the missing slot was looked for: one that appears in
-// between, with its chunks deleted, must not make the chain seem to end below it.
+// Read must list the snapshots after it has found the empty slot. Otherwise a concurrent compaction would make the
+// chain appear to end early.
 func TestEndIsJudgedByALaterListing(t *testing.T) {
 	s := newSpy()
 	plant(t, s.inner, 1, run(1, 1, 3))
 	plant(t, s.inner, 1, run(1, 4, 3))
 	s.onList = func(_ context.Context, prefix string) (bool, error) {
-		if prefix == ChunkPrefix { // the compactor is done just before this
+		if prefix == ChunkPrefix { // the compactor finishes just before this listing
 			remove(t, s.inner, ChunkKey(4))
 			plantSnapshot(t, s.inner, record.Pos{Epoch: 1, Revision: 6})
 		}
@@ -173,7 +173,7 @@ func TestEndIsJudgedByALaterListing(t *testing.T) {
 	}
 }
 
-// A reader so slow that two snapshots pass it can't trust what it read.
+// A reader that is overtaken by two snapshots can't trust the chunks that it has read.
 func TestReadIsSupersededWhileItRuns(t *testing.T) {
 	s := newSpy()
 	plant(t, s.inner, 1, run(1, 1, 9))
@@ -204,8 +204,8 @@ func TestChunkDeletedBetweenListingAndReadingIsAGap(t *testing.T) {
 	}
 }
 
-// Many chunks, over several pages, with downloads finishing in any order and failing
-// now and then, little read-ahead: all come, in order, once.
+// Every chunk is delivered once and in order, despite a listing of several pages, a small read-ahead, and downloads
+// that fail or finish out of order.
 func TestReadAheadKeepsOrder(t *testing.T) {
 	const chunks = 2500
 	s := newSpy()
@@ -313,9 +313,8 @@ func TestHolds(t *testing.T) {
 	}
 }
 
-// TestNothingIsPassedOnBeforeItIsProven: a reader is paused within a read; meanwhile two
-// snapshots are made, the slot that it reads next is freed and filled by a deposed writer.
-// It must not hear of what that one left, not even before the error.
+// While a reader is paused, two snapshots are written, and its next slot is freed and then refilled by a deposed
+// writer. Read must fail without delivering that writer's chunk.
 func TestNothingIsPassedOnBeforeItIsProven(t *testing.T) {
 	s := newSpy()
 	plant(t, s.inner, 1, run(1, 1, 1))
@@ -338,9 +337,8 @@ func TestNothingIsPassedOnBeforeItIsProven(t *testing.T) {
 	}
 }
 
-// TestTheSlotThatIsJoinedCounts: reading begins behind revision 2, at the slot that holds
-// it. That slot may be freed as soon as two snapshots are at or above it, one of which may be
-// the one that reading began behind.
+// A read after revision 2 enters the chain at the slot that holds that revision. The slot may be freed as soon as two
+// snapshots cover it, including the snapshot that the read started from.
 func TestTheSlotThatIsJoinedCounts(t *testing.T) {
 	s := newSpy()
 	plant(t, s.inner, 1, run(1, 1, 1))
@@ -350,7 +348,7 @@ func TestTheSlotThatIsJoinedCounts(t *testing.T) {
 			plant(t, s.inner, 3, run(3, 3, 1))
 			plantSnapshot(t, s.inner, record.Pos{Epoch: 1, Revision: 2})
 			plantSnapshot(t, s.inner, record.Pos{Epoch: 3, Revision: 3})
-			plant(t, s.inner, 2, run(1, 2, 2)) // what a deposed writer had: one more than the log
+			plant(t, s.inner, 2, run(1, 2, 2)) // a deposed writer's chunk, one record longer than the original
 		}
 		return false, nil
 	}
@@ -363,11 +361,10 @@ func TestTheSlotThatIsJoinedCounts(t *testing.T) {
 	}
 }
 
-// TestWhatMayHaveBeenFreedIsNoDamage: whatever a reader finds in slots that may have been
-// freed since it began, deposed writers may have left there. Where none can have been freed
-// it is what it seems.
+// Invalid contents count as damage only if the slot cannot have been freed during the read. Otherwise a deposed writer
+// may have written them.
 func TestWhatMayHaveBeenFreedIsNoDamage(t *testing.T) {
-	const ahead = 4 // the slot that is read while it happens
+	const ahead = 4 // the slot that is being read when the bucket changes
 	for name, c := range map[string]struct {
 		after record.Revision
 		spoil func(t *testing.T, s objectstore.Store)
@@ -407,10 +404,10 @@ func TestWhatMayHaveBeenFreedIsNoDamage(t *testing.T) {
 				plant(t, s.inner, 1, run(1, 2, 1))
 				plant(t, s.inner, 2, run(2, 3, 1))
 				plant(t, s.inner, 2, run(2, ahead, 1))
-				plant(t, s.inner, 2, run(2, 6, 1)) // behind a gap, if nothing fills it
+				plant(t, s.inner, 2, run(2, 6, 1)) // follows a gap, unless the case fills it
 				plant(t, s.inner, 2, run(2, 5, 1))
 				if c.after == ahead {
-					remove(t, s.inner, ChunkKey(5)) // so that it looks for where to join
+					remove(t, s.inner, ChunkKey(5)) // forces Read to search for its entry point
 				}
 				var once sync.Once
 				s.onGet = func(context.Context, string) (bool, error) {
@@ -435,8 +432,7 @@ func TestWhatMayHaveBeenFreedIsNoDamage(t *testing.T) {
 	}
 }
 
-// TestSnapshotDeletedBeforeItIsJoined: reading begins behind one that is no longer among the
-// two that are never deleted.
+// The read starts from a snapshot that is no longer one of the newest two, and so can be deleted.
 func TestSnapshotDeletedBeforeItIsJoined(t *testing.T) {
 	s := newSpy()
 	plantSnapshot(t, s.inner, record.Pos{Epoch: 2, Revision: 6})
@@ -451,8 +447,7 @@ func TestSnapshotDeletedBeforeItIsJoined(t *testing.T) {
 	}
 }
 
-// TestDoubtWithoutAListing: where it can't be told whether something is damage, it isn't
-// called that.
+// If the listing fails, Read can't rule out a freed slot, and must not report damage.
 func TestDoubtWithoutAListing(t *testing.T) {
 	s := newSpy()
 	plant(t, s.inner, 1, run(1, 1, 2))
@@ -469,7 +464,7 @@ func TestDoubtWithoutAListing(t *testing.T) {
 	}
 }
 
-// TestLongChainsArePassedOnInPieces: what was read waits for a listing, not for the end.
+// Chunks are delivered after each listing, not only at the end of the log.
 func TestLongChainsArePassedOnInPieces(t *testing.T) {
 	s := newSpy()
 	const n = 2*maxUnproven + 3

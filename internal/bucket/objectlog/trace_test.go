@@ -18,8 +18,8 @@ import (
 
 var update = flag.Bool("update", false, "write the golden traces anew")
 
-// TestTraces holds the requests that each operation makes against testdata/traces.txt:
-// what an operation costs, and in which order it does things, shows in review.
+// TestTraces compares each operation's requests with testdata/traces.txt, so that changes to their number or order show
+// up in code review.
 func TestTraces(t *testing.T) {
 	var got strings.Builder
 	for _, c := range []struct {
@@ -59,7 +59,7 @@ func TestTraces(t *testing.T) {
 			return err
 		}},
 	} {
-		synctest.Test(t, func(t *testing.T) { // for the clock, which headers show
+		synctest.Test(t, func(t *testing.T) { // headers contain the time
 			mem, trace := memstore.New(nil), &fault.Trace{}
 			if c.setup != nil {
 				c.setup(t, mem)

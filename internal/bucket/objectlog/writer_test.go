@@ -48,7 +48,7 @@ func TestAppendExtendsTheChain(t *testing.T) {
 	}
 }
 
-// An ambiguous answer, in each of its ways, ends in knowing what is in the slot.
+// After every kind of ambiguous response, Append finds out who won the slot.
 func TestAppendSettlesAmbiguity(t *testing.T) {
 	foreign, err := datafile.EncodeChunk(datafile.Header{LeaderID: "node-b", Epoch: 9, ChunkID: "theirs"}, run(9, 1, 2))
 	if err != nil {
@@ -59,7 +59,7 @@ func TestAppendSettlesAmbiguity(t *testing.T) {
 		_, _ = s.inner.Put(context.Background(), key, body, objectstore.IfAbsent())
 	}
 	for name, c := range map[string]struct {
-		answers []put // to successive puts; then the store answers
+		answers []put // responses to successive PUTs; later PUTs reach the store
 		lost    bool
 		puts    int
 	}{
@@ -178,7 +178,7 @@ func TestAppendEndsWithItsContext(t *testing.T) {
 	}
 }
 
-// When nothing more can be learnt after an ambiguous answer, the answer says so.
+// If an ambiguous response can't be resolved, Append returns ErrOutcomeUnknown.
 func TestAppendKeepsAmbiguityThroughLaterErrors(t *testing.T) {
 	permanent := func(op, key string) error {
 		return objectstore.Errorf(objectstore.ErrPermanent, op, key, "access denied")
@@ -314,8 +314,8 @@ func TestAppendRefusesWhatDoesNotFollow(t *testing.T) {
 	}
 }
 
-// TestCutter: nothing is lost or moved, no revision is split, no run is empty, and a run
-// passes the threshold only by its last revision.
+// TestCutter checks that no record is lost or reordered, no revision is split, no run is empty, and only a run's last
+// revision exceeds the threshold.
 func TestCutter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var recs []record.Record

@@ -10,20 +10,20 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
-// document is what cas needs of one version of a document.
+// document identifies one version of a document.
 type document struct {
 	writeID string
 	version objectstore.Version
 }
 
-// retryTimeout is how long a write is sent again that is refused and has no effect: longer than the second that some stores
-// want between two writes of an object. The same write still holds then; starting over might not.
+// retryTimeout is how long put retries a write that had no effect. It exceeds the one second that some stores require
+// between writes to an object. Resending the same write remains valid, whereas the caller might not be able to start
+// over.
 const retryTimeout = 2 * time.Second
 
-// cas writes body under cond and finds out what came of it. read gives the
-// document as it is now (errors.Is ErrNotFound if it is absent). It returns the
-// version written, ErrConflict, ErrUnknownOutcome or the store's error, which then
-// means that nothing was written.
+// cas writes body under cond, and returns the new version. To resolve an ambiguous response it calls read, which
+// returns the current document or ErrNotFound. Any error other than ErrConflict and ErrUnknownOutcome means that
+// nothing was written.
 func (r *Registry) cas(ctx context.Context, key string, body []byte, writeID string, cond objectstore.Condition,
 	read func(context.Context) (document, error)) (objectstore.Version, error) {
 	v, err := r.put(ctx, key, body, cond)
@@ -37,8 +37,8 @@ func (r *Registry) cas(ctx context.Context, key string, body []byte, writeID str
 	}
 }
 
-// put sends a write, and repeats it for a while if the store throttles it. A lost answer doesn't end those repeats: a
-// caller that started over would write twice, and be throttled again.
+// put sends a write, and retries for up to retryTimeout if the store throttles it. A lost response doesn't stop the
+// retries, because a caller that started over would write twice and be throttled again.
 func (r *Registry) put(ctx context.Context, key string, body []byte, cond objectstore.Condition) (objectstore.Version, error) {
 	began := time.Now()
 	v, err := r.store.Put(ctx, key, body, cond)
@@ -58,8 +58,8 @@ func (r *Registry) put(ctx context.Context, key string, body []byte, cond object
 	return v, err
 }
 
-// resolve reads back after a lost reply, and after a refusal, which may be the
-// echo of our own success when a client library retried.
+// resolve reads the document back after a lost response or a failed precondition. The precondition also fails when a
+// client library retries our own successful write.
 func (r *Registry) resolve(ctx context.Context, key, writeID string, cond objectstore.Condition, cause error,
 	read func(context.Context) (document, error)) (objectstore.Version, error) {
 	now, err := read(ctx)
@@ -84,10 +84,9 @@ const (
 	conflict
 )
 
-// verdict judges a write by what is there afterwards. A document that is still
-// the one the write is conditional on proves nothing if the reply was lost: the
-// write may land yet. Once the condition can't hold any more it never will:
-// version tokens don't come back.
+// verdict derives a write's outcome from the document that was read back. If the response was lost and the condition
+// still holds, the write may yet arrive. Once the condition is false it stays false, because version tokens never
+// repeat.
 func verdict(now document, present bool, writeID string, cond objectstore.Condition, cause error) outcome {
 	if present && now.writeID == writeID {
 		return written

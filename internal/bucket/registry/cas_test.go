@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
-// What a swap makes of each way in which a write can go wrong.
+// TestSwapOutcomes checks SwapCluster's result for each way in which a write can fail.
 func TestSwapOutcomes(t *testing.T) {
 	raise := func(c *Cluster) error { c.ElectorTerm++; return nil }
 	puts := fault.Puts(ClusterKey)
@@ -92,7 +92,7 @@ func TestSwapOutcomes(t *testing.T) {
 	})
 }
 
-// TestThrottledSwap: where an object may be written once a second, a swap that comes too early is sent again, not started over.
+// If the store allows only one write a second to an object, a throttled swap is resent instead of restarted.
 func TestThrottledSwap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, f, ctx := setup(t)
@@ -107,7 +107,7 @@ func TestThrottledSwap(t *testing.T) {
 	})
 }
 
-// verdict over every combination of what can be there, the condition and the cause.
+// TestVerdictExhaustively covers every combination of stored document, condition and error.
 func TestVerdictExhaustively(t *testing.T) {
 	for _, present := range []bool{false, true} {
 		for _, id := range []string{"mine", "other"} {

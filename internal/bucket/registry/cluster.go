@@ -11,22 +11,22 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Mode says which path may acknowledge writes.
+// Mode determines how writes are committed.
 type Mode string
 
 const (
 	ModeObjectStorage Mode = "object-storage"
 	ModeQuorum        Mode = "quorum"
 
-	// ModeLocal is how a rule is shown whose only voter acknowledges from its own disk, see Local.
-	// cluster.json says quorum.
+	// ModeLocal is for display only: the single voter acknowledges writes from its own disk (see Local). cluster.json
+	// stores ModeQuorum in that case.
 	ModeLocal Mode = "local"
 )
 
 // QuorumMajority is the value of Durability.Quorum that means a majority.
 const QuorumMajority = -1
 
-// NodeRef names one life of a node: its id, and the incarnation of its data.
+// NodeRef identifies a node together with one incarnation of its data directory.
 type NodeRef struct {
 	NodeID      string `json:"node_id"`
 	Incarnation string `json:"incarnation"`
@@ -42,16 +42,15 @@ func (r NodeRef) String() string {
 	return r.NodeID + "/" + r.Incarnation
 }
 
-// Durability is the rule by which writes are acknowledged, and so the rule by
-// which elections count.
+// Durability is the rule for acknowledging writes. It also determines the promises that an election needs.
 type Durability struct {
 	Mode   Mode      `json:"mode"`
-	Quorum int       `json:"quorum"` // acks a commit needs; -1: a majority of the voters
+	Quorum int       `json:"quorum"` // acks that a commit needs, or QuorumMajority
 	Voters []NodeRef `json:"voters"`
-	Local  *Local    `json:"local,omitempty"` // nil: nobody acknowledges from its own disk
+	Local  *Local    `json:"local,omitempty"` // nil unless a lone node acknowledges from its own disk
 }
 
-// Clone returns a copy that shares nothing.
+// Clone returns a deep copy.
 func (d Durability) Clone() Durability {
 	d.Voters = slices.Clone(d.Voters)
 	if d.Local != nil {
@@ -61,7 +60,7 @@ func (d Durability) Clone() Durability {
 	return d
 }
 
-// Equal reports whether both are the same rule.
+// Equal reports whether d and o are the same rule.
 func (d Durability) Equal(o Durability) bool {
 	return d.Mode == o.Mode && d.Quorum == o.Quorum && slices.Equal(d.Voters, o.Voters) &&
 		(d.Local == nil) == (o.Local == nil) && (d.Local == nil || *d.Local == *o.Local)
@@ -92,27 +91,27 @@ func (d Durability) validate() error {
 	return nil
 }
 
-// Cluster is cluster.json as of one version.
+// Cluster is one version of cluster.json.
 type Cluster struct {
 	ClusterID   string
-	HistoryID   string // random, made with the document; empty in one that only earlier versions have written
+	HistoryID   string // random, set at creation; empty if only earlier releases have written the document
 	Trust       Trust
-	Encrypted   bool   // only processes with a master key may work in the bucket; it stays once a file is encrypted
+	Encrypted   bool   // every process needs a master key; permanent once a file is encrypted
 	Seq         int64  // grows by one with each write
 	WriteID     string // random, new with each write
-	ElectorTerm int64  // terms of electors
+	ElectorTerm int64  // incremented whenever an elector becomes leader
 	Epoch       record.Epoch
 	Primary     NodeRef // zero while a term is being prepared
 
-	// LeaseTimeout is longer than any read lease that may still be valid lasts,
-	// whichever elector granted it; 0 if no elector has said so yet.
+	// LeaseTimeout exceeds the duration of every read lease that may still be valid, whichever elector granted it. It
+	// is 0 until an elector sets it.
 	LeaseTimeout time.Duration
 
 	CompactionRevision record.Revision
-	Origin             record.Revision // last revision of the history that the cluster began with; 0: began empty
+	Origin             record.Revision // last revision of the initial history; 0 if the cluster began empty
 	Durability         Durability
-	Loss               Loss // the last one that was accepted; zero: none
-	Move               Move // zero: none
+	Loss               Loss // the most recently accepted loss, if any
+	Move               Move // zero unless the cluster is moving or has moved
 
 	// Reserved is the revision up to which a quorum may acknowledge writes, however far the object log is behind. Earlier
 	// versions keep the field, and ignore it.
@@ -122,7 +121,7 @@ type Cluster struct {
 	raw     object
 }
 
-// Version is the token of the version that was read or written.
+// Version returns the object store's token for this version of the document.
 func (c *Cluster) Version() objectstore.Version { return c.version }
 
 func parseCluster(b []byte, v objectstore.Version, clusterID string) (Cluster, error) {
@@ -171,7 +170,7 @@ func parseCluster(b []byte, v objectstore.Version, clusterID string) (Cluster, e
 	return c, nil
 }
 
-// validate refuses what no version of Netsy writes.
+// validate rejects values that no version of Netsy writes.
 func (c *Cluster) validate() error {
 	bad := func(field, format string, args ...any) error {
 		return &DamagedError{Key: ClusterKey, Field: field, Err: fmt.Errorf(format, args...)}
@@ -206,8 +205,7 @@ func (c *Cluster) validate() error {
 	return nil
 }
 
-// encode gives the bytes of the version after c's, which it makes c become, all
-// but the version token.
+// encode advances c to its next version, and returns the JSON. The caller updates the version token after the write.
 func (c *Cluster) encode() []byte {
 	c.Seq++
 	c.WriteID = newWriteID()
@@ -243,8 +241,8 @@ func (c *Cluster) encode() []byte {
 	return o.bytes()
 }
 
-// setPrimary keeps the object as it is if it names the same node: what a later
-// version says about a Primary is not true of the next one.
+// setPrimary preserves unknown fields while the Primary stays the same. They describe that node, so they are dropped
+// when it changes.
 func setPrimary(o object, p NodeRef) {
 	var have NodeRef
 	if json.Unmarshal(o["primary"], &have) == nil && have == p {
@@ -253,8 +251,7 @@ func setPrimary(o object, p NodeRef) {
 	o.set("primary", p)
 }
 
-// setDurability keeps the fields of the object, and of its voters, that this
-// version doesn't know.
+// setDurability stores d, and preserves the unknown fields of the rule and of its voters.
 func setDurability(o object, d Durability) {
 	var have Durability
 	if json.Unmarshal(o["durability"], &have) == nil && have.Equal(d) {
@@ -262,7 +259,7 @@ func setDurability(o object, d Durability) {
 	}
 	inner, err := parseObject(o["durability"])
 	if err != nil {
-		inner = object{} // there was none: a new document
+		inner = object{} // the document is new
 	}
 	inner.set("mode", d.Mode)
 	inner.set("quorum", d.Quorum)
@@ -272,16 +269,15 @@ func setDurability(o object, d Durability) {
 		inner.set("local", d.Local)
 	}
 	if !slices.Equal(have.Voters, d.Voters) || inner["voters"] == nil {
-		inner.set("voters", votersAsTheyWere(inner["voters"], d.Voters))
+		inner.set("voters", encodeVoters(inner["voters"], d.Voters))
 	}
 	o.set("durability", inner)
 }
 
-// votersAsTheyWere gives the JSON of each voter: of those that stay, that which is
-// there.
-func votersAsTheyWere(had json.RawMessage, voters []NodeRef) []json.RawMessage {
+// encodeVoters returns the JSON of each voter. It reuses the existing JSON of the voters that remain.
+func encodeVoters(had json.RawMessage, voters []NodeRef) []json.RawMessage {
 	var raws []json.RawMessage
-	_ = json.Unmarshal(had, &raws) // no list: nothing to keep
+	_ = json.Unmarshal(had, &raws) // on error there is nothing to preserve
 	known := make(map[NodeRef]json.RawMessage, len(raws))
 	for _, raw := range raws {
 		var ref NodeRef

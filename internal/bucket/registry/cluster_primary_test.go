@@ -48,7 +48,7 @@ func TestUpdateAsPrimary(t *testing.T) {
 	}
 }
 
-// A term that begins between the Primary's read and its write refuses the write.
+// A Primary's update fails if a new term begins between its read and its write.
 func TestDeposedBetweenReadAndWrite(t *testing.T) {
 	r, f, ctx := setup(t)
 	mustCluster(t, r)

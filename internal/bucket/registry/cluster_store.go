@@ -10,12 +10,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// maxConflicts bounds the rounds of a read-modify-write. Writers are few (one
-// leading elector, one Primary): more conflicts in a row mean that something
-// else is wrong.
+// maxConflicts limits the attempts of a read-modify-write. Only the leading elector and the Primary normally write, so
+// more consecutive conflicts indicate another problem.
 const maxConflicts = 16
 
-// readCluster reads cluster.json, whatever the witness has seen.
+// readCluster reads cluster.json without consulting the Witness.
 func (r *Registry) readCluster(ctx context.Context) (Cluster, error) {
 	b, info, err := objectstore.ReadAll(ctx, r.store, ClusterKey, maxDocument)
 	if err != nil {
@@ -35,27 +34,26 @@ func readError(key string, err error) error {
 	return fmt.Errorf("registry: reading %s: %w", key, err)
 }
 
-// Beginning is what a cluster begins with.
+// Beginning is the initial state of a new cluster.
 type Beginning struct {
-	Quorum int // of Durability; -1: a majority
+	Quorum int // see Durability.Quorum
 	Trust  Trust
 
-	// The history that is there before the first term; zero: none.
-	Origin             record.Revision // its last revision
-	Epoch              record.Epoch    // of that revision: the first term's is above it
-	CompactionRevision record.Revision // what is below it is reduced
+	// The remaining fields describe the history that precedes the first term. They are zero for an empty cluster.
+	Origin             record.Revision // last revision
+	Epoch              record.Epoch    // epoch of Origin; the first term gets a higher one
+	CompactionRevision record.Revision // earlier revisions are compacted
 }
 
-// CreateCluster creates cluster.json: in object-storage mode without voters, with no
-// leading elector. What it begins with is fixed from then on. Of several that create it at once
-// one wins, and all return the winner's: it may begin otherwise.
+// CreateCluster creates cluster.json in object-storage mode, with no voters and no leading elector. This fixes the
+// initial history. Concurrent callers all get the winner's document, which may differ from b.
 func (r *Registry) CreateCluster(ctx context.Context, b Beginning) (Cluster, error) {
 	c := Cluster{
 		ClusterID: r.clusterID, HistoryID: NewHistoryID(), Trust: b.Trust, Origin: b.Origin, Epoch: b.Epoch, CompactionRevision: b.CompactionRevision,
 		Durability: Durability{Mode: ModeObjectStorage, Quorum: b.Quorum, Voters: []NodeRef{}},
 	}
 	if b.Origin == 0 && (b.Epoch != 0 || b.CompactionRevision != 0) || b.CompactionRevision > b.Origin {
-		return Cluster{}, fmt.Errorf("registry: creating %s: epoch %d and compaction_revision %d don't go with origin %d", ClusterKey, b.Epoch, b.CompactionRevision, b.Origin)
+		return Cluster{}, fmt.Errorf("registry: creating %s: epoch %d and compaction_revision %d are inconsistent with origin %d", ClusterKey, b.Epoch, b.CompactionRevision, b.Origin)
 	}
 	if err := c.Durability.validate(); err != nil {
 		return Cluster{}, fmt.Errorf("registry: creating %s: %w", ClusterKey, err)
@@ -67,7 +65,7 @@ func (r *Registry) CreateCluster(ctx context.Context, b Beginning) (Cluster, err
 	return c, err
 }
 
-// EnsureCluster reads cluster.json and creates that of an empty cluster if it is absent.
+// EnsureCluster reads cluster.json. If it is missing, EnsureCluster creates it for an empty cluster.
 func (r *Registry) EnsureCluster(ctx context.Context, quorum int) (Cluster, error) {
 	c, err := r.Cluster(ctx)
 	if errors.Is(err, ErrNotFound) {
@@ -76,24 +74,24 @@ func (r *Registry) EnsureCluster(ctx context.Context, quorum int) (Cluster, erro
 	return c, err
 }
 
-// SwapCluster makes one compare-and-swap from exactly the version that from is:
-// fn changes a copy of it. It returns the new version; ErrConflict if another
-// version is there; ErrUnknownOutcome if the write may have happened or may still.
+// SwapCluster applies fn to a copy of from, writes the result with one compare-and-swap, and returns the new version.
+// It returns ErrConflict if from is no longer current, and ErrUnknownOutcome if the write may have taken effect or
+// still might.
 func (r *Registry) SwapCluster(ctx context.Context, from Cluster, fn func(*Cluster) error) (Cluster, error) {
 	c := from
 	c.Durability = from.Durability.Clone()
 	if err := fn(&c); err != nil {
 		return Cluster{}, err
 	}
-	c.Durability = c.Durability.Clone() // fn's voters stay the caller's own
+	c.Durability = c.Durability.Clone() // don't alias a slice that fn supplied
 	if c.ClusterID != from.ClusterID || c.Origin != from.Origin || c.Seq != from.Seq || c.Epoch < from.Epoch || c.ElectorTerm < from.ElectorTerm {
-		return Cluster{}, fmt.Errorf("registry: %s: a change of cluster_id, origin or seq, or of epoch or office backwards, is never right", ClusterKey)
+		return Cluster{}, fmt.Errorf("registry: %s: cluster_id, origin and seq must not change, and epoch and office must not decrease", ClusterKey)
 	}
 	if from.HistoryID != "" && c.HistoryID != from.HistoryID {
 		return Cluster{}, fmt.Errorf("registry: %s: history_id never changes", ClusterKey)
 	}
 	if c.LeaseTimeout < from.LeaseTimeout && c.Epoch == from.Epoch {
-		return Cluster{}, fmt.Errorf("registry: %s: lease_timeout_nanos goes down only with a new epoch, which begins when all leases are over", ClusterKey)
+		return Cluster{}, fmt.Errorf("registry: %s: lease_timeout_nanos may decrease only with a new epoch, when all leases have expired", ClusterKey)
 	}
 	return r.putCluster(ctx, c, objectstore.IfMatch(from.version))
 }
@@ -118,8 +116,8 @@ func (r *Registry) putCluster(ctx context.Context, c Cluster, cond objectstore.C
 	return c, nil
 }
 
-// ReplaceCluster writes c in the place of the version that c was read as, or creates it if c is new. It is for a bucket
-// that is rebuilt from the nodes, and unlike SwapCluster it lets every field change. Its errors are those of SwapCluster.
+// ReplaceCluster overwrites the version that c was read from, or creates the document if c is new. Unlike SwapCluster
+// it allows any field to change, which rebuilding a bucket requires. It returns the same errors as SwapCluster.
 func (r *Registry) ReplaceCluster(ctx context.Context, c Cluster) (Cluster, error) {
 	c.ClusterID = r.clusterID
 	if c.version == "" {
@@ -128,10 +126,9 @@ func (r *Registry) ReplaceCluster(ctx context.Context, c Cluster) (Cluster, erro
 	return r.putCluster(ctx, c, objectstore.IfMatch(c.version))
 }
 
-// UpdateCluster reads cluster.json, lets fn change it and swaps it in, again from
-// the start when another writer was first. fn may run several times; its error
-// ends the update and is returned as it is. An unknown outcome is returned, not
-// retried: only the caller knows whether its change still makes sense.
+// UpdateCluster reads cluster.json, applies fn, and writes the result. It starts over after a conflict, so fn may run
+// several times. An error from fn aborts the update, and is returned unwrapped. ErrUnknownOutcome is not retried,
+// because only the caller knows whether its change still makes sense.
 func (r *Registry) UpdateCluster(ctx context.Context, fn func(*Cluster) error) (Cluster, error) {
 	for range maxConflicts {
 		c, err := r.Cluster(ctx)
@@ -146,9 +143,8 @@ func (r *Registry) UpdateCluster(ctx context.Context, fn func(*Cluster) error) (
 	return Cluster{}, fmt.Errorf("%w: %s", ErrBusy, ClusterKey)
 }
 
-// UpdateAsPrimary is UpdateCluster for the Primary: the document must name its own
-// epoch and incarnation when it is read, and so when it is swapped; else
-// ErrDeposed, and nothing is written.
+// UpdateAsPrimary is like UpdateCluster, but writes only if the document still names self as the Primary of epoch.
+// Otherwise it returns ErrDeposed.
 func (r *Registry) UpdateAsPrimary(ctx context.Context, epoch record.Epoch, self NodeRef, fn func(*Cluster) error) (Cluster, error) {
 	return r.UpdateCluster(ctx, func(c *Cluster) error {
 		if err := c.CheckPrimary(epoch, self); err != nil {
@@ -159,14 +155,13 @@ func (r *Registry) UpdateAsPrimary(ctx context.Context, epoch record.Epoch, self
 			return err
 		}
 		if c.Epoch != before.Epoch || c.Primary != before.Primary || c.ElectorTerm != before.ElectorTerm || c.LeaseTimeout != before.LeaseTimeout {
-			return fmt.Errorf("registry: %s: office, epoch, primary and lease_timeout_nanos are the elector's to change", ClusterKey)
+			return fmt.Errorf("registry: %s: office, epoch, primary and lease_timeout_nanos may be changed only by the elector", ClusterKey)
 		}
 		return nil
 	})
 }
 
-// CheckPrimary returns nil if the document names self as Primary of epoch, else a
-// *DeposedError.
+// CheckPrimary returns a *DeposedError unless the document names self as the Primary of epoch.
 func (c *Cluster) CheckPrimary(epoch record.Epoch, self NodeRef) error {
 	if c.Epoch == epoch && c.Primary == self && !self.IsZero() {
 		return nil

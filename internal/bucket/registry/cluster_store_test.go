@@ -30,7 +30,7 @@ func TestEnsureCluster(t *testing.T) {
 	}
 }
 
-// What a cluster begins with is the winner's to say, and for good.
+// The first of several concurrent creators fixes the cluster's initial state.
 func TestCreateCluster(t *testing.T) {
 	r, _, ctx := setup(t)
 	var wg sync.WaitGroup
@@ -56,7 +56,7 @@ func TestCreateCluster(t *testing.T) {
 	}
 }
 
-// A history that isn't there has no epoch, and is reduced nowhere.
+// An empty history can't have an epoch or a compaction revision.
 func TestCreateClusterRefuses(t *testing.T) {
 	r, _, ctx := setup(t)
 	for _, b := range []Beginning{

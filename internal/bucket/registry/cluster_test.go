@@ -47,8 +47,8 @@ func TestUnknownFieldsAreCarriedOver(t *testing.T) {
 	has(doc, false, `"zone"`, `"weight"`)
 }
 
-// lease_timeout_nanos is absent in documents of earlier versions. Once it is there
-// whoever writes carries it over, and only a write with a new epoch makes it less.
+// Documents from earlier releases lack lease_timeout_nanos. Once it is set, every writer preserves it, and it can
+// decrease only with a new epoch.
 func TestLeaseTimeout(t *testing.T) {
 	r, f, ctx := setup(t)
 	mustCluster(t, r)

@@ -9,19 +9,19 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// RememberGone is how long the document of a node that was deregistered stays at most. A node that comes
-// back within that time goes on as the incarnation that it was.
+// RememberGone is the maximum time for which a deregistered node's document is kept. A node that returns within that
+// time keeps its incarnation.
 const RememberGone = time.Hour
 
-// Deregister says in the document of n, exactly the version that n was read as, that the node is
-// gone. The document stays, for the start count by which an older copy of the disk is known, but
-// others may have its addresses. nil: nobody is registered under this id. ErrConflict: the node
-// has registered again. After ErrUnknownOutcome and objectstore.ErrUnavailable calling it again
-// with the same n is right.
+// Deregister marks n as gone, provided that its document has not changed since n was read. This frees the node's
+// addresses. The document remains, because its start count is needed to detect an older copy of the disk. The member id
+// remains in members.json.
 //
-// The leading elector calls it, for a node that cluster.json names neither as Primary nor as
-// voter, a node that has stopped together with that elector, and an operator for a node that moves.
-// The member id stays in members.json.
+// It returns nil if the id is no longer registered, and ErrConflict if the node has registered again. After
+// ErrUnknownOutcome or objectstore.ErrUnavailable, retry with the same n.
+//
+// The leading elector calls it for a node that is neither Primary nor voter. A node that stops together with that
+// elector calls it for itself, and an operator calls it for a node that changes its addresses.
 func (r *Registry) Deregister(ctx context.Context, n Node) error {
 	if n.version == "" {
 		return fmt.Errorf("registry: deregistering %s: the registration was never read", n.NodeID)
@@ -29,26 +29,26 @@ func (r *Registry) Deregister(ctx context.Context, n Node) error {
 	n.Gone = true
 	err := r.putNode(ctx, n, objectstore.IfMatch(n.version))
 	switch {
-	case errors.Is(err, ErrConflict): // it may have been the earlier one of two calls
+	case errors.Is(err, ErrConflict): // an earlier call may have succeeded
 		now, rerr := r.Node(ctx, n.NodeID)
 		if errors.Is(rerr, ErrNotFound) || rerr == nil && now.Gone {
 			return nil
 		}
 	case errors.Is(err, objectstore.ErrPermanent):
-		// Permissions that were given for earlier versions allow deleting only. That is safe,
-		// too: the node comes back as a new incarnation.
+		// Policies written for earlier releases allow only deletion. That is also safe, because the node returns as a
+		// new incarnation.
 		return r.DeleteNode(ctx, n)
 	}
 	return err
 }
 
-// DeleteNode deletes the document n, exactly the version that n was read as. nil: there is none.
-// ErrConflict: n is gone, but the node has registered again. With ErrUnknownOutcome the deletion
-// may have happened or may still.
+// DeleteNode deletes n's document, provided that it has not changed since n was read. It returns nil if the document no
+// longer exists, ErrConflict if the node has registered again, and ErrUnknownOutcome if the deletion may have taken
+// effect or still might.
 //
-// Nothing relies on the condition: a deletion that lands late, or in a store that knows no
-// conditions for it, may take the document of a node that has come back. While it runs it
-// registers again (KeepNode); when it starts it becomes a new incarnation (RegisterNode).
+// Safety does not depend on the condition. A delayed deletion, or one in a store without conditional deletes, may
+// remove the document of a node that has returned. A running node then registers again (KeepNode), and a starting node
+// becomes a new incarnation (RegisterNode).
 func (r *Registry) DeleteNode(ctx context.Context, n Node) error {
 	if n.version == "" {
 		return fmt.Errorf("registry: deleting %s: the registration was never read", NodeKey(n.NodeID))
@@ -65,16 +65,15 @@ func (r *Registry) DeleteNode(ctx context.Context, n Node) error {
 	}
 }
 
-// resolveDelete looks what is there after a lost reply, and after a refusal, which
-// may be the echo of our own success. Only the version is looked at: what can't be
-// understood is another registration all the same.
+// resolveDelete checks the object after a lost response or a failed precondition, either of which can hide our own
+// success. It compares only the version, because an unparsable document still counts as a new registration.
 func (r *Registry) resolveDelete(ctx context.Context, key string, deleted objectstore.Version, cause error) error {
 	now, err := r.store.Stat(ctx, key)
 	switch {
 	case errors.Is(err, objectstore.ErrNotFound):
 		return nil
 	case err != nil:
-		return fmt.Errorf("%w: deleting %s: %w; looking at it: %w", ErrUnknownOutcome, key, cause, err)
+		return fmt.Errorf("%w: deleting %s: %w; checking the result: %w", ErrUnknownOutcome, key, cause, err)
 	case now.Version != deleted:
 		return fmt.Errorf("%w: deleting %s: %w", ErrConflict, key, cause)
 	default:

@@ -23,7 +23,7 @@ func registered(t *testing.T, r *Registry) Node {
 	return n
 }
 
-// restart registers the node as a later start does.
+// restart registers the node as if it had restarted.
 func restart(ctx context.Context, r *Registry, startCount int64) error {
 	n := testNode()
 	n.StartCount = startCount
@@ -61,7 +61,7 @@ func TestDeleteNodeThatRegisteredAgain(t *testing.T) {
 	if err != nil || now.StartCount != 4 {
 		t.Fatalf("%+v, %v", now, err)
 	}
-	// It registers while the deletion is on its way.
+	// The node registers while the deletion is in flight.
 	f.Inject(fault.Once(fault.Ops(NodesPrefix, "delete"), fault.Hook(func(*fault.Request) {
 		if err := restart(ctx, r, 5); err != nil {
 			t.Error(err)
@@ -75,8 +75,8 @@ func TestDeleteNodeThatRegisteredAgain(t *testing.T) {
 	}
 }
 
-// A running node whose document was deleted registers as it was. Its next start, which finds none,
-// must become a new incarnation.
+// A running node whose document was deleted registers again with the same incarnation. A starting node that finds no
+// document must become a new incarnation.
 func TestAfterDeletion(t *testing.T) {
 	r, f, ctx := setup(t)
 	other := testNode()
@@ -102,8 +102,8 @@ func TestAfterDeletion(t *testing.T) {
 	}
 }
 
-// A node that was deregistered is not listed, its addresses are free for its id, and what its
-// document knows of its disk stays. Released versions that register on top of it are back, too.
+// A deregistered node is not listed and may return at other addresses, but its start counts are kept. A released
+// version can also register over the document.
 func TestDeregister(t *testing.T) {
 	r, f, ctx := setup(t)
 	n := registered(t, r)
@@ -122,7 +122,7 @@ func TestDeregister(t *testing.T) {
 	if err := restart(ctx, r, 1); !errors.Is(err, ErrRolledBack) {
 		t.Errorf("an older copy of its disk: %v", err)
 	}
-	// As a released version does: it keeps fields that it doesn't know, and raises seq.
+	// Imitate a released version, which preserves unknown fields and increments seq.
 	gone := content(t, f, NodeKey("n1"))
 	if !strings.Contains(gone, `"gone_seq": 2`) || !strings.Contains(gone, `"seq": 2`) {
 		t.Errorf("%s", gone)
@@ -146,8 +146,7 @@ func TestDeregister(t *testing.T) {
 	}
 }
 
-// Where deregistering is refused, as by the permissions that released versions need, the document
-// is deleted.
+// If the write is denied, as under the policies of released versions, Deregister deletes the document.
 func TestDeregisterWithoutPermission(t *testing.T) {
 	r, f, ctx := setup(t)
 	n := registered(t, r)
@@ -160,8 +159,8 @@ func TestDeregisterWithoutPermission(t *testing.T) {
 	}
 }
 
-// TestDisplaced: another process registers under the same id. The first one takes its place back,
-// once; not from a copy of its own disk, and not from a third.
+// When a second process registers under the same id, the first can reclaim the registration once. It can't reclaim it
+// from a copy of its own disk, or from a third process.
 func TestDisplaced(t *testing.T) {
 	r, f, ctx := setup(t)
 	self := testNode()
@@ -197,8 +196,7 @@ func TestDisplaced(t *testing.T) {
 	}
 }
 
-// What DeleteNode says in every way in which a deletion can go wrong, by what became
-// of it and what is there afterwards.
+// TestDeleteNodeOutcomes checks DeleteNode's result for each way in which a deletion can fail.
 func TestDeleteNodeOutcomes(t *testing.T) {
 	deletes := fault.Ops(NodesPrefix, "delete")
 	var late fault.Late

@@ -1,14 +1,11 @@
-// Package registry keeps the three kinds of documents through which Netsy's
-// processes find each other in object storage: cluster.json (who is Primary, by which
-// durability rule, and what history the cluster began with: package origin decides
-// that), members.json (member ids) and nodes/{node_id}.json (where
-// each node is).
+// Package registry manages the documents through which Netsy's processes find each other in object storage:
+//   - cluster.json: the Primary, the durability rule, and the initial history, which package bootstrap chooses
+//   - members.json: the member ids
+//   - nodes/{node_id}.json: each node's addresses
 //
-// Every write is conditional, carries over what it doesn't change (fields that
-// this version doesn't know included), raises seq by one and has a new random
-// write_id, so that no two versions of a document have equal bytes: a version
-// token may be a hash of them. Write ids are also how a writer whose reply was
-// lost recognises its own write.
+// Every write is conditional, and preserves the fields that it doesn't change, including unknown ones. It also
+// increments seq and sets a random write_id. So no two versions have the same bytes, which matters because a version
+// token may be a content hash. The write id also lets a writer recognize its own write after a lost response.
 package registry
 
 import (
@@ -23,32 +20,31 @@ const (
 	NodesPrefix = "nodes/"
 )
 
-// Bounds on what is read into memory: far above what a cluster can need (a
-// voter or member entry is about 100 bytes), far below what would hurt.
+// Size limits for reading documents. They are generous: a voter or member entry takes about 100 bytes.
 const (
 	maxDocument = 1 << 20
 	maxNode     = 64 << 10
 )
 
-// Registry reads and writes the documents of one cluster. It holds no state but
-// an id of this process, and is safe for concurrent use.
+// Registry reads and writes the documents of one cluster. It caches nothing, and is safe for concurrent use.
 type Registry struct {
 	store     objectstore.Store
 	clusterID string
-	startID   string  // random; tells this process's registrations from another's
-	witness   Witness // nil: cluster.json is taken as it is
+	startID   string  // random; identifies this process's registrations
+	witness   Witness // optional; see WithWitness
 
 	server bool // see ForServer
 	keys   encryption.Keyring
 }
 
-// New makes a Registry for the cluster whose documents are in store.
+// New returns a Registry for the cluster whose documents are in store.
 func New(store objectstore.Store, clusterID string) *Registry {
 	return &Registry{store: store, clusterID: clusterID, startID: newWriteID()}
 }
 
-// ForServer is New for a node, an elector or a compactor. If keys is nil, reading the cluster.json of an encrypted
-// cluster fails with encryption.ErrKeyNeeded. Once keys encrypt, each write marks that document as encrypted.
+// ForServer is like New, for a node, elector or compactor. If keys is nil, reading an encrypted cluster's cluster.json
+// fails with encryption.ErrKeyNeeded. Once the keyring has enabled encryption, each write of cluster.json marks the
+// cluster as encrypted.
 func ForServer(store objectstore.Store, clusterID string, keys encryption.Keyring) *Registry {
 	r := New(store, clusterID)
 	r.server, r.keys = true, keys
@@ -58,5 +54,5 @@ func ForServer(store objectstore.Store, clusterID string, keys encryption.Keyrin
 // HasKey reports whether the server has a keyring.
 func (r *Registry) HasKey() bool { return r.keys != nil }
 
-// NodeKey is the key of a node's document.
+// NodeKey returns the key of a node's document.
 func NodeKey(nodeID string) string { return NodesPrefix + nodeID + ".json" }

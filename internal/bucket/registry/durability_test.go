@@ -12,8 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
-// A change of the voters keeps what a later version says of those that stay, and of
-// the rule.
+// Changing the voters preserves the unknown fields of the rule and of the remaining voters.
 func TestVotersThatStayKeepTheirFields(t *testing.T) {
 	r, f, ctx := setup(t)
 	mustCluster(t, r)
@@ -52,7 +51,7 @@ func TestVotersThatStayKeepTheirFields(t *testing.T) {
 	}
 }
 
-// Nobody's later change of a list of voters changes another's.
+// Versions of the document never share a slice of voters.
 func TestVotersAreNotShared(t *testing.T) {
 	r, _, ctx := setup(t)
 	from := mustCluster(t, r)
@@ -74,9 +73,8 @@ func TestVotersAreNotShared(t *testing.T) {
 	}
 }
 
-// A Primary changes the durability rule while an elector begins a new term: over
-// every way in which the Primary's write can go wrong, at every moment at which
-// the elector's can fall, with late writes landing or not.
+// A Primary changes the durability rule while an elector begins a new term. The test combines every failure of the
+// Primary's write with every timing of the elector's, with and without delayed writes.
 func TestDurabilityAgainstANewTerm(t *testing.T) {
 	const (
 		never = iota

@@ -10,35 +10,35 @@ import (
 )
 
 var (
-	// ErrConflict: another version is there now. The write did not happen on top
-	// of it; it may have happened before it and been replaced. Read again.
+	// ErrConflict means that another writer's version is current. Our write did not replace it, but may have succeeded
+	// earlier and been overwritten. The caller should read the document again.
 	ErrConflict = errors.New("registry: the document changed meanwhile")
 
-	// ErrUnknownOutcome: the write may have happened or may still. Read again and
-	// start over: a later write on the same version settles it either way.
+	// ErrUnknownOutcome means that the write may have taken effect, or still might. The caller should read again and
+	// start over: at most one write conditional on the same version can succeed.
 	ErrUnknownOutcome = errors.New("registry: outcome of the write unknown")
 
-	// ErrNotFound: the document does not exist.
+	// ErrNotFound means that the document does not exist.
 	ErrNotFound = errors.New("registry: no such document")
 
-	// ErrBusy: too many conflicts in a row.
+	// ErrBusy means that an update met too many consecutive conflicts.
 	ErrBusy = errors.New("registry: the document keeps changing")
 
-	// ErrDeposed: cluster.json names another epoch or Primary than the writer's.
+	// ErrDeposed means that cluster.json no longer names the writer and its epoch.
 	ErrDeposed = errors.New("registry: this node is not Primary in this epoch any more")
 
-	// ErrAddressTaken: the node id is registered with other addresses.
+	// ErrAddressTaken means that the node id is registered with different addresses.
 	ErrAddressTaken = errors.New("registry: node id is registered with other addresses")
 
-	// ErrRolledBack: the data directory may be older than the node's registration, because a
-	// disk image was rolled back or copied. The data must become a new incarnation.
+	// ErrRolledBack means that the data directory may be older than the node's registration, because a disk image was
+	// rolled back or copied. The node must become a new incarnation.
 	ErrRolledBack = errors.New("registry: the data directory may be an older copy of the node's disk")
 )
 
-// DisplacedError says that another process is registered under this node's id.
+// DisplacedError reports that another process is registered under this node's id.
 type DisplacedError struct {
 	By   Node
-	Copy bool // it runs on a copy of this node's data directory: it may have spoken for this incarnation
+	Copy bool // that process runs on a copy of this data directory, and may have acted as this incarnation
 }
 
 func (e *DisplacedError) Error() string {
@@ -49,7 +49,7 @@ func (e *DisplacedError) Error() string {
 	return fmt.Sprintf("registry: another process is registered as %s%s, at %s", e.By.NodeID, how, e.By.PeerURLs[0])
 }
 
-// DamagedError: a document can't be understood. No write is made on top of it.
+// DamagedError reports an invalid document. The registry never overwrites such a document.
 type DamagedError struct {
 	Key   string
 	Field string // dotted path; empty for the document as a whole
@@ -66,7 +66,7 @@ func (e *DamagedError) Error() string {
 
 func (e *DamagedError) Unwrap() error { return e.Err }
 
-// ClusterMismatchError: the bucket and prefix belong to another cluster.
+// ClusterMismatchError reports that the bucket and prefix belong to another cluster.
 type ClusterMismatchError struct {
 	Key, Want, Found string
 }
@@ -76,7 +76,7 @@ func (e *ClusterMismatchError) Error() string {
 		e.Key, e.Found, e.Want)
 }
 
-// DeposedError says who is Primary instead of the writer; it is an ErrDeposed.
+// DeposedError names the Primary that has replaced the writer. It wraps ErrDeposed.
 type DeposedError struct {
 	Epoch, NowEpoch record.Epoch
 	Self, Primary   NodeRef
@@ -88,8 +88,8 @@ func (e *DeposedError) Error() string {
 
 func (e *DeposedError) Unwrap() error { return ErrDeposed }
 
-// Permanent reports whether trying again can't help until somebody changes
-// configuration, permissions or the damaged object.
+// Permanent reports whether retrying is pointless until an operator fixes the configuration, the permissions or a
+// damaged object.
 func Permanent(err error) bool {
 	return isDocumentProblem(err) || Retired(err) || errors.Is(err, encryption.ErrKeyNeeded) || errors.Is(err, objectstore.ErrPermanent)
 }

@@ -27,7 +27,7 @@ func TestClusterMismatch(t *testing.T) {
 	}
 }
 
-// Damage of every kind names the object, and the field where there is one.
+// Every DamagedError names the object and, where possible, the field.
 func TestDamagedDocuments(t *testing.T) {
 	r, f, ctx := setup(t)
 	mustCluster(t, r)

@@ -7,22 +7,22 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Trust says how a cluster's processes know each other's certificates.
+// Trust determines how a cluster's processes verify each other's certificates.
 type Trust string
 
 const (
-	TrustCA     Trust = ""       // a CA has signed them; cluster.json has no such field, as in earlier versions
-	TrustBucket Trust = "bucket" // they are in the bucket, below trust/
+	TrustCA     Trust = ""       // signed by a CA; cluster.json omits the field, as in earlier releases
+	TrustBucket Trust = "bucket" // published in the bucket, under trust/
 )
 
-// Head is what a process has to know of cluster.json before it knows the cluster's id.
+// Head holds the fields of cluster.json that a process needs before it knows the cluster's id.
 type Head struct {
 	ClusterID string
 	Trust     Trust
 	Encrypted bool
 }
 
-// ReadHead reads the Head of whichever cluster lives in the bucket. Without a cluster.json it returns ErrNotFound.
+// ReadHead reads cluster.json without checking the cluster's id. It returns ErrNotFound if the document is missing.
 func ReadHead(ctx context.Context, store objectstore.Store) (Head, error) {
 	b, _, err := objectstore.ReadAll(ctx, store, ClusterKey, maxDocument)
 	if err != nil {

@@ -6,18 +6,19 @@ import (
 	"strings"
 )
 
-// numbered begins the id of a history that has a cluster number of its own. The sign is part of the id, because
-// earlier versions hand the id on unchanged: from elector to node, in a move, and in a rebuild from the nodes' disks.
+// numbered is the prefix of history ids that contribute to ClusterNumber. The marker is part of the id because earlier
+// releases pass the id on unchanged: from elector to node, in a move, and in a rebuild from the nodes' disks.
 const numbered = "n_"
 
-// NewHistoryID returns a random id for a history that begins now.
+// NewHistoryID returns a random id for a new history.
 func NewHistoryID() string { return numbered + rand.Text() }
 
-// LateHistoryID returns a random id for a history that began before histories had ids. Its cluster number stays as it was.
+// LateHistoryID returns a random id for an existing history that has none. The id does not change ClusterNumber.
 func LateHistoryID() string { return rand.Text() }
 
-// ClusterNumber returns the cluster_id of etcd's response headers. Clients notice by it that revisions and terms have
-// begun again. For a history that is unknown, or that an earlier version began, it is derived from the cluster's name.
+// ClusterNumber returns the cluster_id for etcd's response headers. A change tells clients that revisions and terms
+// have restarted. If the history is unknown, or was created by an earlier release, the number depends only on the
+// cluster's name.
 func ClusterNumber(clusterName, historyID string) uint64 {
 	h := fnv.New64a()
 	h.Write([]byte(clusterName))

@@ -5,17 +5,17 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// HistoryReport is what a node says of its history.
+// HistoryReport is a node's view of the cluster's history.
 type HistoryReport struct {
 	NodeID   string
 	Seen     ClusterVersion
 	Promised record.Epoch
-	Members  []string       // node ids that it knows of
-	Mismatch *MismatchError // that the node has found itself; nil: none
+	Members  []string       // node ids known to the node
+	Mismatch *MismatchError // the mismatch that the node has detected, if any
 }
 
-// HistoryReportOf extracts the report from a node's state. Of a version that reports no history, the last term that it
-// took part in still tells how far cluster.json had come.
+// HistoryReportOf extracts the report from a node's state. Earlier releases report no history, but the last term that
+// they took part in still gives a lower bound for the epoch in cluster.json.
 func HistoryReportOf(s *peerpb.NodeState) HistoryReport {
 	h := s.GetHistory()
 	r := HistoryReport{NodeID: s.GetNodeId(), Promised: record.Epoch(s.GetPromisedEpoch()), Members: h.GetMembers()}

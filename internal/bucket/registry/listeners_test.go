@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestListenersMayChange: unlike a node's addresses, its listeners can differ from one start to the next.
+// Unlike a node's addresses, its listeners may change between starts.
 func TestListenersMayChange(t *testing.T) {
 	r, _, ctx := setup(t)
 	n := testNode()
@@ -22,7 +22,7 @@ func TestListenersMayChange(t *testing.T) {
 	}
 }
 
-// TestListenersOfALaterVersionEnd: a node that goes back to a version without listeners keeps the field in its document.
+// After a downgrade to a version without listeners, the field remains in the document, and must be ignored.
 func TestListenersOfALaterVersionEnd(t *testing.T) {
 	r, store, ctx := setup(t)
 	n := testNode()

@@ -6,20 +6,20 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Local lets the only voter acknowledge writes from its own disk. They reach the object log within
-// Window; until then a lost disk loses them. Versions that don't know this field see a quorum of one voter: an
-// election needs that node with that disk.
+// Local lets the only voter acknowledge writes from its own disk. The writes reach the object log within Window, and
+// are lost if the disk fails before that. Releases that don't know this field see a quorum of one voter, so their
+// elections need that node and its disk.
 //
-// It stays in cluster.json when the loss of the disk is accepted, so that the next Primary knows that the
-// object log may lack what was acknowledged. See Missing.
+// The field stays in cluster.json when the loss of the disk is accepted, to tell the next Primary that the object log
+// may lack acknowledged writes. See Durability.Missing.
 type Local struct {
 	Node            NodeRef       `json:"node"`
-	Epoch           record.Epoch  `json:"epoch"` // in which it began to acknowledge like this
+	Epoch           record.Epoch  `json:"epoch"` // the epoch in which this mode began
 	Window          time.Duration `json:"window_nanos"`
-	AcceptLossAfter time.Duration `json:"accept_loss_after_nanos"` // how long an elector waits for the disk; 0: until an operator accepts the loss
+	AcceptLossAfter time.Duration `json:"accept_loss_after_nanos"` // how long an elector waits for the disk; if 0, an operator must accept the loss
 }
 
-// Alone returns Local if it is in force: that node is the only voter. Else nil.
+// Alone returns d.Local if it is in effect, which requires its node to be the only voter. Otherwise it returns nil.
 func (d Durability) Alone() *Local {
 	if d.Mode == ModeQuorum && d.Local != nil && len(d.Voters) == 1 && d.Voters[0] == d.Local.Node {
 		return d.Local
@@ -27,7 +27,7 @@ func (d Durability) Alone() *Local {
 	return nil
 }
 
-// Shown is the mode for people: ModeLocal if the only voter acknowledges from its own disk.
+// Shown returns the mode to display. It is ModeLocal if the only voter acknowledges from its own disk.
 func (d Durability) Shown() Mode {
 	if d.Alone() != nil {
 		return ModeLocal
@@ -35,8 +35,9 @@ func (d Durability) Shown() Mode {
 	return d.Mode
 }
 
-// WithoutDisk is the rule with which the loss of disks is accepted: an election needs all of voters (quorum 0: no
-// acknowledgements ever commit under it), or if there are none any node. It goes with a new epoch without a Primary.
+// WithoutDisk returns the rule to record when the loss of disks is accepted, together with a new epoch that has no
+// Primary. The next election needs all of voters, or any node if voters is empty. No write commits by acks under this
+// rule.
 func (d Durability) WithoutDisk(voters []NodeRef) Durability {
 	next := Durability{Mode: ModeObjectStorage, Quorum: QuorumMajority, Voters: []NodeRef{}, Local: d.Local}
 	if len(voters) > 0 {

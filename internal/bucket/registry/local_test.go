@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestMissingExhaustively: when a starting Primary must take acknowledged writes for lost.
+// TestMissingExhaustively checks when a starting Primary must assume that acknowledged writes were lost.
 func TestMissingExhaustively(t *testing.T) {
 	x, y := NodeRef{"x", "1"}, NodeRef{"y", "1"}
 	wiped := NodeRef{"x", "2"}
@@ -35,15 +35,15 @@ func TestMissingExhaustively(t *testing.T) {
 	}
 }
 
-// releasedDurability is what the first release reads and writes of the rule.
+// releasedDurability is Durability as the first release reads and writes it.
 type releasedDurability struct {
 	Mode   Mode      `json:"mode"`
 	Quorum int       `json:"quorum"`
 	Voters []NodeRef `json:"voters"`
 }
 
-// TestLocalInTheDocument: the field survives writes of all kinds, goes when the mode is left, and is a quorum of one voter
-// to versions that don't know it.
+// The local field survives every kind of write, and is removed when the mode changes. Releases that don't know it see a
+// quorum of one voter.
 func TestLocalInTheDocument(t *testing.T) {
 	r := New(memstore.New(nil), "c1")
 	if _, err := r.EnsureCluster(t.Context(), QuorumMajority); err != nil {

@@ -6,8 +6,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The jump: a Primary that follows an accepted loss skips every revision that a client may have seen, and marks them
-// as compacted. These limits on acknowledgements tell it how far to go. Each skipped revision costs a small record.
+// After an accepted loss, the next Primary jumps: it skips every revision that a client may have seen, and marks them
+// as compacted. These limits on acknowledged revisions determine the size of the jump. Each skipped revision costs a
+// small record.
 const (
 	// MostAhead is how many revisions beyond the object log a lone node acknowledges.
 	MostAhead = 10_000
@@ -28,7 +29,7 @@ func NextReservation(reserved, logged record.Revision) record.Revision {
 	return reserved
 }
 
-// JumpEnd returns the revision that the jump reaches at least, if the disks that acknowledge under d are lost.
+// JumpEnd returns the minimum revision to jump to if the disks that acknowledge writes under d are lost.
 func (d Durability) JumpEnd(logged, reserved record.Revision) record.Revision {
 	if d.Alone() != nil {
 		return logged + MostAhead
@@ -36,26 +37,27 @@ func (d Durability) JumpEnd(logged, reserved record.Revision) record.Revision {
 	return max(logged+MostAheadByQuorum, reserved)
 }
 
-// Loss is what an accepted loss may have taken: acknowledged writes at revisions after After, up to Until. The
-// next Primary uses none of these again.
+// Loss records an accepted loss: acknowledged writes in the revisions (After, Until] may be gone. The next Primary
+// reuses none of these revisions.
 type Loss struct {
-	Node  NodeRef         `json:"node"` // whose disk was given up; of several, the Primary if it was among them
+	Node  NodeRef         `json:"node"` // the node whose disk was lost; if there are several, preferably the Primary
 	After record.Revision `json:"after"`
 	Until record.Revision `json:"until"`
 	At    time.Time       `json:"at"` // when the next Primary found out
 
-	// Epoch is the one in which the loss of a quorum was accepted; 0 for a lone node's, see Local. Until the object log
-	// has a record of that epoch or a later one, nodes that were given up can extend it, and After and Until are provisional.
+	// Epoch is the epoch in which the loss of a quorum was accepted, or 0 for the loss of a lone node (see Local).
+	// Until the object log has a record of that epoch or a later one, the abandoned nodes can still extend it, so After
+	// and Until are provisional.
 	Epoch record.Epoch `json:"epoch,omitempty"`
 }
 
-// AcceptLoss gives up the writes that only lost disks hold, lost's among them. It begins the next epoch without a
-// Primary, so that the old one can't change cluster.json any more, under the rule WithoutDisk(survivors). held is the
-// last revision that the object log or a survivor has.
+// AcceptLoss abandons the writes that exist only on lost disks, including that of node lost. It begins a new epoch
+// without a Primary, so that the old Primary can no longer change cluster.json, and sets the rule to
+// WithoutDisk(survivors). held is the last revision in the object log or on a survivor.
 func (c *Cluster) AcceptLoss(lost NodeRef, survivors []NodeRef, held record.Revision, now time.Time) {
 	c.Epoch++
 	c.Primary = NodeRef{}
-	if c.Durability.Alone() == nil { // else Local stays, and tells the next Primary
+	if c.Durability.Alone() == nil { // otherwise the next Primary learns of the loss from Local
 		c.RequireJump(lost, held, now)
 	}
 	c.Durability = c.Durability.WithoutDisk(survivors)
@@ -68,9 +70,10 @@ func (c *Cluster) RequireJump(lost NodeRef, held record.Revision, now time.Time)
 	c.Loss = Loss{Node: lost, After: held, Until: until, At: now.UTC(), Epoch: c.Epoch}
 }
 
-// AtSeal returns the loss as it stands when self, a starting Primary, seals the object log after end. l, d and reserved
-// are those of cluster.json. first reports whether self is the first Primary since a loss was accepted: it must then record the
-// result before it seals. Until never goes down, so a second loss can't undo a jump that is unfinished.
+// AtSeal returns the updated loss when self, a starting Primary, seals an object log that ends at end. l, d and
+// reserved come from cluster.json. first reports whether self is the first Primary since a loss was accepted, in which
+// case it must record the result before it seals. Until never decreases, so a second loss can't undo an unfinished
+// jump.
 func (l Loss) AtSeal(d Durability, reserved record.Revision, self NodeRef, end record.Pos) (_ Loss, first bool) {
 	if lone, ok := d.Missing(self, end); ok {
 		l.Node, l.After, l.Until, first = lone.Node, lone.After, max(l.Until, lone.Until), true
@@ -81,9 +84,9 @@ func (l Loss) AtSeal(d Durability, reserved record.Revision, self NodeRef, end r
 	return l, first
 }
 
-// Missing returns what the object log, which ends at end, may lack for good when self begins as Primary: ok is
-// false if nothing. Nothing is missing while the rule is in force, as the election then had the disk; if self has that
-// disk; or if a Primary of a later epoch has written to the log.
+// Missing returns the revisions that a lone node may have acknowledged and lost, when self becomes Primary and the
+// object log ends at end. ok is false if nothing can be lost: Local is still in effect, so the election included the
+// disk; or self has that disk; or a Primary of a later epoch has written to the log.
 func (d Durability) Missing(self NodeRef, end record.Pos) (l Loss, ok bool) {
 	if d.Local == nil || d.Alone() != nil || d.Local.Node == self || end.Epoch > d.Local.Epoch {
 		return Loss{}, false

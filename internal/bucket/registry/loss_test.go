@@ -7,19 +7,19 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestLossesInAnyOrder takes all short sequences of accepted losses, of uploads by a Primary that was given up, and of
-// starts that end before the seal, within the jump, or after it. A Primary that serves is beyond every revision that
-// may have been acknowledged before a loss, and jumps only if there was one.
+// TestLossesInAnyOrder tries all short sequences of accepted losses, uploads by an abandoned Primary, and terms that
+// fail before the seal, during the jump, or after it. A serving Primary must be past every revision that may have been
+// acknowledged before a loss, and must jump only after a loss.
 func TestLossesInAnyOrder(t *testing.T) {
 	self, other := NodeRef{"x", "1"}, NodeRef{"y", "1"}
 	type world struct {
 		c     Cluster
-		end   record.Pos      // of the object log
+		end   record.Pos      // end of the object log
 		ahead record.Revision // how far the last Primary that served acknowledges beyond the log; 0 once it is fenced
 		lost  record.Revision // the last revision that may have been lost
 		owed  bool            // a loss was accepted since a Primary served
 
-		oldOperator bool // the operator's version ignores reservations; otherwise that of the Primary after a loss does
+		oldOperator bool // whether it is netsyctl or the next Primary that is too old to know reservations
 	}
 	reserve := func(w *world) {
 		if w.ahead == MostAheadByQuorum && !w.owed {

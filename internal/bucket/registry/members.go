@@ -14,28 +14,28 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Members is members.json as of one version: the member id of every node that
-// is registered, or was not long ago. A node keeps its id, unless etcd's member calls give it another: see package membership.
+// Members is one version of members.json, which holds the member id of every current or recent node. A node keeps its
+// id unless etcd's member calls assign another: see Membership.
 type Members struct {
 	ClusterID string
 	Seq       int64
 	WriteID   string
 	IDs       map[string]uint64 // by node id
 	Expected  []Expected
-	Removed   []uint64           // member ids, of nodes that must not come back
+	Removed   []uint64           // member ids of the nodes that must not rejoin
 	Silent    map[string]Silence // by node id
 
 	version objectstore.Version
 	raw     object
 }
 
-// Silence tells the next leading elector since when a registered node has sent no heartbeat.
+// Silence records when a registered node stopped sending heartbeats, for the next leading elector.
 type Silence struct {
-	StartID string    `json:"start_id"` // of the registration; a later start is not meant
+	StartID string    `json:"start_id"` // the registration that this entry applies to
 	Since   time.Time `json:"since"`
 }
 
-// Equal reports whether both say the same.
+// Equal reports whether s and o have the same values.
 func (s Silence) Equal(o Silence) bool { return s.StartID == o.StartID && s.Since.Equal(o.Since) }
 
 // Expected is a member that a client has added or updated. Its node has not started since, or it is a learner.
@@ -101,7 +101,7 @@ func (m *Members) encode() []byte {
 	return o.bytes()
 }
 
-// add gives each node that has none a new member id, and says whether it did.
+// add assigns a member id to each node that has none, and reports whether it assigned any.
 func (m *Members) add(nodeIDs []string) bool {
 	used := m.used()
 	added := false
@@ -126,10 +126,10 @@ func (m *Members) used() map[uint64]bool {
 	return used
 }
 
-// NewID returns a member id that m doesn't have.
+// NewID returns an unused member id.
 func (m *Members) NewID() uint64 { return newMemberID(m.used()) }
 
-// newMemberID draws a random id: not zero (etcd's "no member") and not used.
+// newMemberID returns a random unused id. It never returns zero, which means "no member" in etcd.
 func newMemberID(used map[uint64]bool) uint64 {
 	for {
 		var b [8]byte
@@ -140,7 +140,7 @@ func newMemberID(used map[uint64]bool) uint64 {
 	}
 }
 
-// Members reads members.json. ErrNotFound if there is none yet.
+// Members reads members.json. It returns ErrNotFound if the document does not exist yet.
 func (r *Registry) Members(ctx context.Context) (Members, error) {
 	b, info, err := objectstore.ReadAll(ctx, r.store, MembersKey, maxDocument)
 	if err != nil {
@@ -149,9 +149,8 @@ func (r *Registry) Members(ctx context.Context) (Members, error) {
 	return parseMembers(b, info.Version, r.clusterID)
 }
 
-// AssignMembers gives a member id to each of the nodes that has none and returns
-// the document. It writes only if there is something to assign; only the leading
-// elector calls it. An unknown outcome is returned: calling it again settles it.
+// AssignMembers assigns a member id to each of the nodes that has none, and returns the document. It writes only if it
+// assigned an id. Only the leading elector calls it. It is safe to retry after ErrUnknownOutcome.
 func (r *Registry) AssignMembers(ctx context.Context, nodeIDs []string) (Members, error) {
 	for range maxConflicts {
 		m, err := r.Members(ctx)
@@ -174,8 +173,8 @@ func (r *Registry) AssignMembers(ctx context.Context, nodeIDs []string) (Members
 	return Members{}, fmt.Errorf("%w: %s", ErrBusy, MembersKey)
 }
 
-// UpdateMembers applies change to the newest members.json, and stores the result if it differs. It calls change again
-// after a conflict. It never creates the document: that is ErrNotFound.
+// UpdateMembers applies change to the current members.json, and stores the result if it differs. It calls change again
+// after a conflict. It returns ErrNotFound instead of creating the document.
 func (r *Registry) UpdateMembers(ctx context.Context, change func(*Members) error) (Members, error) {
 	for range maxConflicts {
 		was, err := r.Members(ctx)

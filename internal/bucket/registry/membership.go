@@ -13,18 +13,16 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// This file holds the rules of etcd's member calls (add, update, promote and remove) as pure functions.
-// They change only members.json, which has no say in who votes or who is Primary. DESIGN.md explains why a removal
-// cannot lose a write.
-
-// Membership is the part of the bucket that the rules depend on. The rules that change something change its Members.
+// Membership implements etcd's member calls (add, update, promote and remove) on an in-memory view of the bucket. Its
+// methods do no I/O and modify only Members, which does not affect commits or elections. DESIGN.md explains why a
+// removal cannot lose a write.
 type Membership struct {
 	Members Members
-	Nodes   []Node // the registered ones
+	Nodes   []Node // registered nodes
 	Cluster Cluster
 }
 
-// Bounds on what clients can put into members.json.
+// Limits on the entries that clients can add to members.json.
 const (
 	maxExpected = 64
 	maxURLs     = 8
@@ -64,7 +62,7 @@ func (v *Membership) List(clientURLs func(*Node) []string) []*pb.Member {
 
 func (v *Membership) list() []*pb.Member { return v.List(func(*Node) []string { return nil }) }
 
-// Add notes that a member is expected at peerURLs, and returns its id.
+// Add records that a member is expected at peerURLs, and returns its id.
 func (v *Membership) Add(peerURLs []string, learner bool) (uint64, error) {
 	if err := v.checkURLs(peerURLs, 0); err != nil {
 		return 0, err
@@ -77,7 +75,7 @@ func (v *Membership) Add(peerURLs []string, learner bool) (uint64, error) {
 	return id, nil
 }
 
-// Update notes that a member is expected at other peer URLs from its next start on.
+// Update records the peer URLs that a member will use after its next start.
 func (v *Membership) Update(id uint64, peerURLs []string) error {
 	if !v.isMember(id) {
 		return rpctypes.ErrGRPCMemberNotFound
@@ -96,7 +94,7 @@ func (v *Membership) Update(id uint64, peerURLs []string) error {
 	return nil
 }
 
-// Promote ends a member's time as a learner, if inSync says that its node has caught up.
+// Promote turns a learner into a full member, if inSync reports that its node has caught up.
 func (v *Membership) Promote(id uint64, inSync func(*Node) bool) error {
 	e, n := v.expected(id), v.Node(id)
 	switch {
@@ -111,9 +109,9 @@ func (v *Membership) Promote(id uint64, inSync func(*Node) bool) error {
 	return nil
 }
 
-// Remove marks a member as removed. ready holds the ids of the nodes that serve requests now. One of them must remain,
-// so removals never leave a cluster without a node, not even concurrent ones. Removing a member again is no error
-// as long as the list shows it, so that a caller can go on waiting for its release.
+// Remove marks a member as removed. ready holds the ids of the nodes that currently serve requests. One of them must
+// remain, so that even concurrent removals never leave the cluster without a node. Repeating a removal succeeds while
+// the member is still listed, so that a caller can resume waiting for its release.
 func (v *Membership) Remove(id uint64, ready []string) error {
 	nodeID := v.NodeID(id)
 	remains := func(other string) bool { return other != nodeID && !v.Removed(other) }
@@ -131,8 +129,8 @@ func (v *Membership) Remove(id uint64, ready []string) error {
 	return nil
 }
 
-// Join is called by a node that starts, before it registers. If a member is expected at one of its peer URLs, the node
-// takes that member's id. The error is ErrRemoved if the node must not start.
+// Join is called by a starting node, before it registers. If a member is expected at one of its peer URLs, the node
+// takes that member's id. Join returns ErrMemberRemoved if the node must not start.
 func (v *Membership) Join(nodeID string, peerURLs []string) error {
 	for _, e := range v.Members.Expected {
 		owner := v.NodeID(e.ID)
@@ -222,7 +220,7 @@ func (v *Membership) forget(id uint64) {
 	v.Members.Expected = slices.DeleteFunc(v.Members.Expected, func(e Expected) bool { return e.ID == id })
 }
 
-// checkURLs refuses peer URLs that are malformed, or belong to another member than self.
+// checkURLs rejects peer URLs that are malformed, or belong to a member other than self.
 func (v *Membership) checkURLs(peerURLs []string, self uint64) error {
 	malformed := func(text string) bool { return len(text) > maxURLBytes || address(text) == "" }
 	if len(peerURLs) == 0 || len(peerURLs) > maxURLs || slices.ContainsFunc(peerURLs, malformed) {

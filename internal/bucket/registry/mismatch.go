@@ -7,29 +7,29 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// This file decides whether a bucket still holds the history that a process has seen. People empty buckets, put
-// old copies back, and point nodes at another cluster's bucket. The rules here are pure; DESIGN.md explains them.
+// The pure functions below decide whether a bucket still holds the history that a process has seen. They detect an
+// emptied bucket, a restored old copy, and another cluster's bucket. See internal/admission/DESIGN.md.
 
 // ClusterVersion identifies a version of cluster.json well enough to tell whether another version can have followed it. A field
 // with its zero value is unknown, and never causes a mismatch.
 type ClusterVersion struct {
-	ID          string       `json:"id"` // of the history
+	ID          string       `json:"id"` // history id
 	Epoch       record.Epoch `json:"epoch"`
 	Primary     string       `json:"primary"` // node id of that epoch's Primary
 	ElectorTerm int64        `json:"office"`  // the elector's term
 	Seq         int64        `json:"seq"`     // known only together with ElectorTerm
 }
 
-// changes counts the writes to cluster.json other than those by which an elector begins to lead. Seq alone would not
-// do: electors that restart on an old copy raise it until the copy looks new.
+// changes counts the writes to cluster.json, excluding those with which an elector becomes leader. Seq alone is not
+// enough, because electors that restart on an old copy increment it until the copy looks new.
 func (m ClusterVersion) changes() int64 { return m.Seq - m.ElectorTerm }
 
-// CompareVersions reports how cluster.json, which is now at mark now, contradicts a version that was seen before it was read.
-// It returns nil if now can be that version or a later one.
+// CompareVersions compares the current version of cluster.json with one that was seen before the current one was read.
+// It returns nil if now can be the same as seen, or a successor.
 func CompareVersions(seen, now ClusterVersion) *MismatchError {
 	switch {
 	case seen.ID != "" && now.ID != "" && seen.ID != now.ID:
-		return Mismatchf(MismatchOther, "cluster.json is of history %s, not of %s", now.ID, seen.ID)
+		return Mismatchf(MismatchOther, "cluster.json belongs to history %s instead of %s", now.ID, seen.ID)
 	case now.Epoch < seen.Epoch:
 		return Mismatchf(MismatchOlder, "cluster.json is at epoch %d, but was at epoch %d", now.Epoch, seen.Epoch)
 	case now.Epoch > seen.Epoch:
@@ -44,7 +44,7 @@ func CompareVersions(seen, now ClusterVersion) *MismatchError {
 	return nil
 }
 
-// Advance returns what is known once now has been seen, too. A mark that contradicts m changes nothing.
+// Advance merges a newly seen version into m. It returns m unchanged if now contradicts it.
 func (m ClusterVersion) Advance(now ClusterVersion) ClusterVersion {
 	if CompareVersions(m, now) != nil {
 		return m
@@ -59,24 +59,24 @@ func (m ClusterVersion) Advance(now ClusterVersion) ClusterVersion {
 	return now
 }
 
-// ClusterGone is the mismatch of a bucket without cluster.json, for a process that has seen one.
+// ClusterGone returns the error for a cluster.json that was seen earlier and is now missing.
 func ClusterGone(seen ClusterVersion) *MismatchError {
 	return Mismatchf(MismatchMissing, "there is no cluster.json, but the cluster had reached epoch %d", seen.Epoch)
 }
 
-// LoggedRevision describes a revision that a node knows to have been in the object log, and what the bucket has of it now.
+// LoggedRevision describes a revision that a node knows was in the object log, and its current state in the bucket.
 type LoggedRevision struct {
 	Pos    record.Pos
-	Leader string          // who wrote the node's own record there; empty: it is purged
-	Purged record.Revision // the node has only the state up to here
+	Leader string          // writer of the node's record at Pos; empty if the record is purged
+	Purged record.Revision // the node has no history up to this revision, only the state
 
-	Found       *record.Record  // the log's record at that revision; nil: none
-	Snapshot    record.Revision // the newest one; 0: none
+	Found       *record.Record  // the log's record at that revision, or nil
+	Snapshot    record.Revision // the newest snapshot, or 0
 	AnyChunk    bool            // the log has a chunk
 	LaterChunks bool            // the log has a chunk that begins after the revision
 }
 
-// CompareLog reports how the object log contradicts what a node knows of it, or nil.
+// CompareLog returns an error if the object log contradicts the node's record.
 func CompareLog(l LoggedRevision) *MismatchError {
 	switch {
 	case l.Snapshot >= l.Pos.Revision: // the compactor may have freed the slot
@@ -86,30 +86,30 @@ func CompareLog(l LoggedRevision) *MismatchError {
 	case l.Found == nil:
 		return Mismatchf(MismatchShort, "the object log ends before revision %d, which it had", l.Pos.Revision)
 	case l.Found.Epoch != l.Pos.Epoch || l.Leader != "" && l.Found.LeaderID != l.Leader:
-		return Mismatchf(MismatchOther, "the object log has another record at revision %d than it had", l.Pos.Revision)
+		return Mismatchf(MismatchOther, "the object log now has a different record at revision %d", l.Pos.Revision)
 	}
 	return nil
 }
 
-// Mismatch says how a bucket differs from what was seen. The values are sent between processes.
+// Mismatch classifies how a bucket differs from its earlier state. The values are part of the peer protocol.
 type Mismatch string
 
 const (
 	MismatchMissing Mismatch = "missing" // cluster.json is gone
-	MismatchOlder   Mismatch = "older"   // cluster.json went back
+	MismatchOlder   Mismatch = "older"   // cluster.json was rolled back
 	MismatchHole    Mismatch = "hole"    // the object log has lost records, and a Primary can't upload them again
-	MismatchShort   Mismatch = "short"   // the object log has lost its end, which the next Primary uploads again
+	MismatchShort   Mismatch = "short"   // the newest chunks are missing; the next Primary uploads them again
 	MismatchOther   Mismatch = "other"   // the bucket holds a history that this process doesn't know
 )
 
 // StopsNode reports whether a node that finds this mismatch must not be Primary.
 func (k Mismatch) StopsNode() bool { return k != "" && k != MismatchShort }
 
-// StopsCluster reports whether no node may be elected while one reports this mismatch. Another history stops only the
-// node that reports it: a forgotten disk must not stop a cluster that is in order.
+// StopsCluster reports whether this mismatch blocks all elections while any node reports it. MismatchOther stops only
+// the reporting node, because a stray old disk must not stop a healthy cluster.
 func (k Mismatch) StopsCluster() bool { return k.StopsNode() && k != MismatchOther }
 
-// Cause says in a few words what somebody did to the bucket.
+// Cause briefly describes the likely cause of the mismatch.
 func (k Mismatch) Cause() string {
 	switch k {
 	case MismatchMissing:
@@ -122,7 +122,7 @@ func (k Mismatch) Cause() string {
 	return "chunks were deleted, or an old copy of the bucket was put back"
 }
 
-// Rescue says what to do about it.
+// Rescue returns recovery instructions for the operator.
 func (k Mismatch) Rescue() string {
 	switch k {
 	case MismatchOther:
@@ -133,13 +133,14 @@ func (k Mismatch) Rescue() string {
 	return "keep the data directories; put the bucket's newest version back, or rebuild it from the nodes: netsyctl cluster recover"
 }
 
-// MismatchError is a mismatch between a bucket and what a process has seen of it. It lasts until somebody acts.
+// MismatchError reports that a bucket contradicts the state that a process saw earlier. It persists until an operator
+// intervenes.
 type MismatchError struct {
 	Kind   Mismatch
 	Detail string
 }
 
-// Mismatchf makes an Error.
+// Mismatchf returns a MismatchError with a formatted Detail.
 func Mismatchf(k Mismatch, format string, args ...any) *MismatchError {
 	return &MismatchError{Kind: k, Detail: fmt.Sprintf(format, args...)}
 }

@@ -15,7 +15,7 @@ func kindOf(e *MismatchError) Mismatch {
 	return e.Kind
 }
 
-// The writes that cluster.json gets: an elector begins to lead, an election, a change by the Primary.
+// writes lists the kinds of change to cluster.json: a new leading elector, an election, and an update by the Primary.
 var writes = []func(ClusterVersion) ClusterVersion{
 	func(m ClusterVersion) ClusterVersion { m.ElectorTerm++; m.Seq++; return m },
 	func(m ClusterVersion) ClusterVersion {
@@ -27,8 +27,8 @@ var writes = []func(ClusterVersion) ClusterVersion{
 	func(m ClusterVersion) ClusterVersion { m.Seq++; return m },
 }
 
-// Over every history of five writes: a version never contradicts an earlier one, and an earlier one always a later one.
-// Electors that restart on an old copy can't hide an election or a change by the Primary.
+// In every sequence of five writes, moving forward is never a mismatch, and moving back always is. Electors that
+// restart on an old copy can't hide an election or an update by the Primary.
 func TestCompareOverAllHistories(t *testing.T) {
 	var extend func(h []ClusterVersion)
 	extend = func(h []ClusterVersion) {

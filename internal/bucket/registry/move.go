@@ -10,14 +10,14 @@ import (
 // refuse the whole document: none of them elects, compacts or recovers in such a bucket.
 const ModeRetired Mode = "retired"
 
-// ErrNotUploaded means that acknowledged writes may be on the nodes' disks alone.
+// ErrNotUploaded means that acknowledged writes may exist only on the nodes' disks.
 var ErrNotUploaded = errors.New("acknowledged writes may not be in the object log yet")
 
-// Move says where a cluster is moving, or has moved. While cluster.json has one, Primaries commit every write through
-// the object log.
+// Move is the destination of a cluster that is moving or has moved. While it is set, Primaries commit every write
+// through the object log.
 type Move struct {
-	To     string `json:"to"`      // the new bucket, for people
-	CopyID string `json:"copy_id"` // of the copy there, which alone may continue the history
+	To     string `json:"to"`      // the new bucket, for display
+	CopyID string `json:"copy_id"` // the only copy that may continue the history
 }
 
 // IsZero reports whether there is no move.
@@ -31,10 +31,11 @@ func (e *RetiredError) Error() string {
 		"storage in the cluster file (if netsyctl cluster move was interrupted, run it again)", e.Cluster.Move.To)
 }
 
-// Retired reports whether err says that the cluster has moved.
+// Retired reports whether err is a *RetiredError.
 func Retired(err error) bool { return errors.As(err, new(*RetiredError)) }
 
-// ClusterEvenIfRetired is Cluster for those who only read the history, which a retired bucket still has.
+// ClusterEvenIfRetired is like Cluster, but also accepts a retired bucket. It is for callers that only read the
+// history.
 func (r *Registry) ClusterEvenIfRetired(ctx context.Context) (Cluster, error) {
 	c, err := r.Cluster(ctx)
 	if retired, ok := errors.AsType[*RetiredError](err); ok {
@@ -43,8 +44,8 @@ func (r *Registry) ClusterEvenIfRetired(ctx context.Context) (Cluster, error) {
 	return c, err
 }
 
-// Retire makes c the last version of the document. It is the safety rule of a move: in mode object-storage every
-// acknowledged write is in the object log, and once this version is swapped in, no Primary can leave that mode.
+// Retire makes c the final version of the document. It enforces the safety rule of a move: in object-storage mode every
+// acknowledged write is in the object log, and once this version is stored, no Primary can leave that mode.
 func (c *Cluster) Retire(m Move) error {
 	if c.Durability.Mode != ModeObjectStorage {
 		return ErrNotUploaded
@@ -53,8 +54,8 @@ func (c *Cluster) Retire(m Move) error {
 	return nil
 }
 
-// Continued returns the cluster.json with which a retired cluster goes on in its new bucket, for ReplaceCluster. The
-// history is the same, so nodes may keep their disks. A loss that was accepted stays, so its jump is still made.
+// Continued returns the cluster.json for a retired cluster's new bucket, to be written with ReplaceCluster. The history
+// is the same, so nodes may keep their disks. An accepted loss is preserved, so that the next Primary still jumps.
 func (c Cluster) Continued() Cluster {
 	c.version, c.Move = "", Move{}
 	c.Epoch, c.Primary = c.Epoch+1, NodeRef{}

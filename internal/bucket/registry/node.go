@@ -11,43 +11,42 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Node is nodes/{node_id}.json as of one version: where a node is, and which life
-// of it.
+// Node is one version of nodes/{node_id}.json, which holds a node's addresses, incarnation and capabilities.
 type Node struct {
 	ClusterID   string
 	NodeID      string
-	Incarnation string // random, made with the node's SQLite file
-	StartCount  int64  // starts of that file, as it counts them itself
-	Version     string // of the software
+	Incarnation string // random, created with the node's SQLite file
+	StartCount  int64  // number of starts, as recorded in that file
+	Version     string // software version
 	ClientURLs  []string
 	PeerURLs    []string
 
-	// ListenerURLs are those that the node advertises for its client listeners. Unlike the addresses above, they may
-	// change from one start to the next.
+	// ListenerURLs are the advertised URLs of the node's client listeners. Unlike the addresses above, they may change
+	// between starts.
 	ListenerURLs []string
-	PlainText    bool // a client listener takes plain text from other machines
+	PlainText    bool // a client listener accepts remote connections without TLS
 
-	Member *Member // nil: the node doesn't serve etcd's member calls
+	Member *Member // nil if the node doesn't serve etcd's member calls
 
-	KnowsLeases bool // as records, which a Primary must know that takes over
-	KnowsUsers  bool // and roles
-	HasKey      bool // it knows encrypted data files, and has opened the keyring
-	Sleeps      bool // it stops while no client is connected, and the next one starts it
+	KnowsLeases bool // supports lease records, which it needs to take over as Primary
+	KnowsUsers  bool // supports users and roles
+	HasKey      bool // supports encrypted data files, and has opened the keyring
+	Sleeps      bool // stops while no client is connected, and is started by the next connection
 
-	KnowsReservations bool // after an accepted loss it jumps to Cluster.Reserved
+	KnowsReservations bool // jumps to Cluster.Reserved after an accepted loss
 
-	StartID  string    // random, one for each process; Registry fills it in
-	Gone     bool      // deregistered; the document stays for a while, for its start count
+	StartID  string    // random for each process; set by Registry
+	Gone     bool      // deregistered; the document is kept for a while to preserve StartCount
 	Modified time.Time // when the document was written, by the store's clock
 
-	// lost: no registration was left of any node when this one was made, though there had been some, and
-	// cluster.json was at lostAt. See Registry.lost.
+	// lost is set if all earlier registrations had disappeared from the bucket when this one was created. lostAt is the
+	// epoch at that time. See Registry.lost.
 	lost   bool
 	lostAt record.Epoch
 
 	seq     int64
 	writeID string
-	earlier []start // of other incarnations, the last one first
+	earlier []start // other incarnations, newest first
 	version objectstore.Version
 	raw     object
 }
@@ -57,37 +56,37 @@ type Member struct {
 	Name     string   `json:"name"`
 	PeerURLs []string `json:"peer_urls"`
 
-	TokenHash string `json:"token_hash,omitempty"` // of etcd's --initial-cluster-token
+	TokenHash string `json:"token_hash,omitempty"` // hash of etcd's --initial-cluster-token
 }
 
-// start is how often an incarnation was started when it was last registered.
+// start is the last registered start count of an incarnation.
 type start struct {
 	Incarnation string `json:"incarnation"`
 	Count       int64  `json:"start_counter"`
 }
 
-// listeners is what a document says of client listeners. It counts only in the version Seq of the document, because
-// software that doesn't know the field keeps it.
+// listeners is the stored form of a node's client listeners. It is valid only if Seq equals the document's seq, because
+// earlier releases preserve the field without updating it.
 type listeners struct {
 	Seq       int64    `json:"seq"`
 	URLs      []string `json:"urls"`
 	PlainText bool     `json:"plain_text"`
 }
 
-// mostEarlier bounds what a document remembers. A disk is lost or replaced a few times in years.
-const mostEarlier = 16
+// maxEarlier limits the earlier incarnations in a document. Disks are rarely lost or replaced.
+const maxEarlier = 16
 
-// succeed makes n the next version of have, which remembers what have says of other incarnations.
-func (n *Node) succeed(have *Node) {
+// supersede makes n the next version of have, and carries over the start counts of other incarnations.
+func (n *Node) supersede(have *Node) {
 	n.raw, n.seq, n.earlier = have.raw, have.seq, nil
 	for _, s := range append([]start{{have.Incarnation, have.StartCount}}, have.earlier...) {
-		if s.Incarnation != n.Incarnation && len(n.earlier) < mostEarlier {
+		if s.Incarnation != n.Incarnation && len(n.earlier) < maxEarlier {
 			n.earlier = append(n.earlier, s)
 		}
 	}
 }
 
-// lastStart is the last start of an incarnation that n knows of; 0: none.
+// lastStart returns the last registered start count of an incarnation, or 0 if it is unknown.
 func (n *Node) lastStart(incarnation string) int64 {
 	for _, s := range append([]start{{n.Incarnation, n.StartCount}}, n.earlier...) {
 		if s.Incarnation == incarnation {
@@ -97,14 +96,14 @@ func (n *Node) lastStart(incarnation string) int64 {
 	return 0
 }
 
-// Ref names the node's present life.
+// Ref identifies the node's current incarnation.
 func (n *Node) Ref() NodeRef { return NodeRef{NodeID: n.NodeID, Incarnation: n.Incarnation} }
 
 // PeerAddress returns the host:port at which the node's peer port is dialed.
 func (n Node) PeerAddress() string { return Address(n.PeerURLs[0]) }
 
-// Address returns the host:port of one of a node's URLs. A URL without a host is returned as it is, so that the error of
-// dialing it names it.
+// Address returns the host:port of a node's URL. A URL without a host is returned unchanged, so that it appears in the
+// dial error.
 func Address(nodeURL string) string {
 	if u, err := url.Parse(nodeURL); err == nil && u.Host != "" {
 		return u.Host
@@ -206,26 +205,28 @@ func (n *Node) encode() []byte {
 	if n.Member != nil {
 		o.set("member", n.Member)
 	}
+	// Flags are stored as the current seq, so that the next registration clears them, even if it comes from a release
+	// that only preserves the fields.
 	if n.Gone {
-		o.set("gone_seq", n.seq) // it ends with the next registration, also by a version that doesn't know the field
+		o.set("gone_seq", n.seq)
 	}
 	if n.KnowsLeases {
-		o.set("leases_seq", n.seq) // the same
+		o.set("leases_seq", n.seq)
 	}
 	if n.KnowsUsers {
-		o.set("users_seq", n.seq) // the same
+		o.set("users_seq", n.seq)
 	}
 	if n.KnowsReservations {
-		o.set("reservations_seq", n.seq) // the same
+		o.set("reservations_seq", n.seq)
 	}
 	if n.Sleeps {
-		o.set("sleeps_seq", n.seq) // the same
+		o.set("sleeps_seq", n.seq)
 	}
 	if n.HasKey {
-		o.set("key_seq", n.seq) // the same
+		o.set("key_seq", n.seq)
 	}
 	if n.lost {
-		o.set("lost_seq", n.seq) // the same
+		o.set("lost_seq", n.seq)
 		o.set("lost_at_epoch", n.lostAt)
 	}
 	n.raw = o

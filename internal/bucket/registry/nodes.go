@@ -14,23 +14,22 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// NodeList follows the documents under nodes/ at the price of one listing per
-// look: a document is read again only when its version changed. Not for
-// concurrent use.
+// NodeList caches the documents under nodes/. Each refresh makes one listing, and reads only the documents that have
+// changed. It is not safe for concurrent use.
 type NodeList struct {
 	r     *Registry
 	nodes map[string]Node // by key
 }
 
-// NewNodeList makes an empty list; Refresh fills it.
+// NewNodeList returns an empty list. Call Refresh to fill it.
 func (r *Registry) NewNodeList() *NodeList { return &NodeList{r: r, nodes: map[string]Node{}} }
 
-// parallelReads keeps the documents of past machines from slowing a start, or a new leader's first election.
+// parallelReads is the number of documents read at once, so that those of former nodes don't delay startup or a new
+// leader's first election.
 const parallelReads = 16
 
-// Refresh looks again and returns the registered nodes by id, in order. problems are the
-// documents that can't be understood: one damaged registration must not hide the
-// other nodes. After err the list is as it was.
+// Refresh updates the list, and returns the registered nodes sorted by id. Invalid documents are reported in problems,
+// so that one damaged registration does not hide the other nodes. On error the list is unchanged.
 func (l *NodeList) Refresh(ctx context.Context) (nodes []Node, problems []error, err error) {
 	type result struct {
 		node Node
@@ -43,7 +42,7 @@ func (l *NodeList) Refresh(ctx context.Context) (nodes []Node, problems []error,
 		r := &result{}
 		results = append(results, r)
 		reads.Go(func() error {
-			r.node, r.err = l.look(ctx, o)
+			r.node, r.err = l.load(ctx, o)
 			if errors.Is(r.err, ErrNotFound) || isDocumentProblem(r.err) { // not found: deleted since the listing
 				return nil
 			}
@@ -66,8 +65,7 @@ func (l *NodeList) Refresh(ctx context.Context) (nodes []Node, problems []error,
 	return l.sorted(false), problems, nil
 }
 
-// Gone returns the nodes that are deregistered and whose documents are still there, as of the
-// last look.
+// Gone returns the deregistered nodes whose documents still existed at the last Refresh.
 func (l *NodeList) Gone() []Node { return l.sorted(true) }
 
 func (l *NodeList) sorted(gone bool) (nodes []Node) {
@@ -79,8 +77,8 @@ func (l *NodeList) sorted(gone bool) (nodes []Node) {
 	return nodes
 }
 
-// look gives the node of one listed key, from memory if it hasn't changed.
-func (l *NodeList) look(ctx context.Context, o objectstore.Info) (Node, error) {
+// load returns the node for a listed key, from the cache if its version is unchanged.
+func (l *NodeList) load(ctx context.Context, o objectstore.Info) (Node, error) {
 	id, ok := strings.CutSuffix(strings.TrimPrefix(o.Key, NodesPrefix), ".json")
 	if !ok || id == "" || strings.Contains(id, "/") {
 		return Node{}, &DamagedError{Key: o.Key, Err: errNotNodeKey}

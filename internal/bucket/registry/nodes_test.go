@@ -20,7 +20,7 @@ func TestNodeList(t *testing.T) {
 	l := r.NewNodeList()
 	var trace fault.Trace
 	f.Inject(trace.Fault())
-	for i, wantRequests := range []int{3, 1} { // a listing and two nodes; then a listing alone
+	for i, wantRequests := range []int{3, 1} { // first a listing and two reads, then only a listing
 		trace.Take()
 		nodes, problems, err := l.Refresh(ctx)
 		if err != nil || len(problems) != 0 || len(nodes) != 2 || nodes[0].NodeID != "n1" {

@@ -10,8 +10,7 @@ import (
 	"io"
 )
 
-// object is a JSON object with its fields left raw, in which the fields that
-// this version knows are read and replaced and all others are carried over.
+// object is a JSON object with undecoded values, so that unknown fields survive a read-modify-write.
 type object map[string]json.RawMessage
 
 var (
@@ -20,8 +19,7 @@ var (
 	errTrailing  = errors.New("bytes follow the document")
 )
 
-// parseObject reads one JSON object and nothing else. Field names are exact and
-// each may appear once.
+// parseObject parses exactly one JSON object. Field names are case-sensitive and must be unique.
 func parseObject(b []byte) (object, error) {
 	d := json.NewDecoder(bytes.NewReader(b))
 	if t, err := d.Token(); err != nil {
@@ -54,7 +52,7 @@ func parseObject(b []byte) (object, error) {
 	return o, nil
 }
 
-// get reads a required field into v. null is no value.
+// get decodes a required field into v. It treats null as missing.
 func (o object) get(name string, v any) error {
 	raw, ok := o[name]
 	if !ok || bytes.Equal(bytes.TrimSpace(raw), []byte("null")) {
@@ -70,7 +68,7 @@ func (o object) get(name string, v any) error {
 	return nil
 }
 
-// set replaces a field. v is of a type that always marshals.
+// set replaces a field. It panics if v can't be marshalled.
 func (o object) set(name string, v any) {
 	b, err := json.Marshal(v)
 	if err != nil {
@@ -87,7 +85,7 @@ func (o object) clone() object {
 	return c
 }
 
-// bytes gives the document as written: indented, since people read it.
+// bytes encodes the document, indented for readability.
 func (o object) bytes() []byte {
 	b, err := json.MarshalIndent(map[string]json.RawMessage(o), "", "  ")
 	if err != nil {
@@ -112,8 +110,7 @@ func (f *fields) get(name string, v any) {
 	}
 }
 
-// optional reads a field that documents of earlier versions lack; v stays as it is
-// then. null is no value here either.
+// optional decodes a field that earlier releases omit. If the field is absent, v is unchanged. null is an error.
 func (f *fields) optional(name string, v any) {
 	if _, ok := f.obj[name]; ok {
 		f.get(name, v)

@@ -6,8 +6,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Whatever the bytes: a typed error, or a document that can be written back and
-// read again as the same.
+// FuzzParse checks that any input yields either a typed error or a document that survives a round trip.
 func FuzzParse(f *testing.F) {
 	c := Cluster{ClusterID: "c1", Epoch: 2, Primary: NodeRef{"n", "i"}, Durability: Durability{Mode: ModeQuorum, Quorum: -1, Voters: []NodeRef{{"n", "i"}}}}
 	f.Add(c.encode())

@@ -11,8 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Node reads one node's document. ErrNotFound if there is none; one that is there may say
-// that the node is gone.
+// Node reads a node's document, or returns ErrNotFound. The document may be marked as Gone.
 func (r *Registry) Node(ctx context.Context, nodeID string) (Node, error) {
 	key := NodeKey(nodeID)
 	b, info, err := objectstore.ReadAll(ctx, r.store, key, maxNode)
@@ -22,25 +21,24 @@ func (r *Registry) Node(ctx context.Context, nodeID string) (Node, error) {
 	return parseNode(b, info, r.clusterID, key)
 }
 
-// StartID is the StartID of the registrations that r makes.
+// StartID returns the Node.StartID of this process's registrations.
 func (r *Registry) StartID() string { return r.startID }
 
-// RegisterNode registers a node that starts. ErrAddressTaken: the id is registered with other
-// addresses. ErrRolledBack: the data directory may be an older copy; call again once it has
-// become a new incarnation. Only the node itself calls it; after ErrUnknownOutcome calling it
-// again is right.
+// RegisterNode is called by a starting node to register itself. It returns ErrAddressTaken if the id is registered with
+// other addresses. It returns ErrRolledBack if the data directory may be an older copy; the node must then become a new
+// incarnation and try again. It is safe to retry after ErrUnknownOutcome.
 func (r *Registry) RegisterNode(ctx context.Context, n Node) error {
 	return r.register(ctx, n, checkStart)
 }
 
-// KeepNode makes sure that a running node is registered, and registers it again if its document
-// is gone. A *DisplacedError: another process is registered under its id.
+// KeepNode checks that a running node is still registered, and registers it again if necessary. It returns a
+// *DisplacedError if another process is registered under its id.
 func (r *Registry) KeepNode(ctx context.Context, n Node) error {
 	return r.register(ctx, n, checkRunning)
 }
 
-// ReclaimNode registers a running node in the place of another process, that of a DisplacedError.
-// If yet another one has registered since, that is a *DisplacedError, too.
+// ReclaimNode registers a running node in place of the process named by a DisplacedError. It returns a new
+// *DisplacedError if a third process has registered since.
 func (r *Registry) ReclaimNode(ctx context.Context, n, by Node) error {
 	return r.register(ctx, n, func(have *Node, n Node) (bool, error) {
 		if have != nil && have.StartID == by.StartID {
@@ -50,8 +48,8 @@ func (r *Registry) ReclaimNode(ctx context.Context, n, by Node) error {
 	})
 }
 
-// register writes n if judge says so of the document that is there; nil: there is none.
-func (r *Registry) register(ctx context.Context, n Node, judge func(have *Node, n Node) (write bool, err error)) error {
+// register writes n if decide allows it. decide receives the current document, or nil if there is none.
+func (r *Registry) register(ctx context.Context, n Node, decide func(have *Node, n Node) (write bool, err error)) error {
 	n.ClusterID, n.StartID, n.Gone, n.lost = r.clusterID, r.startID, false, false
 	if err := n.validate(); err != nil {
 		return fmt.Errorf("registry: registering node: %w", err)
@@ -62,7 +60,7 @@ func (r *Registry) register(ctx context.Context, n Node, judge func(have *Node, 
 		switch now, err := r.Node(ctx, n.NodeID); {
 		case err == nil:
 			have, cond = &now, objectstore.IfMatch(now.version)
-			n.succeed(have)
+			n.supersede(have)
 		case !errors.Is(err, ErrNotFound):
 			return err
 		default:
@@ -70,7 +68,7 @@ func (r *Registry) register(ctx context.Context, n Node, judge func(have *Node, 
 				return err
 			}
 		}
-		if write, err := judge(have, n); err != nil || !write {
+		if write, err := decide(have, n); err != nil || !write {
 			return err
 		}
 		if err := r.putNode(ctx, n, cond); !errors.Is(err, ErrConflict) {
@@ -80,9 +78,12 @@ func (r *Registry) register(ctx context.Context, n Node, judge func(have *Node, 
 	return fmt.Errorf("%w: %s", ErrBusy, NodeKey(n.NodeID))
 }
 
-// lost reports whether all registrations are missing, because the bucket is, or is a copy without them, and the epoch that
-// this began at. A node then knows as little as after an old deletion of its registration alone, but no copy of its disk is to
-// be expected, and all voters would become others at once. It ends with the next election: from then on nodes are deregistered.
+// lost reports whether all registrations have disappeared, because the bucket was emptied or restored from a copy
+// without them. It also returns the current epoch.
+//
+// A node without a registration normally becomes a new incarnation, because its disk may be a copy. If all
+// registrations are missing, a copied disk is unlikely, and that rule would replace every voter at once. The exception
+// ends with the next election, after which nodes can be deregistered again.
 func (r *Registry) lost(ctx context.Context, starts int64) (bool, record.Epoch, error) {
 	c, err := r.readCluster(ctx)
 	if err != nil && !errors.Is(err, ErrNotFound) {
@@ -96,15 +97,15 @@ func (r *Registry) lost(ctx context.Context, starts int64) (bool, record.Epoch, 
 	return len(problems) == 0 && allLost(slices.Collect(maps.Values(list.nodes)), c.Epoch, starts), c.Epoch, nil
 }
 
-// allLost is the rule of lost: nodes are all documents that are there now, and starts is how often the node was started that
-// has none.
+// allLost is the decision of Registry.lost. nodes holds all existing documents, and starts is the start count of the
+// node that has none.
 func allLost(nodes []Node, epoch record.Epoch, starts int64) bool {
 	for _, n := range nodes {
 		if !n.lost || n.lostAt != epoch {
 			return false
 		}
 	}
-	return starts > 1 || epoch > 0 // else the cluster is new
+	return starts > 1 || epoch > 0 // otherwise the cluster is new
 }
 
 func (r *Registry) putNode(ctx context.Context, n Node, cond objectstore.Condition) error {
@@ -116,11 +117,11 @@ func (r *Registry) putNode(ctx context.Context, n Node, cond objectstore.Conditi
 	return err
 }
 
-// checkStart decides about the registration n of a process that starts, where have is there.
+// checkStart decides whether a starting process may replace the document have with its registration n.
 //
-// A start is counted durably before it is registered. So an original is always ahead of what was
-// registered of its incarnation, and a copy or a rolled-back disk isn't. Where that isn't known,
-// only a first start is certainly no copy, unless all registrations are lost.
+// A node durably increments its start count before it registers. So the original disk's count is always higher than the
+// registered one, and that of a copied or rolled-back disk is not. If no count is registered, only a first start is
+// accepted, unless all registrations were lost.
 func checkStart(have *Node, n Node) (write bool, err error) {
 	last := int64(0)
 	if have != nil {
@@ -129,7 +130,7 @@ func checkStart(have *Node, n Node) (write bool, err error) {
 				ErrAddressTaken, n.NodeID, have.PeerURLs, have.ClientURLs, n.PeerURLs, n.ClientURLs, n.NodeID)
 		}
 		if have.StartID == n.StartID && have.Ref() == n.Ref() && have.StartCount == n.StartCount {
-			return have.Gone, nil // it has registered before, and didn't hear of it
+			return have.Gone, nil // an earlier attempt succeeded, but its response was lost
 		}
 		last = have.lastStart(n.Incarnation)
 	}
@@ -142,7 +143,7 @@ func checkStart(have *Node, n Node) (write bool, err error) {
 	return true, nil
 }
 
-// checkRunning decides about the registration n of a process that was registered before.
+// checkRunning decides whether a running process must write its registration n again.
 func checkRunning(have *Node, n Node) (write bool, err error) {
 	switch {
 	case have == nil:
@@ -157,7 +158,7 @@ func checkRunning(have *Node, n Node) (write bool, err error) {
 	return false, nil
 }
 
-// copied reports whether a copy of the data directory of n, a running process, was started since.
+// copied reports whether have shows that a copy of n's data directory was started while n was running.
 func copied(have, n *Node) bool {
 	last := have.lastStart(n.Incarnation)
 	return last > n.StartCount || last == n.StartCount && have.Incarnation == n.Incarnation && have.StartID != n.StartID

@@ -40,7 +40,7 @@ func TestRegisterNode(t *testing.T) {
 		"other client":     {func(n *Node) { n.StartCount, n.ClientURLs = 9, []string{"https://x:1"} }, ErrAddressTaken},
 		"wiped and moved":  {func(n *Node) { n.Incarnation, n.PeerURLs = "i9", []string{"https://x:1"} }, ErrAddressTaken},
 		"older start":      {func(n *Node) { n.StartCount = 2 }, ErrRolledBack},
-		"the same start":   {func(*Node) {}, ErrRolledBack}, // by another process: one of the two copies is not the original
+		"the same start":   {func(*Node) {}, ErrRolledBack}, // by another process, so one of the two disks is a copy
 		"no incarnation":   {func(n *Node) { n.Incarnation = "" }, errAny},
 		"no start counted": {func(n *Node) { n.StartCount = 0 }, errAny},
 		"no peer url":      {func(n *Node) { n.PeerURLs = nil }, errAny},
@@ -67,8 +67,8 @@ func TestRegisterNode(t *testing.T) {
 
 var errAny = errors.New("any error")
 
-// A node that was started once with an empty directory by mistake goes on with its own as the
-// incarnation that it was: had all nodes been, there would be no voters left.
+// A node that was accidentally started once with an empty directory keeps its incarnation when it returns to its own.
+// Otherwise the same mistake on all nodes would leave no voters.
 func TestWrongDirectoryForOneStart(t *testing.T) {
 	_, f, ctx := setup(t)
 	register := func(incarnation string, starts int64) error {
@@ -87,7 +87,7 @@ func TestWrongDirectoryForOneStart(t *testing.T) {
 	}
 }
 
-// A registration whose reply is lost, in every way, is repeated until it stands.
+// Retrying a registration succeeds after every kind of lost response.
 func TestRegisterNodeAgainAfterUnknown(t *testing.T) {
 	for name, broken := range map[string]fault.Fault{
 		"lost": fault.LostReply(), "never": fault.Fail(objectstore.ErrUnknownOutcome), "echo": fault.EchoedRetry(),
@@ -104,8 +104,8 @@ func TestRegisterNodeAgainAfterUnknown(t *testing.T) {
 	}
 }
 
-// TestLostRegistrations: nodes whose bucket was lost, or put back from a copy without registrations, stay who they are,
-// also beside one that is new. One whose registration alone is missing may be a copy.
+// If the bucket loses all registrations, nodes keep their incarnations, even if a new node registers first. If only one
+// registration is missing, that node's disk may be a copy.
 func TestLostRegistrations(t *testing.T) {
 	_, f, ctx := setup(t)
 	register := func(id string, starts int64) error {
@@ -142,7 +142,7 @@ func TestLostRegistrations(t *testing.T) {
 	}
 }
 
-// TestAllLostExhaustively: up to two other documents, each of every kind.
+// TestAllLostExhaustively tries every combination of up to two other documents.
 func TestAllLostExhaustively(t *testing.T) {
 	kinds := []Node{{}, {Gone: true}, {lost: true, lostAt: 3}, {lost: true, lostAt: 2}}
 	const good = 2

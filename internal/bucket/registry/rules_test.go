@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// releasedStart is checkStart as released versions have it, which know neither gone documents nor
-// the rule for a missing one. They run beside this one during an upgrade.
+// releasedStart is checkStart as implemented by released versions, which know neither Gone nor the rule for a missing
+// document. They run alongside this version during an upgrade.
 func releasedStart(have *Node, n Node) (write bool, err error) {
 	switch {
 	case have == nil:
@@ -22,15 +22,15 @@ func releasedStart(have *Node, n Node) (write bool, err error) {
 	return true, nil
 }
 
-// life is one node with its disk and its document, and whatever may happen to them.
+// life models the state of one node: its disk, its process and its document.
 type life struct {
-	disk    disk     // as it is now
-	image   disk     // an older copy of it
-	running bool     // the process that started last
-	process int      // its number
+	disk    disk     // the current disk
+	image   disk     // an older copy of the disk
+	running bool     // whether the latest process is running
+	process int      // number of the latest process
 	started [4]int64 // the highest start of each incarnation
 	doc     doc
-	deleted int // how often, so far
+	deleted int // number of deletions so far
 }
 
 type disk struct {
@@ -42,7 +42,7 @@ type doc struct {
 	there, gone bool
 	by          disk // as registered
 	process     int
-	earlier     [4]int64 // starts of other incarnations; 0: not known
+	earlier     [4]int64 // start counts of other incarnations; 0 if unknown
 }
 
 func (d disk) node(process int) Node {
@@ -63,15 +63,14 @@ func (l *life) registered() *Node {
 	return &n
 }
 
-// register makes the document that of the running process. A released version leaves what it doesn't
-// know of other incarnations as it is.
+// register writes the running process's document. A released version leaves the list of other incarnations unchanged.
 func (l *life) register(released bool) {
 	now := doc{there: true, by: l.disk, process: l.process}
 	if have := l.registered(); have != nil && released {
 		now.earlier = l.doc.earlier
 	} else if have != nil {
 		n := l.disk.node(l.process)
-		n.succeed(have)
+		n.supersede(have)
 		for i := range now.earlier {
 			if of := (disk{incarnation: i}).node(0).Incarnation; of != n.Incarnation {
 				now.earlier[i] = n.lastStart(of)
@@ -81,8 +80,8 @@ func (l *life) register(released bool) {
 	l.doc = now
 }
 
-// start opens the disk and registers. forgot reports whether the node goes on as an incarnation
-// that was started from a newer state of the disk: what it promised then is forgotten.
+// start opens the disk and registers. forgot reports whether the node kept an incarnation that has already run on a
+// newer state of the disk, and so has forgotten its promises.
 func (l life) start(released bool) (next life, forgot bool) {
 	judge := checkStart
 	if released {
@@ -101,7 +100,7 @@ func (l life) start(released bool) (next life, forgot bool) {
 	return l, forgot
 }
 
-// keep is what the running process does now and then.
+// keep models the running process's periodic call of KeepNode.
 func (l life) keep() life {
 	if write, _ := checkRunning(l.registered(), l.disk.node(l.process)); write {
 		l.register(false)
@@ -109,9 +108,9 @@ func (l life) keep() life {
 	return l
 }
 
-// TestStartsNeverForget goes through everything that can happen to a node: starts, disks rolled
-// back or copied, deregistration and deletion by electors of this and of released versions,
-// deletions that land late. No start goes on as an incarnation whose promises it may have forgotten.
+// TestStartsNeverForget explores all sequences of starts, rolled-back or copied disks, deregistrations and deletions by
+// current and released electors, and delayed deletions. No start may keep an incarnation whose promises it may have
+// forgotten.
 func TestStartsNeverForget(t *testing.T) {
 	first, _ := life{}.start(false)
 	seen, queue := map[life]bool{first: true}, []life{first}
@@ -132,7 +131,7 @@ func TestStartsNeverForget(t *testing.T) {
 			} else {
 				next(func(to *life) { *to = n })
 			}
-			if n, forgot := l.start(true); !forgot { // where it forgets, that is the released version's fault
+			if n, forgot := l.start(true); !forgot { // released versions are known to forget in some cases
 				next(func(to *life) { *to = n })
 			}
 		}
@@ -155,8 +154,8 @@ func TestStartsNeverForget(t *testing.T) {
 	}
 }
 
-// Every document that may be there, for a process on the third start of incarnation i1: one of that
-// incarnation or of another, which knows of a start of i1 (0: of none).
+// A process on the third start of incarnation i1 meets every possible document: of i1 or of another incarnation, with
+// any recorded start count for i1, or none.
 func TestRegistrationRules(t *testing.T) {
 	self, fresh := disk{1, 3}.node(7), disk{3, 1}.node(7)
 	for known := range int64(6) {

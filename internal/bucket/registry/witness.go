@@ -15,20 +15,20 @@ type Witness interface {
 	Contradicted(*MismatchError)
 }
 
-// WithWitness returns a Registry of the same process whose reads of cluster.json fail with a *lineage.Error if the
-// document is gone or went back. Every write begins with a read, so nothing is written on top of such a document.
+// WithWitness returns a copy of r whose reads of cluster.json fail with a *MismatchError if the document was deleted or
+// rolled back. Every write begins with a read, so such a document is never overwritten.
 func (r *Registry) WithWitness(w Witness) *Registry {
 	witnessed := *r
 	witnessed.witness = w
 	return &witnessed
 }
 
-// Cluster reads cluster.json. ErrNotFound if there is none yet.
+// Cluster reads cluster.json. It returns ErrNotFound if the document does not exist yet.
 func (r *Registry) Cluster(ctx context.Context) (Cluster, error) {
 	if r.witness == nil {
 		return r.readCluster(ctx)
 	}
-	seen, known := r.witness.Seen() // before the read: a version that is seen meanwhile may rightly be newer
+	seen, known := r.witness.Seen() // before the read, because a version seen during it may legitimately be newer
 	c, err := r.readCluster(ctx)
 	var mismatch *MismatchError
 	switch {
