@@ -112,7 +112,7 @@ var distantText = fmt.Sprintf("a bucket that takes %v, and %v for one request in
 func (d distantStudy) oneNode(ctx context.Context) error {
 	other := kind{t4Name, "T4 with a distant bucket", t4Via(1, d.other.URL)}
 	if d.o.beside != "" {
-		other = kind{"beside", d.o.beside, nodesOf(d.o.beside, 1, d.other.storage)}
+		other = kind{besideName, d.o.beside, nodesOf(d.o.beside, 1, d.other.storage)}
 	}
 	var pair []*target
 	defer func() { endAll(pair) }()

@@ -149,6 +149,22 @@ func repeat(ctx context.Context, workers []*worker, do op, start time.Time, d ti
 	return slices.Concat(took...), err
 }
 
+// paced runs n operations at the given rate a second. The workers take turns.
+func paced(ctx context.Context, workers []*worker, n, rate int, do func(ctx context.Context, w *worker, i int) error) error {
+	begun := time.Now()
+	return each(ctx, workers, func(ctx context.Context, w *worker) error {
+		for i := w.id; i < n; i += len(workers) {
+			if err := pause(ctx, time.Duration(i)*time.Second/time.Duration(rate)-time.Since(begun)); err != nil {
+				return err
+			}
+			if err := do(ctx, w, i); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
 func newWorker(i int, conn *grpc.ClientConn, l load) *worker {
 	rng := rand.New(rand.NewPCG(uint64(i), uint64(l.round)))
 	return &worker{id: i, kv: pb.NewKVClient(conn), value: text(rng, l.size), rng: rng, rev: map[string]int64{}}

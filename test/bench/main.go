@@ -50,6 +50,9 @@ type options struct {
 	rounds     int
 	updates    int
 
+	rate   int
+	period time.Duration
+
 	largeKeys, largeSize, largeNodes int
 	leases                           int
 	renewFor                         time.Duration
@@ -98,16 +101,19 @@ func parse(args []string) (o options, err error) {
 	f.StringVar(&o.programs, "programs", "", "`directory` of programs that need no building: netsy-node, netsyctl, etcd@3.7, t4, kine, versitygw")
 
 	names("shapes", "speed: kinds of load (default all)", shapeNames(), &o.shapes)
-	names("peers", "steady, speed: other stores (default etcd and T4; speed has T4 only beside one node)", []string{etcdName, t4Name, kineName}, &o.peers)
-	f.StringVar(&o.beside, "beside", "", "steady, speed, distant: `path` of another netsy-node to compare with")
+	names("peers", "stores to compare with (default etcd, and in most studies T4)", []string{etcdName, t4Name, kineName}, &o.peers)
+	f.StringVar(&o.beside, "beside", "", "ordinary, failover, steady, speed, distant: `path` of another netsy-node to compare with")
 	numbers("nodes", "steady, speed, encryption, distant: sizes of the clusters (default 3,1)", &o.nodes)
 	numbers("clients", "speed: concurrent clients, or watchers (default: each shape's own)", &o.clients)
-	number("keys", "steady, speed, encryption, distant: keys that each store is filled with (default 100000)", &o.keys)
-	number("value", "steady, speed, encryption, distant: bytes of a value (default 2048)", &o.size)
+	number("keys", "ordinary, steady, speed, encryption, distant: keys that each store is filled with (default 100000)", &o.keys)
+	number("value", "ordinary, steady, speed, encryption, distant: bytes of a value (default 2048)", &o.size)
 	number("cache", "steady, speed, encryption: MiB of Netsy's small value cache (default: a sixteenth of the values)", &o.cache)
 	number("updates", "steady: updates between two compactions (default: a fifth of the keys)", &o.updates)
 	number("rounds", "how often each store is measured under each load (default 5)", &o.rounds)
 	f.DurationVar(&o.duration, "duration", 0, "length of one such measurement (default 1.5s)")
+
+	number("rate", "ordinary: operations a second (default 200)", &o.rate)
+	f.DurationVar(&o.period, "period", 0, "ordinary: time between two compactions (default 1m)")
 
 	number("large-keys", "large: keys at the end; cluster and join have a tenth of them (default 10000000)", &o.largeKeys)
 	number("large-value", "large, cluster, join: bytes of a value (default 2000)", &o.largeSize)
@@ -137,16 +143,17 @@ func positive(s string) (int, error) {
 
 func (o *options) setDefaults() {
 	d := options{
-		keys: 100_000, duration: 1500 * time.Millisecond, rounds: 5,
+		keys: 100_000, duration: 1500 * time.Millisecond, rounds: 5, period: time.Minute,
 		largeKeys: 10_000_000, leases: 130_000, renewFor: 10 * time.Minute, wearFor: time.Minute,
 	}
 	if o.quick {
 		d = options{
-			keys: 2000, duration: 200 * time.Millisecond, rounds: 2,
+			keys: 2000, duration: 200 * time.Millisecond, rounds: 2, period: 2 * time.Second,
 			largeKeys: 100_000, leases: 1300, renewFor: 6 * time.Second, wearFor: 3 * time.Second,
 		}
 	}
 	o.keys, o.size = cmp.Or(o.keys, d.keys), cmp.Or(o.size, 2048)
+	o.rate, o.period = cmp.Or(o.rate, 200), cmp.Or(o.period, d.period)
 	o.updates = cmp.Or(o.updates, o.keys/5)
 	o.duration, o.rounds = cmp.Or(o.duration, d.duration), cmp.Or(o.rounds, d.rounds)
 	o.largeKeys, o.largeSize, o.largeNodes = cmp.Or(o.largeKeys, d.largeKeys), cmp.Or(o.largeSize, 2000), cmp.Or(o.largeNodes, 1)

@@ -16,8 +16,8 @@ func TestRun(t *testing.T) {
 	}
 	dir, samples := t.TempDir(), filepath.Join(t.TempDir(), "json")
 	o, err := parse([]string{
-		"-run", "steady,speed,encryption,join,cluster,large", "-peers", "etcd", "-nodes", "3",
-		"-keys", "600", "-clients", "2", "-duration", "20ms", "-rounds", "2",
+		"-run", "ordinary,steady,speed,encryption,join,cluster,large", "-peers", "etcd", "-nodes", "3",
+		"-keys", "600", "-clients", "2", "-duration", "20ms", "-rounds", "2", "-period", "300ms",
 		"-large-keys", "1000", "-leases", "1000", "-renew-for", "3s", "-dir", dir, "-json", samples,
 	})
 	if err != nil {
@@ -29,6 +29,7 @@ func TestRun(t *testing.T) {
 		t.Error(err)
 	}
 	wants := []string{
+		"| netsy ÷ etcd |", "| idle: CPU, % of a core |",
 		"| netsy × etcd | small-cache × etcd |", "compaction: µs for a record", "**votes after",
 		"etcd v3.7", "| × etcd |", "× the values", "3 nodes: creates a second",
 		"start after kill -9 | ready after", "start after a clean stop | ready after",

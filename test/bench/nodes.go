@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -107,29 +109,69 @@ func nodesOf(bin string, n int, in newStorage) starter {
 	}
 }
 
+// bucketNodes starts netsy-node --bucket with its defaults, and with TLS for clients. An empty bin means this checkout.
+// The first node starts alone, so it is both the Primary and the leading elector.
+func bucketNodes(bin string, n int) starter {
+	return func(ctx context.Context, b *builds, t *target) error {
+		bin, err := filepath.Abs(cmp.Or(bin, b.programs["netsy-node"]))
+		if err != nil {
+			return err
+		}
+		s, err := onS3(ctx, b, t.dir)
+		if err != nil {
+			return err
+		}
+		t.s3, t.bucket, t.leads = s.server, s.bucket, byStatus
+		cert, key, err := t.selfSigned()
+		if err != nil {
+			return err
+		}
+		addrs, err := freeAddrs(n)
+		if err != nil {
+			return err
+		}
+		url := fmt.Sprintf("s3://%s?endpoint=%s", filepath.Base(s.bucket), b.gateway.url)
+		for i, addr := range addrs {
+			cmd := exec.Command(bin, "--bucket", url, "--listen-client-urls", "https://"+addr, "--cert-file", cert, "--key-file", key)
+			if err := t.startNode(b, cmd, s.env, addr); err != nil {
+				return err
+			}
+			if err := t.awaitReady(ctx, i); err != nil {
+				return err
+			}
+		}
+		return t.await(ctx, time.Minute, t.votersReady)
+	}
+}
+
 // addNode gives the next node a certificate, and starts it.
 func (t *target) addNode(ctx context.Context, b *builds, bin string, env []string) error {
-	i := len(t.procs)
-	name := nodeName(i)
+	name := nodeName(len(t.procs))
 	if err := t.netsyctl(ctx, b, "cert", "node", "--dns", "localhost", "--ip", "127.0.0.1", name); err != nil {
 		return err
 	}
+	env = append(slices.Clip(env), "NETSY_CONFIG=cluster.json",
+		"NETSY_TLS_CA="+t.cert("ca.crt"), "NETSY_TLS_CERT="+t.cert(name+".crt"), "NETSY_TLS_KEY="+t.cert(name+".key"))
+	return t.startNode(b, exec.Command(bin, "--with-elector"), env, "")
+}
+
+// startNode starts the next node on free ports. Clients use the listener's address, or the client port if that is empty.
+func (t *target) startNode(b *builds, cmd *exec.Cmd, env []string, listener string) error {
+	i := len(t.procs)
 	addrs, err := freeAddrs(4)
 	if err != nil {
 		return err
 	}
-	cmd := exec.Command(bin, "--with-elector")
 	cmd.Env = append(append(os.Environ(), env...),
-		"NETSY_CONFIG=cluster.json", "NETSY_NODE_ID="+name, "NETSY_DATA_DIR="+t.dataDir(i), "NETSY_LOG_LEVEL=warn",
-		"NETSY_TLS_CA="+t.cert("ca.crt"), "NETSY_TLS_CERT="+t.cert(name+".crt"), "NETSY_TLS_KEY="+t.cert(name+".key"),
+		"NETSY_NODE_ID="+nodeName(i), "NETSY_DATA_DIR="+t.dataDir(i), "NETSY_LOG_LEVEL=warn",
 		"NETSY_BIND_CLIENT="+addrs[0], "NETSY_BIND_PEER="+addrs[1], "NETSY_BIND_ELECTION="+addrs[2], "NETSY_BIND_HEALTH="+addrs[3],
 		"NETSY_ADVERTISE_CLIENT="+addrs[0], "NETSY_ADVERTISE_PEER="+addrs[1], "NETSY_ADVERTISE_ELECTION="+addrs[2])
 	t.health = append(t.health, "http://"+addrs[3])
-	if b.profiled && bin == b.programs["netsy-node"] { // another version may lack the flag
+	if b.profiled && cmd.Path == b.programs["netsy-node"] { // another version may lack the flag
 		cmd.Args = append(cmd.Args, "--enable-pprof")
 		t.profiles = append(t.profiles, t.health[i]+"/debug/pprof")
 	}
-	return t.add(addrs[0], cmd)
+	return t.add(cmp.Or(listener, addrs[0]), cmd)
 }
 
 func (s storage) writeClusterFile(dir string) error {

@@ -12,10 +12,11 @@ import (
 
 // results are what -json keeps of a run.
 type results struct {
-	Machine  machine        `json:"machine"`
-	Steady   []*steadyStore `json:"steady,omitempty"`
-	Loads    []*result      `json:"loads,omitempty"`
-	Failures []string       `json:"failures,omitempty"`
+	Machine  machine          `json:"machine"`
+	Ordinary []*ordinaryStore `json:"ordinary,omitempty"`
+	Steady   []*steadyStore   `json:"steady,omitempty"`
+	Loads    []*result        `json:"loads,omitempty"`
+	Failures []string         `json:"failures,omitempty"`
 }
 
 // run runs the studies that are asked for. One that fails doesn't stop the others, but is an error at the end.

@@ -33,11 +33,13 @@ func (o options) speedKinds(nodes int) []kind {
 	return append([]kind{{"netsy", "Netsy on an S3 server", netsyNodes(nodes, in)}}, o.peerKinds(nodes, in, peers...)...)
 }
 
+const besideName = "beside"
+
 // peerKinds returns the stores that -beside and -peers name, or else the default ones.
 func (o options) peerKinds(nodes int, in newStorage, byDefault ...string) (ks []kind) {
 	peers := o.peers
 	if o.beside != "" {
-		ks = append(ks, kind{"beside", o.beside, nodesOf(o.beside, nodes, in)})
+		ks = append(ks, kind{besideName, o.beside, nodesOf(o.beside, nodes, in)})
 	} else if len(peers) == 0 {
 		peers = byDefault
 	}

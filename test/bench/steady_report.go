@@ -42,12 +42,12 @@ func printRates(o options, names []string, stores []*steadyStore) {
 		table.row(cells...)
 	}
 	step := func(what string, rate func(cycle) float64) {
-		row(what, func(s *steadyStore) []float64 { return ofCycles(s, rate) })
+		row(what, func(s *steadyStore) []float64 { return mapped(s.Cycles, rate) })
 	}
 	step("updates beside gets, a watch and a compaction", func(c cycle) float64 { return c.Mixed.Rate })
 	row("updates, including their compaction", func(s *steadyStore) []float64 {
 		compaction := s.perRecord(func(c cost) int64 { return c.Took.Microseconds() }) / 1e6
-		return ofCycles(s, func(c cycle) float64 { return 1 / (1/c.Updates.Rate + compaction) })
+		return mapped(s.Cycles, func(c cycle) float64 { return 1 / (1/c.Updates.Rate + compaction) })
 	})
 	step("updates just after a compaction", func(c cycle) float64 { return c.Updates.Rate })
 	step("gets", func(c cycle) float64 { return c.Gets.Rate })
@@ -67,7 +67,7 @@ func printCosts(o options, names []string, stores []*steadyStore) {
 		return brief(s.perRecord(func(c cost) int64 { return c.Written }) / 1e3)
 	})
 	row("p99 of updates during a compaction, in ms", func(s *steadyStore) string {
-		return millis(median(ofCycles(s, func(c cycle) time.Duration { return c.P99 })))
+		return millis(median(mapped(s.Cycles, func(c cycle) time.Duration { return c.P99 })))
 	})
 	row("memory after the fill (anonymous)", func(s *steadyStore) string { return memory(s.filled) })
 	row("memory at the end (anonymous)", func(s *steadyStore) string { return memory(s.atEnd) })
@@ -88,13 +88,6 @@ func cellsOf(what string, stores []*steadyStore, cell func(*steadyStore) string)
 	return cells
 }
 
-func ofCycles[T any](s *steadyStore, of func(cycle) T) (vs []T) {
-	for _, c := range s.Cycles {
-		vs = append(vs, of(c))
-	}
-	return vs
-}
-
 // perRecord returns the mean cost of compacting a record. A median would hide work that a store does only now and then.
 func (s *steadyStore) perRecord(of func(cost) int64) float64 {
 	var sum, records float64
@@ -105,5 +98,5 @@ func (s *steadyStore) perRecord(of func(cost) int64) float64 {
 }
 
 func (s *steadyStore) disturbed() bool {
-	return disturbed(&result{Samples: ofCycles(s, func(c cycle) sample { return c.Mixed })})
+	return disturbed(&result{Samples: mapped(s.Cycles, func(c cycle) sample { return c.Mixed })})
 }

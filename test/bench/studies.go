@@ -10,6 +10,8 @@ type study struct {
 
 // studies run in this order. The longest is last, so that whoever interrupts it has all the other tables.
 var studies = []study{
+	{"ordinary", measureOrdinary},
+	{"failover", measureFailover},
 	{"steady", measureSteady},
 	{"speed", measureSpeed},
 	{"encryption", measureEncryption},

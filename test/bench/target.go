@@ -169,6 +169,15 @@ func (t *target) largest() (most residence) {
 	return most
 }
 
+// memory returns the memory of all members together.
+func (t *target) memory() (sum residence) {
+	for _, p := range t.procs {
+		r := residenceOf(p.cmd.Process.Pid)
+		sum.RSS, sum.Anon = sum.RSS+r.RSS, sum.Anon+r.Anon
+	}
+	return sum
+}
+
 // disk returns the size of the largest data directory.
 func (t *target) disk() (most int64) {
 	for _, dir := range t.dataDirs {

@@ -65,20 +65,10 @@ func wearOf(ctx context.Context, b *builds, o options, k kind) (perByte float64,
 		return 0, err
 	}
 	writes := max(1, int(o.wearFor.Seconds()*wearRate)/wearCompactions) // between two compactions
-	steadily := func(ctx context.Context, w *worker) error {
-		for i, begun := w.id, time.Now(); i < writes; i += len(ws) {
-			if err := pause(ctx, time.Duration(i)*time.Second/wearRate-time.Since(begun)); err != nil {
-				return err
-			}
-			if err := w.update(ctx, w.ownKey(len(ws))); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
+	update := func(ctx context.Context, w *worker, _ int) error { return w.update(ctx, w.ownKey(len(ws))) }
 	err = t.within(ctx, o.wearFor+time.Minute, func(ctx context.Context) error {
 		for range wearCompactions {
-			if err := each(ctx, ws, steadily); err != nil {
+			if err := paced(ctx, ws, writes, wearRate, update); err != nil {
 				return err
 			}
 			if _, err := t.compactAll(ctx, ws[0]); err != nil {

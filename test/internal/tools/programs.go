@@ -80,6 +80,7 @@ var programs = map[string]source{
 	"npm":         debian("npm"),
 	"nsenter":     debian("util-linux"),
 	"openssl":     debian("openssl"),
+	"strace":      debian("strace"),
 	"pgrep":       debian("procps"),
 
 	"python3@datafile": python("cryptography zstandard"),
