@@ -67,22 +67,22 @@ func parseKey(file []byte) (secret [secretSize]byte, err error) {
 	if len(file) > maxKeyFile {
 		return secret, fmt.Errorf("is larger than %d bytes", maxKeyFile)
 	}
-	var line string
+	var encoded string
 	for line := range strings.Lines(string(text.Decode(file))) {
 		if !strings.HasPrefix(strings.TrimSpace(line), "#") {
-			line += strings.Join(strings.Fields(line), "")
+			encoded += strings.Join(strings.Fields(line), "")
 		}
 	}
-	b, err := hex.DecodeString(strings.TrimPrefix(line, "0x"))
+	b, err := hex.DecodeString(strings.TrimPrefix(encoded, "0x"))
 	if err != nil {
-		b, err = base64.RawStdEncoding.DecodeString(strings.NewReplacer("-", "+", "_", "/").Replace(strings.TrimRight(line, "=")))
+		b, err = base64.RawStdEncoding.DecodeString(strings.NewReplacer("-", "+", "_", "/").Replace(strings.TrimRight(encoded, "=")))
 	}
 	// Random bytes are all printable about once in 10^13 keys. Text of that length is a password, or a shorter key.
 	if len(file) == secretSize && slices.ContainsFunc(file, func(c byte) bool { return c > '~' }) {
 		b, err = file, nil
 	}
 	switch {
-	case strings.HasPrefix(line, "-----BEGIN"):
+	case strings.HasPrefix(encoded, "-----BEGIN"):
 		return secret, errors.New("is a PEM file, such as a TLS key")
 	case err != nil:
 		return secret, errors.New("is neither base64 nor hex")
