@@ -36,7 +36,7 @@ func (m *machine) putMany(n int) error {
 }
 
 // inOutage returns a quorum that has reserved revisions, and then lost its bucket.
-func inOutage(t *testing.T) (w *world, m *machine, replica *puppet) {
+func inOutage(t *testing.T) (w *world, m *machine, replica *fakeFollower) {
 	w, m, _, replica = inQuorum(t)
 	time.Sleep(2 * swapSpacing)
 	m.net.Inject(fault.Fail(objectstore.ErrUnavailable))
@@ -73,7 +73,7 @@ func TestLongBacklogUploadsWhileClientsWrite(t *testing.T) {
 		}
 		time.Sleep(2 * defaultFlushAge)
 		m.agree()
-		sound(t, w.logged())
+		checkConsistent(t, w.logged())
 		if _, voters, _ := m.term.Status(); len(voters) != 2 {
 			t.Errorf("the voters are %v", voters)
 		}

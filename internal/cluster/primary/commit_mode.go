@@ -25,7 +25,7 @@ type durability struct {
 	caught    map[registry.NodeRef]bool // followers that have caught up with the object log; see collectAcks
 	overdue   record.Revision           // the last revision whose acks were late; a follower has caught up only once it has it
 
-	liveness   attendance
+	liveness   followerLiveness
 	swapWindow swapWindow
 
 	candidate registry.Durability // the rule that decide last wanted
@@ -39,7 +39,7 @@ type durability struct {
 func newDurability(d registry.Durability) durability {
 	return durability{
 		recorded: d, known: true, caught: map[registry.NodeRef]bool{},
-		liveness: attendance{nodes: map[registry.NodeRef]*nodeLiveness{}},
+		liveness: followerLiveness{nodes: map[registry.NodeRef]*nodeLiveness{}},
 	}
 }
 
@@ -297,7 +297,7 @@ func (c *committer) swapped(d registry.Durability, err error) error {
 	}
 	c.r.cfg.Logger.Info("durability rule recorded", "event", logevent.Durability, "mode", d.Shown(), "quorum", d.Quorum, "voters", refStrings(d.Voters))
 	if l := d.Alone(); l != nil {
-		c.r.cfg.Logger.Warn("this node acknowledges writes from its own disk; if that is lost, so is what was acknowledged within the loss window",
+		c.r.cfg.Logger.Warn("this node acknowledges writes from its own disk; losing the disk loses the writes acknowledged within the loss window",
 			"event", logevent.LossWindow, "window", l.Window)
 	}
 	if d.Mode == registry.ModeQuorum {

@@ -161,7 +161,7 @@ func (t *Term) reportBlocked(now time.Time, h horizon, by []replication.Compacti
 	if t.cfg.CompactionRevisions > 0 {
 		keptFor = t.cfg.CompactionInterval
 	}
-	t.cfg.Logger.Warn("watches that are far behind hold back the compaction of history; they are cancelled when what they need is too old",
+	t.cfg.Logger.Warn("watches that are far behind hold back the compaction of history; they are cancelled once the revisions they need are too old",
 		"event", logevent.CompactionBlocked, "wanted", h.wanted, "nodes", describe(by), "kept_for", keptFor)
 }
 

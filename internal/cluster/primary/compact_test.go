@@ -101,12 +101,12 @@ func TestCompactsByItself(t *testing.T) {
 // A follower that needs older revisions, or doesn't answer, delays compaction by one more window. A disconnected
 // follower doesn't.
 func TestFollowersHoldCompactionBack(t *testing.T) {
-	for name, hold := range map[string]func(*puppet){
-		"it refuses":           func(p *puppet) { p.needs = 2 },
-		"it said so before":    func(p *puppet) { p.needs, p.reports = 2, 2 },
-		"it says nothing":      func(p *puppet) { p.deaf = true },
-		"it leaves meanwhile":  func(p *puppet) { p.needs = 2 },
-		"it needs enough less": func(p *puppet) { p.needs = 5 },
+	for name, hold := range map[string]func(*fakeFollower){
+		"it refuses":           func(p *fakeFollower) { p.needs = 2 },
+		"it said so before":    func(p *fakeFollower) { p.needs, p.reports = 2, 2 },
+		"it says nothing":      func(p *fakeFollower) { p.deaf = true },
+		"it leaves meanwhile":  func(p *fakeFollower) { p.needs = 2 },
+		"it needs enough less": func(p *fakeFollower) { p.needs = 5 },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

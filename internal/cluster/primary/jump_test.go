@@ -59,7 +59,7 @@ func TestInterruptedJumpIsFinished(t *testing.T) {
 		if got := next.announced(); got != until {
 			t.Errorf("%s says %d, want %d", compactRevKey, got, until)
 		}
-		sound(t, w.logged())
+		checkConsistent(t, w.logged())
 	})
 }
 

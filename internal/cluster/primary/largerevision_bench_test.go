@@ -12,13 +12,13 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/watch"
 )
 
-// BenchmarkMicroDeleteAll is one delete of 100,000 keys on its way through the Primary, from its evaluation to
-// its publication. The writes behind it wait for each of these stages, whose processor time is reported.
+// BenchmarkMicroDeleteAll measures one delete of 100,000 keys on the Primary, from evaluation to publication. It
+// reports the CPU time of each stage, because later writes wait for all of them.
 func BenchmarkMicroDeleteAll(b *testing.B) {
 	const keys = 100_000
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	d := newDesktop(b, keys, 64)
+	d := newSequencerBench(b, keys, 64)
 	hub := watch.NewHub(d.st, d.st.Snapshot().Revision(), watch.Options{})
 	b.Cleanup(func() { hub.Close(nil) })
 	var evaluate, store, publish time.Duration
@@ -55,7 +55,7 @@ func BenchmarkMicroDeleteAll(b *testing.B) {
 	}
 }
 
-// processorTime is that of this thread while fn runs.
+// processorTime returns the CPU time that this thread spends in fn.
 func processorTime(b *testing.B, fn func() error) time.Duration {
 	b.Helper()
 	now := func() time.Duration {

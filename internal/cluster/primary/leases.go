@@ -18,24 +18,24 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// OldNodesError: what needs records of a new kind begins only once all nodes know them, since any may be the next Primary.
+// OldNodesError means that a feature needs a kind of record that some nodes don't support. All nodes must support it,
+// because any of them may be the next Primary.
 type OldNodesError struct {
-	What  string // that needs them; empty: leases that can be kept alive
+	What  string // describes the feature; empty means renewable leases
 	Nodes []string
 }
 
 func (e *OldNodesError) Error() string {
 	what := cmp.Or(e.What, "leases can be kept alive and revoked")
-	return fmt.Sprintf("netsy: %s once all nodes run this version; upgrade %s, or remove what is gone for good", what, strings.Join(e.Nodes, ", "))
+	return fmt.Sprintf("netsy: %s once all nodes run this version; upgrade %s, or remove nodes that are permanently gone", what, strings.Join(e.Nodes, ", "))
 }
 
-// GRPCStatus is what a client gets.
+// GRPCStatus returns the status that clients receive.
 func (e *OldNodesError) GRPCStatus() *status.Status {
 	return status.New(codes.Unimplemented, e.Error())
 }
 
-// newExpirer makes the table of this term's leases. Where clients can renew them, they run out only while a renewal
-// could be answered.
+// newExpirer creates this term's lease table. Renewable leases expire only while the Primary could answer a renewal.
 func (t *Term) newExpirer() *lease.Expirer {
 	opts := []lease.Option{lease.WithLogger(t.cfg.Logger.Named("lease")), lease.WithMetrics(t.cfg.Metrics.leases)}
 	if t.cfg.KnowLeases != nil {
@@ -44,7 +44,7 @@ func (t *Term) newExpirer() *lease.Expirer {
 	return lease.NewExpirer(time.Now(), t.expire, opts...)
 }
 
-// LeaseGrant makes a lease whose id says everything about it, so nothing is stored.
+// LeaseGrant grants a lease that is fully described by its id, so nothing is stored.
 func (t *Term) LeaseGrant(ctx context.Context, ttl int64) (id, granted int64, err error) {
 	if err := t.Confirm(ctx); err != nil {
 		return 0, 0, err
@@ -52,13 +52,13 @@ func (t *Term) LeaseGrant(ctx context.Context, ttl int64) (id, granted int64, er
 	return t.leases.Grant(ttl)
 }
 
-// GrantLease makes a lease with a record, and with the id that is asked for. While there are older nodes, one
-// of any id is made as they know it.
+// GrantLease grants a lease with the requested id, and stores a record of it. While the cluster has older nodes, a
+// request without an id falls back to LeaseGrant.
 func (t *Term) GrantLease(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 	var old *OldNodesError
 	if err := t.recordLeases(ctx); errors.As(err, &old) && req.ID == 0 {
 		id, ttl, err := t.LeaseGrant(ctx, req.TTL)
-		return &pb.LeaseGrantResponse{Header: t.present(), ID: id, TTL: ttl}, err
+		return &pb.LeaseGrantResponse{Header: t.publishedHeader(), ID: id, TTL: ttl}, err
 	} else if err != nil {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func (t *Term) RevokeLease(ctx context.Context, req *pb.LeaseRevokeRequest) (*pb
 	return &pb.LeaseRevokeResponse{Header: rev}, err
 }
 
-// expire ends a lease that has run out.
+// expire deletes an expired lease and its keys.
 func (t *Term) expire(ctx context.Context, id int64) error {
 	_, keys, err := t.endLease(auth.WithCaller(ctx, auth.Trusted), id, true)
 	t.leases.Expired(keys)
@@ -97,8 +97,8 @@ func (t *Term) expire(ctx context.Context, id int64) error {
 	return err
 }
 
-// endLease deletes the keys of a lease together with it, in one write unless there are very many. The first write
-// decides: if the caller or the term doesn't last until the others are done, an Expirer does them.
+// endLease deletes a lease and its keys, in one write unless there are very many. The first write is decisive: if the
+// caller or the term ends before the rest are done, an Expirer completes them.
 func (t *Term) endLease(ctx context.Context, id int64, expired bool) (header *pb.ResponseHeader, keys int, err error) {
 	part, err := t.endPart(ctx, id, expired)
 	if err != nil {
@@ -106,16 +106,16 @@ func (t *Term) endLease(ctx context.Context, id int64, expired bool) (header *pb
 	}
 	for keys = part.keys; !part.last; keys += part.keys {
 		switch part, err = t.endPart(auth.WithCaller(ctx, auth.Trusted), id, true); {
-		case errors.Is(err, lease.ErrLeaseNotFound): // somebody else has done the rest
-			return t.present(), keys, nil
-		case err != nil: // whatever it is, it can't mean that nothing was done
+		case errors.Is(err, lease.ErrLeaseNotFound): // another caller has finished the job
+			return t.publishedHeader(), keys, nil
+		case err != nil: // the first part was applied, so don't report a clean failure
 			return nil, keys, fmt.Errorf("%w: the lease has begun to end: %w", ErrUnknownOutcome, err)
 		}
 	}
 	return part.header, keys, nil
 }
 
-// endedPart is what one write of endLease did.
+// endedPart is the result of one write of endLease.
 type endedPart struct {
 	header *pb.ResponseHeader
 	keys   int
@@ -138,8 +138,8 @@ func (t *Term) endPart(ctx context.Context, id int64, expired bool) (*endedPart,
 	return evaluated[endedPart](t.propose(ctx, nil, written(nil), authorize(ctx, allowed, end)))
 }
 
-// KeepLease lets a lease last for its whole TTL from now on. It costs no write: a new Primary begins with the
-// whole TTL of each lease, and it begins after the proof that this one still was.
+// KeepLease resets a lease to its full TTL. It needs no write: a new Primary gives every lease its full TTL, and can
+// start only after the moment at which this call proved the term.
 func (t *Term) KeepLease(ctx context.Context, req *pb.LeaseKeepAliveRequest) (*pb.LeaseKeepAliveResponse, error) {
 	if err := t.recordLeases(ctx); err != nil {
 		return nil, err
@@ -149,15 +149,15 @@ func (t *Term) KeepLease(ctx context.Context, req *pb.LeaseKeepAliveRequest) (*p
 	}
 	ttl, err := t.renew(ctx, req.ID)
 	if errors.Is(err, lease.ErrLeaseNotFound) {
-		err = cmp.Or(t.settle(ctx), err) // the end may still be lost with this term
+		err = cmp.Or(t.barrier(ctx), err) // the revocation may not be committed yet
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &pb.LeaseKeepAliveResponse{Header: t.present(), ID: req.ID, TTL: ttl}, nil
+	return &pb.LeaseKeepAliveResponse{Header: t.publishedHeader(), ID: req.ID, TTL: ttl}, nil
 }
 
-// renew renews a lease, and proves that the term went on afterwards.
+// renew renews a lease, and then proves that the term is still current.
 func (t *Term) renew(ctx context.Context, id int64) (ttl int64, err error) {
 	ttl, at, err := t.leases.Renew(id)
 	if err != nil {
@@ -165,22 +165,22 @@ func (t *Term) renew(ctx context.Context, id int64) (ttl int64, err error) {
 	}
 	prove := t.Confirm
 	if at > t.cfg.Store.Snapshot().Revision() {
-		prove = t.settle // the grant may still be lost with this term
+		prove = t.barrier // the grant is not committed yet
 	}
 	if err := prove(ctx); err != nil {
 		return 0, err
 	}
-	_, _, err = t.leases.Renew(id) // the proof may have taken longer than the lease lasts
+	_, _, err = t.leases.Renew(id) // the proof may have taken longer than the TTL
 	return ttl, err
 }
 
-// settle returns once all that was evaluated before is committed.
-func (t *Term) settle(ctx context.Context) error {
+// barrier waits until all earlier proposals are committed.
+func (t *Term) barrier(ctx context.Context) error {
 	_, err := t.propose(ctx, nil, written(nil), func(*mvcc.Working, mvcc.Stamp) (any, *mvcc.Change, error) { return nil, nil, nil })
 	return err
 }
 
-// LeaseTerms describes a lease.
+// LeaseTerms returns a lease's granted and remaining TTL, and optionally its keys.
 func (t *Term) LeaseTerms(ctx context.Context, req *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
 	return evaluated[pb.LeaseTimeToLiveResponse](t.propose(ctx, nil, written(nil), authorize(ctx, func(a auth.Access) error {
 		if !req.Keys {
@@ -204,20 +204,20 @@ func (t *Term) LeaseTerms(ctx context.Context, req *pb.LeaseTimeToLiveRequest) (
 // has read is committed.
 func (t *Term) Leases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
 	ids := t.leases.All()
-	if err := t.settle(ctx); err != nil {
+	if err := t.barrier(ctx); err != nil {
 		return nil, err
 	}
 	if err := t.mayList(t.access(ctx), ids); err != nil {
 		return nil, err
 	}
-	resp := &pb.LeaseLeasesResponse{Header: t.present(), Leases: make([]*pb.LeaseStatus, len(ids))}
+	resp := &pb.LeaseLeasesResponse{Header: t.publishedHeader(), Leases: make([]*pb.LeaseStatus, len(ids))}
 	for i, id := range ids {
 		resp.Leases[i] = &pb.LeaseStatus{ID: id}
 	}
 	return resp, nil
 }
 
-// mayList returns nil for who may read the keys of all leases.
+// mayList returns an error unless a may read the keys of all the leases.
 func (t *Term) mayList(a auth.Access, ids []int64) error {
 	if a.All() {
 		return nil
@@ -230,10 +230,10 @@ func (t *Term) mayList(a auth.Access, ids []int64) error {
 	return a.Some()
 }
 
-// HoldsLeases reports whether any lease hasn't ended.
+// HoldsLeases reports whether any lease is active.
 func (t *Term) HoldsLeases() bool { return t.leases.Len() > 0 }
 
-// recordLeases sees to it that from now on each lease has a record.
+// recordLeases ensures that every lease has a record from now on.
 func (t *Term) recordLeases(ctx context.Context) error {
 	if t.leases.Recorded() {
 		return nil
@@ -253,8 +253,8 @@ func (t *Term) recordLeases(ctx context.Context) error {
 	return err
 }
 
-// present is a header with the published revision.
-func (t *Term) present() *pb.ResponseHeader {
+// publishedHeader returns a response header with the published revision.
+func (t *Term) publishedHeader() *pb.ResponseHeader {
 	return &pb.ResponseHeader{Revision: int64(t.cfg.Store.Snapshot().Revision())}
 }
 
@@ -262,7 +262,7 @@ func headerOf(w *mvcc.Working) *pb.ResponseHeader {
 	return &pb.ResponseHeader{Revision: int64(w.Revision())}
 }
 
-// evaluated is the outcome of a proposal with a response of its kind.
+// evaluated converts a proposal's result to its response type.
 func evaluated[T any](v any, err error) (*T, error) {
 	if err != nil {
 		return nil, err

@@ -17,7 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestRevokedTogether: a lease goes with its keys, at one revision, and with its record.
+// A lease's keys and its record are deleted in one revision.
 func TestRevokedTogether(t *testing.T) {
 	m := newWorld(t).machine("a")
 	m.mustStart()
@@ -68,7 +68,7 @@ func TestRevokedTogether(t *testing.T) {
 	}
 }
 
-// TestLeasesOutliveTheirPrimary: the next term has those that there are, without keys too, and none that was revoked.
+// The next term inherits all active leases, including those without keys, and no revoked ones.
 func TestLeasesOutliveTheirPrimary(t *testing.T) {
 	w := newWorld(t)
 	a := w.machine("a")
@@ -114,7 +114,7 @@ func TestLeasesOutliveTheirPrimary(t *testing.T) {
 	if _, err := b.term.Put(ctx, &pb.PutRequest{Key: []byte("k2"), Lease: 2}); !errors.Is(err, lease.ErrLeaseNotFound) {
 		t.Errorf("a revoked lease is back: %v", err)
 	}
-	// Where no client can keep leases alive any more, they need no records again.
+	// Once renewals are disabled, leases no longer need records.
 	unrecorded, _, err := b.term.LeaseGrant(ctx, 60)
 	if err != nil {
 		t.Fatal(err)
@@ -133,7 +133,7 @@ func TestLeasesOutliveTheirPrimary(t *testing.T) {
 	}
 }
 
-// TestLeasesBesideOldNodes: while any node knows no records of leases, they are what they were: not kept alive.
+// Leases can't be renewed while any node lacks support for lease records.
 func TestLeasesBesideOldNodes(t *testing.T) {
 	m := newWorld(t).machine("a")
 	m.mustStart()
@@ -162,7 +162,7 @@ func TestLeasesBesideOldNodes(t *testing.T) {
 	}
 }
 
-// TestAnswersAboutLeasesAreCommitted: nobody hears of a grant or of an end that may still be lost with the term.
+// No response reveals a grant or revocation that is not committed yet.
 func TestAnswersAboutLeasesAreCommitted(t *testing.T) {
 	for name, change := range map[string]func(context.Context, *Term) error{
 		"granted": func(ctx context.Context, r *Term) error {
@@ -235,7 +235,7 @@ func TestAnswersAboutLeasesAreCommitted(t *testing.T) {
 	}
 }
 
-// TestLeaseIDsAreNotGivenTwice: a new Primary, whose clock may be behind, doesn't know which leases have ended.
+// Ids stay unique although a new Primary doesn't know which leases have ended, and its clock may be behind.
 func TestLeaseIDsAreNotGivenTwice(t *testing.T) {
 	m := newWorld(t).machine("a")
 	given := map[int64]bool{}
@@ -270,8 +270,8 @@ func leaseWithKeys(t *testing.T, m *machine, n int) {
 	}
 }
 
-// TestEndingOutlivesThePrimary: a lease that has lost some of its keys is not renewed and gets no new key, in this
-// term or the next, which deletes the rest.
+// A partly revoked lease can't be renewed or get new keys, in this term or the next. The next term deletes its
+// remaining keys.
 func TestEndingOutlivesThePrimary(t *testing.T) {
 	was := lease.MaxKeys
 	t.Cleanup(func() { lease.MaxKeys = was })
@@ -299,7 +299,7 @@ func TestEndingOutlivesThePrimary(t *testing.T) {
 	for b.term.HoldsLeases() && ctx.Err() == nil {
 		time.Sleep(time.Millisecond)
 	}
-	if err := b.term.settle(ctx); err != nil {
+	if err := b.term.barrier(ctx); err != nil {
 		t.Fatal(err)
 	}
 	left, err := b.st.Range(ctx, b.st.Snapshot(), &pb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("z")})
@@ -317,7 +317,7 @@ func TestEndingOutlivesThePrimary(t *testing.T) {
 	}
 }
 
-// TestRevokedInParts: all keys are gone when a revocation is answered.
+// A revocation returns only after all keys are deleted.
 func TestRevokedInParts(t *testing.T) {
 	was := lease.MaxKeys
 	t.Cleanup(func() { lease.MaxKeys = was })
@@ -334,7 +334,7 @@ func TestRevokedInParts(t *testing.T) {
 	}
 }
 
-// TestLeaseOutlivesAnOutage: while the Primary can't prove its term, and so can't answer a renewal, no lease runs out.
+// No lease expires while the Primary can't prove its term, because it can't answer renewals then.
 func TestLeaseOutlivesAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newWorld(t).machine("a")
@@ -355,7 +355,7 @@ func TestLeaseOutlivesAnOutage(t *testing.T) {
 	})
 }
 
-// TestLeaseSharesAreTheUsers: leases count against the user who asked for them, until that user is deleted.
+// Leases count against the user who requested them, until that user is deleted.
 func TestLeaseSharesAreTheUsers(t *testing.T) {
 	m := newWorld(t).machine("a")
 	m.mustStart()

@@ -7,7 +7,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// What a lone node's disk commits ends with the rule, as acks do.
+// Like acks, a lone node's disk commits only while its rule is in force.
 func TestLedgerOfALoneNode(t *testing.T) {
 	l := ledger{self: ref(0), assigned: 9, stored: 9, logged: 3, proven: 7, acks: map[registry.NodeRef]record.Revision{}}
 	if got := l.commit(); got != 3 {
@@ -26,9 +26,8 @@ func TestLedgerOfALoneNode(t *testing.T) {
 	}
 }
 
-// Acks commit only between a swap to quorum that is known to have succeeded
-// and the sending of one to object-storage; what is committed never goes back; and
-// quorum mode is not left while something acknowledged is missing in the log.
+// Acks commit only from a confirmed swap to mode quorum until the next swap is sent. The committed revision never
+// decreases. The Primary doesn't leave mode quorum while the log lacks an acknowledged write.
 func TestLedgerExhaustively(t *testing.T) {
 	rule := registry.Durability{Mode: registry.ModeQuorum, Quorum: -1, Voters: refs(3)}
 	type step struct {

@@ -30,7 +30,7 @@ const (
 
 // followerLiveness tracks which nodes respond to the Primary. It only influences who should vote, so safety does not
 // depend on it. The caller supplies the time.
-type attendance struct {
+type followerLiveness struct {
 	nodes map[registry.NodeRef]*nodeLiveness
 
 	// The results of the last call of observe.
@@ -50,7 +50,7 @@ type nodeLiveness struct {
 
 // observe updates the liveness of the followers, and of the voters that have not connected in this term. sent is the
 // last revision sent to followers.
-func (a *attendance) observe(followers []Follower, voters []registry.NodeRef, sent record.Revision, now time.Time) {
+func (a *followerLiveness) observe(followers []Follower, voters []registry.NodeRef, sent record.Revision, now time.Time) {
 	for _, f := range followers {
 		a.expect(f.Ref)
 	}
@@ -81,7 +81,7 @@ func (a *attendance) observe(followers []Follower, voters []registry.NodeRef, se
 	}
 }
 
-func (a *attendance) expect(ref registry.NodeRef) {
+func (a *followerLiveness) expect(ref registry.NodeRef) {
 	if a.nodes[ref] == nil {
 		a.nodes[ref] = &nodeLiveness{}
 	}
@@ -107,7 +107,7 @@ func (n *nodeLiveness) observe(f Follower, sent record.Revision, now time.Time) 
 }
 
 // dropped records that a node was dropped from the voters, unless it has not acknowledged anything in this term.
-func (a *attendance) dropped(ref registry.NodeRef, now time.Time) {
+func (a *followerLiveness) dropped(ref registry.NodeRef, now time.Time) {
 	if n := a.nodes[ref]; n != nil && n.receipt > 0 {
 		n.drops, n.droppedAt, n.heardSince = n.drops+1, now, time.Time{}
 	}

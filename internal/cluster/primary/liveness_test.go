@@ -45,7 +45,7 @@ func TestProbation(t *testing.T) {
 }
 
 // wantRule fails unless cluster.json has the mode, and the Primary and the others as its voters.
-func (m *machine) wantRule(mode registry.Mode, others ...*puppet) {
+func (m *machine) wantRule(mode registry.Mode, others ...*fakeFollower) {
 	m.w.t.Helper()
 	synctest.Wait()
 	want := []registry.NodeRef{m.term.cfg.Self}
@@ -179,7 +179,7 @@ func TestFlappingCausesFewSwaps(t *testing.T) {
 func TestMinorityWaitsBeforeItBecomesAQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, m, a, b := inQuorum(t)
-		cut := []*puppet{b, m.follow(ref(3)), m.follow(ref(4))}
+		cut := []*fakeFollower{b, m.follow(ref(3)), m.follow(ref(4))}
 		time.Sleep(3 * time.Second)
 		for _, p := range cut {
 			p.mute(true)
@@ -194,7 +194,7 @@ func TestMinorityWaitsBeforeItBecomesAQuorum(t *testing.T) {
 func TestPastMachinesAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, m, _, b := inQuorum(t)
-		a := attendance{nodes: map[registry.NodeRef]*nodeLiveness{}}
+		a := followerLiveness{nodes: map[registry.NodeRef]*nodeLiveness{}}
 		for i := range 50 {
 			b.gone()
 			a.dropped(b.ref, time.Now())
@@ -203,7 +203,7 @@ func TestPastMachinesAreForgotten(t *testing.T) {
 			a.observe(m.term.Feed().Followers(), nil, 1, time.Now())
 		}
 		if n := len(m.term.Feed().Followers()); n > 10 || len(a.nodes) > 22 {
-			t.Errorf("the feed knows %d nodes, and the attendance %d", n, len(a.nodes))
+			t.Errorf("the feed knows %d nodes, and followerLiveness %d", n, len(a.nodes))
 		}
 	})
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Metrics are the write path's. They are meant to be seen while the node is Primary: see
-// package rolemetrics.
+// Metrics holds the metrics of the write path. They should be exported only while the node is Primary; see package
+// metric.
 type Metrics struct {
 	epoch         prometheus.Gauge
 	startSeconds  prometheus.Gauge
@@ -38,7 +38,7 @@ type Metrics struct {
 	compactionForced  prometheus.Counter
 }
 
-// The values of labels.
+// Label values.
 const (
 	pathQuorum  = "quorum"
 	pathStorage = "object-storage"
@@ -63,7 +63,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Name: "netsy_primary_quorum_fallbacks_total", Help: "Times the quorum path was left for object storage, by reason: leaving, too_few_voters, voters_change, receipts_late, node_joins.",
 		}, []string{"reason"}),
 		voters: f.NewGauge(prometheus.GaugeOpts{
-			Name: "netsy_primary_voters", Help: "Voters, this node among them; 0 in mode object-storage.",
+			Name: "netsy_primary_voters", Help: "Number of voters, including this node; 0 in mode object-storage.",
 		}),
 		compactions: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "netsy_primary_compactions_total", Help: "Compactions of history, by result: done, failed.",
@@ -79,13 +79,13 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Name: "netsy_primary_quorum_mode", Help: "1 in durability mode quorum.",
 		}),
 		lossWindow: f.NewGauge(prometheus.GaugeOpts{
-			Name: "netsy_primary_loss_window_seconds", Help: "How much a lost disk may cost: this Primary acknowledges from it; 0: nothing.",
+			Name: "netsy_primary_loss_window_seconds", Help: "Loss window while this Primary acknowledges writes from its own disk; otherwise 0.",
 		}),
 		quota: f.NewGauge(prometheus.GaugeOpts{
-			Name: "netsy_primary_quota_bytes", Help: "Quota for the Primary's netsy_node_db_in_use_bytes; 0: none.",
+			Name: "netsy_primary_quota_bytes", Help: "Quota for the Primary's netsy_node_db_in_use_bytes; 0 if there is none.",
 		}),
 		compactionBlocked: f.NewGauge(prometheus.GaugeOpts{
-			Name: "netsy_primary_compaction_blocked_since_timestamp_seconds", Help: "Since when watches hold back the compaction of history; 0: they don't.",
+			Name: "netsy_primary_compaction_blocked_since_timestamp_seconds", Help: "Time at which watches began to block the compaction of history; 0 if it is not blocked.",
 		}),
 		compactionForced: f.NewCounter(prometheus.CounterOpts{
 			Name: "netsy_primary_compaction_forced_total", Help: "Compactions that cancelled watches.",
@@ -99,7 +99,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Buckets: prometheus.ExponentialBuckets(256, 4, 9),
 		}),
 	}
-	m.showLabels()
+	m.initLabels()
 	if reg != nil {
 		reg.MustRegister(&m.tenants)
 	}
@@ -115,8 +115,8 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	return m
 }
 
-// showLabels makes counters that count from 0, so that the first event shows in rates.
-func (m *Metrics) showLabels() {
+// initLabels creates every labelled series at 0, so that its first event shows up in rates.
+func (m *Metrics) initLabels() {
 	for _, path := range []string{pathQuorum, pathStorage} {
 		m.commitSeconds.WithLabelValues(path)
 		m.switches.WithLabelValues(path)
@@ -131,24 +131,24 @@ func (m *Metrics) showLabels() {
 	m.compactions.WithLabelValues(compactionFailed)
 }
 
-// begin makes the gauges those of a term that begins.
+// begin resets the gauges for a new term.
 func (m *Metrics) begin(epoch record.Epoch, d registry.Durability, quota int64) {
 	m.epoch.Set(float64(epoch))
 	m.quota.Set(float64(quota))
-	m.quorum.Set(0) // acks count once this term has recorded so
+	m.quorum.Set(0) // acks don't count until this term's first swap
 	m.lossWindow.Set(0)
 	m.voters.Set(float64(votersOf(d)))
 	m.compactionBlocked.Set(0)
 }
 
-// tenantMetrics shows what roles take of their quotas, as it was last noted.
+// tenantMetrics exports the most recently recorded quota usage of each role.
 type tenantMetrics struct {
 	now atomic.Pointer[[]quota.TenantUse]
 }
 
 var (
-	tenantInUse = prometheus.NewDesc("netsy_primary_tenant_in_use_bytes", "What the keys of a role take, if that is bounded.", []string{"role"}, nil)
-	tenantQuota = prometheus.NewDesc("netsy_primary_tenant_quota_bytes", "What they may take.", []string{"role"}, nil)
+	tenantInUse = prometheus.NewDesc("netsy_primary_tenant_in_use_bytes", "Bytes used by the keys of a role that has a size quota.", []string{"role"}, nil)
+	tenantQuota = prometheus.NewDesc("netsy_primary_tenant_quota_bytes", "Size quota of a role.", []string{"role"}, nil)
 )
 
 func (t *tenantMetrics) Describe(to chan<- *prometheus.Desc) { to <- tenantInUse; to <- tenantQuota }
@@ -189,7 +189,7 @@ func votersOf(d registry.Durability) int {
 	return len(d.Voters)
 }
 
-// refusedWith are the errors with which a write is refused for lack of room or time.
+// refusedWith maps the errors for rejected writes to their metric labels.
 var refusedWith = []struct {
 	err    error
 	reason string
@@ -201,7 +201,7 @@ var refusedWith = []struct {
 // refuse counts a write refused with err, and returns err.
 func (m *Metrics) refuse(err error) error {
 	for _, r := range refusedWith {
-		if r.err == err || r.err == ErrQuota && err == ErrDiskFull { // the two have the same way out
+		if r.err == err || r.err == ErrQuota && err == ErrDiskFull { // both have the same remedy
 			m.refused.WithLabelValues(r.reason).Inc()
 		}
 	}

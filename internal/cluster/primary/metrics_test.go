@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// values are what a registry shows: name, or name/label, to value.
+// values returns a registry's samples, keyed by name or name/label.
 func values(t *testing.T, reg *prometheus.Registry) map[string]float64 {
 	t.Helper()
 	families, err := reg.Gather()
@@ -36,7 +36,7 @@ func values(t *testing.T, reg *prometheus.Registry) map[string]float64 {
 	return out
 }
 
-// A term that begins shows nothing of the one before.
+// A new term resets the previous term's gauges.
 func TestGaugesBeginAnew(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	m := NewMetrics(reg)
@@ -59,7 +59,7 @@ func TestGaugesBeginAnew(t *testing.T) {
 	}
 }
 
-// Each reason that a label may have is there from the start, with 0.
+// Every reason label is exported from the start, with the value 0.
 func TestReasonsAreShown(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	m := NewMetrics(reg)

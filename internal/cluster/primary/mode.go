@@ -1,6 +1,6 @@
 package primary
 
-// mode is how writes commit. They commit in the object log at first, and after `cluster.json` was changed to say
+// mode determines how writes commit. They commit in the object log at first, and after `cluster.json` was changed to say
 // so, by the acknowledgements of voters:
 //
 //	                   quorumRecorded
@@ -13,29 +13,29 @@ type mode int
 
 const (
 	byLog     mode = iota // a write is committed once it is in the object log
-	recording             // the same, and a change of cluster.json is under way
+	recording             // like byLog, with a swap of cluster.json in flight
 	byVoters              // a write is committed once enough voters have it; the object log gets it later
-	falling               // the same, but everything goes to the object log at once, so that a swap can follow
+	falling               // like byVoters, but every batch is uploaded immediately, to prepare for a swap
 )
 
-// counts reports whether acknowledgements of voters commit.
+// counts reports whether voters' acks commit writes.
 func (m mode) counts() bool { return m == byVoters || m == falling }
 
 // flushesImmediately reports whether everything goes to the object log at once.
 func (m mode) flushesImmediately() bool { return m != byVoters }
 
-// event is what may change the mode.
+// event is an input to the mode state machine.
 type event int
 
 const (
 	swap           event = iota // a change of cluster.json is about to be sent
-	quorumRecorded              // it is there, and says that voters commit
-	swapEnded                   // it says otherwise, or its outcome is not known
-	fellBack                    // voters can't go on committing, or are to change
-	stayed                      // the reason for that is gone, before cluster.json was changed
+	quorumRecorded              // the swap succeeded, and recorded mode quorum
+	swapEnded                   // the swap recorded another mode, or its outcome is unknown
+	fellBack                    // the voters can no longer commit, or must change
+	stayed                      // the fallback was cancelled before its swap was sent
 )
 
-// after returns the mode that follows; an event that means nothing in m changes nothing.
+// after returns the mode that follows e. Events that don't apply to m are ignored.
 func (m mode) after(e event) mode {
 	switch {
 	case e == swap && (m == byLog || m == falling):

@@ -2,7 +2,7 @@ package primary
 
 import "testing"
 
-// TestModeExhaustively: each event in each mode, and what keeps acknowledged writes safe.
+// The test covers every event in every mode, and the invariants that keep acknowledged writes safe.
 func TestModeExhaustively(t *testing.T) {
 	want := map[mode][5]mode{ // by event
 		byLog:     {swap: recording, quorumRecorded: byLog, swapEnded: byLog, fellBack: byLog, stayed: byLog},

@@ -7,8 +7,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
-// TestStartWaitsForTheCopy: while another one writes to the local copy, a Primary that starts marks its epoch as
-// served, by which electors know that it is at work, and leaves copy and object log alone.
+// While the local copy is still loading, a starting Primary only marks its epoch as served, so that electors wait for
+// it. It touches neither the copy nor the object log.
 func TestStartWaitsForTheCopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, loaded := newWorld(t).machine("p"), make(chan struct{})

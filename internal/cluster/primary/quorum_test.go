@@ -33,9 +33,8 @@ func refs(n int) (out []registry.NodeRef) {
 	return out
 }
 
-// puppet is a follower on strings: it agrees to everything, and sends acks for
-// what it gets, and answers rounds, unless it is muted.
-type puppet struct {
+// fakeFollower accepts any agreement point. Unless it is muted, it acknowledges all records and answers rounds.
+type fakeFollower struct {
 	grpc.ServerStream
 	ref   registry.NodeRef
 	epoch record.Epoch
@@ -51,16 +50,16 @@ type puppet struct {
 	round    uint64
 	answered bool
 
-	needs   record.Revision // of history, as it answers; 0: nothing
-	reports record.Revision // of that, as its acks say
-	deaf    bool            // it doesn't answer questions about compaction
+	needs   record.Revision // the oldest revision needed, as given in compaction answers; 0 if none
+	reports record.Revision // the oldest revision needed, as given in acks
+	deaf    bool            // ignore compaction questions
 	said    *peerpb.CompactionAnswer
-	asked   []record.Revision // what for
+	asked   []record.Revision // the revisions of the compaction questions received
 }
 
-// follow makes a follower of the machine's term.
-func (m *machine) follow(ref registry.NodeRef) *puppet {
-	p := &puppet{ref: ref, epoch: m.term.Epoch(), say: make(chan *peerpb.FollowRequest, 1000), ended: make(chan struct{})}
+// follow connects a fake follower to the machine's term.
+func (m *machine) follow(ref registry.NodeRef) *fakeFollower {
+	p := &fakeFollower{ref: ref, epoch: m.term.Epoch(), say: make(chan *peerpb.FollowRequest, 1000), ended: make(chan struct{})}
 	p.ctx, p.leave = context.WithCancel(context.Background())
 	p.say <- &peerpb.FollowRequest{Message: &peerpb.FollowRequest_Hello{Hello: &peerpb.Hello{
 		Node: &peerpb.NodeRef{NodeId: ref.NodeID, Incarnation: ref.Incarnation}, Epoch: int64(p.epoch), Tail: &peerpb.Pos{},
@@ -87,10 +86,10 @@ func (m *machine) follow(ref registry.NodeRef) *puppet {
 	return p
 }
 
-func (p *puppet) gone()                    { p.leave(); <-p.ended }
-func (p *puppet) Context() context.Context { return p.ctx }
+func (p *fakeFollower) gone()                    { p.leave(); <-p.ended }
+func (p *fakeFollower) Context() context.Context { return p.ctx }
 
-func (p *puppet) Recv() (*peerpb.FollowRequest, error) {
+func (p *fakeFollower) Recv() (*peerpb.FollowRequest, error) {
 	select {
 	case msg := <-p.say:
 		return msg, nil
@@ -99,7 +98,7 @@ func (p *puppet) Recv() (*peerpb.FollowRequest, error) {
 	}
 }
 
-func (p *puppet) Send(msg *peerpb.FollowResponse) error {
+func (p *fakeFollower) Send(msg *peerpb.FollowResponse) error {
 	p.mu.Lock()
 	if a := msg.GetAgreement(); a != nil {
 		p.stream, p.answered = a.Stream, true
@@ -121,7 +120,7 @@ func (p *puppet) Send(msg *peerpb.FollowResponse) error {
 	return nil
 }
 
-func (p *puppet) ack() {
+func (p *fakeFollower) ack() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.muted || !p.answered {
@@ -132,8 +131,8 @@ func (p *puppet) ack() {
 	}}}
 }
 
-// hear answers a question.
-func (p *puppet) hear(q *peerpb.CompactionQuestion) {
+// hear answers a compaction question.
+func (p *fakeFollower) hear(q *peerpb.CompactionQuestion) {
 	if p.deaf || q.GetNumber() <= p.said.GetNumber() {
 		return
 	}
@@ -147,15 +146,15 @@ func (p *puppet) hear(q *peerpb.CompactionQuestion) {
 	}
 }
 
-func (p *puppet) mute(on bool) {
+func (p *fakeFollower) mute(on bool) {
 	p.mu.Lock()
 	p.muted = on
 	p.mu.Unlock()
 	p.ack()
 }
 
-// inQuorum is a machine whose term has two followers and commits by acks.
-func inQuorum(t *testing.T) (w *world, m *machine, a, b *puppet) {
+// inQuorum returns a machine whose term has two followers and commits by acks.
+func inQuorum(t *testing.T) (w *world, m *machine, a, b *fakeFollower) {
 	w = newWorld(t)
 	m = w.machine("p")
 	m.quorum = -1
@@ -171,7 +170,7 @@ func (w *world) mode() registry.Mode {
 	return w.durability.Mode
 }
 
-// awaitMode lets time pass until cluster.json says mode, and the Primary knows.
+// awaitMode advances time until the Primary has recorded mode in cluster.json.
 func (w *world) awaitMode(mode registry.Mode) {
 	w.t.Helper()
 	for range 200 {
@@ -199,7 +198,7 @@ func TestAcksCommitWithoutObjectStorage(t *testing.T) {
 		if v, _, ok, err := m.read(t.Context(), "k"); v != "v" || !ok || err != nil {
 			t.Fatal(v, ok, err)
 		}
-		if ok, err := provedByRound(t, m); !ok { // nobody has granted a lease
+		if ok, err := provedByRound(t, m); !ok { // there is no read lease
 			t.Fatal(err)
 		}
 		m.net.Heal()
@@ -234,7 +233,7 @@ func TestNothingIsAcknowledgedByNobody(t *testing.T) {
 			_, err := create(t.Context(), m.term, "k", "v")
 			done <- err
 		}()
-		time.Sleep(8 * time.Second) // less than the feed's patience
+		time.Sleep(8 * time.Second) // less than the feed's silence timeout
 		synctest.Wait()
 		select {
 		case err := <-done:
@@ -249,8 +248,7 @@ func TestNothingIsAcknowledgedByNobody(t *testing.T) {
 	})
 }
 
-// From the sending of the swap to object-storage on, whatever becomes of it, acks
-// acknowledge nothing.
+// Once the swap to object-storage is sent, acks commit nothing, whatever its outcome.
 func TestAcksCountForNothingOnceTheSwapIsSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, a, b := inQuorum(t)
@@ -277,7 +275,7 @@ func TestAcksCountForNothingOnceTheSwapIsSent(t *testing.T) {
 			done <- err
 		}()
 		time.Sleep(time.Second)
-		answer <- registry.ErrUnknownOutcome // it isn't recorded, as it happens
+		answer <- registry.ErrUnknownOutcome // in this case the swap did not take effect
 		time.Sleep(100 * time.Millisecond)
 		synctest.Wait()
 		select {
@@ -343,7 +341,7 @@ func TestAcksCountOnlyOnceTheSwapIsKnown(t *testing.T) {
 	})
 }
 
-// A round that began while acks counted proves nothing if they don't when it is answered.
+// A round proves nothing if acks stop counting before it is answered.
 func TestRoundThatOutlivesTheRuleProvesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, a, b := inQuorum(t)
@@ -372,7 +370,7 @@ func TestRoundThatOutlivesTheRuleProvesNothing(t *testing.T) {
 	})
 }
 
-// provedByRound reads while cluster.json can't be.
+// provedByRound attempts a linearizable read while cluster.json is unreadable.
 func provedByRound(t *testing.T, m *machine) (bool, error) {
 	m.deny(objectstore.ErrUnavailable)
 	defer m.deny(nil)
@@ -382,8 +380,7 @@ func provedByRound(t *testing.T, m *machine) (bool, error) {
 	return err == nil, err
 }
 
-// While too much waits for the object log only puts are refused: deletes free space, reads
-// take none, and the keys of a lease go when it ends.
+// A full backlog rejects only puts. Deletes, reads and lease expiry still work.
 func TestTooMuchThatIsNotLoggedIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, _, _ := inQuorum(t)
@@ -443,7 +440,7 @@ func TestTooMuchThatIsNotLoggedIsRefused(t *testing.T) {
 	})
 }
 
-// desk.SetDurability checks that every acknowledged write is in the object log at each change.
+// fakeClusterRecord.SetDurability checks that every acknowledged write is in the object log at each change.
 func TestVotersChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, a, b := inQuorum(t)
@@ -495,7 +492,7 @@ func TestHandOverLeavesEverythingInTheLog(t *testing.T) {
 	})
 }
 
-// The age threshold brings what acks committed into the log.
+// Committed records are uploaded once they reach FlushAge.
 func TestCommittedRecordsAreFlushedByAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, _, _ := inQuorum(t)
@@ -527,8 +524,8 @@ func (w *world) set(f func()) {
 	f()
 }
 
-// A term ends, and everybody is answered, however many batches without a write wait for
-// proof that it goes on. Here they are all released at once, by the write before them.
+// A term ends and answers every proposal, however many read-only batches wait for a proof of term. Here the preceding
+// write releases them all at once.
 func TestEndWhileManyWaitForProof(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, a, b := inQuorum(t)
@@ -551,7 +548,7 @@ func TestEndWhileManyWaitForProof(t *testing.T) {
 			write("exists", 1)
 		}
 		write("new", 1)
-		for _, n := range []int{1, 4, 32, 38, 76} { // the least that is shouldSubmit
+		for _, n := range []int{1, 4, 32, 38, 76} { // the smallest batches that shouldSubmit accepts
 			write("exists", n)
 		}
 		time.Sleep(2 * defaultQuorumTimeout) // "new" goes to the object log instead
@@ -560,8 +557,8 @@ func TestEndWhileManyWaitForProof(t *testing.T) {
 	})
 }
 
-// TestCompactedDiskComesBack after its quorum was lost: the cluster went on from the object log
-// alone, so what the disk has beyond that must go, and nothing of that may be compacted.
+// After a quorum is lost, the cluster continues from the object log. A returning disk must discard its later records,
+// so none of them may have been compacted.
 func TestCompactedDiskComesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, a, b := inQuorum(t)

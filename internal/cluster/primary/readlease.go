@@ -7,31 +7,29 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// ReadLease lets the Primary of Epoch answer linearizable reads without asking
-// anyone. It runs from when the heartbeat that earned it was *sent*, by this
-// process's monotonic clock, so that delays only shorten it.
+// ReadLease lets the Primary of Epoch answer linearizable reads without a round trip. It starts when the corresponding
+// heartbeat was sent, by this process's clock, so network delays can only shorten it.
 type ReadLease struct {
 	Epoch    record.Epoch
 	Sent     time.Time
 	Duration time.Duration
 }
 
-// leaseHolds is the rule: the lease names this epoch, and less than its duration
-// has passed since the heartbeat was sent. The first instant after it is too late.
+// leaseHolds reports whether l is for this epoch, and strictly less than its duration has passed since the heartbeat
+// was sent.
 //
-// Both clocks must say so: the monotonic one stands still while a machine is suspended,
-// the wall clock may be set back. Each can only end the lease too soon.
+// Both clocks must agree, because the monotonic clock stops while a machine is suspended, and the wall clock may be set
+// back. Checking both can only end the lease early.
 func leaseHolds(l ReadLease, epoch record.Epoch, monotonic, wall time.Duration) bool {
 	return l.Epoch == epoch && l.Duration > 0 && monotonic >= 0 && max(monotonic, wall) < l.Duration
 }
 
-// ages is how long ago sent was, by either clock.
+// ages returns the time since sent, by both clocks.
 func ages(sent, now time.Time) (monotonic, wall time.Duration) {
-	return now.Sub(sent), now.Round(0).Sub(sent.Round(0)) // Round(0) takes the monotonic reading away
+	return now.Sub(sent), now.Round(0).Sub(sent.Round(0)) // Round(0) strips the monotonic reading
 }
 
-// leaseSlot holds the newest lease. Renewals come from one heartbeat stream, reads
-// from everywhere.
+// leaseSlot holds the newest read lease. It is safe for concurrent use.
 type leaseSlot struct{ p atomic.Pointer[ReadLease] }
 
 func (s *leaseSlot) renew(l ReadLease) {

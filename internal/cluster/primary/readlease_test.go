@@ -34,7 +34,7 @@ func TestLeaseSlotKeepsTheNewest(t *testing.T) {
 	var s leaseSlot
 	t0 := time.Unix(1000, 0)
 	s.renew(ReadLease{Epoch: 1, Sent: t0.Add(time.Second), Duration: time.Second})
-	s.renew(ReadLease{Epoch: 1, Sent: t0, Duration: time.Minute}) // a reply that was long on its way
+	s.renew(ReadLease{Epoch: 1, Sent: t0, Duration: time.Minute}) // a delayed reply
 	if s.holds(1, t0.Add(3*time.Second)) {
 		t.Error("an older heartbeat's lease replaced a newer one's")
 	}
@@ -47,8 +47,7 @@ func TestLeaseSlotKeepsTheNewest(t *testing.T) {
 	}
 }
 
-// While a machine is suspended only its wall clock goes on; a wall clock that is set
-// back lengthens nothing.
+// Neither suspending the machine nor setting its wall clock back extends a lease.
 func TestLeaseEndsByTheFirstClockThatSaysSo(t *testing.T) {
 	l := ReadLease{Epoch: 1, Duration: time.Second}
 	const before, after = time.Second - 1, time.Second

@@ -13,14 +13,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The objects of an old data key, or plain ones, go only when newer snapshots replace them, and each snapshot needs a
-// revision of its own. In a cluster to which no client writes, the Primary provides these revisions.
+// Objects that are unencrypted or use an old data key are deleted only when newer snapshots replace them, and each
+// snapshot needs a new revision. If no client writes, the Primary provides these revisions.
 
 const (
 	// keyPollInterval is how often the Primary asks its keyring for the write key.
 	keyPollInterval = time.Second
-	// maxSurveyInterval is how often, at least, the Primary of an idle cluster looks at the snapshots while old objects
-	// are left. Retention may hold those for days.
+	// maxSurveyInterval is the longest time between an idle Primary's checks of the snapshots while old objects remain.
+	// Retention may keep those for days.
 	maxSurveyInterval = time.Minute
 )
 
@@ -38,7 +38,7 @@ func (t *Term) serveRekeying(ctx context.Context) {
 	r := &rekeyer{Term: t, surveyor: keyring.NewRekeySurveyor(t.cfg.Log.Store()), wrote: time.Now()}
 	for wait.For(ctx, keyPollInterval) == nil {
 		if err := r.poll(ctx); err != nil && ctx.Err() == nil {
-			// The causes are an unavailable bucket and the end of the term, and others report both.
+			// Either the bucket is unavailable or the term has ended. Both are reported elsewhere.
 			t.cfg.Logger.Debug("could not move on to the new data key, trying again", "error", err)
 		}
 	}
@@ -55,7 +55,7 @@ func (r *rekeyer) poll(ctx context.Context) error {
 	if !idle {
 		return nil
 	}
-	if *r.loggedKey.Load() != key.ID() { // records that wait for their upload will do
+	if *r.loggedKey.Load() != key.ID() { // uploading the backlog may be enough
 		if err := r.awaitLogged(ctx, last); err != nil {
 			return err
 		}
@@ -69,7 +69,7 @@ func (r *rekeyer) poll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.cfg.Logger.Info("wrote empty revisions, so that the compactor can replace what is not under the current data key",
+	r.cfg.Logger.Info("wrote empty revisions, so that the compactor can replace objects that don't use the current data key",
 		"event", logevent.EmptyRevisions, "revision", rev, "data_key", key.ID().String())
 	return r.awaitLogged(ctx, rev)
 }

@@ -11,8 +11,7 @@ import (
 // Follower is a replica as the Primary sees it.
 type Follower = replication.Follower
 
-// replicas are the nodes that follow this term; *replication.Feed in life. Nothing
-// here waits for a follower, except Round.
+// replicas is the committer's view of the followers, implemented by *replication.Feed. Only Round blocks on a follower.
 type replicas interface {
 	Send([]record.Record)
 	Stored(record.Revision)

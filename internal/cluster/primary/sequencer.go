@@ -86,21 +86,21 @@ func (t *Term) sequence(ctx context.Context, w *mvcc.Working) {
 	var pause <-chan time.Time // fires when the commit interval has passed; nil afterwards
 	for {
 		t.drain(b, w)
-		regrouped := t.awaitRegrouping()
+		delayOver := t.awaitBatchDelay()
 		in, ready := t.queue, t.ready
 		if b.full() {
 			in = nil
 		}
 		early := pause != nil && len(b.records) > 0
 		worth := b.largeEnough() || shouldSubmit(len(b.proposals), int(t.underWay.Load()))
-		if b.empty() || !b.full() && (early || !worth || t.regrouping.waiting()) {
+		if b.empty() || !b.full() && (early || !worth || t.batchDelay.waiting()) {
 			ready = nil
 		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-t.released:
-		case <-regrouped:
+		case <-delayOver:
 		case <-pause:
 			pause = nil
 		case p := <-in:
@@ -111,7 +111,7 @@ func (t *Term) sequence(ctx context.Context, w *mvcc.Working) {
 			}
 			b.snapshot = w.Snapshot()
 			t.underWay.Add(int64(len(b.proposals)))
-			t.regrouping = newRegrouping(b, time.Duration(t.roundTrip.Load()))
+			t.batchDelay = newBatchDelay(b, time.Duration(t.roundTrip.Load()))
 			next := b.next() // before the committer owns b
 			t.batches <- b
 			b = next
@@ -119,13 +119,13 @@ func (t *Term) sequence(ctx context.Context, w *mvcc.Working) {
 	}
 }
 
-// awaitRegrouping returns a channel that fires when the wait for the previous batch's clients may be over. It returns
+// awaitBatchDelay returns a channel that fires when the wait for the previous batch's clients may be over. It returns
 // nil if there is no such wait, or if that batch is still in flight.
-func (t *Term) awaitRegrouping() <-chan time.Time {
-	if !t.regrouping.waiting() || t.underWay.Load() > 0 {
+func (t *Term) awaitBatchDelay() <-chan time.Time {
+	if !t.batchDelay.waiting() || t.underWay.Load() > 0 {
 		return nil
 	}
-	return time.After(t.regrouping.remaining(time.Now()))
+	return time.After(t.batchDelay.remaining(time.Now()))
 }
 
 // drain evaluates the queued proposals into b, until the queue is empty or b is large enough. So a ready committer gets
@@ -148,8 +148,8 @@ func (t *Term) evaluate(b *batch, p *proposal, w *mvcc.Working) {
 		return
 	}
 	now := time.Now()
-	if t.regrouping.waiting() && t.underWay.Load() == 0 {
-		t.regrouping.arrived(now)
+	if t.batchDelay.waiting() && t.underWay.Load() == 0 {
+		t.batchDelay.arrived(now)
 	}
 	if b.empty() {
 		b.opened = now

@@ -14,21 +14,20 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// desktop is a sequencer without its goroutines, on a state of so many keys.
-type desktop struct {
+// sequencerBench is a sequencer without its goroutines, on a prefilled store.
+type sequencerBench struct {
 	r     *Term
 	st    *mvcc.Store
 	keys  int
-	value []byte // of each
+	value []byte // the value of every key
 	order []int
 	next  int
 }
 
-// BenchmarkMicroSequencer is one of kube-apiserver's transactions, evaluated by the
-// sequencer in a batch of so many: compare, write, record, event and outcome, and its
-// part of the batch's snapshot. Each batch begins with the same 100,000 keys.
+// BenchmarkMicroSequencer measures the evaluation of one kube-apiserver transaction, for several batch sizes: compare,
+// write, record, event, outcome, and a share of the batch's snapshot. Each batch starts from the same 100,000 keys.
 func BenchmarkMicroSequencer(b *testing.B) {
-	d := newDesktop(b, 100_000, 1024)
+	d := newSequencerBench(b, 100_000, 1024)
 	for _, n := range []int{8, 64, 1024} {
 		b.Run(fmt.Sprintf("batch=%d", n), func(b *testing.B) {
 			b.Run("create", func(b *testing.B) { d.bench(b, n, d.create) })
@@ -38,7 +37,7 @@ func BenchmarkMicroSequencer(b *testing.B) {
 	}
 }
 
-func newDesktop(b *testing.B, keys, valueSize int) *desktop {
+func newSequencerBench(b *testing.B, keys, valueSize int) *sequencerBench {
 	st, err := mvcc.Open(b.Context(), mvcc.Options{Dir: b.TempDir(), ClusterID: "c", NodeID: "n"})
 	if err != nil {
 		b.Fatal(err)
@@ -51,13 +50,13 @@ func newDesktop(b *testing.B, keys, valueSize int) *desktop {
 	r := &Term{cfg: Config{Epoch: 1, Metrics: NewMetrics(nil)}}
 	r.cfg.Self.NodeID = "n"
 	r.leases = lease.NewExpirer(time.Now(), r.expire)
-	d := &desktop{r: r, st: st, keys: keys, value: make([]byte, valueSize), order: rand.New(rand.NewPCG(1, 2)).Perm(keys)}
+	d := &sequencerBench{r: r, st: st, keys: keys, value: make([]byte, valueSize), order: rand.New(rand.NewPCG(1, 2)).Perm(keys)}
 	d.fill(b)
 	return d
 }
 
-// fill stores and publishes the keys: at first key i is of revision i+1.
-func (d *desktop) fill(b *testing.B) {
+// fill stores and publishes the keys. Key i gets revision i+1.
+func (d *sequencerBench) fill(b *testing.B) {
 	w, err := d.st.NewWorking(b.Context())
 	if err != nil {
 		b.Fatal(err)
@@ -82,17 +81,17 @@ func (d *desktop) fill(b *testing.B) {
 	}
 }
 
-func (d *desktop) key(i int) []byte {
+func (d *sequencerBench) key(i int) []byte {
 	return fmt.Appendf(nil, "/registry/pods/namespace-%05d/pod-%03d", i/200, i%200)
 }
 
-// pick returns the number of the next key: no two in one batch are the same.
-func (d *desktop) pick() int {
+// pick returns the index of the next key. Keys don't repeat within a batch.
+func (d *sequencerBench) pick() int {
 	d.next++
 	return d.order[d.next%d.keys]
 }
 
-func (d *desktop) bench(b *testing.B, n int, make func() *pb.TxnRequest) {
+func (d *sequencerBench) bench(b *testing.B, n int, make func() *pb.TxnRequest) {
 	var (
 		w    *mvcc.Working
 		got  *batch
@@ -134,9 +133,8 @@ func newProposal(eval func(*mvcc.Working, mvcc.Stamp) (any, *mvcc.Change, error)
 	return &proposal{ctx: context.Background(), eval: eval, done: make(chan outcome, 1)}
 }
 
-// check sees that every transaction of a batch has written, and that nobody has been
-// answered yet.
-func (d *desktop) check(b *testing.B, got *batch) {
+// check verifies that every transaction in a batch has written, and that none has been answered yet.
+func (d *sequencerBench) check(b *testing.B, got *batch) {
 	b.Helper()
 	if n := len(got.proposals); len(got.records) != n || len(got.events) != n || n == 0 {
 		b.Fatalf("%d transactions made %d records and %d events", n, len(got.records), len(got.events))
@@ -151,24 +149,25 @@ func (d *desktop) check(b *testing.B, got *batch) {
 	}
 }
 
-func (d *desktop) create() *pb.TxnRequest {
+func (d *sequencerBench) create() *pb.TxnRequest {
 	key := append(d.key(d.pick()), "-new"...)
 	return unlessChanged(key, 0, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: key, Value: make([]byte, 1024)}}}, nil)
 }
 
-func (d *desktop) update() *pb.TxnRequest {
+func (d *sequencerBench) update() *pb.TxnRequest {
 	i := d.pick()
 	key := d.key(i)
 	return unlessChanged(key, int64(i+1), &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: key, Value: make([]byte, 1024)}}}, reading(key))
 }
 
-func (d *desktop) delete() *pb.TxnRequest {
+func (d *sequencerBench) delete() *pb.TxnRequest {
 	i := d.pick()
 	key := d.key(i)
 	return unlessChanged(key, int64(i+1), &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: key}}}, reading(key))
 }
 
-// unlessChanged does op if the key is of revision mod, else otherwise, which may be nil.
+// unlessChanged returns a transaction that runs op if key's mod revision is mod, and otherwise (which may be nil) if
+// not.
 func unlessChanged(key []byte, mod int64, op, otherwise *pb.RequestOp) *pb.TxnRequest {
 	req := &pb.TxnRequest{
 		Compare: []*pb.Compare{{Key: key, Target: pb.Compare_MOD, Result: pb.Compare_EQUAL, TargetUnion: &pb.Compare_ModRevision{ModRevision: mod}}},

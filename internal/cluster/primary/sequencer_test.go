@@ -15,9 +15,9 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 )
 
-// TestFewBatchesUnderWay: of n writers that come one by one, while nothing is released, the
-// first two are begun at once, and there are never more batches under way than log n + 1; none
-// waits once as many as before it have come, and enough to share a batch's cost.
+// When n writers arrive one by one and nothing commits, the first two are submitted immediately, and at most log n + 1
+// batches are in flight. A batch is submitted once it is as large as all earlier ones together, and large enough to
+// amortize its cost.
 func TestFewBatchesUnderWay(t *testing.T) {
 	for n := 1; n <= 5000; n++ {
 		batches, gathered, underWay := 0, 0, 0
@@ -40,8 +40,8 @@ func TestSmallBatchesWait(t *testing.T) {
 	}
 }
 
-// TestLargeWritesDoNotMoveAsOne: of many that wait, the first are answered while the others are being evaluated,
-// although all would fit into one batch.
+// The first of many large writes are answered while the rest are being evaluated, although all would fit into one
+// batch.
 func TestLargeWritesDoNotMoveAsOne(t *testing.T) {
 	const writers = 64
 	for name, tc := range map[string]struct{ puts, size int }{
@@ -55,7 +55,7 @@ func TestLargeWritesDoNotMoveAsOne(t *testing.T) {
 				var (
 					clients   sync.WaitGroup
 					evaluated atomic.Int64
-					seen      = make(chan int64, writers) // how many were evaluated when one was answered
+					seen      = make(chan int64, writers) // the number evaluated at the time of each response
 				)
 				for i := range writers {
 					req := &pb.TxnRequest{}
@@ -64,7 +64,7 @@ func TestLargeWritesDoNotMoveAsOne(t *testing.T) {
 					}
 					clients.Go(func() {
 						_, err := m.term.propose(t.Context(), req, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
-							time.Sleep(time.Millisecond) // in which all else that can be done is
+							time.Sleep(time.Millisecond) // let all other goroutines run until they block
 							evaluated.Add(1)
 							return w.Txn(req, s)
 						})

@@ -61,8 +61,8 @@ func TestChunksFit(t *testing.T) {
 	}
 }
 
-// TestOversizedRevisionOfAnEarlierVersion: a node holds a revision that no chunk can, between two others that the object
-// log lacks. It starts without that one and the next, unless they may have been acknowledged.
+// A node's backlog has three revisions, and the second is too large for any chunk. The node drops the last two when it
+// starts, unless they may have been acknowledged.
 func TestOversizedRevisionOfAnEarlierVersion(t *testing.T) {
 	w := newWorld(t)
 	m := w.machine("a")
@@ -97,7 +97,7 @@ func TestOversizedRevisionOfAnEarlierVersion(t *testing.T) {
 	m.agree()
 }
 
-// atOnce has n writes all pass the checks before the queue, and then be evaluated. It returns how many succeeded.
+// atOnce queues n writes before any of them is evaluated, and returns how many succeeded.
 func atOnce(t *testing.T, r *Term, n int, refusal error, write func(i int) error) int {
 	t.Helper()
 	held, release := make(chan struct{}), make(chan struct{})
@@ -151,7 +151,7 @@ func TestTenantQuotaHoldsForWritesAtOnce(t *testing.T) {
 	}
 }
 
-// TestQuotaCountsTheRevision: small requests that keep a large value, all at once.
+// The quota also applies to concurrent small requests that keep a large value.
 func TestQuotaCountsTheRevision(t *testing.T) {
 	m := newWorld(t).machine("a")
 	m.tune = func(c *Config) { c.Quota = 1_100_000 }

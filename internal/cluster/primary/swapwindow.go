@@ -50,7 +50,7 @@ func (c *committer) probeBucket(now time.Time) {
 			w.probing, w.retry = false, time.Now().Add(probeRetry)
 			if err == nil {
 				w.open(now)
-				w.retry = w.until.Add(probeRetry) // if the uploads fail, writes go on between two windows
+				w.retry = w.until.Add(probeRetry) // if the uploads fail, writes continue between windows
 			}
 			return nil
 		}

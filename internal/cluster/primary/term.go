@@ -1,6 +1,5 @@
-// Package primary is the Primary's work during one term: taking over the object
-// log (preflight and seal), sequencing writes, committing them, proving that
-// reads are current, compacting. DESIGN.md explains why it is shaped like this.
+// Package primary implements one term of the Primary: taking over the object log (preflight and seal), sequencing and
+// committing writes, proving that reads are current, and compacting. See DESIGN.md.
 package primary
 
 import (
@@ -31,35 +30,35 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// ClusterRecord is what a term asks of and writes to cluster.json.
+// ClusterRecord is a term's access to cluster.json. Every method fails with an error wrapping ErrDeposed unless
+// cluster.json still names this node, incarnation and epoch.
 type ClusterRecord interface {
-	// StillPrimary reads cluster.json anew and returns nil if it names this node,
-	// this incarnation and this epoch; an error wrapping ErrDeposed if it doesn't.
+	// StillPrimary performs only that check, on a fresh read.
 	StillPrimary(ctx context.Context) error
-	// SetCompaction records rev as the compaction revision, on the same condition.
+	// SetCompaction records rev as the compaction revision.
 	SetCompaction(ctx context.Context, rev record.Revision) error
-	// StartState reads the state with which the term begins, on the same condition.
+	// StartState reads the term's initial state.
 	StartState(ctx context.Context) (StartState, error)
-	// SetDurability records d, on the same condition. An error wrapping
-	// registry.ErrUnknownOutcome says that it may be recorded, now or later.
+	// SetDurability records d. After an error wrapping registry.ErrUnknownOutcome, the write may have taken effect, or
+	// may do so later.
 	SetDurability(ctx context.Context, d registry.Durability) error
-	// NoteLoss records what the object log lacks for good, on the same condition. Nobody waits for the lost disk any more.
+	// NoteLoss records which revisions are permanently lost. Elections then no longer wait for the lost disk.
 	NoteLoss(ctx context.Context, l registry.Loss) error
-	// Reserve raises the reserved revision as registry.NextReservation says, on the same condition, and returns it. It
-	// returns an *OldNodesError if a registered node would ignore the reservation.
+	// Reserve raises the reserved revision according to registry.NextReservation, and returns it. It returns an
+	// *OldNodesError if a registered node would ignore the reservation.
 	Reserve(ctx context.Context, logged record.Revision) (record.Revision, error)
 }
 
-// StartState is what a term takes over from cluster.json.
+// StartState is the state that a term inherits from cluster.json.
 type StartState struct {
 	Durability registry.Durability
 	Compaction record.Revision // the compaction revision
-	Origin     record.Revision // of the snapshot that the cluster began with; 0: none
-	Loss       registry.Loss   // the last that was accepted
+	Origin     record.Revision // revision of the cluster's initial snapshot, or 0
+	Loss       registry.Loss   // the last accepted loss
 	Reserved   record.Revision // see registry.Cluster
 }
 
-// Config is what a term needs. Fields with a default have it in complete.
+// Config configures a term. See Config.complete for the defaults.
 type Config struct {
 	Store         *mvcc.Store
 	Log           *objectlog.Log
@@ -70,49 +69,47 @@ type Config struct {
 	Epoch record.Epoch
 	Self  registry.NodeRef
 
-	// Loaded is closed once nobody else writes to Store any more. nil: nobody does. Only the epoch is marked
-	// as served before: electors wait for who has done that.
+	// Loaded, if set, is closed once nothing else writes to Store. Until then Start only marks the epoch as served,
+	// which makes electors wait for this node.
 	Loaded <-chan struct{}
 
-	// Quorum is how many acks a commit needs beside the Primary's own copy; -1: a
-	// majority of the voters; 0: none ever, all commits go through object storage.
+	// Quorum is the number of acks that a commit needs in addition to the Primary's own copy. -1 means a majority of
+	// the voters. 0 means that all commits go through object storage.
 	Quorum        int
 	QuorumTimeout time.Duration // how long a batch waits for acks before it goes to the object log
-	// CommitInterval is the least time between two batches with records, unless the second is full.
+	// CommitInterval is the minimum time between two batches with records, unless the second is full.
 	CommitInterval time.Duration
 
-	// Committed records go to the object log once they have FlushBytes, or are
-	// FlushAge old.
+	// Committed records are uploaded once they total FlushBytes, or are FlushAge old.
 	FlushBytes int
 	FlushAge   time.Duration
 	Window     Window
-	Quota      int64 // bytes that the history may take here, beyond which puts are refused; 0: any number
+	Quota      int64 // size of the history, in bytes, at which puts are rejected; 0 means no limit
 
-	// KnowLeases returns an *OldNodesError if there are nodes that know no records of leases. nil: no client can
-	// keep leases alive, and they need no records.
+	// KnowLeases returns an *OldNodesError if some nodes don't support lease records. If it is nil, leases are not
+	// renewable and need no records.
 	KnowLeases func(context.Context) error
-	// KnowUsers is the same for users and roles. nil: all nodes know them.
+	// KnowUsers is the same check for users and roles. If it is nil, all nodes are assumed to support them.
 	KnowUsers func(context.Context) error
 
 	// SlotTimeout is how long the object log may accept nothing before the start fails with ErrStorageUnavailable, or an
 	// active term counts as stalled.
 	SlotTimeout time.Duration
-	// Alone reports whether the cluster has no other node. nil: never.
+	// Alone, if set, reports whether the cluster has no other node.
 	Alone func() bool
-	// Unfit reports whether a node should not vote, even if it sends acks. See internal/fitness. nil: never.
+	// Unfit, if set, reports whether a node should not vote, even if it sends acks. See internal/fitness.
 	Unfit func(nodeID string) bool
-	// LogOnly reports whether every write is to be committed through the object log, as before a move. nil: never.
+	// LogOnly, if set, reports whether every write must be committed through the object log, as before a move.
 	LogOnly func() bool
 
-	// Followers are expected to be heard every HeartbeatInterval, and count as
-	// unhealthy when DegradationCount are missed.
+	// Followers send a message every HeartbeatInterval, and count as unhealthy after missing DegradationCount of them.
 	HeartbeatInterval time.Duration
 	DegradationCount  int
 
-	// CompactionInterval is how often, and CompactionWindow how far behind the
-	// present, history is compacted by itself; an interval of 0 means never.
+	// Every CompactionInterval, history older than CompactionWindow is compacted. An interval of 0 disables automatic
+	// compaction.
 	CompactionInterval, CompactionWindow time.Duration
-	// CompactionRevisions, if not 0, is how many revisions are kept, in the place of CompactionWindow.
+	// CompactionRevisions, if not 0, is the number of revisions to keep. It overrides CompactionWindow.
 	CompactionRevisions int64
 
 	Logger      hclog.Logger
@@ -121,7 +118,7 @@ type Config struct {
 	LoadMetrics *catchup.Metrics
 }
 
-// Defaults of Config, those of the cluster file.
+// Defaults for Config. They match those of the cluster file.
 const (
 	defaultQuorumTimeout     = time.Second
 	defaultSlotTimeout       = 10 * time.Second // as long as clients wait
@@ -147,8 +144,8 @@ func setDefault[T comparable](p *T, v T) {
 	}
 }
 
-// Term is one epoch of an active Primary. It is made by Start and ends once, by
-// Stop or by itself, and never resumes. Its methods are safe for concurrent use.
+// Term is one epoch of an active Primary. It begins with Start, ends with Stop or a failure, and never resumes. Its
+// methods are safe for concurrent use.
 type Term struct {
 	cfg    Config
 	leases *lease.Expirer
@@ -157,18 +154,18 @@ type Term struct {
 
 	feed *replication.Feed
 
-	announcements announcements // the sequencer's
-	regrouping    regrouping    // the sequencer's
-	roundTrip     atomic.Int64  // of a distant bucket, as a time.Duration, while every batch waits for it; else 0
+	announcements announcements // owned by the sequencer
+	batchDelay    batchDelay    // owned by the sequencer
+	roundTrip     atomic.Int64  // a distant bucket's latency, as a time.Duration, while every batch waits for it; otherwise 0
 
 	queue            chan *proposal
-	ready            chan struct{} // the committer is free: hand over a batch
-	batches          chan *batch   // of capacity 1: handing over never waits
-	underWay         atomic.Int64  // proposals that were handed over and not released
-	released         chan struct{} // of capacity 1: there are fewer
+	ready            chan struct{} // signals that the committer can take a batch
+	batches          chan *batch   // has capacity 1, so that submitting never blocks
+	underWay         atomic.Int64  // number of proposals submitted and not yet released
+	released         chan struct{} // signals that underWay has decreased; capacity 1
 	requests         chan request
 	draining         atomic.Bool
-	full             atomic.Bool  // too much is not in the object log yet: no puts are taken
+	full             atomic.Bool  // the backlog is full, so puts are rejected
 	wanted           atomic.Int64 // see quota.Use
 	unstored         atomic.Int64 // bytes of the records that have a revision and are not on the disk yet
 	tenants          quota.Tenants
@@ -176,23 +173,22 @@ type Term struct {
 	stalled          atomic.Bool                         // see Stalled
 	uploading        atomic.Pointer[time.Time]           // when the current upload began, or nil
 	allLogged        atomic.Bool                         // see AllLogged
-	rule             atomic.Pointer[registry.Durability] // under which acks prove the term; nil while they don't
-	compacting       chan struct{}                       // of capacity 1: full while a compaction is at work
-	handing          chan struct{}                       // of capacity 1: full while Drain or HandOver is at work
+	rule             atomic.Pointer[registry.Durability] // the rule under which acks prove the term; nil while they don't
+	compacting       chan struct{}                       // semaphore that serializes compactions
+	handing          chan struct{}                       // semaphore that serializes Drain and HandOver
 	backlog          atomic.Pointer[backlogState]
 	nodesCurrent     atomic.Bool                    // the last check for a reservation found no node of an earlier version
-	loggedKey        atomic.Pointer[datafile.KeyID] // of the last chunk that the term has appended
+	loggedKey        atomic.Pointer[datafile.KeyID] // data key of the last chunk that the term has appended
 
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	wg     sync.WaitGroup
-	over   chan struct{} // closed when every goroutine has ended
+	over   chan struct{} // closed when every goroutine has exited
 }
 
-// Start begins the term for cfg.Epoch: it durably notes the epoch as served, brings
-// the local copy and the object log into agreement, seals the log against every
-// older Primary, and only then returns an active term. ctx bounds the start
-// only. A failed start leaves nothing running, and the epoch is used up.
+// Start begins the term for cfg.Epoch. It durably marks the epoch as served, reconciles the local copy with the object
+// log, and seals the log against older Primaries. ctx applies only to the start. A failed start leaves nothing running,
+// and the epoch can't be used again.
 func Start(ctx context.Context, cfg Config) (*Term, error) {
 	cfg.complete()
 	begun := time.Now()
@@ -208,7 +204,7 @@ func start(ctx context.Context, cfg Config) (*Term, error) {
 	var (
 		writer     *objectlog.Writer
 		startState StartState
-		known      = make(chan struct{}) // closed once terms are read
+		known      = make(chan struct{}) // closed once startState is set
 	)
 	g, gctx := errgroup.WithContext(ctx)
 	p := preflight{cfg: cfg, log: cfg.Logger.Named("preflight"), startState: func() (StartState, error) {
@@ -232,10 +228,10 @@ func start(ctx context.Context, cfg Config) (*Term, error) {
 	if err := g.Wait(); err != nil {
 		return nil, err
 	}
-	if p.noted { // and Local went with it
+	if p.noted { // NoteLoss has also cleared Local
 		startState.Loss, startState.Durability.Local = p.loss, nil
 	}
-	if until := startState.Loss.Until; until > startState.Compaction { // what a client has seen of a lost history is no beginning of this one
+	if until := startState.Loss.Until; until > startState.Compaction { // clients must not resume from lost revisions
 		if err := cfg.ClusterRecord.SetCompaction(ctx, until); err != nil {
 			return nil, fmt.Errorf("compacting lost revisions: %w", err)
 		}
@@ -264,7 +260,7 @@ func start(ctx context.Context, cfg Config) (*Term, error) {
 		Store: cfg.Store, Self: cfg.Self, Epoch: cfg.Epoch, End: cfg.Store.Tail(),
 		HeartbeatInterval: cfg.HeartbeatInterval, DegradationCount: cfg.DegradationCount,
 		HigherEpoch: func(e record.Epoch) {
-			t.cancel(&HigherEpochError{Own: cfg.Epoch, Seen: e, Where: "a replica's word"})
+			t.cancel(&HigherEpochError{Own: cfg.Epoch, Seen: e, Where: "a replica"})
 		},
 		QuotaUse: t.QuotaUse,
 		Logger:   cfg.Logger.Named("feed"), Metrics: cfg.FeedMetrics,
@@ -284,9 +280,8 @@ func start(ctx context.Context, cfg Config) (*Term, error) {
 	return t, nil
 }
 
-// open publishes what the preflight found to be committed: everything, up to the
-// seal. Watches, which may have seen less before, read the rest from history. What
-// cluster.json says is compacted is so here too, before anybody reads.
+// open publishes everything up to the seal, all of which is now committed. Watches read the events that they missed
+// from the history. It also applies the compaction revision of cluster.json before the term serves reads.
 func (t *Term) open(ctx context.Context, w *mvcc.Working, compacted record.Revision) error {
 	sn, st := w.Snapshot(), t.cfg.Store
 	t.cfg.Hub.CompactedAhead(min(compacted, sn.Revision()))
@@ -332,7 +327,7 @@ func (t *Term) run(working *mvcc.Working, c *committer) {
 	if encryption.Of(t.cfg.Log.Store()) != nil {
 		t.goFunc(t.serveRekeying)
 	}
-	go func() { // ends when the others have: the last act of the term
+	go func() {
 		<-t.ctx.Done()
 		t.feed.Close(ErrNotPrimary)
 		t.wg.Wait()
@@ -353,8 +348,7 @@ func (t *Term) goFunc(f func(context.Context)) {
 // Epoch returns the term's epoch.
 func (t *Term) Epoch() record.Epoch { return t.cfg.Epoch }
 
-// Status says how commits are made durable, who the voters are while acks may
-// acknowledge, and whether the read lease holds.
+// Status returns the durability mode, the voters if acks commit writes, and whether the read lease is valid.
 func (t *Term) Status() (mode registry.Mode, voters []registry.NodeRef, lease bool) {
 	lease = t.lease.holds(t.cfg.Epoch, time.Now())
 	if d := t.rule.Load(); d != nil {
@@ -363,11 +357,11 @@ func (t *Term) Status() (mode registry.Mode, voters []registry.NodeRef, lease bo
 	return registry.ModeObjectStorage, nil, lease
 }
 
-// Full reports whether puts are refused because too much is not in the object log yet.
+// Full reports whether puts are rejected because the backlog is full.
 func (t *Term) Full() bool { return t.full.Load() }
 
-// FlushesImmediately reports whether writes are acknowledged by the object log alone, or must be brought there
-// because too few voters acknowledge, or because the loss window has passed.
+// FlushesImmediately reports whether writes wait for the object log: in mode object-storage, when too few voters
+// acknowledge, or when the loss window has been exceeded.
 func (t *Term) FlushesImmediately() bool { return t.flushImmediately.Load() }
 
 // Busy reports whether records are waiting for the local disk.
@@ -377,14 +371,14 @@ func (t *Term) Busy() bool { return t.unstored.Load() > 0 }
 // depends on any disk. After the term it reports how the term ended.
 func (t *Term) AllLogged() bool { return t.allLogged.Load() }
 
-// Over is closed when the term has ended and nothing of it runs any more.
+// Over returns a channel that is closed when the term has ended and all its goroutines have exited.
 func (t *Term) Over() <-chan struct{} { return t.over }
 
-// Err says why the term ended; nil while it goes on.
+// Err returns the reason why the term ended, or nil while it is active.
 func (t *Term) Err() error { return context.Cause(t.ctx) }
 
-// Stop ends the term at once and waits for its goroutines. Proposals that are
-// being committed get ErrUnknownOutcome. cause is what Err will say.
+// Stop ends the term immediately and waits for its goroutines. Proposals that are being committed get
+// ErrUnknownOutcome. Err will return cause.
 func (t *Term) Stop(cause error) {
 	t.End(cause)
 	<-t.over
@@ -396,16 +390,15 @@ func (t *Term) End(cause error) {
 	t.cancel(cause)
 }
 
-// Drain hands over: it takes no more proposals, waits until all that were taken are
-// answered, brings everything into the object log, records that it is all there, so that
-// any node may be the next Primary, and stops. If ctx ends first it stops at once.
+// Drain ends the term gracefully. It rejects new proposals, answers the accepted ones, uploads the backlog, and records
+// mode object-storage so that any node may be the next Primary. If ctx ends first, it stops the term immediately.
 func (t *Term) Drain(ctx context.Context) error {
 	select {
-	case t.handing <- struct{}{}: // what hands over ends that first, one way or the other
+	case t.handing <- struct{}{}: // wait for any hand-over in progress
 		defer func() { <-t.handing }()
 	case <-t.over:
 		return nil
-	case <-ctx.Done(): // then it can't be answered either
+	case <-ctx.Done(): // the steps below then fail, and stop the term
 	}
 	t.draining.Store(true)
 	err := t.answerAll(ctx)
@@ -416,7 +409,7 @@ func (t *Term) Drain(ctx context.Context) error {
 	return err
 }
 
-// RemoveVoter sees to it that ref is no voter, and returns once cluster.json says so.
+// RemoveVoter removes ref from the voters, and returns once cluster.json no longer lists it.
 func (t *Term) RemoveVoter(ctx context.Context, ref registry.NodeRef) error {
 	if ref.IsZero() || ref == t.cfg.Self {
 		return fmt.Errorf("primary: %v can't be removed from the voters here", ref)
@@ -428,7 +421,7 @@ func (t *Term) RemoveVoter(ctx context.Context, ref registry.NodeRef) error {
 	return err
 }
 
-// request hands the committer a request and waits for its answer. over: the term ended first.
+// request sends q to the committer and waits for the answer. over is true if the term ended first.
 func (t *Term) request(ctx context.Context, q request) (over bool, err error) {
 	q.done = make(chan error, 1)
 	select {
@@ -448,18 +441,18 @@ func (t *Term) request(ctx context.Context, q request) (over bool, err error) {
 	}
 }
 
-// Feed is where replicas follow the term.
+// Feed returns the term's replication feed.
 func (t *Term) Feed() *replication.Feed { return t.feed }
 
-// answerAll waits until every proposal that was taken is answered.
+// answerAll waits until every accepted proposal has been answered.
 func (t *Term) answerAll(ctx context.Context) error {
 	// An empty proposal is answered after everything before it.
 	p := &proposal{ctx: ctx, done: make(chan outcome, 1), eval: func(*mvcc.Working, mvcc.Stamp) (any, *mvcc.Change, error) { return nil, nil, nil }}
 	select {
 	case t.queue <- p:
 		select {
-		case <-p.done: // with whatever result: nothing was asked
-			return ctx.Err() // it isn't kept waiting when ctx has ended
+		case <-p.done: // the result is irrelevant
+			return ctx.Err() // a cancelled proposal is answered out of order
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-t.over:
@@ -472,16 +465,15 @@ func (t *Term) answerAll(ctx context.Context) error {
 	}
 }
 
-// RenewLease takes a read lease from the elector.
+// RenewLease installs a read lease granted by the elector.
 func (t *Term) RenewLease(l ReadLease) {
 	if l.Epoch == t.cfg.Epoch && t.ctx.Err() == nil {
 		t.lease.renew(l)
 	}
 }
 
-// Confirm proves that the term goes on, as of some moment after the call: by the
-// lease, or by a fresh read of cluster.json. Everything published before that
-// moment is current. A denial ends the term.
+// Confirm proves that the term was current at some moment during the call, using the read lease or confirmTerm. If the
+// Primary turns out to be deposed, the term ends.
 func (t *Term) Confirm(ctx context.Context) error {
 	if t.ctx.Err() == nil && t.lease.holds(t.cfg.Epoch, time.Now()) {
 		return nil
@@ -493,9 +485,8 @@ func (t *Term) Confirm(ctx context.Context) error {
 	return err
 }
 
-// confirmTerm proves the term by a round of the voters while acks may commit,
-// else by reading cluster.json anew. A denial ends the term; not reaching object
-// storage doesn't: it proves nothing either way.
+// confirmTerm proves the term by a round of the voters while acks count, and otherwise by a fresh read of cluster.json.
+// ErrDeposed ends the term. An unreachable bucket doesn't, because it proves nothing either way.
 func (t *Term) confirmTerm(ctx context.Context) error {
 	if t.provenByVoters(ctx) {
 		return nil
@@ -507,8 +498,8 @@ func (t *Term) confirmTerm(ctx context.Context) error {
 	return err
 }
 
-// provenByVoters asks the voters, who must not have promised a later epoch. The rule
-// must have been in force before the question and after the answers.
+// provenByVoters reports whether enough voters confirm that they have promised no later epoch. The same rule must be in
+// force before and after the round.
 func (t *Term) provenByVoters(ctx context.Context) bool {
 	d := t.rule.Load()
 	if d == nil || len(d.Voters) < 2 || t.cfg.Store.ElectionState().Promised != t.cfg.Epoch {
@@ -522,8 +513,8 @@ func (t *Term) provenByVoters(ctx context.Context) bool {
 
 // Snapshot returns a committed state that is current as of some moment after the call.
 func (t *Term) Snapshot(ctx context.Context) (*mvcc.Snapshot, error) {
-	// Loaded before the lease is looked at: a lease that still holds afterwards
-	// means that nobody else had acknowledged anything until then.
+	// Load the snapshot first. If the lease still holds afterwards, no other Primary can have acknowledged a write that
+	// the snapshot lacks.
 	sn := t.cfg.Store.Snapshot()
 	if t.ctx.Err() == nil && t.lease.holds(t.cfg.Epoch, time.Now()) {
 		return sn, nil

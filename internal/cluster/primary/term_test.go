@@ -90,8 +90,8 @@ func TestServedEpochIsNotServedAgain(t *testing.T) {
 	m.agree()
 }
 
-// The seal shuts out a Primary that doesn't know yet: it acknowledges nothing more
-// and stops, and what it serves as linearizable is refused.
+// The seal fences a Primary that doesn't know it is deposed. It acknowledges no more writes, stops, and rejects
+// linearizable reads.
 func TestDeposedPrimaryAcknowledgesNothing(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.machine("a"), w.machine("b")
@@ -208,7 +208,7 @@ func TestStartingPrimaryStopsAtAHigherEpoch(t *testing.T) {
 	w.set(func() { w.epoch = 5 })
 	b.mustStart() // epoch 6 seals the log
 	a.term.Stop(ErrStopped)
-	w.set(func() { w.epoch = 3 }) // cluster.json would have told as well
+	w.set(func() { w.epoch = 3 }) // cluster.json would have revealed the later epoch too
 	err := a.startAt(t.Context(), 3)
 	var higher *HigherEpochError
 	if !errors.As(err, &higher) || higher.Seen != 6 || !errors.Is(err, ErrDeposed) {
@@ -276,8 +276,7 @@ func TestDrainIsCutShort(t *testing.T) {
 	}
 }
 
-// TestBeyondTheOrigin: a copy that is older than the cluster's own beginning has nothing to
-// add to it, though it agrees as far as that goes.
+// A local copy from before a restore must not extend the restored cluster, even though it matches the initial snapshot.
 func TestBeyondTheOrigin(t *testing.T) {
 	for name, sealed := range map[string]bool{"no term has begun": false, "a term has sealed the log": true} {
 		t.Run(name, func(t *testing.T) {
@@ -296,7 +295,7 @@ func TestBeyondTheOrigin(t *testing.T) {
 			defer draft.Close()
 			old.mustCreate("to go", "v")
 			old.halt()
-			// A new bucket, with what the old one held before that.
+			// Restore the earlier state into a new bucket.
 			mem := memstore.New(nil)
 			if _, err := snapshot.New(mem, snapshot.Options{}).Publish(t.Context(), draft, nil); err != nil {
 				t.Fatal(err)

@@ -14,7 +14,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// authorize wraps eval, so that it runs only if allowed accepts the caller of ctx in the state at the proposal's turn.
+// authorize wraps eval, so that it runs only if allowed accepts the caller of ctx, given the permissions in the
+// tentative state.
 func authorize(ctx context.Context, allowed func(auth.Access) error, eval evaluator) evaluator {
 	caller := auth.CallerOf(ctx)
 	if caller == auth.Trusted {
@@ -28,13 +29,13 @@ func authorize(ctx context.Context, allowed func(auth.Access) error, eval evalua
 	}
 }
 
-// access is what the caller of ctx may do by the published state.
+// access returns the caller's permissions in the published state.
 func (t *Term) access(ctx context.Context) auth.Access {
 	return t.cfg.Store.Snapshot().Auth().Access(auth.CallerOf(ctx), time.Now())
 }
 
-// Administer changes users, roles, or whether they are in force, renews a token, or disarms the quota's alarm. It
-// returns the revision after it.
+// Administer changes users or roles, enables or disables authentication, renews a token, or disarms the quota alarm. It
+// returns the resulting revision.
 func (t *Term) Administer(ctx context.Context, req *pb.InternalRaftRequest) (record.Revision, error) {
 	if req.Alarm != nil {
 		if err := t.access(ctx).Root(); err != nil {
@@ -71,7 +72,7 @@ func (t *Term) Administer(ctx context.Context, req *pb.InternalRaftRequest) (rec
 	return rev.(record.Revision), nil
 }
 
-// renewToken lets a token that is still good live on. The token itself is the permission.
+// renewToken extends a token that is still valid. It needs no permission other than the token.
 func (t *Term) renewToken(ctx context.Context, token string) (record.Revision, error) {
 	_, err := t.propose(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		recs, err := w.Auth().Renew(token, s.Now)
@@ -98,7 +99,7 @@ func (t *Term) SetQuota(ctx context.Context, role string, q auth.Quota) error {
 	return err
 }
 
-// countTenants learns of the roles' quotas as they are now, and counts in the background what is stored already.
+// countTenants reloads the roles' quotas, and computes their current usage in the background.
 func (t *Term) countTenants(w *mvcc.Working) {
 	sn := w.Snapshot()
 	t.tenants.Update(sn.Auth(), sn.Size, func(count func()) { t.goFunc(func(context.Context) { count() }) })
@@ -118,7 +119,7 @@ func (t *Term) admitTenant(ctx context.Context, values storing) error {
 	return nil
 }
 
-// TenantUse returns what roles take of their quotas, and has the metrics say so.
+// TenantUse returns the quota usage of each role, and updates the metrics.
 func (t *Term) TenantUse() []quota.TenantUse {
 	all := t.tenants.Use()
 	t.cfg.Metrics.tenants.now.Store(&all)

@@ -19,7 +19,7 @@ import (
 
 func trusted(t *testing.T) context.Context { return auth.WithCaller(t.Context(), auth.Trusted) }
 
-// makeUsers makes root, and joe, who may use the key own, and puts users in force.
+// makeUsers creates root, and joe with access to the key "own", and enables authentication.
 func makeUsers(t *testing.T, m *machine) {
 	t.Helper()
 	for _, r := range []*pb.InternalRaftRequest{
@@ -81,7 +81,7 @@ func authorized(t *testing.T, m *machine) {
 	}
 }
 
-// TestUsersOutliveTerms: what users may do is the same for the next Primary, with the same disk or an empty one.
+// Permissions carry over to the next Primary, whether it has the same disk or an empty one.
 func TestUsersOutliveTerms(t *testing.T) {
 	w := newWorld(t)
 	a := w.machine("a")
@@ -96,12 +96,12 @@ func TestUsersOutliveTerms(t *testing.T) {
 	b := w.machine("b")
 	b.mustStart()
 	authorized(t, b)
-	if got, want := b.st.Snapshot().Auth().Revision(), uint64(7); got != want { // enabling counts for nothing
+	if got, want := b.st.Snapshot().Auth().Revision(), uint64(7); got != want { // enabling doesn't advance the auth revision
 		t.Errorf("auth_revision %d, want %d", got, want)
 	}
 }
 
-// TestUsersNeedAllNodes: nothing of users is written while there are nodes that don't know them.
+// No auth records are written while some nodes don't support them.
 func TestUsersNeedAllNodes(t *testing.T) {
 	m := newWorld(t).machine("a")
 	old := &OldNodesError{What: "it works", Nodes: []string{"b"}}
@@ -126,13 +126,13 @@ func TestUsersNeedAllNodes(t *testing.T) {
 	if err := add("joe"); err != nil {
 		t.Error(err)
 	}
-	old = &OldNodesError{} // isn't asked for again
+	old = &OldNodesError{} // the check is not repeated
 	if err := add("eve"); err != nil {
 		t.Error(fmt.Errorf("later: %w", err))
 	}
 }
 
-// TestTenants: a role's users write within its quota, others as they like, and so it stays with the next Primary.
+// A role's quota limits only its own users, and carries over to the next Primary.
 func TestTenants(t *testing.T) {
 	m := newWorld(t).machine("a")
 	m.mustStart()

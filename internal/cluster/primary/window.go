@@ -7,15 +7,15 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// Window is how much a lone node may lose with its disk. The zero value: nothing.
+// Window limits the writes that a lone node may lose with its disk. The zero value allows no loss.
 //
-// With a window the node is a quorum of one voter. It acknowledges from its own disk and uploads
-// before the window is over. An election then needs that disk, or somebody who accepts its loss. No other node's
-// promise stands behind an acknowledgement, so each needs a proof that the epoch goes on, made after the
-// record was on the disk: a read lease, or else a read of cluster.json. The rule is quorum.CommittedAlone.
+// With a window the node is a quorum of one voter. It acknowledges from its own disk and uploads within the window. An
+// election then needs that disk, unless its loss is accepted. No other node's promise protects these commits, so each
+// needs a proof of term obtained after the fsync: a read lease, or else a read of cluster.json. See
+// quorum.CommittedAlone.
 type Window struct {
-	Loss            time.Duration // writes that were acknowledged longer ago are in the object log
-	AcceptLossAfter time.Duration // how long electors wait for the disk; 0: until an operator accepts its loss
+	Loss            time.Duration // acknowledged writes older than this are in the object log
+	AcceptLossAfter time.Duration // how long electors wait for the disk; 0 means until an operator accepts its loss
 }
 
 // uploadAfter leaves a fifth of the window for the upload itself.
@@ -24,14 +24,14 @@ func uploadAfter(window time.Duration) time.Duration { return window / 5 * 4 }
 // proofRetry is the pause after a proof that failed.
 const proofRetry = 200 * time.Millisecond
 
-// ownDisk is the part of the committer that lets a lone node's disk count.
+// ownDisk is the committer's state for committing on a lone node's disk.
 type ownDisk struct {
-	asking bool      // a proof is under way
-	failed bool      // the last one failed: writes wait for the object log
-	retry  time.Time // not before this is another asked for
+	asking bool      // a proof of term is in flight
+	failed bool      // the last proof failed, so writes wait for the object log
+	retry  time.Time // earliest time for the next proof
 }
 
-// local is the rule's part for a lone node, or nil if there is no window or there are other nodes.
+// local returns the lone-node part of the durability rule, or nil if there is no window or there are other nodes.
 func (c *committer) local() *registry.Local {
 	cfg := &c.r.cfg
 	if cfg.Window.Loss == 0 || cfg.Alone == nil || !cfg.Alone() {
@@ -51,7 +51,7 @@ func (c *committer) lossWindow() time.Duration {
 	return 0
 }
 
-// countOwnDisk tells the ledger what it needs to know of this disk as of now.
+// countOwnDisk updates ledger.late and ledger.proven for a lone node, and starts a proof of term if one is needed.
 func (c *committer) countOwnDisk() {
 	w := c.lossWindow()
 	if w == 0 {
@@ -81,11 +81,11 @@ func (c *committer) countOwnDisk() {
 	}
 }
 
-// waitsForLog reports whether a lone node's writes wait for the object log all the same.
+// waitsForLog reports whether a lone node's writes wait for the object log despite its loss window.
 func (c *committer) waitsForLog() bool { return c.lossWindow() > 0 && (c.ledger.late || c.own.failed) }
 
-// windowDue reports whether a lone node must upload: the window is nearly over, there is enough, somebody
-// asks for it, or writes wait for it.
+// windowDue reports whether a lone node must upload: the window is nearly over, the backlog is large, an upload was
+// requested, or writes are blocked.
 func (c *committer) windowDue(now time.Time) bool {
 	return now.Sub(c.unlogged[0].taken) >= uploadAfter(c.lossWindow()) || c.unloggedB >= int64(c.r.cfg.FlushBytes) ||
 		c.ledger.assigned-c.ledger.logged >= registry.MostAhead/2 || len(c.toLog) > 0 || c.own.failed

@@ -17,7 +17,7 @@ import (
 
 const testWindow = 5 * time.Second
 
-// lone is a machine that acknowledges from its own disk. It has no lease.
+// lone returns a machine that acknowledges from its own disk. It has no read lease.
 func (w *world) lone(id string) *machine {
 	w.t.Helper()
 	m := w.machine(id)
@@ -48,8 +48,7 @@ func (m *machine) chunks() func() int {
 	}
 }
 
-// TestLoneNodeUploadsWithinTheWindow: writes don't wait for object storage, and are there within the window, in
-// few requests.
+// Writes don't wait for object storage, and are uploaded within the window in few requests.
 func TestLoneNodeUploadsWithinTheWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -77,7 +76,7 @@ func TestLoneNodeUploadsWithinTheWindow(t *testing.T) {
 	})
 }
 
-// TestLoneNodeNeedsProof: without a lease or cluster.json, no disk acknowledges anything; the object log still does.
+// Without a read lease or cluster.json, only the object log can commit writes.
 func TestLoneNodeNeedsProof(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -91,7 +90,7 @@ func TestLoneNodeNeedsProof(t *testing.T) {
 			t.Error("it isn't shown that writes wait")
 		}
 		m.term.RenewLease(ReadLease{Epoch: m.term.Epoch(), Sent: time.Now(), Duration: 2 * time.Second})
-		if err := <-done; err != nil { // object storage is still away
+		if err := <-done; err != nil { // object storage is still unavailable
 			t.Fatal(err)
 		}
 		time.Sleep(3 * time.Second) // the lease is over
@@ -112,7 +111,7 @@ func TestLoneNodeNeedsProof(t *testing.T) {
 	})
 }
 
-// TestLateUploadStopsALoneNode: once the oldest write is a window old, the others wait. The term goes on.
+// Once the backlog is a window old, new writes wait. The term continues.
 func TestLateUploadStopsALoneNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newWorld(t).lone("p")
@@ -152,8 +151,7 @@ func TestLateUploadStopsALoneNode(t *testing.T) {
 	})
 }
 
-// TestLoneNodeLeavesTheMode: everything is in the object log before cluster.json lets any node be elected, whether another node
-// joins or this one stops.
+// When another node joins or this one stops, everything is uploaded before cluster.json lets any node be elected.
 func TestLoneNodeLeavesTheMode(t *testing.T) {
 	for name, leave := range map[string]func(*testing.T, *machine){
 		"another node joins": func(_ *testing.T, m *machine) { m.w.set(func() { m.alone = false }) },
@@ -168,7 +166,7 @@ func TestLoneNodeLeavesTheMode(t *testing.T) {
 				w := newWorld(t)
 				m := w.lone("p")
 				m.mustCreate("k", "v")
-				leave(t, m) // desk.SetDurability compares the log with what was acknowledged
+				leave(t, m) // fakeClusterRecord.SetDurability compares the log with what was acknowledged
 				w.awaitMode(registry.ModeObjectStorage)
 				w.mu.Lock()
 				defer w.mu.Unlock()
@@ -180,7 +178,7 @@ func TestLoneNodeLeavesTheMode(t *testing.T) {
 	}
 }
 
-// TestLoneNodeComesBack: killed, it uploads what only its disk had.
+// After a crash, a lone node uploads the records that only its disk had.
 func TestLoneNodeComesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -202,8 +200,8 @@ func TestLoneNodeComesBack(t *testing.T) {
 	})
 }
 
-// TestNothingReusesLostRevisions: the disk is lost, and somebody accepted that. No revision that a client may have seen gets
-// another write, and whoever watched from there must read the present anew.
+// After an accepted loss, no revision that a client may have seen is reused, and watches from those revisions must list
+// again.
 func TestNothingReusesLostRevisions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -220,7 +218,7 @@ func TestNothingReusesLostRevisions(t *testing.T) {
 		w.set(func() { w.durability = w.durability.WithoutDisk(nil) })
 
 		next := w.machine("q")
-		// The first start is cut short after cluster.json says what is missing.
+		// The first start is interrupted after it has recorded the loss in cluster.json.
 		next.net.Inject(chunkPuts)
 		next.tune = func(c *Config) { c.SlotTimeout = time.Second }
 		if err := next.start(t.Context()); err == nil {
@@ -246,7 +244,7 @@ func TestNothingReusesLostRevisions(t *testing.T) {
 		if err := next.st.Events(t.Context(), lost, lost+1, []byte("k"), nil, nil); !errors.Is(err, mvcc.ErrCompacted) {
 			t.Errorf("history from a lost revision on: %v", err)
 		}
-		// One more Primary leaves out nothing more.
+		// A later Primary skips no further revisions.
 		end := next.st.Tail().Revision
 		next.halt()
 		next.boot()
@@ -254,12 +252,12 @@ func TestNothingReusesLostRevisions(t *testing.T) {
 		if got := next.st.Tail().Revision; got != end+1 {
 			t.Errorf("the next epoch begins at %d, expected %d", got, end+1)
 		}
-		sound(t, w.logged())
+		checkConsistent(t, w.logged())
 	})
 }
 
-// sound checks that records follow from each other.
-func sound(t *testing.T, recs []record.Record) {
+// checkConsistent verifies that recs form a consistent history.
+func checkConsistent(t *testing.T, recs []record.Record) {
 	t.Helper()
 	c := replay.NewChecker(0)
 	for i := range recs {

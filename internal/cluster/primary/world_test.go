@@ -29,7 +29,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 type world struct {
 	t      *testing.T
 	bucket objectstore.Store
-	epoch  record.Epoch // the highest begun, as cluster.json would say
+	epoch  record.Epoch // the current epoch in cluster.json
 
 	mu         sync.Mutex
 	compaction record.Revision
@@ -37,16 +37,16 @@ type world struct {
 	durability registry.Durability
 	loss       registry.Loss
 	reserved   record.Revision
-	reserveErr error                           // what Reserve fails with
-	history    []registry.Durability           // all that were recorded
-	onSwap     func(registry.Durability) error // an error: not recorded
+	reserveErr error                           // returned by Reserve
+	history    []registry.Durability           // every rule that was recorded
+	onSwap     func(registry.Durability) error // an error fails the swap
 }
 
 func newWorld(t *testing.T) *world {
 	return &world{t: t, bucket: memstore.New(nil), durability: registry.Durability{Mode: registry.ModeObjectStorage}}
 }
 
-// machine is one node's disk and process, with its own faulty way to the bucket.
+// machine is one node's disk and process, with its own fault injector for the bucket.
 type machine struct {
 	w      *world
 	id     string
@@ -54,15 +54,15 @@ type machine struct {
 	net    *fault.Store
 	st     *mvcc.Store
 	hub    *watch.Hub
-	denial error // what StillPrimary answers instead of the truth; under w.mu
-	silent bool  // StillPrimary doesn't answer at all; under w.mu
+	denial error // overrides the result of StillPrimary; guarded by w.mu
+	silent bool  // StillPrimary hangs; guarded by w.mu
 	term   *Term
 	quorum int // as configured
 	alone  bool
 	tune   func(*Config) // changes the configuration, if set
 }
 
-// deny makes StillPrimary answer err instead of the truth, until nil.
+// deny makes StillPrimary return err. A nil err restores normal behaviour.
 func (m *machine) deny(err error) { m.w.set(func() { m.denial = err }) }
 
 func (w *world) machine(id string) *machine {
@@ -81,7 +81,7 @@ func (m *machine) boot() {
 	m.st, m.hub = st, watch.NewHub(st, st.Snapshot().Revision(), watch.Options{})
 }
 
-// halt ends the process: whatever it had not written is gone.
+// halt simulates a crash, in which all state in memory is lost.
 func (m *machine) halt() {
 	if m.term != nil {
 		m.term.Stop(ErrStopped)
@@ -110,7 +110,7 @@ func (m *machine) startAt(ctx context.Context, epoch record.Epoch) error {
 	log := objectlog.New(m.net, objectlog.Options{})
 	cfg := Config{
 		KnowLeases: func(context.Context) error { return nil },
-		Store:      m.st, Log: log, Snapshots: snapshot.New(m.net, snapshot.Options{}), Hub: m.hub, ClusterRecord: desk{m, epoch}, Epoch: epoch, Self: registry.NodeRef{NodeID: m.id, Incarnation: m.st.Incarnation()}, Quorum: m.quorum, Alone: func() bool { return m.alone }, Logger: hclog.NewNullLogger(), Metrics: NewMetrics(nil),
+		Store:      m.st, Log: log, Snapshots: snapshot.New(m.net, snapshot.Options{}), Hub: m.hub, ClusterRecord: fakeClusterRecord{m, epoch}, Epoch: epoch, Self: registry.NodeRef{NodeID: m.id, Incarnation: m.st.Incarnation()}, Quorum: m.quorum, Alone: func() bool { return m.alone }, Logger: hclog.NewNullLogger(), Metrics: NewMetrics(nil),
 	}
 	if m.tune != nil {
 		m.tune(&cfg)
@@ -127,13 +127,13 @@ func (m *machine) mustStart() {
 	}
 }
 
-// desk is cluster.json, reduced to its epoch.
-type desk struct {
+// fakeClusterRecord implements ClusterRecord in memory.
+type fakeClusterRecord struct {
 	m     *machine
 	epoch record.Epoch
 }
 
-func (d desk) StillPrimary(ctx context.Context) error {
+func (d fakeClusterRecord) StillPrimary(ctx context.Context) error {
 	var silent bool
 	d.m.w.set(func() { silent = d.m.silent })
 	if silent {
@@ -151,7 +151,7 @@ func (d desk) StillPrimary(ctx context.Context) error {
 	return nil
 }
 
-func (d desk) StartState(ctx context.Context) (t StartState, err error) {
+func (d fakeClusterRecord) StartState(ctx context.Context) (t StartState, err error) {
 	err = d.StillPrimary(ctx)
 	d.m.w.set(func() {
 		t = StartState{d.m.w.durability.Clone(), d.m.w.compaction, d.m.w.origin, d.m.w.loss, d.m.w.reserved}
@@ -159,7 +159,7 @@ func (d desk) StartState(ctx context.Context) (t StartState, err error) {
 	return t, err
 }
 
-func (d desk) SetDurability(ctx context.Context, to registry.Durability) error {
+func (d fakeClusterRecord) SetDurability(ctx context.Context, to registry.Durability) error {
 	if err := d.StillPrimary(ctx); err != nil {
 		return err
 	}
@@ -172,7 +172,7 @@ func (d desk) SetDurability(ctx context.Context, to registry.Durability) error {
 			return err
 		}
 	}
-	acknowledged := d.m.st.Snapshot().Revision() // before the log is read: what the log commits meanwhile is acknowledged, too
+	acknowledged := d.m.st.Snapshot().Revision() // read this first, because the log may commit more meanwhile
 	if log := w.logged(); log[len(log)-1].Revision < acknowledged {
 		w.t.Errorf("mode %s is recorded with the log at revision %d, acknowledged is %d", to.Mode, log[len(log)-1].Revision, acknowledged)
 	}
@@ -183,7 +183,7 @@ func (d desk) SetDurability(ctx context.Context, to registry.Durability) error {
 	return nil
 }
 
-func (d desk) SetCompaction(ctx context.Context, rev record.Revision) error {
+func (d fakeClusterRecord) SetCompaction(ctx context.Context, rev record.Revision) error {
 	if err := d.StillPrimary(ctx); err != nil {
 		return err
 	}
@@ -194,7 +194,7 @@ func (d desk) SetCompaction(ctx context.Context, rev record.Revision) error {
 	return nil
 }
 
-func (d desk) NoteLoss(ctx context.Context, l registry.Loss) error {
+func (d fakeClusterRecord) NoteLoss(ctx context.Context, l registry.Loss) error {
 	if err := d.StillPrimary(ctx); err != nil {
 		return err
 	}
@@ -202,7 +202,7 @@ func (d desk) NoteLoss(ctx context.Context, l registry.Loss) error {
 	return nil
 }
 
-func (d desk) Reserve(_ context.Context, logged record.Revision) (record.Revision, error) {
+func (d fakeClusterRecord) Reserve(_ context.Context, logged record.Revision) (record.Revision, error) {
 	w := d.m.w
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -270,7 +270,7 @@ func (w *world) logged() []record.Record {
 	return out
 }
 
-// agree checks that a machine's local copy is what the log holds.
+// agree checks that a machine's local copy matches the object log.
 func (m *machine) agree() {
 	m.w.t.Helper()
 	log := m.w.logged()
@@ -287,7 +287,7 @@ func (m *machine) agree() {
 	}
 }
 
-// within bounds a wait for what must happen; only a broken test meets it.
+// within returns a context with a timeout that only a failing test reaches.
 func within(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	t.Cleanup(cancel)

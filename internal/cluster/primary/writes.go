@@ -39,7 +39,7 @@ func puts(req *pb.TxnRequest) bool {
 	return slices.ContainsFunc(req.Success, put) || slices.ContainsFunc(req.Failure, put)
 }
 
-// replaced are the keys whose previous values a transaction is likely to need. One that creates a key needs none.
+// replaced returns the keys whose previous values a transaction is likely to need. A create needs none.
 func replaced(req *pb.TxnRequest) iter.Seq[[]byte] {
 	if len(req.Compare) == 1 && len(req.Success) == 1 && expectsAbsent(req.Compare[0], req.Success[0].GetRequestPut().GetKey()) {
 		return written(nil)
@@ -47,14 +47,14 @@ func replaced(req *pb.TxnRequest) iter.Seq[[]byte] {
 	return written(req.Success)
 }
 
-// expectsAbsent reports whether c is one of the usual ways to ask that key doesn't exist.
+// expectsAbsent reports whether c is one of the usual checks that key doesn't exist.
 func expectsAbsent(c *pb.Compare, key []byte) bool {
 	numbered := c.Target == pb.Compare_MOD || c.Target == pb.Compare_CREATE || c.Target == pb.Compare_VERSION
 	zero := c.GetModRevision() == 0 && c.GetCreateRevision() == 0 && c.GetVersion() == 0
 	return numbered && zero && c.Result == pb.Compare_EQUAL && bytes.Equal(c.Key, key)
 }
 
-// written are the keys that operations write, but for ranges and nested transactions.
+// written returns the keys that ops write, excluding ranges and nested transactions.
 func written(ops []*pb.RequestOp) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for _, op := range ops {
@@ -84,7 +84,7 @@ func (t *Term) DeleteRange(ctx context.Context, req *pb.DeleteRangeRequest) (*pb
 		resp, change, err := w.DeleteRange(req, s)
 		var tooLarge *limit.Error
 		if errors.As(err, &tooLarge) && w.Auth().Access(auth.CallerOf(ctx), s.Now).Read(req.Key, req.RangeEnd) != nil {
-			tooLarge.Parts = nil // they name keys
+			tooLarge.Parts = nil // Parts would reveal keys that the caller may not read
 		}
 		return resp, change, err
 	}

@@ -8,26 +8,26 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// streamState are what the acks of one stream are judged by.
+// streamState is the state against which a stream's acks are validated.
 type streamState struct {
-	ref    registry.NodeRef // of the hello
+	ref    registry.NodeRef // from the Hello message
 	epoch  record.Epoch
-	stream uint64 // of this stream's agreement
+	stream uint64 // the stream id, as sent in the Agreement
 
 	sent  record.Revision // the last record sent, or the agreement point
 	round uint64          // the newest round sent
-	asked uint64          // the newest question sent
+	asked uint64          // the newest compaction question sent
 
-	ack      record.Revision // the last ack's, or 0
+	ack      record.Revision // the last acknowledged revision, or 0
 	answered uint64          // the round that the last ack named
-	answer   answer          // to the last question answered
+	answer   answer          // the last compaction answer
 }
 
-// answer is a follower's answer to a question; the zero value: none.
+// answer is a follower's answer to a compaction question. The zero value means no answer.
 type answer struct {
 	number uint64
 	agreed bool
-	needed record.Revision // if not agreed
+	needed record.Revision // set only if agreed is false
 }
 
 func answerOf(a *peerpb.CompactionAnswer) answer {
@@ -41,8 +41,8 @@ func (a answer) message() *peerpb.CompactionAnswer {
 	return &peerpb.CompactionAnswer{Number: a.number, Agreed: a.agreed, NeededRevision: int64(a.needed)}
 }
 
-// accept takes the next ack of the stream, or says why it can't be one: it must name
-// the incarnation, epoch and agreement, never go back, and claim nothing that wasn't sent.
+// accept validates and records the stream's next ack. An ack must match the incarnation, epoch and stream id, must not
+// move backwards, and must not cover anything that wasn't sent.
 func (t *streamState) accept(r *peerpb.Receipt) error {
 	a := answerOf(r.Compaction)
 	switch {

@@ -6,11 +6,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// universe is every history there can be of a few epochs: each epoch's records are one
-// run, which begins right after one position of a lower epoch. So two histories that
-// hold the same position are equal up to there, as in the real thing.
+// universe is a tree of histories over a few epochs. Each epoch is one run of records that branches from a position of
+// a lower epoch. So, as in a real cluster, two histories with a common position are equal up to it.
 type universe struct {
-	parent map[record.Epoch]record.Pos // what the epoch's first record follows
+	parent map[record.Epoch]record.Pos // the position before each epoch's first record
 	length map[record.Epoch]int
 }
 
@@ -36,7 +35,7 @@ func (u universe) positions(below record.Epoch) []record.Pos {
 	return all
 }
 
-// each calls fn with every universe of so many epochs with up to longest records each.
+// each calls fn for every universe with the given number of epochs, each of up to longest records.
 func (u universe) each(e, epochs record.Epoch, longest int, fn func()) {
 	if e > epochs {
 		fn()
@@ -71,7 +70,7 @@ func common(a, b []record.Pos) (pos record.Pos) {
 	return pos
 }
 
-// dialogue is both sides' part in finding the agreement.
+// dialogue simulates both sides of the handshake.
 func dialogue(t *testing.T, h history, replica []record.Pos) (agreed record.Pos, known bool) {
 	t.Helper()
 	held, last := record.Pos{}, record.Pos{}
@@ -102,9 +101,8 @@ func dialogue(t *testing.T, h history, replica []record.Pos) (agreed record.Pos,
 	}
 }
 
-// TestAgreement: for every two histories of a few epochs, the dialogue ends at exactly
-// their longest common prefix. When the starts of old terms are missing on the
-// Primary, it does so too, or says that the answer lies below what is left.
+// For every pair of small histories, the handshake finds exactly their longest common prefix. If the Primary lacks the
+// starts of old terms, it may instead report that the answer is unknown.
 func TestAgreement(t *testing.T) {
 	u := universe{parent: map[record.Epoch]record.Pos{}, length: map[record.Epoch]int{}}
 	const epochs = 4
@@ -135,8 +133,7 @@ func TestAgreement(t *testing.T) {
 	}
 }
 
-// TestImpossibleTail: no copy of this history can hold an epoch's record from before
-// the epoch began.
+// No copy can hold a record of an epoch at a revision before that epoch began.
 func TestImpossibleTail(t *testing.T) {
 	h := history{starts: []record.Pos{{Epoch: 1, Revision: 1}, {Epoch: 3, Revision: 5}}, end: record.Pos{Epoch: 3, Revision: 9}}
 	if pos, _, err := h.commonWith(record.Pos{Epoch: 3, Revision: 4}); err == nil {

@@ -19,33 +19,33 @@ import (
 // committed. Beyond it they are read from the store again.
 const pendingBytes = 64 << 20
 
-// Applier publishes on a replica what is stored and known to be committed: to readers,
-// then to watches. A node keeps one. It may be used by one stream at a time, and not
-// while a term publishes; between the two it finds its way by itself.
+// Applier publishes a replica's committed records, first to readers and then to watches. Each node has one. Only one
+// stream may use it at a time, and not while the node is Primary. It detects by itself that a term has advanced the
+// store in between.
 //
-// It publishes a revision only if Agreed or Stored has said that the history being
-// followed is stored up to there, and Committed that the Primary has committed it.
+// It publishes a revision only after Agreed or Stored has reported it as durable in the Primary's history, and
+// Committed has reported it as committed.
 type Applier struct {
 	store *mvcc.Store
 	hub   *watch.Hub
-	part  int // publishBytes
+	part  int // publishBytes, except in tests
 
-	committed atomic.Int64 // the revision that Committed was last told
+	committed atomic.Int64 // the revision last passed to Committed
 
-	publishing sync.Mutex    // comes before mu
-	working    *mvcc.Working // the state as last published by this applier; nil: to be made
+	publishing sync.Mutex    // acquired before mu
+	working    *mvcc.Working // the state that this applier last published; nil if it must be rebuilt
 
 	mu      sync.Mutex
 	stored  record.Revision
 	pending pending
 }
 
-// NewApplier makes an Applier that has been told nothing.
+// NewApplier returns an Applier that publishes to store and hub.
 func NewApplier(store *mvcc.Store, hub *watch.Hub) *Applier {
 	return &Applier{store: store, hub: hub, part: publishBytes, pending: pending{limit: pendingBytes}}
 }
 
-// Agreed begins anew: the stored history is the one being followed, and ends at rev.
+// Agreed resets the Applier for a new stream: the stored history ends at rev, and matches the Primary's.
 func (a *Applier) Agreed(rev record.Revision) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -53,8 +53,8 @@ func (a *Applier) Agreed(rev record.Revision) {
 	a.stored = rev
 }
 
-// Stored says that recs, which follow what was stored, are durable now. They are kept
-// and must not change.
+// Stored records that recs, the next records of the history, are durable. The Applier retains recs, so the caller must
+// not modify them.
 func (a *Applier) Stored(_ context.Context, recs []record.Record) {
 	if len(recs) == 0 {
 		return
@@ -65,8 +65,8 @@ func (a *Applier) Stored(_ context.Context, recs []record.Record) {
 	a.stored = recs[len(recs)-1].Revision
 }
 
-// Committed says that everything up to rev is committed, stored here or not, and
-// compacted up to compaction. It publishes what is both, and compacts as far as that.
+// Committed records that the Primary has committed up to rev and compacted up to compaction. It publishes and compacts
+// as much of that as is stored locally.
 func (a *Applier) Committed(ctx context.Context, rev, compaction record.Revision) error {
 	a.committed.Store(int64(rev))
 	a.publishing.Lock()
@@ -104,14 +104,14 @@ func (a *Applier) publish(ctx context.Context, rev record.Revision) error {
 	return nil
 }
 
-// Bounds of what is published at once: of the previous values that the events hold, and of
-// those that are brought from the disk at a time.
+// Limits on one publication: the size of the previous values in its events, and the number of those values read from
+// disk at a time.
 const (
 	publishBytes  = 4 << 20
 	warmedRecords = 64
 )
 
-// publishSome publishes the first of recs, a whole number of revisions, and says how many.
+// publishSome publishes a prefix of recs that consists of whole revisions, and returns its length.
 func (a *Applier) publishSome(ctx context.Context, recs []record.Record) (n int, err error) {
 	var (
 		events []*mvccpb.Event
@@ -147,7 +147,7 @@ func (a *Applier) publishSome(ctx context.Context, recs []record.Record) (n int,
 	return n, nil
 }
 
-// revision returns the number of records of the revision that recs begin with, and whether it has a large deletion.
+// revision returns the number of records in the first revision of recs, and whether it has a large deletion.
 func revision(recs []record.Record) (n int, large bool) {
 	for n < len(recs) && recs[n].Revision == recs[0].Revision {
 		large = large || rangedel.Packed(&recs[n])
@@ -172,7 +172,7 @@ func (a *Applier) publishLarge(recs []record.Record) error {
 	return nil
 }
 
-// replaced are the keys that were there before recs and whose values the events need.
+// replaced returns the keys whose previous values the events of recs need.
 func replaced(recs []record.Record) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for i := range recs {
@@ -197,13 +197,12 @@ func (a *Applier) rebuild(ctx context.Context, rev record.Revision) error {
 	return nil
 }
 
-// Reserve asks the watches of this replica whether history may be compacted at rev, as
-// watch.Hub.Reserve says.
+// Reserve asks this replica's watches whether history may be compacted at rev. See watch.Hub.Reserve.
 func (a *Applier) Reserve(rev record.Revision, force bool) (needed record.Revision, ok bool) {
 	return a.hub.Reserve(rev, force)
 }
 
-// needed is the lowest revision that watches need of the history; 0: none.
+// needed returns the oldest revision that a watch needs, or 0.
 func (a *Applier) needed() record.Revision {
 	rev, _ := a.hub.MinNeeded()
 	return rev

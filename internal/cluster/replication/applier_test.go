@@ -17,8 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestPublishedRule: whatever order the Applier hears things in, it publishes the
-// committed part of what is stored, no more and no less.
+// For any order of calls, the Applier publishes exactly the revisions that are both stored and committed.
 func TestPublishedRule(t *testing.T) {
 	for _, limit := range []int{0, 3 * (2 + recordOverhead), 64 << 20} {
 		t.Run(fmt.Sprint(limit), func(t *testing.T) {
@@ -73,7 +72,7 @@ func TestPublishedRule(t *testing.T) {
 	}
 }
 
-// TestNothingAgreed: an Applier that was told of no history publishes none.
+// The Applier publishes nothing before Agreed.
 func TestNothingAgreed(t *testing.T) {
 	r := newNode(t, "r")
 	if err := r.st.AppendLogged(t.Context(), run(1, 1, 5)); err != nil {
@@ -84,8 +83,7 @@ func TestNothingAgreed(t *testing.T) {
 	}
 }
 
-// TestNeverUnstored: were the Applier told of records that aren't stored, the store would
-// refuse to show them, and watches would hear of nothing. It recovers by itself.
+// If Stored is called with records that aren't stored, neither readers nor watches see them, and the Applier recovers.
 func TestNeverUnstored(t *testing.T) {
 	r := newNode(t, "r")
 	ctx := t.Context()
@@ -112,8 +110,8 @@ func TestNeverUnstored(t *testing.T) {
 	}
 }
 
-// TestReplacedBetween: what was kept in memory is of no use once others have changed the
-// copy: here, a start as Primary that loaded the object log and got no further.
+// Records buffered in memory are stale once something else has changed the store. Here a failed start as Primary loaded
+// the object log.
 func TestReplacedBetween(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	ctx := t.Context()
@@ -147,8 +145,7 @@ func TestReplacedBetween(t *testing.T) {
 	sameCopy(t, p, r)
 }
 
-// TestTermBetween: the node is Primary between two streams; the Applier goes on from what
-// the term has published.
+// If the node was Primary between two streams, the Applier continues from the state that the term published.
 func TestTermBetween(t *testing.T) {
 	a, b := newNode(t, "a"), newNode(t, "b")
 	for e := record.Epoch(1); e < 7; e += 2 {
@@ -169,8 +166,7 @@ func TestTermBetween(t *testing.T) {
 	}
 }
 
-// TestWatchesOnAReplica: a watch sees every change once, in order, over streams that
-// come and go.
+// A watch sees every change once and in order, across reconnections.
 func TestWatchesOnAReplica(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	f := p.term(1)
@@ -199,7 +195,7 @@ func TestWatchesOnAReplica(t *testing.T) {
 		l := newLink(t, f, "r")
 		following := r.follow(1, l)
 		if n%2 == 1 {
-			r.applier.pending.limit = 1 // from the store
+			r.applier.pending.limit = 1 // force reads from the store
 		}
 		for range 5 {
 			p.write(3)
@@ -223,7 +219,7 @@ func TestWatchesOnAReplica(t *testing.T) {
 	}
 }
 
-// TestPending: the run in memory is exact or absent, within its bound.
+// The buffer returns exactly the requested records or none, and stays within its limit.
 func TestPending(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := pending{limit: rapid.IntRange(0, 20).Draw(t, "limit") * (recordOverhead + 1)}
@@ -270,8 +266,8 @@ func TestPending(t *testing.T) {
 	})
 }
 
-// TestPublishedInParts: where the previous values are large, what is committed at once is published in parts, of
-// whole revisions; a watch gets every event once, in order, with its previous value.
+// With large previous values, one commit is published in several parts of whole revisions. A watch gets every event
+// once, in order, with its previous value.
 func TestPublishedInParts(t *testing.T) {
 	r := newNode(t, "r")
 	r.applier.part = 1
@@ -318,7 +314,7 @@ func TestPublishedInParts(t *testing.T) {
 	}
 }
 
-// TestReplaced: of what is created there is no value to bring; whoever has enough is asked no more.
+// replaced skips newly created keys, and stops when yield returns false.
 func TestReplaced(t *testing.T) {
 	recs := []record.Record{{Key: []byte("a")}, {Key: []byte("b"), Created: true}, {Key: []byte("c"), Deleted: true}, {Key: []byte("d")}}
 	for want, enough := range map[string]int{"acd": 9, "a": 1, "ac": 2} {

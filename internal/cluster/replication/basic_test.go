@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestFollowFromTheStart: an empty copy gets everything, and shows what is committed.
+// An empty replica receives every record, and publishes the committed ones.
 func TestFollowFromTheStart(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	f := p.term(1)
@@ -28,7 +28,7 @@ func TestFollowFromTheStart(t *testing.T) {
 	}
 }
 
-// TestFollowingOnceCaughtUp: a copy that is behind counts as following when it shows what was committed before.
+// A lagging replica counts as following once it has published everything committed before it connected.
 func TestFollowingOnceCaughtUp(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	f := p.term(1)
@@ -49,7 +49,7 @@ func TestFollowingOnceCaughtUp(t *testing.T) {
 	}
 }
 
-// TestQuotaUse: a follower hears what the Primary's data takes of the quota, with each message.
+// Every message carries the Primary's quota usage.
 func TestQuotaUse(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	p.term(1)
@@ -77,7 +77,7 @@ func TestQuotaUse(t *testing.T) {
 	}
 }
 
-// TestWritesWait: a follower hears why writes wait, also one that comes later, and when they don't any more.
+// Followers, including those that connect later, learn why writes are blocked and when they resume.
 func TestWritesWait(t *testing.T) {
 	p := newNode(t, "p")
 	f := p.term(1)

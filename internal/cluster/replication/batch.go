@@ -12,19 +12,18 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// recordOverhead is what a record in memory takes beside its key and value: the struct,
-// or its encoding's other fields and the slice of it.
+// recordOverhead is the memory per record, excluding key and value: either the struct, or the other encoded fields and
+// a slice header.
 const recordOverhead = 256
 
-// batch is a run of whole revisions as the sequencer made it. It is encoded when a
-// follower first needs it, once, and the bytes are shared among all: on a Primary
-// without followers nobody pays for it, and the sequencer never does.
+// batch is a run of whole revisions from the sequencer. It is encoded once, when the first follower needs it, and all
+// followers share the bytes. So the sequencer never pays for encoding, and neither does a Primary without followers.
 type batch struct {
 	first, last record.Revision
 	size        int
 
 	once    sync.Once
-	recs    []record.Record // until encoded
+	recs    []record.Record // nil once encoded
 	encoded []encoded
 }
 
@@ -32,7 +31,7 @@ type batch struct {
 type encoded struct {
 	rev  record.Revision
 	msg  []byte
-	size int // what it takes in a message; for a large deletion, if it is sent record by record
+	size int // size in a message; for a large deletion, the unpacked size
 }
 
 func encodedAs(rev record.Revision, msg []byte) encoded {
@@ -50,7 +49,7 @@ func newBatch(recs []record.Record) *batch {
 // messages returns the encoded records.
 func (b *batch) messages() []encoded {
 	b.once.Do(func() {
-		buf := make([]byte, 0, b.size) // an encoding's other fields are below the overhead
+		buf := make([]byte, 0, b.size) // recordOverhead covers the other encoded fields
 		b.encoded = make([]encoded, len(b.recs))
 		for i := range b.recs {
 			r := &b.recs[i]
@@ -67,7 +66,7 @@ func (b *batch) messages() []encoded {
 	return b.encoded
 }
 
-// plain returns messages as a follower wants them that doesn't know large deletions: all records one by one.
+// plain unpacks large deletions into individual records, for followers of earlier versions.
 func plain(msgs [][]byte) ([][]byte, error) {
 	if !slices.ContainsFunc(msgs, rangedel.Is) {
 		return msgs, nil
@@ -117,7 +116,7 @@ type outgoing struct {
 	size int
 	last record.Revision
 
-	earlier, earlierSize int // how many of msgs are of the revisions before last, and their size
+	earlier, earlierSize int // number and size of the msgs before revision last
 }
 
 func (o *outgoing) add(e encoded) {

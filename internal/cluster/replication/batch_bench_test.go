@@ -29,9 +29,8 @@ func benchRecords(first record.Revision, n int) []record.Record {
 	return recs
 }
 
-// BenchmarkMicroMessage is one message of the follow stream with so many records of
-// 1 KiB. encode: what the Primary does once for all followers, and then for this one;
-// decode: what the follower does before it stores them.
+// BenchmarkMicroMessage measures one follow-stream message with n records of 1 KiB. "encode" is the Primary's shared
+// work plus that for one follower. "decode" is the follower's work before it stores the records.
 func BenchmarkMicroMessage(b *testing.B) {
 	for _, n := range []int{1, 64, 512} {
 		recs := benchRecords(2, n)
@@ -78,10 +77,8 @@ func appendMessage(b *testing.B, recs []record.Record) []byte {
 	return msg
 }
 
-// BenchmarkMicroReplicate is one batch of so many records of 1 KiB on its way: sent by the
-// Primary, stored by a follower in its SQLite file with an fsync, acknowledged, committed,
-// and published there. The stream between them is in memory. The Primary's own copy is
-// not part of it.
+// BenchmarkMicroReplicate measures one batch of n records of 1 KiB: sent over an in-memory stream, stored by a follower
+// with an fsync, acknowledged, committed and published. It excludes the Primary's own disk.
 func BenchmarkMicroReplicate(b *testing.B) {
 	for _, n := range []int{1, 64, 512} {
 		b.Run(fmt.Sprintf("records=%d", n), func(b *testing.B) { benchReplicate(b, n) })
@@ -110,14 +107,14 @@ func benchReplicate(b *testing.B, n int) {
 		r.awaitPublished(rev)
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(int(rev)-1), "ns/record")
-	following.stop() // watches hear of a revision just after readers see it
+	following.stop() // watches are notified just after readers see a revision
 	if r.st.Tail().Revision != rev || r.st.Snapshot().Revision() != rev || r.hub.Revision() != rev {
 		b.Errorf("the follower stored up to %d, published up to %d, of %d", r.st.Tail().Revision, r.st.Snapshot().Revision(), rev)
 	}
 }
 
-// BenchmarkMicroFollowDeletion is one deletion of 100,000 keys on a follower: the processor time until it is acknowledged, for which the
-// writes behind it wait everywhere, and until it is published, for which those wait whose clients are connected there.
+// BenchmarkMicroFollowDeletion measures one deletion of 100,000 keys on a follower. It reports the CPU time until the
+// ack, which delays all later writes, and until publication, which delays this follower's clients.
 func BenchmarkMicroFollowDeletion(b *testing.B) {
 	const keys = 100_000
 	runtime.LockOSThread()
@@ -162,7 +159,7 @@ func BenchmarkMicroFollowDeletion(b *testing.B) {
 	b.ReportMetric(float64(publish.Microseconds())/1000/float64(b.N), "publish-cpu-ms/op")
 }
 
-// processorTime is that of this thread until now.
+// processorTime returns the CPU time that this thread has used.
 func processorTime(b *testing.B) time.Duration {
 	b.Helper()
 	var t unix.Timespec

@@ -12,24 +12,25 @@ import (
 
 // compactionQuery asks followers whether history may be compacted. The zero value asks nothing.
 type compactionQuery struct {
-	number uint64 // of the questions of this feed, from 1
+	number uint64 // sequence number within the feed, starting at 1
 	rev    record.Revision
 	force  bool
 }
 
-// CompactionAnswer is what one follower says.
+// CompactionAnswer is one follower's response to AskCompaction.
 type CompactionAnswer struct {
 	Ref      registry.NodeRef
 	Answered bool
 	Agreed   bool            // its watches need nothing below the revision, and won't
-	Needed   record.Revision // if not: the highest revision that it would have agreed to
+	Needed   record.Revision // if not Agreed, the highest revision that it would accept
 }
 
-// AskCompaction asks every follower whether history may be compacted at rev, which is
-// published here. It returns when each has answered or left, or when ctx or the feed
-// ends: those who are connected then, by id, whether they have answered or not. What a
-// follower has agreed to holds whatever comes of the question. With force, watches that
-// need less are cancelled. One question is out at a time: that is the caller's business.
+// AskCompaction asks every follower whether history may be compacted at rev, which must be published. It waits until
+// all have answered or disconnected, or until ctx or the feed ends. It returns an entry for each connected follower,
+// sorted by id, whether or not it has answered.
+//
+// A follower's agreement is permanent, even if no compaction follows. With force, watches that need older revisions are
+// cancelled. Calls must not overlap.
 func (f *Feed) AskCompaction(ctx context.Context, rev record.Revision, force bool) []CompactionAnswer {
 	news := make(chan struct{}, 1)
 	n := f.beginQuery(rev, force, news)
@@ -60,7 +61,7 @@ func (f *Feed) beginQuery(rev record.Revision, force bool, news chan struct{}) u
 	return f.queries
 }
 
-// endQuery: who comes later isn't asked.
+// endQuery closes the query, so that followers that connect later aren't asked.
 func (f *Feed) endQuery(news chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -99,9 +100,9 @@ func queryOf(q *peerpb.CompactionQuestion) compactionQuery {
 	return compactionQuery{number: q.GetNumber(), rev: record.Revision(q.GetRevision()), force: q.GetForce()}
 }
 
-// answer answers q on the replica, if that wasn't done. One goroutine calls it.
+// answer makes the replica answer q, unless it already has. Only the apply goroutine calls it.
 func (r *replica) answer(q compactionQuery) {
-	if q.number <= r.said.number {
+	if q.number <= r.lastAnswer.number {
 		return
 	}
 	a := answer{number: q.number}
@@ -109,7 +110,7 @@ func (r *replica) answer(q compactionQuery) {
 		a.needed = 0
 	}
 	r.mu.Lock()
-	r.said = a
+	r.lastAnswer = a
 	r.mu.Unlock()
 	notify(r.wakeAck)
 }

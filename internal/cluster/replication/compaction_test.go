@@ -12,8 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// slowWatch opens a watch on everything from start on whose client doesn't read. The
-// hub must be made with room for few events.
+// slowWatch watches all keys from start, and never reads. Call smallQueues first.
 func (n *node) slowWatch(start record.Revision) *watch.Stream {
 	n.t.Helper()
 	s := n.hub.NewStream()
@@ -24,7 +23,7 @@ func (n *node) slowWatch(start record.Revision) *watch.Stream {
 	return s
 }
 
-// smallQueues has n's watches fall back at once.
+// smallQueues shrinks n's watch queues, so that slow watches fall behind immediately.
 func (n *node) smallQueues() {
 	n.hub.Close(nil)
 	n.hub = watch.NewHub(n.st, n.st.Snapshot().Revision(), watch.Options{QueueEvents: 2})
@@ -45,7 +44,7 @@ func cancelled(t *testing.T, s *watch.Stream) (at record.Revision) {
 	}
 }
 
-// TestAskCompaction asks replicas of which one has a watch that is far behind.
+// One of the replicas has a watch that is far behind.
 func TestAskCompaction(t *testing.T) {
 	p, a, b := newNode(t, "p"), newNode(t, "a"), newNode(t, "b")
 	b.smallQueues()
@@ -78,7 +77,7 @@ func TestAskCompaction(t *testing.T) {
 	awaitNeeded(4) // 2 and 3 fill the queue
 	ask(4, false, agreed(a), agreed(b))
 	ask(9, false, agreed(a), refused(b, 4))
-	ask(25, false, refused(a, 21), refused(b, 4)) // nobody has come to it
+	ask(25, false, refused(a, 21), refused(b, 4)) // no replica has reached revision 25
 	ask(9, true, agreed(a), agreed(b))
 	if at := cancelled(t, slow); at != 9 {
 		t.Errorf("cancelled at %d", at)
@@ -93,7 +92,7 @@ func TestAskCompaction(t *testing.T) {
 	}
 	awaitNeeded(0)
 	ask(21, false, agreed(a), agreed(b))
-	// What is committed just now is published before the answer.
+	// A revision that was just committed is published before the answer.
 	for range 20 {
 		rev := p.write(1)
 		p.publish()
@@ -104,8 +103,8 @@ func TestAskCompaction(t *testing.T) {
 	}
 }
 
-// TestQuestionsEnd: a follower that doesn't answer is waited for as long as one likes,
-// one that leaves isn't, and one that comes is asked, too.
+// AskCompaction waits for a silent follower until ctx ends, stops waiting for one that disconnects, and also asks one
+// that connects meanwhile.
 func TestQuestionsEnd(t *testing.T) {
 	p := newNode(t, "p")
 	f := p.term(1)
@@ -162,7 +161,7 @@ func TestQuestionsEnd(t *testing.T) {
 
 	go ask(t.Context())
 	query(s)
-	s.cancel() // the last
+	s.cancel() // the last follower leaves
 	if got := <-asked; len(got) != 0 {
 		t.Fatalf("all have left: %+v", got)
 	}
@@ -176,7 +175,7 @@ func TestQuestionsEnd(t *testing.T) {
 	if got := <-asked; len(got) > 1 || len(got) == 1 && got[0].Answered {
 		t.Fatalf("a closed feed: %+v", got)
 	}
-	// Who comes when no question is open isn't asked.
+	// A follower that connects after the question has ended isn't asked.
 	f = p.term(2)
 	u := dialRaw(t, f, "u")
 	f.AskCompaction(t.Context(), 1, false)

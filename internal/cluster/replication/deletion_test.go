@@ -11,8 +11,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestLargeDeletion: it reaches a follower as one element between others, and one of a former version record by record. Both
-// show the same.
+// A large deletion reaches a current follower as one element, and an older follower record by record. Both end in the
+// same state.
 func TestLargeDeletion(t *testing.T) {
 	keys := rangedel.Large
 	p, r := newNode(t, "p"), newNode(t, "r")

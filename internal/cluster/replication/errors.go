@@ -2,25 +2,24 @@ package replication
 
 import "errors"
 
-// Why a replica's stream ended.
+// Reasons why a replica's stream ended.
 var (
-	// ErrBehind: the Primary no longer has in its local copy what this one lacks. Load
-	// the object log, then follow again.
+	// ErrBehind means that the Primary has purged records that this replica lacks. The replica must load the object
+	// log, then follow again.
 	ErrBehind = errors.New("replication: too far behind the Primary's local copy; the object log has to be loaded first")
-	// ErrPurged: where the two copies would have to agree, this one has compacted its
-	// history away. Load the object log, then follow again.
-	ErrPurged = errors.New("replication: compaction has removed what would have to be compared with the Primary; the object log has to be loaded first")
-	// ErrConflict: the Primary doesn't have what this copy has published, compacted or
-	// stored in this very term. It can't be: nothing was removed, and somebody has to
-	// look at it.
-	ErrConflict = errors.New("replication: this copy holds what the Primary doesn't have and must not remove it")
-	// ErrProtocol: the other side sent what the contract doesn't allow.
+	// ErrPurged means that this replica has purged the revision at which the copies must be compared. It must load the
+	// object log, then follow again.
+	ErrPurged = errors.New("replication: compaction has removed the records to compare with the Primary; the object log has to be loaded first")
+	// ErrConflict means that the Primary lacks records that this replica has published, compacted, or stored in the
+	// same term. This should never happen. Nothing was removed, and an operator must investigate.
+	ErrConflict = errors.New("replication: this copy has records that the Primary lacks and that must not be removed")
+	// ErrProtocol means that the peer sent an invalid message.
 	ErrProtocol = errors.New("replication: the other side broke the protocol")
-	// ErrSilent: nothing was heard from the other side for too long.
+	// ErrSilent means that the peer has sent nothing for too long.
 	ErrSilent = errors.New("replication: the other side has been silent for too long")
 )
 
-// Why the Primary ended a stream; the replica gets a gRPC status.
+// Reasons why the Primary ended a stream. The replica gets a gRPC status.
 var (
 	errReplaced = errors.New("replication: a newer stream of the same node took over")
 	errLeft     = errors.New("replication: the replica closed the stream")

@@ -1,6 +1,5 @@
-// Package replication is the follow stream: how replicas come by the history of the
-// active Primary, and how the Primary learns what is durable on them. Feed is the
-// Primary's side, Follow and Applier are the replica's. See DESIGN.md.
+// Package replication implements the follow stream, which carries the Primary's records to replicas and their acks
+// back. Feed is the Primary's side; Follow and Applier are the replica's. See DESIGN.md.
 package replication
 
 import (
@@ -22,39 +21,36 @@ import (
 )
 
 const (
-	// ringBytes bounds the batches kept in memory for followers that are behind: seconds of
-	// heavy writing. One further behind is served from SQLite.
+	// ringBytes limits the batches kept in memory for lagging followers. It covers a few seconds of heavy writing.
+	// Followers that are further behind are served from SQLite.
 	ringBytes = 32 << 20
 
-	// maxAppend bounds the records of one message, unless one revision is larger. Large
-	// enough to spread the fixed costs, small enough that a notice or a round that
-	// comes next doesn't wait long on a slow line.
+	// maxAppend limits the bytes of records in one message, unless a single revision is larger. It is large enough to
+	// amortize fixed costs, and small enough not to delay the next commit notice or round on a slow link.
 	maxAppend = 1 << 20
 
-	// minSilence is how long, at least, a follower may say nothing before its stream is
-	// ended: an fsync on a busy disk can take seconds.
+	// minSilence is the minimum timeout for a silent follower's stream. An fsync on a busy disk can take seconds.
 	minSilence = 10 * time.Second
 
 	// rememberLeft is how long the feed keeps the acks of a follower that has left. A term may outlive many machines.
 	rememberLeft = time.Minute
 )
 
-// FeedConfig is what a Feed needs. Logger, Metrics, HigherEpoch and QuotaUse may be absent.
+// FeedConfig configures a Feed. Logger, Metrics, HigherEpoch and QuotaUse are optional.
 type FeedConfig struct {
 	Store *mvcc.Store
 	Self  registry.NodeRef
 	Epoch record.Epoch
-	End   record.Pos // stored and committed: the seal, or what was left out after it
+	End   record.Pos // the last stored and committed position: the seal, or the end of the jump after it
 
-	// HeartbeatInterval is how often, at least, each side says something. A follower
-	// not heard for DegradationCount intervals is not healthy.
+	// HeartbeatInterval is the longest time between two messages from either side. A follower is unhealthy after
+	// DegradationCount intervals of silence.
 	HeartbeatInterval time.Duration
 	DegradationCount  int
 
-	// HigherEpoch is told of an epoch above the feed's that a replica named. It must
-	// not block.
+	// HigherEpoch is called when a replica reports an epoch above the feed's. It must not block.
 	HigherEpoch func(record.Epoch)
-	// QuotaUse is asked for each message, which tells the follower.
+	// QuotaUse returns the quota usage to include in each message.
 	QuotaUse func() quota.Use
 
 	Logger  hclog.Logger
@@ -76,9 +72,8 @@ func (c *FeedConfig) setDefaults() {
 	}
 }
 
-// Feed streams one term's history to its followers and gathers their acks. All
-// methods are safe for concurrent use, Send by one caller at a time. None of those
-// that feed it waits for a follower.
+// Feed streams one term's history to its followers and collects their acks. All methods are safe for concurrent use,
+// but calls of Send must not overlap. The methods that supply records and progress never block on a follower.
 type Feed struct {
 	cfg    FeedConfig
 	starts []record.Pos
@@ -91,23 +86,23 @@ type Feed struct {
 	mu         sync.Mutex
 	closed     bool
 	ring       ring
-	last       record.Revision // assigned
-	stored     record.Revision // of those, durable here
+	last       record.Revision // the last assigned revision
+	stored     record.Revision // the last revision that is durable on the Primary
 	committed  record.Revision
 	compaction record.Revision
-	logged     *peerpb.Logged // how far the object log has come; nil: not known
+	logged     *peerpb.Logged // the end of the object log, or nil if unknown
 	writesWait string
 	round      uint64
-	query      compactionQuery         // the one that is open
-	queries    uint64                  // how many there have been
+	query      compactionQuery         // the query in progress
+	queries    uint64                  // number of queries so far
 	copies     map[string]*replicaCopy // by node id
 	waiters    map[chan struct{}]struct{}
 }
 
-// replicaCopy is what is known of one node's copy, in one incarnation of the node.
+// replicaCopy tracks the progress of one incarnation of a replica.
 type replicaCopy struct {
 	ref       registry.NodeRef
-	stream    *stream   // the newest one; nil when it has left
+	stream    *stream   // the newest stream; nil while disconnected
 	left      time.Time // when its last stream ended
 	ack       record.Revision
 	round     uint64 // the newest round it answered
@@ -115,19 +110,18 @@ type replicaCopy struct {
 	needed    record.Revision
 }
 
-// Follower is what the Primary knows of one replica.
+// Follower is the state of one replica, as the Primary sees it.
 type Follower struct {
 	Ref       registry.NodeRef
-	Connected bool // its stream is open and the copies have agreed
-	Healthy   bool // connected, and heard of lately
-	// Receipt: everything up to here is durable on it. It stays when the follower leaves.
+	Connected bool // its stream is open and the handshake is complete
+	Healthy   bool // it is connected, and has sent a message recently
+	// Receipt is the last revision that is durable on the follower. It remains valid after the follower disconnects.
 	Receipt   record.Revision
-	Published record.Revision // what its clients see
-	Needed    record.Revision // the lowest revision its watches need of the history; 0: none
+	Published record.Revision // the last revision visible to its clients
+	Needed    record.Revision // the oldest revision that its watches need, or 0
 }
 
-// NewFeed makes the feed of a term whose seal is stored. ctx bounds the reading of
-// the history's outline only.
+// NewFeed returns the feed for a term whose seal is already stored. ctx applies only to this call.
 func NewFeed(ctx context.Context, cfg FeedConfig) (*Feed, error) {
 	cfg.setDefaults()
 	starts, err := cfg.Store.EpochStarts(ctx)
@@ -147,9 +141,9 @@ func NewFeed(ctx context.Context, cfg FeedConfig) (*Feed, error) {
 	return f, nil
 }
 
-// Send takes the next batch as soon as its revisions are assigned: whole revisions,
-// right after those before. recs are shared from now on and must not change. A batch
-// that doesn't follow is a bug of the caller, and panics: no copy could be trusted.
+// Send queues the next batch for the followers, as soon as its revisions are assigned. The feed retains recs, so the
+// caller must not modify them. recs must be whole revisions. Send panics unless they directly follow the previous
+// batch, because a gap would corrupt every copy.
 func (f *Feed) Send(recs []record.Record) {
 	if len(recs) == 0 {
 		return
@@ -169,8 +163,7 @@ func (f *Feed) Send(recs []record.Record) {
 	f.wakeLocked()
 }
 
-// trimLocked forgets the batches that no follower who is here needs. One that comes back
-// goes on from what it has, by its ack or later; what it lacks is in the store, too.
+// trimLocked drops the batches that no connected follower needs. A follower that reconnects is served from the store.
 func (f *Feed) trimLocked() {
 	received := f.stored
 	for _, c := range f.copies {
@@ -181,7 +174,7 @@ func (f *Feed) trimLocked() {
 	f.ring.trim(f.stored, received)
 }
 
-// Stored says that everything up to rev is durable on the Primary: memory may forget it.
+// Stored records that everything up to rev is durable on the Primary, and may be dropped from memory.
 func (f *Feed) Stored(rev record.Revision) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -189,8 +182,8 @@ func (f *Feed) Stored(rev record.Revision) {
 	f.trimLocked()
 }
 
-// Committed says that everything up to rev is committed, and history compacted up to
-// compaction. Followers hear of it at once.
+// Committed records that everything up to rev is committed, and that history is compacted up to compaction. Followers
+// are notified immediately.
 func (f *Feed) Committed(rev, compaction record.Revision) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -201,16 +194,16 @@ func (f *Feed) Committed(rev, compaction record.Revision) {
 	f.wakeLocked()
 }
 
-// Logged says that everything up to pos is in the object log, the last of it in the
-// chunk that begins at first. Followers hear of it with the next message.
+// Logged records that the object log ends at pos, in the chunk that begins at first. Followers learn this with the next
+// message.
 func (f *Feed) Logged(first record.Revision, pos record.Pos) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.logged = &peerpb.Logged{First: int64(first), Pos: message(pos)}
 }
 
-// WritesWait says why clients' writes wait for object storage, or that they don't any more (empty):
-// followers tell their own clients.
+// WritesWait sets the reason why writes are blocked on object storage, which followers pass on to their clients. An
+// empty string clears it.
 func (f *Feed) WritesWait(why string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -220,7 +213,7 @@ func (f *Feed) WritesWait(why string) {
 	}
 }
 
-// wakeLocked lets every follower's sender look for what is new.
+// wakeLocked wakes every follower's sender.
 func (f *Feed) wakeLocked() {
 	for _, c := range f.copies {
 		if c.stream != nil {
@@ -229,11 +222,10 @@ func (f *Feed) wakeLocked() {
 	}
 }
 
-// Changed is sent to (capacity 1) when an ack came, or a follower came, went, or
-// fell silent.
+// Changed returns a channel that is signalled when an ack arrives, or a follower connects, disconnects or falls silent.
 func (f *Feed) Changed() <-chan struct{} { return f.changed }
 
-// notify fills a channel of capacity 1.
+// notify signals c, which has capacity 1, without blocking.
 func notify(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -241,7 +233,7 @@ func notify(c chan struct{}) {
 	}
 }
 
-// Followers lists what is known of the replicas that follow this term or have left lately, by id.
+// Followers returns the connected and recently disconnected replicas, sorted by id.
 func (f *Feed) Followers() []Follower {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -266,13 +258,13 @@ func (f *Feed) healthyLocked(c *replicaCopy, now time.Time) bool {
 // silence is how long a stream may be silent before it is ended.
 func (f *Feed) silence() time.Duration { return max(minSilence, 5*f.cfg.HeartbeatInterval) }
 
-// behind says whether a copy that agrees up to rev needs what may be gone here.
+// behind reports whether a replica that agrees up to rev needs records that the Primary may have purged.
 func (f *Feed) behind(rev record.Revision) bool {
 	_, logged, ok := f.cfg.Store.Logged()
 	return isBehind(rev, f.cfg.Store.CompactRevision(), logged.Revision, ok)
 }
 
-// goFunc runs fn in a goroutine that Close waits for; not after Close.
+// goFunc runs fn in a goroutine that Close waits for. It returns false if the feed is already closed.
 func (f *Feed) goFunc(fn func()) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -283,7 +275,7 @@ func (f *Feed) goFunc(fn func()) bool {
 	return true
 }
 
-// Close ends all streams with cause and waits for them. What comes afterwards is ignored.
+// Close ends all streams with cause and waits for them. Later batches are ignored.
 func (f *Feed) Close(cause error) {
 	if cause == nil {
 		cause = errors.New("replication: the feed was closed")
@@ -293,5 +285,5 @@ func (f *Feed) Close(cause error) {
 	f.mu.Unlock()
 	f.cancel(cause)
 	f.wg.Wait()
-	f.cfg.Metrics.feed.CompareAndSwap(f, nil) // it must not outlive the term
+	f.cfg.Metrics.feed.CompareAndSwap(f, nil) // the metrics must not keep the feed alive
 }

@@ -22,7 +22,7 @@ import (
 func TestCatchUp(t *testing.T) {
 	large := strings.Repeat("v", 150<<10)
 	for name, c := range map[string]struct {
-		limit int // of the ring
+		limit int // size of the ring
 		value string
 	}{
 		"memory":                {64 << 20, "v"},
@@ -36,7 +36,7 @@ func TestCatchUp(t *testing.T) {
 			p, r := newNode(t, "p"), newNode(t, "r")
 			f := p.term(1)
 			f.ring.limit = c.limit
-			dialRaw(t, f, "slow").join(record.Pos{Epoch: 1, Revision: 1}) // for whom memory keeps what it may
+			dialRaw(t, f, "slow").join(record.Pos{Epoch: 1, Revision: 1}) // a slow follower keeps the ring full
 			for range 6 {
 				recs := p.make(7, c.value)
 				f.Send(recs)
@@ -56,7 +56,7 @@ func TestCatchUp(t *testing.T) {
 			}
 			r.follow(1, l).mustAgree()
 			r.awaitPublished(p.w.Revision())
-			rev := p.write(3) // goes on from there
+			rev := p.write(3) // replication continues
 			p.commit()
 			r.awaitPublished(rev)
 			sameCopy(t, p, r)
@@ -67,8 +67,7 @@ func TestCatchUp(t *testing.T) {
 	}
 }
 
-// TestUnstoredStaysInMemory: what isn't in the store yet is sent from memory, however
-// small its bound is.
+// Batches that are not stored yet stay in memory, however small the ring's limit is.
 func TestUnstoredStaysInMemory(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	f := p.term(1)
@@ -95,8 +94,7 @@ func TestUnstoredStaysInMemory(t *testing.T) {
 	f.mu.Unlock()
 }
 
-// TestReceivedIsForgotten: memory keeps what one of the followers that are here lacks, and
-// nothing else that is stored.
+// A stored batch stays in memory only while a connected follower lacks it.
 func TestReceivedIsForgotten(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	f := p.term(1)
@@ -126,7 +124,7 @@ func TestReceivedIsForgotten(t *testing.T) {
 	}
 	r.awaitAck(f, revs[3])
 	expect("one has nothing", 4)
-	for got := 0; got < 20; { // an ack is for what was sent
+	for got := 0; got < 20; { // only records that were sent may be acknowledged
 		got += len(slow.next().Records)
 	}
 	slow.sendAck(slow.ack(revs[1], 0))
@@ -138,8 +136,7 @@ func TestReceivedIsForgotten(t *testing.T) {
 	expect("the other one has everything", 0)
 }
 
-// TestBehind: a copy that needs what compaction has removed is told to load the log,
-// at the agreement or later.
+// A replica that needs compacted records is told to load the log, during the handshake or later.
 func TestBehind(t *testing.T) {
 	p := newNode(t, "p")
 	f := p.term(1)
@@ -183,13 +180,13 @@ func TestBehind(t *testing.T) {
 	}
 }
 
-// TestMissingRecords: the sender notices by itself that something is missing.
+// The sender detects records that are missing from the store.
 func TestMissingRecords(t *testing.T) {
 	p := newNode(t, "p")
 	f := p.term(1)
 	p.write(5)
 	f.mu.Lock()
-	f.last += 2 // were sent and stored, and are gone
+	f.last += 2 // pretend that two stored revisions have vanished
 	f.ring.batches = nil
 	f.mu.Unlock()
 	r := dialRaw(t, f, "r")
@@ -199,7 +196,7 @@ func TestMissingRecords(t *testing.T) {
 	}
 }
 
-// TestSlowFollower: one that doesn't read holds up neither the Primary nor the others.
+// A follower that doesn't read blocks neither the Primary nor other followers.
 func TestSlowFollower(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	f := p.term(1)
@@ -212,7 +209,7 @@ func TestSlowFollower(t *testing.T) {
 	p.commit()
 	r.awaitPublished(p.w.Revision())
 	sameCopy(t, p, r)
-	// It reads at last: everything is there, in order.
+	// When it finally reads, it gets every record in order.
 	for next := record.Revision(2); next <= p.w.Revision(); {
 		e, err := decode(slow.next().Records)
 		if err != nil {
@@ -273,7 +270,7 @@ func TestHelloRefused(t *testing.T) {
 	}
 }
 
-// TestDialogueRefused: whoever doesn't play by the rules of the agreement is sent away.
+// A replica that violates the handshake protocol is disconnected.
 func TestDialogueRefused(t *testing.T) {
 	p := newNode(t, "p")
 	f := p.term(2)
@@ -306,7 +303,7 @@ func TestDialogueRefused(t *testing.T) {
 	}
 }
 
-// TestAckRule: of all small acks exactly those are taken that keep the terms.
+// accept takes exactly the valid acks, for all small values.
 func TestAckRule(t *testing.T) {
 	start := streamState{ref: registry.NodeRef{NodeID: "r", Incarnation: "i"}, epoch: 2, stream: 7, sent: 3, round: 3, ack: 1, answered: 1}
 	for _, incarnation := range []string{"i", "j", ""} {
@@ -335,8 +332,8 @@ func TestAckRule(t *testing.T) {
 	}
 }
 
-// TestAnswerRule: of all answers exactly those are taken that were asked for, go on, and
-// don't contradict the last.
+// A compaction answer is accepted only if its question was asked, and it neither precedes nor contradicts the last
+// answer.
 func TestAnswerRule(t *testing.T) {
 	start := streamState{stream: 7, asked: 4, answer: answer{number: 2, needed: 5}}
 	for number := range uint64(7) {
@@ -360,7 +357,7 @@ func TestAnswerRule(t *testing.T) {
 	}
 }
 
-// TestAcksRefused: one wrong ack ends the stream and doesn't count.
+// An invalid ack ends the stream and doesn't count.
 func TestAcksRefused(t *testing.T) {
 	p := newNode(t, "p")
 	f := p.term(2)
@@ -393,8 +390,7 @@ func TestAcksRefused(t *testing.T) {
 	}
 }
 
-// TestNewestStreamCounts: a second stream of the same node ends the first, whose
-// acks count no more. What was acknowledged stays.
+// A node's second stream ends its first. Earlier acks remain valid, but later acks on the first stream are ignored.
 func TestNewestStreamCounts(t *testing.T) {
 	p := newNode(t, "p")
 	f := p.term(1)
@@ -410,7 +406,7 @@ func TestNewestStreamCounts(t *testing.T) {
 	if _, err := old.end(); status.Code(err) != codes.Aborted {
 		t.Errorf("the old stream: %v", err)
 	}
-	// Its handler may be gone; an ack that was under way goes through the feed itself.
+	// The old handler may have exited, so deliver the late ack directly.
 	if err := f.handleAck(&stream{feed: f, state: streamState{ref: registry.NodeRef{NodeID: "r", Incarnation: "r-1"}, epoch: 1, stream: old.stream, sent: rev}}, old.ack(rev, 0)); !errors.Is(err, errReplaced) {
 		t.Errorf("a receipt of the old stream: %v", err)
 	}
@@ -424,7 +420,7 @@ func TestNewestStreamCounts(t *testing.T) {
 	if fs := f.Followers(); fs[0].Receipt != 2 || fs[0].Healthy {
 		t.Errorf("%+v", fs)
 	}
-	// The same node with another disk begins with nothing.
+	// A new incarnation of the node starts without acks.
 	wiped := dialRaw(t, f, "r")
 	wiped.incarnation = "r-2"
 	wiped.hello(record.Pos{})
@@ -439,7 +435,7 @@ func TestClose(t *testing.T) {
 	f := p.term(1)
 	following := r.follow(1, newLink(t, f, "r"))
 	following.mustAgree()
-	silent := dialRaw(t, f, "silent") // says nothing, and is not read from
+	silent := dialRaw(t, f, "silent") // neither sends nor receives
 	f.Close(errors.New("the term is over"))
 	if err := following.ended(); status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), "the term is over") {
 		t.Error(err)
@@ -482,8 +478,7 @@ func TestNewFeedWantsTheSeal(t *testing.T) {
 	}
 }
 
-// TestSilentFollower: it stops being healthy after DegradationCount intervals, and its
-// stream is ended after the silence limit.
+// A silent follower becomes unhealthy after DegradationCount intervals, and is disconnected after the silence limit.
 func TestSilentFollower(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &Feed{cfg: FeedConfig{Epoch: 1, HeartbeatInterval: time.Second, DegradationCount: 2}, starts: []record.Pos{{Epoch: 1, Revision: 1}},
@@ -500,7 +495,7 @@ func TestSilentFollower(t *testing.T) {
 			t.Fatalf("%+v", fs)
 		}
 		<-f.Changed()
-		<-f.Changed() // nothing else happens: it is noticed
+		<-f.Changed() // silence alone triggers a notification
 		if fs := f.Followers(); fs[0].Healthy || !fs[0].Connected {
 			t.Errorf("after %v: %+v", time.Since(began), fs)
 		}
@@ -522,7 +517,7 @@ func TestSilentFollower(t *testing.T) {
 	})
 }
 
-// TestHeartbeats: when nothing happens the Primary says so, every interval.
+// An idle Primary sends a heartbeat every interval.
 func TestHeartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newNode(t, "p")

@@ -36,8 +36,7 @@ const (
 	maxMerged = 4 << 20
 )
 
-// FollowConfig is what a replica needs to follow. Agreed, Following, WritesWait, QuotaUse,
-// Logger and Metrics may be absent.
+// FollowConfig configures Follow. Agreed, Following, WritesWait, QuotaUse, Logger and Metrics are optional.
 type FollowConfig struct {
 	Store   *mvcc.Store
 	Self    registry.NodeRef
@@ -45,19 +44,20 @@ type FollowConfig struct {
 	Primary peerpb.PeerClient
 	Applier *Applier
 
-	// HeartbeatInterval is how often, at least, each side says something. The stream
-	// ends when nothing was heard for DegradationCount+1 intervals.
+	// HeartbeatInterval is the longest time between two messages from either side. The stream ends after
+	// DegradationCount+1 intervals of silence.
 	HeartbeatInterval time.Duration
 	DegradationCount  int
 
-	// Agreed is called once, when the copies have agreed and the Primary was told.
+	// Agreed is called once, after the handshake and the first ack.
 	Agreed func()
-	// Following is called once, when what was committed by then can be read here: before, each request would wait for that.
+	// Following is called once, when the replica has published everything that was committed when it connected. Until
+	// then, requests would block while it catches up.
 	Following func()
-	// WritesWait is told why writes wait for object storage on the Primary, whenever that changes;
-	// empty: they don't. It must not block.
+	// WritesWait is called when the reason why the Primary's writes are blocked on object storage changes. An empty
+	// string means that they are not blocked. It must not block.
 	WritesWait func(why string)
-	// QuotaUse is told what the Primary's data takes of the quota, whenever that changes. It must not block.
+	// QuotaUse is called when the Primary's quota usage changes. It must not block.
 	QuotaUse func(quota.Use)
 
 	Logger  hclog.Logger
@@ -85,12 +85,13 @@ func (c *FollowConfig) setDefaults() {
 	}
 }
 
-// Follow follows the Primary of one term over one stream until that ends, and returns
-// why: never nil. Nothing of it runs afterwards, so that another stream or a term
-// may take over the store and the Applier. Among the errors: ErrBehind and ErrPurged
-// (load the object log first), *mvcc.PromisedError (a later epoch was promised),
-// ErrConflict (somebody must look), ErrSilent, a gRPC status from the Primary
-// (FailedPrecondition: it isn't the Primary of that term), errors of the store.
+// Follow replicates from one term's Primary until the stream ends. Its goroutines have exited when it returns, so
+// another stream or a term may then use the store and the Applier. The error is never nil. It may wrap:
+//
+//   - ErrBehind or ErrPurged, if the object log must be loaded first;
+//   - *mvcc.PromisedError, if this node has promised a later epoch;
+//   - ErrConflict, ErrSilent, or an error from the store;
+//   - a gRPC status, which is FailedPrecondition if the peer isn't the Primary of that term.
 func Follow(ctx context.Context, cfg FollowConfig) error {
 	cfg.setDefaults()
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -104,23 +105,23 @@ func Follow(ctx context.Context, cfg FollowConfig) error {
 	return fmt.Errorf("replication: following epoch %d: %w", cfg.Epoch, err)
 }
 
-// replica is one stream on the replica. See DESIGN.md for its goroutines.
+// replica is the replica's end of one stream. See DESIGN.md for its goroutines.
 type replica struct {
 	cfg    FollowConfig
 	rpc    peerpb.Peer_FollowClient
-	id     uint64 // of the agreement
+	id     uint64 // the stream id from the Agreement
 	cancel context.CancelCauseFunc
 	queue  chan entry // from receive to store
 
-	wakeAck, wakeApply chan struct{} // of capacity 1
+	wakeAck, wakeApply chan struct{} // capacity 1
 
 	mu                    sync.Mutex
-	stored                record.Revision // durable, in this stream's history
+	stored                record.Revision // the last durable revision of this stream's history
 	round                 uint64          // the newest seen
 	committed, compaction record.Revision // the newest seen
 	logged                *peerpb.Logged  // the newest seen
 	query                 compactionQuery // the newest seen
-	said                  answer          // to the newest question answered; written by apply alone
+	lastAnswer            answer          // the newest compaction answer; written only by apply
 }
 
 // entry is the records of one message.
@@ -153,13 +154,13 @@ func (r *replica) follow(ctx context.Context) error {
 	return r.run(ctx)
 }
 
-// begin takes the store to the agreement point and says so: the first ack.
+// begin truncates the store to the agreement point, and sends the first ack.
 func (r *replica) begin(ctx context.Context, agreed record.Pos) error {
 	tail := r.cfg.Store.Tail()
 	err := r.cfg.Store.Follow(ctx, r.cfg.Epoch, agreed)
 	var conflict *mvcc.TruncateError
 	if errors.As(err, &conflict) {
-		r.cfg.Logger.Error("this copy holds what the Primary does not have and what must not be removed; nothing was changed",
+		r.cfg.Logger.Error("this copy has records that the Primary lacks and that must not be removed; nothing was changed",
 			"event", logevent.CopiesConflict, "epoch", r.cfg.Epoch, "agreed", agreed, "tail", tail, "error", err)
 		return fmt.Errorf("%w: %w", ErrConflict, err)
 	}
@@ -175,14 +176,14 @@ func (r *replica) begin(ctx context.Context, agreed record.Pos) error {
 	if err != nil {
 		return err
 	}
-	if err := r.say(ack); err != nil {
+	if err := r.send(ack); err != nil {
 		return err
 	}
 	r.cfg.Logger.Info("following", "event", logevent.Following, "epoch", r.cfg.Epoch, "agreed", agreed)
 	return nil
 }
 
-// run works until one part of it fails, and returns why.
+// run runs the stream's goroutines until one fails, and returns its error.
 func (r *replica) run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	for _, part := range []func(context.Context) error{r.receive, r.store, r.apply, r.sendAcks} {
@@ -206,7 +207,7 @@ func (r *replica) recv() (*peerpb.FollowResponse, error) {
 	return msg, nil
 }
 
-// receive reads and decodes what the Primary sends.
+// receive reads and decodes the Primary's messages.
 func (r *replica) receive(ctx context.Context) error {
 	var use quota.Use
 	for told := ""; ; {
@@ -249,7 +250,7 @@ func decode(msgs [][]byte) (entry, error) {
 			return entry{}, fmt.Errorf("%w: record %d of %d: %w", ErrProtocol, i+1, len(msgs), err)
 		}
 	}
-	e.recs = rangedel.Pack(e.recs) // a Primary of a former version sends them one by one
+	e.recs = rangedel.Pack(e.recs) // earlier versions send large deletions unpacked
 	return e, nil
 }
 
@@ -265,8 +266,8 @@ func (e *entry) add(msg []byte) error {
 	return err
 }
 
-// note remembers what comes along with records. A round is answered at once: the
-// answer says nothing of the records.
+// note records a message's metadata. A new round is answered immediately, because the answer doesn't depend on the
+// message's records.
 func (r *replica) note(a *peerpb.Append) {
 	r.mu.Lock()
 	r.committed = max(r.committed, record.Revision(a.CommittedRevision))
@@ -286,8 +287,7 @@ func (r *replica) note(a *peerpb.Append) {
 	notify(r.wakeApply)
 }
 
-// store makes records durable, everything that waits in one transaction, and then has
-// an ack sent.
+// store writes the queued records in one transaction at a time, and triggers an ack after each.
 func (r *replica) store(ctx context.Context) error {
 	for {
 		select {
@@ -301,7 +301,7 @@ func (r *replica) store(ctx context.Context) error {
 	}
 }
 
-// merge adds what else waits.
+// merge returns the records of e and of further queued entries, up to about maxMerged bytes.
 func (r *replica) merge(e entry) []record.Record {
 	for e.size < maxMerged {
 		select {
@@ -328,9 +328,9 @@ func (r *replica) append(ctx context.Context, recs []record.Record) error {
 	return nil
 }
 
-// apply publishes what is committed.
+// apply publishes committed records.
 func (r *replica) apply(ctx context.Context) error {
-	behind := record.Revision(0) // as far as it must come before Following is called; 0: not known yet
+	behind := record.Revision(0) // the revision to reach before calling Following; 0 until known
 	for caughtUp := false; ; {
 		select {
 		case <-ctx.Done():
@@ -341,7 +341,7 @@ func (r *replica) apply(ctx context.Context) error {
 		committed, compaction, logged, stored, q := r.committed, r.compaction, r.logged, r.stored, r.query
 		r.mu.Unlock()
 		if pos := position(logged.GetPos()); pos.Revision > 0 && pos.Revision <= stored {
-			r.cfg.Store.SetLogged(record.Revision(logged.First), pos) // what a term of this node would begin from
+			r.cfg.Store.SetLogged(record.Revision(logged.First), pos) // where this node would start reading the log as Primary
 		}
 		if err := r.cfg.Applier.Committed(ctx, committed, compaction); err != nil {
 			return err
@@ -352,13 +352,12 @@ func (r *replica) apply(ctx context.Context) error {
 			caughtUp = true
 			r.cfg.Following()
 		}
-		r.answer(q) // after publishing: it may be asked about what is committed just now
+		r.answer(q) // after publishing, because q may refer to the revision just committed
 		r.cfg.Metrics.lag.Set(float64(committed - published))
 	}
 }
 
-// sendAcks sends an ack when there is something new to say, and at least every
-// heartbeat interval.
+// sendAcks sends an ack whenever the state changes, and at least every heartbeat interval.
 func (r *replica) sendAcks(ctx context.Context) error {
 	beat := time.NewTimer(r.cfg.HeartbeatInterval)
 	defer beat.Stop()
@@ -375,7 +374,7 @@ func (r *replica) sendAcks(ctx context.Context) error {
 		}
 		err = r.rpc.Send(ack)
 		if errors.Is(err, io.EOF) {
-			<-ctx.Done() // the stream has ended: receive learns why
+			<-ctx.Done() // the stream has ended, and receive gets the real error
 			return context.Cause(ctx)
 		}
 		if err != nil {
@@ -387,11 +386,11 @@ func (r *replica) sendAcks(ctx context.Context) error {
 	}
 }
 
-// nextAck says what holds now. What it says of records and rounds is read before the
-// promise is: a round that began after a later promise was made is never answered.
+// nextAck builds an ack from the current state. It must read the revision and the round before it checks the promise,
+// so that it never answers a round that began after a later epoch was promised.
 func (r *replica) nextAck() (*peerpb.FollowRequest, error) {
 	r.mu.Lock()
-	stored, round, answer := r.stored, r.round, r.said
+	stored, round, answer := r.stored, r.round, r.lastAnswer
 	r.mu.Unlock()
 	if p := r.cfg.Store.ElectionState().Promised; p != r.cfg.Epoch {
 		return nil, &mvcc.PromisedError{Promised: p, Epoch: r.cfg.Epoch}

@@ -19,8 +19,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestDivergence: what a deposed Primary stored and never committed goes from the copies
-// that have it; what they share stays.
+// A deposed Primary's uncommitted records are removed from the replicas. The common prefix remains.
 func TestDivergence(t *testing.T) {
 	a, b, c := newNode(t, "a"), newNode(t, "b"), newNode(t, "c")
 	f := a.term(1)
@@ -39,8 +38,7 @@ func TestDivergence(t *testing.T) {
 	c.write(1)
 	c.commit()
 	c.abdicate()
-	// b published its own seal, which tells it from a copy that may be cut: it was
-	// committed, so this can't be. Nothing is changed.
+	// b has published its own seal, so it regards the seal as committed and must not truncate it.
 	before := b.records()
 	f = c.term(4)
 	if err := b.follow(4, newLink(t, f, "b")).ended(); !errors.Is(err, ErrConflict) {
@@ -59,7 +57,7 @@ func TestDivergence(t *testing.T) {
 	sameCopy(t, a, c)
 }
 
-// TestDeepDivergence: unpublished terms above the common part, several questions deep.
+// With several unpublished terms after the common prefix, the handshake takes several steps.
 func TestDeepDivergence(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	ctx := t.Context()
@@ -111,7 +109,7 @@ func run(e record.Epoch, from, to record.Revision) (recs []record.Record) {
 	return recs
 }
 
-// TestSameTermIsNeverCut: a Primary that has less than it once sent is refused.
+// A replica rejects a Primary that has lost records it sent earlier in the same term.
 func TestSameTermIsNeverCut(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	f := p.term(1)
@@ -130,14 +128,14 @@ func TestSameTermIsNeverCut(t *testing.T) {
 	}
 }
 
-// TestPurgedReplica: a copy that has compacted away where it would have to compare says so.
+// A replica that has purged the revision to compare returns ErrPurged.
 func TestPurgedReplica(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	ctx := t.Context()
 	if err := r.st.AppendLogged(ctx, run(1, 1, 1)); err != nil {
 		t.Fatal(err)
 	}
-	var same []record.Record // one key again and again, so that compaction takes all but the last
+	var same []record.Record // overwrite one key, so that compaction keeps only the last record
 	for rev := record.Revision(2); rev <= 600; rev++ {
 		same = append(same, record.Record{Revision: rev, Epoch: 1, Key: []byte("k"), Version: int64(rev) - 1, CreateRevision: 2, Created: rev == 2, PrevRevision: max(0, rev-1)})
 	}
@@ -152,7 +150,7 @@ func TestPurgedReplica(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.st.SetLogged(1, r.st.Tail())
-	for pos := (record.Pos{Epoch: 1}); pos != (record.Pos{}); time.Sleep(time.Millisecond) { // the purger's own time
+	for pos := (record.Pos{Epoch: 1}); pos != (record.Pos{}); time.Sleep(time.Millisecond) { // purging runs in the background
 		if pos, err = r.st.PosAt(ctx, 3); err != nil {
 			t.Fatal(err)
 		}
@@ -166,8 +164,7 @@ func TestPurgedReplica(t *testing.T) {
 	}
 }
 
-// primary is a Primary that says what a test makes it say, after an agreement on the
-// replica's tail.
+// primary returns a link to a fake Primary that agrees on the replica's tail, and then runs say.
 func primary(t *testing.T, e record.Epoch, say func(s peerpb.Peer_FollowServer, seen func() *peerpb.Receipt) error) *link {
 	l := &link{t: t, peer: "r", window: 16}
 	t.Cleanup(l.wg.Wait)
@@ -203,8 +200,8 @@ func appendOf(committed record.Revision, round uint64, recs ...record.Record) *p
 	return &peerpb.FollowResponse{Message: &peerpb.FollowResponse_Append{Append: a}}
 }
 
-// TestRefusedRecords: records with a gap, of a later epoch, or damaged are neither stored
-// nor acknowledged, and end the stream.
+// Records that are damaged, follow a gap or have a later epoch end the stream. They are neither stored nor
+// acknowledged.
 func TestRefusedRecords(t *testing.T) {
 	recs := run(1, 1, 9)
 	later := recs[3]
@@ -257,7 +254,7 @@ func TestRefusedRecords(t *testing.T) {
 	}
 }
 
-// TestBadAgreements: agreement points must descend from the tail.
+// Agreement points must descend from the tail.
 func TestBadAgreements(t *testing.T) {
 	point := func(e record.Epoch, rev record.Revision) *peerpb.FollowResponse {
 		return &peerpb.FollowResponse{Message: &peerpb.FollowResponse_Agreement{Agreement: &peerpb.Agreement{Pos: message(record.Pos{Epoch: e, Revision: rev})}}}
@@ -296,7 +293,7 @@ func TestBadAgreements(t *testing.T) {
 	}
 }
 
-// TestAcksFollowStoring: whatever an ack says is in the file when it is sent.
+// Records are on disk before their ack is sent.
 func TestAcksFollowStoring(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	f := p.term(1)
@@ -318,9 +315,8 @@ func TestAcksFollowStoring(t *testing.T) {
 	r.awaitAck(f, p.w.Revision())
 }
 
-// TestPromiseEndsAcks: once a replica has promised a later epoch, nothing that the
-// old Primary does afterwards gets an answer from it: no record is acknowledged, no round
-// is answered. Again and again, at whatever moment it happens.
+// After promising a later epoch, a replica acknowledges no further records or rounds from the old Primary. The test
+// repeats to vary the timing.
 func TestPromiseEndsAcks(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	for round := range 30 {
@@ -373,8 +369,7 @@ func TestPromiseEndsAcks(t *testing.T) {
 	}
 }
 
-// TestPromiseIsReadLast: an ack that may name a new round looks at the promise after
-// it has read the round.
+// nextAck checks the promise after it has read the round.
 func TestPromiseIsReadLast(t *testing.T) {
 	n := newNode(t, "r")
 	if _, err := n.st.Promise(t.Context(), 1); err != nil {
@@ -385,13 +380,13 @@ func TestPromiseIsReadLast(t *testing.T) {
 	if _, err := r.nextAck(); err != nil {
 		t.Fatal(err)
 	}
-	r.mu.Lock() // it gets this far and no further
+	r.mu.Lock() // block nextAck before it reads the round
 	got := make(chan error, 1)
 	go func() {
 		_, err := r.nextAck()
 		got <- err
 	}()
-	if _, err := n.st.Promise(t.Context(), 2); err != nil { // an fsync: the other has begun long ago
+	if _, err := n.st.Promise(t.Context(), 2); err != nil { // the fsync gives nextAck time to reach the lock
 		t.Fatal(err)
 	}
 	r.round = 1 // began after the promise
@@ -402,7 +397,7 @@ func TestPromiseIsReadLast(t *testing.T) {
 	}
 }
 
-// TestRounds: an answer proves what held after the round began, and nothing else.
+// Only answers given after a round began count for it.
 func TestRounds(t *testing.T) {
 	p, a, b := newNode(t, "p"), newNode(t, "a"), newNode(t, "b")
 	f := p.term(1)
@@ -457,8 +452,7 @@ func TestRounds(t *testing.T) {
 	}
 }
 
-// TestRefusedAtTheFirstAck: what the Primary says as it ends the stream comes through
-// even if the first ack finds it ended.
+// The Primary's error reaches the replica even if the stream has ended before the first ack is sent.
 func TestRefusedAtTheFirstAck(t *testing.T) {
 	r := newNode(t, "r")
 	l := &link{t: t, window: 16}
@@ -482,7 +476,7 @@ func TestRefusedAtTheFirstAck(t *testing.T) {
 	}
 }
 
-// TestUnreachable: errors of the connection come through.
+// Follow returns connection errors.
 func TestUnreachable(t *testing.T) {
 	r := newNode(t, "r")
 	l := &link{t: t, serve: func(string, peerpb.Peer_FollowServer) error {
@@ -494,8 +488,7 @@ func TestUnreachable(t *testing.T) {
 	l.wg.Wait()
 }
 
-// TestCutAnywhere cuts the line after each message in turn; the copy catches up over
-// the next stream.
+// The connection breaks after each message in turn, and the replica catches up over the next stream.
 func TestCutAnywhere(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	f := p.term(1)

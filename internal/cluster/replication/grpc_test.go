@@ -55,8 +55,8 @@ func serveGRPC(t testing.TB, f *Feed) peerpb.PeerClient {
 	return peerpb.NewPeerClient(cc)
 }
 
-// TestOverGRPC: the same over real connections: catching up, one record larger than
-// gRPC takes by default, commits, a round, the end of the term.
+// Over real connections, the test covers catching up, a record above gRPC's default size limit, commits, a round, and
+// the end of the term.
 func TestOverGRPC(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	f := p.term(1)
@@ -82,8 +82,7 @@ func TestOverGRPC(t *testing.T) {
 	}
 }
 
-// TestStuckReaderOverGRPC: a replica that reads nothing fills what gRPC buffers; its
-// sender then waits. Neither Send nor Close does.
+// A replica that doesn't read fills gRPC's buffers and blocks its sender, but not Send or Close.
 func TestStuckReaderOverGRPC(t *testing.T) {
 	p := newNode(t, "p")
 	f := p.term(1)
@@ -99,7 +98,7 @@ func TestStuckReaderOverGRPC(t *testing.T) {
 	for range 40 {
 		f.Send(p.make(4, strings.Repeat("v", 100<<10)))
 	}
-	// It got the first message at least, then the sender got stuck within them.
+	// The sender blocks somewhere after the first message.
 	await(t, f, "the follower", func(fs []Follower) bool { return len(fs) == 1 && fs[0].Connected })
 	stuck := time.AfterFunc(time.Minute, func() { panic("Close waits for a follower") })
 	defer stuck.Stop()
@@ -109,8 +108,8 @@ func TestStuckReaderOverGRPC(t *testing.T) {
 	}
 }
 
-// BenchmarkSend is what a batch of 64 records costs, with so many followers that read
-// everything: assigned, encoded, sent. It waits for followers that are far behind.
+// BenchmarkSend measures queueing, encoding and sending a batch of 64 records to n followers. It waits for followers
+// that are far behind.
 func BenchmarkSend(b *testing.B) {
 	for _, n := range []int{0, 2} {
 		b.Run(fmt.Sprintf("%d followers", n), func(b *testing.B) { benchmarkSend(b, n) })
@@ -151,7 +150,7 @@ func benchmarkSend(b *testing.B, followers int) {
 	wg.Wait()
 }
 
-// drain follows without storing anything: its acks are for what it read.
+// drain runs a follower that acknowledges records without storing them.
 func drain(f *Feed, id string) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	s := &drained{ctx: ctx, id: id, agreed: make(chan uint64, 1), heard: make(chan record.Revision, 1)}

@@ -10,14 +10,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// agree says hello and answers the Primary's agreement points until it is one that
-// this copy holds. Nothing is changed by it.
+// agree sends the Hello, and rejects the Primary's agreement points until it proposes one that this copy has. It
+// doesn't modify the store.
 func (r *replica) agree(ctx context.Context, tail record.Pos) (record.Pos, error) {
 	hello := &peerpb.Hello{
 		Node:  &peerpb.NodeRef{NodeId: r.cfg.Self.NodeID, Incarnation: r.cfg.Self.Incarnation},
 		Epoch: int64(r.cfg.Epoch), Tail: message(tail), Deletions: true,
 	}
-	if err := r.say(&peerpb.FollowRequest{Message: &peerpb.FollowRequest_Hello{Hello: hello}}); err != nil {
+	if err := r.send(&peerpb.FollowRequest{Message: &peerpb.FollowRequest_Hello{Hello: hello}}); err != nil {
 		return record.Pos{}, err
 	}
 	for last := tail; ; {
@@ -28,15 +28,15 @@ func (r *replica) agree(ctx context.Context, tail record.Pos) (record.Pos, error
 		if held == point {
 			return point, nil
 		}
-		if err := r.say(&peerpb.FollowRequest{Message: &peerpb.FollowRequest_Held{Held: message(held)}}); err != nil {
+		if err := r.send(&peerpb.FollowRequest{Message: &peerpb.FollowRequest_Held{Held: message(held)}}); err != nil {
 			return record.Pos{}, err
 		}
 		last = point
 	}
 }
 
-// compare takes the next agreement point and looks up what this copy holds there. The
-// points descend: the first is at most the tail, each later one below the last.
+// compare receives the next agreement point, and looks up the local position at its revision. Points must descend,
+// starting at or below the tail.
 func (r *replica) compare(ctx context.Context, tail, last record.Pos) (point, held record.Pos, err error) {
 	msg, err := r.recv()
 	if err != nil {
@@ -59,9 +59,9 @@ func (r *replica) compare(ctx context.Context, tail, last record.Pos) (point, he
 	return point, held, nil
 }
 
-// say sends msg to the Primary. If the stream has ended, gRPC's Send returns only io.EOF, so say then receives from
+// send sends msg to the Primary. If the stream has ended, gRPC's Send returns only io.EOF, so send then receives from
 // the stream to get the real error.
-func (r *replica) say(msg *peerpb.FollowRequest) error {
+func (r *replica) send(msg *peerpb.FollowRequest) error {
 	err := r.rpc.Send(msg)
 	if !errors.Is(err, io.EOF) {
 		return err
@@ -77,10 +77,9 @@ func message(p record.Pos) *peerpb.Pos {
 	return &peerpb.Pos{Epoch: int64(p.Epoch), Revision: int64(p.Revision)}
 }
 
-// isBehind says whether a copy that agrees with the Primary's up to agreed lacks records
-// that compaction may have removed from it. Physical compaction reaches the revision
-// before the compaction revision, and only what the object log has; above that,
-// every record is there. When nothing is known of the log, it is taken to have all.
+// isBehind reports whether a replica that agrees up to agreed lacks records that the Primary may have purged. Purging
+// stays below the compaction revision and within the object log. If the end of the log is unknown, only the first limit
+// applies.
 func isBehind(agreed, compaction, logged record.Revision, logKnown bool) bool {
 	purgeable := compaction - 1
 	if logKnown {

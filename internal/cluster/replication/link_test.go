@@ -15,8 +15,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// link is a replica's way to a Primary, in memory: a peerpb.PeerClient whose Follow
-// streams behave as gRPC's do, flow control and half-delivered messages included.
+// link is an in-memory peerpb.PeerClient. Its Follow streams behave like gRPC's, including flow control and partly
+// delivered messages.
 type link struct {
 	peerpb.PeerClient
 	t     *testing.T
@@ -52,12 +52,12 @@ func (l *link) GetNodeState(ctx context.Context, _ *peerpb.GetNodeStateRequest, 
 type pipe struct {
 	grpc.ServerStream
 	l      *link
-	ctx    context.Context // of the handler
+	ctx    context.Context // the handler's context
 	cancel context.CancelCauseFunc
 	up     chan []byte
 	down   chan []byte
 	done   chan struct{} // closed when the handler has returned
-	err    error         // what it returned
+	err    error         // the handler's result
 }
 
 func (l *link) Follow(ctx context.Context, _ ...grpc.CallOption) (peerpb.Peer_FollowClient, error) {
@@ -150,7 +150,7 @@ func (c clientEnd) Recv() (*peerpb.FollowResponse, error) {
 		return nil, status.FromContextError(c.ctx.Err()).Err()
 	case <-c.p.done:
 	}
-	select { // what was sent before the handler returned arrives
+	select { // deliver messages sent before the handler returned
 	case b := <-c.p.down:
 		return c.p.l.decode(b)
 	default:

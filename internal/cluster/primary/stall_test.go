@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// began starts a create and returns where its outcome will be.
+// began starts a create, and returns a channel for its result.
 func began(t *testing.T, m *machine, key string) <-chan error {
 	done := make(chan error, 1)
 	go func() {
@@ -77,7 +77,7 @@ func TestTermOutlivesALongOutage(t *testing.T) {
 	}
 }
 
-// What acks commit waits for no flush; once they don't come, it does.
+// Writes wait for uploads only once acks stop arriving.
 func TestFlushesEndNoTerm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, m, a, b := inQuorum(t)
@@ -124,7 +124,7 @@ func TestStartEndsWhereObjectStorageIsUnavailable(t *testing.T) {
 
 // flaky fails the first few times.
 type flaky struct {
-	desk
+	fakeClusterRecord
 	fails int
 }
 
@@ -132,14 +132,14 @@ func (f *flaky) StartState(ctx context.Context) (StartState, error) {
 	if f.fails--; f.fails >= 0 {
 		return StartState{}, objectstore.ErrUnavailable
 	}
-	return f.desk.StartState(ctx)
+	return f.fakeClusterRecord.StartState(ctx)
 }
 
 func TestRuleIsReadAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		for fails, want := range map[int]error{3: nil, 1000: objectstore.ErrUnavailable} {
-			cfg := Config{ClusterRecord: &flaky{desk{w.machine("p"), 0}, fails}, SlotTimeout: defaultSlotTimeout}
+			cfg := Config{ClusterRecord: &flaky{fakeClusterRecord{w.machine("p"), 0}, fails}, SlotTimeout: defaultSlotTimeout}
 			if d, err := readStartState(t.Context(), cfg); !errors.Is(err, want) || err == nil && d.Durability.Mode != registry.ModeObjectStorage {
 				t.Fatal(d, err)
 			}
@@ -147,7 +147,7 @@ func TestRuleIsReadAgain(t *testing.T) {
 	})
 }
 
-// slotDue counts from the last progress, and only while the object log is what is waited for.
+// slotDue counts from the last upload, and only while a write is blocked on the object log.
 func TestSlotDue(t *testing.T) {
 	began := time.Now()
 	at := func(s int) time.Time { return began.Add(time.Duration(s) * time.Second) }
@@ -161,7 +161,7 @@ func TestSlotDue(t *testing.T) {
 		mode     mode
 		logged   record.Revision
 		loggedAt int
-		due      int // 0: never
+		due      int // 0 means never
 	}{
 		{"nothing under way", nil, byLog, 4, 1, 0},
 		{"nothing but reads", []*batch{read}, byLog, 4, 1, 0},

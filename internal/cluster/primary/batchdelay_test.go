@@ -15,7 +15,7 @@ import (
 
 const roundTrip = 30 * time.Millisecond
 
-// withBucketAt starts a lone Primary whose requests take latency, and lets it learn that.
+// withBucketAt starts a lone Primary whose bucket has the given latency, and lets it measure that latency.
 func withBucketAt(t *testing.T, latency time.Duration) *machine {
 	m := newWorld(t).machine("p")
 	m.net.Inject(fault.Hook(func(*fault.Request) { time.Sleep(latency) }))
@@ -26,7 +26,7 @@ func withBucketAt(t *testing.T, latency time.Duration) *machine {
 	return m
 }
 
-// timedWrites measures writes that any number of goroutines make.
+// timedWrites measures the duration of concurrent writes.
 type timedWrites struct {
 	m            *machine
 	count, total atomic.Int64
@@ -49,13 +49,13 @@ func TestClientsThatWriteAgainShareARoundTrip(t *testing.T) {
 	for _, c := range []struct {
 		latency     time.Duration
 		clients     int
-		least, most float64 // round trips for a write
+		least, most float64 // round trips per write
 	}{
 		{roundTrip, 1, 1, 1},
 		{roundTrip, 2, 1, 1.2},
 		{roundTrip, 64, 1, 1.2},
 		{roundTrip, 300, 1, 1.2},
-		{5 * time.Millisecond, 64, 1.5, 2}, // nobody is waited for
+		{5 * time.Millisecond, 64, 1.5, 2}, // the bucket is too close for a delay
 	} {
 		t.Run(fmt.Sprint(c.clients, " clients at ", c.latency), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -64,7 +64,7 @@ func TestClientsThatWriteAgainShareARoundTrip(t *testing.T) {
 				for i := range c.clients {
 					clients.Go(func() {
 						for range 12 {
-							time.Sleep(time.Millisecond + time.Duration(i)*3*time.Microsecond) // the way to the client and back
+							time.Sleep(time.Millisecond + time.Duration(i)*3*time.Microsecond) // the client's round trip
 							w.write(t)
 						}
 					})
@@ -80,7 +80,7 @@ func TestClientsThatWriteAgainShareARoundTrip(t *testing.T) {
 	}
 }
 
-// Without regrouping such a write takes one and a half round trips under load.
+// Without batchDelay such a write takes one and a half round trips under load.
 func TestClientsAtTheirOwnPaceLoseLittle(t *testing.T) {
 	for _, gap := range []time.Duration{time.Second, 20 * time.Millisecond, time.Millisecond} {
 		t.Run(fmt.Sprint("a write every ", gap), func(t *testing.T) {
@@ -118,7 +118,7 @@ func TestRegroupingEnds(t *testing.T) {
 	} {
 		var b batch
 		b.proposals, b.records = make([]*proposal, clients), make([]record.Record, clients)
-		g, began := newRegrouping(&b, roundTrip), time.Now()
+		g, began := newBatchDelay(&b, roundTrip), time.Now()
 		now := began
 		for left := c.arrivals; g.waiting(); {
 			if wait := g.remaining(now); left == 0 || wait < c.gap {

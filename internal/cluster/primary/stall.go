@@ -12,22 +12,20 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// uploadTimeoutFactor is how many times SlotTimeout one chunk of a start's upload may take:
-// it is up to 4 MB where the seal is one record, and a slow link must not keep a node from
-// ever becoming Primary.
+// uploadTimeoutFactor multiplies SlotTimeout for each chunk that the preflight uploads. A chunk has up to 4 MB whereas
+// the seal is one record, and a slow link must not prevent a node from ever becoming Primary.
 const uploadTimeoutFactor = 6
 
-// slotDue is when the oldest batch will have waited too long for the object log: since
-// it was taken, or since the log last took something, as there may be much before it.
-// ok is false if nothing waits for the log: what acks have committed is answered,
-// however long it takes to get it into the log.
+// slotDue returns when the oldest batch will have waited too long for the object log. Each successful upload restarts
+// the wait, because a long backlog may precede the batch. ok is false if no write is blocked on the log; writes that
+// acks have committed never are.
 func (c *committer) slotDue() (at time.Time, ok bool) {
 	for _, b := range c.inFlight {
 		if len(b.records) == 0 {
 			continue
 		}
 		if !c.mode.flushesImmediately() || b.last <= c.ledger.logged {
-			return time.Time{}, false // acks are waited for, or the local disk
+			return time.Time{}, false // waiting for acks or the local disk
 		}
 		at = b.taken
 		if c.loggedAt.After(at) {
@@ -67,7 +65,7 @@ func appendWithin(ctx context.Context, d time.Duration, w *objectlog.Writer, rec
 	return info, err
 }
 
-// readStartState reads the terms; one failure of object storage is no reason to give up a start.
+// readStartState reads the term's initial state from cluster.json. It retries transient errors for up to SlotTimeout.
 func readStartState(ctx context.Context, cfg Config) (StartState, error) {
 	const pause = 200 * time.Millisecond
 	for began := time.Now(); ; {
