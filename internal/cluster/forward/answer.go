@@ -16,16 +16,16 @@ import (
 )
 
 var (
-	errTooLate    = errors.New("forward: the asker's time ended before the request came")
+	errTooLate    = errors.New("forward: the caller's deadline passed before the request arrived")
 	errBadRequest = errors.New("forward: the request can't be read")
 )
 
-// answer has the Primary do what req asks, for as long as ctx allows.
+// answer executes req on the Primary and returns the response.
 func answer(ctx context.Context, req *pb.ForwardRequest, primaryOf PrimaryFunc) *pb.ForwardResponse {
 	if req.TimeoutNanos < 0 {
 		return refusal(req, fmt.Errorf("%w: %w", primary.ErrNotPrimary, errTooLate))
 	}
-	if req.TimeoutNanos > 0 { // after that time nobody waits for the answer
+	if req.TimeoutNanos > 0 { // the caller stops waiting after this time
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Duration(req.TimeoutNanos))
 		defer cancel()
@@ -37,21 +37,21 @@ func answer(ctx context.Context, req *pb.ForwardRequest, primaryOf PrimaryFunc) 
 	ctx, req = callerOf(ctx, req)
 	switch r := req.Request.(type) {
 	case *pb.ForwardRequest_Txn:
-		return done(ctx, req, true, r.Txn, &etcdpb.TxnRequest{}, p.Txn)
+		return execute(ctx, req, true, r.Txn, &etcdpb.TxnRequest{}, p.Txn)
 	case *pb.ForwardRequest_Put:
-		return done(ctx, req, true, r.Put, &etcdpb.PutRequest{}, p.Put)
+		return execute(ctx, req, true, r.Put, &etcdpb.PutRequest{}, p.Put)
 	case *pb.ForwardRequest_DeleteRange:
-		return done(ctx, req, true, r.DeleteRange, &etcdpb.DeleteRangeRequest{}, p.DeleteRange)
+		return execute(ctx, req, true, r.DeleteRange, &etcdpb.DeleteRangeRequest{}, p.DeleteRange)
 	case *pb.ForwardRequest_LeaseGrant:
-		return done(ctx, req, true, r.LeaseGrant, &etcdpb.LeaseGrantRequest{}, p.GrantLease)
+		return execute(ctx, req, true, r.LeaseGrant, &etcdpb.LeaseGrantRequest{}, p.GrantLease)
 	case *pb.ForwardRequest_LeaseRevoke:
-		return done(ctx, req, true, r.LeaseRevoke, &etcdpb.LeaseRevokeRequest{}, p.RevokeLease)
+		return execute(ctx, req, true, r.LeaseRevoke, &etcdpb.LeaseRevokeRequest{}, p.RevokeLease)
 	case *pb.ForwardRequest_LeaseKeepAlive:
-		return done(ctx, req, false, r.LeaseKeepAlive, &etcdpb.LeaseKeepAliveRequest{}, p.KeepLease)
+		return execute(ctx, req, false, r.LeaseKeepAlive, &etcdpb.LeaseKeepAliveRequest{}, p.KeepLease)
 	case *pb.ForwardRequest_LeaseTimeToLive:
-		return done(ctx, req, false, r.LeaseTimeToLive, &etcdpb.LeaseTimeToLiveRequest{}, p.LeaseTerms)
+		return execute(ctx, req, false, r.LeaseTimeToLive, &etcdpb.LeaseTimeToLiveRequest{}, p.LeaseTerms)
 	case *pb.ForwardRequest_Leases:
-		return done(ctx, req, false, r.Leases, &etcdpb.LeaseLeasesRequest{}, p.Leases)
+		return execute(ctx, req, false, r.Leases, &etcdpb.LeaseLeasesRequest{}, p.Leases)
 	case *pb.ForwardRequest_Users:
 		var change etcdpb.InternalRaftRequest
 		if err := etcdmsg.Unmarshal(r.Users, &change); err != nil {
@@ -85,8 +85,8 @@ func answer(ctx context.Context, req *pb.ForwardRequest, primaryOf PrimaryFunc) 
 	}
 }
 
-// done decodes a request, has it done and encodes the response. write: it changes something.
-func done[Req, Resp etcdmsg.Message](ctx context.Context, req *pb.ForwardRequest, write bool, body []byte, in Req, do func(context.Context, Req) (Resp, error)) *pb.ForwardResponse {
+// execute decodes a request, calls do, and encodes the response. write is true if the request isn't safe to repeat.
+func execute[Req, Resp etcdmsg.Message](ctx context.Context, req *pb.ForwardRequest, write bool, body []byte, in Req, do func(context.Context, Req) (Resp, error)) *pb.ForwardResponse {
 	if err := etcdmsg.Unmarshal(body, in); err != nil {
 		return refusal(req, fmt.Errorf("%w: %w", errBadRequest, err))
 	}
@@ -104,7 +104,7 @@ func done[Req, Resp etcdmsg.Message](ctx context.Context, req *pb.ForwardRequest
 	return &pb.ForwardResponse{Id: req.Id, Answer: &pb.ForwardResponse_Response{Response: b}}
 }
 
-// refusal answers what was certainly not begun.
+// refusal returns the response for a request that was certainly not started.
 func refusal(req *pb.ForwardRequest, err error) *pb.ForwardResponse { return failure(req, err, false) }
 
 func failure(req *pb.ForwardRequest, err error, proposed bool) *pb.ForwardResponse {

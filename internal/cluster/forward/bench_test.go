@@ -18,16 +18,15 @@ func echo(_ context.Context, req *etcdpb.TxnRequest) (*etcdpb.TxnResponse, error
 	return &etcdpb.TxnResponse{Header: &etcdpb.ResponseHeader{Revision: 7}, Succeeded: true}, nil
 }
 
-// unaryKV is the same Primary behind etcd's own unary call: what a forwarded write
-// would cost without the stream.
+// unaryKV serves the same Primary through etcd's unary call, as a baseline for the stream.
 type unaryKV struct{ etcdpb.UnimplementedKVServer }
 
 func (unaryKV) Txn(ctx context.Context, req *etcdpb.TxnRequest) (*etcdpb.TxnResponse, error) {
 	return echo(ctx, req)
 }
 
-// BenchmarkForward sends transactions of Kubernetes' kind, with a 1 KiB value, to a
-// Primary that does nothing, over TCP on this host; beside it the same as unary calls.
+// BenchmarkForward sends Kubernetes-style transactions with a 1 KiB value to a no-op Primary over loopback TCP, both on
+// the stream and as unary calls.
 func BenchmarkForward(b *testing.B) {
 	s := serveAt(b, "127.0.0.1:0", withPrimary(&fakePrimary{txn: echo}))
 	unary := serveUnary(b)
@@ -51,7 +50,7 @@ func BenchmarkForward(b *testing.B) {
 }
 
 func callFrom(b *testing.B, callers int, txn func(context.Context) error) {
-	ctx, cancel := context.WithTimeout(b.Context(), time.Hour) // requests of clients have a limit
+	ctx, cancel := context.WithTimeout(b.Context(), time.Hour) // real requests have a deadline
 	defer cancel()
 	b.ReportAllocs()
 	var g sync.WaitGroup

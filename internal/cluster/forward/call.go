@@ -7,12 +7,12 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// call is one request on its way, and what its asker waits for.
+// call is one request in flight.
 type call struct {
-	ctx   context.Context // the asker's
-	write bool            // it changes something: it must not be done twice
+	ctx   context.Context // the caller's context
+	write bool            // the request isn't safe to repeat
 	req   *pb.ForwardRequest
-	done  chan result // of capacity 1; written at most once
+	done  chan result // has capacity 1; written at most once
 }
 
 type result struct {
@@ -26,7 +26,7 @@ func (k *call) fail(handed bool, cause error) {
 	k.done <- result{err: unanswered(k.write, handed, cause)}
 }
 
-// timeout is how long the asker will still wait; 0: it names no limit.
+// timeout returns the time until the caller's deadline, or 0 if there is none.
 func (k *call) timeout(now time.Time) time.Duration {
 	deadline, ok := k.ctx.Deadline()
 	if !ok {

@@ -18,7 +18,7 @@ func (p *fakePrimary) Administer(_ context.Context, req *etcdpb.InternalRaftRequ
 	return record.Revision(len(req.AuthRoleAdd.GetName())), nil
 }
 
-// TestCallers: the Primary sees the same caller as the replica, also if the request names none.
+// The Primary sees the same caller as the replica, even if the request names none.
 func TestCallers(t *testing.T) {
 	var seen *auth.Caller
 	p := &fakePrimary{txn: func(ctx context.Context, _ *etcdpb.TxnRequest) (*etcdpb.TxnResponse, error) {
@@ -44,7 +44,7 @@ func TestCallers(t *testing.T) {
 	}
 }
 
-// TestCallersAreNotLost: a request that says whose it is holds one that doesn't, and a Primary refuses what it can't take apart.
+// A caller envelope must wrap exactly one plain request. The Primary rejects anything else.
 func TestCallersAreNotLost(t *testing.T) {
 	txn := &pb.ForwardRequest{Request: &pb.ForwardRequest_Txn{}}
 	of := func(r *pb.ForwardRequest) *pb.ForwardRequest {
@@ -58,7 +58,7 @@ func TestCallersAreNotLost(t *testing.T) {
 	}
 }
 
-// TestBadCallerLeavesTheStreamAlone: a caller that can't be sent is refused, and a write that is under way gets its answer.
+// A caller that can't be encoded is rejected without affecting a write in flight.
 func TestBadCallerLeavesTheStreamAlone(t *testing.T) {
 	begun, finish := make(chan struct{}, 4), make(chan struct{})
 	p := &fakePrimary{txn: func(context.Context, *etcdpb.TxnRequest) (*etcdpb.TxnResponse, error) {

@@ -1,6 +1,5 @@
-// Package forward carries a replica's writes and questions to the Primary, over one
-// stream that stays open (Peer.Forward), and serves them there. DESIGN.md explains
-// what a caller may conclude when the stream breaks.
+// Package forward sends a replica's writes and queries to the Primary over one long-lived stream (Peer.Forward), and
+// serves them there. DESIGN.md explains what a caller may conclude when the stream breaks.
 package forward
 
 import (
@@ -16,14 +15,15 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// Client asks one node, which is thought to be the Primary. The stream is opened at the
-// first call, and again at the next one after it broke. Safe for concurrent use.
+// Client forwards requests to the node that is believed to be Primary. It opens its stream on the first call, and
+// reopens it on the next call after a failure. It is safe for concurrent use.
 //
-// Errors are those of internal/cluster/primary, internal/kv/mvcc and internal/kv/lease, as the Primary itself
-// returns them, or gRPC statuses. Besides: primary.ErrUnknownOutcome, for a write that
-// may have been sent when the stream broke; primary.ErrNotPrimary, for what was
-// certainly not done and for questions; primary.ErrQueueFull; and the caller's own
-// ctx.Err(), which says nothing about the outcome.
+// Methods return the Primary's own errors (from packages primary, mvcc and lease), gRPC statuses, or one of these:
+//
+//   - primary.ErrUnknownOutcome, for a write that may have been sent before the stream broke;
+//   - primary.ErrNotPrimary, for a request that was not executed or is safe to repeat;
+//   - primary.ErrQueueFull;
+//   - ctx.Err(), which implies nothing about the outcome.
 type Client struct {
 	peer    pb.PeerClient
 	log     hclog.Logger
@@ -33,7 +33,7 @@ type Client struct {
 
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	over   chan struct{} // closed when nothing runs any more
+	over   chan struct{} // closed when all goroutines have exited
 }
 
 var (
@@ -41,7 +41,7 @@ var (
 	errTermOver = errors.New("forward: the Primary has ended its term")
 )
 
-// NewClient makes a client of the node at peer. Close it.
+// NewClient returns a client for peer. The caller must close it.
 func NewClient(peer pb.PeerClient, log hclog.Logger, metrics *Metrics) *Client {
 	c := &Client{peer: peer, log: log, metrics: metrics, queue: make(chan *call, maxWaiting), over: make(chan struct{})}
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
@@ -59,9 +59,8 @@ func NewClient(peer pb.PeerClient, log hclog.Logger, metrics *Metrics) *Client {
 	return c
 }
 
-// Close sends nothing more, hears what the Primary still answers for at most 100 ms,
-// answers every call, and waits until nothing runs any more. Later calls return
-// primary.ErrNotPrimary.
+// Close stops sending, waits up to 100 ms for outstanding answers, fails the remaining calls, and waits for the
+// client's goroutines. Later calls return primary.ErrNotPrimary.
 func (c *Client) Close() {
 	c.cancel(nil)
 	<-c.over
@@ -84,7 +83,7 @@ func (c *Client) run() {
 	}
 }
 
-// session returns why the stream could not be opened, or broke.
+// session opens a stream and runs it. It returns the error that ended it.
 func (c *Client) session(first *call) error {
 	s, err := open(c.ctx, c.peer)
 	if err != nil {
@@ -100,8 +99,7 @@ func (c *Client) session(first *call) error {
 	return err
 }
 
-// refuse answers what waits to be sent: its callers can look for the next Primary
-// sooner than this stream might be opened again.
+// refuse fails all queued calls. Their callers may find the next Primary sooner than this stream could be reopened.
 func (c *Client) refuse(cause error) {
 	for {
 		select {
@@ -113,7 +111,7 @@ func (c *Client) refuse(cause error) {
 	}
 }
 
-// ask has a request answered: by a result, never by an error.
+// ask sends a request on behalf of the caller in ctx. It converts an error response into an error.
 func (c *Client) ask(ctx context.Context, write bool, req *pb.ForwardRequest) (*pb.ForwardResponse, error) {
 	begun := time.Now()
 	msg, err := ofCaller(ctx, req)
@@ -145,7 +143,7 @@ func (c *Client) do(ctx context.Context, write bool, req *pb.ForwardRequest) (*p
 	case <-ctx.Done():
 	case <-c.over:
 	}
-	select { // an answer that is there counts
+	select { // prefer an answer that has already arrived
 	case r := <-k.done:
 		return r.resp, r.err
 	default:
@@ -153,5 +151,5 @@ func (c *Client) do(ctx context.Context, write bool, req *pb.ForwardRequest) (*p
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	return nil, unanswered(write, false, errClosed) // queued after the last look at the queue
+	return nil, unanswered(write, false, errClosed) // queued after the client had drained its queue
 }

@@ -15,7 +15,7 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// Close answers everything at once, by the rule, and what comes later.
+// Close fails all pending and later calls with the errors that unanswered prescribes.
 func TestClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScriptedStream(1)
@@ -42,8 +42,7 @@ func TestClose(t *testing.T) {
 	})
 }
 
-// What the Primary answers soon after Close is known, nothing more is sent, and whom it
-// doesn't answer is in doubt.
+// After Close nothing more is sent. Prompt answers are still delivered, and unanswered writes have an unknown outcome.
 func TestCloseHearsAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScriptedStream(-1)
@@ -77,7 +76,7 @@ func TestCloseHearsAnswers(t *testing.T) {
 	})
 }
 
-// With nothing to wait for, Close waits for nothing.
+// Close returns immediately if no call is pending.
 func TestCloseOfIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScriptedStream(-1)
@@ -97,8 +96,8 @@ func TestCloseOfIdle(t *testing.T) {
 	})
 }
 
-// A caller that leaves hears of its own end only. If its request waits, it is never
-// sent; if it was sent, its answer is nobody else's.
+// A cancelled caller gets its context's error. A queued request is never sent, and the answer to a sent one reaches no
+// other caller.
 func TestCallerLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScriptedStream(1)
@@ -186,7 +185,7 @@ func TestQueueFull(t *testing.T) {
 	})
 }
 
-// An answer to a question that was not asked makes every other answer doubtful.
+// An answer with an unknown id means that no other answer can be trusted.
 func TestUnaskedAnswerEndsTheStream(t *testing.T) {
 	for name, id := range map[string]uint64{"never asked": 99, "answered before": 1} {
 		t.Run(name, func(t *testing.T) {
@@ -214,7 +213,7 @@ func TestUnaskedAnswerEndsTheStream(t *testing.T) {
 	}
 }
 
-// An answer of the wrong kind, or one that can't be read, leaves a write's outcome open.
+// After an undecodable answer, or one of the wrong kind, a write's outcome is unknown.
 func TestBadAnswers(t *testing.T) {
 	junk := &pb.ForwardResponse_Response{Response: []byte{0xff}}
 	for name, c := range map[string]struct {
@@ -250,8 +249,7 @@ func TestBadAnswers(t *testing.T) {
 	}
 }
 
-// Everything that changes something has an unknown outcome when its answer is lost;
-// questions are only asked again.
+// When its answer is lost, every write has an unknown outcome, and every query may be retried.
 func TestWhatChangesSomething(t *testing.T) {
 	for name, r := range map[string]struct {
 		ask  func(*Client) error

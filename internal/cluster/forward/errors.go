@@ -17,9 +17,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// kinds says how errors travel: each kind stands for the error that the replica acts
-// upon as the Primary would. An error that is several of them travels as the first: an
-// unknown outcome names its causes, and none of them may hide it.
+// kinds maps errors to their wire representation and back. The first match wins. ErrUnknownOutcome comes first because
+// it wraps its cause, which must not hide it.
 var kinds = []struct {
 	kind pb.ForwardError_Kind
 	err  error
@@ -37,9 +36,9 @@ var kinds = []struct {
 	{pb.ForwardError_KIND_TOO_MANY_LEASES, lease.ErrTooManyLeases},
 }
 
-// alike are errors of the Primary's own surroundings. They travel as what they mean to
-// a replica's client. They come after kinds.
-var alike = []struct {
+// equivalents maps errors from the Primary's dependencies to the errors that a replica's client should see. It is
+// consulted after kinds.
+var equivalents = []struct {
 	err error
 	as  error
 }{
@@ -54,14 +53,14 @@ var alike = []struct {
 	{mvcc.ErrClosed, rpctypes.ErrGRPCUnhealthy},
 }
 
-// encodeError puts err into a message. proposed: it is of a write that may go on
-// although its asker's time, or the stream, has ended.
+// encodeError converts err to a message. proposed is true for a write that may still commit after its deadline or the
+// end of the stream.
 func encodeError(err error, proposed bool) *pb.ForwardError {
 	kind, known := kindOf(err)
 	if known {
 		return &pb.ForwardError{Kind: kind, Message: text(err)}
 	}
-	for _, row := range alike {
+	for _, row := range equivalents {
 		if errors.Is(err, row.err) {
 			if kind, known := kindOf(row.as); known {
 				return &pb.ForwardError{Kind: kind, Message: text(err)}
@@ -88,7 +87,7 @@ func kindOf(err error) (pb.ForwardError_Kind, bool) {
 	return 0, false
 }
 
-// timeKind is what it means that time ran out.
+// timeKind returns the error kind for a timeout or cancellation.
 func timeKind(proposed bool) pb.ForwardError_Kind {
 	if proposed {
 		return pb.ForwardError_KIND_UNKNOWN_OUTCOME
@@ -96,7 +95,7 @@ func timeKind(proposed bool) pb.ForwardError_Kind {
 	return pb.ForwardError_KIND_NOT_PRIMARY
 }
 
-// timedOut are the codes that say nothing about whether anything was done.
+// timedOut reports whether c leaves it open whether the request was executed.
 func timedOut(c codes.Code) bool { return c == codes.Canceled || c == codes.DeadlineExceeded }
 
 func encodeStatus(s *status.Status) *pb.ForwardError {
@@ -105,10 +104,10 @@ func encodeStatus(s *status.Status) *pb.ForwardError {
 
 func text(err error) string { return valid(err.Error()) }
 
-// valid makes s fit for a protobuf string: gRPC refuses to send what isn't UTF-8.
+// valid truncates s and replaces invalid UTF-8, which gRPC refuses to send.
 func valid(s string) string { return strings.ToValidUTF8(s[:min(len(s), maxErrorText)], "\uFFFD") }
 
-// answeredError is the Primary's error: its text, and what it is to errors.Is.
+// answeredError is an error received from the Primary. It keeps the original text, and wraps the matching sentinel.
 type answeredError struct {
 	is   error
 	text string
@@ -117,24 +116,25 @@ type answeredError struct {
 func (e *answeredError) Error() string { return e.text }
 func (e *answeredError) Unwrap() error { return e.is }
 
-// EarlierError: the Primary is of an earlier version, and doesn't know what it was asked. Nothing was done.
+// EarlierError means that the Primary runs an earlier version that doesn't support the request. The request was not
+// executed.
 type EarlierError struct{ Answer string }
 
 func (e *EarlierError) Error() string {
 	return "netsy: the Primary runs an earlier version, which doesn't serve this; upgrade it: " + e.Answer
 }
 
-// GRPCStatus is what a client gets.
+// GRPCStatus returns the status that clients receive.
 func (e *EarlierError) GRPCStatus() *status.Status { return status.New(codes.Unimplemented, e.Error()) }
 
-// isEarlier reports whether a Primary's answer is that of an EarlierError. A replica forwards only what its own version
-// serves, so there is no other reason for a refusal in these words, which released versions have.
+// isEarlier reports whether answer contains a text with which released versions reject unsupported requests. A replica
+// forwards only requests that its own version supports, so these texts have no other cause.
 func isEarlier(answer string) bool {
 	return strings.Contains(answer, errBadRequest.Error()) || strings.Contains(answer, mvcc.ErrUnsupported.Error())
 }
 
-// decodeError returns what the message says, never nil. What it doesn't know, from a
-// later version, may mean that the request was done.
+// decodeError converts e to an error, which is never nil. A kind from a later version becomes ErrUnknownOutcome,
+// because the request may have been executed.
 func decodeError(e *pb.ForwardError) error {
 	for _, row := range kinds {
 		if row.kind == e.GetKind() {

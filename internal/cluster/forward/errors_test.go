@@ -22,7 +22,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// everyError is what a replica may be told, and all that must not be mixed up.
+// everyError lists the errors that a replica must be able to tell apart.
 var everyError = []error{
 	primary.ErrUnknownOutcome, primary.ErrNotPrimary, primary.ErrDraining, primary.ErrQueueFull, primary.ErrNoSpace,
 	mvcc.ErrCompacted, mvcc.ErrFutureRev, mvcc.ErrKeyNotFound,
@@ -35,7 +35,7 @@ func TestErrorsTravel(t *testing.T) {
 		err      error
 		proposed bool
 		kind     pb.ForwardError_Kind
-		want     error // nil: none of everyError
+		want     error // nil if it matches none of everyError
 	}{
 		{primary.ErrUnknownOutcome, true, pb.ForwardError_KIND_UNKNOWN_OUTCOME, primary.ErrUnknownOutcome},
 		{primary.ErrNotPrimary, true, pb.ForwardError_KIND_NOT_PRIMARY, primary.ErrNotPrimary},
@@ -49,21 +49,21 @@ func TestErrorsTravel(t *testing.T) {
 		{lease.ErrLeaseTTLTooLarge, false, pb.ForwardError_KIND_LEASE_TTL_TOO_LARGE, lease.ErrLeaseTTLTooLarge},
 		{lease.ErrTooManyLeases, false, pb.ForwardError_KIND_TOO_MANY_LEASES, lease.ErrTooManyLeases},
 
-		// What several errors at once mean.
+		// Errors that wrap several sentinels.
 		{fmt.Errorf("%w: %w", primary.ErrUnknownOutcome, primary.ErrNotPrimary), true, pb.ForwardError_KIND_UNKNOWN_OUTCOME, primary.ErrUnknownOutcome},
 		{fmt.Errorf("%w: %w", primary.ErrNotPrimary, primary.ErrUnknownOutcome), true, pb.ForwardError_KIND_UNKNOWN_OUTCOME, primary.ErrUnknownOutcome},
 		{fmt.Errorf("%w: %w", primary.ErrUnknownOutcome, &primary.HigherEpochError{}), true, pb.ForwardError_KIND_UNKNOWN_OUTCOME, primary.ErrUnknownOutcome},
 		{fmt.Errorf("%w: %w", primary.ErrNotPrimary, objectstore.ErrUnknownOutcome), true, pb.ForwardError_KIND_NOT_PRIMARY, primary.ErrNotPrimary},
 		{fmt.Errorf("%w: %w", primary.ErrNotPrimary, context.DeadlineExceeded), true, pb.ForwardError_KIND_NOT_PRIMARY, primary.ErrNotPrimary},
 
-		// The Primary's surroundings.
+		// Errors from the Primary's dependencies.
 		{&primary.HigherEpochError{}, true, pb.ForwardError_KIND_NOT_PRIMARY, primary.ErrNotPrimary},
 		{registry.ErrUnknownOutcome, true, pb.ForwardError_KIND_UNKNOWN_OUTCOME, primary.ErrUnknownOutcome},
 		{objectstore.ErrUnknownOutcome, true, pb.ForwardError_KIND_UNKNOWN_OUTCOME, primary.ErrUnknownOutcome},
 		{objectstore.ErrUnavailable, false, pb.ForwardError_KIND_STATUS, nil},
 		{registry.ErrBusy, true, pb.ForwardError_KIND_STATUS, nil},
 
-		// Time ran out: a write that was proposed goes on.
+		// After a timeout, a proposed write may still commit.
 		{context.DeadlineExceeded, true, pb.ForwardError_KIND_UNKNOWN_OUTCOME, primary.ErrUnknownOutcome},
 		{context.Canceled, true, pb.ForwardError_KIND_UNKNOWN_OUTCOME, primary.ErrUnknownOutcome},
 		{context.DeadlineExceeded, false, pb.ForwardError_KIND_NOT_PRIMARY, primary.ErrNotPrimary},
@@ -112,7 +112,7 @@ func TestEarlierPrimary(t *testing.T) {
 	}
 }
 
-// Every kind has a meaning, and no two the same.
+// Every kind maps to a distinct error.
 func TestEveryKindHasItsError(t *testing.T) {
 	for n, name := range pb.ForwardError_Kind_name {
 		kind, rows := pb.ForwardError_Kind(n), 0
@@ -134,7 +134,7 @@ func TestEveryKindHasItsError(t *testing.T) {
 	}
 }
 
-// What can't be read may mean that the request was done, and is an error in any case.
+// An undecodable error is still an error, and its outcome is unknown.
 func TestUnreadableErrors(t *testing.T) {
 	for _, m := range []*pb.ForwardError{
 		{Kind: 99}, {Kind: -1},

@@ -12,9 +12,8 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// FuzzAnswer reads any bytes as an answer to everything that can be asked. An answer is
-// a result or an error, never both or neither, and what can't be read leaves a write's
-// outcome open.
+// FuzzAnswer decodes arbitrary bytes as the answer to every kind of request. It must yield either a result or an error,
+// and an undecodable answer to a write must yield an unknown outcome.
 func FuzzAnswer(f *testing.F) {
 	add := func(a *pb.ForwardResponse) {
 		b, err := proto.Marshal(a)
@@ -57,8 +56,8 @@ func FuzzAnswer(f *testing.F) {
 	})
 }
 
-// FuzzRequest has a server answer any bytes. It answers what it was asked, in a message
-// that can be sent and read.
+// FuzzRequest passes arbitrary bytes to the server. The answer must match the request, and survive encoding and
+// decoding.
 func FuzzRequest(f *testing.F) {
 	body, err := etcdmsg.Marshal(numbered(3))
 	if err != nil {

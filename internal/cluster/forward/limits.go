@@ -3,27 +3,24 @@ package forward
 import "github.com/netsy-io/netsy/internal/kv/limit"
 
 const (
-	// MaxRequestBytes bounds one request: the most that etcd's API can be set to take, and as much
-	// room for gRPC's and our own framing as etcd leaves.
+	// MaxRequestBytes limits one request: the largest configurable request size, plus etcd's allowance for framing.
 	MaxRequestBytes = limit.MaxRequestBytes + 512<<10
 
-	// framing bounds what a message has besides the etcd message in it.
+	// framing is the most that a message adds to the etcd message inside it.
 	framing = 64
 
-	// maxWaiting bounds the calls that wait to be sent. It is the Primary's own bound:
-	// behind so many a call would time out anyway.
+	// maxWaiting limits the calls that wait to be sent. It matches the Primary's queue size; a call behind so many
+	// would time out anyway.
 	maxWaiting = 10000
 
-	// maxServed bounds the requests of one stream that are worked on. At the rate that
-	// a Primary commits, these are several batches; what comes beyond waits unread,
-	// which slows the sender down.
+	// maxServed limits the concurrent requests of one stream, and is enough for several batches. Further requests stay
+	// unread, which slows the sender down.
 	maxServed = 4096
 
-	// maxMerged bounds the requests, or the answers, that share a message, but for the last
-	// request and for an answer that is larger by itself. Two dozen ordinary ones fit,
-	// enough to share what a message costs by itself.
+	// maxMerged limits the bytes of requests or answers in one message. The last request, or a single large answer, may
+	// exceed it. Two dozen typical requests fit, enough to amortize the cost of a message.
 	maxMerged = 28 << 10
 
-	// maxErrorText bounds what the text of an error adds to a message.
+	// maxErrorText limits the length of an error's text.
 	maxErrorText = 4096
 )

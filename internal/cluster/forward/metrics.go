@@ -12,7 +12,7 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// Metrics are those of the replica's side.
+// Metrics holds the replica's forwarding metrics.
 type Metrics struct {
 	seconds  *prometheus.HistogramVec // by request
 	failures *prometheus.CounterVec   // by reason
@@ -43,9 +43,8 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	return m
 }
 
-// failures are the ends that say something about the way to the Primary. What the
-// Primary answers to the request itself, such as that a revision was compacted, is
-// none of them.
+// failures lists the errors that count as forwarding failures. Ordinary results, such as a compacted revision, don't
+// count.
 var failures = []struct {
 	err    error
 	reason string
@@ -58,7 +57,7 @@ var failures = []struct {
 	{context.DeadlineExceeded, "too_late"},
 }
 
-// observe notes how a request ended that was made at begun.
+// observe records the result of a request that started at begun.
 func (m *Metrics) observe(req *pb.ForwardRequest, begun time.Time, err error) {
 	if err == nil {
 		m.seconds.WithLabelValues(requestName(req)).Observe(time.Since(begun).Seconds())

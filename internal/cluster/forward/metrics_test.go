@@ -44,7 +44,7 @@ func TestMetrics(t *testing.T) {
 	})
 }
 
-// What several errors at once are counted as, and what isn't counted.
+// An error that wraps several sentinels counts under one reason, and ordinary errors don't count.
 func TestFailureReasons(t *testing.T) {
 	for want, err := range map[string]error{
 		"unknown_outcome": fmt.Errorf("%w: %w", primary.ErrUnknownOutcome, primary.ErrNotPrimary),

@@ -11,29 +11,27 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// questionTimeout bounds one question: longer than a Primary needs to read
-// cluster.json when it has no lease, and short enough that those who wait behind it
-// can still ask the next Primary.
-const questionTimeout = 5 * time.Second
+// readIndexTimeout bounds one read index request. It is long enough for a Primary without a lease to read cluster.json,
+// and short enough that waiting reads can still try the next Primary.
+const readIndexTimeout = 5 * time.Second
 
-// ReadIndex is how far a copy must have come for its reads to be current.
+// ReadIndex is the state that a replica must reach before it serves a linearizable read.
 type ReadIndex struct {
-	Revision   record.Revision // is committed
-	Compaction record.Revision // reads below it are refused; 0: none yet
+	Revision   record.Revision // the committed revision
+	Compaction record.Revision // the compaction revision, or 0
 }
 
-// ReadIndex returns where, once this node has come there, reads are current as of
-// some moment after the call. Callers share questions; primary.ErrNotPrimary if the
-// Primary gave no answer.
+// ReadIndex returns the Primary's read index as of some moment during the call. Concurrent callers share requests. It
+// returns primary.ErrNotPrimary if the Primary doesn't answer.
 func (c *Client) ReadIndex(ctx context.Context) (ReadIndex, error) {
 	return c.reads.Answer(ctx, c.over, unanswered(false, false, errClosed))
 }
 
-// askReadIndex asks the Primary, once.
+// askReadIndex sends one read index request.
 func (c *Client) askReadIndex(ctx context.Context) (ReadIndex, error) {
-	ctx, cancel := context.WithTimeout(ctx, questionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, readIndexTimeout)
 	defer cancel()
-	ctx = auth.WithCaller(ctx, auth.Trusted) // one question serves the reads of many clients
+	ctx = auth.WithCaller(ctx, auth.Trusted) // one request serves the reads of many clients
 	resp, err := c.ask(ctx, false, &pb.ForwardRequest{Request: &pb.ForwardRequest_ReadIndex{ReadIndex: &pb.ReadIndexRequest{}}})
 	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 		return ReadIndex{}, unanswered(false, true, err)

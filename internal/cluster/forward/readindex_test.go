@@ -34,13 +34,13 @@ func (s *scriptedStream) answerRead(i int, rev int64) {
 	synctest.Wait()
 }
 
-// A caller must never be answered by a question that was sent before it asked.
+// A caller must never get the result of a request that was sent before its call.
 func TestReadIndexJoinsOnlyUnsentQuestions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScriptedStream(-1)
 		c := newClient(&scriptedPeer{streams: []*scriptedStream{s}})
 		defer c.Close()
-		first := readIndex(t.Context(), c, 1) // its question is out
+		first := readIndex(t.Context(), c, 1) // its request is in flight
 		late := readIndex(t.Context(), c, 3)
 		if n := len(s.requests()); n != 1 {
 			t.Fatalf("%d questions are out, want 1 at a time", n)
@@ -55,7 +55,7 @@ func TestReadIndexJoinsOnlyUnsentQuestions(t *testing.T) {
 		default:
 		}
 		s.answerRead(1, 9)
-		for range 3 { // they share the second question
+		for range 3 { // they share the second request
 			if a := <-late; a.err != nil || a.rev != 9 {
 				t.Fatal(a)
 			}
@@ -66,7 +66,7 @@ func TestReadIndexJoinsOnlyUnsentQuestions(t *testing.T) {
 	})
 }
 
-// A question without an answer ends; those behind it are asked.
+// An unanswered request times out, and the next one is sent.
 func TestReadIndexWithoutAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScriptedStream(-1)
@@ -80,12 +80,12 @@ func TestReadIndexWithoutAnswer(t *testing.T) {
 		if a := <-gone; !errors.Is(a.err, context.Canceled) {
 			t.Fatal(a)
 		}
-		time.Sleep(questionTimeout)
+		time.Sleep(readIndexTimeout)
 		synctest.Wait()
 		if a := <-first; !errors.Is(a.err, primary.ErrNotPrimary) {
 			t.Fatal(a)
 		}
-		s.answerRead(0, 7) // too late: nobody may take it for the second question's
+		s.answerRead(0, 7) // the late answer must not be used for the second request
 		s.answerRead(1, 9)
 		if a := <-behind; a.err != nil || a.rev != 9 {
 			t.Fatal(a)

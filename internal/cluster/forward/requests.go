@@ -14,38 +14,38 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Txn has the Primary evaluate and commit a transaction that was validated here.
+// Txn forwards a transaction, which the caller must have validated.
 func (c *Client) Txn(ctx context.Context, req *etcdpb.TxnRequest) (*etcdpb.TxnResponse, error) {
 	return forward(ctx, c, true, req, &etcdpb.TxnResponse{}, func(b []byte) *pb.ForwardRequest { return &pb.ForwardRequest{Request: &pb.ForwardRequest_Txn{Txn: b}} })
 }
 
-// Put has the Primary commit a put.
+// Put forwards a put.
 func (c *Client) Put(ctx context.Context, req *etcdpb.PutRequest) (*etcdpb.PutResponse, error) {
 	return forward(ctx, c, true, req, &etcdpb.PutResponse{}, func(b []byte) *pb.ForwardRequest { return &pb.ForwardRequest{Request: &pb.ForwardRequest_Put{Put: b}} })
 }
 
-// DeleteRange has the Primary delete a key or a range of keys.
+// DeleteRange forwards the deletion of a key or a range of keys.
 func (c *Client) DeleteRange(ctx context.Context, req *etcdpb.DeleteRangeRequest) (*etcdpb.DeleteRangeResponse, error) {
 	return forward(ctx, c, true, req, &etcdpb.DeleteRangeResponse{}, func(b []byte) *pb.ForwardRequest {
 		return &pb.ForwardRequest{Request: &pb.ForwardRequest_DeleteRange{DeleteRange: b}}
 	})
 }
 
-// GrantLease has the Primary make a lease with a record.
+// GrantLease forwards the grant of a lease with a record.
 func (c *Client) GrantLease(ctx context.Context, req *etcdpb.LeaseGrantRequest) (*etcdpb.LeaseGrantResponse, error) {
 	return forward(ctx, c, true, req, &etcdpb.LeaseGrantResponse{}, func(b []byte) *pb.ForwardRequest {
 		return &pb.ForwardRequest{Request: &pb.ForwardRequest_LeaseGrant{LeaseGrant: b}}
 	})
 }
 
-// RevokeLease has the Primary end a lease.
+// RevokeLease forwards the revocation of a lease.
 func (c *Client) RevokeLease(ctx context.Context, req *etcdpb.LeaseRevokeRequest) (*etcdpb.LeaseRevokeResponse, error) {
 	return forward(ctx, c, true, req, &etcdpb.LeaseRevokeResponse{}, func(b []byte) *pb.ForwardRequest {
 		return &pb.ForwardRequest{Request: &pb.ForwardRequest_LeaseRevoke{LeaseRevoke: b}}
 	})
 }
 
-// KeepLease has the Primary renew a lease. To do it twice does no harm.
+// KeepLease forwards the renewal of a lease. It is safe to repeat.
 func (c *Client) KeepLease(ctx context.Context, req *etcdpb.LeaseKeepAliveRequest) (*etcdpb.LeaseKeepAliveResponse, error) {
 	return forward(ctx, c, false, req, &etcdpb.LeaseKeepAliveResponse{}, func(b []byte) *pb.ForwardRequest {
 		return &pb.ForwardRequest{Request: &pb.ForwardRequest_LeaseKeepAlive{LeaseKeepAlive: b}}
@@ -59,14 +59,14 @@ func (c *Client) LeaseTerms(ctx context.Context, req *etcdpb.LeaseTimeToLiveRequ
 	})
 }
 
-// Leases asks the Primary for the leases there are.
+// Leases lists the Primary's leases.
 func (c *Client) Leases(ctx context.Context, req *etcdpb.LeaseLeasesRequest) (*etcdpb.LeaseLeasesResponse, error) {
 	return forward(ctx, c, false, req, &etcdpb.LeaseLeasesResponse{}, func(b []byte) *pb.ForwardRequest {
 		return &pb.ForwardRequest{Request: &pb.ForwardRequest_Leases{Leases: b}}
 	})
 }
 
-// Administer has the Primary do what an administrator asks.
+// Administer forwards an auth or alarm request.
 func (c *Client) Administer(ctx context.Context, req *etcdpb.InternalRaftRequest) (record.Revision, error) {
 	b, err := encode(req)
 	if err != nil {
@@ -80,7 +80,7 @@ func (c *Client) Administer(ctx context.Context, req *etcdpb.InternalRaftRequest
 	return rev, asUnknown(err)
 }
 
-// Compact has the Primary make rev the compaction revision.
+// Compact forwards a compaction at rev.
 func (c *Client) Compact(ctx context.Context, rev record.Revision) error {
 	resp, err := c.ask(ctx, true, &pb.ForwardRequest{Request: &pb.ForwardRequest_Compact{Compact: int64(rev)}})
 	if err != nil {
@@ -93,8 +93,7 @@ func (c *Client) Compact(ctx context.Context, rev record.Revision) error {
 	return asUnknown(err)
 }
 
-// LeaseGrant has the Primary make a lease. Nothing is stored by it, so an answer that
-// got lost does no harm.
+// LeaseGrant forwards the grant of a lease without a record. It stores nothing, so it is safe to repeat.
 func (c *Client) LeaseGrant(ctx context.Context, ttl int64) (id, granted int64, err error) {
 	resp, err := c.ask(ctx, false, &pb.ForwardRequest{Request: &pb.ForwardRequest_LeaseTtl{LeaseTtl: ttl}})
 	if err != nil {
@@ -103,7 +102,7 @@ func (c *Client) LeaseGrant(ctx context.Context, ttl int64) (id, granted int64, 
 	return decodeLease(resp)
 }
 
-// forward forwards a request, and reads its response into resp. write: it changes something.
+// forward sends req, and decodes the response into resp. write is true if the request isn't safe to repeat.
 func forward[Req etcdmsg.Message, Resp etcdmsg.Message](ctx context.Context, c *Client, write bool, req Req, resp Resp, in func([]byte) *pb.ForwardRequest) (none Resp, _ error) {
 	b, err := encode(req)
 	if err != nil {
@@ -121,7 +120,7 @@ func forward[Req etcdmsg.Message, Resp etcdmsg.Message](ctx context.Context, c *
 	return resp, nil
 }
 
-// encode refuses what is too large here: gRPC's refusal would end the stream, for all.
+// encode marshals req. It rejects oversized requests itself, because gRPC would end the shared stream.
 func encode(req etcdmsg.Message) ([]byte, error) {
 	if etcdmsg.Size(req) > MaxRequestBytes-framing {
 		return nil, rpctypes.ErrGRPCRequestTooLarge
@@ -129,11 +128,10 @@ func encode(req etcdmsg.Message) ([]byte, error) {
 	return etcdmsg.Marshal(req)
 }
 
-// errBadAnswer: the Primary answered something that can't be an answer to what was
-// asked. It says nothing about whether that was done.
+// errBadAnswer means that the Primary's answer doesn't match the request, which may or may not have been executed.
 var errBadAnswer = errors.New("forward: the Primary's answer can't be read")
 
-// asUnknown makes a bad answer to a write what it means.
+// asUnknown converts a bad answer to a write into ErrUnknownOutcome.
 func asUnknown(err error) error {
 	if errors.Is(err, errBadAnswer) {
 		return fmt.Errorf("%w: %w", primary.ErrUnknownOutcome, err)

@@ -49,7 +49,7 @@ type scriptedStream struct {
 	header    metadata.MD
 	headerErr error
 	refused   bool // ends without a header
-	silent    bool // never sends one
+	silent    bool // never sends a header
 	holdAt    int
 
 	mu      sync.Mutex
@@ -139,8 +139,7 @@ func answerTo(t *testing.T, req *pb.ForwardRequest) *pb.ForwardResponse {
 	return a
 }
 
-// ask sends the i-th request: a write if write is set, otherwise a question. The answer
-// must be its own.
+// asking sends the i-th request, a write or a query, and checks that it gets the matching answer.
 func asking(ctx context.Context, c *Client, write bool, i int) error {
 	if !write {
 		id, _, err := c.LeaseGrant(ctx, int64(i+1))
@@ -161,8 +160,8 @@ func numbered(i int) *etcdpb.TxnRequest {
 		Target: etcdpb.Compare_CREATE, TargetUnion: &etcdpb.Compare_CreateRevision{CreateRevision: int64(i + 1)}}}}
 }
 
-// TestRuleAtEveryBreak breaks a stream that carries four calls, each a write or a
-// question, after every number of them was sent, with every subset of those answered.
+// TestRuleAtEveryBreak breaks a stream that carries four calls. It covers every mix of writes and queries, every number
+// of sent calls, and every subset of answered ones.
 func TestRuleAtEveryBreak(t *testing.T) {
 	const calls = 4
 	for sent := 0; sent <= calls; sent++ {
@@ -198,7 +197,7 @@ func breakAt(t *testing.T, calls, sent, answered, writes int) {
 	close(s.broken)
 	for i := range calls {
 		err := <-errs[i]
-		handed := i <= sent // the one whose sending failed, too
+		handed := i <= sent // includes the call whose Send failed
 		var want error
 		switch {
 		case i < sent && bit(answered, i):
@@ -217,10 +216,10 @@ func breakAt(t *testing.T, calls, sent, answered, writes int) {
 	worksAgain(t, c, next)
 }
 
-// worksAgain: the next call opens the next stream.
+// worksAgain checks that the next call opens a new stream.
 func worksAgain(t *testing.T, c *Client, next *scriptedStream) {
 	t.Helper()
-	synctest.Wait() // what was queued is refused by then
+	synctest.Wait() // let the queued calls fail first
 	err := make(chan error, 1)
 	go func() { err <- asking(t.Context(), c, true, 8) }()
 	synctest.Wait()
@@ -233,7 +232,7 @@ func worksAgain(t *testing.T, c *Client, next *scriptedStream) {
 	}
 }
 
-// What waits for a stream that doesn't open was certainly not sent.
+// Calls that wait for a stream that fails to open were certainly not sent.
 func TestStreamNotOpened(t *testing.T) {
 	for name, s := range map[string]*scriptedStream{
 		"error":   {openErr: errCut},

@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Primary is who does what is asked: the active term of this node.
+// Primary executes forwarded requests. This node's active term implements it.
 type Primary interface {
 	Txn(context.Context, *etcdpb.TxnRequest) (*etcdpb.TxnResponse, error)
 	Put(context.Context, *etcdpb.PutRequest) (*etcdpb.PutResponse, error)
@@ -28,24 +28,23 @@ type Primary interface {
 	Leases(context.Context, *etcdpb.LeaseLeasesRequest) (*etcdpb.LeaseLeasesResponse, error)
 	Administer(context.Context, *etcdpb.InternalRaftRequest) (record.Revision, error)
 	Compact(context.Context, record.Revision) error
-	// ReadIndex returns what is committed and compacted as of some moment after the call.
+	// ReadIndex returns the committed and compaction revisions as of some moment during the call.
 	ReadIndex(context.Context) (ReadIndex, error)
 }
 
-// PrimaryFunc returns the active term of this very node, or primary.ErrNotPrimary: a
-// request is never forwarded a second time.
+// PrimaryFunc returns this node's own active term, or primary.ErrNotPrimary. A request is never forwarded twice.
 type PrimaryFunc func(context.Context) (Primary, error)
 
-// Serve answers the requests on stream, each in a goroutine of its own, until the
-// stream ends. What a request proposed by then goes on without it.
+// Serve answers the requests on stream concurrently, until the stream ends. Writes that were proposed by then may still
+// commit.
 func Serve(stream pb.Peer_ForwardServer, primaryOf PrimaryFunc) error {
-	// The client waits for it: from here on what it sends may be done.
+	// The client sends no request until it has received this header.
 	if err := stream.SendHeader(metadata.Pairs(severalKey, "1")); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
-	answers := make(chan *pb.ForwardResponse, maxServed) // so that nobody who has an answer waits for the network
+	answers := make(chan *pb.ForwardResponse, maxServed) // buffered, so that workers don't wait for the network
 	sent := make(chan error, 1)
 	asker, _ := metadata.FromIncomingContext(stream.Context())
 	several := len(asker.Get(severalKey)) > 0
@@ -62,11 +61,10 @@ func Serve(stream pb.Peer_ForwardServer, primaryOf PrimaryFunc) error {
 	return errors.Join(err, <-sent)
 }
 
-// idleServers is how many goroutines that have served a request wait for the next: their stacks have grown already.
+// idleServers is the number of idle workers kept for reuse, which saves growing new stacks.
 const idleServers = 64
 
-// serveRequests runs serve for each request, all at the same time. It returns nil once the
-// client will send no more.
+// serveRequests runs serve concurrently for each request. It returns nil when the client closes its side of the stream.
 func serveRequests(ctx context.Context, stream pb.Peer_ForwardServer, requests *sync.WaitGroup, serve func(*pb.ForwardRequest)) error {
 	free, idle, next := make(chan struct{}, maxServed), make(chan struct{}, idleServers), make(chan *pb.ForwardRequest)
 	defer close(next)
@@ -84,7 +82,7 @@ func serveRequests(ctx context.Context, stream pb.Peer_ForwardServer, requests *
 		requests.Go(func() {
 			for ok := true; ok; {
 				serve(req)
-				req = nil // it may be large
+				req = nil // don't retain a large request while idle
 				<-free
 				select {
 				case idle <- struct{}{}:
@@ -116,8 +114,8 @@ func serveRequests(ctx context.Context, stream pb.Peer_ForwardServer, requests *
 	}
 }
 
-// sendAnswers sends until answers is closed; several: what waits shares a message. After an
-// error, which ends the stream, it only takes them.
+// sendAnswers sends answers until the channel is closed. If several is set, queued answers share a message. After a
+// send error it only drains the channel.
 func sendAnswers(stream pb.Peer_ForwardServer, answers <-chan *pb.ForwardResponse, several bool) (err error) {
 	for a := range answers {
 		for a != nil {
@@ -134,9 +132,9 @@ func sendAnswers(stream pb.Peer_ForwardServer, answers <-chan *pb.ForwardRespons
 	return err
 }
 
-// merge adds answers that wait to msg, and returns the one that didn't fit, if one didn't.
+// merge adds queued answers to msg. It returns the first one that doesn't fit, or nil.
 func merge(msg *pb.ForwardResponse, answers <-chan *pb.ForwardResponse) *pb.ForwardResponse {
-	runtime.Gosched() // a commit answers a whole batch: the others' answers come first
+	runtime.Gosched() // a commit answers a whole batch, so let the other workers queue their answers
 	for size := proto.Size(msg); size < maxMerged; {
 		select {
 		case a, ok := <-answers:

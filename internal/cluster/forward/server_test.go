@@ -26,7 +26,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// fakePrimary answers at once with what it was asked, unless told otherwise.
+// fakePrimary echoes each request, unless a hook overrides that.
 type fakePrimary struct {
 	txn  func(context.Context, *etcdpb.TxnRequest) (*etcdpb.TxnResponse, error)
 	read func(context.Context) (record.Revision, error)
@@ -99,7 +99,7 @@ func (p *fakePrimary) ReadIndex(ctx context.Context) (ReadIndex, error) {
 type server struct {
 	pb.UnimplementedPeerServer
 	primaryOf PrimaryFunc
-	ended     chan error // what Serve returned
+	ended     chan error // the result of Serve
 
 	grpc *grpc.Server
 	addr string
@@ -156,8 +156,8 @@ func dialPeer(tb testing.TB, addr string, opts ...grpc.DialOption) pb.PeerClient
 	return pb.NewPeerClient(conn)
 }
 
-// dialOpen returns a client whose stream is open: on a busy machine that may take more than openTimeout,
-// and then calls fail that a test waits for.
+// dialOpen returns a client whose stream is already open. On a busy machine opening may exceed openTimeout, which would
+// fail the test's own calls.
 func dialOpen(t *testing.T, addr string) *Client {
 	t.Helper()
 	c := dial(t, addr)
@@ -225,7 +225,7 @@ func TestEveryRequest(t *testing.T) {
 	}
 }
 
-// Requests are worked on side by side, and each caller gets its own answer.
+// Requests run concurrently, and each caller gets its own answer.
 func TestManyCallers(t *testing.T) {
 	const callers = 200
 	var all sync.WaitGroup
@@ -247,7 +247,7 @@ func TestManyCallers(t *testing.T) {
 	g.Wait()
 }
 
-// A node that isn't Primary says so for each request, and the stream goes on.
+// A node that isn't Primary rejects each request, but keeps the stream open.
 func TestNotPrimary(t *testing.T) {
 	var mu sync.Mutex
 	var term Primary
@@ -278,8 +278,8 @@ func TestNotPrimary(t *testing.T) {
 	}
 }
 
-// A Primary that is killed leaves writes in doubt and questions to be asked again; once
-// it is back, so is the client. What ran for the stream is told.
+// When the Primary is killed, its handlers are cancelled, writes have an unknown outcome, and queries may be retried.
+// The client recovers when the Primary returns.
 func TestServerKilled(t *testing.T) {
 	began, ended := make(chan struct{}, 2), make(chan error, 2)
 	p := &fakePrimary{
@@ -319,7 +319,7 @@ func TestServerKilled(t *testing.T) {
 		t.Errorf("nobody listens, so nothing was sent: %v", err)
 	}
 	serveAt(t, s.addr, withPrimary(&fakePrimary{}))
-	for { // gRPC connects again in its own time
+	for { // gRPC reconnects after a backoff
 		err := asking(t.Context(), c, true, 0)
 		if err == nil {
 			return
@@ -347,7 +347,7 @@ func (c slowConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// The replica turns away with a write under way, and the busy Primary exits as soon as the stream has ended.
+// The replica closes its client with a write in flight, and the busy Primary exits as soon as the stream has ended.
 func TestStoppingPrimaryLosesNoAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, asked := bufconn.Listen(1<<16), make(chan struct{})
@@ -370,7 +370,7 @@ func TestStoppingPrimaryLosesNoAnswer(t *testing.T) {
 	})
 }
 
-// A server that doesn't take the stream has seen nothing.
+// A server that rejects the stream has seen no request.
 func TestRefusedStream(t *testing.T) {
 	s := serveAt(t, "127.0.0.1:0", nil, grpc.StreamInterceptor(
 		func(any, grpc.ServerStream, *grpc.StreamServerInfo, grpc.StreamHandler) error {
@@ -406,7 +406,7 @@ func TestTimeoutEndsTheWork(t *testing.T) {
 	})
 }
 
-// When so many are worked on, the next wait unread, and nothing is lost.
+// Requests beyond maxServed stay unread, and none is lost.
 func TestServerReadsNoMoreThanItServes(t *testing.T) {
 	release, working := make(chan struct{}), make(chan struct{}, 2*maxServed)
 	p := &fakePrimary{txn: func(ctx context.Context, req *etcdpb.TxnRequest) (*etcdpb.TxnResponse, error) {
@@ -429,13 +429,13 @@ func TestServerReadsNoMoreThanItServes(t *testing.T) {
 	select {
 	case <-working:
 		t.Error("more requests are worked on than may be")
-	case <-time.After(20 * time.Millisecond): // only a wrong server could use the time
+	case <-time.After(20 * time.Millisecond): // give a faulty server time to exceed the limit
 	}
 	close(release)
 	g.Wait()
 }
 
-// A response that can't be sent leaves the outcome open, for its own caller only.
+// An oversized response gives its caller an unknown outcome, and doesn't affect other callers.
 func TestTooLargeResponse(t *testing.T) {
 	p := &fakePrimary{txn: func(_ context.Context, req *etcdpb.TxnRequest) (*etcdpb.TxnResponse, error) {
 		if n := req.Compare[0].GetCreateRevision(); n > 100 {
@@ -498,7 +498,7 @@ func TestHalfClosed(t *testing.T) {
 	if a, err := stream.Recv(); err != nil || a.Id != 2 {
 		t.Fatal(a, err)
 	}
-	time.Sleep(10 * time.Millisecond) // a wrong server has given up the rest by then
+	time.Sleep(10 * time.Millisecond) // give a faulty server time to cancel the request
 	close(release)
 	if a, err := stream.Recv(); err != nil || a.GetReadIndex().GetRevision() != 7 {
 		t.Fatal(a, err)
@@ -508,7 +508,7 @@ func TestHalfClosed(t *testing.T) {
 	}
 }
 
-// Requests that can't be read, or whose time is over, were certainly not done.
+// Undecodable and expired requests are certainly not executed.
 func TestBadRequests(t *testing.T) {
 	for _, req := range []*pb.ForwardRequest{
 		{},
@@ -517,7 +517,7 @@ func TestBadRequests(t *testing.T) {
 		{Request: &pb.ForwardRequest_DeleteRange{DeleteRange: []byte{0xff}}},
 		{TimeoutNanos: -1, Request: &pb.ForwardRequest_Compact{Compact: 3}},
 	} {
-		a := answer(t.Context(), req, withPrimary(struct{ Primary }{})) // asking it anything panics
+		a := answer(t.Context(), req, withPrimary(struct{ Primary }{})) // every method panics
 		if k := a.GetError().GetKind(); a.GetError() == nil || k == pb.ForwardError_KIND_UNKNOWN_OUTCOME {
 			t.Errorf("%v: %v", req, a)
 		}
@@ -531,7 +531,7 @@ func TestBadRequests(t *testing.T) {
 	}
 }
 
-// timelessPrimary's time is over whenever it is asked.
+// timelessPrimary fails with a timeout.
 type timelessPrimary struct{ fakePrimary }
 
 func (*timelessPrimary) Txn(context.Context, *etcdpb.TxnRequest) (*etcdpb.TxnResponse, error) {
@@ -553,7 +553,7 @@ func (*timelessPrimary) ReadIndex(context.Context) (ReadIndex, error) {
 	return ReadIndex{}, context.DeadlineExceeded
 }
 
-// A proposal goes on when its asker's time ends.
+// A proposal may still commit after its caller's deadline.
 func TestProposalsGoOnWithoutTheirAskers(t *testing.T) {
 	unknown, again := pb.ForwardError_KIND_UNKNOWN_OUTCOME, pb.ForwardError_KIND_NOT_PRIMARY
 	for _, c := range []struct {

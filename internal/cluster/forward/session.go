@@ -15,18 +15,19 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// openTimeout bounds the wait for the Primary's first word on a new stream. It is
-// shorter than any client's patience, so that callers can go to another Primary.
+// openTimeout bounds the wait for the Primary's header on a new stream. It is shorter than clients' timeouts, so that
+// callers can try another Primary.
 const openTimeout = 3 * time.Second
 
-// A closed client still hears answers for a while, so that their outcome is known. That holds up following the next Primary.
+// A closed client keeps receiving for a short time, so that fewer writes end with an unknown outcome. This delays
+// following the next Primary.
 const (
 	lingerFor       = 100 * time.Millisecond // the Primary may be gone
 	lingerAfterTerm = time.Second            // the Primary has announced the end of its term, so its answers are on their way
 )
 
-// severalKey is in the metadata by which each side says, as the stream opens, that it takes several
-// requests or answers in a message. Versions that don't are sent one at a time.
+// severalKey is the metadata key with which each side announces that it accepts several requests or answers per
+// message. Earlier versions get one at a time.
 const severalKey = "netsy-forward-several"
 
 type stream = grpc.BidiStreamingClient[pb.ForwardRequest, pb.ForwardResponse]
@@ -36,23 +37,23 @@ type stream = grpc.BidiStreamingClient[pb.ForwardRequest, pb.ForwardResponse]
 type session struct {
 	stream  stream
 	cancel  context.CancelFunc // ends the stream
-	seq     uint64             // of the last request
-	several bool               // the Primary takes several requests in a message
-	heard   chan struct{}      // of capacity 1; signalled after each message of answers
+	seq     uint64             // id of the last request
+	several bool               // the Primary accepts several requests per message
+	heard   chan struct{}      // signalled after each message of answers; capacity 1
 
 	mu      sync.Mutex
 	waiting map[uint64]*call // handed to the stream and not answered
 }
 
 var (
-	errNotOpened  = errors.New("forward: the stream ended before the Primary took it")
-	errNotInTime  = fmt.Errorf("forward: the Primary did not take the stream within %v", openTimeout)
-	errUnasked    = errors.New("forward: the Primary answered what was not asked")
+	errNotOpened  = errors.New("forward: the stream ended before the Primary accepted it")
+	errNotInTime  = fmt.Errorf("forward: the Primary did not accept the stream within %v", openTimeout)
+	errUnasked    = errors.New("forward: the Primary answered an unknown request")
 	errNoResponse = errors.New("forward: the Primary ended the stream")
 )
 
-// open opens a stream and waits until the Primary has taken it: what breaks before
-// that is certain not to have carried anything. Once it is open, ctx has no power over it.
+// open opens a stream and waits until the Primary has accepted it, so a failure here means that no request was sent.
+// ctx applies only to opening.
 func open(ctx context.Context, peer pb.PeerClient) (*session, error) {
 	closing := ctx
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(closing))
@@ -63,7 +64,7 @@ func open(ctx context.Context, peer pb.PeerClient) (*session, error) {
 	s, err := peer.Forward(metadata.AppendToOutgoingContext(ctx, severalKey, "1"))
 	var header metadata.MD
 	if err == nil {
-		header, err = taken(s)
+		header, err = awaitHeader(s)
 	}
 	if err == nil && !t.Stop() {
 		err = errNotInTime
@@ -81,9 +82,9 @@ func open(ctx context.Context, peer pb.PeerClient) (*session, error) {
 	}, nil
 }
 
-// taken waits for the header that Serve sends first. gRPC returns neither header nor
-// error for a stream that was refused.
-func taken(s stream) (metadata.MD, error) {
+// awaitHeader waits for the header that Serve sends first. gRPC returns neither header nor error for a stream that was
+// refused.
+func awaitHeader(s stream) (metadata.MD, error) {
 	header, err := s.Header()
 	if err != nil || header != nil {
 		return header, err
@@ -94,9 +95,8 @@ func taken(s stream) (metadata.MD, error) {
 	return nil, errNotOpened
 }
 
-// run sends first and then what is in queue, until the stream breaks or ctx ends; it says
-// why. When ctx ends, it still hears answers, but not for long. Everything handed to the
-// stream has then been answered, one way or the other.
+// run sends first and then the queued calls, until the stream breaks or ctx ends, and returns the reason. After ctx
+// ends it keeps receiving briefly. When it returns, every call handed to the stream has been answered or failed.
 func (s *session) run(ctx context.Context, first *call, queue <-chan *call) error {
 	broken := make(chan struct{})
 	var received error
@@ -104,7 +104,7 @@ func (s *session) run(ctx context.Context, first *call, queue <-chan *call) erro
 		defer close(broken)
 		received = s.receive()
 	}()
-	defer context.AfterFunc(ctx, func() { // whatever hangs
+	defer context.AfterFunc(ctx, func() { // bounds both lingering and a blocked Send
 		d := lingerFor
 		if errors.Is(context.Cause(ctx), errTermOver) {
 			d = lingerAfterTerm
@@ -152,7 +152,7 @@ func (s *session) send(ctx context.Context, k *call, queue <-chan *call, broken 
 			return errClosed
 		case k = <-queue:
 		}
-		select { // what comes after the end was never sent, and is spared the doubt
+		select { // don't send after the end, so that this call's outcome is known
 		case <-broken:
 			k.fail(false, errNoResponse)
 			return nil
@@ -164,11 +164,10 @@ func (s *session) send(ctx context.Context, k *call, queue <-chan *call, broken 
 	}
 }
 
-// hand hands k to the stream, and what waits behind it, as much as fits into a message. It leaves out
-// what nobody waits for any more.
+// hand sends k, and as many queued calls as fit into the message. It skips cancelled calls.
 func (s *session) hand(k *call, queue <-chan *call) error {
 	if s.several {
-		runtime.Gosched() // who is about to queue a request does so first: the answers of a batch come together, and so do the next requests
+		runtime.Gosched() // clients that were answered together write again together, so let them queue their requests
 	}
 	var msg *pb.ForwardRequest
 	for size := 0; k != nil; k = s.another(queue, size) {
@@ -193,7 +192,7 @@ func (s *session) hand(k *call, queue <-chan *call) error {
 	return s.stream.Send(msg)
 }
 
-// another is a call that can share a message with size bytes of others; nil: there is none.
+// another returns a queued call that may join a message of size bytes, or nil.
 func (s *session) another(queue <-chan *call, size int) *call {
 	if !s.several || size >= maxMerged {
 		return nil
@@ -206,9 +205,8 @@ func (s *session) another(queue <-chan *call, size int) *call {
 	}
 }
 
-// receive hands answers to those who wait, until the stream ends. Askers that have
-// gone stay in waiting until their answer comes, so an answer that nobody waits for is
-// one to a question that was never asked.
+// receive delivers answers until the stream ends. Cancelled calls stay in s.waiting until their answer arrives, so an
+// unknown id is always a protocol error.
 func (s *session) receive() error {
 	for {
 		resp, err := s.stream.Recv()
@@ -240,7 +238,7 @@ func (s *session) answered(a *pb.ForwardResponse) error {
 	return nil
 }
 
-// awaits says whether anything handed to the stream has no answer yet.
+// awaits reports whether any sent call is still unanswered.
 func (s *session) awaits() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

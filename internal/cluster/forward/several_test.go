@@ -13,8 +13,8 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// What waits while a message is being sent goes with the next one, if the Primary takes several
-// requests in one. Each caller has its own answer, and if there is none its own doubt.
+// Calls that queue up during a send share the next message, if the Primary supports that. Each caller still gets its
+// own answer or error.
 func TestWaitingCallsShareAMessage(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -69,7 +69,7 @@ func TestWaitingCallsShareAMessage(t *testing.T) {
 	}
 }
 
-// sentAnswers keeps what is sent: the ids in each message.
+// sentAnswers records the ids in each sent message.
 type sentAnswers struct {
 	pb.Peer_ForwardServer
 	ids [][]uint64
@@ -84,7 +84,7 @@ func (s *sentAnswers) Send(a *pb.ForwardResponse) error {
 	return nil
 }
 
-// Answers that wait share a message, as far as they fit, with a replica that takes that.
+// Queued answers share a message up to the size limit, if the replica supports that.
 func TestWaitingAnswersShareAMessage(t *testing.T) {
 	for _, c := range []struct {
 		sizes   []int
@@ -109,7 +109,7 @@ func TestWaitingAnswersShareAMessage(t *testing.T) {
 	}
 }
 
-// Each side tells the other, and what came in one message is worked on side by side.
+// Both sides announce support, and the requests of one message run concurrently.
 func TestSeveralOverTheWire(t *testing.T) {
 	s := serveAt(t, "127.0.0.1:0", withPrimary(&fakePrimary{}))
 	stream, err := dialPeer(t, s.addr).Forward(t.Context())
@@ -127,7 +127,7 @@ func TestSeveralOverTheWire(t *testing.T) {
 		t.Fatal(err)
 	}
 	seen := map[uint64]bool{}
-	for range 10 { // a replica that doesn't say that it takes several answers gets them one by one
+	for range 10 { // a replica that doesn't announce support gets one answer per message
 		a, err := stream.Recv()
 		if err != nil || len(a.More) > 0 || seen[a.Id] || a.GetLease().GetId() != int64(a.Id) {
 			t.Fatal(a, err)

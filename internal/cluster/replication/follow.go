@@ -217,7 +217,7 @@ func (r *replica) receive(ctx context.Context) error {
 		}
 		a := msg.GetAppend()
 		if a == nil {
-			return fmt.Errorf("%w: anything but records after the agreement", ErrProtocol)
+			return fmt.Errorf("%w: expected records after the agreement", ErrProtocol)
 		}
 		e, err := decode(a.Records)
 		if err != nil {

@@ -15,10 +15,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Metrics of both sides of the follow stream. They are meant to be seen while the node has
-// the side's role: see package rolemetrics.
+// Metrics holds the metrics of both sides of the follow stream. Each side's should be exported only while the node has
+// that role; see metric.Role.
 type Metrics struct {
-	feed atomic.Pointer[Feed] // of the term; nil: none
+	feed atomic.Pointer[Feed] // nil between terms
 
 	followers     prometheus.Gauge
 	streamsServed prometheus.Counter
@@ -28,7 +28,7 @@ type Metrics struct {
 	sentRing      prometheus.Counter
 	sentStore     prometheus.Counter
 
-	following *metric.Role // a Primary, over a stream: only then is lag known
+	following *metric.Role // active while a stream is open, because lag is unknown otherwise
 	inSync    prometheus.Gauge
 	lag       prometheus.Gauge
 	lastAck   prometheus.Gauge
@@ -37,8 +37,7 @@ type Metrics struct {
 	streams   *prometheus.CounterVec
 }
 
-// NewMetrics makes the metrics and registers the Primary's with primary and the replica's
-// with replica; nil: not.
+// NewMetrics registers each side's metrics with its registerer, which may be nil.
 func NewMetrics(primary, replica prometheus.Registerer) *Metrics {
 	following := metric.NewRole(replica)
 	p, r := promauto.With(primary), promauto.With(replica)
@@ -54,7 +53,7 @@ func NewMetrics(primary, replica prometheus.Registerer) *Metrics {
 		followers:     gauge(p, "netsy_primary_followers", "Replicas that follow this Primary."),
 		streamsServed: counter(p, "netsy_primary_follow_streams_total", "Follow streams begun by replicas."),
 		acks:          counter(p, "netsy_primary_receipts_total", "Acknowledgements from followers."),
-		rounds:        counter(p, "netsy_primary_rounds_total", "Rounds that asked followers whether the term goes on."),
+		rounds:        counter(p, "netsy_primary_rounds_total", "Rounds that asked followers whether the term is still current."),
 		behind:        counter(p, "netsy_primary_followers_behind_total", "Times that a replica was told to load the object log first."),
 		sentRing:      sent.WithLabelValues("memory"),
 		sentStore:     sent.WithLabelValues("store"),
@@ -65,7 +64,7 @@ func NewMetrics(primary, replica prometheus.Registerer) *Metrics {
 		stored:        counter(r, "netsy_replica_stored_records_total", "Records received from a Primary and stored."),
 		sentAcks:      counter(r, "netsy_replica_receipts_total", "Acknowledgements sent to a Primary."),
 		streams: r.NewCounterVec(prometheus.CounterOpts{Name: "netsy_replica_follow_streams_total",
-			Help: "Streams to a Primary that have ended, by why."}, []string{"reason"}),
+			Help: "Streams to a Primary that have ended, by reason."}, []string{"reason"}),
 	}
 	for _, r := range reasons {
 		m.streams.WithLabelValues(r)
@@ -74,10 +73,10 @@ func NewMetrics(primary, replica prometheus.Registerer) *Metrics {
 	return m
 }
 
-// registerFollowers registers what is looked up when it is asked for. It is of the
-// followers together: a label for each would grow with every node that ever was.
+// registerFollowers registers the gauges that are computed at scrape time. They aggregate over all followers, because a
+// label per node would grow without bound.
 func (m *Metrics) registerFollowers(p promauto.Factory) {
-	gauge := func(name, help string, of func(followersNow) float64) {
+	gauge := func(name, help string, of func(followerSummary) float64) {
 		p.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
 			f := m.feed.Load()
 			if f == nil {
@@ -86,22 +85,22 @@ func (m *Metrics) registerFollowers(p promauto.Factory) {
 			return of(f.now(time.Now()))
 		})
 	}
-	gauge("netsy_primary_followers_healthy", "Replicas that follow this Primary and were heard lately.",
-		func(n followersNow) float64 { return float64(n.healthy) })
+	gauge("netsy_primary_followers_healthy", "Replicas that follow this Primary and have responded recently.",
+		func(n followerSummary) float64 { return float64(n.healthy) })
 	gauge("netsy_primary_follower_receipt_age_seconds", "Time since the last acknowledgement of the quietest follower.",
-		func(n followersNow) float64 { return n.silent.Seconds() })
+		func(n followerSummary) float64 { return n.silent.Seconds() })
 	gauge("netsy_primary_follower_lag_revisions", "Revisions that the slowest follower hasn't stored.",
-		func(n followersNow) float64 { return float64(n.behind) })
+		func(n followerSummary) float64 { return float64(n.behind) })
 }
 
-// followersNow is what is known of the connected followers together.
-type followersNow struct {
+// followerSummary aggregates the state of the connected followers.
+type followerSummary struct {
 	healthy int
-	silent  time.Duration   // the longest
-	behind  record.Revision // the most
+	silent  time.Duration   // the longest silence
+	behind  record.Revision // the largest lag
 }
 
-func (f *Feed) now(at time.Time) (n followersNow) {
+func (f *Feed) now(at time.Time) (n followerSummary) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, c := range f.copies {
@@ -117,7 +116,7 @@ func (f *Feed) now(at time.Time) (n followersNow) {
 	return n
 }
 
-// agreed notes that a replica's stream begins to send records; what it returns, that it ended.
+// agreed records that a replica has begun to follow. Call the returned function when the stream ends.
 func (m *Metrics) agreed() (ended func()) {
 	m.lag.Set(0)
 	m.inSync.Set(1)
@@ -129,7 +128,7 @@ func (m *Metrics) agreed() (ended func()) {
 	}
 }
 
-// reasons are those that a stream ends for.
+// reasons lists the label values for why a stream ended.
 var reasons = []string{"behind", "promised", "conflict", "silent", "stopped", "primary", "error"}
 
 // streamEnded counts the end of a replica's stream under one of a few reasons.

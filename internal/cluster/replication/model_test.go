@@ -16,9 +16,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// cluster is three voters, an object log reduced to what it holds, and an oracle of what
-// is committed. A commit needs the Primary's own copy and one ack; a new term the
-// promises of two nodes, of which the one with the higher tail is Primary.
+// cluster models three voters, an object log, and an oracle of the committed history. A commit needs the Primary's own
+// copy and one ack. A new term needs the promises of two nodes, and the one with the higher tail becomes Primary.
 type cluster struct {
 	t     *testing.T
 	rng   *rand.Rand
@@ -33,7 +32,7 @@ type cluster struct {
 	follows map[*node]*following
 }
 
-// checkShown: what a node has published is the beginning of what is committed.
+// checkShown verifies that every node has published a prefix of the committed history.
 func (c *cluster) checkShown() {
 	c.t.Helper()
 	for _, n := range c.nodes {
@@ -72,7 +71,7 @@ func (c *cluster) election() {
 		c.primary.abdicate()
 	}
 	for n, f := range c.follows {
-		if c.rng.IntN(2) == 0 { // or it finds out by itself
+		if c.rng.IntN(2) == 0 { // otherwise it finds out by itself
 			f.stop()
 			c.checkEnd(n)
 		}
@@ -102,7 +101,7 @@ func (c *cluster) preflight(n *node) {
 	}
 }
 
-// learn: the Primary's first n records are committed. They must go on from what was.
+// learn tells the oracle that the Primary's first n records are committed. They must extend the committed history.
 func (c *cluster) learn(n int) {
 	c.t.Helper()
 	recs := c.primary.records()[:n]
@@ -114,7 +113,7 @@ func (c *cluster) learn(n int) {
 	c.committed = recs
 }
 
-// commit commits what an ack allows.
+// commit commits up to the highest ack.
 func (c *cluster) commit() {
 	c.t.Helper()
 	best := record.Revision(0)
@@ -162,7 +161,7 @@ func (c *cluster) stopFollowing(n *node) {
 	}
 }
 
-// checkEnd: streams end for these reasons only.
+// checkEnd verifies that n's stream ended for an expected reason.
 func (c *cluster) checkEnd(n *node) {
 	c.t.Helper()
 	err := c.follows[n].err
@@ -174,8 +173,8 @@ func (c *cluster) checkEnd(n *node) {
 	c.t.Fatalf("%s: %v", n.id, err)
 }
 
-// TestModel runs random histories of three nodes, elections, lines that break and all,
-// and compares what every copy shows with what was committed, after every step.
+// TestModel runs three nodes through random writes, elections and broken connections. After every step it compares each
+// node's published state with the committed history.
 func TestModel(t *testing.T) {
 	steps := 60
 	if testing.Short() {

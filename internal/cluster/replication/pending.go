@@ -14,7 +14,7 @@ type pending struct {
 	limit int
 }
 
-// add appends records; those that don't follow, or don't fit, begin a new run.
+// add appends recs. A gap starts a new run, and exceeding the limit discards the run.
 func (p *pending) add(recs []record.Record) {
 	if n := len(p.recs); n > 0 && recs[0].Revision != p.recs[n-1].Revision+1 {
 		p.forget()
@@ -35,8 +35,8 @@ func (p *pending) add(recs []record.Record) {
 
 func (p *pending) forget() { p.recs, p.bytes = nil, 0 }
 
-// take removes what is up to a revision, and returns the part of it after another one;
-// false if that isn't all here.
+// take removes the records up to upTo, and returns those in (after, upTo]. It returns false if some of them are
+// missing.
 func (p *pending) take(after, upTo record.Revision) ([]record.Record, bool) {
 	p.drop(after)
 	if len(p.recs) == 0 || p.recs[0].Revision != after+1 || p.recs[len(p.recs)-1].Revision < upTo {

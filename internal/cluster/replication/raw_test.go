@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// raw is a replica that says what a test makes it say.
+// raw is a replica whose messages the test scripts.
 type raw struct {
 	t           *testing.T
 	s           peerpb.Peer_FollowClient
@@ -63,7 +63,7 @@ func (r *raw) sendAck(m *peerpb.Receipt) {
 	r.send(&peerpb.FollowRequest{Message: &peerpb.FollowRequest_Receipt{Receipt: m}})
 }
 
-// join agrees on everything and takes the Primary's first notice.
+// join completes the handshake and receives the Primary's first Append.
 func (r *raw) join(tail record.Pos) record.Pos {
 	r.t.Helper()
 	r.hello(tail)

@@ -6,9 +6,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// ring holds the newest batches, in order and without a gap. What the Primary hasn't
-// stored yet is always there, and its own pipeline bounds that; the rest goes, oldest
-// first, once no follower needs it or beyond the limit.
+// ring holds the newest batches, in order and without gaps. It always keeps batches that the Primary hasn't stored yet,
+// which the commit pipeline bounds. Others are dropped, oldest first, once no follower needs them or the limit is
+// exceeded.
 type ring struct {
 	batches []*batch
 	bytes   int
@@ -19,19 +19,19 @@ func (r *ring) add(b *batch) {
 	r.batches, r.bytes = append(r.batches, b), r.bytes+b.size
 }
 
-// trim forgets what is stored and, of that, what all followers have or what is beyond the limit.
+// trim drops stored batches that all followers have received or that exceed the limit.
 func (r *ring) trim(stored, received record.Revision) {
 	n := 0
 	for n < len(r.batches) && r.batches[n].last <= stored && (r.batches[n].last <= received || r.bytes > r.limit) {
 		r.bytes -= r.batches[n].size
-		r.batches[n] = nil // the array may live on for a while
+		r.batches[n] = nil // let the batch be collected before the array is
 		n++
 	}
 	r.batches = r.batches[n:]
 }
 
-// after returns consecutive batches, the first of which holds the revision after rev,
-// up to about limit bytes; none if that revision isn't here any more.
+// after returns about limit bytes of consecutive batches, starting with the one that contains rev+1. It returns nil if
+// the ring doesn't have that revision.
 func (r *ring) after(rev record.Revision, limit int) []*batch {
 	i := sort.Search(len(r.batches), func(i int) bool { return r.batches[i].last > rev })
 	if i == len(r.batches) || r.batches[i].first > rev+1 {
@@ -45,7 +45,7 @@ func (r *ring) after(rev record.Revision, limit int) []*batch {
 	return append([]*batch(nil), r.batches[i:end]...)
 }
 
-// oldest is the first revision held; 0 if none is.
+// oldest returns the first revision in the ring, or 0 if it is empty.
 func (r *ring) oldest() record.Revision {
 	if len(r.batches) == 0 {
 		return 0

@@ -7,11 +7,11 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// Round asks every follower, in a new round, whether it still follows this term, and
-// returns nil once enough says so of those that have answered it, or a later one. An
-// answer was made after its round had begun, by a replica that had then promised no
-// later epoch. enough is called without locks, at first with nobody. Errors are ctx's
-// and the feed's cause of ending.
+// Round asks every follower whether it still follows this term. An answer proves that the replica had promised no later
+// epoch at some time after the round began.
+//
+// Round calls enough, without holding locks, with the followers that have answered this or a later round; the list may
+// be empty. It returns nil once enough returns true, and an error if ctx or the feed ends first.
 func (f *Feed) Round(ctx context.Context, enough func(answered []registry.NodeRef) bool) error {
 	news := make(chan struct{}, 1)
 	n := f.beginRound(news)
@@ -42,7 +42,7 @@ func (f *Feed) beginRound(news chan struct{}) uint64 {
 	return f.round
 }
 
-// tellWaitersLocked: there is an answer, or one less to wait for.
+// tellWaitersLocked wakes pending rounds and queries after a follower has answered or disconnected.
 func (f *Feed) tellWaitersLocked() {
 	for news := range f.waiters {
 		notify(news)

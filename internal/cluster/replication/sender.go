@@ -12,14 +12,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// send is the follower's sender: it brings it from where it is to where the Primary
-// is, and says something at least every heartbeat interval.
+// send is the stream's sender goroutine. It keeps the follower up to date, and sends a message at least every heartbeat
+// interval.
 func (s *stream) send() error {
 	interval := s.feed.cfg.HeartbeatInterval
 	beat := time.NewTimer(interval)
 	defer beat.Stop()
 	for {
-		w := s.look()
+		w := s.nextWork()
 		var err error
 		switch {
 		case len(w.batches) > 0:
@@ -45,16 +45,15 @@ func (s *stream) send() error {
 	}
 }
 
-// work is what a sender has to do next.
+// work describes a sender's next step. The first of batches, upTo and news that is set applies.
 type work struct {
-	after   record.Revision // was sent
-	batches []*batch        // hold the next revision
-	upTo    record.Revision // or the store has to be read up to here
-	news    bool            // or there is just a note
+	after   record.Revision // the last revision already sent
+	batches []*batch        // send these batches from the ring
+	upTo    record.Revision // send records from the store, up to this revision
+	news    bool            // send only the changed metadata
 }
 
-// look finds what to send next.
-func (s *stream) look() work {
+func (s *stream) nextWork() work {
 	f := s.feed
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -88,20 +87,20 @@ func (s *stream) fromRing(w work) error {
 	return s.append(recs, last)
 }
 
-// errGone: what would have to be sent is no longer all there.
+// errGone means that some of the records to send have been purged.
 var errGone = errors.New("replication: records are gone from the store")
 
-// errOversized: an import, or an earlier version, made a revision that no message can hold. It is from before this
-// epoch, so the replica finds it in the bucket.
+// errOversized means that an import or an earlier version created a revision that no message can hold. It predates this
+// epoch, so the replica can load it from the bucket.
 var errOversized = errors.New("replication: a revision is too large for a message")
 
-// fromStore sends the revisions after..upTo, which memory has forgotten. It checks that
-// compaction has taken nothing of them away.
+// fromStore sends the revisions in (after, upTo], which are no longer in the ring. It checks that none of their records
+// has been purged.
 func (s *stream) fromStore(after, upTo record.Revision) error {
 	var out outgoing
 	seen := record.Place{Revision: after}
 	flush := func(recs [][]byte, last record.Revision) error {
-		// Looked at after reading: what was purged before shows here.
+		// Check after reading, to detect a purge that ran concurrently.
 		if s.feed.behind(s.sent()) {
 			return errGone
 		}
@@ -142,8 +141,8 @@ func (s *stream) sent() record.Revision {
 	return s.state.sent
 }
 
-// append sends records up to last, and what else there is to say. What the stream is
-// judged by is raised before anything can be answered.
+// append sends recs, which end at revision last, with the current metadata. It updates the stream state first, so that
+// a prompt ack passes validation.
 func (s *stream) append(recs [][]byte, last record.Revision) error {
 	f := s.feed
 	f.mu.Lock()

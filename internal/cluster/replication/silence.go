@@ -17,12 +17,12 @@ import (
 // arrives at 3 Mbit/s.
 const slowestMessage = time.Minute
 
-// silenceTimeout is how long the Primary may say nothing.
+// silenceTimeout returns how long the Primary may be silent before the replica ends the stream.
 func (r *replica) silenceTimeout() time.Duration {
 	return time.Duration(r.cfg.DegradationCount+1) * r.cfg.HeartbeatInterval
 }
 
-// overdueAfter is how long the Primary may say nothing before the replica asks it.
+// overdueAfter returns how long the Primary may be silent before the replica probes it.
 func (r *replica) overdueAfter() time.Duration { return r.cfg.HeartbeatInterval * 5 / 4 }
 
 // expect ends the stream if the Primary falls silent before arrived is called.
@@ -43,7 +43,7 @@ func (r *replica) expect() (arrived func()) {
 	}
 }
 
-// awaitSilence keeps asking the Primary, and returns why the replica should wait no longer.
+// awaitSilence probes the Primary repeatedly, and returns an error once the replica should stop waiting.
 func (r *replica) awaitSilence(ctx context.Context) error {
 	for began := time.Now(); time.Since(began) < slowestMessage; {
 		if !r.primaryAnswers(ctx) {
@@ -56,7 +56,8 @@ func (r *replica) awaitSilence(ctx context.Context) error {
 	return fmt.Errorf("%w: the Primary answers, but no message has arrived for %v: check its disk and the network's bandwidth", ErrSilent, slowestMessage)
 }
 
-// primaryAnswers reports whether the Primary says, in the rest of the silence timeout, that it still serves this term.
+// primaryAnswers reports whether the Primary confirms, within the rest of the silence timeout, that it still serves
+// this term.
 func (r *replica) primaryAnswers(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, r.silenceTimeout()-r.overdueAfter())
 	defer cancel()

@@ -13,8 +13,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestMessagesAreCutBeforeARevision: a message has whole revisions, and is beyond its bound only if it has a single one,
-// which takes no more than it counts for. That also holds for a replica that gets large deletions unpacked.
+// A message holds whole revisions, and exceeds its limit only if it has a single one, whose size stays within its
+// estimate. That also holds when large deletions are sent unpacked.
 func TestMessagesAreCutBeforeARevision(t *testing.T) {
 	const most, revisions = 20_000, 300
 	rng := rand.New(rand.NewPCG(3, 4))
@@ -59,8 +59,8 @@ func TestMessagesAreCutBeforeARevision(t *testing.T) {
 	}
 }
 
-// TestLargeRevisionsFromTheStore: a replica that was away gets the largest revision in a message of its own. For one
-// that no message can hold it is sent to the bucket.
+// A lagging replica gets the largest possible revision in a separate message. For a larger revision it is told to read
+// the bucket.
 func TestLargeRevisionsFromTheStore(t *testing.T) {
 	p := newNode(t, "p")
 	f := p.term(1)

@@ -18,23 +18,23 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// stream is one follower's stream on the Primary. Three goroutines share it: the RPC's
-// own, which only watches, so that it can always return and thereby unblock the others;
-// one that receives; and, once agreed, one that sends.
+// stream is the Primary's end of one follower's stream. Three goroutines share it: a receiver, a sender that starts
+// after the handshake, and the RPC handler. The handler does no I/O, so it can always return and thereby unblock the
+// others.
 type stream struct {
 	feed   *Feed
 	rpc    peerpb.Peer_FollowServer
-	peer   string // the node id of its certificate
+	peer   string // the node id in the follower's certificate
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	wake   chan struct{} // of capacity 1: there may be something to send
+	wake   chan struct{} // signals that there may be something to send; capacity 1
 
-	deletions bool // the follower knows large deletions; set before anything is sent
+	deletions bool // the follower supports packed deletions; set before anything is sent
 
 	// Guarded by feed.mu.
 	lastContact time.Time
 	agreed      bool
-	ill         bool // as last looked at by watch
+	unhealthy   bool // as of the last checkSilence
 	state       streamState
 	noted       note
 }
@@ -47,8 +47,7 @@ type note struct {
 	writesWait            string
 }
 
-// Serve serves one replica's stream until it ends. peer is the node id by its
-// certificate.
+// Serve serves one replica's stream until it ends. peer is the node id in the replica's certificate.
 func (f *Feed) Serve(peer string, rpc peerpb.Peer_FollowServer) error {
 	s := &stream{feed: f, rpc: rpc, peer: peer, wake: make(chan struct{}, 1), lastContact: time.Now()}
 	s.ctx, s.cancel = context.WithCancelCause(rpc.Context())
@@ -58,12 +57,12 @@ func (f *Feed) Serve(peer string, rpc peerpb.Peer_FollowServer) error {
 		return status.Errorf(codes.FailedPrecondition, "replication: epoch %d is over: %v", f.cfg.Epoch, context.Cause(f.ctx))
 	}
 	err := s.watch()
-	s.cancel(err) // before it leaves: it must not enter afterwards
+	s.cancel(err) // cancel first, so that enter can't succeed after leave
 	f.leave(s)
 	return s.status(err)
 }
 
-// watch waits for the end of the stream, and ends it when nothing is heard.
+// watch waits until the stream ends or the follower has been silent for too long.
 func (s *stream) watch() error {
 	tick := time.NewTicker(s.feed.cfg.HeartbeatInterval)
 	defer tick.Stop()
@@ -72,27 +71,27 @@ func (s *stream) watch() error {
 		case <-s.ctx.Done():
 			return context.Cause(s.ctx)
 		case now := <-tick.C:
-			if s.feed.hush(s, now) {
+			if s.feed.checkSilence(s, now) {
 				return fmt.Errorf("%w: more than %v", ErrSilent, s.feed.silence())
 			}
 		}
 	}
 }
 
-// hush notices that a follower falls silent, and says when it is time to give up.
-func (f *Feed) hush(s *stream, now time.Time) (giveUp bool) {
+// checkSilence signals a change in the follower's health, and reports whether the stream has timed out.
+func (f *Feed) checkSilence(s *stream, now time.Time) (giveUp bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if c := f.copies[s.state.ref.NodeID]; c != nil && c.stream == s && s.agreed {
-		if ill := !f.healthyLocked(c, now); ill != s.ill {
-			s.ill = ill
+		if unhealthy := !f.healthyLocked(c, now); unhealthy != s.unhealthy {
+			s.unhealthy = unhealthy
 			notify(f.changed)
 		}
 	}
 	return now.Sub(s.lastContact) > f.silence()
 }
 
-// leave forgets the stream, not the acks.
+// leave unregisters the stream, but keeps the follower's acks.
 func (f *Feed) leave(s *stream) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -114,7 +113,7 @@ func (f *Feed) countLocked() {
 	f.cfg.Metrics.followers.Set(float64(n))
 }
 
-// status is what the replica is told of the end of its stream.
+// status logs the end of the stream, and converts err to the status for the replica.
 func (s *stream) status(err error) error {
 	log := s.feed.cfg.Logger.With("node", s.peer)
 	if _, ok := status.FromError(err); ok || errors.Is(err, errLeft) || errors.Is(err, errBehind) {
@@ -136,7 +135,7 @@ func (s *stream) status(err error) error {
 	return status.Error(codes.Unavailable, err.Error())
 }
 
-// receive takes what the replica says: its hello, the dialogue, then acks.
+// receive handles the replica's messages: the Hello, the rest of the handshake, then acks.
 func (s *stream) receive() error {
 	hello, err := s.recv()
 	if err != nil {
@@ -174,7 +173,7 @@ func (s *stream) recv() (*peerpb.FollowRequest, error) {
 	return msg, nil
 }
 
-// greet checks who wants to follow what, and makes this the node's one stream.
+// greet validates the Hello, and registers s as the node's only stream.
 func (s *stream) greet(h *peerpb.Hello) (tail record.Pos, err error) {
 	f := s.feed
 	if h == nil || h.Node == nil || h.Node.NodeId == "" || h.Node.Incarnation == "" {
@@ -198,9 +197,8 @@ func (s *stream) greet(h *peerpb.Hello) (tail record.Pos, err error) {
 	return tail, f.enter(s, ref)
 }
 
-// enter makes s the node's stream in place of an older one. Another incarnation's copy
-// is gone for ever, and with it what its acks said. A stream that has been given up
-// meanwhile replaces none.
+// enter registers s as the node's stream, replacing any older one, unless s is already cancelled. It discards the acks
+// of another incarnation, whose disk is gone.
 func (f *Feed) enter(s *stream, ref registry.NodeRef) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -224,8 +222,7 @@ func (f *Feed) enter(s *stream, ref registry.NodeRef) error {
 	return nil
 }
 
-// agree proposes agreement points until the replica holds one: its first ack says
-// so. From then on records are sent.
+// agree proposes agreement points until the replica accepts one with its first ack, and then starts the sender.
 func (s *stream) agree(held record.Pos) error {
 	for first, last := true, (record.Pos{}); ; first = false {
 		pos, known, err := s.feed.common(held)
@@ -256,7 +253,7 @@ func (s *stream) agree(held record.Pos) error {
 	}
 }
 
-// common asks the rule, as of now.
+// common applies history.commonWith to the current history.
 func (f *Feed) common(held record.Pos) (record.Pos, bool, error) {
 	f.mu.Lock()
 	h := history{starts: f.starts, end: record.Pos{Epoch: f.cfg.Epoch, Revision: f.last}}
@@ -264,7 +261,7 @@ func (f *Feed) common(held record.Pos) (record.Pos, bool, error) {
 	return h.commonWith(held)
 }
 
-// begin starts sending after pos, on which the first ack agrees.
+// begin checks that the first ack matches pos, and starts sending the records after it.
 func (s *stream) begin(pos record.Pos, first *peerpb.Receipt) error {
 	f := s.feed
 	f.mu.Lock()
@@ -283,10 +280,10 @@ func (s *stream) begin(pos record.Pos, first *peerpb.Receipt) error {
 	return nil
 }
 
-// handleAck takes an ack of s, which counts only while s is the node's newest stream.
+// handleAck processes an ack on s. It counts only while s is the node's newest stream.
 func (f *Feed) handleAck(s *stream, r *peerpb.Receipt) error {
 	if r == nil {
-		return fmt.Errorf("%w: anything but receipts after the agreement", ErrProtocol)
+		return fmt.Errorf("%w: expected a receipt after the agreement", ErrProtocol)
 	}
 	if seen := record.Epoch(r.Epoch); seen > f.cfg.Epoch {
 		f.cfg.HigherEpoch(seen)

@@ -22,13 +22,14 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const (
 	testInterval = 20 * time.Millisecond
-	// testSilence is how many intervals either side waits for the other: a busy machine is not a silent peer.
+	// testSilence is the number of intervals that each side waits for the other. It is large, so that a busy machine
+	// doesn't cause timeouts.
 	testSilence = int(time.Minute / testInterval)
 )
 
 var testNow = time.Date(2025, 1, 2, 3, 4, 5, 6, time.UTC)
 
-// node is one machine's disk and what a node keeps over it.
+// node is one machine's store, watch hub and applier.
 type node struct {
 	t       testing.TB
 	id      string
@@ -36,7 +37,7 @@ type node struct {
 	hub     *watch.Hub
 	applier *Applier
 
-	// While it is Primary.
+	// Set only while the node is Primary.
 	feed  *Feed
 	w     *mvcc.Working
 	stamp mvcc.Stamp
@@ -138,7 +139,7 @@ func (n *node) publish() {
 	}
 }
 
-// write sends and stores so many writes, uncommitted.
+// write sends and stores count writes, without committing them.
 func (n *node) write(count int) record.Revision {
 	n.t.Helper()
 	recs := n.make(count, "v")
@@ -155,7 +156,7 @@ func (n *node) commit() {
 	n.feed.Committed(n.w.Revision(), n.st.CompactRevision())
 }
 
-// following is a Follow under way.
+// following is a running call of Follow.
 type following struct {
 	n      *node
 	cancel context.CancelFunc
@@ -207,10 +208,10 @@ func (f *following) mustAgree() {
 	}
 }
 
-// await waits until the feed's view of its followers is as ok wants it.
+// await waits until the feed's followers satisfy ok.
 func await(t testing.TB, f *Feed, what string, ok func([]Follower) bool) {
 	t.Helper()
-	limit := time.NewTimer(time.Minute) // only a broken test meets it
+	limit := time.NewTimer(time.Minute) // reached only if the test fails
 	defer limit.Stop()
 	tick := time.NewTicker(testInterval) // health also depends on time
 	defer tick.Stop()
@@ -253,7 +254,7 @@ func (n *node) records() (recs []record.Record) {
 	return recs
 }
 
-// sameCopy checks that two nodes have stored the same and show the same state.
+// sameCopy checks that two nodes have the same records and the same published state.
 func sameCopy(t testing.TB, a, b *node) {
 	t.Helper()
 	x, y := a.records(), b.records()
@@ -270,7 +271,7 @@ func sameCopy(t testing.TB, a, b *node) {
 	}
 }
 
-// state is what readers see.
+// state returns the published state as a string.
 func (n *node) state() string {
 	n.t.Helper()
 	sn := n.st.Snapshot()
