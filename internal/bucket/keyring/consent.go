@@ -14,11 +14,11 @@ import (
 
 // Encryption can't be switched off, so it begins only in a cluster whose operator has asked for it.
 
-// Survey is what a starting server must know of a bucket before it may bring a key or a keyring there.
+// Survey holds the facts that decide whether a starting server may introduce a master key or a keyring to a bucket.
 type Survey struct {
 	Cluster   bool // the bucket has a cluster.json, or a node's registration
 	Encrypted bool // encryption has begun, even if the keyring is lost
-	Pending   bool // it has a keyring that doesn't encrypt yet
+	Pending   bool // there is a keyring, but it doesn't encrypt yet
 	Requested bool // an operator has confirmed that keyring
 }
 
@@ -32,7 +32,7 @@ func TakeSurvey(ctx context.Context, st objectstore.Store) (Survey, error) {
 	if s.Encrypted {
 		return s, nil
 	}
-	d, err := Read(ctx, st) // after the traces, because the first node of a new cluster makes the keyring before them
+	d, err := Read(ctx, st) // after findTraces, because a new cluster's first node creates the keyring before anything else
 	if errors.Is(err, ErrNoKeyring) || errors.Is(err, ErrDamaged) {
 		return s, nil
 	} else if err != nil {
@@ -48,14 +48,14 @@ func AnyNodeHasKey(ctx context.Context, st objectstore.Store) (bool, error) {
 	return slices.ContainsFunc(p.nodes, func(n registry.Node) bool { return n.HasKey }), err
 }
 
-// EncryptsIn reports whether a data directory has the copy of a keyring that encrypts.
+// EncryptsIn reports whether the data directory dir holds a copy of a keyring with an active data key.
 func EncryptsIn(dir string) bool {
 	saved := readSaved(dir)
 	return saved != nil && saved.Encrypting()
 }
 
-// Confirm records that the operator wants the cluster encrypted, so that new nodes may join with the master key. It makes
-// the keyring if there is none.
+// Confirm records that the operator wants the cluster encrypted, so that new nodes may join with the master key. It
+// creates the keyring if there is none.
 func Confirm(ctx context.Context, st objectstore.Store, master Master) (*Ring, error) {
 	r, err := Create(ctx, encryption.Without(st), master)
 	if err != nil {
@@ -70,10 +70,10 @@ func Confirm(ctx context.Context, st objectstore.Store, master Master) (*Ring, e
 	})
 }
 
-// Cancel makes a bucket plain again in which no file is encrypted: it takes the mark off cluster.json, and deletes the
-// marked locks and the keyring. It needs no key, and may be called again after any error.
+// Cancel disables encryption in a bucket that has no encrypted file yet. It removes the mark from cluster.json, and
+// deletes the marked locks and the keyring. It needs no key, and is safe to retry.
 func Cancel(ctx context.Context, st objectstore.Store) error {
-	st = encryption.Without(st) // a store with keys marks what it writes
+	st = encryption.Without(st) // otherwise our own write would set the mark again
 	p, err := readProcesses(ctx, st)
 	if err != nil {
 		return err
@@ -83,7 +83,7 @@ func Cancel(ctx context.Context, st objectstore.Store) error {
 	if err != nil {
 		return err
 	}
-	files, err := findFiles(ctx, st) // after the holders: once there is none, no encrypted file is added
+	files, err := findFiles(ctx, st) // after readHolders: with no holder left, no encrypted file can be added
 	if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func TestCancel(t *testing.T) {
 		o.Store = nil
 		stray := f.start(o)
 		f.elect(stray.Ring)()
-		settle()
+		awaitPolls()
 		f.fails(CheckPlain(f.ctx, f.store, ""), ErrWrongKey, "")
 		f.fails(Cancel(f.ctx, f.store), ErrNeeded, "node stray")
 		chunk := f.write(stray.Ring)

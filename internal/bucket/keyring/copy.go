@@ -14,12 +14,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// CopyPrefix is where a copy in a second bucket has the keyring. Such a bucket may let nothing be replaced, so each
-// version is an object of its own. The older ones open the files that the copy keeps longer than the cluster does.
+// CopyPrefix is the location of the keyring in a second bucket. That bucket may forbid overwrites, so each version is a
+// separate object. Older versions decrypt the files that the copy retains longer than the cluster does.
 const CopyPrefix = bucket.CopyPrefix + "keyrings/"
 
-// CopyKey returns the key of this version in a copy. The digest keeps apart two versions with one Seq, as after the
-// cluster's bucket was rolled back.
+// CopyKey returns the object key of this version in a copy. The digest distinguishes versions with the same Seq, which
+// can occur after a rollback of the cluster's bucket.
 func (d *Document) CopyKey() string {
 	digest := sha256.Sum256(d.raw)
 	return fmt.Sprintf("%s%019d-%x.json", CopyPrefix, d.Seq, digest[:4])
@@ -53,8 +53,7 @@ func find(ctx context.Context, st objectstore.Store) (d *Document, isCopy bool, 
 	return d, true, err
 }
 
-// eachInCopy calls fn with each version in a copy, or with why it can't be parsed, from the newest on and for as long
-// as fn asks for more.
+// eachInCopy calls fn with each version in a copy, or its parse error, newest first, until fn returns false.
 func eachInCopy(ctx context.Context, st objectstore.Store, fn func(*Document, error) (more bool)) error {
 	keys, err := CopyKeys(ctx, st)
 	if err != nil {
@@ -82,7 +81,7 @@ func eachInCopy(ctx context.Context, st objectstore.Store, fn func(*Document, er
 	return nil
 }
 
-// CopyKeys lists the versions in a copy, the oldest first.
+// CopyKeys lists the object keys of the versions in a copy, oldest first.
 func CopyKeys(ctx context.Context, st objectstore.Store) (keys []string, err error) {
 	err = again(ctx, func() error {
 		keys = nil
@@ -94,8 +93,9 @@ func CopyKeys(ctx context.Context, st objectstore.Store) (keys []string, err err
 	return keys, err
 }
 
-// keyInCopy is Key for a file in a copy, whose key may have been retired, or added since the ring was opened. It calls
-// no KMS. A key's id is its fingerprint, so a key that the ring lists may come from any version.
+// keyInCopy is like Key for a file in a copy, whose data key may have been retired, or added since the ring was opened.
+// It never calls a KMS. A key's id is its fingerprint, so a key that the ring lists can safely be taken from any
+// version.
 func (r *Ring) keyInCopy(ctx context.Context, st objectstore.Store, id datafile.KeyID) (*datafile.Key, error) {
 	if r.identity == nil {
 		return nil, r.errNoMaster()
@@ -130,7 +130,7 @@ func (r *Ring) keyInCopy(ctx context.Context, st objectstore.Store, id datafile.
 	return key, nil
 }
 
-// WithKeysOf returns a copy with the keys of its source, which is a store as for Of.
+// WithKeysOf attaches the keys of source to second, which holds its copy. source must be a store that Of accepts.
 func WithKeysOf(source, second objectstore.Store) objectstore.Store {
 	keys := encryption.Of(source)
 	if keys == nil {
@@ -159,7 +159,7 @@ func (c copyKeys) Key(ctx context.Context, id datafile.KeyID) (*datafile.Key, er
 // EncryptedFrom ignores that plain files were retired, because a copy may keep them for longer.
 func (c copyKeys) EncryptedFrom() record.Revision {
 	r, _ := c.Keyring.(*Ring)
-	if v, ok := c.Keyring.(*visitor); ok {
+	if v, ok := c.Keyring.(*lazyRing); ok {
 		r, _ = v.state()
 	}
 	if r == nil {
@@ -168,15 +168,15 @@ func (c copyKeys) EncryptedFrom() record.Revision {
 	return r.Document().EncryptedFrom
 }
 
-// CopyUse is what a copy needs of the keyring, for those who can't look into the second bucket.
+// CopyUse summarizes the keys that a copy needs, for processes without access to the second bucket.
 type CopyUse struct {
-	Seq   int64            `json:"seq"`   // of the newest version that the copy has
+	Seq   int64            `json:"seq"`   // newest version of the keyring in the copy
 	Needs []datafile.KeyID `json:"needs"` // the zero id stands for plain files
 }
 
-// UseOfCopy estimates, with a few requests, what a copy needs that has the version d.
+// UseOfCopy estimates, with a few requests, which keys the copy needs. d is the copy's newest keyring.
 func UseOfCopy(ctx context.Context, second objectstore.Store, d *Document) (*CopyUse, error) {
-	all := *d // an estimate leaves out retired keys, which a copy may still need
+	all := *d // EstimateUse skips retired keys, which a copy may still need
 	all.DataKeys = slices.Clone(d.DataKeys)
 	ids := []datafile.KeyID{{}}
 	for i := range all.DataKeys {
@@ -197,7 +197,7 @@ func (u *CopyUse) Blocks(d *Document, id datafile.KeyID) bool {
 	return u == nil || !slices.Contains(u.Needs, d.Active) || slices.Contains(u.Needs, id)
 }
 
-// Retired returns what the copy needs and a cluster with the keyring d refuses to read.
+// Retired returns the keys that the copy needs and d has retired. The zero id stands for plain files.
 func (u *CopyUse) Retired(d *Document) []datafile.KeyID {
 	return slices.DeleteFunc(slices.Clone(u.Needs), func(id datafile.KeyID) bool {
 		if id.IsZero() {

@@ -16,15 +16,15 @@ import (
 // ErrLost means that a bucket is encrypted and has no keyring.
 var ErrLost = errors.New("the bucket is encrypted, but " + Key + " is missing")
 
-// Create opens the bucket's keyring, and first makes one if there is none. In a new bucket that keyring encrypts at once;
-// in the bucket of a cluster, encryption is pending. Over encrypted files Create makes none, and returns ErrLost.
+// Create opens the bucket's keyring, creating it if necessary. A new keyring encrypts immediately in a new bucket, and
+// is pending in an existing cluster. If the bucket has encrypted files but no keyring, Create returns ErrLost.
 func Create(ctx context.Context, st objectstore.Store, master Master) (r *Ring, err error) {
 	for n := 1; ; n++ {
 		if r, err = Open(ctx, st, master); !errors.Is(err, ErrNoKeyring) {
 			return r, err
 		}
 		r, err = create(ctx, st, master)
-		if errors.Is(err, ErrLost) { // or a faster process has made the keyring, and used it, since Open
+		if errors.Is(err, ErrLost) { // another process may have created and used the keyring since Open
 			if r, err := Open(ctx, st, master); !errors.Is(err, ErrNoKeyring) {
 				return r, err
 			}
@@ -67,12 +67,12 @@ func create(ctx context.Context, st objectstore.Store, master Master) (*Ring, er
 	return newRing(st, d.Document, id)
 }
 
-// traces is what a bucket shows of its past, apart from the keyring.
+// traces is the evidence of earlier use in a bucket, apart from the keyring.
 type traces struct {
-	cluster   bool   // it has a cluster.json, or a registered node
-	history   bool   // it has data files
-	encrypted string // an object which shows that encryption has begun; empty: none
-	damaged   string // a data file whose header can't be read; empty: none
+	cluster   bool   // there is a cluster.json or a registered node
+	history   bool   // there are data files
+	encrypted string // an object that shows that encryption has begun, if any
+	damaged   string // a data file with an unreadable header, if any
 }
 
 func findTraces(ctx context.Context, st objectstore.Store) (t traces, err error) {
@@ -92,7 +92,8 @@ func findTraces(ctx context.Context, st objectstore.Store) (t traces, err error)
 	return files, err
 }
 
-// findFiles returns the traces in data files. Of the chunks it reads the last, because no plain one follows an encrypted one.
+// findFiles inspects the data files. It reads only the last chunk, because a plain chunk never follows an encrypted
+// one.
 func findFiles(ctx context.Context, st objectstore.Store) (t traces, err error) {
 	files, err := wholeFiles(ctx, st)
 	if err != nil {
@@ -137,7 +138,7 @@ func wholeFiles(ctx context.Context, st objectstore.Store) (files []objectstore.
 	return append(files, info), err
 }
 
-// CopyTo writes the keyring to another bucket, in which the same history goes on. It replaces only an earlier version of
+// CopyTo writes the keyring to another bucket that continues the same history. It overwrites only an earlier version of
 // the same keyring.
 func (r *Ring) CopyTo(ctx context.Context, target objectstore.Store) error {
 	d := r.Document()
@@ -166,9 +167,9 @@ func (d *Document) copyTo(ctx context.Context, target objectstore.Store) error {
 	return err
 }
 
-// Fork makes the keyring of a new history in an empty bucket, and returns it opened. The new keyring has the same master
-// keys, and its own data key and signing key, so files of the two histories can't be swapped. If an interrupted Fork has
-// left its keyring there, Fork returns that one.
+// Fork creates and opens the keyring for a new history in an empty bucket. It has the same master keys, but its own
+// data key and signing key, so files can't be swapped between the two histories. Fork reuses a keyring left by an
+// interrupted Fork.
 func (r *Ring) Fork(ctx context.Context, target objectstore.Store) (*Ring, error) {
 	if r.identity == nil {
 		return nil, r.errNoMaster()

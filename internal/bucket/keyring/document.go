@@ -16,17 +16,17 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Key is the keyring's key in the bucket.
+// Key is the name of the keyring's object in the bucket.
 const Key = bucket.KeyringKey
 
 const (
 	format = 1
 	idSize = 8 // bytes in the id of a keyring or a master key
 
-	// MaxSize bounds a document. With three master keys there is room for about 3,000 data keys.
+	// MaxSize is the size limit of a document. With three master keys it allows about 3,000 data keys.
 	MaxSize = 1 << 20
 
-	// What a signature is for precedes the bytes that it signs.
+	// These prefixes provide domain separation between the two kinds of signature.
 	signedDocument = "netsy keyring document\n"
 	signedSigner   = "netsy keyring signer\n"
 )
@@ -34,26 +34,26 @@ const (
 var (
 	// ErrNoKeyring means that the bucket has no keyring.
 	ErrNoKeyring = errors.New("the bucket has no " + Key)
-	// ErrDamaged means that a document is not as a holder of its keys wrote it.
+	// ErrDamaged means that a document is corrupt, or was changed without its signing key.
 	ErrDamaged = errors.New(Key + " is damaged or forged")
 	// ErrUnsupported means that a later version of Netsy wrote the document.
 	ErrUnsupported = errors.New(Key + " needs a newer version of Netsy")
 )
 
-// Document is one version of the keyring. docs/data-files.md specifies it. Nobody changes one that was parsed.
+// Document is one version of the keyring, as specified in docs/data-files.md. A parsed Document must not be modified.
 type Document struct {
 	Format int    `json:"format"`
 	ID     string `json:"id"`  // random; the same in all versions
 	Seq    int64  `json:"seq"` // grows by one with each version
 
-	Active datafile.KeyID `json:"active,omitzero"` // encrypts new files; zero: they are still plain
+	Active datafile.KeyID `json:"active,omitzero"` // encrypts new files; zero while encryption is pending
 	Next   datafile.KeyID `json:"next,omitzero"`   // becomes active once every process can read it
 
-	// EncryptedFrom is the revision from which on the history is encrypted, and plain files are refused; 0: not known yet.
+	// EncryptedFrom is the first revision for which plain files are rejected, or 0 if it is not known yet.
 	EncryptedFrom record.Revision `json:"encrypted_from"`
-	// PlainRetired says that the bucket has no plain file left, so earlier ones are refused, too.
+	// PlainRetired means that no plain file is left, so plain files are also rejected below EncryptedFrom.
 	PlainRetired bool `json:"plain_retired"`
-	// Confirmed says that an operator has asked for the encryption that is pending, so new nodes may join with the key.
+	// Confirmed means that an operator has requested the pending encryption, so new nodes may join with the key.
 	Confirmed bool `json:"confirmed,omitempty"`
 
 	DataKeys []DataKey   `json:"data_keys"`   // oldest first
@@ -61,19 +61,20 @@ type Document struct {
 	Signers  []Signer    `json:"signers"`     // the last one signs the document
 
 	raw     []byte
-	version objectstore.Version // empty: it was not read from a bucket
+	version objectstore.Version // empty unless the document was read from a bucket
 }
 
 // DataKey describes a data key. The key itself is in each master key's Secrets, until it is retired.
 type DataKey struct {
 	ID      datafile.KeyID `json:"id"`
-	Seq     int64          `json:"seq"` // of the first version that had it
+	Seq     int64          `json:"seq"` // the version of the keyring that added the key
 	Created time.Time      `json:"created"`
 	Exposed bool           `json:"exposed,omitempty"` // a master key that has since been retired could read it
 	Retired bool           `json:"retired,omitempty"`
 }
 
-// MasterKey is a master key's entry. It has a key pair of its own, so that secrets can be sealed for it in its absence.
+// MasterKey is a master key's entry in the keyring. It has its own key pair, so that secrets can be sealed for it
+// without access to the master key.
 type MasterKey struct {
 	ID      string    `json:"id"`
 	Kind    Kind      `json:"kind"`
@@ -109,7 +110,7 @@ func Read(ctx context.Context, st objectstore.Store) (*Document, error) {
 	return readAfter(ctx, st, nil)
 }
 
-// readAfter is Read without checking the signatures again if the document is still the known one, which may be nil.
+// readAfter is like Read, but skips the signature checks if the document is identical to known, which may be nil.
 func readAfter(ctx context.Context, st objectstore.Store, known *Document) (*Document, error) {
 	b, info, err := objectstore.ReadAll(ctx, st, Key, MaxSize)
 	if bucket.Gone(err) {
@@ -131,7 +132,7 @@ func readAfter(ctx context.Context, st objectstore.Store, known *Document) (*Doc
 	return d, nil
 }
 
-// unreadableError is the error of Parse for one version of the object.
+// unreadableError is a Parse error, together with the version of the object that caused it.
 type unreadableError struct {
 	error
 	version objectstore.Version
@@ -139,8 +140,8 @@ type unreadableError struct {
 
 func (e *unreadableError) Unwrap() error { return e.error }
 
-// Parse checks that a document is whole, and signed by its own signers. That needs no key, so it doesn't show whose
-// document it is: only opening it with a master key does.
+// Parse decodes a document, and checks that it is valid and signed by the signers that it lists. It needs no key, and
+// so does not prove who wrote the document. Only opening it with a master key does.
 func Parse(b []byte) (*Document, error) {
 	var e envelope
 	var signed bytes.Buffer
@@ -184,7 +185,7 @@ func (d *Document) verify(signed, signature []byte) error {
 
 func message(purpose string, b []byte) []byte { return append([]byte(purpose), b...) }
 
-// validate refuses what no version of Netsy writes.
+// validate rejects values that no version of Netsy writes.
 func (d *Document) validate() error {
 	usable := func(id datafile.KeyID) bool { k := d.DataKey(id); return id.IsZero() || k != nil && !k.Retired }
 	switch {
@@ -200,7 +201,7 @@ func (d *Document) validate() error {
 	return nil
 }
 
-// sign makes d the document that Parse returns for its bytes.
+// sign validates, encodes and signs d, and stores the result in d.raw.
 func (d *Document) sign(signer ed25519.PrivateKey) error {
 	if err := d.validate(); err != nil {
 		return fmt.Errorf("refusing to write %s: %w", Key, err)

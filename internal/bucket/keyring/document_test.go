@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/datafile"
 )
 
-// The stored keyring has the key file of 01 and 31 zero bytes. It must open for ever.
+// Every future release must open the stored keyring. Its master key is the byte 01 followed by 31 zero bytes.
 func TestStoredKeyring(t *testing.T) {
 	b, err := os.ReadFile("testdata/keyring.json")
 	if err != nil {
@@ -30,7 +30,7 @@ func TestEveryChangedByteIsFound(t *testing.T) {
 		for i := range good.raw {
 			b := bytes.Clone(good.raw)
 			b[i] ^= 1
-			// The last letter of base64 has bits to spare, so the signature has a second spelling.
+			// The last base64 character has unused bits, so the same signature has more than one encoding.
 			if d, err := Parse(b); err == nil && !d.same(good) {
 				f.Errorf("byte %d: accepted %s", i, b)
 			}
@@ -51,7 +51,7 @@ func TestDocumentHoldsNoSecret(t *testing.T) {
 	})
 }
 
-// Somebody without a key can sign a keyring of their own, and seal their data key for the user's entry.
+// An attacker without a key can sign their own keyring, and seal their data key for the user's entry.
 func TestKeyringOfSomebodyWithoutAKey(t *testing.T) {
 	inFixture(t, func(f *fixture) {
 		real := f.create(fileKey(1)).Document()

@@ -50,7 +50,7 @@ type fixture struct {
 	*testing.T
 	ctx   context.Context
 	store *memstore.Store
-	last  record.Revision // of the log
+	last  record.Revision // last revision in the log
 }
 
 func inFixture(t *testing.T, fn func(*fixture)) {
@@ -157,10 +157,10 @@ func (f *fixture) readLog(r *Ring) error {
 	return bucket.ReadChunks(f.ctx, encryption.With(f.store, r), chunks, func(c *bucket.Chunk) error { return c.Err })
 }
 
-// process is a server's part in the keyring.
+// process is a simulated server that has joined the keyring.
 type process struct {
 	*Ring
-	kill func() error // without leaving; returns the result of Run
+	kill func() error // stops without calling Leave, and returns Run's result
 }
 
 func (p *process) stop(ctx context.Context) {
@@ -168,7 +168,7 @@ func (p *process) stop(ctx context.Context) {
 	p.Leave(ctx)
 }
 
-// start joins and runs. A node registers.
+// start calls Join and Run. If the process is a node, start also registers it.
 func (f *fixture) start(o Options) *process {
 	f.Helper()
 	if o.Store == nil {
@@ -201,7 +201,7 @@ func (f *fixture) register(name string, hasKey bool) {
 		ClientURLs: []string{name}, PeerURLs: []string{name}, HasKey: hasKey}))
 }
 
-// elect has an elector begin the cluster and hold the lock. r is its keyring, or nil. The result stops it.
+// elect runs an elector that creates the cluster and holds the lock until stop is called. r is its keyring, or nil.
 func (f *fixture) elect(r *Ring) (stop func()) {
 	f.Helper()
 	var keys encryption.Keyring
@@ -225,8 +225,8 @@ func (f *fixture) elect(r *Ring) (stop func()) {
 	return stop
 }
 
-// settle lets every process read the keyring, and act on it.
-func settle() {
+// awaitPolls waits until every process has read the keyring and acted on it.
+func awaitPolls() {
 	time.Sleep(3 * time.Minute)
 	synctest.Wait()
 }

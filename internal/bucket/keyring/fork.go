@@ -6,11 +6,12 @@ import (
 	"fmt"
 )
 
-// A fork must begin with its source's signers, because the master keys wrap the first one, and a recovery key is not at
-// hand to wrap another. An endorsed signer could also sign the source's next version. So a fork's chain goes through a
-// signer that the source can derive and refuses, and then to a random one. The fork keeps only the last private key.
+// A fork's chain of signers must start with its source's, because the master keys wrap the first signer, and an offline
+// recovery key can't wrap a new one. But any endorsed signer could also sign the source's next version. So the chain
+// continues through a signer that the source can derive and rejects, and ends in a random one. The fork keeps only the
+// last private key.
 
-// forkSigner returns the signer at which the chains of forks leave the chain that ends with source.
+// forkSigner derives the signer that follows source in the chain of every fork.
 func forkSigner(source ed25519.PrivateKey) ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed(derive([secretSize]byte(source.Seed()), "netsy keyring fork"))
 }
@@ -21,8 +22,8 @@ func (d *draft) branchOff() {
 	d.addSigner()
 }
 
-// refuseFork returns ErrForeign if next was signed by a fork of known, whose last signer is given. signer is nil if
-// known could not be opened.
+// refuseFork returns ErrForeign if next was signed by a fork of known. signer is known's last signer, or nil if known
+// could not be opened.
 func refuseFork(next, known *Document, signer ed25519.PrivateKey) error {
 	n := len(known.Signers)
 	if signer == nil || len(next.Signers) <= n || !bytes.Equal(next.Signers[n].Public, forkSigner(signer).Public().(ed25519.PublicKey)) {

@@ -7,7 +7,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
-// The keys of a restored cluster sign no version of the keyring of its source, or of another restore.
+// A restored cluster's keys can't sign a keyring for its source, or for another restore.
 func TestForkSignsOnlyForItself(t *testing.T) {
 	inFixture(t, func(f *fixture) {
 		o := Options{Store: f.store, Master: fileKey(1), Role: RoleNode, Name: "a", Dir: f.TempDir()}

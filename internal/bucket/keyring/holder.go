@@ -33,15 +33,15 @@ const (
 	maxHolder = 16 << 10
 )
 
-// Holder is what a running process says of its keys, in keyholders/{role}/{name}. It is not authenticated: a forged one
-// can delay or hasten a step, and reveals nothing.
+// Holder is a running process's report of the keys that it uses, stored in keyholders/{role}/{name}. It is not
+// authenticated: a forgery can make a step happen earlier or later, but reveals no secret.
 type Holder struct {
 	Role   Role           `json:"role"`
 	Name   string         `json:"name"`
 	Master string         `json:"master_key"`
-	Seq    int64          `json:"seq"`               // of the keyring that it has read
-	Writes datafile.KeyID `json:"data_key,omitzero"` // zero: it writes plain files
-	Fault  string         `json:"fault,omitempty"`   // what it finds wrong with the bucket's keyring
+	Seq    int64          `json:"seq"`               // newest version of the keyring that the process has read
+	Writes datafile.KeyID `json:"data_key,omitzero"` // zero while the process writes plain files
+	Fault  string         `json:"fault,omitempty"`   // a problem that the process has found with the bucket's keyring
 }
 
 func (h Holder) String() string { return fmt.Sprintf("%s %s", h.Role, h.Name) }
@@ -56,18 +56,18 @@ func (h Holder) key() string {
 	return bucket.KeyHolderPrefix + string(h.Role) + "/" + name
 }
 
-// processes is what the bucket says of a cluster's processes.
+// processes describes a cluster's processes, as recorded in the bucket.
 type processes struct {
-	now       time.Time         // the latest time that the store's clock is known to have reached
-	cluster   *registry.Cluster // nil: there is none; read before the others
+	now       time.Time         // lower bound for the store's current time
+	cluster   *registry.Cluster // nil if missing; read before the other fields
 	nodes     []registry.Node
 	gone      []registry.Node // deregistered
-	unknown   []error         // registrations that can't be understood
+	unknown   []error         // invalid registrations
 	elector   lock
 	compactor lock
 }
 
-// lock is a leader lock. A released one has no leader, and still says whether its last holder had a key.
+// lock is a leader lock. A released lock has no leader, but still records whether its last holder had a key.
 type lock struct {
 	leaderlock.Status
 	exists bool
@@ -143,7 +143,7 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// Holders returns what the running processes say of their keys.
+// Holders returns the reports of the processes that may be running.
 func Holders(ctx context.Context, st objectstore.Store) ([]Holder, error) {
 	p, err := readProcesses(ctx, st)
 	if err != nil {

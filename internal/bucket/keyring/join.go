@@ -27,22 +27,22 @@ type Options struct {
 	Role   Role
 	Name   string
 
-	Dir     string        // where a copy of the keyring is kept: a node's data directory; empty: nowhere
-	Poll    time.Duration // between reads of the keyring while nothing is changing; 0: a minute
-	Waiting func(error)   // is told why the master key can't be used yet, and nil once it can
+	Dir     string        // optional directory for a local copy of the keyring: a node's data directory
+	Poll    time.Duration // interval between reads while the keyring is stable; the default is a minute
+	Waiting func(error)   // called with the reason while the master key is unavailable, and with nil afterwards
 	Logger  hclog.Logger
 	Metrics *Metrics
 }
 
-// masterTimeout bounds one attempt to open or make the keyring, so that a start can say that a KMS hangs.
+// masterTimeout limits one attempt to open or create the keyring, so that a starting server can report a hanging KMS.
 const masterTimeout = 30 * time.Second
 
-// kmsRefusals is in how many attempts in a row a KMS must refuse the keyring before its key counts as wrong. A KMS that
-// fails some of its requests can look like that once.
+// kmsRefusals is the number of consecutive refusals after which a KMS key counts as wrong. A single refusal may be an
+// intermittent failure.
 const kmsRefusals = 6
 
-// Join opens the keyring for a server, and makes one if the bucket has none. It waits while the master key is
-// unavailable. The caller then calls Run, and Leave when it stops. After an error of object storage Join may be called again.
+// Join opens the keyring for a server, creating it if necessary. It waits while the master key is unavailable. The
+// caller must then call Run, and Leave when it stops. Join is safe to retry after an object storage error.
 func Join(ctx context.Context, o Options) (*Ring, error) {
 	o.Poll = cmp.Or(o.Poll, time.Minute)
 	if o.Logger == nil {
@@ -57,14 +57,14 @@ func Join(ctx context.Context, o Options) (*Ring, error) {
 	backoff := wait.Backoff{First: 300 * time.Millisecond, Longest: 5 * time.Second}
 	for refusals := 0; ; {
 		r, err := join(ctx, o)
-		mayMend := errors.As(err, new(*UnavailableError))
+		transient := errors.As(err, new(*UnavailableError))
 		if wrong, ok := errors.AsType[*WrongKeyError](err); ok && wrong.Cause != nil {
 			refusals++
-			mayMend = refusals < kmsRefusals
+			transient = refusals < kmsRefusals
 		} else {
 			refusals = 0
 		}
-		if !mayMend || ctx.Err() != nil {
+		if !transient || ctx.Err() != nil {
 			o.Waiting(nil)
 			return r, err
 		}
@@ -87,7 +87,7 @@ func join(ctx context.Context, o Options) (*Ring, error) {
 		return nil, err
 	}
 	if !r.Encrypting() {
-		// The keyring may be an old version that somebody has put back. If encryption ever began, it goes on.
+		// The keyring may have been rolled back. Once encryption has begun, it must continue.
 		t, err := findTraces(ctx, o.Store)
 		if err == nil && t.encrypted != "" {
 			err = r.begin(ctx)
@@ -111,7 +111,7 @@ func openForServer(ctx context.Context, o Options) (*Ring, error) {
 	switch {
 	case errors.Is(err, ErrNoKeyring), errors.Is(err, ErrDamaged), err == nil && saved.Follows(found):
 		r, err := open(ctx, o.Store, saved, o.Master)
-		if errors.Is(err, ErrWrongKey) && !saved.Encrypting() { // left from an attempt that was given up
+		if errors.Is(err, ErrWrongKey) && !saved.Encrypting() { // left over from an abandoned attempt to enable encryption
 			return Create(ctx, o.Store, o.Master)
 		}
 		return r, err
@@ -129,7 +129,7 @@ func openForServer(ctx context.Context, o Options) (*Ring, error) {
 		"start with an empty data directory; if not, copy that file to the bucket", ErrForeign, filepath.Join(o.Dir, Key))
 }
 
-// readSaved returns the copy in dir, or nil if there is none that can be used.
+// readSaved returns the local copy in dir, or nil if it is missing or invalid.
 func readSaved(dir string) *Document {
 	if dir == "" {
 		return nil
@@ -149,11 +149,11 @@ func save(dir string, d *Document) error {
 	return fsutil.Replace(filepath.Join(dir, Key), bytes.NewReader(d.raw), 0o600)
 }
 
-// CheckPlain is Join for a server without a master key. It returns an error if the bucket is
-// encrypted, or was when this node last ran. dir is as in Options.
+// CheckPlain replaces Join for a server without a master key. It returns an error if the bucket is encrypted, or was
+// when this node last ran. dir is as in Options.
 func CheckPlain(ctx context.Context, st objectstore.Store, dir string) error {
 	if saved := readSaved(dir); saved != nil && saved.Encrypting() {
-		return fmt.Errorf("%w (so says %s; for another cluster, start with an empty data directory)",
+		return fmt.Errorf("%w (according to %s; for another cluster, start with an empty data directory)",
 			&WrongKeyError{Needed: saved.Masters}, filepath.Join(dir, Key))
 	}
 	head, err := registry.ReadHead(ctx, st)
@@ -161,7 +161,7 @@ func CheckPlain(ctx context.Context, st objectstore.Store, dir string) error {
 		return err
 	}
 	if !head.Encrypted && !errors.Is(err, registry.ErrNotFound) {
-		return nil // the process itself reports a cluster.json that it can't read
+		return nil // an unreadable cluster.json is reported later in startup
 	}
 	switch d, err := Read(ctx, st); {
 	case objectstore.Retryable(err):
@@ -173,5 +173,5 @@ func CheckPlain(ctx context.Context, st objectstore.Store, dir string) error {
 	case errors.Is(err, ErrDamaged), errors.Is(err, ErrUnsupported):
 		return err
 	}
-	return nil // also if the permissions are those from before there were keyrings
+	return nil // includes access denied by a policy that predates keyrings
 }

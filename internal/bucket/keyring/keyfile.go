@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	secretSize = 32      // of master keys, data keys and private keys alike
+	secretSize = 32      // bytes in a master key, data key or private key
 	maxKeyFile = 4 << 10 // leaves room for comments
 )
 
@@ -31,7 +31,8 @@ type KeyFile struct {
 	aead     cipher.AEAD
 }
 
-// ReadKeyFile reads a key file: 32 bytes in base64 or hex, with any white space and comment lines, or the bytes alone.
+// ReadKeyFile reads a 32-byte key, either raw or in base64 or hex. The text forms may include white space and comment
+// lines.
 func ReadKeyFile(path string) (Master, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -49,7 +50,7 @@ func ReadKeyFile(path string) (Master, error) {
 	return newKeyFile(path, secret), nil
 }
 
-// GenerateKeyFile writes a new key to a file that must not exist yet, and that only its owner can read.
+// GenerateKeyFile writes a random key to a new file that only its owner can read. It fails if the file exists.
 func GenerateKeyFile(path string) (*KeyFile, error) {
 	secret := newSecret()
 	err := fsutil.Create(path, strings.NewReader(base64.StdEncoding.EncodeToString(secret[:])+"\n"), 0o600)
@@ -77,7 +78,8 @@ func parseKey(file []byte) (secret [secretSize]byte, err error) {
 	if err != nil {
 		b, err = base64.RawStdEncoding.DecodeString(strings.NewReplacer("-", "+", "_", "/").Replace(strings.TrimRight(encoded, "=")))
 	}
-	// Random bytes are all printable about once in 10^13 keys. Text of that length is a password, or a shorter key.
+	// Accept a raw key only if it isn't text. Only about one random key in 10^13 is printable, so 32 bytes of text are
+	// a password or a shorter encoded key.
 	if len(file) == secretSize && slices.ContainsFunc(file, func(c byte) bool { return c > '~' }) {
 		b, err = file, nil
 	}
@@ -101,7 +103,7 @@ func newKeyFile(path string, secret [secretSize]byte) *KeyFile {
 	}
 }
 
-// ID returns the key's fingerprint, by which keyrings name it.
+// ID returns the fingerprint that identifies the key in a keyring.
 func (k *KeyFile) ID() string { return k.id }
 
 func (k *KeyFile) Kind() Kind     { return KindFile }
@@ -124,7 +126,7 @@ func newSecret() (s [secretSize]byte) {
 	return s
 }
 
-// derive returns the key for one purpose.
+// derive derives a subkey for one purpose.
 func derive(secret [secretSize]byte, purpose string) []byte {
 	return must(hkdf.Key(sha256.New, secret[:], nil, purpose, secretSize))
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// maxMasters bounds the master keys, each of which holds all data keys.
+// maxMasters limits the number of master keys, because each entry holds a copy of all data keys.
 const maxMasters = 16
 
 // AddMaster lets another master key open the keyring. added is false if it could already. kind is the master key's
@@ -47,8 +47,8 @@ func (r *Ring) AddMaster(ctx context.Context, master Master, kind Kind) (_ Maste
 	return result, err == nil && bytes.Equal(result.Public, entry.Public), err
 }
 
-// RetireMaster removes a master key. That key can't sign later versions of the keyring, and opens no data key that is
-// made later.
+// RetireMaster removes a master key. That key can neither sign later versions of the keyring nor decrypt data keys that
+// are created later.
 func (r *Ring) RetireMaster(ctx context.Context, id string) error {
 	holders, err := r.beforeChange(ctx)
 	if err != nil {
@@ -71,8 +71,8 @@ func (r *Ring) RetireMaster(ctx context.Context, id string) error {
 	})
 }
 
-// Stage begins a rotation: it adds a data key, which the nodes activate once every process can read it. If a rotation
-// is under way, Stage returns that one's key.
+// Stage begins a rotation by adding a data key, which the nodes activate once every process can read it. If a rotation
+// is already in progress, Stage returns its key.
 func (r *Ring) Stage(ctx context.Context) (id datafile.KeyID, err error) {
 	if _, err := r.beforeChange(ctx); err != nil {
 		return id, err
@@ -82,7 +82,7 @@ func (r *Ring) Stage(ctx context.Context) (id datafile.KeyID, err error) {
 	err = r.update(ctx, func(d *draft) error {
 		switch id = own; {
 		case !d.Encrypting():
-			return errors.New("encryption has not begun, so there is no data key to replace: netsyctl encryption list says what it waits for")
+			return errors.New("encryption has not begun, so there is no data key to replace: netsyctl encryption list shows the reason")
 		case d.DataKey(own) != nil:
 			return errNoChange
 		case !d.Next.IsZero() && !d.DataKey(d.Next).Exposed:
@@ -96,7 +96,7 @@ func (r *Ring) Stage(ctx context.Context) (id datafile.KeyID, err error) {
 }
 
 // AwaitRotation returns once the next data key is active and every process writes with it. It activates the key itself
-// if no node does. waiting is told what it waits for, at each look.
+// if no node does. After each poll it calls waiting with a progress message.
 func (r *Ring) AwaitRotation(ctx context.Context, waiting func(string)) error {
 	const interval = time.Second
 	for {
@@ -117,7 +117,7 @@ func (r *Ring) AwaitRotation(ctx context.Context, waiting func(string)) error {
 		case len(lagging) == 0:
 			return nil
 		case time.Since(v.adopted) > stagingTimeout:
-			return fmt.Errorf("data key %s is active, but there is no word from %s: if it runs, see its log", v.doc.Active, names(lagging))
+			return fmt.Errorf("data key %s is active, but %s has not reported using it: if that process is running, check its log", v.doc.Active, names(lagging))
 		default:
 			waiting("waiting for " + names(lagging) + " to use the new key")
 		}
@@ -127,10 +127,10 @@ func (r *Ring) AwaitRotation(ctx context.Context, waiting func(string)) error {
 	}
 }
 
-// RetireData removes a data key that nothing needs. With the zero id it has all plain files refused from now on.
-// findUse returns what the bucket and its copy hold under that key; see FindUse.
+// RetireData removes a data key that is no longer needed. The zero id retires plain files, which are then rejected.
+// findUse returns the objects in the bucket and its copy that need the key; see FindUse.
 func (r *Ring) RetireData(ctx context.Context, id datafile.KeyID, findUse func() (Use, error)) error {
-	// The processes come first: once none writes with the key, the bucket gets no new object that needs it.
+	// Check the processes first: once none writes with the key, no new object can need it.
 	holders, err := r.beforeChange(ctx)
 	if err != nil {
 		return err
@@ -143,7 +143,7 @@ func (r *Ring) RetireData(ctx context.Context, id datafile.KeyID, findUse func()
 	if err != nil {
 		return err
 	}
-	// While the log still has chunks of an older key, a file with this one may be on its way.
+	// While the log has chunks with an older key, an upload with this key may still be in flight.
 	estimate, err := EstimateUse(ctx, r.store, seen)
 	if err != nil {
 		return err
@@ -152,7 +152,7 @@ func (r *Ring) RetireData(ctx context.Context, id datafile.KeyID, findUse func()
 	if err := mayRetireData(seen, id, holders, use); err != nil {
 		return err
 	}
-	// A key that was neither active nor next never becomes so, whatever has changed since.
+	// The checks survive concurrent changes, because an old key never becomes active or next again.
 	return r.update(ctx, func(d *draft) error {
 		switch k := d.DataKey(id); {
 		case id.IsZero() && !d.PlainRetired:
@@ -166,7 +166,7 @@ func (r *Ring) RetireData(ctx context.Context, id datafile.KeyID, findUse func()
 	})
 }
 
-// beforeChange returns the running processes, or why the keyring must not be changed now.
+// beforeChange checks that the keyring may be changed now, and returns the running processes.
 func (r *Ring) beforeChange(ctx context.Context) (holders []Holder, err error) {
 	if r.identity == nil {
 		return nil, r.errNoMaster()
@@ -183,7 +183,7 @@ func (r *Ring) beforeChange(ctx context.Context) (holders []Holder, err error) {
 		if holders, err = readHolders(ctx, r.store, p); err != nil {
 			return err
 		}
-		return r.sync(ctx) // after the holders, so none of them is rightly ahead
+		return r.sync(ctx) // after readHolders, so that only a rollback can put a holder ahead of us
 	})
 	if err != nil {
 		return nil, err
@@ -191,14 +191,14 @@ func (r *Ring) beforeChange(ctx context.Context) (holders []Holder, err error) {
 	return holders, mayChange(r.Document(), holders)
 }
 
-// storeTime asks the store's clock, which no object shows while all processes are down. It returns zero if it can't, and
-// then dead processes count for longer.
+// storeTime reads the store's clock by writing a probe object, because no object has a recent time while all processes
+// are down. It returns zero on failure, which only makes dead processes count for longer.
 func storeTime(ctx context.Context, st objectstore.Store) time.Time {
 	key := "probe/" + strings.ToLower(rand.Text())
 	if _, err := st.Put(ctx, key, []byte("time"), objectstore.IfAbsent()); err != nil {
 		return time.Time{}
 	}
 	info, _ := st.Stat(ctx, key)
-	_ = st.Delete(ctx, key, objectstore.Always()) // a probe that stays is harmless
+	_ = st.Delete(ctx, key, objectstore.Always()) // a leftover probe is harmless
 	return info.Modified
 }

@@ -32,13 +32,13 @@ func TestChangeOfMasterKey(t *testing.T) {
 		f.fails(admin.RetireMaster(f.ctx, old.ID()), ErrNeeded, "node a")
 		a.stop(f.ctx)
 		a = f.node("a", replacement)
-		thief := f.open(old) // keeps all that the old key has revealed
+		thief := f.open(old) // retains every secret that the old key gave access to
 		f.fails(thief.RetireMaster(f.ctx, old.ID()), ErrNeeded, "this command")
 		f.ok(admin.RetireMaster(f.ctx, old.ID()))
 		if !f.status().Key(KeyActive).Exposed {
 			f.Error("the data key is not marked as exposed")
 		}
-		id := f.rotate(admin) // with the recovery key in the safe
+		id := f.rotate(admin) // without access to the recovery key
 		f.write(a.Ring)
 
 		f.ok(f.readLog(f.open(recovery)))
@@ -51,7 +51,7 @@ func TestChangeOfMasterKey(t *testing.T) {
 			}
 		}
 
-		// The thief can still sign with the old signer, and makes a version in which it is a master key again.
+		// The thief uses the old signer to forge a version that includes the retired master key.
 		v := thief.view.Load()
 		forged := draftAfter(v.doc, v.secrets)
 		forged.Seq, forged.DataKeys = 99, f.document().successor().DataKeys
@@ -81,14 +81,14 @@ func TestProcessThatWasKilledOrPaused(t *testing.T) {
 		if again, err := admin.Stage(f.ctx); again != id || err != nil || f.document().Active != first {
 			f.Fatalf("the key is used before every process can read it, or staged twice: %v", err)
 		}
-		settle()
+		awaitPolls()
 		f.write(a.Ring)
 		f.fails(f.retire(admin, first), ErrNeeded, "compactor Host.example")
 		f.fails(admin.RetireMaster(f.ctx, fileKey(2).ID()), ErrNeeded, "compactor Host.example")
 		time.Sleep(holderExpiry)
 		f.ok(f.retire(admin, first))
 
-		f.write(paused.Ring) // it wakes up
+		f.write(paused.Ring) // the paused process resumes
 		f.ok(f.readLog(f.open(fileKey(1))))
 		f.ok(admin.RetireMaster(f.ctx, fileKey(2).ID()))
 		f.fails(paused.Run(f.ctx), ErrRetired, fileKey(2).ID())
@@ -118,7 +118,7 @@ func TestDataKeyThatIsNeeded(t *testing.T) {
 	})
 }
 
-// A chunk with the key may still be on its way.
+// A key that no stored chunk uses may still be needed by a chunk in flight.
 func TestDataKeyThatNoChunkHasYet(t *testing.T) {
 	inFixture(t, func(f *fixture) {
 		r := f.create(fileKey(1))
@@ -134,7 +134,7 @@ func TestDataKeyThatNoChunkHasYet(t *testing.T) {
 
 // netsyctl or a node dies at each of its requests in turn, with that request lost, done, or done much later.
 func TestKilledAtEveryStep(t *testing.T) {
-	// How many writes the node makes depends on who is first, and on how many versions it sees.
+	// The node's number of writes depends on timing, and on how many versions it sees.
 	for victim, leastWrites := range map[string]int64{"netsyctl": 8, "node": 1} {
 		for _, how := range []string{"late", "done", "lost"}[:testutil.Effort(3)] {
 			for step, died := int64(1), true; died; step++ {
@@ -150,7 +150,8 @@ func TestKilledAtEveryStep(t *testing.T) {
 	}
 }
 
-// killedAt changes the master key and the data key, and reports whether the victim got as far as that write.
+// killedAt changes the master key and the data key, kills the victim at write number step, and reports whether it got
+// that far.
 func killedAt(f *fixture, victim, how string, step int64) (died bool) {
 	var late fault.Late
 	var writes atomic.Int64
@@ -162,7 +163,7 @@ func killedAt(f *fixture, victim, how string, step int64) (died bool) {
 	f.add(a.Ring, fileKey(2), KindFile)
 	b := f.node("b", fileKey(1))
 	first, firstChunk := a.Document().Active, f.write(a.Ring)
-	settle()
+	awaitPolls()
 	last := map[string]fault.Fault{"lost": fault.Fail(objectstore.ErrUnknownOutcome), "done": fault.LostReply(), "late": late.Fault()}[how]
 	dying.Inject(func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
 		switch {

@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/redact"
 )
 
-// Kind says where a master key is kept.
+// Kind identifies where a master key is kept.
 type Kind string
 
 const (
@@ -22,7 +22,7 @@ const (
 type Master interface {
 	Kind() Kind
 	Wrap(ctx context.Context, secret []byte) (Wrapped, error)
-	// Unwrap returns ErrWrongKey if w was certainly made by another key. After any other error it may be called again.
+	// Unwrap returns ErrWrongKey if w was definitely wrapped by another key. Other errors can be retried.
 	Unwrap(ctx context.Context, w Wrapped) ([]byte, error)
 	// String names the key in messages. It holds no secret.
 	String() string
@@ -32,10 +32,10 @@ type Master interface {
 type Wrapped struct {
 	KeyID       string            `json:"key_id"` // a key file's fingerprint, or the id that a KMS gives its key
 	Data        []byte            `json:"data"`
-	Annotations map[string][]byte `json:"annotations,omitempty"` // a KMS plugin's own
+	Annotations map[string][]byte `json:"annotations,omitempty"` // opaque data of a KMS plugin
 }
 
-// ErrWrongKey means that a master key is not the one that is needed.
+// ErrWrongKey means that a master key does not open the keyring.
 var ErrWrongKey = errors.New("wrong master key")
 
 // ParseMaster returns the master key that a setting names: the path of a key file, or the unix:// address of a KMS
@@ -52,11 +52,11 @@ func ParseMaster(setting string) (Master, error) {
 	return ReadKeyFile(setting)
 }
 
-// WrongKeyError says that a keyring can't be opened with the master key that was given, and names those that open it.
+// WrongKeyError reports that the given master key does not open the keyring, and lists the keys that do.
 type WrongKeyError struct {
-	Given  Master // nil: none
+	Given  Master // nil if no key was given
 	Needed []MasterKey
-	Cause  error // the master key's own refusal; may be nil
+	Cause  error // the error from Unwrap; may be nil
 }
 
 func (e *WrongKeyError) Error() string {
@@ -78,7 +78,7 @@ func (e *WrongKeyError) Unwrap() error { return ErrWrongKey }
 
 const settingName = "--encryption-key (NETSY_ENCRYPTION_KEY, or encryption.key in the cluster file)"
 
-// UnavailableError says that a master key can't be used at the moment, as when its KMS does not answer.
+// UnavailableError reports that a master key is temporarily unusable, for example because its KMS does not respond.
 type UnavailableError struct {
 	Master Master
 	Err    error

@@ -20,7 +20,7 @@ func TestUseSaysUntilWhenSnapshotsStay(t *testing.T) {
 	}
 }
 
-// A forged key id in a header can't be told from a key that is missing, so the message names both causes.
+// A forged key id is indistinguishable from a missing key, so the message names both causes.
 func TestUnknownKeyMayBeForged(t *testing.T) {
 	inFixture(t, func(f *fixture) {
 		_, err := f.create(fileKey(1)).Key(f.ctx, datafile.KeyID{1})

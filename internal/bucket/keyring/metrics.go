@@ -5,13 +5,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-// Metrics of a server's Ring.
+// Metrics holds the Prometheus metrics of a server's Ring.
 type Metrics struct {
 	pending, fault prometheus.Gauge
 	restored       prometheus.Counter
 }
 
-// NewMetrics makes the metrics and registers them, unless reg is nil.
+// NewMetrics creates the metrics, and registers them unless reg is nil.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	f := promauto.With(reg)
 	name := func(n, help string) prometheus.Opts {
@@ -27,5 +27,5 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	}
 }
 
-// SetPending is for a process that has a master key, and no keyring to join yet.
+// SetPending reports encryption as pending, for a process that has a master key but no keyring to join yet.
 func (m *Metrics) SetPending() { m.pending.Set(1) }

@@ -27,8 +27,9 @@ func (p plugin) Wrap(ctx context.Context, secret []byte) (Wrapped, error) {
 	return Wrapped{KeyID: text.KeyID, Data: text.Data, Annotations: text.Annotations}, err
 }
 
-// Unwrap calls a key wrong only if the plugin has another key, decrypts with that one, and refuses w both before and
-// afterwards. Plugins give a wrong key and an outage the same code, and the key's id also differs after a rotation.
+// Unwrap returns ErrWrongKey only if the plugin has a different key id, works with that key, and refuses w both before
+// and after that test. Neither sign is enough alone: plugins use the same code for a wrong key and an outage, and the
+// id also changes with a rotation.
 func (p plugin) Unwrap(ctx context.Context, w Wrapped) ([]byte, error) {
 	text := kms.Ciphertext{KeyID: w.KeyID, Data: w.Data, Annotations: w.Annotations}
 	secret, err := p.client.Decrypt(ctx, text)
@@ -46,7 +47,7 @@ func (p plugin) Unwrap(ctx context.Context, w Wrapped) ([]byte, error) {
 	return secret, err
 }
 
-// tryOwnKey returns the id of the plugin's present key, and whether the plugin decrypts what it encrypts.
+// tryOwnKey returns the id of the plugin's current key, and whether a test value can be encrypted and decrypted.
 func (p plugin) tryOwnKey(ctx context.Context) (keyID string, works bool) {
 	text, err := p.client.Encrypt(ctx, []byte("a test of the key"))
 	if err == nil {

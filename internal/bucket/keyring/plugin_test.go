@@ -19,7 +19,7 @@ import (
 // rotatedKMS is a healthy plugin whose key has gone from version 1 to 2.
 type rotatedKMS struct {
 	kmsapi.UnimplementedKeyManagementServiceServer
-	failures atomic.Int64 // of the next calls of Decrypt
+	failures atomic.Int64 // number of Decrypt calls that will fail
 }
 
 func (*rotatedKMS) Status(context.Context, *kmsapi.StatusRequest) (*kmsapi.StatusResponse, error) {

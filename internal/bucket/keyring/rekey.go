@@ -12,25 +12,24 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// This file finds out how far a bucket has come in moving to a new data key, or from plain files to its first key.
+// RekeyProgress describes a bucket's transition to a new data key, or from plain files to its first key.
 //
-// No object is encrypted again in place. The compactor writes new snapshots, and the old objects go when retention lets
-// them. A new snapshot needs a new revision, which the Primary of an idle cluster provides. Both act on a Survey.
-// internal/bucket/encryption/DESIGN.md has the reasons.
-
-// RekeyProgress is how far a bucket has moved to a key.
+// No object is re-encrypted in place. The compactor writes new snapshots, and retention eventually deletes the old
+// objects. A new snapshot needs a new revision, which the Primary provides if the cluster is idle. Both act on this
+// progress. See internal/bucket/encryption/DESIGN.md.
 type RekeyProgress struct {
-	// Current is the number of the newest snapshots that are under the key, as is all of the log after them.
+	// Current counts the newest snapshots that use the key and are followed only by chunks that use it.
 	Current int
 	// Pending reports whether an older snapshot is left, or older chunks that two snapshots don't cover yet.
 	Pending bool
 }
 
-// RekeySurveyor surveys one bucket, and remembers the headers that it has read. It is not safe for concurrent use.
+// RekeySurveyor measures the RekeyProgress of one bucket, and caches the headers that it has read. It is not safe for
+// concurrent use.
 type RekeySurveyor struct {
 	store    objectstore.Store
-	keys     map[record.Revision]known // of snapshots
-	finished datafile.KeyID            // the key for which nothing was pending any more
+	keys     map[record.Revision]known // by snapshot revision
+	finished datafile.KeyID            // the key whose transition is complete
 }
 
 type known struct {
@@ -38,7 +37,7 @@ type known struct {
 	key     datafile.KeyID
 }
 
-// NewRekeySurveyor returns a Surveyor of st.
+// NewRekeySurveyor returns a RekeySurveyor for st.
 func NewRekeySurveyor(st objectstore.Store) *RekeySurveyor {
 	return &RekeySurveyor{store: st, keys: map[record.Revision]known{}}
 }
@@ -46,9 +45,9 @@ func NewRekeySurveyor(st objectstore.Store) *RekeySurveyor {
 // Finished reports whether there is nothing to survey for key: it is zero, or a survey has found nothing pending.
 func (s *RekeySurveyor) Finished(key datafile.KeyID) bool { return key.IsZero() || key == s.finished }
 
-// Survey returns how far the bucket, which has the given snapshots in ascending order, has moved to key. It makes no
-// request once Finished is true. It reads headers without authenticating them, so a forger can cause an extra snapshot
-// or delay one, and no more.
+// Survey returns the progress of the transition to key. snapshots lists the bucket's snapshots in ascending order.
+// Survey makes no request once Finished is true. It doesn't authenticate headers, so a forgery can at worst cause or
+// delay a snapshot.
 func (s *RekeySurveyor) Survey(ctx context.Context, key datafile.KeyID, snapshots []snapshot.Listed) (RekeyProgress, error) {
 	if s.Finished(key) {
 		return RekeyProgress{Current: len(snapshots)}, nil
@@ -95,7 +94,7 @@ func (s *RekeySurveyor) current(ctx context.Context, key datafile.KeyID, snapsho
 	return 0, nil
 }
 
-// olderChunkAfter reports whether the first chunk after rev has records that are not under key.
+// olderChunkAfter reports whether the first chunk after rev is plain or uses a different key.
 func (s *RekeySurveyor) olderChunkAfter(ctx context.Context, key datafile.KeyID, rev record.Revision) (bool, error) {
 	var page objectstore.Page
 	err := again(ctx, func() (err error) {
@@ -107,7 +106,7 @@ func (s *RekeySurveyor) olderChunkAfter(ctx context.Context, key datafile.KeyID,
 	}
 	h, err := s.header(ctx, page.Objects[0].Key)
 	if errors.Is(err, objectstore.ErrNotFound) || objectlog.Damaged(err) {
-		return false, nil // it is freed, or no new snapshot would help
+		return false, nil // the chunk was freed, or a new snapshot would not help
 	}
 	return err == nil && !h.Tombstone() && h.KeyID != key, err
 }

@@ -20,35 +20,35 @@ import (
 )
 
 const (
-	// missPause is how long a data key that the keyring lacks causes no further read.
+	// missPause is the minimum interval between reads of the keyring for the same unknown data key.
 	missPause = 5 * time.Second
-	// maxAge is how old a server's view may be when it writes a file. It is well below holderExpiry, so a
-	// process that was paused and taken for dead doesn't use a key that was retired meanwhile.
+	// maxAge is the maximum age of a server's view when it writes a file. It is well below holderExpiry, so a process
+	// that was paused and presumed dead can't use a key that was retired in the meantime.
 	maxAge = 5 * time.Minute
 )
 
 // Ring is a process's view of a keyring. It implements encryption.Keyring, and is safe for concurrent use.
 type Ring struct {
-	store    objectstore.Store // nil: the keyring was given as bytes
-	identity *identity         // nil: no master key was given
+	store    objectstore.Store // nil if the keyring was given as bytes
+	identity *identity         // nil without a master key
 	server   *server           // nil in netsyctl
 	log      hclog.Logger
 
 	view      atomic.Pointer[view]
 	decrypted atomic.Bool // a key was handed out for reading a file
 	missed    atomic.Pointer[miss]
-	turn      chan struct{} // of capacity 1; held while the document is read or written
+	docLock   chan struct{} // a cancellable mutex, held while the document is read or written
 
-	fromCopy sync.Map // *datafile.Key by id: those that only other versions in a copy have
+	fromCopy sync.Map // *datafile.Key by id, for keys found only in a copy's other versions
 }
 
 // view is an opened version of the keyring.
 type view struct {
 	doc     *Document
 	secrets secrets
-	keys    map[datafile.KeyID]*datafile.Key // also those that were retired while this process ran
+	keys    map[datafile.KeyID]*datafile.Key // includes keys retired while this process was running
 	adopted time.Time                        // when this process first saw this version
-	checked time.Time                        // when it last found it in the bucket
+	checked time.Time                        // when this version was last confirmed in the bucket
 }
 
 type miss struct {
@@ -91,7 +91,7 @@ func open(ctx context.Context, st objectstore.Store, d *Document, master Master)
 }
 
 func newRing(st objectstore.Store, d *Document, id *identity) (*Ring, error) {
-	r := &Ring{store: st, identity: id, log: hclog.NewNullLogger(), turn: make(chan struct{}, 1)}
+	r := &Ring{store: st, identity: id, log: hclog.NewNullLogger(), docLock: make(chan struct{}, 1)}
 	if err := r.adopt(d); err != nil {
 		return nil, err
 	}
@@ -131,7 +131,7 @@ func (r *Ring) MasterID() string {
 // Encrypting reports whether new files are encrypted. From then on every process of the cluster has a master key.
 func (r *Ring) Encrypting() bool { return r.Document().Encrypting() }
 
-// EncryptedFrom returns the revision from which on plain files are refused, or 0 if none are yet.
+// EncryptedFrom returns the first revision for which plain files are rejected, or 0 if all are still accepted.
 func (r *Ring) EncryptedFrom() record.Revision {
 	d := r.Document()
 	if d.PlainRetired {
@@ -141,11 +141,12 @@ func (r *Ring) EncryptedFrom() record.Revision {
 }
 
 // WriteKey returns the data key for a new file, or nil while encryption is pending. It never calls a KMS. A server that
-// encrypts answers from memory. Everybody else reads the keyring first, so no plain file follows an encrypted one.
+// already encrypts uses its cached view. All other callers read the keyring first, so that a plain file never follows
+// an encrypted one.
 func (r *Ring) WriteKey(ctx context.Context) (*datafile.Key, error) {
 	if v := r.view.Load(); r.server == nil || !v.doc.Encrypting() || time.Since(v.checked) > maxAge {
 		err := r.sync(ctx)
-		// Whatever a server finds in the document's place, it is safe to go on encrypting. Run reports the fault.
+		// A server can safely keep encrypting even if the document was replaced. Run reports the fault.
 		tolerated := r.server != nil && r.Encrypting() && (errors.Is(err, ErrForeign) || errors.Is(err, ErrUnsupported))
 		if err != nil && !tolerated {
 			return nil, err
@@ -155,7 +156,7 @@ func (r *Ring) WriteKey(ctx context.Context) (*datafile.Key, error) {
 	if v.doc.Encrypting() && r.identity == nil {
 		return nil, r.errNoMaster()
 	}
-	if !v.doc.Encrypting() && r.decrypted.Load() { // somebody has put a pending keyring back over encrypted files
+	if !v.doc.Encrypting() && r.decrypted.Load() { // the keyring was rolled back to pending after files were encrypted
 		return v.keys[v.doc.Next], nil
 	}
 	return v.keys[v.doc.Active], nil

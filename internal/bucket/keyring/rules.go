@@ -29,8 +29,7 @@ func (d *Document) Follows(older *Document) bool {
 	return stillRefuses && (d.Encrypting() || !older.Encrypting())
 }
 
-// same reports whether both documents say the same. Two processes that take the same step write different bytes, because
-// sealing is randomized.
+// same reports whether two documents have the same content. Their bytes may differ, because sealing is randomized.
 func (d *Document) same(o *Document) bool {
 	unsealed := func(d *Document) []byte {
 		c := d.successor()
@@ -48,7 +47,7 @@ func (d *Document) continuesSigners(older *Document) bool {
 		slices.EqualFunc(d.Signers[:n], older.Signers, func(a, b Signer) bool { return bytes.Equal(a.Public, b.Public) })
 }
 
-// begin says how a new keyring begins.
+// begin is the initial state of a new keyring.
 type begin int
 
 const (
@@ -76,7 +75,7 @@ const compactorSilence = 3 * time.Minute
 // nodeAbsence is how long a node that has left without a key is expected back, unless an operator has confirmed encryption.
 const nodeAbsence = 3 * time.Minute
 
-// switchOnBlockers returns what keeps encryption from beginning. It is empty if every known process has a key.
+// switchOnBlockers returns the reasons why encryption can't begin. There are none once every known process has a key.
 func switchOnBlockers(p processes, confirmed bool) (blockers []string) {
 	if p.cluster == nil {
 		return []string{"no elector has begun the cluster"}
@@ -123,8 +122,8 @@ func mayCancel(files traces, holders []Holder) error {
 	return nil
 }
 
-// stagingTimeout is how long the next data key waits for a process that doesn't report. Such a process is dead, or reads
-// the keyring when it meets the key in a file.
+// stagingTimeout is how long activation waits for a process to report the next data key. A silent process is either
+// dead, or will reload the keyring when it finds the key in a file.
 const stagingTimeout = 2 * time.Minute
 
 // activationBlockers returns the processes that can't read the next data key yet. staged is how long that key has waited.
@@ -151,8 +150,8 @@ func mayChange(d *Document, holders []Holder) error {
 // ErrNeeded means that a key can't be retired.
 var ErrNeeded = errors.New("is still needed")
 
-// mayRetireMaster is the rule for retiring a master key. caller is the master key with which the keyring was opened:
-// using another one than the key to retire proves that somebody holds a key that stays.
+// mayRetireMaster checks whether master key m can be retired. caller is the master key that opened the keyring. It must
+// differ from m, which proves that the operator holds one of the remaining keys.
 func mayRetireMaster(d *Document, m MasterKey, caller string, holders []Holder) error {
 	users := where(holders, func(h Holder) bool { return h.Master == m.ID })
 	switch {
@@ -167,8 +166,8 @@ func mayRetireMaster(d *Document, m MasterKey, caller string, holders []Holder) 
 	return nil
 }
 
-// mayRetireData is the rule for retiring a data key, or plain files if id is zero. use is what the bucket and its copy
-// hold under that key.
+// mayRetireData checks whether a data key can be retired, or plain files if id is zero. use lists the objects in the
+// bucket and its copy that need the key.
 func mayRetireData(d *Document, id datafile.KeyID, holders []Holder, use Use) error {
 	what := "data key " + id.String()
 	if id.IsZero() {

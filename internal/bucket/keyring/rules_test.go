@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/datafile"
 )
 
-// allCases calls fn with every choice of n conditions.
+// allCases calls fn with every combination of n booleans.
 func allCases(n int, fn func(is []bool)) {
 	for bits := range 1 << n {
 		is := make([]bool, n)

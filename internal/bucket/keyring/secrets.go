@@ -24,7 +24,7 @@ var (
 	sealInfo = []byte("netsy keyring secrets")
 )
 
-// secrets are what a master key reveals of one version of the keyring.
+// secrets holds the decrypted keys of one version of the keyring.
 type secrets struct {
 	signer ed25519.PrivateKey
 	data   map[datafile.KeyID][secretSize]byte
@@ -60,7 +60,7 @@ func (d *draft) endorse(private ed25519.PrivateKey) {
 	d.Signers, d.signer = append(d.Signers, s), private
 }
 
-// stage adds a data key, as the next one.
+// stage adds a data key, and makes it Next.
 func (d *draft) stage(secret [secretSize]byte) {
 	d.Next = datafile.NewKey(secret).ID()
 	d.data[d.Next] = secret
@@ -91,8 +91,8 @@ func (d *draft) seal() error {
 	return d.sign(d.signer)
 }
 
-// identity is what a process keeps of its master key: the private key of that key's entry. It opens every version of
-// the keyring that has the entry, without the master key.
+// identity is the unwrapped private key of a master key's entry. With it, a process can open every version of the
+// keyring that has this entry, without using the master key again.
 type identity struct {
 	id      string
 	private hpke.PrivateKey
@@ -108,7 +108,7 @@ func (id *identity) open(d *Document) (secrets, error) {
 	}
 	plain, err := hpke.Open(id.private, kdf, aead, sealInfo, m.Secrets)
 	if err != nil || len(plain) < secretSize || len(plain)%secretSize != 0 {
-		return secrets{}, damaged(fmt.Errorf("the secrets of %s don't open", m))
+		return secrets{}, damaged(fmt.Errorf("the secrets of %s can't be decrypted", m))
 	}
 	s := secrets{ed25519.NewKeyFromSeed(plain[:secretSize]), map[datafile.KeyID][secretSize]byte{}}
 	for b := range slices.Chunk(plain[secretSize:], secretSize) {
@@ -122,8 +122,8 @@ func (id *identity) open(d *Document) (secrets, error) {
 	return s, nil
 }
 
-// enroll makes the entry of a master key for d. The master key wraps d's first signer together with the private key,
-// so the entry is of no use in a keyring that somebody else has made.
+// enroll creates a master key's entry for d. The master key wraps d's first signer together with the private key, so
+// the entry is useless in a forged keyring.
 func enroll(ctx context.Context, d *Document, master Master, kind Kind) (MasterKey, *identity, error) {
 	private := must(kem.GenerateKey())
 	secret := slices.Concat(must(private.Bytes()), d.Signers[0].Public)
@@ -131,11 +131,11 @@ func enroll(ctx context.Context, d *Document, master Master, kind Kind) (MasterK
 	if err != nil {
 		return MasterKey{}, nil, &UnavailableError{master, err}
 	}
-	// A KMS may allow encrypting and not decrypting, which would otherwise show only at the next start.
+	// A KMS policy may allow encryption but not decryption. Detect that now instead of at the next start.
 	if back, err := master.Unwrap(ctx, w); err != nil {
 		return MasterKey{}, nil, &UnavailableError{master, fmt.Errorf("it encrypts, but doesn't decrypt: %w", err)}
 	} else if !bytes.Equal(back, secret) {
-		return MasterKey{}, nil, fmt.Errorf("%s decrypts to other bytes than it was given", master)
+		return MasterKey{}, nil, fmt.Errorf("%s does not decrypt to the original bytes", master)
 	}
 	m := MasterKey{ID: w.KeyID, Kind: kind, Added: now(), Public: private.PublicKey().Bytes(), Wrapped: w}
 	if kind == KindKMS {
@@ -184,5 +184,5 @@ func isID(s string) bool {
 	return err == nil && len(b) == idSize
 }
 
-// now is the time in a document, which is for people only.
+// now returns a timestamp for a document. Such timestamps are only for display.
 func now() time.Time { return time.Now().UTC().Truncate(time.Second) }

@@ -18,19 +18,19 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// server is what a Ring needs in a server. Apart from changed, only Join and then Run use it.
+// server is the additional state of a server's Ring. Except for changed, only Join and then Run access it.
 type server struct {
 	Options
-	changed chan struct{} // of capacity 1
+	changed chan struct{} // capacity 1; wakes Run
 
 	saved      int64  // the Seq of the copy on the disk
-	reported   Holder // as it is in the bucket
+	reported   Holder // last written to the bucket
 	reportedAt time.Time
 	fenced     bool   // cluster.json is known to be marked as encrypted
 	blockers   string // as last logged
 }
 
-// wake has Run act on a new version at once. s may be nil.
+// wake makes Run act on a new version immediately. s may be nil.
 func (s *server) wake() {
 	if s == nil {
 		return
@@ -41,8 +41,8 @@ func (s *server) wake() {
 	}
 }
 
-// Run follows the keyring of a Ring from Join until ctx ends. In a node it also takes the steps of switching on and of
-// rotating. It returns an error only if the process's master key was retired.
+// Run keeps a Ring from Join up to date until ctx is cancelled. In a node it also performs the steps that enable
+// encryption and rotate keys. It returns an error only if the process's master key was retired.
 func (r *Ring) Run(ctx context.Context) error {
 	s := r.server
 	var sweeping sync.WaitGroup
@@ -72,15 +72,16 @@ func (r *Ring) Run(ctx context.Context) error {
 		case err == nil:
 			lastLogged = ""
 		case ctx.Err() != nil || objectstore.Retryable(err) || lostRace(err): // an outage is reported elsewhere
-			r.log.Debug("the keyring can't be followed", "error", err)
+			r.log.Debug("the keyring can't be refreshed", "error", err)
 		case err.Error() != lastLogged:
 			lastLogged = err.Error()
-			r.log.Error("the keyring can't be followed; this process goes on with the keys that it has", "event", logevent.KeyringFault, "error", err)
+			r.log.Error("the keyring can't be refreshed; this process continues with its current keys", "event", logevent.KeyringFault, "error", err)
 		}
 	}
 }
 
-// pollInterval is short just after a version that awaits a further step, and grows to Options.Poll if that takes long.
+// pollInterval returns the time until the next poll. While a change is in progress, it starts at a second and grows
+// towards Options.Poll.
 func (r *Ring) pollInterval() time.Duration {
 	v, s := r.view.Load(), r.server
 	if v.doc.Next.IsZero() && v.doc.EncryptedFrom > 0 && s.reported.Seq == v.doc.Seq {
@@ -122,7 +123,7 @@ func (r *Ring) report(ctx context.Context, fault error) error {
 	return nil
 }
 
-// Leave withdraws the process's Holder, after Run has returned. ctx may have ended.
+// Leave deletes the process's Holder. Call it after Run has returned; ctx may already be cancelled.
 func (r *Ring) Leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
@@ -193,7 +194,8 @@ func (r *Ring) begin(ctx context.Context) error {
 	})
 }
 
-// keepFence marks a cluster.json that an elector without a key has created beside a keyring that already encrypts.
+// keepFence marks cluster.json as encrypted, in case an elector without a key created it after the keyring became
+// active.
 func (r *Ring) keepFence(ctx context.Context) error {
 	if r.server.fenced {
 		return nil
@@ -209,8 +211,8 @@ func (r *Ring) keepFence(ctx context.Context) error {
 	return err
 }
 
-// refusePlain records a revision from which on the log is encrypted. Any encrypted chunk will do, because no plain chunk
-// follows one.
+// refusePlain sets EncryptedFrom to the first revision of an encrypted chunk. Any such chunk works, because no plain
+// chunk follows it.
 func (r *Ring) refusePlain(ctx context.Context) error {
 	slot, err := objectlog.LastSlot(ctx, r.store)
 	if err != nil || slot == 0 {
@@ -238,7 +240,7 @@ func (r *Ring) refusePlain(ctx context.Context) error {
 	})
 }
 
-// heldKeys are the keys of one view, for a file that must be encrypted.
+// heldKeys implements datafile.Keys for one view, and rejects all plain files.
 type heldKeys struct{ *view }
 
 func (k heldKeys) EncryptedFrom() record.Revision { return 1 }

@@ -69,7 +69,7 @@ func TestImportedPlainHistory(t *testing.T) {
 		}
 		f.last = 1
 		f.write(a.Ring)
-		settle()
+		awaitPolls()
 		if s := f.status(); s.EncryptedFrom != 2 || !strings.Contains(s.String(), "still plain: bootstrap.netsy") {
 			f.Error(s)
 		}
@@ -113,7 +113,7 @@ func TestSwitchOn(t *testing.T) {
 		a := f.node("a", fileKey(1))
 		waitsFor := func(what string) {
 			f.Helper()
-			settle()
+			awaitPolls()
 			if s := f.status(); s.State != StatePending || !strings.Contains(s.String(), what) {
 				f.Fatalf("%s, want %q", s, what)
 			}
@@ -132,15 +132,15 @@ func TestSwitchOn(t *testing.T) {
 		f.ok(paused.kill())
 
 		f.elect(f.start(Options{Master: fileKey(1), Role: RoleElector, Name: "e"}).Ring)
-		settle()
+		awaitPolls()
 		if s := f.status(); s.State != StateStarting {
 			f.Fatal(s)
 		}
 		if testutil.ToFloat64(a.server.Metrics.pending) != 0 {
 			f.Error("the metrics still say that encryption is pending")
 		}
-		f.write(paused.Ring) // it has not polled since, and encrypts all the same
-		settle()
+		f.write(paused.Ring) // it must encrypt although it has not polled since
+		awaitPolls()
 		if s := f.status(); s.State != StateOn || a.EncryptedFrom() != 3 || s.Plain == nil {
 			f.Fatal(s)
 		}
@@ -153,7 +153,7 @@ func TestSwitchOn(t *testing.T) {
 		lock, err := leaderlock.New(leaderlock.Options{Store: f.store, Key: bucket.ElectorLockKey, ClusterID: "c", LeaderID: "keyless"})
 		f.ok(err)
 		f.fails(lock.Run(f.ctx, nil), encryption.ErrKeyNeeded, "")
-		for _, key := range []string{registry.ClusterKey, bucket.ElectorLockKey} { // as earlier versions compare it
+		for _, key := range []string{registry.ClusterKey, bucket.ElectorLockKey} { // earlier releases compare the cluster_id in these
 			if b, _, err := objectstore.ReadAll(f.ctx, f.store, key, MaxSize); err != nil || bytes.Contains(b, []byte(`"cluster_id": "c"`)) {
 				f.Errorf("%s, %v", b, err)
 			}
@@ -170,12 +170,12 @@ func TestSwitchOn(t *testing.T) {
 		}
 		paused.Leave(f.ctx)
 		f.ok(f.retire(admin, datafile.KeyID{}))
-		settle()
+		awaitPolls()
 		f.fails(f.readLogWith(a.Ring, lastPlain, f.file(nil, 2)), datafile.ErrPlain, lastPlain)
 	})
 }
 
-// readLogWith is readLog while the log has one more object.
+// readLogWith calls readLog with one object temporarily added to the log.
 func (f *fixture) readLogWith(r *Ring, key string, body []byte) error {
 	f.put(key, body)
 	defer f.remove(key)
@@ -196,7 +196,7 @@ func TestPendingKeyringPutBack(t *testing.T) {
 		if key, err := command.WriteKey(f.ctx); key == nil {
 			f.Errorf("netsyctl writes what it has decrypted into a plain file: %v", err)
 		}
-		// The node only joins, because a running one would go on to the next step.
+		// Don't call Run, which would continue to the next step.
 		node, err := Join(f.ctx, Options{Store: f.store, Master: fileKey(1), Role: RoleNode, Name: "a"})
 		f.ok(err)
 		if key, err := node.WriteKey(f.ctx); key == nil {
@@ -206,7 +206,7 @@ func TestPendingKeyringPutBack(t *testing.T) {
 			f.Error("taking the same step again made another keyring")
 		}
 		f.node("a", fileKey(1))
-		settle()
+		awaitPolls()
 		f.fails(CheckPlain(f.ctx, f.store, ""), ErrWrongKey, "")
 	})
 }
@@ -235,7 +235,7 @@ func TestKeyringIsPutBack(t *testing.T) {
 					_, err := f.open(fileKey(1)).Stage(f.ctx)
 					f.fails(err, errWentBack, "node a")
 				}
-				settle()
+				awaitPolls()
 				if !f.document().same(want) {
 					f.Error("a running process didn't put it back")
 				}
@@ -253,7 +253,7 @@ func TestKeyringIsPutBack(t *testing.T) {
 	}
 }
 
-// The other keyring opens with the same master key, as that of another cluster may.
+// Another cluster's keyring may open with the same master key.
 func TestAnotherKeyring(t *testing.T) {
 	inFixture(t, func(f *fixture) {
 		o := Options{Master: fileKey(1), Role: RoleNode, Name: "a", Dir: f.TempDir()}
@@ -289,7 +289,7 @@ func TestKMSThatIsDown(t *testing.T) {
 			}
 		}}
 		kms.down.Store(true)
-		f.start(o).stop(f.ctx) // makes the keyring
+		f.start(o).stop(f.ctx) // creates the keyring
 		kms.down.Store(true)
 		a := f.start(o)
 		if waited.Load() != 10 {
@@ -313,13 +313,13 @@ func TestIdleRequests(t *testing.T) {
 		var trace fault.Trace
 		a := f.start(Options{Store: fault.New(f.store, trace.Fault()), Master: fileKey(1), Role: RoleNode, Name: "a"})
 		f.elect(a.Ring)
-		settle()
+		awaitPolls()
 		trace.Take()
 		for range 600 {
 			time.Sleep(time.Second)
 			f.file(a.Ring, 1)
 		}
-		if n := len(trace.Lines()); n > 13 { // a read each minute, at both ends, and two reports
+		if n := len(trace.Lines()); n > 13 { // one read a minute, including the start and the end, plus two reports
 			f.Errorf("%d requests in ten minutes:\n%s", n, trace.String())
 		}
 	})

@@ -14,28 +14,28 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// State says in one stable word how far encryption is.
+// State is the stage that a bucket's encryption has reached. Its values are stable.
 type State string
 
 const (
 	StateOff      State = "off"
 	StatePending  State = "pending"  // some process has no key, so files are still plain
-	StateStarting State = "starting" // the first encrypted chunk is awaited
+	StateStarting State = "starting" // waiting for the first encrypted chunk
 	StateOn       State = "on"
 	StateLost     State = "keyring_lost" // the keyring is missing or damaged
 )
 
-// Status is what a bucket says of its encryption. It holds no secret, and needs no key.
+// Status describes a bucket's encryption. It holds no secret, and can be read without a key.
 type Status struct {
 	State         State           `json:"state"`
-	EncryptedFrom record.Revision `json:"encrypted_from"`    // 0: not known yet
-	Waiting       []string        `json:"waiting,omitempty"` // what the next step of switching on, or of a rotation, waits for
-	Faults        []string        `json:"faults,omitempty"`  // what is wrong with the keyring
+	EncryptedFrom record.Revision `json:"encrypted_from"`    // 0 if not known yet
+	Waiting       []string        `json:"waiting,omitempty"` // reasons why enabling or rotation can't proceed yet
+	Faults        []string        `json:"faults,omitempty"`  // problems with the keyring
 
-	Plain        *Use `json:"plain"`         // the plain objects; null: there are none
+	Plain        *Use `json:"plain"`         // the remaining plain objects, or nil
 	PlainRetired bool `json:"plain_retired"` // all plain files are refused
 
-	DataKeys []DataKeyStatus `json:"data_keys"` // those that are not retired, oldest first
+	DataKeys []DataKeyStatus `json:"data_keys"` // oldest first, without retired keys
 	Masters  []MasterStatus  `json:"master_keys"`
 }
 
@@ -45,7 +45,7 @@ type DataKeyStatus struct {
 	State    string         `json:"state"` // one of the constants below
 	Created  time.Time      `json:"created"`
 	Exposed  bool           `json:"exposed"`   // a retired master key could read it
-	NeededBy *Use           `json:"needed_by"` // of an old key; null: nothing
+	NeededBy *Use           `json:"needed_by"` // the objects that still need an old key, or nil
 }
 
 // The states of a data key.
@@ -87,7 +87,7 @@ func ReadStatus(ctx context.Context, st objectstore.Store, inCopy func(*Document
 	if err != nil {
 		return nil, err
 	}
-	if len(where(holders, func(h Holder) bool { return h.Seq > d.Seq })) > 0 { // it may have changed since it was read
+	if len(where(holders, func(h Holder) bool { return h.Seq > d.Seq })) > 0 { // the keyring may have changed since it was read
 		if d, err = Read(ctx, st); err != nil {
 			return nil, err
 		}
@@ -128,7 +128,7 @@ func statusOf(d *Document, p processes, holders []Holder, useOf func(datafile.Ke
 		s.Faults = append(s.Faults, err.Error())
 	}
 	for _, h := range where(holders, func(h Holder) bool { return h.Fault != "" }) {
-		s.Faults = append(s.Faults, fmt.Sprintf("%s says %q", h, h.Fault))
+		s.Faults = append(s.Faults, fmt.Sprintf("%s reports %q", h, h.Fault))
 	}
 	for _, k := range d.DataKeys {
 		if k.Retired {
@@ -173,7 +173,7 @@ func (s *Status) Key(state string) *DataKeyStatus {
 	return nil
 }
 
-// String is the status in one line. s may be nil.
+// String returns a one-line summary. s may be nil.
 func (s *Status) String() string {
 	switch {
 	case s == nil || s.State == StateOff:

@@ -11,13 +11,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// sweepHolders deletes the holders that killed processes of this one's role have left behind. Only a start adds a holder,
-// so it is enough that each process sweeps from its start until the holders of its predecessors have expired.
+// sweepHolders deletes the holders left by killed processes of the same role. Holders are added only at startup, so
+// each process needs to sweep only until the holders of its predecessors have expired.
 func (r *Ring) sweepHolders(ctx context.Context) {
 	for range holderExpiry/holderRenewal + 3 {
 		left, err := sweep(ctx, r.store, r.server.Role)
 		if err != nil {
-			r.log.Debug("the holders of dead processes stay for now", "error", err)
+			r.log.Debug("failed to delete the holders of dead processes", "error", err)
 		}
 		if err == nil && left <= 1 || wait.For(ctx, holderRenewal) != nil {
 			return
@@ -25,8 +25,8 @@ func (r *Ring) sweepHolders(ctx context.Context) {
 	}
 }
 
-// sweep deletes the holders that no longer count and are due for renewal, so a process that lives after all writes its
-// holder again at its next poll. It returns how many holders of the role are left.
+// sweep deletes the holders of role that no longer count, and returns the number that remain. It deletes only holders
+// that are due for renewal, so a process that is still alive rewrites its holder at its next poll.
 func sweep(ctx context.Context, st objectstore.Store, role Role) (left int, err error) {
 	var listed []objectstore.Info
 	var now time.Time

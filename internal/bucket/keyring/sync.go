@@ -14,7 +14,7 @@ import (
 const (
 	// requestTimeout bounds one read or write of the document, for which other goroutines may be waiting.
 	requestTimeout = 10 * time.Second
-	// maxAttempts bounds the rounds of a change. Each lost round means that another process made a change.
+	// maxAttempts limits the attempts to make a change. Each conflict means that another process made progress.
 	maxAttempts = 16
 )
 
@@ -26,19 +26,19 @@ var (
 	errNoChange = errors.New("nothing to change")
 )
 
-// sync reads the document, and adopts it if it is a later version. A server puts its own version back in the place of
-// a missing, damaged or older one.
+// sync reads the document, and adopts it if it is newer. If it is missing, damaged or older, a server restores its own
+// version.
 func (r *Ring) sync(ctx context.Context) error {
 	if r.store == nil {
 		return nil
 	}
-	return r.inTurn(ctx, r.syncInTurn)
+	return r.withLock(ctx, r.syncLocked)
 }
 
-func (r *Ring) inTurn(ctx context.Context, fn func(context.Context) error) error {
+func (r *Ring) withLock(ctx context.Context, fn func(context.Context) error) error {
 	select {
-	case r.turn <- struct{}{}:
-		defer func() { <-r.turn }()
+	case r.docLock <- struct{}{}:
+		defer func() { <-r.docLock }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
@@ -47,7 +47,7 @@ func (r *Ring) inTurn(ctx context.Context, fn func(context.Context) error) error
 	return fn(ctx)
 }
 
-func (r *Ring) syncInTurn(ctx context.Context) error {
+func (r *Ring) syncLocked(ctx context.Context) error {
 	v := *r.view.Load()
 	found, err := readAfter(ctx, r.store, v.doc)
 	unreadable, _ := errors.AsType[*unreadableError](err)
@@ -70,7 +70,7 @@ func (r *Ring) syncInTurn(ctx context.Context) error {
 	case v.doc.Follows(found):
 		return r.putBack(ctx, objectstore.IfMatch(found.version), errWentBack)
 	}
-	// It is not overwritten, because it may hold the only key to some file.
+	// Never overwrite an unrelated keyring: it may hold the only key to some file.
 	return fmt.Errorf("%w: it is version %d of keyring %s, and this process knows version %d of keyring %s",
 		ErrForeign, found.Seq, found.ID, v.doc.Seq, v.doc.ID)
 }
@@ -96,19 +96,19 @@ func (r *Ring) putBack(ctx context.Context, cond objectstore.Condition, cause er
 	return nil
 }
 
-// lostRace reports whether a conditional write has to be settled by reading the object.
+// lostRace reports whether the outcome of a conditional write can be learned only by reading the object.
 func lostRace(err error) bool {
 	return errors.Is(err, objectstore.ErrPreconditionFailed) || errors.Is(err, objectstore.ErrUnknownOutcome)
 }
 
-// update lets change make the next version, and writes it if the document is unchanged. change is called again after a
-// conflict or a lost answer, so it must return errNoChange if its change is already there.
+// update applies change to a draft of the next version, and writes it with a compare-and-swap. It calls change again
+// after a conflict or a lost response, so change must return errNoChange if it has already been applied.
 func (r *Ring) update(ctx context.Context, change func(*draft) error) (err error) {
 	if r.identity == nil {
 		return r.errNoMaster()
 	}
 	for n := 1; ; n++ {
-		err = r.inTurn(ctx, func(ctx context.Context) error { return r.updateInTurn(ctx, change) })
+		err = r.withLock(ctx, func(ctx context.Context) error { return r.updateLocked(ctx, change) })
 		if errors.Is(err, errNoChange) {
 			return nil
 		}
@@ -118,8 +118,8 @@ func (r *Ring) update(ctx context.Context, change func(*draft) error) (err error
 	}
 }
 
-func (r *Ring) updateInTurn(ctx context.Context, change func(*draft) error) (err error) {
-	if err := r.syncInTurn(ctx); err != nil {
+func (r *Ring) updateLocked(ctx context.Context, change func(*draft) error) (err error) {
+	if err := r.syncLocked(ctx); err != nil {
 		return err
 	}
 	v := r.view.Load()

@@ -16,7 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Use says which objects need a data key, or are plain.
+// Use lists the objects that need a data key, or the objects that are plain.
 type Use struct {
 	Snapshots  int      `json:"snapshots"`
 	Chunks     bool     `json:"chunks"`
@@ -82,8 +82,8 @@ func (u *Use) note(o objectstore.Info) {
 // maxTombstone is more than the size of any tombstone, and less than that of any chunk that Netsy writes.
 const maxTombstone = 100
 
-// EstimateUse returns the use of each data key, and of plain files under the zero id, with a few requests. Of the chunks
-// it reads only the oldest, and takes the keys from that one's on to be in use.
+// EstimateUse returns the use of each data key, and of plain files under the zero id, with a few requests. It reads
+// only the oldest chunk, and assumes that the log uses that chunk's key and all newer ones.
 func EstimateUse(ctx context.Context, st objectstore.Store, d *Document) (map[datafile.KeyID]Use, error) {
 	files, err := wholeFiles(ctx, st)
 	if err != nil {
@@ -116,8 +116,8 @@ func EstimateUse(ctx context.Context, st objectstore.Store, d *Document) (map[da
 	return uses, err
 }
 
-// FindUse reads the header of every data file, and returns those that need a data key, or are plain if id is zero. It
-// stops early once it has found some. progress is told how many headers have been read.
+// FindUse reads the header of every data file, and returns the files that need data key id, or the plain files if id is
+// zero. It stops early once it has found some. It calls progress with the number of headers read.
 func FindUse(ctx context.Context, st objectstore.Store, id datafile.KeyID, progress func(int)) (u Use, err error) {
 	read := 0
 	scan := func(files []objectstore.Info) error {
@@ -146,7 +146,7 @@ func FindUse(ctx context.Context, st objectstore.Store, id datafile.KeyID, progr
 	return u, err
 }
 
-// eachChunkPage lists the chunks from the oldest on, for as long as fn asks for more.
+// eachChunkPage calls fn with each page of chunks, oldest first, until fn returns false or an error.
 func eachChunkPage(ctx context.Context, st objectstore.Store, fn func([]objectstore.Info) (more bool, err error)) error {
 	for after := ""; ; {
 		var page objectstore.Page
@@ -167,7 +167,7 @@ func eachChunkPage(ctx context.Context, st objectstore.Store, fn func([]objectst
 // headerReads bounds the requests in flight.
 const headerReads = 16
 
-// readHeaders calls fn, one call at a time, with the header of each file that still exists, or with why it can't be decoded.
+// readHeaders calls fn with the header, or the decoding error, of each file that still exists. Calls are serialized.
 func readHeaders(ctx context.Context, st objectstore.Store, files []objectstore.Info, fn func(objectstore.Info, datafile.Header, error)) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(headerReads)

@@ -27,9 +27,9 @@ func HistoryReportOf(s *peerpb.NodeState) HistoryReport {
 	return r
 }
 
-// ElectionBlocker returns why no epoch may begin on a cluster.json at mark now, given this node's report, or nil. A nil now
-// means that there is no cluster.json, and the question is whether one may be created. The report may be newer than
-// now, so an objection is certain only if it still stands after cluster.json was read again.
+// ElectionBlocker returns the reason why this report forbids a new epoch on version now of cluster.json, or nil. If now
+// is nil, cluster.json is missing, and the result decides whether it may be created. The report may be newer than now,
+// so the caller must confirm a blocker by reading cluster.json again.
 func (r HistoryReport) ElectionBlocker(now *ClusterVersion) *MismatchError {
 	found := r.Mismatch
 	switch {

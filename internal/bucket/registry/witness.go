@@ -47,7 +47,7 @@ func (r *Registry) Cluster(ctx context.Context) (Cluster, error) {
 	return c, nil
 }
 
-// ClusterVersion identifies this version.
+// ClusterVersion returns the fields that CompareVersions needs.
 func (c *Cluster) ClusterVersion() ClusterVersion {
 	return ClusterVersion{ID: c.HistoryID, Epoch: c.Epoch, Primary: c.Primary.NodeID, ElectorTerm: c.ElectorTerm, Seq: c.Seq}
 }

@@ -18,13 +18,14 @@ import (
 	kmsapi "k8s.io/kms/apis/v2"
 )
 
-// Every error of a call is one of these, unless the caller's context has ended.
+// Every error from a call wraps one of these, unless the caller's context was cancelled.
 var (
-	// ErrUnavailable means that the plugin, or the service behind it, doesn't work now. The call may succeed later.
+	// ErrUnavailable means that the plugin, or the service behind it, is down. The call may succeed later.
 	ErrUnavailable = errors.New("is unavailable")
-	// ErrRefused means that the plugin calls itself healthy and still refuses: it has another key, or lacks a permission.
+	// ErrRefused means that the plugin reports itself healthy, but rejects the request: it has a different key, or
+	// lacks a permission.
 	ErrRefused = errors.New("refuses")
-	// ErrProtocol means that what answers at the socket doesn't follow version 2 of the protocol.
+	// ErrProtocol means that the server at the socket doesn't implement version 2 of the protocol.
 	ErrProtocol = errors.New("doesn't speak version 2 of Kubernetes' KMS protocol")
 )
 
@@ -39,10 +40,10 @@ const (
 	maxAnnotations = 32 << 10
 )
 
-// maxSocketPath is the longest path that Linux takes for a socket.
+// maxSocketPath is the longest socket path that Linux accepts.
 const maxSocketPath = 107
 
-// Ciphertext is what a plugin needs to decrypt a secret again. None of it is secret.
+// Ciphertext is an encrypted secret, with the metadata that the plugin needs to decrypt it. It is safe to store.
 type Ciphertext struct {
 	Data        []byte            `json:"data"`
 	KeyID       string            `json:"key_id"` // the service's key, which changes when the service rotates it
@@ -54,8 +55,8 @@ type Client struct {
 	socket string
 }
 
-// New returns a client for an endpoint as Kubernetes writes it, unix:///path or unix:///@abstract-name, or for a
-// socket's absolute path. It doesn't connect.
+// New returns a client without connecting. endpoint is in Kubernetes' format (unix:///path or unix:///@abstract-name),
+// or is a socket's absolute path.
 func New(endpoint string) (*Client, error) {
 	socket := strings.TrimPrefix(endpoint, "unix://")
 	if strings.HasPrefix(socket, "/@") {
@@ -110,8 +111,8 @@ func (c *Client) Encrypt(ctx context.Context, plain []byte) (Ciphertext, error) 
 	return Ciphertext{Data: answer.Ciphertext, KeyID: answer.KeyId, Annotations: answer.Annotations}, nil
 }
 
-// Decrypt returns the secret that Encrypt was given. It doesn't ask for the plugin's health first: a service whose
-// present key is disabled may still decrypt with an earlier one.
+// Decrypt reverses Encrypt. It doesn't check the plugin's health first, because a service whose current key is disabled
+// may still decrypt with an earlier one.
 func (c *Client) Decrypt(ctx context.Context, text Ciphertext) ([]byte, error) {
 	var answer kmsapi.DecryptResponse
 	request := &kmsapi.DecryptRequest{Ciphertext: text.Data, KeyId: text.KeyID, Annotations: text.Annotations, Uid: newUID()}
@@ -121,7 +122,6 @@ func (c *Client) Decrypt(ctx context.Context, text Ciphertext) ([]byte, error) {
 	return answer.Plaintext, nil
 }
 
-// call makes one request.
 func (c *Client) call(ctx context.Context, method string, request, answer any) error {
 	// The target is the authority that kube-apiserver sends. Some plugins refuse a socket's path in its place.
 	conn, err := grpc.NewClient("passthrough:///localhost", grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -155,7 +155,7 @@ func (c *Client) explain(ctx context.Context, what, uid string, failure error) e
 		c, ErrRefused, what, uid, message(failure))
 }
 
-// checkAnswer holds a plugin to the protocol's limits, so that it can't make the keyring too large to read.
+// checkAnswer enforces the protocol's size limits, so that a plugin can't make the keyring too large to read.
 func (c *Client) checkAnswer(answer *kmsapi.EncryptResponse) error {
 	size := 0
 	for name, value := range answer.Annotations {
@@ -190,5 +190,5 @@ func message(err error) string {
 	return text
 }
 
-// newUID returns the id of a request, by which it is found in the plugin's log.
+// newUID returns an id that identifies a request in the plugin's log.
 func newUID() string { return "netsy-" + rand.Text() }

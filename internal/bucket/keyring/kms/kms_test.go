@@ -27,8 +27,8 @@ type plugin struct {
 	kmsapi.UnimplementedKeyManagementServiceServer
 	version, health, keyID string
 	annotation             []byte
-	padding                int   // is added to the cipher text
-	failure                error // of Encrypt and Decrypt
+	padding                int   // extra bytes of ciphertext
+	failure                error // returned by Encrypt and Decrypt
 }
 
 const annotationName = "kek.example.com"
@@ -73,7 +73,7 @@ func newClient(t *testing.T) (*kms.Client, string) {
 	return c, socket
 }
 
-// serve runs a gRPC server until the test ends. Without a plugin it knows no service.
+// serve runs a gRPC server until the test ends. If p is nil, it registers no service.
 func serve(t *testing.T, socket string, p *plugin) {
 	t.Helper()
 	l, err := net.Listen("unix", socket)

@@ -14,15 +14,16 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// OpenReadOnly returns a bucket, or a copy of one, with its keys. It is for netsyctl and the copier, which are no members of the
-// cluster and never write its keyring. setting names a master key as for ParseMaster, and may be empty.
+// OpenReadOnly attaches the keys of a bucket or a copy to st. It is for netsyctl and the copier, which are not members
+// of the cluster: unlike Join, it never creates or restores the keyring. Data files can still be written. setting names
+// a master key as for ParseMaster, and may be empty.
 //
-// OpenReadOnly doesn't fail, because much works without keys. If they can't be opened, whatever needs one fails and says why.
-// Without a setting no request is made until then.
+// OpenReadOnly doesn't fail, because many operations need no key. Any error is reported when a key is needed. If
+// setting is empty, no request is made before then.
 func OpenReadOnly(ctx context.Context, st objectstore.Store, setting string) objectstore.Store {
-	v := &visitor{store: st, setting: setting}
+	v := &lazyRing{store: st, setting: setting}
 	if setting != "" {
-		_, _ = v.open(ctx) // so that forged plain files are refused from the first read on
+		_, _ = v.open(ctx) // so that even the first read rejects a forged plain file
 	}
 	return encryption.With(st, v)
 }
@@ -33,28 +34,28 @@ func Of(ctx context.Context, st objectstore.Store) (*Ring, error) {
 	switch keys := encryption.Of(st).(type) {
 	case *Ring:
 		return keys, nil
-	case *visitor:
+	case *lazyRing:
 		return keys.open(ctx)
 	}
 	return nil, ErrNoKeyring
 }
 
-// visitor opens a keyring once there is one, and once its master key works.
-type visitor struct {
+// lazyRing opens a keyring on demand. It keeps trying until the keyring exists and the master key works.
+type lazyRing struct {
 	store   objectstore.Store
 	setting string
 
 	mu       sync.Mutex
-	ring     *Ring // as far as it could be opened: after a failure, without secrets
+	ring     *Ring // has no secrets if the master key failed
 	isCopy   bool
 	failure  error
 	failedAt time.Time
 }
 
-func (v *visitor) open(ctx context.Context) (*Ring, error) {
+func (v *lazyRing) open(ctx context.Context) (*Ring, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	// Each of many files would otherwise wait for the same KMS.
+	// Cache failures briefly, so that each file doesn't wait for an unavailable KMS again.
 	if v.failure != nil && time.Since(v.failedAt) < missPause {
 		return nil, v.failure
 	}
@@ -62,7 +63,7 @@ func (v *visitor) open(ctx context.Context) (*Ring, error) {
 		return v.ring, nil
 	}
 	switch err := v.load(ctx); {
-	case errors.Is(err, ErrNoKeyring): // not remembered: no plain file may be written once a keyring encrypts
+	case errors.Is(err, ErrNoKeyring): // not cached, because no plain file may be written once a keyring encrypts
 		return nil, err
 	case err != nil:
 		v.failure, v.failedAt = err, time.Now()
@@ -72,7 +73,7 @@ func (v *visitor) open(ctx context.Context) (*Ring, error) {
 	return v.ring, nil
 }
 
-func (v *visitor) load(ctx context.Context) error {
+func (v *lazyRing) load(ctx context.Context) error {
 	d, isCopy, err := find(ctx, v.store)
 	if err != nil {
 		return err
@@ -96,14 +97,14 @@ func (v *visitor) load(ctx context.Context) error {
 	return err
 }
 
-// state returns what open has found so far. The Ring is nil if that is nothing.
-func (v *visitor) state() (_ *Ring, isCopy bool) {
+// state returns the result of open so far. The Ring is nil if no keyring has been read.
+func (v *lazyRing) state() (_ *Ring, isCopy bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.ring, v.isCopy
 }
 
-func (v *visitor) Key(ctx context.Context, id datafile.KeyID) (*datafile.Key, error) {
+func (v *lazyRing) Key(ctx context.Context, id datafile.KeyID) (*datafile.Key, error) {
 	r, err := v.open(ctx)
 	if errors.Is(err, ErrNoKeyring) {
 		return nil, fmt.Errorf("%w: %s", ErrLost, putItBack)
@@ -116,25 +117,25 @@ func (v *visitor) Key(ctx context.Context, id datafile.KeyID) (*datafile.Key, er
 	return r.Key(ctx, id)
 }
 
-func (v *visitor) EncryptedFrom() record.Revision {
+func (v *lazyRing) EncryptedFrom() record.Revision {
 	switch r, isCopy := v.state(); {
 	case r == nil:
 		return 0
-	case isCopy: // which may keep plain files that the cluster has retired
+	case isCopy: // a copy may retain plain files that the cluster has retired
 		return r.Document().EncryptedFrom
 	default:
 		return r.EncryptedFrom()
 	}
 }
 
-// Encrypting is for encryption.Begun.
-func (v *visitor) Encrypting() bool {
+// Encrypting is called by encryption.Begun.
+func (v *lazyRing) Encrypting() bool {
 	r, _ := v.state()
 	return r != nil && r.Encrypting()
 }
 
 // WriteKey allows a plain file in a bucket without a keyring only if nothing suggests that there should be one.
-func (v *visitor) WriteKey(ctx context.Context) (*datafile.Key, error) {
+func (v *lazyRing) WriteKey(ctx context.Context) (*datafile.Key, error) {
 	r, err := v.open(ctx)
 	if err == nil {
 		return r.WriteKey(ctx)
