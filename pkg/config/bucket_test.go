@@ -144,18 +144,6 @@ func TestBucketDefaultsAreOverridden(t *testing.T) {
 	}
 }
 
-func TestUsableDataDir(t *testing.T) {
-	t.Setenv("HOME", "/home/me")
-	t.Setenv("XDG_STATE_HOME", "")
-	system := filepath.Join(t.TempDir(), "netsy")
-	if got := usableDataDir(system); got != system {
-		t.Errorf("got %s for a directory that can be made", got)
-	}
-	if got := usableDataDir(system + "/no/parent"); got != "/home/me/.local/state/netsy" {
-		t.Errorf("got %s for a directory that can't be made", got)
-	}
-}
-
 func TestChooseAddress(t *testing.T) {
 	const inet6 = `20010db8000000000000000000000001 02 40 00 80     eth0
 20010db800000000000000000000000a 02 40 00 01     eth0

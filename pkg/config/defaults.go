@@ -5,11 +5,8 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/netsy-io/netsy/pkg/identity"
 )
@@ -56,7 +53,7 @@ func (r *resolver) takeBucketDefaults() {
 	}
 	p.WithElector, p.WithCompactor = true, true
 	if !r.given["data-dir"] {
-		p.DataDir = usableDataDir(p.DataDir)
+		r.chooseDataDir(inspectDir(p.DataDir), inspectDir(userDataDir()))
 	}
 	if !r.given[ListenClientFlag] && p.Sleep() == 0 { // only the client port can wake a node
 		p.Listeners.ClientURLs = defaultListener
@@ -95,24 +92,6 @@ func (c *Cluster) takeEditsOfSample(file string) bool {
 	}
 	*c = *edited
 	return true
-}
-
-// usableDataDir returns system if this user may write or create that directory, else one in the user's home.
-func usableDataDir(system string) string {
-	err := unix.Access(system, unix.W_OK)
-	if errors.Is(err, fs.ErrNotExist) {
-		err = unix.Access(filepath.Dir(system), unix.W_OK)
-	}
-	if err == nil {
-		return system
-	}
-	if state := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(state) {
-		return filepath.Join(state, "netsy")
-	}
-	if home, err := os.UserHomeDir(); err == nil {
-		return filepath.Join(home, ".local", "state", "netsy")
-	}
-	return system // the node will say why it can't use it
 }
 
 // reachableHost returns the host that the process tells others where no setting names one. A host name often resolves
