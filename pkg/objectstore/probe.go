@@ -274,7 +274,7 @@ func (p *probe) listsPastDeleted() error {
 func (p *probe) unfit(lack error, does string) error {
 	hint := fmt.Sprintf("%s %s, so a cluster's data would not be safe there: use a store that docs/buckets.md lists", p.s, does)
 	if lack == ErrNoConditionalWrites {
-		hint += ", and no proxy that drops If-None-Match and If-Match"
+		hint += ", and no proxy that drops If-None-Match and If-Match (if the bucket has versioning, try one without)"
 	}
 	return &Error{Kind: ErrPermanent, Op: "probe", Key: p.prefix, Err: lack, Hint: hint}
 }

@@ -1,7 +1,7 @@
 //go:build linux
 
-// Package s3server runs real S3 servers for tests: versitygw, MinIO and SeaweedFS. Each listens on loopback until the
-// test ends, and has one user and one empty bucket.
+// Package s3server runs real S3 servers for tests: versitygw, MinIO, SeaweedFS, Ceph and Garage. Each listens on
+// loopback until the test ends, and has one user and one empty bucket.
 package s3server
 
 import (
@@ -49,9 +49,9 @@ func Config(endpoint string) s3.Config {
 
 // Server is a running S3 server.
 type Server struct {
-	*proc.Proc        // its Name is versitygw, minio or weed
+	*proc.Proc        // its Name is versitygw, minio, weed or radosgw
 	Addr       string // host:port
-	Dir        string // has an entry for each object of the bucket; empty for SeaweedFS
+	Dir        string // has an entry for each object of the bucket; empty for SeaweedFS and Ceph
 
 	// Transport is for proxies in front of the server.
 	Transport http.RoundTripper
@@ -135,16 +135,23 @@ func SeaweedFS(t testing.TB, versioned bool) *Server {
 			return err
 		})
 	}
-	_, err := client.DeleteObject(t.Context(), &awss3.DeleteObjectInput{Bucket: bucket, Key: key})
-	if err == nil && versioned {
-		_, err = client.PutBucketVersioning(t.Context(), &awss3.PutBucketVersioningInput{
-			Bucket: bucket, VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled},
-		})
-	}
-	if err != nil {
+	if _, err := client.DeleteObject(t.Context(), &awss3.DeleteObjectInput{Bucket: bucket, Key: key}); err != nil {
 		t.Fatal(err)
 	}
+	if versioned {
+		s.EnableVersioning(t)
+	}
 	return s
+}
+
+// EnableVersioning turns on the bucket's versioning.
+func (s *Server) EnableVersioning(t testing.TB) {
+	t.Helper()
+	if _, err := s.Client().PutBucketVersioning(t.Context(), &awss3.PutBucketVersioningInput{
+		Bucket: aws.String(Bucket), VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled},
+	}); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // start runs a server that listens at addr, and returns once it has made the bucket.

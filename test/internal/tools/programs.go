@@ -39,6 +39,10 @@ var programs = map[string]source{
 	"versitygw":    compiled{"test", "github.com/versity/versitygw/cmd/versitygw"},
 	"weed":         conda("seaweedfs=4.18"),
 	"minio":        conda("minio-server=2025.01.20.14.49.07"),
+	"garage":       conda("garage=2.2.0"),
+	"radosgw":      debian("radosgw"),
+	"ceph-mon":     debian("ceph-mon"),
+	"ceph-osd":     debian("ceph-osd"),
 	"azurite-blob": npm("azurite@3.37.0"),
 
 	"coredns": compiled{"test/tools/coredns", "."},
@@ -63,7 +67,7 @@ var programs = map[string]source{
 	"podman":           debian("podman"),
 	"runc":             debian("runc"),
 	"containerd":       debian("containerd"),
-	"mmdebstrap":       debian("mmdebstrap"),
+	"mmdebstrap":       debian("mmdebstrap debian-archive-keyring"), // Ubuntu lacks the keyring
 	"dpkg":             debian("dpkg"),
 	"dpkg-deb":         debian("dpkg"),
 	"systemd-sysusers": debian("systemd"),
@@ -82,6 +86,9 @@ var programs = map[string]source{
 	"openssl":     debian("openssl"),
 	"strace":      debian("strace"),
 	"pgrep":       debian("procps"),
+
+	"aarch64-linux-gnu-gcc": debian("gcc-aarch64-linux-gnu libc6-dev-arm64-cross"),
+	"qemu-aarch64":          debian("qemu-user"),
 
 	"python3@datafile": python("cryptography zstandard"),
 }
