@@ -512,6 +512,30 @@ func TestStop(t *testing.T) {
 	})
 }
 
+// cluster-autoscaler may evict every pod, except a node whose emptyDir no disruption budget protects.
+func TestAutoscalerMayEvict(t *testing.T) {
+	const annotation = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"
+	for settings, want := range map[string]string{
+		`{backup: {bucket: "s3://my-copy/prod"}}`:                       "",
+		`{nodes: {replicas: 1, persistence: {enabled: true}}}`:          "",
+		`{nodes: {replicas: 1}}`:                                        "node/data",
+		`{nodes: {podDisruptionBudget: {enabled: false}}}`:              "node/data",
+		`{nodes: {podAnnotations: {` + annotation + `: netsyctl-tmp}}}`: "node/data",
+	} {
+		blocking := ""
+		for component, pod := range mustRender(t, values(t, chartDir+"/ci/bucket-only.yaml", settings)).pods() {
+			for _, v := range pod.Spec.Volumes {
+				if v.EmptyDir != nil && !slices.Contains(strings.Split(pod.Annotations[annotation], ","), v.Name) {
+					blocking += component + "/" + v.Name
+				}
+			}
+		}
+		if blocking != want {
+			t.Errorf("%s: the blocking volumes are %q, want %q", settings, blocking, want)
+		}
+	}
+}
+
 // TestTogether: what must agree between objects does.
 func TestTogether(t *testing.T) {
 	forExamples(t, func(t *testing.T, _ map[string]any, objs objects) {

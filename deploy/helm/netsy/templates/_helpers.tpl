@@ -95,12 +95,20 @@ app.kubernetes.io/component: {{ .component }}
 {{ toPrettyJson .Values.cluster }}
 {{- end -}}
 
-{{/* Pods begin anew when the cluster file changes. */}}
+{{/*
+The checksum restarts the pods when the cluster file changes.
+cluster-autoscaler keeps a host while a pod there has an emptyDir that isn't listed as safe to evict. A node's data is
+listed only if a disruption budget makes the nodes move one at a time.
+*/}}
 {{- define "netsy.podAnnotations" -}}
-checksum/cluster-file: {{ include "netsy.clusterFile" .root | sha256sum }}
-{{- with .values.podAnnotations }}
-{{ toYaml . }}
-{{- end }}
+{{- $volumes := get (dict "node" "netsyctl-tmp" "compactor" "work" "backup" "work") .component -}}
+{{- if and (eq .component "node") .values.podDisruptionBudget.enabled (gt (int .values.replicas) 1) (eq (toString .values.podDisruptionBudget.maxUnavailable) "1") -}}
+  {{- $volumes = print $volumes ",data" -}}
+{{- end -}}
+{{- $annotations := dict "checksum/cluster-file" (include "netsy.clusterFile" .root | sha256sum) -}}
+{{- with $volumes }}{{ $_ := set $annotations "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" . }}{{ end -}}
+{{- range $name, $value := .values.podAnnotations }}{{ $_ := set $annotations $name $value }}{{ end -}}
+{{ toYaml $annotations }}
 {{- end -}}
 
 {{/* The part of a pod's spec that is the same for all: who it is and what it may do. */}}
