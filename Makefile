@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 SHELL := /bin/bash
 
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+VERSION ?= $(shell deploy/packages/version.sh)
 LDFLAGS := -s -w -X github.com/netsy-io/netsy/internal/base/version.version=$(VERSION)
 
 # Everything is compiled with the same flags, so that programs, tests and the linter share one build cache.
@@ -101,7 +101,7 @@ microbench: ## Run the micro-benchmarks into bin/microbench/ (BENCH=Tree; BASE=m
 packages: ## Build the deb and the rpm into dist/ (ARCH=amd64; VERSION=1.2.3 for a release).
 	deploy/packages/build.sh dist
 
-release: ## Build a release into dist/: packages, archive, bill of materials, checksums (ARCH, VERSION).
+release: ## Build a release into dist/: packages and archives for amd64 and arm64, chart, licences, checksums (ARCH, VERSION).
 	deploy/packages/release.sh dist
 
 clean: ## Remove what was built and the local cluster's data.

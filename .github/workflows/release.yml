@@ -15,14 +15,31 @@ jobs:
   test:
     uses: ./.github/workflows/nightly.yml
 
-  # SQLite is C, so each platform is built on a machine of its own kind.
-  build:
-    needs: test # it pushes images
+  linux:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache: false
+      - run: .ci/release vulnerabilities
+      - run: sudo apt-get update && sudo apt-get install -y gcc-aarch64-linux-gnu libc6-dev-arm64-cross
+      - run: make release
+      - uses: actions/upload-artifact@v4
+        with:
+          name: linux
+          path: dist/netsy*
+
+  # These builds need a machine of their own platform.
+  native:
+    needs: [test, linux] # it pushes images
     strategy:
       matrix:
         include:
-          - { runner: ubuntu-24.04, step: linux }
-          - { runner: ubuntu-24.04-arm, step: linux }
+          - { runner: ubuntu-24.04, step: image }
+          - { runner: ubuntu-24.04-arm, step: image }
           - { runner: macos-15, step: macos }
           - { runner: macos-15-intel, step: macos }
     runs-on: ${{ matrix.runner }}
@@ -34,18 +51,21 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
+          check-latest: true
           cache: false
       - run: .ci/release ${{ matrix.step }}
       - uses: actions/upload-artifact@v4
+        if: matrix.step == 'macos'
         with:
           name: ${{ matrix.runner }}
           path: dist/netsy*
 
   publish:
-    needs: build
+    needs: native
     runs-on: ubuntu-24.04
     permissions:
       contents: write
+      id-token: write # for cosign
       packages: write
     steps:
       - uses: actions/checkout@v5
@@ -53,4 +73,5 @@ jobs:
         with:
           path: dist
           merge-multiple: true
+      - uses: sigstore/cosign-installer@v4.0.0
       - run: .ci/release publish

@@ -1,46 +1,44 @@
 #!/usr/bin/env bash
-# Builds the deb and the rpm into $1 (dist), and into linux-$ARCH there what they are made of. ARCH: amd64
-# or arm64; VERSION: 1.2.3, or by default what git says: a commit without a tag makes
-# 0.0.0~{time}.{commit}, which every release is newer than. FORMATS: deb, rpm or both. Needs Go, git, and a
-# C compiler for ARCH in CC (SQLite is C).
+# Builds the deb and the rpm for one architecture into $1 (default: dist), and their contents into linux-$ARCH there.
+#
+#   ARCH     amd64 or arm64; by default this machine's
+#   CC       the C compiler for ARCH; by default gcc, or Debian's cross compiler
+#   VERSION  such as 1.2.3; by default the output of version.sh
+#   FORMATS  deb, rpm, or both
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+source deploy/packages/env.sh
 out=${1:-dist}
-export ARCH=${ARCH:-$(go env GOARCH)}
-version=${VERSION:-$(git describe --tags --always --dirty 2>/dev/null || echo dev)}
-commit=${COMMIT-$(git rev-parse HEAD 2>/dev/null || :)}
-# Times within the packages are the commit's, so that the same commit makes the same package.
-SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
-if [[ $version =~ ^v?([0-9]+\.[0-9]+\.[0-9]+)$ ]]; then
+export ARCH=${ARCH:-$(go env GOHOSTARCH)}
+cc=$(compiler "$ARCH")
+if [[ $VERSION =~ ^v?([0-9]+\.[0-9]+\.[0-9]+)$ ]]; then
   PACKAGE_VERSION=${BASH_REMATCH[1]} ref=v$PACKAGE_VERSION
-else
-  PACKAGE_VERSION=0.0.0~$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S).${version//-/.} ref=${commit:-main}
+else # the tilde sorts a prerelease before its release, and the time sorts prereleases
+  [[ $VERSION =~ ^(v?([0-9]+\.[0-9]+\.[0-9]+)-)?(.*)$ ]]
+  PACKAGE_VERSION=${BASH_REMATCH[2]:-0.0.0}~$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S).${BASH_REMATCH[3]//-/.} ref=${COMMIT:-main}
 fi
 mkdir -p "$out"
 out=$(cd "$out" && pwd)
 BINARIES=$out/linux-$ARCH
 rm -rf "$BINARIES"
-export SOURCE_DATE_EPOCH PACKAGE_VERSION BINARIES
+export PACKAGE_VERSION BINARIES
 
-# Static, so that one package fits every distribution; names are looked up by Go, not by the C
-# library, which can't be linked in; without gRPC to Google's storage, which is reached by HTTP.
-# HAVE_FDATASYNC: SQLite commits with fdatasync, which is faster than fsync.
-# -s -w: the symbols of stack traces stay. Neither the directory nor the state of the checkout gets
-# into them, so that they are the same wherever they are built.
-CGO_ENABLED=1 CGO_CFLAGS="$(go env CGO_CFLAGS) -DHAVE_FDATASYNC" GOOS=linux GOARCH=$ARCH go build -trimpath -buildvcs=false -tags netgo,osusergo,sqlite_omit_load_extension,disable_grpc_modules \
-  -ldflags "-s -w -linkmode external -extldflags -static -X github.com/netsy-io/netsy/internal/base/version.version=$version -X github.com/netsy-io/netsy/internal/base/version.commit=$commit" \
+# The programs are static, so that one package fits every distribution. Stack traces keep their symbols despite -s -w.
+version=github.com/netsy-io/netsy/internal/base/version
+CC=$cc GOOS=linux GOARCH=$ARCH go build -ldflags "-s -w -linkmode external -extldflags -static -X $version.version=$VERSION -X $version.commit=$COMMIT" \
   -o "$BINARIES/" ./cmd/netsy-node ./cmd/netsy-elector ./cmd/netsy-compactor ./cmd/netsyctl
+GOOS=linux GOARCH=$ARCH deploy/packages/licenses.sh >"$BINARIES/THIRD_PARTY_LICENSES"
 
-# Documents and what they tell people to use lie as in the repository, so that links and commands fit.
-# Links to what isn't shipped lead to the repository as it was.
-cp -r LICENSE ./*.md deploy docs systemd "$BINARIES/"
-rm -r "$BINARIES"/deploy/packages "$BINARIES"/docs/*_test.go
+# The manual and the deployment files keep the repository's layout, so that their links and commands work.
+# Links to files that aren't shipped lead to this version in the repository.
+# Terraform's local files may hold secrets.
+tar -c --exclude={deploy/packages,'*_test.go',.terraform,'*.tfstate*','*.tfvars'} LICENSE ./*.md deploy docs systemd | tar -x --no-same-owner -C "$BINARIES"
 find "$BINARIES" -name '*.md' -exec sed -Ei "s#\]\((\.\./)*((pkg|internal|test)/)#](https://github.com/netsy-io/netsy/blob/$ref/\2#g" {} +
 
-# Completions are printed by a program that runs here, whatever ARCH is.
+# Printing the completions takes a netsyctl that runs on this machine.
 netsyctl=("$BINARIES/netsyctl")
 if [[ $ARCH != $(go env GOHOSTARCH) ]]; then
-  netsyctl=(env CC= GOARCH= go run ./cmd/netsyctl)
+  netsyctl=(go run ./cmd/netsyctl)
 fi
 mkdir "$BINARIES/completions"
 for shell in bash zsh fish; do

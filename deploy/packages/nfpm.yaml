@@ -15,7 +15,7 @@ license: Apache-2.0
 description: |
   etcd-compatible key-value store whose permanent home is object storage
   Netsy serves etcd's API from a local copy of a history that lives in S3, an
-  S3-compatible store or Google Cloud Storage.
+  S3-compatible store, Google Cloud Storage or Azure Blob Storage.
 
 contents:
   - {src: "${BINARIES}/netsy-node", dst: /usr/bin/netsy-node, expand: true, file_info: {mode: 0755}}
@@ -46,6 +46,7 @@ contents:
   # All pages and what they tell people to use: a machine in trouble may not reach the network.
   - {src: "${BINARIES}/*.md", dst: /usr/share/doc/netsy/, expand: true}
   - {src: "${BINARIES}/LICENSE", dst: /usr/share/doc/netsy/LICENSE, expand: true}
+  - {src: "${BINARIES}/THIRD_PARTY_LICENSES", dst: /usr/share/doc/netsy/THIRD_PARTY_LICENSES, expand: true}
   - {src: "${BINARIES}/docs/", dst: /usr/share/doc/netsy/docs, expand: true}
   - {src: "${BINARIES}/deploy/", dst: /usr/share/doc/netsy/deploy, expand: true}
 

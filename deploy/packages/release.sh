@@ -1,30 +1,35 @@
 #!/usr/bin/env bash
-# Builds a release into $1 (dist): the deb and the rpm of build.sh, an archive of the same for
-# everything else, what they are made of (CycloneDX), and checksums of all of it. ARCH and VERSION as for
-# build.sh. The same commit, Go and C compiler make the same bytes, wherever and whenever.
+# Builds a release into $1 (default: dist). For each architecture, that is the deb, the rpm, an archive and a bill of
+# materials (CycloneDX). Then follow the Helm chart and the checksums. The variables are those of build.sh, but ARCH
+# defaults to both architectures. The same commit, Go and C compiler produce the same bytes.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-out=${1:-dist}
-export ARCH=${ARCH:-$(go env GOARCH)}
-export VERSION=${VERSION:-$(git describe --tags --always --dirty 2>/dev/null || echo dev)}
-export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
-# Go's defaults, in place of whatever the builder has set. None is empty, or what "go env -w" stored would apply.
-export GOFLAGS=-buildvcs=false GOAMD64=v1 GOARM64=v8.0 CGO_CFLAGS='-O2 -g' CGO_CPPFLAGS=' ' CGO_LDFLAGS='-O2 -g'
-mkdir -p "$out"
-out=$(cd "$out" && pwd)
-rm -f "$out"/netsy[-_]* "$out"/SHA256SUMS # what an earlier build left would be among the checksums
-deploy/packages/build.sh "$out"
+source deploy/packages/env.sh
+architectures=${ARCH:-amd64 arm64} number=${VERSION#v}
+for arch in $architectures; do
+  compiler "$arch" >/dev/null # fail before the first build
+done
+mkdir -p "${1:-dist}"
+out=$(cd "${1:-dist}" && pwd)
+rm -f "$out"/netsy[-_]* "$out"/SHA256SUMS # an earlier build's files would be among the checksums
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+go -C deploy/packages build -o "$work/sbom" ./sbom
 
-name=netsy-${VERSION#v}-linux-$ARCH
-tar -C "$out" --transform "s,^linux-$ARCH,$name," --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" --format=gnu -c "linux-$ARCH" | gzip -n -6 >"$out/$name.tar.gz"
+archive() { tar -c --sort=name --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX --mtime="@$SOURCE_DATE_EPOCH" --format=gnu "$@" | gzip -n -6; }
 
-# The C library is linked in.
-glibc=$(printf '#include <features.h>\n__GLIBC__.__GLIBC_MINOR__\n' | ${CC:-gcc} -E -P - | tail -n 1 | tr -d ' ')
-tools=$(mktemp -d)
-trap 'rm -rf "$tools"' EXIT
-(cd deploy/packages && go build -o "$tools/sbom" ./sbom)
-(cd "$out/linux-$ARCH" && "$tools/sbom" -version "${VERSION#v}" -time "$SOURCE_DATE_EPOCH" -with "glibc@$glibc" \
-  netsy-node netsy-elector netsy-compactor netsyctl) >"$out/$name.cdx.json"
+for arch in $architectures; do
+  cc=$(compiler "$arch") name=netsy-$number-linux-$arch
+  ARCH=$arch CC=$cc deploy/packages/build.sh "$out"
+  archive -C "$out" --transform "s,^linux-$arch,$name," "linux-$arch" >"$out/$name.tar.gz"
+  glibc=$(printf '#include <features.h>\n__GLIBC__.__GLIBC_MINOR__\n' | $cc -E -P - | tail -n 1 | tr -d ' ')
+  "$work/sbom" -version "$number" -time "$SOURCE_DATE_EPOCH" -with "glibc@$glibc" "$out/linux-$arch"/netsy* >"$out/$name.cdx.json"
+done
+
+# The chart uses its appVersion as the image's tag.
+cp -r deploy/helm/netsy "$work"
+sed -i "s/^version: .*/version: $number/; s/^appVersion: .*/appVersion: v$number/" "$work/netsy/Chart.yaml"
+archive -C "$work" --exclude=netsy/ci netsy >"$out/netsy-$number.tgz"
 
 cd "$out"
-sha256sum netsy[-_]*.{deb,rpm,tar.gz,cdx.json} >SHA256SUMS
+sha256sum netsy[-_]* | LC_ALL=C sort -k 2 >SHA256SUMS

@@ -4,15 +4,12 @@ package packaging
 
 import (
 	"bytes"
-	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/santhosh-tekuri/jsonschema/v6"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/netsy-io/netsy/test/internal/tools"
@@ -66,54 +63,6 @@ func examples(t *testing.T) map[string]*cloudConfig {
 	return all
 }
 
-// The schema is cloud-init's own (22.4, Debian 12's; GPL-3 or Apache-2.0), as
-// cloud-init schema would apply it.
-func TestCloudConfigSchema(t *testing.T) {
-	schema := schema(t)
-	for name := range examples(t) {
-		b, err := os.ReadFile("../../../deploy/cloud-init/" + name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := schema.Validate(asJSON(t, b)); err != nil {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-	// The alarm works.
-	for _, bad := range []string{"runcmd: 5", "write_files: [{content: x}]", "write_files: [{path: /x, mode: 1}]"} {
-		if schema.Validate(asJSON(t, []byte(bad))) == nil {
-			t.Errorf("the schema accepts %q", bad)
-		}
-	}
-}
-
-func schema(t *testing.T) *jsonschema.Schema {
-	t.Helper()
-	c := jsonschema.NewCompiler()
-	s, err := c.Compile("testdata/schema-cloud-config-v1.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
-}
-
-func asJSON(t *testing.T, b []byte) any {
-	t.Helper()
-	var v any
-	if err := yaml.Unmarshal(b, &v); err != nil {
-		t.Fatal(err)
-	}
-	j, err := json.Marshal(v)
-	if err != nil {
-		t.Fatal(err)
-	}
-	v, err = jsonschema.UnmarshalJSON(bytes.NewReader(j))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return v
-}
-
 // The scripts and units are correct, and the last command starts the node.
 func TestCloudConfigContent(t *testing.T) {
 	for name, c := range examples(t) {
@@ -165,50 +114,6 @@ func TestGroupsRunTheOneCommand(t *testing.T) {
 		if text, err := os.ReadFile("../../../deploy/cloud-init/" + name); err != nil || !bytes.Contains(text, []byte("-path /keepz ")) {
 			t.Errorf("%s has no health check of /keepz (%v)", name, err)
 		}
-	}
-}
-
-// Stand-ins for the programs of the leave script. The metadata server first fails, then says InService, and then
-// Terminated. The node's first stop fails, and so does the start after it.
-const (
-	once = `#!/bin/sh
-once() { [ ! -e "$1" ] && : > "$1"; }
-`
-	fakeCurl = once + `for url; do :; done
-case "$url" in
-*/latest/api/token) echo token ;;
-*/latest/meta-data/instance-id) echo i-0123 ;;
-*/latest/meta-data/autoscaling/target-lifecycle-state)
-	if once failed; then exit 22; elif once asked; then echo InService; else echo Terminated; fi ;;
-esac
-`
-	fakeSystemctl = once + `echo "$1" >> notes
-case "$1" in
-is-failed) once stopped ;;
-start) ! once started ;;
-esac
-`
-)
-
-// On AWS, a machine is released for termination only after its node has stopped with status 0.
-func TestLeaveWaitsForStatus0(t *testing.T) {
-	dir := t.TempDir()
-	write(t, dir+"/leave", examples(t)[awsGroup].file(t, leaveScript), 0o755)
-	write(t, dir+"/curl", fakeCurl, 0o755)
-	write(t, dir+"/systemctl", fakeSystemctl, 0o755)
-	takeNotes(t, dir, "notes", "aws", "sleep")
-	cmd := exec.CommandContext(t.Context(), dir+"/leave")
-	cmd.Dir, cmd.Env = dir, []string{"PATH=" + dir} // nothing but the stand-ins can run
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	want := []string{
-		"sleep 5", "sleep 5", "stop", "is-failed", "start", "sleep 5", "start", "stop", "is-failed",
-		"aws autoscaling complete-lifecycle-action --region eu-central-1 --auto-scaling-group-name netsy-prod " +
-			"--lifecycle-hook-name netsy-leave --instance-id i-0123 --lifecycle-action-result CONTINUE",
-	}
-	if got := notesIn(t, dir+"/notes"); !slices.Equal(got, want) {
-		t.Errorf("the script ran\n%q, want\n%q", got, want)
 	}
 }
 

@@ -46,7 +46,8 @@ func run(m *testing.M) int {
 func build(dir string) error {
 	// Another build in these tests has to be of the same version and time.
 	for name, command := range map[string]string{
-		"VERSION":           "git describe --tags --always --dirty 2>/dev/null || echo dev",
+		"VERSION":           "../../../deploy/packages/version.sh",
+		"ARCH":              "go env GOHOSTARCH", // test/deploy/arm64 builds both
 		"COMMIT":            "git rev-parse HEAD 2>/dev/null || :",
 		"SOURCE_DATE_EPOCH": "git log -1 --format=%ct 2>/dev/null || date +%s",
 	} {

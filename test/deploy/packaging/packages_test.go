@@ -43,10 +43,12 @@ var want = map[string]struct {
 	"/usr/share/doc/netsy/LICENSE":                    {0o644, false, "LICENSE"},
 }
 
-// completions are where each format's shells look for them.
-var completions = map[string][]string{
-	"deb": {"/usr/share/bash-completion/completions/netsyctl", "/usr/share/fish/vendor_completions.d/netsyctl.fish", "/usr/share/zsh/vendor-completions/_netsyctl"},
-	"rpm": {"/usr/share/bash-completion/completions/netsyctl", "/usr/share/fish/vendor_completions.d/netsyctl.fish", "/usr/share/zsh/site-functions/_netsyctl"},
+const licenses = "/usr/share/doc/netsy/THIRD_PARTY_LICENSES"
+
+// generated lists the text files of each format that have no source in the repository.
+var generated = map[string][]string{
+	"deb": {licenses, "/usr/share/bash-completion/completions/netsyctl", "/usr/share/fish/vendor_completions.d/netsyctl.fish", "/usr/share/zsh/vendor-completions/_netsyctl"},
+	"rpm": {licenses, "/usr/share/bash-completion/completions/netsyctl", "/usr/share/fish/vendor_completions.d/netsyctl.fish", "/usr/share/zsh/site-functions/_netsyctl"},
 }
 
 // wantDocuments adds the documents, and what they tell people to use.
@@ -103,8 +105,8 @@ func packages(t *testing.T) map[string]*pack {
 func TestFilesOfPackages(t *testing.T) {
 	wantDocuments(t)
 	for format, p := range packages(t) {
-		for _, path := range completions[format] {
-			if f := p.files[path]; f.mode != 0o644 || !bytes.Contains(f.body, []byte("netsyctl")) {
+		for _, path := range generated[format] {
+			if f := p.files[path]; f.mode != 0o644 || !bytes.Contains(bytes.ToLower(f.body), []byte("netsy")) {
 				t.Errorf("%s: %s has mode %o and %d bytes", format, path, f.mode, len(f.body))
 			}
 		}
@@ -132,7 +134,7 @@ func TestFilesOfPackages(t *testing.T) {
 			}
 		}
 		for path := range p.files {
-			if _, ok := want[path]; !ok && !slices.Contains(completions[format], path) {
+			if _, ok := want[path]; !ok && !slices.Contains(generated[format], path) {
 				t.Errorf("%s: %s is not expected", format, path)
 			}
 		}
@@ -156,7 +158,7 @@ func TestNothingIsForgotten(t *testing.T) {
 	}
 }
 
-var snapshotVersion = regexp.MustCompile(`^(\d+\.\d+\.\d+|0\.0\.0~\d{14}\.[0-9a-z.]+)(-1)?$`)
+var snapshotVersion = regexp.MustCompile(`^\d+\.\d+\.\d+(~\d{14}\.[0-9a-z.]+)?(-1)?$`)
 
 func TestFieldsOfPackages(t *testing.T) {
 	for format, p := range packages(t) {

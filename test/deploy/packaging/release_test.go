@@ -16,6 +16,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // releaseFile is the one file of the release that matches.
@@ -43,7 +45,7 @@ func TestChecksums(t *testing.T) {
 		}
 	}
 	files, err := filepath.Glob(filepath.Join(filepath.Dir(built.deb), "netsy[_\\-]*"))
-	if err != nil || len(files) != 4 || len(listed) != 4 {
+	if err != nil || len(files) != 5 || len(listed) != 5 {
 		t.Errorf("the release is %v (%v), its list has %v", files, err, listed)
 	}
 }
@@ -77,7 +79,7 @@ func TestArchive(t *testing.T) {
 		}
 	}
 	for _, f := range []string{
-		"LICENSE", "systemd/netsy-node.service", "docs/vms.md", "docs/guides/troubleshooting.md", "docs/cluster.example.jsonc",
+		"LICENSE", "THIRD_PARTY_LICENSES", "systemd/netsy-node.service", "docs/vms.md", "docs/guides/troubleshooting.md", "docs/cluster.example.jsonc",
 		"deploy/helm/netsy/Chart.yaml", "deploy/monitoring/alerts.yaml", "deploy/monitoring/dashboard.json", "deploy/iam/s3/node.json",
 		"deploy/compose/compose.yaml", "deploy/cloud-init/own-ca.yaml", "completions/netsyctl.bash",
 	} {
@@ -86,6 +88,51 @@ func TestArchive(t *testing.T) {
 		}
 	}
 	checkLinks(t, filepath.Join(dir, top))
+}
+
+// Every module that the linker recorded in a program has its licence in the package.
+func TestLicenses(t *testing.T) {
+	want := []string{"GNU LESSER GENERAL PUBLIC LICENSE", "The Go Authors", "/NOTICE", "/internal/snapref/LICENSE"}
+	for _, program := range []string{"netsy-node", "netsy-elector", "netsy-compactor", "netsyctl"} {
+		info, err := buildinfo.ReadFile(built.root + "/usr/bin/" + program)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range info.Deps {
+			want = append(want, "======== "+m.Path+"@"+m.Version+"/")
+		}
+	}
+	text := output(t, "cat", built.root+licenses)
+	for _, part := range want {
+		if !strings.Contains(text, part) {
+			t.Errorf("%s lacks %q", licenses, part)
+		}
+	}
+}
+
+func TestChartUsesTheReleasesImage(t *testing.T) {
+	out := output(t, tools.Path(t, "helm"), "template", releaseFile(t, "netsy-*.tgz"), "--set", "bucket=s3://my-bucket/prod")
+	if want := "/netsy:" + os.Getenv("VERSION"); !strings.Contains(out, want) {
+		t.Errorf("no image %s in\n%s", want, out)
+	}
+}
+
+func TestVersion(t *testing.T) {
+	dir := t.TempDir()
+	write(t, dir+"/deploy/packages/version.sh", output(t, "cat", "../../../deploy/packages/version.sh"), 0o644)
+	write(t, dir+"/CHANGELOG.md", "## Unreleased\n## 1.9.2\n## 1.9.1\n", 0o644)
+	const commit = "git -c user.name=test -c user.email=test@example.com commit -qam change"
+	for _, step := range []struct{ command, want string }{
+		{":", `v1\.10\.0-dev`},
+		{"git init -q; git add .; " + commit + "; git tag v1.9.2", `v1\.9\.2`},
+		{"echo >> CHANGELOG.md", `v1\.9\.2-dirty`},
+		{commit, `v1\.10\.0-dev\.g[0-9a-f]{8}`},
+	} {
+		got := output(t, "sh", "-euc", `cd "$0"; `+step.command+"; sh deploy/packages/version.sh", dir)
+		if !regexp.MustCompile("^" + step.want + "\n$").MatchString(got) {
+			t.Errorf("after %q: got %q, want %s", step.command, got, step.want)
+		}
+	}
 }
 
 func TestLinksOfPackages(t *testing.T) {
