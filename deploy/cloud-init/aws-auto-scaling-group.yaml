@@ -17,7 +17,12 @@
 # This hook keeps a machine until its node has stopped with status 0, for an hour at most:
 #
 #   aws autoscaling put-lifecycle-hook --auto-scaling-group-name netsy-prod --lifecycle-hook-name netsy-leave \
-#     --lifecycle-transition autoscaling:EC2_INSTANCE_TERMINATING --heartbeat-timeout 3600
+#     --lifecycle-transition autoscaling:EC2_INSTANCE_TERMINATING --heartbeat-timeout 3600 --default-result ABANDON
+#
+# Once the cluster works, let the group retain such a machine after that hour, instead of deleting its disk:
+#
+#   aws autoscaling update-auto-scaling-group --auto-scaling-group-name netsy-prod \
+#     --instance-lifecycle-policy 'RetentionTriggers={TerminateHookAbandon=retain}'
 write_files:
   - path: /etc/netsy/node.env
     permissions: "0600"
@@ -28,17 +33,21 @@ write_files:
     permissions: "0755"
     content: |
       #!/bin/sh
-      # Waits until the group wants to terminate this machine, and lets it once the cluster no longer needs the disk.
+      # Waits until the group wants to terminate this machine, and releases it once the cluster no longer needs the disk.
       set -eu
+      imds=${AWS_EC2_METADATA_SERVICE_ENDPOINT:-http://169.254.169.254}
       metadata() {
-          token=$(curl -sSf -m 5 -X PUT -H "X-aws-ec2-metadata-token-ttl-seconds: 60" http://169.254.169.254/latest/api/token)
-          curl -sSf -m 5 -H "X-aws-ec2-metadata-token: $token" "http://169.254.169.254/latest/meta-data/$1"
+          token=$(curl -sSf -m 5 -X PUT -H "X-aws-ec2-metadata-token-ttl-seconds: 60" "$imds/latest/api/token")
+          curl -sSf -m 5 -H "X-aws-ec2-metadata-token: $token" "$imds/latest/meta-data/$1"
       }
       until [ "$(metadata autoscaling/target-lifecycle-state)" = Terminated ]; do sleep 5; done
 
-      # After any status but 0 the unit counts as failed. A start returns when the node is back in its cluster.
+      # "Not failed" is not enough: a unit that is stopped between two restarts is inactive. systemd also reports
+      # success for a process that never ran, or that SIGTERM killed. ExecMainCode is 1 only after an exit.
+      node() { systemctl show --value --property "$1" netsy-node.service; }
       systemctl stop netsy-node.service
-      while systemctl is-failed --quiet netsy-node.service; do
+      until [ "$(node Result) $(node ExecMainCode) $(node ExecMainStatus)" = "success 1 0" ]; do
+          echo "The node did not exit with status 0. Keeping the machine until it has rejoined and stopped cleanly."
           until systemctl start netsy-node.service; do sleep 5; done
           systemctl stop netsy-node.service
       done

@@ -3,6 +3,7 @@
 package systemd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ type machine struct {
 	t       *testing.T
 	root    string
 	console string // what its console showed, over all boots
+	onBoot  func() // if set, runs as soon as a boot has created the namespaces
 
 	nspawn *exec.Cmd
 	done   chan struct{} // closed when nspawn has ended
@@ -33,9 +35,16 @@ type machine struct {
 // rebooted is nspawn's exit status when the machine wants to boot again.
 const rebooted = 133
 
+// packages are installed in addition to Debian's essential ones.
+const packages = "systemd,systemd-sysv,dbus,ca-certificates,curl,etcd-client,cloud-init,awscli"
+
+// newMachine boots a fresh Debian, with cloud-init disabled. NETSY_SYSTEMD_SUITE selects another release.
 func newMachine(t *testing.T) *machine {
 	t.Helper()
-	m := &machine{t: t, root: debian(t), console: filepath.Join(t.TempDir(), "console")}
+	root := tools.DebianRoot(t, cmp.Or(os.Getenv("NETSY_SYSTEMD_SUITE"), "bookworm"), packages)
+	m := &machine{t: t, root: root, console: filepath.Join(t.TempDir(), "console")}
+	check(t, os.MkdirAll(root+"/var/log/journal", 0o755)) // keeps the journal across reboots
+	m.put(t, "/etc/cloud/cloud-init.disabled", "")
 	t.Cleanup(m.halt)
 	if err := m.boot(); err != nil {
 		console, _ := os.ReadFile(m.console)
@@ -74,7 +83,7 @@ func (m *machine) boot() error {
 		case "running":
 			return nil
 		case "degraded":
-			failed, _ := m.try(ctx, "systemctl --failed --no-legend --plain")
+			failed, _ := m.try(ctx, "systemctl status --failed --full --lines=40")
 			return fmt.Errorf("units failed: %s", failed)
 		}
 		select {
@@ -107,8 +116,11 @@ func (m *machine) state(ctx context.Context) (string, error) {
 		if m.leader, err = strconv.Atoi(children[0]); err != nil {
 			return "", err
 		}
+		if m.onBoot != nil {
+			m.onBoot()
+		}
 	}
-	out, err := m.try(ctx, "systemctl is-system-running || :")
+	out, err := m.try(ctx, "systemctl is-system-running --wait || :")
 	return strings.TrimSpace(out), err
 }
 

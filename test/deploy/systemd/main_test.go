@@ -14,7 +14,7 @@ import (
 )
 
 // eventTimeout is how long anything may take that should take seconds: two busy cores, and room.
-const eventTimeout = 2 * time.Minute
+const eventTimeout = 5 * time.Minute
 
 func needs(t *testing.T, programs ...string) {
 	t.Helper()

@@ -14,9 +14,7 @@ import (
 // TestMachine is one machine's life. Each part begins with what the one before it left: services that run.
 func TestMachine(t *testing.T) {
 	needs(t, "systemd-nspawn", "mmdebstrap", "dpkg-deb", "nsenter")
-	dir := t.TempDir()
-	deb := buildDeb(t, dir)
-	next := nextDeb(t, deb, dir)
+	deb, next := buildDeb(t, firstVersion), nextDeb(t)
 	m := newMachine(t)
 	startS3(t, m)
 	for _, part := range []struct {

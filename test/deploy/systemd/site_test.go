@@ -14,6 +14,7 @@ import (
 const (
 	etcdctl = "ETCDCTL_API=3 etcdctl --endpoints https://node-1.example.com:2378 --cacert /root/certs/ca.crt" +
 		" --cert /root/certs/client-etcdctl.crt --key /root/certs/client-etcdctl.key "
+	region      = "eu-central-1" // as in the user data
 	credentials = "AWS_ACCESS_KEY_ID=netsy\nAWS_SECRET_ACCESS_KEY=netsy-local-only\n"
 	// Beside an elector of its own a node has its health port elsewhere.
 	nodeHealth    = "http://localhost:8081"
@@ -27,7 +28,7 @@ Before=netsy-node.service netsy-elector.service
 [Service]
 Environment=ROOT_ACCESS_KEY_ID=netsy ROOT_SECRET_ACCESS_KEY=netsy-local-only
 ExecStartPre=/bin/mkdir -p /srv/objects/netsy
-ExecStart=/usr/local/bin/versitygw --quiet --port 127.0.0.1:7070 --region us-east-1 posix /srv/objects
+ExecStart=/usr/local/bin/versitygw --quiet --port 127.0.0.1:7070 --region ` + region + ` posix /srv/objects
 [Install]
 WantedBy=multi-user.target
 `
@@ -35,7 +36,7 @@ WantedBy=multi-user.target
 const clusterFile = `{
   "cluster_id": "prod",
   "storage": {
-    "provider": "s3", "bucket_name": "netsy", "endpoint": "http://127.0.0.1:7070", "region": "us-east-1", "path_style": true
+    "provider": "s3", "bucket_name": "netsy", "endpoint": "http://127.0.0.1:7070", "region": "` + region + `", "path_style": true
   },
   "etcd_api": "etcd"
 }
