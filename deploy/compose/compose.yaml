@@ -35,18 +35,7 @@ x-after: &after
 
 configs:
   cluster:
-    content: |
-      {
-        "cluster_id": "compose",
-        "storage": {
-          "provider": "s3",
-          "bucket_name": "netsy",
-          "endpoint": "http://s3:7070",
-          "region": "us-east-1",
-          "path_style": true
-        },
-        "etcd_api": "etcd"
-      }
+    file: cluster.jsonc # Compose can't put inline content into a read-only container
 
 volumes:
   certs: {}

@@ -20,7 +20,7 @@ const composeFile = root + "/deploy/compose/compose.yaml"
 // project has the parts of a compose file that the tests look at.
 type project struct {
 	Services map[string]service
-	Configs  map[string]struct{ Content string }
+	Configs  map[string]struct{ File string }
 }
 
 type service struct {
@@ -82,9 +82,12 @@ func TestCompose(t *testing.T) {
 			t.Error("init makes another CA where there is one")
 		}
 	}
-	_, err := config.Parse("cluster.jsonc", []byte(p.Configs["cluster"].Content))
-	check(t, err)
-	check(t, os.WriteFile(local("cluster.jsonc"), []byte(p.Configs["cluster"].Content), 0o600))
+	for name, c := range p.Configs {
+		if c.File == "" { // Compose checks this only when it creates a container
+			t.Fatalf("the config %s must be a file, because the services are read-only", name)
+		}
+	}
+	check(t, os.Symlink(p.Configs["cluster"].File, local("cluster.jsonc")))
 
 	ran := 0
 	for name, s := range p.Services {
@@ -140,7 +143,7 @@ func validateService(t *testing.T, name string, s service, local func(string) st
 // TestComposeAgrees: the S3 server is the one that the cluster file and the keys are for.
 func TestComposeAgrees(t *testing.T) {
 	p := composeProject(t)
-	c, err := config.Parse("cluster.jsonc", []byte(p.Configs["cluster"].Content))
+	c, err := config.Load(p.Configs["cluster"].File)
 	check(t, err)
 	s3 := p.Services["s3"]
 	if c.Storage.Endpoint != "http://s3:7070" || !strings.Contains(s3.Command[0], "--port :7070") ||

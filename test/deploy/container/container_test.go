@@ -68,7 +68,7 @@ func TestContainerIsSmallAndUnprivileged(t *testing.T) {
 		case *instructions.UserCommand:
 			user, _, _ = strings.Cut(c.User, ":")
 		case *instructions.CopyCommand:
-			if c.From != "" {
+			if c.DestPath == "/usr/local/bin/" {
 				from = c.From + " " + c.SourcePaths[0] + " " + c.DestPath
 			}
 		case *instructions.ExposeCommand:

@@ -3,10 +3,7 @@
 package image
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,40 +11,10 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-const (
-	suite = "bookworm"
-	// What golang:bookworm has of what the build uses, and what the other images are made of.
-	include = "gcc,libc6-dev,ca-certificates,tzdata,busybox-static"
-)
-
-// debian is an archive of a small Debian, kept in the user's cache directory.
-func debian(t *testing.T) string {
-	t.Helper()
-	cache, err := os.UserCacheDir()
-	check(t, err)
-	cache = filepath.Join(cache, "netsy-image")
-	check(t, os.MkdirAll(cache, 0o755))
-	archive := filepath.Join(cache, fmt.Sprintf("%s-%.6x.tar", suite, sha256.Sum256([]byte(include))))
-	if _, err := os.Stat(archive); err == nil {
-		return archive
-	}
-	part := filepath.Join(t.TempDir(), "debian.tar")
-	out, err := exec.CommandContext(t.Context(), "mmdebstrap", "--variant=minbase", "--include="+include, suite, part).CombinedOutput()
-	if err != nil {
-		lines := strings.Split(strings.TrimSpace(string(out)), "\n")
-		tools.Unable(t, "no Debian could be made: mmdebstrap: %v\n%s", err, strings.Join(lines[max(0, len(lines)-15):], "\n"))
-	}
-	run(t, "cp", part, archive+".part") // the cache may be another file system
-	check(t, os.Rename(archive+".part", archive))
-	return archive
-}
-
 // bases makes the three images that the Containerfile begins with, and returns its build arguments.
 func bases(t *testing.T, s *store) []string {
 	t.Helper()
-	root := filepath.Join(t.TempDir(), "debian")
-	check(t, os.Mkdir(root, 0o755))
-	run(t, "tar", "-C", root, "-xf", debian(t))
+	root := tools.DebianRoot(t, "bookworm", "gcc,libc6-dev,ca-certificates,tzdata,busybox-static")
 
 	goroot := strings.TrimSpace(run(t, "go", "env", "GOROOT"))
 	s.commit(t, "golang", []copied{{root, "/"}, {goroot, "/usr/local/go"}},

@@ -30,6 +30,7 @@ func TestImage(t *testing.T) {
 	s.build(t, "netsy", args)
 	for name, part := range map[string]func(*testing.T, *store){
 		"configuration": configuration, "files": files, "programs": programsRun, "tools": toolsImage, "node": node,
+		"named volume": namedVolume, "volume of root": volumeOfRoot,
 	} {
 		t.Run(name, func(t *testing.T) { part(t, s) })
 	}
@@ -75,7 +76,8 @@ func files(t *testing.T, s *store) {
 	base := s.do(t, "buildah", "from", "--pull-never", "localhost/static")
 	in := list(t, s.do(t, "buildah", "mount", container))
 	before := list(t, s.do(t, "buildah", "mount", base))
-	want := []string{"/usr/local", "/usr/local/bin", "/usr/local/bin/etcd", "/usr/share/doc", "/usr/share/doc/netsy", "/usr/share/doc/netsy/LICENSE"}
+	want := []string{"/usr/local", "/usr/local/bin", "/usr/local/bin/etcd", "/usr/share/doc", "/usr/share/doc/netsy", "/usr/share/doc/netsy/LICENSE",
+		"/usr/share/doc/netsy/THIRD_PARTY_LICENSES", "/var/lib/netsy"}
 	for _, p := range programs {
 		want = append(want, "/usr/local/bin/"+p)
 	}
