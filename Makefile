@@ -6,10 +6,10 @@ VERSION ?= $(shell deploy/packages/version.sh)
 LDFLAGS := -s -w -X github.com/netsy-io/netsy/internal/base/version.version=$(VERSION)
 
 # Everything is compiled with the same flags, so that programs, tests and the linter share one build cache.
-# The tag leaves out what Google's client has for gRPC to its storage, which Netsy reaches by HTTP: a quarter of each binary.
+# The tag omits the gRPC transport of Google's storage client, a quarter of each binary. Netsy uses HTTP.
 GOFLAGS := $(shell go env GOFLAGS) -tags=disable_grpc_modules -vet=off
-# Compiling takes a quarter less time if the compiler collects garbage less often, a tenth less without data for debuggers
-# (a plain go build has those), and for Kubernetes' packages a seventh less without inlining.
+# These flags shorten compilation: rarer garbage collection by a quarter, no debug information by a tenth, and
+# no inlining in Kubernetes' packages by a seventh. For a debugger, use a plain go build.
 GOFLAGS += '-toolexec=env GOGC=400' -gcflags=all=-dwarf=false '-gcflags=k8s.io/...=-dwarf=false -l'
 export GOFLAGS
 # SQLite then commits with fdatasync. fsync also waits until the file's times are written: 625 µs a commit instead of 421.
@@ -38,9 +38,9 @@ build: ## Build the binaries into bin/.
 dev: build ## Run a local cluster until Ctrl-C (NODES=1, DIR=dev-data).
 	@exec bin/netsyctl dev --nodes $(NODES) --dir $(DIR)
 
-# What make test leaves to make test-long. Not by -short, with which the race detector runs them.
+# make test skips these tests by name. They ignore -short, because the race detector's run uses that flag.
 LONG_TESTS := ^(TestStorm|TestManyConnections|TestRangeStreamIsRange|TestFollowRule|TestSorter|FuzzDamagedFile)$$
-# Packages tested at once: more than a small machine has cores, since most tests of clusters wait.
+# Test more packages at once than there are cores, because cluster tests mostly wait.
 PACKAGES_AT_ONCE := -p $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
 
 test: ## Run the quick tests of the packages, some with whole clusters.
@@ -49,7 +49,7 @@ test: ## Run the quick tests of the packages, some with whole clusters.
 test-long: ## Run all tests of the packages (PACKAGES=./pkg/elector, TESTFLAGS=-race).
 	$(GOTEST) -timeout 30m $(TESTFLAGS) $(or $(PACKAGES),./...)
 
-# The suites run programs, of which go test's cache knows nothing.
+# -count=1, because go test's cache doesn't track the programs that the suites run.
 test-suite: ## Run the suites in folders of test/ (SUITE="compat/etcddiff buckets", SUITE=e2e EXCEPT=e2e/faults).
 	@test -n "$(SUITE)" || { echo "SUITE names folders of test/, such as SUITE=e2e/faults. CONTRIBUTING.md lists them."; exit 1; }
 	status=0; for suite in $(SUITE); do \
@@ -92,7 +92,7 @@ model: ## Check the model of the protocol: two minutes of it (test/model/README.
 soak: ## Run Kubernetes on Netsy for two hours, into bin/soak/, and check that nothing grows (SOAKFLAGS="-duration 8h -pods 10000").
 	go -C test/kubernetes/soak test -v -timeout 0 -run '^Test(Soak|Samples)$$' -out '$(CURDIR)/bin/soak' $(SOAKFLAGS)
 
-bench: ## Measure Netsy beside etcd, kine and T4 in one run: over an hour, or minutes with BENCHFLAGS=-quick.
+bench: ## Measure Netsy against etcd, kine and T4 in one run: over an hour, or minutes with BENCHFLAGS=-quick.
 	go -C test/bench run . $(BENCHFLAGS)
 
 microbench: ## Run the micro-benchmarks into bin/microbench/ (BENCH=Tree; BASE=main compares with that commit).
@@ -104,5 +104,5 @@ packages: ## Build the deb and the rpm into dist/ (ARCH=amd64; VERSION=1.2.3 for
 release: ## Build a release into dist/: packages and archives for amd64 and arm64, chart, licences, checksums (ARCH, VERSION).
 	deploy/packages/release.sh dist
 
-clean: ## Remove what was built and the local cluster's data.
+clean: ## Remove the build output and the local cluster's data.
 	rm -rf bin dist dev-data

@@ -2,14 +2,14 @@
 #
 #   docker compose -f deploy/compose/compose.yaml up --build
 #
-# and from the host, once a node says that it is the active Primary:
+# Once a node logs that it is the active Primary, run on the host:
 #
 #   docker compose -f deploy/compose/compose.yaml cp init:/certs ./certs
 #   etcdctl --endpoints https://localhost:12378 --cacert certs/ca.crt \
 #     --cert certs/client-etcdctl.crt --key certs/client-etcdctl.key put hello world
 #
-# `down` keeps the data, `down --volumes` removes it, certificates included. For trying things out:
-# the keys of the S3 server are below, and every service sees every certificate.
+# `down` keeps the data, and `down --volumes` removes it with the certificates. This setup is not for
+# production: the S3 keys are in this file, and every service can read every private key.
 name: netsy
 
 x-netsy: &netsy
@@ -21,7 +21,7 @@ x-netsy: &netsy
   read_only: true
   cap_drop: [ALL]
   security_opt: [no-new-privileges:true]
-  stop_grace_period: 120s # while the bucket is away, a stopping node keeps trying for 80 s
+  stop_grace_period: 120s # while the bucket is unavailable, a stopping node retries for 80 s
 
 x-environment: &environment
   NETSY_CONFIG: /etc/netsy/cluster.jsonc
@@ -45,8 +45,7 @@ volumes:
   node-3: {}
 
 services:
-  # A small CA, and a certificate for each node and for etcdctl, once; then everything is given to the
-  # user that the programs run as, since volumes are made as root's.
+  # Creates a CA and certificates for the nodes and etcdctl once, and gives the volumes to the programs' user.
   init:
     image: netsy-tools:local
     build:
@@ -67,8 +66,7 @@ services:
         chown -R 65532:65532 /certs /node-1 /node-2 /node-3
     volumes: [certs:/certs, node-1:/node-1, node-2:/node-2, node-3:/node-3]
 
-  # S3 on a directory; its buckets are the directories in it. The file system needs extended
-  # attributes: any of Linux's own has them.
+  # An S3 server whose buckets are directories. The file system must support extended attributes.
   s3:
     image: ghcr.io/versity/versitygw:v1.8.0
     restart: unless-stopped

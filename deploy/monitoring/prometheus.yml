@@ -1,7 +1,7 @@
 # Prometheus for Netsy on machines. On Kubernetes the chart's PodMonitor does the same.
 #
-# All processes of one Netsy cluster are scraped by one job, whose name has "netsy" in it: alerts and
-# dashboard take what has the same cluster, namespace and job for one cluster of Netsy.
+# Scrape all processes of a cluster in one job with "netsy" in its name. The alerts and the dashboard identify
+# a cluster by the labels cluster, namespace and job.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

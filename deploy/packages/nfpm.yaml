@@ -34,8 +34,8 @@ contents:
   - {src: systemd/netsy.sysusers, dst: /usr/lib/sysusers.d/netsy.conf, file_info: {mode: 0644}}
   - {src: systemd/netsy.tmpfiles, dst: /usr/lib/tmpfiles.d/netsy.conf, file_info: {mode: 0644}}
 
-  # What people change: an upgrade leaves it as it is. Credentials may be in the environment files,
-  # which systemd reads as root. /etc/netsy/tls is made by tmpfiles, since its group isn't there yet.
+  # An upgrade keeps these files. systemd reads the environment files as root, so they may hold credentials.
+  # tmpfiles creates /etc/netsy/tls, because its group doesn't exist yet when the package is unpacked.
   - {src: docs/cluster.example.jsonc, dst: /etc/netsy/cluster.jsonc, type: config|noreplace, file_info: {mode: 0644}}
   - {src: systemd/node.env, dst: /etc/netsy/node.env, type: config|noreplace, file_info: {mode: 0600}}
   - {src: systemd/elector.env, dst: /etc/netsy/elector.env, type: config|noreplace, file_info: {mode: 0600}}
@@ -43,7 +43,7 @@ contents:
   - {src: systemd/backup.env, dst: /etc/netsy/backup.env, type: config|noreplace, file_info: {mode: 0600}}
 
   - {src: LICENSE, dst: /usr/share/doc/netsy/copyright, file_info: {mode: 0644}}
-  # All pages and what they tell people to use: a machine in trouble may not reach the network.
+  # The whole manual and the files it refers to, because a machine in trouble may have no network.
   - {src: "${BINARIES}/*.md", dst: /usr/share/doc/netsy/, expand: true}
   - {src: "${BINARIES}/LICENSE", dst: /usr/share/doc/netsy/LICENSE, expand: true}
   - {src: "${BINARIES}/THIRD_PARTY_LICENSES", dst: /usr/share/doc/netsy/THIRD_PARTY_LICENSES, expand: true}
@@ -71,5 +71,5 @@ deb:
 rpm:
   compression: zstd
   group: Applications/Databases
-  # Else it is the name of the machine that builds.
+  # The default, the builder's host name, would make the package irreproducible.
   buildhost: netsy.invalid

@@ -1,6 +1,6 @@
 #!/bin/sh
-# After installation and upgrade. It makes the user and its directories, and starts,
-# enables and restarts nothing: a cluster is upgraded one node after the other, by whoever watches it.
+# Runs after an installation or upgrade, and creates the user and its directories. It starts, enables and
+# restarts nothing, because the operator upgrades a cluster one node at a time.
 set -e
 systemd-sysusers netsy.conf
 systemd-tmpfiles --create netsy.conf

@@ -1,7 +1,6 @@
 #!/bin/sh
-# After removal. /var/lib/netsy stays, even when the package is purged: where writes are acknowledged by
-# a quorum of nodes, the last of them may be on their disks only. So do keys, which the package didn't
-# bring. What can be made again goes.
+# Runs after removal. A purge deletes the cache, but keeps the operator's keys and /var/lib/netsy, because the
+# latest acknowledged writes may exist only on the nodes' disks.
 set -e
 if [ "$1" = purge ]; then
     rm -rf /var/cache/netsy-compactor /var/cache/netsy-backup

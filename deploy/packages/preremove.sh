@@ -1,6 +1,5 @@
 #!/bin/sh
-# Before removal, but not before an upgrade (deb: "upgrade", rpm: 1): programs that are gone can't
-# be left running.
+# Stops the services before removal, but not before an upgrade (deb: "upgrade", rpm: 1).
 set -e
 case "$1" in
 remove | 0)

@@ -5,7 +5,7 @@ type: application
 # make release replaces both versions.
 version: 0.1.0
 appVersion: "0.1.0"
-# The pods' preStop sleep.
+# The pods' preStop sleep needs this version.
 kubeVersion: ">=1.30.0-0"
 home: https://github.com/netsy-io/netsy
 sources:

@@ -1,13 +1,13 @@
-# Values of the chart netsy. Either bucket is required, or cluster and tls: see ci/ for examples.
-# Everything is checked by values.schema.json: a name that is misspelled is refused.
+# Set either bucket, or cluster and tls; ci/ has examples. values.schema.json validates all values, and
+# rejects unknown names.
 
 # The bucket, as netsy-node --bucket takes it: s3://name/prefix?region=eu-central-1, gs://name/prefix or
 # azblob://container/prefix. Unless tls names certificates, the pods then need none: they trust each other
 # through the bucket (docs/security.md).
 bucket: ""
 
-# The cluster file, by its own names (docs/configuration.md). Without bucket, cluster_id and storage are
-# required; what is left out has Netsy's defaults.
+# The fields of the cluster file (docs/configuration.md). Without bucket, cluster_id and storage are required.
+# Omitted fields have Netsy's defaults.
 cluster: {}
 #  cluster_id: prod
 #  storage:
@@ -30,13 +30,13 @@ nameOverride: ""
 fullnameOverride: ""
 # The DNS domain of the Kubernetes cluster. Part of the nodes' addresses, too.
 clusterDomain: cluster.local
-# IPv4 or IPv6: of the addresses that electors advertise.
+# The family of the addresses that electors advertise: IPv4 or IPv6.
 ipFamily: IPv4
 
-# On every object and pod, beside the chart's own; podLabels and the like go before them.
+# Extra labels for every object and pod. Specific values such as podLabels take precedence.
 commonLabels: {}
 
-# Of every pod. On OpenShift, where each namespace has its own ids, set the three ids to null.
+# Applies to every pod. On OpenShift, where each namespace has its own ids, set the three ids to null.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532
@@ -45,7 +45,7 @@ podSecurityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 
-# How patient Kubernetes is with nodes and electors: the fields of a probe but for what it asks.
+# The timing of the probes of nodes and electors. Any field of a Probe is allowed, except its handler.
 probes:
   # Nothing answers until a node has checked its data, at the speed of its disk, and has registered in the bucket.
   startup: {periodSeconds: 5, timeoutSeconds: 3, failureThreshold: 360}
@@ -67,8 +67,8 @@ tls:
     duration: 720h
     renewBefore: 360h
 
-# How object storage is reached. Both empty: as the pod's identity (serviceAccount) or the
-# machine's says.
+# Credentials for object storage. If both are empty, the pod's identity (serviceAccount) or the machine's is
+# used.
 credentials:
   # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (and AWS_SESSION_TOKEN if need be).
   # To change the key, change this Secret and keep the pods: they read it again.
@@ -89,21 +89,21 @@ encryption:
     # each host, and the directory is a hostPath, which Pod Security allows only at the level "privileged".
     sidecar: {}
 
-# Each workload has a service account of its own, so that each program can have its own permissions in the
-# bucket (docs/iam.md). This is for all of them; nodes.serviceAccount, electors.serviceAccount and
-# compactor.serviceAccount go before it. No token for Kubernetes' API is mounted: IRSA, EKS Pod Identity and
-# Workload Identity bring theirs.
+# Each workload has its own service account, so that each can have its own permissions in the bucket
+# (docs/iam.md). These are the defaults for nodes.serviceAccount, electors.serviceAccount and
+# compactor.serviceAccount. No token for Kubernetes' API is mounted: IRSA, EKS Pod Identity and Workload
+# Identity inject their own.
 serviceAccount:
   create: true
   name: "" # one account for all. Empty: {fullname}-node, -elector and -compactor, or "default" where none is created
-  annotations: {} # of all that are created
+  annotations: {} # for every account that the chart creates
 
 log:
   level: info
   format: json
 
-# A page that shows people the cluster, on every node's and elector's health port (8080, /status), for
-# everybody who reaches that port. It shows no keys, values or addresses.
+# The status page, at /status on the health port (8080) of every node and elector. It needs no login, and
+# shows no keys, values or addresses.
 statusPage:
   enabled: true
 
@@ -111,9 +111,9 @@ nodes:
   replicas: 3
   # Policy "node"; "elector" as well if withElector.
   serviceAccount:
-    # create: true # as serviceAccount.create says
+    # create: true # default: serviceAccount.create
     name: ""
-    # Beside serviceAccount.annotations; they win where both have a key.
+    # Merged with serviceAccount.annotations, and take precedence.
     # eks.amazonaws.com/role-arn: arn:aws:iam::123456789012:role/netsy-node
     # iam.gke.io/gcp-service-account: netsy-node@my-project.iam.gserviceaccount.com
     annotations: {}
@@ -134,26 +134,26 @@ nodes:
     accessModes: [ReadWriteOnce]
   emptyDir:
     sizeLimit: 10Gi
-  # Before SIGTERM, so that nothing new is sent to a node that is about to stop. The node's own
-  # stop comes on top of it.
+  # A delay before SIGTERM, so that the Service stops sending new connections first. It adds to the node's time
+  # to stop.
   preStopSleepSeconds: 5
-  # A node counts as updated so long after it is ready: time to become a voter again.
+  # A rolling update waits this long after a node is ready, so that the node can become a voter again.
   minReadySeconds: 15
-  # maxUnavailable; with one node it protects nothing and is left out.
+  # Omitted if there is only one node.
   podDisruptionBudget: {enabled: true, maxUnavailable: 1}
   # Nodes on different hosts: hard (required), soft (preferred) or off.
   antiAffinity: hard
-  # By zone, as evenly as there are zones; "" leaves it out.
+  # Spreads the nodes evenly over the zones; "" disables that.
   topologyKey: topology.kubernetes.io/zone
   topologyWhenUnsatisfiable: ScheduleAnyway
   priorityClassName: ""
   nodeSelector: {}
   tolerations: []
-  affinity: {} # beside antiAffinity; wins over it where both say the same
+  affinity: {} # merged with antiAffinity, and takes precedence
   podAnnotations: {}
   podLabels: {}
-  extraContainers: [] # beside the node's, in each pod
-  extraEnv: [] # such as AWS_CA_BUNDLE; NETSY_* is the chart's
+  extraContainers: [] # sidecars for each node
+  extraEnv: [] # such as AWS_CA_BUNDLE; the chart sets NETSY_*
   extraVolumes: []
   extraVolumeMounts: []
 
@@ -182,9 +182,9 @@ compactor:
   enabled: true
   serviceAccount: {name: "", annotations: {}} # policy "compactor"
   schedule: "*/10 * * * *"
-  # A pass that hangs is ended after this; the next one begins where it was.
+  # A hung pass is killed after this time, and the next one continues its work.
   activeDeadlineSeconds: 7200
-  # Room for one snapshot in the making: all that the history holds.
+  # Space for building one snapshot, which includes the retained history.
   workDir: {sizeLimit: 10Gi}
   resources:
     requests: {cpu: 100m, memory: 256Mi}
@@ -208,7 +208,7 @@ backup:
   serviceAccount: {name: "", annotations: {}} # policies "backup-source" and "backup-copy"
   # A Secret whose key "credentials" is an AWS credentials file, for ?profile=NAME in the URL.
   awsCredentialsSecret: ""
-  # Room for two snapshots on their way.
+  # Space for two snapshots in transit.
   workDir: {sizeLimit: 10Gi}
   resources:
     requests: {cpu: 50m, memory: 256Mi}
@@ -232,7 +232,8 @@ service:
 
 networkPolicy:
   enabled: false
-  # Who may be a client, and who may scrape metrics: NetworkPolicyPeers. Kubelet's probes always may.
+  # The NetworkPolicyPeers that may connect as clients, and scrape metrics. The kubelet's probes are always
+  # allowed.
   clients: []
   metrics: []
 
@@ -248,8 +249,8 @@ dashboard:
   labels: {grafana_dashboard: "1"}
   annotations: {} # such as grafana_folder: Storage
 
-# The alerts of deploy/monitoring. Needs the CRDs of the Prometheus operator. One release per Prometheus
-# is enough: they look at every cluster of Netsy that it scrapes.
+# The alerts of deploy/monitoring. Needs the CRDs of the Prometheus operator. Enable them in one release for
+# each Prometheus, because they cover every Netsy cluster that it scrapes.
 prometheusRule:
   enabled: false
   labels: {}

@@ -1,8 +1,8 @@
-// Command sbom writes what programs are made of as a CycloneDX document, by what Go wrote into them:
+// Command sbom writes a CycloneDX bill of materials from the build information in Go programs:
 //
 //	sbom -version 1.2.3 -time 1700000000 -with glibc@2.36 netsy-node netsyctl > netsy.cdx.json
 //
-// The same programs make the same document.
+// The output is reproducible.
 package main
 
 import (
@@ -38,8 +38,7 @@ func main() {
 	}
 }
 
-// describe lists the programs, and beside them the modules of all of them; who needs which is among
-// the dependencies.
+// describe lists the programs and their modules as components, and records which program depends on which module.
 func describe(version string, at time.Time, with, programs []string) (*cyclonedx.BOM, error) {
 	product := cyclonedx.Component{BOMRef: "netsy@" + version, Type: cyclonedx.ComponentTypeApplication, Name: "netsy", Version: version}
 	var components []cyclonedx.Component
@@ -77,8 +76,8 @@ func describe(version string, at time.Time, with, programs []string) (*cyclonedx
 	return bom, nil
 }
 
-// read returns a program, and the modules in it: what replaces a module is in its stead, and Go's
-// standard library is the module std, as vulnerability databases call it.
+// read returns a program and its modules, with replacements applied. The standard library is reported as the module
+// std.
 func read(path, version string) (cyclonedx.Component, []debug.Module, error) {
 	info, err := buildinfo.ReadFile(path)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 
 const composeFile = root + "/deploy/compose/compose.yaml"
 
-// project has the parts of a compose file that the tests look at.
+// project holds the fields of a compose file that the tests check.
 type project struct {
 	Services map[string]service
 	Configs  map[string]struct{ File string }
@@ -40,7 +40,7 @@ type mount struct {
 	ReadOnly       bool `json:"read_only"`
 }
 
-// composeProject has Docker Compose read the file: by its schema, with everything resolved.
+// composeProject has Docker Compose validate and resolve the file.
 func composeProject(t *testing.T) (p project) {
 	t.Helper()
 	cmd := exec.Command(tools.Path(t, "docker-compose"), "--file", composeFile, "config", "--format", "json")
@@ -51,7 +51,7 @@ func composeProject(t *testing.T) (p project) {
 	return p
 }
 
-// TestCompose: the init service makes what the others read, and each program takes its settings.
+// TestCompose runs the init service's script, and validates each program's settings against its output.
 func TestCompose(t *testing.T) {
 	p := composeProject(t)
 	dir := t.TempDir()
@@ -63,7 +63,7 @@ func TestCompose(t *testing.T) {
 	if !slices.Equal(initService.Entrypoint, []string{"sh", "-euc"}) || len(initService.Command) != 1 {
 		t.Fatalf("init runs %v %v", initService.Entrypoint, initService.Command)
 	}
-	// As the container would have it: these directories at the top, $$ for $.
+	// Adapt the script to run outside its container.
 	script := strings.ReplaceAll(initService.Command[0], "$$", "$")
 	if chown := "chown -R 65532:65532 /certs /node-1 /node-2 /node-3"; !strings.Contains(script, chown) {
 		t.Fatalf("init doesn't give its directories away:\n%s", script)
@@ -140,7 +140,7 @@ func validateService(t *testing.T, name string, s service, local func(string) st
 	}
 }
 
-// TestComposeAgrees: the S3 server is the one that the cluster file and the keys are for.
+// TestComposeAgrees checks that the cluster file and the keys match the S3 server.
 func TestComposeAgrees(t *testing.T) {
 	p := composeProject(t)
 	c, err := config.Load(p.Configs["cluster"].File)

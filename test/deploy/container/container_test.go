@@ -28,8 +28,7 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// stages reads the file with BuildKit's own parser, which refuses what it doesn't know. Bases are
-// the ones that it has by default.
+// stages parses the Containerfile with BuildKit's parser, and resolves the default base images.
 func stages(t *testing.T) []instructions.Stage {
 	t.Helper()
 	f, err := os.Open(containerfile)
@@ -54,7 +53,7 @@ func stages(t *testing.T) []instructions.Stage {
 	return stages
 }
 
-// TestContainerIsSmallAndUnprivileged: what is shipped is the last stage.
+// TestContainerIsSmallAndUnprivileged checks the last stage, which is the default image.
 func TestContainerIsSmallAndUnprivileged(t *testing.T) {
 	all := stages(t)
 	last := all[len(all)-1]
@@ -88,8 +87,8 @@ func TestContainerIsSmallAndUnprivileged(t *testing.T) {
 	}
 }
 
-// TestContainerBuild runs the build stage's own commands on a copy of what it copies, outside a
-// container: every program comes out, static, and says its version and commit.
+// TestContainerBuild runs the build stage's commands outside a container. Every program must be static, and report its
+// version and commit.
 func TestContainerBuild(t *testing.T) {
 	dir := t.TempDir()
 	build := stages(t)[0]
@@ -135,7 +134,7 @@ func TestContainerBuild(t *testing.T) {
 	}
 }
 
-// static: the program asks for no loader and no library, neither of which is in the image.
+// static checks that a program needs no dynamic loader or library, because the image has neither.
 func static(t *testing.T, path string) {
 	t.Helper()
 	f, err := elf.Open(path)

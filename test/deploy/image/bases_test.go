@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// bases makes the three images that the Containerfile begins with, and returns its build arguments.
+// bases builds the Containerfile's three base images, and returns the build arguments that select them.
 func bases(t *testing.T, s *store) []string {
 	t.Helper()
 	root := tools.DebianRoot(t, "bookworm", "gcc,libc6-dev,ca-certificates,tzdata,busybox-static")
@@ -19,7 +19,7 @@ func bases(t *testing.T, s *store) []string {
 	goroot := strings.TrimSpace(run(t, "go", "env", "GOROOT"))
 	s.commit(t, "golang", []copied{{root, "/"}, {goroot, "/usr/local/go"}},
 		"--env", "PATH=/usr/local/go/bin:/usr/sbin:/usr/bin:/sbin:/bin", "--env", "GOTOOLCHAIN=local", "--env", "GOCACHE="+compiled,
-		// Modules that this machine has needn't be fetched; go.sum says whether they are the right ones.
+		// Prefer this machine's module cache. go.sum still verifies the modules.
 		"--env", "GOPROXY=file://"+modules+","+strings.TrimSpace(run(t, "go", "env", "GOPROXY")), "--env", "GONOSUMDB=*")
 
 	busybox := filepath.Join(t.TempDir(), "busybox")

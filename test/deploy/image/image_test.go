@@ -15,12 +15,12 @@ import (
 const (
 	version  = "v9.8.7"
 	modules  = "/modules"  // where the build sees this machine's module cache
-	compiled = "/compiled" // and its build cache, which has what the packages were built from
+	compiled = "/compiled" // and its build cache
 )
 
 var programs = []string{"netsy-node", "netsy-elector", "netsy-compactor", "netsyctl"}
 
-// TestImage builds the image and looks at it, then lets it run.
+// TestImage builds, inspects and runs the images.
 func TestImage(t *testing.T) {
 	needs(t, "buildah", "podman", "runc", "mmdebstrap", "curl")
 	s := newStore(t)
@@ -49,7 +49,7 @@ func (s *store) build(t *testing.T, name string, buildArgs []string, flags ...st
 	s.do(t, "buildah", append(append(args, flags...), "../../..")...)
 }
 
-// configuration: nobody who starts it has to know who it runs as, and where it listens.
+// configuration checks the image's default user, command and ports.
 func configuration(t *testing.T, s *store) {
 	var image struct {
 		OCIv1 struct {
@@ -70,7 +70,7 @@ func configuration(t *testing.T, s *store) {
 		s.do(t, "podman", "images", "--noheading", "--format", "{{.Size}}", "localhost/netsy"), s.do(t, "podman", "images", "--noheading", "--format", "{{.Size}}", "localhost/static"))
 }
 
-// files: nothing beyond the base but the programs and the licence, and nothing that its user could change.
+// files checks that the image adds only the expected files to its base, and that only their owner can write them.
 func files(t *testing.T, s *store) {
 	container := s.do(t, "buildah", "from", "--pull-never", "localhost/netsy")
 	base := s.do(t, "buildah", "from", "--pull-never", "localhost/static")
@@ -116,8 +116,8 @@ func list(t *testing.T, root string) map[string]fs.FileMode {
 	return all
 }
 
-// confined is how compose and the chart run it, and a network of its own with nothing but a loopback.
-// Limits are small ones, since podman asks for larger than a container of ours may be allowed to give.
+// confined applies the restrictions of the compose file and the chart, and allows only loopback networking. The limits
+// are low, because podman's defaults may exceed those of a CI container.
 var confined = []string{"--runtime=runc", "--ulimit=nofile=1024:1024", "--ulimit=nproc=1024:1024", "--network=none", "--read-only", "--read-only-tmpfs=false",
 	"--cap-drop=all", "--security-opt=no-new-privileges", "--log-driver=none", "--pull=never"}
 
@@ -146,7 +146,7 @@ func programsRun(t *testing.T, s *store) {
 	if out := s.container(t, "--rm", "localhost/netsy-tools", "id", "-u"); out != "0" {
 		t.Errorf("the image of tools runs as %s", out)
 	}
-	// What a vulnerability scanner reads.
+	// Vulnerability scanners read the build information.
 	container := s.do(t, "buildah", "from", "--pull-never", "localhost/netsy")
 	root := s.do(t, "buildah", "mount", container)
 	for _, p := range programs {
@@ -156,7 +156,7 @@ func programsRun(t *testing.T, s *store) {
 	}
 }
 
-// toolsImage: what compose does once before a cluster starts.
+// toolsImage creates certificates, as the compose file's init service does.
 func toolsImage(t *testing.T, s *store) {
 	out := s.container(t, "--rm", "--tmpfs=/certs", "--entrypoint=sh", "localhost/netsy-tools", "-euc",
 		"netsyctl cert ca --cluster-id compose --dir /certs >/dev/null; netsyctl cert node --dir /certs --dns localhost node-1 >/dev/null; ls /certs")
@@ -167,7 +167,7 @@ func toolsImage(t *testing.T, s *store) {
 
 const clusterFile = `{"cluster_id": "image", "storage": {"provider": "file", "bucket_name": "/bucket"}, "etcd_api": "etcd"}`
 
-// node: one that serves, on a root that can't be written, as the user of the image; then it stops.
+// node starts and stops a node as the image's user, on a read-only root.
 func node(t *testing.T, s *store) {
 	dir := t.TempDir()
 	for _, d := range []string{"certs", "data", "bucket"} {

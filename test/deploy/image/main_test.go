@@ -13,14 +13,14 @@ import (
 func needs(t *testing.T, programs ...string) {
 	t.Helper()
 	if os.Getuid() != 0 {
-		tools.Unable(t, "the images to begin with are root's to make, and this is user %d", os.Getuid())
+		tools.Unable(t, "building the base images needs root, and this is user %d", os.Getuid())
 	}
 	for _, p := range programs {
 		tools.Path(t, p)
 	}
 }
 
-// run runs a program that must succeed, and returns what it says on its standard output.
+// run runs a program that must succeed, and returns its standard output.
 func run(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), name, args...)

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// eventTimeout is how long a start may take that should take seconds: two busy cores, and room.
+// eventTimeout allows for a start on an overloaded machine.
 const eventTimeout = time.Minute
 
-// ready awaits a node that says that it is, in the network of a container's process.
+// ready waits for /readyz in the network namespace of a container's process.
 func ready(t *testing.T, s *store, pid string) {
 	t.Helper()
 	for deadline := time.Now().Add(eventTimeout); ; time.Sleep(200 * time.Millisecond) {

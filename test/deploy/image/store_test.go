@@ -29,7 +29,7 @@ type store struct{ flags []string }
 
 func newStore(t *testing.T) *store {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "netsy-image-") // short, since a socket's path is
+	dir, err := os.MkdirTemp("", "netsy-image-") // socket paths must be short
 	check(t, err)
 	s := &store{flags: []string{"--root", filepath.Join(dir, "store"), "--runroot", filepath.Join(dir, "run"), "--storage-driver", "overlay"}}
 	if err := s.try(t, "buildah", "from", "scratch"); err != nil {
@@ -39,7 +39,7 @@ func newStore(t *testing.T) *store {
 		_ = s.try(t, "podman", "rm", "--all", "--force", "--time=0")
 		_ = s.try(t, "buildah", "umount", "--all")
 		_ = s.try(t, "buildah", "rm", "--all")
-		unmount(t, dir) // else what is left mounted would be removed, not the mounts
+		unmount(t, dir) // otherwise RemoveAll would descend into the mounts
 		if err := os.RemoveAll(dir); err != nil {
 			t.Error(err)
 		}
@@ -51,7 +51,7 @@ func newStore(t *testing.T) *store {
 func (s *store) with(program string, args []string) []string {
 	all := slices.Clone(s.flags)
 	if program == "podman" {
-		all = append(all, "--cgroup-manager=cgroupfs") // a systemd needn't be there
+		all = append(all, "--cgroup-manager=cgroupfs") // works without systemd
 	}
 	return append(all, args...)
 }
@@ -61,7 +61,7 @@ func (s *store) do(t *testing.T, program string, args ...string) string {
 	return strings.TrimSpace(run(t, program, s.with(program, args)...))
 }
 
-// try is do where failing is an answer, or nothing can be done about it.
+// try is like do, but returns the error.
 func (s *store) try(t *testing.T, program string, args ...string) error {
 	t.Helper()
 	return exec.Command(program, s.with(program, args)...).Run()
@@ -81,7 +81,7 @@ func (s *store) commit(t *testing.T, name string, content []copied, config ...st
 	s.do(t, "buildah", "rm", container)
 }
 
-// unmount ends every mount below dir, the last first.
+// unmount detaches every mount below dir, newest first.
 func unmount(t *testing.T, dir string) {
 	t.Helper()
 	mounts, err := os.ReadFile("/proc/self/mounts")

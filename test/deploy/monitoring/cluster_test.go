@@ -11,8 +11,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/load"
 )
 
-// startCluster starts a cluster as most are: three nodes, two electors beside them, and a compactor that
-// also keeps a copy. It encrypts, so that it has the metrics of the keyring.
+// startCluster starts three nodes, two electors, and a compactor that also keeps a copy. Encryption is on, to produce
+// the keyring's metrics.
 func startCluster(t *testing.T, opts ...cluster.Option) *cluster.Cluster {
 	t.Helper()
 	return cluster.Start(t, append(opts, cluster.WithCA(),

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// dashboard is what matters here of Grafana's.
+// dashboard holds the fields of a Grafana dashboard that the tests check.
 type dashboard struct {
 	UID           string
 	Title         string
@@ -67,7 +67,7 @@ func readDashboard(file string) (*dashboard, []byte, error) {
 	return d, b, nil
 }
 
-// queries are all that the dashboard asks Prometheus, with everything chosen.
+// queries returns the dashboard's queries, with every variable set to All.
 func (d *dashboard) queries() (qs []query) {
 	for _, p := range d.Panels {
 		for _, t := range p.Targets {
@@ -92,7 +92,7 @@ var labelValues = regexp.MustCompile(`label_values\((.+), *(\w+)\)`)
 
 var usedVariable = regexp.MustCompile(`\$\{?(\w+)`)
 
-// faults says what is wrong with the dashboard's form.
+// faults returns the dashboard's structural errors.
 func (d *dashboard) faults() (fs []string) {
 	say := func(format string, args ...any) { fs = append(fs, fmt.Sprintf(format, args...)) }
 	if d.UID == "" || d.Title == "" || d.SchemaVersion < 39 {

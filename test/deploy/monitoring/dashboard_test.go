@@ -22,7 +22,7 @@ func TestDashboardForm(t *testing.T) {
 	}
 }
 
-// TestDashboardRows: what somebody on call looks at first comes first.
+// TestDashboardRows checks that the most urgent rows come first.
 func TestDashboardRows(t *testing.T) {
 	d, _, err := readDashboard(dashFile)
 	must(t, err)
@@ -39,7 +39,7 @@ func TestDashboardRows(t *testing.T) {
 	}
 }
 
-// TestDashboardNamesAlerts: the alerts that descriptions name are there.
+// TestDashboardNamesAlerts checks that the alerts named in descriptions exist.
 func TestDashboardNamesAlerts(t *testing.T) {
 	alerts := map[string]bool{}
 	for _, r := range readRules(t, alertsFile) {
@@ -58,7 +58,7 @@ func TestDashboardNamesAlerts(t *testing.T) {
 	}
 }
 
-// TestDashboardFormMutations: what Grafana would show wrong, or not at all, is found.
+// TestDashboardFormMutations checks that faults detects broken dashboards.
 func TestDashboardFormMutations(t *testing.T) {
 	d, whole, err := readDashboard(dashFile)
 	must(t, err)

@@ -192,8 +192,8 @@ func TestEveryEtcdAlertHasAnIncident(t *testing.T) {
 	}
 }
 
-// etcdAlertsAreQuiet is the part of TestEtcdAlerts that takes no time: in a cluster that is well and has no quota, every
-// other metric of etcd's alerts is there, and no condition holds. It leaves out those that depend on the machine's speed.
+// etcdAlertsAreQuiet is the quick part of TestEtcdAlerts. In a healthy cluster without a quota, the alerts' other
+// metrics must exist, and no condition may hold. It skips alerts that depend on the machine's speed.
 func (p *prom) etcdAlertsAreQuiet(t *testing.T) {
 	for _, r := range readRules(t, etcdAlertsFile) {
 		expr := strings.ReplaceAll(r.Expr, ".*etcd.*", "netsy")

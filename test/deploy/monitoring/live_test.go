@@ -19,12 +19,12 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// unseen are metrics in use that a short run without faults need not show: for them docs/metrics.md
-// is asked, which is generated from the code.
+// unseen lists metrics that a short run without faults may not produce. They are checked against the generated
+// docs/metrics.md instead.
 var unseen = map[string]bool{
 	"netsy_identity_refusals_total": true, // nobody is refused
 	"netsy_objectlog_retries_total": true, // a directory never fails
-	"netsy_compactor_freed_total":   true, // what is superseded is kept for a while
+	"netsy_compactor_freed_total":   true, // superseded objects are retained for a while
 
 	"netsy_primary_tenant_in_use_bytes": true, // no role has a quota
 	"netsy_primary_tenant_quota_bytes":  true,
@@ -33,13 +33,13 @@ var unseen = map[string]bool{
 	"netsy_tls_listener_file_unusable":                           true,
 }
 
-// mayBeEmpty are queries that have no answer while all is well, by what they ask for.
+// mayBeEmpty identifies the queries that return nothing in a healthy cluster.
 var mayBeEmpty = []string{`grpc_code=~"Unavailable`, "netsy_identity_refusals_total", "netsy_objectlog_retries_total", "netsy_compactor_freed_total", ") > 0"}
 
 // large writes values of a size that fills chunks, so that there are snapshots and something to free.
 func large(ctx context.Context, r load.Recorded, n int) {
 	key := fmt.Sprintf("large/%s/%d", r.Name, n%50)
-	if resp, err := r.Get(ctx, key); err == nil { // what fails is tried again with the next
+	if resp, err := r.Get(ctx, key); err == nil { // the next write serves as the retry
 		var mod int64
 		if len(resp.Kvs) == 1 {
 			mod = resp.Kvs[0].ModRevision
@@ -48,7 +48,7 @@ func large(ctx context.Context, r load.Recorded, n int) {
 	}
 }
 
-// past reads as Kubernetes lists in pages: at a revision that is over.
+// past reads at an old revision, as Kubernetes' paginated lists do.
 func past(ctx context.Context, r load.Recorded, _ int) {
 	if resp, err := r.Get(ctx, load.CounterKey); err == nil {
 		_, _ = r.KV.Range(ctx, &pb.RangeRequest{Key: []byte(load.CounterKey), Revision: resp.Header.Revision - 1})
@@ -95,7 +95,7 @@ func TestLive(t *testing.T) {
 	t.Run("mutations", func(t *testing.T) { mutations(t, known, qs) })
 }
 
-// known is what was scraped, and beside it what docs/metrics.md and the libraries say.
+// known returns the scraped metrics, plus those of docs/metrics.md and the libraries.
 func (p *prom) known(t testing.TB) catalog {
 	t.Helper()
 	c := p.catalog()
@@ -127,7 +127,7 @@ func (p *prom) known(t testing.TB) catalog {
 	return c
 }
 
-// missing says which metrics in use were not scraped yet, but for those in unseen.
+// missing returns the metrics in use that were not scraped yet, except those in unseen.
 func (p *prom) missing(t testing.TB, qs []query) error {
 	known := p.known(t)
 	var all []error
@@ -149,7 +149,7 @@ func (p *prom) evaluate(t testing.TB, expr string) []series {
 	return v
 }
 
-// quiet: no alert's expression holds in a cluster that is well.
+// quiet checks that no alert's expression holds in a healthy cluster.
 func (p *prom) quiet(t *testing.T) {
 	for _, r := range readRules(t, alertsFile) {
 		if v := p.evaluate(t, r.Expr); len(v) > 0 {
@@ -180,7 +180,7 @@ func (p *prom) awaitAlert(name string) {
 	p.await(name+" would fire", all[i].Expr)
 }
 
-// answers: every query of the dashboard has an answer, whose labels are those of its legend.
+// answers checks that every query of the dashboard returns series with its legend's labels.
 func (p *prom) answers(t *testing.T, qs []query) {
 	for _, q := range qs {
 		m, err := p.ranged(q.expr, time.Now().Add(-time.Minute), time.Now(), time.Second)
@@ -201,7 +201,7 @@ func (p *prom) answers(t *testing.T, qs []query) {
 	}
 }
 
-// mutations: whatever is misnamed in any query is found.
+// mutations checks that a wrong name in any query is detected.
 func mutations(t *testing.T, known catalog, qs []query) {
 	made := 0
 	for _, q := range qs {

@@ -144,7 +144,7 @@ func (p *prom) everSeen(selector string) (all []map[string]string) {
 	return all
 }
 
-// catalog is what was ever scraped: for each metric its labels, and for each label its values.
+// catalog maps each scraped metric to its labels, and each label to its values.
 type catalog map[string]map[string]map[string]bool
 
 func (p *prom) catalog() catalog {

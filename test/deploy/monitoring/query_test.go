@@ -18,11 +18,11 @@ import (
 // query is one of the dashboard's or of the rules.
 type query struct {
 	where  string // for messages
-	expr   string // of PromQL alone: Grafana's variables have values
+	expr   string // plain PromQL, with Grafana's variables expanded
 	legend string // Grafana's, with {{labels}}
 }
 
-// variables of Grafana, as they are with everything chosen.
+// variables expands Grafana's variables as if each were set to All.
 var variables = strings.NewReplacer(
 	"$cluster", ".*", "$namespace", ".*", "$job", ".*", "$instance", ".*",
 	"$__rate_interval", "10s", "$__interval", "1s", "$__range", "1m",
@@ -74,7 +74,7 @@ var prometheusOwn = catalog{"ALERTS": {
 	"alertname": nil, "alertstate": {"firing": true, "pending": true}, "severity": nil, "cluster": nil, "namespace": nil, "job": nil, "instance": nil,
 }}
 
-// problems says what a query names that isn't there: metrics, labels, values of labels.
+// problems returns the metrics, labels and label values in a query that don't exist.
 func (c catalog) problems(q query) (ps []string) {
 	say := func(format string, args ...any) { ps = append(ps, q.where+": "+fmt.Sprintf(format, args...)) }
 	selectors, lists := namesIn(q.expr)
@@ -116,8 +116,8 @@ func legendLabels(legend string) (names []string) {
 	return names
 }
 
-// page is what docs/metrics.md says, which is generated from the code: for what doesn't happen in
-// a short run. Values of labels are those that the help text or the label's code names in words.
+// page returns the metrics of the generated docs/metrics.md, which covers events that a short run lacks. Label values
+// come from the help text or the label's code.
 func page(t testing.TB) catalog {
 	t.Helper()
 	b, err := os.ReadFile(root + "/docs/metrics.md")

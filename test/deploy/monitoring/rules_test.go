@@ -53,7 +53,7 @@ type alertKey struct{ name, severity string }
 
 func keyOf(r rule) alertKey { return alertKey{r.Alert, r.Labels["severity"]} }
 
-// covered says for each alert how often the tests see it fire, and how often not.
+// covered counts, for each alert, the tests in which it fires and those in which it doesn't.
 func covered(t testing.TB, alerts []rule) (fires, doesnt map[alertKey]int) {
 	t.Helper()
 	fires, doesnt = map[alertKey]int{}, map[alertKey]int{}
@@ -112,7 +112,7 @@ func TestEveryAlertIsTested(t *testing.T) {
 
 const runbook = "https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#"
 
-// TestAlertForm: what somebody who is woken up needs is there.
+// TestAlertForm checks that each alert has the information that an operator on call needs.
 func TestAlertForm(t *testing.T) {
 	for _, r := range readRules(t, alertsFile) {
 		a := r.Annotations
@@ -141,7 +141,7 @@ func TestRunbooks(t *testing.T) {
 	}
 }
 
-// anchorsOf a page: of headings, as GitHub makes them, and those written out.
+// anchorsOf returns a page's explicit anchors, and those that GitHub derives from its headings.
 func anchorsOf(page string) (names []string) {
 	for _, m := range regexp.MustCompile(`(?m)^#+ (.+)$`).FindAllStringSubmatch(page, -1) {
 		name := regexp.MustCompile(`[^a-z0-9 _-]`).ReplaceAllString(strings.ToLower(m[1]), "")
@@ -223,7 +223,7 @@ func testsPassAfter(t testing.TB, whole []byte, i int, change func(*rule)) bool 
 	return err == nil
 }
 
-// asksFor leaves in a test what it says about an alert, and says whether there is any.
+// asksFor reduces a test to its assertions about one alert, and reports whether any remain.
 func asksFor(test any, name string) bool {
 	m := test.(map[string]any)
 	asked := slices.DeleteFunc(m["alert_rule_test"].([]any), func(a any) bool { return a.(map[string]any)["alertname"] != name })

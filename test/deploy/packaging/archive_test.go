@@ -148,7 +148,7 @@ func (p *pack) install(root string) error {
 	})
 }
 
-// rpmScripts are the rpm's tags of what a deb's scripts do.
+// rpmScripts pairs a deb's scripts with the rpm's tags.
 var rpmScripts = map[string]int{"postinst": rpmutils.POSTIN, "prerm": rpmutils.PREUN, "postrm": rpmutils.POSTUN, "preinst": rpmutils.PREIN}
 
 // configFlags: CONFIG and NOREPLACE, as rpm has them.
@@ -194,7 +194,7 @@ func readRPM(name string) (*pack, error) {
 	return p, p.readPayload(r)
 }
 
-// readPayload reads the payload whole: a header may promise what isn't there.
+// readPayload reads the whole payload, because the header may list files that it lacks.
 func (p *pack) readPayload(r *rpmutils.Rpm) error {
 	payload, err := r.PayloadReaderExtended()
 	if err != nil {

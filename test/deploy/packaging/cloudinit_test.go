@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// cloudConfig is what the examples use of a cloud-config.
+// cloudConfig holds the cloud-config fields that the examples use.
 type cloudConfig struct {
 	WriteFiles []struct {
 		Path        string `yaml:"path"`
@@ -117,7 +117,7 @@ func TestGroupsRunTheOneCommand(t *testing.T) {
 	}
 }
 
-// own-ca.yaml leaves machine and certificates to others; its settings are valid for the node it says.
+// The settings of own-ca.yaml are valid once its placeholders and certificates are filled in.
 func TestOwnCA(t *testing.T) {
 	c, dir := examples(t)["own-ca.yaml"], t.TempDir()
 	issue(t, newCA(t, "prod"), "peer", "vm-7", dir, "node")

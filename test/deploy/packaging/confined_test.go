@@ -35,12 +35,12 @@ func newSite(t *testing.T) *site {
 	write(t, s.config, fmt.Sprintf(`{"cluster_id": "prod", "storage": {"provider": "file", "bucket_name": %q}}`, bucket), 0o644)
 	issue(t, s.ca, identity.RolePeer, "node-1", s.tls, "node")
 	issue(t, s.ca, identity.RoleElector, "elector-1", s.tls, "elector")
-	giveAway(t, dir)
+	chownToNobody(t, dir)
 	return s
 }
 
-// giveAway makes everything nobody's, if the tests are root's: see becomeNobody.
-func giveAway(t *testing.T, dir string) {
+// chownToNobody changes the files' owner to nobody if the tests run as root: see becomeNobody.
+func chownToNobody(t *testing.T, dir string) {
 	t.Helper()
 	if os.Getuid() != 0 {
 		return
@@ -75,9 +75,8 @@ func (s *site) start(t *testing.T, program string, env ...string) *proc.Proc {
 	})
 }
 
-// A node, an elector and a pass of the compactor do their work under the system call
-// filters of their units, with no memory that is both written and executed: any call
-// that isn't allowed would kill them. SIGTERM ends them well.
+// A node, an elector and a compactor work under their units' system call filters and MemoryDenyWriteExecute, where any
+// violation would kill them. They exit cleanly on SIGTERM.
 func TestServicesWorkConfined(t *testing.T) {
 	tools.Path(t, "systemd-analyze")
 	s := newSite(t)
@@ -99,8 +98,7 @@ func TestServicesWorkConfined(t *testing.T) {
 	}
 }
 
-// With NETSY_BUCKET the unit's own paths, where nobody has put a file, are no obstacle, and the node may look up the
-// machine's addresses.
+// With NETSY_BUCKET, the node ignores the unit's paths to missing files, and may look up the machine's addresses.
 func TestBucketAloneWorksConfined(t *testing.T) {
 	tools.Path(t, "systemd-analyze")
 	if _, err := os.Stat("/etc/netsy"); err == nil {
@@ -137,7 +135,7 @@ func endsWell(t *testing.T, ctx context.Context, p *proc.Proc) {
 	}
 }
 
-// The alarm works: what no unit of ours may do kills.
+// The test's sandbox kills a process that makes a forbidden call.
 func TestConfinementKills(t *testing.T) {
 	tools.Path(t, "systemd-analyze")
 	s := newSite(t)

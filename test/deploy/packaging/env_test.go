@@ -22,7 +22,7 @@ var unused = map[string][]string{
 	"compactor": {"NETSY_BIND_HEALTH", "NETSY_ENABLE_PPROF", "NETSY_COMPACTOR_INTERVAL", "NETSY_BACKUP_ONLY", "NETSY_BACKUP_REPORT"}, // of a service; the unit makes one pass
 }
 
-// foreign are variables of others that the files mention.
+// foreign lists other programs' variables that the files mention.
 var foreign = []string{"AWS_REGION", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "GOOGLE_APPLICATION_CREDENTIALS"}
 
 var (
@@ -122,8 +122,7 @@ func unitEnv(u unitFile) map[string]string {
 	return env
 }
 
-// What the files show is valid as it stands, once its comment signs are taken off, with the
-// cluster file that is installed and a certificate for the name shown.
+// The files' examples are valid when uncommented, with the installed cluster file and a matching certificate.
 func TestShownSettingsAreValid(t *testing.T) {
 	for program, role := range map[string]identity.Role{"node": identity.RolePeer, "elector": identity.RoleElector, "compactor": ""} {
 		root := t.TempDir()

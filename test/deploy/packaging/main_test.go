@@ -11,12 +11,11 @@ import (
 	"strings"
 	"testing"
 
-	// What the packages are made of: go test must not take a result from its cache
-	// that was of others.
+	// This import invalidates go test's cached result when the programs change.
 	_ "github.com/netsy-io/netsy/internal/daemon"
 )
 
-// built is what TestMain made: a release, with the packages, and the deb as it would be installed.
+// built holds the release that TestMain builds, and the root in which its deb is unpacked.
 var built struct {
 	deb, rpm string
 	root     string
@@ -79,7 +78,7 @@ func build(dir string) error {
 	return p.install(built.root)
 }
 
-// output runs a program that must succeed, and returns what it says.
+// output runs a program that must succeed, and returns its output.
 func output(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	out, err := exec.Command(name, args...).CombinedOutput()

@@ -51,7 +51,7 @@ var generated = map[string][]string{
 	"rpm": {licenses, "/usr/share/bash-completion/completions/netsyctl", "/usr/share/fish/vendor_completions.d/netsyctl.fish", "/usr/share/zsh/site-functions/_netsyctl"},
 }
 
-// wantDocuments adds the documents, and what they tell people to use.
+// wantDocuments adds the manual and the deployment files to want.
 func wantDocuments(t *testing.T) {
 	t.Helper()
 	root := os.DirFS("../../..")
@@ -82,11 +82,11 @@ func wantDocuments(t *testing.T) {
 	}
 }
 
-// away is a link to what isn't shipped, as it is in the repository and in a release.
-var away = regexp.MustCompile(`\]\(((\.\./)*|https://github\.com/netsy-io/netsy/blob/[^/)]+/)(pkg|internal|test)/`)
+// unshippedLink matches a link to a file that isn't shipped, in the repository's form or a release's.
+var unshippedLink = regexp.MustCompile(`\]\(((\.\./)*|https://github\.com/netsy-io/netsy/blob/[^/)]+/)(pkg|internal|test)/`)
 
 func sameText(a, b []byte) bool {
-	return bytes.Equal(away.ReplaceAll(a, []byte("](/$3/")), away.ReplaceAll(b, []byte("](/$3/")))
+	return bytes.Equal(unshippedLink.ReplaceAll(a, []byte("](/$3/")), unshippedLink.ReplaceAll(b, []byte("](/$3/")))
 }
 
 func packages(t *testing.T) map[string]*pack {
@@ -186,7 +186,7 @@ func TestProgramsAreStatic(t *testing.T) {
 	}
 }
 
-// dpkg itself takes the deb, and knows what is the user's to change.
+// dpkg accepts the deb, and recognises its configuration files.
 func TestDpkgUnpacks(t *testing.T) {
 	tools.Path(t, "dpkg")
 	if os.Getuid() != 0 {
@@ -217,8 +217,8 @@ func TestDpkgUnpacks(t *testing.T) {
 	}
 }
 
-// Packages start nothing and enable nothing, and stop what they remove; an upgrade touches
-// no process. The scripts run as they are, with programs that only take notes.
+// The packages start and enable nothing, stop the services on removal, and restart nothing on an upgrade. The scripts
+// run against stubs.
 func TestScripts(t *testing.T) {
 	const stop = "systemctl disable --now netsy-node.socket netsy-backup.service netsy-compactor.timer netsy-compactor.service netsy-elector.service netsy-node.service"
 	prepare := []string{"systemd-sysusers netsy.conf", "systemd-tmpfiles --create netsy.conf", "systemctl daemon-reload"}
@@ -251,7 +251,7 @@ func scriptCalls(t *testing.T, script, arg string) []string {
 	t.Helper()
 	dir := t.TempDir()
 	notes := filepath.Join(dir, "notes")
-	takeNotes(t, dir, notes, "systemctl", "systemd-sysusers", "systemd-tmpfiles")
+	stubPrograms(t, dir, notes, "systemctl", "systemd-sysusers", "systemd-tmpfiles")
 	if script == "" {
 		t.Fatal("the package has no such script")
 	}
@@ -267,18 +267,18 @@ func scriptCalls(t *testing.T, script, arg string) []string {
 	if _, err := os.Stat(cache); os.IsNotExist(err) != (arg == "purge") {
 		t.Errorf("after %q the compactor's cache: %v", arg, err)
 	}
-	return notesIn(t, notes)
+	return recordedCalls(t, notes)
 }
 
-// takeNotes makes programs that write down how they are called.
-func takeNotes(t *testing.T, dir, notes string, programs ...string) {
+// stubPrograms creates stub programs that record their arguments.
+func stubPrograms(t *testing.T, dir, notes string, programs ...string) {
 	t.Helper()
 	for _, p := range programs {
 		write(t, filepath.Join(dir, p), "#!/bin/sh\necho \""+p+" $*\" >> "+notes+"\n", 0o755)
 	}
 }
 
-func notesIn(t *testing.T, notes string) []string {
+func recordedCalls(t *testing.T, notes string) []string {
 	t.Helper()
 	b, err := os.ReadFile(notes)
 	if err != nil && !os.IsNotExist(err) {

@@ -163,7 +163,7 @@ func checkLinks(t *testing.T, dir string) {
 	}
 }
 
-// What the release says that it is made of is what Go wrote into the programs, and the C library.
+// The bill of materials lists the programs' modules and the C library.
 func TestBillOfMaterials(t *testing.T) {
 	type component struct {
 		Ref    string `json:"bom-ref"`
@@ -219,14 +219,13 @@ func TestBillOfMaterials(t *testing.T) {
 	}
 }
 
-// The same release is made of a copy of the source, elsewhere, by somebody with other habits, on
-// a machine of another name (as root).
+// A build in another directory, with other settings and (as root) another host name, produces the same bytes.
 func TestReleaseIsReproducible(t *testing.T) {
 	src, out := filepath.Join(t.TempDir(), "elsewhere"), filepath.Join(t.TempDir(), "out")
-	habits := "TZ=Asia/Tokyo LC_ALL=C HOSTNAME=other GOFLAGS='-buildvcs=auto -gcflags=-N' GOAMD64=v2 GOARM64=v8.1 " +
+	settings := "TZ=Asia/Tokyo LC_ALL=C HOSTNAME=other GOFLAGS='-buildvcs=auto -gcflags=-N' GOAMD64=v2 GOARM64=v8.1 " +
 		"CGO_CFLAGS=-O1 CGO_CPPFLAGS=-DSQLITE_ENABLE_STAT4 CGO_LDFLAGS=-Wl,--gc-sections"
 	script := "umask 077; mkdir " + src + "; cd ../../..; cp -r go.mod go.sum cmd internal pkg deploy systemd docs LICENSE *.md " + src + "; " +
-		"cd " + src + "; " + habits + " deploy/packages/release.sh " + out
+		"cd " + src + "; " + settings + " deploy/packages/release.sh " + out
 	cmd := exec.Command("sh", "-euc", script)
 	if os.Getuid() == 0 {
 		cmd = exec.Command("unshare", "--uts", "sh", "-euc", "hostname another-machine; "+script)

@@ -18,8 +18,8 @@ import (
 	"os"
 )
 
-// sandboxVariable makes the test binary become another program, confined as a unit says:
-// a path of a unit. The arguments are the program and its own.
+// sandboxVariable holds a unit's path. If it is set, the test binary applies the unit's sandbox, and executes its
+// arguments.
 const sandboxVariable = "NETSY_PACKAGING_SANDBOX"
 
 // Offsets in struct seccomp_data (linux/seccomp.h): the call's number and the low half
@@ -28,9 +28,8 @@ const callNumber = 0
 
 func argument(i uint32) uint32 { return 16 + 8*i }
 
-// runSandboxed does to this process what systemd would do for the unit's system call
-// filter, MemoryDenyWriteExecute and RestrictAddressFamilies, except that any violation
-// kills, so that none goes unnoticed; then it becomes the program.
+// runSandboxed applies the unit's SystemCallFilter, MemoryDenyWriteExecute and RestrictAddressFamilies, and executes
+// the program. Unlike under systemd, any violation kills the process, so that none goes unnoticed.
 func runSandboxed(unitPath string, argv []string) error {
 	runtime.LockOSThread() // the filter is this thread's, and goes with it through exec
 	u, err := readUnit(unitPath)
@@ -62,8 +61,7 @@ func runSandboxed(unitPath string, argv []string) error {
 	return syscall.Exec(argv[0], argv, os.Environ())
 }
 
-// nobody is the user as which programs run if the tests are root's. It matters: SQLite, for
-// one, gives files to their directory's owner if it is root, which the filter refuses.
+// nobody is the programs' user if the tests run as root. As root, SQLite would call fchown, which the filter forbids.
 const nobody = 65534
 
 func becomeNobody() error {
@@ -125,8 +123,7 @@ func onCall(n uint32, steps ...bpf.Instruction) []bpf.Instruction {
 		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: n, SkipTrue: uint8(len(steps))}}, steps...)
 }
 
-// allowedCalls is what SystemCallFilter= lines leave: the first makes a list of what is
-// allowed, ~ takes away (systemd.exec(5)). execve is allowed by systemd for its own start.
+// allowedCalls evaluates the SystemCallFilter= lines as systemd.exec(5) describes. systemd always allows execve.
 func allowedCalls(lines []string) (map[string]bool, error) {
 	if len(lines) == 0 || strings.HasPrefix(lines[0], "~") {
 		return nil, errors.New("SystemCallFilter must begin with what is allowed")

@@ -21,8 +21,8 @@ const unitDir = "/usr/lib/systemd/system/"
 
 var services = []string{"netsy-node.service", "netsy-elector.service", "netsy-compactor.service", "netsy-backup.service"}
 
-// exposure is what systemd may call a unit at most (10 is the worst): 1.1 is what they
-// have, for the network that they serve, and the root and the /proc that they keep.
+// exposure is the highest accepted score of systemd-analyze security (10 is the worst). The units score 1.1, for their
+// access to the network, the root directory and /proc.
 const exposure = "11" // in tenths
 
 // machine returns a root directory with the package installed and the targets that any system has.
@@ -56,7 +56,7 @@ func TestUnitsAreCorrect(t *testing.T) {
 	for _, u := range append(slices.Clone(services), "netsy-compactor.timer", "netsy-node.socket") {
 		out := output(t, "systemd-analyze", "--root="+root, "verify", "--man=no", u)
 		for line := range strings.Lines(out) {
-			if strings.Contains(line, "netsy") { // what it says of the system's own is not ours
+			if strings.Contains(line, "netsy") { // ignore findings about the system's units
 				t.Errorf("%s: %s", u, line)
 			}
 		}
@@ -144,7 +144,7 @@ func TestStopIsNotCutShort(t *testing.T) {
 	}
 }
 
-// What fails is tried again for ever, except for the compactor's passes.
+// Failed services restart without limit, except the compactor.
 func TestRestarts(t *testing.T) {
 	for _, name := range services[:2] {
 		u := unit(t, name)

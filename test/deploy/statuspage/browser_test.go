@@ -17,7 +17,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// screen is how wide somebody sees the page.
+// screen describes a viewport.
 type screen struct {
 	name          string
 	width, height int64
@@ -56,9 +56,9 @@ func browser(t *testing.T) context.Context {
 // tab opens url in a tab of its own.
 func tab(t *testing.T, ctx context.Context, s screen, url string) context.Context {
 	t.Helper()
-	ctx, cancel := chromedp.NewContext(ctx, chromedp.WithNewWindow(true)) // one behind another is not painted
+	ctx, cancel := chromedp.NewContext(ctx, chromedp.WithNewWindow(true)) // background tabs are not painted
 	t.Cleanup(cancel)
-	if err := chromedp.Do(ctx); err != nil { // the tab lives as long as the context of the first that is done in it
+	if err := chromedp.Do(ctx); err != nil { // the tab lives as long as the context of its first action
 		t.Fatal(err)
 	}
 	run(t, ctx, chromedp.EmulateViewport(s.width, s.height, chromedp.EmulateScale(s.scale)))

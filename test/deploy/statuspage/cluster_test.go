@@ -22,7 +22,7 @@ func newCluster(t *testing.T, n int) *cluster.Cluster {
 	return cluster.New(t, cluster.WithCA(), cluster.Named(clusterID), cluster.Nodes(n), cluster.NodeArgs("--with-elector"), cluster.EtcdAPI())
 }
 
-// view is what the tests need of /status.json.
+// view holds the fields of /status.json that the tests check.
 type view struct {
 	Primary *struct {
 		NodeID string `json:"node_id"`
@@ -43,7 +43,7 @@ type view struct {
 	} `json:"status_page"`
 }
 
-// await waits until /status.json of a member says what cond wants.
+// await waits until a member's /status.json satisfies cond.
 func await(t *testing.T, m *cluster.Member, what string, cond func(view) bool) (v view) {
 	t.Helper()
 	m.Await(t.Context(), what, func(ctx context.Context) error {

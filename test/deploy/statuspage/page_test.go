@@ -20,8 +20,7 @@ import (
 
 var ids = []string{"node-1", "node-2", "node-3"}
 
-// TestPage is the life of a page: all is well, then the Primary dies, then the process that
-// serves the page.
+// TestPage keeps a page open while first the Primary dies, and then the process that serves the page.
 func TestPage(t *testing.T) {
 	c := newCluster(t, len(ids))
 	c.StartAll()
@@ -47,7 +46,7 @@ func TestPage(t *testing.T) {
 	seesStandby(t, tab(t, b, desk, "http://"+standby.HealthAddr+"/status"), first)
 	worksWithoutScript(t, b, url, first)
 
-	// The Primary dies: the page that is open says so by itself.
+	// The open page reports the Primary's death without a reload.
 	eval[int](t, live, `window.same = 1`)
 	c.Node(first).Kill()
 	awaitText(t, live, "the page notices", func(text string) bool {
@@ -76,7 +75,7 @@ func TestPage(t *testing.T) {
 		shoot(t, page, "attention-"+s.name)
 	}
 
-	// The other one dies, and the last node goes on alone by way of object storage.
+	// The second node dies, and the last one continues alone through object storage.
 	await(t, server, "the two that are left are the voters", func(v view) bool { return len(v.Durability.Voters) == 2 })
 	c.Node(others[1]).Kill()
 	awaitText(t, live, "it is said what is left", func(text string) bool {
@@ -89,7 +88,7 @@ func TestPage(t *testing.T) {
 		shoot(t, page, "alone-"+s.name)
 	}
 
-	// The process that serves it dies: what is shown is old, and says so.
+	// When its server dies, the page marks its content as stale.
 	server.Kill()
 	awaitText(t, live, "it is said that nobody answers", func(text string) bool {
 		return containsAll(text, []string{"doesn't answer: what is below is", "Unknown"})
@@ -106,7 +105,7 @@ func seesAllWell(t *testing.T, page context.Context, primary string) {
 			t.Errorf("%q is not to be seen:\n%s", want, text)
 		}
 	}
-	// What a screen reader is told.
+	// Check the text for screen readers.
 	if n := eval[int](t, page, `document.querySelectorAll('main, header, footer, nav, h1, [role=status], table thead th[scope=col], table tbody th[scope=row]').length`); n != 6+9+3 {
 		t.Errorf("%d landmarks and headers", n)
 	}
@@ -119,13 +118,13 @@ func seesAllWell(t *testing.T, page context.Context, primary string) {
 			t.Errorf("the page shows %q", secret)
 		}
 	}
-	// Its style is applied: the policy lets it.
+	// The content security policy must allow the style sheet.
 	if ground := eval[string](t, page, `getComputedStyle(document.querySelector('.verdict')).borderLeftStyle`); ground != "solid" {
 		t.Errorf("the style is not applied: %q", ground)
 	}
 }
 
-// fits: nobody scrolls sideways, and nothing sticks out.
+// fits checks that nothing overflows horizontally.
 func fits(t *testing.T, page context.Context, s screen) {
 	t.Helper()
 	if w := eval[int64](t, page, `document.scrollingElement.scrollWidth`); w > s.width {
@@ -153,7 +152,7 @@ const brokenWords = `(() => {
 	return broken;
 })()`
 
-// contrast measures each piece of text against what is behind it, as WCAG 2 does.
+// contrast measures each text against its background, as WCAG 2 defines.
 const contrast = `(() => {
 	const parse = c => { const m = c.match(/[\d.]+/g).map(Number); return {r: m[0], g: m[1], b: m[2], a: m.length > 3 ? m[3] : 1}; };
 	const light = c => { const f = x => (x /= 255) <= 0.03928 ? x / 12.92 : ((x + 0.055) / 1.055) ** 2.4; return 0.2126 * f(c.r) + 0.7152 * f(c.g) + 0.0722 * f(c.b); };
@@ -180,7 +179,7 @@ func legible(t *testing.T, page context.Context) {
 	}
 }
 
-// seesStandby: an elector that doesn't lead shows the same.
+// seesStandby checks that a standby elector shows the same page.
 func seesStandby(t *testing.T, page context.Context, primary string) {
 	t.Helper()
 	text := eval[string](t, page, `document.body.innerText`)
@@ -189,7 +188,7 @@ func seesStandby(t *testing.T, page context.Context, primary string) {
 	}
 }
 
-// worksWithoutScript: the page is all there, and loads itself anew.
+// worksWithoutScript checks that the page is complete and refreshes without JavaScript.
 func worksWithoutScript(t *testing.T, b context.Context, url, primary string) {
 	t.Helper()
 	loads := make(chan struct{}, 16)
@@ -213,13 +212,12 @@ func worksWithoutScript(t *testing.T, b context.Context, url, primary string) {
 			t.Fatal("it doesn't refresh itself")
 		}
 	}
-	awaitText(t, page, "it shows the cluster without JavaScript", func(text string) bool { // a refresh may interrupt one look
+	awaitText(t, page, "it shows the cluster without JavaScript", func(text string) bool { // a refresh may interrupt one check
 		return strings.Contains(text, primary+" is Primary; 3 of 3")
 	})
 }
 
-// awaitText waits until what a person sees is what cond wants. Nothing but the page itself
-// makes it change.
+// awaitText waits, without reloading, until the visible text satisfies cond.
 func awaitText(t *testing.T, page context.Context, what string, cond func(string) bool) {
 	t.Helper()
 	proc.Until(t, page, what, func(ctx context.Context) error {

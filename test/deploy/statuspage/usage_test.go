@@ -39,8 +39,8 @@ func put(t *testing.T, m *cluster.Member, sizes map[string]int) {
 	}
 }
 
-// TestUsageAndRecovery looks at the charts, the largest groups and the recovery facts of one node: first while all is
-// well, then with its quota reached.
+// TestUsageAndRecovery checks a node's charts, largest groups and recovery facts, before and after it reaches its
+// quota.
 func TestUsageAndRecovery(t *testing.T) {
 	c := newCluster(t, 1)
 	c.Set("quota_mb", 4)

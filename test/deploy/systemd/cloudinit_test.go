@@ -43,11 +43,11 @@ func TestAWSUserData(t *testing.T) {
 	deb := buildDeb(t, firstVersion)
 	m := newMachine(t)
 	startS3(t, m)
-	m.bring(t, deb)
+	m.copyIn(t, deb)
 	examples, err := filepath.Glob("../../../deploy/cloud-init/*.yaml")
 	check(t, err)
 	for _, file := range examples {
-		m.bring(t, file)
+		m.copyIn(t, file)
 		m.sh(t, "cloud-init schema --config-file "+filepath.Base(file))
 	}
 	for path, content := range cloudFiles {
@@ -129,7 +129,7 @@ func awaitKept(t *testing.T, m *machine, aws *mockAWS) {
 func awaitReleased(t *testing.T, m *machine, aws *mockAWS) {
 	t.Helper()
 	m.is(t, "netsy-leave", "ActiveState", "inactive")
-	endedWell(t, m, "netsy-node")
+	exitedCleanly(t, m, "netsy-node")
 	const want = "Action=CompleteLifecycleAction&AutoScalingGroupName=netsy-prod&InstanceId=" + instanceID +
 		"&LifecycleActionResult=CONTINUE&LifecycleHookName=netsy-leave&Version=2011-01-01"
 	if got := aws.completed.Swap(nil); got == nil || got.Encode() != want {

@@ -27,8 +27,7 @@ func buildDeb(t *testing.T, version string) string {
 	return found[0]
 }
 
-// nextDeb makes of a deb the one of the next version: another node program, another unit, and another
-// default of a settings file.
+// nextDeb builds the next version's deb, with a changed unit and changed settings files.
 func nextDeb(t *testing.T) string {
 	t.Helper()
 	deb, dir := buildDeb(t, nextVersion), t.TempDir()
@@ -44,7 +43,7 @@ func nextDeb(t *testing.T) string {
 	return name
 }
 
-// edit replaces what must be in a file.
+// edit replaces text in a file, and fails if the text is missing.
 func edit(t *testing.T, name, from, to string) {
 	t.Helper()
 	b, err := os.ReadFile(name)

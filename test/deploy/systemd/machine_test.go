@@ -24,12 +24,12 @@ import (
 type machine struct {
 	t       *testing.T
 	root    string
-	console string // what its console showed, over all boots
+	console string // the file with the console output of all boots
 	onBoot  func() // if set, runs as soon as a boot has created the namespaces
 
 	nspawn *exec.Cmd
-	done   chan struct{} // closed when nspawn has ended
-	leader int           // its process 1, as this machine numbers it
+	done   chan struct{} // closed when nspawn has exited
+	leader int           // the host's pid of its init process
 }
 
 // rebooted is nspawn's exit status when the machine wants to boot again.
@@ -53,7 +53,7 @@ func newMachine(t *testing.T) *machine {
 	return m
 }
 
-// boot returns when the machine has come up, whole.
+// boot starts the machine, and waits until all its units have started.
 func (m *machine) boot() error {
 	m.t.Helper()
 	console, err := os.OpenFile(m.console, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
@@ -61,11 +61,11 @@ func (m *machine) boot() error {
 		return err
 	}
 	defer console.Close()
-	// Without --register and with --keep-unit it asks nothing of this machine's own systemd, if there is one.
+	// With --register=no and --keep-unit, the host needs no systemd.
 	cmd := exec.Command("systemd-nspawn", "--register=no", "--keep-unit", "--private-network", "--console=read-only",
 		"--machine=netsy-test", "--hostname=node-1", "--resolv-conf=off", "--timezone=off", "--link-journal=no", "--directory="+m.root, "--boot")
 	cmd.Stdout, cmd.Stderr = console, console
-	// As machines are: one hierarchy of control groups, also where this machine still has the old ones.
+	// Use cgroup v2, even if the host still has v1.
 	cmd.Env = append(os.Environ(), "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
@@ -96,7 +96,7 @@ func (m *machine) boot() error {
 	}
 }
 
-// state is what systemd says of the machine as a whole.
+// state returns the output of systemctl is-system-running.
 func (m *machine) state(ctx context.Context) (string, error) {
 	if m.leader == 0 {
 		pid := strconv.Itoa(m.nspawn.Process.Pid)
@@ -108,7 +108,7 @@ func (m *machine) state(ctx context.Context) (string, error) {
 		if len(children) != 1 {
 			return "", fmt.Errorf("systemd-nspawn has %d children", len(children))
 		}
-		// Until it is systemd it is nspawn on its way into its namespaces.
+		// The child is still nspawn until it has entered the namespaces.
 		comm, err := os.ReadFile("/proc/" + children[0] + "/comm")
 		if err != nil || strings.TrimSpace(string(comm)) != "systemd" {
 			return "", errors.Join(err, fmt.Errorf("its process 1 is still %q", comm))
@@ -178,14 +178,14 @@ func (m *machine) exists(path string) bool {
 	return err == nil
 }
 
-// bring copies a file of this machine to /root.
-func (m *machine) bring(t *testing.T, file string) {
+// copyIn copies a file of this machine to /root.
+func (m *machine) copyIn(t *testing.T, file string) {
 	t.Helper()
 	run(t, "", "cp", file, filepath.Join(m.root, "root", filepath.Base(file)))
 }
 
-// ended awaits the end of nspawn, and returns its exit status.
-func (m *machine) ended(t *testing.T) int {
+// wait waits for nspawn to exit, and returns its status.
+func (m *machine) wait(t *testing.T) int {
 	t.Helper()
 	select {
 	case <-m.done:
@@ -201,13 +201,13 @@ func (m *machine) ended(t *testing.T) int {
 func (m *machine) reboot(t *testing.T) {
 	t.Helper()
 	m.sh(t, "systemctl reboot")
-	if status := m.ended(t); status != rebooted {
-		t.Fatalf("systemd-nspawn ended with status %d, want %d", status, rebooted)
+	if status := m.wait(t); status != rebooted {
+		t.Fatalf("systemd-nspawn exited with status %d, want %d", status, rebooted)
 	}
 	check(t, m.boot())
 }
 
-// halt ends the machine, however it is.
+// halt kills the machine.
 func (m *machine) halt() {
 	if m.nspawn == nil {
 		return
@@ -218,7 +218,7 @@ func (m *machine) halt() {
 	default:
 	}
 	if m.leader != 0 {
-		_ = syscall.Kill(m.leader, syscall.SIGKILL) // the kernel ends everything in the machine with it, then nspawn cleans up
+		_ = syscall.Kill(m.leader, syscall.SIGKILL) // the kernel kills the machine's other processes, and nspawn cleans up
 		select {
 		case <-m.done:
 			return

@@ -13,13 +13,13 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// eventTimeout is how long anything may take that should take seconds: two busy cores, and room.
+// eventTimeout allows for a boot on an overloaded machine.
 const eventTimeout = 5 * time.Minute
 
 func needs(t *testing.T, programs ...string) {
 	t.Helper()
 	if os.Getuid() != 0 {
-		tools.Unable(t, "a machine of its own is root's to make, and this is user %d", os.Getuid())
+		tools.Unable(t, "booting a container needs root, and this is user %d", os.Getuid())
 	}
 	for _, p := range programs {
 		tools.Path(t, p)
@@ -38,7 +38,7 @@ func run(t *testing.T, dir, name string, args ...string) string {
 	return string(out)
 }
 
-// until asks again and again, a fifth of a second apart, until the answer is nil.
+// until polls until ask returns nil.
 func until(t *testing.T, what string, ask func(context.Context) error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), eventTimeout)

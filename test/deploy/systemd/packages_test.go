@@ -10,7 +10,7 @@ import (
 // upgrade: programs and units are replaced, settings stay, and no service is touched until it is
 // restarted; the restart drains.
 func upgrade(t *testing.T, m *machine, deb string) {
-	m.bring(t, deb)
+	m.copyIn(t, deb)
 	m.sh(t, etcdctl+"put before-upgrade 5")
 	pids := m.value(t, "netsy-node", "MainPID") + m.value(t, "netsy-elector", "MainPID")
 	settings := m.sh(t, "cat /etc/netsy/node.env /etc/netsy/cluster.jsonc")
@@ -36,12 +36,12 @@ func upgrade(t *testing.T, m *machine, deb string) {
 		t.Errorf("after the restart what runs is %s", got)
 	}
 	if out := m.sh(t, "journalctl --no-pager -b -o cat _PID=1 -n 20"); strings.Contains(out, "Killing process") || strings.Contains(out, "Failed with result") {
-		t.Errorf("the old version didn't end well:\n%s", out)
+		t.Errorf("the old version did not exit cleanly:\n%s", out)
 	}
 	serves(t, m, "before-upgrade", "5")
 }
 
-// remove stops the services, draining, and keeps settings and data: installed again, all is back.
+// remove checks that removal stops the services cleanly, and that a reinstallation finds the settings and the data.
 func remove(t *testing.T, m *machine) {
 	m.sh(t, etcdctl+"put before-removal 6")
 	m.sh(t, "apt-get remove -y netsy")
@@ -51,14 +51,13 @@ func remove(t *testing.T, m *machine) {
 		t.Errorf("processes are left: %s", out)
 	}
 	if out := m.sh(t, "journalctl --no-pager -b -o cat _PID=1 -n 20"); !strings.Contains(out, "netsy-node.service: Deactivated successfully") || strings.Contains(out, "Killing process") {
-		t.Errorf("the node didn't end well:\n%s", out)
+		t.Errorf("the node did not exit cleanly:\n%s", out)
 	}
 	m.sh(t, "apt-get install -y ./netsy_"+nextVersion+"-1_next.deb; systemctl enable --now netsy-elector netsy-node")
 	serves(t, m, "before-removal", "6")
 }
 
-// purge removes what the package brought and what can be made again, and keeps what can't: the data,
-// which may hold the only copy of the last writes, and keys.
+// purge checks that purging deletes the settings and the cache, but keeps the data and the keys.
 func purge(t *testing.T, m *machine) {
 	m.sh(t, "apt-get purge -y netsy")
 	gone(t, m, "/etc/netsy/node.env", "/etc/netsy/elector.env", "/etc/netsy/compactor.env", "/etc/netsy/cluster.jsonc", "/usr/lib/sysusers.d/netsy.conf", "/var/cache/netsy-compactor")
@@ -67,8 +66,8 @@ func purge(t *testing.T, m *machine) {
 		t.Errorf("left behind: %s", out)
 	}
 	m.sh(t, "systemctl poweroff")
-	if status := m.ended(t); status != 0 {
-		t.Errorf("systemd-nspawn ended with status %d", status)
+	if status := m.wait(t); status != 0 {
+		t.Errorf("systemd-nspawn exited with status %d", status)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// TestMachine is one machine's life. Each part begins with what the one before it left: services that run.
+// TestMachine takes one machine from installation to purge. Each subtest continues from the previous one's state.
 func TestMachine(t *testing.T) {
 	needs(t, "systemd-nspawn", "mmdebstrap", "dpkg-deb", "nsenter")
 	deb, next := buildDeb(t, firstVersion), nextDeb(t)
@@ -27,7 +27,7 @@ func TestMachine(t *testing.T) {
 		{"compactor", compactor},
 		{"stop", stop},
 		{"kill", kill},
-		{"object storage away", storageAway},
+		{"object storage unavailable", storageUnavailable},
 		{"wrong settings", wrongSettings},
 		{"reboot", reboot},
 		{"sleep", sleeps},
@@ -43,7 +43,7 @@ func TestMachine(t *testing.T) {
 
 // A fresh installation starts nothing and enables nothing, and systemd finds nothing wrong with it.
 func install(t *testing.T, m *machine, deb string) {
-	m.bring(t, deb)
+	m.copyIn(t, deb)
 	m.sh(t, "apt-get install -y ./netsy_"+firstVersion+"-1_*.deb")
 	for _, unit := range []string{"netsy-node.service", "netsy-elector.service", "netsy-compactor.timer"} {
 		if got := m.value(t, unit, "UnitFileState") + " " + m.value(t, unit, "ActiveState"); got != "disabled inactive" {
@@ -63,7 +63,7 @@ func install(t *testing.T, m *machine, deb string) {
 
 // The guide's commands make a cluster that etcdctl can use.
 func start(t *testing.T, m *machine) {
-	settle(t, m)
+	configure(t, m)
 	if out := m.sh(t, "stat -c '%n %U:%G %a' /etc/netsy/tls/node.key /etc/netsy/tls/node.crt"); out !=
 		"/etc/netsy/tls/node.key root:netsy 640\n/etc/netsy/tls/node.crt root:netsy 644\n" {
 		t.Errorf("owners and modes: %s", out)
@@ -80,7 +80,7 @@ func start(t *testing.T, m *machine) {
 	}
 }
 
-// validation is the command that node.env tells people to check their settings with.
+// validation returns the command that node.env recommends for checking the settings.
 func validation(t *testing.T, m *machine) string {
 	t.Helper()
 	var command string
@@ -97,7 +97,7 @@ func validation(t *testing.T, m *machine) string {
 	return strings.Replace(command, "--pty", "--pipe", 1) // there is no terminal here
 }
 
-// confinement: what the units ask for is what the kernel does.
+// confinement checks that the kernel enforces the units' sandboxing.
 func confinement(t *testing.T, m *machine) {
 	for _, unit := range []string{"netsy-node", "netsy-elector"} {
 		pid := m.value(t, unit, "MainPID")
@@ -110,7 +110,7 @@ func confinement(t *testing.T, m *machine) {
 				t.Errorf("%s: no %s in\n%s", unit, want, status)
 			}
 		}
-		// In its mount namespace, not even as root.
+		// Not even root may write in the service's mount namespace.
 		for _, path := range []string{"/usr/bin/x", "/etc/netsy/x", "/var/x", "/root/x", "/sys/fs/cgroup/x"} {
 			if out, err := m.try(t.Context(), "nsenter -t "+pid+" -m -- touch "+path); err == nil || !strings.Contains(out, "touch:") {
 				t.Errorf("%s can write %s: %s %v", unit, path, out, err)
@@ -129,7 +129,7 @@ func confinement(t *testing.T, m *machine) {
 func compactor(t *testing.T, m *machine) {
 	m.sh(t, "systemctl start netsy-compactor.service")
 	if got := m.value(t, "netsy-compactor", "Result") + m.value(t, "netsy-compactor", "ExecMainStatus"); got != "success0" {
-		t.Errorf("a pass ended with %s", got)
+		t.Errorf("a pass exited with %s", got)
 	}
 	before := m.value(t, "netsy-compactor", "InvocationID")
 	m.put(t, "/etc/systemd/system/netsy-compactor.timer.d/soon.conf", "[Timer]\nOnUnitInactiveSec=\nOnUnitInactiveSec=1\nRandomizedDelaySec=0\nAccuracySec=1\n")
@@ -143,37 +143,37 @@ func compactor(t *testing.T, m *machine) {
 	m.sh(t, "rm -r /etc/systemd/system/netsy-compactor.timer.d; systemctl daemon-reload; systemctl restart netsy-compactor.timer")
 	m.is(t, "netsy-compactor", "ActiveState", "inactive")
 	if got := m.value(t, "netsy-compactor", "Result"); got != "success" {
-		t.Errorf("a pass by the timer ended with %s", got)
+		t.Errorf("a pass by the timer exited with %s", got)
 	}
 }
 
-// stop drains: what was acknowledged is in the bucket, even if the disk is gone afterwards.
+// stop checks that acknowledged writes are in the bucket after a stop, by deleting the disk.
 func stop(t *testing.T, m *machine) {
 	m.sh(t, etcdctl+"put before-stop 2")
 	m.sh(t, "systemctl stop netsy-node")
-	endedWell(t, m, "netsy-node")
+	exitedCleanly(t, m, "netsy-node")
 	m.sh(t, "rm -rf /var/lib/netsy/*; systemctl start netsy-node")
-	// A start that is done is one that is ready.
+	// When systemctl start returns, the node must be ready.
 	if out, err := m.try(t.Context(), "curl -sS --fail-with-body "+nodeHealth+"/readyz"); err != nil {
 		t.Errorf("systemd calls the node started, and it says %s (%v)", out, err)
 	}
 	serves(t, m, "before-stop", "2")
 	m.sh(t, "systemctl stop netsy-elector")
-	endedWell(t, m, "netsy-elector")
+	exitedCleanly(t, m, "netsy-elector")
 	m.sh(t, "systemctl start netsy-elector")
 	ready(t, m, electorHealth)
 }
 
-// endedWell: by itself, with status 0, and not killed.
-func endedWell(t *testing.T, m *machine, unit string) {
+// exitedCleanly checks that a unit's process exited with status 0.
+func exitedCleanly(t *testing.T, m *machine, unit string) {
 	t.Helper()
 	got := fmt.Sprintln(m.value(t, unit, "ActiveState"), m.value(t, unit, "Result"), m.value(t, unit, "ExecMainCode"), m.value(t, unit, "ExecMainStatus"))
 	if want := "inactive success 1 0\n"; got != want { // 1: CLD_EXITED
-		t.Errorf("%s ended with %swant %s%s", unit, got, want, m.sh(t, "journalctl --no-pager -n 40 -u "+unit))
+		t.Errorf("%s exited with %swant %s%s", unit, got, want, m.sh(t, "journalctl --no-pager -n 40 -u "+unit))
 	}
 }
 
-// kill: whoever dies is started again, and has lost nothing.
+// kill checks that killed services restart without losing data.
 func kill(t *testing.T, m *machine) {
 	m.sh(t, etcdctl+"put before-kill 3")
 	for _, unit := range []string{"netsy-node", "netsy-elector"} {
@@ -190,8 +190,8 @@ func kill(t *testing.T, m *machine) {
 	serves(t, m, "before-kill", "3")
 }
 
-// storageUnavailable: services that start while object storage is away come when it does, without help.
-func storageAway(t *testing.T, m *machine) {
+// storageUnavailable checks that services that start without object storage become ready when it returns.
+func storageUnavailable(t *testing.T, m *machine) {
 	m.sh(t, "systemctl stop netsy-node netsy-elector s3; systemctl start --no-block netsy-node netsy-elector")
 	until(t, "the node says what it waits for", func(context.Context) error {
 		if text := m.value(t, "netsy-node", "StatusText"); !strings.Contains(text, "registering") && !strings.Contains(text, "object storage") {
@@ -210,7 +210,7 @@ func storageAway(t *testing.T, m *machine) {
 	serves(t, m, "before-kill", "3")
 }
 
-// reboot: everything that is enabled comes back, and went well.
+// reboot checks that the services stop cleanly at a reboot, and start again.
 func reboot(t *testing.T, m *machine) {
 	m.sh(t, etcdctl+"put before-reboot 4")
 	m.reboot(t)
@@ -219,7 +219,7 @@ func reboot(t *testing.T, m *machine) {
 	last := m.sh(t, "journalctl --no-pager -b -1 -o cat _PID=1")
 	for _, unit := range []string{"netsy-node", "netsy-elector"} {
 		if !strings.Contains(last, unit+".service: Deactivated successfully.") {
-			t.Errorf("%s didn't end well before the reboot:\n%s", unit, m.sh(t, "journalctl --no-pager -b -1 -n 60"))
+			t.Errorf("%s did not exit cleanly before the reboot:\n%s", unit, m.sh(t, "journalctl --no-pager -b -1 -n 60"))
 		}
 	}
 	if strings.Contains(last, "Killing process") {

@@ -16,7 +16,7 @@ const (
 		" --cert /root/certs/client-etcdctl.crt --key /root/certs/client-etcdctl.key "
 	region      = "eu-central-1" // as in the user data
 	credentials = "AWS_ACCESS_KEY_ID=netsy\nAWS_SECRET_ACCESS_KEY=netsy-local-only\n"
-	// Beside an elector of its own a node has its health port elsewhere.
+	// The elector has the default health port, so the node needs another.
 	nodeHealth    = "http://localhost:8081"
 	electorHealth = "http://localhost:8080"
 )
@@ -50,9 +50,8 @@ func startS3(t *testing.T, m *machine) {
 	m.sh(t, "systemctl daemon-reload; systemctl enable --now s3")
 }
 
-// settle is docs/guides/own-ca.md for one machine, with the CA on this very machine and an elector
-// of its own instead of one inside the node.
-func settle(t *testing.T, m *machine) {
+// configure follows docs/guides/own-ca.md on one machine, with a local CA and a standalone elector.
+func configure(t *testing.T, m *machine) {
 	t.Helper()
 	m.put(t, "/etc/hosts", "127.0.0.1 localhost node-1 node-1.example.com\n")
 	m.sh(t, `netsyctl cert ca --cluster-id prod
@@ -72,7 +71,7 @@ func settle(t *testing.T, m *machine) {
 		"netsyctl config validate /etc/netsy/cluster.jsonc")
 }
 
-// ready awaits a service that says that it is.
+// ready waits until a service's /readyz succeeds.
 func ready(t *testing.T, m *machine, url string) {
 	t.Helper()
 	until(t, url+"/readyz", func(ctx context.Context) error {
@@ -81,7 +80,7 @@ func ready(t *testing.T, m *machine, url string) {
 	})
 }
 
-// serves: what was written is there.
+// serves checks that the node is ready, and returns the value for the key.
 func serves(t *testing.T, m *machine, key, value string) {
 	t.Helper()
 	ready(t, m, nodeHealth)

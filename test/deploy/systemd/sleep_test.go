@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// sleeps: docs/guides/sleep.md as it is written, but for the time. Nobody starts the node but its clients.
+// sleeps follows docs/guides/sleep.md, with a shorter idle time. Only clients start the node.
 func sleeps(t *testing.T, m *machine) {
 	page, err := os.ReadFile("../../../docs/guides/sleep.md")
 	check(t, err)
@@ -53,7 +53,7 @@ func sleeps(t *testing.T, m *machine) {
 const asAdmin = "set -a; . /etc/netsy/node.env; set +a; export NETSY_CONFIG=/etc/netsy/cluster.jsonc" +
 	" NETSY_TLS_CA=/etc/netsy/tls/ca.crt NETSY_TLS_CERT=/etc/netsy/tls/node.crt NETSY_TLS_KEY=/etc/netsy/tls/node.key; "
 
-// asleep awaits that the node has stopped by itself, and all else with it.
+// asleep waits until the node has stopped by itself.
 func asleep(t *testing.T, m *machine) {
 	t.Helper()
 	until(t, "the cluster sleeps", func(context.Context) error {
@@ -63,7 +63,7 @@ func asleep(t *testing.T, m *machine) {
 		}
 		return nil
 	})
-	endedWell(t, m, "netsy-node")
+	exitedCleanly(t, m, "netsy-node")
 	if got := m.value(t, "netsy-node", "StatusText"); !strings.HasPrefix(got, "asleep") {
 		t.Errorf("systemctl status shows %q", got)
 	}

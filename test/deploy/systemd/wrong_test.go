@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// wrongSettings: a node that can't ever start with its settings isn't started again and again. What
-// may still come, such as a certificate, is awaited.
+// wrongSettings checks that systemd doesn't restart a misconfigured node, but does retry one that lacks its
+// certificate.
 func wrongSettings(t *testing.T, m *machine) {
 	m.put(t, "/etc/systemd/system/netsy-node.service.d/wrong.conf", "[Service]\nEnvironment=NETSY_BIND_CLIENT=nowhere\n")
 	m.sh(t, "systemctl daemon-reload; systemctl restart netsy-node || :")

@@ -1,4 +1,4 @@
-# One node with the elector within it: nothing is lost with its disk, but there is no service while it is down.
+# One node with a built-in elector. Losing its disk loses no data, but there is no service while it is down.
 cluster:
   cluster_id: dev
   etcd_api: etcd

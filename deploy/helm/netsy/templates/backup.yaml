@@ -9,7 +9,7 @@ metadata:
     {{- include "netsy.labels" . | nindent 4 }}
     app.kubernetes.io/component: backup
 spec:
-  # Two at a time do no harm, so the new pod may start before the old one ends.
+  # Concurrent copiers are safe, so the new pod may start before the old one exits.
   replicas: 1
   revisionHistoryLimit: 5
   selector:

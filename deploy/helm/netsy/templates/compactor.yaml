@@ -17,7 +17,7 @@ spec:
   failedJobsHistoryLimit: {{ .Values.compactor.failedJobsHistoryLimit }}
   jobTemplate:
     spec:
-      backoffLimit: 0 # the next turn is the second try
+      backoffLimit: 0 # the next scheduled run is the retry
       activeDeadlineSeconds: {{ .Values.compactor.activeDeadlineSeconds }}
       template:
         metadata:

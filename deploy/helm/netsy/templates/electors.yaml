@@ -11,7 +11,7 @@ metadata:
 spec:
   replicas: {{ .Values.electors.replicas }}
   revisionHistoryLimit: 5
-  # The new one stands by before the old one gives up leadership.
+  # A new elector is on standby before the old one resigns.
   strategy: {type: RollingUpdate, rollingUpdate: {maxUnavailable: 0, maxSurge: 1}}
   selector:
     matchLabels:
@@ -23,7 +23,7 @@ spec:
       annotations: {{- include "netsy.podAnnotations" $args | nindent 8 }}
     spec:
       {{- include "netsy.podSpec" $args | nindent 6 }}
-      # It gives up leadership: one write, and half a minute for an object store that is slow.
+      # Resigning takes one write. This allows for a slow object store.
       terminationGracePeriodSeconds: 30
       containers:
         - name: elector
@@ -31,7 +31,7 @@ spec:
           command: [netsy-elector]
           env:
             {{- if include "netsy.hasCA" . }}{{/* without a CA each pod has a key of its own, and its host name as its id */}}
-            # One identity for all of them: each run of one is told apart by the lock itself.
+            # All electors share one identity. The lock distinguishes their processes.
             - name: NETSY_NODE_ID
               value: {{ include "netsy.electorID" . }}
             {{- end }}
@@ -41,7 +41,8 @@ spec:
               value: ":8443"
             - name: NETSY_BIND_HEALTH
               value: ":8080"
-            # Not a name: who connects knows it by its certificate's URI. It lasts as long as the elector leads.
+            # An IP address is enough, because peers verify the certificate's URI, and use the address only while this
+            # elector leads.
             - name: NETSY_ADVERTISE_ELECTION
               value: {{ ternary "[$(POD_IP)]:8443" "$(POD_IP):8443" (eq .Values.ipFamily "IPv6") | quote }}
             {{- if include "netsy.hasCA" . }}

@@ -20,7 +20,7 @@ metadata:
 spec:
   replicas: {{ .Values.nodes.replicas }}
   serviceName: {{ include "netsy.nodesService" . }}
-  # All at once: no node is ready before there is a Primary, and after an outage that takes several.
+  # No node is ready without a Primary, and after an outage an election needs several nodes.
   podManagementPolicy: Parallel
   minReadySeconds: {{ .Values.nodes.minReadySeconds }}
   updateStrategy: {type: RollingUpdate}
@@ -30,7 +30,7 @@ spec:
       {{- include "netsy.selector" . | nindent 6 }}
       app.kubernetes.io/component: node
   {{- if .Values.nodes.persistence.enabled }}
-  # A node that was scaled away is forgotten by the bucket; an empty disk is always right.
+  # A node that is scaled away is deregistered, and can always return with an empty disk.
   persistentVolumeClaimRetentionPolicy: {whenScaled: Delete, whenDeleted: Retain}
   volumeClaimTemplates:
     - metadata:
@@ -51,8 +51,8 @@ spec:
       annotations: {{- include "netsy.podAnnotations" $args | nindent 8 }}
     spec:
       {{- include "netsy.podSpec" $args | nindent 6 }}
-      # A node mostly stops within a second. While the bucket is away, it keeps trying for 80 s to hand
-      # over the writes that only its disk holds.
+      # A node usually stops within a second. While the bucket is unavailable, it retries for 80 s to hand over the
+      # writes that only its disk holds.
       terminationGracePeriodSeconds: {{ add 120 .Values.nodes.preStopSleepSeconds }}
       containers:
         - name: node

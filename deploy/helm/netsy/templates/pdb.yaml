@@ -13,7 +13,7 @@ metadata:
   labels: {{- include "netsy.labels" $ | nindent 4 }}
 spec:
   maxUnavailable: {{ .values.podDisruptionBudget.maxUnavailable }}
-  # One that isn't ready serves nobody: it mustn't keep a machine from being emptied.
+  # An unready elector must not block a drain. An unready node's disk may still be needed.
   unhealthyPodEvictionPolicy: {{ ternary "IfHealthyBudget" "AlwaysAllow" (eq .component "node") }}
   selector:
     matchLabels:

@@ -9,14 +9,14 @@ spec:
   selector:
     matchLabels: {{- include "netsy.selector" . | nindent 6 }}
     matchExpressions:
-      # A compactor's job is over before anybody asks.
+      # The compactor's job is too short to be scraped.
       - {key: app.kubernetes.io/component, operator: In, values: [node, elector{{ if .Values.backup.bucket }}, backup{{ end }}]}
   podMetricsEndpoints:
     - port: health
       path: /metrics
       interval: {{ .Values.podMonitor.interval }}
       relabelings:
-        # One job for all of a release, with "netsy" in its name: alerts and dashboard look for it.
+        # The alerts and the dashboard expect one job for each release, with "netsy" in its name.
         - {targetLabel: job, replacement: netsy/{{ include "netsy.fullname" . }}}
         # Names rather than addresses.
         - {sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
