@@ -49,7 +49,7 @@ func (w *Working) ChangeAuth(recs []record.Record, stamp Stamp) (*Change, error)
 	}
 	var size revisionSize
 	for i := range recs {
-		size.own(&recs[i])
+		size.internal(&recs[i])
 	}
 	ch, err := w.begin(size, stamp)
 	if err != nil {

@@ -69,7 +69,7 @@ func (w *Working) EndLease(l record.Lease, keys []string, last bool, stamp Stamp
 		}
 	}
 	end, changed := endRecord(l, last)
-	size.own(&end)
+	size.internal(&end)
 	ch, err := w.begin(size, stamp)
 	if err != nil {
 		return nil, err

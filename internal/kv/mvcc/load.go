@@ -174,7 +174,7 @@ func (l *Load) replace(last record.Pos, purged record.Revision) error {
 		if err := mayReplace(next, s.Snapshot().Revision(), last.Revision); err != nil {
 			return err
 		}
-		if err := l.stage.takePlace(w.conn); err != nil {
+		if err := l.stage.swapIn(w.conn); err != nil {
 			return err
 		}
 		*next = loaded(*next, last, purged)

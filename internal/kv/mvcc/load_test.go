@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// rec makes a record as snapshots hold them.
+// rec returns a record like those in a snapshot.
 func rec(e record.Epoch, rev record.Revision, key, value string) record.Record {
 	return record.Record{Revision: rev, Epoch: e, Key: []byte(key), Value: []byte(value), Created: true, CreateRevision: rev, Version: 1, CreatedAt: testNow, LeaderID: "n2"}
 }
@@ -23,7 +23,8 @@ func gone(e record.Epoch, rev, prev record.Revision, key string) record.Record {
 	return record.Record{Revision: rev, Epoch: e, Key: []byte(key), Deleted: true, CreateRevision: 1, PrevRevision: prev, CreatedAt: testNow, LeaderID: "n2"}
 }
 
-// aSnapshot is one of revision 12, purged to 9: key a was deleted at or below 9, b lives since 4.
+// aSnapshot returns a snapshot of revision 12, purged up to 9. Key a was deleted at or below 9, and key b was created
+// at 4.
 func aSnapshot() []record.Record {
 	return []record.Record{
 		rec(1, 4, "b", "4"), rec(2, 7, record.EpochStartKey, ""), rec(2, 9, "c", "9"),
@@ -76,8 +77,7 @@ func keysOf(t testing.TB, s *Store, sn *Snapshot) (all string) {
 	return all
 }
 
-// places are where the records of the exhaustive test can be: three revisions with three
-// subs each, in two epochs or none.
+// places returns the candidate records for the exhaustive test: three revisions with three subs each, in epochs 0 to 2.
 func places() (all []record.Record) {
 	for e := record.Epoch(0); e <= 2; e++ {
 		for rev := record.Revision(1); rev <= 3; rev++ {
@@ -89,8 +89,8 @@ func places() (all []record.Record) {
 	return all
 }
 
-// TestLoadOrder takes all sequences of up to three records and every last position and
-// purged revision, and compares with the rule said in another way.
+// TestLoadOrder checks all sequences of up to three records, with every last position and purged revision, against an
+// independent statement of the rule.
 func TestLoadOrder(t *testing.T) {
 	all := places()
 	judged, accepted := 0, 0
@@ -115,7 +115,7 @@ func TestLoadOrder(t *testing.T) {
 				for rev := range record.Revision(5) {
 					last := record.Pos{Epoch: e, Revision: rev}
 					err := o.end(last, purged)
-					if (err == nil) != sound(seq, last, purged) {
+					if (err == nil) != complete(seq, last, purged) {
 						t.Fatalf("%v, last %v, purged %d: %v", seq, last, purged, err)
 					}
 					if judged++; err == nil {
@@ -144,8 +144,8 @@ func inOrder(a, b *record.Record) bool {
 	return a.Revision < b.Revision && a.Epoch <= b.Epoch
 }
 
-// sound: the records end at last, and above purged each revision is there with all its subs.
-func sound(seq []record.Record, last record.Pos, purged record.Revision) bool {
+// complete reports whether the records end at last, and have every revision and sub above purged.
+func complete(seq []record.Record, last record.Pos, purged record.Revision) bool {
 	if len(seq) == 0 || seq[len(seq)-1].Pos() != last || purged < 0 || purged >= last.Revision {
 		return false
 	}
@@ -168,7 +168,7 @@ func sound(seq []record.Record, last record.Pos, purged record.Revision) bool {
 	return true
 }
 
-// TestLoadedState: a load leaves promises alone and never lowers the compaction revision.
+// A load keeps the promises and never lowers the compaction revision.
 func TestLoadedState(t *testing.T) {
 	last := record.Pos{Epoch: 4, Revision: 20}
 	for _, c := range []struct{ compact, purged, want record.Revision }{
@@ -183,8 +183,8 @@ func TestLoadedState(t *testing.T) {
 	}
 }
 
-// TestLoadOfARunningReplica: what is published stays readable, older revisions are
-// compacted, the state is that of the snapshot alone, and history goes on from there.
+// After a load, the published snapshot stays readable, older revisions are compacted, the new state comes only from the
+// loaded records, and appends continue from there.
 func TestLoadOfARunningReplica(t *testing.T) {
 	b := begin(t)
 	for _, k := range []string{"a", "b", "x"} {
@@ -250,7 +250,7 @@ func TestLoadOfARunningReplica(t *testing.T) {
 	}
 }
 
-// checkEvents: watches go on from the first revision that isn't purged, with previous values.
+// checkEvents checks that events, with previous values, are readable from the first unpurged revision.
 func (b *begun) checkEvents(t *testing.T) {
 	t.Helper()
 	var got string
@@ -273,7 +273,7 @@ func (b *begun) checkEvents(t *testing.T) {
 	}
 }
 
-// TestLoadLeavesPromises: also those raised while it is under way.
+// A load keeps all promises, including those made while it runs.
 func TestLoadLeavesPromises(t *testing.T) {
 	dir := t.TempDir()
 	s := openDir(t, dir)
@@ -316,7 +316,7 @@ func TestLoadLeavesPromises(t *testing.T) {
 	}
 }
 
-// TestLoadRefused: what is not a snapshot, or would take something away, changes nothing.
+// A load changes nothing if its records are not a valid snapshot, or if it would lose data.
 func TestLoadRefused(t *testing.T) {
 	recs := aSnapshot()
 	without := func(i int) []record.Record { return slices.Delete(slices.Clone(recs), i, i+1) }
@@ -367,7 +367,7 @@ func TestLoadRefused(t *testing.T) {
 	}
 }
 
-// TestLoadNeverTakesAway what is published or compacted, whichever is known when.
+// A load never removes published or compacted revisions, even if they are published after it began.
 func TestLoadNeverTakesAway(t *testing.T) {
 	dir := t.TempDir()
 	s := openDir(t, dir)
@@ -457,7 +457,7 @@ func TestLoadEnds(t *testing.T) {
 	}
 }
 
-// TestBeginLoadDropsWhatIsLeft of a load that could not be aborted.
+// BeginLoad discards the leftovers of a load that could not be aborted.
 func TestBeginLoadDropsWhatIsLeft(t *testing.T) {
 	s := openDir(t, t.TempDir())
 	l, err := s.BeginLoad(t.Context())
@@ -478,11 +478,11 @@ func TestBeginLoadDropsWhatIsLeft(t *testing.T) {
 	}
 }
 
-// TestStatementsSurviveALoad: those prepared before it, on every connection, see
-// the new table; a reader in the middle of it sees the old one to its end.
+// Statements prepared before a load see the new tables, on every connection. A read that spans the load sees the old
+// tables until it ends.
 func TestStatementsSurviveALoad(t *testing.T) {
 	b := begin(t)
-	b.put(t, "a", strings.Repeat("v", blockSize)) // which takes two blocks
+	b.put(t, "a", strings.Repeat("v", blockSize)) // the value spans two blocks
 	stmt, err := b.readDB.PrepareContext(t.Context(), "SELECT max(last) FROM key_blocks")
 	if err != nil {
 		t.Fatal(err)
@@ -506,7 +506,7 @@ func TestStatementsSurviveALoad(t *testing.T) {
 	if err != nil || !old.Next() {
 		t.Fatal(err)
 	}
-	for round := range record.Revision(3) { // the names of tables and indexes must do for more than one load
+	for round := range record.Revision(3) { // table and index names must stay unique across loads
 		recs := aSnapshot()
 		for i := range recs {
 			recs[i].Revision += 20 * round
@@ -518,7 +518,7 @@ func TestStatementsSurviveALoad(t *testing.T) {
 		if n, pos := counts(); n != 6 || rowPos(pos).revision() != last.Revision {
 			t.Fatal(n, pos)
 		}
-		more := []record.Record{rec(3, last.Revision+1, "m", "1")} // the writer's own statements
+		more := []record.Record{rec(3, last.Revision+1, "m", "1")} // exercises the writer's statements
 		if err := b.AppendLogged(t.Context(), more); err != nil {
 			t.Fatal(err)
 		}
@@ -532,7 +532,7 @@ func TestStatementsSurviveALoad(t *testing.T) {
 	old.Close()
 }
 
-// TestRecordsOfALoadComeBackWhole, of other writers too: no epoch, several subs, odd values.
+// Loaded records survive a round trip, including those from other programs: no epoch, several subs, unusual values.
 func TestRecordsOfALoadComeBackWhole(t *testing.T) {
 	var recs []record.Record
 	for i := range 3*32 + 13 {
@@ -566,8 +566,7 @@ func TestRecordsOfALoadComeBackWhole(t *testing.T) {
 	}
 }
 
-// TestLoadIsForTheHistoryItBeganWith: why a copy is replaced was decided by what it was
-// then.
+// A load fails if the history changed after it began, because the decision to load was based on the old history.
 func TestLoadIsForTheHistoryItBeganWith(t *testing.T) {
 	b := begin(t)
 	b.put(t, "a", "1")

@@ -13,26 +13,27 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The suffixes of the marks' files.
+// Suffixes of the marker files.
 const (
 	markedUnconfirmed = "-unconfirmed"
 	markedDisputed    = "-disputed"
 )
 
-// Mark is a durable doubt about the records up to a revision. It is an empty file next to the database, so it fits on a
+// Mark durably flags the records up to a revision as suspect. It is an empty file next to the database, so it fits on a
 // full disk, earlier versions ignore it, and an operator can remove it. After a restart it covers all records.
 type Mark struct {
 	path    string
-	through atomic.Int64 // 0: not set
+	through atomic.Int64 // 0 if the mark is not set
 
 	mu     sync.Mutex // held while the file changes
 	stored bool
 }
 
-// Unconfirmed is set while the copy and the bucket may share a wrong record, because one was made from the other.
+// Unconfirmed returns the mark that is set while this copy and the bucket may share a wrong record, because one was
+// made from the other.
 func (s *Store) Unconfirmed() *Mark { return &s.unconfirmed }
 
-// Disputed is set while the copy differs from another one, and has not been shown to be right.
+// Disputed returns the mark that is set while this copy differs from another and has not been proven correct.
 func (s *Store) Disputed() *Mark { return &s.disputed }
 
 func (s *Store) readMarks() {
@@ -45,10 +46,10 @@ func (s *Store) readMarks() {
 	}
 }
 
-// Through returns the last revision in doubt, or 0. It never waits for the disk.
+// Through returns the last suspect revision, or 0. It never waits for the disk.
 func (m *Mark) Through() record.Revision { return record.Revision(m.through.Load()) }
 
-// IsSet reports whether any revision is in doubt.
+// IsSet reports whether any revision is suspect.
 func (m *Mark) IsSet() bool { return m.Through() > 0 }
 
 // Set extends the mark to rev. After an error, which wraps ErrDisk, the mark is set until the store is closed.
@@ -73,6 +74,6 @@ func (m *Mark) Clear(rev record.Revision) {
 	if m.IsSet() && m.Through() <= rev {
 		m.through.Store(0)
 		m.stored = false
-		_ = os.Remove(m.path) // a mark that returns after a restart costs one comparison
+		_ = os.Remove(m.path) // if this fails, a restart costs one extra comparison
 	}
 }

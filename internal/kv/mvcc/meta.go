@@ -11,22 +11,22 @@ import (
 	"strings"
 )
 
-// The table meta has one row, which holds a durable. This file reads and writes that row, and its checksum.
+// The table meta has one checksummed row, which stores the durable struct.
 //
-// Earlier versions change the row without knowing of the checksum. But every version first counts its start, and a
-// trigger in the file then replaces the checksum by noChecksum. Open writes a new one at its end.
+// Earlier versions update the row but not the checksum. However, every version first increments start_count, and a
+// trigger in the database then sets the checksum to noChecksum. Open writes a new checksum before it returns.
 
 // noChecksum differs in many bits from every checksum, so damage doesn't produce it.
 const noChecksum = -0x4e5453594e545359
 
 var (
-	// addedColumns are those that addChecksum adds to the schema.
+	// addedColumns are the columns that addChecksum adds to the schema.
 	addedColumns = []string{"owner_sum", "lineage_sum", "changes", "epoch_block_count", "lease_block_count", "slack_copy", "checksum"}
-	// checkedColumns are those of durable.checked, and their checksum.
+	// checkedColumns are the columns for durable.checked, followed by the checksum.
 	checkedColumns = slices.Concat([]string{
 		"promised", "served", "compact_revision", "purged_revision", "logged_first", "logged_epoch", "logged_revision",
 	}, addedColumns)
-	// countColumns are those of durable.counts.
+	// countColumns are the columns for durable.counts.
 	countColumns = []string{"key_block_count", "slack"}
 
 	selectChecked = "SELECT " + strings.Join(checkedColumns, ", ") + " FROM meta"
@@ -34,7 +34,7 @@ var (
 	coalesce((SELECT last FROM key_blocks ORDER BY id DESC LIMIT 1), 0), coalesce((SELECT epoch FROM key_blocks ORDER BY id DESC LIMIT 1), 0) FROM meta`
 	updateDurable = "UPDATE meta SET " + strings.Join(slices.Concat(checkedColumns, countColumns), "=?, ") + "=?"
 
-	durableColumns = len(checkedColumns) + len(countColumns) + 2 // of selectDurable
+	durableColumns = len(checkedColumns) + len(countColumns) + 2 // number of columns in selectDurable
 )
 
 // checked returns the fields that the checksum covers.
@@ -46,8 +46,9 @@ func (d *durable) checked() []*int64 {
 	}
 }
 
-// counts returns the fields whose columns an earlier version's downgrade changes or drops, without counting a start. The
-// number of blocks is compared with the table, and the slack has a second column among the checked ones.
+// counts returns the fields whose columns the checksum can't cover, because an earlier version's downgrade changes or
+// drops them without counting a start. Instead, the block count is compared with the table, and slack has a checksummed
+// copy.
 func (d *durable) counts() []*int64 { return []*int64{&d.keyBlocks, &d.slack} }
 
 func (d *durable) checksum() int64 {
@@ -60,7 +61,7 @@ func (d *durable) checksum() int64 {
 
 func sumOf(b []byte) int64 { return int64(crc32.Checksum(b, castagnoli)) }
 
-// parseDurable takes a row of selectDurable or of selectChecked, and doesn't verify it.
+// parseDurable parses a row of selectDurable or selectChecked without verifying it.
 func parseDurable(row []int64) (d durable, checksum int64) {
 	var last rowPos
 	fields := slices.Concat(d.checked(), []*int64{&checksum}, d.counts(), []*int64{(*int64)(&last), (*int64)(&d.tail.Epoch)})
@@ -109,7 +110,7 @@ func (d *durable) updateArgs() []driver.NamedValue {
 	return args
 }
 
-// readSums computes what durable.ownerSum and durable.lineageSum must be.
+// readSums computes the expected values of durable.ownerSum and durable.lineageSum.
 func readSums(ctx context.Context, q querier) (ownerSum, lineageSum int64, err error) {
 	var cluster, node, incarnation, starts string
 	var seen []byte
@@ -148,7 +149,7 @@ func verifyMeta(ctx context.Context, q querier) (verified bool, err error) {
 	return err == nil, err
 }
 
-// addChecksum gives meta a checksum for what the file holds now.
+// addChecksum computes meta's checksum from the current contents of the database, and stores it.
 func addChecksum(ctx context.Context, c *sql.Conn) error {
 	return transaction(c, "store the checksum of meta", func(tx *sql.Tx) error {
 		if err := addColumns(ctx, tx); err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Metrics of the local store.
+// Metrics holds the store's Prometheus metrics.
 type Metrics struct {
 	appendSeconds   prometheus.Histogram
 	fsyncSeconds    prometheus.Histogram

@@ -8,12 +8,11 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
-// model is the naive store: every version of every key in one slice. It shares no
-// code with what it judges.
+// model is a naive store that keeps every version of every key in one slice. It shares no code with the real store.
 type model struct {
 	versions []modelVersion
 	compact  int64
-	within   int64 // the revision of the transaction under way; 0: each write has its own
+	within   int64 // revision of the current transaction, or 0 outside a transaction
 }
 
 func (m *model) next() int64 {
@@ -26,7 +25,7 @@ func (m *model) next() int64 {
 type modelVersion struct {
 	rev      int64
 	key      string
-	kv       *mvccpb.KeyValue // nil: a tombstone
+	kv       *mvccpb.KeyValue // nil for a tombstone
 	internal bool
 }
 
@@ -37,7 +36,7 @@ func (m *model) rev() int64 {
 	return m.versions[len(m.versions)-1].rev
 }
 
-// forget drops what was never stored.
+// forget drops the versions beyond a revision, which were never stored.
 func (m *model) forget(after int64) {
 	for len(m.versions) > 0 && m.rev() > after {
 		m.versions = m.versions[:len(m.versions)-1]
@@ -152,7 +151,7 @@ func (m *model) rangeAt(req *etcdserverpb.RangeRequest, now int64) (*etcdserverp
 	return resp, nil
 }
 
-// modelSort: ties keep key order, which is what sort.Sort gives for up to 12 keys.
+// modelSort keeps ties in key order, as sort.Sort does for up to 12 keys.
 func modelSort(req *etcdserverpb.RangeRequest, kvs []*mvccpb.KeyValue) {
 	less := func(a, b *mvccpb.KeyValue) bool {
 		switch req.SortTarget {
@@ -207,7 +206,7 @@ func (m *model) compare(c *etcdserverpb.Compare) bool {
 	return true
 }
 
-// event is what a watcher sees of version i.
+// event returns the watch event for v.
 func (m *model) event(v modelVersion) *mvccpb.Event {
 	e := &mvccpb.Event{Kv: v.kv, PrevKv: m.get(v.key, v.rev-1)}
 	if v.kv == nil {

@@ -8,16 +8,16 @@ import (
 	"path/filepath"
 )
 
-// Peeked is what a data directory remembers of its cluster.
+// Peeked is the cluster information stored in a data directory.
 type Peeked struct {
-	ClusterID, NodeID string // of its node
+	ClusterID, NodeID string // the directory's owner
 
 	Used    bool   // its node has promised an epoch, or has loaded the object log
 	Lineage []byte // as Store.Lineage returns it
 }
 
-// Peek reads a data directory that no process has open. Unlike Open it converts nothing and counts no start, so a node
-// that is then refused leaves its database as it was. A directory without a database gives the zero value.
+// Peek reads a data directory that no process has open. Unlike Open it converts nothing and doesn't count a start, so a
+// node that is then refused leaves its database unchanged. It returns the zero value if there is no database.
 func Peek(ctx context.Context, dir string) (p Peeked, err error) {
 	path, err := filepath.Abs(filepath.Join(dir, dbName))
 	if err != nil || !Exists(dir) {
@@ -46,15 +46,15 @@ func Peek(ctx context.Context, dir string) (p Peeked, err error) {
 
 // peek runs fn on the database at path, and changes neither the database nor its WAL.
 func peek(ctx context.Context, path string, fn func(*sql.Tx) error) error {
-	const op = "look into the data directory"
+	const op = "inspect the data directory"
 	q := url.Values{"mode": {"ro"}}
 	if _, err := os.Stat(path + "-journal"); err == nil {
 		// A crash during a load has left half a transaction in the file, which can't be read until SQLite rolls it back.
 		q = url.Values{"mode": {"rw"}, "_synchronous": {"EXTRA"}}
 	} else if _, err := os.Stat(path + "-wal"); err != nil {
-		q.Set("immutable", "1") // or SQLite would create a log
+		q.Set("immutable", "1") // otherwise SQLite would create a WAL
 	}
-	defer os.Remove(path + "-shm") // a read-only connection keeps the log's index in this file, which Open never uses
+	defer os.Remove(path + "-shm") // a read-only connection keeps the WAL index in this file, which Open never uses
 	db, err := sql.Open("sqlite3", dsnWith(path, q))
 	if err != nil {
 		return sqlError(op, err)

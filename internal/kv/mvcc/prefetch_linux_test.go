@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SQLite's lock keeps other programs out of the file. It would go with any descriptor of the file that is closed.
+// SQLite's lock keeps other programs out of the file. Closing any descriptor of the file would release that lock.
 func TestPrefetchKeepsSQLitesLock(t *testing.T) {
 	dir := t.TempDir()
 	s := reopen(t, openDir(t, dir), dir)

@@ -4,15 +4,15 @@ import (
 	"context"
 )
 
-// preloading is the work that Preload began.
+// preloading is a background build started by Preload.
 type preloading struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 }
 
-// Preload begins to build the state in the background, up to the newest revision that is known to be committed. A node
-// calls it once, after Open. The first NewWorking then has only the last few records to apply, and so has the next one if
-// an election interrupts the first.
+// Preload starts building the state in the background, up to the newest revision that is known to be committed. A node
+// calls it once, after Open. NewWorking then only has to apply the last few records, even if an election makes the node
+// call it again.
 func (s *Store) Preload() {
 	st := s.state.Load()
 	rev := min(max(st.logged.pos.Revision, st.compact), st.tail.Revision)
@@ -25,7 +25,7 @@ func (s *Store) Preload() {
 	go func() {
 		defer close(p.done)
 		defer cancel()
-		// NewWorking will meet the same errors, and has a caller to report them to.
+		// Errors are dropped here. NewWorking will hit the same ones, and can return them.
 		end, err := s.PosAt(ctx, rev)
 		if err != nil {
 			return
@@ -36,7 +36,7 @@ func (s *Store) Preload() {
 	}()
 }
 
-// awaitPreload returns once no preload is under way, or ctx ends.
+// awaitPreload blocks until no preload is running, or ctx is done.
 func (s *Store) awaitPreload(ctx context.Context) error {
 	p := s.preloading.Load()
 	if p == nil {
@@ -50,7 +50,7 @@ func (s *Store) awaitPreload(ctx context.Context) error {
 	}
 }
 
-// dropPreload ends a preload, and frees the memory of its state.
+// dropPreload cancels any preload, and frees its state.
 func (s *Store) dropPreload() {
 	if p := s.preloading.Swap(nil); p != nil {
 		p.cancel()

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// After a preload no Working needs the keys that it has read, however many are made before one is published.
+// No Working rereads the preloaded keys, however many are created before one is published.
 func TestPreload(t *testing.T) {
 	p := newPods(t, openDir(t, t.TempDir()), 1000, 1)
 	p.SetLogged(1, p.Tail())

@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// progressEvery is how often long work says how far it is.
+// progressEvery is the interval between progress reports.
 const progressEvery = 5 * time.Second
 
-// reporting calls say from time to time, until stop is called. Work that ends soon says nothing.
-func reporting(say func()) (stop func()) {
+// reporting calls report every progressEvery until stop is called, so short tasks report nothing.
+func reporting(report func()) (stop func()) {
 	done := make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -18,7 +18,7 @@ func reporting(say func()) (stop func()) {
 		for {
 			select {
 			case <-tick.C:
-				say()
+				report()
 			case <-done:
 				return
 			}

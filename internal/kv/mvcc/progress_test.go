@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// A start that takes long says how far it is; a quick one, and one that is over, nothing.
+// A slow start logs its progress. A quick or finished one logs nothing.
 func TestProgressOfReadingKeys(t *testing.T) {
 	for perRecord, want := range map[time.Duration][]string{
 		time.Second:     nil,

@@ -19,9 +19,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestStoreIsTheModel drives a store through random histories (writes, transactions,
-// late publishing, compaction, purges, truncation, restarts) and compares whatever can
-// be seen with the naive model.
+// TestStoreIsTheModel drives a store through random histories (writes, transactions, late publishing, compaction,
+// purges, truncation, restarts) and compares all observable results with the naive model.
 func TestStoreIsTheModel(t *testing.T) {
 	seen := map[string]int{}
 	smallDeletions(t)
@@ -48,20 +47,20 @@ func TestStoreIsTheModel(t *testing.T) {
 			"": m.check,
 		})
 	})
-	for _, what := range []string{ // the random histories must have gone there
+	for _, what := range []string{ // cases that the random histories must cover
 		"more", "more, old", "count over limit", "old", "compacted", "future", "purged", "prev_kv", "txn wrote", "txn wrote, old range",
 		"unpublished range", "truncated", "delete event", "no such key", "many records in a revision", "value from the disk", "value let go",
 		"parts", "parts, old", "large deletion",
 	} {
-		if seen[what] == 0 && !t.Failed() && !testing.Short() { // too few histories then to go everywhere
+		if seen[what] == 0 && !t.Failed() && !testing.Short() { // -short runs too few histories to cover every case
 			t.Errorf("nothing random was seen of: %s", what)
 		}
 	}
 	t.Log(seen)
 }
 
-// machine is the store under test beside the model. Its states lie in this order:
-// published <= stored <= working; the model knows all of them.
+// machine pairs the store under test with the model. The model has all three of the store's states: published <= stored
+// <= working.
 type machine struct {
 	dir string
 	s   *Store
@@ -72,8 +71,8 @@ type machine struct {
 	epoch   record.Epoch
 	model   model
 	pending []record.Record // not stored yet
-	stored  *Snapshot       // of the stored tail
-	seen    map[string]int  // what happened, over all histories
+	stored  *Snapshot       // the state at the stored tail
+	seen    map[string]int  // counts the cases covered, across all histories
 }
 
 func (m *machine) saw(what string, when bool) {
@@ -95,7 +94,7 @@ func (m *machine) open(t *rapid.T) {
 	m.begin(t)
 }
 
-// fill writes every key once, in no particular order, so that ranges have something to cut.
+// fill writes every key once, in random order, so that range limits have an effect.
 func (m *machine) fill(t *rapid.T) {
 	for _, k := range rapid.Permutation(keys).Draw(t, "keys") {
 		before := m.model.rev()
@@ -109,7 +108,7 @@ func (m *machine) fill(t *rapid.T) {
 	m.commit(t)
 }
 
-// begin starts a term on what is stored, and publishes it.
+// begin starts a term on top of the stored history, and publishes it.
 func (m *machine) begin(t *rapid.T) {
 	m.epoch++
 	_, err := m.s.Serve(ctx, m.epoch)
@@ -206,7 +205,7 @@ func (m *machine) drawRange(t *rapid.T, now int64) *etcdserverpb.RangeRequest {
 	return r
 }
 
-// modelPut is what a put does and answers; ok is false for ErrKeyNotFound.
+// modelPut applies a put to the model and returns its response, or false for ErrKeyNotFound.
 func (m *machine) modelPut(p *etcdserverpb.PutRequest) (*etcdserverpb.PutResponse, bool) {
 	prev := m.model.get(string(p.Key), m.model.rev())
 	value, lease := string(p.Value), p.Lease
@@ -251,7 +250,7 @@ func (m *machine) header() *etcdserverpb.ResponseHeader {
 	return &etcdserverpb.ResponseHeader{Revision: m.model.rev()}
 }
 
-// changed checks a change against what the model has just done.
+// changed checks a change against the model's last write.
 func (m *machine) changed(t *rapid.T, before int64, ch *Change) {
 	if (ch != nil) != (m.model.rev() > before) {
 		t.Fatalf("change %v, model went from %d to %d", ch, before, m.model.rev())
@@ -282,7 +281,7 @@ func (m *machine) changed(t *rapid.T, before int64, ch *Change) {
 	m.pending = append(m.pending, ch.Records...)
 }
 
-// sized checks what is said of the bytes that keys and values take, before and after a change.
+// sized checks the reported sizes of keys and values, before and after a change.
 func (m *machine) sized(t *rapid.T, before int64) {
 	size := func(rev int64) (n int64) {
 		for _, kv := range m.model.at(rev) {
@@ -318,7 +317,7 @@ func (m *machine) recorded(t *rapid.T, v modelVersion, sub int32, r record.Recor
 	}
 }
 
-// same compares messages by what they mean on the wire.
+// same compares messages by their wire encoding.
 func same(t *rapid.T, what string, got, want etcdmsg.Message) {
 	t.Helper()
 	g, err1 := etcdmsg.Marshal(got)
@@ -358,7 +357,7 @@ func (m *machine) delete(t *rapid.T) {
 	m.changed(t, before, ch)
 }
 
-// lease ends a lease, as far as keys are named, with a record of its own or without.
+// lease ends a lease for a random set of keys, with or without a lease record.
 func (m *machine) lease(t *rapid.T) {
 	named, lease, before := rapid.SliceOfDistinct(rapid.SampledFrom(keys), rapid.ID).Draw(t, "keys"), rapid.Int64Range(1, 2).Draw(t, "lease"), m.model.rev()
 	slices.Sort(named)
@@ -436,7 +435,7 @@ func (m *machine) txns(t *rapid.T) {
 	}
 }
 
-// runAhead stores some more without publishing it.
+// runAhead stores a few writes without publishing them.
 func (m *machine) runAhead(t *rapid.T) {
 	for range 3 {
 		m.put(t)
@@ -467,7 +466,7 @@ func (m *machine) txn(t *rapid.T) {
 	}
 }
 
-// modelTxn evaluates a transaction; compares and checks go by the state before it.
+// modelTxn evaluates a transaction. Compares and checks use the state before it.
 func (m *machine) modelTxn(req *etcdserverpb.TxnRequest) (*etcdserverpb.TxnResponse, error) {
 	if modelWritesTwice(req.Success) || modelWritesTwice(req.Failure) {
 		return nil, ErrUnsupported
@@ -535,7 +534,7 @@ func (m *machine) modelBranch(req *etcdserverpb.TxnRequest, succeeded map[*etcds
 	return resp
 }
 
-// modelWritesTwice compares each write of one operation with each of another.
+// modelWritesTwice checks all pairs of writes from different operations for a conflict.
 func modelWritesTwice(ops []*etcdserverpb.RequestOp) bool {
 	writes := make([][]*etcdserverpb.RequestOp, len(ops))
 	for i, op := range ops {
@@ -687,7 +686,7 @@ func (m *machine) purge(t *rapid.T) {
 	m.checkPurged(t)
 }
 
-// checkPurged: exactly the records that the rule keeps are left.
+// checkPurged checks that exactly the expected records remain after the purge.
 func (m *machine) checkPurged(t *rapid.T) {
 	want := 0
 	purged := int64(m.s.state.Load().purged)
@@ -742,7 +741,7 @@ func (m *machine) restart(t *rapid.T) {
 	m.open(t)
 }
 
-// check compares the three states whole.
+// check compares the full contents of all three states with the model.
 func (m *machine) check(t *rapid.T) {
 	for _, sn := range []*Snapshot{m.s.Snapshot(), m.stored, m.w.Snapshot()} {
 		got, err := m.s.Range(ctx, sn, &etcdserverpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}})

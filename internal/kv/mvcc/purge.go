@@ -17,18 +17,17 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// CompactRevision is the oldest revision that can be read; 0 before any compaction.
-// Whoever was told ErrCompacted finds it above the revision asked for.
+// CompactRevision returns the oldest readable revision, or 0 before any compaction. After a read has returned
+// ErrCompacted, the result is above the revision of that read.
 func (s *Store) CompactRevision() record.Revision { return record.Revision(s.compacted.Load()) }
 
-// Purged is the revision up to which superseded records have been removed; 0 if all of the history is stored. No record
-// above it is missing.
+// Purged returns the revision up to which superseded records have been removed, or 0 if the full history is stored. No
+// record above it is missing.
 func (s *Store) Purged() record.Revision { return s.state.Load().purged }
 
-// Compact durably makes rev the oldest revision that can be read: for reads and
-// events it takes effect at once, atomically; superseded records are removed later,
-// in the background. ErrCompacted if rev is compacted already, ErrFutureRev if it
-// is not published.
+// Compact durably makes rev the oldest readable revision. It takes effect atomically for reads and events; superseded
+// records are removed later, in the background. It returns ErrCompacted if rev is already compacted, and ErrFutureRev
+// if it is not published.
 func (s *Store) Compact(ctx context.Context, rev record.Revision) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -61,7 +60,7 @@ func mayCompact(compacted, published, rev record.Revision) error {
 	return nil
 }
 
-// sawCompacted raises what CompactRevision returns to a committed value.
+// sawCompacted raises CompactRevision to rev, which must already be committed.
 func (s *Store) sawCompacted(rev record.Revision) {
 	for {
 		old := s.compacted.Load()
@@ -71,31 +70,30 @@ func (s *Store) sawCompacted(rev record.Revision) {
 	}
 }
 
-// purgeTarget is the revision that physical compaction may reach: with reads allowed
-// from compact on, the state at compact-1 and everything after it stays, so that the
-// tombstone at compact is still an event and every event has its previous value.
-// Nothing goes that is not in the object log yet.
+// purgeTarget returns the revision up to which records may be purged. The state at compact-1 and all later records are
+// kept, so that a tombstone at compact is still an event and every event has its previous value. Records that are not
+// yet in the object log are kept too.
 func purgeTarget(compact, logged record.Revision) record.Revision {
 	return max(0, min(compact-1, logged))
 }
 
-// succession is one record of the history, as the purge rule sees it.
+// succession links a record to the record that it superseded.
 type succession struct {
 	pos     rowPos
 	key     []byte
-	before  rowPos // the key's record that it took the place of; 0: it made the key
-	deleted bool   // it goes, too
+	before  rowPos // the superseded record, or 0 if there is none
+	deleted bool   // the record is a tombstone, which is purged too
 
 	created      bool
 	prevRevision record.Revision
 }
 
-// dangling reports whether r names a record before it that isn't there.
+// dangling reports whether r refers to a predecessor that is not stored.
 func (r succession) dangling() bool { return !r.created && r.before == 0 }
 
-// superseded returns what the state after a span of the history doesn't need, if all that
-// the state before it doesn't need is gone: what the span's records took the place of, and the
-// tombstones among them. So of each key its newest record stays, unless that is a tombstone.
+// superseded returns the records that a span of the history makes obsolete: their predecessors, and the span's own
+// tombstones. If the history before the span is already purged, removing them leaves only the newest record of each
+// live key.
 func superseded(span []succession) []rowPos {
 	var gone []rowPos
 	for _, r := range span {
@@ -110,14 +108,14 @@ func superseded(span []succession) []rowPos {
 }
 
 const (
-	// planRecords and planBytes bound the history that one plan of the purge covers: its records, and their keys. The
-	// longer a plan is, the more superseded records it finds in each block that it rewrites.
+	// planRecords and planBytes limit the number of records and the key bytes that one purge plan covers. A longer plan
+	// removes more records from each block that it rewrites.
 	planRecords = 64 << 10
 	planBytes   = 8 << 20
 	// purgeBlocks is how many blocks of keys a step rewrites, so that a writer waits only a few milliseconds.
 	purgeBlocks = 48
-	// maxPause bounds the pause after a step: it is as long as the step, so that at least
-	// half of the time is the writers', but a disk that hangs is not waited for twice.
+	// maxPause caps the pause after a step. The pause is normally as long as the step, which leaves writers at least
+	// half of the time. The cap keeps a disk stall from being followed by an equally long pause.
 	maxPause = time.Second
 )
 
@@ -126,7 +124,7 @@ type purger struct {
 	s       *Store
 	sweeper sweeper
 	woken   chan struct{}
-	failed  atomic.Bool // the last work did: the next wake tries again
+	failed  atomic.Bool // the last run failed, so the next wake retries
 	done    sync.WaitGroup
 }
 
@@ -134,7 +132,8 @@ func newPurger(s *Store) *purger {
 	return &purger{s: s, sweeper: sweeper{s: s}, woken: make(chan struct{}, 1)}
 }
 
-// start begins with the work that an earlier process left. The purger ends with the store's context.
+// start starts the purger, which first finishes any work left by an earlier process. It runs until the store's context
+// is done.
 func (p *purger) start() {
 	p.wake()
 	p.done.Go(func() { p.run(p.s.ctx) })
@@ -143,20 +142,20 @@ func (p *purger) start() {
 func (p *purger) wake() {
 	select {
 	case p.woken <- struct{}{}:
-	default: // it is awake already
+	default: // a wake is already pending
 	}
 }
 
-// logged wakes the purger if there is something to do now that the object log has what comes before
-// target; the Primary tells of each chunk, so not each time.
+// logged is called when the object log grows. That happens for every chunk, so it wakes the purger only if there is
+// work to do.
 func (p *purger) logged(target, purged record.Revision) {
 	if target > purged || p.failed.Load() || p.sweeper.due() {
 		p.wake()
 	}
 }
 
-// run works until there is nothing to do, then waits for the next wake. A failed
-// step is counted and tried again with the next wake: nothing depends on it but space.
+// run works until nothing is left, then waits for the next wake. A failed step only delays reclaiming space, so it is
+// counted and retried on the next wake.
 func (p *purger) run(ctx context.Context) {
 	for {
 		select {
@@ -169,7 +168,7 @@ func (p *purger) run(ctx context.Context) {
 			p.s.shrinkErr.Store(&err)
 		}
 		p.s.publishMu.Lock()
-		p.s.announceLocked() // to AwaitPurged
+		p.s.announceLocked() // wakes AwaitPurged
 		p.s.publishMu.Unlock()
 		if p.failed.Store(err != nil); err != nil && ctx.Err() == nil {
 			p.s.metrics.purgeErrors.Inc()
@@ -178,8 +177,8 @@ func (p *purger) run(ctx context.Context) {
 	}
 }
 
-// work takes steps until there is none left. While records are being appended, it makes way for them after each step:
-// it checkpoints, so that no append has to, and it rests.
+// work runs steps until none is left. While records are being appended, it yields to writers after each step: it
+// checkpoints, so that no append has to, and then pauses.
 func (p *purger) work(ctx context.Context) error {
 	tail := p.s.Tail()
 	for n := 1; ctx.Err() == nil; n++ {
@@ -198,12 +197,13 @@ func (p *purger) work(ctx context.Context) error {
 		if err := p.s.checkpoint(ctx); err != nil {
 			return err
 		}
-		_ = wait.For(ctx, min(took, maxPause)) // the loop looks at ctx
+		_ = wait.For(ctx, min(took, maxPause)) // the loop checks ctx
 	}
 	return nil
 }
 
-// step drops what was discarded, purges, trims, sweeps, and when that is done gives space back.
+// step runs one step of the first task that has work: dropping discarded tables, purging, trimming, sweeping or
+// vacuuming.
 func (p *purger) step(ctx context.Context) (more bool, err error) {
 	if more, err = p.s.discardStep(ctx); more || err != nil {
 		return more, err
@@ -220,9 +220,9 @@ func (p *purger) step(ctx context.Context) (more bool, err error) {
 	return p.s.vacuumStep()
 }
 
-// purge is a plan: the records that a span of the history has superseded. The purger deletes them in the order of the
-// file, so that it rewrites each block once. A record can therefore be gone before the purged revision reaches its
-// successor. That changes no state from revision to on, and clients can't read earlier states.
+// purge is a plan for deleting the records that a span of the history has superseded. The purger deletes them in file
+// order, so that it rewrites each block once. A record can therefore be gone before the purged revision reaches its
+// successor. That only affects states before the plan's last revision, which clients can't read.
 type purge struct {
 	from, to record.Revision // the purged revision: now, and when the plan is done
 	gone     []rowPos        // ascending
@@ -275,8 +275,8 @@ func (p *purge) step(s *Store) (rest *purge, err error) {
 	return rest, nil
 }
 
-// purgeStep takes a step towards the target; more is false when it has been reached, or the step failed.
-// Reading needs no lock: records at or below the target change by purging alone.
+// purgeStep runs one step towards the purge target. more is false once the target is reached, or if the step failed.
+// Planning needs no lock, because only the purge changes records at or below the target.
 func (s *Store) purgeStep(ctx context.Context) (more bool, err error) {
 	st, target := s.purgeTarget()
 	if target <= st.purged {
@@ -295,7 +295,7 @@ func (s *Store) purgeStep(ctx context.Context) (more bool, err error) {
 	return s.Purged() < target, nil
 }
 
-// planPurge chooses the end of the next plan and the records that go.
+// planPurge chooses the end of the next plan and the records to delete.
 func (s *Store) planPurge(ctx context.Context, purged, target record.Revision) (*purge, error) {
 	p := &purge{from: purged}
 	err := s.read(ctx, "plan purge", func(tx *sql.Tx) (err error) {
@@ -329,13 +329,12 @@ func planEnd(ctx context.Context, tx *sql.Tx, purged, target record.Revision) (r
 	return target, nil
 }
 
-// supersededAt lists what the state at to doesn't need, if all that the one at purged
-// doesn't need is gone.
+// supersededAt returns the records that the revisions in (purged, to] make obsolete.
 func supersededAt(ctx context.Context, tx *sql.Tx, purged, to record.Revision) (gone []rowPos, err error) {
 	reader := newRecordReader(ctx, tx, liveTables)
 	defer reader.close()
 	var dangling []succession
-	for purged < to { // a Copy may ask for millions of records, whose keys needn't all be in memory
+	for purged < to { // a Copy may cover millions of records, so work in spans to bound memory
 		end, err := planEnd(ctx, tx, purged, to)
 		if err != nil {
 			return nil, err
@@ -351,8 +350,8 @@ func supersededAt(ctx context.Context, tx *sql.Tx, purged, to record.Revision) (
 	return append(gone, before...), err
 }
 
-// readSpan reads the records after a revision, up to another, each with the record before it that it names. The
-// tombstones of a large deletion all go with the last one, whose position their record has.
+// readSpan reads the records in (after, to], and finds the predecessor of each. Only the last tombstone of a large
+// deletion is marked as deleted, because the packed record is stored at its position.
 func readSpan(reader *recordReader, after, to record.Revision) (span []succession, _ error) {
 	for stored, err := range reader.revisions(after+1, to) {
 		if err != nil {
@@ -418,9 +417,9 @@ func findBefore(reader *recordReader, successors []*succession) ([]*succession, 
 	return nil, nil
 }
 
-// searchBefore looks through all keys for the records that the dangling ones took the place of. These name a record that
-// isn't there, as in a snapshot that another program has reduced to its final state. Whichever record of their key is
-// there must go, or it would be taken for the key's state.
+// searchBefore scans all keys for the actual predecessors of dangling records, which occur in a snapshot that another
+// program has reduced to its final state. An earlier record of the same key must be purged, or it would be mistaken for
+// the key's current state.
 func searchBefore(reader *recordReader, dangling []succession) (before []rowPos, _ error) {
 	if len(dangling) == 0 {
 		return nil, nil

@@ -15,9 +15,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestSupersededKeepsEveryStateFromTheTargetOn: for each history of up to six revisions
-// of a key, each target, and each way there in two steps, reads at and above the target are the
-// same with and without the superseded records, and nothing that could go is left.
+// For every history of one key with up to six revisions, every target, and every way to reach it in two steps: removing
+// the superseded records changes no read at or above the target, and leaves no obsolete record.
 func TestSupersededKeepsEveryStateFromTheTargetOn(t *testing.T) {
 	const n = 6
 	for kinds := range 1 << n { // bit i: record i is a tombstone, if there is something to delete
@@ -43,7 +42,7 @@ func TestSupersededKeepsEveryStateFromTheTargetOn(t *testing.T) {
 	}
 }
 
-// span is what is in all after a revision, up to another.
+// span returns the records of all in (after, to].
 func span(all []succession, after, to record.Revision) (out []succession) {
 	for _, r := range all {
 		if rev := r.pos.revision(); rev > after && rev <= to {
@@ -103,7 +102,7 @@ func TestPurgeTarget(t *testing.T) {
 	}
 }
 
-// TestPurgeFollowsTheLog: what was compacted before it was in the object log goes once it is.
+// Compacted records are purged only once they are in the object log.
 func TestPurgeFollowsTheLog(t *testing.T) {
 	b := begin(t)
 	for _, v := range []string{"1", "2", "3", "4"} {
@@ -126,11 +125,11 @@ func TestPurgeFollowsTheLog(t *testing.T) {
 	}
 }
 
-// TestPurgeTriesAgain: work that failed is tried again when the log grows, also what isn't of the purge.
+// The purger retries any kind of failed step when the object log grows.
 func TestPurgeTriesAgain(t *testing.T) {
 	b := begin(t)
 	b.put(t, "k", "1")
-	b.tamper(t, "CREATE TABLE "+discardPrefix+"1 (other PRIMARY KEY) WITHOUT ROWID") // one that can't be emptied
+	b.tamper(t, "CREATE TABLE "+discardPrefix+"1 (other PRIMARY KEY) WITHOUT ROWID") // the purger can't empty this table
 	b.purger.wake()
 	awaitPurger(t, b.purger.failed.Load)
 	b.tamper(t, "DROP TABLE "+discardPrefix+"1; CREATE TABLE "+discardPrefix+"1 (pos)")
@@ -145,7 +144,7 @@ func TestPurgeTriesAgain(t *testing.T) {
 	awaitPurger(t, func() bool { return !b.purger.failed.Load() })
 }
 
-// awaitPurger waits until done; the purger tells nobody.
+// awaitPurger polls until done returns true.
 func awaitPurger(t *testing.T, done func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(time.Millisecond) {
@@ -155,16 +154,16 @@ func awaitPurger(t *testing.T, done func() bool) {
 	}
 }
 
-// TestPurgeOfABrokenChain: a record names one that isn't there, as in a snapshot that others
-// reduced to the state at its end. The real one goes, if there is one.
+// A record refers to a missing predecessor, as in a snapshot that another program reduced to its final state. The purge
+// removes the actual predecessor, if there is one.
 func TestPurgeOfABrokenChain(t *testing.T) {
 	b := begin(t)
 	ch := b.put(t, "k", "1")
 	r := ch.Records[0]
-	r.Revision, r.Created, r.PrevRevision, r.Version = 3, false, 1, 2 // 2 it should be
+	r.Revision, r.Created, r.PrevRevision, r.Version = 3, false, 1, 2 // the correct PrevRevision would be 2
 	b.apply(t, &r)
 	b.commit(t, r)
-	r.Revision, r.Key, r.PrevRevision = 4, []byte("l"), 3 // was never made here
+	r.Revision, r.Key, r.PrevRevision = 4, []byte("l"), 3 // this key has no earlier record
 	b.apply(t, &r)
 	b.commit(t, r)
 	b.put(t, "m", "1")
@@ -179,8 +178,8 @@ func TestPurgeOfABrokenChain(t *testing.T) {
 	}
 }
 
-// TestManyKeysInOneRevision: each event has the value before it, and the purge leaves what lives.
-// Each fourth key is deleted, each fourth names a record that isn't there.
+// In a large revision, each event has its previous value, and the purge keeps the live keys. A quarter of the keys are
+// deleted, and a quarter refer to a missing predecessor.
 func TestManyKeysInOneRevision(t *testing.T) {
 	const n = 1000
 	s := openDir(t, t.TempDir())
@@ -232,7 +231,7 @@ func TestManyKeysInOneRevision(t *testing.T) {
 	}
 }
 
-// TestDiscardedRecordsGo in steps, whatever loads left, and nothing else goes.
+// The tables that loads discard are removed in steps, and nothing else is removed.
 func TestDiscardedRecordsGo(t *testing.T) {
 	b := begin(t)
 	for range 3 {
@@ -290,8 +289,7 @@ func TestWorthVacuum(t *testing.T) {
 	}
 }
 
-// TestPurgeGivesSpaceBack: after much history is gone the file is small again, and
-// what is left is whole.
+// After a large purge the file shrinks, and the remaining data is intact.
 func TestPurgeGivesSpaceBack(t *testing.T) {
 	b := begin(t)
 	value := strings.Repeat("v", 64<<10)
@@ -331,8 +329,7 @@ func TestPurgeGivesSpaceBack(t *testing.T) {
 	b.put(t, "k", "small")
 }
 
-// TestLoadGivesSpaceBack: what a load replaced takes no room in the end, and while one is
-// under way nothing is moved.
+// The space of a replaced history is eventually freed, but no vacuum runs during a load.
 func TestLoadGivesSpaceBack(t *testing.T) {
 	s := openDir(t, t.TempDir())
 	value := []byte(strings.Repeat("v", 64<<10))
@@ -378,7 +375,7 @@ func TestLoadGivesSpaceBack(t *testing.T) {
 	}
 }
 
-// sizeNow is Size as of now: while much is appended it is measured now and then only.
+// sizeNow returns a freshly measured Size. During appends the store measures it only periodically.
 func sizeNow(t testing.TB, s *Store) int64 {
 	t.Helper()
 	if err := s.CheckDisk(t.Context()); err != nil {
@@ -388,10 +385,10 @@ func sizeNow(t testing.TB, s *Store) int64 {
 	return total
 }
 
-// TestPurgeOfManyAtOnce: what a revision of many deletes leaves behind goes in several transactions. Whenever the
-// process ends in between, the next one finds the same state, and finishes.
+// A revision with many deletes is purged in several transactions. If the process exits between any two, the next
+// process sees the same state and finishes the purge.
 func TestPurgeOfManyAtOnce(t *testing.T) {
-	const keys = 3 * purgeBlocks // a block each: more than three parts
+	const keys = 3 * purgeBlocks // one block per key, so more than three steps
 	for parts := range 3 {
 		dir := t.TempDir()
 		b := &begun{Store: openDir(t, dir), stamp: Stamp{Epoch: 1, LeaderID: "n1", Now: testNow}}
@@ -417,7 +414,7 @@ func TestPurgeOfManyAtOnce(t *testing.T) {
 		if err := b.Compact(t.Context(), b.w.Revision()); err != nil {
 			t.Fatal(err)
 		}
-		b.cancel() // the purger does nothing by itself
+		b.cancel() // stop the background purger
 		b.purger.done.Wait()
 		b.SetLogged(1, b.Tail())
 		step := func() {
@@ -448,8 +445,8 @@ func TestPurgeOfManyAtOnce(t *testing.T) {
 	}
 }
 
-// TestHistorySize: it grows with each append, at once, shrinks with a purge that was awaited, and isn't told while a load's
-// leavings are in the file.
+// HistorySize grows immediately with each append, shrinks after a completed purge, and is 0 while a load's leftovers
+// are in the file.
 func TestHistorySize(t *testing.T) {
 	const values, size = 20, 100 << 10
 	s := openDir(t, t.TempDir())

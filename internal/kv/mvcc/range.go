@@ -18,11 +18,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Range answers req on sn: from memory at sn's own revision and that of a list under
-// way, from SQLite at other old ones; values that memory doesn't hold come from there, too. The header's
-// revision is sn's, or that of a later published state if sn has been compacted meanwhile; count is
-// exact, whatever the limit. Errors: ErrCompacted, ErrFutureRev, ErrUnsupported (unknown sort), ErrDisk,
-// ErrOvertaken, *limit.Error. What the answer points to is shared and must not be changed.
+// Range evaluates req on sn. It reads sn's revision and those of paginated lists from memory, and other revisions and
+// uncached values from SQLite. The header has sn's revision, or a later published one if sn was compacted during the
+// read. Count is exact regardless of the limit. The returned KeyValues are shared and must not be modified.
+//
+// It can fail with ErrCompacted, ErrFutureRev, ErrUnsupported (unknown sort), ErrDisk, ErrOvertaken or a *limit.Error.
 func (s *Store) Range(ctx context.Context, sn *Snapshot, req *etcdserverpb.RangeRequest) (*etcdserverpb.RangeResponse, error) {
 	return s.RangeWithin(ctx, sn, req, 0)
 }
@@ -49,8 +49,8 @@ func (s *Store) RangeWithin(ctx context.Context, sn *Snapshot, req *etcdserverpb
 	}
 }
 
-// after returns the published state, for a read of the present one to begin anew: rev has been
-// compacted, so it isn't the present any more.
+// after returns a newer snapshot on which to retry a read of the current state, after rev was compacted. It returns
+// ErrOvertaken if none is published yet.
 func (s *Store) after(rev record.Revision) (*Snapshot, error) {
 	if sn := s.Snapshot(); sn.rev != rev {
 		return sn, nil
@@ -63,7 +63,7 @@ func (s *Store) rangeOn(ctx context.Context, sn *Snapshot, req *etcdserverpb.Ran
 	switch {
 	case at > sn.rev:
 		return nil, ErrFutureRev
-	case at <= 0 || at == sn.rev: // etcd takes negative ones for "now", too
+	case at <= 0 || at == sn.rev: // etcd also treats a negative revision as the current one
 		resp, err := rangeTree(ctx, s, sn.tree, req, sn.rev, b)
 		if err == nil && resp.More {
 			s.pin(sn)
@@ -80,7 +80,7 @@ func (s *Store) rangeOn(ctx context.Context, sn *Snapshot, req *etcdserverpb.Ran
 
 // pin keeps sn for the later pages of a list.
 func (s *Store) pin(sn *Snapshot) {
-	if sn.rev >= s.CompactRevision() { // below, they are refused: a load has overtaken it
+	if sn.rev >= s.CompactRevision() { // otherwise a load has overtaken sn, and later pages would be refused
 		s.pins.add(sn)
 	}
 }
@@ -94,7 +94,7 @@ func checkSort(req *etcdserverpb.RangeRequest) error {
 	return nil
 }
 
-// rangeTree answers req, its revision aside, from a tree.
+// rangeTree evaluates req on a tree, ignoring req.Revision.
 func rangeTree(ctx context.Context, from filler, t *tree, req *etcdserverpb.RangeRequest, header record.Revision, b *budget) (*etcdserverpb.RangeResponse, error) {
 	if single(req.RangeEnd) {
 		f := found{bare: needsNoValues(req), keep: true}
@@ -140,17 +140,16 @@ func needsNoValues(req *etcdserverpb.RangeRequest) bool {
 	return req.CountOnly || req.KeysOnly && req.SortTarget != etcdserverpb.RangeRequest_VALUE
 }
 
-// filler reads the values that some of kvs, all of which are of f, lack.
+// filler reads the missing values of kvs, a subset of f.
 type filler interface {
 	fill(ctx context.Context, f found, kvs []*mvccpb.KeyValue) error
 }
 
-// fetchLimit is how many keys, in key order, an answer to req needs to be shaped
-// from: one more than its limit, to know whether there are more; 0 (all) when
-// filters or an order may bring any key to the front. As in etcd, an order that
-// comes from the sort target alone does not count: it sorts the first page only.
+// fetchLimit returns the number of keys, in key order, needed to answer req: one more than its limit, to compute More.
+// It returns 0, meaning all, if a filter or a sort order could move any key to the front. As in etcd, a sort target
+// without a sort order sorts only the first page.
 func fetchLimit(req *etcdserverpb.RangeRequest) int {
-	const most = 1 << 40 // larger limits are none, and limit+1 can't overflow
+	const most = 1 << 40 // treat larger limits as unlimited, so that limit+1 can't overflow
 	if req.SortOrder != etcdserverpb.RangeRequest_NONE || filtered(req) || req.Limit <= 0 || req.Limit > most {
 		return 0
 	}
@@ -161,8 +160,8 @@ func filtered(req *etcdserverpb.RangeRequest) bool {
 	return req.MinModRevision != 0 || req.MaxModRevision != 0 || req.MinCreateRevision != 0 || req.MaxCreateRevision != 0
 }
 
-// shape makes the answer from the keys fetched (fetchLimit of them) and the number
-// of keys in the whole range. It may reorder kvs and never changes what they point to.
+// shape builds the response from the fetched keys (see fetchLimit) and the total number of keys in the range. It may
+// reorder kvs, but never modifies the KeyValues.
 func shape(req *etcdserverpb.RangeRequest, kvs []*mvccpb.KeyValue, total int64, header record.Revision) *etcdserverpb.RangeResponse {
 	resp := &etcdserverpb.RangeResponse{
 		Header: &etcdserverpb.ResponseHeader{Revision: int64(header)},
@@ -207,9 +206,8 @@ func withoutValues(kvs []*mvccpb.KeyValue) []*mvccpb.KeyValue {
 	return out
 }
 
-// sortKeys orders kvs, which are in key order. A target other than KEY without an
-// order sorts ascending. sort.Sort is not stable; etcd uses it too, so that keys
-// that compare equal come in the same order here and there.
+// sortKeys sorts kvs, which are in key order, as req specifies. A target other than KEY without an order sorts
+// ascending. It uses the unstable sort.Sort because etcd does, so ties come out in the same order.
 func sortKeys(req *etcdserverpb.RangeRequest, kvs []*mvccpb.KeyValue) {
 	if inKeyOrder(req) {
 		return
@@ -248,8 +246,7 @@ func (s kvSorter) Len() int           { return len(s.kvs) }
 func (s kvSorter) Swap(i, j int)      { s.kvs[i], s.kvs[j] = s.kvs[j], s.kvs[i] }
 func (s kvSorter) Less(i, j int) bool { return s.compare(s.kvs[i], s.kvs[j]) < 0 }
 
-// rangeOld answers req at req.Revision from base, a later state all of which is stored, with
-// what has changed since taken back.
+// rangeOld evaluates req at req.Revision by undoing later changes to base, which must be a later, fully stored state.
 func (s *Store) rangeOld(ctx context.Context, from filler, base *Snapshot, req *etcdserverpb.RangeRequest, header record.Revision, b *budget) (*etcdserverpb.RangeResponse, error) {
 	start := time.Now()
 	var (
@@ -272,8 +269,8 @@ func (s *Store) rangeOld(ctx context.Context, from filler, base *Snapshot, req *
 	return resp, nil
 }
 
-// readOld calls fn with the state at a past revision. One read transaction sees the compaction revision,
-// the changes since and what was before them, so compaction can't take away what fn reads.
+// readOld calls fn with the state at a past revision. The compaction check and all of fn's reads share one transaction,
+// so compaction can't remove records that fn needs.
 func (s *Store) readOld(ctx context.Context, base *Snapshot, at record.Revision, fn func(*oldState) error) error {
 	const op = "read at an old revision"
 	return s.read(ctx, op, func(tx *sql.Tx) error {
@@ -286,7 +283,7 @@ func (s *Store) readOld(ctx context.Context, base *Snapshot, at record.Revision,
 	})
 }
 
-// oldState is the state at a past revision, seen from a later one.
+// oldState is the state at a past revision, derived from a later snapshot.
 type oldState struct {
 	base    *Snapshot
 	at      record.Revision
@@ -313,12 +310,12 @@ func (o *oldState) answer(ctx context.Context, req *etcdserverpb.RangeRequest) (
 	return f, total, err
 }
 
-// maxHops is how many records of a key are followed one by one: each costs about as much as
-// going through some tens of the history.
+// maxHops limits how many of a key's records get follows before it scans the history instead. Each hop costs about as
+// much as scanning a few dozen records.
 const maxHops = 256
 
-// get follows the key's records back from its present one, to what f is given. Where it was made anew
-// since, or is gone, or has been written all the time, the whole history since says what was before.
+// get adds key's state at o.at to f, following the key's records backwards from the current one. It falls back to
+// scanning the history if the key was since deleted, recreated, or written more than maxHops times.
 func (o *oldState) get(ctx context.Context, key []byte, f *found) error {
 	it, upTo := find(o.base.tree, key), o.base.rev
 	if it != nil {
@@ -351,7 +348,7 @@ func (o *oldState) get(ctx context.Context, key []byte, f *found) error {
 	return nil
 }
 
-// value gives f the key as its record at rev left it.
+// value adds the version of key written at rev to f.
 func (o *oldState) value(ctx context.Context, key []byte, rev record.Revision, f *found) error {
 	r, err := o.record(ctx, key, rev)
 	if err != nil {
@@ -367,7 +364,7 @@ func (o *oldState) value(ctx context.Context, key []byte, rev record.Revision, f
 	return o.budget.readValues(int64(r.Size()))
 }
 
-// record reads the key's record at rev, which another one, or the state, says there is.
+// record reads key's record at rev. Another record or the tree refers to it, so its absence is ErrCorrupt.
 func (o *oldState) record(ctx context.Context, key []byte, rev record.Revision) (*record.Record, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -379,11 +376,11 @@ func (o *oldState) record(ctx context.Context, key []byte, rev record.Revision) 
 	return r, err
 }
 
-// collect gives f the keys of the range in order; limit 0 means all.
+// collect adds the keys of the range to f, in order. A limit of 0 means all.
 func (o *oldState) collect(ctx context.Context, keys keyRange, changed *changes, limit int, f *found) (err error) {
 	before := changed.existedFrom(keys.key)
 	full := func() bool { return f.full(limit) }
-	// until adds what lived then, and was changed since, up to key.
+	// until adds the keys that existed at o.at and have changed since, as long as more accepts them.
 	until := func(more func(key string) bool) {
 		for len(before) > 0 && err == nil && !full() && more(before[0]) {
 			err = o.value(ctx, []byte(before[0]), changed.first[before[0]], f)
@@ -404,14 +401,14 @@ func (o *oldState) collect(ctx context.Context, keys keyRange, changed *changes,
 	return err
 }
 
-// changes are the keys that were changed in a span of the history. first is where
-// each key's record before the first of those changes is; 0: there was none.
+// changes holds the keys that changed in a span of the history. first maps each key to the revision of its last record
+// before the span, or to 0 if the key did not exist.
 type changes struct {
 	first   map[string]record.Revision
-	existed []string // those that there were before, in order; made when it is needed first
+	existed []string // sorted keys that existed before the span; built lazily
 }
 
-// changedSince reads what was changed in keys after o.at, up to a revision.
+// changedSince reads the changes to keys in (o.at, upTo].
 func (o *oldState) changedSince(ctx context.Context, keys keyRange, upTo record.Revision) (*changes, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -429,14 +426,14 @@ func (o *oldState) changedSince(ctx context.Context, keys keyRange, upTo record.
 	})
 }
 
-// add takes the next change, of a key that was there before unless prev is 0.
+// add records the first change of a key. prev is 0 if the change created the key.
 func (c *changes) add(key []byte, prev record.Revision) {
 	if _, known := c.first[string(key)]; !known && !record.IsReserved(key) {
 		c.first[string(key)] = prev
 	}
 }
 
-// existedFrom returns the keys from key on that there were before the changes, in order.
+// existedFrom returns the sorted keys at or after key that existed before the changes.
 func (c *changes) existedFrom(key []byte) []string {
 	if c.existed == nil {
 		c.existed = make([]string, 0, len(c.first))
@@ -451,8 +448,7 @@ func (c *changes) existedFrom(key []byte) []string {
 	return c.existed[i:]
 }
 
-// difference is how many more keys there were before the changes than in sn, which is
-// after them.
+// difference returns the key count before the changes minus the count in sn, the state after them.
 func (c *changes) difference(sn *Snapshot) (n int64) {
 	for key, before := range c.first {
 		if before != 0 {
@@ -465,8 +461,8 @@ func (c *changes) difference(sn *Snapshot) (n int64) {
 	return n
 }
 
-// keyRange is what a request's key and range_end select, bytewise: one key (no
-// end), everything from key on (end "\0"), or [key, end).
+// keyRange is the set of keys that a request's key and range_end select: one key (empty end), all keys at or after key
+// (end "\0"), or [key, end).
 type keyRange struct {
 	key, end []byte
 	open     bool // no upper bound; end is unused
@@ -482,24 +478,23 @@ func newKeyRange(key, rangeEnd []byte) keyRange {
 	return keyRange{key: key, end: rangeEnd}
 }
 
-// single says whether the range is exactly one key.
+// single reports whether the range is exactly one key.
 func single(rangeEnd []byte) bool { return len(rangeEnd) == 0 }
 
 func (r keyRange) contains(key []byte) bool { return bytes.Compare(key, r.key) >= 0 && !r.past(key) }
 
-// past says whether key lies beyond the range.
+// past reports whether key is beyond the end of the range.
 func (r keyRange) past(key []byte) bool {
 	return !r.open && bytes.Compare(key, r.end) >= 0
 }
 
-// maxPins bounds the snapshots kept for paged lists: as many lists can be under way
-// without their later pages costing more than the first. What a pin holds beyond
-// the present state is what has changed since, and compaction drops it.
+// maxPins is the number of snapshots kept for paginated lists, and so the number of concurrent lists whose later pages
+// are as cheap as the first. A pin only retains the data that has changed since, and compaction drops it.
 const maxPins = 16
 
-// pins keeps the snapshots from which a list was cut short: the next page will be
-// asked for at the same revision, and needn't come from SQLite. The oldest goes first.
-// It takes no lock; a pin lost to a race costs time only.
+// pins keeps the snapshots of lists that were cut short by their limit, so that the next page, at the same revision,
+// can be served from memory. The oldest pin is replaced first. There is no lock: losing a pin to a race only costs
+// time.
 type pins struct {
 	slots [maxPins]atomic.Pointer[Snapshot]
 	added atomic.Uint64
@@ -520,7 +515,7 @@ func (p *pins) at(rev record.Revision) *Snapshot {
 	return nil
 }
 
-// dropBelow forgets what can't be read any more.
+// dropBelow drops the pins below the compaction revision rev.
 func (p *pins) dropBelow(rev record.Revision) {
 	for i := range p.slots {
 		if sn := p.slots[i].Load(); sn != nil && sn.rev < rev {

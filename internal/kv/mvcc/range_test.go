@@ -11,8 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestOrderAndLimit: keys a to e, whose versions, creations and values run the other
-// way than the keys do.
+// TestOrderAndLimit uses the keys a to e, whose versions, create revisions and values are in reverse key order.
 func TestOrderAndLimit(t *testing.T) {
 	const (
 		none, ascend, descend = etcdserverpb.RangeRequest_NONE, etcdserverpb.RangeRequest_ASCEND, etcdserverpb.RangeRequest_DESCEND
@@ -37,7 +36,7 @@ func TestOrderAndLimit(t *testing.T) {
 		{ascend, byVersion, 0, "edcba"}, {ascend, byCreate, 2, "ed"}, {ascend, byMod, 2, "ed"}, {ascend, byValue, 2, "ed"},
 		{descend, byVersion, 2, "ab"}, {descend, byCreate, 2, "ab"}, {descend, byMod, 2, "ab"}, {descend, byValue, 2, "ab"},
 		{none, byVersion, 0, "edcba"},
-		{none, byVersion, 2, "cb"}, // etcd's: the first page by key, and one more, are sorted, then cut
+		{none, byVersion, 2, "cb"}, // as in etcd: sort the first limit+1 keys, then apply the limit
 		{none, byValue, 4, "edcb"},
 	} {
 		for _, old := range []int64{0, int64(b.Snapshot().Revision())} {
@@ -102,8 +101,8 @@ func TestReservedKeysInSQL(t *testing.T) {
 	}
 }
 
-// TestEveryOldState: all that can happen to a key between two revisions, read at each of
-// them by key, by range, in pages and counted.
+// TestEveryOldState covers everything that can happen to a key between two revisions. It reads each revision by key, by
+// range, in pages and as a count.
 func TestEveryOldState(t *testing.T) {
 	b := begin(t)
 	want := map[record.Revision]map[string]string{1: {}}
@@ -132,7 +131,7 @@ func TestEveryOldState(t *testing.T) {
 	del("gone")
 	put("again")
 	del("again")
-	put("again") // made anew
+	put("again") // recreated
 	put("again")
 	b.term(t, 2)
 	want[b.w.Revision()] = want[b.w.Revision()-1]
@@ -175,7 +174,7 @@ func TestEveryOldState(t *testing.T) {
 	}
 }
 
-// TestOldStateOfABusyKey: one with more versions since than are followed one by one.
+// TestOldStateOfABusyKey reads a key that has been written more than maxHops times since.
 func TestOldStateOfABusyKey(t *testing.T) {
 	b := begin(t)
 	var recs []record.Record
@@ -216,7 +215,7 @@ func TestPinsKeepTheNewest(t *testing.T) {
 	}
 }
 
-// TestLaterPagesComeFromMemory: they are right without SQLite's help, until compaction.
+// Later pages of a list are served without SQLite, until compaction.
 func TestLaterPagesComeFromMemory(t *testing.T) {
 	b := begin(t)
 	for _, k := range []string{"a", "b", "c"} {
@@ -228,7 +227,7 @@ func TestLaterPagesComeFromMemory(t *testing.T) {
 	}
 	b.put(t, "c", "2")
 	b.del(t, "b")
-	b.lose(t, 1, 4) // SQLite forgets them
+	b.lose(t, 1, 4) // remove the records from SQLite
 	page := &etcdserverpb.RangeRequest{Key: []byte("b"), RangeEnd: []byte{0}, Limit: 2, Revision: first.Header.Revision}
 	second := b.rangeReq(t, page)
 	if second.Count != 2 || second.More || string(second.Kvs[1].Value) != "1" || second.Header.Revision != 6 {
@@ -245,8 +244,8 @@ func TestLaterPagesComeFromMemory(t *testing.T) {
 	}
 }
 
-// TestCompactedWhileReading: the present state is read anew where compaction took a value away; a given
-// revision is compacted.
+// If compaction removes a value during a read, a read of the current state is retried, and a read at a fixed revision
+// fails with ErrCompacted.
 func TestCompactedWhileReading(t *testing.T) {
 	b := beginBounded(t, noValues)
 	b.put(t, "a", "1")
@@ -260,7 +259,7 @@ func TestCompactedWhileReading(t *testing.T) {
 	purgeAll(t, b.Store)
 	b.lose(t, 2, 2) // as a sweep would
 
-	before.tree.Scan(func(it *item) bool { it.value.Store(nil); return true }) // it stays in memory as long as a snapshot has it
+	before.tree.Scan(func(it *item) bool { it.value.Store(nil); return true }) // otherwise the snapshot would keep the value in memory
 	resp, err := b.Range(t.Context(), before, &everyKey)
 	if err != nil || resp.Header.Revision != int64(b.Snapshot().Revision()) || len(resp.Kvs) != 2 || string(resp.Kvs[0].Value) != "2" {
 		t.Errorf("%v, %v", resp, err)
@@ -272,7 +271,7 @@ func TestCompactedWhileReading(t *testing.T) {
 	}
 }
 
-// TestOvertakenByALoad: what is published can't be read whole any more until there is a later state.
+// After a load, the published state is not fully readable until a newer state is published.
 func TestOvertakenByALoad(t *testing.T) {
 	b := beginBounded(t, noValues)
 	for _, k := range []string{"a", "b", "x"} {

@@ -21,13 +21,13 @@ func ReadOnly(req *etcdserverpb.TxnRequest) bool {
 	return !slices.ContainsFunc(req.Success, writes) && !slices.ContainsFunc(req.Failure, writes)
 }
 
-// Txn answers a read-only transaction on sn, as Range answers a range, and with the same errors. No write waits for it,
-// and it ends with ctx.
+// Txn evaluates a read-only transaction on sn, with the same behaviour and errors as Range. It never blocks writes, and
+// stops when ctx is done.
 func (s *Store) Txn(ctx context.Context, sn *Snapshot, req *etcdserverpb.TxnRequest) (*etcdserverpb.TxnResponse, error) {
 	return s.TxnWithin(ctx, sn, req, 0)
 }
 
-// TxnWithin is to Txn what RangeWithin is to Range.
+// TxnWithin is like Txn, with a memory limit as in RangeWithin.
 func (s *Store) TxnWithin(ctx context.Context, sn *Snapshot, req *etcdserverpb.TxnRequest, room int64) (*etcdserverpb.TxnResponse, error) {
 	if err := checkOperations(req); err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func (s *Store) txnOn(ctx context.Context, sn *Snapshot, req *etcdserverpb.TxnRe
 	return e.answer(&b)
 }
 
-// readOnlyState is a snapshot as the state of a transaction.
+// readOnlyState adapts a snapshot to txnState.
 type readOnlyState struct {
 	*Store
 	sn *Snapshot
@@ -72,7 +72,7 @@ func (r readOnlyState) find(key []byte) *item     { return find(r.sn.tree, key) 
 
 func (r readOnlyState) rangeAt(ctx context.Context, req *etcdserverpb.RangeRequest, b *budget) (*etcdserverpb.RangeResponse, error) {
 	resp, err := r.rangeOn(ctx, r.sn, req, b)
-	if req.Revision < 0 { // the present state: Txn begins anew if that has been compacted
+	if req.Revision < 0 { // the current state: Txn retries if it has been compacted
 		return resp, err
 	}
 	return resp, r.classifyMissing(ctx, record.Revision(req.Revision), err)

@@ -8,8 +8,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// RecordsAfter calls fn with every published record after a position, in order. What fn has received counts only if
-// RecordsAfter returns nil. It returns ErrCompacted if some of those records have been purged.
+// RecordsAfter calls fn with every published record after a position, in order. The caller must discard those records
+// unless it returns nil. It returns ErrCompacted if some of them have been purged.
 func (s *Store) RecordsAfter(ctx context.Context, after record.Pos, fn func(*record.Record) error) error {
 	published := s.Snapshot().rev
 	if published < after.Revision {

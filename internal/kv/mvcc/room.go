@@ -9,13 +9,13 @@ import (
 // maxReserve is enough for the largest deletion, which goes to the WAL and then to the file.
 const maxReserve = 64 << 20
 
-// disk is the file system of the data directory, in bytes. The zero value: not known.
+// disk describes the file system of the data directory, in bytes. The zero value means unknown.
 type disk struct{ size, free int64 }
 
 func diskOf(dir string) disk {
 	var st unix.Statfs_t
 	if unix.Statfs(dir, &st) != nil {
-		return disk{} // a disk that fails shows that in the next write
+		return disk{} // the next write will report a failing disk
 	}
 	return disk{size: int64(st.Blocks) * int64(st.Bsize), free: int64(st.Bavail) * int64(st.Bsize)}
 }
@@ -26,8 +26,8 @@ func (f fileSize) tight() bool {
 	return f.disk.size > 0 && f.disk.free < max(2*maxReserve, f.total/4)
 }
 
-// shortOf reports whether storing so many bytes would use up the reserve that deletes and compaction need. A history
-// below minFree gets no reserve, as removing all of it would not make the disk usable again.
+// shortOf reports whether storing the given bytes would use up the reserve that deletes and compaction need. A history
+// smaller than minFree gets no reserve, because removing all of it would not make the disk usable again.
 func (f fileSize) shortOf(bytes int64) bool {
 	if f.disk.size == 0 || f.inUse < minFree {
 		return false
@@ -48,13 +48,13 @@ func (s *Store) Room() int64 {
 	return math.MaxInt64
 }
 
-// ShortOfRoom reports whether values of so many bytes would leave the disk too full for deleting and compacting. If so,
-// byHistory says whether the store itself takes most of the disk.
+// ShortOfRoom reports whether storing the given bytes would leave the disk too full for deletes and compaction. If so,
+// byHistory reports whether the store itself occupies most of the disk.
 func (s *Store) ShortOfRoom(bytes int64) (short, byHistory bool) {
 	size := *s.size.Load()
 	if !size.shortOf(bytes) {
 		return false, false
 	}
-	size.disk = diskOf(s.dir) // only writes measure it, and somebody may have made room since the last
+	size.disk = diskOf(s.dir) // space may have been freed since the last write measured it
 	return size.shortOf(bytes), size.total >= size.disk.size/2
 }

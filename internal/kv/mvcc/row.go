@@ -12,21 +12,19 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// rowPos orders all records of the history: the revision in the high bits, the
-// record's place within it in the low ones. Blocks are in this order.
+// rowPos orders all records of the history. It has the revision in the high bits and the sub in the low bits. Blocks
+// are stored in this order.
 type rowPos int64
 
 const (
 	subBits = 20
-	// maxSub: a revision holds at most about a million records; the largest real one
-	// is a lease's expiry, three orders below.
+	// maxSub limits a revision to about a million records.
 	maxSub = 1<<subBits - 1
-	// maxRevision leaves the bit below the sign free. At a thousand writes a second it
-	// lasts 139 years.
+	// maxRevision leaves the bit below the sign free for blockID. At a thousand writes a second it lasts 139 years.
 	maxRevision record.Revision = 1<<(62-subBits) - 1
 )
 
-// packPos refuses what doesn't fit; revisions begin at 1.
+// packPos returns an error if rev or sub is out of range. Revisions begin at 1.
 func packPos(rev record.Revision, sub int32) (rowPos, error) {
 	if rev < 1 || rev > maxRevision {
 		return 0, fmt.Errorf("mvcc: revision %d is outside 1..%d", rev, maxRevision)
@@ -40,8 +38,8 @@ func packPos(rev record.Revision, sub int32) (rowPos, error) {
 func (p rowPos) revision() record.Revision { return record.Revision(p >> subBits) }
 func (p rowPos) sub() int32                { return int32(p & maxSub) }
 
-// firstOf and lastOf bound the positions of a revision, clamped to what exists:
-// they make range bounds, so revisions out of range just select nothing more.
+// firstOf and lastOf return the first and last position of a revision. They are used as range bounds, so they clamp
+// revisions that are out of range.
 func firstOf(rev record.Revision) rowPos {
 	switch {
 	case rev < 1:
@@ -62,7 +60,7 @@ func lastOf(rev record.Revision) rowPos {
 	return rowPos(rev)<<subBits | maxSub
 }
 
-// keyValue is the state that a put leaves behind.
+// keyValue returns the KeyValue that the put r produces.
 func keyValue(r *record.Record) *mvccpb.KeyValue {
 	return &mvccpb.KeyValue{
 		Key: r.Key, Value: r.Value, CreateRevision: int64(r.CreateRevision), ModRevision: int64(r.Revision),
@@ -70,7 +68,7 @@ func keyValue(r *record.Record) *mvccpb.KeyValue {
 	}
 }
 
-// event is what watchers see of a record; prev is the key's state before it, if any.
+// event returns the watch event for r. prev is the key's previous state, if any.
 func event(r *record.Record, prev *mvccpb.KeyValue) *mvccpb.Event {
 	if r.Deleted {
 		kv := &mvccpb.KeyValue{Key: r.Key, ModRevision: int64(r.Revision)}
@@ -79,14 +77,14 @@ func event(r *record.Record, prev *mvccpb.KeyValue) *mvccpb.Event {
 	return &mvccpb.Event{Type: mvccpb.PUT, Kv: keyValue(r), PrevKv: prev}
 }
 
-// query executes a prepared statement of the driver's. The driver watches over a context
-// that can end with a goroutine for each query, so it isn't given one.
+// query executes a prepared driver statement. It passes no cancellable context, because the driver would start a
+// goroutine for each query to watch it.
 func query(stmt driver.Stmt, args []driver.NamedValue) (driver.Rows, error) {
 	return stmt.(driver.StmtQueryContext).QueryContext(context.Background(), args)
 }
 
-// run executes a statement that returns no rows. The driver binds a query's arguments
-// in one call, those of Exec one by one; it executes either at once.
+// run executes a statement that returns no rows. It uses Query because the driver binds a query's arguments in one
+// call, but those of Exec one by one. Both execute the statement immediately.
 func run(stmt driver.Stmt, args []driver.NamedValue) error {
 	rows, err := query(stmt, args)
 	if err != nil {

@@ -60,8 +60,8 @@ func TestPosBoundsClamp(t *testing.T) {
 	}
 }
 
-// TestDeletedKeysAreStoredOnce: a tombstone takes little more room than the part of its key that differs from the
-// key before, in a small deletion as in a large one.
+// In small and large deletions alike, a tombstone takes little more space than the part of its key that differs from
+// the previous key.
 func TestDeletedKeysAreStoredOnce(t *testing.T) {
 	const length = 200
 	b := begin(t)

@@ -17,12 +17,12 @@ import (
 type Salvaged struct {
 	*Store
 	ClusterID, NodeID string
-	Damage            string // why the node had stopped trusting its file; empty: it had not
+	Damage            string // why the database is known to be damaged, or empty
 }
 
 // Salvage copies the SQLite files of the data directory from into a new directory below temp, and opens the copy. It
-// only reads from, and takes no lock there: opening the original would replay its WAL, and count a start. The node
-// may even run, as long as it doesn't write. Close removes the copy.
+// neither modifies nor locks the original, because opening it would replay its WAL and count a start. The node may even
+// be running, as long as it doesn't write. Close removes the copy.
 func Salvage(ctx context.Context, from, temp string) (_ *Salvaged, err error) {
 	dir, err := os.MkdirTemp(temp, "netsy-salvage-")
 	if err != nil {
@@ -59,11 +59,11 @@ func (s *Salvaged) Close() error { return errors.Join(s.Store.Close(), os.Remove
 
 var errNoDatabase = errors.New("there is no " + dbName + " in it: name the directory that the node has as --data-dir")
 
-// copyAttempts bounds how often a copy begins again because the node wrote meanwhile.
+// copyAttempts limits the attempts to copy a database that its node is writing to.
 const copyAttempts = 3
 
-// copyDatabase copies the database with its WAL or journal. If a second reading finds the same bytes, the copy is
-// what a crash at one moment would have left, and SQLite recovers from that.
+// copyDatabase copies the database with its WAL or journal. If a second read finds the same bytes, the copy is
+// crash-consistent, and SQLite can recover it.
 func copyDatabase(ctx context.Context, from, to string) error {
 	if _, err := os.Stat(filepath.Join(from, dbName)); errors.Is(err, fs.ErrNotExist) {
 		return errNoDatabase
@@ -122,7 +122,7 @@ func copyIfThere(w io.Writer, path string) error {
 	return err
 }
 
-// readIdentity returns whose the database in dir is.
+// readIdentity returns the cluster and node that own the database in dir.
 func readIdentity(ctx context.Context, dir string) (clusterID, nodeID string, err error) {
 	path, err := filepath.Abs(filepath.Join(dir, dbName))
 	if err != nil {
@@ -134,7 +134,7 @@ func readIdentity(ctx context.Context, dir string) (clusterID, nodeID string, er
 		err = errors.Join(err, closeDB(db))
 	}
 	if err != nil {
-		return "", "", sqlError("read whose the file is", err)
+		return "", "", sqlError("read identity", err)
 	}
 	return clusterID, nodeID, nil
 }

@@ -11,7 +11,7 @@ import (
 
 const (
 	dbName = "netsy.db"
-	// applicationID marks the file as Netsy's ("NTSY"), for file(1) and for us.
+	// applicationID ("NTSY") identifies a Netsy database to Open and to file(1).
 	applicationID = 0x4e545359
 )
 
@@ -38,7 +38,8 @@ const recordsV1 = ` (
 	value           BLOB    NOT NULL
 )`
 
-// schemaV1 is what the first release wrote. meta has one row, with all that must change together with the records.
+// schemaV1 is the schema of the first release. meta has one row, with the state that must change atomically with the
+// records.
 const schemaV1 = `CREATE TABLE records` + recordsV1 + `;
 CREATE TABLE meta (
 	id              INTEGER PRIMARY KEY CHECK (id = 1),
@@ -68,12 +69,12 @@ const blockColumns = ` (
 
 const busyMillis = "5000"
 
-// vfs is SQLite's for a file that one process alone uses, as netsy.lock guarantees: it locks the file once, and keeps the
-// locks and the index of the log in memory. BenchmarkAppend/11x1KiB takes 9 % less processor time than with a -shm file.
+// vfs is SQLite's VFS for a database that only one process uses, which netsy.lock guarantees. It locks the file once,
+// and keeps the locks and the WAL index in memory. BenchmarkAppend/11x1KiB uses 9% less CPU time than with a -shm file.
 const vfs = "unix-excl"
 
-// dsn opens path with the settings that durability rests on: a commit returns after it is synced. EXTRA is
-// FULL but for the time without a WAL (leaveWAL), when the journal's removal must be synced too.
+// dsn returns the DSN for path. Durability depends on the writer's setting that syncs every commit. EXTRA equals FULL,
+// except that without a WAL (leaveWAL) it also syncs the removal of the journal.
 func dsn(path string, writer bool) string {
 	if writer {
 		return dsnWith(path, url.Values{"_synchronous": {"EXTRA"}, "_txlock": {"immediate"}, "_auto_vacuum": {"incremental"}})
@@ -81,9 +82,11 @@ func dsn(path string, writer bool) string {
 	return dsnWith(path, url.Values{"_txlock": {"deferred"}, "_query_only": {"true"}})
 }
 
-// dsnWith adds to q what all connections have. busyMillis covers a reader that recovers the WAL; writers of this
-// process never meet, other processes are locked out. SQLite keeps its lock on each connection: the driver's
-// finalizers run on a goroutine of their own, and without it a second user corrupts memory unseen by the race detector.
+// dsnWith adds the settings that all connections share to q. The busy timeout only has to cover a reader that recovers
+// the WAL: this process serializes its writers, and other processes are locked out.
+//
+// SQLite's per-connection mutex stays enabled, because the driver's finalizers run on another goroutine. Without the
+// mutex they could corrupt memory, undetected by the race detector.
 func dsnWith(path string, q url.Values) string {
 	q.Set("vfs", vfs)
 	q.Set("_busy_timeout", busyMillis)
@@ -123,7 +126,7 @@ func readSchemaVersion(ctx context.Context, c *sql.Conn) (version int, err error
 	return version, nil
 }
 
-// createSchema gives a new file the present schema, by the same statements that an upgraded file has seen.
+// createSchema creates the current schema in a new file, using the same statements as an upgrade.
 func createSchema(c *sql.Conn) error {
 	return transaction(c, "create the tables", func(tx *sql.Tx) error {
 		if _, err := tx.Exec(fmt.Sprintf("%s DROP TABLE records; PRAGMA application_id = %d", schemaV1, applicationID)); err != nil {
@@ -133,7 +136,7 @@ func createSchema(c *sql.Conn) error {
 	})
 }
 
-// addBlocks adds what schema 3 has beyond schema 1.
+// addBlocks adds the columns and tables that are new in schema 3.
 func addBlocks(tx *sql.Tx) error {
 	_, err := tx.Exec(`ALTER TABLE meta ADD COLUMN key_block_count INTEGER NOT NULL DEFAULT 0;
 		ALTER TABLE meta ADD COLUMN slack INTEGER NOT NULL DEFAULT 0;
@@ -144,8 +147,8 @@ func addBlocks(tx *sql.Tx) error {
 	return liveTables.create(tx)
 }
 
-// create creates the tables and their indexes. Each index gets a name that is new in the file, because an index can't be
-// renamed with its table. No query names one.
+// create creates the tables and their indexes. Each index gets a unique name, because indexes can't be renamed along
+// with their table. No query refers to an index by name.
 func (t tables) create(c execer) error {
 	n, err := unusedNumber(c)
 	if err != nil {
@@ -183,7 +186,7 @@ func transaction(c *sql.Conn, op string, fn func(*sql.Tx) error) error {
 	return err
 }
 
-// execer is a connection, in whatever transaction it is.
+// execer is a connection or a transaction.
 type execer interface {
 	querier
 	ExecContext(context.Context, string, ...any) (sql.Result, error)

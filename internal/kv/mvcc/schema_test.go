@@ -23,7 +23,7 @@ func TestForeignAndNewerFilesAreRefused(t *testing.T) {
 	}
 }
 
-// TestQueriesGoByTheIndexes: epoch starts, leases and positions are found without going through the history.
+// Lookups of epoch starts, leases and positions don't scan the history.
 func TestQueriesGoByTheIndexes(t *testing.T) {
 	s, keys := openDir(t, t.TempDir()), liveTables.keys
 	for _, c := range []struct {

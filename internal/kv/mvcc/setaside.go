@@ -17,15 +17,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// SetAsideDir is the directory, below the data directory, that holds the records which a node had to give up.
-// Netsy never reads or removes its files.
+// SetAsideDir is the subdirectory of the data directory that holds records removed by a truncation or a load. Netsy
+// never reads or deletes its files.
 const SetAsideDir = "set-aside"
 
 // setAside copies the stored records beyond revision after into a data file, and makes that file durable. It must
 // be called before records are removed that may be missing from the cluster's history. A node can't tell whether
 // such records were ever acknowledged: after an accepted loss, its disk may hold the only copy of them.
 //
-// q must see one moment of the database, because the records are read twice.
+// q must provide a consistent view of the database, because the records are read twice.
 func (s *Store) setAside(ctx context.Context, q querier, after record.Revision) error {
 	// The kind Snapshot allows the gaps that compaction leaves.
 	header := datafile.Header{Kind: datafile.Snapshot, CreatedAt: time.Now()}

@@ -43,7 +43,8 @@ func setAsideRevisions(t *testing.T, s *Store) (revs []record.Revision) {
 	return revs
 }
 
-// removals are all the ways in which records leave a copy of epoch 1 that ends at revision 6. Each keeps 4.
+// removals lists every way to remove records from a store with revisions 1 to 6 of epoch 1. Each keeps revisions up to
+// 4.
 var removals = map[string]func(*testing.T, *Store) error{
 	"following a Primary": func(t *testing.T, s *Store) error {
 		return s.Follow(t.Context(), 2, record.Pos{Epoch: 1, Revision: 4})
@@ -144,7 +145,8 @@ func TestLastShared(t *testing.T) {
 					}
 				}
 				got, _ := lastShared(ends, newest)
-				// Every epoch start is in the object log, so the copies part within an epoch unless the bucket went back.
+				// Every epoch start is in the object log, so copies diverge within an epoch unless the bucket was
+				// rolled back.
 				exact := left == 1<<len(other)-1 && (common == len(local) || common > 0 && local[common] == local[common-1])
 				if int(got) > common || exact && int(got) != common {
 					t.Fatalf("local %v, other %v of which %b is left: %d, they share %d", local, other, left, got, common)

@@ -9,15 +9,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// revisionSize is the size of a revision that is about to be made. Every write adds up what it will do, and asks
-// Working.begin, before it changes anything.
+// revisionSize is the size of a revision that is about to be written. Every write computes it, and passes it to
+// Working.begin, before changing anything.
 type revisionSize struct {
 	records  int64 // see limit.Revision
 	replaced int64 // see limit.Replaced
 	puts     bool
 }
 
-// put counts a value of the given size that takes the place of prev, which may be nil.
+// put counts a value of the given size that replaces prev, which may be nil.
 func (s *revisionSize) put(key []byte, value int64, prev *item) {
 	s.records += limit.PutSize(int64(len(key)), value)
 	s.replaced += prev.valueSize()
@@ -29,8 +29,8 @@ func (s *revisionSize) delete(it *item) {
 	s.replaced += it.valueSize()
 }
 
-// own counts one of Netsy's own records.
-func (s *revisionSize) own(r *record.Record) { s.records += limit.RecordSize(r) }
+// internal counts an internal record.
+func (s *revisionSize) internal(r *record.Record) { s.records += limit.RecordSize(r) }
 
 func (s revisionSize) within(most revisionSize) bool {
 	return s.records <= most.records && s.replaced <= most.replaced
@@ -42,8 +42,8 @@ func (s revisionSize) part() revisionSize {
 	return revisionSize{records: s.records / 10 * 9, replaced: s.replaced / 10 * 9}
 }
 
-// begin decides whether a revision of the given size may be made, and returns the empty change if so. Errors:
-// *limit.Error, and that of the stamp's Admit.
+// begin returns an empty change if a revision of the given size is allowed. Otherwise it returns a *limit.Error, or the
+// error from stamp.Admit.
 func (w *Working) begin(size revisionSize, stamp Stamp) (*Change, error) {
 	if most := w.store.limits.revision; !size.within(most) {
 		cause := fmt.Sprintf("one request may write or delete %d MiB of keys and values", (most.records+1<<20-1)>>20)
@@ -94,12 +94,12 @@ func (w *Working) sizeDeletes(size *revisionSize, ranges []keyRange) {
 	})
 }
 
-// maxParts is how many parts a refusal names, which is enough for a million short keys. Other writes wait while the
-// keys are counted.
+// maxParts is the number of ranges that a refused delete suggests, enough for a million short keys. It is limited
+// because other writes wait while the keys are counted.
 const maxParts = 8
 
-// parts cuts the beginning of r into ranges that can each be deleted at once. It leaves out the last one: that is what
-// the request deletes when it is repeated.
+// parts splits the beginning of r into ranges that each fit in one revision. It omits the last range, which the client
+// deletes by repeating its request.
 func (w *Working) parts(r keyRange) (parts []limit.Range) {
 	var (
 		size revisionSize
@@ -133,8 +133,8 @@ func separator(low, high string) string {
 	return high[:n+1]
 }
 
-// DeletableAtOnce returns how many of keys, from the first on, one revision can delete together with a lease's record.
-// It returns at least 1 if there are any.
+// DeletableAtOnce returns the length of the longest prefix of keys that one revision can delete together with a lease's
+// record. It returns at least 1 unless keys is empty.
 func (w *Working) DeletableAtOnce(keys []string) int {
 	var (
 		size   revisionSize

@@ -97,7 +97,7 @@ func TestAcceptedWritesAreWithinLimits(t *testing.T) {
 					size.replaced += int64(len(ev.PrevKv.Value))
 				}
 			}
-			b.w.takeBack(ch)
+			b.w.rollBack(ch)
 		}
 		b.limits = low
 		admitted := int64(-1)
@@ -126,7 +126,7 @@ func TestAcceptedWritesAreWithinLimits(t *testing.T) {
 	}
 }
 
-// TestDeleteInParts follows the refusal of a delete, for each limit and from the first key on.
+// TestDeleteInParts deletes the ranges that a refused delete suggests, for each limit, starting at the first key.
 func TestDeleteInParts(t *testing.T) {
 	for name, most := range map[string]revisionSize{
 		"keys": {records: 5000, replaced: 1 << 30}, "values": {records: 1 << 30, replaced: 500},
@@ -159,7 +159,7 @@ func TestDeleteInParts(t *testing.T) {
 	}
 }
 
-// TestOwnRecordsAreCounted: a lease whose values are too large ends in parts, and users and roles have the same limit.
+// A lease whose values are too large is revoked in parts, and auth records have the same size limit.
 func TestOwnRecordsAreCounted(t *testing.T) {
 	b := begin(t)
 	b.putKeys(t, 0, 30, 100)
@@ -183,8 +183,7 @@ func TestOwnRecordsAreCounted(t *testing.T) {
 	}
 }
 
-// TestReadingIsBounded: each way to make a request read much is refused, in a transaction that writes and in one that
-// doesn't, and before the values are read from the disk.
+// Every kind of oversized read is refused before any value is read from disk, in both read-only and write transactions.
 func TestReadingIsBounded(t *testing.T) {
 	b := beginBounded(t, noValues)
 	b.putKeys(t, 0, 100, 1000)
@@ -203,7 +202,7 @@ func TestReadingIsBounded(t *testing.T) {
 	mod := compare(pb.Compare_MOD)
 	for name, c := range map[string]struct {
 		txn   *pb.TxnRequest
-		cause string // empty: it is answered
+		cause string // empty if the request succeeds
 		reads bool
 	}{
 		"within the limits":   {txnOf(sorted, sorted, asOp(all(pb.RangeRequest{Limit: 40})), asOp(all(pb.RangeRequest{CountOnly: true}))), "", true},
@@ -251,7 +250,7 @@ func TestReadingIsBounded(t *testing.T) {
 	}
 }
 
-// TestDeleteReadsFewValues: the events of a delete don't bring all its values into memory, on the Primary or a replica.
+// The events of a delete don't load all its values into memory, on the Primary or on a replica.
 func TestDeleteReadsFewValues(t *testing.T) {
 	const keys, size = 6, maxPreviousBytes/5 + 1
 	b := beginBounded(t, noValues)
@@ -272,7 +271,7 @@ func TestDeleteReadsFewValues(t *testing.T) {
 	}
 }
 
-// TestEventsAreReadInPiecesOfPreviousValues: small records may have replaced large values.
+// Previous values count towards the size of a piece, because small records may have replaced large values.
 func TestEventsAreReadInPiecesOfPreviousValues(t *testing.T) {
 	const keys = 6
 	b := begin(t)

@@ -11,7 +11,7 @@ const slabItems = 1024
 // An array stays in memory as long as one of its items is alive. So slabs are only for a set of items whose number is
 // bounded, and not for new writes: one lasting key among short-lived ones would keep them all.
 type slabs struct {
-	unused [8]any // the rest of the current slab for each size of room, as a *[]roomy
+	unused [8]any // the rest of the current slab for each size class, as a *[]roomy
 }
 
 // roomy is an item with an array of bytes for its key.
@@ -20,7 +20,7 @@ type roomy[Array any] struct {
 	room Array
 }
 
-// newRoomy returns an item and the room behind it, from a slab or, if s is nil, as an object of its own.
+// newRoomy returns an item and its key buffer, from a slab or, if s is nil, as a separate allocation.
 func newRoomy[Array any](s *slabs) (*item, []byte) {
 	var x *roomy[Array]
 	if s == nil {

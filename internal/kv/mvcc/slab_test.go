@@ -30,7 +30,7 @@ func TestItemsOfSlabsKeepTheirKeys(t *testing.T) {
 	}
 }
 
-// TestOnlyThePurgedStateIsInSlabs: the later history has no bound, and most of it is superseded.
+// Records above the purged revision don't use slabs, because their number is unbounded and most are superseded.
 func TestOnlyThePurgedStateIsInSlabs(t *testing.T) {
 	for rev, want := range map[record.Revision]float64{5: 0, 6: 1} {
 		b, e := &stateBuilder{purged: 5}, &entry{pos: firstOf(rev)}
@@ -46,7 +46,7 @@ func TestOnlyThePurgedStateIsInSlabs(t *testing.T) {
 	}
 }
 
-// BenchmarkMicroCollect measures a garbage collection with a million keys that were written in no order.
+// BenchmarkMicroCollect measures a garbage collection with a million keys that were written in random order.
 func BenchmarkMicroCollect(b *testing.B) {
 	for _, s := range []*slabs{nil, {}} {
 		b.Run(fmt.Sprint("slabs=", s != nil), func(b *testing.B) {

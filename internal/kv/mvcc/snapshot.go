@@ -17,17 +17,17 @@ import (
 type Snapshot struct {
 	tree    *tree
 	rev     record.Revision
-	auth    *auth.State        // nil: there are no users
-	written *unpublishedWrites // nil: nothing that the value cache doesn't know of
+	auth    *auth.State        // nil if there are no users
+	written *unpublishedWrites // writes that the value cache has not seen yet; may be nil
 }
 
-// Revision is the revision of which this is the state; 0 before anything is known.
+// Revision returns the snapshot's revision, or 0 for the initial empty snapshot.
 func (sn *Snapshot) Revision() record.Revision { return sn.rev }
 
-// Len is the number of keys.
+// Len returns the number of keys.
 func (sn *Snapshot) Len() int { return sn.tree.Len() }
 
-// Size is what the keys of a range take with their values, in bytes. It walks them.
+// Size returns the total bytes of the keys and values in r. It visits every key in the range.
 func (sn *Snapshot) Size(r auth.Range) (bytes int64) {
 	sn.tree.Ascend(&item{name: r.Key}, func(it *item) bool {
 		if r.End != "" && it.name >= r.End {
@@ -39,7 +39,7 @@ func (sn *Snapshot) Size(r auth.Range) (bytes int64) {
 	return bytes
 }
 
-// Sizes yields each key, in byte order, with the bytes that it and its value take. It reads no value.
+// Sizes yields each key, in byte order, with the combined size of key and value. It reads no values.
 func (sn *Snapshot) Sizes() iter.Seq2[string, int64] {
 	return func(yield func(string, int64) bool) {
 		sn.tree.Scan(func(it *item) bool { return yield(it.name, it.size()) })
@@ -63,9 +63,8 @@ func (sn *Snapshot) EachLeased(fn func(key []byte, lease int64)) {
 // Snapshot returns the published state: the newest committed one. It takes no lock.
 func (s *Store) Snapshot() *Snapshot { return s.published.Load() }
 
-// Publish makes sn the state that reads see. Its records must be stored
-// (ErrNotStored), so that it can be read at its revision later; the revision never
-// goes back (ErrRevisionBack).
+// Publish makes sn the state that reads see. Its records must already be stored, so that its revision remains readable
+// later; otherwise Publish returns ErrNotStored. It returns ErrRevisionBack if sn is older than the published state.
 func (s *Store) Publish(sn *Snapshot) error {
 	s.publishMu.Lock()
 	defer s.publishMu.Unlock()
@@ -79,15 +78,15 @@ func (s *Store) Publish(sn *Snapshot) error {
 	s.loaded.Store(nil)
 	if sn.written != nil {
 		written := sn.written.take(sn.rev)
-		s.cache.turn(written)
-		clear(written) // the array may live on for a while
+		s.cache.apply(written)
+		clear(written) // don't let the backing array retain the items
 	}
 	s.metrics.observePublished(sn)
 	s.announceLocked()
 	return nil
 }
 
-// announceLocked wakes who awaits a publication or compaction. It needs publishMu.
+// announceLocked wakes all callers of await. The caller holds publishMu.
 func (s *Store) announceLocked() {
 	if s.publication != nil {
 		close(s.publication)
@@ -105,7 +104,7 @@ func (s *Store) AwaitCompacted(ctx context.Context, rev record.Revision, cancel 
 	return s.await(ctx, cancel, func() bool { return s.CompactRevision() >= rev })
 }
 
-// AwaitPurged returns once what compaction has made superfluous by now is no longer in use, or ctx ends.
+// AwaitPurged blocks until the space of all compacted records is no longer in use, or ctx is done.
 func (s *Store) AwaitPurged(ctx context.Context) error {
 	return s.await(ctx, nil, func() bool {
 		st, target := s.purgeTarget()
@@ -113,7 +112,7 @@ func (s *Store) AwaitPurged(ctx context.Context) error {
 	})
 }
 
-// await returns once something announced made reached true, ctx ends, or cancel is closed.
+// await blocks until reached returns true, ctx is done, or cancel is closed. It rechecks after each announceLocked.
 func (s *Store) await(ctx context.Context, cancel <-chan struct{}, reached func() bool) error {
 	for !reached() {
 		s.publishMu.Lock()
@@ -137,7 +136,7 @@ func (s *Store) await(ctx context.Context, cancel <-chan struct{}, reached func(
 	return nil
 }
 
-// tree holds the live keys in byte order. Netsy's own keys are never in it.
+// tree holds the live keys in byte order. It never holds internal keys.
 type tree = btree.BTreeG[*item]
 
 func newTree() *tree {
@@ -150,7 +149,7 @@ func find(t *tree, key []byte) *item {
 	return it
 }
 
-// collect returns the keys of r in order; limit 0 means all. It never walks further.
+// collect returns the first limit keys of r, or all if limit is 0. It visits no further keys.
 func collect(t *tree, r keyRange, limit int, bare bool) found {
 	f := found{bare: bare}
 	f.collect(t, r, limit)
@@ -168,7 +167,7 @@ func (f *found) collect(t *tree, r keyRange, limit int) {
 	})
 }
 
-// count is the number of keys in r, by rank, without walking them.
+// count returns the number of keys in r. It uses ranks instead of visiting the keys.
 func count(t *tree, r keyRange) int64 {
 	end := t.Len()
 	if !r.open {
@@ -177,7 +176,7 @@ func count(t *tree, r keyRange) int64 {
 	return int64(max(0, end-rank(t, r.key)))
 }
 
-// rank is the number of keys below key.
+// rank returns the number of keys below key.
 func rank(t *tree, key []byte) int {
 	return sort.Search(t.Len(), func(i int) bool {
 		it, _ := t.GetAt(i)

@@ -32,7 +32,7 @@ func TestPublishRefusesWhatIsNotStoredOrOlder(t *testing.T) {
 	}
 }
 
-// TestAwaitPublished: each waiter is woken when its revision is there, or its context ends.
+// Each waiter wakes when its revision is published or its context is done.
 func TestAwaitPublished(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := copyOf(t, term(1, 1, 9))
@@ -108,7 +108,7 @@ func TestAwaitCompacted(t *testing.T) {
 	})
 }
 
-// TestOrigin: any revision and size fit, but for sizes that no request can have.
+// createRevAndSize holds every revision, and every size that a request can have.
 func TestOrigin(t *testing.T) {
 	for _, rev := range []int64{1, 77, int64(maxRevision)} {
 		for size, want := range map[int]int64{0: 0, 1: 1, 1<<22 - 1: 1<<22 - 1, 1 << 22: 1<<22 - 1, 1 << 30: 1<<22 - 1} {
@@ -119,7 +119,7 @@ func TestOrigin(t *testing.T) {
 	}
 }
 
-// TestSizeOfARange counts its keys only.
+// Size counts only the keys in the range.
 func TestSizeOfARange(t *testing.T) {
 	b := begin(t)
 	for i, key := range []string{"a", "b", "bb", "c"} {

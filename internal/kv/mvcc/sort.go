@@ -41,22 +41,23 @@ type abbreviated struct {
 }
 
 const (
-	// keyPartBytes is how many bytes of a key its part has.
+	// keyPartBytes is the number of key bytes in abbreviated.part.
 	keyPartBytes = 7
-	// Groups of up to smallGroup keys are sorted by comparing them. Those from largeGroup on get a goroutine.
+	// Groups of up to smallGroup keys are sorted by direct comparison. Groups of at least largeGroup get their own
+	// goroutine.
 	smallGroup = 8
 	largeGroup = 4096
 )
 
 // keyPart returns a number that orders keys by their first keyPartBytes. Its last byte is the key's length,
-// or keyPartBytes+1 if the key goes on.
+// or keyPartBytes+1 if the key is longer.
 func keyPart(key string) uint64 {
 	var b [8]byte
 	b[keyPartBytes] = byte(copy(b[:], key))
 	return binary.BigEndian.Uint64(b[:])
 }
 
-// sortFrom sorts a group of items whose keys are equal in the first bytes, as many as depth says.
+// sortFrom sorts a group of items whose keys share their first depth bytes.
 func sortFrom(group []abbreviated, depth int, sorting *sync.WaitGroup) {
 	for i := range group {
 		group[i].part = keyPart(group[i].item.name[depth:])

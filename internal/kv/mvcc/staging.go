@@ -12,19 +12,19 @@ import (
 )
 
 const (
-	// stageBytes bounds a transaction of staging: a promise waits for at most one, some milliseconds.
+	// stageBytes limits a staging transaction. A promise waits for at most one of them, which takes a few milliseconds.
 	stageBytes = 1 << 20
 
-	// stageCheckpoint is how much is staged between checkpoints. It bounds the WAL, and
-	// what a promise made meanwhile has to sync.
+	// stageCheckpoint is the number of bytes staged between checkpoints. It limits the size of the WAL, and so the data
+	// that a concurrent promise has to sync.
 	stageCheckpoint = 16 << 20
 
 	// directBytes is stageBytes without a WAL, where a commit takes five syncs.
 	directBytes = stageCheckpoint
 )
 
-// staging writes the staged records, under the writer's mutex. It has a connection of its own, so that the
-// writer's settings, on which promises rest, are never touched.
+// staging writes the staged records, under the writer's mutex. It has its own connection so that it never changes the
+// writer's settings, on which the durability of promises depends.
 type staging struct {
 	s      *Store
 	conn   *inplace.Conn
@@ -35,11 +35,12 @@ type staging struct {
 	insertKeys, insertValues *inplace.Stmt
 }
 
-// throughWAL are the settings for staging through the WAL. DESIGN.md says why it may be synced less. Checkpoints come
-// where the load wants them.
+// throughWAL holds the settings for staging through the WAL. DESIGN.md explains why fewer syncs are safe. The load runs
+// its own checkpoints.
 const throughWAL = "PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0"
 
-// directly are those without a WAL: pages go to the file while the processor still has them in its cache.
+// directly holds the settings for staging without a WAL. The small page cache makes SQLite write pages while they are
+// still in the CPU cache.
 const directly = "PRAGMA synchronous = EXTRA; PRAGMA cache_size = -256"
 
 func (s *Store) beginStaging() (_ *staging, err error) {
@@ -58,8 +59,8 @@ func (s *Store) beginStaging() (_ *staging, err error) {
 	if err != nil {
 		return nil, err
 	}
-	defer s.purger.wake()           // for what was discarded
-	if s.Tail() == (record.Pos{}) { // nothing to read, so nobody to hold up
+	defer s.purger.wake()           // to drop the discarded tables
+	if s.Tail() == (record.Pos{}) { // an empty store has no readers to block
 		if err := s.leaveWAL(); err != nil {
 			return nil, err
 		}
@@ -67,7 +68,8 @@ func (s *Store) beginStaging() (_ *staging, err error) {
 	return st, st.connect()
 }
 
-// connect reads the schema, which without a WAL can't be done beside a write.
+// connect opens the staging connection. It locks the writer because, without a WAL, the schema can't be read during a
+// write.
 func (st *staging) connect() (err error) {
 	if err := st.s.lockWriter(); err != nil {
 		return err
@@ -119,8 +121,8 @@ func (st *staging) addThroughWAL(ctx context.Context, recs []record.Record) erro
 	return st.s.checkpoint(ctx)
 }
 
-// addDirectly writes into the file itself. SQLite does so whenever its cache is full, and
-// the disk is set to work on that meanwhile: else it would be idle until the commit, and then the processor.
+// addDirectly writes straight to the database file. SQLite writes pages whenever its cache is full, and starting
+// writeback early overlaps disk and CPU work. Otherwise the disk would be idle until the commit.
 func (st *staging) addDirectly(ctx context.Context, recs []record.Record) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -178,7 +180,7 @@ func putBlocks(insert *inplace.Stmt, blocks []block) error {
 	return nil
 }
 
-// parts cuts recs into parts whose rows take at most limit bytes, or that are one record.
+// parts splits recs into parts of at most limit bytes. A larger record gets a part to itself.
 func parts(recs []record.Record, limit int) iter.Seq[[]record.Record] {
 	return func(yield func([]record.Record) bool) {
 		for rest := recs; len(rest) > 0; {
@@ -196,13 +198,13 @@ func parts(recs []record.Record, limit int) iter.Seq[[]record.Record] {
 	}
 }
 
-// rowSize is what r takes in the file, about.
+// rowSize estimates the space that r takes in the file.
 func rowSize(r *record.Record) int { return r.Size() + 100 }
 
-// checkState returns a *LoadError unless each key has at most one record at or below purged, which is no tombstone. It
-// takes about a second for a million records, and keeps nobody from writing.
+// checkState returns a *LoadError if a duplicate key or a tombstone is at or below purged. It takes about a second for
+// a million records, and doesn't block writes.
 func (st *staging) checkState(ctx context.Context, purged record.Revision) error {
-	reader := newRecordReader(ctx, st.s.readDB, stagedTables) // they don't change meanwhile, so it needs no transaction
+	reader := newRecordReader(ctx, st.s.readDB, stagedTables) // the staged tables don't change now, so no transaction is needed
 	defer reader.close()
 	state := stateBuilder{purged: purged, refuse: notAState}
 	err := reader.each(1, purged, state.add)
@@ -215,8 +217,8 @@ func (st *staging) checkState(ctx context.Context, purged record.Revision) error
 	return err
 }
 
-// takePlace makes the staged tables the live ones, in a transaction of the writer's.
-func (st *staging) takePlace(c execer) error {
+// swapIn makes the staged tables the live ones. It runs in the writer's transaction.
+func (st *staging) swapIn(c execer) error {
 	for i, live := range liveTables.both() {
 		if err := discard(c, live.name); err != nil {
 			return err
@@ -228,7 +230,7 @@ func (st *staging) takePlace(c execer) error {
 	return nil
 }
 
-// discardStaged discards what an unfinished load has left, also a load of a version with schema 1.
+// discardStaged discards the tables of an unfinished load, including one from schema 1.
 func discardStaged(c execer) error {
 	for _, table := range []string{stagedTables.keys.name, stagedTables.values.name, "records_loading"} {
 		if err := discard(c, table); err != nil {
@@ -255,7 +257,7 @@ func (st *staging) write(fn func() error) error {
 		}
 	}
 	if err != nil {
-		st.conn.Exec("ROLLBACK") // SQLite may have done so itself; the table is thrown away in any case
+		st.conn.Exec("ROLLBACK") // SQLite may have rolled back already; the tables are discarded anyway
 		if isSQL(err) {
 			return sqlError(op, err)
 		}

@@ -12,8 +12,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// load replays what is stored beyond the present state, up to to. It is one
-// transaction: were a tombstone purged between two, the put before it would stand.
+// load advances w to revision to by replaying stored records. It reads in one transaction, because a tombstone that was
+// purged between two transactions would leave its key alive.
 func (w *Working) load(ctx context.Context, to record.Revision) error {
 	return w.store.readConn(ctx, "load state", func(conn *sql.Conn) error {
 		stored, err := readDurable(ctx, conn)
@@ -35,13 +35,13 @@ func (w *Working) load(ctx context.Context, to record.Revision) error {
 		} else {
 			err = w.replay(reader, to)
 		}
-		w.undo = undoLog{floor: w.rev} // what is older is stored
+		w.undo = undoLog{floor: w.rev} // older states can be read from SQLite
 		return err
 	})
 }
 
-// rebuild makes the state at revision to from nothing. A key that was deleted between the present state and the purged
-// revision has left no tombstone, so nothing of the present state can be relied on.
+// rebuild builds the state at revision to from scratch. The current state can't be reused, because keys deleted between
+// it and the purged revision have left no tombstones.
 func (w *Working) rebuild(reader *recordReader, purged, to record.Revision) error {
 	w.store.cache.clear()
 	w.auth, w.ownAuth, w.rev = nil, false, purged
@@ -64,21 +64,21 @@ func (w *Working) rebuild(reader *recordReader, purged, to record.Revision) erro
 // replay applies the records of w.rev+1..to to the present state.
 func (w *Working) replay(reader *recordReader, to record.Revision) error {
 	return w.scan(reader, w.rev+1, to, func(e *entry) error {
-		var t turn
+		var t replacement
 		if e.deleted {
 			t.old, _ = w.tree.Delete(pivot(e.key))
 		} else {
 			t.old, _ = w.tree.Set(e.item(nil))
 		}
 		if t.old != nil {
-			w.store.cache.turn([]turn{t})
+			w.store.cache.apply([]replacement{t})
 		}
 		return nil
 	})
 }
 
-// scan calls fn with each client's record of from..to, and learns the users and roles from Netsy's own records. It reads
-// no other values. It advances w.rev, above which no revision may be missing.
+// scan calls fn with each client record in from..to, and applies the auth records, which are the only values that it
+// reads. It advances w.rev, and fails if a revision above w.rev is missing.
 func (w *Working) scan(reader *recordReader, from, to record.Revision, fn func(*entry) error) error {
 	err := w.store.scanState(reader, from, to, func(e *entry) error {
 		rev := e.pos.revision()
@@ -107,7 +107,7 @@ func (w *Working) scan(reader *recordReader, from, to record.Revision, fn func(*
 	return err
 }
 
-// scanState is reader.each with reports of its progress.
+// scanState is like reader.each, but logs its progress.
 func (s *Store) scanState(reader *recordReader, from, to record.Revision, fn func(*entry) error) error {
 	var at atomic.Int64
 	defer reporting(func() {
@@ -131,10 +131,10 @@ func (e *entry) item(s *slabs) *item {
 // each key is several times faster than applying them to a tree.
 type stateBuilder struct {
 	purged record.Revision
-	refuse func(record.Revision) error // makes the error for a record that can't be part of the state at purged
+	refuse func(record.Revision) error // returns the error for a duplicate key or a tombstone at or below purged
 
 	items      []*item // the state as of the last fold, by key, and then the records since
-	supersedes int     // how many of those records took another's place
+	supersedes int     // how many of the records since the last fold supersede another
 	slabs      slabs   // for the state at purged
 }
 

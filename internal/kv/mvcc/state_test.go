@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestHistoryWithAHoleIsNotLoaded: a file that lost a record is corrupt, not shorter.
+// A file that has lost a record is reported as corrupt, not treated as a shorter history.
 func TestHistoryWithAHoleIsNotLoaded(t *testing.T) {
 	b := begin(t)
 	b.put(t, "a", "1")
@@ -21,7 +21,7 @@ func TestHistoryWithAHoleIsNotLoaded(t *testing.T) {
 	}
 }
 
-// Keys of few different bytes, zeros among them, share prefixes of all lengths, and many occur more than once.
+// The keys use a small alphabet that includes zero, so they share prefixes of all lengths and often repeat.
 func TestSortItems(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, n := range []int{0, 1, 2, smallGroup, smallGroup + 1, 1000, 8 * largeGroup} {
@@ -40,7 +40,7 @@ func TestSortItems(t *testing.T) {
 	}
 }
 
-// A long history of few keys takes no more memory than a short one, and ends in the state that a map does.
+// A long history of few keys takes no more memory than a short one, and yields the same state as a map.
 func TestStateBuilderFolds(t *testing.T) {
 	var (
 		b      stateBuilder

@@ -1,7 +1,6 @@
-// Package mvcc keeps one node's copy of the history (SQLite) and of the present
-// state (an ordered tree in memory), and evaluates reads and transactions on them
-// with etcd's semantics. It knows nothing of object storage, elections or gRPC
-// servers: what may be acknowledged is decided above it. DESIGN.md explains it.
+// Package mvcc keeps one node's copy of the history (in SQLite) and of the current state (an ordered tree in memory),
+// and evaluates reads and transactions on them with etcd's semantics. It is independent of object storage, elections
+// and gRPC: its callers decide when a write may be acknowledged. See DESIGN.md.
 package mvcc
 
 import (
@@ -32,24 +31,24 @@ import (
 // cache each). Further readers wait.
 const readers = 4
 
-// Options say where the store lives and whose it is. All but Logger and Metrics are needed.
+// Options configures a Store. Dir, ClusterID and NodeID are required.
 type Options struct {
-	Dir       string // data directory; made if missing, locked while open
+	Dir       string // data directory; created if missing, locked while open
 	ClusterID string
 	NodeID    string
 	Logger    hclog.Logger
 	Metrics   *Metrics
 
-	// NewIncarnation makes the directory another incarnation of the node, because it may be an
-	// older copy of the node's disk. What it holds stays.
+	// NewIncarnation gives the directory a new incarnation but keeps its contents. Set it if the directory may be an
+	// older copy of the node's disk.
 	NewIncarnation bool
 
-	// ValueCache bounds the memory for the values of live keys, in bytes; what doesn't fit is read from
-	// SQLite. 0: no bound. Keys are always in memory.
+	// ValueCache limits the memory for the values of live keys, in bytes; 0 means unlimited. Other values are read from
+	// SQLite. Keys are always in memory.
 	ValueCache int64
 
-	// ReadFailed is told of values that can't be read though the store has them: ErrDisk, ErrCorrupt. It
-	// is called from wherever they were asked for, and must not block. Who asked gets the error, too.
+	// ReadFailed is called with ErrDisk or ErrCorrupt when stored data can't be read. It runs in the goroutine of the
+	// failed read, which also returns the error, and must not block.
 	ReadFailed func(error)
 
 	// BeforeWrite, if set, is called with no lock held before records or a promise are stored. A simulated disk blocks in it.
@@ -85,8 +84,8 @@ func (o *Options) setDefaults() error {
 	return nil
 }
 
-// Store is one node's copy of the history and its state. Its methods are safe for
-// concurrent use; those that write wait for one another. See DESIGN.md.
+// Store is one node's copy of the history and its state. Its methods are safe for concurrent use, and writes are
+// serialized. See DESIGN.md.
 type Store struct {
 	log     hclog.Logger
 	metrics *Metrics
@@ -96,7 +95,7 @@ type Store struct {
 	unconfirmed, disputed Mark
 
 	lock    *os.File
-	file    *os.File // SQLite's, to read ahead and sync ahead. Closing it would drop SQLite's own lock (fcntl(2)), so it stays open
+	file    *os.File // the database, for read-ahead and writeback; kept open because closing it would drop SQLite's fcntl(2) lock
 	writeDB *sql.DB
 	writer  *writer
 	readDB  *sql.DB
@@ -110,7 +109,7 @@ type Store struct {
 	beforeWrite func()
 	writeError  func() error
 	readFailed  func(error)
-	unreadable  atomic.Pointer[[]rowPos] // where a read failed last, for CheckDisk
+	unreadable  atomic.Pointer[[]rowPos] // positions of the last failed read, for CheckDisk
 
 	incarnation atomic.Pointer[string]
 	startCount  int64
@@ -122,36 +121,36 @@ type Store struct {
 	logged     atomic.Pointer[loggedPos] // may be ahead of state.logged
 	compacted  atomic.Int64              // see CompactRevision
 	published  atomic.Pointer[Snapshot]
-	loaded     atomic.Pointer[loadedState] // nil once something was published
+	loaded     atomic.Pointer[loadedState] // nil once a state has been published
 	preloading atomic.Pointer[preloading]
 	pins       pins
 	streams    streams
 	copies     copies
-	publishMu  sync.Mutex // publishing, and copying the published tree
+	publishMu  sync.Mutex // serializes publishing, and copying the published tree
 
-	publication chan struct{} // closed at the next publication; nil while nobody waits. Guarded by publishMu.
+	publication chan struct{} // closed at the next publication; nil without waiters; guarded by publishMu
 
-	load       atomic.Pointer[Load] // under way
+	load       atomic.Pointer[Load] // the load in progress, if any
 	withoutWAL atomic.Bool          // see leaveWAL; changed under the writer's mutex
 	poisoned   atomic.Pointer[error]
 	closed     atomic.Bool
 	size       atomic.Pointer[fileSize]
-	measured   time.Time // size was; the writer's
+	measured   time.Time // when size was last measured; guarded by the writer's mutex
 
-	ctx     context.Context // ends with Close; for work that no caller's context bounds
+	ctx     context.Context // cancelled by Close; used for work that has no caller's context
 	cancel  context.CancelFunc
 	purger  *purger
-	purging atomic.Pointer[purge] // what is left of a plan
+	purging atomic.Pointer[purge] // the rest of the current purge plan
 	shrink  atomic.Bool           // see Shrink
 
-	shrinkErr atomic.Pointer[error] // why the purger failed since Shrink was called
-	trimming  atomic.Pointer[purge] // what is left of a trim
+	shrinkErr atomic.Pointer[error] // the purger's last error since Shrink was called
+	trimming  atomic.Pointer[purge] // the rest of the current trim plan
 	trimmed   atomic.Int64          // the compaction revision that has been trimmed
 }
 
-// Open locks the data directory, opens or makes the SQLite file, checks that its keys are
-// whole and that it belongs to this node, and counts the start. It converts the file of an earlier version. Errors: ErrLocked,
-// *IdentityError, ErrCorrupt, ErrNewerSchema, ErrDisk.
+// Open locks the data directory, opens or creates the SQLite file, checks that its keys are intact and that it belongs
+// to this node, and increments the start count. It converts the file of an earlier version. It can fail with ErrLocked,
+// ErrCorrupt, ErrNewerSchema, ErrDisk or an *IdentityError.
 func Open(ctx context.Context, o Options) (_ *Store, err error) {
 	if err := o.setDefaults(); err != nil {
 		return nil, err
@@ -218,7 +217,7 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return err
 	}
-	s.readDB.SetMaxOpenConns(readers) // only the check may have more
+	s.readDB.SetMaxOpenConns(readers) // set only now, because the check uses more connections
 	verified, err := verifyMeta(ctx, conn)
 	if verified && version == schemaVersion {
 		err = s.watermark.check(ctx, conn, hadWAL)
@@ -241,7 +240,7 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	if err := fsutil.SyncDir(o.Dir); err != nil {
 		return fmt.Errorf("mvcc: sync data directory: %w", err)
 	}
-	// After a checkpoint the WAL begins anew, so checkWAL never sees the torn frames of an earlier crash.
+	// A checkpoint restarts the WAL, so checkWAL never sees the torn frames of an earlier crash.
 	if hadWAL {
 		if err := s.writer.exec("PRAGMA wal_checkpoint(PASSIVE)"); err != nil && !commitRefused(err) {
 			return sqlError("checkpoint", err)
@@ -271,8 +270,8 @@ func (s *Store) beginUse(ctx context.Context, conn *sql.Conn, path string) error
 	if err := s.measure(s.writer); err != nil {
 		return sqlError("read the file's size", err)
 	}
-	if err := discardStaged(conn); err != nil { // of a load that a crash ended
-		return sqlError("drop a half load", err)
+	if err := discardStaged(conn); err != nil { // left by a crash during a load
+		return sqlError("discard an unfinished load", err)
 	}
 	s.watermark.mark.incarnation, s.watermark.mark.start = sumOf([]byte(s.Incarnation())), s.startCount
 	s.install(&d)
@@ -305,8 +304,8 @@ func (s *Store) check(ctx context.Context, conn *sql.Conn, path string) (version
 	return version, checkFile(path, func() error { return quickCheck(ctx, conn) })
 }
 
-// dropStale removes what a file that is gone left beside it: it must not be
-// replayed into a new one, nor said of it. An empty file is one that was never written.
+// dropStale removes the auxiliary files of a database that no longer exists, so that its WAL and markers are not
+// applied to a new one. An empty database file counts as missing.
 func dropStale(path string) error {
 	st, err := os.Stat(path)
 	switch {
@@ -338,13 +337,13 @@ func makePrivate(path string) {
 	}
 }
 
-// minFileSize is SQLite's smallest page; it takes anything below it for a new file.
+// minFileSize is SQLite's smallest page size. SQLite treats a shorter file as new.
 const minFileSize = 512
 
 const lockName = "netsy.lock"
 
-// lockDir takes the data directory for this process. The lock belongs to the open
-// file: the kernel drops it when the process dies, however it dies.
+// lockDir locks the data directory for this process. The lock belongs to the open file, so the kernel releases it
+// however the process exits.
 func lockDir(dir string) (*os.File, error) {
 	path := filepath.Join(dir, lockName)
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
@@ -361,9 +360,9 @@ func lockDir(dir string) (*os.File, error) {
 	return f, nil
 }
 
-// identify checks whose file this is, or makes it this node's, and counts the start. A new
-// incarnation keeps its records and promises: it is a replica that lags behind, but no longer the
-// voter whose later promises and acks it may have forgotten.
+// identify checks that the file belongs to this node, or claims a new file, and increments the start count. A new
+// incarnation keeps its records and promises. It counts as a lagging replica, but no longer as the same voter, because
+// it may have lost later promises and acks.
 func (s *Store) identify(ctx context.Context, c *sql.Conn, o Options) error {
 	tx, err := c.BeginTx(ctx, nil)
 	if err != nil {
@@ -400,22 +399,22 @@ func (s *Store) identify(ctx context.Context, c *sql.Conn, o Options) error {
 	return nil
 }
 
-// newIncarnation: 128 random bits, so that no two files ever share one.
+// newIncarnation returns 128 random bits, so that no two files share an incarnation.
 func newIncarnation() string {
 	var b [16]byte
 	rand.Read(b[:]) // never fails (crypto/rand)
 	return hex.EncodeToString(b[:])
 }
 
-// Incarnation identifies this SQLite file: a node whose file was lost, replaced or rolled
-// back is another incarnation, and no longer the voter it was.
+// Incarnation identifies this SQLite file. A node whose file was lost, replaced or rolled back has a new incarnation,
+// and no longer counts as the same voter.
 func (s *Store) Incarnation() string { return *s.incarnation.Load() }
 
-// StartCount counts the times this incarnation was opened, from 1.
+// StartCount returns the number of times that this incarnation has been opened, starting at 1.
 func (s *Store) StartCount() int64 { return s.startCount }
 
-// Close stops the background work, stores what was kept lazily, waits for the reads under way, and releases the
-// directory. Snapshots stay readable.
+// Close stops the background work, saves the logged position, waits for running reads, and unlocks the directory.
+// Snapshots stay readable.
 func (s *Store) Close() error {
 	if s.closed.Load() {
 		return nil
@@ -459,15 +458,15 @@ func (s *Store) release() error {
 	return errors.Join(errs...)
 }
 
-// Dir is the data directory.
+// Dir returns the data directory.
 func (s *Store) Dir() string { return s.dir }
 
-// Tail is the position of the last stored record; zero when there is none.
+// Tail returns the position of the last stored record, or zero if there is none.
 func (s *Store) Tail() record.Pos { return s.state.Load().tail }
 
-// SetLogged remembers that everything up to pos is in the object log, the last of it
-// in the chunk that begins at first. It is stored with the next write: knowing an
-// older position is safe. Older positions than known are ignored.
+// SetLogged records that the object log has everything up to pos, and that pos is in the chunk that begins at first.
+// The position is saved with the next write, because an outdated one is harmless. Positions older than the known one
+// are ignored.
 func (s *Store) SetLogged(first record.Revision, pos record.Pos) {
 	for {
 		old := s.logged.Load()
@@ -485,7 +484,7 @@ func (s *Store) SetLogged(first record.Revision, pos record.Pos) {
 // LoggedStored reports whether the result of Logged would survive a crash.
 func (s *Store) LoggedStored() bool { return s.state.Load().logged == *s.logged.Load() }
 
-// Logged returns what SetLogged was last told; ok is false when nothing is known.
+// Logged returns the newest position passed to SetLogged. ok is false if none is known.
 func (s *Store) Logged() (first record.Revision, pos record.Pos, ok bool) {
 	l := s.logged.Load()
 	return l.first, l.pos, l.pos.Revision > 0
@@ -493,7 +492,7 @@ func (s *Store) Logged() (first record.Revision, pos record.Pos, ok bool) {
 
 type fileSize struct {
 	total, inUse int64
-	loading      bool // some of it is being loaded, or is what a load has replaced
+	loading      bool // the file has staged or discarded tables
 	disk         disk
 }
 
@@ -504,20 +503,18 @@ const selectSize = `SELECT page_size * page_count, page_size * (page_count - fre
 	EXISTS (SELECT 1 FROM sqlite_schema WHERE name GLOB '*_loading' OR name GLOB '` + discardPrefix + `*')
 	FROM pragma_page_size, pragma_page_count, pragma_freelist_count`
 
-// sizeEvery is how often the size is measured while the file is written to all the time: it
-// costs as much as storing a few records.
+// sizeEvery is the interval between size measurements during continuous appends. A measurement costs as much as storing
+// a few records.
 const sizeEvery = time.Second
 
-// Size returns the bytes of the SQLite file, and of those in use in it, as of the last write; what was
-// appended in the last second of writing is estimated. Dead values are not in use, and the WAL is not counted. It
-// doesn't block.
+// Size returns the size of the SQLite file and the bytes in use, as of the last write. The last second of appends is
+// estimated. Dead values don't count as in use, and the WAL is excluded. Size doesn't block.
 func (s *Store) Size() (total, inUse int64) {
 	size := s.size.Load()
 	return size.total, size.live(s.state.Load())
 }
 
-// HistorySize is what Size says is in use, or 0 while a part of that is no part of the history: what is being
-// loaded, or what a load has replaced.
+// HistorySize returns the bytes in use, or 0 while they include the staged or discarded tables of a load.
 func (s *Store) HistorySize() int64 {
 	size := s.size.Load()
 	if size.loading {
@@ -526,7 +523,7 @@ func (s *Store) HistorySize() int64 {
 	return size.live(s.state.Load())
 }
 
-// grow estimates what recs add to the size, until it is measured again.
+// grow adds an estimate for recs to the size, until the next measurement.
 func (s *Store) grow(recs []record.Record) {
 	size := *s.size.Load()
 	for i := range recs {
@@ -537,7 +534,7 @@ func (s *Store) grow(recs []record.Record) {
 	s.size.Store(&size)
 }
 
-// measure reads the size as the transaction leaves it.
+// measure updates the size, including the changes of the current transaction.
 func (s *Store) measure(w *writer) error {
 	var row [3]int64
 	if err := queryInts(w.size, row[:]); err != nil {

@@ -84,7 +84,7 @@ func TestIdentityIsKeptAndChecked(t *testing.T) {
 	}
 }
 
-// TestNewIncarnation: a directory that becomes another incarnation keeps its records and its promises.
+// A new incarnation keeps the directory's records and promises.
 func TestNewIncarnation(t *testing.T) {
 	dir := t.TempDir()
 	s := openDir(t, dir)
@@ -154,7 +154,7 @@ func TestLoggedIsStoredWithTheNextWriteAndAtClose(t *testing.T) {
 	}
 }
 
-// TestStaleWALIsNotReplayed: a database that was removed takes its WAL with it.
+// The WAL of a deleted database is not applied to its replacement.
 func TestStaleWALIsNotReplayed(t *testing.T) {
 	dir := t.TempDir()
 	s := openDir(t, dir)

@@ -15,8 +15,8 @@ import (
 
 // streamBounds bound the memory of a stream.
 type streamBounds struct {
-	part int // bytes of a part, unless a single key is larger
-	read int // keys of a part
+	part int // maximum bytes per part, unless a single key is larger
+	read int // maximum keys per part
 }
 
 // defaultBounds keep a part below the 4 MiB that gRPC's clients accept by default: the largest value has 1.5 MiB.
@@ -29,10 +29,12 @@ const (
 	PartFootprint = partBytes + partKeys*keyFootprint
 )
 
-// RangeStream sends the answer to req in parts: each has the next keys, and the last one header, count and more,
-// too. All are of one revision, and merged they are what Range answers. send may block for as long as it
-// likes; if the revision is compacted meanwhile, the stream ends with ErrCompacted. Other errors are those of Range
-// and send. Filters and any order but that of the keys are ErrUnsupported: they need all keys before the first.
+// RangeStream sends the response to req in parts. Each part has the next keys, and the last also has Header, Count and
+// More. All parts are from one revision, and merging them gives the result of Range.
+//
+// send may block indefinitely; if the revision is compacted meanwhile, the stream ends with ErrCompacted. Filters and
+// any order other than key order return ErrUnsupported, because they need all keys up front. Other errors come from
+// Range or send.
 func (s *Store) RangeStream(ctx context.Context, sn *Snapshot, req *etcdserverpb.RangeRequest, send func(*etcdserverpb.RangeResponse) error) error {
 	return s.rangeStream(ctx, sn, req, defaultBounds, send)
 }
@@ -61,7 +63,7 @@ func (s *Store) rangeStream(ctx context.Context, sn *Snapshot, req *etcdserverpb
 	}
 }
 
-// stream is one answer in parts.
+// stream is the state of one RangeStream call.
 type stream struct {
 	store  *Store
 	req    *etcdserverpb.RangeRequest
@@ -69,7 +71,7 @@ type stream struct {
 	send   func(*etcdserverpb.RangeResponse) error
 
 	at   record.Revision
-	from *atomic.Pointer[source] // it holds nil once compacted
+	from *atomic.Pointer[source] // set to nil when the revision is compacted
 	sent bool                    // a part has been sent
 }
 
@@ -88,8 +90,8 @@ func (st *stream) run(ctx context.Context, sn *Snapshot) error {
 	}
 	st.from = st.store.streams.add(src, st.at)
 	defer st.store.streams.remove(st.from)
-	// The count tells which part is the last, so that part always has keys: kube-apiserver fails if it says that there
-	// are more, and has none.
+	// The count identifies the last part in advance, so that part always has keys. kube-apiserver fails on a part that
+	// sets More but has no keys.
 	for key := st.req.Key; left > 0; {
 		kvs, err := st.read(ctx, key, int(min(left, int64(st.bounds.read))))
 		if err != nil {
@@ -107,7 +109,7 @@ func (st *stream) run(ctx context.Context, sn *Snapshot) error {
 	return st.emit(&last)
 }
 
-// open finds what to read the range from.
+// open chooses the source from which to read the range.
 func (st *stream) open(ctx context.Context, sn *Snapshot) (*source, error) {
 	s, keys := st.store, newKeyRange(st.req.Key, st.req.RangeEnd)
 	st.at = record.Revision(st.req.Revision)
@@ -134,7 +136,7 @@ func (st *stream) open(ctx context.Context, sn *Snapshot) (*source, error) {
 	})
 }
 
-// read returns the keys of the next part, from key on: at most n, and as many as fit.
+// read returns the next part: up to n keys starting at key, as many as fit.
 func (st *stream) read(ctx context.Context, key []byte, n int) ([]*mvccpb.KeyValue, error) {
 	src := st.from.Load()
 	if src == nil {
@@ -151,7 +153,7 @@ func (st *stream) read(ctx context.Context, key []byte, n int) ([]*mvccpb.KeyVal
 	}
 	kvs := f.kvs
 	if f.bytes > f.most && len(kvs) > 1 {
-		kvs = kvs[:len(kvs)-1] // it begins the next part
+		kvs = kvs[:len(kvs)-1] // the last key moves to the next part
 	}
 	if st.req.KeysOnly {
 		return withoutValues(kvs), nil
@@ -160,7 +162,7 @@ func (st *stream) read(ctx context.Context, key []byte, n int) ([]*mvccpb.KeyVal
 }
 
 func (st *stream) emit(part *etcdserverpb.RangeResponse) error {
-	whole := part.Header != nil && !st.sent // Range wouldn't refuse it either
+	whole := part.Header != nil && !st.sent // a single-part response is sent even if compacted, as Range would
 	if !whole && st.at < st.store.CompactRevision() {
 		return ErrCompacted
 	}
@@ -168,16 +170,16 @@ func (st *stream) emit(part *etcdserverpb.RangeResponse) error {
 	return st.send(part)
 }
 
-// source is what a stream reads: the state at its revision, or a later one with what has changed
-// since in the range.
+// source is the data that a stream reads: the state at its revision, or a later state plus the changes to the range in
+// between.
 type source struct {
 	base    *Snapshot
-	changed *changes // nil: none
+	changed *changes // nil if base is at the stream's revision
 	total   int64    // keys in the range
 }
 
-// streams has the sources in use. Compaction drops those that can't be read any more, so that a client that has
-// stopped reading doesn't keep them in memory.
+// streams tracks the sources in use. Compaction drops the unreadable ones, so that a stalled client doesn't keep them
+// in memory.
 type streams struct {
 	mu      sync.Mutex
 	sources map[*atomic.Pointer[source]]record.Revision

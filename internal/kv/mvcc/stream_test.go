@@ -15,8 +15,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// merged is protobuf's merge of a stream's parts: what their encodings, one behind the other, are decoded to. It
-// checks where each field may be.
+// merged is the protobuf merge of a stream's parts, which is the result of decoding their concatenation. It also checks
+// that each field is in the right part.
 type merged struct {
 	etcdserverpb.RangeResponse
 	parts int
@@ -37,7 +37,7 @@ func (m *merged) add(part *etcdserverpb.RangeResponse) error {
 	return etcdmsg.Unmarshal(b, &m.RangeResponse)
 }
 
-// streamOnce compares the stream of a request with what Range answered.
+// streamOnce compares the streamed response to req with the response of Range.
 func (m *machine) streamOnce(t *rapid.T, req *etcdserverpb.RangeRequest, want *etcdserverpb.RangeResponse, wantErr error) {
 	if !inKeyOrder(req) || filtered(req) {
 		wantErr = ErrUnsupported
@@ -71,7 +71,7 @@ func (b *begun) putMany(t testing.TB, n, size int) {
 	b.commit(t, recs...)
 }
 
-// TestStreamIsBounded: no part is larger than it may be, and no value is read before its part is due.
+// No part exceeds the size limit, and no value is read before its part is needed.
 func TestStreamIsBounded(t *testing.T) {
 	const keys, size = 500, 50_000
 	b := beginBounded(t, noValues)
@@ -95,8 +95,8 @@ func TestStreamIsBounded(t *testing.T) {
 	}
 }
 
-// TestStreamWhileWriting: a client that doesn't read holds up nobody, sees one revision, and keeps
-// that in memory only until it is compacted.
+// A stalled client blocks no writes, sees a single revision, and keeps that revision in memory only until it is
+// compacted.
 func TestStreamWhileWriting(t *testing.T) {
 	for _, old := range []bool{false, true} {
 		t.Run(fmt.Sprintf("old=%v", old), func(t *testing.T) {
@@ -131,8 +131,7 @@ func TestStreamWhileWriting(t *testing.T) {
 	}
 }
 
-// TestStreamOvertaken: as Range, a stream of the present that compaction overtakes before its first part
-// begins anew on a later state.
+// Like Range, a stream of the current state restarts on a newer state if it is compacted before its first part.
 func TestStreamOvertaken(t *testing.T) {
 	b := begin(t)
 	b.putMany(t, 3, defaultBounds.part)
@@ -153,7 +152,7 @@ func TestStreamOvertaken(t *testing.T) {
 	}
 }
 
-// TestPagesOfStreams: the next page of a list that a stream cut short comes from memory.
+// After a stream is cut short by its limit, the next page is served from memory.
 func TestPagesOfStreams(t *testing.T) {
 	b := begin(t)
 	b.putMany(t, 3, 1)
@@ -164,7 +163,7 @@ func TestPagesOfStreams(t *testing.T) {
 		t.Fatal(first, err)
 	}
 	b.put(t, "k0002", "later")
-	b.lose(t, 1, 4) // SQLite forgets them
+	b.lose(t, 1, 4) // remove the records from SQLite
 	req.Key, req.Revision = []byte("k0002"), first.Header.Revision
 	if err := b.RangeStream(t.Context(), b.Snapshot(), &req, second.add); err != nil || second.Count != 1 || string(second.Kvs[0].Value) != "v" {
 		t.Error(second, err)

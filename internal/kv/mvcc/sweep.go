@@ -9,18 +9,18 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The purge deletes only the keys of superseded records. Their values are then dead, and stay in their blocks: deleting
-// a single value would rewrite two pages. Once enough values are dead, a sweep goes over both tables, and rewrites the
-// stretches of blocks in which it wins much space. BenchmarkCompaction measures the cost.
+// The purge deletes only the keys of superseded records. Their values are then dead, but stay in their blocks, because
+// deleting a single value would rewrite two pages. Once enough values are dead, a sweep scans both tables and rewrites
+// the stretches of blocks with enough space to reclaim. BenchmarkCompaction measures the cost.
 
 const (
 	// sweepPercent is the share of the used pages that dead values may take before a sweep begins.
 	sweepPercent = 50
-	// minSlack is the fewest dead bytes that are worth a sweep.
+	// minSlack is the minimum number of dead bytes that justifies a sweep.
 	minSlack = 256 << 10
-	// A sweep rewrites a stretch if more than this share of it is waste: usually, and when the sweep is thorough.
+	// The percentage of wasted space above which a normal sweep, and a thorough one, rewrites a stretch.
 	wastePercent, thoroughWastePercent = 40, 3
-	// stretchPages bounds a step of a sweep.
+	// stretchPages is the number of pages that one step of a sweep covers.
 	stretchPages = 128
 )
 
@@ -33,7 +33,7 @@ func worthSweeping(slack, left, inUse int64, thorough bool) bool {
 	return slack > max(minSlack, inUse*sweepPercent/100)
 }
 
-// sweeper removes dead values, in the purger's goroutine. After a restart, a sweep begins anew if it is still due.
+// sweeper removes dead values, in the purger's goroutine. After a restart, a sweep starts over if it is still due.
 type sweeper struct {
 	s     *Store
 	sweep *sweep       // nil unless a sweep is under way
@@ -48,7 +48,7 @@ type sweep struct {
 	judged   rowPos // the values up to here belong to earlier stretches
 	left     int64  // dead bytes in the stretches that were not worth rewriting
 
-	// What the table meta says, unless a purge or a load has come in between.
+	// The expected values in the table meta. They differ if a purge or a load has run during the sweep.
 	purged record.Revision
 	slack  int64
 }
@@ -109,8 +109,8 @@ func (w *sweeper) advance(ctx context.Context, sw *sweep, end rowPos, pages int)
 	return len(st.old) > 1, nil
 }
 
-// finish ends a sweep. An undisturbed sweep has seen all dead values, and corrects their count: an earlier release
-// counts the gaps in blocks there.
+// finish ends a sweep. An uninterrupted sweep has seen all dead values, so it corrects the stored slack. An earlier
+// release used that column to count the gaps in blocks.
 func (w *sweeper) finish(sw *sweep) error {
 	w.sweep = nil
 	return w.s.write("end a sweep", func(_ *writer, next *durable) error {
@@ -125,8 +125,8 @@ func (w *sweeper) finish(sw *sweep) error {
 	})
 }
 
-// stretch is consecutive blocks, and what a sweep makes of them. Its last block also begins the next stretch, so both
-// parts of a value that was cut lie in one stretch, and are removed together.
+// stretch is a run of consecutive blocks, and the result of sweeping them. Its last block also begins the next stretch,
+// so both parts of a split value are in one stretch and are removed together.
 type stretch struct {
 	table  *blockTable
 	old    []block
@@ -138,7 +138,7 @@ type stretch struct {
 	planned string // the fingerprint when old was read
 }
 
-// plan reads the next stretch, and packs it anew if that is worth it. It holds no lock, so writes go on.
+// plan reads the next stretch, and repacks it if it has enough waste. It holds no lock, so writes continue.
 func (sw *sweep) plan(ctx context.Context, tx *sql.Tx, end rowPos, pages int) (st *stretch, err error) {
 	st = &stretch{table: sw.table, judged: sw.judged}
 	if err := st.read(ctx, tx, sw.next, blockID(end)+1, pages); err != nil || len(st.old) == 0 {
@@ -151,7 +151,7 @@ func (sw *sweep) plan(ctx context.Context, tx *sql.Tx, end rowPos, pages int) (s
 	if st.table == liveTables.keys {
 		waste, size = slackOf(st.old)-blockSize, int64(pagesOf(st.old))*blockSize // the last block has a gap in any case
 	} else {
-		if dead, size, err = st.judge(ctx, tx); err != nil {
+		if dead, size, err = st.findDead(ctx, tx); err != nil {
 			return nil, err
 		}
 		waste = st.dead
@@ -170,7 +170,7 @@ func (sw *sweep) plan(ctx context.Context, tx *sql.Tx, end rowPos, pages int) (s
 	return st, err
 }
 
-// read reads the first block with an id in from..to, and further blocks until those take the given pages.
+// read reads the first block with an id in from..to, and then further blocks up to the given number of pages.
 func (st *stretch) read(ctx context.Context, q querier, from, to int64, pages int) error {
 	c := blockCursor{ctx: ctx, q: q, table: st.table}
 	defer c.close()
@@ -183,9 +183,9 @@ func (st *stretch) read(ctx context.Context, q querier, from, to int64, pages in
 	return err
 }
 
-// judge looks up the keys of the values that lie wholly in the stretch, beyond st.judged. It returns the positions of
-// the values that have no key, and the size of all values.
-func (st *stretch) judge(ctx context.Context, q querier) (dead []rowPos, size int64, err error) {
+// findDead looks up the keys of the values that are entirely within the stretch, beyond st.judged. It returns the
+// positions of the values that have no key, and the size of all values.
+func (st *stretch) findDead(ctx context.Context, q querier) (dead []rowPos, size int64, err error) {
 	reader := newRecordReader(ctx, q, liveTables)
 	defer reader.close()
 	var live []rowPos
@@ -219,7 +219,7 @@ func (st *stretch) fingerprint(q querier) (fingerprint string, err error) {
 	return fingerprint, err
 }
 
-// store replaces the stretch's blocks, in a transaction of the writer's.
+// store replaces the stretch's blocks. It runs in the writer's transaction.
 func (st *stretch) store(w *writer, next *durable) error {
 	switch now, err := st.fingerprint(w.conn); {
 	case err != nil:

@@ -44,7 +44,7 @@ func (s *Store) deadBytes(t *testing.T) (dead int64) {
 	return dead
 }
 
-// TestCompactionWritesLittle under scattered updates, and dead values never take more than half of the used pages.
+// Compacting scattered updates writes little, and dead values never take more than half of the used pages.
 func TestCompactionWritesLittle(t *testing.T) {
 	const rounds = 6
 	p := newPods(t, withoutPurger(openDir(t, t.TempDir())), 1500, 2048)
@@ -62,7 +62,8 @@ func TestCompactionWritesLittle(t *testing.T) {
 	}
 }
 
-// An idle purger leaves the checkpoints to its own commits, which must keep the WAL within its room.
+// On an idle store the purger relies on SQLite's automatic checkpoints, which must keep the WAL within its preallocated
+// size.
 func TestIdleSweepKeepsTheWALShort(t *testing.T) {
 	p := newPods(t, withoutPurger(openDir(t, t.TempDir())), 4000, 2048)
 	p.update(t, 2000)
@@ -82,7 +83,7 @@ func TestIdleSweepKeepsTheWALShort(t *testing.T) {
 	}
 }
 
-// TestThoroughSweep: dead values count against no quota, and go early if an operator asks or the disk is filling up.
+// Dead values don't count towards the quota, and are swept early if an operator asks or the disk is filling up.
 func TestThoroughSweep(t *testing.T) {
 	for name, urge := range map[string]func(*Store){
 		"asked": (*Store).Shrink,
@@ -112,7 +113,7 @@ func TestThoroughSweep(t *testing.T) {
 	}
 }
 
-// TestSweepCorrectsTheCount that an earlier release left, and so comes to an end.
+// A sweep corrects the slack count left by an earlier release, so it doesn't repeat forever.
 func TestSweepCorrectsTheCount(t *testing.T) {
 	p := newPods(t, withoutPurger(openDir(t, t.TempDir())), 200, 2048)
 	p.update(t, 10)
@@ -125,7 +126,7 @@ func TestSweepCorrectsTheCount(t *testing.T) {
 	}
 }
 
-// TestStaleSweepIsRefused: between the plan of a step and its transaction, others may change the blocks.
+// A sweep step is abandoned if its blocks change between planning and the transaction.
 func TestStaleSweepIsRefused(t *testing.T) {
 	for name, change := range map[string]func(*pods, []record.Record) error{
 		"append":     func(p *pods, _ []record.Record) error { return p.Append(t.Context(), next(p.Store, 1)) },
@@ -149,8 +150,8 @@ func TestStaleSweepIsRefused(t *testing.T) {
 	}
 }
 
-// TestPlanAfter: for all plans within six revisions, and wherever a step ends, the purged revision neither passes a
-// record that is still to go, nor stays behind a record that is gone.
+// For all plans within six revisions, and wherever a step ends, the purged revision is below every record still to be
+// deleted, and not below any deleted record.
 func TestPlanAfter(t *testing.T) {
 	const to = 6
 	for set := range 1 << to {
@@ -173,8 +174,8 @@ func TestPlanAfter(t *testing.T) {
 	}
 }
 
-// TestInterruptedPurge: the state and the copy, of which hashes are made, never change. No record
-// above the purged revision is missing, and a state that may lack keys is refused.
+// An interrupted purge changes neither the state nor the Copy from which hashes are computed. No record above the
+// purged revision is missing, and a state that may lack keys is refused.
 func TestInterruptedPurge(t *testing.T) {
 	const keys = 8000
 	p := newPods(t, withoutPurger(openDir(t, t.TempDir())), keys, 40)
@@ -200,7 +201,7 @@ func TestInterruptedPurge(t *testing.T) {
 		if _, err := p.purgeStep(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		p.purging.Store(nil) // all that a restart forgets
+		p.purging.Store(nil) // simulate a restart, which loses only the plan
 		if w, err := p.NewWorking(t.Context()); err != nil || w.Snapshot().Len() != keys {
 			t.Fatalf("step %d: the state differs: %v", steps, err)
 		}

@@ -9,17 +9,17 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The purge stops one revision before the compaction revision, whose own records must stay as events. So what that
-// revision overwrote or deleted stays until the next compaction, although no client can read it. That matters to
-// somebody who deletes much and compacts at once, to get room for the next write. Trimming removes those records early.
-// The file then looks as it does when a crash has interrupted the purge of that revision.
+// The purge stops one revision before the compaction revision, whose records must remain as events. So the records that
+// this revision overwrote or deleted stay until the next compaction, although no client can read them. That would
+// defeat an operator who deletes many keys and compacts right away to free space. Trimming removes those records early.
+// The file then looks as if a crash had interrupted the purge of that revision.
 
-// worthTrimming is the size from which records are trimmed. Fewer wait: once they are gone, the next purge has to look
-// through the whole table to be sure of that.
+// worthTrimming is the minimum total size of the records to trim. Trimming less doesn't pay, because the next purge has
+// to scan the whole table to confirm that they are gone.
 const worthTrimming = 256 << 10
 
-// trimmable returns, in order, the records that revision rev took the place of, if they are worth trimming or some of
-// them are gone already. Its answer to whether rev is trimmed is the same before, during and after the trim.
+// trimmable returns the sorted positions of the records that revision rev superseded, if they are worth trimming or
+// some are already gone. trimmed has the same value before, during and after the trim.
 func trimmable(ctx context.Context, tx *sql.Tx, rev record.Revision) (gone []rowPos, trimmed bool, err error) {
 	reader := newRecordReader(ctx, tx, liveTables)
 	defer reader.close()
@@ -56,7 +56,7 @@ func (s *Store) trimDue(st *durable) bool {
 	return st.purged > 0 && st.purged == st.compact-1 && s.trimmed.Load() != int64(st.compact)
 }
 
-// trimStep removes some of what the compaction revision took the place of. more is false once there is nothing left.
+// trimStep removes some of the records that the compaction revision superseded. more is false once none is left.
 func (s *Store) trimStep(ctx context.Context) (more bool, err error) {
 	st := s.state.Load()
 	if !s.trimDue(st) {

@@ -13,8 +13,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestCompactionAtADeleteFreesItsValues: to delete and compact at that very revision makes room, the delete stays an
-// event, a copy is the same before and after, and the file goes on being usable.
+// Compacting at the revision of a delete frees the deleted values. The delete remains an event, a Copy is the same
+// before and after, and the file stays usable.
 func TestCompactionAtADeleteFreesItsValues(t *testing.T) {
 	for keys, size := range map[int]int{20: 100_000, rangedel.Large: 400} {
 		b := begin(t)

@@ -16,12 +16,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Txn evaluates a transaction: all compares against the present state, then the
-// operations of the branches they choose, in order, each seeing those before it. All that it writes
-// has one revision. The change is nil if nothing was written. Errors, after which nothing has changed:
-// ErrKeyNotFound, ErrCompacted, ErrFutureRev, ErrUnsupported, *limit.Error, ErrDisk (a range at an
-// old revision and values that memory has no room for are read from the disk), those of the
-// stamp's LeaseValid and Admit.
+// Txn evaluates a transaction. It first evaluates all compares against the current state, and then runs the operations
+// of the chosen branches in order, each seeing the earlier ones. All writes share one revision. The change is nil if
+// nothing was written.
+//
+// It can fail with ErrKeyNotFound, ErrCompacted, ErrFutureRev, ErrUnsupported, a *limit.Error, ErrDisk (old revisions
+// and uncached values are read from disk), or an error from stamp.LeaseValid or stamp.Admit. Nothing has changed after
+// an error.
 func (w *Working) Txn(req *etcdserverpb.TxnRequest, stamp Stamp) (*etcdserverpb.TxnResponse, *Change, error) {
 	if err := checkTxn(req); err != nil {
 		return nil, nil, err
@@ -42,44 +43,44 @@ func (w *Working) Txn(req *etcdserverpb.TxnRequest, stamp Stamp) (*etcdserverpb.
 	}
 	resp, err := e.answer(&b)
 	if err != nil {
-		w.takeBack(e.change)
+		w.rollBack(e.change)
 		return nil, nil, err
 	}
 	return resp, e.change.orNil(), nil
 }
 
-// txnState is what a transaction reads: the tentative state, or a snapshot.
+// txnState is the state that a transaction reads: the tentative state, or a snapshot.
 type txnState interface {
 	filler
 	Revision() record.Revision
 	find(key []byte) *item
-	// rangeAt answers a range at the revision that it names, up to the present one.
+	// rangeAt evaluates a range at the revision in the request, which must not be in the future.
 	rangeAt(context.Context, *etcdserverpb.RangeRequest, *budget) (*etcdserverpb.RangeResponse, error)
 }
 
-// evaluation is a transaction under way.
+// evaluation holds the state of a running transaction.
 type evaluation struct {
 	ctx    context.Context
 	state  txnState
-	tree   *tree // of state
+	tree   *tree // the state's tree
 	budget budget
-	old    map[*etcdserverpb.RangeRequest]*etcdserverpb.RangeResponse // answers at old revisions
+	old    map[*etcdserverpb.RangeRequest]*etcdserverpb.RangeResponse // responses to ranges at old revisions
 
-	// A read-only transaction on a snapshot has none of these.
+	// The remaining fields are unused for a read-only transaction on a snapshot.
 	w        *Working
 	stamp    Stamp
 	size     revisionSize
-	puts     int64 // that have been prepared
+	puts     int64 // number of puts prepared so far
 	deletes  []*etcdserverpb.DeleteRangeRequest
 	deadline time.Time // for the ranges at old revisions; set by the first one
 	change   *Change
 }
 
-// branch is what the compares of a transaction chose of it.
+// branch is the part of a transaction that its compares selected.
 type branch struct {
 	succeeded bool
 	ops       []*etcdserverpb.RequestOp
-	inner     []branch // of the transactions among ops, in order
+	inner     []branch // one for each nested transaction in ops, in order
 }
 
 func (e *evaluation) choose(req *etcdserverpb.TxnRequest) (b branch, err error) {
@@ -112,7 +113,7 @@ func (e *evaluation) compareAll(compares []*etcdserverpb.Compare) (bool, error) 
 	return true, nil
 }
 
-// covered returns the keys that c compares; without values that memory lacks, unless it compares values.
+// covered returns the keys that c compares. It reads uncached values only if c compares values.
 func (e *evaluation) covered(c *etcdserverpb.Compare) ([]*mvccpb.KeyValue, error) {
 	f := found{bare: c.Target != etcdserverpb.Compare_VALUE, keep: true}
 	if !single(c.RangeEnd) {
@@ -133,9 +134,9 @@ func (e *evaluation) covered(c *etcdserverpb.Compare) ([]*mvccpb.KeyValue, error
 	return f.kvs, e.state.fill(e.ctx, f, f.kvs)
 }
 
-// prepare finds out what can be refused before anything is changed: it checks puts
-// against the state before the transaction, as etcd does, counts the work and the size of the revision, and reads the
-// ranges at old revisions, which the transaction's own writes don't touch.
+// prepare runs every check that can refuse the transaction, before anything is changed. It checks puts against the
+// state before the transaction, as etcd does, and counts the work and the revision's size. It also reads the ranges at
+// old revisions, which the transaction's own writes can't affect.
 func (e *evaluation) prepare(b *branch) error {
 	inner := b.inner
 	for _, op := range b.ops {
@@ -174,7 +175,7 @@ func (e *evaluation) prepareRange(req *etcdserverpb.RangeRequest) error {
 	return nil
 }
 
-// visited returns how many keys a range goes through at most. Each put before it may have added one.
+// visited returns an upper bound for the keys that a range visits. Each earlier put may have added one.
 func (e *evaluation) visited(req *etcdserverpb.RangeRequest) int64 {
 	if single(req.RangeEnd) || req.CountOnly {
 		return 1
@@ -230,9 +231,9 @@ func (w *Working) rangeAtRevision(ctx context.Context, at record.Revision, req *
 	return w.store.rangeOld(ctx, past{w}, stored, req, w.rev, b)
 }
 
-// answer carries out the whole transaction.
+// answer executes the whole transaction and returns its response.
 func (e *evaluation) answer(b *branch) (*etcdserverpb.TxnResponse, error) {
-	resp, err := e.carryOut(b)
+	resp, err := e.execute(b)
 	if err != nil {
 		return nil, err
 	}
@@ -240,8 +241,8 @@ func (e *evaluation) answer(b *branch) (*etcdserverpb.TxnResponse, error) {
 	return resp, nil
 }
 
-// carryOut does what was chosen, up to the first error.
-func (e *evaluation) carryOut(b *branch) (*etcdserverpb.TxnResponse, error) {
+// execute runs the operations of b, and stops at the first error.
+func (e *evaluation) execute(b *branch) (*etcdserverpb.TxnResponse, error) {
 	resp, inner := &etcdserverpb.TxnResponse{Succeeded: b.succeeded}, b.inner
 	for _, op := range b.ops {
 		var (
@@ -263,8 +264,8 @@ func (e *evaluation) carryOut(b *branch) (*etcdserverpb.TxnResponse, error) {
 			out.Response = &etcdserverpb.ResponseOp_ResponseDeleteRange{ResponseDeleteRange: answer}
 		case *etcdserverpb.RequestOp_RequestTxn:
 			var answer *etcdserverpb.TxnResponse
-			if answer, err = e.carryOut(&inner[0]); err == nil {
-				answer.Header = &etcdserverpb.ResponseHeader{} // etcd's has one without a revision
+			if answer, err = e.execute(&inner[0]); err == nil {
+				answer.Header = &etcdserverpb.ResponseHeader{} // etcd gives nested transactions an empty header
 			}
 			inner = inner[1:]
 			out.Response = &etcdserverpb.ResponseOp_ResponseTxn{ResponseTxn: answer}
@@ -277,10 +278,10 @@ func (e *evaluation) carryOut(b *branch) (*etcdserverpb.TxnResponse, error) {
 	return resp, nil
 }
 
-// read answers a range in its turn.
+// read evaluates a range operation, or returns the response that prepare has already read.
 func (e *evaluation) read(req *etcdserverpb.RangeRequest) (*etcdserverpb.RangeResponse, error) {
 	if resp := e.old[req]; resp != nil {
-		resp.Header.Revision = int64(e.state.Revision()) // as of now, whenever it was read
+		resp.Header.Revision = int64(e.state.Revision()) // earlier operations may have advanced the revision
 		return resp, nil
 	}
 	if err := e.ctx.Err(); err != nil {
@@ -289,9 +290,8 @@ func (e *evaluation) read(req *etcdserverpb.RangeRequest) (*etcdserverpb.RangeRe
 	return rangeTree(e.ctx, e.state, e.tree, req, e.state.Revision(), &e.budget)
 }
 
-// compareRange judges one compare against the keys it covers, as etcd does: every
-// key must satisfy it. Where there is none, the numbers of an absent key are 0, and a
-// compare of values fails, because the wire can't tell an absent value from an empty one.
+// compareRange reports whether every key in kvs satisfies c, as in etcd. If there are no keys, numeric fields compare
+// as 0, and a value compare fails, because the wire format can't distinguish an absent value from an empty one.
 func compareRange(c *etcdserverpb.Compare, kvs []*mvccpb.KeyValue) bool {
 	if len(kvs) == 0 {
 		return c.Target != etcdserverpb.Compare_VALUE && compareKey(c, &mvccpb.KeyValue{})
@@ -334,8 +334,8 @@ func holds(want etcdserverpb.Compare_CompareResult, got int) bool {
 	return false
 }
 
-// The requests that can be evaluated. The API layer refuses others with etcd's
-// errors; this is the net below it, so that nothing is ever half evaluated.
+// The API layer rejects invalid requests with etcd's errors. The checks below are a second line of defence, so that no
+// request is ever half evaluated.
 
 func unsupported(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrUnsupported}, args...)...)
@@ -395,14 +395,14 @@ func checkPut(req *etcdserverpb.PutRequest) error {
 }
 
 func checkDelete(req *etcdserverpb.DeleteRangeRequest) error {
-	if single(req.RangeEnd) && record.IsReserved(req.Key) { // a range never meets reserved keys
+	if single(req.RangeEnd) && record.IsReserved(req.Key) { // a range never includes reserved keys
 		return unsupported("key %q is reserved", req.Key)
 	}
 	return nil
 }
 
-// WritesTwice reports whether on some way through the transaction a key could be written twice. etcd
-// refuses that, too, but for a put in one nested transaction and a delete in a later one.
+// WritesTwice reports whether any path through the transaction could write a key twice. etcd refuses that too, except
+// for a put in one nested transaction and a delete in a later one.
 func WritesTwice(req *etcdserverpb.TxnRequest) bool {
 	return conflict(req.Success) || conflict(req.Failure)
 }
@@ -415,15 +415,15 @@ func conflict(ops []*etcdserverpb.RequestOp) bool {
 	return twice
 }
 
-// written is what an operation writes or may write.
+// written is a key range that an operation may write.
 type written struct {
 	keys keyRange
 	put  bool
-	op   int // the operation's index, also of what a nested transaction writes
+	op   int // index of the operation, or of the nested transaction that contains it
 }
 
-// collide lists what ops may write, and reports whether two of them may write the same key, one
-// of them by a put. Deletes that overlap are no fault: the second finds nothing.
+// collide returns the ranges that ops may write, and reports whether a put conflicts with another operation's write.
+// Overlapping deletes are allowed, because the second finds nothing to delete.
 func collide(ops []*etcdserverpb.RequestOp) (all []written, twice bool) {
 	for i, op := range ops {
 		switch r := op.Request.(type) {
@@ -433,7 +433,7 @@ func collide(ops []*etcdserverpb.RequestOp) (all []written, twice bool) {
 			all = append(all, written{newKeyRange(r.RequestDeleteRange.Key, r.RequestDeleteRange.RangeEnd), false, i})
 		case *etcdserverpb.RequestOp_RequestTxn:
 			for _, branch := range [...][]*etcdserverpb.RequestOp{r.RequestTxn.Success, r.RequestTxn.Failure} {
-				inner, twice := collide(branch) // one branch never meets the other
+				inner, twice := collide(branch) // only one branch runs, so the two can't conflict
 				if twice {
 					return nil, true
 				}
@@ -450,12 +450,12 @@ func collide(ops []*etcdserverpb.RequestOp) (all []written, twice bool) {
 		if c := bytes.Compare(a.keys.key, b.keys.key); c != 0 || a.put == b.put {
 			return c
 		}
-		if a.put { // behind the deletes, so that only puts meet what came before
+		if a.put { // sort puts after deletes, so that only puts need checking against earlier entries
 			return 1
 		}
 		return -1
 	})
-	// Of all before, the one that reaches furthest, and the furthest of another operation.
+	// far is the earlier range with the highest end, and other is the highest one from a different operation.
 	var far, other *written
 	for i := range all {
 		w := &all[i]
@@ -479,7 +479,7 @@ func collide(ops []*etcdserverpb.RequestOp) (all []written, twice bool) {
 	return all, false
 }
 
-// beyond reports whether a reaches further than b.
+// beyond reports whether a ends after b.
 func beyond(a, b *written) bool {
 	return !b.keys.open && (a.keys.open || bytes.Compare(a.keys.end, b.keys.end) > 0)
 }

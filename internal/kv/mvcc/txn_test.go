@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestCompareNumbers: each target reads its own field, each result its own order.
+// Each compare target reads the right field, and each result applies the right operator.
 func TestCompareNumbers(t *testing.T) {
 	kv := &mvccpb.KeyValue{Version: 10, CreateRevision: 20, ModRevision: 30, Lease: 40}
 	targets := []struct {
@@ -66,7 +66,7 @@ func TestCompareValues(t *testing.T) {
 	}
 }
 
-// TestCompareRangeNeedsEveryKey: one key that doesn't satisfy it is enough to fail.
+// A range compare fails if any one key doesn't satisfy it.
 func TestCompareRangeNeedsEveryKey(t *testing.T) {
 	c := &etcdserverpb.Compare{Target: etcdserverpb.Compare_VERSION, Result: etcdserverpb.Compare_EQUAL, TargetUnion: &etcdserverpb.Compare_Version{Version: 1}}
 	for bits := range 1 << 3 {
@@ -109,8 +109,8 @@ func TestUnsupportedRequestsChangeNothing(t *testing.T) {
 	}
 }
 
-// TestMissingLeaseComesFirst: of a lease and a key that are both missing, the error names the lease, as etcd
-// 3.7 does, alone and in a transaction.
+// If both the lease and the key are missing, the error is about the lease, as in etcd 3.7. That holds for a plain put
+// and in a transaction.
 func TestMissingLeaseComesFirst(t *testing.T) {
 	noLease := errors.New("no such lease")
 	stamp := Stamp{LeaseValid: func(int64) error { return noLease }}
@@ -129,8 +129,8 @@ func TestMissingLeaseComesFirst(t *testing.T) {
 	}
 }
 
-// TestNothingIsHalfDone: where a value can't be read, nothing of the transaction, put, delete or record
-// has happened; also where only a range after the write needs it.
+// If a value can't be read, a transaction, put, delete or applied record has no effect, even if only a range after the
+// write needs that value.
 func TestNothingIsHalfDone(t *testing.T) {
 	b := beginBounded(t, 2*cachedOverhead)
 	for _, k := range []string{"b", "c", "d", "a"} {
@@ -188,7 +188,7 @@ func TestNothingIsHalfDone(t *testing.T) {
 	}
 }
 
-// TestRangeAfterPut sees the transaction's own write, and values from the disk.
+// A range after a put sees the transaction's own write, as well as values from disk.
 func TestRangeAfterPut(t *testing.T) {
 	b := beginBounded(t, noValues)
 	b.put(t, "a", "1")
@@ -210,7 +210,7 @@ func TestRangeAfterPut(t *testing.T) {
 	}
 }
 
-// TestWritesTwice: no way through a transaction writes a key twice; branches that exclude each other may.
+// No path through a transaction may write a key twice, but mutually exclusive branches may write the same key.
 func TestWritesTwice(t *testing.T) {
 	put := func(k string) *etcdserverpb.RequestOp {
 		return &etcdserverpb.RequestOp{Request: &etcdserverpb.RequestOp_RequestPut{RequestPut: &etcdserverpb.PutRequest{Key: []byte(k)}}}

@@ -6,10 +6,9 @@ import (
 )
 
 const (
-	// vacuumPages bounds a step that gives free pages back to the file system, as
-	// purgeBlocks bounds a purge: each page may be a page to move.
+	// vacuumPages is the number of free pages that one step returns to the file system. Each may require moving a page.
 	vacuumPages = 128
-	// keepFree: less than this is not worth moving pages for; appends will use it.
+	// keepFree is the amount of free space that is not worth vacuuming, because appends will reuse it.
 	keepFree = 16 << 20
 )
 
@@ -20,14 +19,14 @@ func worthVacuum(s fileSize, slack int64) bool {
 	return free > keepFree && (free+slack > s.total/2 || s.tight())
 }
 
-// Shrink has the purger sweep thoroughly and give back all free pages, once.
+// Shrink asks the purger to run one thorough sweep and to return all free pages to the file system.
 func (s *Store) Shrink() {
 	s.shrinkErr.Store(nil)
 	s.shrink.Store(true)
 	s.purger.wake()
 }
 
-// AwaitShrunk returns once what Shrink asked for is done, or has failed, or ctx ends.
+// AwaitShrunk blocks until the work requested by Shrink has finished or failed, or ctx is done.
 func (s *Store) AwaitShrunk(ctx context.Context) error {
 	var failed *error
 	err := s.await(ctx, s.ctx.Done(), func() bool {
@@ -40,10 +39,10 @@ func (s *Store) AwaitShrunk(ctx context.Context) error {
 	return err
 }
 
-// vacuumStep gives back some free pages, if there are many or Shrink asks for it; more says that there
-// still are.
+// vacuumStep returns some free pages to the file system, if there are many or Shrink was called. more reports whether
+// another step is needed.
 func (s *Store) vacuumStep() (more bool, err error) {
-	if s.load.Load() != nil { // what is staged is at the end of the file, and would be moved
+	if s.load.Load() != nil { // staged rows are at the end of the file, and would be moved
 		return false, nil
 	}
 	before, slack, all := *s.size.Load(), s.state.Load().slack, s.shrink.Load()
@@ -64,7 +63,7 @@ func (s *Store) vacuumStep() (more bool, err error) {
 	return after.inUse < after.total && (all || worthVacuum(after, slack)), nil
 }
 
-// freePages steps through the pragma: it frees one page for each row it returns.
+// freePages runs an incremental vacuum. All rows must be read, because the pragma frees one page per row.
 func freePages(w *writer, _ *durable) error {
 	rows, err := w.conn.QueryContext(context.Background(), fmt.Sprintf("PRAGMA incremental_vacuum(%d)", vacuumPages))
 	if err != nil {

@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 )
 
-// fragment is a value, or one of the two parts of a value that was cut at the end of a block. A block of values is a
-// sequence of fragments. Each has the distance of its position from the one before, its length and part, and its bytes.
+// fragment is a value, or one of the two parts of a value that was split at the end of a block. A value block is a
+// sequence of fragments. Each is encoded as the delta of its position, its length and part, and its bytes.
 type fragment struct {
 	pos   rowPos
 	part  valuePart
@@ -28,8 +28,8 @@ func appendFragmentHeader(b []byte, prev rowPos, f fragment) []byte {
 	return binary.AppendUvarint(b, uint64(len(f.bytes))<<partBits|uint64(f.part))
 }
 
-// nextFragment turns f, the fragment before, into the next one. Before the first, f.pos is the block's floor. It returns
-// false at the end of the block, and if the block is malformed.
+// nextFragment decodes the next fragment into f, which must hold the previous one. For the first fragment, f.pos must
+// be the block's floor. It returns false at the end of the block, or if the block is malformed.
 func (d *decoder) nextFragment(f *fragment) bool {
 	if len(d.rest) == 0 {
 		return false
@@ -40,8 +40,8 @@ func (d *decoder) nextFragment(f *fragment) bool {
 	return !d.failed
 }
 
-// largeValue is the size from which a value begins a new block, so that a reader of the small values before it needn't
-// read it too. The space that this leaves unused is less than an eighth of the value.
+// largeValue is the minimum size of a value that starts a new block, so that reading the small values before it doesn't
+// read it too. This wastes less than an eighth of the value's size.
 const largeValue = 32 << 10
 
 // valuePacker packs values into blocks. A value that doesn't fit into the open block is cut where it fills the block's

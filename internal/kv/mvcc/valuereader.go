@@ -79,11 +79,11 @@ func (r borrowedBlocks) Close() error {
 	return nil
 }
 
-// valueReaders are a bounded number of readers of one file, made when they are needed first. The reader that was used
-// last is used next, so there are only as many as have had to wait for the disk at the same time.
+// valueReaders is a bounded pool of readers, which are created on demand. The most recently used reader is reused
+// first, so the pool only grows to the peak number of concurrent reads.
 type valueReaders struct {
 	path  string
-	turns chan struct{} // a token for each reader that may be used; closed at the end
+	turns chan struct{} // a token for each available reader; closed by close
 	lists chan struct{} // a token for each reader that a list uses or waits for
 
 	mu   sync.Mutex
@@ -152,7 +152,7 @@ func (v *valueReaders) take() (*valueReader, error) {
 	return r, nil
 }
 
-// close waits for the reads under way; later ones are ErrClosed.
+// close waits for running reads. Later reads return ErrClosed.
 func (v *valueReaders) close() error {
 	for range cap(v.turns) {
 		<-v.turns

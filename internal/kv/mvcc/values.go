@@ -15,16 +15,16 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/limit"
 )
 
-// found are the keys that an answer is made of. absent are those whose value is in SQLite
-// only: they are the answer's own, and lack it until fill reads it.
+// found holds the keys collected for a response. absent lists those whose value is only in SQLite. Their KeyValues are
+// private to the response, and have no value until fill reads it.
 type found struct {
 	kvs    []*mvccpb.KeyValue
 	absent map[*mvccpb.KeyValue]*cached
-	bare   bool // values that memory lacks aren't wanted
-	keep   bool // those that are read come into the cache
+	bare   bool // don't read uncached values
+	keep   bool // cache the values that are read
 
-	bytes int64 // that kvs take in an answer
-	most  int64 // f is full once it has more bytes than this; 0: never
+	bytes int64 // response size of kvs
+	most  int64 // f is full above this many bytes; 0 means unlimited
 }
 
 // full reports whether f has enough keys: limit of them, unless that is 0, or more bytes than f.most.
@@ -57,7 +57,7 @@ func (f *found) add(it *item) {
 	f.absent[&c.kv] = c
 }
 
-// lacking are the absent ones among kvs.
+// lacking returns the entries of kvs whose values must still be read.
 func (f found) lacking(kvs []*mvccpb.KeyValue) []*cached {
 	if len(f.absent) == 0 {
 		return nil
@@ -71,7 +71,7 @@ func (f found) lacking(kvs []*mvccpb.KeyValue) []*cached {
 	return lacking
 }
 
-// fill reads the values that some of f's keys lack.
+// fill reads the missing values of kvs, a subset of f.
 func (s *Store) fill(ctx context.Context, f found, kvs []*mvccpb.KeyValue) error {
 	return s.fillFrom(ctx, s.values, f, kvs)
 }
@@ -92,7 +92,7 @@ func (s *Store) fillFrom(ctx context.Context, from *valueReaders, f found, kvs [
 	return nil
 }
 
-// get returns the key with its value, which then is in memory, or nil for no item.
+// get returns the item's key and value, reading and caching the value if necessary. It returns nil for a nil item.
 func (s *Store) get(ctx context.Context, from *valueReaders, it *item) (*mvccpb.KeyValue, error) {
 	if it == nil {
 		return nil, nil
@@ -114,8 +114,8 @@ func (s *Store) keep(values []*cached) {
 	}
 }
 
-// keepIfRoom gives the cache the values that a list has read, as long as it has free room, as it has after a start. A
-// list evicts nothing: its values are rarely read again soon, and would drive out those that are.
+// keepIfRoom caches the values that a list has read, but only while the cache has free space, as it does after a start.
+// A list never causes evictions, because its values are rarely read again soon and would displace hot ones.
 func (s *Store) keepIfRoom(values []*cached) {
 	for _, c := range values {
 		if !s.cache.hasRoom(c.size()) {
@@ -124,7 +124,8 @@ func (s *Store) keepIfRoom(values []*cached) {
 		if !c.item.value.CompareAndSwap(nil, c) {
 			continue
 		}
-		// In this order, a write that replaces the item either shows here, or finds c and makes the cache forget it.
+		// Check after the swap: a write that replaces the item is then either visible here, or finds c and drops it
+		// from the cache.
 		if find(s.Snapshot().tree, c.item.key()) == c.item {
 			s.cache.add(c)
 		} else {
@@ -133,9 +134,9 @@ func (s *Store) keepIfRoom(values []*cached) {
 	}
 }
 
-// Warm brings the present values of keys into memory, all at once: of each key that is about to be written the
-// value is needed, and writes are evaluated one by one. It does nothing while all values are in memory.
-// An error here will show in the write.
+// Warm loads the current values of keys into the cache in one batch. Each write needs its key's previous value, and
+// writes are evaluated serially, so this avoids waiting for the disk once per write. It does nothing while all values
+// are in memory. It ignores errors, which the write will report.
 func (s *Store) Warm(ctx context.Context, keys iter.Seq[[]byte]) {
 	if !s.cache.lossy.Load() {
 		return
@@ -157,8 +158,8 @@ func (s *Store) Warm(ctx context.Context, keys iter.Seq[[]byte]) {
 	_ = s.fill(ctx, f, f.kvs)
 }
 
-// missingError: there is no record where the state says that one is. It has been compacted, or
-// else the file is corrupt (which it counts as).
+// missingError reports that a value to which the state refers is not stored. It counts as ErrCorrupt unless
+// classifyMissing finds that the value was compacted.
 type missingError struct{ pos rowPos }
 
 func (e *missingError) Error() string {
@@ -167,39 +168,38 @@ func (e *missingError) Error() string {
 
 func (e *missingError) Unwrap() error { return ErrCorrupt }
 
-// valueCache bounds the memory that the values of live keys take. It is SIEVE (Zhang et al.,
-// NSDI 2024): a queue in the order in which values came, and a hand that goes from the oldest to
-// the newest, lets go what hasn't been read since it passed by last, and begins anew at the
-// end. A read marks a value and takes no lock.
+// valueCache limits the memory used by the values of live keys. It implements SIEVE (Zhang et al., NSDI 2024): values
+// are queued in arrival order, and a hand cycles from oldest to newest, evicting those that were not read since its
+// last pass. A read only marks the value, and takes no lock.
 //
-// Only values that are stored in SQLite may be in it. The item in the tree is its index.
+// The cache may only hold values that are stored in SQLite. The tree's items serve as its index.
 type valueCache struct {
-	bound   int64 // bytes; 0: none
+	bound   int64 // in bytes; 0 means unlimited
 	metrics *Metrics
-	lossy   atomic.Bool // some present value has been let go
+	lossy   atomic.Bool // some current values may not be in memory
 
 	mu             sync.Mutex
 	bytes          int64
 	newest, oldest *cached
-	hand           *cached // where to go on; nil: at the oldest
+	hand           *cached // next eviction candidate; nil means oldest
 
-	onTrial    []*item // the newest created keys, oldest first; see try
-	trialBytes int64   // of their values
+	onTrial    []*item // recently created keys, oldest first; see try
+	trialBytes int64   // total size of onTrial
 }
 
-// maxTrialBytes bounds the values of new keys that the cache keeps although nobody has read them.
+// maxTrialBytes limits the memory for values of new keys that have not been read yet.
 const maxTrialBytes = 8 << 20
 
-// cacheState says whether the cache has a value.
+// cacheState is the stage of a value's life in the cache.
 type cacheState uint8
 
 const (
 	notYet cacheState = iota
 	queued
-	dropped // it won't be taken in any more
+	dropped // never admitted again
 )
 
-// cachedOverhead is what a value in memory takes beside its bytes.
+// cachedOverhead is the memory that a cached value uses in addition to its bytes.
 const cachedOverhead = int64(unsafe.Sizeof(cached{}))
 
 func (c *cached) size() int64 { return int64(len(c.kv.Value)) + cachedOverhead }
@@ -211,7 +211,7 @@ func (v *valueCache) hasRoom(size int64) bool {
 	return v.bound == 0 || v.bytes+size <= v.bound
 }
 
-// add takes a value in, and lets others go for it if need be.
+// add inserts a value, evicting others if necessary.
 func (v *valueCache) add(c *cached) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -219,8 +219,8 @@ func (v *valueCache) add(c *cached) {
 	v.observe()
 }
 
-// turn takes in what was written, in order, and forgets what that took the place of.
-func (v *valueCache) turn(entries []turn) {
+// apply inserts the written values, in order, and drops the values that they replaced.
+func (v *valueCache) apply(entries []replacement) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for _, t := range entries {
@@ -251,12 +251,12 @@ func (v *valueCache) try(it *item) {
 		v.trialBytes -= oldest.size() + cachedOverhead
 		if c := oldest.value.Load(); c != nil && c.where == queued && !c.used.Load() {
 			v.unlink(c)
-			v.letGo(c)
+			v.evict(c)
 		}
 	}
 }
 
-// clear forgets all, for a tree that shares no item with those before it.
+// clear empties the cache, for a new tree that shares no items with earlier ones.
 func (v *valueCache) clear() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -272,7 +272,7 @@ func (v *valueCache) push(c *cached) {
 		return
 	}
 	if v.bound > 0 && c.size() > v.bound {
-		v.letGo(c)
+		v.evict(c)
 		return
 	}
 	v.makeRoom(c.size())
@@ -287,8 +287,8 @@ func (v *valueCache) push(c *cached) {
 	v.bytes += c.size()
 }
 
-// forget: the value is of no use for the present state any more. States before it are there for a while
-// yet, as pages of a list need them: what they still want is read from SQLite.
+// forget drops a value that is no longer current. Older snapshots, such as those pinned for lists, read it from SQLite
+// if they still need it.
 func (v *valueCache) forget(it *item) {
 	c := it.value.Load()
 	switch {
@@ -297,7 +297,7 @@ func (v *valueCache) forget(it *item) {
 	case c.where == queued:
 		v.unlink(c)
 	default:
-		c.where = dropped // a read has just brought it, and will offer it
+		c.where = dropped // a read has just loaded the value, and is about to add it
 	}
 	if v.bound > 0 {
 		it.value.CompareAndSwap(c, nil)
@@ -317,12 +317,12 @@ func (v *valueCache) makeRoom(size int64) {
 		}
 		v.hand = c.newer
 		v.unlink(c)
-		v.letGo(c)
+		v.evict(c)
 	}
 }
 
-// letGo: from here on the value is in SQLite only.
-func (v *valueCache) letGo(c *cached) {
+// evict detaches a value from its item, so that it is only in SQLite.
+func (v *valueCache) evict(c *cached) {
 	c.where = dropped
 	c.item.value.CompareAndSwap(c, nil)
 	v.lossy.Store(true)

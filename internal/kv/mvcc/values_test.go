@@ -20,8 +20,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestValuesStayWithinTheirBound: what is published takes no more memory than it may, while written
-// and when loaded, and is read all the same.
+// Published values stay within the cache limit, both during writes and after a load, and remain readable.
 func TestValuesStayWithinTheirBound(t *testing.T) {
 	const bound = 20 << 10
 	b := beginBounded(t, bound)
@@ -35,7 +34,7 @@ func TestValuesStayWithinTheirBound(t *testing.T) {
 		t.Errorf("only %d bytes of values", b.cache.bytes)
 	}
 	before := stateOf(t, b.Store, b.Snapshot())
-	w := b.loadAnew(t, 60)
+	w := b.reload(t, 60)
 	if bytes := b.cache.bytes; bytes != 0 || inMemory(w) != 0 || !b.cache.lossy.Load() { // a start reads no value
 		t.Errorf("%d bytes of values were loaded, the cache knows of %d", inMemory(w), bytes)
 	}
@@ -46,8 +45,8 @@ func TestValuesStayWithinTheirBound(t *testing.T) {
 
 var aKiB = strings.Repeat("v", 1024)
 
-// loadAnew purges up to a revision and loads the state as a start does.
-func (b *begun) loadAnew(t *testing.T, rev record.Revision) *Working {
+// reload purges up to a revision and rebuilds the state, as startup does.
+func (b *begun) reload(t *testing.T, rev record.Revision) *Working {
 	t.Helper()
 	if err := b.Compact(t.Context(), rev); err != nil {
 		t.Fatal(err)
@@ -72,7 +71,7 @@ func inMemory(w *Working) (bytes int64) {
 	return bytes
 }
 
-// TestNothingReplacedIsKept: the cache holds the present values and no others, where nothing drives them out.
+// An unbounded cache holds exactly the current values.
 func TestNothingReplacedIsKept(t *testing.T) {
 	b := begin(t)
 	check := func(when string, w *Working) {
@@ -86,12 +85,12 @@ func TestNothingReplacedIsKept(t *testing.T) {
 	}
 	b.del(t, "3")
 	check("written", b.w)
-	check("loaded", b.loadAnew(t, 10))
+	check("loaded", b.reload(t, 10))
 	b.term(t, 2)
 	check("loaded for the next term", b.w)
 }
 
-// TestUnpublishedValuesStay: what isn't known to be stored can't be read back.
+// Unpublished values are never evicted, because they may not be in SQLite yet.
 func TestUnpublishedValuesStay(t *testing.T) {
 	b := beginBounded(t, noValues)
 	var recs []record.Record
@@ -111,7 +110,7 @@ func TestUnpublishedValuesStay(t *testing.T) {
 	}
 }
 
-// TestReplacedValueOfALostTerm: what an uncommitted write took the place of is the present value still.
+// A value that an uncommitted write replaced is still the current value.
 func TestReplacedValueOfALostTerm(t *testing.T) {
 	const room = 2 * cachedOverhead
 	b := beginBounded(t, room)
@@ -121,7 +120,7 @@ func TestReplacedValueOfALostTerm(t *testing.T) {
 	}
 	b.term(t, 2)
 	for i := range 4 {
-		b.put(t, fmt.Sprint(i), "") // lets a's value go
+		b.put(t, fmt.Sprint(i), "") // evicts the value of a
 	}
 	if b.cache.bytes > room {
 		t.Errorf("%d bytes of values", b.cache.bytes)
@@ -131,7 +130,7 @@ func TestReplacedValueOfALostTerm(t *testing.T) {
 	}
 }
 
-// TestOneValueIsKept, what a list reads isn't.
+// A value that is read by key is cached, but the values that a list reads are not.
 func TestOneValueIsKept(t *testing.T) {
 	for name, read := range map[string]func(b *begun, key string) error{
 		"by a client": func(b *begun, key string) error {
@@ -162,8 +161,7 @@ func TestOneValueIsKept(t *testing.T) {
 	}
 }
 
-// TestOnlyWhatIsAnsweredIsRead: keys, counts and what a limit leaves out need no values; an order by
-// value needs them all, once.
+// No values are read for keys-only requests, counts, or keys beyond the limit. Sorting by value reads each value once.
 func TestOnlyWhatIsAnsweredIsRead(t *testing.T) {
 	b := beginBounded(t, noValues)
 	for i := range 200 {
@@ -195,7 +193,7 @@ func TestOnlyWhatIsAnsweredIsRead(t *testing.T) {
 	}
 }
 
-// TestLongListsShareReaders: each value comes once and to its key, however many readers a list has.
+// Each value is read once and assigned to the right key, however many readers a list uses.
 func TestLongListsShareReaders(t *testing.T) {
 	const keys = 5*worthAReader + 1
 	b := beginBounded(t, noValues)
@@ -224,7 +222,7 @@ func TestLongListsShareReaders(t *testing.T) {
 	}
 }
 
-// TestValueReaders: so many at a time; one that failed is made anew; none after the end.
+// The pool limits concurrent readers, replaces a reader that failed, and refuses reads after close.
 func TestValueReaders(t *testing.T) {
 	b := begin(t)
 	big := bytes.Repeat([]byte("v"), 10_000)
@@ -282,8 +280,8 @@ func TestValueReaders(t *testing.T) {
 	}
 }
 
-// TestWarm: the values of keys that are about to be written are read once and at once, whatever is asked
-// for; nothing is looked for while all is in memory.
+// Warm reads the values in one batch and each only once, even for duplicate or missing keys. It does nothing while all
+// values are in memory.
 func TestWarm(t *testing.T) {
 	const keys = valuesPerBatch + 10
 	b := beginBounded(t, keys*(cachedOverhead+10))
@@ -301,7 +299,7 @@ func TestWarm(t *testing.T) {
 	}
 	b.Warm(t.Context(), func(func([]byte) bool) { t.Error("keys are asked for") })
 	for i := range keys {
-		b.put(t, fmt.Sprint("other", i), "value") // lets others go
+		b.put(t, fmt.Sprint("other", i), "value") // evicts other values
 	}
 	for i := range keys {
 		b.del(t, fmt.Sprint("other", i)) // makes room
@@ -323,7 +321,8 @@ func TestWarm(t *testing.T) {
 	}
 }
 
-// TestPinnedPagesHoldNoValues that were replaced: many may be, until history is compacted. They are read all the same.
+// A pinned snapshot doesn't retain replaced values, which could pile up until the next compaction. They are still
+// readable.
 func TestPinnedPagesHoldNoValues(t *testing.T) {
 	b := beginBounded(t, 100<<10)
 	for i := range 10 {
@@ -346,7 +345,7 @@ func TestPinnedPagesHoldNoValues(t *testing.T) {
 	}
 }
 
-// sieve is SIEVE as its paper has it, on a slice: oldest first, and the hand an index.
+// sieve is a reference implementation of SIEVE on a slice, oldest first, with an index as the hand.
 type sieve struct {
 	queue []*item
 	used  map[*item]bool
@@ -379,8 +378,8 @@ func (s *sieve) remove(it *item) {
 	delete(s.used, it)
 }
 
-// TestValueCacheIsSieve: whatever is written, read, replaced and brought back in whatever order, the cache
-// holds what SIEVE holds, in its order, and knows its size.
+// After any sequence of writes, reads, replacements and reloads, the cache has the same contents and order as the
+// reference SIEVE, and the right size.
 func TestValueCacheIsSieve(t *testing.T) {
 	const keys, room = 8, 4
 	for seed := range uint64(200) {
@@ -394,7 +393,7 @@ func TestValueCacheIsSieve(t *testing.T) {
 			switch rng.IntN(5) {
 			case 0, 1: // written
 				now, _ := newItem(firstOf(1), &mvccpb.KeyValue{Key: fmt.Append(nil, k), Value: []byte("v")})
-				cache.turn([]turn{{new: now, old: it}})
+				cache.apply([]replacement{{new: now, old: it}})
 				want.remove(it)
 				want.add(now)
 				live[k] = now
@@ -413,7 +412,7 @@ func TestValueCacheIsSieve(t *testing.T) {
 					want.used[it] = true
 				}
 			case 4: // deleted
-				cache.turn([]turn{{old: it}})
+				cache.apply([]replacement{{old: it}})
 				want.remove(it)
 				live[k] = nil
 			}
@@ -449,24 +448,23 @@ func (v *valueCache) check(t *testing.T, want *sieve, live []*item) {
 	}
 }
 
-// TestValueBroughtTooLate: a value that a reader has just brought isn't taken in once its key
-// has been written again, nor twice.
+// A value that a reader has just loaded is not cached if its key was overwritten meanwhile, and is never cached twice.
 func TestValueBroughtTooLate(t *testing.T) {
 	cache := &valueCache{metrics: NewMetrics(nil)}
 	it, _ := newItem(firstOf(1), &mvccpb.KeyValue{Key: []byte("k")})
-	cache.turn([]turn{{old: it}})
+	cache.apply([]replacement{{old: it}})
 	cache.add(it.value.Load())
 	if cache.bytes != 0 || cache.oldest != nil {
 		t.Error("the cache holds what nobody will ask for")
 	}
 	again, _ := newItem(firstOf(2), &mvccpb.KeyValue{Key: []byte("k")})
-	cache.turn([]turn{{new: again}, {new: again}})
+	cache.apply([]replacement{{new: again}, {new: again}})
 	if cache.bytes != cachedOverhead {
 		t.Errorf("%d bytes for one value", cache.bytes)
 	}
 }
 
-// TestUnreadValuesLeaveTheCache, however much room it has. Values that were read or updated stay.
+// Unread values of new keys are evicted even if the cache has room. Values that were read or updated stay.
 func TestUnreadValuesLeaveTheCache(t *testing.T) {
 	b := beginBounded(t, 1<<30)
 	get := func(key string) (reads float64) {
@@ -489,7 +487,7 @@ func TestUnreadValuesLeaveTheCache(t *testing.T) {
 	}
 }
 
-// TestListsAllocateLittleMoreThanTheirValues when they read them from the disk.
+// A list that reads values from disk allocates little more than their size.
 func TestListsAllocateLittleMoreThanTheirValues(t *testing.T) {
 	const keys, size = 1000, 2048
 	p := newPods(t, withoutPurger(openDir(t, t.TempDir())), keys, size)

@@ -13,7 +13,7 @@ import (
 	"github.com/mattn/go-sqlite3"
 )
 
-// setJournal sets the file's journal mode. SQLite may refuse by answering with the one that stays.
+// setJournal sets the file's journal mode. SQLite signals a refusal by returning the old mode.
 func setJournal(c *sql.Conn, mode string) error {
 	var got string
 	if err := c.QueryRowContext(context.Background(), "PRAGMA journal_mode = "+mode).Scan(&got); err != nil {
@@ -25,9 +25,9 @@ func setJournal(c *sql.Conn, mode string) error {
 	return nil
 }
 
-// leaveWAL gives the file a rollback journal until resumeWAL. New pages are then written once, not twice, but readers
-// and writers exclude each other. SQLite refuses while another connection has the file open, as the purger's may: then
-// the WAL stays.
+// leaveWAL switches the file to a rollback journal until resumeWAL. New pages are then written once instead of twice,
+// but readers and writers block each other. SQLite refuses the switch while another connection, such as the purger's,
+// has the file open. The store then keeps using the WAL.
 func (s *Store) leaveWAL() error {
 	if err := s.lockWriter(); err != nil {
 		return err
@@ -44,7 +44,7 @@ func (s *Store) leaveWAL() error {
 	switch err := setJournal(s.writer.conn, "delete"); {
 	case commitRefused(err):
 		return nil
-	case err != nil: // which journal the file has is not known
+	case err != nil: // the journal mode is now unknown
 		return s.poison(err)
 	}
 	s.withoutWAL.Store(true)
@@ -64,14 +64,14 @@ func (s *Store) resumeWAL() error {
 		return s.poison(err)
 	}
 	s.withoutWAL.Store(false)
-	if _, err := s.writer.stored(); err != nil { // the first read makes the WAL's file
+	if _, err := s.writer.stored(); err != nil { // the first read creates the WAL file
 		return sqlError("read the stored state", err)
 	}
 	return makeWALRoom(s.file.Name() + "-wal")
 }
 
-// heldReaders are all connections that read the history: who wants one waits for them, and gets one when they are
-// released. SQLite's own waiting is by trying again, which a writer that hardly pauses would defeat.
+// heldReaders holds all history connections, so that readers queue in the connection pool until they are released.
+// SQLite's busy handler only polls, so a writer that rarely pauses would starve them.
 type heldReaders []*sql.Conn
 
 func (s *Store) holdReaders() (held heldReaders, err error) {
@@ -92,7 +92,7 @@ func (h heldReaders) release() {
 	}
 }
 
-// disconnect has them let go of the file while they are still held. They must be discarded afterwards.
+// disconnect closes the SQLite connections without returning them to the pool. The caller must then call discard.
 func (h heldReaders) disconnect() error {
 	for _, c := range h {
 		if err := c.Raw(func(c any) error { return c.(*sqlite3.SQLiteConn).Close() }); err != nil {
@@ -102,16 +102,15 @@ func (h heldReaders) disconnect() error {
 	return nil
 }
 
-// discard is release, but new connections take their place.
+// discard is like release, but makes the pool replace the connections.
 func (h heldReaders) discard() {
 	for _, c := range h {
-		c.Raw(func(any) error { return driver.ErrBadConn }) // which it returns
+		c.Raw(func(any) error { return driver.ErrBadConn }) // Raw only returns this error
 	}
 }
 
-// checkpoint moves the WAL into the file on a connection of its own, without the
-// writer's mutex: writes go on. Readers, and writes meanwhile, may keep some of it from
-// moving; that comes with the next.
+// checkpoint copies the WAL into the database. It uses a separate connection and doesn't take the writer's mutex, so
+// writes continue. Concurrent reads and writes may leave some frames for the next checkpoint.
 func (s *Store) checkpoint(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -133,16 +132,15 @@ func (s *Store) checkpoint(ctx context.Context) error {
 	return s.poison(sqlError("checkpoint", err)) // a later sync that succeeds proves nothing about this one
 }
 
-// walRoom is how long SQLite's log is made in advance: 1,000 pages, after which it is moved
-// into the file and used again from its beginning, and a large batch beyond them.
+// walRoom is the preallocated size of the WAL: the 1,000 pages after which SQLite checkpoints and reuses it, plus room
+// for a large batch.
 const walRoom = 32 + 1280*(24+4096)
 
-// makeWALRoom lengthens the log at path with zeros. SQLite never shortens it, so from then on commits
-// overwrite. The sync of a file that grows must write its new size and where its blocks are
-// too: it takes up to twice as long. Zeros are the end of the log, or an empty one
-// (https://www.sqlite.org/fileformat2.html#walformat): their salts don't match.
+// makeWALRoom pads the WAL at path with zeros. SQLite never truncates it, so later commits overwrite existing blocks.
+// Syncing a growing file takes up to twice as long, because its size and block map must be written too. SQLite treats
+// zeros as the end of the WAL, because their salts don't match (https://www.sqlite.org/fileformat2.html#walformat).
 //
-// Nobody may write to the log meanwhile. A disk without so much room is left as it was.
+// It must not run concurrently with writes. If the disk lacks the space, the WAL is left unchanged.
 func makeWALRoom(path string) (err error) {
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if errors.Is(err, os.ErrNotExist) {
@@ -153,7 +151,7 @@ func makeWALRoom(path string) (err error) {
 		if st, err = f.Stat(); err == nil {
 			err = lengthen(f, st.Size(), walRoom)
 		}
-		if closeErr := f.Close(); !isFull(closeErr) { // some file systems say it only now
+		if closeErr := f.Close(); !isFull(closeErr) { // some file systems report a full disk only on close
 			err = errors.Join(err, closeErr)
 		}
 	}
@@ -163,11 +161,12 @@ func makeWALRoom(path string) (err error) {
 	return nil
 }
 
-// zerosAtOnce: Linux may cache a file in pieces as large as the writes that made it (large folios), and ext4
-// goes through all blocks of a piece for each write into it. After one write of 5 MB a commit took a third more processor time.
+// zerosAtOnce is the size of each padding write. Linux may cache a file in folios as large as the writes that created
+// it, and ext4 visits all blocks of a folio on each write to it. After a single 5 MB write, commits used a third more
+// CPU time.
 const zerosAtOnce = 32 << 10
 
-// lengthen appends zeros to a file of from bytes until it has to; all of them or, if the disk is full, none.
+// lengthen grows f from size from to size to by appending zeros. If the disk is full, it restores the original size.
 func lengthen(f lengthened, from, to int64) error {
 	zeros := make([]byte, zerosAtOnce)
 	for at := from; at < to; {

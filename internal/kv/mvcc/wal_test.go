@@ -17,7 +17,8 @@ import (
 	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
-// hasWAL asks the file's header, whose version for writing is 2 with a WAL (https://www.sqlite.org/fileformat2.html).
+// hasWAL reads the write version in the file's header, which is 2 in WAL mode
+// (https://www.sqlite.org/fileformat2.html).
 func hasWAL(t *testing.T, s *Store) bool {
 	t.Helper()
 	var version [1]byte
@@ -98,7 +99,7 @@ func TestLoadKeepsTheWALForOthers(t *testing.T) {
 	}
 }
 
-// TestLoadWithoutWALTakesTurnsWithReaders: it queues for their connections, as they do for one another's.
+// A load without a WAL queues for the read connections like any reader.
 func TestLoadWithoutWALTakesTurnsWithReaders(t *testing.T) {
 	s := openDir(t, t.TempDir())
 	l := beginLoad(t, s)
@@ -185,7 +186,7 @@ func TestJournalOfALoadIsRolledBack(t *testing.T) {
 	}
 }
 
-// TestCommitsDontLengthenTheLog: not even those after SQLite has moved it into the file.
+// Commits don't grow the WAL, even after a checkpoint.
 func TestCommitsDontLengthenTheLog(t *testing.T) {
 	dir := t.TempDir()
 	s := openDir(t, dir)
@@ -206,7 +207,7 @@ func TestCommitsDontLengthenTheLog(t *testing.T) {
 	}
 }
 
-// TestLogOfACrashIsLengthened: what a crash left in the log is kept.
+// Padding the WAL after a crash preserves its commits.
 func TestLogOfACrashIsLengthened(t *testing.T) {
 	dir, copied := t.TempDir(), t.TempDir()
 	s := openDir(t, dir)
@@ -221,7 +222,7 @@ func TestLogOfACrashIsLengthened(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if name != dbName { // as a version that makes no room leaves it
+		if name != dbName { // as left by a version that doesn't preallocate
 			b = bytes.TrimRight(b, "\x00")
 			b = append(b, make([]byte, (4096+24-(len(b)-32)%(4096+24))%(4096+24))...)
 		}
@@ -255,11 +256,11 @@ func TestNoRoomInTheLog(t *testing.T) {
 	}
 }
 
-// fullFile takes room bytes more.
+// fullFile accepts room more bytes, and then fails.
 type fullFile struct {
 	size, room int64
 	err        error
-	largest    int // of the writes
+	largest    int // size of the largest write
 }
 
 func (f *fullFile) WriteAt(p []byte, off int64) (int, error) {
@@ -284,7 +285,7 @@ func TestLengthen(t *testing.T) {
 	for _, c := range []struct {
 		name       string
 		from, room int64
-		err        error // when the room is used up
+		err        error // returned when the room is used up
 		size       int64
 		want       error
 	}{
@@ -305,7 +306,8 @@ func TestLengthen(t *testing.T) {
 	}
 }
 
-// TestStoreIsUsedDuringLoads: while the journal changes back and forth, and the purger empties what was aborted.
+// The store stays usable while loads switch the journal mode back and forth, and the purger drops the tables of aborted
+// loads.
 func TestStoreIsUsedDuringLoads(t *testing.T) {
 	for range testutil.Effort(4) {
 		s := openDir(t, t.TempDir())

@@ -12,16 +12,16 @@ import (
 	"os"
 )
 
-// SQLite takes the first invalid frame for the end of its WAL, and silently drops the commits behind it. That is right
-// for a commit that a crash has torn, and wrong for damage. See https://www.sqlite.org/fileformat2.html#walformat.
+// SQLite treats the first invalid frame as the end of its WAL, and silently drops all later commits. That is right for
+// a commit torn by a crash, but wrong for damage. See https://www.sqlite.org/fileformat2.html#walformat.
 
 const (
 	walHeaderSize   = 32
 	frameHeaderSize = 24
 )
 
-// checkWAL returns ErrCorrupt if SQLite would drop synced commits from the WAL of the database at path, which nobody
-// may have open. It changes nothing. found reports whether there is a WAL, which a clean stop doesn't leave.
+// checkWAL returns ErrCorrupt if SQLite would drop synced commits from the WAL of the database at path. The database
+// must be closed, and is not modified. found reports whether a WAL exists; a clean shutdown leaves none.
 func checkWAL(ctx context.Context, path string) (found bool, err error) {
 	f, err := os.Open(path + "-wal")
 	if errors.Is(err, os.ErrNotExist) {
@@ -46,7 +46,7 @@ func checkWAL(ctx context.Context, path string) (found bool, err error) {
 	if err != nil || loading {
 		return true, err
 	}
-	return true, fmt.Errorf("%w: %s is damaged, and the commits behind the damage can't be read", ErrCorrupt, f.Name())
+	return true, fmt.Errorf("%w: %s is damaged, and the commits after the damage can't be read", ErrCorrupt, f.Name())
 }
 
 // pageSizeOf reads the page size from a database's header. If that fails, SQLite will report it.

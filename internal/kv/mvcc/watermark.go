@@ -13,11 +13,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// A watermark says how far the database has come. The store writes it into the lock file after each commit, without a
-// sync. So it may be behind the database or missing, but if it is ahead, the database has lost a commit. Nothing else
-// tells damage in the WAL's last commit from a torn write.
+// A watermark records the database's last commit. The store writes it to the lock file after each commit, without a
+// sync. So it may be stale or missing, but if it is ahead of the database, a commit was lost. This is the only way to
+// distinguish damage in the WAL's last commit from a torn write.
 type watermark struct {
-	incarnation, start int64 // the sum of the incarnation, and its start count
+	incarnation, start int64 // checksum of the incarnation, and its start count
 	changes            int64 // as in durable
 	tail               record.Revision
 	committed          record.Revision // the stored records up to it were published
@@ -33,7 +33,7 @@ func (m watermark) encode() []byte {
 	return binary.LittleEndian.AppendUint64(b, uint64(sumOf(b)))
 }
 
-// readWatermark returns the zero value unless f has a whole watermark.
+// readWatermark returns the zero value unless f holds an intact watermark.
 func readWatermark(f *os.File) watermark {
 	var b [watermarkSize]byte
 	field := func(i int) int64 { return int64(binary.LittleEndian.Uint64(b[8*i:])) }
@@ -43,8 +43,8 @@ func readWatermark(f *os.File) watermark {
 	return watermark{field(0), field(1), field(2), record.Revision(field(3)), record.Revision(field(4))}
 }
 
-// provesLoss reports whether a database that has come as far as db has lost commits. A database of an earlier start
-// without a WAL is whole: somebody has put a copy back, and the node's registration deals with that.
+// provesLoss reports whether m shows that a database at db has lost commits. A database from an earlier start without a
+// WAL is not damaged: it was restored from a copy, which the node's registration handles.
 func (m watermark) provesLoss(db watermark, hadWAL bool) bool {
 	switch {
 	case m.incarnation != db.incarnation:
@@ -92,7 +92,7 @@ func (w *watermarkFile) update(change func(*watermark)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	change(&w.mark)
-	_, _ = w.file.WriteAt(w.mark.encode(), 0) // an older watermark is still true
+	_, _ = w.file.WriteAt(w.mark.encode(), 0) // on failure, the older watermark remains valid
 }
 
 // stored notes a commit, and returns how many committed revisions it has removed.

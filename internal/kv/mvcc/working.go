@@ -19,18 +19,17 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Stamp is what the Primary puts on each record it makes.
+// Stamp holds the fields that the Primary sets on each new record, and its checks for a write.
 type Stamp struct {
 	Epoch    record.Epoch
 	LeaderID string
 	Now      time.Time
 
-	// LeaseValid says whether a key may be given a lease, by returning nil. If it is
-	// nil itself, any lease is good.
+	// LeaseValid returns an error if keys may not be attached to the lease. If LeaseValid is nil, every lease is valid.
 	LeaseValid func(id int64) error
 
-	// Admit is asked whether there is room for a revision that stores values, with the size of its records, before
-	// anything has changed. nil admits all.
+	// Admit, if set, can refuse a revision that stores values. It is called with the size of the revision's records,
+	// before anything has changed.
 	Admit func(bytes int64) error
 }
 
@@ -41,20 +40,20 @@ func (s Stamp) checkLease(id int64) error {
 	return s.LeaseValid(id)
 }
 
-// Change is what one write did: the records to commit, all of one revision, and the events to
-// send once they are.
+// Change is the result of one write: the records of one revision, and the events to send once they are committed.
 type Change struct {
 	Records []record.Record
-	// Events have PrevKv where there was a value before, but see NeedsPrevious.
+	// Events have PrevKv if the key existed before, with the exception described at NeedsPrevious.
 	Events []*mvccpb.Event
-	// Large: many keys were deleted, and Events lacks those of them that had no lease. Watches read them from the history.
+	// Large is set for a large deletion. Events then omits the deleted keys that had no lease, and watches read the
+	// revision from the history.
 	Large bool
 
 	previous int64 // bytes of the values that deletes have read for their events
 	one      struct {
 		record [1]record.Record
 		event  [1]*mvccpb.Event
-	} // most writes are one record: they take one allocation
+	} // inline storage, so that a single-record write needs one allocation
 }
 
 func newChange() *Change {
@@ -63,7 +62,7 @@ func newChange() *Change {
 	return ch
 }
 
-// orNil returns nil for a change of nothing.
+// orNil returns nil if ch is empty.
 func (ch *Change) orNil() *Change {
 	if len(ch.Records) == 0 {
 		return nil
@@ -77,39 +76,37 @@ const (
 	maxPreviousBytes = 16 << 20
 )
 
-// NeedsPrevious reports whether the previous value is read from the disk for the event of r. Of the many
-// that one request deletes, the later ones have it only if it is in memory: a watch that wants
-// it reads it from the history.
+// NeedsPrevious reports whether r's event gets its previous value even if that requires a disk read. Beyond a
+// revision's first maxPrevious records, deletes have it only if it is cached, and a watch that needs it reads it from
+// the history.
 func NeedsPrevious(r *record.Record) bool { return !r.Deleted || r.Sub < maxPrevious }
 
-// Working is the tentative state: the published one and what has been assigned a
-// revision since. One goroutine owns it. Requests' keys and values are kept, not
-// copied: they must not be changed afterwards.
+// Working is the tentative state: the published state plus all writes that have been assigned a revision since. It is
+// owned by one goroutine. It retains the keys and values of requests, which must not be modified afterwards.
 type Working struct {
 	store   *Store
 	tree    *tree
 	rev     record.Revision
-	auth    *auth.State // nil: there are no users
-	ownAuth bool        // no snapshot has it
+	auth    *auth.State // nil if there are no users
+	ownAuth bool        // auth is not shared with a snapshot
 	undo    undoLog
 	written *unpublishedWrites
 
-	hint  btree.PathHint // where the last key was: a write looks for its key several times
-	pivot item           // what is looked for
-	room  []deleteEvent  // for the events of the next deletes
+	hint  btree.PathHint // path to the last key, because a write looks up its key several times
+	pivot item           // reusable search key
+	room  []deleteEvent  // preallocated events for the next deletes
 
 	applied int64 // bytes of the previous values of the revision that Apply is replaying
 }
 
-// NewWorking makes the state at the end of the stored history: the published
-// snapshot and all records stored beyond it. At start that is the whole history.
+// NewWorking returns the state at the end of the stored history, by applying all unpublished records to the published
+// snapshot. At startup that is the whole history.
 func (s *Store) NewWorking(ctx context.Context) (*Working, error) {
 	return s.newWorking(ctx, s.Tail().Revision)
 }
 
-// NewWorkingAt makes the state at rev, which is stored and known to be committed: the
-// published snapshot and the records from there to rev. It is where a replica goes
-// on applying what is committed.
+// NewWorkingAt is like NewWorking, but stops at rev, which must be stored and known to be committed. A replica applies
+// further committed records to the result.
 func (s *Store) NewWorkingAt(ctx context.Context, rev record.Revision) (*Working, error) {
 	if tail := s.Tail().Revision; rev > tail {
 		return nil, fmt.Errorf("%w: revision %d, stored up to %d", ErrNotStored, rev, tail)
@@ -127,7 +124,7 @@ func (s *Store) newWorking(ctx context.Context, to record.Revision) (*Working, e
 
 // workingFrom makes the state at revision to from an earlier one.
 func (s *Store) workingFrom(ctx context.Context, base *Snapshot, to record.Revision) (*Working, error) {
-	s.publishMu.Lock() // Copy marks both trees
+	s.publishMu.Lock() // Copy modifies the source tree too
 	w := &Working{store: s, tree: base.tree.Copy(), rev: base.rev, auth: base.auth, undo: undoLog{floor: base.rev}, written: new(unpublishedWrites)}
 	s.publishMu.Unlock()
 	start := time.Now()
@@ -138,8 +135,8 @@ func (s *Store) workingFrom(ctx context.Context, base *Snapshot, to record.Revis
 	return w, nil
 }
 
-// base is the newest known state on the way to the one at revision to: the published one, or what a load or a
-// preload left if nothing was removed from that since.
+// base returns the newest known state from which to build revision to. That is the state left by a load or a preload,
+// if none of its records has been removed, and otherwise the published state.
 func (s *Store) base(ctx context.Context, to record.Revision) (*Snapshot, error) {
 	if err := s.awaitPreload(ctx); err != nil {
 		return nil, err
@@ -152,17 +149,17 @@ func (s *Store) base(ctx context.Context, to record.Revision) (*Snapshot, error)
 	return s.Snapshot(), nil
 }
 
-// Revision is the last assigned revision.
+// Revision returns the last assigned revision.
 func (w *Working) Revision() record.Revision { return w.rev }
 
-// Snapshot returns the present tentative state; it costs the same at any size.
+// Snapshot returns the current tentative state, in constant time.
 func (w *Working) Snapshot() *Snapshot {
 	w.ownAuth = false
 	return &Snapshot{tree: w.tree.Copy(), rev: w.rev, auth: w.auth, written: w.written}
 }
 
-// Put writes a key. Errors, after which nothing has changed: ErrKeyNotFound,
-// ErrUnsupported, *limit.Error, those of the stamp's LeaseValid and Admit.
+// Put writes a key. It can fail with ErrKeyNotFound, ErrUnsupported, a *limit.Error, or an error from stamp.LeaseValid
+// or stamp.Admit. Nothing has changed after an error.
 func (w *Working) Put(req *etcdserverpb.PutRequest, stamp Stamp) (*etcdserverpb.PutResponse, *Change, error) {
 	if err := checkPut(req); err != nil {
 		return nil, nil, err
@@ -179,8 +176,8 @@ func (w *Working) Put(req *etcdserverpb.PutRequest, stamp Stamp) (*etcdserverpb.
 	return resp, ch.orNil(), err
 }
 
-// preparePut refuses what put can't do, and counts what it will write and read. The order is etcd's: it decides which
-// of two errors a client gets.
+// preparePut validates a put, and counts the bytes that it will write and read. The checks are in etcd's order, which
+// determines the error if several apply.
 func (w *Working) preparePut(p *etcdserverpb.PutRequest, stamp Stamp, size *revisionSize, b *budget) error {
 	if err := stamp.checkLease(p.Lease); err != nil {
 		return err
@@ -199,7 +196,7 @@ func (w *Working) preparePut(p *etcdserverpb.PutRequest, stamp Stamp, size *revi
 	return b.answerItem(prev)
 }
 
-// put is Put of a request that was checked and prepared, as a part of ch. After an error it has changed nothing.
+// put executes a checked and prepared put as part of ch. Nothing has changed after an error.
 func (w *Working) put(req *etcdserverpb.PutRequest, stamp Stamp, ch *Change) (*etcdserverpb.PutResponse, error) {
 	prev := w.find(req.Key)
 	value, lease := req.Value, req.Lease
@@ -221,8 +218,8 @@ func (w *Working) put(req *etcdserverpb.PutRequest, stamp Stamp, ch *Change) (*e
 	return resp, nil
 }
 
-// DeleteRange deletes a key or a range of keys. The change is nil when there was none. Errors, after which
-// nothing has changed: ErrUnsupported, *limit.Error, ErrDisk.
+// DeleteRange deletes a key or a range of keys. The change is nil if no key matched. It can fail with ErrUnsupported,
+// ErrDisk or a *limit.Error. Nothing has changed after an error.
 func (w *Working) DeleteRange(req *etcdserverpb.DeleteRangeRequest, stamp Stamp) (*etcdserverpb.DeleteRangeResponse, *Change, error) {
 	if err := checkDelete(req); err != nil {
 		return nil, nil, err
@@ -243,7 +240,7 @@ func (w *Working) DeleteRange(req *etcdserverpb.DeleteRangeRequest, stamp Stamp)
 	return resp, ch.orNil(), err
 }
 
-// prepareDeletes counts what the deletes of one request will write and answer. They may overlap.
+// prepareDeletes counts the bytes that the deletes of one request will write and return. The ranges may overlap.
 func (w *Working) prepareDeletes(reqs []*etcdserverpb.DeleteRangeRequest, size *revisionSize, b *budget) (err error) {
 	var all, answered []keyRange
 	for _, req := range reqs {
@@ -262,7 +259,7 @@ func (w *Working) prepareDeletes(reqs []*etcdserverpb.DeleteRangeRequest, size *
 	return err
 }
 
-// deleteRange is DeleteRange of a request that was checked, as a part of ch.
+// deleteRange executes a checked delete as part of ch.
 func (w *Working) deleteRange(req *etcdserverpb.DeleteRangeRequest, stamp Stamp, ch *Change) (*etcdserverpb.DeleteRangeResponse, error) {
 	gone := w.items(req.Key, req.RangeEnd)
 	was, err := w.deleteItems(gone, req.PrevKv, stamp, ch)
@@ -276,7 +273,8 @@ func (w *Working) deleteRange(req *etcdserverpb.DeleteRangeRequest, stamp Stamp,
 	return resp, nil
 }
 
-// deleteItems deletes keys as a part of ch, and returns what was before; without all, perhaps not of each.
+// deleteItems deletes keys as part of ch, and returns their previous values. Unless all is set, it may return only some
+// of them.
 func (w *Working) deleteItems(gone []*item, all bool, stamp Stamp, ch *Change) ([]*mvccpb.KeyValue, error) {
 	if !all && len(gone) >= rangedel.Large {
 		w.deleteMany(gone, stamp, ch)
@@ -305,7 +303,7 @@ func (w *Working) deleteItems(gone []*item, all bool, stamp Stamp, ch *Change) (
 	return f.kvs, nil
 }
 
-// withPrevious returns the first of the keys that are deleted next: those whose values are read for their events.
+// withPrevious returns the prefix of gone whose previous values are read for their events.
 func (ch *Change) withPrevious(gone []*item) []*item {
 	n := 0
 	for n < len(gone) && len(ch.Records)+n < maxPrevious && ch.previous < maxPreviousBytes {
@@ -315,7 +313,7 @@ func (ch *Change) withPrevious(gone []*item) []*item {
 	return gone[:n]
 }
 
-// deleteMany is deleteItems for a large deletion, without the values before.
+// deleteMany is deleteItems for a large deletion. It reads no previous values.
 func (w *Working) deleteMany(gone []*item, stamp Stamp, ch *Change) {
 	var first record.Record
 	ch.place(&first, w.rev, stamp)
@@ -331,7 +329,7 @@ func (w *Working) deleteMany(gone []*item, stamp Stamp, ch *Change) {
 	w.remove(first.Revision, gone)
 }
 
-// remove deletes keys, as a large deletion at rev did.
+// remove applies a large deletion at rev to the tree.
 func (w *Working) remove(rev record.Revision, gone []*item) {
 	w.advance(rev)
 	if len(gone) == 0 {
@@ -345,10 +343,10 @@ func (w *Working) remove(rev record.Revision, gone []*item) {
 		}
 	}
 	w.undo.entries = append(w.undo.entries, undoEntry{rev: rev, gone: gone})
-	w.written.add(turn{rev: rev, gone: gone})
+	w.written.add(replacement{rev: rev, gone: gone})
 }
 
-// ApplyAll is Apply for all records of one revision, of which nobody wants events.
+// ApplyAll is like Apply for all records of one revision, but returns no events.
 func (w *Working) ApplyAll(recs []record.Record) error {
 	for i := range recs {
 		if !rangedel.Packed(&recs[i]) {
@@ -370,7 +368,8 @@ func (w *Working) ApplyAll(recs []record.Record) error {
 	return nil
 }
 
-// itemsOf are the keys that a large deletion deletes: as a rule all that there are between two of them.
+// itemsOf returns the items that a large deletion deletes. They are usually a contiguous range, which avoids a lookup
+// per key.
 func (w *Working) itemsOf(d *rangedel.Deletion) ([]*item, error) {
 	var between []*item
 	if end := append(bytes.Clone(d.High), 0); count(w.tree, newKeyRange(d.Low, end)) == int64(d.Len) {
@@ -388,7 +387,7 @@ func (w *Working) itemsOf(d *rangedel.Deletion) ([]*item, error) {
 	return items, err
 }
 
-// items are the keys that a request's key and range_end select, in order.
+// items returns the items that a request's key and range_end select, in order.
 func (w *Working) items(key, end []byte) []*item {
 	if single(end) {
 		if it := w.find(key); it != nil {
@@ -412,7 +411,7 @@ func (w *Working) header() *etcdserverpb.ResponseHeader {
 	return &etcdserverpb.ResponseHeader{Revision: int64(w.rev)}
 }
 
-// place gives r its place in the history: behind those that ch has, or else behind rev.
+// place stamps r and assigns its position: the next sub of ch's revision or, if ch is empty, the revision after rev.
 func (ch *Change) place(r *record.Record, rev record.Revision, stamp Stamp) {
 	r.Revision, r.Sub, r.Epoch, r.LeaderID, r.CreatedAt = rev+1, 0, stamp.Epoch, stamp.LeaderID, stamp.Now
 	if n := len(ch.Records); n > 0 {
@@ -446,9 +445,9 @@ func tombstone(prev *item) record.Record {
 	}
 }
 
-// Apply replays a record that follows the present state, of which nothing is kept: it may be a part of
-// a larger message. Netsy's own records have no event. On an
-// error (ErrDisk: the previous value could not be read) nothing has changed. See NeedsPrevious.
+// Apply replays the record that follows the current state, and returns its event (see NeedsPrevious). Internal records
+// have no event. Apply retains none of r's memory, which may be part of a larger message. If the previous value can't
+// be read, it returns ErrDisk and changes nothing.
 func (w *Working) Apply(r *record.Record) (*mvccpb.Event, error) {
 	if r.Sub == 0 {
 		w.applied = 0
@@ -480,22 +479,22 @@ func (w *Working) apply(r *record.Record, needsPrevious bool) (*mvccpb.Event, er
 	}
 	own := *r
 	own.Value = bytes.Clone(r.Value)
-	if r.Deleted { // else the item has a copy
+	if r.Deleted { // for a put, the new item copies the key
 		own.Key = bytes.Clone(r.Key)
 	}
 	return w.write(&own, pos, prev, was), nil
 }
 
-// write makes r the present state of its key, in place of prev, with the value was.
+// write applies r to the tree and returns its event. prev and was are the key's previous item and value.
 func (w *Working) write(r *record.Record, pos rowPos, prev *item, was *mvccpb.KeyValue) *mvccpb.Event {
 	w.advance(r.Revision)
-	t, ev, key := turn{rev: r.Revision, old: prev}, (*mvccpb.Event)(nil), r.Key
+	t, ev, key := replacement{rev: r.Revision, old: prev}, (*mvccpb.Event)(nil), r.Key
 	if r.Deleted {
 		ev = w.deleted(r, was)
 		w.tree.DeleteHint(w.at(r.Key), &w.hint)
 	} else {
 		ev = &mvccpb.Event{Type: mvccpb.PUT, PrevKv: was}
-		t.new, ev.Kv = newItem(pos, keyValue(r)) // the event shares what the tree has
+		t.new, ev.Kv = newItem(pos, keyValue(r)) // the event shares the tree's KeyValue
 		w.tree.SetHint(t.new, &w.hint)
 		key = t.new.key()
 	}
@@ -504,17 +503,17 @@ func (w *Working) write(r *record.Record, pos rowPos, prev *item, was *mvccpb.Ke
 	return ev
 }
 
-// deleteEvent is the event of a delete.
+// deleteEvent holds a delete event and its KeyValue in one allocation.
 type deleteEvent struct {
 	event mvccpb.Event
 	kv    mvccpb.KeyValue
 }
 
-// deletionsAtOnce is for how many deletes of a revision room is made at once. Whoever still has one of
-// their events keeps the others in memory.
+// deletionsAtOnce is the number of delete events that are allocated together. It is small because any one of them keeps
+// the others in memory.
 const deletionsAtOnce = 16
 
-// deleted is event for a tombstone.
+// deleted returns the event for a tombstone.
 func (w *Working) deleted(r *record.Record, was *mvccpb.KeyValue) *mvccpb.Event {
 	if len(w.room) == 0 {
 		n := 1
@@ -537,7 +536,7 @@ func (w *Working) advance(to record.Revision) {
 	}
 }
 
-// Grown calls fn for each key that the last revision wrote, with how many bytes more it takes now, its value included.
+// Grown calls fn for each key that the last revision wrote, with the change in the combined size of its key and value.
 func (w *Working) Grown(fn func(key []byte, bytes int64)) {
 	for _, t := range w.written.at(w.rev) {
 		switch {
@@ -552,8 +551,8 @@ func (w *Working) Grown(fn func(key []byte, bytes int64)) {
 	}
 }
 
-// takeBack undoes what ch did, the last write, of which nobody has been told.
-func (w *Working) takeBack(ch *Change) {
+// rollBack undoes ch, which must be the last write and not yet visible to anyone.
+func (w *Working) rollBack(ch *Change) {
 	if len(ch.Records) == 0 {
 		return
 	}
@@ -564,7 +563,7 @@ func (w *Working) takeBack(ch *Change) {
 	w.rev--
 }
 
-// find returns the key or nil.
+// find returns the item for key, or nil.
 func (w *Working) find(key []byte) *item {
 	it, _ := w.tree.GetHint(w.at(key), &w.hint)
 	return it
@@ -575,13 +574,13 @@ func (w *Working) at(key []byte) *item {
 	return &w.pivot
 }
 
-// value returns the key with its value, or nil for no key. It may read the disk: ErrDisk.
+// value returns the item's key and value, or nil for a nil item. It may read from disk, and fail with ErrDisk.
 func (w *Working) value(it *item) (*mvccpb.KeyValue, error) {
 	kv, err := w.store.get(w.store.ctx, w.store.sequenced, it)
 	return kv, w.reportMissing(err)
 }
 
-// fill is for the present state, past's for older ones.
+// fill reads missing values of the current state. Older states use past.fill.
 func (w *Working) fill(ctx context.Context, f found, kvs []*mvccpb.KeyValue) error {
 	return w.reportMissing(past{w}.fill(ctx, f, kvs))
 }
@@ -592,23 +591,22 @@ func (p past) fill(ctx context.Context, f found, kvs []*mvccpb.KeyValue) error {
 	return p.store.fillFrom(ctx, p.store.sequenced, f, kvs)
 }
 
-// undoLog remembers what each unpublished revision replaced, so that a transaction
-// can read at a revision that isn't in SQLite yet. It is as long as the writes in
-// flight, which the sequencer bounds.
+// undoLog records the items that each unpublished revision replaced, so that a transaction can read at a revision that
+// isn't in SQLite yet. Its length is bounded by the sequencer's limit on writes in flight.
 type undoLog struct {
-	floor   record.Revision // the oldest state that can be made
+	floor   record.Revision // the oldest revision that can be reconstructed
 	entries []undoEntry     // by revision
 }
 
 type undoEntry struct {
 	rev  record.Revision
 	key  []byte
-	prev *item // nil: the key did not exist
+	prev *item // nil if the key did not exist
 
-	gone []*item // or else the keys of a large deletion
+	gone []*item // for a large deletion, set instead of key and prev
 }
 
-// undo turns t, in which the entry's change is the last one, into the state before it.
+// undo reverts the entry's change, which must be the last change in t.
 func (e undoEntry) undo(t *tree) {
 	for _, it := range e.gone {
 		t.Set(it)
@@ -635,7 +633,7 @@ func (u *undoLog) pop() undoEntry {
 	return last
 }
 
-// forget drops what is needed for states before rev only.
+// forget drops the entries that only states before rev need.
 func (u *undoLog) forget(rev record.Revision) {
 	if rev <= u.floor {
 		return
@@ -645,7 +643,7 @@ func (u *undoLog) forget(rev record.Revision) {
 	for n < len(u.entries) && u.entries[n].rev <= rev {
 		n++
 	}
-	clear(u.entries[:n]) // the array may live on for a while
+	clear(u.entries[:n]) // don't let the backing array retain the items
 	if n < len(u.entries) {
 		u.entries = u.entries[n:]
 	} else {
@@ -661,35 +659,35 @@ func (u *undoLog) at(t *tree, rev record.Revision) *tree {
 	return t
 }
 
-// unpublishedWrites is what a Working has written and the value cache hasn't been told: a value may
-// only be let go once it can be read from SQLite, and one that was replaced stays the present one if what
-// replaced it is never committed. One goroutine adds, another may take.
+// unpublishedWrites holds a Working's writes back from the value cache until they are published. A new value may be
+// evicted only once SQLite has it, and a replaced value remains current if the write is never committed. One goroutine
+// adds entries, and another may take them.
 type unpublishedWrites struct {
 	mu      sync.Mutex
-	entries []turn // by revision
+	entries []replacement // by revision
 }
 
-// turn is one write: new took the place of old. Either may be nil.
-type turn struct {
+// replacement is one write, in which new replaced old. Either may be nil.
+type replacement struct {
 	rev      record.Revision
 	new, old *item
-	gone     []*item // of a large deletion
+	gone     []*item // the items removed by a large deletion
 }
 
-// grow makes room for n more.
+// grow reserves space for n more entries.
 func (t *unpublishedWrites) grow(n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.entries = slices.Grow(t.entries, n)
 }
 
-func (t *unpublishedWrites) add(e turn) {
+func (t *unpublishedWrites) add(e replacement) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.entries = append(t.entries, e)
 }
 
-// before is how many entries were there before the last revision, rev. It needs mu.
+// before returns the number of entries before rev, which must be the last revision. The caller holds mu.
 func (t *unpublishedWrites) before(rev record.Revision) int {
 	n := len(t.entries)
 	for n > 0 && t.entries[n-1].rev == rev {
@@ -698,22 +696,22 @@ func (t *unpublishedWrites) before(rev record.Revision) int {
 	return n
 }
 
-// drop removes what was written at a revision, the last one.
+// drop removes the entries of rev, which must be the last revision.
 func (t *unpublishedWrites) drop(rev record.Revision) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.entries = t.entries[:t.before(rev)]
 }
 
-// at returns what was written at a revision, the last one.
-func (t *unpublishedWrites) at(rev record.Revision) []turn {
+// at returns the entries of rev, which must be the last revision.
+func (t *unpublishedWrites) at(rev record.Revision) []replacement {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.Clone(t.entries[t.before(rev):]) // take clears what it was given
+	return slices.Clone(t.entries[t.before(rev):]) // Publish clears the entries that it takes
 }
 
-// take removes what was written up to a revision.
-func (t *unpublishedWrites) take(to record.Revision) []turn {
+// take removes and returns the entries up to a revision.
+func (t *unpublishedWrites) take(to record.Revision) []replacement {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	n := 0

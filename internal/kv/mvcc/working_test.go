@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestNewWorkingAt: at every revision it is the state there, not more.
+// NewWorkingAt returns exactly the state at each revision.
 func TestNewWorkingAt(t *testing.T) {
 	s := copyOf(t, term(1, 1, 9))
 	for rev := range record.Revision(10) {
@@ -36,8 +36,7 @@ func TestNewWorkingAt(t *testing.T) {
 	}
 }
 
-// TestApplyKeepsNothing of a record: it may be a part of a message with many, which would stay
-// in memory with it.
+// Apply must not retain a record's memory, which would keep the whole replication message alive.
 func TestApplyKeepsNothing(t *testing.T) {
 	b := begin(t)
 	put := func(rev record.Revision, key, value string) *mvccpb.Event {
@@ -64,8 +63,7 @@ func TestApplyKeepsNothing(t *testing.T) {
 	}
 }
 
-// TestManyDeletesAllocateOnce: what a deletion of many keys needs is there before the first of them goes. Slices that
-// grow on the way would take as long as all the rest, and several times the memory.
+// Deleting many keys preallocates its slices. Growing them would double the time, and take several times the memory.
 func TestManyDeletesAllocateOnce(t *testing.T) {
 	const keys, lease = 20_000, 7
 	b := begin(t)
@@ -104,13 +102,13 @@ func TestManyDeletesAllocateOnce(t *testing.T) {
 		}
 		allocations, bytes := float64(after.Mallocs-before.Mallocs)/keys, (after.TotalAlloc-before.TotalAlloc)/keys
 		t.Logf("%s: a key takes %.2f allocations and %d bytes", what, allocations, bytes)
-		if allocations > 0.2 || bytes > 550 && !raceDetector(t) { // with that slices.Grow makes everything twice
+		if allocations > 0.2 || bytes > 550 && !raceDetector(t) { // slices.Grow allocates twice under the race detector
 			t.Errorf("%s: a key takes %.2f allocations and %d bytes", what, allocations, bytes)
 		}
 	}
 }
 
-// raceDetector reports whether it is built in.
+// raceDetector reports whether the test was built with -race.
 func raceDetector(t *testing.T) bool {
 	build, ok := debug.ReadBuildInfo()
 	if !ok {
