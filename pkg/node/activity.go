@@ -12,7 +12,7 @@ import (
 // maxElections is how many elections a node remembers.
 const maxElections = 6
 
-// activity is what a node records only for netsyctl status and the status page.
+// activity holds the data that a node records only for netsyctl status and the status page.
 type activity struct {
 	clients usage.Clients
 
@@ -31,12 +31,12 @@ func (a *activity) recordElection(cs, last *pb.ClusterState) {
 	a.elections = a.elections[max(0, len(a.elections)-maxElections):]
 }
 
-// addActivity completes the answer to GetNodeState.
+// addActivity adds the node's clients and recent elections to s.
 func (n *Node) addActivity(s *pb.NodeState) {
 	a := &n.activity
 	s.Clients = a.clients.Report()
 	for _, l := range n.listeners {
-		if l.TLS != nil { // all share the same files
+		if l.TLS != nil { // all listeners share the same certificate files
 			s.Clients.CertificateExpiresUnix, s.Clients.CaExpiresUnix = l.TLS.NotAfter()
 		}
 	}

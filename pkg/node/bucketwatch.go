@@ -14,19 +14,19 @@ import (
 )
 
 const (
-	// watchEvery is how often a node checks conditions that announce no change.
+	// watchEvery is the polling interval for conditions that have no change notification.
 	watchEvery = time.Second
 	// probeTimeout bounds each request of a probe of the bucket.
 	probeTimeout = 2 * time.Second
-	// uploadLateAfter is longer than an upload takes that isn't held up.
+	// uploadLateAfter is longer than any normal upload.
 	uploadLateAfter = 2 * time.Second
 	// giveWayAfter is how long a Primary without the bucket waits before it asks an elector of an earlier version for a
 	// successor. An elector that shares the fault has lost its lock by then.
 	giveWayAfter = 10 * time.Second
 )
 
-// bucketDoubts are the reasons to probe the bucket. Probes cost money, so an idle, healthy cluster makes none.
-type bucketDoubts struct {
+// probeReasons holds the reasons to probe the bucket. Probes cost money, so an idle, healthy cluster makes none.
+type probeReasons struct {
 	trouble   bool // a request has failed or is late, or the elector asks for probes
 	noElector bool
 	noPrimary bool
@@ -34,17 +34,17 @@ type bucketDoubts struct {
 }
 
 // probeDue reports whether to probe the bucket, given the time since the last probe.
-func (d bucketDoubts) probeDue(since time.Duration) bool {
+func (d probeReasons) probeDue(since time.Duration) bool {
 	switch {
-	case d.trouble && d.noElector: // probably an outage for all, and nobody compares the readings
+	case d.trouble && d.noElector: // probably a general outage, and no elector compares the readings
 		return since >= 2*time.Second
 	case d.trouble:
 		return true
 	case d.noElector, d.noPrimary:
 		return since >= 10*time.Second
 	}
-	// A replica writes nothing else to the bucket. If it couldn't, it might get the only copy of a write that outlives
-	// the Primary, and be unable to upload it.
+	// Probes are a replica's only writes to the bucket. Without them it might find out that it can't upload only after
+	// the Primary has died, leaving it with the only copy of a write.
 	return d.written && since >= 20*time.Second
 }
 
@@ -64,11 +64,11 @@ func (n *Node) watchBucket(ctx context.Context) {
 		}
 		term, _ := n.state.current()
 		late := n.o.Reach.Late() || term != nil && term.UploadWait() > uploadLateAfter
-		doubts := bucketDoubts{
+		reasons := probeReasons{
 			trouble:   bad || late || n.o.Reach.Away().Err != nil || n.askedToProbe(fitness.Bucket),
 			noElector: !n.recentContact(), noPrimary: !n.state.HasLeader(), written: !n.alone() && n.mvcc.Tail() != tail,
 		}
-		if !doubts.probeDue(time.Since(probed).Round(time.Second)) {
+		if !reasons.probeDue(time.Since(probed).Round(time.Second)) {
 			continue
 		}
 		probed, tail = time.Now(), n.mvcc.Tail()

@@ -11,7 +11,7 @@ import (
 // copyMessageBytes is the size at which a message of CopyRecords is sent.
 const copyMessageBytes = 1 << 20
 
-// CopyRecords sends everything that the disk holds, for a bucket that has lost it.
+// CopyRecords streams all stored records, so that a lost bucket can be rebuilt.
 func (p peerNode) CopyRecords(stream pb.Peer_CopyRecordsServer) error {
 	ctx := stream.Context()
 	c, err := p.n.mvcc.CopyStored(ctx)
@@ -19,7 +19,7 @@ func (p peerNode) CopyRecords(stream pb.Peer_CopyRecordsServer) error {
 		return err
 	}
 	defer c.Close()
-	var keys []byte // so that the bucket that is made of the records is encrypted, too
+	var keys []byte // lets the rebuilt bucket be encrypted too
 	if ring, err := keyring.Of(ctx, p.n.o.Store); err == nil {
 		keys = ring.Document().Bytes()
 	}

@@ -14,31 +14,30 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// degradation is what makes a node degraded: it must not be chosen, for it would fail. It
-// ends when the node finds by itself that what is needed works again.
+// degradation is a reason why the node must not be elected: it would fail as Primary. It lasts until recoverLoop finds
+// that the dependency works again.
 type degradation struct {
-	with   need
-	reason string // for people
+	with   dependency
+	reason string // human-readable
 }
 
-// need is what a Primary can't do without.
-type need string
+// dependency is a resource that a Primary needs.
+type dependency string
 
 const (
-	disk    need = "disk"
-	storage need = "storage"
+	disk    dependency = "disk"
+	storage dependency = "storage"
 )
 
-// storeFailed looks at an error for what it says of this node's own disk: a node
-// that can't store or read is degraded and stays out of elections until it can; one whose
-// store is beyond use must start anew. It returns the latter.
+// storeFailed handles an error that may come from the local store. A disk error degrades the node, which keeps it out
+// of elections until the disk works. An unusable store stops the node, and only then does storeFailed return an error.
 func (n *Node) storeFailed(err error) error {
 	switch {
 	case errors.Is(err, catchup.ErrUnplaced), errors.As(err, new(*primary.BeyondOriginError)):
 		n.fail(fmt.Errorf("node: the data directory %s holds another history than the bucket; if the bucket is the right one, move the directory away: %w", n.o.DataDir, err))
 		return n.fatal()
-	case beyondUse(err):
-		n.fail(fmt.Errorf("node: the local store can't go on: %w", err))
+	case storeUnusable(err):
+		n.fail(fmt.Errorf("node: the local store is unusable: %w", err))
 		return n.fatal()
 	case errors.Is(err, mvcc.ErrDisk):
 		n.log.Error("the local disk fails; stepping back until it works", "event", logevent.StoreDegraded, "error", err)
@@ -50,18 +49,18 @@ func (n *Node) storeFailed(err error) error {
 	return nil
 }
 
-// beyondUse: the store that met err must be opened anew.
-func beyondUse(err error) bool { return errors.Is(err, mvcc.ErrPoisoned) || damaged(err) }
+// storeUnusable reports whether err means that the store must be reopened.
+func storeUnusable(err error) bool { return errors.Is(err, mvcc.ErrPoisoned) || damaged(err) }
 
-// damaged: err says that the file is, and not just that the disk can't be read, of which the
-// first may come of the second.
+// damaged reports whether err means that the database file is corrupt, as opposed to a read error that only makes it
+// look corrupt.
 func damaged(err error) bool {
 	return errors.Is(err, mvcc.ErrCorrupt) && !errors.Is(err, mvcc.ErrDisk)
 }
 
-// termFailed looks at why a term ended or didn't begin. Where neither a later term nor
-// the disk is the reason, it is object storage, as seen from this node: were it chosen
-// again at once, it would fail again. It returns an error only if the node can't go on.
+// termFailed handles the error that ended a term or prevented its start. Unless a later term or the disk is the cause,
+// it blames this node's access to object storage, and degrades the node so that it isn't re-elected only to fail again.
+// It returns an error only if the node must stop.
 func (n *Node) termFailed(err error) error {
 	if fatal := n.storeFailed(err); fatal != nil {
 		return fatal
@@ -78,8 +77,8 @@ func (n *Node) termFailed(err error) error {
 	return nil
 }
 
-// blamesStorage: err, for which a term ended or didn't begin, is none of those that say
-// that another is Primary, or that the local store failed.
+// blamesStorage reports whether a term's error points to object storage, rather than to another Primary, a requested
+// stop or the local store.
 func blamesStorage(err error) bool {
 	for _, other := range []error{
 		primary.ErrDeposed, primary.ErrStopped, objectlog.ErrSlotFreed,
@@ -96,7 +95,7 @@ func blamesStorage(err error) bool {
 	return !errors.As(err, &promised) && !errors.As(err, &served)
 }
 
-// unreachable: object storage gave no useful answer.
+// unreachable reports whether err means that object storage failed or didn't respond.
 func unreachable(err error) bool {
 	for _, unavailable := range []error{
 		primary.ErrStorageUnavailable, objectstore.ErrUnavailable, objectstore.ErrPermanent, objectstore.ErrUnknownOutcome,
@@ -109,8 +108,8 @@ func unreachable(err error) bool {
 	return false
 }
 
-// recovered is the event that need works again.
-func (w need) recovered() string {
+// recovered returns the log event for the recovery of w.
+func (w dependency) recovered() string {
 	if w == disk {
 		return logevent.DiskRecovered
 	}
@@ -118,13 +117,13 @@ func (w need) recovered() string {
 }
 
 const (
-	// recoverInterval is how often a degraded node looks whether what it needs works again.
+	// recoverInterval is how often a degraded node checks whether it has recovered.
 	recoverInterval = 2 * time.Second
-	// storageTimeout bounds one look at object storage: slower than that, no elector can hold its leadership.
+	// storageTimeout bounds one check of object storage. With a slower bucket, no elector could keep its lock anyway.
 	storageTimeout = 5 * time.Second
 )
 
-// recoverLoop brings a degraded node back once what it needs works again.
+// recoverLoop marks a degraded node healthy once the failed dependency works again.
 func (n *Node) recoverLoop(ctx context.Context) error {
 	tick := time.NewTicker(recoverInterval)
 	defer tick.Stop()
@@ -139,7 +138,7 @@ func (n *Node) recoverLoop(ctx context.Context) error {
 			continue
 		}
 		if err := n.check(ctx, t.with); err != nil {
-			if beyondUse(err) { // it was the disk, and is worse by now
+			if storeUnusable(err) { // the disk fault has made the store unusable
 				n.storeFailed(err)
 			}
 			if t.with == disk && mvcc.IsFull(err) {
@@ -154,9 +153,8 @@ func (n *Node) recoverLoop(ctx context.Context) error {
 	}
 }
 
-// check proves that need works: that the disk can be written and read, or the bucket read and
-// written.
-func (n *Node) check(ctx context.Context, what need) error {
+// check verifies that the disk or the bucket can be read and written.
+func (n *Node) check(ctx context.Context, what dependency) error {
 	if what == disk {
 		return n.mvcc.CheckDisk(ctx)
 	}

@@ -87,8 +87,7 @@ func TestDegradationAndRecovery(t *testing.T) {
 	is(pb.Health_HEALTH_DEGRADED, "the node is stopping", false)
 }
 
-// TestDegradationGrows: what began as trouble with the disk turns out, while the node waits for its end, to be the
-// end of the store.
+// A node that is waiting for its disk to recover stops if the store turns out to be unusable.
 func TestDegradationGrows(t *testing.T) {
 	dir := t.TempDir()
 	st, err := mvcc.Open(t.Context(), mvcc.Options{Dir: dir, ClusterID: "c", NodeID: "n"})
@@ -104,7 +103,7 @@ func TestDegradationGrows(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	if _, err := db.ExecContext(t.Context(), "UPDATE meta SET compact_revision = compact_revision + 1"); err != nil { // by another process
+	if _, err := db.ExecContext(t.Context(), "UPDATE meta SET compact_revision = compact_revision + 1"); err != nil { // simulate another process
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -142,7 +141,7 @@ func TestWhatIsDamage(t *testing.T) {
 }
 
 func TestProbeDue(t *testing.T) {
-	for doubts, every := range map[bucketDoubts]time.Duration{
+	for doubts, every := range map[probeReasons]time.Duration{
 		{trouble: true}:                  time.Second,
 		{trouble: true, noElector: true}: 2 * time.Second,
 		{noElector: true}:                10 * time.Second,

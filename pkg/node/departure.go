@@ -22,42 +22,42 @@ import (
 var ErrDiskNeeded = errors.New("the cluster may still need this node's data directory")
 
 const (
-	// primaryPatience is how long a stopping voter waits, while the bucket answers, for a Primary to drop it. It is
-	// longer than a Primary normally takes to drop a voter that it can't hear, because leaving without the Primary ends
-	// its term. If the Primary is lost, this wait, an election and a change of the voters must fit into ten seconds.
-	primaryPatience = 4 * time.Second
+	// primaryDropTimeout is how long a stopping voter waits for a Primary to drop it, while the bucket is reachable. It
+	// is longer than a Primary normally takes to drop a silent voter, because resigning without the Primary ends its
+	// term. If the Primary is lost, this wait, an election and a change of the voters must fit into ten seconds.
+	primaryDropTimeout = 4 * time.Second
 	// releaseTimeout bounds one request to the Primary, and releaseRetry is the pause between attempts.
 	releaseTimeout = time.Second
 	releaseRetry   = 200 * time.Millisecond
-	// releaseReports is the time between two log lines about a stop that is waiting.
+	// releaseReports is the interval between log lines while a shutdown is blocked.
 	releaseReports = 5 * time.Second
 )
 
-// departure makes the cluster independent of a stopping node's disk. The goroutine of runRoles uses it first, and then
-// Node.shutdown.
+// shutdown stops a node, and makes the cluster independent of its disk. The goroutine of runRoles uses it first,
+// through drain and flushed. Then run takes over.
 type departure struct {
 	n   *Node
-	ctx context.Context // ends when the stop has run out of time
+	ctx context.Context // cancelled when the shutdown times out
 
 	// flushed is the last epoch whose term on this node ended in mode object-storage. A node that has promised no later
 	// epoch has acknowledged nothing since.
 	flushed record.Epoch
-	// patientUntil is when the node stops waiting for a Primary. It is zero while the bucket doesn't answer.
-	patientUntil time.Time
+	// dropDeadline is when the node stops waiting for a Primary. It is zero while the bucket is unreachable.
+	dropDeadline time.Time
 	// resigned is set once no write and no election depends on the disk.
 	resigned bool
-	// checker is new at the stop, so it reads every object that a successor needs, and each only once.
+	// checker is created for the shutdown, so it reads every object that a successor needs, and each only once.
 	checker *scrub.Checker
 }
 
-// begin starts the wait for a Primary. The time that the node has already been without a Primary counts, because no
-// election may be possible until this voter has left, and the next machine may fail ten seconds after the Primary.
-func (d *departure) begin() {
-	d.patientUntil = cmp.Or(d.n.state.leaderlessSince(), time.Now()).Add(primaryPatience)
+// startDropTimer starts the wait for a Primary. Time already spent without a Primary counts, because no election may be
+// possible until this voter has left, and the next machine may fail ten seconds after the Primary.
+func (d *departure) startDropTimer() {
+	d.dropDeadline = cmp.Or(d.n.state.leaderlessSince(), time.Now()).Add(primaryDropTimeout)
 }
 
-// limit returns when a stop that begins now has run out of time, or is over.
-func (d *departure) limit() {
+// awaitTimeout blocks until a shutdown that begins now times out, is abandoned, or finishes.
+func (d *departure) awaitTimeout() {
 	t := time.NewTimer(d.n.o.StopTimeout)
 	defer t.Stop()
 	select {
@@ -67,8 +67,8 @@ func (d *departure) limit() {
 	}
 }
 
-// drain ends the term of a stopping Primary. After drainTimeout it goes on only while acknowledged writes depend on the
-// disks and no other node could take over, because a draining Primary refuses writes.
+// drain ends the term of a stopping Primary. A draining Primary rejects writes, so drain continues beyond drainTimeout
+// only while acknowledged writes depend on the disks and no other node could take over.
 func (d *departure) drain(term *primary.Term) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -102,13 +102,13 @@ func (d *departure) drain(term *primary.Term) {
 // node must have ended its roles.
 func (d *departure) release() error {
 	n := d.n
-	if err := n.history.err(); err != nil {
+	if err := n.monitor.err(); err != nil {
 		return d.diskNeeded(err)
 	}
-	d.checker = n.history.newChecker()
+	d.checker = n.monitor.newChecker()
 	if n.mvcc.ElectionState().Promised != d.flushed { // they are also equal on a node that has never had a role
 		voter := &stoppingVoter{Self: n.ref(), Store: n.mvcc, Registry: n.witnessed, Upload: d.upload}
-		if err := d.persist(releaseRetry, func() error { return d.attempt(voter) }); err != nil {
+		if err := d.retry(releaseRetry, func() error { return d.resignVote(voter) }); err != nil {
 			return err
 		}
 	}
@@ -116,13 +116,13 @@ func (d *departure) release() error {
 	if why := n.fatal(); damaged(why) && !errors.Is(why, resync.ErrDifferent) {
 		return nil // the file is of no use to any node, and is set aside in any case
 	}
-	return d.persist(releaseReports, func() error {
+	return d.retry(releaseReports, func() error {
 		return n.healer.CheckRelease(d.ctx, resync.Release{Stopped: true, CheckBucket: d.makeLoadable})
 	})
 }
 
-// persist repeats one step of release, with pauses that grow up to longest, while it may still succeed.
-func (d *departure) persist(longest time.Duration, step func() error) error {
+// retry repeats one step of release, with pauses that grow up to longest, until it succeeds or can no longer succeed.
+func (d *departure) retry(longest time.Duration, step func() error) error {
 	cause, backoff := errors.New("the stop ran out of time"), wait.Backoff{First: releaseRetry, Longest: longest}
 	for reported := time.Now(); ; {
 		err := step()
@@ -146,13 +146,13 @@ func (d *departure) persist(longest time.Duration, step func() error) error {
 
 // needsOperator reports whether waiting can't remove the reason to keep the disk.
 func needsOperator(err error) bool {
-	return errors.As(err, new(*registry.MismatchError)) || beyondUse(err) || errors.Is(err, scrub.ErrShort) ||
+	return errors.As(err, new(*registry.MismatchError)) || storeUnusable(err) || errors.Is(err, scrub.ErrShort) ||
 		errors.Is(err, resync.ErrDisputed) || errors.Is(err, resync.ErrGivenUp)
 }
 
 // makeLoadable returns nil if a successor could load the bucket, if necessary after a repair from this node's copy.
 func (d *departure) makeLoadable(ctx context.Context) error {
-	h := &d.n.history
+	h := &d.n.monitor
 	if err := h.loadable(ctx, d.checker); !errors.Is(err, scrub.ErrBroken) {
 		return err
 	}
@@ -162,12 +162,13 @@ func (d *departure) makeLoadable(ctx context.Context) error {
 	return h.loadable(ctx, d.checker)
 }
 
-// attempt tries once to end the node's vote: through the Primary if there is one, and otherwise through the bucket.
-func (d *departure) attempt(voter *stoppingVoter) error {
+// resignVote tries once to give up the node's vote: through the Primary if there is one, and otherwise through the
+// bucket.
+func (d *departure) resignVote(voter *stoppingVoter) error {
 	n := d.n
 	if l, address, ok := n.toFollow(); ok {
 		timeout := releaseTimeout
-		if left := time.Until(d.patientUntil); left > 0 {
+		if left := time.Until(d.dropDeadline); left > 0 {
 			timeout = min(timeout, left)
 		}
 		ctx, cancel := context.WithTimeout(d.ctx, timeout)
@@ -179,14 +180,14 @@ func (d *departure) attempt(voter *stoppingVoter) error {
 	c, err := n.healer.ReadCluster(d.ctx)
 	switch {
 	case err != nil:
-		d.patientUntil = time.Time{}
+		d.dropDeadline = time.Time{}
 		return err
 	case !quorum.Needs(c.Durability, n.ref()):
 		return nil
-	case d.patientUntil.IsZero():
-		d.patientUntil = time.Now().Add(primaryPatience)
+	case d.dropDeadline.IsZero():
+		d.dropDeadline = time.Now().Add(primaryDropTimeout)
 	}
-	if !c.Primary.IsZero() && c.Primary.NodeID != n.o.NodeID && time.Until(d.patientUntil) > releaseRetry {
+	if !c.Primary.IsZero() && c.Primary.NodeID != n.o.NodeID && time.Until(d.dropDeadline) > releaseRetry {
 		return fmt.Errorf("the Primary, %s, has not dropped this voter yet", c.Primary.NodeID)
 	}
 	if err := d.leaveVoters(voter); err != nil {
@@ -197,7 +198,8 @@ func (d *departure) attempt(voter *stoppingVoter) error {
 	return nil
 }
 
-// leaveVoters reads cluster.json itself, because a conditional write needs the version that the bucket has told this node.
+// leaveVoters reads cluster.json itself, because its conditional write needs an object version from the bucket, not
+// from a peer.
 func (d *departure) leaveVoters(voter *stoppingVoter) error {
 	ctx, cancel := context.WithTimeout(d.ctx, storageTimeout)
 	defer cancel()
@@ -224,15 +226,15 @@ func (d *departure) report(cause error) {
 }
 
 func (d *departure) diskNeeded(cause error) error {
-	// The cause stays text: callers must not take it for the reason why the node has ended.
+	// The cause is not wrapped, so that callers can't mistake it for the reason why the node stopped.
 	return fmt.Errorf("node: %w: keep %s, and start the node again; at risk: %s; cause: %v", ErrDiskNeeded, d.n.o.DataDir, d.atRisk(), cause)
 }
 
-// atRisk says what the cluster may lose with this node's disk.
+// atRisk describes the data that the cluster could lose with this node's disk.
 func (d *departure) atRisk() string {
 	_, logged, _ := d.n.mvcc.Logged()
 	switch tail := d.n.mvcc.Tail().Revision; {
-	case d.n.history.kind() != "", d.resigned:
+	case d.n.monitor.kind() != "", d.resigned:
 		return fmt.Sprintf("revisions up to %d", tail)
 	case tail > logged.Revision:
 		return fmt.Sprintf("revisions %d to %d", logged.Revision+1, tail)

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// idleDiskProbeEvery is the pause between probes of a disk that stores no records, and is not in doubt.
+	// idleDiskProbeEvery is the interval between probes of an idle disk that shows no problems.
 	idleDiskProbeEvery = 2 * time.Second
 	// diskHungAfter is how long a write may take before the node is no longer ready, whatever its peers' disks do.
 	diskHungAfter = 10 * time.Second
@@ -72,7 +72,7 @@ func (n *Node) degradeIfHung(write func()) {
 	write()
 }
 
-// scratchFile is a file without a name in a directory, for writes that test the disk.
+// scratchFile is an unlinked file for test writes to the disk.
 type scratchFile struct {
 	dir  string
 	file *os.File // nil until it could be created

@@ -16,15 +16,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
-// TestMissingElector: what a node says that no elector reaches, and when, by what is in the bucket.
+// The text and the time of a node's warning about a missing elector depend on the lock in the bucket.
 func TestMissingElector(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		holder  string // of the lock; "-": there is none
+		holder  string // the lock's holder, or "-" for no lock
 		renews  bool
-		after   time.Duration // when it says so
+		after   time.Duration // when the warning is logged
 		says    string
-		hearsAt time.Duration // an elector answers; 0: never
+		hearsAt time.Duration // when an elector makes contact; 0 means never
 	}{
 		{"none was ever started", "-", false, 5 * time.Second, "start netsy-elector or use --with-elector", 0},
 		{"it was stopped", "", false, 5 * time.Second, "start netsy-elector or use --with-elector", 0},
@@ -45,7 +45,7 @@ func TestMissingElector(t *testing.T) {
 				defer n.state.close()
 				ctx, cancel := context.WithCancel(t.Context())
 				done := make(chan error)
-				go func() { done <- n.missElectors(ctx) }()
+				go func() { done <- n.warnWithoutElector(ctx) }()
 				said := time.Duration(0)
 				for at := time.Duration(0); at < time.Minute; at += time.Second / 2 {
 					if c.holder != "-" && (at == 0 || c.renews) {

@@ -23,7 +23,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// leadership is who is Primary of which epoch.
+// leadership identifies a term and its Primary.
 type leadership struct {
 	epoch   record.Epoch
 	primary registry.NodeRef
@@ -33,10 +33,9 @@ func leadershipOf(cs *pb.ClusterState) leadership {
 	return leadership{record.Epoch(cs.Epoch), registry.NodeRef{NodeID: cs.Primary.GetNodeId(), Incarnation: cs.Primary.GetIncarnation()}}
 }
 
-// toFollow returns whose term this node should follow; ok is false if there is none
-// that it knows of and may follow.
+// toFollow returns the term that this node should follow. ok is false if it knows of none that it may follow.
 func (n *Node) toFollow() (l leadership, address string, ok bool) {
-	if n.history.kind() != "" { // following could remove the only copy of what the bucket has lost
+	if n.monitor.kind() != "" { // following could remove the only copy of records that the bucket has lost
 		return l, "", false
 	}
 	_, _, _, cs := n.state.view()
@@ -58,15 +57,15 @@ func peerAddress(cs *pb.ClusterState, nodeID string) (address string, ok bool) {
 	return address, address != ""
 }
 
-// followRetry is the pause before a Primary is followed again after the stream to it broke.
+// followRetry is the pause before reconnecting to the Primary.
 const followRetry = 50 * time.Millisecond
 
-// diskRetry is the pause when it is the local disk that can't be written: each attempt
-// makes the Primary read and send what can't be stored.
+// diskRetry replaces followRetry while the local disk is failing, because each attempt makes the Primary read and send
+// records in vain.
 const diskRetry = time.Second
 
-// follow follows l's term until it is over, as far as this node knows, or ctx ends.
-// It returns an error only if the node can't go on.
+// follow replicates l's term until the node learns that it is over, or ctx ends. It returns an error only if the node
+// must stop.
 func (n *Node) follow(ctx context.Context, l leadership, address string) error {
 	n.meters.replicaRole.Enter()
 	defer n.meters.replicaRole.Leave()
@@ -83,13 +82,13 @@ func (n *Node) follow(ctx context.Context, l leadership, address string) error {
 	client, closer, err := n.o.Peers.Dial(ctx, l.primary, address)
 	if err != nil {
 		n.log.Warn("can't connect to the Primary", "event", logevent.FollowFailed, "primary", l.primary, "address", address, "error", err)
-		_ = wait.For(ctx, followRetry) // whoever called looks whether ctx has ended
+		_ = wait.For(ctx, followRetry) // the caller checks ctx
 		return nil
 	}
 	defer closer.Close()
 	log := n.log.With("epoch", l.epoch, "primary", l.primary)
-	unloaded := wait.Backoff{First: followRetry, Longest: loadRetryMost}
-	if n.mvcc.Tail().Revision == 0 { // nobody has to send what is in object storage anyway
+	unloaded := wait.Backoff{First: followRetry, Longest: maxLoadRetry}
+	if n.mvcc.Tail().Revision == 0 { // load from the bucket first, to spare the Primary
 		if fatal := n.followFailed(n.catchUp(ctx)); fatal != nil {
 			return fatal
 		}
@@ -106,7 +105,7 @@ func (n *Node) follow(ctx context.Context, l leadership, address string) error {
 			last = err.Error()
 			level := hclog.Warn
 			if saysNotPrimary(err) {
-				level = hclog.Debug // it is still starting, or no longer Primary: news will come
+				level = hclog.Debug // it is still starting, or the elector will announce its successor
 			}
 			log.Log(level, "not following the Primary, trying again", "event", logevent.FollowFailed, "error", err)
 		}
@@ -126,17 +125,15 @@ func (n *Node) follow(ctx context.Context, l leadership, address string) error {
 	return nil
 }
 
-// loadRetryMost bounds the pauses between attempts to load: each may read a whole
-// snapshot.
-const loadRetryMost = 15 * time.Second
+// maxLoadRetry limits the backoff between attempts to load the bucket, each of which may read a whole snapshot.
+const maxLoadRetry = 15 * time.Second
 
-// errNotLoaded: the object log could not be loaded.
 var errNotLoaded = errors.New("node: the object log could not be loaded")
 
 // followOrLoad follows over one stream, and loads the object log if the copy is too far
 // behind.
 func (n *Node) followOrLoad(ctx context.Context, l leadership, client pb.PeerClient) error {
-	if n.healer.LoadFailed() { // wait for the repair: a copy of the Primary's disk would count as a second opinion on it
+	if n.healer.LoadFailed() { // wait for the repair, because data copied from the Primary would later pass for independent confirmation
 		if err := n.catchUp(ctx); resync.MetDamage(err) {
 			return err
 		}
@@ -154,7 +151,7 @@ func (n *Node) followOnce(ctx context.Context, l leadership, client pb.PeerClien
 	fwd := forward.NewClient(client, n.log.Named("forward"), n.meters.forward)
 	defer fwd.Close()
 	defer n.state.setRemote(nil)
-	defer n.quotaTold.Store(nil)
+	defer n.primaryQuota.Store(nil)
 	defer n.loading.Store(false)
 	defer over()
 	err := replication.Follow(ctx, replication.FollowConfig{
@@ -167,7 +164,7 @@ func (n *Node) followOnce(ctx context.Context, l leadership, client pb.PeerClien
 			n.usage.Resume()
 		},
 		WritesWait: n.state.setWritesWait,
-		QuotaUse:   func(u quota.Use) { n.quotaTold.Store(&u) },
+		QuotaUse:   func(u quota.Use) { n.primaryQuota.Store(&u) },
 		Logger:     n.log.Named("follow"), Metrics: n.meters.replication,
 	})
 	if saysNotPrimary(err) {
@@ -176,14 +173,13 @@ func (n *Node) followOnce(ctx context.Context, l leadership, client pb.PeerClien
 	return err
 }
 
-// saysNotPrimary reports whether replication.Follow ended because the other node said that it is not the Primary.
+// saysNotPrimary reports whether replication.Follow ended because the other node is not the Primary.
 func saysNotPrimary(err error) bool {
 	return status.Code(errors.Unwrap(err)) == codes.FailedPrecondition
 }
 
-// catchUp brings the local copy to the end of the object log: the Primary's memory and
-// SQLite don't reach back to where this copy ends. Watches that still needed what a
-// snapshot no longer has are told so.
+// catchUp brings the local copy to the end of the object log, for example when the Primary no longer has the records
+// that it lacks. It cancels watches that need revisions which a loaded snapshot has compacted.
 func (n *Node) catchUp(ctx context.Context) error {
 	n.loading.Store(true)
 	defer n.loading.Store(false)
@@ -199,11 +195,11 @@ func (n *Node) catchUp(ctx context.Context) error {
 	return nil
 }
 
-// followFailed looks at why following failed for what the node can't outlive.
+// followFailed handles an error from following. It returns an error only if the node must stop.
 func (n *Node) followFailed(err error) error {
 	var gone *mvcc.TruncateError
 	if errors.As(err, &gone) {
-		// The Primary lacks what this node knows to be committed. Going on would hide it.
+		// The Primary lacks records that this node knows to be committed. Continuing would hide the loss.
 		n.fail(fmt.Errorf("node: this copy and the Primary's contradict each other: %w", err))
 		return n.fatal()
 	}
@@ -213,8 +209,8 @@ func (n *Node) followFailed(err error) error {
 	return n.storeFailed(err)
 }
 
-// whileLeads returns when another leadership is known, or a later epoch is promised,
-// or ctx ends.
+// whileLeads blocks until l is replaced, the node promises a later epoch, the bucket contradicts its history, or ctx
+// ends.
 func (n *Node) whileLeads(ctx context.Context, l leadership) {
 	for {
 		changed := n.state.Changed()
@@ -222,7 +218,7 @@ func (n *Node) whileLeads(ctx context.Context, l leadership) {
 		if leadershipOf(cs) != l || n.mvcc.ElectionState().Promised > l.epoch {
 			return
 		}
-		if n.history.kind() != "" {
+		if n.monitor.kind() != "" {
 			return
 		}
 		select {

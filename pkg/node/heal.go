@@ -22,8 +22,8 @@ func newHealer(n *Node) *resync.Healer {
 	return resync.New(resync.Config{
 		ClusterID: n.o.ClusterID, Self: n.ref(), Store: n.mvcc, Bucket: n.o.Store, Snapshots: n.snapshots, Logger: n.log.Named("heal"),
 		DiskFull: n.diskFull, GiveUp: n.fail, Advise: n.state.setDiskAdvice,
-		Mismatch: n.history.err, Cluster: n.ownCluster,
-		SuspectBucket: func() { signal(n.history.suspected) },
+		Mismatch: n.monitor.err, Cluster: n.ownCluster,
+		SuspectBucket: func() { signal(n.monitor.suspected) },
 		Members:       func() int { return len(n.ClusterState().Members) },
 		Ask: func(ctx context.Context, request *pb.GetNodeStateRequest, timeout time.Duration) []*pb.NodeState {
 			ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -41,19 +41,19 @@ func newHealer(n *Node) *resync.Healer {
 
 // ownCluster reads cluster.json, unless the bucket contradicts the node's history.
 func (n *Node) ownCluster(ctx context.Context) (registry.Cluster, error) {
-	if err := n.history.err(); err != nil {
+	if err := n.monitor.err(); err != nil {
 		return registry.Cluster{}, err
 	}
 	return n.witnessed.Cluster(ctx)
 }
 
-// copyServer adds the answers that another node's healer asks for to the peer port.
+// copyServer extends GetNodeState with the checksums and the copy of cluster.json that other nodes' healers request.
 type copyServer struct {
 	pb.PeerServer
 	n *Node
 }
 
-// GetNodeState takes the state last, because the node may begin to stop during a sum.
+// GetNodeState reads the state last, because the node may begin to stop while it computes a checksum.
 func (s copyServer) GetNodeState(ctx context.Context, request *pb.GetNodeStateRequest) (*pb.NodeState, error) {
 	var summed *pb.Copy
 	var cluster []byte
@@ -90,12 +90,12 @@ func askOthers(ctx context.Context, members []*pb.Member, self string, ask func(
 	return slices.DeleteFunc(states, func(s *pb.NodeState) bool { return s == nil })
 }
 
-// givesUpCopy reports whether a node that ends for err will start with an empty copy.
+// givesUpCopy reports whether a node that stops with err will restart with an empty copy.
 func givesUpCopy(err error) bool { return damaged(err) || errors.Is(err, resync.ErrFull) }
 
-// closeStore closes the data directory of a node that ends for err. It deletes a database that fills its disk. It marks
-// a damaged one, because the next start must set that aside and might not find the damage by itself. If the disk is still needed,
-// a copy that can be read stays, and the next start decides again.
+// closeStore closes the data directory of a node that stops with err. It deletes a database that fills its disk. It
+// marks a damaged one, because the next start must set that aside and might not find the damage by itself. If the disk
+// is still needed, a readable copy is kept, and the next start decides again.
 func (n *Node) closeStore(err, diskNeeded error) error {
 	switch {
 	case diskNeeded != nil && (errors.Is(err, resync.ErrFull) || errors.Is(err, resync.ErrDifferent)):

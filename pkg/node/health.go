@@ -25,9 +25,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// HealthHandler answers /healthz (the process works), /readyz (it can serve reads
-// and writes; codes named by ?exclude= count as ready), /keepz (the machine should not be replaced) and /metrics.
-// elector, if not nil, says how the elector in the same process is.
+// HealthHandler serves these routes:
+//
+//   - /healthz: the process works.
+//   - /readyz: it can serve reads and writes. Codes listed in ?exclude= count as ready.
+//   - /keepz: the machine should not be replaced.
+//   - /metrics.
+//
+// elector, if not nil, returns the status of the elector in the same process.
 func (n *Node) HealthHandler(elector func() any) http.Handler {
 	mux := http.NewServeMux()
 	answer := func(w http.ResponseWriter, ok bool) {
@@ -38,7 +43,7 @@ func (n *Node) HealthHandler(elector func() any) http.Handler {
 		writeProbe(w, ok, p)
 	}
 	mux.HandleFunc("GET /keepz", func(w http.ResponseWriter, _ *http.Request) {
-		why := cmp.Or(n.keeper.replace.Load(), &Readied{Code: CodeOK})
+		why := cmp.Or(n.replacement.replace.Load(), &Readied{Code: CodeOK})
 		keep := why.Code == CodeOK
 		writeProbe(w, keep, map[string]any{"ok": keep, "code": why.Code, "reason": why.Reason, "node_id": n.o.NodeID})
 	})
@@ -56,12 +61,12 @@ func writeProbe(w http.ResponseWriter, ok bool, body any) {
 	if !ok {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}
-	_ = json.NewEncoder(w).Encode(body) // the reader may have gone; there is nobody to tell
+	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }
 
-// page is what /healthz and /readyz say; docs/health.md describes it.
+// page is the response body of /healthz and /readyz. See docs/health.md.
 type page struct {
-	OK           bool            `json:"ok"` // the answer to what was asked: 200 or 503
+	OK           bool            `json:"ok"` // true with status 200, false with 503
 	Code         Code            `json:"code"`
 	Reason       string          `json:"reason"`
 	Warning      *Readied        `json:"warning,omitempty"`
@@ -77,11 +82,11 @@ type page struct {
 	Elector      any             `json:"elector,omitempty"`
 }
 
-// termPage is what a Primary says of its term.
+// termPage describes the Primary's term.
 type termPage struct {
 	Durability registry.Mode `json:"durability"`
 	Voters     []string      `json:"voters,omitempty"` // node ids
-	ReadLease  bool          `json:"read_lease"`       // reads need no proof of the term now
+	ReadLease  bool          `json:"read_lease"`       // the read lease is valid
 }
 
 func (n *Node) page(ok bool) page {
@@ -105,7 +110,7 @@ func (n *Node) page(ok bool) page {
 	return p
 }
 
-// meters are the metrics of the packages that work in a node.
+// meters holds the metrics of a node's components.
 type meters struct {
 	mvcc      *mvcc.Metrics
 	watch     *watch.Metrics

@@ -16,13 +16,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// memory is what a node keeps on its disk of the bucket.
+// memory is the last known state of the bucket, which the node stores on its disk.
 type memory struct {
 	registry.ClusterVersion
 	Members []string `json:"members"`
 
-	// Checked is where the object log ended at the last check. The newest chunk alone would prove little: a Primary
-	// goes on appending behind a hole.
+	// Checked is where the object log ended at the last check. Checking only the newest chunk would prove little,
+	// because a Primary keeps appending after a gap.
 	Checked logPos `json:"checked"`
 }
 
@@ -32,18 +32,18 @@ type logPos struct {
 	Pos  record.Pos      `json:"pos"`
 }
 
-// history is the node's knowledge of its own history, and whether the bucket agrees with it. It is the witness of the
-// node's registry. internal/bucket/registry has the rules.
-type history struct {
+// bucketMonitor remembers the bucket's state, checks that the bucket still holds the node's history, and repairs
+// damaged objects. It implements registry.Witness, and package registry defines the rules.
+type bucketMonitor struct {
 	n         *Node
-	unsaved   chan struct{} // of capacity 1: the memory has changed
-	doubted   chan struct{} // of capacity 1: there is a reason to check the bucket now
-	suspected chan struct{} // of capacity 1: a node has failed to read the bucket's objects
-	number    atomic.Uint64 // the cluster id in response headers, which are made without taking mu
+	unsaved   chan struct{} // signals that memory has changed; capacity 1
+	checkNow  chan struct{} // requests an immediate check of the bucket; capacity 1
+	suspected chan struct{} // signals that a node has failed to read the bucket's objects; capacity 1
+	number    atomic.Uint64 // the cluster id for response headers, readable without mu
 
 	mu       sync.Mutex
 	memory   memory
-	mismatch *registry.MismatchError // nil: the bucket agrees
+	mismatch *registry.MismatchError // nil while the bucket agrees with the history
 	won      []logPos                // the chunks that this node has appended since the last check
 }
 
@@ -54,11 +54,11 @@ func signal(c chan struct{}) {
 	}
 }
 
-// hasHistory reports whether a node has anything to protect. One that hasn't takes any bucket as it is.
+// hasHistory reports whether a node has any state to protect. A node without any accepts every bucket.
 func hasHistory(es mvcc.ElectionState) bool { return es.Promised > 0 || es.Tail.Revision > 0 }
 
 // load reads the memory from the disk.
-func (h *history) load(ctx context.Context) error {
+func (h *bucketMonitor) load(ctx context.Context) error {
 	defer h.renumber()
 	b, err := h.n.mvcc.Lineage(ctx)
 	if err != nil || b == nil || !hasHistory(h.n.mvcc.ElectionState()) {
@@ -70,14 +70,17 @@ func (h *history) load(ctx context.Context) error {
 	return nil
 }
 
-func (h *history) renumber() { h.number.Store(registry.ClusterNumber(h.n.o.ClusterID, h.memory.ID)) }
+func (h *bucketMonitor) renumber() {
+	h.number.Store(registry.ClusterNumber(h.n.o.ClusterID, h.memory.ID))
+}
 
-// saveLogEndAfter is long enough that the next write of a cluster in use stores the end of the log at no extra cost.
+// saveLogEndAfter is the delay before the end of the log is saved. In a busy cluster the next write saves it sooner, at
+// no extra cost.
 const saveLogEndAfter = 2 * time.Second
 
 // keepSaved writes the memory to the disk after each change, until ctx ends. Every write also stores where the log ends,
 // so an idle node makes one for that purpose: the repair of a damaged last chunk needs that position after a crash.
-func (h *history) keepSaved(ctx context.Context) error {
+func (h *bucketMonitor) keepSaved(ctx context.Context) error {
 	tick := time.NewTicker(saveLogEndAfter)
 	defer tick.Stop()
 	for end := h.logEnd(); ; {
@@ -95,42 +98,44 @@ func (h *history) keepSaved(ctx context.Context) error {
 	}
 }
 
-// save may fail: an older memory still protects, and a failing disk is noticed by the writes that need it.
-func (h *history) save() {
+// save writes the memory to the disk. Errors are only logged: the older memory still gives protection, and other writes
+// will detect a failing disk.
+func (h *bucketMonitor) save() {
 	m, _ := h.view()
 	b, err := json.Marshal(m)
 	if err == nil {
 		err = h.n.mvcc.SetLineage(b)
 	}
 	if err != nil {
-		h.n.log.Debug("what was seen of the bucket is not saved", "error", err)
+		h.n.log.Debug("could not save the last seen state of the bucket", "error", err)
 	}
 }
 
-func (h *history) view() (memory, *registry.MismatchError) {
+func (h *bucketMonitor) view() (memory, *registry.MismatchError) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.memory, h.mismatch
 }
 
-// err returns the present mismatch, or nil.
-func (h *history) err() error {
+// err returns the current mismatch, or nil.
+func (h *bucketMonitor) err() error {
 	if _, mismatch := h.view(); mismatch != nil {
 		return mismatch
 	}
 	return nil
 }
 
-// kind returns the kind of the present mismatch, or "".
-func (h *history) kind() registry.Mismatch {
+// kind returns the kind of the current mismatch, or "".
+func (h *bucketMonitor) kind() registry.Mismatch {
 	if _, mismatch := h.view(); mismatch != nil {
 		return mismatch.Kind
 	}
 	return ""
 }
 
-// remember changes the memory, unless the bucket is in doubt: nothing is learned from a history that isn't ours.
-func (h *history) remember(change func(*memory)) {
+// remember applies change to the memory. It does nothing during a mismatch, so that the node learns nothing from a
+// foreign history.
+func (h *bucketMonitor) remember(change func(*memory)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.mismatch != nil {
@@ -146,15 +151,15 @@ func (h *history) remember(change func(*memory)) {
 	}
 }
 
-// Seen implements registry.Witness. The epochs on the disk count, too: earlier versions kept no memory.
-func (h *history) Seen() (registry.ClusterVersion, bool) {
+// Seen implements registry.Witness. It includes the epochs in the store, because earlier versions saved no memory.
+func (h *bucketMonitor) Seen() (registry.ClusterVersion, bool) {
 	m, _ := h.view()
 	es := h.n.mvcc.ElectionState()
 	return m.Advance(registry.ClusterVersion{Epoch: max(es.Served, es.Tail.Epoch)}), hasHistory(es)
 }
 
 // Saw implements registry.Witness.
-func (h *history) Saw(now registry.ClusterVersion) {
+func (h *bucketMonitor) Saw(now registry.ClusterVersion) {
 	blank := !hasHistory(h.n.mvcc.ElectionState())
 	h.remember(func(m *memory) {
 		if blank && m.ID != now.ID {
@@ -165,10 +170,10 @@ func (h *history) Saw(now registry.ClusterVersion) {
 }
 
 // Contradicted implements registry.Witness.
-func (h *history) Contradicted(mismatch *registry.MismatchError) { h.setMismatch(mismatch) }
+func (h *bucketMonitor) Contradicted(mismatch *registry.MismatchError) { h.setMismatch(mismatch) }
 
-// setMismatch records the outcome of a check, and wakes runRoles, which ends what the node may no longer do.
-func (h *history) setMismatch(now *registry.MismatchError) {
+// setMismatch records the result of a check. It wakes runRoles, which ends any role that the mismatch forbids.
+func (h *bucketMonitor) setMismatch(now *registry.MismatchError) {
 	h.mu.Lock()
 	was := h.mismatch
 	h.mismatch = now
@@ -181,23 +186,23 @@ func (h *history) setMismatch(now *registry.MismatchError) {
 	default:
 		h.n.log.Error("the bucket contradicts this node's history; no requests are served", "event", logevent.HistoryMismatch,
 			"kind", now.Kind, "error", now)
-		signal(h.n.unregistered) // the registration may be gone, too, and the rescue finds the nodes by it
+		signal(h.n.unregistered) // the registration may be gone too, and a rescue needs it to find the node
 	}
 	h.n.state.update(func(*state) {})
 }
 
-// told takes an elector's word on cluster.json, and reports whether it may be of this node's history. An older version
-// is no contradiction here: the elector may not have read the Primary's last write yet.
-func (h *history) told(cs *pb.ClusterState) bool {
+// observeElector records an elector's view of cluster.json. It returns false if that belongs to another history. An
+// older version is no mismatch here, because the elector may not have read the Primary's last write yet.
+func (h *bucketMonitor) observeElector(cs *pb.ClusterState) bool {
 	if cs.ClusterId != h.n.o.ClusterID {
-		return true // Node.learn refuses it, and says so
+		return true // Node.learn rejects and logs it
 	}
 	now := registry.ClusterVersion{ID: cs.HistoryId, Epoch: record.Epoch(cs.Epoch), Primary: cs.Primary.GetNodeId(), ElectorTerm: cs.Office, Seq: cs.Seq}
 	seen, known := h.Seen()
 	mismatch := registry.CompareVersions(seen, now)
-	// An elector also begins a new term because its lock was deleted or put back, with the rest of the bucket.
+	// A new elector term may mean that the lock was deleted or rolled back with the rest of the bucket.
 	if known && (mismatch != nil || now.ElectorTerm != seen.ElectorTerm && now.ElectorTerm != 0 || h.kind() != "") {
-		signal(h.doubted)
+		signal(h.checkNow)
 	}
 	if known && mismatch != nil && mismatch.Kind == registry.MismatchOther {
 		return false
@@ -213,8 +218,8 @@ func (h *history) told(cs *pb.ClusterState) bool {
 	return true
 }
 
-// report is the history as electors and netsyctl are told it.
-func (h *history) report() *pb.History {
+// report describes the node's history for electors and netsyctl.
+func (h *bucketMonitor) report() *pb.History {
 	m, mismatch := h.view()
 	if !hasHistory(h.n.mvcc.ElectionState()) {
 		return &pb.History{}

@@ -22,13 +22,13 @@ const (
 	checkIdleLogEvery    = 100 * time.Second
 	checkLeaderlessEvery = 5 * time.Second
 
-	// No elector tells a Primary that is cut off of its successor. If it is busy, it could win every slot of the log
-	// before the successor's seal does.
+	// No elector can tell an isolated Primary about its successor. If the old Primary is busy, it could win every slot
+	// of the log before the successor's seal does.
 	checkCutOffEvery = 2 * time.Second
 )
 
 // watch checks the bucket whenever that is due, until ctx ends.
-func (h *history) watch(ctx context.Context) error {
+func (h *bucketMonitor) watch(ctx context.Context) error {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	checked, logChecked := time.Now(), time.Now()
@@ -36,7 +36,7 @@ func (h *history) watch(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-h.doubted:
+		case <-h.checkNow:
 			doubted = true
 		case <-tick.C:
 		}
@@ -49,7 +49,7 @@ func (h *history) watch(ctx context.Context) error {
 		if term != nil && term.FlushesImmediately() && !h.n.recentContact() {
 			every = checkCutOffEvery
 		}
-		// During a move the Primary looks at every tick, to stop as soon as the cluster is retired.
+		// During a move the Primary checks at every tick, to stop as soon as the cluster is retired.
 		if !doubted && (term == nil || time.Since(checked) < every-watchEvery/2 && !h.n.moving.Load()) {
 			continue
 		}
@@ -62,14 +62,14 @@ func (h *history) watch(ctx context.Context) error {
 		if seen, _ := h.Seen(); term != nil && seen.Epoch > term.Epoch() {
 			term.End(fmt.Errorf("%w: %s is at epoch %d", primary.ErrDeposed, registry.ClusterKey, seen.Epoch))
 		}
-		if term != nil && h.kind() == registry.MismatchShort { // the next Primary's preflight uploads what is missing
+		if term != nil && h.kind() == registry.MismatchShort { // the next Primary's preflight uploads the missing records
 			term.End(fmt.Errorf("%w: the object log has lost its end", primary.ErrDeposed))
 		}
 	}
 }
 
-// recheck is check for a node that runs: a bucket that doesn't answer proves nothing either way.
-func (h *history) recheck(ctx context.Context, withLog bool) {
+// recheck runs check on a running node. It only logs errors, because an unreachable bucket proves nothing either way.
+func (h *bucketMonitor) recheck(ctx context.Context, withLog bool) {
 	if _, known := h.Seen(); !known {
 		return
 	}
@@ -80,9 +80,9 @@ func (h *history) recheck(ctx context.Context, withLog bool) {
 	}
 }
 
-// check reads cluster.json and, if withLog is set, the object log, and records whether they agree with the memory.
-// It returns cluster.json if it exists and they do.
-func (h *history) check(ctx context.Context, withLog bool) (*registry.Cluster, error) {
+// check compares cluster.json and, if withLog is set, the object log with the memory, and records any mismatch. It
+// returns cluster.json if that exists and there is no mismatch.
+func (h *bucketMonitor) check(ctx context.Context, withLog bool) (*registry.Cluster, error) {
 	seen, known := h.Seen()
 	_, was := h.view()
 	end := h.logEnd()
@@ -93,7 +93,7 @@ func (h *history) check(ctx context.Context, withLog bool) (*registry.Cluster, e
 	case errors.Is(err, registry.ErrNotFound) && known:
 		mismatch = registry.ClusterGone(seen)
 	case errors.Is(err, registry.ErrNotFound):
-		return nil, nil // the first elector will make it
+		return nil, nil // the first elector will create it
 	case errors.As(err, new(*registry.ClusterMismatchError)) && h.n.state.started():
 		mismatch = registry.Mismatchf(registry.MismatchOther, "cluster.json belongs to another cluster_id")
 	case errors.Is(err, encryption.ErrKeyNeeded) && h.n.state.started():
@@ -107,7 +107,7 @@ func (h *history) check(ctx context.Context, withLog bool) (*registry.Cluster, e
 	if mismatch == nil && withLog {
 		if mismatch, err = h.checkLog(ctx, end); err != nil {
 			h.n.log.Debug("the object log can't be checked", "error", err)
-			return &c, nil // what is wrong with it shows when it is needed
+			return &c, nil // any real problem will surface when the log is used
 		}
 	}
 	if _, now := h.view(); mismatch == nil && now != was {
@@ -123,9 +123,9 @@ func (h *history) check(ctx context.Context, withLog bool) (*registry.Cluster, e
 	return &c, nil
 }
 
-// readCluster reads cluster.json from the bucket that is there now. A store in a directory refuses all requests once
-// the directory was emptied or replaced, which would make the accident look like an outage.
-func (h *history) readCluster(ctx context.Context) (registry.Cluster, error) {
+// readCluster reads cluster.json, reopening the store if necessary. A directory store rejects all requests once its
+// directory was emptied or replaced, which would make the accident look like an outage.
+func (h *bucketMonitor) readCluster(ctx context.Context) (registry.Cluster, error) {
 	c, err := h.n.registry.Cluster(ctx)
 	if store, ok := h.n.o.Store.(objectstore.Reopener); ok && errors.Is(err, objectstore.ErrPermanent) && store.Reopen(ctx) == nil {
 		return h.n.registry.Cluster(ctx)
@@ -133,21 +133,21 @@ func (h *history) readCluster(ctx context.Context) (registry.Cluster, error) {
 	return c, err
 }
 
-func (h *history) logEnd() logPos {
+func (h *bucketMonitor) logEnd() logPos {
 	slot, pos, _ := h.n.mvcc.Logged()
 	return logPos{slot, pos}
 }
 
-// appended notes a chunk of this node's own, for the next check.
-func (h *history) appended(c objectlog.ChunkInfo) {
+// appended records a chunk that this node has written, for the next check.
+func (h *bucketMonitor) appended(c objectlog.ChunkInfo) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.won = append(h.won, logPos{c.First, c.Last})
 }
 
-// checkLog looks whether the object log still holds where it ended at the last check, what this node has appended
-// since, and end. A position that is lost stays in the memory, so that a restart doesn't hide the hole.
-func (h *history) checkLog(ctx context.Context, end logPos) (*registry.MismatchError, error) {
+// checkLog verifies that the object log still contains its end at the last check, the chunks that this node has
+// appended since, and end. It saves a missing position in the memory, so that a restart doesn't hide the gap.
+func (h *bucketMonitor) checkLog(ctx context.Context, end logPos) (*registry.MismatchError, error) {
 	m, was := h.view()
 	find, starting := h.firstMissing, !h.n.state.started()
 	if starting {
@@ -179,7 +179,7 @@ func (h *history) checkLog(ctx context.Context, end logPos) (*registry.MismatchE
 
 // firstMissing returns the first chunk that this node has appended since the last check and that the bucket lacks,
 // or zero.
-func (h *history) firstMissing(ctx context.Context) (logPos, error) {
+func (h *bucketMonitor) firstMissing(ctx context.Context) (logPos, error) {
 	h.mu.Lock()
 	won := h.won
 	h.mu.Unlock()
@@ -228,7 +228,7 @@ func existingChunks(ctx context.Context, store objectstore.Store, chunks []logPo
 
 // firstUnchained is firstMissing for a node that was Primary before it restarted, and no longer knows its chunks. It
 // follows the chain from the last check on, and returns where that breaks, or zero.
-func (h *history) firstUnchained(ctx context.Context) (logPos, error) {
+func (h *bucketMonitor) firstUnchained(ctx context.Context) (logPos, error) {
 	m, _ := h.view()
 	if m.Seq == 0 || h.n.mvcc.ElectionState().Served != m.Epoch {
 		return logPos{}, nil
@@ -248,7 +248,7 @@ func (h *history) firstUnchained(ctx context.Context) (logPos, error) {
 }
 
 // compareLog compares the object log's record at a position with the node's own.
-func (h *history) compareLog(ctx context.Context, at logPos) (*registry.MismatchError, error) {
+func (h *bucketMonitor) compareLog(ctx context.Context, at logPos) (*registry.MismatchError, error) {
 	found, err := h.n.objectLog.Lookup(ctx, at.Pos.Revision)
 	if err != nil {
 		return nil, err

@@ -1,15 +1,15 @@
 package node
 
-// duties are what a node does while no client is connected.
+// duties describes the work that a node has even without clients.
 type duties struct {
-	others    bool // in the cluster
+	others    bool // the cluster has other nodes
 	ready     Readiness
 	primary   bool
 	unflushed int64 // revisions that aren't in the object log
-	leases    bool  // some haven't ended
+	leases    bool  // some leases are active
 }
 
-// KeepAwakeReason says what would be missed if this node stopped until the next client comes; empty: nothing.
+// KeepAwakeReason returns the reason why the node must keep running without clients, or "" if it may sleep.
 func (n *Node) KeepAwakeReason() string {
 	d := duties{others: !n.alone(), ready: n.Readiness()}
 	if r, _ := n.state.current(); r != nil {
@@ -18,8 +18,8 @@ func (n *Node) KeepAwakeReason() string {
 	return keepAwakeReason(d)
 }
 
-// keepAwakeReason is the rule. Leases keep a node, because each start gives them their whole TTL again: in a cluster that is
-// used for minutes a day, what has an hour to live would never end.
+// keepAwakeReason implements KeepAwakeReason. Active leases keep a node awake because each start resets their TTL: in a
+// cluster that is used for minutes a day, a one-hour lease would never expire.
 func keepAwakeReason(d duties) string {
 	switch {
 	case d.others:

@@ -2,7 +2,7 @@ package node
 
 import "testing"
 
-// TestNeeded: a node may stop only if each duty is done.
+// A node may sleep only if it has none of the duties.
 func TestNeeded(t *testing.T) {
 	for say, change := range map[string]func(*duties){
 		"":                                    func(*duties) {},

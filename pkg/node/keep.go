@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// keepEvery is the pause between two judgements. They make requests only while the node is in trouble.
+	// keepEvery is the interval between updates of /keepz. They make requests only while the node has a problem.
 	keepEvery = 2 * time.Second
 	// replaceAfter is how long a fault must last. It is longer than an elector takes to find a new node, and than the
-	// larger side of a partition takes to lead.
+	// larger side of a partition takes to elect a Primary.
 	replaceAfter = 30 * time.Second
 )
 
@@ -30,25 +30,26 @@ const (
 
 var unfitCodes = map[fitness.Resource]Code{fitness.Disk: CodeDisk, fitness.Bucket: CodeStorage, fitness.Network: codeCutOff}
 
-// machineFault is a reason to replace the machine. The zero value is none.
+// machineFault is a reason to replace the machine. The zero value means no fault.
 type machineFault struct {
 	Readied
 	after time.Duration // how long it must last
 }
 
-// keeper keeps the answer of /keepz up to date, so that the probe waits for neither the disk nor the bucket.
-type keeper struct {
-	replace atomic.Pointer[Readied] // nil: keep the machine
+// replacementProbe computes the result of /keepz in the background, so that the handler waits for neither the disk nor
+// the bucket.
+type replacementProbe struct {
+	replace atomic.Pointer[Readied] // the reason to replace the machine, or nil
 
-	// Of run's goroutine alone.
+	// The remaining fields are owned by run's goroutine.
 	joined  bool                // the disk has served in the cluster
-	lock    objectstore.Version // of the electors' lock, as last read
+	lock    objectstore.Version // the last seen version of the electors' lock
 	renewed time.Time           // when that version was first read
 }
 
 // run asks for a replacement while the machine has a lasting fault and its disk may be deleted, until ctx ends.
-func (k *keeper) run(ctx context.Context, fault func(context.Context) machineFault, checkRelease func(context.Context) error) {
-	defer k.replace.Store(nil) // the node's exit status tells the rest
+func (k *replacementProbe) run(ctx context.Context, fault func(context.Context) machineFault, checkRelease func(context.Context) error) {
+	defer k.replace.Store(nil) // from here on, the exit status tells whether the disk may be deleted
 	for faultless := time.Now(); wait.For(ctx, keepEvery) == nil; {
 		var why *Readied
 		switch f := fault(ctx); {
@@ -61,25 +62,25 @@ func (k *keeper) run(ctx context.Context, fault func(context.Context) machineFau
 	}
 }
 
-// startKeeper maintains the answer of /keepz until stop is called.
+// runReplacementProbe maintains the result of /keepz until ctx ends.
 func (n *Node) startKeeper() (stop func()) {
-	n.keeper.joined = n.mvcc.ElectionState().Promised > 0
-	checker := n.history.newChecker()
-	release := resync.Release{CheckBucket: func(ctx context.Context) error { return n.history.loadable(ctx, checker) }}
+	n.replacement.joined = n.mvcc.ElectionState().Promised > 0
+	checker := n.monitor.newChecker()
+	release := resync.Release{CheckBucket: func(ctx context.Context) error { return n.monitor.loadable(ctx, checker) }}
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		n.keeper.run(ctx, n.machineFault, func(ctx context.Context) error { return n.healer.CheckRelease(ctx, release) })
+		n.replacement.run(ctx, n.machineFault, func(ctx context.Context) error { return n.healer.CheckRelease(ctx, release) })
 	})
 	return func() { cancel(); wg.Wait() }
 }
 
 // machineFault returns why a new machine would do better than this one. The leading elector judges the fitness.
 func (n *Node) machineFault(ctx context.Context) machineFault {
-	k, ready, heard := &n.keeper, n.Readiness(), n.recentContact()
+	k, ready, heard := &n.replacement, n.Readiness(), n.recentContact()
 	k.joined = k.joined || n.state.HasLeader()
 	switch unfit := n.vitals.unfit(n.o.NodeID); {
-	case n.state.isStopping(): // the exit status decides, unless there can't be one
+	case n.state.isStopping(): // the exit status decides, unless the process can't exit
 		if n.vitals.disk.Running() >= diskHungAfter {
 			return machineFault{Readied{Code: CodeDisk, Reason: "the node can't finish its stop, because its disk hangs"}, 0}
 		}
@@ -87,16 +88,16 @@ func (n *Node) machineFault(ctx context.Context) machineFault {
 		return machineFault{Readied{Code: CodeDisk, Reason: ready.Reason}, 0}
 	case heard && unfit != nil:
 		return machineFault{Readied{Code: unfitCodes[fitness.Resource(unfit.Resource)], Reason: unfit.Reason}, replaceAfter}
-	case !heard && k.clusterWorks(ctx, &n.o): // the elector calls a silent node unfit, but can't tell it so
+	case !heard && k.clusterWorks(ctx, &n.o): // the elector considers a silent node unfit, but can't notify it
 		return machineFault{Readied{Code: codeCutOff, Reason: "the cluster works without this node, which the leading elector can't reach"}, replaceAfter}
-	case !k.joined && (!n.loading.Load() || n.healer.LoadFailed()): // a first load may take any time
+	case !k.joined && (!n.loading.Load() || n.healer.LoadFailed()): // the first load has no time limit
 		return machineFault{Readied{Code: codeNeverJoined, Reason: "this node has never joined the cluster: " + ready.Reason}, replaceAfter}
 	}
 	return machineFault{}
 }
 
-// clusterWorks reports whether an elector is renewing its lock, and says there that it hears an active Primary.
-func (k *keeper) clusterWorks(ctx context.Context, o *Options) bool {
+// clusterWorks reports whether an elector is renewing its lock, and the lock reports an active Primary.
+func (k *replacementProbe) clusterWorks(ctx context.Context, o *Options) bool {
 	ctx, cancel := context.WithTimeout(ctx, storageTimeout)
 	defer cancel()
 	lock, err := leaderlock.ReadStatus(ctx, o.Store, bucket.ElectorLockKey, o.ClusterID)

@@ -22,7 +22,7 @@ func TestKeeperNeedsAWorkingCluster(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		var k keeper
+		var k replacementProbe
 		var needed atomic.Bool
 		go k.run(t.Context(), func(ctx context.Context) machineFault {
 			if !k.clusterWorks(ctx, o) {

@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// leaveTimeout bounds the wait for others to take note that this node leaves. Those who
-// don't find out by themselves, later.
+// leaveTimeout bounds the wait for peers to learn that this node is stopping. Those that miss the announcement detect
+// it later.
 const leaveTimeout = 3 * time.Second
 
-// takeLeave waits until an elector has heard that this node leaves, so that it need not
-// wait for it to be found missing, and until replicas have turned to the next Primary:
-// what they send meanwhile is refused, which is certain, where a broken stream isn't.
+// announce waits until an elector knows that this node is stopping, which saves it a timeout. It also waits until
+// replicas have closed their forward streams: a rejected write can be retried, whereas a broken stream leaves its
+// outcome unknown.
 func (n *Node) takeLeave() {
 	t := time.NewTimer(leaveTimeout)
 	defer t.Stop()
@@ -28,17 +28,17 @@ func (n *Node) takeLeave() {
 	}
 }
 
-// sinceContact is how long no elector has answered a heartbeat, or the node has run without one.
+// sinceContact returns the time since an elector last answered a heartbeat, or since the start if none has.
 func (n *Node) sinceContact() time.Duration {
 	return time.Since(n.started) - time.Duration(n.lastContact.Load())
 }
 
-// recentContact: an elector has answered a heartbeat not long ago.
+// recentContact reports whether an elector has answered a heartbeat recently.
 func (n *Node) recentContact() bool {
 	return n.lastContact.Load() > 0 && n.sinceContact() < 3*n.o.HeartbeatInterval
 }
 
-// alone: no other node is known, so no other will be Primary.
+// alone reports whether this is the only known node.
 func (n *Node) alone() bool {
 	_, _, _, cs := n.state.view()
 	for _, m := range cs.Members {
@@ -49,14 +49,14 @@ func (n *Node) alone() bool {
 	return true
 }
 
-// gauge counts what is open and tells when nothing is. Safe for concurrent use.
-type gauge struct {
+// streamCounter counts open streams, and signals when there are none. It is safe for concurrent use.
+type streamCounter struct {
 	mu   sync.Mutex
 	n    int
-	idle chan struct{} // closed while n is 0; nil: nobody has asked yet
+	idle chan struct{} // closed while n is 0; created by the first call of none
 }
 
-func (g *gauge) add(d int) {
+func (g *streamCounter) add(d int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	before := g.n
@@ -70,8 +70,8 @@ func (g *gauge) add(d int) {
 	}
 }
 
-// none returns a channel that is closed once nothing is open.
-func (g *gauge) none() <-chan struct{} {
+// none returns a channel that is closed once no stream is open.
+func (g *streamCounter) none() <-chan struct{} {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.idle == nil {

@@ -17,13 +17,14 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// Listeners are a node's client listeners, which it has in addition to its client port. etcd's access rules hold there.
+// Listeners configures a node's client listeners, which it has in addition to its client port. They apply etcd's access
+// rules.
 type Listeners struct {
-	// Open opens them, at the time of Options.Listen. Run closes them.
+	// Open opens the listeners. It is called right after Options.Listen, and Run closes them.
 	Open func() ([]Listener, error)
-	// Advertise has the URLs of this node in the list of members that callers on client listeners get.
+	// Advertise holds this node's URLs in the member list, as seen by callers on client listeners.
 	Advertise []string
-	// PlainText tells netsyctl status that one of them takes plain text from other machines.
+	// PlainText tells netsyctl status that a listener accepts unencrypted connections from other machines.
 	PlainText bool
 	HTTP      etcdapi.ListenerOptions
 }
@@ -34,8 +35,8 @@ type Listener struct {
 	Server    []grpc.ServerOption
 	ServeHTTP func(ctx context.Context, h http.Handler) error
 
-	MaxConnections int                   // 0: no limit
-	TLS            *identity.ListenerTLS // that Server uses; nil: none
+	MaxConnections int                   // 0 means no limit
+	TLS            *identity.ListenerTLS // the TLS configuration of Server, or nil
 }
 
 // clientServer serves one socket of etcd's clients: the client port, or a client listener.
@@ -64,9 +65,9 @@ func (n *Node) clientServers(hs *health.Server) []clientServer {
 	return all
 }
 
-// serveClients starts the servers of all clients in g, and calls failed when one of them ends. It returns the
-// function that stops them.
-func (n *Node) serveClients(ctx context.Context, g *errgroup.Group, hs *health.Server, failed func()) (letClientsGo func()) {
+// serveClients starts all client servers in g, and calls failed when one of them exits. It returns a function that
+// stops them.
+func (n *Node) serveClients(ctx context.Context, g *errgroup.Group, hs *health.Server, failed func()) (stopClients func()) {
 	web, endWeb := context.WithCancel(context.Background())
 	servers := n.clientServers(hs)
 	var answering sync.WaitGroup
@@ -92,15 +93,14 @@ func (n *Node) serveClients(ctx context.Context, g *errgroup.Group, hs *health.S
 		answering.Wait() // gRPC's server can't wait for the calls that came by HTTP
 		var stopping sync.WaitGroup
 		for _, s := range servers {
-			stopping.Go(func() { gracefully(s.grpc) })
+			stopping.Go(func() { stopGracefully(s.grpc) })
 		}
 		stopping.Wait()
 	}
 }
 
-// clientURLs returns the URLs of a member that the caller of ctx can use: those of the same kind of socket as the one
-// that it has called. Clients replace their endpoints with these, so this node's own are never missing, even if the
-// elector is too old to know of client listeners.
+// clientURLs returns m's URLs for the kind of socket that the caller is using. Clients replace their endpoints with
+// these, so this node's own URLs are always included, even if the elector's version predates client listeners.
 func (n *Node) clientURLs(ctx context.Context, m *pb.Member) []string {
 	switch {
 	case !identity.IsGuest(ctx):

@@ -13,7 +13,7 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// TestMembersAreNeverEmpty: a node that knows of no member waits for the elector's word, and fails without it.
+// A node that knows no members waits for the elector, and returns an error rather than an empty list.
 func TestMembersAreNeverEmpty(t *testing.T) {
 	for name, elector := range map[string]MembersFunc{
 		"no elector":               nil,

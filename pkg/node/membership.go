@@ -23,12 +23,12 @@ import (
 // Membership describes a node that serves etcd's member calls. It must be allowed to write members.json.
 // internal/bucket/registry/DESIGN.md explains the calls.
 type Membership struct {
-	// Name and PeerURLs stand in the member list, as the operator gave them.
+	// Name and PeerURLs appear in the member list exactly as the operator gave them.
 	Name     string
 	PeerURLs []string
-	// TokenHash stands for etcd's --initial-cluster-token. New members compare theirs with it.
+	// TokenHash is the hash of etcd's --initial-cluster-token. New members compare theirs with it.
 	TokenHash string
-	// NoOthers, if not empty, says why no member can be added.
+	// NoOthers, if not empty, is the reason why no member can be added.
 	NoOthers string
 }
 
@@ -42,12 +42,12 @@ const releasePoll = 200 * time.Millisecond
 // members serves the member calls of a node that has a Membership.
 type members struct {
 	n       *Node
-	removed chan struct{}                       // of capacity 1: this node has found itself marked as removed
-	last    atomic.Pointer[registry.Membership] // of the last read that succeeded; never nil
+	removed chan struct{}                       // signals that this node is marked as removed; capacity 1
+	last    atomic.Pointer[registry.Membership] // result of the last successful read; never nil
 
-	turn  chan struct{} // of capacity 1: full while somebody reads the bucket; it guards the fields below
+	turn  chan struct{} // semaphore that serializes reads of the bucket, and guards the fields below
 	nodes *registry.NodeList
-	state *pb.ClusterState // the elector's word at the last read
+	state *pb.ClusterState // the elector's cluster state at the last read
 }
 
 func newMembers(n *Node) *members {
@@ -59,7 +59,7 @@ func newMembers(n *Node) *members {
 	return m
 }
 
-// memberChanges returns n.members as the API wants it: a nil interface if there are none.
+// memberChanges returns n.members as an interface value, which is nil if n.members is.
 func (n *Node) memberChanges() etcdapi.Membership {
 	if n.members == nil {
 		return nil
@@ -67,8 +67,8 @@ func (n *Node) memberChanges() etcdapi.Membership {
 	return n.members
 }
 
-// read reads the view from the bucket. Unless whole is set, it reads only members.json if neither that nor the elector's
-// word has changed, because clients list the members often.
+// read reads the membership from the bucket. Clients list the members often, so unless whole is set, it reuses the last
+// result if neither members.json nor the elector's cluster state has changed.
 func (m *members) read(ctx context.Context, whole bool) (registry.Membership, error) {
 	select {
 	case m.turn <- struct{}{}:
@@ -108,7 +108,7 @@ func (m *members) list(ctx context.Context) []*etcdpb.Member {
 	})
 }
 
-// change applies a rule to v, with the newest members.json in it, and stores the result.
+// change loads the newest members.json into v, calls rule to modify it, and stores the result.
 func (m *members) change(ctx context.Context, v *registry.Membership, rule func() error) error {
 	var err error
 	v.Members, err = m.n.registry.UpdateMembers(ctx, func(now *registry.Members) error {
@@ -156,9 +156,9 @@ func (m *members) Promote(ctx context.Context, id uint64) error {
 		return err
 	}
 	inSync := func(r *registry.Node) bool {
-		// With another quorum than a majority, there may be no voters at all, or none until more nodes have joined.
+		// With a quorum other than a majority, there may be no voters at all, or none until more nodes have joined.
 		votes := slices.Contains(v.Cluster.Durability.Voters, r.Ref()) || m.n.o.Quorum != registry.QuorumMajority
-		return votes && serves(m.n.answer(ctx, *r))
+		return votes && serves(m.n.peerState(ctx, *r))
 	}
 	if err := m.change(ctx, &v, func() error { return v.Promote(id, inSync) }); err != nil {
 		return err
@@ -174,7 +174,7 @@ func (m *members) Remove(ctx context.Context, id uint64) error {
 		return err
 	}
 	nodeID, target := v.NodeID(id), v.Node(id)
-	if target != nil && target.Member == nil && m.n.answer(ctx, *target) != nil {
+	if target != nil && target.Member == nil && m.n.peerState(ctx, *target) != nil {
 		return status.Errorf(codes.FailedPrecondition, "netsy: %s runs neither as etcd nor with --bucket: stop it to remove it", nodeID)
 	}
 	ready := m.ready(ctx, &v, nodeID)
@@ -185,7 +185,7 @@ func (m *members) Remove(ctx context.Context, id uint64) error {
 	if nodeID == "" {
 		return nil
 	}
-	told := make(chan error, 1) // a machine that is gone must not delay its release
+	told := make(chan error, 1) // notify it concurrently, so that a dead machine doesn't delay the release
 	go func() {
 		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 		defer cancel()
@@ -205,8 +205,8 @@ func (m *members) Remove(ctx context.Context, id uint64) error {
 	return nil
 }
 
-// ready returns the ids of the nodes, other than except, that serve requests. It asks the others only if this node
-// doesn't count, since a node that is gone takes long to ask.
+// ready returns ids of nodes, other than except, that serve requests. It queries other nodes only if this one doesn't
+// qualify, because querying a dead node is slow.
 func (m *members) ready(ctx context.Context, v *registry.Membership, except string) []string {
 	if self := m.n.o.NodeID; self != except && !v.Removed(self) && m.n.Readiness().OK() {
 		return []string{self}
@@ -215,7 +215,7 @@ func (m *members) ready(ctx context.Context, v *registry.Membership, except stri
 	var wg sync.WaitGroup
 	for i, r := range v.Nodes {
 		wg.Go(func() {
-			if r.NodeID != except && serves(m.n.answer(ctx, r)) {
+			if r.NodeID != except && serves(m.n.peerState(ctx, r)) {
 				ids[i] = r.NodeID
 			}
 		})
@@ -224,7 +224,7 @@ func (m *members) ready(ctx context.Context, v *registry.Membership, except stri
 	return slices.DeleteFunc(ids, func(id string) bool { return id == "" })
 }
 
-// serves reports whether a node's answer, which may be nil, says that it is ready.
+// serves reports whether s, which may be nil, is the state of a ready node.
 func serves(s *pb.NodeState) bool { return Code(s.GetReadiness().GetCode()) == CodeOK }
 
 // release returns once the cluster no longer needs the disk of a removed node.
@@ -235,7 +235,7 @@ func (m *members) release(ctx context.Context, nodeID string) error {
 			voter, votes := v.Voter(nodeID)
 			if primary := v.Registration(v.Cluster.Primary.NodeID); votes && primary != nil && primary.NodeID != nodeID {
 				if err = removeVoter(ctx, m.n.o.Peers, primary.Ref(), primary.PeerAddress(), voter); err == nil {
-					_, err = m.read(ctx, true) // for the list in the answer
+					_, err = m.read(ctx, true) // refresh the member list for the response
 					return err
 				}
 			}

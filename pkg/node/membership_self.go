@@ -14,8 +14,6 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// What the member calls mean for the node that they are about: how it joins, and how it leaves.
-
 // mayStart refuses a removed node before it opens its data directory. kubeadm reset empties that directory while the
 // kubelet still restarts the node, and a later kubeadm join wants it empty.
 func (m *members) mayStart(ctx context.Context) error {
@@ -31,13 +29,13 @@ func (m *members) join(v *registry.Membership) error {
 	o := m.n.o.Membership
 	if err := v.Join(m.n.o.NodeID, o.PeerURLs); err != nil {
 		return fmt.Errorf("%w: to bring it back, run %s, and start it again",
-			err, text.Command("etcdctl", "member", "add", o.Name, "--peer-urls", o.PeerURLs[0], "--endpoints", endpointsBeside(v, m.n.o.NodeID)))
+			err, text.Command("etcdctl", "member", "add", o.Name, "--peer-urls", o.PeerURLs[0], "--endpoints", otherEndpoints(v, m.n.o.NodeID)))
 	}
 	return nil
 }
 
-// endpointsBeside returns where clients reach the other nodes, or a placeholder if none is registered.
-func endpointsBeside(v *registry.Membership, self string) string {
+// otherEndpoints returns the client URLs of the other nodes, or a placeholder if none is registered.
+func otherEndpoints(v *registry.Membership, self string) string {
 	var urls []string
 	for _, n := range v.Nodes {
 		if all := slices.Concat(n.ListenerURLs, n.ClientURLs); n.NodeID != self && len(all) > 0 {
@@ -47,7 +45,7 @@ func endpointsBeside(v *registry.Membership, self string) string {
 	return cmp.Or(strings.Join(urls, ","), "URL")
 }
 
-// register registers a node that starts, under the member id that is expected at its peer URLs, if there is one.
+// register registers a starting node. If a member was added with its peer URLs, the node takes that member's id.
 func (m *members) register(ctx context.Context, self registry.Node) error {
 	reg := m.n.registry
 	v, err := m.read(ctx, true)
@@ -93,7 +91,7 @@ func (m *members) noteRemoved() {
 	}
 }
 
-// awaitRemoval returns ErrRemoved when the node is to stop because it was removed, or nil when ctx ends. A voter stays
+// awaitRemoval returns ErrRemoved when the node must stop because it was removed, or nil when ctx ends. A voter stays
 // until there is a Primary, because the election may need its promise.
 func (m *members) awaitRemoval(ctx context.Context) error {
 	select {

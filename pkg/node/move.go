@@ -7,8 +7,8 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// noteMove takes the result of a read of cluster.json. While the cluster is moving to another bucket, a Primary commits
-// through the object log. Once it has moved the node ends, so that a service manager starts it with the new settings.
+// noteMove checks the result of a read of cluster.json for a move to another bucket. During the move, a Primary commits
+// through the object log. Afterwards the node exits, so that a service manager restarts it with the new settings.
 func (n *Node) noteMove(c *registry.Cluster, err error) {
 	if registry.Retired(err) {
 		n.fail(fmt.Errorf("node: %w", err))

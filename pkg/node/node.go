@@ -31,46 +31,46 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Node is one data node. Make it with New, run it with Run, once.
+// Node is one data node. Create it with New, and call Run once.
 type Node struct {
 	o       Options
 	log     hclog.Logger
 	started time.Time
 
-	mvcc        *mvcc.Store
-	objectLog   *objectlog.Log
-	snapshots   *snapshot.Store
-	registry    *registry.Registry
-	hub         *watch.Hub
-	applier     *replication.Applier
-	state       *state
-	history     history
-	keeper      keeper
-	healer      *resync.Healer
-	vitals      vitals
-	departure   departure
-	witnessed   *registry.Registry // for the Primary: it refuses a cluster.json that contradicts the history
-	api         *etcdapi.Server
-	peers       pb.PeerServer
-	usage       *usage.Server
-	activity    activity
-	listeners   []Listener
-	others      *registry.NodeList        // of New, then of stayRegistered alone
-	leaving     chan struct{}             // of capacity 1: an elector has heard that this node leaves
-	loading     atomic.Bool               // the local copy catches up
-	moving      atomic.Bool               // cluster.json announces a move to another bucket
-	ahead       chan struct{}             // closed once loadAhead has ended: the local copy belongs to runRoles
-	forwards    gauge                     // streams of replicas that forward to this node
-	quotaTold   atomic.Pointer[quota.Use] // by the Primary that it follows; nil: nothing yet
-	termsSeen   atomic.Int64              // of any Primary
-	lastContact atomic.Int64              // when an elector last answered a heartbeat: nanoseconds after started
+	mvcc         *mvcc.Store
+	objectLog    *objectlog.Log
+	snapshots    *snapshot.Store
+	registry     *registry.Registry
+	hub          *watch.Hub
+	applier      *replication.Applier
+	state        *state
+	monitor      bucketMonitor
+	replacement  replacementProbe
+	healer       *resync.Healer
+	vitals       vitals
+	departure    departure
+	witnessed    *registry.Registry // the Primary's registry, which rejects a cluster.json that contradicts the history
+	api          *etcdapi.Server
+	peers        pb.PeerServer
+	usage        *usage.Server
+	activity     activity
+	listeners    []Listener
+	others       *registry.NodeList        // used by New, and then only by stayRegistered
+	leaving      chan struct{}             // signals that an elector knows this node is stopping; capacity 1
+	loading      atomic.Bool               // the local copy is catching up
+	moving       atomic.Bool               // cluster.json announces a move to another bucket
+	preloaded    chan struct{}             // closed once loadAhead has finished, and runRoles owns the local copy
+	forwards     streamCounter             // open forward streams from replicas
+	primaryQuota atomic.Pointer[quota.Use] // as last reported by the Primary, or nil
+	termsSeen    atomic.Int64              // number of terms observed, on any node
+	lastContact  atomic.Int64              // when an elector last answered a heartbeat: nanoseconds after started
 
-	unregistered chan struct{} // of capacity 1: the registration may be gone
-	diskFull     chan struct{} // of capacity 1: wakes the healer
+	unregistered chan struct{} // signals that the registration may be gone; capacity 1
+	diskFull     chan struct{} // wakes the healer; capacity 1
 
 	loadsAhead bool // see mayLoadAhead
 
-	members *members // nil: etcd's member calls are not served
+	members *members // nil if etcd's member calls are not served
 
 	meters meters
 
@@ -79,23 +79,23 @@ type Node struct {
 	failedCh chan struct{}
 }
 
-// New opens the node: it proves that the object store keeps its promises, sees that nobody else is
-// this node, opens the data directory, and registers the node. It starts nothing.
+// New opens a node. It verifies the object store's guarantees, checks that the node's id is not in use, opens the data
+// directory, and registers the node. Nothing is served until Run.
 func New(ctx context.Context, o Options) (*Node, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
 	}
-	n := &Node{o: o, log: o.Logger.With("node_id", o.NodeID), started: time.Now(), state: newState(), failedCh: make(chan struct{}), leaving: make(chan struct{}, 1), ahead: make(chan struct{})}
+	n := &Node{o: o, log: o.Logger.With("node_id", o.NodeID), started: time.Now(), state: newState(), failedCh: make(chan struct{}), leaving: make(chan struct{}, 1), preloaded: make(chan struct{})}
 	n.registry = registry.ForServer(o.Store, o.ClusterID, encryption.Of(o.Store))
-	n.history = history{n: n, unsaved: make(chan struct{}, 1), doubted: make(chan struct{}, 1), suspected: make(chan struct{}, 1)}
+	n.monitor = bucketMonitor{n: n, unsaved: make(chan struct{}, 1), checkNow: make(chan struct{}, 1), suspected: make(chan struct{}, 1)}
 	n.unregistered = make(chan struct{}, 1)
 	n.vitals.disk, n.vitals.bucket = fitness.NewGauge(fitness.Disk), fitness.NewGauge(fitness.Bucket)
 	n.diskFull = make(chan struct{}, 1)
-	n.witnessed = n.registry.WithWitness(&n.history)
+	n.witnessed = n.registry.WithWitness(&n.monitor)
 	n.others = n.registry.NewNodeList()
 	n.members = newMembers(n)
 	n.meters = newMeters(o.Metrics)
-	n.objectLog = objectlog.New(o.Store, objectlog.Options{Logger: n.log.Named("objectlog"), Metrics: n.meters.objectLog, Won: n.history.appended})
+	n.objectLog = objectlog.New(o.Store, objectlog.Options{Logger: n.log.Named("objectlog"), Metrics: n.meters.objectLog, Won: n.monitor.appended})
 	n.snapshots = snapshot.New(o.Store, snapshot.Options{Logger: n.log.Named("snapshot"), Metrics: n.meters.snapshot})
 	if err := retry.Prove(ctx, o.Store, n.log); err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	n.usage = usage.NewServer(meter, usageSource{n})
 	n.api = etcdapi.New(etcdapi.Options{
 		Metrics: n.o.Metrics, Meter: meter, Clients: &n.activity.clients,
-		Backend: backend{n}, Profile: o.Profile, LikeEtcd: o.LikeEtcd, ClusterID: n.history.number.Load, Logger: n.log.Named("etcdapi"),
+		Backend: backend{n}, Profile: o.Profile, LikeEtcd: o.LikeEtcd, ClusterID: n.monitor.number.Load, Logger: n.log.Named("etcdapi"),
 		Limits: o.Limits, AnswerBudget: o.AnswerBudget, Logins: o.Logins, Membership: n.memberChanges(),
 	})
 	peers := peerapi.New(peerNode{n}, n.o.HeartbeatInterval)
@@ -126,8 +126,8 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	return n, nil
 }
 
-// listen opens the ports, if it is this package's to do. Before that it sees that nobody answers at
-// the node's address: once its own port is open, that one would.
+// listen opens the ports, unless the caller has done so. It checks for a duplicate id or address first, because
+// afterwards the check would reach this node's own port.
 func (n *Node) listen(ctx context.Context) (err error) {
 	if n.o.Listen != nil {
 		if err := n.claimed(ctx); err != nil {
@@ -158,7 +158,7 @@ func (n *Node) closeListeners() (err error) {
 	return errors.Join(err, n.o.Peer.Close())
 }
 
-// open opens the data directory, registers the node and learns what is known.
+// open opens the data directory, registers the node, and reads cluster.json.
 func (n *Node) open(ctx context.Context) (err error) {
 	if n.mvcc, err = n.openStore(ctx); err != nil {
 		return err
@@ -174,9 +174,9 @@ func (n *Node) open(ctx context.Context) (err error) {
 	return nil
 }
 
-// openStore opens the data directory and registers the node. A damaged one is set aside for a new
-// one, and one that may be an older copy of the node's disk goes on with what it holds. Both are a
-// new incarnation then, whose word isn't taken for that of the one before it.
+// openStore opens the data directory and registers the node. A damaged store is set aside and replaced. A store that
+// may be an older copy of the node's disk keeps its data. In both cases the node becomes a new incarnation, so that it
+// isn't trusted to remember its earlier promises and acks.
 func (n *Node) openStore(ctx context.Context) (*mvcc.Store, error) {
 	st, err := n.tryStore(ctx, false)
 	switch {
@@ -214,16 +214,17 @@ func (n *Node) watchOptions() watch.Options {
 		ProgressInterval: n.o.ProgressInterval, Metrics: n.meters.watch,
 		Header: func(rev record.Revision) *etcdpb.ResponseHeader {
 			return &etcdpb.ResponseHeader{
-				ClusterId: n.history.number.Load(), MemberId: backend{n}.MemberID(),
+				ClusterId: n.monitor.number.Load(), MemberId: backend{n}.MemberID(),
 				Revision: int64(rev), RaftTerm: uint64(n.mvcc.Tail().Epoch),
 			}
 		},
 	}
 }
 
-// readCluster learns what is known before any elector calls.
+// readCluster checks the bucket against the node's history at startup, and applies the compaction revision of
+// cluster.json.
 func (n *Node) readCluster(ctx context.Context) error {
-	if err := n.history.load(ctx); err != nil {
+	if err := n.monitor.load(ctx); err != nil {
 		return fmt.Errorf("node: %w", err)
 	}
 	var c *registry.Cluster
@@ -231,7 +232,7 @@ func (n *Node) readCluster(ctx context.Context) error {
 		n.log.Warn("waiting for object storage", "event", logevent.StorageAwaited, "store", n.o.Store.String(), "error", err)
 	}
 	err := retry.Do(ctx, 0, waiting, func() (err error) {
-		c, err = n.history.check(ctx, true)
+		c, err = n.monitor.check(ctx, true)
 		return err
 	})
 	if err != nil {
@@ -261,7 +262,7 @@ func (n *Node) setCompaction(ctx context.Context, epoch record.Epoch, rev record
 	return err
 }
 
-// asDeposed makes the registry's word for it the Primary's.
+// asDeposed wraps the registry errors that end a term in primary.ErrDeposed.
 func asDeposed(err error) error {
 	if errors.Is(err, registry.ErrDeposed) || registry.Retired(err) || errors.As(err, new(*registry.MismatchError)) {
 		return fmt.Errorf("%w: %w", primary.ErrDeposed, err)
@@ -269,7 +270,7 @@ func asDeposed(err error) error {
 	return err
 }
 
-// fail notes the first error that the node can't outlive.
+// fail stops the node with a fatal error. Only the first error is kept.
 func (n *Node) fail(err error) {
 	n.failed.Do(func() {
 		n.failure = err
@@ -286,7 +287,7 @@ func (n *Node) fatal() error {
 	}
 }
 
-// errStopping: the node is stopping, so it won't be Primary again.
+// errStopping is returned to callers that wait for a Primary while the node stops.
 var errStopping = errors.New("node: stopping")
 
 // Active waits until this node is the active Primary, or ctx ends. It returns at
@@ -302,7 +303,7 @@ func (n *Node) AwaitLeader(ctx context.Context) error {
 	return err
 }
 
-// awaitState waits until get finds something in the state, ctx ends, or it never will.
+// awaitState waits until get returns a non-zero value, ctx ends, or the node stops.
 func awaitState[T comparable](ctx context.Context, n *Node, get func() (T, <-chan struct{})) (found T, err error) {
 	var none T
 	for {
@@ -314,7 +315,7 @@ func awaitState[T comparable](ctx context.Context, n *Node, get func() (T, <-cha
 		case <-ctx.Done():
 			return none, ctx.Err()
 		case <-changed:
-		case <-n.state.orphaned:
+		case <-n.state.waitersFailed:
 			return none, errStopping
 		case <-n.failedCh:
 			return none, n.failure
@@ -328,7 +329,7 @@ func (n *Node) Incarnation() string { return n.mvcc.Incarnation() }
 // Revision returns the newest revision that this node knows to be committed.
 func (n *Node) Revision() record.Revision { return n.mvcc.Snapshot().Revision() }
 
-// backend is the node as etcd's clients see it.
+// backend implements etcdapi.Backend.
 type backend struct{ n *Node }
 
 func (b backend) Primary(ctx context.Context) (etcdapi.Primary, error) {
@@ -342,8 +343,7 @@ func (b backend) Primary(ctx context.Context) (etcdapi.Primary, error) {
 func (b backend) Leader() etcdapi.LeaderView { return b.n.state }
 func (b backend) Store() *mvcc.Store         { return b.n.mvcc }
 
-// Hub returns nil until something is known to be committed: a watch that begins
-// "now" would begin nowhere.
+// Hub returns nil until a revision is published, because a watch from "now" would have no start revision.
 func (b backend) Hub() *watch.Hub {
 	if b.n.mvcc.Snapshot().Revision() == 0 {
 		return nil
@@ -356,8 +356,7 @@ func (b backend) MemberID() uint64 {
 	return memberID(cs, b.n.o.NodeID)
 }
 
-// Status describes the node for Maintenance.Status, Alarm and /health. What it says is what /readyz
-// says, in etcd's terms.
+// Status translates the node's readiness into etcd's terms, for Maintenance.Status, Alarm and /health.
 func (b backend) Status() etcdapi.Status {
 	_, _, _, cs := b.n.state.view()
 	ready, use := b.n.Readiness(), b.n.quotaUse()
@@ -392,8 +391,7 @@ func memberID(cs *pb.ClusterState, nodeID string) uint64 {
 // MembersFunc asks the elector for the members.
 type MembersFunc func(context.Context) ([]*pb.Member, error)
 
-// membersTimeout bounds the question to the elector; the last pushed view is good
-// enough when it takes longer.
+// membersTimeout bounds a request for the member list. After that, the last known list is used.
 const membersTimeout = time.Second
 
 func (b backend) Members(ctx context.Context) ([]*etcdpb.Member, error) {

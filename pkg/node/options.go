@@ -1,6 +1,5 @@
-// Package node wires a data node together and runs its state machine: from the
-// elector's word on who is Primary to the node's terms as Primary, and from those to what clients and
-// electors are told.
+// Package node assembles a data node and runs its state machine. The node acts as Primary or replica as the elector
+// directs, and reports its state to clients and electors.
 package node
 
 import (
@@ -23,34 +22,32 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
 )
 
-// Options are plain values: where they come from (files, environment, tests) is
-// the caller's business.
+// Options configures a Node. The package itself reads no configuration files or environment variables.
 type Options struct {
 	ClusterID, NodeID string
-	Version           string // of the software, for nodes/{id}.json
+	Version           string // the software version, for nodes/{id}.json
 	DataDir           string
 	ValueCache        int64 // see mvcc.Options
 	AnswerBudget      int64 // see etcdapi.Options
 	Store             objectstore.Store
-	// Reach is what requests to Store, and others of this process, say of object storage; nil:
-	// nothing, so that the node notices an outage only by a term that ends for it.
+	// Reach tracks the availability of object storage, based on this process's requests. If it is nil, the node learns
+	// of an outage only from its own probes and failed terms.
 	Reach *instrumented.Reach
 
-	// Listeners; Run closes them. Without them nothing is served on the network: who
-	// embeds the node calls API and PeerServer. Advertised URLs go into nodes/{id}.json.
+	// Client and Peer are the node's listeners, which Run closes. If they are nil, nothing is served on the network,
+	// and the embedding program uses API and PeerServer. Advertised URLs go into nodes/{id}.json.
 	Client, Peer net.Listener
-	// Listen opens Client and Peer, once it is known that no other process is this node. nil: they are
-	// open, and whoever opened them knows.
+	// Listen opens Client and Peer, after the check for a duplicate id. If it is nil, the caller is responsible for
+	// both steps.
 	Listen                   func() (client, peer net.Listener, err error)
 	AdvertiseClient          []string
 	AdvertisePeer            []string
-	Sleeps                   bool                // it is stopped while nobody needs it, and started by the next client
+	Sleeps                   bool                // the node stops when idle, and the next client starts it again
 	ClientServer, PeerServer []grpc.ServerOption // credentials and interceptors
-	// ClientHTTP serves a handler, until ctx ends, to HTTP clients of the client port; nil:
-	// the port speaks gRPC only.
+	// ClientHTTP serves h to HTTP clients of the client port until ctx ends. If it is nil, the port serves only gRPC.
 	ClientHTTP func(ctx context.Context, h http.Handler) error
 
-	Listeners Listeners // beside Client
+	Listeners Listeners // in addition to Client
 
 	// PeerServices, if not nil, adds services to the peer port. Run calls it.
 	PeerServices func(*grpc.Server, *etcdapi.Server)
@@ -61,59 +58,59 @@ type Options struct {
 	Profile            etcdapi.Profile
 	LikeEtcd           bool // see etcdapi.Options
 	HeartbeatInterval  time.Duration
-	DegradationCount   int // missed heartbeats until a follower, or the Primary followed, counts as gone
-	Quorum             int // as in primary.Config, as the next ones
+	DegradationCount   int // missed heartbeats after which a follower or the Primary counts as lost
+	Quorum             int // for this and the following fields, see primary.Config
 	QuorumTimeout      time.Duration
 	FlushBytes         int
 	FlushAge           time.Duration
 	Window             primary.Window
 	CommitInterval     time.Duration
-	Quota              int64         // bytes that the Primary's data may take; 0: any number
-	CompactionInterval time.Duration // 0: never by itself
+	Quota              int64         // size limit of the Primary's data, in bytes; 0 means no limit
+	CompactionInterval time.Duration // 0 disables automatic compaction
 	CompactionWindow   time.Duration
-	ProgressInterval   time.Duration // of watch progress notifications; 0: etcd's 10 min
+	ProgressInterval   time.Duration // between watch progress notifications; 0 means etcd's 10 min
 
-	CompactionRevisions int64 // how many revisions compaction keeps, in the place of CompactionWindow; 0: by the window
+	CompactionRevisions int64 // revisions to keep; overrides CompactionWindow unless 0
 	Limits              etcdapi.Limits
 	Logins              etcdapi.Logins
 
-	// StopTimeout bounds how long a stopping node tries to make its disk dispensable; 0: 80 s. If it is negative, the
-	// node doesn't try, and Run never returns ErrDiskNeeded.
+	// StopTimeout bounds how long a stopping node tries to make its disk safe to delete. The default is 80 s. If it is
+	// negative, the node doesn't try, and Run never returns ErrDiskNeeded.
 	StopTimeout time.Duration
-	// Abandon ends that time early when it is closed. It may be nil.
+	// Abandon, when closed, cuts StopTimeout short. It may be nil.
 	Abandon <-chan struct{}
 	// BeforeDiskWrite, if set, is called before the node writes records, a promise or a probe. A simulated disk blocks in it.
 	BeforeDiskWrite func()
 	// DiskWriteError, if set, returns the error with which a simulated disk fails a transaction, or nil.
 	DiskWriteError func() error
 
-	// Membership lets clients add, promote and remove members. nil: those calls are not served.
+	// Membership, if set, lets clients add, promote and remove members.
 	Membership *Membership
 
-	// Members asks the elector for the member list; nil or an error: the last
-	// pushed view is used.
+	// Members asks the elector for the member list. If it is nil or fails, the last list that the elector pushed is
+	// used.
 	Members MembersFunc
 
-	// CheckHost says why etcd clients will refuse the certificate that the node has now. Nil: they don't.
+	// CheckHost, if set, returns an error if etcd clients will reject the node's current certificate.
 	CheckHost func() error
-	// CheckExpiry returns an error if the node's certificate, or its CA, has expired. Nil: it never does.
+	// CheckExpiry, if set, returns an error if the node's certificate or its CA has expired.
 	CheckExpiry func() error
 
 	Logger  hclog.Logger
 	Metrics *prometheus.Registry // served at /metrics of HealthHandler
 
-	// ClusterFlags name the cluster in the netsyctl commands that /readyz advises.
+	// ClusterFlags identify the cluster in the netsyctl commands that /readyz suggests.
 	ClusterFlags []string
 }
 
-// Dialer connects to nodes' peer ports; peer.Dialer in life.
+// Dialer connects to nodes' peer ports. peer.Dialer is the production implementation.
 type Dialer interface {
 	// Dial makes a client for the node at address (host:port). It need not wait for
 	// the connection. The caller closes the Closer.
 	Dial(ctx context.Context, node registry.NodeRef, address string) (pb.PeerClient, io.Closer, error)
 }
 
-// Defaults of Options, those of the cluster file.
+// Defaults for Options. They match those of the cluster file.
 const (
 	defaultHeartbeatInterval = 500 * time.Millisecond
 	defaultDegradationCount  = 2
@@ -163,13 +160,12 @@ func (o *Options) complete() error {
 	return nil
 }
 
-// leaderlessGrace is how long watch streams that ask for a leader are spared the
-// news that there is none: etcd's three election timeouts of 1 s.
+// leaderlessGrace is how long watch streams that require a leader survive without one. It matches etcd's three election
+// timeouts of 1 s.
 const leaderlessGrace = 3 * time.Second
 
 // defaultStopTimeout outlasts a short outage of the bucket, and ends before systemd's default limit of 90 s.
 const defaultStopTimeout = 80 * time.Second
 
-// drainTimeout bounds each step of a graceful stop; what is not finished by then
-// is cut off, which is safe, only less polite.
+// drainTimeout bounds each step of a graceful stop. Unfinished work is then aborted, which fails requests but is safe.
 const drainTimeout = 5 * time.Second

@@ -16,24 +16,23 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// peerNode is the node as electors see it.
+// peerNode implements the calls of the peer port for package peerapi.
 type peerNode struct{ n *Node }
 
-// State reports the node's state as of now.
+// State returns the node's current state.
 func (p peerNode) State() *pb.NodeState {
 	return p.n.nodeState(p.n.mvcc.ElectionState())
 }
 
-// Changed wakes the heartbeat stream.
+// Changed returns a channel that is closed when the state changes, to trigger a heartbeat.
 func (p peerNode) Changed() <-chan struct{} { return p.n.state.Changed() }
 
-// PrepareEpoch promises epoch. A term of a lower epoch ends at once: the promise
-// says that it is over.
+// PrepareEpoch promises epoch, and immediately ends any term of a lower epoch.
 func (p peerNode) PrepareEpoch(ctx context.Context, epoch record.Epoch) (*pb.NodeState, error) {
-	if _, mismatch := p.n.history.view(); mismatch != nil && mismatch.Kind.StopsNode() {
+	if _, mismatch := p.n.monitor.view(); mismatch != nil && mismatch.Kind.StopsNode() {
 		return nil, mismatch
 	}
-	p.n.endTermBelow(epoch) // already now, because the promise waits for a disk that may be why the term ends
+	p.n.endTermBelow(epoch) // also before the promise, which may block on the very disk that caused the election
 	es, err := p.n.mvcc.Promise(ctx, epoch)
 	var higher *mvcc.PromisedError
 	if errors.As(err, &higher) {
@@ -47,21 +46,21 @@ func (p peerNode) PrepareEpoch(ctx context.Context, epoch record.Epoch) (*pb.Nod
 	return p.n.nodeState(es), nil
 }
 
-// ClusterState keeps the newest word and wakes runRoles, unless the word is of another history.
+// ClusterState records the elector's cluster state and wakes runRoles, unless the state belongs to another history.
 func (p peerNode) ClusterState(cs *pb.ClusterState) {
-	if p.n.history.told(cs) {
+	if p.n.monitor.observeElector(cs) {
 		p.n.learn(cs)
 	}
 }
 
-// ReadLease passes a lease to the term it is for.
+// ReadLease passes a read lease to the active term.
 func (p peerNode) ReadLease(epoch record.Epoch, sent time.Time, d time.Duration) {
 	if r, _ := p.n.state.current(); r != nil {
 		r.RenewLease(primary.ReadLease{Epoch: epoch, Sent: sent, Duration: d})
 	}
 }
 
-// Answered notes that an elector hears this node, its verdict, and whether it knows that the node leaves.
+// Answered records an elector's reply to a heartbeat: its verdict, and whether it knows that the node is stopping.
 func (p peerNode) Answered(leaving bool, verdict *pb.Verdict) {
 	p.n.vitals.verdict.Store(verdict)
 	p.n.lastContact.Store(int64(time.Since(p.n.started)))
@@ -76,8 +75,8 @@ func (p peerNode) Answered(leaving bool, verdict *pb.Verdict) {
 
 func (n *Node) nodeState(es mvcc.ElectionState) *pb.NodeState {
 	health, reason, role, _ := n.state.view()
-	if _, mismatch := n.history.view(); mismatch != nil && mismatch.Kind.StopsNode() {
-		health, reason = pb.Health_HEALTH_DEGRADED, mismatch.Error() // so that electors of any version pass it over
+	if _, mismatch := n.monitor.view(); mismatch != nil && mismatch.Kind.StopsNode() {
+		health, reason = pb.Health_HEALTH_DEGRADED, mismatch.Error() // so that electors of every version skip this node
 	}
 	ready, users := n.Readiness(), (*pb.Users)(nil)
 	if a := n.mvcc.Snapshot().Auth(); a.Recorded() {
@@ -98,14 +97,14 @@ func (n *Node) nodeState(es mvcc.ElectionState) *pb.NodeState {
 		},
 		Quota:   n.quotaOfTerm(),
 		Users:   users,
-		History: n.history.report(),
+		History: n.monitor.report(),
 		Vitals:  n.reportVitals(),
 		Copy:    n.healer.Report(),
 	}
 }
 
-// validText makes text fit for a string field of a message. Reasons quote errors, which may hold any bytes, and gRPC ends
-// the stream on which a string isn't UTF-8.
+// validText replaces invalid UTF-8 in text. Reasons quote errors, which may hold any bytes, and gRPC ends a stream if a
+// string field isn't UTF-8.
 func validText(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
 
 // Follow serves a replica while this node is the active Primary.
@@ -117,12 +116,12 @@ func (p peerNode) Follow(peer string, stream pb.Peer_FollowServer) error {
 	return r.Feed().Serve(peer, stream)
 }
 
-// Forward serves a replica's requests, each by the term of its moment.
+// Forward serves a replica's requests. Each goes to the term that is active when it arrives.
 func (p peerNode) Forward(stream pb.Peer_ForwardServer) error {
 	p.n.forwards.add(1)
 	defer p.n.forwards.add(-1)
 	if r, _ := p.n.state.current(); r == nil && p.n.state.isStopping() {
-		return primary.ErrNotPrimary // takeLeave may have stopped waiting for streams, so this one could break in mid-request
+		return primary.ErrNotPrimary // shutdown.announce may have stopped waiting for streams, so this one could break in mid-request
 	}
 	return forward.Serve(stream, func(context.Context) (forward.Primary, error) {
 		r, _ := p.n.state.current()
@@ -133,14 +132,14 @@ func (p peerNode) Forward(stream pb.Peer_ForwardServer) error {
 	})
 }
 
-// local is this node's own term, for other nodes.
+// local adapts this node's term to forward.Primary.
 type local struct {
 	*primary.Term
 	n *Node
 }
 
-// ReadIndex proves the term and says how far the committed history has come, and how
-// far it is compacted: whoever compacted before a read began finds it on every node.
+// ReadIndex proves the term, and returns the committed and compaction revisions. The latter makes a completed
+// compaction visible to later reads on every node.
 func (l local) ReadIndex(ctx context.Context) (forward.ReadIndex, error) {
 	sn, err := l.Snapshot(ctx)
 	if err != nil {

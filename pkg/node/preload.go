@@ -8,19 +8,19 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// mayLoadAhead reports whether a node that starts may load the object log before it knows who is Primary. Its
-// copy must be empty: then nothing can go that it has acknowledged. And an elector must have led: from
-// then on the history that the cluster begins with is in place.
+// mayLoadAhead reports whether a starting node may load the object log before it knows the Primary. Its copy must be
+// empty, so that loading can't remove acknowledged records. An elector must also have led, because only then is the
+// cluster's initial history complete.
 func mayLoadAhead(tail record.Pos, c registry.Cluster) bool {
 	return tail == record.Pos{} && c.ElectorTerm > 0
 }
 
-// loadAhead loads the object log into an empty copy while elections wait for an old lock and old read leases. Until
-// it has ended runRoles leaves the copy alone; then only what has come since is to be loaded. If it
-// fails, that is everything.
+// loadAhead loads the object log into an empty copy while the election waits for an old lock and old read leases to
+// expire. runRoles doesn't touch the copy meanwhile. A failure is harmless, because the node's first role loads
+// whatever is missing.
 func (n *Node) loadAhead(ctx context.Context) error {
 	defer n.state.update(func(*state) {}) // wakes runRoles
-	defer close(n.ahead)
+	defer close(n.preloaded)
 	if !n.loadsAhead {
 		return nil
 	}
@@ -30,10 +30,10 @@ func (n *Node) loadAhead(ctx context.Context) error {
 	return nil
 }
 
-// isAhead reports whether loadAhead has ended.
-func (n *Node) isAhead() bool {
+// isPreloaded reports whether loadAhead has finished.
+func (n *Node) isPreloaded() bool {
 	select {
-	case <-n.ahead:
+	case <-n.preloaded:
 		return true
 	default:
 		return false

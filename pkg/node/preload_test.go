@@ -17,7 +17,7 @@ func TestMayLoadAhead(t *testing.T) {
 		{record.Pos{}, 1, true},
 		{record.Pos{Epoch: 1, Revision: 1}, 0, false},
 		{record.Pos{Epoch: 1, Revision: 1}, 1, false}, // it may have acknowledged that
-		{record.Pos{Revision: 1}, 1, false},           // of another writer, without an epoch
+		{record.Pos{Revision: 1}, 1, false},           // an imported record, without an epoch
 	} {
 		if got := mayLoadAhead(c.tail, registry.Cluster{ElectorTerm: c.clusterRecord}); got != c.want {
 			t.Errorf("tail %v, elector term %d: %v", c.tail, c.clusterRecord, got)

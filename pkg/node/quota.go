@@ -11,19 +11,19 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// quotaUse is what the Primary's data takes of its quota. A node that has heard of no Primary's knows only its own cluster
-// file.
+// quotaUse returns the Primary's quota usage. Until a Primary has reported it, the result holds only this node's
+// configured limit.
 func (n *Node) quotaUse() quota.Use {
 	if r, _ := n.state.current(); r != nil {
 		return r.QuotaUse()
 	}
-	if told := n.quotaTold.Load(); told != nil {
+	if told := n.primaryQuota.Load(); told != nil {
 		return *told
 	}
 	return quota.Use{Limit: n.o.Quota}
 }
 
-// quotaOfTerm is that of this node's own data while it is the Primary, else nil.
+// quotaOfTerm returns the quota usage if this node is the Primary, and nil otherwise.
 func (n *Node) quotaOfTerm() *pb.QuotaUse {
 	r, _ := n.state.current()
 	if r == nil {
@@ -32,7 +32,7 @@ func (n *Node) quotaOfTerm() *pb.QuotaUse {
 	return r.QuotaUse().Message()
 }
 
-// roleQuotas are those of etcd's Auth, on the active Primary.
+// roleQuotas returns the quota and usage of each auth role if this node is the Primary.
 func (n *Node) roleQuotas() (all []*pb.RoleQuota) {
 	r, _ := n.state.current()
 	if r == nil {
@@ -44,7 +44,7 @@ func (n *Node) roleQuotas() (all []*pb.RoleQuota) {
 	return all
 }
 
-// SetQuota changes one of them.
+// SetQuota sets a role's quota.
 func (p peerNode) SetQuota(ctx context.Context, role string, q auth.Quota) error {
 	r, _ := p.n.state.current()
 	if r == nil {
@@ -57,8 +57,8 @@ func (p peerNode) SetQuota(ctx context.Context, role string, q auth.Quota) error
 	return nil
 }
 
-// logQuota logs, on the Primary, that the quota is reached or the disk nearly full, or that there is room again. was: what it returned last.
-// The metrics of tenants' quotas are brought up to date.
+// logQuota logs when the Primary reaches its quota or nearly fills its disk, and when it has space again. was is the
+// previous result. It also updates the tenants' quota metrics.
 func (n *Node) logQuota(was bool) (reached bool) {
 	r, _ := n.state.current()
 	if r == nil {

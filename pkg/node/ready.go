@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/internal/status/findings"
 )
 
-// The types of a node's readiness. Package findings has the rule.
+// Readiness types. Package findings computes their values.
 type (
 	Code      = findings.Code
 	Readiness = findings.Readiness
@@ -39,20 +39,20 @@ const (
 	CodeQuota       = findings.CodeQuota
 )
 
-// Codes are all of them.
+// Codes lists all codes of /readyz.
 var Codes = findings.Codes
 
-// Readiness says whether requests are answered here, as /readyz does.
+// Readiness reports whether the node serves requests, as /readyz does.
 func (n *Node) Readiness() Readiness {
 	return findings.ReadinessOf(n.situation()).UnlessRefused(n.o.CheckHost())
 }
 
-// Changed returns a channel that is closed when the node's state changes. Not all that
-// Readiness goes by tells of it: look now and then, too.
+// Changed returns a channel that is closed when the node's state changes. Readiness can also change without a
+// notification, so callers should poll it as well.
 func (n *Node) Changed() <-chan struct{} { return n.state.Changed() }
 
-// tellHealth has gRPC's health service say what /readyz says, until ctx ends.
-func (n *Node) tellHealth(ctx context.Context, hs *health.Server) error {
+// updateGRPCHealth keeps gRPC's health service in step with /readyz until ctx ends.
+func (n *Node) updateGRPCHealth(ctx context.Context, hs *health.Server) error {
 	defer hs.Shutdown()
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
@@ -83,7 +83,7 @@ func (n *Node) situation() findings.Situation {
 	}
 	s.Expired, s.Named = n.o.CheckExpiry(), s.Primary == n.o.NodeID
 	s.LostDisk = s.Named && cs.Primary.GetIncarnation() != n.Incarnation()
-	if _, mismatch := n.history.view(); mismatch != nil {
+	if _, mismatch := n.monitor.view(); mismatch != nil {
 		s.Mismatch = mismatch.Error()
 	}
 	s.Objection, s.Shortage = cs.Objection, cs.Shortage

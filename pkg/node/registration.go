@@ -20,15 +20,15 @@ import (
 )
 
 const (
-	// registerRetry is the pause between attempts to register while object storage is away.
+	// registerRetry is the pause between attempts to register while object storage is unavailable.
 	registerRetry = time.Second
 
-	// noContactFor is how long no elector has heard this node before the node looks whether it is
-	// still registered: an elector that couldn't reach it may have removed it.
+	// noContactFor is how long a node goes without contact to an elector before it checks its registration. An elector
+	// that couldn't reach it may have deregistered it.
 	noContactFor = 15 * time.Second
 
-	// answerTimeout bounds the question who is at an address: a live node answers within
-	// milliseconds, and a machine that is gone would otherwise delay each start.
+	// answerTimeout bounds a request for another node's state. A live node answers within milliseconds, and a dead
+	// machine would otherwise delay each start.
 	answerTimeout = time.Second
 )
 
@@ -45,12 +45,12 @@ func (n *Node) registration(st *mvcc.Store) registry.Node {
 	}
 }
 
-// knowLeases reports nodes that know no records of leases, as a *primary.OldNodesError.
+// knowLeases returns a *primary.OldNodesError if some nodes don't support lease records.
 func (n *Node) knowLeases(ctx context.Context) error {
 	return n.allNodes(ctx, "", func(other *registry.Node) bool { return other.KnowsLeases })
 }
 
-// knowUsers reports nodes that know no users and roles.
+// knowUsers is like knowLeases, for users and roles.
 func (n *Node) knowUsers(ctx context.Context) error {
 	return n.allNodes(ctx, "users and roles can be made", func(other *registry.Node) bool { return other.KnowsUsers })
 }
@@ -72,7 +72,7 @@ func (n *Node) allNodes(ctx context.Context, what string, know func(*registry.No
 	return nil
 }
 
-// register registers a node that starts.
+// register registers a starting node, and retries transient errors.
 func (n *Node) register(ctx context.Context, st *mvcc.Store) error {
 	register := n.registry.RegisterNode
 	if n.members != nil {
@@ -107,12 +107,12 @@ func (n *Node) Deregister(ctx context.Context) {
 	}
 }
 
-// stayRegistered looks at the registration when an elector says that it is another process's, when
-// no elector hears this node, and while the bucket contradicts the node's history.
+// stayRegistered checks the registration when an elector reports another process under this id, when no elector is in
+// contact, and while the bucket contradicts the node's history.
 func (n *Node) stayRegistered(ctx context.Context) error {
 	tick := time.NewTicker(noContactFor)
 	defer tick.Stop()
-	seen := n.registry.StartID() // of the process that was last found registered
+	seen := n.registry.StartID() // start id of the process that was last found registered
 	for {
 		changed := n.state.Changed()
 		if id := n.registered(); id != "" && id != seen {
@@ -129,7 +129,7 @@ func (n *Node) stayRegistered(ctx context.Context) error {
 			case <-n.unregistered:
 			case <-tick.C:
 			}
-			if n.sinceContact() < noContactFor && n.history.kind() == "" || n.checkRegistration(ctx) == nil {
+			if n.sinceContact() < noContactFor && n.monitor.kind() == "" || n.checkRegistration(ctx) == nil {
 				continue
 			}
 		}
@@ -139,7 +139,7 @@ func (n *Node) stayRegistered(ctx context.Context) error {
 	}
 }
 
-// registered is the start id under this node's id, as the elector last said; empty: it didn't.
+// registered returns the start id that the elector last reported for this node's id, or "".
 func (n *Node) registered() string {
 	_, _, _, cs := n.state.view()
 	for _, m := range cs.Members {
@@ -150,8 +150,8 @@ func (n *Node) registered() string {
 	return ""
 }
 
-// checkRegistration makes sure that this process is registered, or ends the node if another one is
-// the node now. An error means that it is to be done again soon.
+// checkRegistration ensures that this process is registered, or stops the node if another process has taken over its
+// id. After an error the caller should retry soon.
 func (n *Node) checkRegistration(ctx context.Context) error {
 	if n.members != nil && errors.Is(n.members.checkRemoved(ctx), ErrRemoved) {
 		return nil
@@ -160,7 +160,7 @@ func (n *Node) checkRegistration(ctx context.Context) error {
 	err := n.registry.KeepNode(ctx, self)
 	var displaced *registry.DisplacedError
 	if errors.As(err, &displaced) {
-		err = n.settle(ctx, self, displaced)
+		err = n.resolveDuplicateID(ctx, self, displaced)
 	} else if err == nil && n.sinceContact() >= noContactFor {
 		if claim := n.claimed(ctx); claim != nil {
 			n.fail(claim)
@@ -172,11 +172,11 @@ func (n *Node) checkRegistration(ctx context.Context) error {
 	return err
 }
 
-// settle decides between this process and another one that is registered under its id.
-func (n *Node) settle(ctx context.Context, self registry.Node, d *registry.DisplacedError) error {
+// resolveDuplicateID decides between this process and another one that is registered under its id.
+func (n *Node) resolveDuplicateID(ctx context.Context, self registry.Node, d *registry.DisplacedError) error {
 	n.meters.displaced.Inc()
 	at := nobody
-	if n.recentContact() { // electors ask at the node's address
+	if n.recentContact() { // electors dial the node's address, and have reached this process
 		at = this
 	} else if !d.Copy {
 		at = n.whoIsAt(ctx, d.By)
@@ -184,7 +184,7 @@ func (n *Node) settle(ctx context.Context, self registry.Node, d *registry.Displ
 	say := func(level hclog.Level, what string) {
 		n.log.Log(level, what, "event", logevent.NodeDisplaced, "registered", d.By.Ref(), "address", d.By.PeerURLs[0])
 	}
-	switch classifyTwin(d.Copy, at) {
+	switch classifyDuplicate(d.Copy, at) {
 	case takeBack:
 		say(hclog.Warn, "another process has registered under this node's id; this one answers at the node's address, and registers again")
 		return n.registry.ReclaimNode(ctx, self, d.By)
@@ -197,7 +197,7 @@ func (n *Node) settle(ctx context.Context, self registry.Node, d *registry.Displ
 	return nil
 }
 
-// occupant is who answers at a node's address.
+// occupant identifies the process that answers at a node's address.
 type occupant string
 
 const (
@@ -206,20 +206,19 @@ const (
 	another occupant = "another process"
 )
 
-// verdict is what a process does that finds another one registered under its id.
+// verdict is a process's reaction to finding another process registered under its id.
 type verdict string
 
 const (
 	takeBack verdict = "it registers again"
-	giveWay  verdict = "it ends"
-	recheck  verdict = "it looks again later"
+	giveWay  verdict = "it exits"
+	recheck  verdict = "it checks again later"
 )
 
-// classifyTwin is the rule by which one of two processes with the same id stays: the one that answers
-// at the node's address. But one whose data directory was copied and started elsewhere ends in any
-// case: the copy may have given promises and acks in its name. Its next start makes it a new
-// incarnation.
-func classifyTwin(copied bool, at occupant) verdict {
+// classifyDuplicate decides which of two processes with the same id stays: the one that answers at the node's address.
+// But a process whose data directory was copied and started elsewhere always exits, because the copy may have sent
+// promises and acks in its name. Its next start makes it a new incarnation.
+func classifyDuplicate(copied bool, at occupant) verdict {
 	switch {
 	case copied || at == another:
 		return giveWay
@@ -229,9 +228,9 @@ func classifyTwin(copied bool, at occupant) verdict {
 	return recheck
 }
 
-// whoIsAt asks at the address of r, which has this node's id.
+// whoIsAt identifies the process at the address of r, which has this node's id.
 func (n *Node) whoIsAt(ctx context.Context, r registry.Node) occupant {
-	s := n.answer(ctx, r)
+	s := n.peerState(ctx, r)
 	switch {
 	case s == nil:
 		return nobody
@@ -241,14 +240,14 @@ func (n *Node) whoIsAt(ctx context.Context, r registry.Node) occupant {
 	return another
 }
 
-// answer is what the node r says at its address; nil: it doesn't answer there.
-func (n *Node) answer(ctx context.Context, r registry.Node) *pb.NodeState {
+// peerState returns the state of node r, or nil if r doesn't answer within answerTimeout.
+func (n *Node) peerState(ctx context.Context, r registry.Node) *pb.NodeState {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	return n.ask(ctx, r, &pb.GetNodeStateRequest{})
 }
 
-// ask is answer for any request, and without a time limit of its own.
+// ask is like peerState, with a custom request and no timeout of its own.
 func (n *Node) ask(ctx context.Context, r registry.Node, request *pb.GetNodeStateRequest) *pb.NodeState {
 	client, conn, err := n.o.Peers.Dial(ctx, r.Ref(), r.PeerAddress())
 	if err != nil {
@@ -262,10 +261,10 @@ func (n *Node) ask(ctx context.Context, r registry.Node, request *pb.GetNodeStat
 	return s
 }
 
-// ClaimedError says that a live node has this process's id, or its address.
+// ClaimedError means that a live node has this process's id or address.
 type ClaimedError struct {
 	By      registry.NodeRef
-	Address string // where it answers, for other nodes
+	Address string // its peer address
 	SameID  bool
 }
 
@@ -276,12 +275,12 @@ func (e *ClaimedError) Error() string {
 	return fmt.Sprintf("node: %s is registered by %s, which answers there: set NETSY_ADVERTISE_PEER", e.Address, e.By.NodeID)
 }
 
-// claimed looks whether a live node has this one's id or address. One that is registered and
-// doesn't answer is no obstacle: this machine may have its place.
+// claimed returns a *ClaimedError if a live node has this node's id or address. It ignores registered nodes that don't
+// answer, because this machine may be their replacement.
 func (n *Node) claimed(ctx context.Context) error {
 	nodes, _, err := n.others.Refresh(ctx)
-	if err != nil { // whoever can't do without object storage says so
-		n.log.Debug("can't look who else is registered", "error", err)
+	if err != nil { // the steps that need object storage report its failure
+		n.log.Debug("could not list the registered nodes", "error", err)
 		return nil
 	}
 	found := make([]error, len(nodes))
@@ -292,7 +291,7 @@ func (n *Node) claimed(ctx context.Context) error {
 			continue
 		}
 		wg.Go(func() {
-			if s := n.answer(ctx, r); s != nil && !s.Leaving {
+			if s := n.peerState(ctx, r); s != nil && !s.Leaving {
 				found[i] = claim
 			}
 		})
@@ -301,8 +300,8 @@ func (n *Node) claimed(ctx context.Context) error {
 	return errors.Join(found...)
 }
 
-// claimOf says what r has of the node with this id and these peer URLs; nil: nothing. Clients may
-// reach several nodes at one address, other nodes may not.
+// claimOf returns an error if r has the given id or one of peerURLs. Client URLs are not compared, because nodes may
+// share them.
 func claimOf(r registry.Node, id string, peerURLs []string) *ClaimedError {
 	if r.NodeID == id {
 		return &ClaimedError{By: r.Ref(), Address: r.PeerAddress(), SameID: true}

@@ -15,20 +15,20 @@ func TestJudgeTwin(t *testing.T) {
 		{false, this, takeBack}, {false, another, giveWay}, {false, nobody, recheck},
 		{true, this, giveWay}, {true, another, giveWay}, {true, nobody, giveWay},
 	} {
-		if got := classifyTwin(c.copied, c.at); got != c.want {
+		if got := classifyDuplicate(c.copied, c.at); got != c.want {
 			t.Errorf("copied %v, %s answers: %s, want: %s", c.copied, c.at, got, c.want)
 		}
 	}
 }
 
-// Of two processes under one id at most one stays, and not the one that nobody reaches: whoever
-// answers at the address, both see the same.
+// Of two processes with the same id, at most one stays, and never the unreachable one. Both observe the same process at
+// the address.
 func TestTwinsDontFight(t *testing.T) {
 	for _, copied := range []bool{false, true} {
 		for at, sees := range map[string][2]occupant{"first": {this, another}, "second": {another, this}, "nobody": {nobody, nobody}} {
-			// The first finds the second registered, maybe from a copy of its disk; the second, if the
-			// first has taken its registration back, finds that.
-			first, second := classifyTwin(copied, sees[0]), classifyTwin(false, sees[1])
+			// The first process finds the second registered, perhaps from a copy of its disk. The second finds the
+			// first if that has registered again.
+			first, second := classifyDuplicate(copied, sees[0]), classifyDuplicate(false, sees[1])
 			if first == takeBack && second != giveWay || second == takeBack && first != giveWay {
 				t.Errorf("copied %v, the %s answers: the first: %s, the second: %s", copied, at, first, second)
 			}

@@ -13,20 +13,19 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// remote is the Primary as this node reaches it while it follows its term: writes
-// are forwarded, and reads answered locally once this node has what they must show.
+// remote implements etcdapi.Primary on a replica. It forwards writes, and serves reads locally once the replica has
+// caught up.
 type remote struct {
 	*forward.Client
 	store     *mvcc.Store
-	following context.Context // ends when this node follows no more
+	following context.Context // cancelled when the follow stream ends
 }
 
 var _ etcdapi.Primary = (*remote)(nil)
 
 func (r *remote) over() bool { return r.following.Err() != nil }
 
-// Snapshot asks the Primary how far the committed history has come, and how far it is
-// compacted, and waits until this node has come as far.
+// Snapshot gets the Primary's read index, and waits until this node has reached it.
 func (r *remote) Snapshot(ctx context.Context) (*mvcc.Snapshot, error) {
 	index, err := r.ReadIndex(ctx)
 	if err != nil {
@@ -41,14 +40,13 @@ func (r *remote) Snapshot(ctx context.Context) (*mvcc.Snapshot, error) {
 	return r.store.Snapshot(), nil
 }
 
-// await returns once rev can be read here. primary.ErrNotPrimary: not by following
-// this Primary.
+// await waits until rev is published locally. It returns primary.ErrNotPrimary if the follow stream ends first.
 func (r *remote) await(ctx context.Context, rev record.Revision) error {
 	return waited(ctx, r.store.AwaitPublished(ctx, rev, r.following.Done()))
 }
 
-// waited turns the error of a wait that ctx didn't end into primary.ErrNotPrimary: this node
-// doesn't follow this Primary any more.
+// waited converts the error of a wait to primary.ErrNotPrimary, unless ctx has ended. The only other cause is the end
+// of the follow stream.
 func waited(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() == nil {
 		return primary.ErrNotPrimary
@@ -56,16 +54,15 @@ func waited(ctx context.Context, err error) error {
 	return err
 }
 
-// seen waits until this node's clients can see the write that made rev: who wrote
-// through this node finds it here. The write is committed, so nothing that goes wrong
-// now is its failure.
-func (r *remote) seen(ctx context.Context, rev int64) { _ = r.await(ctx, record.Revision(rev)) }
+// awaitVisible waits until rev is published locally, so that clients can read their own writes. It ignores errors,
+// because the write is already committed.
+func (r *remote) awaitVisible(ctx context.Context, rev int64) { _ = r.await(ctx, record.Revision(rev)) }
 
 // Txn forwards a transaction.
 func (r *remote) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
 	resp, err := r.Client.Txn(ctx, req)
 	if err == nil {
-		r.seen(ctx, resp.GetHeader().GetRevision())
+		r.awaitVisible(ctx, resp.GetHeader().GetRevision())
 	}
 	return resp, err
 }
@@ -74,7 +71,7 @@ func (r *remote) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, 
 func (r *remote) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse, error) {
 	resp, err := r.Client.Put(ctx, req)
 	if err == nil {
-		r.seen(ctx, resp.GetHeader().GetRevision())
+		r.awaitVisible(ctx, resp.GetHeader().GetRevision())
 	}
 	return resp, err
 }
@@ -83,13 +80,13 @@ func (r *remote) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse, 
 func (r *remote) DeleteRange(ctx context.Context, req *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
 	resp, err := r.Client.DeleteRange(ctx, req)
 	if err == nil {
-		r.seen(ctx, resp.GetHeader().GetRevision())
+		r.awaitVisible(ctx, resp.GetHeader().GetRevision())
 	}
 	return resp, err
 }
 
-// GrantLease forwards a grant. A Primary of an earlier version knows no lease with a record: it makes one of any id as it
-// always did.
+// GrantLease forwards a grant. If the Primary's version doesn't support lease records, a request without an id falls
+// back to LeaseGrant.
 func (r *remote) GrantLease(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 	resp, err := r.Client.GrantLease(ctx, req)
 	var earlier *forward.EarlierError
@@ -103,17 +100,16 @@ func (r *remote) GrantLease(ctx context.Context, req *pb.LeaseGrantRequest) (*pb
 	return &pb.LeaseGrantResponse{Header: &pb.ResponseHeader{Revision: int64(r.store.Snapshot().Revision())}, ID: id, TTL: ttl}, nil
 }
 
-// Administer forwards what an administrator changes.
+// Administer forwards an auth or alarm request.
 func (r *remote) Administer(ctx context.Context, req *pb.InternalRaftRequest) (record.Revision, error) {
 	rev, err := r.Client.Administer(ctx, req)
 	if err == nil {
-		r.seen(ctx, int64(rev))
+		r.awaitVisible(ctx, int64(rev))
 	}
 	return rev, err
 }
 
-// Compact forwards a compaction. Who compacted through this node finds it here, as with
-// a write.
+// Compact forwards a compaction, and waits until it is visible locally.
 func (r *remote) Compact(ctx context.Context, rev record.Revision) error {
 	err := r.Client.Compact(ctx, rev)
 	if err == nil {
@@ -122,7 +118,7 @@ func (r *remote) Compact(ctx context.Context, rev record.Revision) error {
 	return err
 }
 
-// compacted returns once reads below rev are refused here, as await does.
+// compacted is like await, but waits until the local store is compacted up to rev.
 func (r *remote) compacted(ctx context.Context, rev record.Revision) error {
 	return waited(ctx, r.store.AwaitCompacted(ctx, rev, r.following.Done()))
 }

@@ -11,10 +11,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// This file lets a stopping voter give up its vote when no Primary can drop it. Afterwards no acknowledged write
-// and no election depends on the voter's disk. DESIGN.md says why that is safe.
-
-// stoppingVoter is a stopping node. It must not follow a Primary, or serve a term, any more.
+// stoppingVoter gives up a stopping node's vote when no Primary can drop it. Afterwards no acknowledged write and no
+// election depends on its disk; DESIGN.md explains why. The node must have ended its roles.
 type stoppingVoter struct {
 	Self     registry.NodeRef
 	Store    *mvcc.Store

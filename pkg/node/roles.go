@@ -42,7 +42,7 @@ func supersedes(cs, last *pb.ClusterState) bool {
 // named returns the epoch for which cs names this incarnation of the node as Primary, or 0 if it doesn't. It also
 // returns 0 while the bucket contradicts the node's history.
 func (n *Node) named(cs *pb.ClusterState) record.Epoch {
-	if n.history.kind().StopsNode() {
+	if n.monitor.kind().StopsNode() {
 		return 0
 	}
 	if p := cs.Primary; p != nil && p.NodeId == n.o.NodeID && p.Incarnation == n.mvcc.Incarnation() {
@@ -72,7 +72,7 @@ func (n *Node) runRoles(ctx, late context.Context) error {
 			}
 			continue
 		}
-		if l, address, ok := n.toFollow(); ok && n.isAhead() {
+		if l, address, ok := n.toFollow(); ok && n.isPreloaded() {
 			if err := n.follow(late, l, address); err != nil {
 				return err
 			}
@@ -140,7 +140,7 @@ func (n *Node) startTerm(ctx context.Context, epoch record.Epoch) (*primary.Term
 	}()
 	cfg := primary.Config{
 		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Hub: n.hub, ClusterRecord: clusterRecord{n, epoch},
-		Epoch: epoch, Self: n.ref(), Loaded: n.ahead,
+		Epoch: epoch, Self: n.ref(), Loaded: n.preloaded,
 		Quorum: n.o.Quorum, QuorumTimeout: n.o.QuorumTimeout, FlushBytes: n.o.FlushBytes, FlushAge: n.o.FlushAge, Quota: n.o.Quota, Window: n.o.Window, CommitInterval: n.o.CommitInterval,
 		Alone: n.alone, LogOnly: n.moving.Load, Unfit: func(id string) bool { return n.vitals.unfit(id) != nil },
 		HeartbeatInterval: n.o.HeartbeatInterval, DegradationCount: n.o.DegradationCount,

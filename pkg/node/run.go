@@ -17,10 +17,9 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// Run serves until ctx ends or the node can't go on, and closes everything, in
-// the reverse order of need: first the term is handed over, so that what was taken is
-// answered; then clients are let go, while the node goes on following, so that what
-// they still wait for is done by the next Primary; electors and replicas are told last.
+// Run serves until ctx ends or a fatal error occurs, and then shuts down. It first drains its term, so that accepted
+// writes are answered. It then stops serving clients, while still following, so that the next Primary can complete
+// their pending requests. The peer port closes last.
 //
 // If Run returns nil, the data directory may be deleted. See ErrDiskNeeded.
 func (n *Node) Run(ctx context.Context) error {
@@ -41,29 +40,29 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error {
 		defer departed()
 		<-stop.Done()
-		n.departure.limit()
+		n.departure.awaitTimeout()
 		return nil
 	})
 	if n.o.Peer != nil {
 		g.Go(func() error {
-			defer stopped() // one that falls takes the others along
+			defer stopped() // a failed server stops the node
 			return ignoreStopped(peer.Serve(n.o.Peer))
 		})
 	}
-	letClientsGo := n.serveClients(stop, &g, clientHealth, stopped)
+	stopClients := n.serveClients(stop, &g, clientHealth, stopped)
 	g.Go(func() error { return n.recoverLoop(stop) })
 	g.Go(func() error { n.watchVitals(stop); return nil })
 	g.Go(func() error { n.mvcc.Scrub(stop); return nil })
 	g.Go(func() error { n.mvcc.NoteCommitted(late); return nil })
 	g.Go(func() error { n.healer.Run(stop); return nil })
 	g.Go(func() error { n.reportWaits(stop); return nil })
-	g.Go(func() error { return n.tellHealth(stop, clientHealth) })
+	g.Go(func() error { return n.updateGRPCHealth(stop, clientHealth) })
 	g.Go(func() error { return n.stayRegistered(stop) })
 	stopKeeper := n.startKeeper()
-	g.Go(func() error { return n.missElectors(stop) })
-	g.Go(func() error { return n.history.watch(stop) })
-	g.Go(func() error { return n.history.scrubBucket(stop) })
-	g.Go(func() error { return n.history.keepSaved(late) })
+	g.Go(func() error { return n.warnWithoutElector(stop) })
+	g.Go(func() error { return n.monitor.watch(stop) })
+	g.Go(func() error { return n.monitor.scrubBucket(stop) })
+	g.Go(func() error { return n.monitor.keepSaved(late) })
 	g.Go(func() error { return n.loadAhead(stop) })
 	g.Go(func() error { n.usage.Run(stop); return nil })
 	if n.members != nil {
@@ -86,13 +85,13 @@ func (n *Node) Run(ctx context.Context) error {
 		case <-n.failedCh:
 			stopped()
 		}
-		diskNeeded = n.shutdown(letClientsGo, peer, func() { end(); <-rolesEnded; <-n.ahead })
+		diskNeeded = n.shutdown(stopClients, peer, func() { end(); <-rolesEnded; <-n.preloaded })
 		n.api.Wait()
 		return nil
 	})
 	err := g.Wait()
 	stopKeeper()
-	if diskNeeded != nil && !givesUpCopy(n.fatal()) && (err == nil || errors.Is(err, ErrRemoved)) { // callers take both for a clean stop
+	if diskNeeded != nil && !givesUpCopy(n.fatal()) && (err == nil || errors.Is(err, ErrRemoved)) { // callers treat both as a clean stop
 		err = diskNeeded
 	}
 	if f := n.fatal(); f != nil && !errors.Is(err, f) { // runRoles returns it as well
@@ -102,10 +101,10 @@ func (n *Node) Run(ctx context.Context) error {
 	return n.closeStore(err, diskNeeded)
 }
 
-// awaitUse returns once clients should be let in. While this node catches up, all that it could do is let them wait, and
-// clients that know other nodes use those meanwhile. Who knows of no Primary says so.
+// awaitUse blocks until the node should accept clients. While it catches up it could only make them wait, so they are
+// better served by other nodes. If it finds no Primary, it accepts clients in order to return that error.
 func (n *Node) awaitUse(ctx context.Context) {
-	for busy := time.Now(); time.Since(busy) < alone; {
+	for busy := time.Now(); time.Since(busy) < primaryDiscoveryTimeout; {
 		leader, changed := n.state.leader()
 		if leader != nil {
 			return
@@ -117,13 +116,13 @@ func (n *Node) awaitUse(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-changed:
-		case <-time.After(alone / 10): // not all that is looked at tells of a change
+		case <-time.After(primaryDiscoveryTimeout / 10): // n.loading has no change notification
 		}
 	}
 }
 
-// alone is how long a node that starts looks for a Primary to catch up with.
-const alone = time.Second
+// primaryDiscoveryTimeout is how long a starting node waits to learn of a Primary before it accepts clients.
+const primaryDiscoveryTimeout = time.Second
 
 func addrOf(l net.Listener) string {
 	if l == nil {
@@ -132,10 +131,10 @@ func addrOf(l net.Listener) string {
 	return l.Addr().String()
 }
 
-// API is the etcd API of this node, for who embeds it.
+// API returns the node's etcd API, for programs that embed it.
 func (n *Node) API() *etcdapi.Server { return n.api }
 
-// PeerServer is this node as electors and other nodes call it, for who embeds it.
+// PeerServer returns the node's peer API, for programs that embed it.
 func (n *Node) PeerServer() pb.PeerServer { return n.peers }
 
 func (n *Node) peerServer() *grpc.Server {
@@ -148,20 +147,20 @@ func (n *Node) peerServer() *grpc.Server {
 	return s
 }
 
-// shutdown waits for the term to end (runRoles hands it over), lets clients go,
-// ends the node's roles and its vote, and stops the servers.
-func (n *Node) shutdown(letClientsGo func(), peer *grpc.Server, endRoles func()) (err error) {
+// run waits until runRoles has drained the term, disconnects the clients, ends the node's roles and its vote, and stops
+// the peer server.
+func (n *Node) shutdown(stopClients func(), peer *grpc.Server, endRoles func()) (err error) {
 	n.log.Info("stopping", "event", logevent.NodeStopping)
 	n.api.EndContenders()
 	n.state.stop()
 	n.awaitNoTerm()
-	n.departure.begin()
+	n.departure.startDropTimer()
 	if n.alone() {
-		n.state.orphan()
+		n.state.failWaiters()
 	}
 	n.hub.Close(watch.ErrClosed)
-	letClientsGo()
-	n.state.orphan()
+	stopClients()
+	n.state.failWaiters()
 	endRoles()
 	if n.o.StopTimeout > 0 && (n.fatal() == nil || givesUpCopy(n.fatal())) {
 		err = n.departure.release()
@@ -187,10 +186,10 @@ func (n *Node) awaitNoTerm() {
 	}
 }
 
-// gracefully lets calls finish for a while, then cuts them off.
-func gracefully(s *grpc.Server) {
+// stopGracefully stops s, giving calls up to drainTimeout to finish.
+func stopGracefully(s *grpc.Server) {
 	done := make(chan struct{})
-	go func() { // ends with GracefulStop, which Stop ends
+	go func() { // Stop also unblocks GracefulStop
 		defer close(done)
 		s.GracefulStop()
 	}()

@@ -17,7 +17,7 @@ import (
 // scrubBucket checks the bucket's objects until ctx ends, and repairs the bucket from the node's copy. That is the
 // Primary's work. Nodes without a Primary do it too, because the damage may be why no term can begin. So do disputed
 // nodes, because the Primary's copy may be the wrong one.
-func (h *history) scrubBucket(ctx context.Context) error {
+func (h *bucketMonitor) scrubBucket(ctx context.Context) error {
 	n, c := h.n, h.newChecker()
 	tick := time.NewTicker(scrub.TickEvery)
 	defer tick.Stop()
@@ -36,26 +36,27 @@ func (h *history) scrubBucket(ctx context.Context) error {
 }
 
 // repairable reports whether the bucket holds this node's history, apart from a hole that a snapshot may bridge.
-func (h *history) repairable() bool {
+func (h *bucketMonitor) repairable() bool {
 	kind := h.kind()
 	return kind == "" || kind == registry.MismatchHole
 }
 
-func (h *history) newChecker() *scrub.Checker {
+func (h *bucketMonitor) newChecker() *scrub.Checker {
 	n := h.n
 	return scrub.New(scrub.Options{
 		Store: n.o.Store, ClusterID: n.o.ClusterID, Dir: n.mvcc.Dir(), Logger: n.log.Named("scrub"), Metrics: n.meters.scrub,
 	})
 }
 
-func (h *history) repair(ctx context.Context, c *scrub.Checker) error {
+func (h *bucketMonitor) repair(ctx context.Context, c *scrub.Checker) error {
 	n := h.n
 	_, err := c.Mend(ctx, scrub.Disk{NodeID: n.o.NodeID, Logged: h.logEnd().Pos, Records: recordsOf(n.mvcc), Compare: n.healer.Vouch, Vouch: h.vouch})
 	return err
 }
 
-// loadable returns nil if a successor could start from the bucket, and load all that this node knows to be there.
-func (h *history) loadable(ctx context.Context, c *scrub.Checker) error {
+// loadable returns nil if a successor could start from the bucket, and load every revision that this node knows to be
+// uploaded.
+func (h *bucketMonitor) loadable(ctx context.Context, c *scrub.Checker) error {
 	read, cancel := context.WithTimeout(ctx, storageTimeout)
 	defer cancel()
 	if _, err := h.n.witnessed.Cluster(read); err != nil {
@@ -70,7 +71,7 @@ func (h *history) loadable(ctx context.Context, c *scrub.Checker) error {
 }
 
 // vouch returns why the node's copy must not be written into a bucket with this cluster.json, or nil.
-func (h *history) vouch(c *registry.Cluster) error {
+func (h *bucketMonitor) vouch(c *registry.Cluster) error {
 	if seen, known := h.Seen(); !known || !h.repairable() || registry.CompareVersions(seen, c.ClusterVersion()) != nil {
 		return errors.New("the bucket doesn't hold the history that the node remembers: see netsyctl status")
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 )
 
-// snapshotGauges show the newest snapshot as the Primary last saw it. A compactor that runs
-// now and then can't be scraped, and one that doesn't run says nothing: this is how it is noticed.
+// snapshotGauges describe the newest snapshot that the Primary has seen. They reveal a compactor that is not running,
+// and cover one that runs too briefly to be scraped.
 type snapshotGauges struct {
-	known               *metric.Role // something was listed in this term
+	known               *metric.Role // active once this term has found a snapshot
 	revision, at, bytes prometheus.Gauge
 }
 
@@ -33,13 +33,13 @@ func newSnapshotGauges(reg prometheus.Registerer) snapshotGauges {
 }
 
 const (
-	// snapshotsEvery is between two looks: 144 listings a day.
+	// snapshotsEvery is the interval between listings, which makes 144 a day.
 	snapshotsEvery = 10 * time.Minute
-	// snapshotsTimeout bounds one: the next look comes by itself.
+	// snapshotsTimeout bounds one listing, which is not retried.
 	snapshotsTimeout = 15 * time.Second
 )
 
-// watchSnapshots looks for the newest snapshot until ctx ends.
+// watchSnapshots updates the snapshot gauges until ctx ends.
 func (n *Node) watchSnapshots(ctx context.Context) {
 	g := n.meters.snapshots
 	known := false
@@ -64,13 +64,13 @@ func (n *Node) watchSnapshots(ctx context.Context) {
 	}
 }
 
-// newestSnapshot is the newest one listed. Nothing depends on it but what is shown.
+// newestSnapshot returns the newest snapshot in the bucket. Only metrics depend on it.
 func (n *Node) newestSnapshot(ctx context.Context) (s snapshot.Listed, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, snapshotsTimeout)
 	defer cancel()
 	all, err := n.snapshots.List(ctx)
 	if err != nil {
-		n.log.Debug("can't look for the newest snapshot", "error", err)
+		n.log.Debug("could not list the snapshots", "error", err)
 	}
 	if err != nil || len(all) == 0 {
 		return s, false

@@ -9,30 +9,29 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// state is what the node knows of itself and of the cluster. Everybody reads it;
-// changed is closed and replaced whenever something in it changes.
+// state is the node's shared view of itself and of the cluster. changed is closed and replaced on every update.
 type state struct {
 	mu      sync.Mutex
 	changed chan struct{}
 
 	health      pb.Health
 	reason      string       // why it is not healthy
-	degradation *degradation // why it is degraded and what will mend it; nil if it isn't, or for good
-	diskAdvice  string       // what to do about a full disk; empty: nothing is known
+	degradation *degradation // the failed dependency; nil if the node is healthy or stopping
+	diskAdvice  string       // how to fix a full disk, if known
 	role        pb.PrimaryState
 	term        *primary.Term // not nil only while role is active or draining
 	remote      *remote       // not nil only while this node follows another's term
-	waits       string        // why writes wait there; empty: they don't
+	waits       string        // why the followed Primary's writes are blocked, if they are
 	cluster     *pb.ClusterState
 
-	steppedDown *pb.Resignation // the last one that stands; nil: none
-	handing     bool            // it drains because it was asked to step down; the node stays
+	steppedDown *pb.Resignation // the last resignation that was not withdrawn, or nil
+	handing     bool            // the term is draining for a step-down, not for a shutdown
 
-	stopping chan struct{} // closed when the node begins to stop
-	orphaned chan struct{} // closed when no Primary will be reached through this node any more
+	stopping      chan struct{} // closed when the node begins to stop
+	waitersFailed chan struct{} // closed when requests can no longer reach any Primary through this node
 
-	leaderless time.Time     // since when there has been no leader; zero if there is one
-	lost       chan struct{} // closed when leaderless for longer than the grace
+	leaderless time.Time     // when the node lost its leader; zero while it has one
+	lost       chan struct{} // closed after leaderlessGrace without a leader
 	lostTimer  *time.Timer
 }
 
@@ -41,13 +40,13 @@ func newState() *state {
 		changed: make(chan struct{}),
 		health:  pb.Health_HEALTH_LOADING, reason: "starting",
 		role:    pb.PrimaryState_PRIMARY_STATE_REPLICA,
-		cluster: &pb.ClusterState{}, stopping: make(chan struct{}), orphaned: make(chan struct{}),
+		cluster: &pb.ClusterState{}, stopping: make(chan struct{}), waitersFailed: make(chan struct{}),
 	}
 	s.loseLeader()
 	return s
 }
 
-// update changes the state under its lock and wakes whoever waits for a change.
+// update calls f with the lock held, and wakes all waiters.
 func (s *state) update(f func(*state)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -74,8 +73,9 @@ func (s *state) setRole(role pb.PrimaryState, term *primary.Term) {
 	})
 }
 
-// setCutOff says whether term reaches neither voters, nor the bucket, nor an elector. The term continues, because there
-// may be no successor. But there may also be one, so clients that require a leader are sent to other nodes.
+// setCutOff records whether term has lost contact with the voters, the bucket and the electors. The term continues,
+// because there may be no successor. But there may also be one, so clients that require a leader are sent to other
+// nodes.
 func (s *state) setCutOff(term *primary.Term, cutOff bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -88,7 +88,7 @@ func (s *state) setCutOff(term *primary.Term, cutOff bool) {
 	}
 }
 
-// setRemote says that this node follows the Primary behind r, or, with nil, none.
+// setRemote records the Primary that this node follows, or nil.
 func (s *state) setRemote(r *remote) {
 	s.update(func(s *state) {
 		s.remote, s.waits = r, ""
@@ -100,10 +100,9 @@ func (s *state) setRemote(r *remote) {
 	})
 }
 
-// setWritesWait says why writes wait on the Primary that this node follows; empty: they don't.
+// setWritesWait records why the followed Primary's writes are blocked, or "" if they are not.
 func (s *state) setWritesWait(why string) { s.update(func(s *state) { s.waits = why }) }
 
-// writesWait is that.
 func (s *state) writesWait() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -119,8 +118,8 @@ func (s *state) setHealth(h pb.Health, reason string) {
 	})
 }
 
-// degrade makes the node unfit to be chosen until what is wrong is mended. It has no
-// effect once the node is stopping. A disk that can't store outweighs object storage.
+// degrade keeps the node from being elected until it recovers. It has no effect once the node is stopping. A disk fault
+// takes precedence over a storage fault.
 func (s *state) degrade(t degradation) {
 	s.update(func(s *state) {
 		if s.isStopping() || s.degradation != nil && s.degradation.with == disk && t.with != disk {
@@ -132,7 +131,7 @@ func (s *state) degrade(t degradation) {
 
 func (s *state) setDiskAdvice(advice string) { s.update(func(s *state) { s.diskAdvice = advice }) }
 
-// recovered makes the node healthy, if t is still all that is wrong with it.
+// recovered makes the node healthy, unless another degradation has replaced t.
 func (s *state) recovered(t *degradation) (ok bool) {
 	s.update(func(s *state) {
 		if ok = s.degradation == t && !s.isStopping(); ok {
@@ -142,23 +141,21 @@ func (s *state) recovered(t *degradation) (ok bool) {
 	return ok
 }
 
-// currentDegradation returns what is wrong with the node and may be mended; nil if nothing is.
+// currentDegradation returns the node's recoverable fault, or nil.
 func (s *state) currentDegradation() *degradation {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.degradation
 }
 
-// serves says whether requests can be answered here: a node that can't reach object
-// storage still follows.
+// serves reports whether the node can answer requests. One that can't reach object storage still can, as a replica.
 func (s *state) serves() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.health == pb.Health_HEALTH_HEALTHY || s.degradation != nil && s.degradation.with == storage
 }
 
-// stop makes the node unfit to be chosen, for good: it is about to end. It is
-// called once.
+// stop marks the node as stopping, so that it is never elected again. Call it only once.
 func (s *state) stop() {
 	s.update(func(s *state) {
 		s.health, s.reason, s.degradation = pb.Health_HEALTH_DEGRADED, "the node is stopping", nil
@@ -166,14 +163,14 @@ func (s *state) stop() {
 	})
 }
 
-// orphan tells those who wait for a Primary that none will be reached.
-func (s *state) orphan() {
+// failWaiters fails all current and future waits for a Primary.
+func (s *state) failWaiters() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	select {
-	case <-s.orphaned:
+	case <-s.waitersFailed:
 	default:
-		close(s.orphaned)
+		close(s.waitersFailed)
 	}
 }
 
@@ -203,7 +200,7 @@ func (s *state) loseLeader() {
 		select {
 		case <-s.lost:
 		default:
-			lost = s.lost // streams that hold it must hear of it
+			lost = s.lost // streams are still waiting on this channel
 		}
 	}
 	s.leaderless, s.lost = time.Now(), lost
@@ -224,15 +221,14 @@ func (s *state) HasLeader() bool {
 	return s.leaderless.IsZero()
 }
 
-// Lost returns a channel that is closed once there has been no Primary for longer
-// than the grace.
+// Lost returns a channel that is closed once there has been no Primary for leaderlessGrace.
 func (s *state) Lost() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.lost
 }
 
-// close stops the timer, so that nothing of the state outlives the node.
+// close stops the timer, so that it doesn't outlive the node.
 func (s *state) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -263,7 +259,7 @@ func (s *state) leader() (etcdapi.Primary, <-chan struct{}) {
 	return nil, s.changed
 }
 
-// leaderlessSince returns since when the node has had no Primary, or zero if it has one.
+// leaderlessSince returns when the node lost its Primary, or zero if it has one.
 func (s *state) leaderlessSince() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -286,7 +282,7 @@ func (s *state) started() bool {
 	return health != pb.Health_HEALTH_LOADING
 }
 
-// view returns a copy of the plain values.
+// view returns a consistent copy of the main fields.
 func (s *state) view() (health pb.Health, reason string, role pb.PrimaryState, cluster *pb.ClusterState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -297,8 +293,8 @@ func (s *state) view() (health pb.Health, reason string, role pb.PrimaryState, c
 	return s.health, reason, s.role, s.cluster
 }
 
-// ClusterState is what an elector last told this node; its Seq is 0 if none has. Nobody may change
-// it.
+// ClusterState returns the last state received from an elector. Its Seq is 0 if there was none. The caller must not
+// modify it.
 func (n *Node) ClusterState() *pb.ClusterState {
 	_, _, _, cs := n.state.view()
 	return cs

@@ -20,9 +20,8 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// Clients hear that there is no leader only when there has been none for the whole
-// grace; a leader that comes back in time spares them the news, also those that
-// held the channel before.
+// Lost fires only after a full grace period without a leader. If a leader returns in time, channels obtained earlier
+// stay open too.
 func TestLeaderLostAfterTheGrace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newState()
@@ -49,7 +48,7 @@ func TestLeaderLostAfterTheGrace(t *testing.T) {
 			t.Fatal("told though a leader came in time")
 		}
 		lead(nil)
-		lead(nil) // doesn't begin the grace again
+		lead(nil) // doesn't restart the grace period
 		time.Sleep(leaderlessGrace)
 		synctest.Wait()
 		if !isClosed(held) || !isClosed(s.Lost()) {
@@ -75,24 +74,24 @@ func TestOlderClusterStatesAreIgnored(t *testing.T) {
 	if _, _, _, cs := n.state.view(); cs.Seq != 5 || cs.Epoch != 2 {
 		t.Fatal(cs)
 	}
-	n.learn(&pb.ClusterState{ClusterId: "c", Seq: 5, Epoch: 2, Members: []*pb.Member{{NodeId: "x"}}}) // members may change alone
+	n.learn(&pb.ClusterState{ClusterId: "c", Seq: 5, Epoch: 2, Members: []*pb.Member{{NodeId: "x"}}}) // the members may change without a new Seq
 	if _, _, _, cs := n.state.view(); len(cs.Members) != 1 {
 		t.Fatal(cs)
 	}
 }
 
-// TestAwaitUse: a node lets clients in when it can answer, however long it catches up, or when it finds no Primary.
+// A node accepts clients once it has caught up, however long that takes, or when it finds no Primary.
 func TestAwaitUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, c := range []struct {
 			name         string
-			loads, leads time.Duration // until it has loaded, and until there is a leader; 0: never
+			loads, leads time.Duration // time until it has loaded, and until there is a leader; 0 means never
 			want         time.Duration
 		}{
-			{"no Primary", 0, 0, alone},
+			{"no Primary", 0, 0, primaryDiscoveryTimeout},
 			{"it catches up", time.Minute, time.Minute, time.Minute},
-			{"nobody leads afterwards", time.Minute, 0, time.Minute + alone},
-			{"it is elected", 0, alone / 3, alone / 3},
+			{"nobody leads afterwards", time.Minute, 0, time.Minute + primaryDiscoveryTimeout},
+			{"it is elected", 0, primaryDiscoveryTimeout / 3, primaryDiscoveryTimeout / 3},
 		} {
 			n := &Node{state: newState()}
 			n.loading.Store(c.loads > 0)
@@ -104,7 +103,7 @@ func TestAwaitUse(t *testing.T) {
 			}
 			start := time.Now()
 			n.awaitUse(t.Context())
-			if took := time.Since(start); took < c.want-alone/10 || took > c.want+alone/10 {
+			if took := time.Since(start); took < c.want-primaryDiscoveryTimeout/10 || took > c.want+primaryDiscoveryTimeout/10 {
 				t.Errorf("%s: after %s, want %s", c.name, took, c.want)
 			}
 			n.state.close()

@@ -19,13 +19,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// handOverTimeout bounds a hand-over on request, during which clients' writes wait: half of
-// what they wait for a Primary, so that they are still there if the term goes on.
+// handOverTimeout bounds a requested hand-over, which blocks writes. It is half the time that writes wait for a
+// Primary, so they still succeed if the hand-over fails.
 const handOverTimeout = 5 * time.Second
 
-// StepDown ends this node's term of epoch on request: like a stop, but the node stays, and
-// lets electors know which successor it prefers. What it refuses is a
-// *peer.StepDownRefused: the term goes on.
+// StepDown ends this node's term of epoch on request, and tells electors which successor it prefers. The node keeps
+// running. A *peer.StepDownRefused means that the request did not end the term.
 func (p peerNode) StepDown(ctx context.Context, successor string, epoch record.Epoch) (*pb.StepDownResponse, error) {
 	n := p.n
 	r, _ := n.state.current()
@@ -41,7 +40,7 @@ func (p peerNode) StepDown(ctx context.Context, successor string, epoch record.E
 
 	hint := &pb.Resignation{Epoch: int64(epoch), Successor: successor}
 	if !n.state.beginHandOver(r, hint) {
-		return nil, refused(pb.StepDownRefusal_REASON_BUSY, errors.New("node: it hands over or stops already"))
+		return nil, refused(pb.StepDownRefusal_REASON_BUSY, errors.New("node: already handing over or stopping"))
 	}
 	n.log.Info("stepping down on request", "event", logevent.PrimarySteppingDown, "epoch", epoch, "successor", successor)
 	if err := r.HandOver(ctx, successor); err != nil {
@@ -86,7 +85,8 @@ func (b backend) MoveLeader(ctx context.Context, member uint64) error {
 	return err
 }
 
-// primaryAfter returns the Primary of a later epoch; empty: none is known, until changed is closed at the earliest.
+// primaryAfter returns the Primary of an epoch after the given one, or "" if none is known yet, and a channel that is
+// closed at the next change.
 func (s *state) primaryAfter(epoch record.Epoch) (nodeID string, changed <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -96,7 +96,7 @@ func (s *state) primaryAfter(epoch record.Epoch) (nodeID string, changed <-chan 
 	return nodeID, s.changed
 }
 
-// mayStepDown refuses what can be known to be pointless before anything is disturbed.
+// mayStepDown rejects requests that can't succeed, before any write is blocked.
 func (n *Node) mayStepDown(successor string) error {
 	_, _, _, cs := n.state.view()
 	known := slices.ContainsFunc(cs.Members, func(m *pb.Member) bool { return m.NodeId == successor })
@@ -113,8 +113,7 @@ func (n *Node) mayStepDown(successor string) error {
 	return nil
 }
 
-// handOverFailed is what a failed hand-over of a term is to whoever asked for it: a refusal
-// unless it isn't known whether the term goes on.
+// handOverFailed converts the error of a hand-over into a refusal, unless the outcome is unknown.
 func (n *Node) handOverFailed(epoch record.Epoch, err error, now afterHandOver) error {
 	switch {
 	case errors.Is(err, primary.ErrMayEnd):
@@ -122,7 +121,7 @@ func (n *Node) handOverFailed(epoch record.Epoch, err error, now afterHandOver) 
 	case now == isOver:
 		return n.notPrimary(epoch) // it ended for another reason
 	case now == stops:
-		return refused(pb.StepDownRefusal_REASON_BUSY, fmt.Errorf("node: it stops, and hands over as it does: %w", err))
+		return refused(pb.StepDownRefusal_REASON_BUSY, fmt.Errorf("node: the node is stopping, which hands over anyway: %w", err))
 	}
 	for is, reason := range map[error]pb.StepDownRefusal_Reason{
 		primary.ErrNoSuccessor: pb.StepDownRefusal_REASON_ALONE, primary.ErrSuccessorUnhealthy: pb.StepDownRefusal_REASON_UNFIT,
@@ -132,7 +131,7 @@ func (n *Node) handOverFailed(epoch record.Epoch, err error, now afterHandOver) 
 			return refused(reason, err)
 		}
 	}
-	return refused(pb.StepDownRefusal_REASON_BUSY, err) // another hand-over, or nothing was begun
+	return refused(pb.StepDownRefusal_REASON_BUSY, err) // another hand-over is running, or this one never started
 }
 
 func (n *Node) notPrimary(epoch record.Epoch) error {
@@ -148,11 +147,10 @@ func refused(reason pb.StepDownRefusal_Reason, err error) *peer.StepDownRefused 
 	return &peer.StepDownRefused{Reason: reason, Err: err}
 }
 
-// untilStopping calls f once the node begins to stop, until the function that it returns
-// has been called.
+// untilStopping calls f if the node begins to stop before end is called.
 func (n *Node) untilStopping(f func()) (end func()) {
 	done, ended := make(chan struct{}), make(chan struct{})
-	go func() { // ends with end
+	go func() {
 		defer close(ended)
 		select {
 		case <-n.state.stopping:
@@ -163,7 +161,7 @@ func (n *Node) untilStopping(f func()) (end func()) {
 	return func() { close(done); <-ended }
 }
 
-// beginHandOver says that r drains and, before it is over, which successor it prefers.
+// beginHandOver marks r as draining, and publishes the hint so that electors have it before the term ends.
 func (s *state) beginHandOver(r *primary.Term, hint *pb.Resignation) (ok bool) {
 	s.update(func(s *state) {
 		if ok = s.term == r && s.role == pb.PrimaryState_PRIMARY_STATE_ACTIVE && !s.isStopping(); ok {
@@ -173,16 +171,16 @@ func (s *state) beginHandOver(r *primary.Term, hint *pb.Resignation) (ok bool) {
 	return ok
 }
 
-// afterHandOver is what has become of a term whose hand-over failed.
+// afterHandOver is the state of a term after a failed hand-over.
 type afterHandOver string
 
 const (
-	goesOn afterHandOver = "it goes on"
-	stops  afterHandOver = "the node stops"
-	isOver afterHandOver = "it is over"
+	continues afterHandOver = "it continues"
+	stops     afterHandOver = "the node stops"
+	isOver    afterHandOver = "it is over"
 )
 
-// endHandOver takes that back, and makes r active again if it goes on.
+// endHandOver withdraws the hint, and makes r active again if it is still running.
 func (s *state) endHandOver(r *primary.Term) (now afterHandOver) {
 	s.update(func(s *state) {
 		s.steppedDown = nil
@@ -192,26 +190,25 @@ func (s *state) endHandOver(r *primary.Term) (now afterHandOver) {
 		case s.term != r || r.Err() != nil:
 			now = isOver
 		default:
-			now, s.role, s.handing = goesOn, pb.PrimaryState_PRIMARY_STATE_ACTIVE, false
+			now, s.role, s.handing = continues, pb.PrimaryState_PRIMARY_STATE_ACTIVE, false
 		}
 	})
 	return now
 }
 
-// ending says whether the node stops, or else steps down as Primary on request, and stays.
+// ending reports whether the node is stopping, or only stepping down as Primary.
 func (s *state) ending() (stopping, handsOver bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.stops(), s.handing && !s.stops()
 }
 
-// stops, with the lock held: the node is told to, even if not all know yet: runRoles
-// may be the first to.
+// stops reports whether a shutdown has begun. runRoles may start draining before stop is called. The caller holds mu.
 func (s *state) stops() bool {
 	return s.isStopping() || s.role == pb.PrimaryState_PRIMARY_STATE_DRAINING && !s.handing
 }
 
-// resignation is the last one that stands.
+// resignation returns a copy of steppedDown.
 func (s *state) resignation() *pb.Resignation {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -221,8 +218,7 @@ func (s *state) resignation() *pb.Resignation {
 	return proto.CloneOf(s.steppedDown)
 }
 
-// unflushed is what the active Primary has not brought into the object log; nil if this
-// node isn't that.
+// unflushed returns the backlog if this node is the active Primary, and nil otherwise.
 func (n *Node) unflushed() *pb.Unflushed {
 	r, _ := n.state.current()
 	if r == nil {

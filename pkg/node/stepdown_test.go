@@ -11,20 +11,20 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// Whatever a hand-over fails with, and whatever has become of the term: only what isn't
-// known is left open, and only a term that goes on is said to.
+// For every error and term state, the result is a refusal unless the outcome is unknown, and an ended term is reported
+// as such.
 func TestHandOverFailed(t *testing.T) {
 	reasons := map[error]pb.StepDownRefusal_Reason{
 		primary.ErrBusy: pb.StepDownRefusal_REASON_BUSY, primary.ErrNoSuccessor: pb.StepDownRefusal_REASON_ALONE,
 		primary.ErrSuccessorUnhealthy: pb.StepDownRefusal_REASON_UNFIT, primary.ErrSuccessorBehind: pb.StepDownRefusal_REASON_BEHIND,
 		primary.ErrNotFlushed: pb.StepDownRefusal_REASON_STORAGE_AWAY, primary.ErrMayEnd: 0,
-		context.DeadlineExceeded: pb.StepDownRefusal_REASON_BUSY, // before anything was begun
+		context.DeadlineExceeded: pb.StepDownRefusal_REASON_BUSY, // the hand-over never started
 	}
 	n := &Node{o: Options{NodeID: "n"}, state: newState()}
 	defer n.state.close()
 	for cause, reason := range reasons {
 		for now, want := range map[afterHandOver]pb.StepDownRefusal_Reason{
-			goesOn: reason, stops: pb.StepDownRefusal_REASON_BUSY, isOver: pb.StepDownRefusal_REASON_NOT_PRIMARY,
+			continues: reason, stops: pb.StepDownRefusal_REASON_BUSY, isOver: pb.StepDownRefusal_REASON_NOT_PRIMARY,
 		} {
 			err := n.handOverFailed(4, fmt.Errorf("%w (%w)", cause, context.Canceled), now)
 			var refused *peer.StepDownRefused

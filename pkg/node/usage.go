@@ -2,7 +2,7 @@ package node
 
 import "github.com/netsy-io/netsy/internal/status/usage"
 
-// usageSource is the node as package usage measures it.
+// usageSource supplies package usage with the node's measurements.
 type usageSource struct{ n *Node }
 
 func (u usageSource) Keys() usage.Keys { return u.n.mvcc.Snapshot() }

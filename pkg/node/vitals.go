@@ -19,19 +19,19 @@ import (
 // internal/fitness.
 type vitals struct {
 	disk, bucket *fitness.Gauge
-	links        sync.Map // of *link, by node id
+	links        sync.Map // node id to *link
 
 	servingSince atomic.Pointer[time.Time]  // nil before Run
 	verdict      atomic.Pointer[pb.Verdict] // nil at first, and under an elector of an earlier version
 }
 
-// link is what the node's probes show of another member.
+// link holds the results of probing another member.
 type link struct {
 	*fitness.Gauge
 	answer atomic.Pointer[pb.NodeState] // nil if the last probe failed
 }
 
-// unfit returns why the last verdict calls a node unfit, or nil.
+// unfit returns the last verdict's entry for an unfit node, or nil if the node is fit.
 func (v *vitals) unfit(nodeID string) *pb.Unfit {
 	for _, u := range v.verdict.Load().GetUnfit() {
 		if u.NodeId == nodeID {
@@ -87,8 +87,8 @@ func (n *Node) watchVitals(ctx context.Context) {
 	}
 }
 
-// judgeWithoutElector applies the rule to the answers of the peers. A node that no elector reaches must know that it
-// is unfit: after the next failure there may be too few nodes to tell whose network is at fault.
+// judgeWithoutElector computes a verdict from the peers' answers. A node that no elector reaches must know that it is
+// unfit: after the next failure there may be too few nodes to tell whose network is at fault.
 func (n *Node) judgeWithoutElector() {
 	states := []*pb.NodeState{peerNode{n}.State()}
 	for _, l := range n.vitals.links.Range {
