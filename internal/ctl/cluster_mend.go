@@ -35,7 +35,7 @@ func (b *clusterBucket) mend(c *cli.Context, checker *scrub.Checker, nodes []clu
 		if n.Answer == nil {
 			continue
 		}
-		r, err := checker.Mend(c.Context, recovery.DiskOf(d, n, nodes))
+		r, err := checker.Repair(c.Context, recovery.DiskOf(d, n, nodes))
 		if err == nil && !r.Broken {
 			return showChange(c, r, func(w io.Writer) {
 				row(w, "result", "the present can be restored again, from the disk of "+n.Registered.NodeID)

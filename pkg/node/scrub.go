@@ -50,7 +50,7 @@ func (h *bucketMonitor) newChecker() *scrub.Checker {
 
 func (h *bucketMonitor) repair(ctx context.Context, c *scrub.Checker) error {
 	n := h.n
-	_, err := c.Mend(ctx, scrub.Disk{NodeID: n.o.NodeID, Logged: h.logEnd().Pos, Records: recordsOf(n.mvcc), Compare: n.healer.Vouch, Vouch: h.vouch})
+	_, err := c.Repair(ctx, scrub.Disk{NodeID: n.o.NodeID, Logged: h.logEnd().Pos, Records: recordsOf(n.mvcc), Compare: n.healer.Vouch, Vouch: h.vouch})
 	return err
 }
 

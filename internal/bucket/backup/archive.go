@@ -18,9 +18,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// archive copies what doesn't move the copy's end: snapshots, pins, and older history. It may take long, so Run does it
-// beside follow. Older history is copied once after each gap, or if everything is set. Otherwise what the copy's own
-// retention has freed would come back again and again.
+// archive copies the objects that don't extend the copy's log: snapshots, pins and older chunks. It can be slow, so Run
+// calls it concurrently with follow. Older history is copied only once after each gap, or if everything is true.
+// Otherwise the objects that the copy's own retention deletes would be copied again and again.
 func (c *Copier) archive(ctx context.Context, everything bool) (err error) {
 	defer func() { err = c.refuse(err) }()
 	end := c.lastEnd()
@@ -45,7 +45,7 @@ func (c *Copier) archive(ctx context.Context, everything bool) (err error) {
 	if err := s.countKeys(ctx); err != nil || !everything {
 		return err
 	}
-	if err := s.fillIn(ctx, end); err != nil {
+	if err := s.backfill(ctx, end); err != nil {
 		return err
 	}
 	for _, origin := range due {
@@ -56,7 +56,7 @@ func (c *Copier) archive(ctx context.Context, everything bool) (err error) {
 	return nil
 }
 
-// filledSuffix, after the key of an origin's note, marks that the history before that origin has been copied.
+// filledSuffix is appended to the key of an origin note, to record that the history before that origin has been copied.
 const filledSuffix = ".filled"
 
 var emptyNote = []byte("{}\n")
@@ -77,7 +77,8 @@ func (s *session) unfilled(ctx context.Context, end tip) (keys []string, err err
 	return keys, err
 }
 
-// copySnapshots copies the source's newest sound snapshot that the copy's log has reached, or with all every such one.
+// copySnapshots copies the source's newest intact snapshot at or below end. If all is true, it copies the older ones
+// too.
 func (s *session) copySnapshots(ctx context.Context, end tip, all bool) error {
 	source, err := bucket.Snapshots(ctx, s.o.Source)
 	if err != nil {
@@ -120,7 +121,7 @@ func (s *session) copyPins(ctx context.Context, end tip) error {
 	return nil
 }
 
-// lacking returns the files of the source, up to a revision, that the copy doesn't have. The newest comes first.
+// lacking returns the source's files up to revision upTo that the copy doesn't have, newest first.
 func lacking(source, have []bucket.File, upTo record.Revision) (files []bucket.File) {
 	for _, f := range slices.Backward(source) {
 		for len(have) > 0 && have[len(have)-1].Revision > f.Revision {
@@ -133,11 +134,12 @@ func lacking(source, have []bucket.File, upTo record.Revision) (files []bucket.F
 	return files
 }
 
-// fillIn copies the older chunks that the source still has, so that the copy reaches as far back as the source.
+// backfill copies the older chunks that the source still has, so that the copy reaches as far back as the source.
 //
-// Their slots may have been freed, and hold the chunk of a deposed Primary. A restore recognises such a chunk by the
-// start of a term in a later slot, or by its tombstone. So later slots are copied first, and within a batch those starts.
-func (s *session) fillIn(ctx context.Context, end tip) error {
+// Their slots may have been freed, and refilled by a deposed Primary. A restore detects such a chunk from a later slot
+// that starts a term, or from that slot's tombstone. So later slots are copied first, and within a batch, the starts of
+// terms.
+func (s *session) backfill(ctx context.Context, end tip) error {
 	source, err := bucket.Slots(ctx, s.o.Source, 0)
 	if err != nil {
 		return err
@@ -149,7 +151,7 @@ func (s *session) fillIn(ctx context.Context, end tip) error {
 	files := lacking(source, have, end.Revision)
 	for all := len(files); len(files) > 0; {
 		n := batchLen(files)
-		if err := s.fillInBatch(ctx, files[:n]); err != nil {
+		if err := s.backfillBatch(ctx, files[:n]); err != nil {
 			return err
 		}
 		files = files[n:]
@@ -158,13 +160,13 @@ func (s *session) fillIn(ctx context.Context, end tip) error {
 	return s.removeOldNotes(ctx, end)
 }
 
-func (s *session) fillInBatch(ctx context.Context, files []bucket.File) error {
+func (s *session) backfillBatch(ctx context.Context, files []bucket.File) error {
 	var starts, others []object
 	err := bucket.ReadChunks(ctx, s.o.Source, files, func(c *bucket.Chunk) error {
 		switch {
 		case bucket.Gone(c.Err), objectlog.IsFence(&c.Header):
 		case c.Err != nil:
-			s.leaveOut(c.Info, c.Err)
+			s.skipDamaged(c.Info, c.Err)
 		case objectOf(c).startsTerm:
 			starts = append(starts, objectOf(c))
 		default:
@@ -184,7 +186,7 @@ func (s *session) fillInBatch(ctx context.Context, files []bucket.File) error {
 	return err
 }
 
-// removeOldNotes removes the notes that killed copiers have left of batches that are complete by now.
+// removeOldNotes removes the notes of completed batches, which a killed copier can leave behind.
 func (s *session) removeOldNotes(ctx context.Context, end tip) error {
 	var page objectstore.Page
 	err := retrying(ctx, func() (err error) {
@@ -199,8 +201,8 @@ func (s *session) removeOldNotes(ctx context.Context, end tip) error {
 	return err
 }
 
-// copySnapshot downloads a snapshot or a pin, verifies it, and uploads it. check is called with each record.
-// If note isn't empty, an object of that key is created first. last is zero if the snapshot is damaged or gone.
+// copySnapshot downloads a snapshot or a pin, verifies it, and uploads it. It calls check with each record. If note is
+// set, it first creates a note with that key. last is zero if the snapshot is damaged or missing.
 func (s *session) copySnapshot(ctx context.Context, f bucket.File, check func(*record.Record) error, note string) (last record.Pos, err error) {
 	if s.knownDamaged(f.Info) {
 		return record.Pos{}, nil
@@ -221,10 +223,10 @@ func (s *session) copySnapshot(ctx context.Context, f bucket.File, check func(*r
 	switch {
 	case bucket.Gone(err):
 		return record.Pos{}, nil
-	case errors.Is(err, ErrOtherHistory): // a record that is damaged fails its own checksum first
+	case errors.Is(err, ErrOtherHistory): // not damage, which would have failed the record's checksum first
 		return record.Pos{}, err
 	case objectlog.Damaged(err):
-		s.leaveOut(f.Info, err)
+		s.skipDamaged(f.Info, err)
 		return record.Pos{}, nil
 	case err != nil:
 		return record.Pos{}, err
@@ -242,7 +244,7 @@ func (s *session) copySnapshot(ctx context.Context, f bucket.File, check func(*r
 	return last, s.upload(ctx, f.Key, body, note)
 }
 
-// freshFor is the age up to which a snapshot is copied without a note. So a copier that keeps up leaves no notes behind.
+// freshFor is the age up to which a snapshot is copied without an age note, so that a copier that keeps up writes none.
 const freshFor = 10 * time.Minute
 
 // noteAge records in the copy when a snapshot or pin was first stored.
@@ -256,7 +258,7 @@ func (s *session) noteAge(ctx context.Context, f bucket.File) error {
 	return err
 }
 
-// progressRecords is how many records go by between two reports of progress.
+// progressRecords is the number of records between progress reports.
 const progressRecords = 10_000
 
 func (s *session) upload(ctx context.Context, key string, body *io.SectionReader, note string) error {

@@ -79,7 +79,7 @@ func (w *world) snapshot() {
 	w.snapshots = append(w.snapshots, w.end())
 }
 
-// free does what a compactor without any retention does.
+// free imitates a compactor without any retention.
 func (w *world) free() {
 	n := len(w.snapshots)
 	if n < 2 {
@@ -131,14 +131,14 @@ func (w *world) copyAll() backup.Result {
 	w.t.Helper()
 	r, err := w.once()
 	must(w.t, err)
-	if end := w.sound(); r.Revision != w.end() || end != w.end() {
+	if end := w.checkCopy(); r.Revision != w.end() || end != w.end() {
 		w.t.Fatalf("the copy ends at %d and is said to end at %d, but the log ends at %d", end, r.Revision, w.end())
 	}
 	return r
 }
 
-// sound checks that the copy verifies, that no cluster can begin in it, and that it restores to the true history.
-func (w *world) sound() record.Revision {
+// checkCopy checks that the copy verifies, that no cluster can start in it, and that it restores to the true history.
+func (w *world) checkCopy() record.Revision {
 	w.t.Helper()
 	verifytest.Sound(w.t, w.copy)
 	end, err := backup.End(w.t.Context(), w.copy)
@@ -192,7 +192,8 @@ func objects(t *testing.T, st objectstore.Store) (all []objectstore.Info) {
 	return all
 }
 
-// killed lets a number of writes through. Then the copier is dead: of the writes on their way, some arrive.
+// killed simulates a copier that dies after the given number of writes. A random subset of the writes in flight
+// arrives.
 func killed(rng *rand.Rand, writes int) fault.Fault {
 	var mu sync.Mutex
 	arrives := rng.Uint64()
@@ -211,7 +212,7 @@ func killed(rng *rand.Rand, writes int) fault.Fault {
 	})
 }
 
-// TestKilled lets the source live at random, and kills copiers at random, sometimes two at a time.
+// TestKilled makes random changes to the source, and kills copiers at random points, sometimes two at a time.
 func TestKilled(t *testing.T) {
 	for seed := range testutil.Effort(uint64(40)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -231,7 +232,7 @@ func TestKilled(t *testing.T) {
 					})
 				}
 				wg.Wait()
-				end := w.sound()
+				end := w.checkCopy()
 				if end < reached {
 					t.Fatalf("the copy went back from revision %d to %d", reached, end)
 				}
@@ -281,7 +282,7 @@ func TestGap(t *testing.T) {
 	w.restores(w.copy, restore.Target{Revision: 3}) // the snapshot from before the gap
 }
 
-// A copy is held to the same standard as a cluster's bucket, apart from the gaps and batches that it has announced.
+// Verify is as strict with a copy as with a cluster's bucket, except for the gaps and batches that its notes declare.
 func TestVerifyFindsLossInCopy(t *testing.T) {
 	w := newWorld(t)
 	w.chunks(2)
@@ -301,7 +302,7 @@ func TestDamagedSource(t *testing.T) {
 	w.chunks(5)
 	bad := objectlog.ChunkKey(6)
 	w.damage(bad)
-	if r, err := w.once(); !errors.Is(err, datafile.ErrCorrupt) || !strings.Contains(err.Error(), bad) || r.Revision != 5 || w.sound() != 5 {
+	if r, err := w.once(); !errors.Is(err, datafile.ErrCorrupt) || !strings.Contains(err.Error(), bad) || r.Revision != 5 || w.checkCopy() != 5 {
 		t.Fatalf("got %+v, %v; want a copy up to the damaged chunk", r, err)
 	}
 	w.snapshot()
@@ -322,7 +323,7 @@ func TestNeverFollows(t *testing.T) {
 			w.Remove(o.Key)
 		}
 	}
-	// fork rolls the log back by a chunk, and lets it go on otherwise in the same epoch.
+	// fork rolls the log back by one chunk, and continues it with different records in the same epoch.
 	fork := func(w *world) {
 		for rev := w.end() - 1; rev <= w.end()+3; rev += 2 {
 			w.Chunk(1, []record.Record{{Revision: rev, Epoch: 1, Key: []byte("a"), LeaderID: "node-1"}, {Revision: rev + 1, Epoch: 1, Key: []byte("b"), LeaderID: "node-1"}})
@@ -395,7 +396,7 @@ func TestLockedAndUnreliableCopy(t *testing.T) {
 			}
 			r, err := w.once(fault.If(retained, fault.Fail(objectstore.ErrPermanent)),
 				fault.If(fault.Puts(""), fault.Randomly(rand.New(rand.NewPCG(1, 1)), 0.4, fault.LostReply())))
-			if err != nil || r.Revision != w.end() || w.sound() != w.end() {
+			if err != nil || r.Revision != w.end() || w.checkCopy() != w.end() {
 				t.Fatalf("got %+v, %v", r, err)
 			}
 		}

@@ -12,14 +12,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// probePrefix holds the objects of probe. They stay, because a second bucket need not let anything be deleted.
+// probePrefix holds the probe's objects. They are never deleted, because a second bucket may forbid deletion.
 const probePrefix = bucket.CopyPrefix + "probe/"
 
-// probeNames are created in this order, which is not that of a listing.
+// probeNames are deliberately created out of order.
 var probeNames = []string{"3", "0", "4", "1", "2"}
 
-// probe proves once that the second bucket has what a copy rests on: it creates an object only if that is absent, and it
-// lists in order. objectstore.Probe would ask for more, and leave new objects under a retention lock at every start.
+// probe checks once that the second bucket supports create-if-absent and sorted listings. objectstore.Probe would
+// require more than a copy needs, and would leave new objects under a retention lock at every start.
 func (c *Copier) probe(ctx context.Context) error {
 	if c.probed.Load() {
 		return nil
@@ -32,7 +32,7 @@ func (c *Copier) probe(ctx context.Context) error {
 		if slices.Contains(listed, name) {
 			continue
 		}
-		if i == len(probeNames)-1 { // so the last object records that this test was passed
+		if i == len(probeNames)-1 { // the last object then records that this test has passed
 			if again, err := c.createObject(ctx, probePrefix+probeNames[0], emptyNote); err != nil {
 				return err
 			} else if again {
@@ -75,8 +75,8 @@ func (c *Copier) newChecker() *scrub.Checker {
 	})
 }
 
-// Prove reads all that a restore of the copy's end needs, and fails unless that is sound. Copying alone doesn't notice
-// that an object of an earlier run has been damaged since.
+// Prove verifies every object that a restore of the copy's last revision needs. Copying alone doesn't notice damage to
+// objects from earlier runs.
 func (c *Copier) Prove(ctx context.Context) error {
 	if c.lastEnd().Revision == 0 {
 		return nil // the source has no record yet
@@ -93,7 +93,8 @@ func (c *Copier) Prove(ctx context.Context) error {
 		"and then this command again; or name an empty prefix", c.o.Copy, strings.Join(keys, ", "))
 }
 
-// keepChecking checks the copy until ctx ends. If it can't be restored, all that it lacks is copied again.
+// keepChecking checks the copy until ctx is cancelled. If the copy can't be restored, all missing objects are copied
+// again.
 func (c *Copier) keepChecking(ctx context.Context) {
 	checker := c.newChecker()
 	for wait.For(ctx, scrub.TickEvery) == nil {

@@ -1,5 +1,5 @@
-// Package backup keeps a copy of a cluster's history in a second bucket, and moves a cluster there. The copy is sound
-// at every moment, and the copier may be killed at any point. DESIGN.md has the reasons; the rules are in rules.go.
+// Package backup keeps a copy of a cluster's history in a second bucket, and moves a cluster there. The copy is always
+// consistent, even if the copier is killed. See DESIGN.md for the reasoning, and rules.go for the rules.
 package backup
 
 import (
@@ -21,34 +21,35 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Reasons why nothing is copied until a person acts.
+// These errors stop the copying until an operator intervenes.
 var (
 	ErrNoCluster    = errors.New("the source has no cluster.json")
 	ErrOtherHistory = errors.New("the source doesn't continue the history that the copy holds")
 	ErrOccupied     = errors.New("the destination is neither empty nor a copy")
 )
 
-// Options of a Copier. Source, Copy and ClusterID are required.
+// Options configures a Copier. Source, Copy and ClusterID are required.
 type Options struct {
 	Source    objectstore.Store // the cluster's bucket, with its keys if it is encrypted
 	Copy      objectstore.Store // the second bucket
 	ClusterID string
 
-	// Report makes Run write how far the copy is into the source, for netsyctl status. Without it the source is only read.
+	// Report makes Run write its progress to the source bucket, for netsyctl status. Otherwise the source is only read.
 	Report bool
-	// Tidy frees what the retention rules no longer keep in the copy. Run calls it every hour. nil: everything stays.
+	// Tidy applies the retention rules to the copy. Run calls it every hour. If it is nil, all data is kept.
 	Tidy func(context.Context) error
-	// Checks reports whether this Copier is the one of several that reads the copy back. nil: it always is.
+	// Checks reports whether this Copier is currently the one responsible for verifying the copy. If it is nil, it
+	// always is.
 	Checks func() bool
 
-	Dir      string                            // for one snapshot at a time; "" = os.TempDir()
-	Progress func(what string, done, of int64) // nil = nobody is told
-	Logger   hclog.Logger                      // nil = none
-	Metrics  *Metrics                          // nil = not registered
+	Dir      string                            // holds one snapshot at a time; the default is os.TempDir()
+	Progress func(what string, done, of int64) // optional
+	Logger   hclog.Logger                      // optional
+	Metrics  *Metrics                          // optional
 }
 
-// Copier copies one bucket into another. Any number of Copiers may work on the same two buckets. What a Copier
-// remembers only saves requests.
+// Copier copies one bucket into another. Any number of Copiers may work on the same two buckets, because a Copier's
+// state is only a cache.
 type Copier struct {
 	o        Options
 	registry *registry.Registry
@@ -56,25 +57,25 @@ type Copier struct {
 	refill   atomic.Bool // a check has found that the copy can't be restored
 
 	mu       sync.Mutex
-	end      tip                            // of the copy, as last found
+	end      tip                            // last known end of the copy
 	damaged  map[string]objectstore.Version // objects of the source that were found damaged, by key
 	result   Result
-	lastFail error // of Run's last pass over the log
+	lastFail error // error of Run's last pass over the log
 
-	keyUse      *keyring.CopyUse // is replaced, never changed
+	keyUse      *keyring.CopyUse // replaced, never modified
 	keysCounted time.Time
 }
 
-// Result says how far the copy is, and what this Copier has done so far.
+// Result describes the copy's progress, and the work that this Copier has done.
 type Result struct {
 	Revision  record.Revision `json:"revision"` // the last one in the copy
 	Chunks    int             `json:"chunks_copied"`
 	Snapshots int             `json:"snapshots_copied"` // pins included
 	Bytes     int64           `json:"bytes_copied"`
-	Damaged   []string        `json:"damaged,omitempty"` // keys of the source that were left out
+	Damaged   []string        `json:"damaged,omitempty"` // keys of the source's objects that were skipped
 }
 
-// New makes a Copier.
+// New returns a Copier.
 func New(o Options) *Copier {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
@@ -89,14 +90,14 @@ func New(o Options) *Copier {
 	return &Copier{o: o, registry: registry.New(o.Source, o.ClusterID), damaged: map[string]objectstore.Version{}}
 }
 
-// Once copies everything that the source holds now and the copy lacks: first the present state, then the older history.
-// It deletes nothing. After an error the copy is sound too, and the result says how far it is.
+// Once copies everything that the source holds and the copy lacks: first the current state, then the older history. It
+// deletes nothing. The copy and the result are valid even after an error.
 func (c *Copier) Once(ctx context.Context) (Result, error) {
 	err := c.pass(ctx, true)
 	return c.Result(), err
 }
 
-// Pass does once what Run does again and again, for a process that a timer starts.
+// Pass performs one round of Run's work, for a process that is started by a timer.
 func (c *Copier) Pass(ctx context.Context) error {
 	err := c.pass(ctx, false)
 	(&reporter{Copier: c}).write(ctx, err)
@@ -108,13 +109,13 @@ func (c *Copier) Pass(ctx context.Context) error {
 
 func (c *Copier) pass(ctx context.Context, everything bool) error {
 	_, err := c.follow(ctx)
-	if err == nil || errors.Is(err, errBroken) { // what lies before the break is still worth having
+	if err == nil || errors.Is(err, errBroken) { // the history before the break is still worth copying
 		err = errors.Join(err, c.archive(ctx, everything))
 	}
 	return err
 }
 
-// Result returns how far the copy is.
+// Result returns the current progress.
 func (c *Copier) Result() Result {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -136,7 +137,7 @@ func (c *Copier) setEnd(end tip) {
 	c.o.Metrics.revision.Set(float64(end.Revision))
 }
 
-// count notes an object that was uploaded.
+// count records an upload.
 func (c *Copier) count(counter *int, size int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -145,8 +146,8 @@ func (c *Copier) count(counter *int, size int64) {
 	c.o.Metrics.bytes.Add(float64(size))
 }
 
-// leaveOut notes that an object of the source is damaged, and logs that once.
-func (c *Copier) leaveOut(o objectstore.Info, err error) {
+// skipDamaged records that an object in the source is damaged, and logs it once.
+func (c *Copier) skipDamaged(o objectstore.Info, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, known := c.damaged[o.Key]; !known {
@@ -163,8 +164,8 @@ func (c *Copier) knownDamaged(o objectstore.Info) bool {
 	return known && version == o.Version
 }
 
-// create calls put, an if-absent write into the copy, until key exists. created is false if the key existed already,
-// which may be the echo of an earlier attempt.
+// create retries put, a create-if-absent write to the copy, until key exists. created is false if the key already
+// existed, possibly because of an earlier attempt.
 func (c *Copier) create(ctx context.Context, key string, put func() (objectstore.Version, error)) (created bool, err error) {
 	for n := 1; ; n++ {
 		_, err := put()
@@ -176,7 +177,7 @@ func (c *Copier) create(ctx context.Context, key string, put func() (objectstore
 		case errors.Is(err, errors.ErrUnsupported):
 			return false, c.unfit(fmt.Errorf("it refuses conditional writes (If-None-Match): %s", objectstore.Message(err)))
 		case errors.Is(err, objectstore.ErrPermanent):
-			// A bucket that lets nothing be replaced may say so before it looks at the condition.
+			// A bucket that forbids overwrites may deny the request before it evaluates the condition.
 			if there, _ := exists(ctx, c.o.Copy, key); there {
 				return false, nil
 			}
@@ -197,7 +198,7 @@ func retrying(ctx context.Context, fn func() error) error {
 	return retry.Do(ctx, retry.Attempts, func(int, error) {}, fn)
 }
 
-// maxDocument bounds the JSON documents that are read.
+// maxDocument is the size limit for reading JSON documents.
 const maxDocument = 1 << 20
 
 func readDocument(ctx context.Context, st objectstore.Store, key string) (body []byte, err error) {

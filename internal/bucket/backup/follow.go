@@ -17,11 +17,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// uploads bounds the chunks that are on their way. A Primary writes one at a time, so this many keep up with it even if
-// the second bucket answers many times more slowly than the first.
+// uploads limits the concurrent uploads of chunks. A Primary writes one at a time, so the copier keeps up even if the
+// second bucket is many times slower than the first.
 const uploads = 32
 
-// follow brings the copy to where the source's log ends now. fenced reports that the log ends there for good.
+// follow extends the copy to the current end of the source's log. fenced reports that the log ends in the fence of a
+// move.
 func (c *Copier) follow(ctx context.Context) (fenced bool, err error) {
 	s, err := c.begin(ctx)
 	if err != nil {
@@ -37,10 +38,10 @@ func (c *Copier) follow(ctx context.Context) (fenced bool, err error) {
 	} else {
 		err = s.checkEnd(ctx, end)
 	}
-	for err == nil { // each further round follows a snapshot that is newer than the last
+	for err == nil { // terminates, because each round starts from a newer snapshot
 		began := time.Now()
 		if fenced, err = s.copyChain(ctx); err == nil {
-			if !fenced { // else the cluster's later writes are in another bucket
+			if !fenced { // after a fence, the cluster's writes go to another bucket
 				c.o.Metrics.current(began)
 			}
 			return fenced, nil
@@ -52,7 +53,7 @@ func (c *Copier) follow(ctx context.Context) (fenced bool, err error) {
 	return false, c.refuse(err)
 }
 
-// findEnd returns where a copy's log ends. slot is that of a chunk up to which the copy was complete before, or 0.
+// findEnd returns the end of a copy's log. slot is a hint: a chunk up to which the copy was known to be complete, or 0.
 func findEnd(ctx context.Context, st objectstore.Store, slot record.Revision) (end tip, err error) {
 	snapshots, err := bucket.Snapshots(ctx, st)
 	if err != nil {
@@ -75,7 +76,7 @@ func findEnd(ctx context.Context, st objectstore.Store, slot record.Revision) (e
 			return tipByHeader(ctx, st, chunks[len(chunks)-1])
 		}
 		return end, err
-	case slot-1 > base: // somebody has removed that chunk
+	case slot-1 > base: // the chunk in slot has been deleted
 		return findEnd(ctx, st, 0)
 	case base == 0:
 		return tip{}, nil
@@ -88,7 +89,7 @@ func findEnd(ctx context.Context, st objectstore.Store, slot record.Revision) (e
 func (s *session) checkEnd(ctx context.Context, end tip) error {
 	found, err := objectlog.New(s.o.Source, objectlog.Options{}).Lookup(ctx, end.Revision)
 	switch {
-	case objectlog.Damaged(err): // the copy has the sound version of that chunk
+	case objectlog.Damaged(err): // the copy has an intact version of that chunk
 		return nil
 	case err != nil:
 		return err
@@ -99,7 +100,7 @@ func (s *session) checkEnd(ctx context.Context, end tip) error {
 // copyChain copies the chunks that the source has after the copy's end. It returns errBroken if it can't reach the end
 // of the source's log that way.
 func (s *session) copyChain(ctx context.Context) (fenced bool, err error) {
-	// Listed first, so that the chunks that these snapshots were made of are listed too, unless they are gone.
+	// List the snapshots first, so that any chunk that they cover is either in the next listing or deleted.
 	snapshots, err := bucket.Snapshots(ctx, s.o.Source)
 	if err != nil {
 		return false, err
@@ -122,7 +123,7 @@ func (s *session) copyChain(ctx context.Context) (fenced bool, err error) {
 
 var errPassed = fmt.Errorf("%w: two snapshots are beyond the copy's end, so the chunks before them may have been freed", errBroken)
 
-// copyBatch copies those of the files that continue the copy.
+// copyBatch copies files for as long as they continue the copy's log.
 func (s *session) copyBatch(ctx context.Context, files []bucket.File) (fenced bool, err error) {
 	from := s.lastEnd()
 	end, batch := from, []object(nil)
@@ -132,7 +133,7 @@ func (s *session) copyBatch(ctx context.Context, files []bucket.File) (fenced bo
 		}
 		if err := end.next(c); err != nil {
 			if objectlog.Damaged(err) {
-				s.leaveOut(c.Info, err)
+				s.skipDamaged(c.Info, err)
 			}
 			return fmt.Errorf("%w: %w", errBroken, err)
 		}
@@ -166,7 +167,7 @@ type object struct {
 	id         string
 	startsTerm bool
 	plain      bool            // it has records, and is not encrypted
-	last       record.Revision // of its records
+	last       record.Revision // revision of the last record
 }
 
 func objectOf(c *bucket.Chunk) object {
@@ -178,8 +179,8 @@ func objectOf(c *bucket.Chunk) object {
 	return o
 }
 
-// appendBatch adds chunks to the end of the copy. Parallel uploads arrive in any order, so a note lists their slots
-// first. Readers then know that an empty one is the end of the copy, and not a gap in it.
+// appendBatch adds chunks to the end of the copy. Parallel uploads finish in any order, so it first writes a note that
+// lists their slots. Readers then treat an empty one as the end of the copy instead of a gap.
 func (s *session) appendBatch(ctx context.Context, batch []object) error {
 	if len(batch) < 2 {
 		return s.putChunks(ctx, batch)
@@ -229,7 +230,7 @@ func (s *session) putChunk(ctx context.Context, o object) error {
 	})
 }
 
-// skipToSnapshot goes on from the source's newest sound snapshot beyond the copy's end. If there is none, it returns
+// skipToSnapshot continues from the source's newest intact snapshot beyond the copy's end. If there is none, it returns
 // broken, the reason why the log can't be followed.
 func (s *session) skipToSnapshot(ctx context.Context, broken error) error {
 	snapshots, err := bucket.Snapshots(ctx, s.o.Source)
@@ -249,9 +250,9 @@ func (s *session) skipToSnapshot(ctx context.Context, broken error) error {
 			continue
 		}
 		s.setEnd(tip{Pos: last})
-		s.o.Logger.Info("the copy goes on from a snapshot", "event", logevent.BackupSkipped, "after", from.Revision, "revision", f.Revision, "reason", broken)
+		s.o.Logger.Info("the copy continues from a snapshot", "event", logevent.BackupSkipped, "after", from.Revision, "revision", f.Revision, "reason", broken)
 		return nil
 	}
-	return fmt.Errorf("%w; the copy is sound up to revision %d, and goes on once the source is repaired or has a newer snapshot: "+
+	return fmt.Errorf("%w; the copy is intact up to revision %d, and copying resumes once the source is repaired or has a newer snapshot: "+
 		"see netsyctl bucket verify", broken, from.Revision)
 }

@@ -19,18 +19,16 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The copy of an encrypted history. DESIGN.md has the reasons.
-
 // beforeWrite is called between reading files of the source and writing them into the copy.
 func (s *session) beforeWrite(ctx context.Context) error {
 	if err := s.checkSource(ctx); err != nil {
 		return err
 	}
-	return s.takeKeyring(ctx)
+	return s.copyKeyring(ctx)
 }
 
-// takeKeyring gives the copy the source's present keyring. That version has the key of every file that was read so far.
-func (s *session) takeKeyring(ctx context.Context) error {
+// copyKeyring writes the source's current keyring to the copy. That version has the key of every file read so far.
+func (s *session) copyKeyring(ctx context.Context) error {
 	ring, err := s.ring(ctx)
 	if err != nil || ring == nil {
 		return err
@@ -67,7 +65,7 @@ func (s *session) ring(ctx context.Context) (*keyring.Ring, error) {
 	return ring, err
 }
 
-// storedChunk returns the bytes that the copy gets of a chunk: its own, unless it is plain and the cluster encrypts.
+// storedChunk returns the bytes to store in the copy. It encrypts a plain chunk if the cluster has begun encrypting.
 func (s *session) storedChunk(o object) ([]byte, error) {
 	if s.writeKey == nil || !o.plain {
 		return o.body, nil
@@ -99,8 +97,8 @@ func (s *session) storedSnapshot(file *os.File, first, last record.Revision) (*i
 	return io.NewSectionReader(e, 0, e.Size()), nil
 }
 
-// countKeys finds out which keys the copy needs, for the report. That reads the header of each snapshot, so it is done
-// only after the keyring has changed, and once in a while because the copy is tidied.
+// countKeys determines which keys the copy needs, for the report. This reads every snapshot's header, so it runs only
+// when the keyring has changed, or when tidying may have deleted objects.
 func (s *session) countKeys(ctx context.Context) error {
 	s.mu.Lock()
 	known, at := s.keyUse, s.keysCounted
@@ -134,7 +132,7 @@ func (s *session) checkKeys(ctx context.Context) error {
 	return err
 }
 
-// moveKeyring gives the cluster's new home its keyring.json. A keyring whose encryption is pending goes along, too.
+// moveKeyring writes keyring.json to the cluster's new bucket, even if encryption is still pending.
 func (m *Mover) moveKeyring(ctx context.Context) error {
 	ring, err := keyring.Of(ctx, m.o.Source)
 	if errors.Is(err, keyring.ErrNoKeyring) {
@@ -149,10 +147,10 @@ func (m *Mover) moveKeyring(ctx context.Context) error {
 	return ring.CopyTo(ctx, m.o.Copy)
 }
 
-// removeKeyrings removes the versions of the keyring from a copy that has become the cluster's home. Master keys that the
-// cluster retires would go on opening them.
+// removeKeyrings deletes the archived versions of the keyring from a copy that has become the cluster's bucket.
+// Otherwise a master key could still open them after it is retired.
 func (m *Mover) removeKeyrings(ctx context.Context) {
-	keys, _ := keyring.CopyKeys(ctx, m.o.Copy) // running the move again tries again
+	keys, _ := keyring.CopyKeys(ctx, m.o.Copy) // repeating the move retries this
 	for _, key := range keys {
 		m.removeNote(ctx, key)
 	}
@@ -167,7 +165,7 @@ func snapshotHeader(ctx context.Context, st objectstore.Store, rev record.Revisi
 	return h, err
 }
 
-// tipByHeader returns where a chunk ends whose key is not available.
+// tipByHeader reads the end of a chunk from its header, for when the data key is unavailable.
 func tipByHeader(ctx context.Context, st objectstore.Store, f bucket.File) (tip, error) {
 	h, err := objectlog.ReadHeader(ctx, st, f.Key)
 	return tip{Pos: record.Pos{Epoch: h.Epoch, Revision: h.Last}, slot: f.Revision}, err

@@ -31,12 +31,12 @@ import (
 type keyedWorld struct {
 	*world
 	master, recovery string        // key files
-	ring             *keyring.Ring // of its one node; nil before the switch
+	ring             *keyring.Ring // the single node's keyring; nil until encryption is enabled
 }
 
 func inKeyedWorld(t *testing.T, test func(*keyedWorld)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &keyedWorld{world: livedIn(t), master: filepath.Join(t.TempDir(), "master"), recovery: filepath.Join(t.TempDir(), "recovery")}
+		w := &keyedWorld{world: usedWorld(t), master: filepath.Join(t.TempDir(), "master"), recovery: filepath.Join(t.TempDir(), "recovery")}
 		for _, path := range []string{w.master, w.recovery} {
 			_, err := keyring.GenerateKeyFile(path)
 			must(t, err)
@@ -45,8 +45,8 @@ func inKeyedWorld(t *testing.T, test func(*keyedWorld)) {
 	})
 }
 
-// settle lets the node take the steps that are due.
-func settle() {
+// awaitPolls waits until the node has performed the steps that are due.
+func awaitPolls() {
 	time.Sleep(3 * time.Minute)
 	synctest.Wait()
 }
@@ -65,7 +65,7 @@ func (w *keyedWorld) switchOn() {
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = w.ring.Run(t.Context()) })
 	t.Cleanup(wg.Wait)
-	settle()
+	awaitPolls()
 }
 
 // write adds chunks and a snapshot, which are encrypted as a Primary and a compactor would do it.
@@ -81,7 +81,7 @@ func (w *keyedWorld) write() {
 			w.Put(f.Key, encrypted(w.t, key, w.Get(f.Key)))
 		}
 	}
-	settle()
+	awaitPolls()
 }
 
 func encrypted(t *testing.T, key *datafile.Key, plain []byte) []byte {
@@ -101,10 +101,10 @@ func encrypted(t *testing.T, key *datafile.Key, plain []byte) []byte {
 func (w *keyedWorld) rotate() {
 	_, err := w.ring.Stage(w.t.Context())
 	must(w.t, err)
-	settle()
+	awaitPolls()
 }
 
-// retireAllOld retires plain files and the first data key, as an operator does who doesn't tell Netsy of the copy.
+// retireAllOld retires plain files and the first data key, without taking the copy into account.
 func (w *keyedWorld) retireAllOld() {
 	w.write()
 	w.write()
@@ -116,7 +116,7 @@ func (w *keyedWorld) retireAllOld() {
 	}
 }
 
-// copier may replace nothing in the copy.
+// copier returns a Copier that may not overwrite objects in the copy.
 func (w *keyedWorld) copier(key string, faults ...fault.Fault) *backup.Copier {
 	o := w.options(faults...)
 	o.Source = keyring.OpenReadOnly(w.t.Context(), o.Source, key)
@@ -139,7 +139,7 @@ func (w *keyedWorld) recovered() record.Revision {
 	return end.Revision
 }
 
-// copyKilled kills one copier after the other, each a write later, until one gets through.
+// copyKilled kills each copier one write later than the previous one, until one finishes.
 func (w *keyedWorld) copyKilled() {
 	w.t.Helper()
 	for writes := 0; ; writes++ {

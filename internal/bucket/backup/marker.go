@@ -18,7 +18,7 @@ import (
 
 // Marker is copy/source.json. It is the first object of a copy, and never changes.
 type Marker struct {
-	ID        string    `json:"id"` // of this copy; random
+	ID        string    `json:"id"` // random id of this copy
 	Source    string    `json:"source"`
 	Created   time.Time `json:"created_at"`
 	ClusterID string    `json:"cluster_id"`
@@ -28,7 +28,7 @@ type Marker struct {
 	FirstChunk string `json:"first_chunk,omitempty"`
 }
 
-// ReadMarker returns the marker of a copy, or nil if the bucket is no copy.
+// ReadMarker returns the marker of a copy, or nil if the bucket is not a copy.
 func ReadMarker(ctx context.Context, st objectstore.Store) (*Marker, error) {
 	if home, err := exists(ctx, st, registry.ClusterKey); err != nil || home {
 		return nil, err
@@ -47,17 +47,17 @@ func ReadMarker(ctx context.Context, st objectstore.Store) (*Marker, error) {
 	return m, nil
 }
 
-// session is what a pass knows once it has checked that the two buckets belong together.
+// session is the state of one pass, after the two buckets have been found to hold the same history.
 type session struct {
 	*Copier
 	marker *Marker
 
-	encrypted bool              // as cluster.json said when it was last read
-	writeKey  *datafile.Key     // for the source's plain files; nil: encryption has not begun
+	encrypted bool              // from the last read of cluster.json
+	writeKey  *datafile.Key     // encrypts the source's plain files; nil until encryption has begun
 	keyring   *keyring.Document // the newest version that the copy is known to have
 }
 
-// begin checks that the destination is a copy of the source's history, and makes an empty destination one.
+// begin checks that the destination is a copy of the source's history. It initializes an empty destination.
 func (c *Copier) begin(ctx context.Context) (*session, error) {
 	cluster, err := c.cluster(ctx)
 	if err != nil {
@@ -76,7 +76,7 @@ func (c *Copier) begin(ctx context.Context) (*session, error) {
 	if err := c.probe(ctx); err != nil {
 		return nil, err
 	}
-	return s, s.takeKeyring(ctx)
+	return s, s.copyKeyring(ctx)
 }
 
 func (c *Copier) cluster(ctx context.Context) (cluster registry.Cluster, err error) {
@@ -90,7 +90,7 @@ func (c *Copier) cluster(ctx context.Context) (cluster registry.Cluster, err err
 	return cluster, err
 }
 
-// claim writes the marker into an empty destination, and returns the marker that is there then.
+// claim writes the marker to an empty destination, and returns the stored marker.
 func (c *Copier) claim(ctx context.Context, cluster *registry.Cluster) (*Marker, error) {
 	var page objectstore.Page
 	err := retrying(ctx, func() (err error) {
@@ -153,7 +153,7 @@ func (c *Copier) refuse(err error) error {
 	return fmt.Errorf("%w; %s stays as it is: restore from it, or name an empty prefix for a new copy", err, c.o.Copy)
 }
 
-// firstChunk returns the key and the id of the source's first chunk, or "" if there is no sound one.
+// firstChunk returns the key and the id of the source's first chunk, or "" if it is missing or damaged.
 func (c *Copier) firstChunk(ctx context.Context) (id string, err error) {
 	err = retrying(ctx, func() error {
 		page, err := c.o.Source.List(ctx, objectlog.ChunkPrefix, "", 1)
@@ -172,8 +172,8 @@ func (c *Copier) firstChunk(ctx context.Context) (id string, err error) {
 	return id, err
 }
 
-// guard gives the copy a members.json, before it gets any data. No elector of any version begins a cluster in a bucket
-// that has this document and no cluster.json. Without it, a copy that holds just one snapshot would look like a restore.
+// guard writes members.json to the copy before any data. No elector of any release creates a cluster in a bucket that
+// has this document but no cluster.json. Without it, a copy with only one snapshot would look like a restore.
 func (s *session) guard(ctx context.Context) error {
 	_, err := s.createObject(ctx, registry.MembersKey, document(map[string]any{
 		"cluster_id": s.marker.ClusterID, "seq": 1, "write_id": s.marker.ID, "members": map[string]int{},

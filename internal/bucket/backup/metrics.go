@@ -17,7 +17,7 @@ const (
 	stageTidy    = "tidy"
 )
 
-// Metrics of a Copier.
+// Metrics holds a Copier's Prometheus metrics.
 type Metrics struct {
 	revision  prometheus.Gauge
 	bytes     prometheus.Counter
@@ -26,7 +26,7 @@ type Metrics struct {
 	currentAt atomic.Pointer[time.Time]
 }
 
-// NewMetrics makes the metrics and registers them, unless reg is nil.
+// NewMetrics creates the metrics, and registers them unless reg is nil.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	f := promauto.With(reg)
 	name := func(n, help string) prometheus.Opts {
@@ -39,7 +39,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		failures: f.NewCounterVec(prometheus.CounterOpts(name("failures_total",
 			"Failed passes, by stage: log (new chunks), archive (snapshots, pins, older chunks), tidy.")), []string{"stage"}),
 	}
-	for _, stage := range []string{stageLog, stageArchive, stageTidy} { // from 0, so that the first one shows in rates
+	for _, stage := range []string{stageLog, stageArchive, stageTidy} { // export zeros, so that rate() sees the first failure
 		m.failures.WithLabelValues(stage)
 	}
 	m.current(time.Now())

@@ -19,7 +19,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// ErrUnfinished means that the old cluster may be retired, while the new one can't begin yet.
+// ErrUnfinished means that the cluster may already be retired in the old bucket, but can't start in the new one yet.
 var ErrUnfinished = errors.New("the move is unfinished, and the cluster may be stopped: run the same command again")
 
 const (
@@ -33,7 +33,7 @@ const (
 // Mover moves a cluster from the source to the copy. Each of its methods can be called again after any failure.
 type Mover struct {
 	*Copier
-	Step func(format string, args ...any) // is told of each step, for people
+	Step func(format string, args ...any) // receives a progress message for each step
 }
 
 // Moved is the result of a move.
@@ -43,8 +43,8 @@ type Moved struct {
 	Paused  time.Duration // from the retirement until the new bucket was ready; 0 if an earlier attempt retired the cluster
 }
 
-// Prepare copies the bulk, and marks the copy as the cluster's next home: processes that are started there now wait for
-// the move. The cluster is not disturbed.
+// Prepare copies most of the data, and marks the copy as the destination of a move, so that processes started there
+// wait for it. The running cluster is not affected.
 func (m *Mover) Prepare(ctx context.Context) error {
 	_, err := m.prepare(ctx)
 	return err
@@ -86,18 +86,18 @@ func (m *Mover) prepare(ctx context.Context) (registry.Move, error) {
 	if _, err := m.createObject(ctx, bucket.CopyMoveKey, document(move)); err != nil {
 		return move, err
 	}
-	m.Step("copying %s; the cluster goes on working", m.o.Source)
+	m.Step("copying %s; the cluster keeps running", m.o.Source)
 	if _, err := m.Once(ctx); err != nil {
 		return move, err
 	}
 	return move, m.Prove(ctx)
 }
 
-// mayRetire tries the permissions that are needed during the pause, by requests that change nothing.
+// mayRetire tests the permissions that are needed during the pause, with requests that change nothing.
 func (m *Mover) mayRetire(ctx context.Context) error {
 	return retrying(ctx, func() error {
 		page, err := m.o.Source.List(ctx, objectlog.ChunkPrefix, "", 1)
-		if err == nil && len(page.Objects) > 0 { // the write is refused, or else puts back what was there
+		if err == nil && len(page.Objects) > 0 { // the write either fails its condition or restores the same bytes
 			var body []byte
 			if body, _, err = objectstore.ReadAll(ctx, m.o.Source, page.Objects[0].Key, 2*datafile.MaxChunkSize); err == nil {
 				_, err = encryption.Without(m.o.Source).Put(ctx, page.Objects[0].Key, body, objectstore.IfAbsent())
@@ -110,16 +110,16 @@ func (m *Mover) mayRetire(ctx context.Context) error {
 	})
 }
 
-// absentLock is a key beside the electors' lock that nothing creates.
+// absentLock is an unused key under the same prefix as the electors' lock.
 const absentLock = "leader/none.json"
 
 func movedElsewhere(to registry.Move) error {
-	return fmt.Errorf("the cluster was retired in favour of the copy in %s, and can go on only there; "+
+	return fmt.Errorf("the cluster was retired in favour of the copy in %s, and can continue only there; "+
 		"if that copy is lost, begin a new cluster from the retired bucket with netsyctl restore", to.To)
 }
 
-// Move retires the cluster, and makes the copy its home. An error that is not ErrUnfinished leaves the cluster running
-// where it was.
+// Move retires the old bucket, and makes the copy the cluster's bucket. After any error other than ErrUnfinished, the
+// cluster is still running in the old bucket.
 func (m *Mover) Move(ctx context.Context) (Moved, error) {
 	if end, done, err := m.finished(ctx); err != nil {
 		return Moved{}, err
@@ -145,7 +145,7 @@ func (m *Mover) Move(ctx context.Context) (Moved, error) {
 	return moved, nil
 }
 
-// finished reports whether the cluster lives in the copy's bucket already, and if so where its old log ends.
+// finished reports whether the move has already completed, and if so, where the old log ends.
 func (m *Mover) finished(ctx context.Context) (end record.Revision, done bool, err error) {
 	old, err := m.cluster(ctx)
 	if err != nil || old.Durability.Mode != registry.ModeRetired {
@@ -162,8 +162,8 @@ func (m *Mover) finished(ctx context.Context) (end record.Revision, done bool, e
 	return log.Last.Revision, true, err
 }
 
-// retire has the Primary upload everything, and then swaps in the last version of cluster.json. Until that swap the
-// cluster goes on taking writes. at is zero if the cluster was retired already.
+// retire waits for the Primary to upload all writes, and then stores the final version of cluster.json. The cluster
+// accepts writes until then. at is zero if the cluster was already retired.
 func (m *Mover) retire(ctx context.Context, move registry.Move) (c registry.Cluster, at time.Time, err error) {
 	told := false
 	for began := time.Now(); ; {
@@ -176,7 +176,7 @@ func (m *Mover) retire(ctx context.Context, move registry.Move) (c registry.Clus
 			}
 			return c, at, err
 		}
-		// The pause should have little left to copy.
+		// Catch up first, to keep the pause short.
 		if c.Durability.Mode == registry.ModeObjectStorage {
 			if _, err := m.follow(ctx); err != nil {
 				return c, at, err
@@ -195,10 +195,10 @@ func (m *Mover) retire(ctx context.Context, move registry.Move) (c registry.Clus
 			continue
 		case time.Since(began) > uploadWait:
 			return c, at, errors.Join(fmt.Errorf("%w after %v: a Primary of this version must be running (see netsyctl status); "+
-				"upgrade earlier versions first, or stop them in order, which uploads everything", registry.ErrNotUploaded, uploadWait), err)
+				"upgrade earlier versions first, or stop them gracefully, which uploads everything", registry.ErrNotUploaded, uploadWait), err)
 		case !told:
 			told = true
-			m.Step("waiting up to 30 s for the Primary to upload all acknowledged writes; the cluster goes on working")
+			m.Step("waiting up to 30 s for the Primary to upload all acknowledged writes; the cluster keeps running")
 		}
 		if err := wait.For(ctx, pollEvery); err != nil {
 			return c, at, err
@@ -206,7 +206,7 @@ func (m *Mover) retire(ctx context.Context, move registry.Move) (c registry.Clus
 	}
 }
 
-// withdraw takes the move out of cluster.json after a failure, also if ctx has ended.
+// withdraw removes the move from cluster.json after a failure, even if ctx is cancelled.
 func (m *Mover) withdraw(ctx context.Context, cause error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removeTimeout)
 	defer cancel()
@@ -216,13 +216,14 @@ func (m *Mover) withdraw(ctx context.Context, cause error) error {
 	return fmt.Errorf("the cluster stays where it is: %w", cause)
 }
 
-// unmark always writes, so that a retirement whose outcome is unknown can no longer take effect.
+// unmark removes the move from cluster.json. It always writes, so that a retirement with an unknown outcome can no
+// longer take effect.
 func (m *Mover) unmark(ctx context.Context) error {
 	_, err := m.registry.UpdateCluster(ctx, func(c *registry.Cluster) error { c.Move = registry.Move{}; return nil })
 	return err
 }
 
-// Abort gives up a move that has not retired the cluster yet. What was copied stays, as an ordinary copy.
+// Abort cancels a move that has not yet retired the cluster. The destination remains an ordinary copy.
 func (m *Mover) Abort(ctx context.Context) error {
 	if err := m.unmark(ctx); registry.Retired(err) {
 		return fmt.Errorf("it is too late to abort: %w", err)
@@ -232,7 +233,7 @@ func (m *Mover) Abort(ctx context.Context) error {
 	return m.o.Copy.Delete(ctx, bucket.CopyMoveKey, objectstore.Always())
 }
 
-// handOver ends the retired cluster's writes and reads, and only then lets the new one begin.
+// handOver stops the retired cluster's writes and reads, and only then lets the new one start.
 func (m *Mover) handOver(ctx context.Context, old registry.Cluster) error {
 	m.Step("the old cluster is retired, and writes pause; fencing its log and waiting for its read leases to end")
 	g, gctx := errgroup.WithContext(ctx)
@@ -253,15 +254,15 @@ func (m *Mover) handOver(ctx context.Context, old registry.Cluster) error {
 	return nil
 }
 
-// unmarkCopy removes the marks of a copy from a bucket that has become the cluster's home.
+// unmarkCopy removes the objects that mark the cluster's new bucket as a copy.
 func (m *Mover) unmarkCopy(ctx context.Context) {
 	m.removeNote(ctx, bucket.CopyKey)
 	m.removeNote(ctx, bucket.CopyMoveKey)
 	m.removeKeyrings(ctx)
 }
 
-// endLeases returns once no old Primary can hold a read lease, with which it would miss the new cluster's writes. An
-// elector grants leases only while it can renew its lock, and none becomes leader of a retired cluster.
+// endLeases waits until no old Primary can hold a read lease, which would let it serve stale reads. An elector grants
+// leases only while it can renew its lock, and none becomes leader of a retired cluster.
 func (m *Mover) endLeases(ctx context.Context, lease time.Duration) error {
 	if err := retrying(ctx, func() error { return m.o.Source.Delete(ctx, bucket.ElectorLockKey, objectstore.Always()) }); err != nil {
 		return fmt.Errorf("removing the lock of the old electors: %w", err)
@@ -281,7 +282,8 @@ func (m *Mover) fence(ctx context.Context) error {
 	}
 }
 
-// raceForSlot returns once the fence is the last object in the source's log. It copies nothing meanwhile, so as to be quick.
+// raceForSlot returns once the fence is the last object in the source's log. It copies nothing, so that it can outrun a
+// Primary that is still writing.
 func (m *Mover) raceForSlot(ctx context.Context, deadline time.Time) error {
 	for last, fenced := m.lastEnd().Revision, false; time.Now().Before(deadline); {
 		files, err := bucket.Slots(ctx, m.o.Source, last)
@@ -312,7 +314,7 @@ func (m *Mover) copyMembers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Conditional, so that a second mover that was paused here can't undo what the new cluster has assigned.
+	// The write is conditional, so that a second mover that was paused here can't undo the new cluster's assignments.
 	info, err := m.o.Copy.Stat(ctx, registry.MembersKey)
 	if err != nil {
 		return err
@@ -326,8 +328,9 @@ func (m *Mover) copyMembers(ctx context.Context) error {
 	})
 }
 
-// WaitUntilActive returns nil once a cluster may run in the bucket. It waits while the bucket is the destination of a move,
-// and calls waiting before it does. It returns a *NotHomeError for any other copy, and for a retired bucket.
+// WaitUntilActive returns nil once a cluster may run in the bucket. If the bucket is the destination of a move, it
+// calls waiting once, and blocks until the move completes. It returns a *NotHomeError for any other copy, and for a
+// retired bucket.
 func WaitUntilActive(ctx context.Context, st objectstore.Store, waiting func()) error {
 	for told := false; ; told = true {
 		head, err := registry.ReadHead(ctx, st)
@@ -340,9 +343,10 @@ func WaitUntilActive(ctx context.Context, st objectstore.Store, waiting func()) 
 		case objectstore.Retryable(err):
 			return err
 		case !errors.Is(err, registry.ErrNotFound):
-			return nil // the process finds out itself what else is wrong
+			return nil // other errors are reported later in startup
 		}
-		// A move that ends creates cluster.json, and then removes the marker before its own note. So the note is asked for first.
+		// A completing move creates cluster.json, removes the marker, and then removes its own note. So check in the
+		// opposite order.
 		moving, err := AwaitsMove(ctx, st)
 		if err != nil {
 			return err
@@ -363,7 +367,7 @@ func WaitUntilActive(ctx context.Context, st objectstore.Store, waiting func()) 
 	}
 }
 
-// AwaitsMove reports whether a move has chosen the copy in st as the cluster's next home.
+// AwaitsMove reports whether the copy in st is the destination of a move.
 func AwaitsMove(ctx context.Context, st objectstore.Store) (bool, error) {
 	return listed(ctx, st, bucket.CopyMoveKey)
 }

@@ -24,8 +24,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// livedIn is a world whose log has had terms, snapshots and a compactor.
-func livedIn(t *testing.T) *world {
+// usedWorld returns a world with several terms, snapshots and freed chunks.
+func usedWorld(t *testing.T) *world {
 	w := newWorld(t)
 	for range 3 {
 		w.snapshot()
@@ -82,7 +82,7 @@ func TestMoveKilled(t *testing.T) {
 	for n, died := int64(0), true; died; n++ {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := livedIn(t)
+				w := usedWorld(t)
 				var writes atomic.Int64
 				kill := func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
 					if strings.HasPrefix(r.Key, "probe/") {
@@ -116,7 +116,7 @@ func TestMoveKilled(t *testing.T) {
 
 func TestMoveWaitsForUploadAndLeases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := livedIn(t)
+		w := usedWorld(t)
 		loss := registry.Loss{After: 3, Until: 100_003}
 		w.update(func(c *registry.Cluster) {
 			c.Durability.Mode, c.LeaseTimeout, c.Loss = registry.ModeQuorum, 2*time.Second, loss
@@ -162,7 +162,7 @@ func TestMoveWaitsForUploadAndLeases(t *testing.T) {
 
 func TestMoveRefusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, ctx := livedIn(t), t.Context()
+		w, ctx := usedWorld(t), t.Context()
 		notHome := func(st objectstore.Store) bool {
 			return errors.As(backup.WaitUntilActive(ctx, st, nil), new(*backup.NotHomeError))
 		}
@@ -195,7 +195,7 @@ func TestMoveRefusals(t *testing.T) {
 		if _, err := w.mover().Move(ctx); err == nil || len(objects(t, w.copy)) > 0 {
 			t.Errorf("a second destination: %v; it holds %v", err, objects(t, w.copy))
 		}
-		w.copyAll() // a retired bucket can still be backed up, but a copier that stays with it must not look healthy
+		w.copyAll() // a retired bucket can still be backed up, but its copier must not report itself healthy
 		running, stop := context.WithTimeout(ctx, time.Minute)
 		defer stop()
 		copier := backup.New(w.options())

@@ -14,14 +14,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Report is backup.json: how far the copy is, for those who can read the cluster's bucket but not the second one. It has
-// no time. A reader measures the lag by the age of the first chunk beyond Revision, which also exposes a dead copier.
+// Report is backup.json, which shows the copy's progress to readers without access to the second bucket. It has no
+// timestamp. Readers measure the lag by the age of the first chunk after Revision, which also reveals a dead copier.
 type Report struct {
 	Store    string          `json:"store"`
 	Revision record.Revision `json:"revision"`
 	Error    string          `json:"error,omitempty"` // why the last pass failed
 
-	// Keys is what the copy needs of the keyring. It is nil until encryption has begun.
+	// Keys lists the data keys that the copy needs. It is nil until encryption has begun.
 	Keys *keyring.CopyUse `json:"keys,omitempty"`
 }
 
@@ -41,7 +41,7 @@ func ReadReport(ctx context.Context, source objectstore.Store) (*Report, error) 
 	return r, nil
 }
 
-// Inspect makes the report by looking at both buckets. It writes nothing. What is wrong is in the report's Error.
+// Inspect builds a report by reading both buckets. It writes nothing, and returns any failure in Report.Error.
 func Inspect(ctx context.Context, o Options) *Report {
 	r := &Report{Store: o.Copy.String()}
 	s := &session{Copier: New(o)}
@@ -61,14 +61,14 @@ func Inspect(ctx context.Context, o Options) *Report {
 	return r
 }
 
-// CopyEnd says of what a bucket is a copy, and where it ends.
+// CopyEnd describes a copy's source and last revision.
 type CopyEnd struct {
 	Marker
 	Revision record.Revision
-	Written  time.Time // by the Primary's clock; if the copy ends in a snapshot, when that was made
+	Written  time.Time // by the Primary's clock, or the snapshot's creation time if the copy ends in one
 }
 
-// End returns where a copy ends, or nil if the bucket is no copy.
+// End returns the end of a copy, or nil if the bucket is not a copy.
 func End(ctx context.Context, st objectstore.Store) (*CopyEnd, error) {
 	m, err := ReadMarker(ctx, st)
 	if err != nil || m == nil {

@@ -9,15 +9,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The rules by which the copy grows. They are pure.
+// These pure functions decide whether an object may extend the copy.
 
 // errBroken means that the source's log can't be followed beyond the end of the copy.
 var errBroken = errors.New("the source's log can't be followed")
 
-// tip is where the copy's log ends. The zero tip is that of an empty copy.
+// tip is the end of the copy's log. It is zero for an empty copy.
 type tip struct {
 	record.Pos
-	slot   record.Revision // of the last chunk; 0 if the log ends in a snapshot
+	slot   record.Revision // the last chunk's slot; 0 if the log ends in a snapshot
 	record *record.Record  // a record of the last revision, without its value; nil after a snapshot, or without the key
 }
 
@@ -26,7 +26,7 @@ func tipOf(c *bucket.Chunk) tip {
 	return tip{last.Pos(), c.Revision, &record.Record{LeaderID: last.LeaderID, CreatedAt: last.CreatedAt}}
 }
 
-// next returns why a slot of the source doesn't continue the copy, or nil if it does.
+// next checks that chunk c of the source continues the copy.
 func (t tip) next(c *bucket.Chunk) error {
 	switch {
 	case c.Revision != t.Revision+1:
@@ -36,22 +36,23 @@ func (t tip) next(c *bucket.Chunk) error {
 	case len(c.Records) == 0:
 		return fmt.Errorf("%s is a tombstone", c.Key)
 	case c.Records[0].Epoch < t.Epoch:
-		return fmt.Errorf("%s is of epoch %d, which can't follow %v", c.Key, c.Records[0].Epoch, t.Pos)
+		return fmt.Errorf("%s has epoch %d, which can't follow %v", c.Key, c.Records[0].Epoch, t.Pos)
 	}
 	return nil
 }
 
-// agrees returns an error if a record of the source can't be of the copy's history. The time tells two histories apart
-// that gave out one epoch twice, as they may after a bucket was rolled back.
+// agrees checks that a record of the source is consistent with the copy's history. The timestamp distinguishes two
+// histories that used the same epoch, which can happen after a bucket is rolled back.
 func (t tip) agrees(r *record.Record) error {
 	same := r.Epoch == t.Epoch && (t.record == nil || r.LeaderID == t.record.LeaderID && r.CreatedAt.Equal(t.record.CreatedAt))
 	if r.Revision == t.Revision && !same || r.Revision < t.Revision && r.Epoch > t.Epoch || r.Revision > t.Revision && r.Epoch < t.Epoch {
-		return fmt.Errorf("%w: its record %v doesn't go with the copy's last record, %v", ErrOtherHistory, r.Pos(), t.Pos)
+		return fmt.Errorf("%w: its record %v conflicts with the copy's last record, %v", ErrOtherHistory, r.Pos(), t.Pos)
 	}
 	return nil
 }
 
-// foundIn returns an error if what the source has of the copy's last revision shows another history, or a shorter one.
+// foundIn checks the result of looking up the copy's last revision in the source. It fails if the source's history is
+// different or shorter.
 func (t tip) foundIn(source objectlog.Lookup) error {
 	switch {
 	case source.Record != nil:
@@ -76,7 +77,7 @@ func newest(snapshots []bucket.File) record.Revision {
 	return snapshots[len(snapshots)-1].Revision
 }
 
-// A batch is what the copier holds in memory at a time.
+// Limits of a batch, which the copier holds in memory.
 const (
 	batchChunks = 256
 	batchBytes  = 32 << 20

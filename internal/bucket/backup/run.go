@@ -16,15 +16,15 @@ import (
 const (
 	// followEvery leaves room for three failed passes within a minute. While the log is idle, a pass is two requests.
 	followEvery = 15 * time.Second
-	// recheckEvery is how often a pass looks at the copy although the log is idle.
+	// recheckEvery is how often the copy is checked while the log is idle.
 	recheckEvery = 5 * time.Minute
 	archiveEvery = time.Minute
-	// tidyEvery is long because each attempt reads up to a page of chunks, also in a bucket that lets nothing be deleted.
+	// tidyEvery is long because each attempt reads up to a page of chunks, even in a bucket that forbids deletion.
 	tidyEvery = time.Hour
 )
 
-// Run keeps the copy up to date until ctx ends. It reports failures in the log and the metrics, and keeps trying: a
-// second bucket is never a reason for a process to end.
+// Run keeps the copy up to date until ctx is cancelled. It reports failures in the log and the metrics, and keeps
+// trying, because a problem with the second bucket must never stop the process.
 func (c *Copier) Run(ctx context.Context) {
 	c.o.Logger.Info("keeping a copy in a second bucket", "event", logevent.BackupStarted, "copy", c.o.Copy.String())
 	followed := make(chan struct{}, 1)
@@ -36,7 +36,7 @@ func (c *Copier) Run(ctx context.Context) {
 	for checked := (time.Time{}); ; {
 		var err error
 		if time.Since(checked) >= recheckEvery || c.Err() != nil || !c.idle(ctx) {
-			err, checked = c.followHome(ctx), time.Now()
+			err, checked = c.followActive(ctx), time.Now()
 		}
 		if ctx.Err() != nil {
 			return
@@ -58,16 +58,17 @@ func (c *Copier) Run(ctx context.Context) {
 	}
 }
 
-// followHome is follow for a copier that must stay with the cluster. A retired source looks idle for ever, so it is an error.
-func (c *Copier) followHome(ctx context.Context) error {
+// followActive is like follow, but fails if the source is retired. Otherwise a copier left on the old bucket would look
+// healthy for ever.
+func (c *Copier) followActive(ctx context.Context) error {
 	fenced, err := c.follow(ctx)
 	if err == nil && fenced {
-		_, err = c.registry.Cluster(ctx) // says where the cluster has moved
+		_, err = c.registry.Cluster(ctx) // the error names the new bucket
 	}
 	return err
 }
 
-// Err returns why Run's last pass over the log failed, or nil.
+// Err returns the error of Run's last pass over the log, or nil.
 func (c *Copier) Err() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -116,7 +117,7 @@ func (c *Copier) keepArchiving(ctx context.Context, followed <-chan struct{}) {
 	}
 }
 
-// failureLog counts the failures of one stage, and logs a lasting one once.
+// failureLog counts the failures of one stage, and logs a repeated error only once.
 type failureLog struct {
 	*Copier
 	stage string
@@ -136,7 +137,7 @@ func (f *failureLog) note(err error) {
 	case errors.Is(err, ErrNoCluster) && f.lastEnd().Revision == 0: // as in the first seconds of a new cluster
 		f.o.Logger.Info("nothing is copied yet", "event", logevent.BackupFailed, "stage", f.stage, "error", now)
 	default:
-		f.o.Logger.Error("copying to the second bucket fails, and is tried again", "event", logevent.BackupFailed, "stage", f.stage, "error", now)
+		f.o.Logger.Error("copying to the second bucket failed, and will be retried", "event", logevent.BackupFailed, "stage", f.stage, "error", now)
 	}
 	f.last = now
 }

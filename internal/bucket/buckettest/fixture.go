@@ -1,4 +1,4 @@
-// Package buckettest makes buckets for tests, and knows the true history in them.
+// Package buckettest builds buckets with a known history, for tests.
 package buckettest
 
 import (
@@ -23,15 +23,15 @@ type Fixture struct {
 	Recs  []record.Record
 	keys  map[string]record.Record
 	epoch record.Epoch
-	Sent  int // records that are in chunks
+	Sent  int // number of records uploaded in chunks
 }
 
-// New makes an empty one.
+// New returns a Fixture with an empty bucket.
 func New(t testing.TB) *Fixture {
 	return &Fixture{t: t, Store: memstore.New(nil), keys: map[string]record.Record{}}
 }
 
-// Add adds a record, and sets what follows from those before it.
+// Add appends a record, and derives its revisions and version from the earlier records.
 func (b *Fixture) Add(r record.Record) {
 	r.Revision, r.Epoch, r.LeaderID = record.Revision(len(b.Recs)+1), b.epoch, "node-1"
 	r.CreatedAt = time.Unix(1_700_000_000+int64(r.Revision), 0).UTC()
@@ -54,7 +54,7 @@ func (b *Fixture) Seal(epoch record.Epoch) {
 	b.Flush()
 }
 
-// Write writes the keys, each in a revision; one that begins with "-" is deleted.
+// Write writes each key in a revision of its own. A leading "-" deletes the key instead.
 func (b *Fixture) Write(keys ...string) {
 	for _, k := range keys {
 		if name, del := strings.CutPrefix(k, "-"); del {
@@ -65,7 +65,7 @@ func (b *Fixture) Write(keys ...string) {
 	}
 }
 
-// Flush uploads what is not there yet as one chunk.
+// Flush uploads the pending records as one chunk.
 func (b *Fixture) Flush() {
 	if b.Sent < len(b.Recs) {
 		b.Chunk(b.epoch, b.Recs[b.Sent:])
@@ -73,7 +73,7 @@ func (b *Fixture) Flush() {
 	}
 }
 
-// Chunk puts a chunk into its slot, whatever is there.
+// Chunk writes a chunk into its slot unconditionally.
 func (b *Fixture) Chunk(header record.Epoch, recs []record.Record) {
 	b.t.Helper()
 	body, err := datafile.EncodeChunk(datafile.Header{LeaderID: "node-1", Epoch: header, ChunkID: datafile.ChunkID(recs[0].Revision.Key())}, recs)
@@ -81,7 +81,7 @@ func (b *Fixture) Chunk(header record.Epoch, recs []record.Record) {
 	b.Put(objectlog.ChunkKey(recs[0].Revision), body)
 }
 
-// Put writes an object, whatever is there.
+// Put writes an object unconditionally.
 func (b *Fixture) Put(key string, body []byte) {
 	b.t.Helper()
 	_, err := b.Store.Put(b.t.Context(), key, body, objectstore.Always())
@@ -109,7 +109,7 @@ func (b *Fixture) must(err error) {
 	}
 }
 
-// At are the records that a snapshot at end, reduced up to purged, holds.
+// At returns the records of a snapshot that ends at end and is reduced up to purged.
 func (b *Fixture) At(purged, end record.Revision) (out []record.Record) {
 	for i, r := range b.Recs[:end] {
 		later := slices.ContainsFunc(b.Recs[i+1:], func(l record.Record) bool { return string(l.Key) == string(r.Key) && l.Revision <= purged })
@@ -120,19 +120,19 @@ func (b *Fixture) At(purged, end record.Revision) (out []record.Record) {
 	return out
 }
 
-// Snapshot publishes one of the true history.
+// Snapshot publishes a snapshot of the true history.
 func (b *Fixture) Snapshot(purged, end record.Revision) {
 	b.t.Helper()
 	b.SnapshotOf(purged, b.At(purged, end))
 }
 
-// SnapshotOf publishes one of any records, under the key of the last.
+// SnapshotOf publishes a snapshot of arbitrary records, named after the last one.
 func (b *Fixture) SnapshotOf(purged record.Revision, recs []record.Record) {
 	b.t.Helper()
 	b.Put(objectlog.SnapshotKey(recs[len(recs)-1].Revision), b.Encode(purged, recs))
 }
 
-// Encode makes a snapshot's bytes.
+// Encode returns recs encoded as a snapshot.
 func (b *Fixture) Encode(purged record.Revision, recs []record.Record) []byte {
 	b.t.Helper()
 	var buf bytes.Buffer
@@ -145,7 +145,7 @@ func (b *Fixture) Encode(purged record.Revision, recs []record.Record) []byte {
 	return buf.Bytes()
 }
 
-// Tombstone does what the compactor does to a chunk in which a term begins.
+// Tombstone replaces a chunk with its tombstone, as the compactor does where a term begins.
 func (b *Fixture) Tombstone(first record.Revision) {
 	b.t.Helper()
 	h, err := datafile.DecodeHeader(b.Get(objectlog.ChunkKey(first)))
@@ -155,7 +155,7 @@ func (b *Fixture) Tombstone(first record.Revision) {
 	b.Put(objectlog.ChunkKey(first), body)
 }
 
-// Documents writes those of a cluster of one node.
+// Documents writes the JSON documents of a single-node cluster.
 func (b *Fixture) Documents(clusterID string, epoch record.Epoch, compaction record.Revision) {
 	b.t.Helper()
 	b.Put("cluster.json", fmt.Appendf(nil, `{"cluster_id": %q, "seq": 3, "write_id": "w", "office": 1, "epoch": %d,
@@ -167,7 +167,7 @@ func (b *Fixture) Documents(clusterID string, epoch record.Epoch, compaction rec
 	b.Put("leader/elector.json", fmt.Appendf(nil, `{"cluster_id": %q, "leader_id": "e", "address": "", "updated_at": "2026-01-01T00:00:00Z", "session": "s", "seq": 2, "write_id": "w"}`, clusterID))
 }
 
-// Long is a cluster that has lived: three terms and two snapshots; slots up to the
+// Long returns a bucket with three terms and two snapshots; slots up to the
 // first of them are freed, with a tombstone where a term began.
 //
 //	revision   1    2-4     5-7      8    9-11     12    13-15   16-17

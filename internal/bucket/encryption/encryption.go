@@ -1,7 +1,7 @@
-// Package encryption carries the keys of an encrypted history to the code that reads and writes its data files.
+// Package encryption passes the keys of an encrypted history to the code that reads and writes its data files.
 //
-// The keys travel with the objectstore.Store: a process calls With once, where it opens the bucket, and every reader
-// and writer of data files asks the store that it was given. DESIGN.md has the reasons.
+// The keys are attached to the objectstore.Store. A process calls With once, when it opens the bucket, and every reader
+// and writer gets the keys from its store. See DESIGN.md.
 package encryption
 
 import (
@@ -22,16 +22,16 @@ type Keyring interface {
 	Key(ctx context.Context, id datafile.KeyID) (*datafile.Key, error)
 
 	// WriteKey returns the key for a new file, or nil if files are still written plain. A writer calls it once for each
-	// file, after it has seen the file's last revision. So no plain file follows an encrypted one, provided that a nil
-	// key rests on a reading of the keyring that began during the call.
+	// file, after it has seen the file's last revision. A nil result must come from a read of the keyring that began
+	// during the call. Together these rules ensure that no plain file follows an encrypted one.
 	WriteKey(ctx context.Context) (*datafile.Key, error)
 
-	// EncryptedFrom returns the revision from which plain files are refused, or 0 if none is.
+	// EncryptedFrom returns the first revision for which plain files are rejected, or 0 if all are accepted.
 	EncryptedFrom() record.Revision
 }
 
-// With returns st together with the keys of its data files. The result refuses to store a plain data file once ring
-// refuses to read any. A store that wraps the result must have the method Unwrap() objectstore.Store.
+// With attaches ring to st. Once ring.EncryptedFrom is set, the returned store refuses to write plain data files. A
+// store that wraps it must have the method Unwrap() objectstore.Store.
 func With(st objectstore.Store, ring Keyring) objectstore.Store {
 	s := &store{Store: st, ring: ring}
 	if r, ok := st.(objectstore.Retainer); ok {
@@ -40,7 +40,7 @@ func With(st objectstore.Store, ring Keyring) objectstore.Store {
 	return s
 }
 
-// Of returns the Keyring that st, or a store that it wraps, was given by With. It returns nil if there is none.
+// Of returns the Keyring that With attached to st, or to a store that st wraps. It returns nil if there is none.
 func Of(st objectstore.Store) Keyring {
 	for {
 		switch s := st.(type) {
@@ -96,7 +96,7 @@ func WriteKey(ctx context.Context, st objectstore.Store, attempts int) (key *dat
 	return key, nil
 }
 
-// store is a Store with a Keyring. It passes all bytes on as they are.
+// store is a Store with a Keyring. It does not encrypt or decrypt anything itself.
 type store struct {
 	objectstore.Store
 	ring Keyring
@@ -147,8 +147,8 @@ func (s *store) PutStream(ctx context.Context, key string, body io.ReadSeeker, s
 	return s.Store.PutStream(ctx, key, body, size, cond)
 }
 
-// guards reports whether key is that of a data file that must be encrypted. The write key is no criterion: a plain
-// chunk may still be on its way when encryption is switched on, and its writer must be able to send it again.
+// guards reports whether key names a data file that must be encrypted. An active write key is not enough: a plain chunk
+// may be in flight when encryption is enabled, and its writer must be able to resend it.
 func (s *store) guards(key string) bool {
 	return strings.HasSuffix(key, ".netsy") && s.ring.EncryptedFrom() > 0
 }

@@ -77,7 +77,7 @@ func (w *world) fill() {
 	}
 }
 
-// chunkErrors returns what each reader of chunks says of the one at 5.
+// chunkErrors returns each chunk reader's error for the chunk at revision 5.
 func (w *world) chunkErrors(st objectstore.Store) map[string]error {
 	ctx, log, errs := w.t.Context(), objectlog.New(st, objectlog.Options{}), map[string]error{}
 	_, errs["Read"] = log.Read(ctx, 4, func(objectlog.Chunk) error { return nil })
@@ -90,7 +90,7 @@ func (w *world) chunkErrors(st objectstore.Store) map[string]error {
 	return errs
 }
 
-// snapshotErrors returns what each reader of snapshots says of the one at 4.
+// snapshotErrors returns each snapshot reader's error for the snapshot at revision 4.
 func (w *world) snapshotErrors(st objectstore.Store) map[string]error {
 	ctx, s, errs := w.t.Context(), snapshot.New(st, snapshot.Options{}), map[string]error{}
 	_, errs["Header"] = s.Header(ctx, 4)

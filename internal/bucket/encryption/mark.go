@@ -7,11 +7,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// mark follows the cluster_id in the cluster.json and the locks of an encrypted cluster. Versions that know no
-// encryption take those documents for another cluster's, so they refuse to run, and their message quotes the mark.
+// mark is appended to the cluster_id in an encrypted cluster's cluster.json and locks. Releases without encryption then
+// treat those documents as another cluster's, so they refuse to run, and their error quotes the mark.
 const mark = " (encrypted: needs a newer Netsy, and the key)"
 
-// ErrKeyNeeded is the result of a server without a master key reading a marked document.
+// ErrKeyNeeded is returned when a server without a master key reads a marked document.
 var ErrKeyNeeded = errors.New("the cluster is encrypted, and this process has no master key: " +
 	"set --encryption-key (NETSY_ENCRYPTION_KEY, or encryption.key in the cluster file)")
 

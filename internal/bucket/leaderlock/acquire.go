@@ -17,27 +17,27 @@ import (
 // that write, and the time since which no other process can have acted as leader.
 func (l *Lock) acquire(ctx context.Context) (s seen, sent, vacant time.Time, err error) {
 	var w watch
-	w.retire()
+	w.resetName()
 	for {
-		now, err := l.look(ctx)
+		now, err := l.read(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return seen{}, time.Time{}, time.Time{}, context.Cause(ctx)
-		case hopeless(err):
+		case isPermanent(err):
 			return seen{}, time.Time{}, time.Time{}, err
 		case err != nil:
 			l.o.Logger.Warn("can't read the leader lock, trying again", "event", logevent.LeaderLockUnreadable, "key", l.o.Key, "error", err)
 		case l.own(now) && now.Challenger.Session != "":
 			l.handOver(ctx, now)
 		default:
-			w.see(now, time.Now())
+			w.recordRead(now, time.Now())
 			if vacant, ok := l.free(now, &w, time.Now()); ok {
-				w.retire()
+				w.resetName()
 				s, sent, err := l.changeHolder(ctx, now, l.o.LeaderID)
-				if err == nil || ctx.Err() != nil || hopeless(err) {
+				if err == nil || ctx.Err() != nil || isPermanent(err) {
 					return s, sent, vacant, err
 				}
-				w.see(s, time.Now()) // the winner has no standby yet, so its timeout must count from now
+				w.recordRead(s, time.Now()) // the winner has no standby yet, so its timeout must count from now
 				l.o.Logger.Info("did not get the leader lock", "event", logevent.LeaderLockMissed, "key", l.o.Key, "reason", err)
 			}
 		}
@@ -47,9 +47,9 @@ func (l *Lock) acquire(ctx context.Context) (s seen, sent, vacant time.Time, err
 	}
 }
 
-// await returns when it is time for the next look. As long as the holder, asked now
-// and then, says that it leads, there is little to look for. When it stops saying so
-// the lock is looked at, at once and then less and less often, and in any case when it goes stale.
+// await waits until the lock should be read again. While the holder answers probes, that is rarely necessary. Once it
+// stops answering, the lock is read immediately, then with exponential backoff, and at the latest when it becomes
+// stale.
 func (l *Lock) await(ctx context.Context, w *watch) error {
 	if w.challenger == l.session && l.untilFree(w) > 0 { // the holder hands over at its next renewal
 		return wait.For(ctx, retryAfter)
@@ -59,7 +59,7 @@ func (l *Lock) await(ctx context.Context, w *watch) error {
 		w.silent = 0
 		return wait.For(ctx, l.pollAfter(w))
 	}
-	if h != w.asked { // the last holder's silence says nothing of this one
+	if h != w.asked { // a new holder resets the backoff
 		w.asked, w.silent = h, 0
 	}
 	if w.silent > 0 {
@@ -86,7 +86,7 @@ func (l *Lock) await(ctx context.Context, w *watch) error {
 			return err
 		}
 		if err := l.ask(ctx, h, w); err != nil {
-			l.o.Logger.Debug("the leader doesn't say that it leads", "key", l.o.Key, "leader_id", h.LeaderID, "reason", err)
+			l.o.Logger.Debug("the leader did not answer a probe", "key", l.o.Key, "leader_id", h.LeaderID, "reason", err)
 			w.silent = 1
 			return nil
 		}
@@ -94,7 +94,7 @@ func (l *Lock) await(ctx context.Context, w *watch) error {
 	return nil
 }
 
-// ask asks the holder. While it is silent, an answer isn't waited for beyond the moment in which the lock can be taken.
+// ask probes the holder. If the holder is already silent, the probe times out no later than when the lock can be taken.
 func (l *Lock) ask(ctx context.Context, h Holder, w *watch) error {
 	timeout := time.Duration(askTimeout)
 	if w.silent > 0 {
@@ -104,12 +104,13 @@ func (l *Lock) ask(ctx context.Context, h Holder, w *watch) error {
 	defer cancel()
 	a, err := l.o.Ask(ctx, h, Probe{Standby: w.name, Shown: w.shown})
 	if err == nil {
-		w.hear(a, time.Now())
+		w.recordAnswer(a, time.Now())
 	}
 	return err
 }
 
-// untilFree is how long this process must leave the lock alone, as seen last, if the holder is gone; the whole timeout if it was never seen.
+// untilFree returns the time until this process may take the lock, assuming that the holder is dead. It returns the
+// full timeout if the lock has not been read yet.
 func (l *Lock) untilFree(w *watch) time.Duration {
 	left := l.o.Timeout
 	if !w.since.IsZero() {
@@ -121,7 +122,8 @@ func (l *Lock) untilFree(w *watch) time.Duration {
 	return left
 }
 
-// free reports whether this process may try to take the lock as it was read just now, and since when nobody else acts as leader.
+// free reports whether this process may try to take the lock that it has just read. vacant is the time since which no
+// other process can have acted as leader.
 func (l *Lock) free(lock seen, w *watch, now time.Time) (vacant time.Time, ok bool) {
 	absent, released := lock.version == "", lock.LeaderID == ""
 	switch {
@@ -140,9 +142,8 @@ func (l *Lock) own(lock seen) bool {
 	return lock.Session == l.session || l.o.Sole && lock.LeaderID == l.o.LeaderID
 }
 
-// pollAfter is the time to the next look: the renewal interval with jitter, so
-// that those who wait don't all ask at once, but not later than the lock as
-// last seen can be taken.
+// pollAfter returns the delay before the next read of the lock: the renewal interval, with jitter to spread out the
+// waiters, but no more than untilFree.
 func (l *Lock) pollAfter(w *watch) time.Duration {
 	d := l.o.RenewEvery - rand.N(l.o.RenewEvery/10+1)
 	if left := l.untilFree(w); left > 0 {
@@ -151,14 +152,14 @@ func (l *Lock) pollAfter(w *watch) time.Duration {
 	return d
 }
 
-// hopeless reports errors that trying again can't mend.
-func hopeless(err error) bool {
+// isPermanent reports whether retrying after err is pointless.
+func isPermanent(err error) bool {
 	var damaged *DamagedError
 	return errors.As(err, &damaged) || errors.Is(err, encryption.ErrKeyNeeded) || errors.Is(err, objectstore.ErrPermanent)
 }
 
-// look reads the lock. A missing lock is a seen without version.
-func (l *Lock) look(ctx context.Context) (seen, error) {
+// read reads the lock. If the object is missing, the result has no version.
+func (l *Lock) read(ctx context.Context) (seen, error) {
 	ctx, cancel := l.o.request(ctx)
 	defer cancel()
 	b, info, err := objectstore.ReadAll(ctx, l.o.Store, l.o.Key, maxSize)
@@ -186,12 +187,12 @@ const (
 	refusedEvery   = 200 * time.Millisecond
 )
 
-// changeHolder takes the lock for leader, or releases it if leader is empty. It returns the newest version that it knows,
-// also with an error.
+// changeHolder takes the lock for leader, or releases it if leader is empty. It returns the newest version that it
+// knows, even with an error.
 //
-// It repeats a write that was refused or lost, because giving up can leave the lock unused for the whole timeout. Each
-// repeat is conditional on the same version, so to the others it looks like one write that lands late. A version gets
-// one series of repeats: if that fails, the store is down and not just busy.
+// It retries a throttled or lost write, because giving up can leave the lock unused for the whole timeout. Each retry
+// is conditional on the same version, so other processes see at most one delayed write. Each version gets only one
+// series of retries: if that fails, the store is down and not just busy.
 func (l *Lock) changeHolder(ctx context.Context, from seen, leader string) (seen, time.Time, error) {
 	for left := refusedRepeats; ; left-- {
 		next, sent, err := l.swap(ctx, from, leader, "")
@@ -199,9 +200,9 @@ func (l *Lock) changeHolder(ctx context.Context, from seen, leader string) (seen
 			return next, sent, nil
 		}
 		transient := objectstore.Retryable(err) || errors.Is(err, objectstore.ErrUnknownOutcome)
-		// Another process may have won, or this one after all, if its client library retried. If the write lands after
-		// this look, the next round finds it by its session.
-		switch now, rerr := l.look(ctx); {
+		// Another process may have won, or we did if the client library retried. If our write arrives after this read,
+		// the next round recognizes it by its session.
+		switch now, rerr := l.read(ctx); {
 		case rerr != nil:
 			err = fmt.Errorf("%w; reading it back: %w", err, rerr)
 		case now.WriteID == next.WriteID:
@@ -218,8 +219,7 @@ func (l *Lock) changeHolder(ctx context.Context, from seen, leader string) (seen
 	}
 }
 
-// swap writes the version after from in leader's name. On errors the write it
-// tried is returned too, without version.
+// swap replaces version from with one that names leader. On error it returns the attempted contents, without a version.
 func (l *Lock) swap(ctx context.Context, from seen, leader, standby string) (seen, time.Time, error) {
 	b := body{LeaderID: leader, Address: l.o.Address, Session: l.session, Standby: standby, HasKey: l.o.Keys != nil}
 	if leader != "" && l.o.Connectivity != nil {
@@ -252,28 +252,28 @@ func (l *Lock) write(ctx context.Context, from seen, b body) (seen, time.Time, e
 	return next, sent, nil
 }
 
-// watch is what one who waits knows of the lock: its version, and since when it is known to have had it.
+// watch is a waiting process's view of the lock and its holder.
 type watch struct {
 	version objectstore.Version
-	since   time.Time // zero: the lock was never looked at
-	standby string    // whom that version names
+	since   time.Time // earliest time at which version is known to have existed; zero before the first read
+	standby string    // the standby named in that version
 
-	writeID    string // of that version
-	challenger string // the session that has challenged it; "": none
+	writeID    string // that version's write id
+	challenger string // the challenger's session, if any
 
-	heard   string // the renewal that the holder named last
+	heard   string // write id of the last renewal that the holder reported
 	heardAt time.Time
 
-	name     string    // under which this process stands by; a new one after each try to take the lock, see retire
-	shown    string    // the id of the last answer got under that name; "": none
-	answered time.Time // when that was
+	name     string    // this process's name as standby; see resetName
+	shown    string    // id of the last answer received under that name, if any
+	answered time.Time // when that answer arrived
 
 	asked  Holder
-	silent int // looks since the holder, asked, stopped saying that it leads
+	silent int // reads of the lock since the holder stopped answering
 }
 
-// hear takes in what a holder said at now: that it had renewed the lock before, by this write.
-func (w *watch) hear(a Answer, now time.Time) {
+// recordAnswer records the holder's answer to a probe, received at now.
+func (w *watch) recordAnswer(a Answer, now time.Time) {
 	if a.Renewal != "" && a.Renewal != w.heard {
 		w.heard, w.heardAt = a.Renewal, now
 	}
@@ -282,20 +282,20 @@ func (w *watch) hear(a Answer, now time.Time) {
 	}
 }
 
-// retire gives up the name under which this process stands by, before it tries to take the lock. The try may land
-// late. A holder that went on hearing that name would take it for a sign that nobody had tried.
-func (w *watch) retire() { w.name, w.shown, w.answered = newWriteID(), "", time.Time{} }
+// resetName picks a new standby name before an attempt to take the lock. The attempt may take effect late, and further
+// probes under the old name would assure the holder that no attempt was made.
+func (w *watch) resetName() { w.name, w.shown, w.answered = newWriteID(), "", time.Time{} }
 
-// standsBy reports whether the lock, as seen last, names this process.
+// standsBy reports whether the last version read names this process as standby.
 func (w *watch) standsBy() bool { return w.name != "" && w.standby == w.name }
 
-// see takes in a look that ended at now. A version that the holder named before was there then: as long
-// as it is still there, the lock has had it since.
-func (w *watch) see(v seen, now time.Time) {
+// recordRead records a read of the lock that finished at now. If the holder has already reported this version in an
+// answer, the timeout counts from that answer.
+func (w *watch) recordRead(v seen, now time.Time) {
 	if !w.since.IsZero() && v.version == w.version {
 		return
 	}
-	// A challenge is no renewal: the holder's right to act still dates from the version before it.
+	// A challenge is not a renewal: the holder's right to act still dates from the previous version.
 	if onlyChallenged := v.Challenger.Session != "" && v.Challenger.Of == w.writeID && !w.since.IsZero(); !onlyChallenged {
 		w.since = now
 	}

@@ -11,13 +11,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
-// asked is a pair in which b may ask a whether it leads.
+// asked is a pair of contenders in which b probes a.
 type asked struct {
 	a, b  *contender
-	term  context.Context // a's
-	lie   atomic.Bool     // a says that it leads whatever is true
-	mute  atomic.Bool     // a can't be asked
-	hang  atomic.Bool     // a's host is gone: who asks hears nothing
+	term  context.Context // a's term
+	lie   atomic.Bool     // a always claims to lead
+	mute  atomic.Bool     // probes of a fail
+	hang  atomic.Bool     // probes of a hang, as if its host were down
 	names bool            // a names b as standby
 	looks atomic.Int64    // b's requests
 }
@@ -28,7 +28,7 @@ func askedPair(t *testing.T, s objectstore.Store, names bool) *asked {
 	p.b = contend(t, s, "b", func(o *Options) {
 		o.Ask = func(ctx context.Context, h Holder, q Probe) (Answer, error) {
 			if !p.names {
-				q.Standby = "" // as if it were of an earlier version
+				q.Standby = "" // imitate an earlier release
 			}
 			if p.hang.Load() {
 				<-ctx.Done()
@@ -56,7 +56,7 @@ func (p *asked) stop(t *testing.T) {
 func TestHolderThatAnswersSavesLooking(t *testing.T) {
 	bubble(t, func(t *testing.T, s objectstore.Store) {
 		p := askedPair(t, s, false)
-		p.mute.Store(true) // also if it was silent for a while
+		p.mute.Store(true) // a short silence must not change that
 		time.Sleep(4 * time.Second)
 		p.mute.Store(false)
 		time.Sleep(10 * time.Second)
@@ -75,8 +75,8 @@ func TestHolderThatAnswersSavesLooking(t *testing.T) {
 	})
 }
 
-// TestHolderIsReplacedInTime: to be asked must not cost time when the holder is gone, whenever that is and
-// however it shows. What it said last counts from when it was heard.
+// Probing must not delay the takeover, whenever and however the holder dies. The timeout counts from the answer that
+// reported its last renewal.
 func TestHolderIsReplacedInTime(t *testing.T) {
 	for name, cut := range map[string]func(*asked){
 		"killed":         func(p *asked) { p.mute.Store(true) },
@@ -128,7 +128,7 @@ func TestHolderThatDiesIsReplacedSoon(t *testing.T) {
 	})
 }
 
-// One that can't be asked, and leads, keeps the lock.
+// A holder that is unreachable but still renews keeps the lock.
 func TestHolderThatCantBeAskedKeepsTheLock(t *testing.T) {
 	bubble(t, func(t *testing.T, s objectstore.Store) {
 		p := askedPair(t, s, false)
@@ -141,7 +141,7 @@ func TestHolderThatCantBeAskedKeepsTheLock(t *testing.T) {
 	})
 }
 
-// One that says that it leads, and doesn't, keeps nobody waiting for ever.
+// A holder that answers probes but no longer renews is eventually replaced.
 func TestHolderThatLiesIsFoundOut(t *testing.T) {
 	bubble(t, func(t *testing.T, s objectstore.Store) {
 		p := askedPair(t, s, false)
@@ -157,7 +157,7 @@ func TestHolderThatLiesIsFoundOut(t *testing.T) {
 	})
 }
 
-// TestWatch: since when a version is known to have been there.
+// TestWatch checks the time from which a version's timeout counts.
 func TestWatch(t *testing.T) {
 	at := func(n int) time.Time { return time.Unix(1000+int64(n), 0) }
 	v := func(id string) seen { return seen{body: body{WriteID: id}, version: objectstore.Version("v" + id)} }
@@ -167,25 +167,37 @@ func TestWatch(t *testing.T) {
 		do   func(*watch)
 		want time.Time
 	}{
-		{"looked at", func(w *watch) { w.see(v("a"), at(3)) }, at(3)},
-		{"again", func(w *watch) { w.see(v("a"), at(3)); w.see(v("a"), at(5)) }, at(3)},
-		{"renewed", func(w *watch) { w.see(v("a"), at(3)); w.see(v("b"), at(5)) }, at(5)},
-		{"heard of before", func(w *watch) { w.hear(Answer{Renewal: "a"}, at(1)); w.see(v("a"), at(3)) }, at(1)},
+		{"looked at", func(w *watch) { w.recordRead(v("a"), at(3)) }, at(3)},
+		{"again", func(w *watch) { w.recordRead(v("a"), at(3)); w.recordRead(v("a"), at(5)) }, at(3)},
+		{"renewed", func(w *watch) { w.recordRead(v("a"), at(3)); w.recordRead(v("b"), at(5)) }, at(5)},
+		{"heard of before", func(w *watch) { w.recordAnswer(Answer{Renewal: "a"}, at(1)); w.recordRead(v("a"), at(3)) }, at(1)},
 		{"heard of twice", func(w *watch) {
-			w.hear(Answer{Renewal: "a"}, at(1))
-			w.hear(Answer{Renewal: "a"}, at(2))
-			w.see(v("a"), at(3))
+			w.recordAnswer(Answer{Renewal: "a"}, at(1))
+			w.recordAnswer(Answer{Renewal: "a"}, at(2))
+			w.recordRead(v("a"), at(3))
 		}, at(1)},
 		{"another was heard of", func(w *watch) {
-			w.hear(Answer{Renewal: "a"}, at(1))
-			w.hear(Answer{Renewal: "b"}, at(2))
-			w.see(v("a"), at(3))
+			w.recordAnswer(Answer{Renewal: "a"}, at(1))
+			w.recordAnswer(Answer{Renewal: "b"}, at(2))
+			w.recordRead(v("a"), at(3))
 		}, at(3)},
-		{"renewed since", func(w *watch) { w.hear(Answer{Renewal: "a"}, at(1)); w.see(v("b"), at(3)) }, at(3)},
-		{"seen before it was heard of", func(w *watch) { w.see(v("a"), at(1)); w.hear(Answer{Renewal: "a"}, at(2)); w.see(v("a"), at(3)) }, at(1)},
-		{"renewed, heard of, seen", func(w *watch) { w.see(v("a"), at(1)); w.hear(Answer{Renewal: "b"}, at(2)); w.see(v("b"), at(3)) }, at(2)},
-		{"it doesn't tell", func(w *watch) { w.hear(Answer{Renewal: ""}, at(1)); w.see(absent, at(3)) }, at(3)},
-		{"removed", func(w *watch) { w.hear(Answer{Renewal: "a"}, at(1)); w.see(v("a"), at(2)); w.see(absent, at(3)) }, at(3)},
+		{"renewed since", func(w *watch) { w.recordAnswer(Answer{Renewal: "a"}, at(1)); w.recordRead(v("b"), at(3)) }, at(3)},
+		{"seen before it was heard of", func(w *watch) {
+			w.recordRead(v("a"), at(1))
+			w.recordAnswer(Answer{Renewal: "a"}, at(2))
+			w.recordRead(v("a"), at(3))
+		}, at(1)},
+		{"renewed, heard of, seen", func(w *watch) {
+			w.recordRead(v("a"), at(1))
+			w.recordAnswer(Answer{Renewal: "b"}, at(2))
+			w.recordRead(v("b"), at(3))
+		}, at(2)},
+		{"it doesn't tell", func(w *watch) { w.recordAnswer(Answer{Renewal: ""}, at(1)); w.recordRead(absent, at(3)) }, at(3)},
+		{"removed", func(w *watch) {
+			w.recordAnswer(Answer{Renewal: "a"}, at(1))
+			w.recordRead(v("a"), at(2))
+			w.recordRead(absent, at(3))
+		}, at(3)},
 	} {
 		var w watch
 		if c.do(&w); !w.since.Equal(c.want) {

@@ -8,15 +8,15 @@ import (
 	"github.com/netsy-io/netsy/internal/base/wait"
 )
 
-// A holder that is cut off from its peers can still renew the lock, so no timeout ever replaces it. It records its Reach
-// with each renewal, and a waiting process that would do better challenges it:
+// A holder that is cut off from its peers can still renew the lock, so no timeout ever replaces it. Instead it records
+// its Connectivity with each renewal, and a better connected process challenges it:
 //
-//  1. The challenger adds its name to the lock. The lock stays the holder's, and the challenger gains no right to act.
-//  2. The holder's next renewal fails, which ends its term.
-//  3. The holder, which no longer acts, writes the lock over to the challenger's session.
+//   1. The challenger adds its name to the lock. The holder does not change, and the challenger gains no right to act.
+//   2. The holder's next renewal fails, which ends its term.
+//   3. The holder, which no longer acts, transfers the lock to the challenger's session.
 //
-// If either process dies on the way, the lock goes stale as usual. Earlier versions record no reach, so they are never
-// challenged.
+// If either process dies in between, the lock goes stale as usual. Earlier releases record no connectivity, so they are
+// never challenged.
 
 // Connectivity is the part of the cluster that an elector can talk to.
 type Connectivity struct {
@@ -37,7 +37,7 @@ type challenger struct {
 // changed since s was read.
 func (l *Lock) Challenge(ctx context.Context, s Status) error {
 	if s.Connectivity == nil {
-		return errors.New("leaderlock: the holder takes no challenge")
+		return errors.New("leaderlock: the holder does not accept challenges")
 	}
 	next := s.seen.body
 	next.Standby, next.Connectivity = "", nil
@@ -50,8 +50,8 @@ func (l *Lock) Challenge(ctx context.Context, s Status) error {
 	return err
 }
 
-// handOver gives a challenged lock, under which this process no longer acts, to the challenger. After a failure the next
-// look at the lock tries again.
+// handOver transfers a challenged lock to the challenger. This process must have stopped acting as leader. A failure is
+// retried after the next read of the lock.
 func (l *Lock) handOver(ctx context.Context, from seen) {
 	to := from.Challenger
 	if _, _, err := l.write(ctx, from, body{LeaderID: to.LeaderID, Address: to.Address, Session: to.Session, HasKey: from.HasKey}); err != nil {
@@ -61,7 +61,7 @@ func (l *Lock) handOver(ctx context.Context, from seen) {
 	l.note(Holder{LeaderID: to.LeaderID, Address: to.Address})
 	l.o.Logger.Warn("handed the leadership to an elector that reaches more of the cluster: check this machine's network",
 		"event", logevent.LeaderLockHandedOver, "key", l.o.Key, "leader_id", to.LeaderID)
-	// If the challenger has died, the first process to see this write takes the lock when it goes stale. That should not be
-	// the one that is cut off, so the others get time for their next look.
-	_ = wait.For(ctx, l.o.RenewEvery+2*askTimeout) // the caller reports the end of ctx
+	// If the challenger has died, the first process to see this write takes the lock when it goes stale. This process
+	// is cut off, so it lets the others read first.
+	_ = wait.For(ctx, l.o.RenewEvery+2*askTimeout) // the caller checks ctx
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
-// The lock goes to the challenger, not to a bystander. Whoever dies on the way, one process leads afterwards, and never two.
+// The lock goes to the challenger, not to a bystander. Whichever process dies in between, exactly one leads afterwards.
 func TestChallenge(t *testing.T) {
 	for _, dies := range []string{"nobody", "holder", "challenger"} {
 		t.Run(dies, func(t *testing.T) {
@@ -36,7 +36,7 @@ func TestChallenge(t *testing.T) {
 				var acting []string
 				for range 1500 {
 					time.Sleep(10 * time.Millisecond)
-					synctest.Wait() // or the lock could change hands between two of these questions
+					synctest.Wait() // otherwise the lock could change hands between these checks
 					acting = nil
 					for id, c := range all {
 						if c.MayAct() {
@@ -59,7 +59,7 @@ func TestChallenge(t *testing.T) {
 	}
 }
 
-// A holder of an earlier version records no reach, and wouldn't hand over.
+// An earlier release records no connectivity, and wouldn't hand over.
 func TestNoChallengeWithoutReach(t *testing.T) {
 	bubble(t, func(t *testing.T, s objectstore.Store) {
 		a := contend(t, s, "a")
@@ -73,13 +73,13 @@ func TestNoChallengeWithoutReach(t *testing.T) {
 	})
 }
 
-// A challenge doesn't restart the wait for a dead holder, unless the holder has renewed the lock unseen before it.
+// A challenge doesn't restart a dead holder's timeout, unless it follows a renewal that the waiter has not seen.
 func TestChallengeIsNoRenewal(t *testing.T) {
 	first, second := time.Unix(1, 0), time.Unix(2, 0)
 	for c, want := range map[challenger]time.Time{{}: second, {Session: "s", Of: "seen"}: first, {Session: "s", Of: "unseen"}: second} {
 		var w watch
-		w.see(seen{version: "1", body: body{WriteID: "seen"}}, first)
-		if w.see(seen{version: "2", body: body{WriteID: "next", Challenger: c}}, second); !w.since.Equal(want) {
+		w.recordRead(seen{version: "1", body: body{WriteID: "seen"}}, first)
+		if w.recordRead(seen{version: "2", body: body{WriteID: "next", Challenger: c}}, second); !w.since.Equal(want) {
 			t.Errorf("%+v: the wait counts from %v", c, w.since)
 		}
 	}

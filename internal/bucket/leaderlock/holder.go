@@ -12,41 +12,40 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// maxSize bounds what is read into memory; a lock object has about 500 bytes.
+// maxSize is the size limit for reading a lock object, which has about 500 bytes.
 const maxSize = 16 << 10
 
-// Holder says who leads, for people and for those who want to ask the leader.
+// Holder identifies the leader, and the address at which it can be reached.
 type Holder struct {
 	LeaderID string
 	Address  string
 }
 
-// body is the lock object. Nothing in it is compared with a clock: updated_at is
-// for people. write_id is random, so that no two versions have equal bytes and a
-// writer recognises its own write.
+// body is the lock object. UpdatedAt is only for display, and is never compared with a clock. WriteID is random, so
+// that no two versions have the same bytes, and a writer can recognize its own write.
 type body struct {
 	ClusterID string    `json:"cluster_id"`
-	LeaderID  string    `json:"leader_id"` // empty: released
+	LeaderID  string    `json:"leader_id"` // empty if the lock is released
 	Address   string    `json:"address"`
 	UpdatedAt time.Time `json:"updated_at"`
 	Session   string    `json:"session"` // random, one per competing Lock
 	Seq       int64     `json:"seq"`
 	WriteID   string    `json:"write_id"`
-	Standby   string    `json:"standby,omitempty"` // the name under which one waits who may take the lock before the timeout
+	Standby   string    `json:"standby,omitempty"` // the waiter that may take the lock before the timeout
 	HasKey    bool      `json:"has_key,omitempty"` // the writer has opened the keyring
 
-	Connectivity *Connectivity `json:"reach,omitempty"` // nil: the holder doesn't tell, or is challenged already
+	Connectivity *Connectivity `json:"reach,omitempty"` // nil if not reported, or if the holder is already challenged
 	Challenger   challenger    `json:"challenger,omitzero"`
 }
 
 // seen is one version of the lock object.
 type seen struct {
 	body
-	version   objectstore.Version // empty: there is no object
+	version   objectstore.Version // empty if the object does not exist
 	encrypted bool                // its cluster_id is marked
 }
 
-// DamagedError: the lock object can't be understood. It is never overwritten.
+// DamagedError reports an invalid lock object. Such an object is never overwritten.
 type DamagedError struct {
 	Key string
 	Err error
@@ -76,7 +75,7 @@ func parse(b []byte, v objectstore.Version, key, clusterID string) (seen, error)
 func (b body) encode() []byte {
 	out, err := json.MarshalIndent(b, "", "  ")
 	if err != nil {
-		panic(fmt.Sprintf("leaderlock: marshalling the lock: %v", err)) // strings, a number and a valid time
+		panic(fmt.Sprintf("leaderlock: marshalling the lock: %v", err)) // unreachable: all fields can be marshalled
 	}
 	return append(out, '\n')
 }
@@ -87,31 +86,30 @@ func newWriteID() string {
 	return hex.EncodeToString(b[:])
 }
 
-// Read returns who holds the lock at key, for those who don't compete for it. The
-// zero Holder: it was released. objectstore.ErrNotFound: nobody ever held it.
+// Read returns the holder of the lock at key, without competing for it. LeaderID is empty if the lock was released. The
+// error is objectstore.ErrNotFound if it was never held.
 func Read(ctx context.Context, store objectstore.Store, key, clusterID string) (Holder, error) {
 	h, _, err := ReadVersion(ctx, store, key, clusterID)
 	return h, err
 }
 
-// ReadVersion is Read, with the token of the version that was read. A holder that lives
-// renews the lock, so that the token changes.
+// ReadVersion is like Read, but also returns the version token, which changes with each renewal.
 func ReadVersion(ctx context.Context, store objectstore.Store, key, clusterID string) (Holder, objectstore.Version, error) {
 	s, err := ReadStatus(ctx, store, key, clusterID)
 	return s.Holder, s.Version, err
 }
 
-// Status is one version of a lock, for those who don't compete for it.
+// Status describes one version of a lock.
 type Status struct {
 	Holder
 	objectstore.Info
 	HasKey       bool          // the process that holds it, or held it last, has a master key
-	Connectivity *Connectivity // nil: the holder doesn't tell, or is challenged already
+	Connectivity *Connectivity // nil if not reported, or if the holder is already challenged
 
 	seen seen
 }
 
-// ReadStatus is Read, with all that the lock says.
+// ReadStatus is like Read, but returns the full Status.
 func ReadStatus(ctx context.Context, store objectstore.Store, key, clusterID string) (Status, error) {
 	b, info, err := objectstore.ReadAll(ctx, store, key, maxSize)
 	if err != nil {

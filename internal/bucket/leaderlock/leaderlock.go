@@ -1,12 +1,10 @@
-// Package leaderlock chooses one of several processes as leader through one
-// object in object storage (tier one of Netsy's elections, and the compactor's).
+// Package leaderlock elects one of several processes as leader, using one object in object storage. It chooses the
+// leading elector and the active compactor.
 //
-// The holder renews the object by compare-and-swap. Others judge it by their own
-// monotonic clock, since its version last changed: no two wall clocks are ever
-// compared. The holder stops acting the moment it can't have renewed in time,
-// which is before anyone else may take over. The only assumption is that clocks run
-// at about the same rate. What must stay right without that assumption (who may
-// write) doesn't rest on this lock.
+// The holder renews the object by compare-and-swap. Each waiter measures the time since the version last changed with
+// its own monotonic clock, so wall clocks are never compared. A holder that fails to renew in time stops acting before
+// any waiter may take over. The only assumption is that clocks run at about the same rate. The safety of writes does
+// not depend on this lock, or on that assumption.
 package leaderlock
 
 import (
@@ -23,16 +21,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Defaults of Options. A holder makes 24 requests a minute. When it dies its standby takes over
-// after a second, and without one another after 6 s. A renewal may fail, or hang, once: the next one
-// still comes in time.
+// Defaults for Options. A holder makes 24 requests a minute. If it dies, its standby takes over after a second, or any
+// other waiter after 6 s. The holder survives one failed or hanging renewal.
 const (
 	DefaultRenewEvery = 2500 * time.Millisecond
 	DefaultTimeout    = 6 * time.Second
 )
 
-// Where the holder can be asked, others look at the lock itself every pollEvery, in case it answers and yet doesn't hold it. One that names standbys is
-// asked more often, so that it is in touch with them.
+// Waiters probe the holder every askEvery, or every touchEvery if it supports standbys. They still read the lock every
+// pollEvery, in case the holder answers but no longer renews.
 const (
 	askEvery   = time.Second
 	touchEvery = 100 * time.Millisecond
@@ -40,33 +37,34 @@ const (
 	pollEvery  = 2 * time.Minute
 )
 
-// Options says whose lock it is. Store, Key, ClusterID and LeaderID are required.
+// Options configures a Lock. Store, Key, ClusterID and LeaderID are required.
 type Options struct {
 	Store     objectstore.Store
 	Key       string // such as leader/elector.json
 	ClusterID string
-	LeaderID  string // names this process among those that compete
-	Address   string // where the leader can be asked
+	LeaderID  string // identifies this process among the contenders
+	Address   string // where this process answers probes
 
 	// Keys is the keyring of the process. If it is nil, the lock of an encrypted cluster is refused.
 	Keys encryption.Keyring
 
-	// Sole: no other live process can have this LeaderID (it contains the
-	// incarnation of a data directory that this process has locked). A lock left
-	// behind under it is then that of an earlier, dead life and is taken at once.
+	// Sole promises that no other live process has this LeaderID, because the id contains the incarnation of a data
+	// directory that this process has locked. A lock held under this id then belongs to a dead predecessor, and is
+	// taken immediately.
 	Sole bool
 
-	// Ask asks a holder whether it leads; no error if it says so, with what its Lock.Answer returned. It saves
-	// those who wait the looking, and makes them standbys. nil: no holder is asked.
+	// Ask, if set, probes a holder. It returns the result of the holder's Lock.Answer, or an error if the holder is
+	// unreachable or does not lead. Probes replace most reads of the lock, and let this process become the standby.
 	Ask func(context.Context, Holder, Probe) (Answer, error)
 
-	// Connectivity returns what each renewal records of the holder. If it is nil, or returns nil, nobody challenges the holder.
+	// Connectivity returns the value to record with each renewal. If it is nil, or returns nil, the holder is never
+	// challenged.
 	Connectivity func() *Connectivity
 
-	RenewEvery time.Duration // also how often others look if no holder can be asked
-	Timeout    time.Duration // without renewal, until others take over
+	RenewEvery time.Duration // also the waiters' polling interval when they can't probe
+	Timeout    time.Duration // time without a renewal after which waiters take over
 
-	Logger hclog.Logger // nil: none
+	Logger hclog.Logger // optional
 }
 
 func (o *Options) complete() error {
@@ -89,34 +87,33 @@ func (o *Options) complete() error {
 }
 
 var (
-	// ErrLost ends a leader's ctx: the lock can't be assumed held any more.
+	// ErrLost is the cause with which a leader's context is cancelled when the lock may no longer be held.
 	ErrLost = errors.New("leaderlock: the lock is lost")
-	// errReturned ends a leader's ctx after it returned.
+	// errReturned is the cause after the lead function has returned.
 	errReturned = errors.New("leaderlock: lead returned")
 )
 
-// Lock competes for one lock object. Run is called once at a time, the other methods
-// are safe for concurrent use.
+// Lock competes for one lock object. Only one call of Run may be active; the other methods are safe for concurrent use.
 type Lock struct {
 	o Options
 
-	// session names this Lock's own writes. One found while competing is left over
-	// from an earlier hold of ours that has ended, landed late, or was handed over to us: nobody acts under it.
+	// session identifies this Lock's writes. If we find it while competing, the lock is left over from our previous
+	// term, comes from a delayed write, or was handed over to us. In each case no process is acting under it.
 	session string
 
 	unwritable *objectstore.Version // the version on which changeHolder last used up its repeats; only Run uses it
 
-	challenged chan struct{} // capacity 1: this process has challenged the holder, so the lock is worth a look
+	challenged chan struct{} // capacity 1; wakes Run to read the lock after Challenge
 
 	mu       sync.Mutex
-	lastSent time.Time // of the renewal last known to have succeeded; zero: not held
+	lastSent time.Time // when the last successful renewal was sent; zero if the lock is not held
 	renewal  string    // its write id
 	vacant   time.Time // see Vacant
 	standbys standbys
 	holder   Holder
 }
 
-// New makes a Lock; Run competes for it.
+// New returns a Lock. Call Run to compete for it.
 func New(o Options) (*Lock, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
@@ -124,10 +121,9 @@ func New(o Options) (*Lock, error) {
 	return &Lock{o: o, session: newWriteID(), challenged: make(chan struct{}, 1)}, nil
 }
 
-// MayAct reports whether this process may act as leader now, and no other. It asks the clock
-// itself: the ctx given to lead ends a little later than the right to act if the
-// process was paused. It may be false for a moment, when a standby hasn't been heard and
-// isn't dropped yet.
+// MayAct reports whether this process, and no other, may act as leader now. It checks the clock, because after a pause
+// the context passed to lead is cancelled slightly too late. It can be false briefly while a silent standby is being
+// dropped.
 func (l *Lock) MayAct() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -135,23 +131,22 @@ func (l *Lock) MayAct() bool {
 	return mayAct(now, l.lastSent, limitOf(l.o.Timeout)) && l.standbys.sureFor(now, touch) > 0
 }
 
-// Leads reports whether this process is the leader as far as it knows: it renewed the lock in time,
-// but its standby may be taking over.
+// Leads reports whether this process has renewed the lock in time. Unlike MayAct, it ignores that the standby may be
+// taking over.
 func (l *Lock) Leads() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return mayAct(time.Now(), l.lastSent, limitOf(l.o.Timeout))
 }
 
-// Vacant returns since when no other process has acted as leader. It holds while MayAct is true.
+// Vacant returns the time since which no other process has acted as leader. The result is valid while MayAct is true.
 func (l *Lock) Vacant() time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.vacant
 }
 
-// Holder returns who held the lock when it was last looked at; zero if nobody did
-// or it was never looked at.
+// Holder returns the last known holder of the lock, or the zero value if there is none.
 func (l *Lock) Holder() Holder {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -164,12 +159,11 @@ func (l *Lock) note(h Holder) {
 	l.holder = h
 }
 
-// Run competes for the lock until ctx ends. Each time it has it, it calls lead
-// with a ctx that ends when the lock can no longer be assumed held (its cause is
-// then ErrLost), and waits for lead to return, however long that takes. If the lock
-// was lost it competes again. If lead returns while the lock is held, Run releases
-// it, so that a successor needn't wait, and returns lead's error. Errors that time
-// can't mend (no permission, a damaged lock) are returned.
+// Run competes for the lock until ctx is cancelled. Each time it wins, it calls lead, and waits for it to return. The
+// context passed to lead is cancelled with ErrLost when the lock may no longer be held, and Run then competes again.
+//
+// If lead returns while the lock is held, Run releases the lock so that a successor needn't wait, and returns lead's
+// error. Run also returns permanent errors, such as denied access or a damaged lock.
 func (l *Lock) Run(ctx context.Context, lead func(context.Context) error) error {
 	for {
 		s, sent, vacant, err := l.acquire(ctx)
@@ -187,8 +181,8 @@ func (l *Lock) Run(ctx context.Context, lead func(context.Context) error) error 
 	}
 }
 
-// lead leads while the lock is renewed. lost says that the lock is gone, and err
-// then why; else err is lead's.
+// lead runs one term, and renews the lock meanwhile. If the lock was lost, err is the reason. Otherwise it is the
+// callback's error.
 func (l *Lock) lead(ctx context.Context, s seen, sent time.Time, lead func(context.Context) error) (lost bool, err error) {
 	l.o.Logger.Info("leadership taken", "event", logevent.LeaderLockTaken, "key", l.o.Key, "leader_id", l.o.LeaderID)
 	leadCtx, cancel := context.WithCancelCause(ctx)
@@ -203,7 +197,7 @@ func (l *Lock) lead(ctx context.Context, s seen, sent time.Time, lead func(conte
 	cause := context.Cause(leadCtx)
 	stopRenewing()
 	wg.Wait()
-	r.end(errReturned) // nobody acts any more, so nobody may
+	r.end(errReturned) // MayAct must be false before the lock is released
 	if errors.Is(cause, ErrLost) {
 		return true, cause
 	}

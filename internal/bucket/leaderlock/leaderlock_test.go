@@ -22,11 +22,11 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const key = "leader/test.json"
 
-// contender is a process that competes, and says when it leads.
+// contender is a competing process that reports its terms.
 type contender struct {
 	*Lock
 	faults *fault.Store
-	led    chan context.Context // a term began
+	led    chan context.Context // receives the context of each new term
 	quit   chan error           // makes lead return
 	cancel context.CancelFunc
 	done   chan error
@@ -102,7 +102,7 @@ func TestDeadHolderIsReplacedAfterTheTimeout(t *testing.T) {
 		first := <-a.led
 		b := contend(t, s, "b")
 		time.Sleep(time.Minute)
-		a.faults.Inject(fault.Fail(objectstore.ErrUnavailable)) // cut off: not dead, but as good as
+		a.faults.Inject(fault.Fail(objectstore.ErrUnavailable)) // alive, but cut off from the store
 		cut := time.Now()
 		<-first.Done()
 		if !errors.Is(context.Cause(first), ErrLost) || a.MayAct() || b.MayAct() {
@@ -126,7 +126,7 @@ func TestDeadHolderIsReplacedAfterTheTimeout(t *testing.T) {
 	})
 }
 
-// The same id, known to have no other living bearer, needn't wait for itself.
+// With Sole, a restarted process takes its predecessor's lock without waiting.
 func TestSoleIDTakesItsOwnLockBack(t *testing.T) {
 	for _, sole := range []bool{false, true} {
 		bubble(t, func(t *testing.T, s objectstore.Store) {
@@ -160,7 +160,7 @@ func TestLeadReturns(t *testing.T) {
 	})
 }
 
-// Renewals that go wrong once, in every way, cost nothing.
+// The holder survives any single failed renewal.
 func TestOneBadRenewal(t *testing.T) {
 	var late fault.Late
 	for name, f := range map[string]fault.Fault{
@@ -203,9 +203,9 @@ func TestRenewalCountsFromSending(t *testing.T) {
 		var sent time.Time
 		a.faults.Inject(fault.Once(fault.Puts(key), func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
 			sent = time.Now()
-			time.Sleep(time.Second) // on its way there
+			time.Sleep(time.Second) // request latency
 			resp, err := fault.LostReply()(ctx, r, next)
-			time.Sleep(500 * time.Millisecond) // and back
+			time.Sleep(500 * time.Millisecond) // response latency
 			return resp, err
 		}))
 		time.Sleep(DefaultRenewEvery + 2*time.Second)
@@ -229,7 +229,7 @@ func TestRenewalCountsFromSending(t *testing.T) {
 	})
 }
 
-// Taking the lock, with each way a write can go wrong at first.
+// TestBadTake acquires the lock after each way in which the first write can fail.
 func TestBadTake(t *testing.T) {
 	var late fault.Late
 	for name, f := range map[string]fault.Fault{
@@ -258,7 +258,7 @@ func TestBadTake(t *testing.T) {
 	}
 }
 
-// A write that the holder sent and gave up lands after a successor was chosen: it can't.
+// A renewal that arrives after a successor has taken the lock has no effect.
 func TestLateRenewalDoesNotBringTheHolderBack(t *testing.T) {
 	bubble(t, func(t *testing.T, s objectstore.Store) {
 		a := contend(t, s, "a")
@@ -282,7 +282,7 @@ func TestLateRenewalDoesNotBringTheHolderBack(t *testing.T) {
 	})
 }
 
-// Whatever becomes of the object while it is held, the holder notices.
+// The holder notices any outside change to the lock object.
 func TestLockTakenAway(t *testing.T) {
 	for name, spoil := range map[string]func(ctx context.Context, s objectstore.Store) error{
 		"deleted": func(ctx context.Context, s objectstore.Store) error { return s.Delete(ctx, key, objectstore.Always()) },
@@ -305,7 +305,7 @@ func TestLockTakenAway(t *testing.T) {
 				if name == "overwritten" && a.MayAct() {
 					t.Error("acts without the lock")
 				}
-				<-a.led // in the end it has it again
+				<-a.led // it eventually regains the lock
 				a.stop(t)
 			})
 		})
@@ -357,8 +357,8 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// Four contenders whose requests fail in every way, for a long time: never two may
-// act, and when the storm is over one leads.
+// Four contenders suffer every kind of failed request for a long time. Two may never act at once, and one must lead
+// afterwards.
 func TestStorm(t *testing.T) {
 	for seed := range testutil.Effort(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -378,7 +378,7 @@ func storm(t *testing.T, s objectstore.Store, seed uint64) {
 	}
 	kinds := []fault.Fault{fault.Fail(objectstore.ErrUnavailable), fault.LostReply(), fault.Fail(objectstore.ErrUnknownOutcome), fault.EchoedRetry(), late.Fault()}
 	var cs []*contender
-	cut := make([]bool, 4) // off from object storage
+	cut := make([]bool, 4) // cut off from object storage
 	for i := range cut {
 		c := contend(t, s, fmt.Sprint("l", i))
 		c.faults.Inject(func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
@@ -434,7 +434,7 @@ func storm(t *testing.T, s objectstore.Store, seed uint64) {
 	}
 }
 
-// Whatever the bytes: a typed error or a lock object.
+// FuzzParse checks that any input yields a typed error or a lock object.
 func FuzzParse(f *testing.F) {
 	f.Add(body{ClusterID: "c1", LeaderID: "l", Seq: 3, WriteID: "w", UpdatedAt: epoch0}.encode())
 	f.Add([]byte("{"))

@@ -6,47 +6,42 @@ import (
 	"time"
 )
 
-// mayAct is the rule by which a holder goes on: it may act while less than limit
-// has passed since it sent the renewal that is the last one known to have
-// succeeded. From sending, not from the reply: an observer may have seen the
-// renewal, and begun to count, any time after it was sent.
+// mayAct reports whether a holder may still act: less than limit has passed since it sent its last successful renewal.
+// The time counts from sending, because a waiter may see the renewal, and start its timeout, before the response
+// arrives.
 //
-// limit is shorter than the timeout that observers wait, see limitOf. A renewal
-// never sent (zero time) gives nothing.
+// limit is shorter than the waiters' timeout; see limitOf. A zero lastSent means that the lock is not held.
 func mayAct(now, lastSent time.Time, limit time.Duration) bool {
 	return !lastSent.IsZero() && elapsed(lastSent, now) < limit
 }
 
-// elapsed is how long ago t was, as the more cautious of two clocks says. The
-// monotonic clock stands still while a machine is suspended; the wall clock may
-// be set back. Each can only end the right to act too soon, never too late,
-// as long as the other one is right. Going back gives zero.
+// elapsed returns the time since t by the monotonic clock or the wall clock, whichever is greater, and at least zero.
+// The monotonic clock stops while a machine is suspended, and the wall clock can be set back. As long as one of them is
+// right, the holder never acts for too long.
 func elapsed(t, now time.Time) time.Duration {
-	return longer(now.Sub(t), now.Round(0).Sub(t.Round(0))) // Round(0) takes the monotonic reading away
+	return longer(now.Sub(t), now.Round(0).Sub(t.Round(0))) // Round(0) strips the monotonic reading
 }
 
 func longer(monotonic, wall time.Duration) time.Duration { return max(monotonic, wall, 0) }
 
-// limitOf keeps a tenth of the timeout back, so that clocks that differ in rate by
-// several per cent, and the time between deciding and acting, can't make
-// a holder act after an observer took over.
+// limitOf returns the timeout minus a safety margin of 10%. The margin covers clock rates that differ by several per
+// cent, and the delay between checking and acting.
 func limitOf(timeout time.Duration) time.Duration { return timeout - timeout/10 }
 
-// requestTimeout bounds one request: of what a holder has left when a renewal is due,
-// half, so that one that hangs leaves time for another.
+// requestTimeout returns the timeout for one request. It is at most half of the time that a holder has left when a
+// renewal is due, so that a hanging request leaves time for a retry.
 func (o *Options) requestTimeout() time.Duration {
 	return min(o.RenewEvery, (limitOf(o.Timeout)-o.RenewEvery)/2)
 }
 
-// request bounds ctx by that, and says so where storage is slower.
+// request applies requestTimeout to ctx, with a cause that explains the limit.
 func (o *Options) request(ctx context.Context) (context.Context, context.CancelFunc) {
 	limit := o.requestTimeout()
-	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("object storage is too slow to choose a leader by: a request may take %v", limit))
+	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("object storage is too slow to choose a leader: requests must finish within %v", limit))
 }
 
-// stale is the rule by which an observer takes over: the lock has had the same
-// version for at least timeout since the observer first held that version in its
-// hands, by the observer's own monotonic clock.
+// stale reports whether a waiter may take over: the lock's version has not changed for timeout since the waiter first
+// saw it, by the waiter's own monotonic clock.
 func stale(now, firstSeen time.Time, timeout time.Duration) bool {
 	return !firstSeen.IsZero() && now.Sub(firstSeen) >= timeout
 }

@@ -10,9 +10,8 @@ var epoch0 = time.Unix(1_000_000, 0)
 
 func at(ms int) time.Time { return epoch0.Add(time.Duration(ms) * time.Millisecond) }
 
-// A holder and an observer, with clocks of every rate from 95% to 105% and any
-// offset, a renewal sent at every time and seen at every later time: the observer never
-// finds the lock stale while the holder may act on that renewal.
+// A waiter never finds the lock stale while the holder may still act. The test covers clock rates from 95% to 105%, any
+// offset, and any delay between sending a renewal and seeing it.
 func TestNeverTwo(t *testing.T) {
 	const timeout = 10_000 // ms
 	d := timeout * time.Millisecond
@@ -53,7 +52,7 @@ func TestMayActEdges(t *testing.T) {
 	}
 }
 
-// The wall clock alone going on (a machine that was suspended) ends the right to act.
+// The right to act also expires if only the wall clock advances, as on a suspended machine.
 func TestElapsedTakesTheLargerOfTwoClocks(t *testing.T) {
 	sent := time.Now()
 	now := time.Now() // the monotonic clock has hardly moved
@@ -74,7 +73,7 @@ func TestElapsedTakesTheLargerOfTwoClocks(t *testing.T) {
 	}
 }
 
-// judge over everything that can be found.
+// TestJudgeExhaustively runs classify on every possible state of the lock.
 func TestJudgeExhaustively(t *testing.T) {
 	for mask := range 1 << 3 { // which of three writes are pending
 		pending := map[string]time.Time{}

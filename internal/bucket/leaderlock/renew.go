@@ -15,19 +15,17 @@ import (
 // can't renew has only the rest of the timeout.
 const retryAfter = 500 * time.Millisecond
 
-// renewal keeps the lock for one term of its holder. Its loop is the only user of held and
-// pending until it has ended.
+// renewal keeps the lock for one term. While loop runs, no other goroutine accesses held and pending.
 type renewal struct {
 	l       *Lock
 	held    seen                 // the version last known to be ours
-	pending map[string]time.Time // writes on top of held whose fate is unknown, by write id, with when they were sent
+	pending map[string]time.Time // send times of the writes with unknown outcome, by write id
 	cancel  context.CancelCauseFunc
 	expiry  *time.Timer
-	over    bool // guarded by Lock.mu: the term has ended, nothing revives it
+	over    bool // the term has ended for good; guarded by Lock.mu
 }
 
-// renewed records that held was written, sent when its request was, and lets the term last
-// until then plus the limit.
+// renewed records that r.held was written successfully, and extends the term, counting from sent.
 func (r *renewal) renewed(sent time.Time) {
 	r.pending = map[string]time.Time{}
 	r.l.mu.Lock()
@@ -43,11 +41,11 @@ func (r *renewal) renewed(sent time.Time) {
 		})
 		return
 	}
-	// Reset fails to matter if the timer has fired: the ctx has ended for good.
+	// If the timer has already fired, the term stays cancelled, and Reset is harmless.
 	r.expiry.Reset(left)
 }
 
-// end ends the right to act, whatever the clock says, and then the leader's ctx.
+// end revokes the right to act, and then cancels the leader's context.
 func (r *renewal) end(cause error) {
 	r.l.mu.Lock()
 	r.over, r.l.lastSent, r.l.renewal = true, time.Time{}, ""
@@ -58,14 +56,14 @@ func (r *renewal) end(cause error) {
 func (r *renewal) stop() { r.expiry.Stop() }
 
 func (r *renewal) loop(ctx context.Context) {
-	for err := r.rest(ctx); err == nil; {
+	for err := r.waitUntilDue(ctx); err == nil; {
 		switch err = r.renew(ctx); {
 		case err == nil:
-			err = r.rest(ctx)
+			err = r.waitUntilDue(ctx)
 		case errors.Is(err, ErrLost):
 			r.end(err)
 			return
-		case hopeless(err):
+		case isPermanent(err):
 			r.end(fmt.Errorf("%w: %w", ErrLost, err))
 			return
 		default:
@@ -75,8 +73,9 @@ func (r *renewal) loop(ctx context.Context) {
 	}
 }
 
-// rest waits until the next renewal is due: after RenewEvery, or as soon as the standby isn't heard, to go on without it.
-func (r *renewal) rest(ctx context.Context) error {
+// waitUntilDue waits for RenewEvery. It returns early if the standby falls silent, so that the next renewal can drop
+// it.
+func (r *renewal) waitUntilDue(ctx context.Context) error {
 	for due := time.Now().Add(r.l.o.RenewEvery); ; {
 		left := r.l.sureFor(time.Until(due))
 		if left <= 0 {
@@ -88,8 +87,8 @@ func (r *renewal) rest(ctx context.Context) error {
 	}
 }
 
-// renew tries once. ErrLost: the lock is someone else's. Any other error: not
-// known to be renewed.
+// renew makes one attempt to renew the lock. It returns ErrLost if the lock is no longer ours. After any other error,
+// the renewal is unconfirmed.
 func (r *renewal) renew(ctx context.Context) error {
 	next, sent, err := r.l.swap(ctx, r.held, r.l.o.LeaderID, r.l.nameStandby())
 	if err == nil {
@@ -97,16 +96,16 @@ func (r *renewal) renew(ctx context.Context) error {
 		r.renewed(sent)
 		return nil
 	}
-	if errors.Is(err, objectstore.ErrUnavailable) || hopeless(err) {
+	if errors.Is(err, objectstore.ErrUnavailable) || isPermanent(err) {
 		return err
 	}
 	r.pending[next.WriteID] = sent
 	return r.resolve(ctx, err)
 }
 
-// resolve looks at what became of the pending writes.
+// resolve reads the lock to learn the outcome of the pending writes.
 func (r *renewal) resolve(ctx context.Context, cause error) error {
-	now, err := r.l.look(ctx)
+	now, err := r.l.read(ctx)
 	if err != nil {
 		return fmt.Errorf("%w; reading it back: %w", cause, err)
 	}
@@ -128,12 +127,12 @@ type verdict int
 
 const (
 	lost      verdict = iota
-	ours              // one of the pending writes is there
-	unchanged         // what was held before is still there
+	ours              // one of the pending writes succeeded
+	unchanged         // our previous version is still current
 )
 
-// classify tells by write id what the lock as it is now means for a holder. All
-// pending writes are conditional on the same version, so at most one of them ever lands.
+// classify compares the current lock with the holder's own writes. All pending writes are conditional on the same
+// version, so at most one of them can succeed.
 func classify(now, held seen, pending map[string]time.Time) verdict {
 	if now.version == "" {
 		return lost
@@ -154,7 +153,7 @@ func (l *Lock) release(ctx context.Context, r *renewal) {
 	defer cancel()
 	from := r.held
 	if len(r.pending) > 0 {
-		now, err := l.look(ctx)
+		now, err := l.read(ctx)
 		if err == nil && classify(now, from, r.pending) == ours {
 			from = now
 		}

@@ -2,41 +2,41 @@ package leaderlock
 
 import "time"
 
-// The lock may name one of those who wait as standby. It needn't wait for the timeout when the holder is gone: it
-// takes the lock once the holder hasn't answered it for standbyTimeout. In return the holder acts only while it
-// knows that its standby had an answer less than touch ago.
+// The lock may name one waiter as standby. The standby doesn't wait for the full timeout: it takes the lock once the
+// holder has not answered its probes for standbyTimeout. In return, the holder acts only while it knows that the
+// standby has received an answer within touch.
 //
-// How it knows: each answer has an id, and each question shows the id of the last answer. A question may have been
-// on its way for any time; what it shows was received after it was given. test/model/lock has the rules, and what
-// goes wrong without each.
+// To provide that knowledge, each answer has an id, which the next probe echoes. However long the probe was delayed,
+// the standby must have received the echoed answer after the holder sent it. test/model/lock checks these rules, and
+// shows why each is needed.
 const (
-	touch          = 500 * time.Millisecond // four lost or late questions, or a round trip of 200 ms
-	standbyTimeout = time.Second            // longer than touch, so that a holder that was slow for once can drop its standby first
+	touch          = 500 * time.Millisecond // allows four lost or late probes, or a round trip of 200 ms
+	standbyTimeout = time.Second            // longer than touch, so that a briefly slow holder can drop its standby first
 )
 
-// Probe is what one who waits tells the holder that it asks.
+// Probe is a waiter's request to the holder.
 type Probe struct {
-	Standby string // the name under which it waits
-	Shown   string // the id of the last answer that it got under this name; "": none yet
+	Standby string // the waiter's name as standby
+	Shown   string // id of the last answer received under this name, if any
 }
 
-// Answer is a holder's, who says by answering that it leads.
+// Answer is the response to a Probe. By answering, the holder confirms that it leads.
 type Answer struct {
-	Renewal string // its last renewal that is known to have succeeded; "" if it doesn't tell
-	ID      string // "": it names no standbys, as in earlier versions
+	Renewal string // write id of the last successful renewal; may be empty
+	ID      string // empty from earlier releases, which don't support standbys
 }
 
-// waiter is one who waits, as the holder knows it.
+// waiter is the holder's view of one waiting process.
 type waiter struct {
-	id     string    // of the last answer given to it
-	given  time.Time // when that was
-	shown  time.Time // when the newest answer was given that it has shown; zero: none
-	steady time.Time // since when it has been in touch without a break
-	lapsed bool      // it has been out of touch since its first contact
+	id     string    // id of the last answer sent
+	given  time.Time // when that answer was sent
+	shown  time.Time // when the newest echoed answer was sent; zero if there is none
+	steady time.Time // start of the current period of unbroken contact
+	lapsed bool      // contact has been lost at least once
 }
 
-// inTouch is the rule by which a standby counts as heard: it has shown an answer given less than touch ago, at shown.
-// It returns for how long it will, unless it is heard again. It holds back a tenth, as the holder's other limit does.
+// inTouch returns how much longer a standby counts as in contact, if its newest echoed answer was sent at shown. It
+// applies the safety margin of limitOf to touch.
 func inTouch(now, shown time.Time) time.Duration {
 	if shown.IsZero() {
 		return 0
@@ -44,20 +44,20 @@ func inTouch(now, shown time.Time) time.Duration {
 	return max(limitOf(touch)-elapsed(shown, now), 0)
 }
 
-// mayTakeOver is the rule by which a standby that the lock names takes it. answered is when it got the last answer.
+// mayTakeOver reports whether the named standby may take the lock, given when it received its last answer.
 func mayTakeOver(now, answered time.Time) bool { return stale(now, answered, standbyTimeout) }
 
-// standbys is what a holder knows of those who wait. Lock.mu guards it.
+// standbys is the holder's view of all waiters. Lock.mu guards it.
 type standbys struct {
 	waiters map[string]*waiter
-	named   []string // those whom the lock may name: in the version known last, or in one sent since
+	named   []string // standbys in the last confirmed version of the lock, or in any sent since
 }
 
-// ask takes in a question, and returns the id of its answer.
+// ask records a probe, and returns the id for its answer.
 func (s *standbys) ask(q Probe, now time.Time) string {
 	w := s.waiters[q.Standby]
 	if w == nil {
-		for name, w := range s.waiters { // whoever gave up, or waits under another name now
+		for name, w := range s.waiters { // forget waiters that have left or changed their names
 			if elapsed(w.given, now) > DefaultTimeout {
 				delete(s.waiters, name)
 			}
@@ -78,7 +78,7 @@ func (s *standbys) ask(q Probe, now time.Time) string {
 	return w.id
 }
 
-// sureFor returns for how long no standby can take the lock, whatever happens; most if none is named.
+// sureFor returns how long it is certain that no standby takes the lock, up to most.
 func (s *standbys) sureFor(now time.Time, most time.Duration) time.Duration {
 	for _, name := range s.named {
 		w := s.waiters[name]
@@ -90,10 +90,12 @@ func (s *standbys) sureFor(now time.Time, most time.Duration) time.Duration {
 	return most
 }
 
-// name picks the standby for the next version of the lock, "" if there is none, and counts it as named from now on:
-// the version may be there as soon as it is sent. It is the one that has been in touch for longest, and for at
-// least so long: one that comes and goes would cost a renewal each time. A waiter that has never lapsed needs
-// only a fifth of that time, so that a new holder has a standby from its first renewal on.
+// name picks the standby for the next version of the lock, or "" if there is none. The standby counts as named
+// immediately, because the write may take effect as soon as it is sent.
+//
+// It picks the waiter with the longest unbroken contact, which must have lasted atLeast, because a flapping standby
+// costs a renewal each time. A waiter that has never lapsed needs only a fifth of that time, so that a new holder's
+// first renewal can name it.
 func (s *standbys) name(now time.Time, atLeast time.Duration) string {
 	best := ""
 	for name, w := range s.waiters {
@@ -111,14 +113,15 @@ func (s *standbys) name(now time.Time, atLeast time.Duration) string {
 	return best
 }
 
-// known notes that the version is there that names this one, or nobody: no other can land any more.
+// known records that a version with standby name, which may be empty, has been stored. Earlier pending writes can no
+// longer succeed.
 func (s *standbys) known(name string) {
 	if s.named = nil; name != "" {
 		s.named = []string{name}
 	}
 }
 
-// Answer takes in the question of one who waits, who may be named as standby from then on. It is for a holder that leads.
+// Answer handles a waiter's probe, which makes the waiter eligible as standby. Call it only while this process leads.
 func (l *Lock) Answer(q Probe) Answer {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -17,8 +17,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
-// A holder and its standby, with clocks of every rate from 95% to 105%, and an answer that was on its way for any time: the holder
-// never acts once the standby takes the lock for vacant, which is before it takes it.
+// The holder never acts after the time at which its standby considers the lock vacant, which precedes the takeover. The
+// test covers clock rates from 95% to 105%, and any delay of the answer.
 func TestNeverTwoWithStandby(t *testing.T) {
 	if touch > standbyTimeout {
 		t.Error("the lock would be taken before it is vacant")
@@ -41,7 +41,7 @@ func TestNeverTwoWithStandby(t *testing.T) {
 	}
 }
 
-// TestStandbys: what a holder knows of those who ask.
+// TestStandbys checks the holder's bookkeeping of waiters.
 func TestStandbys(t *testing.T) {
 	var s standbys
 	ask := func(ms int, name, shown string) string { return s.ask(Probe{Standby: name, Shown: shown}, at(ms)) }
@@ -93,7 +93,8 @@ func TestStandbys(t *testing.T) {
 	}
 }
 
-// TestStandbyTakesOver: a holder that is gone is replaced soon, whenever that is and however it shows, and by then its right to act has ended.
+// Whenever and however the holder dies, its standby takes over quickly, but only after the holder's right to act has
+// expired.
 func TestStandbyTakesOver(t *testing.T) {
 	for name, cut := range map[string]func(*asked){
 		"killed":    func(p *asked) { p.mute.Store(true) },
@@ -128,7 +129,7 @@ func TestStandbyTakesOver(t *testing.T) {
 	}
 }
 
-// A holder that its standby can't ask any more drops it, and goes on.
+// A holder whose standby can't reach it drops the standby, and keeps leading.
 func TestHolderDropsStandby(t *testing.T) {
 	bubble(t, func(t *testing.T, s objectstore.Store) {
 		p := askedPair(t, s, true)
@@ -151,7 +152,8 @@ func TestHolderDropsStandby(t *testing.T) {
 	})
 }
 
-// A standby's write lands late, when it can ask the holder again: what it asks since is no sign that the lock wasn't taken.
+// A standby's takeover is delayed until it can reach the holder again. Its new probes must not assure the holder that
+// the lock is safe.
 func TestStandbyTakesOverLate(t *testing.T) {
 	bubble(t, func(t *testing.T, s objectstore.Store) {
 		p := askedPair(t, s, true)
@@ -169,7 +171,7 @@ func TestStandbyTakesOverLate(t *testing.T) {
 			t.Fatal(ok, err)
 		}
 		p.b.faults.Heal()
-		p.mute.Store(true) // so that it looks at the lock
+		p.mute.Store(true) // forces a read of the lock
 		if <-p.b.led; p.a.MayAct() {
 			t.Error("both act")
 		}
@@ -178,8 +180,8 @@ func TestStandbyTakesOverLate(t *testing.T) {
 	})
 }
 
-// TestNeverTwoActWhateverHappens: three compete while requests and questions are late, or lost, or both. Never do two act, and
-// whoever leads knows since when no other has.
+// Three processes compete while requests and probes are delayed or lost. Two never act at once, and the leader's Vacant
+// time is always correct.
 func TestNeverTwoActWhateverHappens(t *testing.T) {
 	took := 0
 	for seed := range testutil.Effort(uint64(30)) {
@@ -194,7 +196,7 @@ func TestNeverTwoActWhateverHappens(t *testing.T) {
 	}
 }
 
-// lockedSource is for many goroutines.
+// lockedSource is a random source that is safe for concurrent use.
 type lockedSource struct {
 	mu  sync.Mutex
 	pcg *rand.PCG
@@ -206,7 +208,7 @@ func (s *lockedSource) Uint64() uint64 {
 	return s.pcg.Uint64()
 }
 
-// cutOff is until when nobody hears of a contender, nor it of anybody.
+// cutOff holds the time until which a contender is isolated.
 type cutOff struct{ atomic.Int64 }
 
 func (c *cutOff) over() {
@@ -229,7 +231,7 @@ func compete(t *testing.T, s objectstore.Store, r *rand.Rand) (took int) {
 	}
 	ask := func(ctx context.Context, h Holder, q Probe) (Answer, error) {
 		answer := make(chan Answer, 1)
-		go func() { // it arrives, whether or not anybody waits for the answer
+		go func() { // the probe arrives even if the caller has given up
 			time.Sleep(slow())
 			cut[strings.TrimSuffix(h.Address, ":1")].over()
 			if c, ok := all.Load(h.Address); ok && c.(*contender).Leads() {
@@ -262,7 +264,7 @@ func compete(t *testing.T, s objectstore.Store, r *rand.Rand) (took int) {
 		}
 		go func() {
 			time.Sleep(upTo(5 * time.Second))
-			_, _ = next(context.WithoutCancel(ctx), req) // refused is a way to land
+			_, _ = next(context.WithoutCancel(ctx), req) // the delayed write may fail its condition
 		}()
 		return fault.Response{}, unknown
 	}
@@ -316,6 +318,6 @@ func compete(t *testing.T, s objectstore.Store, r *rand.Rand) (took int) {
 			t.Error(err)
 		}
 	}
-	time.Sleep(time.Minute) // for what is on its way
+	time.Sleep(time.Minute) // drain the requests in flight
 	return took
 }

@@ -22,39 +22,39 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Options of a Checker. Store and ClusterID are required.
+// Options configures a Checker. Store and ClusterID are required.
 type Options struct {
 	Store     objectstore.Store // the cluster's bucket, with its keys
 	ClusterID string
 	Copy      objectstore.Store // if set, this copy of Store is checked instead
 	ReadOnly  bool              // the record is kept in memory, and not in Store
 
-	Dir     string       // for a snapshot in the making; "" = os.TempDir()
-	Logger  hclog.Logger // nil = none
-	Metrics *Metrics     // nil = not registered
+	Dir     string       // for temporary snapshots; the default is os.TempDir()
+	Logger  hclog.Logger // optional
+	Metrics *Metrics     // optional
 }
 
-// Depth says how much a check reads.
+// Depth selects the objects that a check reads.
 type Depth int
 
 const (
-	Changes Depth = iota // of what a new node needs, the objects that are new to this Checker
-	Present              // all that a new node needs
-	Whole                // also what is kept for restores
+	Changes Depth = iota // like Present, but skips objects that this Checker has already verified
+	Present              // all objects that a new node would load
+	Whole                // also the history retained for restores
 )
 
 // Checker checks one bucket. It is not safe for concurrent use.
 type Checker struct {
 	o         Options
 	checked   objectstore.Store
-	key       string // of the record
+	key       string // where the record is stored
 	schedule  Schedule
 	snapshots *snapshot.Store
 
-	record Record
-	stored Record           // as the bucket last had it
-	sound  map[string]sound // by key, of what a new node needs
-	end    logEnd
+	record   Record
+	stored   Record                  // last read from or written to the bucket
+	verified map[string]verifiedFile // the objects that a new node would load, by key
+	end      logEnd
 
 	due, wholeDue time.Time
 
@@ -62,17 +62,17 @@ type Checker struct {
 	suspectPause time.Duration
 }
 
-// sound is an object that was read, and found intact.
-type sound struct {
+// verifiedFile is an object that was read and found intact.
+type verifiedFile struct {
 	version objectstore.Version
 	size    int64
 	holds   Span
-	epoch   record.Epoch // of a chunk's last record
+	epoch   record.Epoch // for a chunk, the epoch of its last record
 }
 
-func (s sound) is(f bucket.File) bool { return s.version == f.Version && s.size == f.Size }
+func (s verifiedFile) is(f bucket.File) bool { return s.version == f.Version && s.size == f.Size }
 
-// New makes a Checker.
+// New returns a Checker.
 func New(o Options) *Checker {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
@@ -88,8 +88,8 @@ func New(o Options) *Checker {
 	return c
 }
 
-// Check reads the bucket, and returns the last record with what it has found. It writes nothing. An error says nothing
-// about the objects: the store didn't answer, a key is missing, or a later version wrote them.
+// Check reads the bucket, and returns the stored record updated with its findings. It writes nothing. An error does not
+// imply damage: the store is unavailable, a key is missing, or a later release wrote the objects.
 func (c *Checker) Check(ctx context.Context, depth Depth) (*Record, error) {
 	c.load(ctx)
 	if err := c.check(ctx, depth); err != nil {
@@ -117,7 +117,7 @@ func (c *Checker) check(ctx context.Context, depth Depth) error {
 	}
 	damaged = append(damaged, p.damaged...)
 	slices.SortFunc(damaged, func(a, b Damage) int { return cmp.Or(cmp.Compare(a.Revision, b.Revision), cmp.Compare(a.Key, b.Key)) })
-	damaged = newest(damaged, mostListed)
+	damaged = newest(damaged, maxListed)
 	for _, d := range damaged {
 		if !c.record.Lists(d.Key) {
 			c.o.Metrics.found.Inc()
@@ -126,19 +126,19 @@ func (c *Checker) check(ctx context.Context, depth Depth) error {
 		}
 	}
 	r := &c.record
-	r.Checked, r.Broken, r.Damaged, r.Lost = began, p.broken, damaged, newest(lost, mostListed)
+	r.Checked, r.Broken, r.Damaged, r.Lost = began, p.broken, damaged, newest(lost, maxListed)
 	return nil
 }
 
 // newest returns the last n elements.
 func newest[T any](all []T, n int) []T { return all[max(len(all)-n, 0):] }
 
-// isDamage is stricter than objectlog.Damaged: a format of a later version is no reason for a repair.
+// isDamage is like objectlog.Damaged, but excludes formats of later releases, which need no repair.
 func isDamage(err error) bool {
 	return objectlog.Damaged(err) && !errors.Is(err, datafile.ErrUnsupported)
 }
 
-// note keeps err if it means that f is damaged. It returns any other error, except that f is gone.
+// note records err if it means that f is damaged, and ignores it if f no longer exists. It returns any other error.
 func (h *holdings) note(f bucket.File, err error) error {
 	switch {
 	case isDamage(err):
@@ -149,7 +149,7 @@ func (h *holdings) note(f bucket.File, err error) error {
 	return nil
 }
 
-// load takes over the bucket's record if another process has written it. The checks go on without one that can't be read.
+// load adopts the stored record if another process has changed it. If it can't be read, checking continues without it.
 func (c *Checker) load(ctx context.Context) {
 	if c.o.ReadOnly {
 		return
@@ -159,14 +159,14 @@ func (c *Checker) load(ctx context.Context) {
 		c.o.Logger.Debug("the last check is unknown", "error", err)
 	case r == nil:
 		c.stored = Record{}
-	case !r.sameNews(&c.stored):
+	case !r.sameFindings(&c.stored):
 		c.record, c.stored = *r, *r
 	}
 }
 
-// save writes the record if it has news, or the stored one is old.
+// save writes the record if its findings have changed, or if the stored one is older than refreshEvery.
 func (c *Checker) save(ctx context.Context) error {
-	if c.o.ReadOnly || c.record.sameNews(&c.stored) && c.record.Checked.Sub(c.stored.Checked).Abs() < refreshEvery {
+	if c.o.ReadOnly || c.record.sameFindings(&c.stored) && c.record.Checked.Sub(c.stored.Checked).Abs() < refreshEvery {
 		return nil
 	}
 	if _, err := c.cluster(ctx); err != nil {
@@ -186,16 +186,16 @@ func (c *Checker) save(ctx context.Context) error {
 	return err
 }
 
-// cluster reads cluster.json. It comes before each write, so that an emptied or retired bucket stays as it is.
+// cluster reads cluster.json. Every write calls it first, so that an emptied or retired bucket is not modified.
 func (c *Checker) cluster(ctx context.Context) (registry.Cluster, error) {
 	return registry.New(c.o.Store, c.o.ClusterID).Cluster(ctx)
 }
 
-// ErrBroken means that a new node can't load the present from the bucket.
+// ErrBroken means that a new node can't load the current state from the bucket.
 var ErrBroken = errors.New("objects are missing or damaged")
 
-// Loadable returns nil if a new node could load the bucket, and would get at least as far as the given revision. It
-// writes nothing. Errors: ErrBroken, ErrShort, and those of Check.
+// Loadable returns nil if a new node could load the bucket at least up to revision through. Otherwise it returns
+// ErrBroken, ErrShort, or an error as from Check. It writes nothing.
 func (c *Checker) Loadable(ctx context.Context, through record.Revision) error {
 	switch err := c.check(ctx, Changes); {
 	case err != nil:

@@ -7,13 +7,14 @@ import (
 	"github.com/netsy-io/netsy/internal/base/metric"
 )
 
-// Metrics of the checks of one bucket. The gauges are 0 in a process that is not responsible for the checks.
+// Metrics holds the Prometheus metrics for one bucket's checks. The gauges are 0 in a process that is not responsible
+// for the checks.
 type Metrics struct {
 	broken, damaged, readWhole prometheus.Gauge
 	found, failures            prometheus.Counter
 }
 
-// NewMetrics makes the metrics, and registers them unless reg is nil. bucket names the bucket in their help.
+// NewMetrics creates the metrics, and registers them unless reg is nil. bucket describes the bucket in the help texts.
 func NewMetrics(reg prometheus.Registerer, prefix, bucket string) *Metrics {
 	f := promauto.With(reg)
 	gauge := func(name, help string) prometheus.Gauge {

@@ -9,8 +9,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// readPast reads the pins, and the chunks and snapshots up to the snapshot at base. A compactor may free them meanwhile,
-// so it asks only afterwards which of them must be there.
+// readPast reads the pins, and the chunks and snapshots up to the snapshot at base. A compactor may free them
+// concurrently, so it determines only afterwards which of them are required.
 func (c *Checker) readPast(ctx context.Context, base record.Revision) ([]Damage, []Span, error) {
 	var h holdings
 	if err := c.readOldChunks(ctx, &h, base); err != nil {
@@ -63,7 +63,7 @@ func (c *Checker) readOldSnapshots(ctx context.Context, h *holdings, base record
 			h.snapshots = append(h.snapshots, holds)
 		}
 	}
-	if s, ok := c.sound[objectlog.SnapshotKey(base)]; ok {
+	if s, ok := c.verified[objectlog.SnapshotKey(base)]; ok {
 		h.snapshots = append(h.snapshots, s.holds)
 	}
 	pins, err := bucket.ListPins(ctx, c.checked)

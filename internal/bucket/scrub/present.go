@@ -9,23 +9,23 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// present is what a new node would find.
+// present describes the objects from which a new node would load the current state.
 type present struct {
 	holdings
-	base   Span // of the snapshot that it loads; zero: it begins with the first chunk
+	base   Span // the snapshot to load; zero to start from the first chunk
 	broken bool
 }
 
-// looks bounds the attempts to see the same damage twice.
-const looks = 4
+// maxRechecks limits the attempts to see the same damage twice.
+const maxRechecks = 4
 
-// confirmedPresent believes damage only if two looks in a row show it. A single look may be overtaken by a compactor.
+// confirmedPresent reports damage only if two consecutive reads agree, because a single read can race with a compactor.
 func (c *Checker) confirmedPresent(ctx context.Context, depth Depth) (present, error) {
 	if depth > Changes {
-		c.sound = nil
+		c.verified = nil
 	}
 	var last present
-	for range looks {
+	for range maxRechecks {
 		p, err := c.readPresent(ctx, depth)
 		if err != nil || !p.broken && len(p.damaged) == 0 || p.broken == last.broken && slices.Equal(p.damaged, last.damaged) {
 			return p, err
@@ -35,20 +35,21 @@ func (c *Checker) confirmedPresent(ctx context.Context, depth Depth) (present, e
 	return last, errors.New("objects keep changing while they are read")
 }
 
-// readPresent goes the way of a new node: the newest sound one of the two newest snapshots, and the chunks after it.
+// readPresent reads the same objects as a new node: the newest snapshot, or the second-newest if that is damaged, and
+// the chunks after it.
 func (c *Checker) readPresent(ctx context.Context, depth Depth) (p present, err error) {
 	snapshots, err := bucket.Snapshots(ctx, c.checked)
 	if err != nil {
 		return p, err
 	}
-	found, end := map[string]sound{}, logEnd{}
+	found, end := map[string]verifiedFile{}, logEnd{}
 	for i, f := range slices.Backward(snapshots) {
 		end.snapshot = max(end.snapshot, f.Revision)
 		if p.base, err = c.readBase(ctx, &p.holdings, f, depth); err != nil {
 			return p, err
 		}
 		if p.base.To > 0 {
-			found[f.Key] = sound{version: f.Version, size: f.Size, holds: p.base}
+			found[f.Key] = verifiedFile{version: f.Version, size: f.Size, holds: p.base}
 			break
 		}
 		p.broken = i <= len(snapshots)-2 // nodes distrust the chunks below two snapshots
@@ -75,13 +76,13 @@ func (c *Checker) readPresent(ctx context.Context, depth Depth) (p present, err 
 		p.noteGaps(Span{p.base.To + 1, last})
 	}
 	p.broken = p.broken || p.reach(p.base.To) < last
-	c.sound, c.end = found, end
+	c.verified, c.end = found, end
 	return p, nil
 }
 
-// readBase returns what a snapshot holds, or zero if it is damaged or gone.
+// readBase returns the revisions in a snapshot, or zero if it is damaged or missing.
 func (c *Checker) readBase(ctx context.Context, h *holdings, f bucket.File, depth Depth) (Span, error) {
-	if s, seen := c.sound[f.Key]; seen && s.is(f) {
+	if s, seen := c.verified[f.Key]; seen && s.is(f) {
 		return s.holds, nil
 	}
 	for _, d := range c.record.Damaged {
@@ -93,7 +94,7 @@ func (c *Checker) readBase(ctx context.Context, h *holdings, f bucket.File, dept
 	return c.readSnapshot(ctx, h, f)
 }
 
-// readSnapshot reads a snapshot or a pin to its end. It returns zero if that is damaged or gone.
+// readSnapshot verifies a whole snapshot or pin, and returns its revisions, or zero if it is damaged or missing.
 func (c *Checker) readSnapshot(ctx context.Context, h *holdings, f bucket.File) (Span, error) {
 	info, err := c.snapshots.At(f.Key).Verify(ctx, f.Revision, nil)
 	if err != nil {
@@ -102,11 +103,11 @@ func (c *Checker) readSnapshot(ctx context.Context, h *holdings, f bucket.File) 
 	return Span{info.Purged + 1, f.Revision}, nil
 }
 
-// readChanged adds the sound chunks to found. It reads only those that it doesn't know in their listed version.
-func (c *Checker) readChanged(ctx context.Context, h *holdings, chunks []bucket.File, found map[string]sound) error {
+// readChanged adds the intact chunks to found. It skips reading those whose listed version is already verified.
+func (c *Checker) readChanged(ctx context.Context, h *holdings, chunks []bucket.File, found map[string]verifiedFile) error {
 	var changed []bucket.File
 	for _, f := range chunks {
-		if s, seen := c.sound[f.Key]; seen && s.is(f) {
+		if s, seen := c.verified[f.Key]; seen && s.is(f) {
 			found[f.Key] = s
 		} else {
 			changed = append(changed, f)
@@ -114,7 +115,7 @@ func (c *Checker) readChanged(ctx context.Context, h *holdings, chunks []bucket.
 	}
 	return bucket.ScanChunks(ctx, c.checked, changed, func(ch *bucket.Chunk) error {
 		if len(ch.Records) > 0 {
-			found[ch.Key] = sound{ch.Version, ch.Size, Span{ch.Revision, ch.Last().Revision}, ch.Last().Epoch}
+			found[ch.Key] = verifiedFile{ch.Version, ch.Size, Span{ch.Revision, ch.Last().Revision}, ch.Last().Epoch}
 		}
 		return h.note(ch.File, ch.Err)
 	})

@@ -1,5 +1,5 @@
-// Package scrub checks a bucket while its cluster runs, and mends it from a node's disk. DESIGN.md has the reasons; the
-// rules are in rules.go.
+// Package scrub checks a bucket while its cluster runs, and repairs it from a node's disk. See DESIGN.md for the
+// reasoning, and rules.go for the rules.
 package scrub
 
 import (
@@ -14,25 +14,25 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The records of the last checks. Both lie in the cluster's own bucket.
+// Keys of the stored Records. Both are in the cluster's own bucket.
 const (
 	Key     = "probe/check.json"
-	CopyKey = "probe/check-copy.json" // of the copy in a second bucket
+	CopyKey = "probe/check-copy.json" // for the copy in a second bucket
 )
 
 const (
-	mostListed = 100 // damaged objects in a record, and lost spans; the newest are kept
-	maxRecord  = 1 << 20
-	// refreshEvery is how often a record is written although it has no news.
+	maxListed = 100 // limits Record.Damaged and Record.Lost; the newest entries are kept
+	maxRecord = 1 << 20
+	// refreshEvery is how often an unchanged record is rewritten.
 	refreshEvery = time.Hour
 )
 
-// Record is what the checks of one bucket have found. No deletion and no election rests on it, so it may be lost.
+// Record holds the findings of one bucket's checks. No deletion or election depends on it, so losing it is harmless.
 type Record struct {
 	Checked   time.Time `json:"checked_at,omitzero"`    // by the checker's clock; a stored record may be an hour behind
 	ReadWhole time.Time `json:"read_whole_at,omitzero"` // when every object was last read to its end
 
-	Broken  bool            `json:"broken"`            // the present can't be restored, and a new node can't load it
+	Broken  bool            `json:"broken"`            // the current state can't be restored, or loaded by a new node
 	Damaged []Damage        `json:"damaged,omitempty"` // ascending
 	Lost    []Span          `json:"lost,omitempty"`    // ascending
 	Mended  record.Revision `json:"mended,omitempty"`  // the newest snapshot that was made from a node's disk
@@ -47,7 +47,7 @@ type Damage struct {
 	Problem  string              `json:"problem"`
 }
 
-// Span is the revisions from one to another, both included. A To of 0 means the present.
+// Span is an inclusive range of revisions. If To is 0, it extends to the current revision.
 type Span struct {
 	From record.Revision `json:"from"`
 	To   record.Revision `json:"to,omitempty"`
@@ -71,8 +71,8 @@ func (r *Record) Lists(key string) bool {
 	return r != nil && slices.ContainsFunc(r.Damaged, func(d Damage) bool { return d.Key == key })
 }
 
-// sameNews reports whether two records differ in nothing but the time of the check.
-func (r *Record) sameNews(o *Record) bool {
+// sameFindings reports whether two records are equal except for Checked.
+func (r *Record) sameFindings(o *Record) bool {
 	return r.ReadWhole.Equal(o.ReadWhole) && r.Broken == o.Broken && r.Mended == o.Mended && r.Error == o.Error &&
 		slices.Equal(r.Damaged, o.Damaged) && slices.Equal(r.Lost, o.Lost)
 }

@@ -11,16 +11,16 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The rules of what can be restored, and of where a repair may end. They are pure.
+// These pure functions decide which revisions can be restored, and where a repair's snapshot may end.
 
-// holdings is what was found in a part of a bucket. All lists ascend.
+// holdings describes the objects found in part of a bucket. All lists are in ascending order.
 type holdings struct {
-	snapshots []Span // of each sound snapshot: from its first revision that is not reduced, to its last
-	runs      []Span // of sound chunks that follow each other
+	snapshots []Span // for each intact snapshot, the revisions that it holds in full
+	runs      []Span // runs of consecutive intact chunks
 	damaged   []Damage
 }
 
-// addChunk notes the next sound chunk.
+// addChunk records the next intact chunk.
 func (h *holdings) addChunk(c Span) {
 	if n := len(h.runs); n > 0 && h.runs[n-1].To+1 == c.From {
 		h.runs[n-1].To = c.To
@@ -29,7 +29,7 @@ func (h *holdings) addChunk(c Span) {
 	h.runs = append(h.runs, c)
 }
 
-// reach returns how far the chunks lead from the state at a revision.
+// reach returns the last revision that can be reached by replaying chunks after revision from.
 func (h *holdings) reach(from record.Revision) record.Revision {
 	for _, r := range h.runs {
 		if r.From <= from+1 && from < r.To {
@@ -39,7 +39,7 @@ func (h *holdings) reach(from record.Revision) record.Revision {
 	return from
 }
 
-// lost returns the revisions within a span that no snapshot holds, and to which no chunks lead.
+// lost returns the revisions in within that can't be restored from any snapshot and the chunks after it.
 func (h *holdings) lost(within Span) []Span {
 	restorable := []Span{{1, h.reach(0)}}
 	for _, s := range h.snapshots {
@@ -49,7 +49,7 @@ func (h *holdings) lost(within Span) []Span {
 	return without(within, restorable)
 }
 
-// noteGaps adds the chunks that are missing within a span in which none may have been freed.
+// noteGaps records missing chunks as damage. within must contain no slot that may have been freed.
 func (h *holdings) noteGaps(within Span) {
 	for _, gap := range without(within, h.runs) {
 		key := objectlog.ChunkKey(gap.From)
@@ -59,7 +59,7 @@ func (h *holdings) noteGaps(within Span) {
 	}
 }
 
-// without returns what is left of a span without the parts, which ascend by From.
+// without subtracts parts, which are sorted by From, from s.
 func without(s Span, parts []Span) (left []Span) {
 	for _, p := range parts {
 		if before := (Span{s.From, min(p.From-1, s.To)}); before.From <= before.To {
@@ -73,7 +73,7 @@ func without(s Span, parts []Span) (left []Span) {
 	return left
 }
 
-// before returns what a record says of the past: of the pins, and of the history up to the sound snapshot base.
+// before returns the record's findings about pins, and about the history up to the intact snapshot base.
 func (r *Record) before(base Span) (damaged []Damage, lost []Span) {
 	for _, d := range r.Damaged {
 		if d.Revision <= base.To && d.Key != objectlog.SnapshotKey(base.To) || strings.HasPrefix(d.Key, bucket.PinPrefix) {
@@ -88,14 +88,14 @@ func (r *Record) before(base Span) (damaged []Damage, lost []Span) {
 	return damaged, lost
 }
 
-// logEnd is how the log ends after the snapshot that a new node would load.
+// logEnd describes the end of the log, after the snapshot that a new node would load.
 type logEnd struct {
-	snapshot record.Revision // the newest listed one, sound or not
-	slot     record.Revision // the last listed one
-	last     record.Pos      // of the chunk in that slot; zero if the chunk is damaged
+	snapshot record.Revision // the newest listed snapshot, even if damaged
+	slot     record.Revision // the last listed slot
+	last     record.Pos      // end of the chunk in that slot; zero if the chunk is damaged
 }
 
-// ErrShort means that the log has lost its end, which a snapshot can't repair.
+// ErrShort means that the newest chunks are missing, which a snapshot can't repair.
 var ErrShort = errors.New("the log ends earlier than it did, as in a bucket that was rolled back: see netsyctl status")
 
 var (
@@ -103,16 +103,16 @@ var (
 	errBehind  = errors.New("the node doesn't have the end of the log yet: try again, or with the Primary")
 )
 
-// mendAt returns where a snapshot from a node's disk must end. Only the end of a chunk will do: the records up to there
-// are committed, and readers go on at the next slot. logged is the end of the newest chunk that the node knew before
-// the log was listed.
-func (e logEnd) mendAt(logged record.Pos) (record.Pos, error) {
-	switch sound := e.last.Revision > 0; {
+// repairAt returns the position at which a snapshot from a node's disk must end. It is always the end of a chunk,
+// because the records up to there are committed, and readers continue at the next slot. logged is the end of the newest
+// chunk that the node knew of before the log was listed.
+func (e logEnd) repairAt(logged record.Pos) (record.Pos, error) {
+	switch intact := e.last.Revision > 0; {
 	case e.slot <= e.snapshot:
 		return record.Pos{}, errNoPlace
-	case sound && logged.Revision > e.last.Revision:
+	case intact && logged.Revision > e.last.Revision:
 		return record.Pos{}, ErrShort
-	case sound:
+	case intact:
 		return e.last, nil
 	case logged.Revision < e.slot:
 		return record.Pos{}, errBehind

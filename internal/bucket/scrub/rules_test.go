@@ -7,7 +7,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Every choice of chunks and of two snapshots over six revisions, against a restore that goes step by step.
+// TestLost compares lost with a step-by-step restore, for every choice of chunks and two snapshots over six revisions.
 func TestLost(t *testing.T) {
 	const end = 6
 	var snapshots []Span
@@ -41,7 +41,7 @@ func TestLost(t *testing.T) {
 	}
 }
 
-// Every log of five revisions, with every snapshot, and a node that knows it up to any chunk.
+// TestMendAt tries every log of five revisions, with every snapshot, and a node that has the log up to any chunk.
 func TestMendAt(t *testing.T) {
 	for cuts := range 1 << 4 {
 		ends := []record.Revision{0}
@@ -54,7 +54,7 @@ func TestMendAt(t *testing.T) {
 			for _, logged := range ends {
 				for _, last := range []record.Revision{0, 5} {
 					e := logEnd{snap, ends[len(ends)-2] + 1, record.Pos{Revision: last}}
-					at, err := e.mendAt(record.Pos{Revision: logged})
+					at, err := e.repairAt(record.Pos{Revision: logged})
 					if can := snap < 5 && max(last, logged) == 5; can != (err == nil) || can && at.Revision != 5 {
 						t.Fatalf("%+v, logged %d: %v, %v", e, logged, at, err)
 					}

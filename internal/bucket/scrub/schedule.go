@@ -13,23 +13,24 @@ import (
 type Schedule struct{ Changes, Whole time.Duration }
 
 var (
-	// OfBucket leaves time for the reading within ten minutes, and within a day.
+	// OfBucket is the schedule for a cluster's bucket. It leaves time to finish the checks within ten minutes and
+	// within a day.
 	OfBucket = Schedule{Changes: 8 * time.Minute, Whole: 23 * time.Hour}
 	// OfCopy is slower, because each byte that is read from another region costs money.
 	OfCopy = Schedule{Changes: time.Hour, Whole: 7 * 24 * time.Hour}
 )
 
 const (
-	// firstAfter keeps the reading away from a process's start, and from a process that keeps restarting.
+	// firstAfter delays the first check, so that it doesn't burden startup or repeat in a crash loop.
 	firstAfter = 5 * time.Minute
-	// wholeRetry is the pause after a reading of the whole bucket that failed.
+	// wholeRetry is the delay before a failed check of the whole bucket is retried.
 	wholeRetry = 4 * time.Hour
 	// TickEvery is how often Tick should be called.
 	TickEvery = 20 * time.Second
 )
 
-// Suspect makes the next Tick read all that a new node needs, because a node has failed to load it. While such calls keep
-// coming, the pause between those that have an effect doubles, up to the schedule's own.
+// Suspect is called when a node has failed to load the bucket. It makes the next Tick reread all objects that a new
+// node needs. Repeated calls are rate-limited with exponential backoff, up to the schedule's normal interval.
 func (c *Checker) Suspect() {
 	since := time.Since(c.suspected)
 	if since < c.suspectPause {
@@ -39,11 +40,11 @@ func (c *Checker) Suspect() {
 		c.suspectPause = 0
 	}
 	c.suspected, c.suspectPause = time.Now(), min(max(2*c.suspectPause, time.Second), c.schedule.Changes)
-	c.due, c.sound = c.suspected, nil
+	c.due, c.verified = c.suspected, nil
 }
 
-// Tick makes the checks that are due, calls repair if the present can't be restored, and reports the result in the
-// record, the metrics and the log. A process that is not responsible for the checks just now makes no request.
+// Tick runs the checks that are due, calls repair if the current state can't be restored, and reports the result in the
+// record, the metrics and the log. If responsible is false, it makes no request.
 func (c *Checker) Tick(ctx context.Context, responsible bool, repair func(context.Context) error) {
 	if !responsible {
 		c.o.Metrics.show(&Record{})

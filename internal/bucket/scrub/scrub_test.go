@@ -33,7 +33,7 @@ func checker(t *testing.T, st objectstore.Store) *scrub.Checker {
 	return scrub.New(scrub.Options{Store: st, ClusterID: "demo", Dir: t.TempDir()})
 }
 
-// diskOf is a node that has all of the fixture's records, reduced up to purged, except those of the revisions without.
+// diskOf returns a disk with the fixture's records, reduced up to purged, omitting the revisions in without.
 func diskOf(b *buckettest.Fixture, purged record.Revision, without ...record.Revision) scrub.Disk {
 	return scrub.Disk{
 		NodeID: "node-1", Logged: b.Recs[b.Sent-1].Pos(), Vouch: func(*registry.Cluster) error { return nil },
@@ -58,7 +58,7 @@ func flip(b *buckettest.Fixture, key string) {
 	b.Put(key, body)
 }
 
-// loads reports whether verify, which has rules of its own, finds a way to the present.
+// loads reports whether package verify, an independent implementation, finds the current state restorable.
 func loads(t *testing.T, st objectstore.Store) (ok bool, r verify.Report) {
 	r, err := verify.Run(t.Context(), verify.Options{Store: st})
 	must(t, err)
@@ -69,7 +69,7 @@ func loads(t *testing.T, st objectstore.Store) (ok bool, r verify.Report) {
 func TestEveryAccidentIsMended(t *testing.T) {
 	keys := []string{snap(7), snap(12), chunk(8), chunk(9), chunk(12), chunk(13), chunk(16)}
 	for i := range 2 * len(keys) {
-		for j := i; j < 2*len(keys)-1; j++ { // a log without its last chunk is lineage's business
+		for j := i; j < 2*len(keys)-1; j++ { // a missing last chunk is detected by registry.CompareLog instead
 			if i >= 4 && j > i {
 				break
 			}
@@ -90,7 +90,7 @@ func TestEveryAccidentIsMended(t *testing.T) {
 			if ok, _ := loads(t, b.Store); ok == found.Broken {
 				t.Errorf("%s: verify disagrees with %+v", accident, found)
 			}
-			after, err := c.Mend(t.Context(), diskOf(b, 9))
+			after, err := c.Repair(t.Context(), diskOf(b, 9))
 			must(t, err)
 			ok, report := loads(t, b.Store)
 			if !ok || after.Broken || (after.Mended == 17) != found.Broken || found.Broken && !report.Sound() {
@@ -112,7 +112,7 @@ func TestLostSpan(t *testing.T) {
 	} {
 		b := buckettest.Long(t)
 		flip(b, chunk(13))
-		mended, err := checker(t, b.Store).Mend(t.Context(), diskOf(b, c.purged, c.trimmed...))
+		mended, err := checker(t, b.Store).Repair(t.Context(), diskOf(b, c.purged, c.trimmed...))
 		must(t, err)
 		reread, err := checker(t, b.Store).Check(t.Context(), scrub.Whole)
 		must(t, err)
@@ -143,14 +143,15 @@ func TestMendRefuses(t *testing.T) {
 		flip(b, chunk(13))
 		d := diskOf(b, 9)
 		change(b, &d)
-		_, err := checker(t, b.Store).Mend(t.Context(), d)
+		_, err := checker(t, b.Store).Repair(t.Context(), d)
 		if _, statErr := b.Store.Stat(t.Context(), snap(17)); err == nil || statErr == nil {
 			t.Errorf("%s: a snapshot was written, or no error returned: %v", name, err)
 		}
 	}
 }
 
-// A day of an idle cluster, with an accident that a listing shows, and one among the objects that are kept for restores.
+// TestSchedule simulates a day of an idle cluster, with one fault that a listing reveals, and one in the history
+// retained for restores.
 func TestSchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := buckettest.Long(t)
@@ -167,7 +168,7 @@ func TestSchedule(t *testing.T) {
 			for range d / scrub.TickEvery {
 				time.Sleep(scrub.TickEvery)
 				c.Tick(t.Context(), responsible, func(ctx context.Context) error {
-					_, err := c.Mend(ctx, diskOf(b, 9))
+					_, err := c.Repair(ctx, diskOf(b, 9))
 					return err
 				})
 			}

@@ -7,14 +7,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// BatchReader is a Reader for a consumer that keeps no record. It decodes the next batch while the consumer works on the
-// present one, and uses the memory of those two for the whole snapshot. Close it.
+// BatchReader is a Reader for a consumer that retains no records. It decodes the next batch while the consumer
+// processes the current one, and reuses those two buffers. The caller must close it.
 type BatchReader struct{ r *Reader }
 
 // OpenBatches is Open for a BatchReader. records and bytes, both positive, bound a batch as in datafile.Batch.Fill.
 func (s *Store) OpenBatches(ctx context.Context, rev record.Revision, records, bytes int) (*BatchReader, error) {
 	lent, next := new(datafile.Batch), new(datafile.Batch)
-	// No batch is queued. So the decoder goes on only when the consumer has taken a batch, and is done with the other.
+	// The channel is unbuffered, so the decoder reuses a buffer only after the consumer has moved on to the other one.
 	r, err := s.open(ctx, rev, 0, func(r *Reader) batch {
 		err := next.Fill(r.file, records, bytes)
 		lent, next = next, lent
@@ -26,11 +26,11 @@ func (s *Store) OpenBatches(ctx context.Context, rev record.Revision, records, b
 	return &BatchReader{r}, nil
 }
 
-// Header is the snapshot's verified header.
+// Header returns the snapshot's verified header.
 func (b *BatchReader) Header() datafile.Header { return b.r.Header() }
 
-// Next returns one or more records, which with their keys and values are valid until the next call. Its errors are
-// those of Reader.Next.
+// Next returns one or more records. They, and their keys and values, are valid only until the next call. It returns the
+// same errors as Reader.Next.
 func (b *BatchReader) Next() (recs []record.Record, err error) {
 	err = b.r.await()
 	recs, b.r.batch = b.r.batch, nil

@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestBatchLastsUntilTheNext lets the decoder get as far ahead as it can before it looks at each batch.
+// TestBatchLastsUntilTheNext lets the decoder run as far ahead as it can before checking each batch.
 func TestBatchLastsUntilTheNext(t *testing.T) {
 	h := longHistory(60)
 	file := bytesOf(t, draftOf(t, 0, h.recs))

@@ -10,8 +10,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Download writes the bytes of the snapshot under key, which ends at rev, to w, and verifies them on the way. They are a
-// sound snapshot only if there is no error. visit is called with each record, and its error ends the download.
+// Download copies the snapshot at key, which ends at rev, to w, and verifies it as it goes. The output is valid only if
+// there is no error. It calls visit with each record, and stops at visit's first error.
 func (s *Store) Download(ctx context.Context, key string, rev record.Revision, w io.Writer, visit func(*record.Record, Progress) error) (err error) {
 	r := &Reader{key: key, rev: rev}
 	r.ctx, r.cancel = context.WithCancel(ctx)

@@ -12,17 +12,17 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Draft is a snapshot in a local temporary file, not yet in a bucket. The file has no
-// name: it is gone when the process is. It is not safe for concurrent use. Close it.
+// Draft is an unpublished snapshot in a local temporary file. The file is unlinked, so it disappears when the process
+// exits. A Draft is not safe for concurrent use, and must be closed.
 //
-// What follows the header is written as the records come; the header, which counts them,
-// is made at the end and put in front when the draft is read.
+// The file holds only the body. The header contains the number of records, so it is built last, and prepended when the
+// draft is read.
 type Draft struct {
 	file *os.File
 	buf  *bufio.Writer
 	body *datafile.BodyWriter
 
-	head     []byte // nil: not finished
+	head     []byte // nil until Finish succeeds
 	header   datafile.Header
 	footer   datafile.Footer
 	info     Info
@@ -34,7 +34,7 @@ var errUnfinished = errors.New("snapshot: the draft is not finished")
 // draftBuffer saves system calls.
 const draftBuffer = 1 << 20
 
-// NewDraft begins a draft in dir ("" = os.TempDir()), which needs room for all of it.
+// NewDraft starts a draft in dir, or in os.TempDir() if dir is empty. The directory needs room for the whole snapshot.
 func NewDraft(dir string) (*Draft, error) {
 	f, err := fsutil.Scratch(dir)
 	if err != nil {
@@ -44,13 +44,11 @@ func NewDraft(dir string) (*Draft, error) {
 	return &Draft{file: f, buf: buf, body: datafile.NewBodyWriter(buf)}, nil
 }
 
-// Write appends the next record, which it doesn't keep. It refuses (datafile.ErrUsage) what
-// no reader would accept.
+// Write appends r, and does not retain it. It returns datafile.ErrUsage for a record that readers would reject.
 func (d *Draft) Write(r *record.Record) error { return d.body.Write(r) }
 
-// Finish ends the draft. Of h, LeaderID, CreatedAt and Purged are used: history is reduced
-// to the state at Purged, which is what the records written must be (0: it is whole). The
-// rest of the header follows from the records.
+// Finish completes the draft. It takes LeaderID, CreatedAt and Purged from h, and derives the rest of the header from
+// the records. The records must be reduced to the state at Purged, or be the full history if Purged is 0.
 func (d *Draft) Finish(h datafile.Header) (Info, error) {
 	if d.finished {
 		return Info{}, errors.New("snapshot: the draft is finished already")
@@ -72,7 +70,7 @@ func (d *Draft) Finish(h datafile.Header) (Info, error) {
 	return d.info, nil
 }
 
-// Info says what a finished draft is.
+// Info describes a finished draft.
 func (d *Draft) Info() Info { return d.info }
 
 // WriteTo writes the finished snapshot.
@@ -102,7 +100,7 @@ func (d *Draft) Close() error {
 	return d.file.Close()
 }
 
-// headed is a header with a body behind it.
+// headed is an io.ReaderAt over a header followed by a body.
 type headed struct {
 	head []byte
 	body io.ReaderAt

@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/datafile"
 )
 
-// TestDraftReads: the header in front and the body behind are one file to every reader.
+// Every reader sees the header and the body as one file.
 func TestDraftReads(t *testing.T) {
 	d := draftOf(t, 0, longHistory(200).recs)
 	body, err := d.reader()
@@ -31,7 +31,7 @@ func TestDraftReads(t *testing.T) {
 	}
 }
 
-// TestDraftLeavesNothing: not even while it is there.
+// A draft has no directory entry, even while it is open.
 func TestDraftLeavesNothing(t *testing.T) {
 	dir := t.TempDir()
 	d, err := NewDraft(dir)

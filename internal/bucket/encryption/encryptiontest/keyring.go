@@ -11,15 +11,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Keyring is an encryption.Keyring that lives in memory alone. The zero value has no keys, and writes
-// plain files.
+// Keyring is an in-memory encryption.Keyring. The zero value has no keys, and writes plain files.
 type Keyring struct {
 	mu   sync.Mutex
-	keys []*datafile.Key // the last one is written with
+	keys []*datafile.Key // the last one is the write key
 	from record.Revision
 }
 
-// Add makes the key whose secret begins with seed the one to write with, and returns it.
+// Add creates a key from seed, makes it the write key, and returns it.
 func (r *Keyring) Add(seed byte) *datafile.Key {
 	r.mu.Lock()
 	defer r.mu.Unlock()

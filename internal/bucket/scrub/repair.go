@@ -13,21 +13,21 @@ import (
 // Disk is a node's copy of the history.
 type Disk struct {
 	NodeID  string
-	Logged  record.Pos // the end of the newest chunk that the node knows; zero: unknown
+	Logged  record.Pos // end of the newest chunk that the node knows of; zero if unknown
 	Records snapshot.DiskRecords
-	// Compare returns why the copy's records up to a position may be wrong, or nil.
+	// Compare returns an error if the copy's records up to a position may be wrong.
 	Compare func(context.Context, record.Pos) error
-	// Vouch returns why the copy must not be written into a bucket with this cluster.json, or nil.
+	// Vouch returns an error if the copy must not be written to a bucket with this cluster.json.
 	Vouch func(*registry.Cluster) error
 }
 
-// Mend makes the present restorable again, if it is not, by a snapshot of a node's disk at the end of the log. The
-// cluster may run. Mend replaces and deletes no data file, and can be called again after any error.
-func (c *Checker) Mend(ctx context.Context, from Disk) (*Record, error) {
+// Repair makes the current state restorable again, if necessary, by publishing a snapshot of a node's disk at the end
+// of the log. It is safe to call while the cluster runs, and to retry. It never overwrites or deletes a data file.
+func (c *Checker) Repair(ctx context.Context, from Disk) (*Record, error) {
 	r, err := c.Check(ctx, Changes)
 	if err == nil && r.Broken {
 		if err := c.publish(ctx, from); err != nil {
-			return nil, fmt.Errorf("mending %s from %s: %w", c.checked, from.NodeID, err)
+			return nil, fmt.Errorf("repairing %s from %s: %w", c.checked, from.NodeID, err)
 		}
 		err = c.check(ctx, Changes)
 	}
@@ -40,7 +40,7 @@ func (c *Checker) Mend(ctx context.Context, from Disk) (*Record, error) {
 }
 
 func (c *Checker) publish(ctx context.Context, from Disk) error {
-	end, err := c.end.mendAt(from.Logged)
+	end, err := c.end.repairAt(from.Logged)
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (c *Checker) publish(ctx context.Context, from Disk) error {
 		return err
 	}
 	c.record.Mended = end.Revision
-	c.o.Logger.Warn("a snapshot of a node's disk has made the present restorable again", "event", logevent.BucketMended,
+	c.o.Logger.Warn("a snapshot of a node's disk has made the current state restorable again", "event", logevent.BucketMended,
 		"key", draft.Info().Key)
 	return nil
 }
