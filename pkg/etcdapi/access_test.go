@@ -19,7 +19,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// asUser returns what a caller has whose certificate names no identity, but a user.
+// asUser returns a TLS configuration whose certificate has a user's common name, but no Netsy identity.
 func (c *cluster) asUser(t *testing.T, name string) *tls.Config {
 	t.Helper()
 	ca, err := identity.ReadCA(filepath.Join(c.dir, "certs", "ca.crt"), filepath.Join(c.dir, "certs", "ca.key"))
@@ -33,10 +33,11 @@ func (c *cluster) asUser(t *testing.T, name string) *tls.Config {
 	return cfg
 }
 
-// may are the words for users in the table, with whether it lets joe, who has a role with all keys, and eve, who has none.
+// may maps each term in the table's user column to whether it allows joe, whose role covers all keys, and eve, who has
+// no role.
 var may = map[string][2]bool{"keys": {true, false}, "all": {true, true}, "root": {false, false}, "own": {false, false}}
 
-// TestAccess goes through docs/users.md row by row: it has all RPCs called by each kind of caller, with Auth on and off.
+// TestAccess checks the table in docs/users.md by calling every RPC as each kind of caller, with Auth on and off.
 func TestAccess(t *testing.T) {
 	type row struct{ client, joe, eve bool }
 	table := map[string]row{}
@@ -69,16 +70,16 @@ func TestAccess(t *testing.T) {
 	for _, on := range []bool{false, true} {
 		for name, conn := range conns {
 			for _, r := range etcdRPCs(t) {
-				if on { // an RPC before may have disabled it
+				if on { // an earlier RPC may have disabled Auth
 					_, err = a.AuthEnable(t.Context(), &pb.AuthEnableRequest{})
 				} else {
 					_, err = a.AuthDisable(t.Context(), &pb.AuthDisableRequest{})
 				}
 				must(t, err)
 				if r.name == "Auth.Authenticate" && !on {
-					continue // call turns it on
+					continue // call would enable Auth
 				}
-				if r.name == "Lock.Lock" || strings.HasPrefix(r.name, "Lease.") { // the lease goes with the keys that others gave it
+				if r.name == "Lock.Lock" || strings.HasPrefix(r.name, "Lease.") { // start with a lease that has none of the earlier callers' keys
 					_, _ = pb.NewLeaseClient(admin).LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: aLease})
 					grantLease(t, admin)
 				}
@@ -103,7 +104,7 @@ func TestAccess(t *testing.T) {
 	wantCode(t, err, codes.OK)
 }
 
-// watchRefusal returns why a watch is refused, which the stream itself survives.
+// watchRefusal returns the reason why a watch is refused. A refusal doesn't end the stream.
 func watchRefusal(ctx context.Context, conn *grpc.ClientConn) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -141,7 +142,7 @@ func withReader(t *testing.T) (admin pb.KVClient, joe *grpc.ClientConn, revoke f
 	}
 }
 
-// TestRevokedWatch: a watch gets no more events once its user may not read the keys.
+// A watch gets no more events once its user loses read permission.
 func TestRevokedWatch(t *testing.T) {
 	kv, joe, revoke := withReader(t)
 	stream, err := pb.NewWatchClient(joe).Watch(t.Context())
@@ -167,7 +168,7 @@ func TestRevokedWatch(t *testing.T) {
 	}
 }
 
-// TestRevokedObserver: the same holds for a user who observes an election.
+// An election observer gets no more updates once its user loses read permission.
 func TestRevokedObserver(t *testing.T) {
 	kv, joe, revoke := withReader(t)
 	stream, err := v3electionpb.NewElectionClient(joe).Observe(t.Context(), &v3electionpb.LeaderRequest{Name: []byte("k")})

@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// admit decides whether a call may begin, and returns the context in which it is answered.
+// admit authorizes a call, and returns the context for its handler.
 func (s *Server) admit(ctx context.Context, who rule) (context.Context, error) {
 	c := s.caller(ctx)
 	if c == auth.Trusted {
@@ -28,7 +28,7 @@ func (s *Server) admit(ctx context.Context, who rule) (context.Context, error) {
 		return nil, err
 	}
 	if c.Token == "" && c.Right == auth.Keys {
-		c = auth.Trusted // nothing remains to be checked, so a Primary of a version without users can answer, too
+		c = auth.Trusted // no checks remain, so even a Primary whose version has no users can serve the call
 	}
 	ctx = auth.WithCaller(ctx, c)
 	s.useToken(ctx)
@@ -46,7 +46,7 @@ func (s *Server) caller(ctx context.Context) *auth.Caller {
 		return &auth.Caller{Token: tokenIn(ctx), Name: id.Name, Right: auth.UntilEnabled}
 	}
 	if !ok || s.o.Profile != ProfileEtcd {
-		return auth.Trusted // without an Authorizer, whoever embeds the server decides
+		return auth.Trusted // without an Authorizer, the embedding program controls access
 	}
 	c := &auth.Caller{Token: tokenIn(ctx)}
 	switch id.Role {
@@ -74,7 +74,8 @@ func tokenIn(ctx context.Context) string {
 	return ""
 }
 
-// allowed asks what c may do. Nobody is refused by a state that is out of date.
+// allowed checks c's access with may. It repeats a failed check on the latest state, so that a stale copy never causes
+// a refusal.
 func (s *Server) allowed(ctx context.Context, c *auth.Caller, may func(auth.Access) error) error {
 	local := s.o.Backend.Store().Snapshot()
 	err := may(accessTo(local, c))
@@ -92,7 +93,7 @@ func (s *Server) allowed(ctx context.Context, c *auth.Caller, may func(auth.Acce
 	case errors.Is(err, auth.ErrOff):
 		return fmt.Errorf("%w, and no user by its common name, since etcd's Auth is off", identity.ErrNoIdentity)
 	case errors.Is(err, auth.ErrForRoot):
-		return fmt.Errorf("%w: this takes role admin, or a user with the role root", identity.ErrWrongRole)
+		return fmt.Errorf("%w: this requires role admin, or a user with the role root", identity.ErrWrongRole)
 	}
 	return err
 }
@@ -100,9 +101,9 @@ func (s *Server) allowed(ctx context.Context, c *auth.Caller, may func(auth.Acce
 // latestTimeout is how long allowedByLatest waits for the Primary.
 const latestTimeout = 2 * time.Second
 
-// allowedByLatest is for a call that takes the role root, from a caller who may do everything only because Auth is off
-// in this node's copy. That copy may be empty, or older than the change that turned Auth on, so the Primary is asked.
-// Without a Primary a copy that isn't empty decides: operators need a snapshot most when the cluster is down.
+// allowedByLatest authorizes a root-only call that the local copy allows only because Auth is off. That copy may be
+// empty, or may predate the change that enabled Auth, so the check uses the Primary's state. Without a Primary it falls
+// back to a non-empty local copy, because operators need snapshots most when the cluster is down.
 func (s *Server) allowedByLatest(ctx context.Context, c *auth.Caller, may func(auth.Access) error) error {
 	brief, cancel := context.WithTimeout(ctx, latestTimeout)
 	defer cancel()
@@ -118,7 +119,7 @@ func (s *Server) allowedByLatest(ctx context.Context, c *auth.Caller, may func(a
 
 func accessTo(sn *mvcc.Snapshot, c *auth.Caller) auth.Access { return sn.Auth().Access(c, time.Now()) }
 
-func notNobody(a auth.Access) error {
+func identified(a auth.Access) error {
 	if err := a.Some(); errors.Is(err, auth.ErrOff) {
 		return err
 	}
@@ -142,7 +143,7 @@ func (s *Server) reader(ctx context.Context, key, end []byte) func(*mvcc.Snapsho
 	}
 }
 
-// users returns the users there are; without a Primary also if current is asked for.
+// users returns the auth state. If current is set it asks the Primary, and falls back to the local copy if that fails.
 func (s *Server) users(ctx context.Context, current bool) *auth.State {
 	if current {
 		if sn, err := s.snapshot(ctx, false); err == nil {

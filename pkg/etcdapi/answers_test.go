@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
-// TestResponses checks what docs/etcd-compatibility.md says of responses.
+// TestResponses checks the statements about responses in docs/etcd-compatibility.md.
 func TestResponses(t *testing.T) {
 	conn := start(t, etcdapi.ProfileEtcd).dial(t, "client")
 	kv, leases := pb.NewKVClient(conn), pb.NewLeaseClient(conn)
@@ -55,7 +55,7 @@ func checkStatus(t *testing.T, st *pb.StatusResponse) {
 	}
 }
 
-// headers calls everything that answers with one.
+// headers calls the KV and lease RPCs, and returns their response headers.
 func headers(t *testing.T, kv pb.KVClient, leases pb.LeaseClient) map[string]*pb.ResponseHeader {
 	t.Helper()
 	put, err1 := kv.Put(t.Context(), &pb.PutRequest{Key: []byte("k")})
@@ -104,7 +104,7 @@ func checkLeases(t *testing.T, kv pb.KVClient, leases pb.LeaseClient) {
 	}
 }
 
-// TestLeasesOfKubernetes: kube-apiserver's are neither stored nor kept alive.
+// In the kubernetes profile, leases are neither stored nor renewable.
 func TestLeasesOfKubernetes(t *testing.T) {
 	const longest = 1<<24 - 1
 	conn := start(t, etcdapi.ProfileKubernetes).dial(t, "client")

@@ -89,7 +89,7 @@ type bubbleNode struct {
 	*Server
 	b   *bubble
 	cut atomic.Bool
-	// txn, if it is set, stands between the node and the Primary. do has the Primary do the transaction.
+	// txn, if set, intercepts the node's transactions. Calling do runs the transaction on the Primary.
 	txn func(ctx context.Context, do func() (*pb.TxnResponse, error)) (*pb.TxnResponse, error)
 }
 
@@ -126,7 +126,7 @@ func (p bubblePrimary) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResp
 	return p.from.txn(ctx, do)
 }
 
-// withToken returns the context of a call that brings a token, and a certificate that allows nothing.
+// withToken returns the context of a call with a token, and with a certificate that grants no rights.
 func (b *bubble) withToken(token string) (identified context.Context) {
 	a, err := identity.NewAuthorizer("c", Policy(ProfileEtcd), hclog.NewNullLogger(), nil)
 	must(b.T, err)
@@ -142,7 +142,7 @@ func (b *bubble) withToken(token string) (identified context.Context) {
 	return identified
 }
 
-// admitted is ctx as the handler of an RPC gets it.
+// admitted returns the context that an RPC handler would get for ctx.
 func (n *bubbleNode) admitted(ctx context.Context) context.Context {
 	ctx, err := n.admit(ctx, byKeys)
 	must(n.b.T, err)

@@ -20,27 +20,27 @@ import (
 )
 
 const (
-	// smallAnswer is the footprint up to which an answer is not counted, and so never waits. It is as much as gRPC
-	// buffers for any stream.
+	// smallAnswer is the largest footprint that is not counted, and so never waits. gRPC buffers this much for every
+	// stream anyway.
 	smallAnswer = 64 << 10
 	// pageAnswer is the footprint up to which a read counts as a page. kube-apiserver's pages of 500 objects fit.
 	pageAnswer = 8 << 20
-	// gatewayCopies is how many times an answer is in memory while the gateway translates it: the values, their
+	// gatewayCopies is the number of copies of a response in memory while the gateway translates it: the values, their
 	// encoding, the decoded message, and the JSON text in a buffer of twice its size.
 	gatewayCopies = 5
 )
 
-// budget bounds the memory of answers from before their values are read until they have been written. It has four equal
-// lanes, so that no kind of request waits behind another kind. DESIGN.md explains it.
+// budget limits the memory of responses, from before their values are read until they have been sent. It has four equal
+// lanes, so that one kind of request never waits behind another. See DESIGN.md.
 type budget struct {
 	pages, lists, streams, writes *lane
 
-	unsent  sync.Map // *share by message, from the handler until the codec encodes the message
+	unsent  sync.Map // maps each message to its *share until the codec encodes the message
 	log     hclog.Logger
 	dropped prometheus.Counter
 }
 
-// newBudget makes a budget of so many bytes. With 0, answers are counted and never wait.
+// newBudget returns a budget of the given size. If bytes is 0, responses are counted but never wait.
 func newBudget(bytes int64, reg prometheus.Registerer, log hclog.Logger) *budget {
 	if bytes <= 0 {
 		bytes = math.MaxInt64
@@ -69,7 +69,7 @@ func newBudget(bytes int64, reg prometheus.Registerer, log hclog.Logger) *budget
 	return b
 }
 
-// A lane is a part of the budget. Its requests get their shares in the order in which they asked.
+// A lane is a part of the budget. It grants shares in FIFO order.
 type lane struct {
 	budget  *budget
 	size    int64
@@ -80,7 +80,7 @@ type lane struct {
 	waited            prometheus.Observer
 }
 
-// A share is the part of a lane that one answer holds. A nil share is that of an answer that isn't counted.
+// A share is the part of a lane that one response holds. It is nil for a response that isn't counted.
 type share struct {
 	lane     *lane
 	bytes    int64
@@ -88,11 +88,11 @@ type share struct {
 
 	// Set by keepUntilSent.
 	call     context.Context
-	notEnded func() bool // stops the release at the end of the call, and reports whether that was in time
+	notEnded func() bool // cancels the release at the end of the call; see context.AfterFunc
 }
 
-// reserve waits until the lane has room for an answer, or ctx ends. An answer that is larger than the lane waits until
-// it has the lane to itself.
+// reserve waits until the lane has room for a response, or ctx is done. A response that is larger than the lane waits
+// until it has the lane to itself.
 func (l *lane) reserve(ctx context.Context, footprint int64) (*share, error) {
 	if footprint <= smallAnswer || !isKVCall(ctx) {
 		return nil, nil
@@ -113,7 +113,8 @@ func (l *lane) reserve(ctx context.Context, footprint int64) (*share, error) {
 	return &share{lane: l, bytes: footprint}, nil
 }
 
-// isKVCall reports whether the answer goes to a client as it is. Locks, elections and probes read for themselves.
+// isKVCall reports whether ctx belongs to a KV RPC. Locks, elections and probes also read, but don't send the result to
+// a client.
 func isKVCall(ctx context.Context) bool {
 	method, _ := grpc.Method(ctx)
 	return strings.HasPrefix(method, "/etcdserverpb.KV/")
@@ -136,10 +137,10 @@ func (s *share) release() {
 	}
 }
 
-// readInBudget calls read once the budget has room for its answer, and again with more room if that was too little.
+// readInBudget calls read once the budget has room for its response, and retries with more room if necessary.
 //
-// A linearizable read has got its snapshot before it waits. That snapshot was current at some moment during the call,
-// which is all that linearizability asks, however late the answer is.
+// A linearizable read takes its snapshot before it waits. That snapshot was current at some moment during the call, so
+// the read is linearizable however long it waits.
 func readInBudget[Resp any](ctx context.Context, b *budget, footprint int64, read func(room int64) (*Resp, error)) (*Resp, error) {
 	for {
 		lane := b.pages
@@ -165,8 +166,8 @@ func readInBudget[Resp any](ctx context.Context, b *budget, footprint int64, rea
 	}
 }
 
-// moreRoom returns the room for the next attempt of a read. The room grows fast, since the read may need much more than
-// it knows of. But a read that may still be a page stays out of the lane of the lists.
+// moreRoom returns the room for the next attempt of a read. It grows quickly, because needed is only a lower bound. But
+// a read that may still fit in a page stays in the pages lane.
 func moreRoom(had, needed int64) int64 {
 	room := max(4*had, needed)
 	if needed <= pageAnswer {

@@ -13,10 +13,10 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 )
 
-// gRPC queues a message of any size, and ends the call long before the message is written. The only sign of its progress
-// is that gRPC frees each buffer of the message once it has written that buffer. This file follows those signs.
+// gRPC queues a message of any size, and ends the call long before the message is written. Its only sign of progress is
+// that it frees each buffer after writing it. This file uses that to track when a response has been sent.
 
-// keepUntilSent keeps the share until gRPC has written msg. If the call ends without sending msg, so does the share.
+// keepUntilSent holds the share until gRPC has written msg, or until the call ends without sending it.
 func (s *share) keepUntilSent(ctx context.Context, msg any) {
 	if s == nil {
 		return
@@ -40,21 +40,21 @@ func (b *budget) track(msg any, data mem.BufferSlice) mem.BufferSlice {
 	s := found.(*share)
 	s.notEnded()
 	if answer, ok := s.call.Value(gatewayKey{}).(*jsonAnswer); ok {
-		answer.share.Store(s) // gRPC frees the buffers when the gateway has written the JSON, whose pace the gateway watches
+		answer.share.Store(s) // the gateway monitors the client's pace, and gRPC frees the buffers once the JSON is written
 		return marked(data, func(int64) {}, s.release)
 	}
 	conn := connection.Of(s.call)
-	if conn == nil { // other credentials than Netsy's: a slow client can only be forgotten
+	if conn == nil { // without Netsy's credentials the connection can't be closed, so only release the share
 		pace := s.watch(s.release)
 		return marked(data, func(n int64) { pace.written.Add(n) }, func() { pace.stop(); s.release() })
 	}
 	pace := s.watch(func() { _ = conn.Close() }) // gRPC has no way to drop one queued message
 	end := func() { s.release(); pace.stop() }
-	stop := conn.AfterClose(end) // gRPC frees nothing then
+	stop := conn.AfterClose(end) // gRPC doesn't free the buffers of a closed connection
 	return marked(data, func(n int64) { pace.written.Add(n) }, func() { stop(); end() })
 }
 
-// progressBytes is how often the progress of a message is noted.
+// progressBytes is the number of bytes between a message's progress marks.
 const progressBytes = 128 << 10
 
 // marked returns data with marks among its buffers. progress is called with the bytes that gRPC has freed since the last
@@ -106,20 +106,20 @@ func (m *mark) Free() {
 	}
 }
 
-// What is asked of a client while other requests wait for the memory of its answer.
+// The pace that a client must keep while other requests wait for the memory of its response.
 const (
-	stallTimeout = 5 * time.Second  // it must not pause for this long
-	minRate      = 1 << 20          // and must read this many bytes a second on average,
-	rateGrace    = 10 * time.Second // not counting this much time
-	paceInterval = time.Second      // between two checks
+	stallTimeout = 5 * time.Second  // longest pause
+	minRate      = 1 << 20          // lowest average rate, in bytes per second
+	rateGrace    = 10 * time.Second // initial time that minRate ignores
+	paceInterval = time.Second      // time between checks
 )
 
-// tooSlow reports whether a client has lost its right to keep others waiting.
+// tooSlow reports whether a client has stalled, or reads below minRate.
 func tooSlow(sending, stalled time.Duration, written int64) bool {
 	return stalled >= stallTimeout || float64(written) < (sending-rateGrace).Seconds()*minRate
 }
 
-// pace is the progress of one answer to its client.
+// pace tracks the progress of sending one response.
 type pace struct {
 	written atomic.Int64
 

@@ -30,7 +30,7 @@ import (
 )
 
 const (
-	largeKeys = 9 // of 1 MiB each, so that all of them are a list, and not a page
+	largeKeys = 9 // 1 MiB each, so that reading them all uses the lists lane
 	rangeRPC  = "/etcdserverpb.KV/Range"
 )
 
@@ -90,14 +90,14 @@ func (b *budgeted) lanes() []*lane { return []*lane{b.pages, b.lists, b.streams,
 
 func (b *budgeted) dial() *grpc.ClientConn {
 	conn, err := grpc.NewClient("passthrough:///node", grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithInitialWindowSize(64<<10), // so that a client that doesn't read takes little
+		grpc.WithInitialWindowSize(64<<10), // so that little is buffered for a client that doesn't read
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return b.listener.DialContext(ctx) }))
 	must(b.T, err)
 	b.Cleanup(func() { conn.Close() })
 	return conn
 }
 
-// unread is a call, on a connection of its own, whose answer the client reads only when it is told to.
+// unread is a call on its own connection, whose response is not read until the test calls read.
 type unread struct {
 	grpc.ClientStream
 	conn   *grpc.ClientConn
@@ -117,7 +117,7 @@ func (b *budgeted) ask(method string, req any, opts ...grpc.CallOption) unread {
 // read reads all messages, whatever their type, and returns their size.
 func (u unread) read() (bytes int, err error) {
 	for {
-		var m pb.AuthEnableRequest // it has no fields, and keeps all that it doesn't know
+		var m pb.AuthEnableRequest // has no fields, so it keeps any message as unknown fields
 		if err := u.RecvMsg(&m); errors.Is(err, io.EOF) {
 			return bytes, nil
 		} else if err != nil {
@@ -155,7 +155,7 @@ func txnOf(ops ...any) *pb.TxnRequest {
 	return txn
 }
 
-// Each kind of answer is larger than its lane here, and so goes alone. It counts until the client has read it.
+// Here each kind of response is larger than its lane, and so has the lane to itself until the client has read it.
 func TestBudgetCoversEveryKindOfAnswer(t *testing.T) {
 	const pages, lists, streams, writes = 0, 1, 2, 3
 	small := &pb.PutRequest{Key: []byte("small")}
@@ -199,11 +199,11 @@ func TestBudgetInOrderAndWithinTheDeadline(t *testing.T) {
 		if _, err := b.kv.Range(ctx, allLarge); status.Code(err) != codes.DeadlineExceeded {
 			b.Errorf("got %v", err)
 		}
-		// The waiting lists answer with the state of their call, although it changes meanwhile.
+		// The waiting lists return the state as of their call, although it changes meanwhile.
 		_, err := b.kv.DeleteRange(b.Context(), &pb.DeleteRangeRequest{Key: []byte("k0")})
 		must(b.T, err)
 		began := time.Now()
-		for i, call := range calls { // out of order, one of these would wait until another is dropped
+		for i, call := range calls { // unless they are served in order, one would block until another is dropped
 			b.wantWaiting(b.lists, float64(max(0, 3-i)))
 			b.wantRead(call, largeKeys)
 		}
@@ -234,7 +234,7 @@ func TestNothingElseWaitsBehindLists(t *testing.T) {
 	})
 }
 
-// The present state says nothing about the size of an answer at a past revision.
+// The current state doesn't predict the size of a response at a past revision.
 func TestBudgetAtAPastRevision(t *testing.T) {
 	withBudget(t, 4<<20, func(b *budgeted) {
 		deleted, err := b.kv.DeleteRange(b.Context(), &pb.DeleteRangeRequest{Key: []byte("k"), RangeEnd: []byte("l")})
@@ -281,7 +281,7 @@ func TestSlowClientIsLeftAloneWhileNobodyWaits(t *testing.T) {
 	})
 }
 
-// slowConn reads 32 KiB in each pause.
+// slowConn pauses for every 32 KiB that it reads.
 type slowConn struct {
 	net.Conn
 	pause time.Duration
@@ -316,7 +316,7 @@ func TestSlowNetwork(t *testing.T) {
 				b.Errorf("with pauses of %v: %v", pause, err)
 			}
 			conn.Close()
-			time.Sleep(time.Second) // for its last pause
+			time.Sleep(time.Second) // let the last pause end
 		})
 	}
 }

@@ -32,8 +32,8 @@ func (s *Server) clientOf(ctx context.Context) usage.Client {
 	return usage.Client{Name: cmp.Or(user, id.Name, commonName, "(anonymous)"), Address: address}
 }
 
-// recordWrite records a write for netsyctl status. A wrong request is no failure of the cluster, and neither is a
-// client that gives up within a second.
+// recordWrite records a write for netsyctl status. Invalid requests, and clients that give up within a second, don't
+// count as failures.
 func (s *Server) recordWrite(ctx context.Context, took time.Duration, err error) {
 	gaveUp := err != nil && ctx.Err() != nil && took >= time.Second
 	s.o.Clients.Wrote(took, gaveUp || status.Code(toStatus(ctx, err)) == codes.Unavailable)

@@ -11,7 +11,7 @@ type clusterServer struct {
 	*Server
 }
 
-// MemberList answers with the elector's view of the members, or the last one that
+// MemberList returns the elector's view of the members, or the last one that
 // the elector pushed. The list is never empty: clients replace their endpoints with it.
 func (s *clusterServer) MemberList(ctx context.Context, _ *pb.MemberListRequest) (*pb.MemberListResponse, error) {
 	limited, cancel := context.WithTimeout(ctx, s.o.RequestTimeout)

@@ -25,19 +25,19 @@ import (
 
 const clusterID = "dev-cluster"
 
-// cluster is a running one-node cluster and the places where its parts are.
+// cluster is a running one-node cluster and its directory.
 type cluster struct {
 	*devcluster.Cluster
 	dir string
 }
 
-// start runs a cluster until the test ends, and then looks for goroutines left behind.
+// start runs a cluster until the test ends, and then checks for leaked goroutines.
 func start(t *testing.T, p etcdapi.Profile) *cluster {
 	t.Helper()
 	return startFaulty(t, p, nil)
 }
 
-// startFaulty is start with something between the processes and the object store.
+// startFaulty is like start, but wraps the object store.
 func startFaulty(t *testing.T, p etcdapi.Profile, wrap func(objectstore.Store) objectstore.Store) *cluster {
 	t.Helper()
 	before := goleak.IgnoreCurrent()
@@ -57,7 +57,7 @@ func startFaulty(t *testing.T, p etcdapi.Profile, wrap func(objectstore.Store) o
 	return &cluster{c, dir}
 }
 
-// tls is the configuration of a caller that holds the certificate of the given name.
+// tls returns a client configuration with the named certificate.
 func (c *cluster) tls(t *testing.T, name string) *tls.Config {
 	t.Helper()
 	file := func(ext string) string { return filepath.Join(c.dir, "certs", name+ext) }
@@ -72,7 +72,7 @@ func (c *cluster) tls(t *testing.T, name string) *tls.Config {
 
 func (c *cluster) clientAddr() string { return strings.TrimPrefix(c.Endpoints()[0], "https://") }
 
-// peerAddr reads the node's peer port from where the cluster keeps it.
+// peerAddr reads the node's peer address from the cluster's directory.
 func (c *cluster) peerAddr(t *testing.T) string {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(c.dir, "node-1.addresses.json"))

@@ -22,8 +22,8 @@ func newCodec(l Limits) codec { return codec{encoding.GetCodecV2(proto.Name), l}
 
 func (c codec) Name() string { return proto.Name }
 
-// Marshal encodes v. The result may point into v, which must not change any more: the
-// values of answers and events never do.
+// Marshal encodes v. The result may point into v, which must not be modified afterwards. The values in responses and
+// events are immutable.
 func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	switch m := v.(type) {
 	case *pb.RangeResponse:
@@ -64,7 +64,7 @@ func marshal(m etcdmsg.Message) (mem.BufferSlice, error) {
 	return mem.BufferSlice{mem.NewBuffer(b, pool)}, nil
 }
 
-// Unmarshal decodes data into v, which keeps nothing of data.
+// Unmarshal decodes data into v. It doesn't retain data.
 func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 	m, ok := v.(etcdmsg.Message)
 	if !ok {

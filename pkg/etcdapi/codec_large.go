@@ -10,27 +10,26 @@ import (
 )
 
 const (
-	// inPieces is the size from which an answer is encoded in pieces: below, one buffer
-	// from the pool costs less.
+	// inPieces is the minimum size of a response that is encoded in pieces. For smaller ones, one pooled buffer is
+	// cheaper.
 	inPieces = 16 << 10
-	// byReference is the size from which a value is not copied: below, a piece of its own
-	// costs more.
+	// byReference is the minimum size of a value that is referenced instead of copied. For smaller ones, copying is
+	// cheaper.
 	byReference = 512
-	// scratchBytes is how much of the small fields shares an allocation.
+	// scratchBytes is the size of the buffers that hold the small fields.
 	scratchBytes = 16 << 10
 )
 
-// pieces is a message in the making: what is small is copied into scratch buffers, large
-// values are pieces by themselves, which the transport copies only as it sends them. So
-// an answer of megabytes needs no buffer of that size.
+// pieces builds an encoded message from several buffers. Small fields are copied into scratch buffers. Large values are
+// referenced in place, and the transport copies them only as it sends them. So a large response needs no large buffer.
 type pieces struct {
 	out     mem.BufferSlice
-	smalls  []mem.SliceBuffer // what out points to beside values, so that a piece costs no allocation
+	smalls  []mem.SliceBuffer // backing array for the scratch pieces in out, to avoid an allocation per piece
 	scratch []byte
-	done    int // of scratch, is in out
+	done    int // scratch[:done] is already in out
 }
 
-// newPieces makes room for about n values.
+// newPieces preallocates for about n values.
 func newPieces(n int) *pieces {
 	return &pieces{out: make(mem.BufferSlice, 0, 2*n+2), smalls: make([]mem.SliceBuffer, 0, n+2)}
 }
@@ -44,7 +43,7 @@ func (p *pieces) reserve(n int) {
 	p.scratch, p.done = make([]byte, 0, max(n, scratchBytes)), 0
 }
 
-// cut ends the piece that scratch grows.
+// cut appends the pending part of scratch to out.
 func (p *pieces) cut() {
 	if n := len(p.scratch); p.done < n {
 		p.smalls = append(p.smalls, p.scratch[p.done:n:n])
@@ -62,7 +61,7 @@ func (p *pieces) finish(m etcdmsg.Message) (mem.BufferSlice, error) {
 	return p.out, nil
 }
 
-// message adds m, copied.
+// message appends the encoding of m to scratch.
 func (p *pieces) message(m etcdmsg.Message) error {
 	size := etcdmsg.Size(m)
 	p.reserve(size)
@@ -71,7 +70,7 @@ func (p *pieces) message(m etcdmsg.Message) error {
 	return etcdmsg.MarshalTo(p.scratch[n:], m)
 }
 
-// small is more than what a key-value or an event takes beside its key and value.
+// small is an upper bound for the encoding of a KeyValue or an event, excluding its key and value.
 const small = 128
 
 // prefix begins an embedded message of the given size.
@@ -81,7 +80,7 @@ func (p *pieces) prefix(field protowire.Number, size int) {
 	p.scratch = protowire.AppendVarint(p.scratch, uint64(size))
 }
 
-// keyValue adds a field that is a key-value.
+// keyValue appends a KeyValue field.
 func (p *pieces) keyValue(field protowire.Number, kv *mvccpb.KeyValue) error {
 	p.prefix(field, etcdmsg.Size(kv))
 	if len(kv.Value) < byReference {
@@ -100,7 +99,7 @@ func (p *pieces) keyValue(field protowire.Number, kv *mvccpb.KeyValue) error {
 	return nil
 }
 
-// varint and bytes leave out what is zero or empty, as proto3 does.
+// varint and bytes omit zero values, as proto3 does.
 func (p *pieces) varint(field protowire.Number, v int64) {
 	if v != 0 {
 		p.scratch = protowire.AppendVarint(protowire.AppendTag(p.scratch, field, protowire.VarintType), uint64(v))
@@ -113,7 +112,7 @@ func (p *pieces) bytes(field protowire.Number, b []byte) {
 	}
 }
 
-// event adds a field that is an event.
+// event appends an Event field.
 func (p *pieces) event(field protowire.Number, e *mvccpb.Event) error {
 	p.prefix(field, etcdmsg.Size(e))
 	p.varint(1, int64(e.Type))
@@ -128,8 +127,8 @@ func (p *pieces) event(field protowire.Number, e *mvccpb.Event) error {
 	return nil
 }
 
-// inReference counts the values that would be pieces by themselves, if it is worth it: 0
-// means that the answer is better encoded whole. Small values, however many, are.
+// inReference counts the values that are large enough to reference. Its count is 0 if the response is better encoded in
+// one buffer, as is any number of small values.
 type inReference struct{ n, bytes int }
 
 func (c *inReference) add(kv *mvccpb.KeyValue) {

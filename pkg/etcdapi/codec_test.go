@@ -19,7 +19,7 @@ import (
 
 type message = etcdmsg.Message
 
-// sample makes messages of all shapes, sizes around every threshold among them.
+// sample generates messages of all shapes, including sizes around every threshold.
 type sample struct{ *rand.Rand }
 
 func (r sample) bytes() []byte {
@@ -128,7 +128,7 @@ func (r sample) message() message {
 	return &pb.TxnResponse{Header: r.header(), Responses: []*pb.ResponseOp{{Response: &pb.ResponseOp_ResponseRange{ResponseRange: r.rangeResponse()}}}}
 }
 
-// encoded is what gRPC's own codec makes of v.
+// encoded encodes v with gRPC's standard codec.
 func encoded(t testing.TB, v any) []byte {
 	t.Helper()
 	b, err := encoding.GetCodecV2(proto.Name).Marshal(v)
@@ -168,7 +168,7 @@ func TestCodecEncodesAsGRPC(t *testing.T) {
 	}
 }
 
-// inPieces of any size, whatever it would be sent as.
+// inAnyPieces checks the piecewise encoding of m, even if m is too small to be sent that way.
 func inAnyPieces(t testing.TB, m message) {
 	switch m := m.(type) {
 	case *pb.RangeResponse:
@@ -202,7 +202,7 @@ func TestCodecDecodesAsGRPC(t *testing.T) {
 	}
 }
 
-// decodesAlike decodes b into something that holds another message already, in parts.
+// decodesAlike decodes b, split into several buffers, into a message that is not empty.
 func decodesAlike(t testing.TB, like message, b []byte) {
 	t.Helper()
 	typ := reflect.TypeOf(like).Elem()
@@ -212,7 +212,7 @@ func decodesAlike(t testing.TB, like message, b []byte) {
 	}
 	data := mem.BufferSlice{mem.SliceBuffer(bytes.Clone(b[:len(b)/2])), mem.SliceBuffer(bytes.Clone(b[len(b)/2:]))}
 	err := newCodec(Limits{}).Unmarshal(data, got)
-	for _, d := range data { // nothing is kept of it
+	for _, d := range data { // the message must not retain the input
 		clear(d.ReadOnlyData())
 	}
 	wantErr := encoding.GetCodecV2(proto.Name).Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, want)
@@ -250,7 +250,7 @@ func FuzzCodec(f *testing.F) {
 		m := []message{&pb.RangeResponse{}, &pb.WatchResponse{}, &pb.TxnRequest{}, &pb.ResponseOp{}}[kind%4]
 		_, txn := m.(*pb.TxnRequest)
 		if left := maxTxnTotal; txn && measureTxn(b, 0, &left) != nil {
-			return // too large, or malformed: etcd's decoder would overlook some of that
+			return // too large or malformed; etcd's decoder accepts some such input
 		}
 		if err := etcdmsg.Unmarshal(bytes.Clone(b), m); err != nil {
 			decodesAlike(t, reflect.New(reflect.TypeOf(m).Elem()).Interface().(message), b)
@@ -284,7 +284,7 @@ func BenchmarkCodecList500(b *testing.B) {
 	}
 }
 
-// TestSmallValuesAreEncodedWhole, however many: pieces are for large ones.
+// Only large values are encoded in pieces, however many small ones there are.
 func TestSmallValuesAreEncodedWhole(t *testing.T) {
 	for _, c := range []struct {
 		values, size, want int

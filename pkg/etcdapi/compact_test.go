@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
-// Both profiles compact. They differ in whether it is an error that somebody else was first.
+// Both profiles serve Compact. Only the etcd profile fails it for a revision that is already compacted.
 func TestCompactInBothProfiles(t *testing.T) {
 	for profile, again := range map[etcdapi.Profile]codes.Code{etcdapi.ProfileKubernetes: codes.OK, etcdapi.ProfileEtcd: codes.OutOfRange} {
 		t.Run(string(profile), func(t *testing.T) {

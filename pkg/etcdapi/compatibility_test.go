@@ -15,7 +15,7 @@ import (
 
 const compatibilityPage = "../../docs/etcd-compatibility.md"
 
-// answers are the words that the table may use, with what they promise.
+// answers maps the terms in the table to the expected status codes.
 var answers = map[string]codes.Code{"served": codes.OK, "Unimplemented": codes.Unimplemented}
 
 // promises reads the table of RPCs: by profile, then by name. "Auth.*" stands for the RPCs of a service that have no row.
@@ -35,7 +35,7 @@ func promises(t *testing.T) map[etcdapi.Profile]map[string]codes.Code {
 	return out
 }
 
-// tableOf returns the cells of a page's table between its marks, without the heading.
+// tableOf returns the cells of the named table in a page, without its header row.
 func tableOf(t *testing.T, page, name string, columns int) (rows [][]string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.FromSlash(page))

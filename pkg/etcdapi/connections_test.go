@@ -22,8 +22,8 @@ import (
 // kube-apiserver has one or two for each kind of resource.
 const connections = 300
 
-// TestManyConnections opens hundreds of TLS connections at once, reads and watches
-// on each, and closes them: then their goroutines are gone, while the node runs on.
+// TestManyConnections opens hundreds of TLS connections at once, reads and watches on each, and closes them. Their
+// goroutines must exit while the node keeps running.
 func TestManyConnections(t *testing.T) {
 	c := start(t, etcdapi.ProfileEtcd)
 	cfg := c.tls(t, "client")
@@ -44,11 +44,10 @@ func TestManyConnections(t *testing.T) {
 	if err := g.Wait(); err != nil {
 		t.Fatal(err)
 	}
-	awaitGoroutines(t, before+connections/2) // each had several; the node's own come and go
+	awaitGoroutines(t, before+connections/2) // each connection had several; the node's own count varies
 }
 
-// awaitGoroutines waits until there are no more than most. Nothing tells of the end
-// of a goroutine, so it looks again and again.
+// awaitGoroutines polls until the number of goroutines is no higher than most.
 func awaitGoroutines(t *testing.T, most int) {
 	t.Helper()
 	for range 1000 {
@@ -71,7 +70,7 @@ func readAndWatch(t *testing.T, addr string, cfg *tls.Config, rev int64) (err er
 		return pb.NewKVClient(conn).Range(t.Context(), &pb.RangeRequest{Key: []byte("k")}, grpc.WaitForReady(true))
 	}
 	got, err := read()
-	for ; status.Code(err) == codes.Unavailable; got, err = read() { // so many at once may cost a small machine its Primary
+	for ; status.Code(err) == codes.Unavailable; got, err = read() { // on a small machine this load can cause an election
 		time.Sleep(100 * time.Millisecond)
 	}
 	if err != nil || len(got.Kvs) != 1 || string(got.Kvs[0].Value) != "v" {

@@ -17,38 +17,39 @@ import (
 )
 
 const (
-	// sessionTTL is of a lease that a caller didn't bring, in seconds. As in etcd, the caller has to keep it alive.
+	// sessionTTL is the TTL, in seconds, of the lease granted to a caller that supplies none. As in etcd, the caller
+	// must keep it alive.
 	sessionTTL = 60
 
-	// settleTimeout bounds how long a node tries to learn whether it has written a contender's key, and to delete the
-	// key of one that failed. After a longer outage the key ends with its lease.
-	settleTimeout = 10 * time.Minute
-	// settleRetry is the pause between two attempts.
-	settleRetry = 500 * time.Millisecond
-	// withdrawWait is how long a call that failed, or a node that stops, waits for keys to be deleted.
+	// keyWriteTimeout limits how long a node waits for the outcome of writing a contender's key, and how long it tries
+	// to delete the key of a failed call. After a longer outage the key expires with its lease.
+	keyWriteTimeout = 10 * time.Minute
+	// keyWriteRetry is the pause between attempts.
+	keyWriteRetry = 500 * time.Millisecond
+	// withdrawWait is how long a failed call or a stopping node waits for keys to be deleted.
 	withdrawWait = 2 * time.Second
 )
 
-// contender waits for a lock or for leadership with a key of its own, "name/" and its lease in hex. The key
-// with the lowest create revision has its turn. etcd's Go client, and so etcdctl, does the same by itself.
+// contender waits for a lock or for leadership. Its key is "name/" followed by its lease id in hex, and the key with
+// the lowest create revision holds the lock. etcd's Go client and etcdctl use the same protocol on the client side.
 //
-// A call that fails deletes the key, or it would get its turn without anybody knowing. By then the client may have
-// called again, through another node, and hold the lock with the same key. So each call writes the key, even if it is
-// there, and deletes only the version that it wrote itself.
+// A failed call deletes its key, which would otherwise acquire the lock with no client to release it. But by then the
+// client may have retried through another node, and hold the lock with the same key. So each call writes the key even
+// if it exists, and deletes only the version that it wrote.
 type contender struct {
 	name, value []byte
 	lease       int64
-	keepValue   bool // of a key that is there already
+	keepValue   bool // keep the value if the key already exists
 
 	// Set by enter.
 	key     []byte
 	created int64              // the key's create revision
-	header  *pb.ResponseHeader // of this call's write of the key
-	first   bool               // it had its turn as of that write
+	header  *pb.ResponseHeader // from this call's write of the key
+	first   bool               // the key was the oldest at the time of that write
 }
 
-// contend returns once c has its turn, with a header as of which it has. The header is nil if c's key has gone
-// meanwhile.
+// contend blocks until c holds the lock, and returns a header with a revision at which it does. The header is nil if
+// c's key was deleted during the wait.
 func (s *Server) contend(ctx context.Context, c *contender) (*pb.ResponseHeader, error) {
 	if !s.contenders.begin() {
 		return nil, rpctypes.ErrGRPCStopped
@@ -64,7 +65,7 @@ func (s *Server) contend(ctx context.Context, c *contender) (*pb.ResponseHeader,
 	switch {
 	case err != nil:
 	case c.first && c.created < c.header.Revision:
-		return turn, nil // an earlier call may have been told so: the key stays, whatever becomes of this one
+		return turn, nil // an earlier call may have been granted the lock, so keep the key even if this call is cancelled
 	case c.first:
 		err = toStatus(ctx, ctx.Err())
 	default:
@@ -82,7 +83,7 @@ func (s *Server) contend(ctx context.Context, c *contender) (*pb.ResponseHeader,
 	return nil, err
 }
 
-// enter writes c's key. While it isn't known whether a write has happened, it tries again as long as the caller waits.
+// enter writes c's key. If the outcome of a write is unknown, it retries for as long as the caller waits.
 func (s *Server) enter(ctx context.Context, c *contender) error {
 	if c.lease == 0 {
 		granted, err := s.Lease().LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: sessionTTL})
@@ -93,10 +94,10 @@ func (s *Server) enter(ctx context.Context, c *contender) error {
 	}
 	c.key = fmt.Appendf(nil, "%s/%x", c.name, c.lease)
 
-	// A write that was sent is awaited even if the caller leaves: only its answer says which version to delete.
-	settle, cancel := context.WithTimeout(auth.WithCaller(s.contenders.stopped, auth.CallerOf(ctx)), settleTimeout)
+	// Wait for a sent write even if the caller cancels, because only its response identifies the version to delete.
+	writeCtx, cancel := context.WithTimeout(auth.WithCaller(s.contenders.stopped, auth.CallerOf(ctx)), keyWriteTimeout)
 	defer cancel()
-	var modified int64 // the key's mod revision as last seen; 0: it isn't there
+	var modified int64 // the key's last known mod revision, or 0 if it doesn't exist
 	for inDoubt := false; ctx.Err() == nil; {
 		req, sent := c.entry(modified), false
 		if err := cmp.Or(s.o.Limits.checkSize(req), s.o.Limits.checkTxn(req, s.o.Profile)); err != nil {
@@ -104,9 +105,9 @@ func (s *Server) enter(ctx context.Context, c *contender) error {
 		}
 		resp, err := propose(ctx, s, func(_ context.Context, p Primary) (*pb.TxnResponse, error) {
 			sent = true
-			return p.Txn(settle, req)
+			return p.Txn(writeCtx, req)
 		})
-		switch err = toStatus(settle, err); {
+		switch err = toStatus(writeCtx, err); {
 		case err == nil && resp.Succeeded:
 			if s.o.Meter.Active() {
 				s.o.Meter.Txn(s.clientOf(ctx), req, resp)
@@ -121,7 +122,7 @@ func (s *Server) enter(ctx context.Context, c *contender) error {
 			}
 		case status.Code(err) == codes.Unavailable && (inDoubt || sent):
 			inDoubt = true
-			_ = wait.For(ctx, settleRetry)
+			_ = wait.For(ctx, keyWriteRetry)
 		default:
 			return err
 		}
@@ -129,7 +130,8 @@ func (s *Server) enter(ctx context.Context, c *contender) error {
 	return toStatus(ctx, ctx.Err())
 }
 
-// entry writes c's key if its mod revision is modified, and reads whose turn it is. Otherwise it reads the key.
+// entry returns a transaction that writes c's key and reads the oldest contender, if the key's mod revision equals
+// modified. Otherwise the transaction reads c's key.
 func (c *contender) entry(modified int64) *pb.TxnRequest {
 	put := putOp(c.key, c.value, c.lease)
 	put.GetRequestPut().IgnoreValue = c.keepValue && modified != 0
@@ -142,7 +144,7 @@ func (c *contender) entry(modified int64) *pb.TxnRequest {
 	}
 }
 
-// entered takes in the answer to an entry that succeeded.
+// entered records the response to a successful entry transaction.
 func (c *contender) entered(resp *pb.TxnResponse) {
 	c.header = resp.Header
 	if c.created == 0 {
@@ -166,15 +168,15 @@ func (s *Server) awaitTurn(ctx context.Context, c *contender) (*pb.ResponseHeade
 	return own.Header, toStatus(ctx, ctx.Err())
 }
 
-// withdraw deletes the version of its key that c wrote. It does so in Netsy's own name, since the call may have failed
-// because its user lost a permission. If that takes long, it goes on in the background.
+// withdraw deletes the version of the key that c wrote. It runs as a trusted caller, because the call may have failed
+// when its user lost a permission. After withdrawWait it continues in the background.
 func (s *Server) withdraw(c *contender) {
 	req := &pb.TxnRequest{Compare: modifiedAt(c.key, c.header.Revision), Success: []*pb.RequestOp{deleteOp(c.key)}}
-	ctx, done := context.WithTimeout(auth.WithCaller(s.contenders.stopped, auth.Trusted), settleTimeout)
+	ctx, done := context.WithTimeout(auth.WithCaller(s.contenders.stopped, auth.Trusted), keyWriteTimeout)
 	s.contenders.running.Go(func() {
 		defer done()
 		for {
-			if _, err := s.KV().Txn(ctx, req); err == nil || wait.For(ctx, settleRetry) != nil {
+			if _, err := s.KV().Txn(ctx, req); err == nil || wait.For(ctx, keyWriteRetry) != nil {
 				return
 			}
 		}
@@ -182,9 +184,9 @@ func (s *Server) withdraw(c *contender) {
 	_ = wait.For(ctx, withdrawWait)
 }
 
-// contenders are the calls of Lock and Campaign that are under way, and what is left to do for those that failed.
+// contenders tracks the running Lock and Campaign calls, and the cleanup of failed ones.
 type contenders struct {
-	stopping, stopped context.Context // calls end with the first, deletions with the second
+	stopping, stopped context.Context // stopping cancels calls, and stopped cancels their writes and deletes
 	stop, giveUp      context.CancelFunc
 
 	mu      sync.Mutex // orders begin and stop
@@ -198,7 +200,7 @@ func newContenders() *contenders {
 	return c
 }
 
-// begin counts a call as running, unless the node stops.
+// begin registers a running call. It returns false if the node is stopping.
 func (c *contenders) begin() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -209,8 +211,8 @@ func (c *contenders) begin() bool {
 	return true
 }
 
-// EndContenders fails the calls of Lock and Campaign that wait, refuses new ones, and returns when their keys are
-// deleted, or after two seconds. A node that stops calls it while it can still write.
+// EndContenders fails waiting Lock and Campaign calls, and refuses new ones. It returns when their keys are deleted, or
+// after two seconds. A stopping node calls it while it can still write.
 func (s *Server) EndContenders() {
 	c := s.contenders
 	c.mu.Lock()

@@ -16,7 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/watch"
 )
 
-// begin grants a lease if it isn't there, and begins a call. It returns when the call waits, or is done.
+// begin grants the lease if necessary, and starts a call. It returns when the call blocks or finishes.
 func (b *bubble) begin(id int64, call func() error) <-chan error {
 	if _, err := b.term.GrantLease(b.trusted(), &pb.LeaseGrantRequest{ID: id, TTL: 1e6}); !errors.Is(err, lease.ErrLeaseExists) {
 		must(b.T, err)
@@ -63,7 +63,7 @@ func (b *bubble) wantKeys(want ...string) {
 
 type contendFunc func(*bubbleNode, context.Context, int64) <-chan error
 
-// eachCall runs f for Lock and for Campaign, with a node at which lease 1 has its turn already.
+// eachCall runs f for Lock and for Campaign, on a node where lease 1 already holds the lock.
 func eachCall(t *testing.T, o watch.Options, f func(*bubble, *bubbleNode, contendFunc)) {
 	for name, call := range map[string]contendFunc{"Lock": (*bubbleNode).lock, "Campaign": (*bubbleNode).campaign} {
 		t.Run(name, func(t *testing.T) {
@@ -108,7 +108,7 @@ func TestFailedContenderLeavesNoKey(t *testing.T) {
 	}
 }
 
-// TestContenderWithoutAWatch: a call whose user has no watch left fails, and doesn't ask again and again.
+// A call fails instead of polling if its user has reached the watch limit.
 func TestContenderWithoutAWatch(t *testing.T) {
 	eachCall(t, watch.Options{MaxWatches: 1}, func(b *bubble, n *bubbleNode, call contendFunc) {
 		joe := n.admitted(b.joe())
@@ -122,7 +122,7 @@ func TestContenderWithoutAWatch(t *testing.T) {
 	})
 }
 
-// TestContenderLeavesDuringItsWrite: the key is committed long after the caller has left.
+// The key is committed long after the caller has cancelled.
 func TestContenderLeavesDuringItsWrite(t *testing.T) {
 	eachCall(t, watch.Options{}, func(b *bubble, n *bubbleNode, call contendFunc) {
 		b.revoke(1)
@@ -144,7 +144,7 @@ func TestContenderLeavesDuringItsWrite(t *testing.T) {
 	})
 }
 
-// TestContenderInDoubt: the answer to the write of its key is lost with a Primary.
+// The response to the key's write is lost in a change of Primary.
 func TestContenderInDoubt(t *testing.T) {
 	eachCall(t, watch.Options{}, func(b *bubble, n *bubbleNode, call contendFunc) {
 		lose := true
@@ -163,7 +163,8 @@ func TestContenderInDoubt(t *testing.T) {
 	})
 }
 
-// TestLateWithdrawalSparesTheNextCall: a client gives up on a node that is cut off, and gets its turn through another.
+// A client gives up on a partitioned node, and acquires the lock through another. The first node's late cleanup must
+// not delete its key.
 func TestLateWithdrawalSparesTheNextCall(t *testing.T) {
 	eachCall(t, watch.Options{}, func(b *bubble, n *bubbleNode, call contendFunc) {
 		ctx, leave := context.WithCancel(b.trusted())

@@ -13,14 +13,14 @@ import (
 
 type electionServer struct{ *Server }
 
-// Worded as etcd words them.
+// These messages match etcd's.
 var (
 	errMissingLeaderKey = errors.New(`"leader" field must be provided`)
 	errNotLeader        = errors.New("election: not leader")
 	errNoLeader         = errors.New("election: no leader")
 )
 
-// Campaign answers once the caller leads.
+// Campaign returns once the caller is the leader.
 func (s *electionServer) Campaign(ctx context.Context, req *lockpb.CampaignRequest) (*lockpb.CampaignResponse, error) {
 	if err := s.only(ProfileEtcd, "Campaign"); err != nil {
 		return nil, err
@@ -31,7 +31,7 @@ func (s *electionServer) Campaign(ctx context.Context, req *lockpb.CampaignReque
 		return nil, err
 	}
 	if elected == nil {
-		return nil, errNotLeader // its lease has ended; etcd says that it leads
+		return nil, errNotLeader // the lease has ended; etcd would report success here
 	}
 	leader := &lockpb.LeaderKey{Name: req.Name, Key: c.key, Rev: c.created, Lease: c.lease}
 	return &lockpb.CampaignResponse{Header: c.header, Leader: leader}, nil
@@ -52,7 +52,7 @@ func (s *electionServer) Proclaim(ctx context.Context, req *lockpb.ProclaimReque
 	return &lockpb.ProclaimResponse{Header: resp.Header}, nil
 }
 
-// Resign lets the next one lead. Whoever doesn't lead any more is told nothing else.
+// Resign gives up leadership. It also succeeds if the caller is no longer the leader.
 func (s *electionServer) Resign(ctx context.Context, req *lockpb.ResignRequest) (*lockpb.ResignResponse, error) {
 	if err := s.only(ProfileEtcd, "Resign"); err != nil {
 		return nil, err
@@ -67,7 +67,8 @@ func (s *electionServer) Resign(ctx context.Context, req *lockpb.ResignRequest) 
 	return &lockpb.ResignResponse{Header: resp.Header}, nil
 }
 
-// change does op if the key is still the one that was created for the election. With errNotLeader there is a response.
+// change runs op if the leader's key still has its original create revision. Otherwise it returns errNotLeader along
+// with the response.
 func (s *electionServer) change(ctx context.Context, leader *lockpb.LeaderKey, op *pb.RequestOp) (*pb.TxnResponse, error) {
 	resp, err := s.KV().Txn(ctx, &pb.TxnRequest{Compare: createdAt(leader.Key, leader.Rev), Success: []*pb.RequestOp{op}})
 	if err == nil && !resp.Succeeded {
@@ -76,7 +77,7 @@ func (s *electionServer) change(ctx context.Context, leader *lockpb.LeaderKey, o
 	return resp, err
 }
 
-// Leader answers with the leader's key and value.
+// Leader returns the leader's key and value.
 func (s *electionServer) Leader(ctx context.Context, req *lockpb.LeaderRequest) (*lockpb.LeaderResponse, error) {
 	if err := s.only(ProfileEtcd, "Leader"); err != nil {
 		return nil, err
@@ -98,7 +99,7 @@ func (s *electionServer) Observe(req *lockpb.LeaderRequest, stream grpc.ServerSt
 	}
 	ctx, first, sent := stream.Context(), below(req.Name), int64(0)
 	send := func(h *pb.ResponseHeader, kv *mvccpb.KeyValue) error {
-		if kv.ModRevision == sent { // read a second time
+		if kv.ModRevision == sent { // already sent
 			return nil
 		}
 		sent = kv.ModRevision
@@ -110,9 +111,9 @@ func (s *electionServer) Observe(req *lockpb.LeaderRequest, stream grpc.ServerSt
 			return err
 		}
 		next := &pb.WatchCreateRequest{Key: first.Key, RangeEnd: first.RangeEnd, StartRevision: resp.Header.Revision + 1}
-		if len(resp.Kvs) == 0 { // until there is a key
+		if len(resp.Kvs) == 0 { // wait for a leader
 			err = s.follow(ctx, next, func(*pb.ResponseHeader, *mvccpb.Event) (bool, error) { return false, nil })
-		} else if err = send(resp.Header, resp.Kvs[0]); err == nil { // until it is gone
+		} else if err = send(resp.Header, resp.Kvs[0]); err == nil { // follow the leader's key until it is deleted
 			next.Key, next.RangeEnd = resp.Kvs[0].Key, nil
 			err = s.follow(ctx, next, func(h *pb.ResponseHeader, e *mvccpb.Event) (bool, error) {
 				if e.Type == mvccpb.DELETE {

@@ -15,13 +15,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// errorTable maps what the layers below say to the errors that etcd's clients
-// know by code and exact text. The first match counts.
+// errorTable maps internal errors to etcd's, which clients recognize by code and exact text. The first match wins.
 //
-// Two rules stand behind it. A write whose outcome is unknown is Unavailable
-// "request timed out", never DeadlineExceeded or Canceled, which clients would
-// silently send again. And nothing that failed for Netsy's own reasons may look
-// like a compare that failed.
+// It follows two rules. A write with an unknown outcome is Unavailable "request timed out", never DeadlineExceeded or
+// Canceled, which clients would silently retry. And an internal failure must never look like a failed compare.
 var errorTable = []struct {
 	is   error
 	grpc error
@@ -39,12 +36,12 @@ var errorTable = []struct {
 	{is: lease.ErrLeaseExists, grpc: rpctypes.ErrGRPCLeaseExist},
 	{is: lease.ErrLeaseTTLTooLarge, grpc: rpctypes.ErrGRPCLeaseTTLTooLarge},
 	{is: lease.ErrTooManyLeases, grpc: rpctypes.ErrGRPCRequestTooManyRequests},
-	// Nothing was done; another node's disk may be better.
+	// The request had no effect, and may succeed on another node.
 	{is: mvcc.ErrDisk, grpc: rpctypes.ErrGRPCUnhealthy},
 	{is: mvcc.ErrCorrupt, grpc: rpctypes.ErrGRPCUnhealthy},
 	{is: mvcc.ErrClosed, grpc: rpctypes.ErrGRPCUnhealthy},
-	// A serializable read while a replica goes from one state to a much later one; a read that
-	// needed cluster.json for its proof; a compaction: to be tried again.
+	// Temporary failures that the client should retry: a serializable read on a replica that has just loaded a
+	// snapshot, or a linearizable read or a compaction that needed cluster.json.
 	{is: mvcc.ErrOvertaken, grpc: rpctypes.ErrGRPCTimeout},
 	{is: objectstore.ErrUnavailable, grpc: rpctypes.ErrGRPCTimeout},
 	{is: objectstore.ErrUnknownOutcome, grpc: rpctypes.ErrGRPCTimeout},
@@ -52,13 +49,13 @@ var errorTable = []struct {
 	{is: registry.ErrBusy, grpc: rpctypes.ErrGRPCTimeout},
 }
 
-// toStatus makes err what the client is to see. ctx is the client's own.
+// toStatus converts err to the gRPC error for the client. ctx must be the client's context.
 func toStatus(ctx context.Context, err error) error {
 	if err == nil {
 		return nil
 	}
 	if cause := ctx.Err(); cause != nil {
-		return status.FromContextError(cause).Err() // nobody waits any more
+		return status.FromContextError(cause).Err() // the client is no longer waiting
 	}
 	for _, row := range errorTable {
 		if errors.Is(err, row.is) {
@@ -66,7 +63,7 @@ func toStatus(ctx context.Context, err error) error {
 		}
 	}
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		return rpctypes.ErrGRPCTimeout // ours, not the client's
+		return rpctypes.ErrGRPCTimeout // the server's timeout, not the client's
 	}
 	if s, ok := status.FromError(err); ok {
 		return s.Err()

@@ -45,8 +45,8 @@ func TestToStatus(t *testing.T) {
 	}
 }
 
-// TestClientsRecogniseEveryError: etcd's client matches the exact text, and no
-// error of the table may be of a code that makes it repeat a write by itself.
+// etcd's client must recognize each error by its exact text, and no error may have a code that makes the client retry a
+// write.
 func TestClientsRecogniseEveryError(t *testing.T) {
 	for _, row := range errorTable {
 		var e rpctypes.EtcdError
@@ -62,7 +62,7 @@ func TestClientsRecogniseEveryError(t *testing.T) {
 	}
 }
 
-// TestClientThatLeft: a client whose own deadline passed gets its own error.
+// If the client's context is done, the result is that context's error.
 func TestClientThatLeft(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

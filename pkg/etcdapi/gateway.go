@@ -31,9 +31,9 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/lockpb"
 )
 
-// gateway is etcd's JSON gateway: POST /v3/kv/range for KV.Range, and so on, as the annotations in etcd's protocol
-// say. It turns each request into one of gRPC's and has the gRPC server answer it under the caller's certificate.
-// So roles, limits and metrics are the same, and no RPC needs code here.
+// gateway implements etcd's JSON gateway, with routes from the annotations in etcd's protocol, such as POST
+// /v3/kv/range for KV.Range. It translates each request and passes it to the gRPC server with the caller's certificate.
+// So the same roles, limits and metrics apply, and no RPC needs its own code here.
 type gateway struct {
 	calls  http.Handler // the gRPC server
 	limits Limits
@@ -104,13 +104,13 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		defer stop()
 	}
 	control := http.NewResponseController(w)
-	_ = control.EnableFullDuplex() // HTTP/2 always is
+	_ = control.EnableFullDuplex() // HTTP/2 is always full duplex
 	frames, in := io.Pipe()
 	decoded := make(chan error, 1)
 	go func() {
 		err := rt.decode(r.Body, in, g.limits)
-		in.CloseWithError(err)                                    // nil: the client has said everything
-		_, _ = io.CopyN(io.Discard, r.Body, g.limits.jsonBytes()) // only at its end does net/http notice a client that goes away
+		in.CloseWithError(err)                                    // a nil error ends the request stream normally
+		_, _ = io.CopyN(io.Discard, r.Body, g.limits.jsonBytes()) // net/http detects a disconnect only after the body is consumed
 		decoded <- err
 	}()
 	g.calls.ServeHTTP(a, (&http.Request{
@@ -120,7 +120,7 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	timedOut := errors.Is(ctx.Err(), context.DeadlineExceeded)
 	select {
 	case err = <-decoded:
-	case <-time.After(time.Second): // the client could go on for ever
+	case <-time.After(time.Second): // the client might never end its request body
 		_ = control.SetReadDeadline(time.Now())
 		err = <-decoded
 	}
@@ -134,10 +134,10 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// jsonBytes is enough for a message of any size that gRPC takes, in base64.
+// jsonBytes returns a size limit that fits the largest gRPC message in base64.
 func (l Limits) jsonBytes() int64 { return 2 * int64(l.messageBytes()) }
 
-// decode reads messages and writes them as gRPC frames them. Its error is a status if the client has to correct something.
+// decode reads JSON messages and writes them as gRPC frames. For an invalid request it returns a gRPC status error.
 func (rt *route) decode(from io.Reader, to io.Writer, limits Limits) error {
 	body := &io.LimitedReader{R: from}
 	in := json.NewDecoder(body)
@@ -173,14 +173,14 @@ func (rt *route) decode(from io.Reader, to io.Writer, limits Limits) error {
 	}
 }
 
-// frameHeader is before each of gRPC's messages: whether it is compressed, and its length in four bytes.
+// frameHeader is the size of a gRPC message's prefix: a compression flag and a four-byte length.
 const frameHeader = 5
 
-// jsonAnswer is where the gRPC server writes its answer.
+// jsonAnswer is the http.ResponseWriter given to the gRPC server. It translates the response to JSON.
 type jsonAnswer struct {
 	w      http.ResponseWriter
 	route  route
-	header http.Header // gRPC's, with the status in the end
+	header http.Header // gRPC's headers, which include the status once the call ends
 	frames []byte      // not written yet
 	began  bool
 	err    error // why a message wasn't written
@@ -188,10 +188,10 @@ type jsonAnswer struct {
 
 	tooLarge bool // a message was beyond maxGatewayAnswer, which ends the call
 
-	share atomic.Pointer[share] // of the budget for answers; nil if the answer is small
+	share atomic.Pointer[share] // the response's share of the budget; nil for a small response
 }
 
-// gatewayKey finds the *jsonAnswer in the context of a call that came through the gateway.
+// gatewayKey is the context key for the *jsonAnswer of a gateway call.
 type gatewayKey struct{}
 
 func (a *jsonAnswer) Header() http.Header { return a.header }
@@ -240,9 +240,9 @@ func (a *jsonAnswer) Flush() {
 	}
 }
 
-// write writes m by itself, or for a stream as a line with m as the named field.
+// write writes m as JSON. For a stream it writes one line, with m wrapped in the named field.
 func (a *jsonAnswer) write(code int, field string, m proto.Message) error {
-	room := make([]byte, 0, 2*proto.Size(m)) // a buffer that grows to this size leaves several times as much garbage
+	room := make([]byte, 0, 2*proto.Size(m)) // growing a buffer to this size would create several times as much garbage
 	b, err := protojson.MarshalOptions{UseProtoNames: true}.MarshalAppend(room, m)
 	if err != nil {
 		return err
@@ -283,7 +283,7 @@ func (a *jsonAnswer) status() *status.Status {
 		return status.Newf(codes.Internal, "netsy: the answer can't be sent as JSON: %v", a.err)
 	}
 	code, err := strconv.ParseUint(a.header.Get("Grpc-Status"), 10, 32)
-	if err != nil { // the server stops
+	if err != nil { // the server is stopping
 		return status.Convert(rpctypes.ErrGRPCStopped)
 	}
 	text, err := url.PathUnescape(a.header.Get("Grpc-Message"))
@@ -303,10 +303,10 @@ func (a *jsonAnswer) fail(s *status.Status) {
 	if !ok {
 		code = http.StatusInternalServerError
 	}
-	_ = a.write(code, "error", s.Proto()) // the asker may have gone; there is nobody to tell
+	_ = a.write(code, "error", s.Proto()) // fails only if the client has disconnected
 }
 
-// httpCodes are those of etcd's gateway; all others are 500.
+// httpCodes maps gRPC codes to HTTP statuses as etcd's gateway does. All other codes map to 500.
 var httpCodes = map[codes.Code]int{
 	codes.Canceled: 499, codes.InvalidArgument: 400, codes.DeadlineExceeded: 504, codes.NotFound: 404, codes.AlreadyExists: 409,
 	codes.PermissionDenied: 403, codes.Unauthenticated: 401, codes.ResourceExhausted: 429, codes.FailedPrecondition: 400,

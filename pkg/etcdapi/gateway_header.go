@@ -14,7 +14,7 @@ import (
 // metadataPrefix marks the HTTP headers that a JSON client wants passed on as gRPC metadata.
 const metadataPrefix = "Grpc-Metadata-"
 
-// grpcHeader returns the header of the gRPC request that stands for a JSON request with the given header.
+// grpcHeader converts the header of a JSON request to that of a gRPC request.
 func grpcHeader(from http.Header) http.Header {
 	to := http.Header{}
 	for _, token := range from.Values("Authorization") {
@@ -44,7 +44,7 @@ func parseTimeout(text string) (time.Duration, error) {
 	unit, ok := timeoutUnits[text[len(text)-1]]
 	n, err := strconv.ParseUint(text[:len(text)-1], 10, 63)
 	if !ok || err != nil {
-		return 0, status.Errorf(codes.InvalidArgument, "invalid grpc-timeout: %s", text) // as etcd words it
+		return 0, status.Errorf(codes.InvalidArgument, "invalid grpc-timeout: %s", text) // etcd's message
 	}
 	return min(time.Duration(n), math.MaxInt64/unit) * unit, nil
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// TestGatewayAsksThePolicy goes through all routes with each role, and with a policy by which each method is one
-// role's alone: the gateway lets nobody do what gRPC doesn't.
+// The gateway allows nothing that gRPC would refuse. The test calls every route with each role, under a policy that
+// gives each method to a single role.
 func TestGatewayAsksThePolicy(t *testing.T) {
 	roles := identity.Roles()
 	policy, i := identity.Policy{}, 0

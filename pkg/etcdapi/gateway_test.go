@@ -19,7 +19,7 @@ type object = map[string]any
 
 func b64(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
 
-// gateway posts JSON.
+// gatewayClient posts JSON to the gateway.
 type gatewayClient struct {
 	*testing.T
 	*http.Client
@@ -47,7 +47,7 @@ func (c gatewayClient) do(path string, body any) (int, object) {
 	return resp.StatusCode, fields
 }
 
-// TestGateway uses it as Patroni and others do.
+// TestGateway uses the gateway as Patroni and similar clients do.
 func TestGateway(t *testing.T) {
 	cl := start(t, etcdapi.ProfileEtcd)
 	for name, client := range map[string]*http.Client{"HTTP/1.1": cl.httpClient(t, "client"), "HTTP/2": cl.http2Client(t, "client")} {
@@ -142,7 +142,7 @@ func (c gatewayClient) refuses() {
 	}
 }
 
-// TestGatewayClientLeaves: a call ends with its client, also one that says no more.
+// A call ends when its client disconnects, even if the client had stopped sending.
 func TestGatewayClientLeaves(t *testing.T) {
 	cl := start(t, etcdapi.ProfileEtcd)
 	for name, client := range map[string]*http.Client{"HTTP/1.1": cl.httpClient(t, "client"), "HTTP/2": cl.http2Client(t, "client")} {
@@ -178,18 +178,18 @@ func TestGatewayClientLeaves(t *testing.T) {
 	}
 }
 
-// TestGatewayManyWatches: clients that are admitted don't count among the few HTTP connections that may wait.
+// Admitted clients don't count towards the limit on waiting HTTP connections.
 func TestGatewayManyWatches(t *testing.T) {
 	cl := start(t, etcdapi.ProfileEtcd)
 	c := gatewayClient{t, cl.httpClient(t, "client"), "https://" + cl.clientAddr()}
 	for range 100 {
 		watch := c.post("/v3/watch", object{"create_request": object{"key": b64("k")}})
 		var created object
-		must(t, json.NewDecoder(watch.Body).Decode(&created)) // and it stays open
+		must(t, json.NewDecoder(watch.Body).Decode(&created)) // the watch stays open
 	}
 }
 
-// TestGatewayHeaders: what a client says beside its JSON counts as it does in etcd.
+// HTTP headers have the same effect as in etcd's gateway.
 func TestGatewayHeaders(t *testing.T) {
 	cl := start(t, etcdapi.ProfileEtcd)
 	admin := cl.dial(t, "admin")

@@ -27,12 +27,12 @@ func (n *benchNode) Leader() LeaderView                       { return nil } // 
 func (n *benchNode) MemberID() uint64                         { return 8 }
 func (n *benchNode) Primary(context.Context) (Primary, error) { return &n.term, nil }
 
-// counter takes writes and changes nothing.
+// counter counts writes without applying them.
 type counter struct {
 	Primary
 	st     *mvcc.Store
 	writes int
-	bytes  int // of their values
+	bytes  int // total size of the values written
 }
 
 func (c *counter) Snapshot(context.Context) (*mvcc.Snapshot, error) { return c.st.Snapshot(), nil }
@@ -81,9 +81,8 @@ func newBenchNode(b *testing.B) *benchNode {
 	return &benchNode{st: st, term: counter{st: st}}
 }
 
-// BenchmarkMicroHandler is one request through the API's handlers, from the bytes that
-// the transport brings to the bytes that it takes, in a store of 10,000 keys of 1 KiB. The
-// Primary behind them decides at once.
+// BenchmarkMicroHandler measures one request from decoding to encoding, on a store of 10,000 keys with 1 KiB values.
+// The Primary is a stub that responds immediately.
 func BenchmarkMicroHandler(b *testing.B) {
 	n := newBenchNode(b)
 	kv := New(Options{Backend: n, ClusterID: func() uint64 { return 7 }}).KV()
@@ -97,7 +96,7 @@ func BenchmarkMicroHandler(b *testing.B) {
 	})
 }
 
-// updateTxn is kube-apiserver's update.
+// updateTxn returns the transaction that kube-apiserver sends for an update.
 func updateTxn() *pb.TxnRequest {
 	key := benchKey(4711)
 	return &pb.TxnRequest{
@@ -141,8 +140,7 @@ func benchRange(b *testing.B, kv pb.KVServer, req *pb.RangeRequest, count int64)
 	b.SetBytes(int64(size))
 }
 
-// BenchmarkMicroCodec is the transport's codec alone: a transaction as it comes, and a
-// page of 500 as it goes.
+// BenchmarkMicroCodec measures the codec alone: decoding a transaction, and encoding a page of 500 keys.
 func BenchmarkMicroCodec(b *testing.B) {
 	in := wire(b, updateTxn())
 	b.Run("decode-txn", func(b *testing.B) {
@@ -172,11 +170,10 @@ func BenchmarkMicroCodec(b *testing.B) {
 	})
 }
 
-// grpcCodec is the one that the server has gRPC use.
+// grpcCodec is the codec that the server configures for gRPC.
 var grpcCodec = newCodec(Limits{})
 
-// encode makes the bytes that gRPC would send, lets go of them as it does, and says how
-// many they were.
+// encode encodes m and frees the buffers, as gRPC would. It returns the encoded size.
 func encode(b *testing.B, m any) int {
 	bufs, err := grpcCodec.Marshal(m)
 	if err != nil {
@@ -186,7 +183,7 @@ func encode(b *testing.B, m any) int {
 	return bufs.Len()
 }
 
-// wire is encode for bytes that are kept.
+// wire is like encode, but returns the bytes.
 func wire(b *testing.B, m any) []byte {
 	bufs, err := grpcCodec.Marshal(m)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
-// headerOf takes the results of a call.
+// headerOf wraps a call's results in a function that checks the error and returns the header.
 func headerOf(resp interface{ GetHeader() *pb.ResponseHeader }, err error) func(*testing.T) *pb.ResponseHeader {
 	return func(t *testing.T) *pb.ResponseHeader {
 		t.Helper()
@@ -58,7 +58,7 @@ func TestEpochInHeaders(t *testing.T) {
 		headerOf(st, nil), headerOf(txn, nil),
 		headerOf(kv.Range(ctx, &pb.RangeRequest{Key: key, Serializable: true})),
 		headerOf(watch.Recv()), headerOf(watch.Recv()), // created, and the event
-		headerOf(keepAlive.Recv()), headerOf(keepAlive.Recv()), // a lease that is there, and one that isn't
+		headerOf(keepAlive.Recv()), headerOf(keepAlive.Recv()), // an existing lease, and a missing one
 		headerOf(leases.LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{ID: aLease})),
 		headerOf(pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{})),
 		headerOf(pb.NewAuthClient(conn).RoleAdd(ctx, &pb.AuthRoleAddRequest{Name: "r"})),

@@ -12,10 +12,10 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// HTTP answers what tools ask etcd's client port by plain HTTP: /version, by which
-// kubeadm decides whether an external etcd is new enough, and /health. Fields and
-// reasons are etcd's (server/etcdserver/api/etcdhttp). In profile etcd there is the JSON gateway, too, to
-// the services of calls, a gRPC server: it must not be stopped gracefully before all requests are answered.
+// HTTP returns the handler for plain HTTP requests on the client port: /health, and /version, which kubeadm uses to
+// check an external etcd. Fields and reasons match etcd's (server/etcdserver/api/etcdhttp). In the etcd profile it also
+// serves the JSON gateway for the gRPC server calls, which must not be stopped gracefully until all HTTP requests have
+// finished.
 func (s *Server) HTTP(calls http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	if s.o.Profile == ProfileEtcd {
@@ -30,7 +30,8 @@ func (s *Server) HTTP(calls http.Handler) http.Handler {
 	return mux
 }
 
-// beforeLogin admits everybody who may try to log in: clients ask for the version first, and probes have no token.
+// beforeLogin admits every caller that may attempt to log in. Clients ask for the version before logging in, and probes
+// have no token.
 func (s *Server) beforeLogin(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if _, err := s.admit(r.Context(), anyone); err != nil {
@@ -45,7 +46,7 @@ func (s *Server) beforeLogin(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// reportedCluster is the version of the cluster as a whole: etcd leaves the patch out.
+// reportedCluster is the cluster version, in which etcd sets the patch number to 0.
 const reportedCluster = "3.6.0"
 
 type versions struct {
@@ -56,8 +57,8 @@ type versions struct {
 
 var reportedVersions = versions{Server: reportedVersion, Cluster: reportedCluster, Storage: reportedCluster}
 
-// health is 200 if there is no alarm, but those of ?exclude=, and a read is answered: one that is proven
-// current, or with ?serializable=true one of this node alone.
+// health returns 200 if no alarm is raised, ignoring those in ?exclude=, and a read succeeds. The read is linearizable
+// unless ?serializable=true is set.
 func (s *Server) health(w http.ResponseWriter, r *http.Request) {
 	serializable := false
 	if v := r.URL.Query().Get("serializable"); v != "" {
@@ -76,7 +77,7 @@ type health struct {
 	Reason string `json:"reason"`
 }
 
-// healthOf returns the answer to /health, given what is wrong.
+// healthOf returns the /health response for a failure reason, which is empty if the node is healthy.
 func healthOf(reason string) (body health, code int) {
 	if reason != "" {
 		return health{"false", reason}, http.StatusServiceUnavailable
@@ -84,7 +85,7 @@ func healthOf(reason string) (body health, code int) {
 	return health{Health: "true"}, http.StatusOK
 }
 
-// unhealthy says what is wrong; nothing is if it is empty.
+// unhealthy returns the reason why the node is unhealthy, or "" if it is healthy.
 func (s *Server) unhealthy(r *http.Request, serializable bool) string {
 	st := s.o.Backend.Status()
 	for _, alarm := range st.alarms() {
@@ -104,5 +105,5 @@ func (s *Server) unhealthy(r *http.Request, serializable bool) string {
 func answer(w http.ResponseWriter, code int, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(body) // the asker may have gone; there is nobody to tell
+	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }

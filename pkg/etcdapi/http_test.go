@@ -17,8 +17,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
-// httpClient is one that speaks HTTP/1.1 with the certificate of the given name; with
-// protocols it offers them, else it knows nothing of ALPN, as kubeadm.
+// httpClient returns an HTTP/1.1 client with the named certificate. It offers the given ALPN protocols or, like
+// kubeadm, none.
 func (c *cluster) httpClient(t *testing.T, name string, protocols ...string) *http.Client {
 	t.Helper()
 	cfg := c.tls(t, name)
@@ -34,7 +34,7 @@ func httpClient(t *testing.T, cfg *tls.Config) *http.Client {
 	return &http.Client{Transport: tr, Timeout: 30 * time.Second}
 }
 
-// http2Client offers both, as curl does.
+// http2Client offers both HTTP/2 and HTTP/1.1, as curl does.
 func (c *cluster) http2Client(t *testing.T, name string) *http.Client {
 	t.Helper()
 	cfg := c.tls(t, name)
@@ -69,7 +69,7 @@ func (c *cluster) ask(t *testing.T, cl *http.Client, method, path string) (int, 
 	return resp.StatusCode, fields
 }
 
-// TestHTTP checks what docs/etcd-compatibility.md says of HTTP on the client port.
+// TestHTTP checks the statements about HTTP on the client port in docs/etcd-compatibility.md.
 func TestHTTP(t *testing.T) {
 	c := start(t, etcdapi.ProfileKubernetes)
 	for protocols, cl := range map[string]*http.Client{
@@ -116,7 +116,7 @@ func (c *cluster) refuses(t *testing.T, cl *http.Client) {
 	}
 }
 
-// TestHTTPRoles: HTTP admits whom gRPC admits, and who asks for HTTP/2 gets gRPC.
+// HTTP admits the same roles as gRPC, and a client that asks for HTTP/2 gets gRPC.
 func TestHTTPRoles(t *testing.T) {
 	c := start(t, etcdapi.ProfileKubernetes)
 	for name, want := range map[string]int{"client": 200, "admin": 200, "node-1": 403, "elector": 403} {
@@ -143,7 +143,7 @@ func TestHTTPRoles(t *testing.T) {
 	})
 }
 
-// TestHTTPConnectionsAreFew: a crowd of them leaves gRPC alone, and room is found again.
+// Excess HTTP connections don't affect gRPC, and new ones are accepted once others close.
 func TestHTTPConnectionsAreFew(t *testing.T) {
 	c := start(t, etcdapi.ProfileKubernetes)
 	cfg := c.tls(t, "client")
@@ -162,7 +162,7 @@ func TestHTTPConnectionsAreFew(t *testing.T) {
 			ended <- struct{}{}
 		}()
 	}
-	for range crowd - room { // those for which there is no room
+	for range crowd - room { // the connections beyond the limit
 		<-ended
 	}
 	_, err := pb.NewMaintenanceClient(c.dial(t, "client")).Status(t.Context(), &pb.StatusRequest{})
@@ -173,7 +173,7 @@ func TestHTTPConnectionsAreFew(t *testing.T) {
 	for range room {
 		<-ended
 	}
-	for range 1000 { // the server finds out when it reads
+	for range 1000 { // the server notices a closed connection only when it reads
 		resp, err := c.httpClient(t, "client").Get("https://" + c.clientAddr() + "/version")
 		if err == nil {
 			resp.Body.Close()
@@ -184,7 +184,7 @@ func TestHTTPConnectionsAreFew(t *testing.T) {
 	t.Error("no room is found again")
 }
 
-// TestHTTPBeforeLogin: with Auth on, a certificate that names no user is enough for /version and /health, and for no more.
+// With Auth on, a certificate that names no user gives access to /version and /health only.
 func TestHTTPBeforeLogin(t *testing.T) {
 	c := start(t, etcdapi.ProfileEtcd)
 	cfg := c.asUser(t, "some-host")

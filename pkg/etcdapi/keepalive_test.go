@@ -13,12 +13,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
-// grpcPingStrikes is how many pings that come too soon gRPC forgives.
+// grpcPingStrikes is the number of early pings that gRPC tolerates.
 const grpcPingStrikes = 2
 
-// TestPings speaks HTTP/2 by hand, since gRPC's own clients never ping as often:
-// without a policy any ping within five minutes of the last would be too soon, and
-// kube-apiserver's connections would be cut.
+// TestPings uses raw HTTP/2, because gRPC's clients never ping this often. With gRPC's default policy, pings less than
+// five minutes apart would get kube-apiserver's connections closed.
 func TestPings(t *testing.T) {
 	c := start(t, etcdapi.ProfileKubernetes)
 	t.Run("a few are answered", func(t *testing.T) {
@@ -66,8 +65,8 @@ func newPinger(t *testing.T, c *cluster) *pinger {
 	return p
 }
 
-// ping sends a ping and waits for its answer. The error is the end of the
-// connection: GOAWAY, if that could still be read.
+// ping sends a ping and waits for its ack. If the connection ends, it returns an error, which is the GOAWAY if one was
+// received.
 func (p *pinger) ping() error {
 	if err := p.framer.WritePing(false, [8]byte{1}); err != nil {
 		return err

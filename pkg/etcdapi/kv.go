@@ -22,8 +22,8 @@ type kvServer struct {
 	*Server
 }
 
-// Range answers a read: of the local state if the client asks for serializable,
-// else of a state proven to be current.
+// Range serves a read from the local state if the request is serializable, and otherwise from a state proven to be
+// current.
 func (s *kvServer) Range(ctx context.Context, req *pb.RangeRequest) (*pb.RangeResponse, error) {
 	if err := checkRange(req); err != nil {
 		return nil, err
@@ -64,12 +64,12 @@ func (s *Server) snapshot(ctx context.Context, serializable bool) (*mvcc.Snapsho
 	return onPrimary(ctx, s, func(ctx context.Context, p Primary) (*mvcc.Snapshot, error) { return p.Snapshot(ctx) })
 }
 
-// askAgain is the pause before the same Primary is asked again: one that drains is
-// there until it has drained, and refuses at once. Short beside a change of Primary.
+// askAgain is the extra pause before retrying on the same Primary. A draining Primary refuses requests immediately
+// until it has finished. The pause is short compared with an election.
 const askAgain = 20 * time.Millisecond
 
-// onPrimary does f on the Primary, waiting for one if there is none, and again on
-// the next one when f was certainly not done. An error of any other kind stands.
+// onPrimary calls f with the Primary, waiting for one if necessary. It retries if the Primary refused the request
+// because it is draining or no longer Primary, since f then certainly had no effect. It returns all other errors.
 func onPrimary[T any](ctx context.Context, s *Server, f func(context.Context, Primary) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.o.RequestTimeout)
 	defer cancel()
@@ -91,7 +91,7 @@ func onPrimary[T any](ctx context.Context, s *Server, f func(context.Context, Pr
 		if !errors.Is(err, primary.ErrNotPrimary) && !errors.Is(err, primary.ErrDraining) {
 			return v, err
 		}
-		_ = wait.For(ctx, primaryRetry) // one that drains is still there for a while
+		_ = wait.For(ctx, primaryRetry) // a draining Primary remains in place for a while
 	}
 }
 
@@ -151,7 +151,7 @@ func (s *kvServer) readOnlyTxn(ctx context.Context, req *pb.TxnRequest) (*pb.Txn
 	return resp, nil
 }
 
-// Put writes one key. Profile etcd.
+// Put writes one key. It requires the etcd profile.
 func (s *kvServer) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse, error) {
 	if err := s.only(ProfileEtcd, "Put"); err != nil {
 		return nil, err
@@ -173,7 +173,7 @@ func (s *kvServer) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse
 	return resp, nil
 }
 
-// DeleteRange deletes a key or a range of keys. Profile etcd.
+// DeleteRange deletes a key or a range of keys. It requires the etcd profile.
 func (s *kvServer) DeleteRange(ctx context.Context, req *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
 	if err := s.only(ProfileEtcd, "DeleteRange"); err != nil {
 		return nil, err
@@ -192,8 +192,8 @@ func (s *kvServer) DeleteRange(ctx context.Context, req *pb.DeleteRangeRequest) 
 	return resp, nil
 }
 
-// Compact drops history below a revision. In profile kubernetes the Primary also compacts by itself, and may have
-// got there first. That is no failure, and kube-apiserver would log it as one.
+// Compact drops history below a revision. In the kubernetes profile the Primary also compacts automatically, so the
+// revision may be compacted already. That counts as success, because kube-apiserver would log an error otherwise.
 func (s *kvServer) Compact(ctx context.Context, req *pb.CompactionRequest) (*pb.CompactionResponse, error) {
 	_, err := onPrimary(ctx, s.Server, func(ctx context.Context, p Primary) (struct{}, error) {
 		return struct{}{}, p.Compact(ctx, record.Revision(req.Revision))
@@ -208,12 +208,12 @@ func (s *kvServer) Compact(ctx context.Context, req *pb.CompactionRequest) (*pb.
 	return &pb.CompactionResponse{Header: s.header(s.o.Backend.Store().Snapshot().Revision())}, nil
 }
 
-// awaitPurged waits until this node has removed what was compacted, so that there is room for puts, but not longer than for
-// anything else: history is compacted in any case.
+// awaitPurged waits until this node has removed the compacted records, which makes room for puts. It gives up silently
+// after the request timeout, because the compaction itself has succeeded.
 func (s *Server) awaitPurged(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, s.o.RequestTimeout)
 	defer cancel()
-	_ = s.o.Backend.Store().AwaitPurged(ctx) // it fails with ctx alone
+	_ = s.o.Backend.Store().AwaitPurged(ctx) // fails only when ctx is done
 }
 
 // only refuses an RPC outside the configured profile.

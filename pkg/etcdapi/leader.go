@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// requiresLeader reports whether the client wants an error rather than the answers of a node that has no Primary.
+// requiresLeader reports whether the client has asked for its call to fail while there is no Primary.
 func requiresLeader(ctx context.Context) bool {
 	v := metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataRequireLeaderKey)
 	return len(v) > 0 && v[0] == rpctypes.MetadataHasLeader

@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/watch"
 )
 
-// TestLeaderIsRequired: each kind of call honours the wish for a leader, also when it comes through the gateway.
+// Every kind of call honours the require-leader metadata, including calls through the gateway.
 func TestLeaderIsRequired(t *testing.T) {
 	rig := newWatchRig(t, watch.Options{})
 	s := New(Options{Backend: rigBackend{rig: rig}, Profile: ProfileEtcd})

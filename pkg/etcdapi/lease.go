@@ -18,7 +18,8 @@ type leaseServer struct {
 	*Server
 }
 
-// LeaseGrant makes a lease. In profile kubernetes, where none is kept alive, nothing is stored of it, and its id can't be chosen.
+// LeaseGrant creates a lease. In the kubernetes profile leases are never renewed, so the grant is not stored and the
+// client can't choose the id.
 func (s *leaseServer) LeaseGrant(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 	if s.o.Profile == ProfileEtcd {
 		return onLeases(ctx, s, "LeaseGrant", req, Primary.GrantLease)
@@ -37,12 +38,12 @@ func (s *leaseServer) LeaseGrant(ctx context.Context, req *pb.LeaseGrantRequest)
 	return &pb.LeaseGrantResponse{Header: s.header(s.o.Backend.Store().Snapshot().Revision()), ID: g.id, TTL: g.ttl}, nil
 }
 
-// LeaseRevoke ends a lease and deletes its keys. Profile etcd, as are those below.
+// LeaseRevoke ends a lease and deletes its keys. Like the RPCs below, it requires the etcd profile.
 func (s *leaseServer) LeaseRevoke(ctx context.Context, req *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
 	return onLeases(ctx, s, "LeaseRevoke", req, Primary.RevokeLease)
 }
 
-// LeaseTimeToLive describes a lease. One that isn't there has a TTL of -1.
+// LeaseTimeToLive describes a lease. It reports a TTL of -1 for an unknown lease.
 func (s *leaseServer) LeaseTimeToLive(ctx context.Context, req *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
 	resp, err := onLeases(ctx, s, "LeaseTimeToLive", req, Primary.LeaseTerms)
 	if errors.Is(err, rpctypes.ErrGRPCLeaseNotFound) {
@@ -56,7 +57,7 @@ func (s *leaseServer) LeaseLeases(ctx context.Context, req *pb.LeaseLeasesReques
 	return onLeases(ctx, s, "LeaseLeases", req, Primary.Leases)
 }
 
-// LeaseKeepAlive renews a lease with each message. One that isn't there has a TTL of 0.
+// LeaseKeepAlive renews a lease for each message. It reports a TTL of 0 for an unknown lease.
 func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 	if err := s.only(ProfileEtcd, "LeaseKeepAlive"); err != nil {
 		return err
@@ -76,7 +77,7 @@ func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 		return err
 	case <-lost:
 		return rpctypes.ErrGRPCNoLeader
-	case <-hub.Done(): // the node stops: the client goes on with another
+	case <-hub.Done(): // the node is stopping, so the client should switch to another
 		return rpctypes.ErrGRPCStopped
 	}
 }
@@ -104,7 +105,7 @@ func (s *leaseServer) keepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 	}
 }
 
-// onLeases has the Primary answer a request of profile etcd.
+// onLeases runs a lease request on the Primary. It requires the etcd profile.
 func onLeases[Req any, Resp interface{ GetHeader() *pb.ResponseHeader }](ctx context.Context, s *leaseServer, rpc string, req Req, do func(Primary, context.Context, Req) (Resp, error)) (Resp, error) {
 	var none Resp
 	if err := s.only(ProfileEtcd, rpc); err != nil {

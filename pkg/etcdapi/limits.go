@@ -19,8 +19,8 @@ const (
 	maxRequestBytes   = 1.5 * 1024 * 1024
 	grpcOverheadBytes = 512 * 1024
 	maxTxnOps         = 128
-	// maxKeyBytes keeps keys, which live in memory and in an index, well below a
-	// database page's overflow chain. Kubernetes' longest are below 1 KiB.
+	// maxKeyBytes limits the size of a key, because all keys are kept in memory. Kubernetes' longest keys are below 1
+	// KiB.
 	maxKeyBytes = 64 * 1024
 )
 
@@ -90,12 +90,13 @@ func checkDelete(r *pb.DeleteRangeRequest) error {
 		return rpctypes.ErrGRPCEmptyKey
 	}
 	if len(r.RangeEnd) != 0 {
-		return nil // reserved keys aren't among those that a range finds
+		return nil // a range never includes reserved keys
 	}
 	return checkWritableKey(r.Key)
 }
 
-// checkTxn refuses what etcd refuses and, in profile kubernetes, what kube-apiserver doesn't ask for.
+// checkTxn applies etcd's validation. In the kubernetes profile it also refuses multi-key writes, which kube-apiserver
+// never sends.
 func (l Limits) checkTxn(r *pb.TxnRequest, p Profile) error {
 	if err := checkOperations(r, l.txnOps()); err != nil {
 		return err
@@ -109,8 +110,8 @@ func (l Limits) checkTxn(r *pb.TxnRequest, p Profile) error {
 	return nil
 }
 
-// checkOperations checks r and the transactions in it, which have as many operations as those around
-// them leave of most.
+// checkOperations validates r and its nested transactions. most is the remaining operation limit, which each level of
+// nesting reduces.
 func checkOperations(r *pb.TxnRequest, most int) error {
 	most -= max(len(r.Compare), len(r.Success), len(r.Failure))
 	if most < 0 {
@@ -155,7 +156,7 @@ func checkBranch(ops []*pb.RequestOp, most int) error {
 		case *pb.RequestOp_RequestTxn:
 			err = checkOperations(o.RequestTxn, most)
 		default:
-			err = rpctypes.ErrGRPCKeyNotFound // as etcd answers an empty operation
+			err = rpctypes.ErrGRPCKeyNotFound // etcd's error for an empty operation
 		}
 		if err != nil {
 			return err

@@ -52,7 +52,7 @@ func repeat[T any](v T, n int) []T {
 	return out
 }
 
-// TestRequestLimits sends what is just allowed and what is just too much.
+// TestRequestLimits sends requests at each limit, and just beyond it.
 func TestRequestLimits(t *testing.T) {
 	conn := start(t, etcdapi.ProfileEtcd).dial(t, "client")
 	kv := pb.NewKVClient(conn)
@@ -73,7 +73,7 @@ func TestRequestLimits(t *testing.T) {
 // sized makes a put of exactly n encoded bytes.
 func sized(t *testing.T, key string, n int) *pb.PutRequest {
 	t.Helper()
-	r := &pb.PutRequest{Key: []byte(key), Value: make([]byte, n-100)} // close enough for the lengths to take as many bytes
+	r := &pb.PutRequest{Key: []byte(key), Value: make([]byte, n-100)} // close enough that the length prefixes keep their size
 	r.Value = make([]byte, n-(etcdmsg.Size(r)-len(r.Value)))
 	if etcdmsg.Size(r) != n {
 		t.Fatalf("made %d bytes, want %d", etcdmsg.Size(r), n)
@@ -115,7 +115,7 @@ func messageSize(t *testing.T, kv pb.KVClient) {
 	_, err := kv.Put(t.Context(), sized(t, "refused", maxMessage), grpc.MaxCallSendMsgSize(math.MaxInt32))
 	wantErr(t, err, rpctypes.ErrGRPCRequestTooLarge)
 	_, err = kv.Put(t.Context(), sized(t, "refused", maxMessage+1), grpc.MaxCallSendMsgSize(math.MaxInt32))
-	wantCode(t, err, codes.ResourceExhausted) // gRPC's own
+	wantCode(t, err, codes.ResourceExhausted) // from gRPC itself
 }
 
 func keySizes(t *testing.T, kv pb.KVClient) {
@@ -130,7 +130,7 @@ func keySizes(t *testing.T, kv pb.KVClient) {
 	wantCode(t, err, codes.InvalidArgument)
 	_, err = kv.Txn(t.Context(), &pb.TxnRequest{Success: []*pb.RequestOp{put(string(longer), nil)}})
 	wantCode(t, err, codes.InvalidArgument)
-	got, err := kv.Range(t.Context(), &pb.RangeRequest{Key: longer}) // no such key, and nothing wrong with asking
+	got, err := kv.Range(t.Context(), &pb.RangeRequest{Key: longer}) // reading an overlong key is allowed, and finds nothing
 	if err != nil || got.Count != 0 {
 		t.Errorf("%v, %v", got, err)
 	}
@@ -149,7 +149,7 @@ func txnShapes(t *testing.T, kv pb.KVClient) {
 	tests := []struct {
 		name string
 		txn  *pb.TxnRequest
-		want error // nil: succeeds
+		want error // nil if the request succeeds
 		code codes.Code
 	}{
 		{name: "empty", txn: &pb.TxnRequest{}},
@@ -196,7 +196,7 @@ func deep(n int) *pb.TxnRequest {
 	return txn
 }
 
-// ranges: numbers that no sane client sends must neither fail nor cost anything.
+// ranges checks that extreme numbers in a request cause neither errors nor extra work.
 func ranges(t *testing.T, kv pb.KVClient) {
 	for i := range 3 {
 		if _, err := kv.Put(t.Context(), &pb.PutRequest{Key: fmt.Appendf(nil, "r%d", i)}); err != nil {
@@ -246,7 +246,7 @@ func ranges(t *testing.T, kv pb.KVClient) {
 	}
 }
 
-// TestSmallTransactions: profile kubernetes takes what kube-apiserver asks for, and says how to get more.
+// The kubernetes profile accepts kube-apiserver's transactions. For larger ones, the error explains how to enable them.
 func TestSmallTransactions(t *testing.T) {
 	kv := pb.NewKVClient(start(t, etcdapi.ProfileKubernetes).dial(t, "client"))
 	for name, tc := range map[string]struct {
@@ -267,8 +267,8 @@ func TestSmallTransactions(t *testing.T) {
 	}
 }
 
-// TestSmallRequestsForMuch: requests of a few hundred bytes ask for a large revision or a large answer. They are refused
-// with a way out, and the node goes on.
+// Requests of a few hundred bytes can ask for a huge revision or response. They are refused with advice, and the node
+// keeps serving.
 func TestSmallRequestsForMuch(t *testing.T) {
 	c := start(t, etcdapi.ProfileEtcd)
 	kv := pb.NewKVClient(c.dial(t, "client"))
@@ -310,7 +310,8 @@ func TestSmallRequestsForMuch(t *testing.T) {
 	}
 }
 
-// TestRefusalsQuoteLittle: a status travels in a header, and a client closes its whole connection over one that is too large.
+// Errors quote only a prefix of the key. A status is sent in a header, and an oversized header makes the client close
+// its connection.
 func TestRefusalsQuoteLittle(t *testing.T) {
 	kv := pb.NewKVClient(start(t, etcdapi.ProfileEtcd).dial(t, "client"))
 	key := "_netsy/" + strings.Repeat("\xff", 60_000)

@@ -14,14 +14,14 @@ import (
 // ListenerOptions are etcd's settings for HTTP on client listeners.
 type ListenerOptions struct {
 	NoGateway bool
-	// Origins are those whose web pages may send requests; "*" stands for all.
+	// Origins lists the origins whose web pages may send requests. "*" allows all.
 	Origins []string
-	// Hosts are the host names that a request without TLS may ask for. "*", or an empty list, stands for all.
+	// Hosts lists the host names allowed in requests without TLS. "*" or an empty list allows all.
 	Hosts []string
 }
 
-// ListenerHTTP answers the HTTP requests of a client listener: those of Probes, /version, and in both profiles the
-// JSON gateway to calls, which is the listener's gRPC server. As in etcd, only the gateway needs a login.
+// ListenerHTTP returns the HTTP handler of a client listener. It serves Probes, /version and, in both profiles, the
+// JSON gateway for the listener's gRPC server calls. As in etcd, only the gateway requires a login.
 func (s *Server) ListenerHTTP(calls, metrics http.Handler, o ListenerOptions) http.Handler {
 	mux := s.probes(metrics)
 	mux.HandleFunc("GET /version", serveVersion)
@@ -34,18 +34,18 @@ func (s *Server) ListenerHTTP(calls, metrics http.Handler, o ListenerOptions) ht
 }
 
 func serveVersion(w http.ResponseWriter, _ *http.Request) {
-	text, _ := json.Marshal(reportedVersions) // of three strings
+	text, _ := json.Marshal(reportedVersions) // can't fail for a struct of strings
 	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(text) // without a line end, as etcd's
+	_, _ = w.Write(text) // no trailing newline, as in etcd
 }
 
-// withoutCommonNames refuses what etcd refuses: while Auth is on, a request to the gateway from a client whose
-// certificate names a user. The gateway has no identity to lend here, but an operator who knows etcd counts on this rule.
+// withoutCommonNames refuses gateway requests whose certificate names a user while Auth is on, as etcd does. Netsy's
+// gateway has no identity of its own that a client could borrow, but operators who know etcd rely on this rule.
 func (s *Server) withoutCommonNames(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id, _ := identity.FromContext(r.Context())
 		if id.Name != "" && s.users(r.Context(), false).Enabled() && s.users(r.Context(), true).Enabled() {
-			const text = "CommonName of client sending a request against gateway will be ignored and not used as expected" // etcd's
+			const text = "CommonName of client sending a request against gateway will be ignored and not used as expected" // etcd's message
 			http.Error(w, text, http.StatusBadRequest)
 			return
 		}
@@ -53,8 +53,8 @@ func (s *Server) withoutCommonNames(next http.Handler) http.Handler {
 	})
 }
 
-// guard keeps web pages out, unless the options allow them. Without it, any page in a browser on the node's machine
-// could write to a listener on the loopback address: a browser sends a POST without asking the server first.
+// guard refuses requests from web pages unless the options allow them. Otherwise any page in a browser on the node's
+// machine could write to a loopback listener, because browsers send a simple POST without a preflight request.
 func (o ListenerOptions) guard(next http.Handler) http.Handler {
 	anyHost, anyOrigin := len(o.Hosts) == 0 || slices.Contains(o.Hosts, "*"), slices.Contains(o.Origins, "*")
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -16,7 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/watch"
 )
 
-// emptyNode has just started on a new disk: by its own copy Auth is off.
+// emptyNode is a node that has just started on a new disk, so Auth is off in its copy.
 type emptyNode struct {
 	*bubbleNode
 	store *mvcc.Store
@@ -34,7 +34,7 @@ func TestEmptyCopyGivesNobodyRoot(t *testing.T) {
 		s := New(Options{Backend: n, Profile: ProfileEtcd})
 		defer s.Wait()
 		guest := &auth.Caller{Right: auth.UntilEnabled}
-		for _, privileged := range []rule{root, whole} {
+		for _, privileged := range []rule{root, allKeys} {
 			n.cut.Store(false)
 			if err := s.allowed(b.Context(), guest, privileged); !errors.Is(err, rpctypes.ErrGRPCUserEmpty) {
 				b.Errorf("with a Primary: %v", err)

@@ -16,10 +16,10 @@ import (
 
 type lockServer struct{ *Server }
 
-// errSessionExpired is worded as etcd words it.
+// errSessionExpired has the same message as etcd's.
 var errSessionExpired = errors.New("mutex: session is expired")
 
-// Lock answers once the caller's key is the oldest below the name.
+// Lock returns once the caller's key is the oldest under the name.
 func (s *lockServer) Lock(ctx context.Context, req *lockpb.LockRequest) (*lockpb.LockResponse, error) {
 	if err := s.only(ProfileEtcd, "Lock"); err != nil {
 		return nil, err
@@ -35,7 +35,7 @@ func (s *lockServer) Lock(ctx context.Context, req *lockpb.LockRequest) (*lockpb
 	return &lockpb.LockResponse{Header: held, Key: c.key}, nil
 }
 
-// Unlock deletes the key that Lock answered with.
+// Unlock deletes the key that Lock returned.
 func (s *lockServer) Unlock(ctx context.Context, req *lockpb.UnlockRequest) (*lockpb.UnlockResponse, error) {
 	if err := s.only(ProfileEtcd, "Unlock"); err != nil {
 		return nil, err
@@ -47,7 +47,8 @@ func (s *lockServer) Unlock(ctx context.Context, req *lockpb.UnlockRequest) (*lo
 	return &lockpb.UnlockResponse{Header: resp.Header}, nil
 }
 
-// awaitOlder waits for one key at a time, the youngest of the older ones: so a key that goes wakes one caller.
+// awaitOlder waits until no key created before rev remains under name. It watches only the newest such key, so each
+// deletion wakes only one waiter.
 func (s *Server) awaitOlder(ctx context.Context, name []byte, rev int64) error {
 	for {
 		older := below(name)
@@ -65,8 +66,8 @@ func (s *Server) awaitOlder(ctx context.Context, name []byte, rev int64) error {
 	}
 }
 
-// follow calls f with each event of a watch until f returns false, and also returns when the watch is at an end
-// because its revision is compacted: callers read again then. A watch that is refused is an error.
+// follow calls f with each event of a watch until f returns false. It also returns nil if the watch is compacted, and
+// the caller must then read again. It returns an error if the watch is refused.
 func (s *Server) follow(ctx context.Context, req *pb.WatchCreateRequest, f func(*pb.ResponseHeader, *mvccpb.Event) (more bool, err error)) error {
 	stream, watched := s.o.Backend.Hub().NewStream(), s.watch.watchedBy(ctx)
 	defer stream.Close()
@@ -95,7 +96,7 @@ func (s *Server) follow(ctx context.Context, req *pb.WatchCreateRequest, f func(
 	}
 }
 
-// below asks for the first key below a name, in the order of their creation.
+// below returns a request for the oldest key under name.
 func below(name []byte) *pb.RangeRequest {
 	return &pb.RangeRequest{
 		Key: fmt.Appendf(nil, "%s/", name), RangeEnd: fmt.Appendf(nil, "%s0", name), // '0' follows '/'

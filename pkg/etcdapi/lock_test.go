@@ -18,7 +18,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
-// contest is what callers of Lock and Campaign have in common.
+// contest is the shared fixture of the Lock and Campaign tests.
 type contest struct {
 	*testing.T
 	kv    pb.KVClient
@@ -56,7 +56,7 @@ type outcome[T any] struct {
 	err   error
 }
 
-// later does f beside the test.
+// later runs f in a new goroutine.
 func later[T any](f func() (T, error)) <-chan outcome[T] {
 	c := make(chan outcome[T], 1)
 	go func() {
@@ -82,7 +82,7 @@ func TestLock(t *testing.T) {
 	if string(first.value.Key) != "l/1" || first.value.Header.Revision == 0 {
 		t.Errorf("locked: %v", first.value)
 	}
-	must(t, (<-lock(t.Context(), 1)).err) // it has it already
+	must(t, (<-lock(t.Context(), 1)).err) // lease 1 already holds the lock
 
 	impatient, leave := context.WithCancel(t.Context())
 	second := lock(impatient, 2)
@@ -93,7 +93,7 @@ func TestLock(t *testing.T) {
 	c.await("l", 4)
 	leave()
 	wantCode(t, (<-second).err, codes.Canceled)
-	c.await("l", 3) // who has gone leaves no key behind
+	c.await("l", 3) // a cancelled caller leaves no key behind
 	_, err := c.lease.LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: 3})
 	must(t, err)
 	select {
@@ -130,7 +130,7 @@ func TestLock(t *testing.T) {
 	})
 }
 
-// TestLockEndsWithTheNode: nobody who waits holds up a node that stops, and the key keeps its place.
+// A waiting caller doesn't delay the node's shutdown.
 func TestLockEndsWithTheNode(t *testing.T) {
 	c := start(t, etcdapi.ProfileEtcd)
 	conn := c.dial(t, "client")
@@ -182,7 +182,7 @@ func TestElection(t *testing.T) {
 	_, err = elections.Proclaim(t.Context(), &v3electionpb.ProclaimRequest{Leader: first.value.Leader, Value: []byte("a2")})
 	must(t, err)
 	observe("a2")
-	must(t, (<-campaign("a3", 1)).err) // it leads already, with another value
+	must(t, (<-campaign("a3", 1)).err) // lease 1 is already the leader, with another value
 	observe("a3")
 	leader, err := elections.Leader(t.Context(), &v3electionpb.LeaderRequest{Name: name})
 	must(t, err)
@@ -216,7 +216,7 @@ func TestElection(t *testing.T) {
 
 func errOf[T any](_ T, err error) error { return err }
 
-// TestLockOutlivesThePrimary: who waits through another node waits on while the Primary changes.
+// A caller that waits on another node keeps waiting across a change of Primary.
 func TestLockOutlivesThePrimary(t *testing.T) {
 	if testing.Short() {
 		t.Skip("three nodes")

@@ -18,9 +18,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// reportedVersion is the etcd version whose behaviour the API follows. Clients
-// decide by it what they may use: kube-apiserver asks for progress notifications
-// on request only of 3.4.31 and up, or 3.5.13 and up.
+// reportedVersion is the etcd version whose behaviour the API follows. Clients use it to detect features:
+// kube-apiserver requests progress notifications only from 3.4.31+ and 3.5.13+.
 const reportedVersion = "3.6.11"
 
 // EtcdVersion is the version of etcd that a node reports.
@@ -31,7 +30,7 @@ type maintenanceServer struct {
 	*Server
 }
 
-// Status describes this node; it is answered locally and always.
+// Status describes this node. It uses only local state, so it always succeeds.
 func (s *maintenanceServer) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, error) {
 	st := s.o.Backend.Status()
 	published := s.o.Backend.Store().Snapshot().Revision()
@@ -44,7 +43,7 @@ func (s *maintenanceServer) Status(context.Context, *pb.StatusRequest) (*pb.Stat
 		Leader:      st.LeaderID,
 		Errors:      st.Errors,
 	}
-	if s.o.Profile == ProfileEtcd { // what Netsy has in the place of a Raft log
+	if s.o.Profile == ProfileEtcd { // Netsy's equivalents of the Raft fields
 		resp.RaftTerm = uint64(st.Epoch)
 		resp.RaftIndex, resp.RaftAppliedIndex = uint64(s.o.Backend.Store().Tail().Revision), uint64(published)
 		resp.StorageVersion = etcdsnap.StorageVersion
@@ -52,8 +51,8 @@ func (s *maintenanceServer) Status(context.Context, *pb.StatusRequest) (*pb.Stat
 	return resp, nil
 }
 
-// Alarm lists this node's alarms, or disarms them. They come and go with their cause, so they can't be set, and disarming
-// one ends it only if a put was larger than what is left of the quota: smaller ones are taken again.
+// Alarm lists or disarms this node's alarms. Alarms are raised and cleared by their cause, so they can't be activated.
+// Disarming has an effect only if a put exceeded the remaining quota: smaller puts are then accepted again.
 func (s *maintenanceServer) Alarm(ctx context.Context, req *pb.AlarmRequest) (*pb.AlarmResponse, error) {
 	if req.Action != pb.AlarmRequest_GET {
 		if err := s.allowed(ctx, auth.CallerOf(ctx), auth.Access.Root); err != nil {
@@ -83,7 +82,7 @@ func (s *maintenanceServer) Alarm(ctx context.Context, req *pb.AlarmRequest) (*p
 	return resp, nil
 }
 
-// alarms are what etcdctl's endpoint health and etcd's /health go by.
+// alarms returns the raised alarms, which etcdctl endpoint health and /health check.
 func (s *Status) alarms() []pb.AlarmType {
 	var out []pb.AlarmType
 	if s.NoSpace {
@@ -114,7 +113,7 @@ func (s *maintenanceServer) Defragment(ctx context.Context, _ *pb.DefragmentRequ
 	return &pb.DefragmentResponse{Header: s.header(s.o.Backend.Store().Snapshot().Revision())}, nil
 }
 
-// MoveLeader has this node, which must be the Primary, hand over to another.
+// MoveLeader makes this node, which must be the Primary, hand over to another.
 func (s *maintenanceServer) MoveLeader(ctx context.Context, req *pb.MoveLeaderRequest) (*pb.MoveLeaderResponse, error) {
 	if err := s.only(ProfileEtcd, "MoveLeader"); err != nil {
 		return nil, err
@@ -127,8 +126,8 @@ func (s *maintenanceServer) MoveLeader(ctx context.Context, req *pb.MoveLeaderRe
 	return &pb.MoveLeaderResponse{Header: s.header(s.o.Backend.Store().Snapshot().Revision())}, nil
 }
 
-// HashKV hashes what clients can read here up to a revision, as etcd does: nodes that agree on
-// revision and compact_revision have the same hash.
+// HashKV hashes the data that clients can read on this node, up to a revision. As in etcd, nodes with the same revision
+// and compact_revision have the same hash.
 func (s *maintenanceServer) HashKV(ctx context.Context, req *pb.HashKVRequest) (*pb.HashKVResponse, error) {
 	if err := s.only(ProfileEtcd, "HashKV"); err != nil {
 		return nil, err
@@ -144,7 +143,7 @@ func (s *maintenanceServer) HashKV(ctx context.Context, req *pb.HashKVRequest) (
 	return resp, nil
 }
 
-// Hash is HashKV at the present revision. Unlike etcd's, it is the same on all nodes.
+// Hash is HashKV at the current revision. Unlike in etcd, the result is the same on all nodes.
 func (s *maintenanceServer) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.HashResponse, error) {
 	resp, err := s.HashKV(ctx, &pb.HashKVRequest{})
 	if err != nil {
@@ -160,7 +159,7 @@ func (s *maintenanceServer) hash(ctx context.Context, rev record.Revision) (*pb.
 	}
 	defer c.Close()
 	h := crc32.New(crc32.MakeTable(crc32.Castagnoli))
-	_, _ = h.Write([]byte("key")) // as etcd begins; clients take 0 for no hash, and a store may be empty
+	_, _ = h.Write([]byte("key")) // etcd's seed; without it an empty store would hash to 0, which clients treat as no hash
 	var b []byte
 	for {
 		r, err := c.Next(ctx)
@@ -187,8 +186,8 @@ func (s *maintenanceServer) hash(ctx context.Context, rev record.Revision) (*pb.
 	}, nil
 }
 
-// whileServing does something long once there is a committed state. The context that f gets ends with the client's, and
-// when the node stops.
+// whileServing waits for a committed state, and then runs the long operation f. f's context is cancelled when ctx is
+// done or the node stops.
 func (s *Server) whileServing(ctx context.Context, f func(context.Context) error) error {
 	if _, err := s.snapshot(ctx, true); err != nil {
 		return err

@@ -20,7 +20,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 )
 
-// TestSnapshot: the file holds what was committed, and its hash. Remaining bytes count down to the hash.
+// The snapshot holds the committed data, followed by its hash. RemainingBytes reaches 0 before the hash.
 func TestSnapshot(t *testing.T) {
 	conn := start(t, etcdapi.ProfileEtcd).dial(t, "admin")
 	kv, m := pb.NewKVClient(conn), pb.NewMaintenanceClient(conn)
@@ -69,12 +69,13 @@ func TestSnapshot(t *testing.T) {
 	}
 }
 
-// TestStopEndsASnapshot: it doesn't go on until a slow client has all of it. A client that leaves makes way for the next.
+// A stopping node doesn't wait for a slow client to finish a snapshot. A client that disconnects makes way for the
+// next.
 func TestStopEndsASnapshot(t *testing.T) {
 	c := start(t, etcdapi.ProfileEtcd)
 	conn := c.dial(t, "admin")
 	kv, m := pb.NewKVClient(conn), pb.NewMaintenanceClient(conn)
-	for key := range 20 { // more than gRPC takes ahead of the client
+	for key := range 20 { // more than gRPC buffers for the client
 		putSized(t, kv, fmt.Sprint(key), 1_500_000)
 	}
 	begin := func(ctx context.Context) pb.Maintenance_SnapshotClient {
@@ -148,7 +149,7 @@ func TestHashKV(t *testing.T) {
 	}
 }
 
-// TestSnapshotBesideAStalledOne: a client that stops reading keeps nobody else from taking a snapshot.
+// A stalled client doesn't prevent others from taking a snapshot.
 func TestSnapshotBesideAStalledOne(t *testing.T) {
 	c := start(t, etcdapi.ProfileEtcd)
 	conn := c.dial(t, "admin")

@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// Membership changes the members of a cluster. Its refusals are etcd's errors.
+// Membership changes the members of a cluster. It refuses a change with etcd's errors.
 type Membership interface {
 	Add(ctx context.Context, peerURLs []string, learner bool) (id uint64, err error)
 	Update(ctx context.Context, id uint64, peerURLs []string) error
@@ -21,7 +21,7 @@ type Membership interface {
 	Remove(ctx context.Context, id uint64) error
 }
 
-// MemberAdd notes that a member is expected.
+// MemberAdd records that a member is expected.
 func (s *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (*pb.MemberAddResponse, error) {
 	added := &pb.Member{PeerURLs: r.PeerURLs, IsLearner: r.IsLearner}
 	list, err := s.changeMembers(ctx, "MemberAdd", func(ctx context.Context, m Membership) (err error) {
@@ -31,7 +31,7 @@ func (s *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (
 	return answered(&pb.MemberAddResponse{Header: list.GetHeader(), Member: added, Members: list.GetMembers()}, err)
 }
 
-// MemberUpdate notes that a member will start with other peer URLs.
+// MemberUpdate records that a member will start with other peer URLs.
 func (s *clusterServer) MemberUpdate(ctx context.Context, r *pb.MemberUpdateRequest) (*pb.MemberUpdateResponse, error) {
 	list, err := s.changeMembers(ctx, "MemberUpdate", func(ctx context.Context, m Membership) error {
 		return m.Update(ctx, r.ID, r.PeerURLs)
@@ -59,7 +59,7 @@ func (s *clusterServer) changeMembers(ctx context.Context, rpc string, change fu
 	}
 	limited, cancel := context.WithTimeout(ctx, s.o.RequestTimeout)
 	defer cancel()
-	if err := change(limited, s.o.Membership); errors.Is(err, registry.ErrNotFound) { // the cluster has not begun yet
+	if err := change(limited, s.o.Membership); errors.Is(err, registry.ErrNotFound) { // the cluster has not been bootstrapped yet
 		return nil, rpctypes.ErrGRPCNoLeader
 	} else if err != nil {
 		return nil, toStatus(ctx, err)

@@ -19,7 +19,7 @@ import (
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 )
 
-// metrics are those of etcd's that describe the requests of clients.
+// metrics holds etcd's metrics for client requests.
 type metrics struct {
 	pending        prometheus.Gauge
 	failed         prometheus.Counter
@@ -42,8 +42,8 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	}
 }
 
-// MetricsHandler serves /metrics where etcd does. It leaves out the calls between Netsy's own processes: in etcd,
-// grpc_server_* counts only clients, and its alerts would take the streams that end with every term for failures.
+// MetricsHandler serves /metrics on etcd's endpoints. It omits the calls between Netsy's own processes. In etcd,
+// grpc_server_* counts only clients, so etcd's alerts would count the streams that end with every term as failures.
 func MetricsHandler(all prometheus.Gatherer) http.Handler {
 	return promhttp.HandlerFor(prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 		families, err := all.Gather()
@@ -72,12 +72,12 @@ func propose[T any](ctx context.Context, s *Server, f func(context.Context, Prim
 }
 
 // proposalFailed reports whether err means that the cluster could not commit a write. As in etcd, a write that was
-// refused for its content, its sender or a quota is no failed proposal.
+// refused because of its content, its sender or a quota doesn't count.
 func proposalFailed(err error) bool {
 	return errors.Is(err, primary.ErrQueueFull) || status.Code(toStatus(context.Background(), err)) == codes.Unavailable
 }
 
-// CountBytes makes the messages of a gRPC server count in the metrics of s, and in its budget for answers. It must come
+// CountBytes returns an option that counts a gRPC server's messages in s's metrics and response budget. It must come
 // after GRPCOptions.
 func (s *Server) CountBytes() grpc.ServerOption {
 	return grpc.ForceServerCodecV2(countingCodec{newCodec(s.o.Limits), s.metrics, s.budget})

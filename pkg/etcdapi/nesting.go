@@ -10,18 +10,18 @@ import (
 	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 )
 
-// Decoding a message takes hundreds of times its size if it nests deeply, or has little but empty operations. So
-// transactions are measured while they are still encoded.
+// Decoding a message can take hundreds of times its size in memory if it is deeply nested or consists of empty
+// operations. So transactions are measured before they are decoded.
 
 const (
 	// maxTxnTotal bounds the compares and operations of a transaction together with all that are nested in it. Two full
 	// levels, 64 transactions with 64 compares and 64 operations in each branch, are well within it.
 	maxTxnTotal = 32768
-	// maxJSONDepth is how deeply messages nest in the deepest transaction that checkOperations lets pass.
+	// maxJSONDepth is the message depth of the deepest transaction that checkOperations accepts.
 	maxJSONDepth = 2*maxTxnOps + 8
 )
 
-// txnTotal is maxTxnTotal, or more if a transaction without nested ones may have more.
+// txnTotal returns maxTxnTotal, raised if necessary to fit the largest flat transaction that l allows.
 func (l Limits) txnTotal() int { return max(maxTxnTotal, 3*l.txnOps()) }
 
 var errTxnTooLarge = errors.New("too many operations")
@@ -46,13 +46,13 @@ func (l Limits) unmarshalTxn(encoded []byte, txn *pb.TxnRequest) error {
 
 // Field numbers in etcd's rpc.proto.
 const (
-	txnCompare, txnSuccess, txnFailure = 1, 2, 3 // of TxnRequest
-	opTxn                              = 4       // of RequestOp
+	txnCompare, txnSuccess, txnFailure = 1, 2, 3 // in TxnRequest
+	opTxn                              = 4       // in RequestOp
 )
 
-// measureTxn takes the compares and operations of an encoded TxnRequest off left.
+// measureTxn subtracts the compares and operations of an encoded TxnRequest from *left.
 func measureTxn(txn []byte, depth int, left *int) error {
-	if depth > maxTxnOps { // each level takes at least one operation; a higher limit allows no deeper nesting
+	if depth > maxTxnOps { // each level uses at least one operation; raising TxnOps doesn't raise this limit
 		return errTxnTooLarge
 	}
 	return eachMessage(txn, func(field protowire.Number, op []byte) error {

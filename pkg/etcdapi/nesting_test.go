@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/peer"
 )
 
-// tree encodes a transaction with so many nested ones on each level.
+// tree encodes a transaction with widths[i] nested transactions at level i.
 func tree(t testing.TB, widths ...int) []byte {
 	txn := &pb.TxnRequest{}
 	for _, n := range slices.Backward(widths) {
@@ -71,7 +71,7 @@ func TestLargestTransactionInJSON(t *testing.T) {
 	}
 }
 
-// TestAnswersToWritesCanBeDelivered: a write must not happen and then fail for the size of its answer.
+// A write must not commit and then fail because its response is too large.
 func TestAnswersToWritesCanBeDelivered(t *testing.T) {
 	const perOperation = 64 // its header and framing
 	if largest := limit.ForWrite().Answer + maxTxnTotal*perOperation; largest >= min(peer.MaxMessageBytes, maxGatewayAnswer) {

@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 )
 
-// fakeBackend has the Primaries of a test, one after the other; the last one stays.
+// fakeBackend returns its Primaries in sequence, and then keeps returning the last.
 type fakeBackend struct {
 	Backend
 	primaries []Primary
@@ -72,7 +72,7 @@ func TestOnPrimary(t *testing.T) {
 	}
 }
 
-// TestOnPrimaryWaits: nothing spins on a Primary that drains, and nothing waits for ever.
+// onPrimary neither spins on a draining Primary nor waits forever.
 func TestOnPrimaryWaits(t *testing.T) {
 	for name, primaries := range map[string][]Primary{"draining": {&term{err: primary.ErrDraining}}, "none": nil} {
 		t.Run(name, func(t *testing.T) {

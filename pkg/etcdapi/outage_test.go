@@ -16,8 +16,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
-// TestOutage: while object storage is away, a write waits and reads of the local
-// state go on; when it is back the write is done, once.
+// While object storage is unavailable, a write waits and local reads continue. When it recovers, the write is applied
+// exactly once.
 func TestOutage(t *testing.T) {
 	var faults *fault.Store
 	c := startFaulty(t, etcdapi.ProfileEtcd, func(s objectstore.Store) objectstore.Store {
@@ -57,8 +57,8 @@ func TestOutage(t *testing.T) {
 	}
 }
 
-// TestFullBucket: while a bucket answers reads and takes no writes, everything that tells of the node's
-// health says so, with the cause, though nobody writes; and takes it back.
+// While the bucket serves reads but refuses writes, every health endpoint reports the problem and its cause, even
+// without client writes. The reports clear when the bucket recovers.
 func TestFullBucket(t *testing.T) {
 	var faults *fault.Store
 	c := startFaulty(t, etcdapi.ProfileEtcd, func(s objectstore.Store) objectstore.Store {

@@ -16,8 +16,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
-// TestPingPolicy pings a server with the client port's options for minutes of a
-// clock that doesn't wait, with a stream open as kube-apiserver's watches are.
+// TestPingPolicy pings a server that has the client port's options, for several minutes of fake time. It keeps a stream
+// open, as kube-apiserver's watches do.
 func TestPingPolicy(t *testing.T) {
 	for every, allowed := range map[time.Duration]bool{
 		30 * time.Second: true, // kube-apiserver
@@ -42,7 +42,7 @@ func TestPingPolicy(t *testing.T) {
 	}
 }
 
-// openStream serves whatever is called with a stream that never ends, and opens one.
+// openStream starts a server whose calls never return, and opens a stream to it.
 func openStream(t *testing.T) *http2.Framer {
 	t.Helper()
 	l := bufconn.Listen(1 << 16)

@@ -2,8 +2,8 @@ package etcdapi
 
 import "github.com/netsy-io/netsy/pkg/identity"
 
-// Policy says which certificates are let in on the client port of a node with the profile. In profile etcd, services.go has more
-// to say about each RPC.
+// Policy returns the certificate roles that the client port admits in a profile. In the etcd profile, the rules in
+// services.go further restrict each RPC.
 func Policy(profile Profile) identity.Policy {
 	holders := []identity.Role{identity.RoleClient, identity.RoleAdmin}
 	served := holders
@@ -17,7 +17,7 @@ func Policy(profile Profile) identity.Policy {
 	} {
 		p["/"+service+"/*"] = served
 	}
-	if profile != ProfileEtcd { // there the rules of services.go don't apply to the client port
+	if profile != ProfileEtcd { // in this profile, the rules in services.go don't apply to the client port
 		p["/etcdserverpb.Maintenance/Snapshot"] = []identity.Role{identity.RoleAdmin}
 	}
 	for _, service := range []string{"grpc.health.v1.Health", "grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection"} {

@@ -16,13 +16,13 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/auth"
 )
 
-// Probes answers /livez, /readyz and /health as etcd does (server/etcdserver/api/etcdhttp/health.go), and /metrics by
-// the given handler. None of them needs a login.
+// Probes serves /livez, /readyz and /health as etcd does (server/etcdserver/api/etcdhttp/health.go), and /metrics with
+// the given handler. None of them requires a login.
 func (s *Server) Probes(metrics http.Handler) http.Handler { return s.probes(metrics) }
 
 func (s *Server) probes(metrics http.Handler) *http.ServeMux {
 	return probes{
-		alive: s.readOwnCopy, sound: s.checkCorruption,
+		alive: s.readOwnCopy, intact: s.checkCorruption,
 		serializable: s.readCheck(true), linearizable: s.readCheck(false),
 		unhealthy: s.unhealthy,
 	}.mux(metrics)
@@ -33,7 +33,7 @@ func (s *Server) probes(metrics http.Handler) *http.ServeMux {
 func StartingProbes(metrics http.Handler, why func() string) http.Handler {
 	starting := func(context.Context) error { return errors.New(why()) }
 	return probes{
-		alive: passes, sound: passes, serializable: starting, linearizable: starting,
+		alive: passes, intact: passes, serializable: starting, linearizable: starting,
 		unhealthy: func(*http.Request, bool) string { return why() },
 	}.mux(metrics)
 }
@@ -49,8 +49,8 @@ type namedCheck struct {
 }
 
 type probes struct {
-	alive, sound, serializable, linearizable check
-	unhealthy                                func(r *http.Request, serializable bool) (reason string)
+	alive, intact, serializable, linearizable check
+	unhealthy                                 func(r *http.Request, serializable bool) (reason string)
 }
 
 func (p probes) mux(metrics http.Handler) *http.ServeMux {
@@ -59,25 +59,25 @@ func (p probes) mux(metrics http.Handler) *http.ServeMux {
 	mux.HandleFunc("GET /health", p.health)
 	handleChecks(mux, "/livez", namedCheck{"serializable_read", p.alive})
 	handleChecks(mux, "/readyz",
-		namedCheck{"data_corruption", p.sound},
+		namedCheck{"data_corruption", p.intact},
 		namedCheck{"serializable_read", p.serializable},
 		namedCheck{"linearizable_read", p.linearizable},
-		namedCheck{"non_learner", passes}, // a node serves all requests also while it doesn't vote
+		namedCheck{"non_learner", passes}, // a node serves all requests even if it isn't a voter
 	)
 	return mux
 }
 
 func (p probes) health(w http.ResponseWriter, r *http.Request) {
 	body, code := healthOf(p.unhealthy(r, r.URL.Query().Get("serializable") == "true"))
-	text, _ := json.Marshal(body) // of two strings
+	text, _ := json.Marshal(body) // can't fail for a struct of strings
 	if code != http.StatusOK {
 		http.Error(w, string(text), code)
 		return
 	}
-	_, _ = w.Write(text) // without a line end, as scripts that compare it with etcd's expect
+	_, _ = w.Write(text) // no trailing newline, because scripts compare the output with etcd's
 }
 
-// handleChecks serves all checks at path, except those of ?exclude=, and each one by itself below path.
+// handleChecks serves all checks at path, except those listed in ?exclude=, and each single check at path/name.
 func handleChecks(mux *http.ServeMux, path string, checks ...namedCheck) {
 	mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
 		excluded := func(c namedCheck) bool { return slices.Contains(r.URL.Query()["exclude"], c.name) }
@@ -122,8 +122,8 @@ func probeRange(serializable bool) *pb.RangeRequest {
 	return &pb.RangeRequest{Key: []byte("health"), KeysOnly: true, Limit: 1, Serializable: serializable}
 }
 
-// readOwnCopy reads from the node's own copy of the data. It passes while the copy is empty or being loaded: a restart,
-// which is what follows when /livez fails, would only begin that again.
+// readOwnCopy reads from the node's local copy. It passes while the copy is empty or loading, because a failed /livez
+// causes a restart, which would only start the load over.
 func (s *Server) readOwnCopy(ctx context.Context) error {
 	store := s.o.Backend.Store()
 	sn := store.Snapshot()

@@ -49,14 +49,14 @@ func (s *kvServer) rangeStream(req *pb.RangeRequest, g grpc.ServerStream) error 
 	}))
 }
 
-// partOf makes a RangeStreamResponse. 3.6 has no such message, but one that is encoded alike: its first field,
-// too, is a RangeResponse.
+// partOf wraps r as a RangeStreamResponse. etcd 3.6 has no such message, but ResponseOp has the same encoding, because
+// its first field is also a RangeResponse.
 func partOf(r *pb.RangeResponse) *pb.ResponseOp {
 	return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseRange{ResponseRange: r}}
 }
 
-// checkRangeStream refuses what can't be sent as it is read, in etcd's words. An order that comes from the sort
-// target alone is one: etcd lets it pass, and sends some keys twice and others never.
+// checkRangeStream refuses sorts and filters, which can't be streamed, with etcd's messages. It also refuses a sort
+// target without a sort order. etcd accepts that, but then repeats some keys and omits others.
 func checkRangeStream(r *pb.RangeRequest) error {
 	if err := checkRange(r); err != nil {
 		return err

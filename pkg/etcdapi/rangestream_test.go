@@ -134,8 +134,8 @@ func TestRangeStreamRefusals(t *testing.T) {
 	}
 }
 
-// TestRangeStreamUnread: a client that stops reading holds up nobody, finds the revision where it was when it goes
-// on, and is told when that has been compacted.
+// A client that stops reading blocks no other requests. When it resumes it sees the same revision, or an error if that
+// has been compacted.
 func TestRangeStreamUnread(t *testing.T) {
 	conn := start(t, etcdapi.ProfileEtcd).dial(t, "client")
 	kv := pb.NewKVClient(conn)
@@ -169,7 +169,7 @@ func TestRangeStreamUnread(t *testing.T) {
 	wantErr(t, err, rpctypes.ErrGRPCCompacted)
 }
 
-// TestReflection: tools find etcd's services, and KV's description though it is one method short.
+// Reflection lists etcd's services and describes KV, although the descriptor lacks RangeStream.
 func TestReflection(t *testing.T) {
 	conn := start(t, etcdapi.ProfileKubernetes).dial(t, "admin")
 	s, err := grpc_reflection_v1.NewServerReflectionClient(conn).ServerReflectionInfo(t.Context())

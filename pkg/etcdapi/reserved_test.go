@@ -13,8 +13,7 @@ import (
 // everything selects all keys.
 var everything = &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}
 
-// TestReservedKeys: no client writes Netsy's own keys, and none ever sees them,
-// although the store holds one from its first revision on.
+// Clients can neither write nor see internal keys, although the store's first revision creates one.
 func TestReservedKeys(t *testing.T) {
 	conn := start(t, etcdapi.ProfileEtcd).dial(t, "client")
 	kv := pb.NewKVClient(conn)
@@ -25,7 +24,7 @@ func TestReservedKeys(t *testing.T) {
 			isAbsent(t, kv, key)
 		})
 	}
-	// Neighbours in the order of keys are nobody's.
+	// Keys that sort next to the reserved ones are allowed.
 	mine := []string{"_nets", "_netsx", "_netsy.", "_netsy0", "_netsyx"}
 	for _, key := range mine {
 		if _, err := kv.Put(t.Context(), &pb.PutRequest{Key: []byte(key)}); err != nil {
@@ -57,7 +56,7 @@ func cantWrite(t *testing.T, kv pb.KVClient, key string) {
 	}
 }
 
-// isAbsent reads key in every way, at the revision that wrote it, too.
+// isAbsent checks that no kind of read finds key, even at the revision that wrote it.
 func isAbsent(t *testing.T, kv pb.KVClient, key string) {
 	t.Helper()
 	for _, r := range []*pb.RangeRequest{

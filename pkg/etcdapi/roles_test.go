@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// TestClientPortRoles: Netsy's own processes may call nothing on the port for clients. TestAccess has the clients.
+// Netsy's own processes may make no calls on the client port. TestAccess covers the clients.
 func TestClientPortRoles(t *testing.T) {
 	c := start(t, etcdapi.ProfileEtcd)
 	for name, admitted := range map[string]bool{"client": true, "admin": true, "node-1": false, "elector": false} {
@@ -50,7 +50,7 @@ func peerMethods() []string {
 	return []string{peerpb.Peer_PrepareEpoch_FullMethodName, peerpb.Peer_PushClusterState_FullMethodName, peerpb.Peer_GetNodeState_FullMethodName}
 }
 
-// TestPeerPortRoles: no user's certificate can pretend to be an elector.
+// A user's certificate can't make an elector's calls.
 func TestPeerPortRoles(t *testing.T) {
 	c := start(t, etcdapi.ProfileKubernetes)
 	mayAsk := []string{"elector", "node-1", "admin"}
@@ -63,7 +63,7 @@ func TestPeerPortRoles(t *testing.T) {
 			} else {
 				wantCode(t, err, codes.PermissionDenied)
 			}
-			// An epoch that nobody prepares, so that it does no harm where it is let through.
+			// Epoch 0 is never used, so the request is harmless if it is admitted.
 			_, err = peer.PrepareEpoch(t.Context(), &peerpb.PrepareEpochRequest{})
 			if name == "client" || name == "admin" {
 				wantCode(t, err, codes.PermissionDenied)
@@ -88,7 +88,7 @@ func TestPeerPortRoles(t *testing.T) {
 	})
 }
 
-// heartbeats opens a stream as an elector does and returns how it is answered.
+// heartbeats opens a stream as an elector does, and returns the resulting error.
 func heartbeats(t *testing.T, peer peerpb.PeerClient) error {
 	t.Helper()
 	stream, err := peer.Heartbeats(t.Context())

@@ -55,7 +55,7 @@ func describe(s protoreflect.ServiceDescriptor, m protoreflect.MethodDescriptor)
 	}
 }
 
-// aLease is granted before, by grantLease.
+// aLease is the id of the lease that grantLease creates.
 const aLease = 42
 
 func grantLease(t *testing.T, conn *grpc.ClientConn) {
@@ -76,7 +76,7 @@ func makeRoot(t *testing.T, conn *grpc.ClientConn) {
 	must(t, err)
 }
 
-// requests are what a served RPC is called with. Those not listed get an empty message.
+// request returns the message for calling an RPC. RPCs that are not listed get an empty message.
 func request(name string) any {
 	switch name {
 	case "KV.Range", "KV.RangeStream":
@@ -108,7 +108,7 @@ func request(name string) any {
 		return &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("k")}}}
 	case "Auth.Authenticate":
 		return &pb.AuthenticateRequest{Name: "root", Password: "root"}
-	case "Auth.UserAdd", "Auth.UserDelete", "Auth.RoleAdd", "Auth.RoleDelete": // all have the name first
+	case "Auth.UserAdd", "Auth.UserDelete", "Auth.RoleAdd", "Auth.RoleDelete": // the name is the first field of all these messages
 		return &pb.AuthUserAddRequest{Name: "new"}
 	case "Auth.UserGet", "Auth.UserChangePassword":
 		return &pb.AuthUserGetRequest{Name: "root"}
@@ -124,7 +124,7 @@ func request(name string) any {
 	return &emptypb.Empty{}
 }
 
-// call does r once and returns its outcome: for a stream, that of the first answer.
+// call invokes r once and returns its error. For a stream, that is the error of the first response.
 func (r rpc) call(ctx context.Context, conn *grpc.ClientConn) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -146,7 +146,7 @@ func (r rpc) call(ctx context.Context, conn *grpc.ClientConn) error {
 	}
 	if err := stream.SendMsg(request(r.name)); err != nil && !errors.Is(err, io.EOF) {
 		return err
-	} // EOF: it is answered already, Recv says how
+	} // after EOF, Recv returns the call's status
 	return stream.RecvMsg(&emptypb.Empty{})
 }
 

@@ -22,7 +22,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Primary is where writes and linearizable reads go: the term of this node.
+// Primary handles writes and linearizable reads. It is either this node's term, or a client that forwards to another
+// node.
 type Primary interface {
 	Txn(context.Context, *pb.TxnRequest) (*pb.TxnResponse, error)
 	Put(context.Context, *pb.PutRequest) (*pb.PutResponse, error)
@@ -35,9 +36,9 @@ type Primary interface {
 	Snapshot(context.Context) (*mvcc.Snapshot, error)
 }
 
-// Leases are those of the Primary.
+// Leases is the Primary's lease API.
 type Leases interface {
-	// LeaseGrant makes one that nothing is stored of: it can't be kept alive.
+	// LeaseGrant creates a lease that is not stored, and so can't be renewed.
 	LeaseGrant(ctx context.Context, ttl int64) (id, granted int64, err error)
 	GrantLease(context.Context, *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error)
 	RevokeLease(context.Context, *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error)
@@ -57,16 +58,15 @@ type Backend interface {
 	// MemberID is in every response's header: it must be cheap.
 	MemberID() uint64
 	Status() Status
-	// Members waits until the node knows of some member, or ctx ends.
+	// Members returns the members, waiting until at least one is known or ctx is done.
 	Members(ctx context.Context) ([]*pb.Member, error)
-	// MoveLeader returns once the member is Primary in the place of this node. Errors are etcd's.
+	// MoveLeader returns once the member has replaced this node as Primary. It fails with etcd's errors.
 	MoveLeader(ctx context.Context, member uint64) error
 }
 
-// LeaderView is what a watch stream needs to know of leadership.
+// LeaderView tells streams when the cluster has lost its leader.
 type LeaderView interface {
-	// Lost returns a channel that is closed once the present leader has been gone
-	// for as long as clients are to be spared the news.
+	// Lost returns a channel that is closed once there has been no leader for longer than a grace period.
 	Lost() <-chan struct{}
 }
 
@@ -75,19 +75,19 @@ type Status struct {
 	MemberID, LeaderID  uint64
 	Epoch               record.Epoch
 	DBSize, DBSizeInUse int64
-	DBSizeQuota         int64    // 0: there is none
-	Errors              []string // what is wrong, the cause first; empty when nothing is
-	Corrupt             bool     // loading, or its disk fails: the CORRUPT alarm is raised
-	NoSpace             bool     // writes wait for object storage, or the quota is reached: the NOSPACE alarm is raised
+	DBSizeQuota         int64    // 0 if there is no quota
+	Errors              []string // current problems, root cause first
+	Corrupt             bool     // raises the CORRUPT alarm: the node is loading, or its disk is failing
+	NoSpace             bool     // raises the NOSPACE alarm: writes wait for object storage, or the quota is reached
 }
 
 // Profile names the set of RPCs that is served.
 type Profile string
 
 const (
-	// ProfileKubernetes serves what kube-apiserver needs and nothing else.
+	// ProfileKubernetes serves only the RPCs that kube-apiserver needs.
 	ProfileKubernetes Profile = "kubernetes"
-	// ProfileEtcd adds what other clients use.
+	// ProfileEtcd also serves the RPCs that other etcd clients use.
 	ProfileEtcd Profile = "etcd"
 )
 
@@ -95,28 +95,29 @@ const (
 type Options struct {
 	Backend   Backend
 	Profile   Profile
-	ClusterID func() uint64 // for response headers; nil: 0
+	ClusterID func() uint64 // for response headers; if nil, the id is 0
 	Logger    hclog.Logger
-	Metrics   prometheus.Registerer // nil: none are exported
-	Meter     *usage.Meter          // counts writes for netsyctl top; nil: nothing does
-	Clients   *usage.Clients        // times writes for netsyctl status; nil: nothing does
+	Metrics   prometheus.Registerer // if nil, no metrics are exported
+	Meter     *usage.Meter          // optional; counts writes for netsyctl top
+	Clients   *usage.Clients        // optional; times writes for netsyctl status
 
-	// LikeEtcd has an admin's certificate count for nothing once users are in force, as in an etcd that asks for no certificates.
+	// LikeEtcd makes an admin certificate grant no rights once Auth is enabled, like an etcd that doesn't require
+	// client certificates.
 	LikeEtcd bool
 
 	Limits Limits
 	Logins Logins
 
-	// AnswerBudget bounds the memory of large answers that have not been sent yet, in bytes. Requests wait for their
-	// share of it. 0: no bound. Answers count until they are written only on gRPC servers with the option CountBytes.
+	// AnswerBudget limits the memory of large unsent responses, in bytes; 0 means unlimited. Requests wait for their
+	// share of it. A share is held until the response is written only if the gRPC server has the CountBytes option.
 	AnswerBudget int64
 
-	// Membership serves the calls that change the members. nil: they are not served.
+	// Membership serves the calls that change the members. If it is nil, they return Unimplemented.
 	Membership Membership
 
-	// RequestTimeout bounds how long a write or a linearizable read may wait for a
-	// Primary and for its commit. 0 means 10 s: beyond etcd's 7 s, below the
-	// minute after which kube-apiserver's own callers give up.
+	// RequestTimeout limits how long a write or a linearizable read may wait for a Primary and for its commit. The
+	// default of 10 s is longer than etcd's 7 s, and shorter than the minute after which kube-apiserver's callers give
+	// up.
 	RequestTimeout time.Duration
 }
 
@@ -126,10 +127,10 @@ type Server struct {
 	metrics  *metrics
 	budget   *budget
 	watch    *WatchServer
-	spooling chan struct{} // of capacity 1: full while a snapshot is being written
+	spooling chan struct{} // semaphore, held while a snapshot file is being written
 
 	contenders    *contenders
-	renewalFailed sync.Map // when a token last couldn't be renewed, by its user's name
+	renewalFailed sync.Map // maps a user's name to the time of the last failed token renewal
 }
 
 // New makes a Server.
@@ -153,14 +154,13 @@ func New(o Options) *Server {
 	return s
 }
 
-// Wait returns when nothing of any watch or lock runs any more. Close the hub and stop the
-// gRPC server first.
+// Wait blocks until all watch and lock goroutines have exited. Close the hub and stop the gRPC server first.
 func (s *Server) Wait() {
 	s.EndContenders()
 	s.watch.Wait()
 }
 
-// KV, Watch and Lease are the services by themselves, for who embeds the server.
+// KV, Watch and Lease return the individual services, for programs that embed the server.
 func (s *Server) KV() pb.KVServer       { return &kvServer{Server: s} }
 func (s *Server) Watch() pb.WatchServer { return s.watch }
 func (s *Server) Lease() pb.LeaseServer { return &leaseServer{Server: s} }
@@ -173,26 +173,26 @@ func (s *Server) Register(g *grpc.Server) {
 }
 
 const (
-	// streamWorkers goroutines stay for the next call, with a stack that has grown
-	// already. Calls beyond them have goroutines of their own.
+	// streamWorkers is the number of goroutines that gRPC reuses for calls, which avoids growing a new stack each time.
+	// Additional calls get new goroutines.
 	streamWorkers = 64
-	// readBuffer is as much as TLS hands over at a time. A connection has one for as long as it
-	// lives, and each kube-apiserver has one connection or more for each kind of object.
+	// readBuffer is the size of a TLS record, the most that one read returns. Each connection keeps its buffer, and
+	// each kube-apiserver has at least one connection per resource type.
 	readBuffer = 16 << 10
 )
 
-// GRPCOptions are the transport limits that clients of etcd count on
-// (etcd: server/etcdserver/api/v3rpc/grpc.go, server/embed/config.go).
+// GRPCOptions returns the transport settings that etcd's clients rely on (in etcd: server/etcdserver/api/v3rpc/grpc.go
+// and server/embed/config.go).
 func GRPCOptions() []grpc.ServerOption { return Limits{}.GRPCOptions() }
 
-// GRPCOptions are those of the function GRPCOptions, for a Server that has these limits.
+// GRPCOptions is like the package-level GRPCOptions, for a Server with these limits.
 func (l Limits) GRPCOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ForceServerCodecV2(newCodec(l)),
 		grpc.NumStreamWorkers(streamWorkers),
 		grpc.ReadBufferSize(readBuffer),
-		// Any request fits, and several. Of a fixed size, they spare the pings by which gRPC
-		// measures for which size the network is good, one under way at almost any time.
+		// The windows fit several requests of the maximum size. Fixed sizes also disable gRPC's bandwidth estimation,
+		// which keeps a ping in flight almost all the time.
 		grpc.InitialWindowSize(identity.StreamWindow), grpc.InitialConnWindowSize(identity.ConnectionWindow),
 		grpc.MaxRecvMsgSize(l.messageBytes()),
 		grpc.MaxSendMsgSize(math.MaxInt32), // unpaged lists can be huge

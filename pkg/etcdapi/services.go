@@ -10,18 +10,18 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/lockpb"
 )
 
-// rule returns nil for who may call an RPC. docs/users.md has them for people.
+// A rule returns nil if a caller may invoke an RPC. docs/users.md documents the rules.
 type rule func(auth.Access) error
 
 var (
-	// byKeys and own are judged where the request is answered: here only those are refused who are nobody.
-	byKeys rule = notNobody
-	own    rule = notNobody
-	anyone rule = notNobody
+	// The handler authorizes byKeys and own. These rules only refuse callers that have no identity at all.
+	byKeys rule = identified
+	own    rule = identified
+	anyone rule = identified
 	user   rule = auth.Access.Some
 	root   rule = auth.Access.Root
-	// whole is for who may use all keys, be it as a user or by his certificate: history is theirs.
-	whole rule = func(a auth.Access) error {
+	// allKeys admits callers that may use all keys, as a user or by certificate, because the whole history is theirs.
+	allKeys rule = func(a auth.Access) error {
 		if a.All() {
 			return nil
 		}
@@ -29,8 +29,8 @@ var (
 	}
 )
 
-// services are etcd's, with who may call what. An RPC that isn't here can't be called. The generated code has no place for the rules, and lacks
-// RangeStream, which is 3.7's.
+// services returns etcd's services, with the rule for each RPC. An RPC that isn't listed can't be called. The generated
+// descriptors are not used, because they have no place for the rules, and lack etcd 3.7's RangeStream.
 func (s *Server) services() []grpc.ServiceDesc {
 	kv, lease, watch := &kvServer{Server: s}, &leaseServer{Server: s}, s.watch
 	cluster, maintenance, users := &clusterServer{Server: s}, &maintenanceServer{Server: s}, &authServer{s}
@@ -42,7 +42,7 @@ func (s *Server) services() []grpc.ServiceDesc {
 			unary("Put", byKeys, kv.Put),
 			unary("DeleteRange", byKeys, kv.DeleteRange),
 			unary("Txn", byKeys, kv.Txn),
-			unary("Compact", whole, kv.Compact),
+			unary("Compact", allKeys, kv.Compact),
 		),
 		s.service("etcdserverpb.Watch", "rpc.proto",
 			bothStream[pb.WatchRequest, pb.WatchResponse]("Watch", byKeys, watch.Watch),
@@ -55,11 +55,11 @@ func (s *Server) services() []grpc.ServiceDesc {
 			unary("LeaseLeases", user, lease.LeaseLeases),
 		),
 		s.service("etcdserverpb.Cluster", "rpc.proto",
-			unary("MemberAdd", whole, cluster.MemberAdd),
-			unary("MemberRemove", whole, cluster.MemberRemove),
-			unary("MemberUpdate", whole, cluster.MemberUpdate),
+			unary("MemberAdd", allKeys, cluster.MemberAdd),
+			unary("MemberRemove", allKeys, cluster.MemberRemove),
+			unary("MemberUpdate", allKeys, cluster.MemberUpdate),
 			unary("MemberList", user, cluster.MemberList),
-			unary("MemberPromote", whole, cluster.MemberPromote),
+			unary("MemberPromote", allKeys, cluster.MemberPromote),
 		),
 		s.service("etcdserverpb.Maintenance", "rpc.proto",
 			unary("Alarm", user, maintenance.Alarm),
@@ -69,7 +69,7 @@ func (s *Server) services() []grpc.ServiceDesc {
 			unary("HashKV", root, maintenance.HashKV),
 			serverStream[pb.SnapshotRequest, pb.SnapshotResponse]("Snapshot", root, maintenance.Snapshot),
 			unary("MoveLeader", root, maintenance.MoveLeader),
-			unary("Downgrade", whole, maintenance.Downgrade),
+			unary("Downgrade", allKeys, maintenance.Downgrade),
 		),
 		s.service("etcdserverpb.Auth", "rpc.proto",
 			unary("AuthEnable", root, users.AuthEnable),
@@ -141,7 +141,7 @@ func unary[Req, Resp any](name string, who rule, call func(context.Context, *Req
 	}
 }
 
-// serverStream is for an RPC whose generated code wants a stream of type Stream, an interface.
+// serverStream declares a server-streaming RPC. Stream is the interface type that its handler takes.
 func serverStream[Req, Resp, Stream any](name string, who rule, call func(*Req, Stream) error) rpc {
 	return stream(name, who, false, func(s *Server, g grpc.ServerStream) error {
 		req := new(Req)

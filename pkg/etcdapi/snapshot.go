@@ -29,7 +29,7 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenanc
 			return err
 		}
 		defer f.Close()
-		// The file may be of a later state than the one by which the call was admitted.
+		// Check again, because the file may hold a later state than the one that admitted the call.
 		if err := accessTo(s.o.Backend.Store().Snapshot(), auth.CallerOf(ctx)).Root(); err != nil {
 			return err
 		}
@@ -68,8 +68,8 @@ func roomFor(store *mvcc.Store) error {
 	return enoughRoom(int64(fs.Bavail)*int64(fs.Bsize), used)
 }
 
-// enoughRoom makes sure that a snapshot doesn't take the store's own room. etcd's format leaves up to half of its pages
-// empty, so a snapshot may be twice as large as what the store uses.
+// enoughRoom checks that a snapshot leaves enough disk space for the store. etcd's format leaves up to half of each
+// page empty, so a snapshot may be twice the size of the store's data.
 func enoughRoom(free, used int64) error {
 	if free/3 < used {
 		return status.Errorf(codes.ResourceExhausted, "netsy: a snapshot needs %d MB on the node's disk for a while, and only %d MB are free: "+
@@ -79,14 +79,14 @@ func enoughRoom(free, used int64) error {
 }
 
 const (
-	// snapshotPiece is what a message of a snapshot holds.
+	// snapshotPiece is the number of snapshot bytes in each message.
 	snapshotPiece = 256 << 10
-	// snapshotStallTimeout is how long a client may read nothing before its snapshot is given up, to free the disk.
+	// snapshotStallTimeout is how long a client may stall before its snapshot is aborted to free the disk space.
 	snapshotStallTimeout = 5 * time.Minute
 )
 
 var errSnapshotStalled = status.Errorf(codes.Aborted,
-	"netsy: the snapshot was given up, because its client read nothing for %v: take another", snapshotStallTimeout)
+	"netsy: the snapshot was aborted because its client read nothing for %v: take another", snapshotStallTimeout)
 
 // sendFile sends the size bytes of f, and their hash. It closes f if the client stalls: nothing interrupts a Send, but
 // without the file a stalled stream costs next to nothing.
@@ -118,7 +118,7 @@ func sendFile(ctx context.Context, stream pb.Maintenance_SnapshotServer, f *os.F
 	return send(h.Sum(nil), 0)
 }
 
-// source gives a copy of the store to etcdsnap.
+// source adapts an mvcc.Copy for etcdsnap.
 type source struct {
 	ctx context.Context
 	c   *mvcc.Copy

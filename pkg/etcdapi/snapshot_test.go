@@ -23,7 +23,7 @@ func TestEnoughRoom(t *testing.T) {
 	}
 }
 
-// slowClient takes a pause for each message.
+// slowClient pauses for each message.
 type slowClient struct {
 	pb.Maintenance_SnapshotServer
 	pause time.Duration

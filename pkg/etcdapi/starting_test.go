@@ -17,13 +17,13 @@ type starting struct{ fakeBackend }
 
 func (*starting) Hub() *watch.Hub { return nil }
 
-// silent is a stream whose client says nothing.
+// silent is a stream whose client sends nothing.
 type silent struct{ pb.Lease_LeaseKeepAliveServer }
 
 func (silent) Context() context.Context                 { return context.Background() }
 func (silent) Recv() (*pb.LeaseKeepAliveRequest, error) { return nil, io.EOF }
 
-// TestStreamsWhileStarting: a node that is starting refuses streams so that clients ask again.
+// A starting node refuses streams with a retryable error.
 func TestStreamsWhileStarting(t *testing.T) {
 	s := New(Options{Backend: &starting{}, Profile: ProfileEtcd})
 	for name, err := range map[string]error{

@@ -13,13 +13,13 @@ import (
 const (
 	// renewalTimeout is the longest that a call waits for the renewal of its token.
 	renewalTimeout = 2 * time.Second
-	// renewalPause is how long a user's tokens are left alone after a renewal has failed, so that the user's other
-	// calls don't wait in vain: a serializable read needs no Primary.
+	// renewalPause is how long a user's renewals are suspended after one has failed. Otherwise each of the user's
+	// serializable reads, which need no Primary, would wait for one.
 	renewalPause = 30 * time.Second
 )
 
-// useToken keeps the token of the caller of ctx alive, if there is one. That takes a write every auth.RenewAfter. If
-// the write fails, the token is still good for the rest of its time, and a later call tries again.
+// useToken renews the caller's token, if any, which takes one write every auth.RenewAfter. If the write fails, the
+// token stays valid until it expires, and a later call retries.
 func (s *Server) useToken(ctx context.Context) {
 	c := auth.CallerOf(ctx)
 	if c.Token == "" {
@@ -42,8 +42,8 @@ func (s *Server) useToken(ctx context.Context) {
 	}
 }
 
-// keepToken keeps the caller's token alive until stop is called. It is for calls that stay open, which have no way to
-// bring a new one.
+// keepToken renews the caller's token until stop is called. Long-lived calls need it, because they can't present a new
+// token.
 func (s *Server) keepToken(ctx context.Context) (stop func()) {
 	c := auth.CallerOf(ctx)
 	if c.Token == "" {

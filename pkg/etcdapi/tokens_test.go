@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/watch"
 )
 
-// joe logs in, and returns the context of his calls.
+// joe returns a context with a new token for the user joe.
 func (b *bubble) joe() context.Context {
 	return b.withToken(b.store.Snapshot().Auth().Token("joe", time.Now()))
 }
@@ -24,8 +24,8 @@ func (n *bubbleNode) read(ctx context.Context) error {
 	return err
 }
 
-// TestTokenLivesWhileUsed: each kind of use keeps a token good for hours, also at a node that has never seen it, and it
-// ends an hour after the last.
+// Every kind of use keeps a token valid for hours, even on a node that has never seen it. It expires an hour after its
+// last use.
 func TestTokenLivesWhileUsed(t *testing.T) {
 	const long = 3 * auth.TokenTTL
 	for name, use := range map[string]func(*bubbleNode, context.Context){
@@ -69,7 +69,7 @@ func TestTokenLivesWhileUsed(t *testing.T) {
 	}
 }
 
-// TestTokenWithoutAPrimary: reads that need no Primary go on, and the token is renewed once there is one.
+// Without a Primary, serializable reads continue, and the token is renewed once a Primary is back.
 func TestTokenWithoutAPrimary(t *testing.T) {
 	inBubble(t, watch.Options{}, func(b *bubble) {
 		n, ctx := b.node(), b.joe()

@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 )
 
-// sick is a backend in the given state, whose Primary answers no read.
+// sick is a backend with the given status, whose Primary fails every read.
 type sick struct {
 	fakeBackend
 	status Status

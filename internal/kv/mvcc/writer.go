@@ -16,9 +16,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// durable is everything that is stored beside the records and changes with them,
-// and the tail, which is derived from them. The store keeps the last committed one
-// in memory; a transaction works on a copy, which is installed after its commit.
+// durable is the metadata that is stored atomically with the records, plus the tail, which is derived from them. The
+// store keeps the last committed value in memory. A transaction modifies a copy, which is installed after the commit.
 type durable struct {
 	promised, served record.Epoch
 	tail             record.Pos
@@ -27,8 +26,8 @@ type durable struct {
 	logged           loggedPos
 	blockCounts
 
-	ownerSum   int64 // of cluster id, node id, incarnation and start count
-	lineageSum int64 // of the table lineage
+	ownerSum   int64 // checksum of cluster id, node id, incarnation and start count
+	lineageSum int64 // checksum of the table lineage
 	changes    int64 // counts the commits that did more than raise the tail
 }
 
@@ -39,9 +38,9 @@ type loggedPos struct {
 	pos   record.Pos
 }
 
-// writer owns the one connection that changes the file. Transactions are not
-// interrupted by a caller's context: an interrupted commit would be one more way
-// not to know. Its statements are the driver's own, used with mu held only.
+// writer owns the connection that modifies the file. A caller's context never interrupts a transaction, because an
+// interrupted commit has an unknown outcome. The prepared statements bypass database/sql, and may only be used with mu
+// held.
 type writer struct {
 	mu            sync.Mutex  // one transaction at a time
 	held          heldReaders // see lockWriter
@@ -53,12 +52,12 @@ type writer struct {
 	size          driver.Stmt // selectSize
 }
 
-// opAppend is the operation that there may be thousands of in a second.
+// opAppend names the hot-path operation, which may run thousands of times a second.
 const opAppend = "append"
 
-// write runs fn in one transaction and, once it is durable, installs the state fn
-// left in next. fn must not touch the store otherwise. When it fails, nothing
-// was stored and the state in memory is as it was, or the store is poisoned.
+// write runs fn in one transaction and, once that is durable, installs the state that fn left in next. fn must not
+// modify the store in any other way. After an error, either nothing has changed on disk or in memory, or the store is
+// poisoned.
 func (s *Store) write(op string, fn func(w *writer, next *durable) error) (err error) {
 	if err := s.writeError(); err != nil {
 		return fmt.Errorf("%w: %s: %w", ErrDisk, op, err)
@@ -82,7 +81,7 @@ func (s *Store) write(op string, fn func(w *writer, next *durable) error) (err e
 	}
 	committing := time.Now()
 	if err := execute(w.commit); err != nil {
-		s.measured = time.Time{} // the size that was noted isn't the file's
+		s.measured = time.Time{} // the recorded size includes the failed transaction
 		return s.commitFailed(op, err)
 	}
 	if op == opAppend {
@@ -92,15 +91,16 @@ func (s *Store) write(op string, fn func(w *writer, next *durable) error) (err e
 	return nil
 }
 
-// AwaitWrite returns when the transaction that is under way has ended, so that a caller can notice one that hangs. It
-// doesn't wait during the load of a snapshot, which takes long on a sound disk.
+// AwaitWrite blocks until the current transaction has ended, so that a caller can detect a hung disk. It returns
+// immediately during a load, which is slow even on a healthy disk.
 func (s *Store) AwaitWrite() {
 	if s.load.Load() == nil && s.lockWriter() == nil {
 		s.unlockWriter()
 	}
 }
 
-// lockWriter waits for the turn to write, if the store takes writes. Without a WAL it waits for readers, too.
+// lockWriter acquires the writer's mutex, or fails if the store is closed or poisoned. Without a WAL it also waits for
+// readers.
 func (s *Store) lockWriter() error {
 	w := s.writer
 	w.mu.Lock()
@@ -121,8 +121,8 @@ func (s *Store) unlockWriter() {
 	w.mu.Unlock()
 }
 
-// transact is the inside of a transaction. The stored state is read again in it: if
-// it isn't what memory says, some other process writes this file.
+// transact is the body of a write transaction. It first rereads the stored state, and poisons the store if that differs
+// from memory, which means that another process is writing the file.
 func (s *Store) transact(w *writer, op string, fn func(*writer, *durable) error) (*durable, error) {
 	stored, err := w.stored()
 	if errors.Is(err, ErrCorrupt) {
@@ -145,7 +145,7 @@ func (s *Store) transact(w *writer, op string, fn func(*writer, *durable) error)
 		}
 	}
 	before := stored
-	before.tail = next.tail // follows from the records
+	before.tail = next.tail // the tail is not stored in meta
 	if before != next || next.tail.Revision < stored.tail.Revision {
 		next.changes++
 		if err := run(w.update, next.updateArgs()); err != nil {
@@ -155,7 +155,7 @@ func (s *Store) transact(w *writer, op string, fn func(*writer, *durable) error)
 	return &next, nil
 }
 
-// install makes a committed state the present one.
+// install makes a committed state the current one.
 func (s *Store) install(d *durable) {
 	s.state.Store(d)
 	s.sawCompacted(d.compact)
@@ -201,11 +201,10 @@ func (s *Store) commitFailed(op string, cause error) error {
 	return err
 }
 
-// commitRefused says whether a COMMIT that failed with err is known to have stored
-// nothing: SQLite found no room, no permission or a constraint before it wrote the
-// commit mark. After an I/O error one can't tell: the frames may be in the WAL and
-// come back with the next start, and a later fsync that succeeds proves nothing
-// about the one that failed. Errors from elsewhere are not understood, so no.
+// commitRefused reports whether a COMMIT that failed with err certainly stored nothing, because SQLite refused it
+// before writing the commit frame. After an I/O error the outcome is unknown: the frames may be in the WAL and reappear
+// on restart, and a later successful fsync proves nothing about the failed one. Errors from outside SQLite also count
+// as unknown.
 func commitRefused(err error) bool {
 	var se sqlite3.Error
 	if !errors.As(err, &se) {
@@ -218,7 +217,7 @@ func commitRefused(err error) bool {
 	return false
 }
 
-// poison refuses every later write.
+// poison makes the store refuse every later write.
 func (s *Store) poison(cause error) error {
 	err := fmt.Errorf("%w: %w", ErrPoisoned, cause)
 	s.poisoned.CompareAndSwap(nil, &err)
@@ -250,8 +249,8 @@ func (w *writer) prepare() error {
 	})
 }
 
-// close waits for the transaction under way. A statement left open would keep the
-// connection, and with it the file, open.
+// close waits for the current transaction. It closes every statement, because an open one would keep the connection and
+// the file open.
 func (w *writer) close() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -264,7 +263,7 @@ func (w *writer) close() error {
 	return errors.Join(append(errs, w.conn.Close())...)
 }
 
-// stored reads the state beside the records, as the transaction sees it.
+// stored reads the durable state as the current transaction sees it.
 func (w *writer) stored() (d durable, err error) {
 	row := make([]int64, durableColumns)
 	if err := queryInts(w.meta, row); err != nil {
@@ -278,14 +277,14 @@ func (w *writer) exec(query string) error {
 	return err
 }
 
-// execute is for BEGIN and COMMIT, whose outcome must be the step's own: run never reads a row, and takes
-// the error from the statement's reset.
+// execute runs BEGIN or COMMIT, which need the error of the step itself. run is unsuitable, because it reads no row and
+// takes its error from resetting the statement.
 func execute(stmt driver.Stmt) error {
 	_, err := stmt.(driver.StmtExecContext).ExecContext(context.Background(), nil)
 	return err
 }
 
-// autoCommit says that a connection is in no transaction.
+// autoCommit reports whether the connection is outside a transaction.
 func autoCommit(conn *sql.Conn) bool {
 	auto := false
 	err := conn.Raw(func(c any) error {

@@ -9,7 +9,7 @@ import (
 	"github.com/mattn/go-sqlite3"
 )
 
-// TestDiskFull: SQLite's own limit stands in for the disk's.
+// TestDiskFull simulates a full disk with SQLite's page limit.
 func TestDiskFull(t *testing.T) {
 	s := openDir(t, t.TempDir())
 	if _, err := s.Serve(t.Context(), 1); err != nil {
@@ -65,7 +65,7 @@ func TestDiskReadOnly(t *testing.T) {
 	}
 }
 
-// TestRefusedCommitChangesNothing: the commit itself fails, cleanly.
+// A COMMIT that SQLite refuses leaves the store unchanged.
 func TestRefusedCommitChangesNothing(t *testing.T) {
 	s := openDir(t, t.TempDir())
 	if _, err := s.Serve(t.Context(), 1); err != nil {
@@ -92,7 +92,7 @@ func TestRefusedCommitChangesNothing(t *testing.T) {
 	}
 }
 
-// TestCommitRule: what is not known to have stored nothing is not taken for it.
+// A failed commit counts as refused only if it certainly stored nothing.
 func TestCommitRule(t *testing.T) {
 	for code := range sqlite3.ErrNo(30) {
 		want := code == sqlite3.ErrFull || code == sqlite3.ErrReadonly || code == sqlite3.ErrConstraint || code == sqlite3.ErrBusy
@@ -105,8 +105,8 @@ func TestCommitRule(t *testing.T) {
 	}
 }
 
-// TestUnknownCommitPoisons: after it every write is refused, reads go on, and opening
-// the file again finds the truth.
+// After a commit with an unknown outcome, writes are refused, reads continue, and reopening the store recovers the
+// actual state.
 func TestUnknownCommitPoisons(t *testing.T) {
 	dir := t.TempDir()
 	b := &begun{Store: openDir(t, dir), stamp: Stamp{Epoch: 1, LeaderID: "n1"}}
@@ -136,7 +136,7 @@ func TestUnknownCommitPoisons(t *testing.T) {
 	}
 }
 
-// TestAnotherWriterPoisons: memory and file must not drift apart unnoticed.
+// The store detects a change to the file that it didn't make.
 func TestAnotherWriterPoisons(t *testing.T) {
 	s := openDir(t, t.TempDir())
 	s.tamper(t, "UPDATE meta SET promised = 7")

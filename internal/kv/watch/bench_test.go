@@ -11,8 +11,8 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
-// BenchmarkPublish is one batch of 64 writers' events, with watches on other ranges
-// around and one reader on each stream.
+// BenchmarkPublish measures publishing one batch of 64 events, with unrelated watches present and one reader per
+// stream.
 func BenchmarkPublish(b *testing.B) {
 	for _, watches := range []int{1, 100, 2000} {
 		b.Run(fmt.Sprintf("watches=%d", watches), func(b *testing.B) { benchPublish(b, watches) })

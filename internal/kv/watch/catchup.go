@@ -9,19 +9,17 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
-// ringRevisions bounds the revisions that one step takes out of the ring: copying
-// them is done within the lock.
+// ringRevisions limits the revisions that one step copies from the ring, because the copy holds the hub's lock.
 const ringRevisions = 1024
 
-// streamQueues bounds what the lagging watches of one stream read ahead of its client, in full queues of one watch.
-// Otherwise a stream with thousands of watches from the past would hold thousands of queues in memory.
+// streamQueues limits how far the lagging watches of one stream read ahead of their client, as a multiple of one
+// watch's queue limit. Otherwise a stream with thousands of lagging watches would hold thousands of full queues.
 const streamQueues = 8
 
 // errChunkFull ends a read of history early; it is not a failure.
 var errChunkFull = errors.New("watch: chunk is full")
 
-// catchUp is a worker: it takes lagging watches in turn and reads a bounded step
-// for each.
+// catchUp runs a worker, which serves the lagging watches round-robin, one bounded step at a time.
 func (h *Hub) catchUp() {
 	for {
 		w, ok := h.work.take()
@@ -38,15 +36,15 @@ func (h *Hub) catchUp() {
 // step is one read for a lagging watch.
 type step struct {
 	from, to  record.Revision // inclusive
-	recent    []revision      // out of the ring, else from history
+	recent    []revision      // copied from the ring, if inRing
 	inRing    bool
-	compacted record.Revision // as of when the step was planned
+	compacted record.Revision // the compaction revision when the step was planned
 	batch     batch
 	err       error
 }
 
-// visible is e as a watch may see it: of an event at the compaction revision the
-// previous value counts as gone, whether it is still at hand or not, as in etcd.
+// visible strips the previous value from an event at the compaction revision, as etcd does, even if the value is still
+// available.
 func (st *step) visible(rev record.Revision, e event) event {
 	if rev <= st.compacted {
 		e.full = e.bare
@@ -65,13 +63,13 @@ func (h *Hub) plan(w *watcher) (st step, ok bool) {
 	case w.state != lagging || s.err != nil || h.err != nil:
 		return st, false
 	case !drained(w.pending, h.queued):
-		w.parked = true // the sender hands it back
+		w.parked = true // the sender requeues w when its queue drains
 		return st, false
 	case caughtUp(w.next, h.rev):
 		h.joinLocked(w)
 		return st, false
 	case s.pending > streamQueues*h.queued.bytes:
-		s.crowded = append(s.crowded, w) // the sender hands it back
+		s.crowded = append(s.crowded, w) // the sender requeues w when the stream's queue drains
 		return st, false
 	}
 	st = h.stepLocked(w.next)
@@ -99,8 +97,8 @@ func (h *Hub) stepLocked(from record.Revision) step {
 	return st
 }
 
-// read fills the step's batch with what w wants of [from, to]. If that is too much
-// it stops after some whole revision and lowers to.
+// read fills the step's batch with w's events in [from, to]. If the batch gets too large, it stops at a revision
+// boundary and lowers st.to.
 func (h *Hub) read(w *watcher, st *step) {
 	if !st.inRing {
 		h.readHistory(w, st)
@@ -148,7 +146,7 @@ func (h *Hub) readHistory(w *watcher, st *step) {
 	}
 }
 
-// finish queues what was read and decides how w goes on.
+// finish queues the step's events, and then either syncs w or schedules its next step.
 func (h *Hub) finish(w *watcher, st *step) {
 	known := h.history.CompactRevision()
 	h.mu.Lock()
@@ -167,8 +165,8 @@ func (h *Hub) finish(w *watcher, st *step) {
 	h.finishLocked(w, st)
 }
 
-// readError ends the stream: its client opens another and resumes where it was,
-// which retries the read, at the client's own pace.
+// readError returns the error that ends the stream. The client resumes on a new stream, which retries the read at the
+// client's own pace.
 func readError(w *watcher, st *step) error {
 	return fmt.Errorf("watch: reading history of %q from revision %d to %d for watch %d (check the node's disk): %w",
 		w.span.lo, st.from, st.to, w.id, st.err)
@@ -186,11 +184,10 @@ func (h *Hub) finishLocked(w *watcher, st *step) {
 	h.work.add(w)
 }
 
-// workQueue hands lagging watches to the workers in turn. It holds each watch at
-// most once, since a watch is either queued, with a worker, parked or crowded; so it is
-// bounded by the watches.
+// workQueue is the FIFO queue of lagging watches that wait for a worker. A lagging watch is either queued, with a
+// worker, parked or crowded, so it is never in the queue twice.
 type workQueue struct {
-	mu     sync.Mutex // innermost
+	mu     sync.Mutex // last in the lock order
 	more   sync.Cond
 	queue  []*watcher
 	closed bool

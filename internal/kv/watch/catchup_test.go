@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 )
 
-// Many watches from the past on one stream read little ahead of their client, and all of them get all events.
+// Many lagging watches on one stream read only a bounded amount ahead of their client, and still get all events.
 func TestCatchUpOfManyWatchesIsBounded(t *testing.T) {
 	const watches, writes, queueBytes = 100, 10, 1000
 	inBubble(t, Options{RingEvents: 1, QueueBytes: queueBytes, CatchUpWorkers: 1}, func(r *rig) {

@@ -2,15 +2,13 @@ package watch
 
 import "github.com/netsy-io/netsy/pkg/record"
 
-// Reserve asks whether history may be compacted at rev, and answers for good: ok
-// means that no watch needs anything below rev, and that none which does will be
-// admitted from now on, whether that compaction comes or not. Such a watch is
-// cancelled as compacted; its client reads the present state anew, which is always
-// right. If not ok, nothing has changed, and needed is the highest revision that
-// would have been agreed to.
+// Reserve asks whether history may be compacted at rev. If ok is true, no watch needs a revision below rev, and the hub
+// never again admits one that does, even if the compaction doesn't happen. Such a watch is cancelled as compacted,
+// which is always safe because its client lists again. If ok is false, nothing has changed, and needed is the highest
+// revision that Reserve would have accepted.
 //
-// With force, watches that need less are cancelled, as they are by a compaction. What
-// the hub has not come to is left to the compaction itself even then, and is not ok.
+// With force, Reserve cancels the watches that need older revisions, as a compaction would. Even then it reserves
+// nothing beyond the hub's revision, and returns false if rev is higher.
 func (h *Hub) Reserve(rev record.Revision, force bool) (needed record.Revision, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -41,9 +39,9 @@ func (h *Hub) Compacted(rev record.Revision) {
 }
 
 // CompactedAhead tells the hub that the cluster has compacted history at rev, which the hub may not have reached yet.
-// It must be called before revisions up to rev are published. Watches that wait for a revision between the hub's and
-// rev are cancelled as compacted, and no more are admitted: after an accepted loss their clients have seen writes that
-// are gone, and would take the revisions that were left out for the continuation of those.
+// It must be called before revisions up to rev are published. Existing and future watches that start between the hub's
+// revision and rev are cancelled as compacted. After an accepted loss their clients have seen writes that no longer
+// exist, and would mistake the skipped revisions for a continuation of that history.
 func (h *Hub) CompactedAhead(rev record.Revision) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -78,7 +76,7 @@ func (h *Hub) compactLocked(rev record.Revision) {
 	h.raiseLocked(rev)
 }
 
-// raiseLocked makes floor the lowest revision that a watch may have to read.
+// raiseLocked raises the floor, and cancels the lagging watches below it.
 func (h *Hub) raiseLocked(floor record.Revision) {
 	if floor <= h.floor {
 		return
@@ -100,9 +98,8 @@ func (h *Hub) cancelCompactedLocked(w *watcher) {
 	h.opts.Metrics.compacted.Inc()
 }
 
-// MinNeeded returns the lowest revision that a watch still needs of the history: its
-// events from there on, or the state there, for previous values. ok is false if none
-// needs any.
+// MinNeeded returns the lowest revision that any watch still needs from the history, for events or for previous values.
+// ok is false if no watch needs the history.
 func (h *Hub) MinNeeded() (rev record.Revision, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

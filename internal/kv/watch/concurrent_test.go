@@ -14,8 +14,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// Writer, askers and readers run at once, as in life; every revision changes "a", so
-// each watch must see each revision. Most useful under -race.
+// TestConcurrently runs a writer, requests and readers at the same time. Every revision changes "a", so each watch must
+// see each revision. It is most useful with -race.
 func TestConcurrently(t *testing.T) {
 	const streams = 4
 	s := newStore()
@@ -55,13 +55,13 @@ func TestConcurrently(t *testing.T) {
 type concurrent struct {
 	t      *testing.T
 	stream *Stream
-	live   bool            // all its watches start at the present, so that promises are frequent
-	next   map[int64]int64 // by watch: the revision to come, 0 = any
+	live   bool            // all watches start at the current revision, so progress notifications are frequent
+	next   map[int64]int64 // next expected revision by watch id; 0 means any
 
 	got, promised atomic.Int64 // events, progress notifications
 }
 
-// ask makes and cancels watches until done.
+// ask creates and cancels watches until done is closed.
 func (c *concurrent) ask(done chan struct{}) {
 	for i := int64(1); ; i++ {
 		for seen := c.stream.hub.Revision(); c.stream.hub.Revision() < seen+3; runtime.Gosched() {
@@ -72,7 +72,7 @@ func (c *concurrent) ask(done chan struct{}) {
 			}
 		}
 		req := &pb.WatchCreateRequest{Key: []byte("a"), WatchId: i, PrevKv: true}
-		if !c.live { // near the present, or a little too far back
+		if !c.live { // start in the recent past, sometimes below the compaction revision
 			req.StartRevision = max(1, int64(c.stream.hub.Revision())-rand.Int64N(600)+20)
 		}
 		if err := c.stream.Create(context.Background(), req); err != nil {

@@ -11,25 +11,25 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
-// watchesPerStream is as many as one client puts on one stream in test/bench.
+// watchesPerStream matches the clients in test/bench.
 const watchesPerStream = 50
 
-// audience is a hub and the streams of its watches, read by nobody but the benchmark.
-type audience struct {
-	ctx     context.Context // ends a wait for what doesn't come
+// fanOut is a hub with streams that the benchmark reads directly.
+type fanOut struct {
+	ctx     context.Context // times out if a response never arrives
 	hub     *Hub
 	streams []*Stream
 	watches int
 	rev     record.Revision
 }
 
-// gather opens n watches; prefix says what the i-th one is on.
-func gather(b *testing.B, n int, prefix func(i int) string) *audience {
+// newFanOut opens n watches, the i-th on prefix(i).
+func newFanOut(b *testing.B, n int, prefix func(i int) string) *fanOut {
 	s := newStore()
 	s.write()
-	a := &audience{hub: NewHub(s, 1, Options{}), watches: n, rev: 1}
+	a := &fanOut{hub: NewHub(s, 1, Options{}), watches: n, rev: 1}
 	var cancel context.CancelFunc
-	a.ctx, cancel = context.WithTimeout(b.Context(), time.Minute) // only a broken hub meets it
+	a.ctx, cancel = context.WithTimeout(b.Context(), time.Minute) // expires only if the hub is broken
 	b.Cleanup(func() {
 		cancel()
 		for _, s := range a.streams {
@@ -52,19 +52,19 @@ func gather(b *testing.B, n int, prefix func(i int) string) *audience {
 	return a
 }
 
-func (a *audience) publish(key, value []byte) {
+func (a *fanOut) publish(key, value []byte) {
 	a.rev++
 	kv := &mvccpb.KeyValue{Key: key, Value: value, CreateRevision: int64(a.rev), ModRevision: int64(a.rev), Version: 1}
 	a.hub.Publish(a.rev, []*mvccpb.Event{{Kv: kv}})
 }
 
-// BenchmarkMicroFanOut is one event of 1 KiB from Publish to the response that each of so
-// many watches on it is handed, 50 watches to a stream. One goroutine does all of it.
+// BenchmarkMicroFanOut measures one 1 KiB event from Publish to the responses of all matching watches, with 50 watches
+// per stream, on one goroutine.
 func BenchmarkMicroFanOut(b *testing.B) {
 	key, value := []byte("/registry/pods/default/a"), make([]byte, 1024)
 	for _, n := range []int{1, 200, 2000} {
 		b.Run(fmt.Sprintf("watches=%d", n), func(b *testing.B) {
-			a := gather(b, n, func(int) string { return "/registry/pods" })
+			a := newFanOut(b, n, func(int) string { return "/registry/pods" })
 			b.ReportAllocs()
 			for b.Loop() {
 				a.publish(key, value)
@@ -78,7 +78,7 @@ func BenchmarkMicroFanOut(b *testing.B) {
 }
 
 // receive takes one response for each watch, and counts those that hold the last event.
-func (a *audience) receive(b *testing.B) (got int) {
+func (a *fanOut) receive(b *testing.B) (got int) {
 	for i, s := range a.streams {
 		for range min(watchesPerStream, a.watches-i*watchesPerStream) {
 			r, err := s.Recv(a.ctx)
@@ -93,13 +93,12 @@ func (a *audience) receive(b *testing.B) (got int) {
 	return got
 }
 
-// BenchmarkMicroUnwatched is one event that none of so many watches is on, each with a
-// range of its own.
+// BenchmarkMicroUnwatched measures one event that matches none of many watches on distinct ranges.
 func BenchmarkMicroUnwatched(b *testing.B) {
 	key, value := []byte("/registry/pods/default/a"), make([]byte, 1024)
 	for _, n := range []int{0, 200, 2000, 20000} {
 		b.Run(fmt.Sprintf("watches=%d", n), func(b *testing.B) {
-			a := gather(b, n, func(i int) string { return fmt.Sprintf("/registry/r%05d", i*7919%20011) })
+			a := newFanOut(b, n, func(i int) string { return fmt.Sprintf("/registry/r%05d", i*7919%20011) })
 			b.ReportAllocs()
 			for b.Loop() {
 				a.publish(key, value)

@@ -8,9 +8,8 @@ import (
 	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 )
 
-// fragments splits r so that each part is below limit bytes, unless a single event
-// is larger. All parts but the last say that more follows. r is returned as it is
-// if it is small enough.
+// fragments splits r into parts below limit bytes, unless a single event is larger. All parts but the last have
+// Fragment set. A small response is returned unchanged.
 func fragments(r *pb.WatchResponse, limit int) []*pb.WatchResponse {
 	if etcdmsg.Size(r) < limit || len(r.Events) < 2 {
 		return []*pb.WatchResponse{r}

@@ -7,18 +7,17 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
-// History is the durable past that watches catch up from. *mvcc.Store is one.
+// History provides the past events from which watches catch up. *mvcc.Store implements it.
 type History interface {
-	// Events calls fn with each revision in [from, to] that changed a key of the
-	// range, in order, whole, with PrevKv set wherever there was one. key and end
-	// are as in etcd's requests: no end means the one key, end "\x00" means every
-	// key from key on. An error of fn ends the call and is returned. The call fails
-	// if from is below CompactRevision, or comes to be while it reads.
+	// Events calls fn, in order, with each revision in [from, to] that changed a key in the range. Each call has all of
+	// the revision's matching events, with PrevKv set if the key existed before. key and end are as in etcd's requests:
+	// an empty end selects one key, and "\x00" means no upper bound. Events stops at the first error from fn and
+	// returns it. It fails if from is compacted before or during the read.
 	Events(ctx context.Context, from, to record.Revision, key, end []byte,
 		fn func(rev record.Revision, evs []*mvccpb.Event) error) error
 
-	// CompactRevision is the lowest revision that Events can still start at, 0
-	// before the first compaction. It must not block.
+	// CompactRevision returns the lowest revision at which Events can start, or 0 before the first compaction. It must
+	// not block.
 	CompactRevision() record.Revision
 }
 

@@ -13,23 +13,22 @@ import (
 
 var errModelCompacted = errors.New("model: compacted")
 
-// store is the reference: every revision since the beginning, and a History.
+// store is a reference History that keeps every revision.
 type store struct {
 	mu          sync.Mutex
 	rev         record.Revision
 	compact     record.Revision
-	compactions map[record.Revision]bool // all there ever were
+	compactions map[record.Revision]bool // every compaction so far
 	events      []*mvccpb.Event          // all, in order
 	live        map[string]*mvccpb.KeyValue
-	fail        error             // what Events answers, if set
+	fail        error             // if set, returned by Events
 	gate        func()            // called at the start of Events, if set
-	calls       []record.Revision // from of each call of Events
+	calls       []record.Revision // the from argument of each call to Events
 }
 
 func newStore() *store { return &store{live: map[string]*mvccpb.KeyValue{}} }
 
-// write makes one revision: keys with a value are put, with "" deleted. Keys come
-// in order: k1, v1, k2, v2 ...
+// write creates one revision from alternating keys and values. An empty value deletes the key.
 func (s *store) write(kvs ...string) []*mvccpb.Event {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -79,7 +78,7 @@ func (s *store) setCompact(rev record.Revision) {
 	s.compactions[rev] = true
 }
 
-// forget compacts at rev for good.
+// forget compacts the history at rev.
 func (s *store) forget(rev record.Revision) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -162,7 +162,7 @@ func (h *Hub) Revision() record.Revision {
 	return h.rev
 }
 
-// byRevision groups the events of (prev, rev] by revision. It leaves out the events of Netsy's own keys.
+// byRevision groups the events of (prev, rev] by revision. It leaves out the events of internal keys.
 func byRevision(prev, rev record.Revision, evs []*mvccpb.Event) []revision {
 	if rev < prev {
 		panic(fmt.Sprintf("watch: published revision %d after %d", rev, prev))

@@ -49,7 +49,7 @@ func (r *rig) create(s *Stream, req *pb.WatchCreateRequest) {
 	}
 }
 
-// drain returns what s sends until everything is idle, as strings.
+// drain returns the responses that s sends until all goroutines are idle, formatted by show.
 func (r *rig) drain(s *Stream) []string {
 	r.t.Helper()
 	var out []string
@@ -65,8 +65,8 @@ func (r *rig) drain(s *Stream) []string {
 	}
 }
 
-// recvIdle fails with DeadlineExceeded when nothing more can come: in a bubble the
-// clock moves only when everybody waits.
+// recvIdle returns DeadlineExceeded when no more responses can arrive, because synctest advances the clock only when
+// all goroutines are blocked.
 func recvIdle(s *Stream) (*pb.WatchResponse, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Microsecond)
 	defer cancel()
@@ -215,7 +215,7 @@ func TestCancelOnce(t *testing.T) {
 }
 
 func TestCompactedStart(t *testing.T) {
-	for _, ring := range []int{1, 100} { // what is in the ring is gone all the same
+	for _, ring := range []int{1, 100} { // compacted events are refused even if the ring still has them
 		testCompactedStart(t, ring)
 	}
 }
@@ -268,7 +268,7 @@ func TestCompactionOutrunsCatchUp(t *testing.T) {
 			r.write("a", fmt.Sprint(i)) // 2..7; falls back at 4
 		}
 		for range 2 {
-			if rev, ok := r.hub.MinNeeded(); rev != 3 || !ok { // the value before 4
+			if rev, ok := r.hub.MinNeeded(); rev != 3 || !ok { // needed for the previous value of revision 4
 				t.Errorf("needs %d, %v, want 3", rev, ok)
 			}
 			r.hub.Compacted(4)
@@ -282,7 +282,7 @@ func TestCompactionOutrunsCatchUp(t *testing.T) {
 	})
 }
 
-// A hub that was fed up to 3 goes on after 12, as at the start of a term.
+// A hub that was published up to revision 3 skips to 12, as at the start of a term.
 func TestSkipTo(t *testing.T) {
 	for _, compact := range []record.Revision{0, 3, 4, 5, 10} {
 		inBubble(t, Options{}, func(r *rig) {
@@ -307,7 +307,7 @@ func TestSkipTo(t *testing.T) {
 				"0@12 PUT a=4@4(2) PUT a=5@5(4) PUT a=6@6(5) PUT a=7@7(6) PUT a=8@8(7) " + rest,
 				"0@3 PUT a=1@2 PUT a=2@3(1)", "1@12 " + rest, "2@12 PUT a=12@12(11)",
 			}
-			if compact == 4 { // the previous value went with it
+			if compact == 4 { // the previous value is compacted
 				want[0] = strings.Replace(want[0], "@4(2)", "@4", 1)
 			}
 			switch {
@@ -330,7 +330,7 @@ func TestSkipTo(t *testing.T) {
 	}
 }
 
-// TestSkipBetween: of a revision without events only those watches read that are on keys between its first and its last.
+// Only the watches that overlap a skipped revision's keys read it from the history.
 func TestSkipBetween(t *testing.T) {
 	inBubble(t, Options{}, func(r *rig) {
 		s := r.stream()
@@ -344,7 +344,7 @@ func TestSkipBetween(t *testing.T) {
 		got := r.drain(s)
 		slices.Sort(got)
 		want := []string{"1@3 DELETE b=@3(1)", "3@3 DELETE d=@3(1)", "6@3 DELETE b=@3(1)", "7@3 DELETE d=@3(1)"}
-		if !slices.Equal(got, want) || len(r.store.calls) != 5 { // and the one on c
+		if !slices.Equal(got, want) || len(r.store.calls) != 5 { // including the watch on c
 			t.Errorf("got %q after %d reads of the history, want %q", got, len(r.store.calls), want)
 		}
 		r.write("c", "2")
@@ -406,7 +406,7 @@ func TestProgressWaitsForTheSlowestWatch(t *testing.T) {
 	inBubble(t, Options{QueueEvents: 2}, func(r *rig) {
 		s, other := r.stream(), r.stream()
 		s.Progress()
-		r.expect(s) // no watch, nothing to say
+		r.expect(s) // no watches, so no notification
 		r.create(s, on("a", "", 0))
 		r.create(s, on("b", "", 0))
 		r.create(other, on("b", "", 0))
@@ -430,9 +430,9 @@ func TestProgressFollowsEvents(t *testing.T) {
 		r.create(s, on("a", "", 0))
 		r.write("a", "1")
 		s.Progress()
-		s.Progress() // says nothing new
+		s.Progress() // adds no second notification
 		r.write("b", "1")
-		s.Progress() // moves the one that waits
+		s.Progress() // updates the queued notification
 		r.write("a", "2")
 		for range 100 {
 			s.Progress()
@@ -470,7 +470,7 @@ func TestPeriodicProgress(t *testing.T) {
 		r.write("a", "1")
 		r.expect(s, "0@3 PUT a=1@3", "1@3 PUT a=1@3")
 		time.Sleep(11 * time.Second)
-		r.expect(s) // events said it already
+		r.expect(s) // the events already showed progress
 		time.Sleep(11 * time.Second)
 		r.expect(s, "0@3")
 		s.Progress()
@@ -478,11 +478,11 @@ func TestPeriodicProgress(t *testing.T) {
 		time.Sleep(11 * time.Second)
 		r.expect(s) // so did the broadcast
 		time.Sleep(100 * time.Second)
-		r.expect(s, "0@3") // a client that doesn't read isn't sent heaps of them
+		r.expect(s, "0@3") // notifications don't pile up while the client isn't reading
 	})
 }
 
-// A client that reads more slowly than it is notified isn't sent more and more.
+// Notifications don't accumulate for a client that reads more slowly than the progress interval.
 func TestNotificationsDoNotPileUp(t *testing.T) {
 	inBubble(t, Options{ProgressInterval: 10 * time.Second}, func(r *rig) {
 		s := r.stream()
@@ -517,8 +517,7 @@ func TestInterval(t *testing.T) {
 	}
 }
 
-// However far a watch has to go back, little is read ahead of a client that doesn't
-// read, and a worker isn't kept.
+// However far behind a watch is, a stalled client causes little read-ahead and doesn't occupy a worker.
 func TestCatchUpWaitsForTheClient(t *testing.T) {
 	inBubble(t, Options{RingEvents: 1, QueueEvents: 10, CatchUpWorkers: 1}, func(r *rig) {
 		for i := range 200 {
@@ -565,7 +564,7 @@ func TestFilters(t *testing.T) {
 			"2@5 created",
 			"3@5 PUT a=1@4 DELETE a=@5", "3@5 created", "3@6 PUT a=1@6", "3@7 DELETE a=@7",
 		}
-		// The order between watches is chance.
+		// The order of different watches' responses is unspecified.
 		if !slices.Equal(got, want) {
 			t.Errorf("got %q\nwant %q", got, want)
 		}
@@ -697,8 +696,8 @@ func TestPublishRefusesDisorder(t *testing.T) {
 	})
 }
 
-// TestLackingPrevious: where an event lacks the previous value, watches that want it read it from the
-// history, in order, now and later; others are served at once.
+// If an event lacks its previous value, existing and new watches that want it read it from the history, in order. Other
+// watches get the event immediately.
 func TestLackingPrevious(t *testing.T) {
 	inBubble(t, Options{}, func(r *rig) {
 		r.write("a", "1", "b", "1", "c", "1")

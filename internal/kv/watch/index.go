@@ -1,13 +1,13 @@
 package watch
 
-// group is the watches on one and the same span.
+// group holds the watches that have the same span.
 type group struct {
 	span     span
 	watchers []*watcher
 }
 
-// index finds the watches that an event concerns without looking at the others:
-// by a map for watches on one key, by an interval tree for ranges.
+// index finds the watches that match a key without scanning all watches. It uses a map for single keys and an interval
+// tree for ranges.
 type index struct {
 	keys   map[string]*group
 	ranges intervals

@@ -20,8 +20,7 @@ var spanGen = rapid.Custom(func(t *rapid.T) span {
 	return s
 })
 
-// The index must find what looking at every watch finds, whatever was added and
-// removed before, and the tree must stay a treap.
+// After any sequence of additions and removals, the index matches a linear scan, and the tree is a valid treap.
 func TestIndexFindsWhatAScanFinds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var x index
@@ -93,7 +92,7 @@ func checkNode(t *rapid.T, n *node) {
 	}
 }
 
-// Two thousand ranges of which a key is in two: the time must not be that of a scan.
+// BenchmarkMatch looks up a key that is in two of many ranges. The time should not grow linearly with their number.
 func BenchmarkMatch(b *testing.B) {
 	for _, n := range []int{20, 2000, 20000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {

@@ -2,13 +2,12 @@ package watch
 
 import "math/rand/v2"
 
-// intervals holds groups by their span and finds those whose span holds a key, in
-// O(log n + found) expected: a treap ordered by span, where each node knows the
-// furthest end below it (Cormen et al., Introduction to Algorithms, "Interval
+// intervals finds the groups whose span contains a key, in O(log n + found) expected time. It is a treap ordered by
+// span, in which each node stores the highest end in its subtree (Cormen et al., Introduction to Algorithms, "Interval
 // trees"; Seidel and Aragon, Randomized search trees, 1996).
 //
-// etcd's adt package can't take its place: it finds and deletes a span by visiting all that overlap it, so a client
-// with many overlapping watches would cost quadratic time.
+// etcd's adt package is unsuitable: it finds and deletes a span by visiting all that overlap it, so a client with many
+// overlapping watches would cost quadratic time.
 type intervals struct {
 	root *node
 }
@@ -43,7 +42,7 @@ func (t *intervals) insert(g *group) {
 	t.root = merge(merge(left, n), right)
 }
 
-// remove takes the group at s out, if there is one.
+// remove deletes the group with span s, if there is one.
 func (t *intervals) remove(s span) { t.root = remove(t.root, s) }
 
 func remove(n *node, s span) *node {
@@ -89,7 +88,7 @@ func (n *node) update() {
 
 func (s span) endsBefore(t span) bool { return !s.open && (t.open || s.hi < t.hi) }
 
-// split parts n into the spans before s and the others.
+// split partitions n into the spans before s and the rest.
 func split(n *node, s span) (before, others *node) {
 	if n == nil {
 		return nil, nil

@@ -6,7 +6,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// Metrics of the watches of a node.
+// Metrics holds the Prometheus metrics of a node's watches.
 type Metrics struct {
 	streams   prometheus.Gauge
 	watchers  prometheus.Gauge
@@ -41,7 +41,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		}, []string{"source"}),
 	}
 	for _, source := range []string{"ring", "history"} {
-		m.steps.WithLabelValues(source) // there from the beginning: a rate begins at the first
+		m.steps.WithLabelValues(source) // export a zero, so that rate() sees the first increment
 	}
 	alias(f, "etcd_debugging_mvcc_watch_stream_total", "Open watch streams.", m.streams)
 	alias(f, "etcd_debugging_mvcc_watcher_total", "Open watches.", m.watchers)
@@ -53,7 +53,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 func alias(f promauto.Factory, name, help string, g prometheus.Gauge) {
 	f.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
 		var m dto.Metric
-		_ = g.Write(&m) // a gauge's never fails
+		_ = g.Write(&m) // never fails for a gauge
 		return m.GetGauge().GetValue()
 	})
 }

@@ -16,10 +16,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The hub is driven by random operations and each stream's responses are judged,
-// one by one and in the order of sending, by a reference that knows the whole
-// history. Readers read at random moments, so watches fall back and rejoin all the
-// time: all bounds are tiny.
+// These tests drive the hub with random operations, and check each stream's responses, in order, against a reference
+// that knows the whole history. All limits are tiny and clients read at random moments, so watches constantly lag and
+// rejoin.
 
 type opKind int
 
@@ -31,11 +30,11 @@ const (
 	opCancel
 	opProgress
 	opRead
-	opSettle // everybody reads everything
+	opSettle // every client reads all its responses
 	opCompact
-	opReserve // with force or without, and the compaction at once or not
-	opSkip    // revisions that come in by SkipTo
-	opTick    // time passes: progress ticks
+	opReserve // optionally forced, and optionally followed by the compaction
+	opSkip    // revisions added with SkipTo
+	opTick    // advances the clock, for progress notifications
 )
 
 type op struct {
@@ -99,7 +98,7 @@ func TestAgainstModel(t *testing.T) {
 		}
 		ops := rapid.SliceOfN(opGen, 1, 120).Draw(rt, "ops")
 		var err error
-		// The bubble is entered with everything drawn, as rapid's failures can't leave it.
+		// Draw all values first, because rapid's failures can't propagate out of a synctest bubble.
 		synctest.Test(t, func(*testing.T) { err = runModel(opts, ops) })
 		if err != nil {
 			rt.Fatal(err)
@@ -108,11 +107,11 @@ func TestAgainstModel(t *testing.T) {
 }
 
 type world struct {
-	store   *store
-	hub     *Hub
-	judges  []*judge
-	compact record.Revision
-	floor   record.Revision // no watch below it may be admitted
+	store    *store
+	hub      *Hub
+	checkers []*checker
+	compact  record.Revision
+	floor    record.Revision // no watch below it may be admitted
 }
 
 func runModel(o Options, ops []op) (err error) {
@@ -122,8 +121,8 @@ func runModel(o Options, ops []op) (err error) {
 	w.hub = NewHub(w.store, 1, o)
 	defer w.hub.Close(nil)
 	for range 2 {
-		j := &judge{world: w, stream: w.hub.NewStream(), watches: map[int64]*judged{}}
-		w.judges = append(w.judges, j)
+		j := &checker{world: w, stream: w.hub.NewStream(), watches: map[int64]*expectedWatch{}}
+		w.checkers = append(w.checkers, j)
 		defer j.stream.Close()
 	}
 	for i, op := range append(ops, op{kind: opSettle}, op{kind: opReserve, n: 2, id: 1}) {
@@ -135,7 +134,7 @@ func runModel(o Options, ops []op) (err error) {
 }
 
 func (w *world) do(o op) error {
-	j := w.judges[o.stream]
+	j := w.checkers[o.stream]
 	switch o.kind {
 	case opWrite:
 		evs := w.store.write(o.kvs[0]...)
@@ -165,7 +164,7 @@ func (w *world) do(o op) error {
 	case opRead:
 		return j.read(o.n)
 	case opSettle:
-		return w.settle()
+		return w.drainAll()
 	case opCompact:
 		w.doCompact(w.store.rev - record.Revision(o.n))
 	case opReserve:
@@ -176,7 +175,7 @@ func (w *world) do(o op) error {
 	return nil
 }
 
-// doCompact compacts; every other time the hub isn't told and has to find out.
+// doCompact compacts the store. Every second time it doesn't notify the hub, which must notice by itself.
 func (w *world) doCompact(rev record.Revision) {
 	if rev <= w.compact {
 		return
@@ -189,8 +188,7 @@ func (w *world) doCompact(rev record.Revision) {
 	}
 }
 
-// reserve asks for rev. What is agreed to without force must do no watch any harm that
-// was there, whether the compaction comes then or later.
+// reserve reserves rev. An unforced reservation must not affect any existing watch, whenever the compaction happens.
 func (w *world) reserve(rev record.Revision, force, compact bool) error {
 	news := rev > w.floor
 	needed, ok := w.hub.Reserve(rev, force)
@@ -201,7 +199,7 @@ func (w *world) reserve(rev record.Revision, force, compact bool) error {
 		return fmt.Errorf("refused %d for %d", rev, needed)
 	case ok && rev > w.store.rev && news:
 		return fmt.Errorf("agreed to %d at %d", rev, w.store.rev)
-	case !ok && !force && compact: // what it says it needs is all that it needs
+	case !ok && !force && compact: // the revision returned as needed must be sufficient
 		return w.reserve(needed, false, true)
 	}
 	if ok || force {
@@ -219,9 +217,9 @@ func (w *world) reserve(rev record.Revision, force, compact bool) error {
 	return nil
 }
 
-// protect notes that every watch was promised to be left alone by a compaction at rev.
+// protect records that a compaction at rev must not affect any existing watch.
 func (w *world) protect(rev record.Revision) {
-	for _, j := range w.judges {
+	for _, j := range w.checkers {
 		for _, x := range j.watches {
 			x.promised, x.before = rev, w.compact
 		}
@@ -231,9 +229,9 @@ func (w *world) protect(rev record.Revision) {
 	}
 }
 
-// settled says whether every client has read everything.
+// settled reports whether every client has read all its responses.
 func (w *world) settled() bool {
-	for _, j := range w.judges {
+	for _, j := range w.checkers {
 		if len(j.control) > 0 {
 			return false
 		}
@@ -246,9 +244,9 @@ func (w *world) settled() bool {
 	return true
 }
 
-// settle reads everything there is; then nothing may be missing.
-func (w *world) settle() error {
-	for _, j := range w.judges {
+// drainAll reads all responses, and checks that none is missing.
+func (w *world) drainAll() error {
+	for _, j := range w.checkers {
 		if err := j.read(1 << 30); err != nil {
 			return err
 		}
@@ -270,14 +268,14 @@ func (w *world) settle() error {
 	return nil
 }
 
-// judge is the client of one stream.
-type judge struct {
+// checker is the client of one stream, and verifies its responses.
+type checker struct {
 	world     *world
 	stream    *Stream
-	control   []control // requests without answer, in order
-	watches   map[int64]*judged
+	control   []control // unanswered requests, in order
+	watches   map[int64]*expectedWatch
 	progress  record.Revision // the highest so far
-	fragments int64           // the watch whose fragments are coming; -1 none
+	fragments int64           // the watch whose fragments are arriving, or -1
 	inParts   bool
 }
 
@@ -285,29 +283,29 @@ type control struct {
 	create bool
 	req    pb.WatchCreateRequest
 	id     int64
-	rev    record.Revision // when asked
+	rev    record.Revision // the revision when the request was sent
 	fate
 }
 
-// fate is what compaction may do to a watch.
+// fate describes how compaction may affect a watch.
 type fate struct {
-	gone     bool            // it began too low, and must be cancelled
-	promised record.Revision // compactions up to here leave it alone, except those
-	before   record.Revision // up to here, which came earlier
+	gone     bool            // the watch started below the floor, and must be cancelled
+	promised record.Revision // compactions in (before, promised] must not affect the watch
+	before   record.Revision // see promised
 }
 
-// judged is a watch as its client should see it.
-type judged struct {
+// expectedWatch is the state of a watch as its client should see it.
+type expectedWatch struct {
 	req   pb.WatchCreateRequest
 	span  span
-	from  record.Revision // wanted from here on
-	seen  int             // events of all history looked at
+	from  record.Revision // first wanted revision
+	seen  int             // number of history events already checked
 	store *store
-	last  record.Revision // of the last event received
+	last  record.Revision // revision of the last event received
 	fate
 }
 
-func (x *judged) wants(e *mvccpb.Event) bool {
+func (x *expectedWatch) wants(e *mvccpb.Event) bool {
 	for _, f := range x.req.Filters {
 		if f == pb.WatchCreateRequest_NOPUT && e.Type == mvccpb.PUT || f == pb.WatchCreateRequest_NODELETE && e.Type == mvccpb.DELETE {
 			return false
@@ -316,8 +314,8 @@ func (x *judged) wants(e *mvccpb.Event) bool {
 	return record.Revision(e.Kv.ModRevision) >= x.from && x.span.contains(string(e.Kv.Key)) && !record.IsReserved(e.Kv.Key)
 }
 
-// missing returns what was not received up to rev.
-func (x *judged) missing(rev record.Revision) (evs []*mvccpb.Event) {
+// missing returns the wanted events up to rev that were not received.
+func (x *expectedWatch) missing(rev record.Revision) (evs []*mvccpb.Event) {
 	for _, e := range x.store.events[x.seen:] {
 		if record.Revision(e.Kv.ModRevision) <= rev && x.wants(e) {
 			evs = append(evs, e)
@@ -327,7 +325,7 @@ func (x *judged) missing(rev record.Revision) (evs []*mvccpb.Event) {
 }
 
 // take checks that e is the next wanted event.
-func (x *judged) take(e *mvccpb.Event) error {
+func (x *expectedWatch) take(e *mvccpb.Event) error {
 	for ; x.seen < len(x.store.events); x.seen++ {
 		want := x.store.events[x.seen]
 		if !x.wants(want) {
@@ -337,7 +335,7 @@ func (x *judged) take(e *mvccpb.Event) error {
 		if e.Kv != want.Kv || e.Type != want.Type {
 			return fmt.Errorf("got %v, want %v", e, want)
 		}
-		// At a compaction revision the previous value is gone for who catches up later.
+		// A watch that catches up after a compaction gets no previous value at the compaction revision.
 		rev := record.Revision(e.Kv.ModRevision)
 		gone := e.PrevKv == nil && x.store.compactions[rev] && (rev <= x.before || rev > x.promised)
 		if x.req.PrevKv && e.PrevKv != want.PrevKv && !gone || !x.req.PrevKv && e.PrevKv != nil {
@@ -349,7 +347,7 @@ func (x *judged) take(e *mvccpb.Event) error {
 	return fmt.Errorf("got %v, want nothing", e)
 }
 
-func (j *judge) create(req pb.WatchCreateRequest) error {
+func (j *checker) create(req pb.WatchCreateRequest) error {
 	c := control{create: true, req: req, rev: j.world.store.rev}
 	start := record.Revision(req.StartRevision)
 	c.gone = start > 0 && start <= c.rev && start < j.world.floor
@@ -357,8 +355,8 @@ func (j *judge) create(req pb.WatchCreateRequest) error {
 	return j.stream.Create(context.Background(), &req)
 }
 
-func (j *judge) cancel(id int64) error {
-	// Whether the id is known depends on what is queued: ask the stream itself.
+func (j *checker) cancel(id int64) error {
+	// Whether the id is still known depends on queued responses, so ask the stream.
 	j.stream.mu.Lock()
 	known := j.stream.watchers[id] != nil
 	j.stream.mu.Unlock()
@@ -368,7 +366,7 @@ func (j *judge) cancel(id int64) error {
 	return j.stream.Cancel(context.Background(), id)
 }
 
-func (j *judge) read(n int) error {
+func (j *checker) read(n int) error {
 	for range n {
 		r, err := recvIdle(j.stream)
 		if errors.Is(err, context.DeadlineExceeded) {
@@ -384,7 +382,7 @@ func (j *judge) read(n int) error {
 	return nil
 }
 
-func (j *judge) judge(r *pb.WatchResponse) error {
+func (j *checker) judge(r *pb.WatchResponse) error {
 	rev := record.Revision(r.Header.Revision)
 	if rev < 1 || rev > j.world.store.rev {
 		return errors.New("header has an impossible revision")
@@ -404,7 +402,7 @@ func (j *judge) judge(r *pb.WatchResponse) error {
 	return j.progressed(r, rev)
 }
 
-func (j *judge) created(r *pb.WatchResponse) error {
+func (j *checker) created(r *pb.WatchResponse) error {
 	if len(j.control) == 0 || !j.control[0].create {
 		return errors.New("nobody asked, or not now")
 	}
@@ -427,11 +425,11 @@ func (j *judge) created(r *pb.WatchResponse) error {
 	if from == 0 {
 		from = c.rev + 1
 	}
-	j.watches[r.WatchId] = &judged{req: c.req, span: sp, from: from, store: j.world.store, fate: c.fate}
+	j.watches[r.WatchId] = &expectedWatch{req: c.req, span: sp, from: from, store: j.world.store, fate: c.fate}
 	return nil
 }
 
-func (j *judge) canceled(r *pb.WatchResponse) error {
+func (j *checker) canceled(r *pb.WatchResponse) error {
 	x := j.watches[r.WatchId]
 	if x == nil {
 		return errors.New("there is no such watch")
@@ -444,7 +442,7 @@ func (j *judge) canceled(r *pb.WatchResponse) error {
 		j.control = j.control[1:]
 		return nil
 	}
-	// It must have needed something that is gone: it can't have received all below.
+	// The cancellation is valid only if the watch still needed a compacted revision.
 	c := record.Revision(r.CompactRevision)
 	if c > j.world.floor || max(x.from, x.last+1) >= c || !x.gone && x.before < c && c <= x.promised {
 		return fmt.Errorf("wanted %d on, compacted at %d, floor %d, it was promised %d", max(x.from, x.last+1), j.world.compact, j.world.floor, x.promised)
@@ -452,7 +450,7 @@ func (j *judge) canceled(r *pb.WatchResponse) error {
 	return nil
 }
 
-func (j *judge) events(r *pb.WatchResponse) error {
+func (j *checker) events(r *pb.WatchResponse) error {
 	x := j.watches[r.WatchId]
 	if x == nil {
 		return errors.New("there is no such watch")
@@ -477,8 +475,8 @@ func (j *judge) events(r *pb.WatchResponse) error {
 	return nil
 }
 
-// progressed checks P1 to P5 of the contract.
-func (j *judge) progressed(r *pb.WatchResponse, rev record.Revision) error {
+// progressed checks that a progress notification is valid.
+func (j *checker) progressed(r *pb.WatchResponse, rev record.Revision) error {
 	if rev < j.progress {
 		return fmt.Errorf("progress went back from %d", j.progress)
 	}
@@ -489,7 +487,7 @@ func (j *judge) progressed(r *pb.WatchResponse, rev record.Revision) error {
 		if x == nil || !x.req.ProgressNotify {
 			return errors.New("that watch asked for no progress")
 		}
-		about = map[int64]*judged{r.WatchId: x}
+		about = map[int64]*expectedWatch{r.WatchId: x}
 	}
 	if len(about) == 0 {
 		return errors.New("progress of nothing")

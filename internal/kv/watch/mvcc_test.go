@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// held is a store whose events can't be read before go is closed.
+// held is a store that blocks reads of events until the test releases them.
 type held struct {
 	*mvcc.Store
 	asked chan struct{} // closed by the first read
@@ -49,9 +49,8 @@ func (h *held) BareEvents(ctx context.Context, from, to record.Revision, key, en
 	return h.Store.BareEvents(ctx, from, to, key, end, fn)
 }
 
-// TestReserveIsExact compacts a real store wherever a watch that reads from some
-// revision on agrees, and wherever it doesn't: it gets everything, previous values
-// and all, in just the cases in which it agreed.
+// TestReserveIsExact compacts a real store at every revision while a watch catches up. The watch must get all events
+// and previous values exactly when Reserve accepted that revision.
 func TestReserveIsExact(t *testing.T) {
 	const last = 8
 	for _, prevKV := range []bool{false, true} {
@@ -61,7 +60,7 @@ func TestReserveIsExact(t *testing.T) {
 				got, agreed := replay(t, last, start, prevKV, at, true)
 				if same := slices.Equal(got, whole); agreed && !same {
 					t.Errorf("from %d on, previous values %v, compacted at %d: got %v, want %v", start, prevKV, at, got, whole)
-				} else if !agreed && same && at != start { // at start: unless the event there has no previous value
+				} else if !agreed && same && at != start { // compacting at start is harmless if that event has no previous value
 					t.Errorf("from %d on, previous values %v: compaction at %d is refused, and would do no harm", start, prevKV, at)
 				}
 			}
@@ -69,8 +68,8 @@ func TestReserveIsExact(t *testing.T) {
 	}
 }
 
-// replay is what a watch from start on is sent of a store of so many revisions, which
-// is compacted while it reads; agreed is what the hub said to that.
+// replay returns the responses of a watch that begins at start, on a store with revisions up to last that is compacted
+// during the read. agreed is the result of Reserve.
 func replay(t *testing.T, last, start record.Revision, prevKV bool, at record.Revision, compact bool) (got []string, agreed bool) {
 	t.Helper()
 	ctx := t.Context()
@@ -112,7 +111,7 @@ func replay(t *testing.T, last, start record.Revision, prevKV bool, at record.Re
 	}
 }
 
-// changes are revisions 2 and on, in upper case deletions: each kind of event, with
+// changes lists the keys written from revision 2 onwards; upper case means a delete. It covers each kind of event, with
 // and without a previous value.
 const changes = "aabAaBb"
 

@@ -18,48 +18,44 @@ type Options struct {
 	// behind reads the History, so they trade memory for reads of SQLite.
 	RingEvents, RingBytes int
 
-	// QueueEvents and QueueBytes bound what waits to be sent on one watch (default
-	// 1024 events, 1 MiB). A watch beyond them has a slow client; it stops taking
-	// events from Publish and catches up by itself once the client reads again.
+	// QueueEvents and QueueBytes limit the unsent events of one watch (default 1024 events, 1 MiB). A watch that
+	// exceeds them has a slow client. It stops getting events from Publish, and catches up once the client reads again.
 	QueueEvents, QueueBytes int
 
-	// ControlQueue bounds the unsent answers to requests of one stream (default
-	// 128, etcd's): Create and Cancel wait for room, so that a client that only
-	// asks and never reads is held back by flow control.
+	// ControlQueue limits the unsent responses to one stream's requests (default 128, as in etcd). Create and Cancel
+	// wait for room, so flow control holds back a client that sends requests but never reads.
 	ControlQueue int
 
 	// CatchUpWorkers is how many watches catch up at once (default 4): more would
 	// only compete for SQLite.
 	CatchUpWorkers int
 
-	// ChunkRevisions bounds the revisions that one catch-up step covers (default
-	// 10000), so that a watch that matches rarely gives its worker back.
+	// ChunkRevisions limits the revisions that one catch-up step covers (default 10000), so that a watch with few
+	// matches doesn't monopolize a worker.
 	ChunkRevisions int
 
-	// FragmentBytes is the response size from which watches that asked for
-	// fragments get them (default 1.5 MiB, etcd's request limit).
+	// FragmentBytes is the size at which responses are split, for watches that allow fragments (default 1.5 MiB, etcd's
+	// request limit).
 	FragmentBytes int
 
 	// ProgressInterval is how often a quiet watch that asked for progress
 	// notifications gets one (default 10 minutes, etcd's; at least 100 ms).
 	ProgressInterval time.Duration
 
-	// MaxWatches bounds the watches of one holder (default 200000, about 100 MB of bookkeeping), and MaxKeyBytes their
-	// keys and range ends (default 64 MiB). Beyond either, a create request is refused. All holders together get about
-	// twice as much: see package share.
+	// MaxWatches limits the watches of one holder (default 200000, about 100 MB of bookkeeping), and MaxKeyBytes the
+	// size of their keys and range ends (default 64 MiB). A create request beyond either is refused. All holders
+	// together get about twice as much; see limit.Pool.
 	MaxWatches, MaxKeyBytes int
 
-	// inlineRevisions is how far behind, at most, a watch may be to be brought up to
-	// date within the hub's lock. It makes catching up end however fast the store is
-	// written: the last stretch can't be outrun. Small, as Publish waits meanwhile.
+	// inlineRevisions is the lag below which a watch finishes catching up under the hub's lock. That guarantees that
+	// catch-up ends, however fast the store is written. It is small because Publish waits meanwhile.
 	inlineRevisions int
 
-	// Metrics receives what happens. Default: unregistered ones.
+	// Metrics defaults to unregistered metrics.
 	Metrics *Metrics
 }
 
-// minProgressInterval keeps a mistyped interval from flooding every client; it is
-// etcd's.
+// minProgressInterval keeps a mistyped interval from flooding every client. etcd has the same minimum.
 const minProgressInterval = 100 * time.Millisecond
 
 func (o Options) withDefaults() Options {

@@ -7,29 +7,28 @@ import (
 type kind int
 
 const (
-	created   kind = iota // answer to a create request
-	refused               // answer to a create request that made no watch
-	canceled              // answer to a cancel request
-	compacted             // the server's own cancel
+	created   kind = iota // response to a create request
+	refused               // response to a refused create request
+	canceled              // response to a cancel request
+	compacted             // cancellation by the server, because of compaction
 	events                // events of one watch
 	progress              // progress of one watch
 	broadcast             // progress of all watches of the stream
 )
 
-// item is something to send. What it says was true of rev when it was queued, and
-// everything queued before is sent before: that is what makes progress
-// notifications safe.
+// item is a queued response. It describes the state at rev when it was queued. Items are sent in order, so a progress
+// notification never overtakes events.
 type item struct {
 	kind    kind
 	id      int64
-	w       *watcher // events and progress
+	w       *watcher // set for events and progress
 	rev     record.Revision
-	compact record.Revision // compacted
-	reason  string          // refused
-	batch   batch           // events
+	compact record.Revision // set for compacted
+	reason  string          // set for refused
+	batch   batch           // set for events
 }
 
-// queue is a first-in first-out of items.
+// queue is a FIFO queue of items.
 type queue struct {
 	items []item // live part: items[head:]
 	head  int
@@ -42,19 +41,19 @@ func (q *queue) pop() (item, bool) {
 		return item{}, false
 	}
 	it := q.items[q.head]
-	q.items[q.head] = item{} // let the events go
+	q.items[q.head] = item{} // allow the events to be garbage collected
 	q.head++
 	switch {
 	case q.head == len(q.items):
 		q.items, q.head = q.items[:0], 0
-	case q.head > 64 && 2*q.head >= len(q.items): // keeps pushing O(1) without growing
+	case q.head > 64 && 2*q.head >= len(q.items): // reclaim the popped prefix, in amortized O(1)
 		q.items = append(make([]item, 0, 2*(len(q.items)-q.head)), q.items[q.head:]...)
 		q.head = 0
 	}
 	return it, true
 }
 
-// tail returns the last item pushed that wasn't popped, nil if there is none.
+// tail returns the last item in the queue, or nil if it is empty.
 func (q *queue) tail() *item {
 	if q.head == len(q.items) {
 		return nil

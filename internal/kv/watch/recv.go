@@ -6,10 +6,9 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// Recv returns the next response to send, waiting for one. It fails when ctx ends,
-// with the hub's reason when the hub is closed, with ErrClosed after Close, and
-// when history couldn't be read. One goroutine calls it, and sends what it gets in
-// that order. Responses share events with others: they must not be changed.
+// Recv waits for the next response to send. It fails if ctx is done, if the history can't be read, with the hub's error
+// after Hub.Close, and with ErrClosed after Close. Only one goroutine may call it, and must send the responses in
+// order. Responses share their events, so they must not be modified.
 func (s *Stream) Recv(ctx context.Context) (*pb.WatchResponse, error) {
 	for {
 		if r := s.fragment(); r != nil {
@@ -43,7 +42,7 @@ func (s *Stream) fragment() *pb.WatchResponse {
 func (s *Stream) wait(ctx context.Context) error {
 	select {
 	case <-s.wake:
-	case <-s.done: // pop will say why
+	case <-s.done: // pop will return the error
 	case <-s.timer.C:
 		s.notify()
 	case <-ctx.Done():
@@ -52,7 +51,7 @@ func (s *Stream) wait(ctx context.Context) error {
 	return nil
 }
 
-// tick sees to it that a busy stream has its progress ticks, too.
+// tick polls the progress timer, so that it also fires on a stream that is never idle.
 func (s *Stream) tick() {
 	select {
 	case <-s.timer.C:
@@ -82,7 +81,7 @@ func (s *Stream) notify() {
 	}
 }
 
-// pop takes the next item to send, and does what its leaving the queue allows.
+// pop removes the next item from the queue, and updates the stream's accounting.
 func (s *Stream) pop() (item, bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -103,7 +102,7 @@ func (s *Stream) poppedLocked(it item) {
 	case broadcast:
 		s.broadcasts--
 		for _, w := range s.watchers {
-			w.quiet = false // they have all been told
+			w.quiet = false // the broadcast covers every watch
 		}
 	case progress:
 		it.w.notifying = false
@@ -112,7 +111,7 @@ func (s *Stream) poppedLocked(it item) {
 	}
 }
 
-// sentEventsLocked makes room on the watch of it, which may let it read on.
+// sentEventsLocked accounts for sent events, and resumes the lagging watches that were waiting for room.
 func (s *Stream) sentEventsLocked(it item) {
 	w := it.w
 	w.pending = w.pending.minus(it.batch.load)
@@ -129,7 +128,7 @@ func (s *Stream) sentEventsLocked(it item) {
 	}
 }
 
-// respond makes the responses that say it.
+// respond converts an item into a response, or into several fragments.
 func (s *Stream) respond(it item) []*pb.WatchResponse {
 	o := &s.hub.opts
 	r := &pb.WatchResponse{Header: o.Header(it.rev), WatchId: it.id}

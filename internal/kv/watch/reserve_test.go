@@ -42,8 +42,7 @@ func TestMayReserve(t *testing.T) {
 	}
 }
 
-// TestReserve goes through every target, with a watch at every place, and admits
-// watches from every revision afterwards.
+// TestReserve tries every target with a watch at every position, and then creates watches at every revision.
 func TestReserve(t *testing.T) {
 	const now = 6
 	for target := record.Revision(1); target <= now+2; target++ {
@@ -68,12 +67,12 @@ func testReserve(t *testing.T, target, next record.Revision, prevKV, force bool)
 			gate := make(chan struct{})
 			release = sync.OnceFunc(func() { close(gate) })
 			defer release()
-			r.store.gate = func() { <-gate } // stops it within its read
+			r.store.gate = func() { <-gate } // blocks the watch in its read
 			r.create(s, &pb.WatchCreateRequest{Key: []byte("a"), StartRevision: int64(next), PrevKv: prevKV})
 			synctest.Wait()
 		}
 		least := record.Revision(now)
-		if next > 0 && next < now { // at now it is read from the ring at once
+		if next > 0 && next < now { // a watch at now is served immediately from the ring
 			least = needs(next, prevKV)
 		}
 		needed, ok := r.hub.Reserve(target, force)
@@ -85,7 +84,7 @@ func testReserve(t *testing.T, target, next record.Revision, prevKV, force bool)
 		if ok || force {
 			floor = min(target, now)
 		}
-		if _, again := r.hub.Reserve(floor, false); !again { // what was said stays
+		if _, again := r.hub.Reserve(floor, false); !again { // a reservation is permanent
 			t.Errorf("%s: %d is refused when asked again", name, floor)
 		}
 		r.hub.Reserve(floor-1, false)
@@ -108,8 +107,7 @@ func testReserve(t *testing.T, target, next record.Revision, prevKV, force bool)
 	})
 }
 
-// TestReserveConcurrently admits watches while others are reserved against: none is
-// ever left below the floor.
+// TestReserveConcurrently creates watches concurrently with reservations. No watch may be left below the floor.
 func TestReserveConcurrently(t *testing.T) {
 	const writes = 3000
 	s := newStore()
@@ -119,7 +117,7 @@ func TestReserveConcurrently(t *testing.T) {
 	var done atomic.Bool
 	for range 4 {
 		st := h.NewStream()
-		wg.Go(func() { // ends with the hub
+		wg.Go(func() { // exits when the hub is closed
 			for {
 				if _, err := st.Recv(context.Background()); err != nil {
 					st.Close()
@@ -127,7 +125,7 @@ func TestReserveConcurrently(t *testing.T) {
 				}
 			}
 		})
-		wg.Go(func() { // ends with done
+		wg.Go(func() { // exits when done is closed
 			for i := int64(1); !done.Load(); i++ {
 				h.mu.Lock()
 				start := max(1, int64(h.floor)+i%7-3)

@@ -13,10 +13,10 @@ import (
 // all watches and never changed.
 type event struct {
 	full *mvccpb.Event // with PrevKv, if there is one
-	bare *mvccpb.Event // without
-	size int           // of full, in bytes
+	bare *mvccpb.Event // without PrevKv
+	size int           // encoded size of full
 
-	lacking bool // there was a previous value, which only the history has
+	lacking bool // the previous value is missing, and must be read from the history
 }
 
 func newEvent(ev *mvccpb.Event) event {
@@ -35,11 +35,11 @@ type revision struct {
 	events []event
 	load   load
 
-	lacking bool // some event is
+	lacking bool // at least one event lacks its previous value
 }
 
-// ring holds the most recent revisions. It covers, without a gap, from .. the
-// hub's revision; revisions without visible events take no room.
+// ring holds the most recent revisions. It covers the range between from and the hub's revision without gaps. Revisions
+// without visible events take no space.
 type ring struct {
 	limit load
 	from  record.Revision
@@ -54,7 +54,7 @@ func (r *ring) add(e revision) {
 	for r.head < len(r.revs) && (r.load.events > r.limit.events || r.load.bytes > r.limit.bytes) {
 		r.evict()
 	}
-	// Moving the live part when it is at most half of the slice keeps adding O(1).
+	// Moving the live part only when it is at most half of the slice keeps add amortized O(1).
 	if r.head > 64 && 2*r.head >= len(r.revs) {
 		r.revs, r.head = slices.Delete(r.revs, 0, r.head), 0
 	}
@@ -64,14 +64,14 @@ func (r *ring) evict() {
 	e := &r.revs[r.head]
 	r.from = e.rev + 1
 	r.load = r.load.minus(e.load)
-	*e = revision{} // let the events go
+	*e = revision{} // allow the events to be garbage collected
 	r.head++
 }
 
-// covers says whether the ring holds everything from rev on.
+// covers reports whether the ring holds rev and all later revisions.
 func (r *ring) covers(rev record.Revision) bool { return rev >= r.from }
 
-// since returns a copy of at most limit revisions, from rev on.
+// since returns a copy of at most limit revisions, starting at rev.
 func (r *ring) since(rev record.Revision, limit int) []revision {
 	live := r.revs[r.head:]
 	i := sort.Search(len(live), func(i int) bool { return live[i].rev >= rev })

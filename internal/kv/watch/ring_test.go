@@ -8,8 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The ring must hold a gap-free end of everything that was added, within its
-// bounds, and as much of it as fits.
+// The ring must hold the longest suffix of the added revisions that fits within its limits.
 func TestRing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := ring{from: 1, limit: load{
@@ -18,7 +17,7 @@ func TestRing(t *testing.T) {
 		var all []revision
 		rev := record.Revision(0)
 		for _, n := range rapid.SliceOfN(rapid.IntRange(1, 5), 0, 500).Draw(t, "sizes") {
-			rev += record.Revision(n) // revisions without events between
+			rev += record.Revision(n) // skip some revisions without events
 			e := revision{rev: rev, events: make([]event, n), load: load{n, 10 * n}}
 			r.add(e)
 			all = append(all, e)

@@ -6,21 +6,20 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The decisions that the promises of a watch rest on, apart from all machinery.
+// The guarantees of watches depend on the rules in this file, which are pure functions.
 
 // admission is how a watch begins.
 type admission int
 
 const (
-	admitLive      admission = iota // nothing of the past is wanted: take part in the fan-out
-	admitCatchUp                    // replay from start, then join
-	admitCompacted                  // the past that is wanted is gone
-	admitRefused                    // start is negative; etcd calls that compacted, too
+	admitLive      admission = iota // no past events are needed, so the watch starts synced
+	admitCatchUp                    // replay the history from start, then become synced
+	admitCompacted                  // start is compacted
+	admitRefused                    // start is negative, which etcd also reports as compacted
 )
 
-// admit decides on a watch that asks for start (0 = from now on) while the hub is
-// at rev and nothing below floor is admitted. A start at floor itself is served:
-// compaction keeps every event from there on.
+// admit decides how to begin a watch at start (0 means the next revision), given the hub's revision and floor. A watch
+// may start at floor itself, because compaction keeps the events of that revision.
 func admit(start, rev, floor record.Revision) admission {
 	switch {
 	case start < 0:
@@ -33,17 +32,14 @@ func admit(start, rev, floor record.Revision) admission {
 	return admitCatchUp
 }
 
-// caughtUp says whether a watch whose next wanted revision is next has everything
-// up to rev, and may join the fan-out.
+// caughtUp reports whether a watch that needs revision next has all events up to rev, and so can become synced.
 func caughtUp(next, rev record.Revision) bool { return next > rev }
 
-// isCompacted says whether a watch that still has to read from next on is below floor.
+// isCompacted reports whether a watch that needs revision next is below floor.
 func isCompacted(next, floor record.Revision) bool { return next < floor }
 
-// needs is the highest revision that history may be compacted at without a watch
-// missing anything whose next revision to read is next: its events from there on,
-// and, if it wants previous values, the state before them. Before revision 1 there
-// is no state.
+// needs returns the highest compaction revision that is safe for a watch that has yet to read revision next. A watch
+// that wants previous values also needs the state before next. There is no state before revision 1.
 func needs(next record.Revision, prevKV bool) record.Revision {
 	if prevKV {
 		next--
@@ -51,27 +47,25 @@ func needs(next record.Revision, prevKV bool) record.Revision {
 	return max(next, 1)
 }
 
-// mayReserve says whether a hub at rev may promise that none of its watches, now or
-// later, needs anything below target. needed is the lowest that one needs, 0 if none
-// has anything to read. The hub must have come as far itself: then watches that have
-// everything, and those yet to begin at the present, need the present only.
+// mayReserve reports whether a hub at rev can guarantee that no current or future watch needs a revision below target.
+// needed is the lowest revision that a lagging watch needs, or 0 if there is none. The hub must have reached target, so
+// that synced watches and new watches on the current revision need nothing older.
 func mayReserve(target, rev, needed record.Revision) bool {
 	return target <= rev && (needed == 0 || target <= needed)
 }
 
-// progressState is what progress depends on, of one watch.
+// progressState is the part of a watch's state that decides whether it may get a progress notification.
 type progressState struct {
 	synced bool            // everything up to the hub's revision is in the stream's queue
-	start  record.Revision // as requested; 0 = from now on
+	start  record.Revision // as requested; 0 means the next revision
 }
 
-// mayNotify says whether "everything up to rev was sent" is true of the watch and
-// meaningful to it. A watch that starts in the future is told nothing before then.
+// mayNotify reports whether the watch may be told that all events up to rev were sent. A watch that starts in the
+// future gets no notification before its start revision.
 func mayNotify(st progressState, rev record.Revision) bool { return st.synced && rev >= st.start }
 
-// mayBroadcast says whether it is so of all watches of a stream, so that one
-// notification, which the client hands to all of them, can say it. It is of no
-// use without any.
+// mayBroadcast reports whether a stream has watches and mayNotify holds for all of them. The client applies a broadcast
+// notification to every watch of the stream.
 func mayBroadcast(all iter.Seq[progressState], rev record.Revision) bool {
 	some := false
 	for st := range all {
@@ -83,21 +77,21 @@ func mayBroadcast(all iter.Seq[progressState], rev record.Revision) bool {
 	return some
 }
 
-// load is how much waits to be sent on one watch.
+// load is an amount of events, by count and by size.
 type load struct{ events, bytes int }
 
 func (l load) plus(m load) load  { return load{l.events + m.events, l.bytes + m.bytes} }
 func (l load) minus(m load) load { return load{l.events - m.events, l.bytes - m.bytes} }
 
-// fits says whether add may join pending under limit. One batch always fits into
-// an empty queue: a revision is never split, however large.
+// fits reports whether pending plus add is within limit. Any batch fits into an empty queue, because a revision is
+// never split.
 func fits(pending, add, limit load) bool {
 	sum := pending.plus(add)
 	return pending.events == 0 || sum.events <= limit.events && sum.bytes <= limit.bytes
 }
 
-// drained says whether a watch that fell back may read on: its queue is at most
-// half full, so that it doesn't fall back again at once.
+// drained reports whether a lagging watch may read more. Its queue must be at most half full, so that it doesn't
+// overflow again immediately.
 func drained(pending, limit load) bool {
 	return 2*pending.events <= limit.events && 2*pending.bytes <= limit.bytes
 }

@@ -7,8 +7,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Every rule is checked on every combination of small numbers against its meaning,
-// said another way.
+// Each rule is checked against an independent definition, for every combination of small numbers.
 
 const most = record.Revision(5)
 
@@ -16,7 +15,7 @@ func TestAdmit(t *testing.T) {
 	for start := record.Revision(-2); start <= most; start++ {
 		for rev := record.Revision(1); rev <= most; rev++ {
 			for compacted := record.Revision(0); compacted <= rev; compacted++ {
-				wants := func(r record.Revision) bool { // of the past
+				wants := func(r record.Revision) bool { // whether the watch wants the past revision r
 					return start != 0 && start <= r && r <= rev
 				}
 				needsPast, gone := false, false
@@ -59,7 +58,7 @@ func TestCaughtUpAndIsCompacted(t *testing.T) {
 	}
 }
 
-// progressStates returns all sets of up to n standings with starts up to top.
+// progressStates returns all sets of up to n states with start revisions up to top.
 func progressStates(n int, top record.Revision) [][]progressState {
 	sets := [][]progressState{nil}
 	for prev := sets; n > 0; n-- {

@@ -7,7 +7,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// createAll creates the same watch for holder until it is refused, and returns how often that worked, and the reason.
+// createAll creates the same watch for holder until it is refused, and returns the number of watches and the reason for
+// the refusal.
 func (r *rig) createAll(s *Stream, holder string, req *pb.WatchCreateRequest) (n int, reason string) {
 	r.t.Helper()
 	for ; n <= 1000; n++ {

@@ -1,14 +1,13 @@
 package watch
 
-// span is the set of keys a watch is on: [lo, hi), or from lo on if open.
+// span is the set of watched keys: [lo, hi), or all keys at or after lo if open is set.
 type span struct {
 	lo, hi string
 	open   bool
 }
 
-// parseSpan reads a request's key and range_end as etcd does: an empty key is the
-// smallest key, an empty end means the one key, end "\x00" means no end. ok is
-// false if the range can't hold any key.
+// parseSpan interprets a request's key and range_end as etcd does: an empty key is the smallest key, an empty end
+// selects one key, and "\x00" means no upper bound. ok is false if the range is empty.
 func parseSpan(key, end []byte) (s span, ok bool) {
 	s.lo = string(key)
 	if len(key) == 0 {
@@ -17,7 +16,7 @@ func parseSpan(key, end []byte) (s span, ok bool) {
 	switch {
 	case len(end) == 0:
 		s.hi = s.lo + "\x00"
-		s.lo = s.hi[:len(s.lo)] // one copy serves as both
+		s.lo = s.hi[:len(s.lo)] // share one allocation
 	case len(end) == 1 && end[0] == 0:
 		s.open = true
 	default:
@@ -26,12 +25,12 @@ func parseSpan(key, end []byte) (s span, ok bool) {
 	return s, s.open || s.lo < s.hi
 }
 
-// single says whether the span is exactly one key.
+// single reports whether the span is exactly one key.
 func (s span) single() bool {
 	return !s.open && len(s.hi) == len(s.lo)+1 && s.hi[len(s.lo)] == 0 && s.hi[:len(s.lo)] == s.lo
 }
 
-// size is how many bytes of keys the span keeps in memory.
+// size returns the number of key bytes that the span keeps in memory.
 func (s span) size() int {
 	if s.single() {
 		return len(s.hi)
@@ -52,7 +51,7 @@ func (s span) request() (key, end []byte) {
 
 func (s span) contains(key string) bool { return s.lo <= key && s.below(key) }
 
-// below says whether key is below the span's end.
+// below reports whether key is below the span's end.
 func (s span) below(key string) bool { return s.open || key < s.hi }
 
 // compare orders spans by start, then by end.

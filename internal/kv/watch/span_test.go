@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// keys are all strings of up to three of the bytes that range ends are made of.
+// keys returns all strings of up to three bytes, using the bytes that matter for range ends.
 func keys() []string {
 	out := []string{""}
 	for i := 0; i < len(out) && len(out[i]) < 3; i++ {

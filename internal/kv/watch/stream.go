@@ -12,18 +12,17 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 )
 
-// noID is the watch id of answers that concern no watch, or all of a stream.
+// noID is the watch id of responses that apply to no watch, or to all watches of a stream.
 const noID = -1
 
 // maxBroadcasts bounds the unsent progress notifications of a stream. A client
 // that doesn't get one asks again.
 const maxBroadcasts = 16
 
-// maxKeyBytes bounds the key of a watch, and its range end. It is the length of the first key after the longest one
-// that can be written.
+// maxKeyBytes limits a watch's key and range end. It allows for the successor of the longest writable key.
 const maxKeyBytes = 64<<10 + 1
 
-// Reasons of refused create requests: etcd's texts where it has one.
+// Reasons for refusing a create request. They match etcd's text where etcd has one.
 var (
 	reasonEmptyRange  = "mvcc: watcher range is empty"
 	reasonDuplicateID = "mvcc: duplicate watch ID provided on the WatchStream"
@@ -33,32 +32,30 @@ var (
 	reasonTooMany     = rpctypes.ErrorDesc(rpctypes.ErrGRPCRequestTooManyRequests)
 )
 
-// Stream is one client's connection to the hub: requests go in by Create, Cancel
-// and Progress, in the order in which the client sent them; responses come out of
-// Recv in the order in which they must be sent.
+// Stream is one client's connection to the hub. The caller passes requests to Create, Cancel and Progress in the order
+// received, and sends the responses from Recv in the order returned.
 type Stream struct {
 	hub     *Hub
-	wake    chan struct{} // something was queued
-	control chan struct{} // a token for each unsent answer to a request
+	wake    chan struct{} // signalled when an item is queued
+	control chan struct{} // holds a token for each unsent response to a request
 	done    chan struct{} // closed by fail and Close
 
-	// Of the one goroutine that calls Recv.
+	// Owned by the goroutine that calls Recv.
 	ready []*pb.WatchResponse // fragments to send before anything else
 	timer *time.Timer         // the next progress tick
 
-	// mu comes after Hub.mu.
+	// mu is locked after Hub.mu.
 	mu         sync.Mutex
 	watchers   map[int64]*watcher
 	queue      queue
-	broadcasts int        // in queue
+	broadcasts int        // number of broadcasts in queue
 	pending    int        // bytes of the events in queue
 	crowded    []*watcher // lagging watches that wait for pending to fall
 	nextID     int64
 	err        error // why done was closed
 }
 
-// NewStream opens a stream. The caller must Close it. If the hub is closed, Recv
-// says so.
+// NewStream opens a stream. The caller must Close it. If the hub is closed, Recv returns the hub's error.
 func (h *Hub) NewStream() *Stream {
 	s := &Stream{
 		hub:      h,
@@ -78,15 +75,15 @@ func (h *Hub) NewStream() *Stream {
 	return s
 }
 
-// interval is the time to the next progress tick: up to a tenth longer than asked
-// for, so that streams opened together don't tick together.
+// interval returns the time until the next progress tick. It adds up to 10% of jitter, so that streams opened together
+// don't tick together.
 func (s *Stream) interval() time.Duration {
 	d := s.hub.opts.ProgressInterval
 	return d + rand.N(d/10)
 }
 
-// Close ends all watches of the stream and frees what it holds. Recv must not be
-// running or be called any more, except to learn ErrClosed.
+// Close ends all watches of the stream and releases its resources. Recv must not be running; later calls return
+// ErrClosed.
 func (s *Stream) Close() {
 	h := s.hub
 	h.mu.Lock()
@@ -102,11 +99,11 @@ func (s *Stream) Close() {
 	s.timer.Stop()
 }
 
-// Ended returns a channel that is closed when the stream ends; Err says why it did. Whoever
-// is held up sending what Recv returned learns of it here.
+// Ended returns a channel that is closed when the stream ends, and Err then returns the reason. It lets a caller notice
+// the end while its sender is blocked outside Recv.
 func (s *Stream) Ended() <-chan struct{} { return s.done }
 
-// Err returns why the stream ended; nil while it hasn't.
+// Err returns the reason why the stream ended, or nil if it is still open.
 func (s *Stream) Err() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -128,8 +125,8 @@ func (s *Stream) failLocked(err error) {
 	}
 }
 
-// Create answers a create request: it makes the watch, or queues the refusal. It
-// waits while too many answers are unsent. It fails only if ctx or the stream ends.
+// Create handles a create request: it creates the watch, or queues a refusal. It blocks while too many responses are
+// unsent. It fails only if ctx is done or the stream ends.
 func (s *Stream) Create(ctx context.Context, r *pb.WatchCreateRequest) error {
 	return s.CreateFor(ctx, "", r)
 }
@@ -168,7 +165,7 @@ func (s *Stream) CreateFor(ctx context.Context, holder string, r *pb.WatchCreate
 	return nil
 }
 
-// Refuse answers a create request that isn't to be granted. It waits and fails as Create does.
+// Refuse queues the refusal of a create request. It blocks and fails like Create.
 func (s *Stream) Refuse(ctx context.Context, reason string) error {
 	if err := s.controlToken(ctx); err != nil {
 		return err
@@ -207,8 +204,8 @@ func (s *Stream) idLocked(asked int64) int64 {
 	return s.nextID - 1
 }
 
-// admitLocked queues the acknowledgement, then starts w: nothing of a watch is ever
-// queued before its acknowledgement.
+// admitLocked queues w's acknowledgement and then starts w, so that the acknowledgement is always the watch's first
+// response.
 func (s *Stream) admitLocked(w *watcher, how admission) {
 	h := s.hub
 	s.pushLocked(item{kind: created, id: w.id, rev: h.rev})
@@ -227,8 +224,8 @@ func (s *Stream) admitLocked(w *watcher, how admission) {
 	h.work.add(w)
 }
 
-// Cancel answers a cancel request. Ids that are not of a watch of this stream are
-// ignored, so a watch is told once that it ended. It waits and fails as Create does.
+// Cancel handles a cancel request. It ignores unknown ids, so a watch gets only one cancellation. It blocks and fails
+// like Create.
 func (s *Stream) Cancel(ctx context.Context, id int64) error {
 	if err := s.controlToken(ctx); err != nil {
 		return err
@@ -251,9 +248,8 @@ func (s *Stream) Cancel(ctx context.Context, id int64) error {
 	return nil
 }
 
-// Progress answers a progress request: one notification for all watches of the
-// stream, if every one of them has been sent everything up to the hub's revision
-// before it; nothing otherwise, and the client asks again.
+// Progress handles a progress request. It queues one notification for the whole stream if all its watches are up to
+// date with the hub's revision. Otherwise it does nothing, and the client asks again.
 func (s *Stream) Progress() {
 	h := s.hub
 	h.mu.Lock()
@@ -283,7 +279,7 @@ func (s *Stream) progressStatesLocked() iter.Seq[progressState] {
 	}
 }
 
-// controlToken waits until one more answer may be queued; Recv gives it back.
+// controlToken waits until another response may be queued. Recv releases the token.
 func (s *Stream) controlToken(ctx context.Context) error {
 	select {
 	case s.control <- struct{}{}:
@@ -304,12 +300,12 @@ func (s *Stream) pushLocked(it item) {
 	s.queue.push(it)
 	select {
 	case s.wake <- struct{}{}:
-	default: // Recv will look anyway
+	default: // a wake is already pending
 	}
 }
 
-// pushEventsLocked queues b for w, within the last item if that is w's, too: a slow
-// client gets fewer, larger responses.
+// pushEventsLocked queues b for w. It merges b into the last item if that also belongs to w, so a slow client gets
+// fewer, larger responses.
 func (s *Stream) pushEventsLocked(w *watcher, b batch) {
 	w.pending = w.pending.plus(b.load)
 	s.pending += b.load.bytes

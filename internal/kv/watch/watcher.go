@@ -6,12 +6,12 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
-// state says how a watch gets its events.
+// state describes how a watch gets its events.
 type state int
 
 const (
 	synced  state = iota // in the index: Publish queues events for it
-	lagging              // a worker reads for it, from next on
+	lagging              // a worker reads its events, starting at next
 	gone                 // cancelled or its stream closed
 )
 
@@ -19,25 +19,24 @@ const (
 type watcher struct {
 	stream *Stream
 	id     int64
-	holder string // against whose share it counts
+	holder string // the user or certificate whose share the watch counts against
 	span   span
-	start  record.Revision // as requested; 0 = from now on
+	start  record.Revision // as requested; 0 means the next revision
 
 	prevKV, fragment, notify bool
 	noPut, noDelete          bool
 
-	// Guarded by Hub.mu; state changes hold Stream.mu, too, so either is enough to
-	// read it.
+	// Guarded by Hub.mu. Changes to state also hold Stream.mu, so either lock is enough to read it.
 	state state
 	next  record.Revision // lagging: the first revision not queued yet
-	pos   int             // in its group, while in the index
-	batch batch           // what the running Publish found for it
+	pos   int             // index in its group, while synced
+	batch batch           // events matched by the current Publish
 
 	// Guarded by Stream.mu.
 	pending   load // queued, not sent yet
-	parked    bool // lagging, and waits for its queue to drain, not for a worker
+	parked    bool // lagging, and waiting for its queue to drain
 	quiet     bool // nothing was sent since the last progress tick
-	notifying bool // an unsent progress notification of its own is queued
+	notifying bool // a progress notification for this watch is queued
 }
 
 func newWatcher(s *Stream, id int64, sp span, r *pb.WatchCreateRequest) *watcher {
@@ -60,13 +59,13 @@ func (w *watcher) progressState() progressState {
 	return progressState{synced: w.state == synced, start: w.start}
 }
 
-// batch is events for one watch: whole revisions, in order.
+// batch holds events for one watch: whole revisions, in order.
 type batch struct {
 	events []*mvccpb.Event
 	load   load
 	last   record.Revision
 
-	lacking bool // previous values that the watch asked for: it must read the history
+	lacking bool // wanted previous values are missing, so the watch must read the history
 }
 
 // take adds e to b in the form that w asked for, unless w doesn't want it.

@@ -9,7 +9,7 @@ package inplace
 /*
 #include <stdlib.h>
 
-// The driver's header is not on the include path. These declarations are of SQLite's stable interface:
+// The driver's header is not on the include path. These declarations are part of SQLite's stable interface:
 // https://www.sqlite.org/c3ref/funclist.html.
 typedef struct sqlite3 sqlite3;
 typedef struct sqlite3_stmt sqlite3_stmt;
@@ -119,7 +119,7 @@ func (c *Conn) check(status C.int) error {
 		return nil
 	}
 	code := sqlite3.Error{Code: sqlite3.ErrNo(status), ExtendedCode: sqlite3.ErrNoExtended(C.sqlite3_extended_errcode(c.db))}
-	if code.Code == sqlite3.ErrIoErr || code.Code == sqlite3.ErrCantOpen { // after other errors, the number is an old one
+	if code.Code == sqlite3.ErrIoErr || code.Code == sqlite3.ErrCantOpen { // after other errors, errno is stale
 		code.SystemErrno = syscall.Errno(C.sqlite3_system_errno(c.db))
 	}
 	if detail := C.GoString(C.sqlite3_errmsg(c.db)); detail != code.Code.Error() {
@@ -155,7 +155,8 @@ func (s *Stmt) Bind(n int, value int64) error {
 // Row is a row of five integers and a blob. SQLite converts columns of other types.
 type Row struct {
 	Ints [5]int64
-	// From Step, Blob is SQLite's memory. It must not be changed, nor used after the statement's next Step or Reset.
+	// A Blob returned by Step points into SQLite's memory. It must not be modified, or used after the next Step or
+	// Reset.
 	Blob []byte
 }
 
@@ -174,7 +175,7 @@ func (s *Stmt) Reset() {
 	C.sqlite3_reset(s.stmt) // it only repeats the error of the last step
 }
 
-// Run runs a statement whose rows are not wanted.
+// Run executes the statement and discards its rows.
 func (s *Stmt) Run() error {
 	defer s.Reset()
 	return s.conn.check(C.sqlite3_step(s.stmt))
