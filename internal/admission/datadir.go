@@ -31,8 +31,8 @@ func checkOwner(peeked mvcc.Peeked, p Process) error {
 		return nil
 	case peeked.ClusterID != p.ClusterID:
 		return &mvcc.IdentityError{Field: "cluster_id", Stored: peeked.ClusterID, Given: p.ClusterID}
-	case peeked.NodeID != p.NodeID:
-		return &mvcc.IdentityError{Field: "node_id", Stored: peeked.NodeID, Given: p.NodeID}
+	case peeked.NodeID != p.Node.NodeID:
+		return &mvcc.IdentityError{Field: "node_id", Stored: peeked.NodeID, Given: p.Node.NodeID}
 	}
 	return nil
 }

@@ -1,15 +1,20 @@
 package admission
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
 )
 
 // Initial is what etcd's --initial-cluster flags say of a node's cluster. As in etcd, they count only for a node without data.
@@ -26,27 +31,27 @@ type Peer struct{ Name, Address string }
 // about to register, or be members of etcd that are about to be stopped.
 var ErrPeersElsewhere = errors.New("the other members don't use this bucket")
 
-// CheckInitial compares a new node's bucket with its flags, and only reads. live are the peers that answered before the call.
-func CheckInitial(ctx context.Context, st objectstore.Store, clusterID string, in Initial, live []Peer) error {
-	if in.Existing {
-		found, err := bucket.HoldsAny(ctx, st, registry.ClusterKey, objectlog.SnapshotPrefix, bucket.BootstrapKey)
-		if err != nil {
-			return err
-		}
-		if !found {
-			return fmt.Errorf("--initial-cluster-state is existing, but %s holds no cluster: set NETSY_BUCKET to the other members' bucket, "+
-				"or begin a cluster with --initial-cluster-state=new", st)
-		}
+// checkInitial keeps a new node out of any cluster but the one that etcd's flags describe. A node that has run before is
+// exempt, because its disk may be all that is left of a lost bucket.
+func checkInitial(ctx context.Context, s *bucket.State, p Process) error {
+	in, st := p.Initial, s.Store()
+	if in == nil || mvcc.Exists(p.DataDir) {
+		return nil
 	}
-	list := registry.New(st, clusterID).NewNodeList()
+	if in.Existing && s.Head() == nil && !s.Has(objectlog.SnapshotPrefix, bucket.BootstrapKey) {
+		return cmp.Or(s.Err(), fmt.Errorf("--initial-cluster-state is existing, but %s holds no cluster: set NETSY_BUCKET to the other members' bucket, "+
+			"or begin a cluster with --initial-cluster-state=new", st))
+	}
+	live := livePeers(ctx, in.Peers) // before the listing, so that a peer that answers has had time to register
+	list := registry.New(st, p.ClusterID).NewNodeList()
 	nodes, _, err := list.Refresh(ctx)
 	if err != nil {
 		return err
 	}
 	switch nodes = append(nodes, list.Gone()...); {
 	case !in.Existing && otherToken(nodes, in.TokenHash):
-		return &RefusedError{fmt.Sprintf("the cluster in %s has another --initial-cluster-token. For a new cluster, name another prefix "+
-			"in NETSY_BUCKET; to join this one, give its token or --initial-cluster-state=existing", st)}
+		return refuse("the cluster in %s has another --initial-cluster-token. For a new cluster, name another prefix "+
+			"in NETSY_BUCKET; to join this one, give its token or --initial-cluster-state=existing", st)
 	case elsewhere(nodes, live):
 		return fmt.Errorf("%w: %s of --initial-cluster answers at %s, and %s doesn't know it. If it runs Netsy, give all members the same "+
 			"NETSY_BUCKET. If it runs etcd, import its data and stop it (docs/replace-etcd.md). If it is no member, correct --initial-cluster",
@@ -77,4 +82,48 @@ func elsewhere(nodes []registry.Node, live []Peer) bool {
 		}
 	}
 	return len(live) > 0 && !slices.ContainsFunc(live, func(p Peer) bool { return known[p.Address] || known[p.Name] })
+}
+
+// peerTimeout bounds the wait for named peers whose machines are down.
+const peerTimeout = 3 * time.Second
+
+func livePeers(ctx context.Context, peers []Peer) []Peer {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	live := make([]Peer, len(peers))
+	var probes sync.WaitGroup
+	for i, p := range peers {
+		probes.Go(func() {
+			if serverAnswers(ctx, p.Address) {
+				live[i] = p
+			}
+		})
+	}
+	probes.Wait()
+	return slices.DeleteFunc(live, func(p Peer) bool { return p.Address == "" })
+}
+
+// serverAnswers reports whether a TLS greeting gets any answer; etcd without TLS sends an HTTP error. An accepted
+// connection would prove nothing, because Docker's and service meshes' proxies accept for servers that don't run.
+func serverAnswers(ctx context.Context, address string) bool {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	counted := &countingConn{Conn: conn}
+	// The newline in the protocol's name ends the request line for which an HTTP server waits.
+	_ = tls.Client(counted, &tls.Config{ServerName: "peer.invalid", NextProtos: []string{"h2", "\n"}}).HandshakeContext(ctx)
+	return counted.bytes > 0
+}
+
+type countingConn struct {
+	net.Conn
+	bytes int
+}
+
+func (c *countingConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.bytes += n
+	return n, err
 }

@@ -1,5 +1,3 @@
-// Package admission decides whether a server may work in a bucket, before the server writes anything there. So a
-// process with the wrong bucket, data directory or master key harms only itself. DESIGN.md has the rule as a table.
 package admission
 
 // disk says whose history a data directory holds.

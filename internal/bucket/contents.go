@@ -42,16 +42,6 @@ func (c *Contents) Has(key string) bool {
 	return slices.ContainsFunc(c.Documents, func(o objectstore.Info) bool { return o.Key == key })
 }
 
-// HoldsAny reports whether the key of some object begins with one of the prefixes.
-func HoldsAny(ctx context.Context, st objectstore.Store, prefixes ...string) (bool, error) {
-	for _, prefix := range prefixes {
-		if page, err := st.List(ctx, prefix, "", 1); err != nil || len(page.Objects) > 0 {
-			return err == nil, err
-		}
-	}
-	return false, nil
-}
-
 // List lists the bucket. The snapshots are listed first: so, of each that is shown, the
 // chunks that it was made of are shown too, unless they have been freed.
 func List(ctx context.Context, st objectstore.Store) (c Contents, err error) {

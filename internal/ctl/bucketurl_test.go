@@ -77,12 +77,12 @@ func TestCertificatesLeaveABucketEmpty(t *testing.T) {
 	for i := range 10 {
 		put(fmt.Sprint("trust/peer/", i))
 	}
-	if _, err := b.soleSnapshot(t.Context()); err != nil {
+	if _, _, err := b.soleSnapshot(t.Context()); err != nil {
 		t.Errorf("with only certificates: %v", err)
 	}
 	for i := range 10 {
 		put(fmt.Sprint("zoo/", i))
-		if _, err := b.soleSnapshot(t.Context()); !errors.Is(err, errNotEmpty) || !strings.Contains(err.Error(), "zoo/0") {
+		if _, _, err := b.soleSnapshot(t.Context()); !errors.Is(err, errNotEmpty) || !strings.Contains(err.Error(), "zoo/0") {
 			t.Errorf("with %d objects behind the certificates: %v", i+1, err)
 		}
 	}

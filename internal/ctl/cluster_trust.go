@@ -9,11 +9,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/bucket/stranger"
-	"github.com/netsy-io/netsy/internal/bucket/trust"
-	"github.com/netsy-io/netsy/internal/ctl/target"
-	"github.com/netsy-io/netsy/internal/peer"
-	"github.com/netsy-io/netsy/pkg/identity"
 )
 
 func clusterTrustCommand() *cli.Command {
@@ -53,12 +48,7 @@ func (b *clusterBucket) changeTrust(ctx context.Context, kind registry.Trust) er
 	if err != nil || c.Trust == kind {
 		return err
 	}
-	// A handshake shows that a process lives even if it is refused, so this key need not be published.
-	member, err := trust.New(b.store, nil, identity.Identity{ClusterID: b.clusterID, Role: identity.RoleAdmin, Name: target.AdminName()}, identity.Options{})
-	if err != nil {
-		return err
-	}
-	name, address, err := stranger.FindLive(ctx, b.store, b.clusterID, peer.Dialer{Source: member.Source, ClusterID: b.clusterID})
+	name, address, err := findLive(ctx, b.store, b.clusterID)
 	if err != nil {
 		return err
 	}

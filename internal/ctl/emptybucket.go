@@ -4,15 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"slices"
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
-	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -25,7 +22,11 @@ var errNotEmpty = errors.New("there is something in the bucket already")
 
 // fill makes a finished draft the only snapshot of an empty bucket.
 func (b *clusterBucket) fill(ctx context.Context, d *snapshot.Draft, keys newKeys, p *progress) error {
-	if err := b.checkEmpty(ctx); err != nil { // again, because making the draft took time
+	claims, err := b.checkEmpty(ctx) // again, because building the draft took time
+	if err != nil {
+		return err
+	}
+	if err := b.deleteClaims(ctx, claims, p); err != nil {
 		return err
 	}
 	st, err := keys.install(ctx, b.store)
@@ -38,74 +39,40 @@ func (b *clusterBucket) fill(ctx context.Context, d *snapshot.Draft, keys newKey
 	if err != nil {
 		return err
 	}
-	if there, err := b.soleSnapshot(ctx); err != nil || there != info.Last.Revision || !created {
+	if there, _, err := b.soleSnapshot(ctx); err != nil || there != info.Last.Revision || !created {
 		return errors.Join(fmt.Errorf("something else began to write into %s meanwhile: stop it, empty this place, and run the command again", b.store), err)
 	}
 	return nil
 }
 
-// checkEmpty returns errNotEmpty if the bucket holds any trace of a history.
-func (b *clusterBucket) checkEmpty(ctx context.Context) error {
-	rev, err := b.soleSnapshot(ctx)
+// checkEmpty returns errNotEmpty if the bucket holds anything but leftovers. claims is as in staleClaims.
+func (b *clusterBucket) checkEmpty(ctx context.Context) (claims []string, err error) {
+	rev, claims, err := b.soleSnapshot(ctx)
 	if err == nil && rev != 0 {
 		err = notEmpty(b.store, []string{fmt.Sprintf("a snapshot at revision %d", rev)})
 	}
-	return err
+	return claims, err
 }
 
-// soleSnapshot says whether there is nothing (0), or nothing but one snapshot, whose revision is
-// returned. Anything else is errNotEmpty, which names it.
-func (b *clusterBucket) soleSnapshot(ctx context.Context) (record.Revision, error) {
-	const naming = 5 // objects; more would not say more
-	var names []string
-	page, err := listTraces(ctx, b.store, naming+1)
-	if err != nil {
-		return 0, fmt.Errorf("listing %s: %w", b.store, err)
+// soleSnapshot returns the revision of the bucket's only snapshot, or 0 if there is none. It returns errNotEmpty if the
+// bucket holds anything else but leftovers. claims is as in staleClaims.
+func (b *clusterBucket) soleSnapshot(ctx context.Context) (rev record.Revision, claims []string, err error) {
+	const maxNamed = 5 // keys in the error message
+	state := bucket.Inspect(ctx, b.store)
+	keys, leftovers := state.Keys(maxNamed + 1)
+	if err := state.Err(); err != nil {
+		return 0, nil, fmt.Errorf("listing %s: %w", b.store, err)
 	}
-	for _, o := range page.Objects[:min(len(page.Objects), naming)] {
-		names = append(names, o.Key)
+	if len(keys) > maxNamed {
+		keys[maxNamed] = "and more"
 	}
-	switch n := len(page.Objects); {
-	case n == 0:
-		return 0, nil
-	case n == 1:
-		if rev, err := objectlog.ParseSnapshotKey(names[0]); err == nil {
-			return rev, nil
+	if len(keys) > 0 {
+		if rev, err = objectlog.ParseSnapshotKey(keys[0]); err != nil || len(keys) > 1 {
+			return 0, nil, notEmpty(b.store, keys)
 		}
-	case n > naming || page.More:
-		names = append(names, "and more")
 	}
-	return 0, notEmpty(b.store, names)
-}
-
-// leftOver reports whether an object is no trace of a history. A process that was killed as it started may have left its
-// certificate, and a restore that was interrupted its keyring.
-func leftOver(o objectstore.Info) bool {
-	return strings.HasPrefix(o.Key, trust.Prefix) || strings.HasPrefix(o.Key, bucket.KeyHolderPrefix) || o.Key == bucket.KeyringKey
-}
-
-// listTraces lists the first objects that aren't left over.
-func listTraces(ctx context.Context, st objectstore.Store, limit int) (objectstore.Page, error) {
-	page, err := st.List(ctx, "", "", limit)
-	i := slices.IndexFunc(page.Objects, leftOver)
-	if err != nil || i < 0 {
-		return page, err
-	}
-	rest := objectstore.Page{Objects: page.Objects[:i]}
-	err = objectstore.ListAll(ctx, st, "", page.Objects[i].Key, func(o objectstore.Info) error {
-		if leftOver(o) {
-			return nil
-		}
-		if rest.More = len(rest.Objects) == limit; rest.More {
-			return io.EOF
-		}
-		rest.Objects = append(rest.Objects, o)
-		return nil
-	})
-	if rest.More {
-		err = nil
-	}
-	return rest, err
+	claims, err = b.staleClaims(ctx, leftovers)
+	return rev, claims, err
 }
 
 func notEmpty(st objectstore.Store, names []string) error {

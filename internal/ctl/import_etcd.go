@@ -121,7 +121,7 @@ type importResult struct {
 func (r *importResult) jumped(rev record.Revision) { r.JumpedTo, r.Start, r.Purged = rev, rev, rev-1 }
 
 func (im *etcdImport) run(ctx context.Context, open opener) (result importResult, err error) {
-	there, err := im.soleSnapshot(ctx)
+	there, _, err := im.soleSnapshot(ctx)
 	if err != nil {
 		return result, err
 	}

@@ -81,11 +81,8 @@ func (b *clusterBucket) compareClocks(ctx context.Context, o *findings.Observati
 
 // onlySnapshots reports whether the bucket is known to have a snapshot and no log, as an import or a restore leaves it.
 func (b *clusterBucket) onlySnapshots(ctx context.Context) bool {
-	if logged, err := bucket.HoldsAny(ctx, b.store, objectlog.ChunkPrefix); err != nil || logged {
-		return false
-	}
-	found, _ := bucket.HoldsAny(ctx, b.store, objectlog.SnapshotPrefix)
-	return found
+	state := bucket.Inspect(ctx, b.store)
+	return state.FirstChunk() == "" && state.Has(objectlog.SnapshotPrefix) && state.Err() == nil
 }
 
 // asCopy returns nil unless the bucket is known to be a copy of another one.
@@ -94,7 +91,7 @@ func (b *clusterBucket) asCopy(ctx context.Context) *findings.Copy {
 	if marker == nil {
 		return nil
 	}
-	moving, _ := backup.AwaitsMove(ctx, b.store)
+	moving := bucket.Inspect(ctx, b.store).Has(bucket.CopyMoveKey)
 	return &findings.Copy{Source: marker.Source, Moving: moving}
 }
 

@@ -225,7 +225,8 @@ func (p place) empty(ctx context.Context) error {
 	if p.bucket == nil {
 		return nil
 	}
-	return p.bucket.checkEmpty(ctx)
+	_, err := p.bucket.checkEmpty(ctx)
+	return err
 }
 
 func (r *restoring) run(ctx context.Context) (result restoreResult, err error) {

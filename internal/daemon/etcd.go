@@ -72,7 +72,7 @@ func runEtcd(ctx context.Context, args []string, stdout io.Writer) error {
 	manager, err := sdnotify.FromEnvironment()
 	if err == nil {
 		err = RunNode(ctx, server.Options{
-			Settings: c.Process, Logger: log, Manager: manager, Profiles: profiles(c.Process), Initial: &c.Initial,
+			Settings: c.Process, Logger: log, Manager: manager, Profiles: profiles(c.Process), Initial: &c.Initial, Membership: &c.Membership,
 			Adjust: server.Adjust{Node: func(o *node.Options) { applyEtcdSettings(o, c) }},
 		})
 	}
@@ -108,7 +108,7 @@ func openLogOutputs(targets []string) (w io.Writer, closeAll func(), err error) 
 
 // applyEtcdSettings adds the settings of etcd that have no counterpart among Netsy's own.
 func applyEtcdSettings(o *node.Options, c *etcdflags.Config) {
-	o.Membership, o.Limits, o.Logins = &c.Membership, c.Limits, c.Logins
+	o.Limits, o.Logins = c.Limits, c.Logins
 	o.Quota, o.ProgressInterval = cmp.Or(c.Quota, o.Quota), cmp.Or(c.ProgressInterval, o.ProgressInterval)
 	if c.CompactionRevisions > 0 {
 		o.CompactionRevisions, o.CompactionInterval = c.CompactionRevisions, c.Process.Cluster.CompactionInterval

@@ -13,7 +13,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket"
-	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/daemon/etcdflags"
@@ -100,7 +99,7 @@ func isHome(ctx context.Context, dir string) bool {
 		return false
 	}
 	st, err := open.Open(ctx, s.Open())
-	return err == nil && backup.WaitUntilActive(ctx, st, func() {}) == nil
+	return err == nil && !slices.Contains([]bucket.Kind{bucket.Copy, bucket.MoveTarget, bucket.Retired}, bucket.Inspect(ctx, st).Kind())
 }
 
 // holdsHistory reports whether a cluster has begun in a bucket, or has a snapshot there to begin with. It creates no directory.
@@ -113,5 +112,6 @@ func holdsHistory(ctx context.Context, s config.Storage, credentialsDir string) 
 	if err != nil {
 		return false, err
 	}
-	return bucket.HoldsAny(ctx, st, registry.ClusterKey, objectlog.SnapshotPrefix)
+	state := bucket.Inspect(ctx, st)
+	return state.Has(registry.ClusterKey, objectlog.SnapshotPrefix), state.Err()
 }

@@ -174,7 +174,8 @@ func (p Program) examine(c *cli.Context, proc *config.Process, err error) error 
 	}
 	fmt.Fprintln(c.App.Writer, "the settings are valid")
 	if c.Bool("check") {
-		return server.Check(c.Context, proc, p.Settings, proc.WithElector, redact.Writer(c.App.Writer))
+		o := server.Options{Settings: proc, Logger: proc.NewLogger("check", os.Stderr)}
+		return server.Check(c.Context, o, p.Settings, c.Bool("once") && !c.Bool("backup-only"), redact.Writer(c.App.Writer))
 	}
 	return nil
 }

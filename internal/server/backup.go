@@ -21,22 +21,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
 )
 
-// awaitHome keeps a process out of a copy and out of a retired bucket, before it writes anything there. In the
-// destination of a move it waits for the move.
-func (d *process) awaitHome(ctx context.Context) error {
-	err := d.awaitStorage(ctx, func() error {
-		return backup.WaitUntilActive(ctx, d.store, func() {
-			d.neverJoined.Store(false) // the machine reaches its bucket, and waits on purpose
-			d.tellStatus("waiting for netsyctl cluster move")
-			d.log.Info("waiting for netsyctl cluster move to make this bucket the cluster's home", "event", logevent.MoveAwaited)
-		})
-	})
-	if errors.As(err, new(*backup.NotHomeError)) {
-		return &Misconfigured{err}
-	}
-	return err
-}
-
 // newCopier opens the second bucket. The copy is tidied by the cluster's own retention settings.
 func (d *process) newCopier(ctx context.Context, dir string, report bool, metrics *backup.Metrics, checks func() bool) (*backup.Copier, error) {
 	storage, err := config.ParseBucket(d.Cluster.Backup.Bucket)

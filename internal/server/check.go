@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -16,12 +15,11 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/bucket/stranger"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/open"
+	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
@@ -32,26 +30,58 @@ const (
 	dialTimeout   = 5 * time.Second
 )
 
-// checks tries what a process will need, one thing after the other, and says of each how it is.
+// checks runs the steps of --check and prints the result of each.
 type checks struct {
-	*config.Process
+	*process
 	out   io.Writer
 	tried int
 	bad   int
 }
 
-// Check is --check, of settings that are valid. It changes nothing: what it proves conditional
-// writes with, it removes.
-func Check(ctx context.Context, p *config.Process, program config.Program, withElector bool, out io.Writer) error {
-	c := &checks{Process: p, out: out}
-	if program == config.NodeProgram {
+var programRoles = map[config.Program]keyring.Role{
+	config.NodeProgram: keyring.RoleNode, config.ElectorProgram: keyring.RoleElector, config.CompactorProgram: keyring.RoleCompactor,
+}
+
+// Check implements --check for valid settings; once is the compactor's --once. It asks for admission as a start does.
+// Its only writes are the probes of conditional writes, which it deletes again.
+func Check(ctx context.Context, o Options, program config.Program, once bool, out io.Writer) (err error) {
+	p, role := o.Settings, programRoles[program]
+	c := &checks{process: &process{Process: p, options: o, log: o.Logger}, out: out}
+	defer c.closeStores()
+	if role == keyring.RoleNode {
 		c.note("data directory "+p.DataDir, checkDataDir(p.DataDir, unix.Access))
 		recallNodeID(ctx, p)
 	}
+	c.ports(role)
+	dials := role != keyring.RoleCompactor && c.usesTCP()
+	if dials && !c.TrustsBucket() {
+		if c.source, err = identity.Open(identity.Options{Files: c.TLS}); err != nil {
+			return err
+		}
+	}
+	if c.store = c.bucket(ctx); c.store != nil {
+		if c.admitted(ctx, role) {
+			c.keyring(ctx, once)
+		}
+		if dials {
+			c.others(ctx)
+		}
+	}
+	if role == keyring.RoleCompactor || p.WithCompactor {
+		c.secondBucket(ctx)
+	}
+	if c.bad > 0 {
+		return fmt.Errorf("%d of %d checks failed", c.bad, c.tried)
+	}
+	return nil
+}
+
+func (c *checks) ports(role keyring.Role) {
+	p := c.Process
 	for _, l := range []port{
 		{"NETSY_BIND_CLIENT", p.BindClient}, {"NETSY_BIND_PEER", p.BindPeer}, {"NETSY_BIND_ELECTION", p.BindElection}, {"NETSY_BIND_HEALTH", p.BindHealth},
 	} {
-		if l.addr == "" || l.setting == "NETSY_BIND_ELECTION" && program == config.NodeProgram && !withElector {
+		if l.addr == "" || l.setting == "NETSY_BIND_ELECTION" && role == keyring.RoleNode && !p.WithElector {
 			continue
 		}
 		ls, err := listen(l)
@@ -61,25 +91,6 @@ func Check(ctx context.Context, p *config.Process, program config.Program, withE
 		ls, err := listenAt([]config.Endpoint{e})
 		c.note("listener "+e.Address, errors.Join(err, closeAll(ls)))
 	}
-	store := c.bucket(ctx)
-	if store != nil {
-		c.masterKey(ctx, store)
-	}
-	if store != nil && program != config.CompactorProgram {
-		if err := c.others(ctx, store); err != nil {
-			return err
-		}
-	}
-	if store != nil && program == config.NodeProgram {
-		c.admitted(ctx, store)
-	}
-	if program == config.CompactorProgram || p.WithCompactor {
-		c.secondBucket(ctx)
-	}
-	if c.bad > 0 {
-		return fmt.Errorf("%d of %d checks failed", c.bad, c.tried)
-	}
-	return nil
 }
 
 func (c *checks) note(what string, err error) {
@@ -99,11 +110,11 @@ func (c *checks) bucket(ctx context.Context) objectstore.Store {
 	storage := c.Cluster.Storage
 	if storage.Open().MissingDir() {
 		c.note("bucket "+storage.BucketName+", which doesn't exist yet: a new cluster will begin there", nil)
-		return nil
+		return missingDir{memstore.New(time.Now), storage.BucketName}
 	}
-	store, err := open.Open(ctx, withCredentials(storage, c.Process))
+	store, err := c.openStore(ctx)
 	if err == nil {
-		err = retry.Probe(ctx, store, c.NewLogger("check", os.Stderr))
+		err = retry.Probe(ctx, store, c.log)
 	}
 	c.note("bucket "+storage.BucketName, err)
 	if err != nil {
@@ -112,50 +123,56 @@ func (c *checks) bucket(ctx context.Context) objectstore.Store {
 	return store
 }
 
-// masterKey tries whether the master key opens the bucket's keyring, or that the bucket needs none.
-func (c *checks) masterKey(ctx context.Context, store objectstore.Store) {
+// missingDir is an empty bucket that stands in for a directory which a start would create.
+type missingDir struct {
+	objectstore.Store
+	path string
+}
+
+func (m missingDir) String() string { return m.path }
+
+// admitted reports whether a start would be admitted right now. Waiting for a move doesn't count as a failure.
+func (c *checks) admitted(ctx context.Context, role keyring.Role) bool {
+	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
+	defer cancel()
+	what, err := fmt.Sprintf("this %s in this bucket", role), c.decide(ctx, role)
+	if errors.Is(err, admission.ErrMovePending) {
+		c.note(what+", after netsyctl cluster move", nil)
+	} else {
+		c.note(what, err)
+	}
+	return err == nil
+}
+
+// keyring checks that the master key opens the keyring, or that the bucket needs no key.
+func (c *checks) keyring(ctx context.Context, once bool) {
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
 	master, err := keyring.ParseMaster(c.Cluster.Encryption.Key)
-	if master == nil {
-		if err = errors.Join(err, keyring.CheckPlain(ctx, store, c.DataDir)); err != nil {
-			c.note("master key", err)
-		}
-		return
+	switch {
+	case err != nil:
+	case once || master == nil:
+		err = c.readKeys(ctx)
+	default:
+		err = keyring.Check(ctx, keyring.Options{Store: c.store, Master: master, Dir: c.DataDir})
 	}
-	if _, err = keyring.Open(ctx, store, master); errors.Is(err, keyring.ErrNoKeyring) {
-		_, err = master.Wrap(ctx, []byte("check"))
-	}
-	c.note(master.String(), err)
-}
-
-// admitted reports it if a start would be refused for the node's data directory or master key.
-func (c *checks) admitted(ctx context.Context, store objectstore.Store) {
-	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
-	defer cancel()
-	if _, err := admission.Check(ctx, store, applicant(c.Process, keyring.RoleNode)); errors.As(err, new(*admission.RefusedError)) {
-		c.note("this node in this bucket", err)
+	if master != nil {
+		c.note(master.String(), err)
+	} else if err != nil {
+		c.note("master key", err)
 	}
 }
 
 // others connects to the cluster's other processes, as far as the bucket names any.
-func (c *checks) others(ctx context.Context, store objectstore.Store) error {
+func (c *checks) others(ctx context.Context) {
 	// Without a CA only the network can be tried, because nobody accepts a key that isn't in the bucket.
 	connect := func(ctx context.Context, addr string, _ identity.Expect) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", addr)
 	}
 	if !c.TrustsBucket() {
-		source, err := identity.Open(identity.Options{Files: c.TLS})
-		if err != nil {
-			return err
-		}
 		connect = func(ctx context.Context, addr string, want identity.Expect) (net.Conn, error) {
-			return (&tls.Dialer{Config: source.ClientTLS(want)}).DialContext(ctx, "tcp", addr)
+			return (&tls.Dialer{Config: c.source.ClientTLS(want)}).DialContext(ctx, "tcp", addr)
 		}
-	} else if head, err := learnCluster(ctx, c.Process, store); err != nil {
-		c.note(registry.ClusterKey, err)
-	} else if head != nil {
-		c.note("trust through the bucket", stranger.CheckTrust(head.Trust, registry.TrustBucket))
 	}
 	dial := func(what, addr string, want identity.Expect) {
 		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
@@ -166,7 +183,7 @@ func (c *checks) others(ctx context.Context, store objectstore.Store) error {
 		}
 		c.note(what+" at "+addr, err)
 	}
-	nodes, problems, err := registry.New(store, c.Cluster.ClusterID).NewNodeList().Refresh(ctx)
+	nodes, problems, err := registry.New(c.store, c.Cluster.ClusterID).NewNodeList().Refresh(ctx)
 	for _, err := range append(problems, err) {
 		if err != nil {
 			c.note("registered nodes", err)
@@ -177,7 +194,7 @@ func (c *checks) others(ctx context.Context, store objectstore.Store) error {
 			dial("node "+n.NodeID, n.PeerAddress(), identity.ExpectNode(c.Cluster.ClusterID, n.NodeID))
 		}
 	}
-	holder, err := leaderlock.Read(ctx, store, elector.LockKey, c.Cluster.ClusterID)
+	holder, err := leaderlock.Read(ctx, c.store, elector.LockKey, c.Cluster.ClusterID)
 	switch {
 	case errors.Is(err, objectstore.ErrNotFound):
 	case err != nil:
@@ -185,5 +202,4 @@ func (c *checks) others(ctx context.Context, store objectstore.Store) error {
 	case holder.Address != "" && holder.Address != c.AdvertiseElection:
 		dial("elector "+holder.LeaderID, holder.Address, identity.ExpectElector(c.Cluster.ClusterID))
 	}
-	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -56,7 +57,11 @@ func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, 
 	if err != nil {
 		return compactor.Report{}, err
 	}
-	if err := d.admitOnce(ctx); errors.Is(err, errMoveAwaited) {
+	err = retry.Do(ctx, retry.Attempts, func(int, error) {}, func() error { return d.decide(ctx, keyring.RoleCompactor) })
+	if err == nil {
+		err = d.readKeys(ctx)
+	}
+	if errors.Is(err, admission.ErrMovePending) {
 		return compactor.Report{Outcome: compactor.NoCluster}, nil
 	} else if err != nil {
 		return compactor.Report{}, err

@@ -21,7 +21,7 @@ const localKeyringPoll = 2 * time.Second
 // a KMS. The process calls leave when it has stopped, also after an error.
 func (d *process) openKeys(ctx context.Context, role keyring.Role) error {
 	master, err := d.masterKey()
-	if err != nil || d.terms.WithoutKey {
+	if err != nil || d.decision.WithoutKey {
 		return err
 	}
 	o := keyring.Options{
@@ -102,7 +102,7 @@ func (d *process) awaitsKey(cause error) {
 
 // followKeys follows the keyring until ctx ends, or the process's master key is retired.
 func (d *process) followKeys(ctx context.Context) error {
-	if d.terms.WithoutKey {
+	if d.decision.WithoutKey {
 		return d.awaitKeyring(ctx)
 	}
 	if d.keys == nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -21,17 +21,12 @@ func (m *Misconfigured) Unwrap() error { return m.Err }
 // unlessGivenUp returns the error of a service's start, or nil if the start was stopped and the error is no fault. An
 // outage of the bucket is none: the start would have waited it out, and a request that a stop interrupts may report it.
 func unlessGivenUp(ctx context.Context, log hclog.Logger, err error) error {
-	stopped := ctx.Err() != nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.Cause(ctx)) || isOutage(err))
+	stopped := ctx.Err() != nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.Cause(ctx)) || bucket.IsOutage(err))
 	if !stopped {
 		return err
 	}
 	log.Info("stopped during the start", "event", logevent.StartGivenUp, "error", err)
 	return nil
-}
-
-// isOutage reports whether err is a failure of the bucket that may pass.
-func isOutage(err error) bool {
-	return objectstore.Retryable(err) || errors.Is(err, objectstore.ErrUnknownOutcome) || errors.Is(err, registry.ErrUnknownOutcome)
 }
 
 // InBucketTerms rewords err for a process that has no cluster file, whose fields would mean nothing to the reader.

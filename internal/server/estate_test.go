@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -116,23 +117,34 @@ func (e *estate) dir(l *lan, name string) string {
 	return dir
 }
 
-// try starts a command. If it is refused, try checks that it has written nothing, not even for a moment.
+// try runs a command with --check, and then starts it. Both must pass, or both must fail with the same message. Neither
+// the check nor a refused start may change the bucket or the data directory.
 func (l *lan) try(c command) (*host, error) {
 	l.Helper()
 	var written atomic.Value
+	checking := true
 	c.store = fault.New(c.store, fault.Hook(func(r *fault.Request) {
-		if r.Op == "put" || r.Op == "delete" {
+		if (r.Op == "put" || r.Op == "delete") && !(checking && strings.HasPrefix(r.Key, "probe/")) {
 			written.CompareAndSwap(nil, r.Key)
 		}
 	}))
 	before := l.files(c.dir)
+	expectUnchanged := func(by string) {
+		if same := maps.Equal(before, l.files(c.dir)); !same || written.Load() != nil {
+			l.Errorf("%s wrote the object %v; its directory is unchanged: %t", by, written.Load(), same)
+		}
+	}
+	report, checkErr := l.check(c)
+	expectUnchanged("--check")
+	checking = false
+
 	h := l.start(c)
 	err := h.failure()
-	if err != nil && written.Load() != nil {
-		l.Errorf("it has written %s, and was then refused: %v", written.Load(), err)
+	if err != nil {
+		expectUnchanged("the refused start")
 	}
-	if err != nil && !maps.Equal(before, l.files(c.dir)) {
-		l.Errorf("it has changed its directory, and was then refused: %v", err)
+	if (err == nil) != (checkErr == nil) || err != nil && !strings.Contains(report, err.Error()) {
+		l.Errorf("the start returned %v, but --check returned %v:\n%s", err, checkErr, report)
 	}
 	return h, err
 }

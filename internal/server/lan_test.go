@@ -96,7 +96,7 @@ func (l *lan) start(c command) *host {
 	return h
 }
 
-func (h *host) run(ctx context.Context) error {
+func (h *host) options() Options {
 	p := &config.Process{
 		Cluster: config.Defaults(), Bucket: "memory", NodeID: h.name, TLS: identity.Files{CA: h.ca}, WithElector: h.role == "node",
 		AdvertiseClient: h.name + ":1", AdvertisePeer: h.name + ":2", AdvertiseElection: h.name + ":2",
@@ -104,6 +104,31 @@ func (h *host) run(ctx context.Context) error {
 	p.Cluster.ClusterID, p.Cluster.EtcdAPI, p.Cluster.Encryption.Key = config.DefaultClusterID, config.APIEtcd, h.key
 	o := silent(p)
 	o.Store, o.Network = h.store, func(*identity.Source) Network { return h }
+	if h.program() == config.NodeProgram {
+		p.DataDir = h.dir
+	}
+	return o
+}
+
+func (c command) program() config.Program {
+	switch c.role {
+	case "elector":
+		return config.ElectorProgram
+	case "compactor", "once":
+		return config.CompactorProgram
+	}
+	return config.NodeProgram
+}
+
+// check runs the command with --check, and returns its output.
+func (l *lan) check(c command) (string, error) {
+	var out strings.Builder
+	err := Check(l.Context(), (&host{command: c, lan: l}).options(), c.program(), c.role == "once", &out)
+	return out.String(), err
+}
+
+func (h *host) run(ctx context.Context) error {
+	o := h.options()
 	switch h.role {
 	case "elector":
 		return RunElector(ctx, o)
@@ -120,7 +145,6 @@ func (h *host) run(ctx context.Context) error {
 	srv := grpc.NewServer(grpc.ChainStreamInterceptor(believeName, guard.StreamInterceptor()))
 	defer srv.Stop()
 	defer h.lan.hosts.CompareAndDelete(h.name, h)
-	p.DataDir = h.dir
 	o.Started = func(n *node.Node, _ *elector.Elector) {
 		h.node = n
 		peerpb.RegisterPeerServer(srv, n.PeerServer())

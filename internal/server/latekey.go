@@ -12,7 +12,7 @@ import (
 )
 
 // Electors and compactors get the master key first in a rolling restart, but they make no keyring in a plain cluster's
-// bucket (admission.Terms). They work without the key, and start again with it once there is a keyring.
+// bucket (admission.Decision). They work without the key, and start again with it once there is a keyring.
 
 // keyringAwaitedEvery delays the switch to encryption only a little, and costs about 0.20 USD a month on S3.
 const keyringAwaitedEvery = 5 * time.Second

@@ -85,7 +85,8 @@ func TestCheck(t *testing.T) {
 	settings := w.settings(t, 2)
 	run := func(p *config.Process) (string, error) {
 		var out bytes.Buffer
-		err := Check(t.Context(), p, config.NodeProgram, true, &out)
+		p.WithElector = true
+		err := Check(t.Context(), silent(p), config.NodeProgram, false, &out)
 		return out.String(), err
 	}
 	out, err := run(settings)
@@ -116,13 +117,13 @@ func TestCheckChangesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	err = Check(context.Background(), w.settings(t, 2), config.NodeProgram, false, &out)
+	err = Check(context.Background(), silent(w.settings(t, 2)), config.NodeProgram, false, &out)
 	if err == nil || !strings.Contains(out.String(), "FAILED  node node-1 at "+gone) {
 		t.Errorf("%v\n%s", err, out.String())
 	}
 	p := w.settings(t, 3)
 	w.cluster.Storage.BucketName = filepath.Join(w.dir, "none")
-	if err := Check(t.Context(), p, config.NodeProgram, false, &out); err != nil {
+	if err := Check(t.Context(), silent(p), config.NodeProgram, false, &out); err != nil {
 		t.Error(err)
 	}
 	for _, dir := range []string{w.cluster.Storage.BucketName, p.DataDir} {

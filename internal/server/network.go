@@ -3,8 +3,8 @@ package server
 import (
 	"context"
 
+	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/bucket/stranger"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/node"
@@ -13,7 +13,7 @@ import (
 // Network is a server's way to the other servers of its cluster.
 type Network interface {
 	node.Dialer
-	stranger.Prober
+	admission.Prober
 
 	// Trust returns how the servers recognise each other.
 	Trust() registry.Trust

@@ -15,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/memory"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
@@ -56,7 +57,7 @@ func (s *nodeStart) run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	d, err := newProcess(ctx, o)
-	if s.hadData && s.health == nil && isBucketError(err) { // the bucket can't even be opened
+	if s.hadData && s.health == nil && bucket.IsFault(err) { // the bucket can't even be opened
 		if err := s.serveHealth(&process{Process: o.Settings, options: o, metrics: prometheus.NewRegistry(), reach: &instrumented.Reach{}}); err != nil {
 			return err
 		}
@@ -94,9 +95,6 @@ func (s *nodeStart) run(ctx context.Context, o Options) (err error) {
 
 // openNode is the part of a node's start that may wait for the bucket.
 func (d *process) openNode(ctx context.Context, members node.MembersFunc) (*node.Node, error) {
-	if err := d.checkInitial(ctx); err != nil {
-		return nil, err
-	}
 	if err := d.join(ctx, identity.RolePeer); err != nil {
 		return nil, err
 	}
@@ -206,9 +204,7 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 		FlushAge:           time.Duration(d.Cluster.Replication.ChunkBuffer.ThresholdAgeMinutes) * time.Minute,
 		CompactionInterval: interval, CompactionWindow: retention, ProgressInterval: progressInterval,
 		Logger: d.log, Metrics: d.metrics, ClusterFlags: d.ClusterFlags(),
-	}
-	if d.Bucket != "" {
-		o.Membership = &node.Membership{Name: o.NodeID, PeerURLs: o.AdvertisePeer}
+		Membership: d.membership(),
 	}
 	if d.usesTCP() {
 		o.Members = members
@@ -221,4 +217,12 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 	d.log.Info("memory for values and answers", "event", logevent.MemoryChosen, "value_cache_mb", o.ValueCache>>20,
 		"answer_budget_mb", o.AnswerBudget>>20, "available_mb", available.Bytes>>20, "limited_by", available.Source)
 	return node.New(ctx, o)
+}
+
+// membership returns how the node appears in etcd's member calls, or nil if it doesn't support changes of membership.
+func (d *process) membership() *node.Membership {
+	if d.options.Membership != nil || d.Bucket == "" {
+		return d.options.Membership
+	}
+	return &node.Membership{Name: d.NodeID, PeerURLs: []string{"https://" + d.AdvertisePeer}}
 }

@@ -40,7 +40,7 @@ func (d *process) tellManager(ctx context.Context, poll func() (ready bool, line
 		}
 		select {
 		case <-ctx.Done():
-			if cause := context.Cause(ctx); errors.Is(cause, errReloading) || d.terms.WithoutKey && callsForKey(cause) {
+			if cause := context.Cause(ctx); errors.Is(cause, errReloading) || d.decision.WithoutKey && callsForKey(cause) {
 				return nil // it starts again, and systemd would kill a service that says it stops and doesn't
 			}
 			d.untold(d.manager.Stopping())

@@ -35,6 +35,8 @@ type Options struct {
 
 	// Initial is what etcd's flags say of a new node's cluster; nil unless the node runs in etcd's place.
 	Initial *admission.Initial
+	// Membership is the node's name and peer URLs from etcd's flags. If it is nil, they are derived from Settings.
+	Membership *node.Membership
 
 	// Started, if set, is called with the server's node and elector just before they run. Either may be nil.
 	Started func(*node.Node, *elector.Elector)

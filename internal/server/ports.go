@@ -34,13 +34,17 @@ func (d *process) addPorts(o *node.Options) error {
 	if d.BindClient != "" {
 		o.ClientHTTP = clientHTTP.Serve
 	}
-	// Before a node calls Listen, it asks whether a twin answers at its address. An open port would let that call time out.
-	if s := d.options.Sockets; s.Client != nil && s.Peer != nil {
-		o.Client, o.Peer = s.Client, s.Peer
-	} else {
+	if d.opensPorts() {
 		o.Listen = d.openPorts
+	} else {
+		o.Client, o.Peer = d.options.Sockets.Client, d.options.Sockets.Peer
 	}
 	return nil
+}
+
+// opensPorts reports whether the node has to open its client port or its peer port itself.
+func (d *process) opensPorts() bool {
+	return d.usesTCP() && (d.options.Sockets.Client == nil || d.options.Sockets.Peer == nil)
 }
 
 // openPorts opens the node's ports that aren't open yet.

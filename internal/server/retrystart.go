@@ -7,7 +7,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/wait"
-	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -28,7 +28,7 @@ func RunNode(ctx context.Context, o Options) error {
 	defer o.Sockets.Close()
 	s := &nodeStart{hadData: mayHoldData(ctx, o.Settings.DataDir)}
 	err := s.run(ctx, o)
-	for backoff := (wait.Backoff{First: time.Second, Longest: 10 * time.Second}); s.hadData && !s.started && isBucketError(err); {
+	for backoff := (wait.Backoff{First: time.Second, Longest: 10 * time.Second}); s.hadData && !s.started && bucket.IsFault(err); {
 		o.Logger.Error("waiting for object storage, because the data directory may hold writes that it lacks", "event", logevent.StorageAwaited,
 			"error", objectstore.Message(err))
 		if backoff.Wait(ctx) != nil {
@@ -48,12 +48,6 @@ func mayHoldData(ctx context.Context, dir string) bool {
 	peeked, err := mvcc.Peek(ctx, dir)
 	space, _ := mvcc.SpaceOf(dir) // the directory need not exist
 	return err != nil || peeked.Used || len(space.Aside) > 0
-}
-
-// isBucketError reports whether err can be fixed in the bucket or its permissions, without a change of the settings.
-func isBucketError(err error) bool {
-	ofBucket := isOutage(err) || errors.Is(err, objectstore.ErrPermanent) || errors.As(err, new(*registry.DamagedError))
-	return ofBucket && !errors.As(err, new(*Misconfigured))
 }
 
 // serveHealth lets d answer on the health port, which stays open between attempts.

@@ -36,18 +36,18 @@ import (
 // process is what every server process has.
 type process struct {
 	*config.Process
-	options Options
-	log     hclog.Logger
-	metrics *prometheus.Registry
-	store   objectstore.Store
-	source  *identity.Source
-	member  *trust.Member // nil: the cluster has a CA
-	keys    *keyring.Ring // nil: the process has no master key
-	terms   admission.Terms
-	tls     *identity.Metrics
-	rpcs    *grpcprom.ServerMetrics
-	manager *sdnotify.Notifier  // the service manager
-	reach   *instrumented.Reach // by all that this process asks of object storage
+	options  Options
+	log      hclog.Logger
+	metrics  *prometheus.Registry
+	store    objectstore.Store
+	source   *identity.Source
+	member   *trust.Member // nil: the cluster has a CA
+	keys     *keyring.Ring // nil: the process has no master key
+	decision admission.Decision
+	tls      *identity.Metrics
+	rpcs     *grpcprom.ServerMetrics
+	manager  *sdnotify.Notifier  // the service manager
+	reach    *instrumented.Reach // by all that this process asks of object storage
 
 	elector *elector.Elector // beside a node; nil: none
 

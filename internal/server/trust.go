@@ -3,20 +3,19 @@ package server
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
-	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/identity"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
-	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -29,8 +28,10 @@ func (d *process) join(ctx context.Context, role identity.Role) (err error) {
 	if err := d.admit(ctx, holder); err != nil {
 		return err
 	}
-	if err := d.chooseAddresses(); err != nil || !d.TrustsBucket() {
-		return err
+	d.log.Info("advertising these addresses; use the --advertise-… flags to change them", "event", logevent.AddressChosen,
+		"peer", d.AdvertisePeer, "election", d.AdvertiseElection, "client_urls", d.Listeners.AdvertiseURLs)
+	if !d.TrustsBucket() {
+		return nil
 	}
 	id := d.identityAs(role)
 	var keys trust.Keyring
@@ -42,7 +43,7 @@ func (d *process) join(ctx context.Context, role identity.Role) (err error) {
 	}
 	d.source = d.member.Source
 	if role == identity.RolePeer {
-		if err := d.awaitStorage(ctx, func() error { return d.succeedPredecessor(ctx) }); err != nil {
+		if err := d.awaitStorage(ctx, func() error { return d.replacePrevious(ctx) }); err != nil {
 			return err
 		}
 	}
@@ -69,58 +70,13 @@ func (d *process) leave(ctx context.Context) {
 	}
 }
 
-// learnCluster reads the head of cluster.json, which is nil in a new bucket. A process that was told only its bucket
-// takes the cluster's id from there.
-func learnCluster(ctx context.Context, p *config.Process, store objectstore.Store) (*registry.Head, error) {
-	head, err := registry.ReadHead(ctx, store)
-	switch {
-	case errors.Is(err, registry.ErrNotFound):
-		return nil, nil
-	case err != nil:
-		return nil, err
-	case p.Bucket != "" && p.Cluster.ClusterID == config.DefaultClusterID:
-		p.Cluster.ClusterID = head.ClusterID
-	case p.Cluster.ClusterID != head.ClusterID:
-		return nil, &registry.ClusterMismatchError{Key: registry.ClusterKey, Want: p.Cluster.ClusterID, Found: head.ClusterID}
-	}
-	return &head, nil
-}
-
-// learnClusterID is learnCluster for a process that only reads the bucket.
-func (d *process) learnClusterID(ctx context.Context) error {
-	if d.Bucket == "" {
-		return nil
-	}
-	_, err := learnCluster(ctx, d.Process, d.store)
-	return err
-}
-
-// predecessorTimeout bounds the wait for a machine that is gone. A live node completes a handshake in milliseconds.
-const predecessorTimeout = time.Second
-
-// deadPredecessor returns the earlier registration of this node's id, or nil. It fails if that process lives, even with
-// a certificate that a third namesake has replaced for the moment.
-func (d *process) deadPredecessor(ctx context.Context) (*registry.Node, error) {
-	old, err := registry.New(d.store, d.Cluster.ClusterID).Node(ctx, d.NodeID)
-	if errors.Is(err, registry.ErrNotFound) || err == nil && old.Gone {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, predecessorTimeout)
-	defer cancel()
-	if d.network().Probe(ctx, old.PeerAddress(), identity.ExpectNode(d.Cluster.ClusterID, d.NodeID)) != identity.Absent {
-		return nil, fmt.Errorf("node %s runs already, and answers at %s: stop it first; or, if two machines have the same host name or a cloned disk, "+
-			"give this one another --node-id and an empty data directory", d.NodeID, old.PeerAddress())
-	}
-	return &old, nil
-}
-
-// succeedPredecessor takes the place of a dead node with this id, even at other addresses, as after netsyctl cluster
+// replacePrevious takes the place of a dead node with this id, even at other addresses, as after netsyctl cluster
 // forget: a machine's IP address changes without anybody's doing.
-func (d *process) succeedPredecessor(ctx context.Context) error {
-	old, err := d.deadPredecessor(ctx)
+func (d *process) replacePrevious(ctx context.Context) (err error) {
+	old := d.decision.Previous
+	if d.keys != nil { // the wait for a KMS may have been long
+		old, err = admission.CheckID(ctx, d.store, d.describe(keyring.RoleNode))
+	}
 	if old == nil {
 		return err
 	}
@@ -137,7 +93,7 @@ func (d *process) awaitStorage(ctx context.Context, fn func() error) error {
 	backoff := wait.Backoff{First: time.Second, Longest: 5 * time.Second}
 	for {
 		err := fn()
-		if !isOutage(err) || ctx.Err() != nil {
+		if !bucket.IsOutage(err) || ctx.Err() != nil {
 			return err
 		}
 		d.log.Warn("waiting for object storage; if this lasts, check the address in --bucket, the network and the credentials", "event", logevent.StorageAwaited,

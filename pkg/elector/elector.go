@@ -16,12 +16,12 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
-	"github.com/netsy-io/netsy/internal/bucket/stranger"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -65,7 +65,7 @@ func New(opt Options) (*Elector, error) {
 	}
 	e.lock = lock
 	e.origin = bootstrap.New(bootstrap.Options{
-		Store: opt.Store, Registry: e.reg, Quorum: opt.Quorum, Trust: stranger.TrustOf(opt.Dialer), MayCreate: e.mayCreate, Logger: opt.Logger,
+		Store: opt.Store, Registry: e.reg, Quorum: opt.Quorum, Trust: registry.TrustOf(opt.Dialer), MayCreate: e.mayCreate, Logger: opt.Logger,
 		Snapshots: snapshot.New(opt.Store, snapshot.Options{Logger: opt.Logger}),
 	})
 	return e, nil
@@ -114,7 +114,7 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 			e.opt.Logger.Warn("leaving the elections to the other electors", "event", logevent.ElectorStandsAside, "reason", err)
 		case errors.Is(err, errSuperseded), contradicted(err): // becomeLeader waits until the bucket is mended
 			e.opt.Logger.Warn("lost leadership", "event", logevent.ElectorLeftOffice, "reason", err)
-		case !e.established() && !e.nodeMustWait(ctx, err), registry.Retired(err), errors.Is(err, encryption.ErrKeyNeeded):
+		case !e.established() && !(bucket.IsFault(err) && e.nodeHasData(ctx)), registry.Retired(err), errors.Is(err, encryption.ErrKeyNeeded):
 			return fmt.Errorf("elector: %w", err)
 		default:
 			e.hold(err)
@@ -145,11 +145,9 @@ func (e *Elector) established() bool {
 	return e.served.Load() || id != "" && id != e.opt.LeaderID
 }
 
-// nodeMustWait reports whether err is a fault of the bucket, and the node in this process has data. The process must not
-// exit then: a scaling group would delete its disk.
-func (e *Elector) nodeMustWait(ctx context.Context, err error) bool {
-	ofBucket := errors.Is(err, objectstore.ErrPermanent) || errors.As(err, new(*leaderlock.DamagedError)) || errors.As(err, new(*registry.DamagedError))
-	return ofBucket && e.ownState(ctx).GetPromisedEpoch() > 0
+// nodeHasData reports whether a node with data runs in this process.
+func (e *Elector) nodeHasData(ctx context.Context) bool {
+	return e.ownState(ctx).GetPromisedEpoch() > 0
 }
 
 // lead is one term as the leading elector, begun while the lock is held.
@@ -187,7 +185,7 @@ func (e *Elector) becomeLeader(ctx context.Context) (registry.Cluster, error) {
 	for conflicts, lastLoggedErr := 0, ""; ; {
 		c, err := e.origin.Settle(ctx)
 		if err == nil { // an elector of the other kind may have begun the cluster since this one started
-			err = stranger.CheckTrust(c.Trust, stranger.TrustOf(e.opt.Dialer))
+			err = registry.CheckTrust(c.Trust, registry.TrustOf(e.opt.Dialer))
 		}
 		if err == nil {
 			err = e.reportLate(ctx, &c)

@@ -1,49 +1,13 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
-
-// mayStart refuses a removed node before it opens its data directory. kubeadm reset empties that directory while the
-// kubelet still restarts the node, and a later kubeadm join wants it empty.
-func (m *members) mayStart(ctx context.Context) error {
-	v, err := m.read(ctx, true)
-	if err != nil {
-		return nil // register reads it again, and waits for the bucket
-	}
-	v.Members = v.Members.Clone()
-	return m.join(&v)
-}
-
-func (m *members) join(v *registry.Membership) error {
-	o := m.n.o.Membership
-	if err := v.Join(m.n.o.NodeID, o.PeerURLs); err != nil {
-		return fmt.Errorf("%w: to bring it back, run %s, and start it again",
-			err, text.Command("etcdctl", "member", "add", o.Name, "--peer-urls", o.PeerURLs[0], "--endpoints", otherEndpoints(v, m.n.o.NodeID)))
-	}
-	return nil
-}
-
-// otherEndpoints returns the client URLs of the other nodes, or a placeholder if none is registered.
-func otherEndpoints(v *registry.Membership, self string) string {
-	var urls []string
-	for _, n := range v.Nodes {
-		if all := slices.Concat(n.ListenerURLs, n.ClientURLs); n.NodeID != self && len(all) > 0 {
-			urls = append(urls, all[0])
-		}
-	}
-	return cmp.Or(strings.Join(urls, ","), "URL")
-}
 
 // register registers a starting node. If a member was added with its peer URLs, the node takes that member's id.
 func (m *members) register(ctx context.Context, self registry.Node) error {
@@ -55,7 +19,7 @@ func (m *members) register(ctx context.Context, self registry.Node) error {
 	case err != nil:
 		return err
 	}
-	if err := m.change(ctx, &v, func() error { return m.join(&v) }); err != nil {
+	if err := m.change(ctx, &v, func() error { return v.JoinAs(self) }); err != nil {
 		return err
 	}
 	if err := reg.RegisterNode(ctx, self); err != nil {

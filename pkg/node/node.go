@@ -100,12 +100,7 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	if err := retry.Prove(ctx, o.Store, n.log); err != nil {
 		return nil, err
 	}
-	if n.members != nil {
-		if err := n.members.mayStart(ctx); err != nil {
-			return nil, err
-		}
-	}
-	if err := n.listen(ctx); err != nil {
+	if err := n.listen(); err != nil {
 		return nil, err
 	}
 	if err := n.open(ctx); err != nil {
@@ -126,13 +121,9 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	return n, nil
 }
 
-// listen opens the ports, unless the caller has done so. It checks for a duplicate id or address first, because
-// afterwards the check would reach this node's own port.
-func (n *Node) listen(ctx context.Context) (err error) {
+// listen opens the ports that the caller has not opened already.
+func (n *Node) listen() (err error) {
 	if n.o.Listen != nil {
-		if err := n.claimed(ctx); err != nil {
-			return err
-		}
 		if n.o.Client, n.o.Peer, err = n.o.Listen(); err != nil {
 			return err
 		}

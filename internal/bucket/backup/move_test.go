@@ -140,9 +140,11 @@ func TestMoveWaitsForUploadAndLeases(t *testing.T) {
 		})
 		wg.Go(func() { // a node that is started on the new bucket
 			waited := false
-			err := backup.WaitUntilActive(t.Context(), w.copy, func() { waited = true })
-			if _, missing := w.copy.Stat(t.Context(), registry.ClusterKey); err != nil || missing != nil || !waited {
-				t.Errorf("a process goes on: %v, %v, waited: %t", err, missing, waited)
+			for ; bucket.Inspect(t.Context(), w.copy).Kind() == bucket.MoveTarget; waited = true {
+				time.Sleep(time.Second)
+			}
+			if kind := bucket.Inspect(t.Context(), w.copy).Kind(); kind != bucket.Cluster || !waited {
+				t.Errorf("the new bucket is of kind %d; waited: %t", kind, waited)
 			}
 		})
 		moved, err := w.mover().Move(t.Context())
@@ -164,7 +166,8 @@ func TestMoveRefusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, ctx := usedWorld(t), t.Context()
 		notHome := func(st objectstore.Store) bool {
-			return errors.As(backup.WaitUntilActive(ctx, st, nil), new(*backup.NotHomeError))
+			kind := bucket.Inspect(ctx, st).Kind()
+			return kind == bucket.Copy || kind == bucket.Retired
 		}
 		for _, denied := range []fault.Match{fault.Puts("chunks/"), fault.Ops("leader/", "delete"), fault.Puts(registry.ClusterKey)} {
 			m := w.mover()

@@ -86,7 +86,7 @@ func (s *Settler) Settle(ctx context.Context) (registry.Cluster, error) {
 
 // create makes cluster.json of what the bucket holds.
 func (s *Settler) create(ctx context.Context) (registry.Cluster, error) {
-	f, err := survey(ctx, s.o.Store, s.o.Snapshots)
+	f, err := survey(ctx, s.o.Store)
 	if err != nil {
 		return registry.Cluster{}, err
 	}
@@ -113,7 +113,7 @@ func (s *Settler) create(ctx context.Context) (registry.Cluster, error) {
 
 // complete sees to it that the history that c names is in place.
 func (s *Settler) complete(ctx context.Context, c *registry.Cluster) error {
-	f, err := survey(ctx, s.o.Store, s.o.Snapshots)
+	f, err := survey(ctx, s.o.Store)
 	if err != nil {
 		return err
 	}

@@ -16,23 +16,22 @@ import (
 
 // Survey holds the facts that decide whether a starting server may introduce a master key or a keyring to a bucket.
 type Survey struct {
-	Cluster   bool // the bucket has a cluster.json, or a node's registration
 	Encrypted bool // encryption has begun, even if the keyring is lost
 	Pending   bool // there is a keyring, but it doesn't encrypt yet
 	Requested bool // an operator has confirmed that keyring
 }
 
 // TakeSurvey reads the bucket's Survey. It needs no key.
-func TakeSurvey(ctx context.Context, st objectstore.Store) (Survey, error) {
-	t, err := findTraces(ctx, st)
+func TakeSurvey(ctx context.Context, state *bucket.State) (Survey, error) {
+	t, err := findTraces(ctx, state)
 	if err != nil {
 		return Survey{}, err
 	}
-	s := Survey{Cluster: t.cluster, Encrypted: t.encrypted != ""}
+	s := Survey{Encrypted: t.encrypted != ""}
 	if s.Encrypted {
 		return s, nil
 	}
-	d, err := Read(ctx, st) // after findTraces, because a new cluster's first node creates the keyring before anything else
+	d, err := Read(ctx, state.Store()) // after findTraces, because a new cluster's first node creates the keyring before anything else
 	if errors.Is(err, ErrNoKeyring) || errors.Is(err, ErrDamaged) {
 		return s, nil
 	} else if err != nil {

@@ -35,13 +35,28 @@ func Create(ctx context.Context, st objectstore.Store, master Master) (r *Ring, 
 	}
 }
 
+// dryCreate is Create without the write. It returns a nil Ring where Create would make a keyring.
+func dryCreate(ctx context.Context, st objectstore.Store, master Master) (*Ring, error) {
+	if r, err := Open(ctx, st, master); !errors.Is(err, ErrNoKeyring) {
+		return r, err
+	}
+	if _, _, err := enroll(ctx, newDraft().Document, master, master.Kind()); err != nil {
+		return nil, err
+	}
+	t, err := findTraces(ctx, bucket.Inspect(ctx, st))
+	if err == nil && beginning(t) == beginNever {
+		err = t.errLost()
+	}
+	return nil, err
+}
+
 func create(ctx context.Context, st objectstore.Store, master Master) (*Ring, error) {
 	d := newDraft()
 	entry, id, err := enroll(ctx, d.Document, master, master.Kind())
 	if err != nil {
 		return nil, err
 	}
-	t, err := findTraces(ctx, st)
+	t, err := findTraces(ctx, bucket.Inspect(ctx, st))
 	if err != nil {
 		return nil, err
 	}
@@ -49,8 +64,7 @@ func create(ctx context.Context, st objectstore.Store, master Master) (*Ring, er
 	d.stage(newSecret())
 	switch beginning(t) {
 	case beginNever:
-		return nil, fmt.Errorf("%w (see %s): a new keyring would not open the data; start a node that has its data directory, or %s",
-			ErrLost, t.encrypted, putItBack)
+		return nil, t.errLost()
 	case beginEncrypted:
 		d.EncryptedFrom, d.PlainRetired = 1, true
 		d.activate()
@@ -75,21 +89,22 @@ type traces struct {
 	damaged   string // a data file with an unreadable header, if any
 }
 
-func findTraces(ctx context.Context, st objectstore.Store) (t traces, err error) {
-	head, err := registry.ReadHead(ctx, st)
-	if err != nil && !errors.Is(err, registry.ErrNotFound) {
-		return traces{}, err
-	}
-	if t.cluster = err == nil; head.Encrypted {
+func (t traces) errLost() error {
+	return fmt.Errorf("%w (see %s): a new keyring would not open the data; start a node that has its data directory, or %s",
+		ErrLost, t.encrypted, putItBack)
+}
+
+func findTraces(ctx context.Context, state *bucket.State) (traces, error) {
+	if head := state.Head(); head != nil && head.Encrypted {
 		return traces{cluster: true, encrypted: registry.ClusterKey}, nil
 	}
-	nodes, err := st.List(ctx, registry.NodesPrefix, "", 1)
-	if err != nil {
+	inUse := state.InUse()
+	if err := state.Err(); err != nil {
 		return traces{}, err
 	}
-	files, err := findFiles(ctx, st)
-	files.cluster = t.cluster || len(nodes.Objects) > 0
-	return files, err
+	t, err := findFiles(ctx, state.Store())
+	t.cluster = inUse
+	return t, err
 }
 
 // findFiles inspects the data files. It reads only the last chunk, because a plain chunk never follows an encrypted
@@ -184,15 +199,21 @@ func (r *Ring) Fork(ctx context.Context, target objectstore.Store) (*Ring, error
 		return nil, err
 	}
 	found, err := Read(ctx, target)
-	if errors.Is(err, ErrNoKeyring) {
+	// A node of r's cluster that was started on the empty bucket has uploaded r's keyring. Replacing that loses no key.
+	stray := err == nil && (v.doc.same(found) || v.doc.Follows(found))
+	if stray || errors.Is(err, ErrNoKeyring) {
 		var t traces
-		if t, err = findTraces(ctx, target); err != nil {
+		if t, err = findTraces(ctx, bucket.Inspect(ctx, target)); err != nil {
 			return nil, err
 		} else if beginning(t) != beginEncrypted {
 			return nil, fmt.Errorf("%s is not empty: name an empty bucket or prefix", target)
 		}
-		found, err = d.Document, d.copyTo(ctx, target)
-		if lostRace(err) {
+		if stray {
+			_, err = target.Put(ctx, Key, d.raw, objectstore.IfMatch(found.version))
+		} else {
+			err = d.copyTo(ctx, target)
+		}
+		if found = d.Document; lostRace(err) {
 			found, err = Read(ctx, target)
 		}
 	}

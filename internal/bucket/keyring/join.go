@@ -15,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -77,8 +78,14 @@ func Join(ctx context.Context, o Options) (*Ring, error) {
 	}
 }
 
+// Check returns the error that Join would fail with or wait on. It writes nothing.
+func Check(ctx context.Context, o Options) error {
+	_, err := openForServer(ctx, o, dryCreate)
+	return err
+}
+
 func join(ctx context.Context, o Options) (*Ring, error) {
-	r, err := openForServer(ctx, o)
+	r, err := openForServer(ctx, o, Create)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +95,7 @@ func join(ctx context.Context, o Options) (*Ring, error) {
 	}
 	if !r.Encrypting() {
 		// The keyring may have been rolled back. Once encryption has begun, it must continue.
-		t, err := findTraces(ctx, o.Store)
+		t, err := findTraces(ctx, bucket.Inspect(ctx, o.Store))
 		if err == nil && t.encrypted != "" {
 			err = r.begin(ctx)
 		}
@@ -100,19 +107,19 @@ func join(ctx context.Context, o Options) (*Ring, error) {
 }
 
 // openForServer opens the bucket's keyring, or the copy on the disk if the bucket's is missing, damaged or older.
-func openForServer(ctx context.Context, o Options) (*Ring, error) {
+func openForServer(ctx context.Context, o Options, create func(context.Context, objectstore.Store, Master) (*Ring, error)) (*Ring, error) {
 	ctx, cancel := context.WithTimeout(ctx, masterTimeout)
 	defer cancel()
 	saved := readSaved(o.Dir)
 	if saved == nil {
-		return Create(ctx, o.Store, o.Master)
+		return create(ctx, o.Store, o.Master)
 	}
 	found, err := Read(ctx, o.Store)
 	switch {
 	case errors.Is(err, ErrNoKeyring), errors.Is(err, ErrDamaged), err == nil && saved.Follows(found):
 		r, err := open(ctx, o.Store, saved, o.Master)
 		if errors.Is(err, ErrWrongKey) && !saved.Encrypting() { // left over from an abandoned attempt to enable encryption
-			return Create(ctx, o.Store, o.Master)
+			return create(ctx, o.Store, o.Master)
 		}
 		return r, err
 	case err != nil:

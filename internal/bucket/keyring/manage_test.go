@@ -252,7 +252,12 @@ func TestCopyAndFork(t *testing.T) {
 		f.write(r)
 		f.fails(f.readLog(fork), datafile.ErrKey, "another cluster's")
 		f.fails(r.CopyTo(f.ctx, restored), nil, "another keyring")
-		_, err = r.Fork(f.ctx, moved)
+		_, err = stale.Fork(f.ctx, moved) // the target's version may have keys that stale lacks
 		f.fails(err, nil, "another keyring")
+		_, err = r.Fork(f.ctx, f.store)
+		f.fails(err, nil, "not empty")
+		_, err = r.Fork(f.ctx, moved) // it holds only r's keyring, as a stray node leaves it
+		f.ok(err)
+		f.fails(r.CopyTo(f.ctx, moved), nil, "another keyring")
 	})
 }

@@ -28,6 +28,25 @@ func ReadHead(ctx context.Context, store objectstore.Store) (Head, error) {
 	if err != nil {
 		return Head{}, readError(ClusterKey, err)
 	}
+	return parseHead(b)
+}
+
+// ReadAnyCluster reads cluster.json, whatever its cluster id. If only the Head can be decoded, or the cluster is
+// retired, it returns the Head together with the error.
+func ReadAnyCluster(ctx context.Context, store objectstore.Store) (*Head, Cluster, error) {
+	b, info, err := objectstore.ReadAll(ctx, store, ClusterKey, maxDocument)
+	if err != nil {
+		return nil, Cluster{}, readError(ClusterKey, err)
+	}
+	head, err := parseHead(b)
+	if err != nil {
+		return nil, Cluster{}, err
+	}
+	c, err := parseCluster(b, info.Version, head.ClusterID)
+	return &head, c, err
+}
+
+func parseHead(b []byte) (Head, error) {
 	o, err := parseObject(b)
 	if err != nil {
 		return Head{}, &DamagedError{Key: ClusterKey, Err: err}

@@ -1,7 +1,9 @@
 package registry
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"net"
 	"net/url"
 	"slices"
@@ -11,6 +13,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 // Membership implements etcd's member calls (add, update, promote and remove) on an in-memory view of the bucket. Its
@@ -249,4 +253,20 @@ func address(peerURL string) string {
 		return ""
 	}
 	return strings.ToLower(u.Host)
+}
+
+// JoinAs calls Join for n, whose Member must be set. Its error names the command that brings a removed member back.
+func (v *Membership) JoinAs(n Node) error {
+	err := v.Join(n.NodeID, n.Member.PeerURLs)
+	if err == nil {
+		return nil
+	}
+	var endpoints []string
+	for _, other := range v.Nodes {
+		if all := slices.Concat(other.ListenerURLs, other.ClientURLs); other.NodeID != n.NodeID && len(all) > 0 {
+			endpoints = append(endpoints, all[0])
+		}
+	}
+	return fmt.Errorf("%w: to bring it back, run %s, and start it again", err, text.Command("etcdctl", "member", "add", n.Member.Name,
+		"--peer-urls", n.Member.PeerURLs[0], "--endpoints", cmp.Or(strings.Join(endpoints, ","), "URL")))
 }

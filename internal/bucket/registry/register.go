@@ -125,9 +125,8 @@ func (r *Registry) putNode(ctx context.Context, n Node, cond objectstore.Conditi
 func checkStart(have *Node, n Node) (write bool, err error) {
 	last := int64(0)
 	if have != nil {
-		if !have.Gone && !sameAddresses(have, &n) {
-			return false, fmt.Errorf("%w: %q is registered at peer %q client %q, this process would register it at peer %q client %q: give this node an id of its own, or, if it is the same node at new addresses, deregister the old ones: netsyctl cluster forget %s",
-				ErrAddressTaken, n.NodeID, have.PeerURLs, have.ClientURLs, n.PeerURLs, n.ClientURLs, n.NodeID)
+		if err := have.CheckAddresses(n); err != nil {
+			return false, err
 		}
 		if have.StartID == n.StartID && have.Ref() == n.Ref() && have.StartCount == n.StartCount {
 			return have.Gone, nil // an earlier attempt succeeded, but its response was lost
@@ -166,4 +165,13 @@ func copied(have, n *Node) bool {
 
 func sameAddresses(a, b *Node) bool {
 	return slices.Equal(a.PeerURLs, b.PeerURLs) && slices.Equal(a.ClientURLs, b.ClientURLs)
+}
+
+// CheckAddresses returns ErrAddressTaken if n, an existing registration, has other addresses than its successor.
+func (n *Node) CheckAddresses(next Node) error {
+	if n.Gone || sameAddresses(n, &next) {
+		return nil
+	}
+	return fmt.Errorf("%w: %q is registered at peer %q client %q, this process would register it at peer %q client %q: give this node an id of its own, or, if it is the same node at new addresses, deregister the old ones: netsyctl cluster forget %s",
+		ErrAddressTaken, next.NodeID, n.PeerURLs, n.ClientURLs, next.PeerURLs, next.ClientURLs, next.NodeID)
 }

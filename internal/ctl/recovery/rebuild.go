@@ -11,12 +11,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
-	"github.com/netsy-io/netsy/internal/bucket/stranger"
 	"github.com/netsy-io/netsy/internal/cluster/resync"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
@@ -77,7 +77,7 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (regis
 	if log.purged > 0 {
 		c.CompactionRevision = max(c.CompactionRevision, log.purged+1)
 	}
-	c.Trust = stranger.TrustOf(r.Dialer) // the nodes have accepted it
+	c.Trust = registry.TrustOf(r.Dialer) // the nodes have accepted it
 	c.HistoryID = cmp.Or(p.Seen.ID, c.HistoryID, registry.LateHistoryID())
 	c.Epoch, c.ElectorTerm, c.Seq = max(p.Seen.Epoch, log.end.Epoch)+epochGap, p.Seen.ElectorTerm+1, p.Seen.Seq
 	c.Primary, c.Durability = registry.NodeRef{}, registry.Durability{}.WithoutDisk(p.Holders)
@@ -101,9 +101,10 @@ type logState struct {
 }
 
 func (r *Rebuilder) readLog(ctx context.Context) (s logState, err error) {
-	page, err := r.Store.List(ctx, objectlog.ChunkPrefix, "", 1)
-	if err == nil && len(page.Objects) > 0 {
-		s.firstSlot, err = objectlog.ParseChunkKey(page.Objects[0].Key)
+	state := bucket.Inspect(ctx, r.Store)
+	first := state.FirstChunk()
+	if err = state.Err(); err == nil && first != "" {
+		s.firstSlot, err = objectlog.ParseChunkKey(first)
 	}
 	if err != nil {
 		return s, fmt.Errorf("recovery: listing chunks: %w", err)

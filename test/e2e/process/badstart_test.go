@@ -179,6 +179,11 @@ func (b badStart) run(t *testing.T) {
 	p := *m // a second process with the same settings
 	p.Proc = nil
 	b.spoil(t, c, &p)
+	check := p
+	check.Start(append([]string{"--check"}, b.args...)...)
+	if check.Exit(proc.EventTimeout) == 0 {
+		t.Errorf("--check passes:\n%s", check.Out.String())
+	}
 	ports := watchPorts(p.ClientAddr, p.PeerAddr, p.ElectionAddr)
 	p.Start(b.args...)
 	code := p.Exit(proc.EventTimeout)

@@ -1,5 +1,5 @@
 // Command history is a model of a bucket that forgets: it is emptied, an old copy is put back, or a second cluster is
-// pointed at it. The rules are those of internal/bucket/registry and internal/bucket/stranger. Each can be taken out, which shows the
+// pointed at it. The rules are those of internal/bucket/registry and internal/admission. Each can be taken out, which shows the
 // shortest schedule that goes wrong without it.
 //
 // An election with its preflight is one step here; the main model shows that it acts like one. No rule can help if

@@ -1,6 +1,4 @@
-// Package stranger keeps a second cluster out of a bucket. Two clusters with the same cluster file and different CAs
-// can't talk to each other, so each would take the other's members for dead, and take over.
-package stranger
+package admission
 
 import (
 	"context"
@@ -20,10 +18,10 @@ type Prober interface {
 	Probe(ctx context.Context, address string, want identity.Expect) identity.Presence
 }
 
-// Error says that a live member of the bucket's cluster doesn't share this process's CA.
-type Error struct{ Member, Address string }
+// CAError reports that a live member of the bucket's cluster doesn't share this process's CA.
+type CAError struct{ Member, Address string }
 
-func (e *Error) Error() string {
+func (e *CAError) Error() string {
 	return fmt.Sprintf("the bucket belongs to a running cluster with another CA: %s answers at %s. "+
 		"For a second cluster, name another bucket or storage.key_prefix (in a copy of a bucket, remove nodes/ and leader/); "+
 		"to join this one, use a certificate of its CA; to replace a lost CA, stop all of its processes first", e.Member, e.Address)
@@ -32,13 +30,13 @@ func (e *Error) Error() string {
 // probeTimeout bounds the wait for a host that is gone. A live process completes a handshake in milliseconds.
 const probeTimeout = 2 * time.Second
 
-// Check returns an *Error if a member that the bucket names lives and has another CA, unless another live member
+// Check returns an *CAError if a member that the bucket names lives and has another CA, unless another live member
 // shares ours: then that one is the stranger, and must not keep a cluster's own processes from restarting. With no
 // live member any CA will do, because people lose CAs.
-func Check(ctx context.Context, store objectstore.Store, clusterID string, prober Prober) error {
+func checkCA(ctx context.Context, store objectstore.Store, clusterID string, prober Prober) error {
 	members, err := listMembers(ctx, store, clusterID)
 	if err != nil {
-		return fmt.Errorf("looking who else uses the bucket: %w", err)
+		return fmt.Errorf("listing the cluster's processes: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -51,7 +49,7 @@ func Check(ctx context.Context, store objectstore.Store, clusterID string, probe
 			trusted = true
 			cancel()
 		case identity.Stranger:
-			found = &Error{Member: m.name, Address: m.address}
+			found = &CAError{Member: m.name(), Address: m.address}
 		}
 	}
 	if trusted {
@@ -64,17 +62,26 @@ func Check(ctx context.Context, store objectstore.Store, clusterID string, probe
 func FindLive(ctx context.Context, store objectstore.Store, clusterID string, prober Prober) (name, address string, err error) {
 	members, err := listMembers(ctx, store, clusterID)
 	if err != nil {
-		return "", "", fmt.Errorf("looking who uses the bucket: %w", err)
+		return "", "", fmt.Errorf("listing the cluster's processes: %w", err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	if m := firstLive(ctx, prober, probeTimeout, members); m != nil {
+		return m.name(), m.address, nil
+	}
+	return "", "", nil
+}
+
+// firstLive returns the first member to answer, whatever its certificate, or nil if none does.
+func firstLive(ctx context.Context, prober Prober, timeout time.Duration, members []member) (live *member) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	probed := probeAll(ctx, prober, members)
 	for range members {
-		if m := <-probed; m.presence != identity.Absent {
-			name, address = m.name, m.address
+		if m := <-probed; live == nil && m.presence != identity.Absent {
+			live = &m
+			cancel()
 		}
 	}
-	return name, address, nil
+	return live
 }
 
 // probeAll probes all members at once. The caller receives each of them from the channel.
@@ -90,9 +97,15 @@ func probeAll(ctx context.Context, prober Prober, members []member) <-chan membe
 }
 
 type member struct {
-	name, address string
-	want          identity.Expect
-	presence      identity.Presence
+	role, id, address string
+	want              identity.Expect
+	presence          identity.Presence
+}
+
+func (m member) name() string { return m.role + " " + m.id }
+
+func nodeMember(n registry.Node) member {
+	return member{role: "node", id: n.NodeID, address: n.PeerAddress(), want: identity.ExpectNode(n.ClusterID, n.NodeID)}
 }
 
 // listMembers returns the registered nodes and the holder of the electors' lock. Documents that can't be understood
@@ -103,14 +116,14 @@ func listMembers(ctx context.Context, store objectstore.Store, clusterID string)
 		return nil, err
 	}
 	for _, n := range nodes {
-		members = append(members, member{name: "node " + n.NodeID, address: n.PeerAddress(), want: identity.ExpectNode(clusterID, n.NodeID)})
+		members = append(members, nodeMember(n))
 	}
 	holder, err := leaderlock.Read(ctx, store, bucket.ElectorLockKey, clusterID)
 	if errors.Is(err, objectstore.ErrUnavailable) {
 		return nil, err
 	}
 	if holder.LeaderID != "" && holder.Address != "" {
-		members = append(members, member{name: "the elector " + holder.LeaderID, address: holder.Address, want: identity.ExpectElector(clusterID)})
+		members = append(members, member{role: "the elector", id: holder.LeaderID, address: holder.Address, want: identity.ExpectElector(clusterID)})
 	}
 	return members, nil
 }

@@ -1,4 +1,4 @@
-package stranger
+package admission
 
 import (
 	"context"
@@ -20,7 +20,7 @@ func (p presences) Probe(_ context.Context, address string, _ identity.Expect) i
 }
 
 // A process is refused exactly if a stranger lives and no member that shares its CA does.
-func TestCheck(t *testing.T) {
+func TestCheckCA(t *testing.T) {
 	store := memstore.New(time.Now)
 	err := registry.New(store, "c").RegisterNode(t.Context(), registry.Node{
 		NodeID: "n", Incarnation: "i", StartCount: 1, ClientURLs: []string{"https://n:1"}, PeerURLs: []string{"https://n:2"},
@@ -33,8 +33,8 @@ func TestCheck(t *testing.T) {
 	for _, node := range all {
 		for _, elector := range all {
 			want := (node == identity.Stranger || elector == identity.Stranger) && node != identity.Trusted && elector != identity.Trusted
-			err := Check(t.Context(), store, "c", presences{"n:2": node, "e:3": elector})
-			if errors.As(err, new(*Error)) != want || !want && err != nil {
+			err := checkCA(t.Context(), store, "c", presences{"n:2": node, "e:3": elector})
+			if errors.As(err, new(*CAError)) != want || !want && err != nil {
 				t.Errorf("node %d, elector %d: %v", node, elector, err)
 			}
 		}

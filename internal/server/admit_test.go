@@ -1,7 +1,9 @@
 package server
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,6 +14,10 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 // slip is a start of the own cluster's machine, in which any setting may be wrong. The values are names in an estate.
@@ -196,6 +202,9 @@ func TestWrongName(t *testing.T) {
 			other := l.start(e.home(l, "other"))
 			c.name, c.dir, c.store = other.name, e.dir(l, "empty"), other.store
 			l.refuses(c, "runs already")
+			if c.key = ""; ca == "" {
+				l.refuses(c, "runs already")
+			}
 			other.serves("other")
 		})
 	}
@@ -270,4 +279,61 @@ func TestClusterIDs(t *testing.T) {
 			l.Errorf("unrelated clusters share an id: %x", ids)
 		}
 	})
+}
+
+// TestCheckAgreesWithStart covers the refusals that depend on the bucket's documents. TestCrossedSlips covers wrong settings.
+func TestCheckAgreesWithStart(t *testing.T) {
+	e := newEstate(t, "ca", "own", "other")
+	for message, spoil := range map[string]func(*lan, *command){
+		"keyring.json is missing": func(l *lan, c *command) {
+			l.must(c.store.Delete(l.Context(), keyring.Key, objectstore.Always()))
+		},
+		"which this node used last": func(l *lan, c *command) {
+			c.dir = e.dir(l, "own")
+			l.must(os.Rename(filepath.Join(e.dir(l, "other"), keyring.Key), filepath.Join(c.dir, keyring.Key)))
+		},
+		"in use by another process": func(l *lan, c *command) {
+			st, err := mvcc.Open(l.Context(), mvcc.Options{Dir: c.dir, ClusterID: config.DefaultClusterID, NodeID: c.name})
+			l.must(err)
+			l.Cleanup(func() { st.Close() })
+		},
+		"cluster.json: epoch": func(l *lan, c *command) {
+			l.edit(c.store, registry.ClusterKey, func(doc map[string]any) { doc["epoch"] = "x" })
+		},
+		"netsyctl cluster forget": func(l *lan, c *command) {
+			c.name = "moved"
+			urls := []string{"https://old:1"}
+			old := registry.Node{NodeID: c.name, Incarnation: "i", StartCount: 1, ClientURLs: urls, PeerURLs: urls}
+			l.must(registry.New(c.store, config.DefaultClusterID).RegisterNode(l.Context(), old))
+		},
+		"etcdctl member add": func(l *lan, c *command) {
+			members, err := registry.New(c.store, config.DefaultClusterID).Members(l.Context())
+			l.must(err)
+			l.edit(c.store, registry.MembersKey, func(doc map[string]any) { doc["removed"] = []uint64{members.IDs[c.name]} })
+		},
+	} {
+		t.Run(message, func(t *testing.T) {
+			later(t, func(l *lan) {
+				c := e.home(l, "own")
+				c.dir = e.dir(l, "empty")
+				spoil(l, &c)
+				l.refuses(c, message)
+			})
+		})
+	}
+}
+
+// edit changes a JSON document in the bucket.
+func (l *lan) edit(st objectstore.Store, key string, change func(map[string]any)) {
+	body, _, err := objectstore.ReadAll(l.Context(), st, key, 1<<20)
+	l.must(err)
+	var doc map[string]any
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder.UseNumber()
+	l.must(decoder.Decode(&doc))
+	change(doc)
+	body, err = json.Marshal(doc)
+	l.must(err)
+	_, err = st.Put(l.Context(), key, body, objectstore.Always())
+	l.must(err)
 }

@@ -1,0 +1,105 @@
+// Package admission decides whether a server may start in a bucket, before the server writes anything there. A process
+// with the wrong bucket, data directory or master key therefore harms no cluster. See DESIGN.md for the rules.
+package admission
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+)
+
+// Process describes a server that is about to start.
+type Process struct {
+	Role      keyring.Role
+	ClusterID string
+	HasKey    bool // it has a master key
+
+	// Nodes and electors only.
+	Trust  registry.Trust
+	Prober Prober
+
+	// Nodes only.
+	DataDir    string
+	Node       registry.Node // the id, addresses and membership that it will register
+	OpensPorts bool          // it opens its ports after admission, so it can probe its own address
+	Initial    *Initial      // nil unless the node was started with etcd's flags
+}
+
+// Decision describes how an admitted process must proceed.
+type Decision struct {
+	// WithoutKey is set for an elector or a compactor that has a master key while its cluster is unencrypted. It could be
+	// a stray process, so it must not use the key until a node or an operator has created a keyring.
+	WithoutKey bool
+
+	// Previous is the registration that an earlier process left under the node's id, or nil.
+	Previous *registry.Node
+}
+
+// RefusedError is a refusal that restarting the process can't fix. Its message names the cause and the next step.
+type RefusedError struct{ error }
+
+func (e *RefusedError) Unwrap() error { return e.error }
+
+func refuse(format string, args ...any) error { return &RefusedError{fmt.Errorf(format, args...)} }
+
+// ErrMovePending means that the bucket is the target of a move that has not finished.
+var ErrMovePending = errors.New("the cluster has not moved here yet")
+
+// Decide returns an error unless p may start in the surveyed bucket. It writes nothing and never waits for a change.
+// After ErrMovePending, ErrPeersElsewhere or an outage of the bucket, call it again later with a new survey.
+func Decide(ctx context.Context, s *bucket.State, p Process) (d Decision, err error) {
+	if err := checkBucket(s, p); err != nil {
+		return d, err
+	}
+	if err := checkInitial(ctx, s, p); err != nil {
+		return d, err
+	}
+	if d.WithoutKey, err = checkDiskAndKey(ctx, s, p); err != nil || p.Role == keyring.RoleCompactor {
+		return d, err
+	}
+	if p.Trust == registry.TrustCA {
+		if err := checkCA(ctx, s.Store(), p.ClusterID, p.Prober); err != nil {
+			return d, err
+		}
+	}
+	if p.Role != keyring.RoleNode {
+		return d, nil
+	}
+	if d.Previous, err = CheckID(ctx, s.Store(), p); err != nil {
+		return d, err
+	}
+	if err := checkRemoved(ctx, s, p); err != nil {
+		return d, err
+	}
+	return d, checkAddress(ctx, s.Store(), p)
+}
+
+// checkBucket checks that a cluster can run in the bucket, and that cluster.json matches the process's settings.
+func checkBucket(s *bucket.State, p Process) error {
+	kind, head := s.Kind(), s.Head()
+	_, clusterErr := s.Cluster()
+	switch {
+	case s.Err() != nil:
+		return s.Err()
+	case kind == bucket.Retired:
+		return &RefusedError{clusterErr}
+	case kind == bucket.Copy:
+		return refuse("%s holds a copy of another bucket, and no cluster can run in it: to replace a lost cluster use "+
+			"netsyctl restore, and to move a running one netsyctl cluster move", s.Store())
+	case kind == bucket.MoveTarget:
+		return ErrMovePending
+	case head == nil:
+		return nil
+	case head.ClusterID != p.ClusterID:
+		return &registry.ClusterMismatchError{Key: registry.ClusterKey, Want: p.ClusterID, Found: head.ClusterID}
+	case p.Role == keyring.RoleCompactor:
+		return nil
+	case p.Role == keyring.RoleNode && clusterErr != nil: // the other roles report a damaged document while they run
+		return clusterErr
+	}
+	return registry.CheckTrust(head.Trust, p.Trust)
+}

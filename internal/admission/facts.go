@@ -1,0 +1,114 @@
+package admission
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// checkDiskAndKey gathers the facts and applies decide to them.
+func checkDiskAndKey(ctx context.Context, s *bucket.State, p Process) (withoutKey bool, err error) {
+	peeked, err := peek(ctx, p.DataDir)
+	if err != nil {
+		return false, err
+	}
+	f, err := gather(ctx, s, p, peeked)
+	if err != nil {
+		return false, err
+	}
+	switch v := decide(f); v {
+	case admit, admitWithoutKey:
+		return v == admitWithoutKey, nil
+	case refuseOwner:
+		return false, fmt.Errorf("opening the data directory %s: %w", p.DataDir, checkOwner(peeked, p))
+	default:
+		return false, refuse("%s", explain(v, s.Store(), p.DataDir))
+	}
+}
+
+// explain returns the cause of a refusal, and its cure.
+func explain(v verdict, st objectstore.Store, dir string) string {
+	const (
+		otherBucket = "Name the bucket of this node's cluster; or, if this bucket is right, as after a restore, move the data directory away"
+		noKey       = "leave out --encryption-key (NETSY_ENCRYPTION_KEY)"
+	)
+	saved, member := filepath.Join(dir, keyring.Key), filepath.Join(dir, etcdMemberDir)
+	switch v {
+	case refuseHistory:
+		return fmt.Sprintf("the bucket holds another history: %s is not the home of the data in %s. %s. "+
+			"If the bucket was emptied, keep the directory, and see %s", st, dir, otherBucket, text.Command("netsyctl", "status", "--data-dir", dir))
+	case refuseEtcdFiles:
+		return fmt.Sprintf("%s holds etcd's data, which a node doesn't read, and an empty cluster would begin in %s. "+
+			"Import a snapshot of etcd first (see netsyctl import etcd --help); or, to begin empty, name another data directory", member, st)
+	case refuseKeyring:
+		return fmt.Sprintf("%s is not encrypted, and %s is the keyring of an encrypted cluster. %s", st, saved, otherBucket)
+	case refuseStrayKeyring:
+		return fmt.Sprintf("this node's cluster in %s is not encrypted, but %s is a keyring that encrypts. If you never encrypted "+
+			"this cluster, move that file away and %s. If you did, the bucket was rolled back: upload that file to it", st, saved, noKey)
+	case refuseKeyAwayFromHome:
+		return fmt.Sprintf("%s has the data of a cluster that is not encrypted, and %s holds no cluster. Name the bucket of this node's "+
+			"cluster; or, if this bucket was emptied, %s until it is rebuilt", dir, st, noKey)
+	}
+	return fmt.Sprintf("the cluster in %s is not encrypted, and the master key of a new node doesn't change that. "+
+		"Check the bucket, or %s. To switch encryption on, first restart one of "+
+		"the cluster's nodes with the key, or run netsyctl encryption enable with this bucket and key", st, noKey)
+}
+
+// gather collects the facts. It skips those that can't change the verdict, so a node without a key makes no further
+// request in its own bucket, and needs no permission for the keyring.
+func gather(ctx context.Context, s *bucket.State, p Process, peeked mvcc.Peeked) (f facts, err error) {
+	f = facts{
+		node: p.Role == keyring.RoleNode, hasKey: p.HasKey,
+		diskEncrypted: keyring.EncryptsIn(p.DataDir), otherOwner: checkOwner(peeked, p) != nil, etcdFiles: hasEtcdFiles(p.DataDir),
+	}
+	if peeked.Used {
+		c, _ := s.Cluster() // zero if it is missing; checkBucket has handled the other errors
+		f.disk, f.wentBack = compareDisk(peeked, c)
+	}
+	keyed := f.hasKey || f.diskEncrypted
+	if f.node && f.disk != diskOwn && (peeked.Used || keyed || f.etcdFiles) {
+		f.knowsName, f.records, f.unbegun = s.Has(registry.NodeKey(p.Node.NodeID)), s.HasRecords(), s.Kind() == bucket.Seeded
+	}
+	if keyed {
+		f.cluster = s.InUse()
+		f.encryption, err = encryptionOf(ctx, s, f.node)
+	}
+	return f, cmp.Or(s.Err(), err)
+}
+
+func compareDisk(peeked mvcc.Peeked, c registry.Cluster) (_ disk, rolledBack bool) {
+	var seen registry.ClusterVersion
+	_ = json.Unmarshal(peeked.Lineage, &seen) // 0.1.0 stored none
+	switch {
+	case seen.ID == "" || c.HistoryID == "":
+		return diskUnnamed, false
+	case seen.ID == c.HistoryID:
+		return diskOwn, registry.CompareVersions(seen, c.ClusterVersion()) != nil
+	}
+	return diskOther, false
+}
+
+func encryptionOf(ctx context.Context, s *bucket.State, isNode bool) (encryption, error) {
+	keys, err := keyring.TakeSurvey(ctx, s)
+	if err == nil && keys.Pending && !keys.Requested && isNode { // a compactor may not read registrations
+		keys.Requested, err = keyring.AnyNodeHasKey(ctx, s.Store())
+	}
+	switch {
+	case keys.Encrypted:
+		return on, err
+	case keys.Requested:
+		return requested, err
+	case keys.Pending:
+		return pending, err
+	}
+	return off, err
+}

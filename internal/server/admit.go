@@ -1,0 +1,124 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/admission"
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/trust"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/identity"
+)
+
+// movePoll is how often a process checks whether a move into its bucket has finished. The cluster is paused until then.
+const movePoll = 500 * time.Millisecond
+
+// admit waits until the process is admitted to its bucket or refused, and then opens the keyring. The process must write
+// nothing before. It must call leave when it stops, even if admit failed.
+func (d *process) admit(ctx context.Context, role keyring.Role) error {
+	backoff := wait.Backoff{First: time.Second, Longest: 10 * time.Second}
+	announceMove := sync.OnceFunc(func() {
+		d.neverJoined.Store(false) // the machine reaches its bucket, and is waiting on purpose
+		d.tellStatus("waiting for netsyctl cluster move")
+		d.log.Info("waiting for netsyctl cluster move to make this bucket the cluster's home", "event", logevent.MoveAwaited)
+	})
+	for {
+		err := d.awaitStorage(ctx, func() error { return d.decide(ctx, role) })
+		switch {
+		case err == nil:
+			return d.openKeys(ctx, role)
+		case errors.As(err, new(*admission.RefusedError)):
+			return &Misconfigured{err}
+		case errors.Is(err, admission.ErrMovePending):
+			announceMove()
+			err = wait.For(ctx, movePoll)
+		case errors.Is(err, admission.ErrPeersElsewhere):
+			d.tellStatus("waiting: " + err.Error())
+			d.log.Warn("waiting, so as not to serve a second cluster", "event", logevent.PeersElsewhere, "error", err)
+			err = backoff.Wait(ctx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// decide surveys the bucket and asks for admission once. The start, --check and the compactor's --once all call it.
+func (d *process) decide(ctx context.Context, role keyring.Role) (err error) {
+	state := bucket.Inspect(ctx, d.store)
+	if state.Kind() == bucket.Cluster {
+		d.adoptClusterID(state.Head())
+	}
+	if err := state.Err(); err != nil {
+		return err
+	}
+	if role != keyring.RoleCompactor {
+		if err := d.prepareNetwork(); err != nil {
+			return err
+		}
+	}
+	d.decision, err = admission.Decide(ctx, state, d.describe(role))
+	return err
+}
+
+// prepareNetwork chooses the advertised addresses, now that the bucket's answer shows that the network is up. It gives a
+// process without a CA a certificate for probing others, which is never published.
+func (d *process) prepareNetwork() error {
+	if err := d.RefreshAddresses(); err != nil {
+		return fmt.Errorf("finding this machine's address: %w; name it with --advertise-peer", err)
+	}
+	if !d.TrustsBucket() {
+		return nil
+	}
+	prober, err := trust.New(d.store, nil, d.identityAs(identity.RolePeer), identity.Options{})
+	if err == nil {
+		d.source = prober.Source
+	}
+	return err
+}
+
+func (d *process) describe(role keyring.Role) admission.Process {
+	p := admission.Process{Role: role, ClusterID: d.Cluster.ClusterID, HasKey: d.Cluster.Encryption.Key != ""}
+	if role != keyring.RoleCompactor {
+		p.Prober = d.network()
+	}
+	if d.TrustsBucket() {
+		p.Trust = registry.TrustBucket
+	}
+	if role == keyring.RoleNode {
+		p.DataDir, p.Initial, p.OpensPorts = d.DataDir, d.options.Initial, d.opensPorts()
+		p.Node = registry.Node{NodeID: d.NodeID, ClientURLs: []string{"https://" + d.AdvertiseClient}, PeerURLs: []string{"https://" + d.AdvertisePeer}}
+		if m := d.membership(); m != nil {
+			p.Node.Member = &registry.Member{Name: m.Name, PeerURLs: m.PeerURLs}
+		}
+	}
+	return p
+}
+
+// adoptClusterID gives a process that was configured with only a bucket the id of the cluster there.
+func (d *process) adoptClusterID(head *registry.Head) {
+	if d.Bucket != "" && d.Cluster.ClusterID == config.DefaultClusterID {
+		d.Cluster.ClusterID = head.ClusterID
+	}
+}
+
+// learnClusterID adopts or checks the cluster id for a process that only reads the bucket, and so needs no admission.
+func (d *process) learnClusterID(ctx context.Context) error {
+	state := bucket.Inspect(ctx, d.store)
+	if d.Bucket == "" || state.Head() == nil {
+		return state.Err()
+	}
+	head := state.Head()
+	if d.adoptClusterID(head); head.ClusterID != d.Cluster.ClusterID {
+		return &registry.ClusterMismatchError{Key: registry.ClusterKey, Want: d.Cluster.ClusterID, Found: head.ClusterID}
+	}
+	return nil
+}
